@@ -5,10 +5,10 @@
 import { OutboxError } from "../core/errors.ts";
 import { hostClock, hostEntropy, hostZone } from "../platform/host.ts";
 import { type Context, PLACE_FLAGS } from "./context.ts";
-import type { Database } from "./databases.ts";
-import { inDatabase } from "./open.ts";
-import { apply, type Operation, type ResultOf } from "./operations.ts";
-import { scrape, type ScrapeOptions } from "./scrape.ts";
+import type { Database } from "./database/databases.ts";
+import { inDatabase } from "./database/open.ts";
+import { apply, type Operation, type ResultOf } from "./operator/operations.ts";
+import { scrape, type ScrapeOptions } from "./status/scrape.ts";
 
 type Task = { readonly database: Database; readonly operation: Operation } | ScrapeOptions;
 

@@ -1,7 +1,7 @@
 /** The operator's commands as library calls, on either engine. */
-import { currentHolds, isEverything, requireFuture } from "../app/holds.ts";
-import { apply, type MessageChange, whenUnlocked } from "../app/operations.ts";
-import { listPage } from "../app/search.ts";
+import { currentHolds, isEverything, requireFuture } from "../app/operator/holds.ts";
+import { apply, type MessageChange, whenUnlocked } from "../app/operator/operations.ts";
+import { listPage } from "../app/messages/search.ts";
 import { withBody } from "../core/envelope.ts";
 import type { OperatorOutcome } from "../store/operations.ts";
 import type { Store } from "../store/store.ts";

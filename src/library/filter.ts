@@ -1,6 +1,6 @@
 /** Filters as programs write them: named like the columns, each with one value or several. */
 import type { Database } from "./database.ts";
-import { matchOf, searchProblem, splitSearch } from "../app/search.ts";
+import { matchOf, searchProblem, splitSearch } from "../app/messages/search.ts";
 import {
   contradictionIn,
   FILTER_LIST,

@@ -17,7 +17,7 @@ import type { Run } from "../store/sqlite/transactions.ts";
 import type { StoreDeps } from "../store/entry.ts";
 import type { OpenOptions } from "../store/options.ts";
 import type { Store } from "../store/store.ts";
-import { whenUnlocked } from "../app/operations.ts";
+import { whenUnlocked } from "../app/operator/operations.ts";
 import { type Backend, inProgress, type Joined, OPEN_EXISTING } from "./backend.ts";
 import { HERE, installOn, withSchema, reading } from "./handle.ts";
 import * as inbox from "./inbox.ts";

@@ -1,5 +1,5 @@
 /** The two ways to run handlers: `work` goes on until it is stopped, and `drain` ends by itself. */
-import { whenUnlocked } from "../app/operations.ts";
+import { whenUnlocked } from "../app/operator/operations.ts";
 import { parseDuration } from "../core/duration.ts";
 import { isConnectionUrl } from "../core/text.ts";
 import { hostClock } from "../platform/host.ts";

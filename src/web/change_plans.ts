@@ -2,11 +2,11 @@
  * Makes the dashboard's changes. A preview leaves a plan: an operation for each source. A change
  * applies that plan, so it can do nothing that was not shown.
  */
-import { changeDatabase } from "../app/bulk_change.ts";
+import { changeDatabase } from "../app/operator/bulk_change.ts";
 import type { Context } from "../app/context.ts";
-import { type Source, sourcesOf } from "../app/databases.ts";
-import { blockerNotes } from "../app/blockers.ts";
-import { inDatabase } from "../app/open.ts";
+import { type Source, sourcesOf } from "../app/database/databases.ts";
+import { blockerNotes } from "../app/operator/blockers.ts";
+import { inDatabase } from "../app/database/open.ts";
 import {
   changedText,
   failingNote,
@@ -17,7 +17,7 @@ import {
   refusalOf,
   resumedParts,
   totalsOf,
-} from "../app/operation_text.ts";
+} from "../app/operator/operation_text.ts";
 import {
   apply,
   type ApplyOptions,
@@ -26,10 +26,10 @@ import {
   type Operation,
   type ResultOf,
   whenUnlocked,
-} from "../app/operations.ts";
-import { type Effect, preview } from "../app/preview.ts";
-import { findSchedule } from "../app/schedule_run.ts";
-import { lenientSettings } from "../app/settings.ts";
+} from "../app/operator/operations.ts";
+import { type Effect, preview } from "../app/operator/preview.ts";
+import { findSchedule } from "../app/schedules/schedule_run.ts";
+import { lenientSettings } from "../app/database/settings.ts";
 import { applyInThread } from "../app/thread.ts";
 import { OutboxError } from "../core/errors.ts";
 import { narrowedTo } from "../core/filters.ts";

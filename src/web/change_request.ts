@@ -1,16 +1,16 @@
 /** Validates the dashboard's request for a change, and writes the equivalent command. */
 import * as v from "valibot";
 import type { Context } from "../app/context.ts";
-import type { Source } from "../app/databases.ts";
-import { parseFilter } from "../app/filters.ts";
+import type { Source } from "../app/database/databases.ts";
+import { parseFilter } from "../app/messages/filters.ts";
 import {
   checkSelection,
   missingScope,
   parseChange,
   parseHoldDuration,
   parseScope,
-} from "../app/operation_input.ts";
-import type { Operation } from "../app/operations.ts";
+} from "../app/operator/operation_input.ts";
+import type { Operation } from "../app/operator/operations.ts";
 import type { MessageRef } from "../core/dispatch.ts";
 import { OutboxError } from "../core/errors.ts";
 import { FILTER_LIST, isRepeatable } from "../core/filters.ts";

@@ -1,10 +1,10 @@
 /** Tells open pages when to ask again. While no page listens, no database is open. */
 import type { Context } from "../app/context.ts";
-import type { Source } from "../app/databases.ts";
-import { inDatabase } from "../app/open.ts";
-import { knownSources } from "../app/status.ts";
-import { createInspector } from "../app/surroundings.ts";
-import { wakeups } from "../app/watch.ts";
+import type { Source } from "../app/database/databases.ts";
+import { inDatabase } from "../app/database/open.ts";
+import { knownSources } from "../app/status/status.ts";
+import { createInspector } from "../app/status/surroundings.ts";
+import { wakeups } from "../app/messages/watch.ts";
 import { isConnectionUrl } from "../core/text.ts";
 import { Refusal } from "./access.ts";
 

@@ -1,7 +1,7 @@
 /** Serves `/metrics` and `/healthz` for a runner. */
 import type { Context } from "../app/context.ts";
 import { createScraper } from "../app/thread.ts";
-import type { Worker } from "../app/worker.ts";
+import type { Worker } from "../app/delivery/worker.ts";
 import { isLoopback, SAFE_HEADERS } from "./access.ts";
 import { listen, type TcpEndpoint } from "./listen.ts";
 

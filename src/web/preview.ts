@@ -1,7 +1,12 @@
 /** Puts into words what a change would do in all its sources. */
-import { earlyText, refusalLines, refusalOf, resumedParts } from "../app/operation_text.ts";
-import type { Operation } from "../app/operations.ts";
-import type { Effect } from "../app/preview.ts";
+import {
+  earlyText,
+  refusalLines,
+  refusalOf,
+  resumedParts,
+} from "../app/operator/operation_text.ts";
+import type { Operation } from "../app/operator/operations.ts";
+import type { Effect } from "../app/operator/preview.ts";
 import { shortDuration } from "../core/duration.ts";
 import { OutboxError } from "../core/errors.ts";
 import { count } from "../core/format.ts";

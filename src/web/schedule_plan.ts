@@ -1,8 +1,8 @@
 /** "Run now" for a schedule: what its dialog shows, and the change that follows. */
 import type { Context } from "../app/context.ts";
-import { enqueueWarnings } from "../app/enqueue.ts";
-import { findSchedule, type FoundSchedule, runSchedule } from "../app/schedule_run.ts";
-import { createInspector } from "../app/surroundings.ts";
+import { enqueueWarnings } from "../app/enqueue/enqueue.ts";
+import { findSchedule, type FoundSchedule, runSchedule } from "../app/schedules/schedule_run.ts";
+import { createInspector } from "../app/status/surroundings.ts";
 import { OutboxError } from "../core/errors.ts";
 import { commandIn, refOf } from "../core/ref.ts";
 import { capitalized, copyable, escapeControls } from "../core/text.ts";

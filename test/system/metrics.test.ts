@@ -3,7 +3,7 @@
  * promtool.
  */
 import { expect, test } from "bun:test";
-import { prometheus } from "../../src/app/prometheus.ts";
+import { prometheus } from "../../src/app/status/prometheus.ts";
 import { startListening } from "../cli/listening.ts";
 import { Workstation, sh } from "../cli/running.ts";
 

@@ -6,7 +6,9 @@ import type { Explainable, Situation } from "../diagnostics/waiting_cause.js";
 import type { Status } from "../core/lifecycle.js";
 /** A message as lists show it: without payload and tokens. */
 export type Listed = Omit<Dispatch, "payload" | "ack_token" | "lock_token" | "traceparent">;
-/** A filter. A store refuses `search`, which `app/search.ts` matches against the content. */
+/**
+ * A filter. A store refuses `search`, which `app/messages/search.ts` matches against the content.
+ */
 export interface Selection extends FilterFields {
     /** Leaves out messages whose latest reason ends in one of these words. */
     readonly exceptReason?: readonly string[];

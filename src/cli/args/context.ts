@@ -1,6 +1,6 @@
 /** Turns the flags that all commands share into the context of an operation. */
 import type { Context } from "../../app/context.ts";
-import { givenDatabase } from "../../app/databases.ts";
+import { givenDatabase } from "../../app/database/databases.ts";
 import { parseConnectionUrl, resolveFiles } from "../../core/connection_url.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { isConnectionUrl, splitPassword } from "../../core/text.ts";

@@ -1,7 +1,7 @@
 /** Turns the guesses about a wrong filter into commands that keep the rest of the command line. */
-import { type Guess, UnknownValue } from "../../app/filter_guesses.ts";
-import { parseFilter } from "../../app/filters.ts";
-import { checkSelection } from "../../app/operation_input.ts";
+import { type Guess, UnknownValue } from "../../app/messages/filter_guesses.ts";
+import { parseFilter } from "../../app/messages/filters.ts";
+import { checkSelection } from "../../app/operator/operation_input.ts";
 import { OutboxError } from "../../core/errors.ts";
 import type { Parameter } from "../../core/filters.ts";
 import { shortened } from "../../core/format.ts";

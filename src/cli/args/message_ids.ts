@@ -1,5 +1,5 @@
 /** Runs a command on the messages whose IDs are on the command line. */
-import { type MessageId, resolveIds } from "../../app/message_ids.ts";
+import { type MessageId, resolveIds } from "../../app/messages/message_ids.ts";
 import { errorText } from "../../core/format.ts";
 import { exitCode, OK } from "../exit.ts";
 import type { Io } from "../terminal/io.ts";

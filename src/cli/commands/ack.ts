@@ -3,9 +3,9 @@
  * (docs/internals/decisions.md#acknowledgement).
  */
 import { defineCommand } from "citty";
-import { namedDatabase } from "../../app/databases.ts";
-import { findDatabase } from "../../app/inbox.ts";
-import { inDatabase } from "../../app/open.ts";
+import { namedDatabase } from "../../app/database/databases.ts";
+import { findDatabase } from "../../app/receive/inbox.ts";
+import { inDatabase } from "../../app/database/open.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { jsonLine } from "../../core/format.ts";
 import { readRef } from "../../core/ref.ts";

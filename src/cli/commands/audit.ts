@@ -1,12 +1,12 @@
 /** `outbox audit`: lists what operators and retention have changed. */
 import { defineCommand } from "citty";
-import { type AuditLine, listAudit } from "../../app/audit.ts";
-import { sourceOfId, sourcesToLookAt } from "../../app/databases.ts";
-import { parseFilter } from "../../app/filters.ts";
-import { copiesOf } from "../../app/message_ids.ts";
-import type { OpenSource } from "../../app/open.ts";
-import { lenientSettings } from "../../app/settings.ts";
-import { personOf } from "../../app/surroundings.ts";
+import { type AuditLine, listAudit } from "../../app/operator/audit.ts";
+import { sourceOfId, sourcesToLookAt } from "../../app/database/databases.ts";
+import { parseFilter } from "../../app/messages/filters.ts";
+import { copiesOf } from "../../app/messages/message_ids.ts";
+import type { OpenSource } from "../../app/database/open.ts";
+import { lenientSettings } from "../../app/database/settings.ts";
+import { personOf } from "../../app/status/surroundings.ts";
 import type { MessageRef } from "../../core/dispatch.ts";
 import { jsonLine } from "../../core/format.ts";
 import { formatTime } from "../../core/time.ts";

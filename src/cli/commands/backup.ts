@@ -1,6 +1,6 @@
 /** `outbox backup FILE`: copies a database that is in use, and prints how to restore the copy. */
 import { defineCommand } from "citty";
-import { backUpDatabase } from "../../app/maintenance.ts";
+import { backUpDatabase } from "../../app/database/maintenance.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { jsonLine } from "../../core/format.ts";
 import { escapeControls } from "../../core/text.ts";

@@ -1,9 +1,9 @@
 /** `outbox config check|show|edit|path|schema`: checks, prints and edits the settings. */
 import { defineCommand } from "citty";
 import { basename } from "node:path";
-import { editSettings } from "../../app/edit_settings.ts";
-import { warnOfInvalidSettings, warnOfIgnoredFiles } from "../../app/settings.ts";
-import { checkSettings, listSettings } from "../../app/settings_file.ts";
+import { editSettings } from "../../app/setup/edit_settings.ts";
+import { warnOfInvalidSettings, warnOfIgnoredFiles } from "../../app/database/settings.ts";
+import { checkSettings, listSettings } from "../../app/setup/settings_file.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { jsonLine } from "../../core/format.ts";
 import { escapeControls, quoted } from "../../core/text.ts";

@@ -3,12 +3,12 @@
  * Without a scope, it lists the holds.
  */
 import { defineCommand } from "citty";
-import { currentHolds, hasScope, isCovered, requireFuture } from "../../app/holds.ts";
-import { withDatabase } from "../../app/settings.ts";
-import { missingScope, parseHoldDuration } from "../../app/operation_input.ts";
-import { heldText, scopeText } from "../../app/operation_text.ts";
-import { apply } from "../../app/operations.ts";
-import { personOf } from "../../app/surroundings.ts";
+import { currentHolds, hasScope, isCovered, requireFuture } from "../../app/operator/holds.ts";
+import { withDatabase } from "../../app/database/settings.ts";
+import { missingScope, parseHoldDuration } from "../../app/operator/operation_input.ts";
+import { heldText, scopeText } from "../../app/operator/operation_text.ts";
+import { apply } from "../../app/operator/operations.ts";
+import { personOf } from "../../app/status/surroundings.ts";
 import { count, jsonLine, relative, shortened } from "../../core/format.ts";
 import { commandIn } from "../../core/ref.ts";
 import { nearest } from "../../core/text.ts";

@@ -3,7 +3,7 @@
  * recorded for this message and consumer.
  */
 import { defineCommand } from "citty";
-import { beginWork, type NamedMessage, type Work } from "../../app/inbox.ts";
+import { beginWork, type NamedMessage, type Work } from "../../app/receive/inbox.ts";
 import { notUtf8 } from "../../app/values.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { errorText } from "../../core/format.ts";

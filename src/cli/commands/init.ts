@@ -1,6 +1,6 @@
 /** `outbox init [FILE]`: writes a first settings file. It works without changes. */
 import { defineCommand } from "citty";
-import { createSettings } from "../../app/settings_file.ts";
+import { createSettings } from "../../app/setup/settings_file.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { jsonLine } from "../../core/format.ts";
 import { escapeControls, quoted } from "../../core/text.ts";
@@ -70,7 +70,7 @@ async function run(args: Args, io: Io): Promise<number> {
 }
 
 async function initTmux(args: Args, io: Io): Promise<number> {
-  const { setUpTmux } = await import("../../app/tmux_setup.ts");
+  const { setUpTmux } = await import("../../app/setup/tmux_setup.ts");
   const setup = await setUpTmux(contextOf(args, io), args.words[0], args.on("add"));
   const [file, script] = [escapeControls(setup.file), escapeControls(setup.script)];
   if (args.on("json")) io.out(jsonLine(setup));

@@ -1,9 +1,9 @@
 /** `outbox ls`: lists or exports messages, without their tokens. */
 import { defineCommand } from "citty";
-import { notFoundText } from "../../app/audit.ts";
-import { sourceOfId, sourcesToLookAt } from "../../app/databases.ts";
-import { exportMessages } from "../../app/export.ts";
-import { parseFilter } from "../../app/filters.ts";
+import { notFoundText } from "../../app/operator/audit.ts";
+import { sourceOfId, sourcesToLookAt } from "../../app/database/databases.ts";
+import { exportMessages } from "../../app/messages/export.ts";
+import { parseFilter } from "../../app/messages/filters.ts";
 import {
   getBacklog,
   type Listing,
@@ -12,9 +12,9 @@ import {
   type ListSource,
   sourcesOfIds,
   streamMessages,
-} from "../../app/messages.ts";
-import { lenientSettings } from "../../app/settings.ts";
-import { type Inspector, createInspector } from "../../app/surroundings.ts";
+} from "../../app/messages/messages.ts";
+import { lenientSettings } from "../../app/database/settings.ts";
+import { type Inspector, createInspector } from "../../app/status/surroundings.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { jsonLine } from "../../core/format.ts";
 import { readRef } from "../../core/ref.ts";

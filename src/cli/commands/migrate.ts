@@ -5,7 +5,7 @@ import {
   migrateDatabase,
   type MigrateOptions,
   pendingSql,
-} from "../../app/maintenance.ts";
+} from "../../app/database/maintenance.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { jsonLine } from "../../core/format.ts";
 import { escapeControls } from "../../core/text.ts";

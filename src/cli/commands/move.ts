@@ -3,18 +3,23 @@
  * is killed.
  */
 import { defineCommand } from "citty";
-import { type Database, databaseOf, type Source, sourceNamed } from "../../app/databases.ts";
-import { parseFilter, selectionIn } from "../../app/filters.ts";
-import { holdsLostByMove } from "../../app/holds.ts";
-import type { MessageId } from "../../app/message_ids.ts";
-import { moveMessages } from "../../app/move.ts";
-import { clockAheadS } from "../../app/database_clock.ts";
-import { openOptions, withStore } from "../../app/open.ts";
-import { checkSelection } from "../../app/operation_input.ts";
-import { scopeText } from "../../app/operation_text.ts";
-import { SHORT_BUSY_MS } from "../../app/operations.ts";
-import { allMatches } from "../../app/search.ts";
-import { lenientSettings } from "../../app/settings.ts";
+import {
+  type Database,
+  databaseOf,
+  type Source,
+  sourceNamed,
+} from "../../app/database/databases.ts";
+import { parseFilter, selectionIn } from "../../app/messages/filters.ts";
+import { holdsLostByMove } from "../../app/operator/holds.ts";
+import type { MessageId } from "../../app/messages/message_ids.ts";
+import { moveMessages } from "../../app/operator/move.ts";
+import { clockAheadS } from "../../app/database/database_clock.ts";
+import { openOptions, withStore } from "../../app/database/open.ts";
+import { checkSelection } from "../../app/operator/operation_input.ts";
+import { scopeText } from "../../app/operator/operation_text.ts";
+import { SHORT_BUSY_MS } from "../../app/operator/operations.ts";
+import { allMatches } from "../../app/messages/search.ts";
+import { lenientSettings } from "../../app/database/settings.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { count, jsonLine } from "../../core/format.ts";
 import { type Naming, refOf } from "../../core/ref.ts";

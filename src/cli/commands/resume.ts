@@ -3,11 +3,11 @@
  * destination that kept failing.
  */
 import { defineCommand } from "citty";
-import { hasScope } from "../../app/holds.ts";
-import { withDatabase } from "../../app/settings.ts";
-import { missingScope } from "../../app/operation_input.ts";
-import { notHeldText, resumedParts, scopeText } from "../../app/operation_text.ts";
-import { apply } from "../../app/operations.ts";
+import { hasScope } from "../../app/operator/holds.ts";
+import { withDatabase } from "../../app/database/settings.ts";
+import { missingScope } from "../../app/operator/operation_input.ts";
+import { notHeldText, resumedParts, scopeText } from "../../app/operator/operation_text.ts";
+import { apply } from "../../app/operator/operations.ts";
 import { jsonLine } from "../../core/format.ts";
 import type { Args } from "../args/args.ts";
 import { contextOf } from "../args/context.ts";

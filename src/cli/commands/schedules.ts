@@ -1,10 +1,10 @@
 /** `outbox schedules`: lists the recurring messages, or enqueues one of them now. */
 import { defineCommand } from "citty";
-import { sourcesToLookAt } from "../../app/databases.ts";
-import { openSources } from "../../app/open.ts";
-import { findSchedule, runSchedule } from "../../app/schedule_run.ts";
-import { scheduleStates } from "../../app/schedules.ts";
-import { lenientSettings } from "../../app/settings.ts";
+import { sourcesToLookAt } from "../../app/database/databases.ts";
+import { openSources } from "../../app/database/open.ts";
+import { findSchedule, runSchedule } from "../../app/schedules/schedule_run.ts";
+import { scheduleStates } from "../../app/schedules/schedules.ts";
+import { lenientSettings } from "../../app/database/settings.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { errorText, jsonLine } from "../../core/format.ts";
 import { whenText } from "../../diagnostics/causes.ts";

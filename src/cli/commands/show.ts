@@ -3,11 +3,11 @@
  * details that there is room for.
  */
 import { defineCommand } from "citty";
-import { notFoundText } from "../../app/audit.ts";
-import { explainMessage } from "../../app/message_details.ts";
-import { findMessage, type MessageId } from "../../app/message_ids.ts";
-import { createInspector } from "../../app/surroundings.ts";
-import { waitForMessages, type WaitOptions } from "../../app/watch.ts";
+import { notFoundText } from "../../app/operator/audit.ts";
+import { explainMessage } from "../../app/messages/message_details.ts";
+import { findMessage, type MessageId } from "../../app/messages/message_ids.ts";
+import { createInspector } from "../../app/status/surroundings.ts";
+import { waitForMessages, type WaitOptions } from "../../app/messages/watch.ts";
 import { rawBody } from "../../core/envelope.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { jsonLine, jsonText, shortened } from "../../core/format.ts";

@@ -3,8 +3,8 @@
  * result.
  */
 import { defineCommand } from "citty";
-import { strictSettings } from "../../app/settings.ts";
-import { testDelivery } from "../../app/test_delivery.ts";
+import { strictSettings } from "../../app/database/settings.ts";
+import { testDelivery } from "../../app/setup/test_delivery.ts";
 import { notUtf8 } from "../../app/values.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { jsonLine } from "../../core/format.ts";

@@ -1,6 +1,6 @@
 /** `outbox wake PANE`: types the text on stdin into the agent in a tmux pane, and submits it. */
 import { defineCommand } from "citty";
-import { wake } from "../../app/wake.ts";
+import { wake } from "../../app/receive/wake.ts";
 import { type ErrorKind, OutboxError } from "../../core/errors.ts";
 import { escapeControls } from "../../core/text.ts";
 import { formatTime } from "../../core/time.ts";

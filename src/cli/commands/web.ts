@@ -2,8 +2,12 @@
 import { defineCommand } from "citty";
 import { resolve } from "node:path";
 import type { Context } from "../../app/context.ts";
-import { sourcesOf } from "../../app/databases.ts";
-import { isDatabaseKnown, readAndWarn, warnOfInvalidSettings } from "../../app/settings.ts";
+import { sourcesOf } from "../../app/database/databases.ts";
+import {
+  isDatabaseKnown,
+  readAndWarn,
+  warnOfInvalidSettings,
+} from "../../app/database/settings.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { shortened } from "../../core/format.ts";
 import { escapeControls } from "../../core/text.ts";

@@ -1,6 +1,6 @@
 /** Checks a corrected command line without running it, so that a hint offers only what works. */
-import { parseFilter } from "../../app/filters.ts";
-import { checkSelection } from "../../app/operation_input.ts";
+import { parseFilter } from "../../app/messages/filters.ts";
+import { checkSelection } from "../../app/operator/operation_input.ts";
 import { naming, readTime } from "../../app/values.ts";
 import { parseDuration } from "../../core/duration.ts";
 import { OutboxError } from "../../core/errors.ts";

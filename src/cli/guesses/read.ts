@@ -2,7 +2,7 @@
  * Finds the command and the flags that a wrong command line meant. Only their names are replaced:
  * no argument is added, dropped or moved to a flag.
  */
-import { exactGuesses } from "../../app/filter_guesses.ts";
+import { exactGuesses } from "../../app/messages/filter_guesses.ts";
 import { readRef } from "../../core/ref.ts";
 import { nearest } from "../../core/text.ts";
 import type { Command, Flag } from "../args/command.ts";

@@ -1,12 +1,12 @@
 /** Runs `retry`, `cancel` or `purge`, and prints what was changed and what was refused. */
-import { changeDatabase } from "../../app/bulk_change.ts";
+import { changeDatabase } from "../../app/operator/bulk_change.ts";
 import type { Context } from "../../app/context.ts";
-import { databaseOf, type Source, sourcesToLookAt } from "../../app/databases.ts";
-import { exactGuesses } from "../../app/filter_guesses.ts";
-import { parseFilter } from "../../app/filters.ts";
-import type { MessageId } from "../../app/message_ids.ts";
-import { blockerNotes } from "../../app/blockers.ts";
-import { checkSelection, parseChange } from "../../app/operation_input.ts";
+import { databaseOf, type Source, sourcesToLookAt } from "../../app/database/databases.ts";
+import { exactGuesses } from "../../app/messages/filter_guesses.ts";
+import { parseFilter } from "../../app/messages/filters.ts";
+import type { MessageId } from "../../app/messages/message_ids.ts";
+import { blockerNotes } from "../../app/operator/blockers.ts";
+import { checkSelection, parseChange } from "../../app/operator/operation_input.ts";
 import {
   changedText,
   failingNote,
@@ -17,7 +17,7 @@ import {
   type Totals,
   totalsOf,
   WRONG_STATUS,
-} from "../../app/operation_text.ts";
+} from "../../app/operator/operation_text.ts";
 import {
   type ApplyOptions,
   applyToEach,
@@ -26,9 +26,9 @@ import {
   isRetryNow,
   type MessageChange,
   NO_CHANGES,
-} from "../../app/operations.ts";
-import { lenientSettings } from "../../app/settings.ts";
-import { createInspector } from "../../app/surroundings.ts";
+} from "../../app/operator/operations.ts";
+import { lenientSettings } from "../../app/database/settings.ts";
+import { createInspector } from "../../app/status/surroundings.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { narrowedTo, type Parameter } from "../../core/filters.ts";
 import { count, jsonLine, shortened } from "../../core/format.ts";

@@ -18,8 +18,8 @@ import { type Column, table } from "./text_table.ts";
 import { jsonLine } from "../../core/format.ts";
 import { warn } from "../terminal/output.ts";
 import type { Context } from "../../app/context.ts";
-import { sourcesOf } from "../../app/databases.ts";
-import { dryRun } from "../../app/dry_run.ts";
+import { sourcesOf } from "../../app/database/databases.ts";
+import { dryRun } from "../../app/delivery/dry_run.ts";
 
 /** The message of a schedule does not exist yet, so it has no ID. */
 type Move = DryMove | ReturnType<typeof enqueueOf>;

@@ -2,7 +2,7 @@
  * Prints a note if `enqueue` gets a duplicate of a message that has ended. Nothing is stored or
  * sent then, and the user would not notice.
  */
-import type { Submitted } from "../../app/enqueue.ts";
+import type { Submitted } from "../../app/enqueue/enqueue.ts";
 import { formatDuration, shortDuration } from "../../core/duration.ts";
 import { count } from "../../core/format.ts";
 import { shortReason } from "../../core/lifecycle.ts";

@@ -3,9 +3,13 @@
  * no command, or there never was a runner.
  */
 import type { Context } from "../../app/context.ts";
-import { databaseOf } from "../../app/databases.ts";
-import { inDatabase } from "../../app/open.ts";
-import { inspectSource, createInspector, type Surroundings } from "../../app/surroundings.ts";
+import { databaseOf } from "../../app/database/databases.ts";
+import { inDatabase } from "../../app/database/open.ts";
+import {
+  inspectSource,
+  createInspector,
+  type Surroundings,
+} from "../../app/status/surroundings.ts";
 import type { Answer } from "../../core/dispatch.ts";
 import { refOf } from "../../core/ref.ts";
 import { noRunner } from "../../diagnostics/causes.ts";

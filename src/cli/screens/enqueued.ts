@@ -1,6 +1,6 @@
 /** Prints the result of `enqueue` and `revive`: IDs, warnings and hints. */
-import { databaseOf } from "../../app/databases.ts";
-import { enqueueWarnings, type Submitted } from "../../app/enqueue.ts";
+import { databaseOf } from "../../app/database/databases.ts";
+import { enqueueWarnings, type Submitted } from "../../app/enqueue/enqueue.ts";
 import type { Answer } from "../../core/dispatch.ts";
 import { duplicateWarnings, type CheckedRequest } from "../../core/request.ts";
 import { OutboxError } from "../../core/errors.ts";

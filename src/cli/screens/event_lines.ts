@@ -11,7 +11,7 @@ import { shortReason } from "../../core/lifecycle.ts";
 import { commandFor, commandIn, type Naming, refOf } from "../../core/ref.ts";
 import type { Event } from "../../runner/events.ts";
 import { PAUSED_BY_FAULT } from "../../runner/plan.ts";
-import { namingByPath, type Source } from "../../app/databases.ts";
+import { namingByPath, type Source } from "../../app/database/databases.ts";
 import { count, shortened } from "../../core/format.ts";
 import { NO_TEMPLATE } from "../../transport/command/command.ts";
 import type { Io } from "../terminal/io.ts";

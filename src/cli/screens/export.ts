@@ -1,5 +1,5 @@
 /** Prints the lines of `ls --export`, and says on stderr what `enqueue` will do with them. */
-import type { Exported } from "../../app/export.ts";
+import type { Exported } from "../../app/messages/export.ts";
 import { count, jsonText } from "../../core/format.ts";
 import { BATCH_LIMIT } from "../args/batch.ts";
 import type { Io } from "../terminal/io.ts";

@@ -1,9 +1,9 @@
 /** Converts between flags and the scope of a hold, and reports holds in other sources. */
 import type { Context } from "../../app/context.ts";
-import { type Source, sourcesToLookAt } from "../../app/databases.ts";
-import { currentHolds, isEverything } from "../../app/holds.ts";
-import { openOptions, withStore } from "../../app/open.ts";
-import { parseScope } from "../../app/operation_input.ts";
+import { type Source, sourcesToLookAt } from "../../app/database/databases.ts";
+import { currentHolds, isEverything } from "../../app/operator/holds.ts";
+import { openOptions, withStore } from "../../app/database/open.ts";
+import { parseScope } from "../../app/operator/operation_input.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { commandIn, type Naming } from "../../core/ref.ts";
 import { flagsOf, type Note } from "../../diagnostics/fixes.ts";

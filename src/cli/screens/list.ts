@@ -2,7 +2,7 @@
  * Formats the table of `ls`. Destination, kind and text are cut to fit a terminal. The reason for a
  * status is not: where it would crowd them out, it goes below its row, like the last error.
  */
-import type { ExplainedListing, ListOptions } from "../../app/messages.ts";
+import type { ExplainedListing, ListOptions } from "../../app/messages/messages.ts";
 import { errorLine } from "../../core/error_line.ts";
 import { refOf } from "../../core/ref.ts";
 import { escapeControls } from "../../core/text.ts";

@@ -2,8 +2,8 @@
  * Prints the notes below the table of `ls` on a terminal: how many messages are not in it, and what
  * to do.
  */
-import type { Backlog } from "../../app/messages.ts";
-import type { OpenSource } from "../../app/open.ts";
+import type { Backlog } from "../../app/messages/messages.ts";
+import type { OpenSource } from "../../app/database/open.ts";
 import { nearest } from "../../core/text.ts";
 import { whenText } from "../../diagnostics/causes.ts";
 import { flagsOf, inShell, type Fix, sourceFlags } from "../../diagnostics/fixes.ts";

@@ -2,7 +2,7 @@
  * Formats a message for a terminal: first its explanation, then as many details as there is room
  * for. The last lines name what was left out.
  */
-import { linksOf } from "../../app/message_details.ts";
+import { linksOf } from "../../app/messages/message_details.ts";
 import { shortDuration } from "../../core/duration.ts";
 import { rawBody } from "../../core/envelope.ts";
 import { findError } from "../../core/error_line.ts";

@@ -3,8 +3,8 @@
  * with its output, the history and the audit. That includes the token, which belongs to the user
  * (docs/internals/decisions.md#acknowledgement). A terminal gets `message.ts` instead.
  */
-import { envelopeLines, fieldsOf } from "../../app/message_details.ts";
-import { personOf } from "../../app/surroundings.ts";
+import { envelopeLines, fieldsOf } from "../../app/messages/message_details.ts";
+import { personOf } from "../../app/status/surroundings.ts";
 import type { Zone } from "../../core/clock.ts";
 import type { AdminEvent, Transition } from "../../core/dispatch.ts";
 import { shortDuration } from "../../core/duration.ts";

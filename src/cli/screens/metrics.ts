@@ -7,9 +7,9 @@ import {
   exceededLimits,
   runnerBySource,
   type SourceMetrics,
-} from "../../app/metrics.ts";
-import { prometheus } from "../../app/prometheus.ts";
-import type { StatusReport, SourceStatus } from "../../app/status.ts";
+} from "../../app/status/metrics.ts";
+import { prometheus } from "../../app/status/prometheus.ts";
+import type { StatusReport, SourceStatus } from "../../app/status/status.ts";
 import { shownDestination } from "../../core/destination.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { errorText, jsonLine } from "../../core/format.ts";

@@ -11,7 +11,7 @@ import { escapeControls } from "../../core/text.ts";
 import { waiting } from "../../diagnostics/problems.ts";
 import type { Event } from "../../runner/events.ts";
 import type { Loaded } from "../../settings/settings.ts";
-import type { Backlog } from "../../app/backlog.ts";
+import type { Backlog } from "../../app/status/backlog.ts";
 import { type EventOf, type Line, lineFor, namingOf, type Sources } from "./event_lines.ts";
 import type { Io } from "../terminal/io.ts";
 import { cut } from "./text_table.ts";

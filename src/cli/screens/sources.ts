@@ -1,7 +1,7 @@
 /** Runs a command on the databases that can be opened, and reports the others. */
 import type { Context } from "../../app/context.ts";
-import type { Source } from "../../app/databases.ts";
-import { type OpenSource, openSources, errorIn } from "../../app/open.ts";
+import type { Source } from "../../app/database/databases.ts";
+import { type OpenSource, openSources, errorIn } from "../../app/database/open.ts";
 import type { OutboxError } from "../../core/errors.ts";
 import { quoted } from "../../core/text.ts";
 import { whyUnopened } from "../../diagnostics/database_problems.ts";

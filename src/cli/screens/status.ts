@@ -10,7 +10,7 @@ import {
   headlineOf,
   type SourceStatus,
   whoDelivers,
-} from "../../app/status.ts";
+} from "../../app/status/status.ts";
 import { count } from "../../core/format.ts";
 import { needsAttention } from "../../diagnostics/problems.ts";
 import type { Terminal } from "../terminal/io.ts";

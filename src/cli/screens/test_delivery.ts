@@ -1,5 +1,5 @@
 /** The output of `outbox test`: the command or request, and its result. */
-import type { TestCommand, TestResult } from "../../app/test_delivery.ts";
+import type { TestCommand, TestResult } from "../../app/setup/test_delivery.ts";
 import type { Outcome, Report } from "../../core/dispatch.ts";
 import { formatDuration, shortDuration } from "../../core/duration.ts";
 import { escapeControls } from "../../core/text.ts";

@@ -1,7 +1,7 @@
 /** `ls --watch`: redraws the list at each change, or prints each change as a line of JSON. */
-import { listMessages, type ListOptions, type ListSource } from "../../app/messages.ts";
-import type { Inspector } from "../../app/surroundings.ts";
-import { isTemporary, wakeups, watchMessages } from "../../app/watch.ts";
+import { listMessages, type ListOptions, type ListSource } from "../../app/messages/messages.ts";
+import type { Inspector } from "../../app/status/surroundings.ts";
+import { isTemporary, wakeups, watchMessages } from "../../app/messages/watch.ts";
 import { jsonLine } from "../../core/format.ts";
 import { escapeControls } from "../../core/text.ts";
 import type { Io } from "../terminal/io.ts";

@@ -1,6 +1,6 @@
 /** The holds and open circuit breakers that concern a list, each with the fix that ends it. */
-import { currentHolds } from "../../app/holds.ts";
-import type { Inspector } from "../../app/surroundings.ts";
+import { currentHolds } from "../../app/operator/holds.ts";
+import type { Inspector } from "../../app/status/surroundings.ts";
 import { capitalized } from "../../core/text.ts";
 import { heldBy, lasting } from "../../diagnostics/causes.ts";
 import { byFilter } from "../../diagnostics/fixes.ts";

@@ -1,7 +1,7 @@
 /** The table of destinations: what waits for each, and whether anything gets through. */
-import type { OpenSource } from "../../app/open.ts";
-import type { Content } from "../../app/status.ts";
-import { type Inspector, surroundingsOf } from "../../app/surroundings.ts";
+import type { OpenSource } from "../../app/database/open.ts";
+import type { Content } from "../../app/status/status.ts";
+import { type Inspector, surroundingsOf } from "../../app/status/surroundings.ts";
 import { shortDuration } from "../../core/duration.ts";
 import { shortReason } from "../../core/lifecycle.ts";
 import { escapeControls } from "../../core/text.ts";

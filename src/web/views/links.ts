@@ -1,8 +1,8 @@
 /** Finds the list behind a count. A count is a link only if that list has as many messages. */
-import type { Source } from "../../app/databases.ts";
-import { parseFilter, selectionIn } from "../../app/filters.ts";
-import type { OpenSource } from "../../app/open.ts";
-import type { Content } from "../../app/status.ts";
+import type { Source } from "../../app/database/databases.ts";
+import { parseFilter, selectionIn } from "../../app/messages/filters.ts";
+import type { OpenSource } from "../../app/database/open.ts";
+import type { Content } from "../../app/status/status.ts";
 import type { TimeReader } from "../../app/values.ts";
 import { refOf } from "../../core/ref.ts";
 import { MANY_FAILURES, type Problem, problemKey } from "../../diagnostics/problems.ts";

@@ -1,18 +1,18 @@
 /** The view of one message: what `show` prints, without the token. */
 import { shownSummary } from "../../core/stored_text.ts";
-import { multilineTexts } from "../../app/content.ts";
-import type { Source } from "../../app/databases.ts";
-import { envelopeLines, explainMessage, fieldsOf } from "../../app/message_details.ts";
-import { copiesOf, currentCopy } from "../../app/message_ids.ts";
-import type { OpenSource } from "../../app/open.ts";
+import { multilineTexts } from "../../app/messages/content.ts";
+import type { Source } from "../../app/database/databases.ts";
+import { envelopeLines, explainMessage, fieldsOf } from "../../app/messages/message_details.ts";
+import { copiesOf, currentCopy } from "../../app/messages/message_ids.ts";
+import type { OpenSource } from "../../app/database/open.ts";
 import {
   redactedPayload,
   withoutPasswords,
   withoutSecrets,
   withoutToken,
-} from "../../app/secrets.ts";
-import { knownSources } from "../../app/status.ts";
-import { type Inspector, createInspector } from "../../app/surroundings.ts";
+} from "../../app/messages/secrets.ts";
+import { knownSources } from "../../app/status/status.ts";
+import { type Inspector, createInspector } from "../../app/status/surroundings.ts";
 import { ALERT_KIND } from "../../core/alert.ts";
 import { rawBody } from "../../core/envelope.ts";
 import { errorLine } from "../../core/error_line.ts";

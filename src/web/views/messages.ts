@@ -1,10 +1,10 @@
 /** The list of messages: what `ls` prints, page by page, with counts. */
-import { namingByPath, type Source } from "../../app/databases.ts";
-import { type Filter, parseFilter, selectionIn } from "../../app/filters.ts";
-import type { Unopened } from "../../app/open.ts";
-import { type Matches, searchMessages, withPreviews } from "../../app/search.ts";
-import { knownSources, wrongSettings } from "../../app/status.ts";
-import { type Inspector, createInspector, surroundingsOf } from "../../app/surroundings.ts";
+import { namingByPath, type Source } from "../../app/database/databases.ts";
+import { type Filter, parseFilter, selectionIn } from "../../app/messages/filters.ts";
+import type { Unopened } from "../../app/database/open.ts";
+import { type Matches, searchMessages, withPreviews } from "../../app/messages/search.ts";
+import { knownSources, wrongSettings } from "../../app/status/status.ts";
+import { type Inspector, createInspector, surroundingsOf } from "../../app/status/surroundings.ts";
 import type { Clock } from "../../core/clock.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { pendingFlagIn, setsFilter } from "../../core/filters.ts";

@@ -1,5 +1,5 @@
 /** Lays what happened in all sources on one time axis. */
-import { type Content, sumOf, totalsOf } from "../../app/status.ts";
+import { type Content, sumOf, totalsOf } from "../../app/status/status.ts";
 import { COARSE_S, MINUTE_S, samplesOf } from "../../store/samples.ts";
 import type { Arrivals, Shift } from "../../store/search/search.ts";
 import type { Bucket, Metrics, Range } from "../shapes.ts";

@@ -1,5 +1,5 @@
 /** The first view: what `status` prints, with metrics by time and by destination. */
-import { shownError } from "../../app/secrets.ts";
+import { shownError } from "../../app/messages/secrets.ts";
 import {
   type Content,
   deadByReason,
@@ -8,8 +8,8 @@ import {
   getStatus,
   headlineOf,
   whoDelivers,
-} from "../../app/status.ts";
-import { createInspector } from "../../app/surroundings.ts";
+} from "../../app/status/status.ts";
+import { createInspector } from "../../app/status/surroundings.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { shortened } from "../../core/format.ts";
 import { escapeControls } from "../../core/text.ts";

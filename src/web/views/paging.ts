@@ -1,6 +1,6 @@
 /** Cuts the lists of several sources into pages, in the order of `ls`. */
-import type { Source } from "../../app/databases.ts";
-import { type Listing, mergeLists } from "../../app/messages.ts";
+import type { Source } from "../../app/database/databases.ts";
+import { type Listing, mergeLists } from "../../app/messages/messages.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { shortened } from "../../core/format.ts";
 import { readRef, refOf } from "../../core/ref.ts";

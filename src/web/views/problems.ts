@@ -1,7 +1,7 @@
 /** Gives the problems of `status` what a page has and a terminal lacks: links and buttons. */
-import type { Source } from "../../app/databases.ts";
-import { shownError } from "../../app/secrets.ts";
-import type { Content, StatusReport } from "../../app/status.ts";
+import type { Source } from "../../app/database/databases.ts";
+import { shownError } from "../../app/messages/secrets.ts";
+import type { Content, StatusReport } from "../../app/status/status.ts";
 import { copyable, escapeControls } from "../../core/text.ts";
 import { byFilter, type Fix } from "../../diagnostics/fixes.ts";
 import { type Problem, problemKey } from "../../diagnostics/problems.ts";

@@ -3,10 +3,10 @@
  * follows changed settings and replaced files, and nothing stays open between two views.
  */
 import type { Context } from "../../app/context.ts";
-import type { Source } from "../../app/databases.ts";
-import { clockAheadS } from "../../app/database_clock.ts";
-import { openOptions, type OpenSource, type Unopened, withStore } from "../../app/open.ts";
-import { unmounted } from "../../app/status.ts";
+import type { Source } from "../../app/database/databases.ts";
+import { clockAheadS } from "../../app/database/database_clock.ts";
+import { openOptions, type OpenSource, type Unopened, withStore } from "../../app/database/open.ts";
+import { unmounted } from "../../app/status/status.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { isConnectionUrl } from "../../core/text.ts";
 import type { Frame } from "../shapes.ts";

@@ -1,6 +1,6 @@
 /** One message as a line of a list. */
-import type { OpenSource } from "../../app/open.ts";
-import { shownError } from "../../app/secrets.ts";
+import type { OpenSource } from "../../app/database/open.ts";
+import { shownError } from "../../app/messages/secrets.ts";
 import { refOf } from "../../core/ref.ts";
 import { escapeControls } from "../../core/text.ts";
 import type { Summary } from "../../diagnostics/explain.ts";

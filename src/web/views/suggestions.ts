@@ -2,8 +2,8 @@
  * Finds the text of a search in destinations, kinds and errors. These matches are offered as links
  * and stay out of the list, so that `search` selects the same messages as in the CLI.
  */
-import type { OpenSource } from "../../app/open.ts";
-import { shownError } from "../../app/secrets.ts";
+import type { OpenSource } from "../../app/database/open.ts";
+import { shownError } from "../../app/messages/secrets.ts";
 import { refOf } from "../../core/ref.ts";
 import { escapeControls } from "../../core/text.ts";
 import type { Selection } from "../../store/view.ts";

@@ -1,6 +1,6 @@
 /** `outbox audit` says who changed what, even after the message is gone. */
 import { describe, expect, test } from "bun:test";
-import { personOf } from "../../../src/app/surroundings.ts";
+import { personOf } from "../../../src/app/status/surroundings.ts";
 import { ENGINES, Shop, suggested } from "../two_sources.ts";
 
 const ME = personOf(`uid ${process.getuid?.()}`);

@@ -1,6 +1,6 @@
 /** `ls --export` prints what `enqueue --batch -` reads, and `retry` suggests that pipe. */
 import { describe, expect, test } from "bun:test";
-import type { Exported } from "../../../src/app/export.ts";
+import type { Exported } from "../../../src/app/messages/export.ts";
 import { BATCH_LIMIT } from "../../../src/cli/args/batch.ts";
 import { printExport } from "../../../src/cli/screens/export.ts";
 import { REQUEST_FIELDS } from "../../../src/core/request.ts";

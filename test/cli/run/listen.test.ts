@@ -1,7 +1,7 @@
 /** `run --listen` and `web --host`. */
 import { expect, test } from "bun:test";
 import { mkdirSync } from "node:fs";
-import { HealthMonitor } from "../../../src/app/health.ts";
+import { HealthMonitor } from "../../../src/app/delivery/health.ts";
 import { parseListen } from "../../../src/cli/args/endpoint.ts";
 import { OutboxError } from "../../../src/core/errors.ts";
 import { checkSite } from "../../../src/web/access.ts";

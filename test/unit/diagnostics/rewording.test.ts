@@ -1,6 +1,6 @@
 /** Decisions follow fields, so they stay the same when the words around them change. */
 import { expect, test } from "bun:test";
-import { wrongSettings } from "../../../src/app/status.ts";
+import { wrongSettings } from "../../../src/app/status/status.ts";
 import { OutboxError } from "../../../src/core/errors.ts";
 import type { View } from "../../../src/diagnostics/causes.ts";
 import { inShell } from "../../../src/diagnostics/fixes.ts";

@@ -1,6 +1,6 @@
 /** The screens of `status` that would take a full disk, another user or a server to be seen. */
 import { expect, test } from "bun:test";
-import type { Content, StatusReport, SourceStatus } from "../../../../src/app/status.ts";
+import type { Content, StatusReport, SourceStatus } from "../../../../src/app/status/status.ts";
 import type { Terminal } from "../../../../src/cli/terminal/io.ts";
 import { statusScreen } from "../../../../src/cli/screens/status.ts";
 import {

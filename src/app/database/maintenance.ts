@@ -1,0 +1,187 @@
+/** Migrates and backs up a database, on either engine. */
+import { realpathSync } from "node:fs";
+import { basename, dirname } from "node:path";
+import { parseConnectionUrl, withoutSchema } from "../../core/connection_url.ts";
+import { OutboxError } from "../../core/errors.ts";
+import { commandIn } from "../../core/ref.ts";
+import { DEFAULT_LIMITS } from "../../core/request.ts";
+import { isConnectionUrl, quoted } from "../../core/text.ts";
+import { postgresClient } from "../../store/open.ts";
+import type { Right } from "../../store/postgres/grants.ts";
+import { backUp } from "../../store/sqlite/file/backup_file.ts";
+import { companionsOf } from "../../store/sqlite/file/site.ts";
+import { type FileState, fileState } from "../../store/sqlite/file/state.ts";
+import { installInto, migrate } from "../../store/sqlite/prepare.ts";
+import { SCHEMA_REVISION, SCHEMA_VERSION } from "../../store/sqlite/version.ts";
+import type { OpenOptions } from "../../store/options.ts";
+import { type Context, pathFrom } from "../context.ts";
+import { databaseOf } from "./databases.ts";
+import { openOptions } from "./open.ts";
+import { lenientSettings } from "./settings.ts";
+
+export interface Granted {
+  readonly role: string;
+  readonly right: Right;
+}
+
+export interface MigrateOptions {
+  /** Whether to add the schema to an application's own database. */
+  readonly install: boolean;
+  readonly granted?: Granted | undefined;
+  /** Without a right, all are revoked. */
+  readonly revoked?: { readonly role: string; readonly right: Right | undefined } | undefined;
+}
+
+interface MigrateResult {
+  readonly path: string;
+  readonly schema: number;
+  readonly revision: number;
+  /** 0 if the schema was installed. */
+  readonly previous_revision: number;
+  readonly repaired?: readonly string[];
+  /** The new limit in bytes, if it was raised. */
+  readonly max_body_bytes?: number;
+}
+
+/** Upgrades the schema. On PostgreSQL, also repairs it and changes the access of a role. */
+export async function migrateDatabase(
+  context: Context,
+  options: MigrateOptions,
+): Promise<MigrateResult> {
+  const { install, granted, revoked } = options;
+  const { settings } = await lenientSettings(context);
+  const database = databaseOf(context, settings);
+  const { path } = database;
+  const toOpen = openOptions(database, { ...context, inform: context.warn });
+  if (isConnectionUrl(path))
+    return migrateServer(context, toOpen, options, settings.limits.payload);
+  if (granted !== undefined || revoked !== undefined)
+    throw new OutboxError(
+      "usage",
+      `${granted ? "--grant" : "--revoke"} requires PostgreSQL, but ${path} is a SQLite database`,
+      "use --db postgres://USER@HOST/DATABASE",
+    );
+  // If the file cannot be read, the migration has the better error.
+  const before = await fileState(toOpen).catch((error: unknown): FileState => {
+    if (error instanceof OutboxError && error.kind === "busy") throw error;
+    return { revision: SCHEMA_REVISION };
+  });
+  const log = await (install ? installInto(toOpen, context.warn) : migrate(toOpen));
+  if (log === "in use") {
+    const again = commandIn("migrate", database.naming);
+    context.warn(
+      `${path} is not in WAL mode, so readers and writers block each other; ` +
+        `run ${again} again when it is not in use, or let outbox run fix it`,
+    );
+  }
+  const hasRegainedWal = before.isWal === false && (await fileState(toOpen)).isWal === true;
+  const repaired = [
+    ...(before.lacksParts === true ? ["missing parts"] : []),
+    ...(hasRegainedWal ? ["WAL mode"] : []),
+  ];
+  return {
+    path,
+    schema: SCHEMA_VERSION,
+    revision: SCHEMA_REVISION,
+    previous_revision: before.revision,
+    ...(repaired.length > 0 && { repaired }),
+  };
+}
+
+/** Building an index on a large table takes longer than any other statement may. */
+const MIGRATION_MS = 600_000;
+
+async function migrateServer(
+  context: Context,
+  options: OpenOptions,
+  { install, granted, revoked }: MigrateOptions,
+  payloadBytes: number,
+): Promise<MigrateResult> {
+  const { grant, revoke } = await import("../../store/postgres/grants.ts");
+  const server = await import("../../store/postgres/migrate.ts");
+  const client = await postgresClient({ ...options, lockTimeoutMs: MIGRATION_MS });
+  try {
+    const { version, revision, previous, repaired } = await server.migrate(
+      client,
+      install ? "install" : "refuse",
+    );
+    const isRaised =
+      payloadBytes > DEFAULT_LIMITS.payloadBytes &&
+      (await server.raiseBodyLimit(client, payloadBytes));
+    if (granted !== undefined) await grant(client, granted.role, granted.right);
+    if (revoked !== undefined && (await revoke(client, revoked.role, revoked.right)))
+      context.warn(
+        `role ${quoted(revoked.role)} still has access through another role, PUBLIC or superuser status`,
+      );
+    if (repaired.includes("privileges"))
+      context.warn(
+        "the outbox functions were open to every role; grant access again with outbox migrate --grant",
+      );
+    return {
+      path: options.path,
+      schema: version,
+      revision,
+      previous_revision: previous,
+      ...(repaired.length > 0 && { repaired }),
+      ...(isRaised && { max_body_bytes: payloadBytes }),
+    };
+  } finally {
+    await client.close();
+  }
+}
+
+/** Returns the SQL of the pending migrations. With `from`, the database is not opened. */
+export async function pendingSql(context: Context, from?: number): Promise<string> {
+  const { settings } = await lenientSettings(context);
+  const options = openOptions(databaseOf(context, settings), context);
+  if (!isConnectionUrl(options.path)) {
+    const { sqliteInstallSql } = await import("../../store/sqlite/install_sql.ts");
+    return sqliteInstallSql(from ?? (await fileState(options)).revision);
+  }
+  const { postgresInstallSql } = await import("../../store/postgres/install_sql.ts");
+  const { schema } = parseConnectionUrl(options.path);
+  if (from !== undefined) return postgresInstallSql(from, schema);
+  const { knownRevision } = await import("../../store/postgres/migrate.ts");
+  const client = await postgresClient(options);
+  try {
+    return postgresInstallSql(await knownRevision(client), schema);
+  } finally {
+    await client.close();
+  }
+}
+
+/** Copies a SQLite database that may be in use. `restore` has the commands that put it back. */
+export async function backUpDatabase(
+  context: Context,
+  target: string,
+): Promise<{ file: string; bytes: number; database: string; restore: readonly string[] }> {
+  const { settings } = await lenientSettings(context);
+  const database = databaseOf(context, settings);
+  const { path } = database;
+  const file = pathFrom(context, target);
+  if (isConnectionUrl(path)) {
+    const { schema } = parseConnectionUrl(path);
+    const flags = `--schema ${schema} --file ${quoted(target)} ${quoted(withoutSchema(path))}`;
+    throw new OutboxError("usage", "backup supports only SQLite", `use pg_dump ${flags}`);
+  }
+  const bytes = await backUp(openOptions(database, context), file);
+  const verify = commandIn("migrate", database.naming);
+  return { file, bytes, database: path, restore: restoring(path, file, verify) };
+}
+
+/**
+ * Returns the commands that restore a copy. They remove the files that SQLite keeps beside the old
+ * database, since these do not fit the copy. `-p` keeps the copy closed to other users.
+ * @param migrate the command that checks the copy and turns on its write-ahead log
+ */
+function restoring(path: string, copy: string, migrate: string): readonly string[] {
+  const real = realpathSync(path);
+  const name = quoted(basename(real));
+  const companions = companionsOf(basename(real)).map(quoted).join(" ");
+  return [
+    `cd ${quoted(dirname(real))}`,
+    `rm -f ${companions}`,
+    `cp -p ${quoted(copy)} ${name}`,
+    migrate,
+  ];
+}

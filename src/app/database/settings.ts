@@ -1,0 +1,147 @@
+/** Reads the settings for an operation, and decides whether a mistake in them stops it. */
+import type { OutboxError } from "../../core/errors.ts";
+import { errorText } from "../../core/format.ts";
+import type { Naming } from "../../core/ref.ts";
+import { escapeControls, quoted } from "../../core/text.ts";
+import type { KnownRunner } from "../../diagnostics/deliverer.ts";
+import { ignoredFiles, isVisible } from "../../settings/file.ts";
+import { readSettings } from "../../settings/load.ts";
+import type { Loaded, Origin, Problem, Reading } from "../../settings/settings.ts";
+import type { Store } from "../../store/store.ts";
+import type { Context } from "../context.ts";
+import { databaseOf, namedDatabase, sourceAt } from "./databases.ts";
+import { inDatabase, openOptions, withStore } from "./open.ts";
+
+/** Reads the settings, and warns if messages may be in another database than the user expects. */
+export async function readAndWarn(context: Context): Promise<Reading> {
+  const reading = await readSettings(context);
+  const { origin, wrong } = reading;
+  // A misnamed file beside the user's own is probably a spare copy: only `config check` names it.
+  if (origin !== "user" && wrong === null) warnOfIgnoredFiles(origin, context);
+  if (context.db === undefined)
+    for (const { message } of await strandedMessages(context, reading)) context.warn(message);
+  return reading;
+}
+
+export function warnOfIgnoredFiles(origin: Origin, context: Context): void {
+  for (const warning of ignoredFiles(origin, context.env)) context.warn(warning);
+}
+
+/**
+ * Reads the settings for a command that executes something from them. A mistake stops it, unless it
+ * only concerns some schedules.
+ * @throws OutboxError `settings`, `permission`
+ */
+export async function strictSettings(context: Context): Promise<Loaded> {
+  const { wrong, ...loaded } = await readAndWarn(context);
+  if (wrong !== null) throw wrong;
+  return loaded;
+}
+
+/**
+ * Reads the settings for every other command. A mistake causes a warning, and the default
+ * replaces the wrong value.
+ * @param ofIds the source in each ID; null for an ID without a source, or if there is no ID
+ * @throws OutboxError `settings`, `permission` if the mistake makes it unclear which database is
+ * meant
+ */
+export async function lenientSettings(
+  context: Context,
+  ofIds: readonly (string | null)[] = [null],
+): Promise<Reading> {
+  return tolerated(context, await readAndWarn(context), ofIds);
+}
+
+/** Like `lenientSettings`, but accepts weaker evidence, because a refusal loses the message. */
+export async function enqueueSettings(context: Context): Promise<Reading> {
+  const reading = await readAndWarn(context);
+  const rest =
+    reading.wrong && (await import("../../settings/salvage.ts")).salvage(context, reading);
+  if (rest === null) return tolerated(context, reading, [null]);
+  const knowsDatabase =
+    isDatabaseKnown(context, rest, null) ||
+    (!rest.namesDatabase && (await wasServed(rest, context)));
+  return tolerated(context, { ...rest, knowsDatabase }, [null]);
+}
+
+/** Whether the last runner of the default database had this settings file. */
+async function wasServed({ file, settings }: Reading, context: Context): Promise<boolean> {
+  const all = await peek(settings.database, context, (store) => store.runners());
+  const runners = [...(all?.running ?? []), all?.ended ?? [], all?.once?.latest ?? []].flat();
+  const lastAt = (it: KnownRunner): number => it.report?.at ?? it.since;
+  const [last] = runners.filter(({ kinds }) => !kinds).toSorted((a, b) => lastAt(b) - lastAt(a));
+  return last?.report?.file === file;
+}
+
+function tolerated(context: Context, reading: Reading, ofIds: readonly (string | null)[]): Reading {
+  if (reading.skipped) context.warn(errorText(reading.skipped.error));
+  if (reading.wrong === null) return reading;
+  if (!ofIds.every((ofId) => isDatabaseKnown(context, reading, ofId))) throw reading.wrong;
+  warnOfInvalidSettings(reading.wrong, context);
+  return reading;
+}
+
+/** Reports a mistake that does not stop this command. */
+export function warnOfInvalidSettings(wrong: OutboxError, context: Context): void {
+  context.warn(`${errorText(wrong)}; runners cannot start until this is fixed`);
+}
+
+/** Whether the database of the command is known, even if the settings are wrong. */
+export function isDatabaseKnown(
+  context: Context,
+  { settings, knowsDatabase, knowsSources }: Reading,
+  ofId: string | null,
+): boolean {
+  if (ofId === null && namedDatabase(context) !== null) return true;
+  const source = ofId ?? context.source ?? "default";
+  return source === "default" ? knowsDatabase : knowsSources || settings.sources.has(source);
+}
+
+/**
+ * Version 0.1 did not expand variables, so it stored messages in a file with the literal name.
+ * Returns a warning for each setting whose old file still has undelivered messages.
+ */
+export async function strandedMessages(
+  context: Context,
+  { databases, settings }: Reading,
+): Promise<readonly Pick<Problem, "path" | "message">[]> {
+  const warnings = [];
+  for (const { path, unexpandedPath: file } of databases) {
+    if (file === null || !isVisible(file) || sourceAt(settings, file) !== undefined) continue;
+    if (!(await hasUndelivered(file, context))) continue;
+    const message = `undelivered messages remain in a database with the unexpanded name; see outbox status --db ${quoted(escapeControls(file))}`;
+    warnings.push({ path, message });
+  }
+  return warnings;
+}
+
+async function hasUndelivered(path: string, context: Context): Promise<boolean> {
+  const selection = { status: ["pending", "delivering", "dead_letter"] } as const;
+  const page = { selection, limit: 1, oldestFirst: true, after: null };
+  return (await peek(path, context, (store) => store.list(page), 200))?.length === 1;
+}
+
+/** Reads a database file. Returns null if that fails, which must not hide the real work's result. */
+function peek<T>(
+  path: string,
+  context: Context,
+  read: (store: Store) => Promise<T>,
+  lockTimeoutMs = 5_000,
+): Promise<T | null> {
+  const usual = openOptions({ path, isDefault: false, password: null }, context);
+  const options = { ...usual, readOnly: true, allowSharedDir: true, lockTimeoutMs } as const;
+  return withStore(options, context, read).catch(() => null);
+}
+
+/**
+ * Opens the existing database of a command that reads or changes messages, and closes it after the
+ * work.
+ */
+export async function withDatabase<T>(
+  context: Context,
+  work: (store: Store, naming: Naming) => Promise<T>,
+): Promise<T> {
+  const { settings } = await lenientSettings(context);
+  const database = databaseOf(context, settings);
+  return inDatabase(database, context, (store) => work(store, database.naming));
+}

@@ -1,0 +1,149 @@
+/** Makes the plan of a runner from the settings. */
+import { ALERT_KIND } from "../../core/alert.ts";
+import type { Fallback } from "../../core/fallback.ts";
+import { type Schedule, scheduleIn, type Viewer } from "../../core/schedule.ts";
+import type { Policy } from "../../core/transition.ts";
+import { securityVariables } from "../../core/url_parameters.ts";
+import { tryStats } from "../../platform/files.ts";
+import { hostName } from "../../platform/host.ts";
+import { localZoneName } from "../../platform/zone.ts";
+import type { Plan, Route } from "../../runner/plan.ts";
+import { homeOf, namedFile, userFile } from "../../settings/file.ts";
+import {
+  backoffOf,
+  hasOwnTransport,
+  limitsFor,
+  type Loaded,
+  policyFor,
+  type RoutePolicy,
+  type Settings,
+} from "../../settings/settings.ts";
+import { CommandTransport } from "../../transport/command/command.ts";
+import { createSpawn } from "../../transport/command/spawn.ts";
+import { HttpTransport } from "../../transport/http/http.ts";
+import { type Context, type Host, pathFrom } from "../context.ts";
+import { identityOf, namedDatabase, sourceAt } from "../database/databases.ts";
+import { VERSION } from "../version.ts";
+
+/**
+ * How long a runner waits for a lock in one call. Timers and signals are blocked meanwhile
+ * (docs/internals/decisions.md#locks).
+ */
+export const RUNNER_BUSY_MS = 100;
+
+export function runnerPlan(loaded: Loaded, host: Host, spawn = createSpawn(host.clock)): Plan {
+  const { settings } = loaded;
+  const { dispatch, run, retention } = settings;
+  const route = (policy: RoutePolicy | null): Route | null =>
+    policy === null
+      ? null
+      : {
+          transport: transportFor(policy, loaded, host, spawn),
+          timeoutMs: policy.timeout,
+          policy: policyOf(policy, loaded),
+          priority: policy.priority,
+          hasCircuit: hasOwnTransport(policy),
+          fallsBackTo: fallbackOf(policy, loaded),
+          perDestination: policy.per_destination,
+          paceS: policy.pace && policy.pace / 1_000,
+        };
+  return {
+    settingsFile: loaded.file,
+    routes: new Map([...dispatch.routes].map(([kind, policy]) => [kind, route(policy)])),
+    // No kind has an empty name, so this is the route of an unknown kind.
+    defaultRoute: route(policyFor(settings, "")),
+    policy: policyOf(dispatch.default, loaded),
+    concurrency: dispatch.concurrency,
+    perDestination: dispatch.per_destination,
+    paceS: dispatch.pace / 1_000,
+    circuit: {
+      failures: dispatch.circuit.failures,
+      cooldownS: dispatch.circuit.cooldown / 1_000,
+    },
+    catchUp: dispatch.catch_up,
+    publishesRoutes: true,
+    alerts:
+      settings.alerts.to === undefined
+        ? null
+        : {
+            to: settings.alerts.to,
+            on: settings.alerts.on,
+            maxAttempts: limitsFor(settings, ALERT_KIND).maxAttempts,
+          },
+    retention: {
+      deliveredS: retention.delivered / 1_000,
+      deadLetterS: retention.dead_letter / 1_000,
+      inboxS: retention.inbox / 1_000,
+    },
+    intervalMs: run.interval,
+    shutdownGraceMs: run.shutdown_grace,
+  };
+}
+
+/** `--db` and `OUTBOX_DB` replace the default database, unless they name one of the sources. */
+export function schedulesIn(context: Context, settings: Settings, path: string): Schedule[] {
+  if (settings.schedules.length === 0) return [];
+  const named = namedDatabase(context);
+  const paths = new Map(settings.sources);
+  if (named !== null && sourceAt(settings, named) === undefined) paths.set("default", named);
+  const here = [...paths].filter(([, each]) => identityOf(each) === identityOf(path));
+  return settings.schedules
+    .filter(({ source }) => here.some(([name]) => name === source))
+    .map((fields) => scheduleIn(fields, path));
+}
+
+export type ScheduleOwner = Required<Pick<Viewer, "owner" | "zone" | "zoneName">>;
+
+/** Returns how a runner with this context signs the schedules that it serves. */
+export function scheduleOwner(context: Context): ScheduleOwner {
+  const { env, zone } = context;
+  const owner = `${hostName()} ${namedFile(context)?.path ?? userFile(env)}`;
+  return { owner, zone, zoneName: () => localZoneName(env["TZ"]) || "UTC" };
+}
+
+function fallbackOf({ fallback }: RoutePolicy, { settings }: Loaded): Fallback | undefined {
+  if (fallback === undefined) return undefined;
+  const { after, ...rest } = fallback;
+  const { maxAttempts } = limitsFor(settings, fallback.kind);
+  return { ...rest, afterS: after / 1_000, maxAttempts };
+}
+
+function policyOf({ backoff }: RoutePolicy, { settings }: Loaded): Policy {
+  return { backoff: backoffOf(backoff), onConfigError: settings.dispatch.on_config_error };
+}
+
+/** Creates the transport that the settings choose for a route. */
+export function transportFor(
+  policy: RoutePolicy,
+  { file, settings }: Loaded,
+  host: Host,
+  spawn = createSpawn(host.clock),
+): CommandTransport | HttpTransport {
+  const outputLimit = settings.limits.output;
+  if (policy.http !== undefined)
+    return new HttpTransport(
+      { route: policy.http, env: host.env, outputLimit, userAgent: `outbox/${VERSION}` },
+      host.clock,
+    );
+  const options = {
+    template: policy.notify_template ?? [],
+    stdin: policy.stdin ?? null,
+    // Commands run in another directory, where a relative path leads elsewhere.
+    runnerEnv: { ...host.env, ...securityVariables(host.env, (path) => pathFrom(host, path)) },
+    settingsEnv: policy.env,
+    config: file,
+    cwd: workingDirectory(host),
+    outputLimit,
+    permanentExitCodes: policy.permanent_exit_codes,
+  };
+  return new CommandTransport(options, host.clock, spawn);
+}
+
+/**
+ * Returns the directory in which commands run: the user's home, or `/` if there is none. It does
+ * not depend on where the runner was started.
+ */
+function workingDirectory({ env }: Host): string {
+  const home = homeOf(env);
+  return tryStats(home)?.isDirectory() ? home : "/";
+}

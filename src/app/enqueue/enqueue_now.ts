@@ -1,0 +1,107 @@
+/** Stores and claims a message in one commit, so that this process can send it. */
+import { momentOf } from "../../core/clock.ts";
+import type { Answer } from "../../core/dispatch.ts";
+import { invariant } from "../../core/errors.ts";
+import type { CheckedRequest } from "../../core/request.ts";
+import { hostHolders } from "../../platform/host.ts";
+import { deliverNow } from "../../runner/deliver_now.ts";
+import type { RunnerDeps, SourceSpec } from "../../runner/deps.ts";
+import { publishOnce } from "../../runner/routes.ts";
+import { leaseS } from "../../runner/leases.ts";
+import { lacksRoute, NO_ROUTE, type Plan, routeLimitsOf, routeOf } from "../../runner/plan.ts";
+import type { Reading } from "../../settings/settings.ts";
+import type { EnqueuedClaimed } from "../../store/delivery.ts";
+import { openStore } from "../../store/open.ts";
+import type { Store } from "../../store/store.ts";
+import type { Context } from "../context.ts";
+import { databaseOf } from "../database/databases.ts";
+import type { Submitted } from "./enqueue.ts";
+import { type AddressedRequest, withScopedKeys } from "./fanout.ts";
+import { createOptions, withStore } from "../database/open.ts";
+import { RUNNER_BUSY_MS, runnerPlan } from "../delivery/plan.ts";
+
+export interface EnqueuedNow extends Submitted, Omit<EnqueuedClaimed, "claim"> {
+  readonly source: Pick<SourceSpec, "name" | "naming">;
+  /** Why the route cannot send; null if it can. */
+  readonly fault: string | null;
+  /** Sends the message and records the outcome. Null if the message could not be claimed. */
+  readonly send: ((deps: Pick<RunnerDeps, "stop" | "now" | "onEvent">) => Promise<unknown>) | null;
+}
+
+/** @param stored the answer to the request, if it is already stored and only needs a claim */
+export async function enqueueNow(
+  context: Context,
+  loaded: Reading,
+  given: AddressedRequest,
+  stored?: Answer,
+): Promise<EnqueuedNow> {
+  const { clock } = context;
+  const database = databaseOf(context, loaded.settings);
+  const options = createOptions(database, context);
+  const source = {
+    name: context.source ?? "default",
+    path: database.path,
+    naming: database.naming,
+    open: () =>
+      openStore({ ...options, missing: "refuse", lockTimeoutMs: RUNNER_BUSY_MS }, context),
+  };
+  const plan = runnerPlan(loaded, context);
+  const { own: holder } = await hostHolders();
+  const beforeClaim = momentOf(clock);
+  return withStore(options, context, async (store) => {
+    const [request = given] = stored === undefined ? await withScopedKeys(store, [given]) : [];
+    const isReserved = (await store.handlerKinds()).includes(given.kind);
+    const fault = isReserved
+      ? "an application's handler owns this kind"
+      : faultOf(given, plan, loaded);
+    const now = await store.now();
+    const { claim, ...result } =
+      fault === null && stored?.outcome !== "duplicate"
+        ? await enqueueClaimed(store, { request, stored }, plan, holder)
+        : unclaimed(stored ?? (await store.enqueue([request]))[0]);
+    const answers = [result.answer];
+    const endings = await store.endings(answers);
+    const send: EnqueuedNow["send"] =
+      claim && ((deps) => deliverNow(claim, { ...deps, clock, source, plan, beforeClaim, holder }));
+    return { ...result, requests: [request], answers, now, endings, source, fault, send };
+  });
+}
+
+/** Returns why no command can start for this kind. Null if one can. */
+function faultOf(
+  { kind, deliver_to }: CheckedRequest,
+  plan: Plan,
+  { wrong }: Reading,
+): string | null {
+  // The mistake itself has been printed.
+  if (wrong !== null) return "the settings are invalid";
+  const route = routeOf(plan, kind);
+  if (route !== null)
+    return route.transport.check() ?? route.transport.checkDestination?.(deliver_to) ?? null;
+  return lacksRoute(plan, kind) ? NO_ROUTE : "other runners handle this kind";
+}
+
+/** Stores the message, and claims it if nothing prevents that. */
+async function enqueueClaimed(
+  store: Store,
+  { request, stored }: { readonly request: CheckedRequest; readonly stored: Answer | undefined },
+  plan: Plan,
+  holder: string,
+): Promise<EnqueuedClaimed> {
+  // Without a runner, nobody else would give the routes their own circuits.
+  if (plan.routes.get(request.kind)?.hasCircuit === true) await publishOnce(store, plan);
+  return store.enqueueClaimed(stored ?? request, {
+    holder,
+    leaseS: leaseS(routeOf(plan, request.kind)),
+    perDestination: plan.perDestination,
+    paceS: plan.paceS,
+    routeLimits: routeLimitsOf(plan),
+    circuit: plan.circuit,
+  });
+}
+
+function unclaimed(answer: Answer | undefined): EnqueuedClaimed {
+  invariant(answer !== undefined, "enqueue returns one result per message");
+  const refusal = answer.outcome === "duplicate" ? "duplicate" : "no route";
+  return { answer, claim: null, refusal };
+}

@@ -1,0 +1,73 @@
+/** Turns a payload into the text that people search and preview. Secrets are hidden first. */
+import { rawBody, textOf } from "../../core/envelope.ts";
+import { parseOrText } from "../../core/json.ts";
+import { escapeControls } from "../../core/text.ts";
+import type { Content } from "../../store/search/search.ts";
+import { redactedPayload } from "./secrets.ts";
+
+const PREVIEW_LENGTH = 200;
+const PREVIEW_LINES = 3;
+/** How much text precedes a match. More would push the match off a phone's screen. */
+const LEAD_LENGTH = 16;
+
+/** Also accepts a payload that was cut off within its body. */
+function bodyOf(content: Content): string {
+  const payload = redactedPayload(content);
+  return rawBody(payload) ?? /"body":(.*)/s.exec(payload)?.[1] ?? "{}";
+}
+
+/** Decodes the escapes in JSON, and puts `gap` after separators. Numbers keep all their digits. */
+function decoded(json: string, gap: string): string {
+  let inString = false;
+  return json.replace(/\\u[\da-fA-F]{4}|\\["\\/bfnrt]|[",:]|\s+/g, (token) => {
+    if (token.startsWith("\\")) return JSON.parse(`"${token}"`) as string;
+    if (token === '"') inString = !inString;
+    if (inString || token === '"') return token;
+    return token === "," || token === ":" ? token + gap : "";
+  });
+}
+
+/** Yields the body as text, and as JSON with and without spaces, so that either can be pasted. */
+export function* bodyTexts(content: Content): Generator<string, undefined> {
+  const body = bodyOf(content);
+  const text = textOf(body);
+  if (text !== body) yield text;
+  // `--text` adds the JSON around the text, so that is not content.
+  if (body === "{}" || (text !== body && Object.keys(parseOrText(body) as object).length === 1))
+    return;
+  yield decoded(body, " ");
+  yield decoded(body, "");
+}
+
+export function previewOf(content: Content): string {
+  // A body that was cut off within its text is no JSON.
+  const [, cutOff] = /^\{"text": ?"((?:[^"\\]|\\.)*)\\?$/.exec(bodyOf(content)) ?? [];
+  const text =
+    cutOff === undefined ? bodyTexts(content).next().value : decoded(`"${cutOff}`, "").slice(1);
+  return excerpt(text ?? "", 0);
+}
+
+/** Returns a few printable lines that start shortly before `index`. */
+export function excerpt(text: string, index: number): string {
+  const lineStart = index === 0 ? 0 : text.lastIndexOf("\n", index - 1) + 1;
+  const start = index - lineStart > 1.5 * LEAD_LENGTH ? index - LEAD_LENGTH : lineStart;
+  const part = text.slice(start, start + PREVIEW_LENGTH).replace(/\p{Surrogate}/gu, "");
+  const lines = printableLines(part).filter((line) => line.trim() !== "");
+  const hasMore = lines.length > PREVIEW_LINES || start + PREVIEW_LENGTH < text.length;
+  return `${start > 0 ? "…" : ""}${lines.slice(0, PREVIEW_LINES).join("\n")}${hasMore ? "…" : ""}`;
+}
+
+function printableLines(text: string): string[] {
+  return text.replaceAll("\t", "  ").split(/\r?\n/).map(escapeControls);
+}
+
+/** Returns the strings of a body that have line breaks, each with its path. */
+export function multilineTexts(content: Content): { path: string; text: string }[] {
+  const visit = (value: unknown, path: string): { path: string; text: string }[] => {
+    if (typeof value === "string" && value.trim().includes("\n"))
+      return [{ path: escapeControls(path.slice(1)), text: printableLines(value).join("\n") }];
+    if (typeof value !== "object" || value === null) return [];
+    return Object.entries(value).flatMap(([key, member]) => visit(member, `${path}.${key}`));
+  };
+  return visit(parseOrText(bodyOf(content)), "");
+}

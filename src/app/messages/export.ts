@@ -1,0 +1,123 @@
+/** Turns stored messages back into the lines of a batch. */
+import type { Dispatch } from "../../core/dispatch.ts";
+import { rawBody } from "../../core/envelope.ts";
+import { PENDING_FILTERS } from "../../core/filters.ts";
+import { jsonText } from "../../core/format.ts";
+import { compactJson, parseOrText } from "../../core/json.ts";
+import { shortReason } from "../../core/lifecycle.ts";
+import type { EnqueueRequest } from "../../core/request.ts";
+import { RUNNER_KEY } from "../../core/stored_text.ts";
+import type { Original } from "../../store/search/search.ts";
+import {
+  type Listing,
+  type ListOptions,
+  type ListSource,
+  mergeLists,
+  streamMessages,
+} from "./messages.ts";
+
+export interface Exported extends Listing {
+  /** The fields of the line, besides the body. */
+  readonly request: EnqueueRequest;
+  /** One JSON object, without a line break. */
+  readonly line: string;
+}
+
+/** The part of a source that is exported, by `seq`. */
+interface Range {
+  readonly first: number;
+  readonly last: number;
+  /** The most messages; 0 means all. */
+  readonly limit: number;
+}
+
+/** Yields the messages that `streamMessages` would list, but always the oldest first. */
+export async function* exportMessages(
+  sources: readonly ListSource[],
+  options: ListOptions,
+): AsyncGenerator<Exported> {
+  const lists = [];
+  for (const [source, range] of await rangesOf(sources, options))
+    lists.push(exportRange(source, range, options));
+  yield* mergeLists(lists, { oldestFirst: true });
+}
+
+/** The ranges end before the first line is read, so a reader that enqueues cannot prolong them. */
+async function rangesOf(
+  sources: readonly ListSource[],
+  options: ListOptions,
+): Promise<Map<ListSource, Range>> {
+  const ranges = new Map<ListSource, Range>();
+  if (options.limit === 0 && options.after === null) {
+    for (const source of sources)
+      ranges.set(source, { first: 1, last: await (await source.store.searcher()).top(), limit: 0 });
+    return ranges;
+  }
+  for await (const chunk of streamMessages(sources, options))
+    for (const { row, naming } of chunk)
+      for (const source of sources.filter((each) => each.naming === naming)) {
+        const { first = row.seq, last = row.seq, limit = 0 } = ranges.get(source) ?? {};
+        const ends = { first: Math.min(first, row.seq), last: Math.max(last, row.seq) };
+        ranges.set(source, { ...ends, limit: limit + 1 });
+      }
+  return ranges;
+}
+
+async function* exportRange(
+  source: ListSource,
+  { first, last, limit }: Range,
+  { selection }: ListOptions,
+): AsyncGenerator<Exported, undefined> {
+  const searcher = await source.store.searcher();
+  const page = { selection, limit, oldestFirst: true, after: { seq: first - 1 } };
+  for await (const chunk of streamMessages([source], page)) {
+    const now = await source.store.now();
+    const listings = new Map(chunk.map((listing) => [listing.row.seq, listing]));
+    const seqs = [...listings.keys()].filter((seq) => seq <= last);
+    for await (const original of searcher.originals(seqs)) {
+      const listing = listings.get(original.seq);
+      if (listing === undefined) continue;
+      const request = requestOf(listing.row, original, now);
+      yield { ...listing, request, line: lineOf(request, original) };
+    }
+    if (seqs.length < chunk.length) return;
+  }
+}
+
+function requestOf(row: Listing["row"], original: Original, now: number): EnqueueRequest {
+  // After an attempt, the due time is that of a backoff or a lease, which nobody asked for.
+  const isScheduled = PENDING_FILTERS.scheduled.some((it) => it === shortReason(row.reason_code));
+  const ifAhead = (time: number | null): number | null => ((time ?? 0) > now ? time : null);
+  return {
+    kind: row.kind,
+    deliver_to: row.deliver_to,
+    // If both lines had the key, the newer message would be dropped as a duplicate of the older.
+    dedup_key: [0, RUNNER_KEY].includes(original.dedup_released) ? row.dedup_key : null,
+    ordering_key: row.ordering_key,
+    ack_required: row.ack_required === 0 ? null : true,
+    max_attempts: row.max_attempts,
+    not_before: isScheduled ? ifAhead(row.next_attempt_at) : null,
+    expires_at: ifAhead(row.expires_at),
+    session_id: row.session_id,
+    schedule_run_id: row.schedule_run_id,
+    emitter_role: emitterRoleOf(original),
+    tenant_id: row.tenant_id,
+    user_id: row.user_id,
+    user_roles: row.user_roles,
+    correlation_id: row.correlation_id,
+    traceparent: original.traceparent,
+  };
+}
+
+/** Only the envelope has the role, before the body. */
+function emitterRoleOf({ payload }: Pick<Dispatch, "payload">): string | null {
+  const text = /"emitter_role": ?(null|"(?:[^"\\]|\\.)*")/.exec(payload)?.[1];
+  const role = parseOrText(text ?? "null");
+  return typeof role === "string" ? role : null;
+}
+
+function lineOf(request: EnqueueRequest, { payload }: Original): string {
+  const fields = jsonText(JSON.stringify(request, (_, value: unknown) => value ?? undefined));
+  const body = rawBody(payload) ?? "{}";
+  return `${fields.slice(0, -1)},"body":${/[\r\n]/.test(body) ? compactJson(body) : body}}`;
+}

@@ -1,0 +1,107 @@
+/** Parses the filters of lists and bulk changes. */
+import { isDuration } from "../../core/duration.ts";
+import { OutboxError } from "../../core/errors.ts";
+import {
+  contradictionIn,
+  FILTER_LIST,
+  type FilterDefinition,
+  isRepeatable,
+  type Parameter,
+} from "../../core/filters.ts";
+import { isAgo } from "../../core/time.ts";
+import type { Selection } from "../../store/view.ts";
+import { guessesFor, SHORT_REASONS, SHOWN_STATUSES, UnknownValue } from "./filter_guesses.ts";
+import { searchProblem } from "./search.ts";
+import { notUtf8, readTime, type TimeReader } from "../values.ts";
+
+/** A selection as the flags give it. `selectionIn` makes it fit for one database. */
+export interface Filter extends Selection {
+  /** The times that were given as durations. They are by the clock of this machine. */
+  readonly ago?: readonly (keyof Selection)[];
+}
+
+/** @param aheadS how far the clock of the database is ahead */
+export function selectionIn({ ago = [], ...selection }: Filter, aheadS: number): Selection {
+  const times = ago.map((name) => [name, Number(selection[name]) + aheadS] as const);
+  return { ...selection, ...Object.fromEntries(times) };
+}
+
+/**
+ * @param input flags or query parameters with their values; those that are no filters are skipped
+ * @throws OutboxError `usage`; `data` for text that was not UTF-8
+ */
+export function parseFilter(input: readonly Parameter[], reader: TimeReader): Filter {
+  const filter: { -readonly [K in keyof Filter]: Filter[K] } = {};
+  for (const definition of FILTER_LIST) {
+    const { flag, field, type } = definition;
+    const texts = input.filter(([name]) => name === flag).map(([, text]) => text);
+    if (texts.length === 0) continue;
+    Object.assign(filter, { [field]: parseValue(definition, texts, reader, filter.since) });
+    if (type === "time" && isAgo(texts[0] ?? "")) filter.ago = [...(filter.ago ?? []), field];
+  }
+  const now = reader.clock.now();
+  // A range such as `--since 08:00 --before 18:00` is clearly about updates, even at noon.
+  const isRange = (filter.since ?? Infinity) <= now && filter.ago === undefined;
+  if ((filter.before ?? 0) > now && !isRange)
+    reader.warn(
+      "--before is in the future, but it compares the time of the last update; " +
+        "use --due-before to select messages by when they are due",
+    );
+  const contradiction = contradictionIn(filter);
+  if (contradiction === null) return filter;
+  const [flag, other] = contradiction;
+  throw new OutboxError(
+    "usage",
+    `--${flag} cannot be combined with --${other.join(" ").trim()}: no message can match both`,
+    "remove one",
+  );
+}
+
+/** @param after the start of the range that a time ends */
+function parseValue(
+  { flag, type }: FilterDefinition,
+  texts: readonly string[],
+  reader: TimeReader,
+  after: number | undefined,
+): unknown {
+  const [name, first = ""] = [`--${flag}`, texts[0]];
+  // PostgreSQL rejects NUL, and no command line can contain it.
+  if (texts.some((text) => text.includes("\0")))
+    throw new OutboxError("usage", "filters cannot contain NUL characters");
+  if (type === "statuses") return checked(flag, texts, SHOWN_STATUSES);
+  if (type === "reasons") return checked(flag, texts, SHORT_REASONS);
+  if (flag === "due-before") {
+    const text = isDuration(first.trim()) ? `in ${first}` : first;
+    return readTime(text, { name, reader, past: false, after: undefined });
+  }
+  if (type === "time") return readTime(first, { name, reader, past: true, after });
+  if (texts.some((text) => text.includes("\ufffd")))
+    throw notUtf8(name, "convert it to UTF-8, or select messages by ID");
+  if (isRepeatable(type)) return texts;
+  if (type === "switch") {
+    if (texts.every((text) => text === "")) return true;
+    throw new OutboxError("usage", `${name} does not take a value`, `use just ${name}`);
+  }
+  const problem = searchProblem(first);
+  if (problem === null) return first;
+  throw new OutboxError("usage", `search ${problem}`, "search for a part of it");
+}
+
+/** @throws UnknownValue */
+function checked(
+  flag: string,
+  texts: readonly string[],
+  known: readonly string[],
+): readonly string[] {
+  const text = texts.find((each) => !known.includes(each));
+  if (text === undefined) return texts;
+  const guesses = guessesFor(text);
+  const flags = guesses.map(({ filters }) =>
+    filters.map((each) => `--${each.join(" ").trim()}`).join(" "),
+  );
+  throw new UnknownValue(
+    `invalid --${flag} "${text}"`,
+    flags.length === 0 ? `use one of ${known.join(", ")}` : `did you mean ${flags.join(" or ")}?`,
+    { given: [[flag, text]], guesses },
+  );
+}

@@ -1,0 +1,53 @@
+/** Keeps tokens and passwords out of the dashboard and of search results. */
+import { ALERT_KIND } from "../../core/alert.ts";
+import type { Dispatch } from "../../core/dispatch.ts";
+import { errorLine } from "../../core/error_line.ts";
+import { escapeControls, hidePasswords } from "../../core/text.ts";
+
+const HIDDEN = "[hidden]";
+/** A token has 32 hex digits, but an output may be cut within it. Nobody can guess 17 of them. */
+const TOKEN_LIKE = /[0-9a-f]{16,}/g;
+/** SHA-1 and SHA-256, as Git and container registries print them. */
+const HASH_DIGITS = [40, 64];
+/** An id, which is a UUID of version 7, and its token are together as long as a SHA-256. */
+const ID_AS_HALF = /^(?=.{64})(?:.{32})?0.{11}7.{3}[89ab]/;
+
+/**
+ * Hides what may be a secret in the words of a command. The tokens are not at hand: lists
+ * do not read them, and an error may be that of another message.
+ * @param id the id of the message, which only looks like a token
+ */
+export function withoutSecrets(text: string, id?: string): string {
+  return withoutPasswords(text).replace(TOKEN_LIKE, (digits) =>
+    mayHoldToken(digits, id) ? HIDDEN : digits,
+  );
+}
+
+function mayHoldToken(digits: string, id?: string): boolean {
+  if (HASH_DIGITS.includes(digits.length)) return ID_AS_HALF.test(digits);
+  return digits !== id && !/^\d{1,20}$/.test(digits);
+}
+
+/** This is enough for a text of a message that has no token. */
+export function withoutPasswords(text: string): string {
+  return hidePasswords(text).replace(/(?<=PGPASSWORD=)[^\n\\]+/g, HIDDEN);
+}
+
+/** Hides the token of an envelope, and of any envelope that its body quotes. */
+export function withoutToken(payload: string): string {
+  return payload.replace(/(ack_token\\*": ?\\*")[^"\\]+/g, `$1${HIDDEN}`);
+}
+
+/** An alert quotes the last error of another message, so more is hidden in it. */
+export function redactedPayload({
+  id,
+  kind,
+  payload,
+}: Pick<Dispatch, "id" | "kind" | "payload">): string {
+  return withoutToken(kind === ALERT_KIND ? withoutSecrets(payload, id) : payload);
+}
+
+/** Returns the line that names an error, ready to be shown. */
+export function shownError(error: string | null, id?: string): string | null {
+  return error === null ? null : escapeControls(errorLine(withoutSecrets(error, id)));
+}

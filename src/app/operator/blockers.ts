@@ -1,0 +1,64 @@
+/** Finds what still delays retried messages, and the commands that help. */
+import { refOf } from "../../core/ref.ts";
+import { capitalized } from "../../core/text.ts";
+import { causeOf, type Explainable } from "../../diagnostics/waiting_cause.ts";
+import type { Cause } from "../../diagnostics/causes.ts";
+import type { Note } from "../../diagnostics/fixes.ts";
+import type { Context } from "../context.ts";
+import type { MessageId } from "../messages/message_ids.ts";
+import { inspectSource, createInspector } from "../status/surroundings.ts";
+
+/** At most so many reasons are printed. */
+const MOST_REASONS = 5;
+
+/** The causes that delay a due message. */
+const KEEPS: readonly Cause["is"][] = ["held", "moving", "key", "no command", "no runner"];
+/**
+ * The causes that are reported to scripts. A script may have another PATH than the runner, or start
+ * the runner later.
+ */
+const KEEPS_FOR_SCRIPTS: readonly Cause["is"][] = ["held", "moving", "key"];
+
+/** Returns each reason once, with the messages that it delays. */
+export async function blockerNotes(
+  ids: readonly Pick<MessageId, "store" | "ref" | "naming">[],
+  context: Context,
+  isForPerson: boolean,
+): Promise<Note[]> {
+  const keeps = isForPerson ? KEEPS : KEEPS_FOR_SCRIPTS;
+  const inspector = createInspector(context);
+  /** What is said of destinations that keep failing. */
+  const failing = new Set<string>();
+  const kept = new Map<string, { readonly cause: Cause; readonly names: string[] }>();
+  for (const [store, own] of Map.groupBy(ids, (id) => id.store)) {
+    const [first] = own;
+    if (first === undefined) continue;
+    const { naming } = first;
+    const rows: Explainable[] = [];
+    for (const { ref } of own) {
+      const found = ref === null ? null : await store.find(ref);
+      if (found !== null) rows.push(found.row);
+    }
+    const found = await (await inspectSource(store, naming, inspector)).around(rows);
+    const around = isForPerson ? found : { ...found, faultOf: () => null };
+    for (const row of rows) {
+      const cause = causeOf(row, around);
+      // Only one message at a time is sent there, so it may be another one than this.
+      if (cause.is === "destination" && isForPerson)
+        failing.add(`${capitalized(cause.named)}. ${cause.then}`);
+      if (!keeps.includes(cause.is)) continue;
+      const { names } = kept.get(cause.why) ?? { names: [] };
+      kept.set(cause.why, { cause, names: [...names, refOf(row.seq, naming)] });
+    }
+  }
+  const notes = [...kept.values()].slice(0, MOST_REASONS).map(({ cause, names }) => {
+    const [name] = names;
+    const who =
+      names.length === 1
+        ? `Message ${name} is still waiting`
+        : `${names.length} messages are still waiting`;
+    return { why: `${who}: ${cause.why}`, fixes: cause.fixes };
+  });
+  const tries = [...failing].slice(0, MOST_REASONS).map((why) => ({ why, fixes: [] }));
+  return [...notes, ...tries];
+}

@@ -1,0 +1,140 @@
+/** Questions about holds and their scopes. */
+import { OutboxError } from "../../core/errors.ts";
+import { destinationOf, type Resumed, type ResumeOptions } from "../../store/operations.ts";
+import type { Store } from "../../store/store.ts";
+import type { Hold, HoldScope, Selection } from "../../store/view.ts";
+
+export function hasScope(hold: Hold, scope: HoldScope): boolean {
+  return (
+    hold.deliver_to === scope.deliverTo &&
+    hold.kind === scope.kind &&
+    hold.ordering_key === scope.orderingKey
+  );
+}
+
+/** Whether the scope covers all messages. */
+export function isEverything({ deliverTo, kind, orderingKey }: HoldScope): boolean {
+  return deliverTo === null && kind === null && orderingKey === null;
+}
+
+/** Leaves out the holds that have ended. The next claim removes them from the database. */
+export async function currentHolds(store: Store): Promise<readonly Hold[]> {
+  const now = await store.now();
+  return (await store.holds()).filter(({ ends_at }) => ends_at === null || ends_at > now);
+}
+
+/**
+ * Refuses the end of a hold that has passed, by the clock of the database.
+ * @param what the flag or option, for the error
+ */
+export async function requireFuture(
+  store: Store,
+  epochS: number | undefined,
+  what: string,
+  errorKind: "usage" | "data" = "usage",
+): Promise<void> {
+  if (epochS === undefined || epochS > (await store.now())) return;
+  throw new OutboxError(
+    errorKind,
+    `${what} is in the past`,
+    "give a later time, or resume to end a hold",
+  );
+}
+
+/** Whether one of the holds keeps back everything in the scope. */
+export function isCovered(scope: HoldScope, holds: readonly Hold[]): boolean {
+  return holds.some(
+    ({ deliver_to, kind, ordering_key, moving_to }) =>
+      moving_to === null &&
+      (deliver_to === null || deliver_to === scope.deliverTo) &&
+      (kind === null || kind === scope.kind) &&
+      (ordering_key === null || ordering_key === scope.orderingKey),
+  );
+}
+
+/** In a dry run, a new hold has no ID. */
+export type PlannedHold = Omit<Hold, "id"> & { readonly id: number | null };
+
+/** Returns what `store.hold()` would return. */
+export async function plannedHold(
+  store: Store,
+  scope: HoldScope,
+  { actor, forS, until, note }: Parameters<Store["hold"]>[1],
+): Promise<PlannedHold> {
+  const now = await store.now();
+  const before = (await store.holds()).find((hold) => hasScope(hold, scope));
+  return {
+    id: before?.id ?? null,
+    deliver_to: scope.deliverTo,
+    kind: scope.kind,
+    ordering_key: scope.orderingKey,
+    note: note ?? before?.note ?? null,
+    created_at: now,
+    ends_at: until ?? (forS === null ? null : now + forS),
+    actor,
+    moving_to: null,
+  };
+}
+
+/** Returns what `store.resume()` would return. */
+export async function plannedResume(
+  store: Store,
+  { scope, only }: { readonly scope: HoldScope | "all" } & Pick<ResumeOptions, "only">,
+): Promise<Resumed> {
+  const all = only === "circuit" ? [] : await store.holds();
+  const holds = all.filter(({ moving_to }) => moving_to === null);
+  if (scope === "all") return { holds: holds.length, circuit: null };
+  const destination = only === "hold" ? null : destinationOf(scope);
+  const isOpen = (await store.circuits()).some(({ deliver_to }) => deliver_to === destination);
+  return {
+    holds: holds.filter((hold) => hasScope(hold, scope)).length,
+    circuit: isOpen ? destination : null,
+  };
+}
+
+/** Returns the scopes that hold some of these messages in `from` but not in `into`. */
+export async function holdsLostByMove(
+  from: Store,
+  into: Store,
+  which: readonly number[] | Selection,
+): Promise<HoldScope[]> {
+  const there = await currentHolds(into);
+  const lost: HoldScope[] = [];
+  for (const hold of await currentHolds(from)) {
+    const scope = { deliverTo: hold.deliver_to, kind: hold.kind, orderingKey: hold.ordering_key };
+    if (hold.moving_to !== null || isCovered(scope, there)) continue;
+    if (await holdsAny(from, hold, which)) lost.push(scope);
+  }
+  return lost;
+}
+
+/** Whether the hold keeps back one of these messages. */
+async function holdsAny(
+  store: Store,
+  hold: Hold,
+  which: readonly number[] | Selection,
+): Promise<boolean> {
+  if ("length" in which) {
+    for (const seq of which) if ((await store.find({ seq }))?.hold?.id === hold.id) return true;
+    return false;
+  }
+  const narrowed = {
+    to: narrow(which.to, hold.deliver_to),
+    kind: narrow(which.kind, hold.kind),
+    orderingKey: narrow(which.orderingKey, hold.ordering_key),
+  };
+  if (Object.values(narrowed).some((values) => values?.length === 0)) return false;
+  const given = Object.fromEntries(Object.entries(narrowed).filter(([, values]) => values));
+  const selection: Selection = { ...which, ...given, status: ["pending"] };
+  const page = { selection, limit: 1, oldestFirst: true, after: null };
+  return (await store.list(page)).length > 0;
+}
+
+/** Returns the values that both allow; undefined allows all, and null does so too. */
+function narrow(
+  values: readonly string[] | undefined,
+  value: string | null,
+): readonly string[] | undefined {
+  if (value === null) return values;
+  return values === undefined || values.includes(value) ? [value] : [];
+}

@@ -1,0 +1,181 @@
+/** The sentences in which both the CLI and the dashboard report an operation. */
+import type { Dispatch } from "../../core/dispatch.ts";
+import { count, relative } from "../../core/format.ts";
+import { type Status, STATUSES } from "../../core/lifecycle.ts";
+import { commandIn, type Naming } from "../../core/ref.ts";
+import { escapeControls } from "../../core/text.ts";
+import { formatTime } from "../../core/time.ts";
+import type { Note } from "../../diagnostics/fixes.ts";
+import type { OperatorOutcome, Step } from "../../store/operations.ts";
+import type { HoldScope } from "../../store/view.ts";
+import type { Context } from "../context.ts";
+import { isEverything, type PlannedHold } from "./holds.ts";
+import { gapOf, type MessageChange, type ResumeResult, startOf } from "./operations.ts";
+
+const PARTICIPLE = { retry: "retried", cancel: "cancelled", purge: "purged" } as const;
+
+export const WRONG_STATUS = {
+  retry: "only waiting, dead-lettered or expired messages can be retried",
+  cancel: "only waiting messages can be cancelled",
+  purge: "messages with this status cannot be purged",
+} as const;
+
+export const INTERRUPTED = "interrupted; run the same command again to continue";
+
+type TextOptions = Pick<Context, "clock" | "zone"> & { readonly dryRun?: boolean };
+
+export type Totals = Pick<Step, "changed" | "statuses" | "early" | "lastDueAt">;
+
+/** Adds up the outcomes of a change by IDs that has just ended. */
+export function totalsOf(
+  outcomes: readonly OperatorOutcome[],
+  change: MessageChange,
+  now: number,
+): Totals {
+  const rows = outcomes.flatMap((each) => (each.outcome === "changed" ? [each.row] : []));
+  const statuses: Partial<Record<Status, number>> = {};
+  for (const { status } of rows) statuses[status] = (statuses[status] ?? 0) + 1;
+  const early = outcomes.filter((each) => "sent_early" in each).length;
+  const lastDueAt = (startOf(change, now) ?? now) + (rows.length - 1) * gapOf(change);
+  return { changed: rows.length, statuses, early, lastDueAt };
+}
+
+export function changedText(
+  { changed, statuses, early, lastDueAt }: Totals,
+  change: MessageChange,
+  { clock, zone, dryRun = false }: TextOptions,
+): string {
+  const now = clock.now();
+  const at = (time: number): string => `${formatTime(time, zone)} (${relative(time, now)})`;
+  const start = changed === 0 ? null : startOf(change, now);
+  const spread =
+    lastDueAt === null || changed < 2 || gapOf(change) === 0
+      ? ""
+      : `, spread out until ${at(lastDueAt)}`;
+  // `ls` cannot show purged messages any more, so this line has their statuses.
+  const purged = change.verb === "purge" ? STATUSES.filter((status) => statuses[status]) : [];
+  const byStatus =
+    purged.length === 0
+      ? ""
+      : `: ${purged.map((status) => `${statuses[status]} ${status}`).join(", ")}`;
+  const done = start === null ? PARTICIPLE[change.verb] : `rescheduled for ${at(start)}`;
+  const text = `${count(changed, "message")} ${dryRun ? "would be " : ""}${done}${spread}${byStatus}`;
+  return early === 0 ? text : `${text}. ${earlyText(early, dryRun)}.`;
+}
+
+export function earlyText(early: number, dryRun: boolean): string {
+  return `${count(early, "scheduled message")} ${dryRun ? "would" : "will"} be sent early`;
+}
+
+/** Explains why a retry has selected nothing. `command` retries the failing messages. */
+export function failingNote(failing: number, command: string): Note {
+  const why = `${count(failing, "message")} ${failing === 1 ? "is" : "are"} failing but still pending.`;
+  return { why, fixes: [{ label: `Retry ${failing === 1 ? "it" : "them"}`, command }] };
+}
+
+/** Precedes the error that stopped a bulk change. */
+export function partlyChangedText(changed: number, { verb }: MessageChange): string {
+  return `${count(changed, "message")} ${PARTICIPLE[verb]} before this error:`;
+}
+
+/** Returns a line for each reason. */
+export function refusalLines(
+  refused: Step["refused"],
+  change: MessageChange,
+  dryRun: boolean,
+): readonly string[] {
+  return (Object.keys(refused) as (keyof typeof refused)[])
+    .filter((why) => refused[why] > 0)
+    .map((why) => {
+      const number = refused[why];
+      const was = number === 1 ? "was not" : "were not";
+      return (
+        `${count(number, "message")} ${dryRun ? "would not be" : was} ${PARTICIPLE[change.verb]}: ` +
+        refusalText(why, number, change)
+      );
+    });
+}
+
+/** A lease outlives a killed runner, so it does not prove that the command is running. */
+export function leaseText({ next_attempt_at }: Dispatch, now: number): string {
+  return `claimed by a runner whose lease expires ${relative(next_attempt_at, now)}`;
+}
+
+/** @param now the time of the database, to say when a lease ends */
+export function refusalOf(
+  result: Exclude<OperatorOutcome, { outcome: "changed" }>,
+  change: MessageChange,
+  now?: number,
+): string {
+  if (result.outcome === "not_found") return "message not found";
+  if (result.outcome === "live" && now !== undefined)
+    return `it is ${leaseText(result.row, now)}; wait, or use --force`;
+  const status = result.outcome === "wrong_status" ? `its status is ${result.row.status}; ` : "";
+  return status + refusalText(result.outcome, 1, change);
+}
+
+/** Returns why messages were refused, and what to do about it. */
+function refusalText(why: keyof Step["refused"], number: number, change: MessageChange): string {
+  const isOne = number === 1;
+  switch (why) {
+    case "wrong_status":
+      return WRONG_STATUS[change.verb];
+    case "live":
+      return (
+        `${isOne ? "it is" : "they are"} claimed by a runner; ` +
+        "wait for the lease to expire (see outbox show ID), or use --force"
+      );
+    case "past_expiry":
+      return `${isOne ? "its" : "their"} expiry has passed; set a new one with --expires-in`;
+    case "expires_first":
+      return (
+        `${isOne ? "it would expire before it is" : "they would expire before they are"} due; ` +
+        (gapOf(change) > 0
+          ? "use a longer --expires-in or a faster --rate"
+          : "choose an earlier time, or set a later expiry with --expires-in")
+      );
+    case "moving":
+      return (
+        `${isOne ? "it is" : "they are"} being moved to another source ` +
+        "(see outbox hold); run outbox move again to finish"
+      );
+    default:
+      return why satisfies never;
+  }
+}
+
+/** @example scopeText(scope) === "messages of kind build to seat-1" */
+export function scopeText(scope: HoldScope): string {
+  const { deliverTo, kind, orderingKey } = scope;
+  if (isEverything(scope)) return "all messages";
+  const parts = [
+    kind === null ? "" : ` of kind ${kind}`,
+    orderingKey === null ? "" : ` with ordering key ${orderingKey}`,
+    deliverTo === null ? "" : ` to ${deliverTo}`,
+  ];
+  return `messages${parts.join("")}`;
+}
+
+export function heldText(
+  scope: HoldScope,
+  { ends_at }: PlannedHold,
+  { zone, dryRun = false }: TextOptions,
+): string {
+  const end = ends_at === null ? "resumed" : formatTime(ends_at, zone);
+  return escapeControls(`${scopeText(scope)} ${dryRun ? "would be" : "are"} on hold until ${end}`);
+}
+
+export function notHeldText(scope: HoldScope | "all", naming: Naming): string {
+  return scope === "all"
+    ? "nothing to resume: there are no holds"
+    : `nothing to resume: no hold applies to exactly the ${scopeText(scope)}; ` +
+        `list holds with ${commandIn("hold", naming)}`;
+}
+
+/** Returns what was resumed, as subjects of a sentence. */
+export function resumedParts({ holds, circuit, wasRateLimited }: ResumeResult): readonly string[] {
+  if (circuit === null) return [count(holds, "hold")];
+  const why = wasRateLimited === true ? "rate limit" : "circuit breaker";
+  const pause = escapeControls(`the ${why} pause for ${circuit}`);
+  return holds === 0 ? [pause] : [count(holds, "hold"), pause];
+}

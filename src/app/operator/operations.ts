@@ -1,0 +1,234 @@
+/** Changes by an operator, as plain data, and `apply`, which makes them in an open store. */
+import type { MessageRef } from "../../core/dispatch.ts";
+import { OutboxError } from "../../core/errors.ts";
+import {
+  type ChangeManyOptions,
+  dueAtOf,
+  type OperatorOutcome,
+  type Resumed,
+  type ResumeOptions,
+  type Step,
+} from "../../store/operations.ts";
+import type { Store } from "../../store/store.ts";
+import type { HoldScope } from "../../store/view.ts";
+import type { Context } from "../context.ts";
+import { type Filter, selectionIn } from "../messages/filters.ts";
+import { type PlannedHold, plannedHold, plannedResume } from "./holds.ts";
+import { clockAheadS } from "../database/database_clock.ts";
+import type { MessageId } from "../messages/message_ids.ts";
+import { beginChange } from "../messages/search.ts";
+
+export type MessageChange = ChangeManyOptions["change"];
+export type ChangeByIds = MessageChange & { readonly refs: readonly MessageRef[] };
+export type ChangeByFilter = MessageChange & { readonly filter: Filter };
+
+export interface HoldOperation {
+  readonly verb: "hold";
+  readonly scope: HoldScope;
+  /** Null holds until resumed. */
+  readonly forS: number | null;
+  /** The end in epoch seconds, instead of `forS`. */
+  readonly until?: number | undefined;
+  readonly note: string | null;
+}
+
+export interface ResumeOperation extends Pick<ResumeOptions, "only"> {
+  readonly verb: "resume";
+  readonly scope: HoldScope | "all";
+}
+
+export type Operation =
+  ChangeByIds | ChangeByFilter | HoldOperation | ResumeOperation | { readonly verb: "seen" };
+
+export interface ResumeResult extends Resumed {
+  /** Set if `circuit` was paused by the receiver's rate limit, and no circuit breaker was open. */
+  readonly wasRateLimited?: true;
+}
+
+export type ResultOf<O extends Operation> = O extends ChangeByIds
+  ? OperatorOutcome[]
+  : O extends ChangeByFilter
+    ? Step
+    : O extends HoldOperation
+      ? PlannedHold
+      : O extends ResumeOperation
+        ? ResumeResult
+        : void;
+
+export interface ApplyOptions extends Pick<Context, "actor" | "clock"> {
+  /** Returns the result without changing anything. */
+  readonly dryRun?: boolean;
+  /** Stops a bulk change after its current batch. Earlier batches stay committed. */
+  readonly signal?: AbortSignal;
+  /** Called after each batch of a bulk change, with the number of messages changed so far. */
+  readonly onProgress?: (changed: number) => void;
+}
+
+/** How long SQLite waits for a lock in one call. The process handles no signal during the call. */
+export const SHORT_BUSY_MS = 100;
+/** How long the command waits for a lock in total, like every other command. */
+const TIMEOUT_MS = 30_000;
+const RETRY_MS = 50;
+/**
+ * The pause between two batches lets other processes write. SQLite has no queue for its write lock.
+ */
+export const PAUSE_MS = 25;
+
+export const NO_CHANGES: Step = {
+  changed: 0,
+  statuses: {},
+  refused: { wrong_status: 0, live: 0, past_expiry: 0, expires_first: 0, moving: 0 },
+  early: 0,
+  done: false,
+  lastDueAt: null,
+};
+
+export function apply<O extends Operation>(
+  store: Store,
+  operation: O,
+  options: ApplyOptions,
+): Promise<ResultOf<O>>;
+export async function apply(
+  store: Store,
+  operation: Operation,
+  options: ApplyOptions,
+): Promise<ResultOf<Operation>> {
+  const { actor, dryRun = false } = options;
+  if ("filter" in operation) return applyToFilter(store, operation, options);
+  if ("refs" in operation) {
+    const targets = operation.refs.map((ref) => ({ store, ref }));
+    const outcomes: OperatorOutcome[] = [];
+    for await (const [, outcome] of applyToEach(targets, operation, options))
+      outcomes.push(outcome);
+    return outcomes;
+  }
+  if (operation.verb === "hold") {
+    const { scope, forS, until, note } = operation;
+    const hold = { actor, forS, until, note };
+    return dryRun ? plannedHold(store, scope, hold) : store.hold(scope, hold);
+  }
+  if (operation.verb === "resume")
+    return dryRun ? plannedResume(store, operation) : resume(store, operation, actor);
+  return dryRun ? undefined : store.markSeen();
+}
+
+async function resume(
+  store: Store,
+  { scope, only }: ResumeOperation,
+  actor: string,
+): Promise<ResumeResult> {
+  const { circuit: open } = await plannedResume(store, { scope });
+  const resumed = await store.resume(scope, { actor, only });
+  return resumed.circuit === null || open !== null ? resumed : { ...resumed, wasRateLimited: true };
+}
+
+/** Returns the seconds between the due times of two messages, or 0 if they are not spread. */
+export function gapOf(change: MessageChange): number {
+  return change.verb === "retry" ? change.gapS : 0;
+}
+
+/** Returns when the first message is due, in epoch seconds; null unless a retry reschedules. */
+export function startOf(change: MessageChange, now: number): number | null {
+  return change.verb === "retry" ? dueAtOf(change, now) : null;
+}
+
+/** Whether the change makes all its messages due immediately. */
+export function isRetryNow(change: MessageChange, now: number): boolean {
+  return change.verb === "retry" && change.gapS === 0 && startOf(change, now) === null;
+}
+
+type Target = Pick<MessageId, "store" | "ref">;
+
+/** Changes messages one by one, in any number of stores. A message named twice is changed once. */
+export async function* applyToEach<T extends Target>(
+  targets: readonly T[],
+  change: MessageChange,
+  { actor, dryRun = false }: ApplyOptions,
+): AsyncGenerator<readonly [T, OperatorOutcome]> {
+  const options = { actor, dryRun, force: change.force === true };
+  const done = new Set<string>();
+  let changed = 0;
+  for (const target of gapOf(change) === 0 ? targets : await oldestFirst(targets)) {
+    const { store, ref } = target;
+    const keyOf = (id: string | number): string => `${id} ${store.path}`;
+    if (ref === null) yield [target, { outcome: "not_found" }];
+    else if (!done.has(keyOf("id" in ref ? ref.id : ref.seq))) {
+      const result = await (change.verb === "retry"
+        ? store.retry(ref, {
+            ...options,
+            notBefore: change.notBefore,
+            dueInS: (change.dueInS ?? 0) + changed * change.gapS,
+            expiresInS: change.expiresInS,
+          })
+        : store[change.verb](ref, options));
+      if (result.outcome !== "not_found") done.add(keyOf(result.row.seq)).add(keyOf(result.row.id));
+      if (result.outcome === "changed") changed += 1;
+      yield [target, result];
+    }
+  }
+}
+
+/** Sorts by store, then by age. */
+async function oldestFirst<T extends Target>(targets: readonly T[]): Promise<T[]> {
+  const aged: (T & { readonly seq: number })[] = [];
+  for (const target of targets) {
+    const found = target.ref && (await target.store.find(target.ref));
+    aged.push({ ...target, seq: found?.row.seq ?? 0 });
+  }
+  return [...Map.groupBy(aged, ({ store }) => store).values()].flatMap((group) =>
+    group.toSorted((one, other) => one.seq - other.seq),
+  );
+}
+
+/** A leased message is sent with or without a retry, so that is no refusal unless it should wait. */
+export function isRefused(
+  { outcome }: OperatorOutcome,
+  change: MessageChange,
+  now: number,
+): boolean {
+  if (outcome === "live" && change.verb === "retry") return startOf(change, now) !== null;
+  return outcome !== "changed";
+}
+
+/** Works in batches, so that others can write in between. `lastDueAt` is by the local clock. */
+async function applyToFilter(
+  store: Store,
+  { filter, ...change }: ChangeByFilter,
+  options: ApplyOptions,
+): Promise<Step> {
+  const { actor, clock, dryRun = false, signal } = options;
+  const aheadS = await clockAheadS(store, options);
+  const request = { change, actor, dryRun, selection: selectionIn(filter, aheadS) };
+  let step = NO_CHANGES;
+  try {
+    const batches = await whenUnlocked(options, () => beginChange(store, request, options));
+    while (!step.done && options.signal?.aborted !== true) {
+      step = await whenUnlocked(options, () => batches.next());
+      options.onProgress?.(step.changed);
+      if (!dryRun && !step.done) await clock.sleep(PAUSE_MS, signal);
+    }
+  } catch (error) {
+    if (signal?.aborted !== true || !isBusy(error)) throw error;
+  }
+  return { ...step, lastDueAt: step.lastDueAt === null ? null : step.lastDueAt - aheadS };
+}
+
+/** Tries again while another process holds the lock. */
+export async function whenUnlocked<T>(
+  { clock, signal }: Pick<ApplyOptions, "clock" | "signal">,
+  work: () => Promise<T>,
+): Promise<T> {
+  const untilMs = clock.monotonicMs() + TIMEOUT_MS;
+  for (;;) {
+    try {
+      return await work();
+    } catch (error) {
+      if (!isBusy(error) || signal?.aborted === true || clock.monotonicMs() >= untilMs) throw error;
+      await clock.sleep(RETRY_MS, signal);
+    }
+  }
+}
+
+export function isBusy(error: unknown): boolean {
+  return error instanceof OutboxError && error.kind === "busy";
+}

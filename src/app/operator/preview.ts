@@ -1,0 +1,216 @@
+/** Finds what an operation would do, so that a user can confirm it before it is applied. */
+import type { Missed } from "../../diagnostics/losses.ts";
+import type { ChangeManyOptions, OperatorOutcome, Resumed, Step } from "../../store/operations.ts";
+import type { Foreseen, ForeseeOptions } from "../../store/search/search.ts";
+import type { Store } from "../../store/store.ts";
+import type { HoldScope, Selection } from "../../store/view.ts";
+import { selectionIn } from "../messages/filters.ts";
+import { hasScope, plannedResume } from "./holds.ts";
+import { clockAheadS } from "../database/database_clock.ts";
+import {
+  apply,
+  type ApplyOptions,
+  type ChangeByFilter,
+  type ChangeByIds,
+  gapOf,
+  type HoldOperation,
+  type Operation,
+  type ResumeOperation,
+  startOf,
+  whenUnlocked,
+} from "./operations.ts";
+import { beginChange, pause } from "../messages/search.ts";
+import { NEW_DEAD_LETTER_S, unseenLosses } from "../status/unseen.ts";
+
+export interface Effect {
+  /** Makes the previewed change and no larger one, even if it is applied later. */
+  readonly operation: Operation;
+  /** Whether anything would change. A hold does so even if no message waits. */
+  readonly changes: boolean;
+  /** How many messages would change, by destination. */
+  readonly counts: ReadonlyMap<string, number>;
+  /** How many more would change, whose destinations were not read. */
+  readonly unread?: number;
+  /** For a filter: how many matches would be refused, by reason. */
+  readonly refused?: Step["refused"];
+  /** How many scheduled messages a retry would send early. */
+  readonly early?: number;
+  /** For IDs: the outcome for each message. */
+  readonly outcomes?: readonly OperatorOutcome[];
+  readonly resumed?: Resumed;
+  /** Whether a destination has a hold and an open circuit, and one of the two would stay. */
+  readonly leavesOther?: boolean;
+  /** Whether the operation would still do no more than this. If absent, that is always so. */
+  readonly isCurrent?: (store: Store, options: ApplyOptions) => Promise<boolean>;
+}
+
+export function preview(
+  store: Store,
+  operation: Operation,
+  options: ApplyOptions,
+): Promise<Effect> {
+  if ("refs" in operation) return previewIds(store, operation, options);
+  if ("filter" in operation) return previewFilter(store, operation, options);
+  return operation.verb === "seen" ? previewSeen(store) : previewScope(store, operation, options);
+}
+
+async function previewIds(
+  store: Store,
+  operation: ChangeByIds,
+  options: ApplyOptions,
+): Promise<Effect> {
+  const outcomes = await whenUnlocked(options, () =>
+    apply(store, operation, { ...options, dryRun: true }),
+  );
+  const existing = outcomes.filter((each) => each.outcome !== "not_found");
+  const changed = existing.filter(({ outcome }) => outcome === "changed");
+  // Refused messages are left out, because they could become eligible before the user confirms.
+  const found = changed.length > 0 ? changed : existing;
+  const counts = new Map<string, number>();
+  for (const { row } of changed) counts.set(row.deliver_to, (counts.get(row.deliver_to) ?? 0) + 1);
+  return {
+    operation: { ...operation, refs: found.map(({ row }) => ({ seq: row.seq })) },
+    changes: counts.size > 0,
+    counts,
+    early: changed.filter((each) => "sent_early" in each).length,
+    outcomes,
+    isCurrent: async (later) => {
+      for (const { row } of found) {
+        const now = (await later.find({ seq: row.seq }))?.row;
+        if (now?.id !== row.id || now.status !== row.status) return false;
+        // A waiting message may fail once more. One that ended again was retried by somebody else.
+        if (row.status !== "pending" && now.updated_at !== row.updated_at) return false;
+      }
+      return true;
+    },
+  };
+}
+
+/** Fixes the times of the filter, so that it leaves out what is updated while the user reads. */
+async function previewFilter(
+  store: Store,
+  { filter, ...change }: ChangeByFilter,
+  options: ApplyOptions,
+): Promise<Effect> {
+  const given = selectionIn(filter, await clockAheadS(store, options));
+  const now = await store.now();
+  const selection = {
+    ...given,
+    ...(given.since === undefined ? {} : { since: wholeMs(given.since) }),
+    before: wholeMs(Math.min(given.before ?? now, now)),
+  };
+  const shown = await countMatches(store, { change, selection, maySample: true }, options);
+  const { refused, changed: counts, unread, early } = shown;
+  return {
+    operation: { ...change, filter: selection },
+    changes: counts.size > 0,
+    counts,
+    unread,
+    early,
+    refused,
+    // Old messages can join the filter too: a backup is put back, or what refused them is gone.
+    isCurrent: async (later, laterOptions) =>
+      isWithin((await countMatches(later, { change, selection }, laterOptions)).changed, shown),
+  };
+}
+
+/** Truncates a time to the precision of the equivalent command. */
+function wholeMs(epochS: number): number {
+  return Math.trunc(epochS * 1_000) / 1_000;
+}
+
+/** Whether a full count finds no more than was shown. What was not read may go to anybody. */
+function isWithin(found: Foreseen["changed"], { changed, unread }: Foreseen): boolean {
+  const more = found.entries().map(([to, count]) => Math.max(0, count - (changed.get(to) ?? 0)));
+  return more.reduce((sum, each) => sum + each, 0) <= unread;
+}
+
+async function previewScope(
+  store: Store,
+  operation: HoldOperation | ResumeOperation,
+  options: ApplyOptions,
+): Promise<Effect> {
+  const { verb, scope } = operation;
+  const resumed = verb === "resume" ? await plannedResume(store, operation) : null;
+  if (resumed?.holds === 0 && resumed.circuit === null)
+    return { operation, changes: false, counts: new Map() };
+  const only = (field: keyof HoldScope): readonly string[] =>
+    scope === "all" || scope[field] === null ? [] : [scope[field]];
+  const selection: Selection = {
+    status: ["pending"],
+    to: only("deliverTo"),
+    kind: only("kind"),
+    orderingKey: only("orderingKey"),
+  };
+  // What waits is what could be cancelled.
+  const { changed } = await countMatches(store, { change: { verb: "cancel" }, selection }, options);
+  const effect = { operation, changes: true, counts: changed };
+  if (resumed === null) return effect;
+  const both = await plannedResume(store, { scope });
+  const shown = await holdsIn(store, scope);
+  return {
+    ...effect,
+    resumed,
+    leavesOther: both.holds !== resumed.holds || both.circuit !== resumed.circuit,
+    isCurrent: async (later) => (await holdsIn(later, scope)).isSubsetOf(shown),
+  };
+}
+
+/** Names each hold by all that it says, because a new hold may get the number of an ended one. */
+async function holdsIn(store: Store, scope: HoldScope | "all"): Promise<Set<string>> {
+  const holds = (await store.holds()).filter((hold) => scope === "all" || hasScope(hold, scope));
+  return new Set(holds.map((hold) => JSON.stringify(hold)));
+}
+
+/** Returns the dead letters and expiries that `status --seen` would mark. */
+async function unseen(store: Store): Promise<Pick<Missed, "deliver_to" | "count" | "lastAt">[]> {
+  const dead = await store.newDeadLetters(NEW_DEAD_LETTER_S);
+  return [
+    ...dead.map((each) => ({ ...each, lastAt: each.died_at })),
+    ...(await unseenLosses(store)).groups,
+  ];
+}
+
+async function previewSeen(store: Store): Promise<Effect> {
+  const counts = new Map<string, number>();
+  let latest = 0;
+  for (const { deliver_to, count, lastAt } of await unseen(store)) {
+    counts.set(deliver_to, (counts.get(deliver_to) ?? 0) + count);
+    latest = Math.max(latest, lastAt);
+  }
+  return {
+    operation: { verb: "seen" },
+    changes: counts.size > 0,
+    counts,
+    isCurrent: async (later) => (await unseen(later)).every(({ lastAt }) => lastAt <= latest),
+  };
+}
+
+async function countMatches(
+  store: Store,
+  query: ForeseeOptions,
+  options: ApplyOptions,
+): Promise<Foreseen> {
+  const { change, selection } = query;
+  const isTimed = gapOf(change) > 0 || startOf(change, options.clock.now()) !== null;
+  if (!isTimed && selection.search === undefined) {
+    const searcher = await store.searcher();
+    return whenUnlocked(options, () => searcher.foresee(query, () => pause(options)));
+  }
+  // With a rate or a delay, a message may expire before it is due. A search also decides message
+  // by message.
+  const counts = new Map<string, number>();
+  const request: ChangeManyOptions = {
+    selection,
+    change,
+    actor: options.actor,
+    dryRun: true,
+    onWouldChange: (to) => counts.set(to, (counts.get(to) ?? 0) + 1),
+  };
+  const batches = await whenUnlocked(options, () => beginChange(store, request, options));
+  for (;;) {
+    const step = await whenUnlocked(options, () => batches.next());
+    if (step.done) return { refused: step.refused, early: step.early, changed: counts, unread: 0 };
+    await pause(options);
+  }
+}

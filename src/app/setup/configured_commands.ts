@@ -1,0 +1,202 @@
+/** Checks that the commands in the settings exist, and that no other user can change them. */
+import { ALERT_KIND } from "../../core/alert.ts";
+import { undeliverable } from "../../core/http.ts";
+import { isConnectionUrl, quoted } from "../../core/text.ts";
+import { filesBy, tryStats } from "../../platform/files.ts";
+import { sha256 } from "../../platform/hash.ts";
+import { readText } from "../../platform/system.ts";
+import { exposureOf, follow } from "../../platform/trust.ts";
+import type { Advice } from "../../settings/advice.ts";
+import { homeOf, isVisible } from "../../settings/file.ts";
+import type { Explained } from "../../settings/mistakes.ts";
+import {
+  type Choice,
+  hasTransport,
+  type Key,
+  policyFor,
+  type RoutePolicy,
+  type Settings,
+} from "../../settings/settings.ts";
+import { settingName } from "../../settings/validators.ts";
+import { readableByOthers } from "../../store/sqlite/file/site.ts";
+import { lookUp } from "../../transport/command/look_up.ts";
+import { checkEndpoints } from "./configured_endpoints.ts";
+import type { Host } from "../context.ts";
+
+export interface CommandAdvice {
+  /** Commands that are missing or cannot start. Their messages cannot be sent. */
+  readonly missing: readonly Advice[];
+  readonly warnings: readonly Advice[];
+}
+
+/**
+ * Returns a warning for each database or password that other users can read. No command refuses
+ * such a database, because the database of another program is often readable.
+ */
+export function readableDatabases(
+  { settings, file, lineOf }: Explained,
+  host: Host,
+): readonly Advice[] {
+  return [...settings.sources].flatMap(([name, path]) => {
+    const line = lineOf(name === "default" ? ["database"] : ["sources", name]);
+    const warning = (what: string, holder: string, owner: number): readonly Advice[] => {
+      const files = readableByOthers(holder, owner).map((each) => quoted(each.path));
+      const message = `other users can read ${what}; restrict access with chmod go-r ${files.join(" ")}`;
+      return files.length === 0 ? [] : [{ line, message }];
+    };
+    if (!isConnectionUrl(path))
+      return warning(`the messages and acknowledgement tokens in ${path}`, path, host.uid);
+    if (file === null || settings.passwords?.has(path) !== true) return [];
+    return warning(`the password for ${path}`, file, filesBy().facts(file)?.uid ?? host.uid);
+  });
+}
+
+/**
+ * Looks for each command and secret as a runner does. A problem that several routes share comes
+ * once.
+ */
+export function checkCommands(explained: Explained, host: Host & Choice): CommandAdvice {
+  const { settings, lineOf } = explained;
+  const policies = [...policiesOf(settings)];
+  if (!policies.some(([, policy]) => hasTransport(policy))) {
+    const message = "dispatch.notify_template is not set, so nothing can be delivered";
+    return { missing: [{ line: null, message }], warnings: [] };
+  }
+  const missing = new Map<string, Advice>();
+  const warnings = new Map<string, Advice>();
+  for (const [path, { notify_template, env }] of policies) {
+    const [program] = notify_template ?? [];
+    if (program === undefined) continue;
+    // A route without its own command may have its own PATH, in `env`.
+    const template = [...path, "notify_template"];
+    const line = lineOf(template) ?? lineOf([...path, "env"]) ?? lineOf(path);
+    const add = (advice: Map<string, Advice>, text: string): void => {
+      if (!advice.has(text))
+        advice.set(text, { line, message: `${settingName(template)}: ${text}` });
+    };
+    const script = relativeScript(notify_template ?? [], homeOf(host.env));
+    if (script !== undefined) {
+      const reason = /^[~$]/.test(script)
+        ? "~ and variables are not expanded in arguments"
+        : "commands run in the home directory";
+      add(warnings, `${script} will not be found, because ${reason}; use an absolute path`);
+    }
+    const found = lookUp(program, { ...host.env, ...env });
+    if (found.kind === "fault") {
+      add(missing, found.error);
+      continue;
+    }
+    for (const file of [found.path, ...scriptsOf(notify_template ?? [])]) {
+      for (const text of fileWarnings(file, true, host)) add(warnings, text);
+      if (isOldWakeScript(file)) add(warnings, oldWakeScriptText(file, host));
+    }
+  }
+  const http = checkEndpoints(explained, (file, isPublic) => fileWarnings(file, isPublic, host));
+  const alerts = alertsProblem(settings);
+  return {
+    missing: [
+      ...missing.values(),
+      ...http.missing,
+      ...(alerts === null ? [] : [{ line: lineOf(["alerts", "to"]), message: alerts }]),
+    ],
+    warnings: [...warnings.values(), ...http.warnings],
+  };
+}
+
+/** Recognises the script that `init --tmux` of 0.3.0 wrote, unless the user has changed it. */
+function isOldWakeScript(path: string): boolean {
+  const sum = "a8f4c7d4f07bfdfef1eca8b14252189215c9f0b6aa61f199ce29f8cf832707e5";
+  return (tryStats(path)?.size ?? Infinity) < 65_536 && sha256(readText(path) ?? "") === sum;
+}
+
+function oldWakeScriptText(path: string, { config }: Choice): string {
+  const init = `outbox init --tmux${config === undefined ? "" : ` ${quoted(config)}`}`;
+  return `${path} is the script of 0.3.0, which can type into a draft and miss a failed ping; replace it with: rm ${quoted(path)} && ${init}`;
+}
+
+function fileWarnings(file: string, isPublic: boolean, { uid }: Host): readonly string[] {
+  const exposure = exposureText(file, uid);
+  if (exposure !== null) return [`other users can modify ${file}, because ${exposure}`];
+  return isPublic || readableByOthers(file, uid).length === 0
+    ? []
+    : [`other users can read a secret; restrict access with chmod go-r ${quoted(file)}`];
+}
+
+/**
+ * Returns a problem if alerts are on and no command can send them. If other runners send the kind,
+ * they have the command.
+ */
+function alertsProblem(settings: Settings): string | null {
+  const isLeft = settings.dispatch.routes.get(ALERT_KIND) === null;
+  const policy = policyFor(settings, ALERT_KIND);
+  const { to } = settings.alerts;
+  if (to === undefined || isLeft) return null;
+  const problem = policy?.http === undefined ? null : undeliverable(policy.http, to);
+  if (problem !== null) return `alerts.to: ${problem}, so alerts cannot be delivered`;
+  return hasTransport(policy)
+    ? null
+    : `alerts.to: no command is set for kind ${ALERT_KIND}, so alerts cannot be delivered`;
+}
+
+const INTERPRETER = /(?:^|\/)(?:(?:ba|da|k|z)?sh|python[\d.]*|perl|ruby|node|bun|deno|php)$/;
+
+/** Programs that run a script or start an interpreter, besides the interpreters themselves. */
+const LAUNCHER =
+  /(?:^|\/)(?:env|npx|bunx|tsx|ts-node|nodejs|uv|java|lua|fish|pwsh|osascript|Rscript|timeout|nice)$/;
+const SCRIPT =
+  /^(?:\.{1,2}|~|\$\{?\w+\}?)\/|^[^-].*\.(?:[cm]?[jt]sx?|py|rb|pl|php|\w*sh|jar|lua|ps1|scpt|R)$/;
+
+/** Returns a script with a relative path that does not exist in the command's working directory. */
+function relativeScript(
+  [program = "", ...rest]: readonly string[],
+  home: string,
+): string | undefined {
+  const isInterpreter = INTERPRETER.test(program);
+  if (!isInterpreter && !LAUNCHER.test(program)) return undefined;
+  // After these options comes inline code or a module name. In a shell, -e means something else.
+  const inline = program.endsWith("sh") ? /^-[a-z]*c$/ : /^(?:-[a-z]*[cemp]|--eval|eval)$/;
+  const script = rest.find(
+    (word, at) =>
+      inline.test(word) ||
+      word.startsWith("/") ||
+      SCRIPT.test(word) ||
+      (at === 0 && isInterpreter && !/^-|^(?:run|x|task)$/.test(word)),
+  );
+  if (script === undefined || inline.test(script) || /^\/|[:=]/.test(script)) return undefined;
+  return isVisible(`${home}/${script}`) ? undefined : script;
+}
+
+/**
+ * Returns the script that an interpreter runs. Whoever can change the script can change the
+ * command.
+ * @example scriptsOf(["sh", "/home/mira/bin/notify"]) // ["/home/mira/bin/notify"]
+ */
+function scriptsOf([program = "", script = ""]: readonly string[]): readonly string[] {
+  return INTERPRETER.test(program) && script.startsWith("/") ? [script] : [];
+}
+
+/** Yields the policies of all kinds that this runner sends, each with its place in the settings. */
+function* policiesOf({ dispatch }: Settings): Generator<[path: Key[], policy: RoutePolicy]> {
+  yield [["dispatch"], dispatch.default];
+  for (const [kind, policy] of dispatch.routes)
+    if (policy !== null) yield [["dispatch", "routes", kind], policy];
+}
+
+/**
+ * Returns how a user other than root and this one could replace the program. Null if nobody could.
+ */
+function exposureText(path: string, uid: number): string | null {
+  const exposure = exposureOf(follow(path, uid, filesBy()));
+  switch (exposure?.by) {
+    case undefined:
+      return null;
+    case "link":
+      return `they can replace the symlink ${exposure.path}`;
+    case "owner":
+      return `${exposure.path} belongs to another user (uid ${exposure.facts.uid})`;
+    case "mode":
+      return `they can write to ${exposure.path}`;
+    default:
+      return exposure satisfies never;
+  }
+}

@@ -1,0 +1,81 @@
+/** Keeps one entry per settings file and database in the user's crontab. */
+import { basename } from "node:path";
+import { OutboxError } from "../../core/errors.ts";
+import { users } from "../../platform/files.ts";
+import { homeOf, namedFile, userFile } from "../../settings/file.ts";
+import { readSettings } from "../../settings/load.ts";
+import { readCrontab, writeCrontab } from "../../transport/command/crontab.ts";
+import type { Context } from "../context.ts";
+import { CRON_COMMENT, type CronEntry, isCronComment, parseCronEntry } from "./cron_entry.ts";
+import { identityOf, sourcesOf } from "../database/databases.ts";
+
+export type CronChange = "added" | "updated" | "unchanged" | "removed" | "absent";
+
+/**
+ * Adds, updates or removes the entry for this context. An updated entry keeps its place and its
+ * schedule. All other lines keep their bytes.
+ * @param text what `outbox service cron` prints; null removes the entry
+ */
+export async function setCronEntry(context: Context, text: string | null): Promise<CronChange> {
+  const command = text === null ? null : text.slice(`${CRON_COMMENT}\n* * * * * `.length);
+  const wanted = await targetOf(context);
+  const before = readCrontab(context.env);
+  // Latin-1 maps each byte to one character, so lines that are not UTF-8 survive.
+  const asBytes = (utf8: string): string => Buffer.from(utf8).toString("latin1");
+  const lines: string[] = [];
+  let isFound = false;
+  for (const bytes of before.toString("latin1").split(/(?<=\n)/)) {
+    const line = Buffer.from(bytes, "latin1").toString().trim();
+    const hasComment = isCronComment(lines.at(-1) ?? "");
+    const entry = parseCronEntry(line);
+    const isOurs = entry !== null && (hasComment || basename(entry.program).startsWith("outbox"));
+    if (!isOurs || (await targetOf(contextOf(entry, context))) !== wanted) {
+      if (!isOurs && !line.startsWith("#") && /outbox'? run\b/.test(line))
+        context.warn(`kept a crontab line that was written or edited by hand: ${line}`);
+      lines.push(bytes);
+      continue;
+    }
+    if (command !== null && entry.hasPing && !command.includes(" && "))
+      context.warn(`the new entry does not ping a monitor; add --ping URL to keep that: ${line}`);
+    if (command !== null && !isFound) lines.push(asBytes(`${entry.schedule} ${command}`));
+    else if (hasComment) lines.pop();
+    isFound = true;
+  }
+  if (text !== null && !isFound)
+    lines.push(/[^\n]$/.test(lines.at(-1) ?? "") ? "\n" : "", asBytes(text));
+  const after = Buffer.from(lines.join(""), "latin1");
+  if (after.equals(before)) return text === null ? "absent" : "unchanged";
+  writeCrontab(after, context.env);
+  return text === null ? "removed" : isFound ? "updated" : "added";
+}
+
+/** Returns the context in which cron would run this entry. */
+function contextOf({ env, flags }: CronEntry, context: Context): Context {
+  const home = users().find(({ uid }) => uid === context.uid)?.home ?? homeOf(context.env);
+  // Other variables stay, so that `${VAR}` in the settings means the same as in this shell.
+  const others = Object.entries(context.env).filter(
+    ([name]) => !/^(?:OUTBOX_|XDG_(?:CONFIG|STATE))/.test(name),
+  );
+  const { config, db, source } = flags;
+  return {
+    ...context,
+    env: { ...Object.fromEntries(others), HOME: home, ...env },
+    config,
+    db,
+    source,
+  };
+}
+
+/** Returns the same text for all ways to name one settings file and its databases. */
+async function targetOf(context: Context): Promise<string> {
+  const { settings, file } = await readSettings(context);
+  const path = file ?? namedFile(context)?.path ?? userFile(context.env);
+  try {
+    const databases = sourcesOf(context, settings).map((source) => identityOf(source.path));
+    return JSON.stringify([identityOf(path), ...databases.toSorted()]);
+  } catch (error) {
+    // The entry of a source that has left the settings can still be removed.
+    if (!(error instanceof OutboxError)) throw error;
+    return JSON.stringify([identityOf(path), { db: context.db, source: context.source }]);
+  }
+}

@@ -1,0 +1,186 @@
+/** Sets up waking agents in tmux: the wake script, and the settings that route pings to it. */
+import { chmodSync, readFileSync, statSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
+import { OutboxError } from "../../core/errors.ts";
+import { quoted } from "../../core/text.ts";
+import { filesBy } from "../../platform/files.ts";
+import { readText } from "../../platform/system.ts";
+import { exposureOf, follow } from "../../platform/trust.ts";
+import { replaceFile, writeNewFile } from "../../platform/write_file.ts";
+import { decode } from "../../settings/contents.ts";
+import { isVisible, locate, namedFile, openSource, SYSTEM_FILE } from "../../settings/file.ts";
+import { withSetting } from "../../settings/insert.ts";
+import { readSettings } from "../../settings/load.ts";
+import { explain, loadSettings } from "../../settings/mistakes.ts";
+import { excerpt, skeleton } from "../../settings/skeleton.ts";
+import { trustedFile } from "../../settings/trust.ts";
+import { lookUp } from "../../transport/command/look_up.ts";
+import { type Context, pathFrom } from "../context.ts";
+import { programPath } from "./service.ts";
+import { warnOfInvalidSettings } from "../database/settings.ts";
+import { prepareSettingsPath, writeSettings } from "./settings_file.ts";
+
+export interface TmuxSetup {
+  readonly file: string;
+  readonly script: string;
+  /** Whether the settings file is new. */
+  readonly created: boolean;
+  /** The YAML that an existing settings file lacks. */
+  readonly add: string;
+  /** Set if the route was added to an existing settings file. */
+  readonly added?: true;
+}
+
+/** Changes an existing settings file only if `mayAdd` is set, and an existing script never. */
+export async function setUpTmux(
+  context: Context,
+  path: string | undefined,
+  mayAdd: boolean,
+): Promise<TmuxSetup> {
+  const wanted = prepareSettingsPath(context, path);
+  // A new user file would hide the system's settings.
+  const isDefault = path === undefined && namedFile(context) === null;
+  const file = (isDefault ? locate(context)?.path : undefined) ?? wanted;
+  const isShared = context.uid === 0 && (file === SYSTEM_FILE || isReadByOthers(file));
+  const script = join(dirname(isShared ? file : wanted), "wake-tmux");
+  // Other users have tmux servers of their own.
+  if (isShared) context = { ...context, env: { ...context.env, TMUX_TMPDIR: "" } };
+  if (isVisible(script)) checkScript(script, isShared, context);
+  else {
+    writeNewFile(script, scriptText(context), 0o700);
+    if (isShared) chmodSync(script, 0o755);
+  }
+  for (const program of process.platform === "linux" ? ["tmux"] : ["tmux", "ps"])
+    if (lookUp(program, context.env).kind !== "found")
+      context.warn(`${program} is not in your PATH; install it, because outbox wake needs it`);
+  const values = tmuxSettings(script, context);
+  const created = !isVisible(file);
+  if (created) await writeSettings(context, file, skeleton(values));
+  const existing = { ...context, config: file };
+  const added = !created && mayAdd && addRoute(existing, script);
+  const add = created ? "" : excerpt(await missingFrom(existing, values, script));
+  return { file, script, created, add, ...(added && { added }) };
+}
+
+/** Returns false if the file has the route already. Alerts and `catch_up` affect other kinds too. */
+function addRoute(context: Context & { readonly config: string }, script: string): boolean {
+  const before = loadSettings(context).settings;
+  const { routes } = before.dispatch;
+  if (routes.get("revival_ping")?.notify_template?.[0] === script) return false;
+  const file = trustedFile(context.config, context.uid);
+  const byHand = "nothing was changed; without --add, this command prints the lines to merge";
+  if (routes.has("revival_ping"))
+    throw new OutboxError("no", `${file} already has a route for revival_ping`, byHand);
+  const path = ["dispatch", "routes", "revival_ping"];
+  const text = withSetting(
+    readFileSync(file, "utf8"),
+    path,
+    routeLines(script, context).join("\n"),
+  );
+  const { wrong, settings } = explain({
+    ...openSource(context),
+    text: decode(Buffer.from(text), file),
+  });
+  // A new key hides that of a merge, and an anchor carries the route to other places.
+  const others = new Map(settings.dispatch.routes);
+  const rest = { ...settings, dispatch: { ...settings.dispatch, routes: others } };
+  if (wrong !== null || !others.delete("revival_ping") || !isDeepStrictEqual(rest, before))
+    throw new OutboxError("no", `cannot add the route without other changes to ${file}`, byHand);
+  replaceFile(file, text, context.entropy.id());
+  return true;
+}
+
+/** Cron's PATH may lack both programs, and an upgrade may move outbox. */
+function scriptText(context: Context): string {
+  const tmux = lookUp("tmux", context.env);
+  const tmuxHome = tmux.kind === "found" ? `:${quoted(dirname(tmux.path))}` : "";
+  return `#!/bin/sh
+# Types a revival ping (stdin) into the agent in the seat's tmux pane. See: outbox wake --help
+PATH=$PATH${tmuxHome}:$HOME/.local/bin:/usr/local/bin
+outbox=${quoted(programPath(context))}
+[ -x "$outbox" ] || outbox=outbox
+exec "$outbox" wake -- "$OUTBOX_DELIVER_TO"
+`;
+}
+
+/** Every user may run outbox with a settings file of root that they can read. */
+function isReadByOthers(path: string, bits = 0o044): boolean {
+  const mode = statSync(path, { throwIfNoEntry: false })?.mode ?? 0;
+  return (mode & bits) !== 0 && (path === "/" || isReadByOthers(dirname(path), 0o011));
+}
+
+/** The runner executes an existing script, so it must be as safe as the settings file. */
+function checkScript(path: string, isShared: boolean, context: Context): void {
+  const way = follow(path, context.uid, filesBy(), context.uid !== 0);
+  const refusal = (why: string): OutboxError =>
+    new OutboxError(
+      "permission",
+      `cannot use ${path}: ${why}`,
+      "remove it and repeat this command",
+    );
+  const exposure = exposureOf(way);
+  if (exposure !== null) throw refusal(`another user owns or can change ${exposure.path}`);
+  if (way.file?.kind !== "file") throw refusal("it is not a regular file");
+  if (isShared && !(isReadByOthers(way.real) && isReadByOthers(way.real, 0o011)))
+    throw refusal("other users share these settings, but only root can run it");
+  if (!hasText(path, scriptText(context)))
+    context.warn(
+      `kept ${path}, which differs from the script of this version; ` +
+        `to replace it, run rm ${quoted(path)} and repeat this command`,
+    );
+}
+
+/** The paths in a script depend on the shell from which it was written. */
+function hasText(path: string, text: string): boolean {
+  const withoutPaths = (script: string): string => script.replace(/^(?:PATH|outbox)=.*/gm, "");
+  return withoutPaths(readText(path) ?? "") === withoutPaths(text);
+}
+
+function routeLines(script: string, context: Context): readonly string[] {
+  const sockets = context.env["TMUX_TMPDIR"] ?? "";
+  return [
+    `notify_template: [${JSON.stringify(script)}]`,
+    "stdin: text",
+    "timeout: 30s",
+    "retry_for: 3d",
+    // A ping that waits for an open question follows soon after the answer.
+    "backoff: { base: 15s, max: 5m }",
+    "permanent_exit_codes: [65]",
+    "per_destination: 1",
+    // Cron does not inherit the variable.
+    ...(sockets === ""
+      ? []
+      : [`env: { TMUX_TMPDIR: ${JSON.stringify(pathFrom(context, sockets))} }`]),
+  ];
+}
+
+function tmuxSettings(script: string, context: Context): ReadonlyMap<string, string> {
+  return new Map([
+    ["dispatch.catch_up", "true"],
+    ["dispatch.routes", ["\nrevival_ping:", ...routeLines(script, context)].join("\n  ")],
+    ["alerts.to", "me"],
+    ["alerts.on", "[dead_letter, expired]"],
+  ]);
+}
+
+/** Returns the values that the existing settings lack; all of them if the file is invalid. */
+async function missingFrom(
+  context: Context,
+  values: ReadonlyMap<string, string>,
+  script: string,
+): Promise<ReadonlyMap<string, string>> {
+  const { settings, wrong } = await readSettings(context);
+  if (wrong !== null) {
+    warnOfInvalidSettings(wrong, context);
+    return values;
+  }
+  const { dispatch, alerts } = settings;
+  const isSet: Readonly<Record<string, boolean>> = {
+    "dispatch.catch_up": dispatch.catch_up,
+    "dispatch.routes": dispatch.routes.get("revival_ping")?.notify_template?.[0] === script,
+    "alerts.to": alerts.to !== undefined,
+    "alerts.on": alerts.on.includes("expired"),
+  };
+  return new Map([...values].filter(([name]) => isSet[name] !== true));
+}

@@ -1,0 +1,83 @@
+/** Summarizes the messages that are waiting in a runner's databases. */
+import { OutboxError } from "../../core/errors.ts";
+import type { Cause } from "../../diagnostics/causes.ts";
+import { withClaimed } from "../../diagnostics/overview.ts";
+import { inOrder, merged, type Problem, waitingProblems } from "../../diagnostics/problems.ts";
+import { standingOf } from "../../platform/host.ts";
+import type { Store } from "../../store/store.ts";
+import type { Context } from "../context.ts";
+import type { Source } from "../database/databases.ts";
+import { byOwnClock } from "../database/database_clock.ts";
+import { readOnlyOptions, withStore } from "../database/open.ts";
+import { inspectSource, createInspector } from "./surroundings.ts";
+
+export interface Backlog {
+  waiting: number;
+  due: number;
+  isDueLowerBound?: boolean;
+  sending: number;
+  /** When the next message is due, in epoch seconds on this machine; null if there is none. */
+  nextDueAt: number | null;
+  /** Whether every database could be read. The runner reports the errors. */
+  isComplete: boolean;
+}
+
+/** @param inspect reads more from each database while it is open */
+export async function readBacklog(
+  context: Context,
+  sources: readonly Source[],
+  inspect?: (store: Store, source: Source) => Promise<void>,
+): Promise<Backlog> {
+  const total: Backlog = { waiting: 0, due: 0, sending: 0, nextDueAt: null, isComplete: true };
+  for (const source of sources) {
+    try {
+      await withStore(readOnlyOptions(source, context), context, async (store) => {
+        await inspect?.(store, source);
+        const now = await store.now();
+        const found = withClaimed(await store.waiting(), { now, standingOf });
+        for (const key of ["waiting", "due", "sending"] as const) total[key] += found[key];
+        if (found.isDueLowerBound === true) total.isDueLowerBound = true;
+        const dueAt = await byOwnClock(found.nextDueAt, store, context);
+        if (dueAt !== null) total.nextDueAt = Math.min(dueAt, total.nextDueAt ?? Infinity);
+      });
+    } catch (error) {
+      if (!(error instanceof OutboxError)) throw error;
+      total.isComplete = false;
+    }
+  }
+  return total;
+}
+
+/** The backlog after a drain. */
+export interface Remaining extends Backlog {
+  /** Why due messages are still waiting. */
+  readonly problems: readonly Problem[];
+  /** Returns why a route cannot send. The default route has an empty name. */
+  readonly faultOf: (route: string) => Cause | null;
+}
+
+/** An assumption, in seconds: the time until the next run is unknown here. */
+const NEXT_RUN_S = 600;
+
+export async function readRemaining(
+  context: Context,
+  sources: readonly Source[],
+): Promise<Remaining> {
+  // This process has just delivered, so no runner is missing. Newer messages wait for the next run.
+  const cron = { is: "cron", gapS: NEXT_RUN_S, path: context.env["PATH"] ?? "" } as const;
+  const inspector = createInspector(context);
+  const problems: Problem[] = [];
+  let faultOf: Remaining["faultOf"] = () => null;
+  const backlog = await readBacklog(context, sources, async (store, { naming }) => {
+    const found = await inspectSource(store, naming, inspector, {
+      ...cron,
+      since: await store.now(),
+    });
+    const groups = await store.waitingGroups(found.faults.groups);
+    // The claims of a killed runner are due soon, and nothing else reports them.
+    const due = groups.filter(({ due: n, first }) => n > 0 || first.status === "delivering");
+    problems.push(...waitingProblems(due, await found.around(due.map(({ first }) => first))));
+    faultOf = found.faults.faultOf;
+  });
+  return { ...backlog, problems: inOrder(merged(problems)), faultOf };
+}

@@ -1,0 +1,36 @@
+/** Builds the Prometheus page of a runner. */
+import { needsAttention } from "../../diagnostics/problems.ts";
+import type { Context } from "../context.ts";
+import type { Source } from "../database/databases.ts";
+import { attentionBySource, readMetrics, runnerBySource } from "./metrics.ts";
+import { readOnlyOptions, withStore } from "../database/open.ts";
+import { prometheus } from "./prometheus.ts";
+import { getStatus } from "./status.ts";
+import type { OpenOptions } from "../../store/options.ts";
+
+export interface ScrapeOptions {
+  /** The runner's databases, which it keeps when the settings file becomes invalid. */
+  readonly sources: readonly Source[];
+}
+
+/** Prometheus gives up after ten seconds by default, and would then miss the other sources. */
+const TIMEOUT_MS = 3_000;
+
+export async function scrape(context: Context, { sources }: ScrapeOptions): Promise<string> {
+  const optionsOf = (source: Source): OpenOptions => ({
+    ...readOnlyOptions(source, context),
+    limits: { connectMs: TIMEOUT_MS },
+    lockTimeoutMs: TIMEOUT_MS,
+  });
+  const [{ all, unread }, status] = await Promise.all([
+    readMetrics(sources, context, optionsOf),
+    getStatus(context, {
+      read: (source, work) => withStore(optionsOf(source), context, work),
+    }),
+  ]);
+  const known = attentionBySource(status);
+  const verdicts = sources.map(
+    ({ name }) => [name, known.get(name) ?? status.common.some(needsAttention)] as const,
+  );
+  return prometheus(all, unread, new Map(verdicts), runnerBySource(status));
+}

@@ -1,0 +1,381 @@
+/** Collects what `status` shows about all sources: problems, who delivers, what happened. */
+import { existsSync, statSync } from "node:fs";
+import { dirname } from "node:path";
+import { ALERT_KIND } from "../../core/alert.ts";
+import { uptimeOf } from "../../core/clock.ts";
+import { OutboxError } from "../../core/errors.ts";
+import { TASK_TOPIC } from "../../core/tasks.ts";
+import { escapeControls, isConnectionUrl } from "../../core/text.ts";
+import { lasting, type View } from "../../diagnostics/causes.ts";
+import { hintOf } from "../../diagnostics/database_problems.ts";
+import {
+  CRON_TICK_S,
+  type Deliverer,
+  hostsAtWork,
+  LATE_S,
+  type Runners,
+} from "../../diagnostics/deliverer.ts";
+import { inShell, type Fix, runnerFlags } from "../../diagnostics/fixes.ts";
+import {
+  inOrder,
+  MAYBE_REFUSED,
+  merged,
+  type Problem,
+  problem,
+  settingsProblem,
+} from "../../diagnostics/problems.ts";
+import { OVERDUE_TOPIC } from "../../diagnostics/overdue.ts";
+import {
+  delivererText,
+  headline,
+  runnersText,
+  type Totals,
+  withClaimed,
+} from "../../diagnostics/overview.ts";
+import { type ScheduleState, skippedProblem } from "../../diagnostics/schedules.ts";
+import { type DatabaseFacts, sourceProblems } from "../../diagnostics/status.ts";
+import { SettingsFileError } from "../../settings/file_error.ts";
+import { SettingsError } from "../../settings/mistakes.ts";
+import { companionError } from "../../store/sqlite/errors.ts";
+import type { Store } from "../../store/store.ts";
+import type { DeadLetters, Metrics, Happened, Samples, WaitingGroup } from "../../store/view.ts";
+import type { Context } from "../context.ts";
+import { type Source, sourcesOf } from "../database/databases.ts";
+import { byOwnClock } from "../database/database_clock.ts";
+import { diskProblemAt } from "./disk.ts";
+import { openOptions, withStore } from "../database/open.ts";
+import { scheduleStates } from "../schedules/schedules.ts";
+import { isDatabaseKnown } from "../database/settings.ts";
+import { inspectSource, type Inspector, createInspector } from "./surroundings.ts";
+import { NEW_DEAD_LETTER_S, unseenLosses } from "./unseen.ts";
+import { deadLetterReason } from "../../core/lifecycle.ts";
+import { parseHolder, standingOf } from "../../platform/host.ts";
+
+export interface StatusReport {
+  readonly view: View;
+  /** The most important first. */
+  readonly problems: readonly Problem[];
+  /** The problems of the settings, which concern all sources. */
+  readonly common: readonly Problem[];
+  readonly sources: readonly SourceStatus[];
+  /** Whether there is no database yet, because nothing was ever enqueued. */
+  readonly isFresh: boolean;
+  readonly hasSettings: boolean;
+}
+
+export interface SourceStatus {
+  readonly source: Source;
+  /** Null if the database could not be read. */
+  readonly content: Content | null;
+  /** Why the database could not be read; null if it could. */
+  readonly error: OutboxError | null;
+  /** The problems of this source alone. */
+  readonly problems: readonly Problem[];
+  readonly schedules?: readonly ScheduleState[];
+}
+
+export interface Content {
+  readonly metrics: Metrics;
+  readonly happened: Pick<Samples, "hour" | "day" | "week">;
+  readonly series: Samples["series"];
+  readonly groups: readonly WaitingGroup[];
+  readonly deadLetters: readonly DeadLetters[];
+  readonly runners: Runners;
+  readonly deliverer: Deliverer;
+  /** The time of the database, epoch seconds. */
+  readonly now: number;
+  /** They are added up over all sources, so their time is by the clock of this machine. */
+  readonly totals: Totals;
+}
+
+export interface StatusOptions {
+  /** Returns the text to show for a destination. */
+  readonly shown?: View["shown"];
+  /** How long to wait for a locked source; by default, as long as every other command. */
+  readonly lockTimeoutMs?: number;
+  /** Opens a source for some work, if the caller has its own way to do that. */
+  readonly read?: (source: Source, work: (store: Store) => Promise<Read>) => Promise<Read>;
+}
+
+/** The status of a database that answers. */
+interface Read {
+  readonly content: Content;
+  readonly problems: readonly Problem[];
+  readonly schedules: readonly ScheduleState[];
+}
+
+export async function getStatus(context: Context, options: StatusOptions): Promise<StatusReport> {
+  const { shown } = options;
+  const everybody = createInspector(context);
+  const inspector =
+    shown === undefined ? everybody : { ...everybody, view: { ...everybody.view, shown } };
+  const reading = await inspector.reading();
+  const all = await knownSources(inspector);
+  const isKnown = all.length > 0;
+  const looked = await Promise.all(
+    all.map((source) => statusOf(source, inspector, all.length === 1, options)),
+  );
+  const isMissing = ({ source, error, schedules }: SourceStatus): boolean =>
+    error?.kind === "no" && !isConnectionUrl(source.path) && schedules === undefined;
+  // The default database is not shown beside other sources until somebody uses it.
+  const isUnused = (each: SourceStatus): boolean => each.source.isDefault && isMissing(each);
+  const sources = looked.length > 1 ? looked.filter((each) => !isUnused(each)) : looked;
+  const view = {
+    ...inspector.view,
+    naming: all[0]?.naming ?? { source: null, flags: "" },
+    now: context.clock.now(),
+  };
+  const hasRunner = sources.some(({ content }) => content?.deliverer.is === "running");
+  const runner = !isKnown ? "unknown" : hasRunner ? "at work" : "none";
+  const common = reading.wrong === null ? [] : [wrongSettings(reading.wrong, runner, view)];
+  if (reading.skipped) common.push(skippedProblem(reading.skipped.error, view));
+  const isUnborn = sources.length > 0 && sources.every(isMissing);
+  const isFresh = common.length === 0 && isUnborn;
+  // The first message makes a missing file.
+  const found = isUnborn ? [] : sources.flatMap(({ problems }) => problems);
+  return {
+    view,
+    problems: inOrder(merged([...common, ...found])),
+    common,
+    sources,
+    isFresh,
+    hasSettings: reading.file !== null,
+  };
+}
+
+/** Returns no source if the settings are too broken to identify the database. */
+export async function knownSources({ context, reading }: Inspector): Promise<readonly Source[]> {
+  const read = await reading();
+  return isDatabaseKnown(context, read, null) ? sourcesOf(context, read.settings) : [];
+}
+
+export function wrongSettings(
+  wrong: OutboxError,
+  runner: "at work" | "none" | "unknown",
+  view: View,
+): Problem {
+  if (wrong instanceof SettingsError) return settingsProblem(wrong.first, runner, view);
+  const { mistake } = wrong instanceof SettingsFileError ? wrong : {};
+  // `config edit` opens a file that is no valid text too.
+  if (mistake !== undefined)
+    return settingsProblem(`${mistake.message} (line ${mistake.line})`, runner, view);
+  const { then = "", fixes = [] } = hintOf(wrong);
+  return problem({
+    weight: runner === "none" ? "stops" : "all",
+    tone: runner === "at work" ? "blocked" : "lost",
+    why: `Cannot load settings: ${wrong.message}`,
+    then: runner === "unknown" ? `${then} ${MAYBE_REFUSED}`.trimStart() : then,
+    fixes,
+  });
+}
+
+async function statusOf(
+  source: Source,
+  inspector: Inspector,
+  isOnly: boolean,
+  { lockTimeoutMs, read }: StatusOptions,
+): Promise<SourceStatus> {
+  const { context } = inspector;
+  const { path, naming } = source;
+  const { settings, wrong } = await inspector.reading();
+  const where = { path, source: isOnly ? null : source.name };
+  const outside = {
+    view: { ...inspector.view, ...where, naming, now: context.clock.now() },
+    disk: diskProblemAt(path, context.allowNetworkFs),
+    hasWrongSettings: wrong !== null,
+  };
+  // The database is opened read-only, so that a full or read-only disk does not prevent it.
+  const usual = openOptions(source, context);
+  const options = {
+    ...usual,
+    readOnly: true,
+    lockTimeoutMs: lockTimeoutMs ?? usual.lockTimeoutMs,
+  } as const;
+  const work = async (store: Store): Promise<Read> => {
+    const { content, facts } = await readDatabase(store, source, inspector);
+    const problems = sourceProblems({ ...outside, found: facts, denied: companionError(path) });
+    const isLater = problems.every(({ count, weight }) => weight === "lost" || count === 0);
+    const totals = isLater ? content.totals : { ...content.totals, nextDueAt: null };
+    return { content: { ...content, totals }, problems, schedules: facts.schedules };
+  };
+  try {
+    return {
+      ...(await (read?.(source, work) ?? withStore(options, context, work))),
+      source,
+      error: null,
+    };
+  } catch (caught) {
+    if (!(caught instanceof OutboxError)) throw caught;
+    const error = unmounted(caught, source) ?? caught;
+    const schedules =
+      error.kind === "no" ? await scheduleStates(context, settings, source, null) : [];
+    const problems = sourceProblems({ ...outside, found: { error, schedules }, denied: null });
+    return { source, content: null, error, problems, ...(schedules.length > 0 && { schedules }) };
+  }
+}
+
+/**
+ * Returns the error for a missing database whose directory is missing too. Only the default
+ * directory is made by the first message. Any other may be on a disk that is not mounted.
+ */
+export function unmounted({ kind }: OutboxError, { path, isDefault }: Source): OutboxError | null {
+  const directory = dirname(path);
+  if (kind !== "no" || isDefault || isConnectionUrl(path) || existsSync(directory)) return null;
+  const what = `database ${path}: directory ${directory} does not exist`;
+  return new OutboxError("io", what, "mount its disk, or create the directory");
+}
+
+/** Reads what `status` shows of one database, and the facts that `sourceProblems` judges. */
+export async function readDatabase(
+  store: Store,
+  source: Source,
+  inspector: Inspector,
+): Promise<{ readonly content: Content; readonly facts: DatabaseFacts }> {
+  const { context } = inspector;
+  const surroundings = await inspectSource(store, source.naming, inspector);
+  const { runners, deliverer, faults } = surroundings;
+  const groups = await store.waitingGroups(faults.groups);
+  const metrics = await store.metrics();
+  const newDeadLetters = await store.newDeadLetters(NEW_DEAD_LETTER_S);
+  const losses = await unseenLosses(store);
+  const { configured: runner, handled } = surroundings;
+  const limitS = Math.max(LATE_S, runner.is === "cron" ? 2 * runner.gapS : 0);
+  const late = groups.length === 0 ? [] : await store.late(limitS, handled);
+  const lost = losses.groups.flatMap(({ newest }) => newest ?? []);
+  const around = await surroundings.around(
+    [...groups.map(({ first }) => first), ...lost, ...late],
+    groups,
+  );
+  const { now } = around;
+  const seenAt = await store.seenAt();
+  const { settings, file } = await inspector.reading();
+  const { to } = settings.alerts;
+  const isChanged = hasChanged(
+    file,
+    runner.is === "cron" ? now - runner.since : CRON_TICK_S,
+    context,
+  );
+  const isOurs = ({ evidence: it }: Deliverer): boolean =>
+    it?.report?.file === file && it.standing !== "unknown";
+  const facts = {
+    around,
+    groups,
+    late,
+    kinds: groups.length === 0 ? [] : await store.waitingKinds(),
+    runners,
+    isForeign: (each: Deliverer) => !isOurs(each) && !isChanged,
+    hasNewSettings: isChanged || (runner.is === "cron" && isOurs(runner)),
+    alerts: to === undefined ? null : { kind: ALERT_KIND, deliver_to: to },
+    // The runners of a server may be on other machines.
+    uptime: isConnectionUrl(source.path) ? null : uptimeOf(context.clock),
+    setBackS: groups.some(({ ahead }) => ahead > 0) ? await store.setBackS() : 0,
+    seenAt: seenAt !== null && seenAt > now - NEW_DEAD_LETTER_S ? seenAt : null,
+    newDeadLetters,
+    losses,
+    overdue: await store.notices(OVERDUE_TOPIC),
+    tasks: await store.notices(TASK_TOPIC),
+    schedules: await scheduleStates(context, settings, source, store, runner.evidence?.sleptS),
+    health: await store.health(),
+  };
+  const { series, ...happened } = await store.samples();
+  const coming = withClaimed(await store.waiting(), around);
+  const held = groups.filter(({ first }) => around.holds.has(first.held_by ?? 0));
+  const totals = {
+    ...coming,
+    held: held.reduce((sum, { count }) => sum + count, 0),
+    isHeldLowerBound: held.some(({ isLowerBound }) => isLowerBound === true),
+    dead: metrics.status.dead_letter,
+    nextDueAt: coming.due === 0 ? await byOwnClock(coming.nextDueAt, store, context) : null,
+  };
+  const deadLetters = await store.deadLetters();
+  return {
+    content: { metrics, happened, series, groups, deadLetters, runners, deliverer, now, totals },
+    facts,
+  };
+}
+
+/** Whether the settings file was written within this time. */
+function hasChanged(file: string | null, withinS: number, { clock }: Context): boolean {
+  const stat = file === null ? undefined : statSync(file, { throwIfNoEntry: false });
+  return Math.abs(clock.now() - (stat?.mtimeMs ?? 0) / 1_000) < withinS;
+}
+
+/** Adds up what happened in all sources. */
+export function sumOf(all: readonly Happened[]): Happened {
+  return sums(all, ["delivered", "failed", "died", "expired"]);
+}
+
+function sums<K extends string>(all: readonly Record<K, number>[], keys: K[]): Record<K, number> {
+  const entries = keys.map((key) => [key, all.reduce((sum, each) => sum + each[key], 0)]);
+  return Object.fromEntries(entries) as Record<K, number>;
+}
+
+// Sums up the facts of all sources, in the words that `status` and the page share.
+
+export function headlineOf(facts: StatusReport): readonly [first: string, rest: string] {
+  if (facts.isFresh) return ["No messages yet.", "To get started:"];
+  const read = facts.sources.flatMap(({ content }) => content ?? []);
+  return headline(facts.problems, read.length === 0 ? null : totalsOf(read), facts.view);
+}
+
+/** Returns the commands that lead to a first delivery. For an outbox without any message. */
+export function firstSteps({ hasSettings, view }: StatusReport): readonly Fix[] {
+  const { configFlag, naming } = view;
+  return [
+    ...(hasSettings ? [] : [inShell("Create settings", `outbox init${configFlag}`)]),
+    inShell("Enqueue a message", `outbox enqueue --kind test --to me --text hello${naming.flags}`),
+    inShell("Deliver it", `outbox run${runnerFlags(view)}`),
+  ];
+}
+
+export function totalsOf(read: readonly Content[]): Totals {
+  const all = read.map(({ totals }) => totals);
+  const nextDueAt = all.filter(({ waiting }) => waiting > 0).map((totals) => totals.nextDueAt);
+  const isLater = nextDueAt.length > 0 && nextDueAt.every((at) => at !== null);
+  return {
+    ...sums(all, ["waiting", "sending", "due", "held", "dead"]),
+    isDueLowerBound: all.some((totals) => totals.isDueLowerBound === true),
+    isHeldLowerBound: all.some((totals) => totals.isHeldLowerBound === true),
+    nextDueAt: isLater ? Math.min(...nextDueAt) : null,
+  };
+}
+
+/** Says who delivers. One runner serves all sources, so one source is enough. */
+export function whoDelivers(read: readonly Content[]): readonly string[] {
+  const team = read
+    .map(({ runners }) => hostsAtWork(runners, { standingOf, parseHolder }))
+    .find((hosts) => hosts.length > 1);
+  if (team !== undefined) return [escapeControls(runnersText(team))];
+  const found =
+    read.find(({ deliverer }) => deliverer.is === "running") ??
+    read.find(({ deliverer }) => deliverer.is === "cron") ??
+    read.find(({ deliverer }) => deliverer.is === "none" && deliverer.last !== null) ??
+    read[0];
+  if (found === undefined) return [];
+  const { deliverer, now } = found;
+  return [escapeControls(delivererText(deliverer, { now }))];
+}
+
+interface DeadOfReason {
+  /** The last word of the reason code. */
+  readonly reason: string;
+  readonly why: string;
+  readonly count: number;
+  /** `16h ago`. */
+  readonly newest: string;
+}
+
+/** Counts the dead letters by reason, the most frequent first. */
+export function deadByReason(read: readonly Content[]): readonly DeadOfReason[] {
+  const all = read.flatMap(({ deadLetters, now }) =>
+    deadLetters.map(({ reason, count, newest }) => ({ reason, count, ageS: now - newest })),
+  );
+  return [...Map.groupBy(all, ({ reason }) => reason)]
+    .map(([reason, alike]) => ({
+      reason,
+      why: deadLetterReason(reason),
+      count: alike.reduce((sum, { count }) => sum + count, 0),
+      newest: `${lasting(0, { now: Math.min(...alike.map(({ ageS }) => ageS)) })} ago`,
+    }))
+    .toSorted((one, other) => other.count - one.count);
+}

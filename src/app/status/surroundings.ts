@@ -1,0 +1,186 @@
+/** Collects the facts that explain a message: active runners, missing commands and holds. */
+import { circuitKey } from "../../core/circuit_key.ts";
+import { uptimeOf } from "../../core/clock.ts";
+import type { Naming } from "../../core/ref.ts";
+import { isConnectionUrl, quoted } from "../../core/text.ts";
+import type { View } from "../../diagnostics/causes.ts";
+import { type Deliverer, delivererOf, type Runners } from "../../diagnostics/deliverer.ts";
+import type { Around, Explainable } from "../../diagnostics/waiting_cause.ts";
+import type { Group } from "../../diagnostics/problems.ts";
+import { users } from "../../platform/files.ts";
+import { parseHolder, standingOf } from "../../platform/host.ts";
+import { nameOf } from "../../platform/users.ts";
+import { readSettings } from "../../settings/load.ts";
+import { settingFor } from "../../settings/overrides.ts";
+import { hasOwnTransport, type Reading } from "../../settings/settings.ts";
+import { runnersFor } from "../../store/runners.ts";
+import type { Store } from "../../store/store.ts";
+import type { CommandFaults } from "./command_faults.ts";
+import { type Context, pathFrom } from "../context.ts";
+
+/** What is the same for all databases. */
+export interface Inspector {
+  readonly context: Context;
+  /** Reads the settings at the first call, and keeps them. */
+  readonly reading: () => Promise<Reading>;
+  readonly view: Omit<View, "naming" | "now">;
+  readonly standingOf: Around["standingOf"];
+}
+
+/** @param known the settings, if the caller has read them already */
+export function createInspector(context: Context, known?: Reading): Inspector {
+  const { config } = context;
+  let reading: Promise<Reading> | undefined;
+  return {
+    context,
+    standingOf,
+    reading: async () => known ?? (reading ??= readSettings(context)),
+    view: {
+      zone: context.zone,
+      configFlag: config === undefined ? "" : ` --config ${quoted(pathFrom(context, config))}`,
+      personOf,
+      shown: (deliverTo) => deliverTo,
+      service: process.platform === "darwin" ? "launchd" : "systemd",
+    },
+  };
+}
+
+/** @example personOf("uid 1002") === "mira" */
+export function personOf(actor: string): string {
+  const [, web, uid] = /^(web )?uid (\d+)$/.exec(actor) ?? [];
+  if (uid === undefined) return actor;
+  return `${nameOf(Number(uid), users())}${web === undefined ? "" : " (web)"}`;
+}
+
+export interface Surroundings {
+  readonly view: View;
+  readonly runners: Runners;
+  readonly deliverer: Deliverer;
+  /** Who delivers the kinds that are not `handled` by the library. */
+  readonly configured: Deliverer;
+  readonly handled: readonly string[];
+  readonly faults: CommandFaults;
+  /** Reads what delays these messages. With all `groups`, that includes higher priorities. */
+  readonly around: (rows: readonly Explainable[], groups?: readonly Group[]) => Promise<Around>;
+}
+
+/**
+ * Collects the surroundings in one database.
+ * @param known who delivers, if the caller knows it without the database
+ */
+export async function inspectSource(
+  store: Store,
+  naming: Naming,
+  inspector: Inspector,
+  known?: Deliverer,
+): Promise<Surroundings> {
+  const { context } = inspector;
+  const view = { ...inspector.view, naming, now: await store.now() };
+  const runners = await store.runners();
+  const uptime = uptimeOf(context.clock);
+  const among = (some: Runners): Deliverer =>
+    delivererOf(some, view.now, { standingOf: inspector.standingOf, parseHolder, uptime });
+  const configured = runnersFor(null, runners);
+  const deliverer = known ?? among(configured);
+  const reserved = await store.handlerKinds();
+  const workers = new Map(reserved.map((kind) => [kind, among(runnersFor(kind, runners))]));
+  // Loaded only here, because a list of ended messages does not need it.
+  const { commandFaults, NO_FAULTS, reportedFaults } = await import("./command_faults.ts");
+  // Other hosts have settings and commands of their own, which cannot be checked from here.
+  const isElsewhere =
+    known === undefined && isConnectionUrl(store.path) && runsElsewhere(deliverer, configured);
+  const isRanked = [deliverer, ...workers.values()].some((each) => each.priorities !== undefined);
+  const reading = await inspector.reading();
+  const { settings } = reading;
+  let found = NO_FAULTS;
+  if (!isElsewhere) {
+    const reported = await reportedFaults(store, reading, deliverer.path, context);
+    found = commandFaults(reading, deliverer.path, context, view, reported);
+  }
+  const { faultOf, groups: grouping } = exceptKinds(reserved, found);
+  const faults: CommandFaults = { faultOf, groups: { ...grouping, isRanked } };
+  const { isFallbackFaulty, soundKinds, delegatedKinds = [] } = faults.groups;
+  const common = {
+    ...view,
+    deliverer,
+    workers,
+    canSend: !isFallbackFaulty || soundKinds.length > 0,
+    standingOf: inspector.standingOf,
+    faultOf,
+    timeoutSettingOf: (kind: string) => settingFor(settings, kind, "timeout"),
+    hasOwnCircuit: (kind: string) => hasOwnTransport(settings.dispatch.routes.get(kind)),
+  };
+  const around: Surroundings["around"] = async (rows, groups = []) => {
+    const { holds, firsts, destinations, isBusy } = await store.blockers(rows);
+    const isAsked = delegatedKinds.length > 0 || (isRanked && groups.length > 0);
+    return {
+      ...common,
+      isBusy,
+      claimed: isBusy && isAsked ? await liveClaims(store, view.now) : [],
+      waiting: groups.map(({ first }) => first),
+      holds: new Map(holds.map((hold) => [hold.id, hold])),
+      firsts: new Map(firsts.map((row) => [row.seq, row])),
+      destinations: new Map(
+        destinations.map((each) => [circuitKey(each.deliver_to, each.route), each]),
+      ),
+    };
+  };
+  const who = { deliverer: known ?? among(runners), configured: deliverer, handled: reserved };
+  return { view, runners, ...who, faults, around };
+}
+
+/** Removes the faults of the kinds that belong to handlers, because those need no command. */
+function exceptKinds(kinds: readonly string[], { faultOf, groups }: CommandFaults): CommandFaults {
+  return {
+    faultOf: (kind, deliverTo) => (kinds.includes(kind) ? null : faultOf(kind, deliverTo)),
+    groups: {
+      ...groups,
+      faultyKinds: groups.faultyKinds.filter((kind) => !kinds.includes(kind)),
+      delegatedKinds: [...(groups.delegatedKinds ?? []), ...kinds],
+    },
+  };
+}
+
+async function liveClaims(store: Store, now: number): Promise<Explainable[]> {
+  const selection = { status: ["delivering"] } as const;
+  const rows = await store.list({ selection, limit: 0, oldestFirst: false, after: null });
+  return rows.filter((row) => row.next_attempt_at > now);
+}
+
+/** Whether the runner that delivers, or did so last, is on another host. */
+function runsElsewhere({ is }: Deliverer, { running, ended, once }: Runners): boolean {
+  const entries = { running, cron: [once?.latest], none: [...running, ended, once?.latest] }[is];
+  const standings = new Set(
+    entries.flatMap((entry) => (entry == null ? [] : standingOf(entry.holder))),
+  );
+  return standings.has("unknown") && !standings.has("alive");
+}
+
+/** Returns what explains these messages. If nothing delayed them, it reads only the time. */
+export async function surroundingsOf(
+  rows: readonly Explainable[],
+  store: Store,
+  naming: Naming,
+  inspector: Inspector,
+): Promise<Around> {
+  const isOpen = ({ status }: Explainable): boolean => ["pending", "delivering"].includes(status);
+  if (rows.some((row) => isOpen(row) || row.open_until !== null)) {
+    const { around, faults } = await inspectSource(store, naming, inspector);
+    // A list is read in many parts, so only a single message is compared with all others.
+    const isCompared = faults.groups.isRanked === true && rows.length === 1;
+    return around(rows, isCompared ? await store.waitingGroups(faults.groups) : []);
+  }
+  return {
+    ...inspector.view,
+    naming,
+    now: await store.now(),
+    deliverer: { is: "none", last: null, path: null },
+    canSend: true,
+    isBusy: false,
+    standingOf,
+    faultOf: () => null,
+    holds: new Map(),
+    firsts: new Map(),
+    destinations: new Map(),
+  };
+}

@@ -7,7 +7,7 @@ import { writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { type Node, SyntaxKind } from "typescript/unstable/ast";
 import { API, type Checker, type Symbol as Named, SymbolFlags } from "typescript/unstable/async";
-import { scratch } from "./fixtures/world.ts";
+import { scratch } from "./support/basics.ts";
 
 /** `Status` and the fields of `Filter` are computed from these, which no inferred type mentions. */
 const COMPUTED = [

@@ -7,7 +7,7 @@ import type * as opening from "../../src/store/open.ts";
 import { connectTo } from "../../test/fixtures/postgres/server.ts";
 import { EVERYTHING, times } from "../../test/fixtures/store/guards.ts";
 import { openOptions } from "../../test/fixtures/store/open_options.ts";
-import { claiming, FAILED, OK, request, settlement } from "../../test/fixtures/store/world.ts";
+import { claiming, FAILED, OK, request, settlement } from "../../test/support/world.ts";
 import { BATCH, HOUR_S } from "./postgres/ours.ts";
 
 /** The messages of one call of `cost`. */

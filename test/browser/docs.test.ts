@@ -1,8 +1,8 @@
 /** The examples of docs/dashboard.md, with a real nginx and a real ssh. Only ports and paths differ. */
 import { expect, test } from "bun:test";
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
-import { BINARY } from "../cli/outbox.ts";
-import { until, type Workstation } from "../cli/running.ts";
+import { BINARY } from "../support/home.ts";
+import { until, type Workstation } from "../support/workstation.ts";
 import { blocksOf } from "../docs/markdown.ts";
 import { blockWith, BROWSER_PAGE, textOf } from "../docs/pages.ts";
 import { program } from "./programs.ts";

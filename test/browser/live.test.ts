@@ -1,6 +1,6 @@
 /** The page follows its databases while somebody looks, and says when it cannot. */
 import { expect, test } from "bun:test";
-import { until, Workstation } from "../cli/running.ts";
+import { until, Workstation } from "../support/workstation.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
 import { Relay } from "../fixtures/postgres/relay.ts";
 import { barriers, flaws } from "./flaws.ts";

@@ -4,8 +4,8 @@
  */
 import { expect, test } from "bun:test";
 import { chownSync, existsSync } from "node:fs";
-import { BINARY } from "../cli/outbox.ts";
-import { sh, until, WAITS, Workstation } from "../cli/running.ts";
+import { BINARY } from "../support/home.ts";
+import { sh, until, WAITS, Workstation } from "../support/workstation.ts";
 import { ALICE } from "../fixtures/system/users.ts";
 import { browserOfFile, REFUSING } from "./scene.ts";
 import { serve, serveBy } from "./served.ts";

@@ -1,7 +1,7 @@
 /** What most tests begin with: a browser, a few messages, their server and a tab. */
 import { afterAll } from "bun:test";
 import type { Browser } from "puppeteer-core";
-import { sh, Workstation } from "../cli/running.ts";
+import { sh, Workstation } from "../support/workstation.ts";
 import { chromium } from "./browsers.ts";
 import { serve } from "./served.ts";
 import { Tab } from "./tab.ts";

@@ -1,5 +1,5 @@
 /** Runs `outbox web` in a home. */
-import { BINARY, type Place } from "../cli/outbox.ts";
+import { BINARY, type Place } from "../support/home.ts";
 
 export interface Served extends AsyncDisposable {
   /** The address that the command printed, with the query of a view. */

@@ -1,6 +1,6 @@
 /** Every view of the page, by the state of the outbox that shows it. */
 import type { Browser } from "puppeteer-core";
-import type { Workstation } from "../cli/running.ts";
+import type { Workstation } from "../support/workstation.ts";
 import { HOSTILE } from "../fixtures/web/traffic.ts";
 import type { State } from "../fixtures/web/week.ts";
 import type { Served } from "./served.ts";

@@ -1,4 +1,4 @@
-import { type Background, until, type Workstation } from "./running.ts";
+import { type Background, until, type Workstation } from "../support/workstation.ts";
 
 interface Listening extends Background {
   readonly url: URL;

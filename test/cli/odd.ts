@@ -4,8 +4,8 @@
  */
 import { mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
-import { BINARY, type Place } from "./outbox.ts";
-import { Workstation } from "./running.ts";
+import { BINARY, type Place } from "../support/home.ts";
+import { Workstation } from "../support/workstation.ts";
 
 export const ODD = `a b%c'd"e$HOME\\f\\\\g\\%h;i&j<k>é #l%%`;
 

@@ -1,7 +1,7 @@
 /** The settings and databases behind the texts in `test/fixtures/screens`. */
 import { ownHolder } from "../../src/platform/host.ts";
 import { Past } from "./past.ts";
-import { sh, Workstation } from "./running.ts";
+import { sh, Workstation } from "../support/workstation.ts";
 
 /** Builds the database of a screen. */
 type Scene = (past: Past) => unknown;

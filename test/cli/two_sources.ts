@@ -2,7 +2,7 @@
 import { expect } from "bun:test";
 import { freshSchema } from "../fixtures/postgres/database.ts";
 import { DISPATCH, Host } from "../postgres/team.ts";
-import { sh } from "./running.ts";
+import { sh } from "../support/workstation.ts";
 
 export const ENGINES = ["SQLite", "PostgreSQL"] as const;
 

@@ -1,8 +1,8 @@
 /** Types command lines into a real shell with the completion of outbox, and presses Tab. */
 import { writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { BINARY } from "./outbox.ts";
-import { until, Workstation } from "./running.ts";
+import { BINARY } from "../support/home.ts";
+import { until, Workstation } from "../support/workstation.ts";
 
 export type Shell = "bash" | "zsh" | "fish";
 

@@ -1,6 +1,6 @@
 /** A statement commits only after its answer is sent, and a frozen client reads no answer. */
 import { expect, test } from "bun:test";
-import { until } from "../cli/running.ts";
+import { until } from "../support/workstation.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
 
 test("a client that freezes before a large answer loses its locks", async () => {

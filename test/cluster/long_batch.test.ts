@@ -1,6 +1,6 @@
 /** A batch that outlasts the deadline of a statement, with more keys than a server has locks. */
 import { expect, test } from "bun:test";
-import { Place } from "../cli/outbox.ts";
+import { Place } from "../support/home.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
 
 test("100,000 lines with 50,000 ordering keys are stored in order, by one commit", async () => {

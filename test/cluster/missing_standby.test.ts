@@ -2,13 +2,13 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { chmodSync, mkdtempSync, rmSync } from "node:fs";
 import { createEntry } from "../../src/store/postgres/entry.ts";
-import { until } from "../cli/running.ts";
+import { until } from "../support/workstation.ts";
 import { asUser, clientAt, failureOf } from "../fixtures/postgres/connecting.ts";
 import { Session } from "../fixtures/postgres/database.ts";
 import { findPrograms, SERVER_USER } from "../fixtures/postgres/programs.ts";
 import { startServer } from "../fixtures/postgres/server.ts";
-import { request } from "../fixtures/store/world.ts";
-import { countedEntropy, handClock } from "../fixtures/world.ts";
+import { request } from "../support/world.ts";
+import { countedEntropy, handClock } from "../support/basics.ts";
 import { DISPATCH, Host } from "../postgres/team.ts";
 
 setDefaultTimeout(120_000);

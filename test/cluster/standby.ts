@@ -1,7 +1,7 @@
 /** A standby on the loopback, for a server that the test has started. */
 import { expect } from "bun:test";
 import { rmSync } from "node:fs";
-import { until } from "../cli/running.ts";
+import { until } from "../support/workstation.ts";
 import { clientAt, logIn } from "../fixtures/postgres/connecting.ts";
 import { uniqueName } from "../fixtures/postgres/database.ts";
 import { findPrograms, SERVER_USER } from "../fixtures/postgres/programs.ts";

@@ -1,7 +1,7 @@
 /** Two-phase commit, which needs a server with its own settings. */
 import { expect, test } from "bun:test";
 import { SCHEMA } from "../../src/store/postgres/schema.ts";
-import { until } from "../cli/running.ts";
+import { until } from "../support/workstation.ts";
 import { connectTo, startServer } from "../fixtures/postgres/server.ts";
 
 test("while a runner is idle, an enqueue can be prepared, and a plain commit notifies", async () => {

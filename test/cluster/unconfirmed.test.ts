@@ -3,11 +3,11 @@ import { expect, test } from "bun:test";
 import { hostEntropy } from "../../src/platform/host.ts";
 import { SCHEMA } from "../../src/store/postgres/schema.ts";
 import { Claimant } from "../../src/store/postgres/settle_and_claim.ts";
-import { until } from "../cli/running.ts";
+import { until } from "../support/workstation.ts";
 import { clientAt, failureOf } from "../fixtures/postgres/connecting.ts";
 import { beforeConfirming, CLAIM_LOCK, contend } from "../fixtures/postgres/contention.ts";
 import { startServer } from "../fixtures/postgres/server.ts";
-import { claiming, only, passOptions, settlement } from "../fixtures/store/world.ts";
+import { claiming, only, passOptions, settlement } from "../support/world.ts";
 import { standbyOf } from "./standby.ts";
 
 const BEFORE = "delivering 1, pending 0";

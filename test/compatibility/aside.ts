@@ -2,8 +2,8 @@
 import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
 import { join } from "node:path";
-import { BINARY } from "../cli/outbox.ts";
-import { sh, Workstation } from "../cli/running.ts";
+import { BINARY } from "../support/home.ts";
+import { sh, Workstation } from "../support/workstation.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
 import { times } from "../fixtures/store/guards.ts";
 import { buildRelease, runWith, succeed } from "./releases.ts";

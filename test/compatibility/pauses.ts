@@ -1,8 +1,8 @@
 /** Part of `npm run test:upgrade`: the pauses and circuits that release 0.2.0 stored. */
 import { describe, expect, test } from "bun:test";
 import { join } from "node:path";
-import { BINARY } from "../cli/outbox.ts";
-import { sh, Workstation } from "../cli/running.ts";
+import { BINARY } from "../support/home.ts";
+import { sh, Workstation } from "../support/workstation.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
 import { buildRelease, type Run, runWith, succeed } from "./releases.ts";
 

@@ -2,7 +2,7 @@
 import { $ } from "bun";
 import { readFileSync, writeFileSync } from "node:fs";
 import { hostClock } from "../../src/platform/host.ts";
-import { Workstation } from "../cli/running.ts";
+import { Workstation } from "../support/workstation.ts";
 import { asUser } from "../fixtures/postgres/connecting.ts";
 import { admin, type Fresh, freshDatabase, freshRole } from "../fixtures/postgres/database.ts";
 import { findPrograms } from "../fixtures/postgres/programs.ts";

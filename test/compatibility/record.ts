@@ -7,7 +7,7 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { COMMANDS } from "../fixtures/cli/commands.ts";
 import { hostClock } from "../../src/platform/host.ts";
-import { Workstation } from "../cli/running.ts";
+import { Workstation } from "../support/workstation.ts";
 import { recordPostgres } from "./postgres_dump.ts";
 import { buildRelease, COMPATIBLE, fixtureOf, runWith } from "./releases.ts";
 import { ackToken, commandLines, exportsOf, fill, flagsOf, namesIn, SETTINGS } from "./scenario.ts";

@@ -2,7 +2,7 @@
 import { $ } from "bun";
 import { existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
-import type { Place, Result } from "../cli/outbox.ts";
+import type { Place, Result } from "../support/home.ts";
 
 const ROOT = join(import.meta.dir, "../..");
 

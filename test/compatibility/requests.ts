@@ -2,7 +2,7 @@
 import { expect } from "bun:test";
 import { copyFileSync, writeFileSync } from "node:fs";
 import { Webhook } from "standardwebhooks";
-import { Workstation } from "../cli/running.ts";
+import { Workstation } from "../support/workstation.ts";
 import { runWith, succeed } from "./releases.ts";
 
 const KEY = `whsec_${Buffer.alloc(32, 1).toString("base64")}`;

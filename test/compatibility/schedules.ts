@@ -1,8 +1,8 @@
 /** Runners of 0.3.0 beside paused schedules, full names and recorded zones. */
 import { expect } from "bun:test";
 import { writeFileSync } from "node:fs";
-import { BINARY } from "../cli/outbox.ts";
-import { until, Workstation } from "../cli/running.ts";
+import { BINARY } from "../support/home.ts";
+import { until, Workstation } from "../support/workstation.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
 import { buildRelease, runWith, succeed } from "./releases.ts";
 

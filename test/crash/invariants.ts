@@ -1,7 +1,7 @@
 /** What holds in every database at every moment, and what the commands said of themselves. */
 import { expect } from "bun:test";
 import { EDGES } from "../../src/core/lifecycle.ts";
-import type { Workstation } from "../cli/running.ts";
+import type { Workstation } from "../support/workstation.ts";
 
 export interface Execution {
   readonly id: string;

@@ -4,7 +4,7 @@
  */
 import { Database } from "bun:sqlite";
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { sh, Workstation } from "../cli/running.ts";
+import { sh, Workstation } from "../support/workstation.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
 
 setDefaultTimeout(60_000);

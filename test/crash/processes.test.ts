@@ -3,7 +3,7 @@ import { Database } from "bun:sqlite";
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { hostClock } from "../../src/platform/host.ts";
-import { until, WAITS, Workstation } from "../cli/running.ts";
+import { until, WAITS, Workstation } from "../support/workstation.ts";
 
 setDefaultTimeout(60_000);
 

@@ -1,7 +1,7 @@
 /** Three real runners share the schedules of a PostgreSQL database, and are killed in turn. */
 import { expect, test } from "bun:test";
 import { occurrenceOf } from "../../src/core/stored_text.ts";
-import { until } from "../cli/running.ts";
+import { until } from "../support/workstation.ts";
 import { freshRole, freshSchema } from "../fixtures/postgres/database.ts";
 import { Host } from "../postgres/team.ts";
 

@@ -2,8 +2,8 @@
 import { expect, test } from "bun:test";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { inProcess } from "../cli/in_process.ts";
-import { scratch } from "../fixtures/world.ts";
+import { inProcess } from "../support/in_process.ts";
+import { scratch } from "../support/basics.ts";
 import { textOf } from "./pages.ts";
 
 const UNITS: Readonly<Record<string, number>> = { KiB: 1_024, MiB: 1_048_576 };

@@ -5,7 +5,7 @@
 import { Database } from "bun:sqlite";
 import { describe, expect } from "bun:test";
 import { mkdirSync, writeFileSync } from "node:fs";
-import type { Workstation } from "../cli/running.ts";
+import type { Workstation } from "../support/workstation.ts";
 import { type Case, ENQUEUE, hostile, ID, MESSAGES } from "./cases.ts";
 
 const BODY = [...ENQUEUE, "--body-file", "-"];

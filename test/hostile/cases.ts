@@ -12,9 +12,9 @@ import { dirname, join } from "node:path";
 import { EXIT_CODES } from "../../src/cli/exit.ts";
 import { CONTROLS } from "../../src/core/text.ts";
 import { hostClock } from "../../src/platform/host.ts";
-import { inProcess } from "../cli/in_process.ts";
-import { BINARY } from "../cli/outbox.ts";
-import { Workstation } from "../cli/running.ts";
+import { inProcess } from "../support/in_process.ts";
+import { BINARY } from "../support/home.ts";
+import { Workstation } from "../support/workstation.ts";
 import { MESSAGES, writeDatabase } from "../fixtures/store/stages.ts";
 
 /** Far above the largest input; a parser that copies what it reads a few times stays below. */

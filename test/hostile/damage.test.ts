@@ -5,7 +5,7 @@
 import { Database } from "bun:sqlite";
 import { describe } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
-import type { Workstation } from "../cli/running.ts";
+import type { Workstation } from "../support/workstation.ts";
 import { type Case, ENQUEUE, hostile } from "./cases.ts";
 
 /** Changes the bytes of the file. */

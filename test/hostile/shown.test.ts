@@ -4,8 +4,8 @@
  */
 import { Database } from "bun:sqlite";
 import { describe, expect } from "bun:test";
-import type { Workstation } from "../cli/running.ts";
-import { entropy } from "../fixtures/world.ts";
+import type { Workstation } from "../support/workstation.ts";
+import { entropy } from "../support/basics.ts";
 import { checkRequest } from "../../src/core/request.ts";
 import { hostClock } from "../../src/platform/host.ts";
 import { enqueue } from "../../src/store/sqlite/enqueue.ts";

@@ -6,8 +6,8 @@ import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { appendFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Newcomer, standIn, writeRelease } from "../fixtures/release.ts";
-import { BINARY } from "../cli/outbox.ts";
-import { until } from "../cli/running.ts";
+import { BINARY } from "../support/home.ts";
+import { until } from "../support/workstation.ts";
 
 /** The tests write and read the whole program several times, which is slow on a busy disk. */
 setDefaultTimeout(60_000);

@@ -3,7 +3,7 @@ import { expect } from "bun:test";
 import { mkdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { quoted } from "../../src/core/text.ts";
-import { scratch } from "../fixtures/world.ts";
+import { scratch } from "../support/basics.ts";
 
 export const ROOT = join(import.meta.dir, "../..");
 

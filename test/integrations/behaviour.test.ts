@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { freshDatabase } from "../fixtures/postgres/database.ts";
-import { scratch } from "../fixtures/world.ts";
+import { scratch } from "../support/basics.ts";
 import { MODULES, run } from "./project.ts";
 
 const VITEST = ["node", join(MODULES, "vitest/vitest.mjs"), "run"];

@@ -1,7 +1,7 @@
 /** Commit, rollback and delivery with each real client. The assertions are in app/scenario.ts. */
 import { expect, test } from "bun:test";
 import { freshDatabase } from "../fixtures/postgres/database.ts";
-import { scratch } from "../fixtures/world.ts";
+import { scratch } from "../support/basics.ts";
 import { BUN_VERSIONS, bunPath, NODE_VERSIONS, nodePath, run } from "./project.ts";
 
 function binaryOf(runtime: string): string {

@@ -4,7 +4,7 @@ import { cpSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from "n
 import { basename, join } from "node:path";
 import { screens, type Step, stepsOf } from "../docs/markdown.ts";
 import { blockWith } from "../docs/pages.ts";
-import { scratch } from "../fixtures/world.ts";
+import { scratch } from "../support/basics.ts";
 import { run, TSC } from "./project.ts";
 
 const ROOT = join(import.meta.dir, "../..");

@@ -2,7 +2,7 @@
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { version } from "../../package.json" with { type: "json" };
-import { scratch } from "../fixtures/world.ts";
+import { scratch } from "../support/basics.ts";
 import { MODULES, run } from "./project.ts";
 
 /** scripts/integrations.ts packs both. */

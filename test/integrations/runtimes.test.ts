@@ -1,6 +1,6 @@
 /** The library on other versions of Bun and SQLite than the one that builds outbox. */
 import { expect, test } from "bun:test";
-import { scratch } from "../fixtures/world.ts";
+import { scratch } from "../support/basics.ts";
 import { BUN_VERSIONS, bunPath, run, sqlitePath } from "./project.ts";
 
 const RESULT = JSON.stringify({

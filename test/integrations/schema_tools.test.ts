@@ -5,7 +5,7 @@ import { readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { countPending, enqueue, install } from "../../src/index.ts";
 import { parts } from "../../src/store/sqlite/migrate.ts";
-import { scratch } from "../fixtures/world.ts";
+import { scratch } from "../support/basics.ts";
 import { MODULES, run } from "./project.ts";
 
 const ROOT = join(import.meta.dir, "../..");

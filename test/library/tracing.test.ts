@@ -15,8 +15,8 @@ import {
 } from "@opentelemetry/sdk-trace-base";
 import { environmentOf } from "../../src/core/template.ts";
 import { requestOf } from "../../src/library/request.ts";
-import { inProcess } from "../cli/in_process.ts";
-import { sh, Workstation } from "../cli/running.ts";
+import { inProcess } from "../support/in_process.ts";
+import { sh, Workstation } from "../support/workstation.ts";
 import { application, ENGINES } from "../fixtures/library.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
 import { message, receiver, SEND, transport } from "../unit/transport/http/receiver.ts";

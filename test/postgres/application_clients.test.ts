@@ -5,7 +5,7 @@ import { ownConnections } from "../../src/store/postgres/drivers/application.ts"
 import { ServerWatcher } from "../../src/store/postgres/watcher.ts";
 import { asUser, clientAt, failureOf } from "../fixtures/postgres/connecting.ts";
 import { freshRole, SERVER_URL } from "../fixtures/postgres/database.ts";
-import { until } from "../cli/running.ts";
+import { until } from "../support/workstation.ts";
 
 const user = await freshRole({ password: "sesame" });
 const { hostname: host, port } = new URL(SERVER_URL);

@@ -3,16 +3,9 @@ import { expect, test } from "bun:test";
 import type { SettleAndClaimOptions } from "../../src/store/delivery.ts";
 import type { Store } from "../../src/store/store.ts";
 import { type Mishap, Relay } from "../fixtures/postgres/relay.ts";
-import { PostgresWorld } from "../fixtures/postgres/world.ts";
+import { PostgresWorld } from "../support/postgres_world.ts";
 import { times } from "../fixtures/store/guards.ts";
-import {
-  claiming,
-  FAILED,
-  HOLDER,
-  only,
-  passOptions,
-  settlement,
-} from "../fixtures/store/world.ts";
+import { claiming, FAILED, HOLDER, only, passOptions, settlement } from "../support/world.ts";
 
 const CUTS: Mishap[] = ["cut request", "cut answer"];
 const OTHER = { holder: "shop 2 2" };

@@ -5,7 +5,7 @@ import { hostEntropy } from "../../src/platform/host.ts";
 import type { Queries } from "../../src/store/postgres/queries.ts";
 import { Claimant } from "../../src/store/postgres/settle_and_claim.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
-import { claiming, settlement } from "../fixtures/store/world.ts";
+import { claiming, settlement } from "../support/world.ts";
 
 const MANY = 500;
 

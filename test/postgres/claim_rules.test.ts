@@ -7,7 +7,7 @@ import type { Queries } from "../../src/store/postgres/queries.ts";
 import { migrationSql } from "../../src/store/postgres/schema.ts";
 import { Claimant } from "../../src/store/postgres/settle_and_claim.ts";
 import { admin, freshSchema, Session } from "../fixtures/postgres/database.ts";
-import { claiming, passOptions, settlement } from "../fixtures/store/world.ts";
+import { claiming, passOptions, settlement } from "../support/world.ts";
 import { BASELINE } from "../fixtures/revisions.ts";
 
 const THROTTLED: Outcome = {

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { chmodSync, writeFileSync } from "node:fs";
 import { isLasting, isRefusal } from "../../src/core/errors.ts";
-import { until } from "../cli/running.ts";
+import { until } from "../support/workstation.ts";
 import { asUser, clientAt, failureOf, logIn } from "../fixtures/postgres/connecting.ts";
 import {
   admin,
@@ -12,7 +12,7 @@ import {
   uniqueName,
 } from "../fixtures/postgres/database.ts";
 import { Relay } from "../fixtures/postgres/relay.ts";
-import { scratch } from "../fixtures/world.ts";
+import { scratch } from "../support/basics.ts";
 
 const ADDRESS = `${SERVER_URL}/postgres`;
 const TABLE = `CREATE TABLE outbox.t (n integer)`;

@@ -1,7 +1,7 @@
 /** Every command on PostgreSQL, from the command line to the server and back. */
 import { expect, test } from "bun:test";
 import { screens } from "../docs/markdown.ts";
-import { until } from "../cli/running.ts";
+import { until } from "../support/workstation.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
 import { Relay } from "../fixtures/postgres/relay.ts";
 import { DISPATCH, Host, TERMINAL } from "./team.ts";

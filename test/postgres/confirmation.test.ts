@@ -10,8 +10,8 @@ import { asUser, clientAt, failureOf } from "../fixtures/postgres/connecting.ts"
 import { beforeConfirming, contend } from "../fixtures/postgres/contention.ts";
 import { freshRole, freshSchema, Session } from "../fixtures/postgres/database.ts";
 import { BASELINE } from "../fixtures/revisions.ts";
-import { claiming, only, passOptions, settlement } from "../fixtures/store/world.ts";
-import { countedEntropy } from "../fixtures/world.ts";
+import { claiming, only, passOptions, settlement } from "../support/world.ts";
+import { countedEntropy } from "../support/basics.ts";
 
 const ONE = claiming({ atMost: 1 });
 const ENQUEUE = `SELECT outbox.enqueue('k', 'd') FROM generate_series(1, 3)`;

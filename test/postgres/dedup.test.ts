@@ -1,10 +1,10 @@
 /** Dedup options before a migration and after a lost answer. */
 import { expect, test } from "bun:test";
 import { enqueueAll, prepareRequest } from "../../src/store/postgres/enqueue.ts";
-import { Workstation } from "../cli/running.ts";
+import { Workstation } from "../support/workstation.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
-import { request } from "../fixtures/store/world.ts";
-import { countedEntropy } from "../fixtures/world.ts";
+import { request } from "../support/world.ts";
+import { countedEntropy } from "../support/basics.ts";
 import { BASELINE } from "../fixtures/revisions.ts";
 
 const STATUSES = `SELECT string_agg(status, ' ' ORDER BY seq) FROM outbox.dispatch_outbox`;

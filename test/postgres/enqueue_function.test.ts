@@ -3,9 +3,9 @@ import { expect, test } from "bun:test";
 import { rawBody } from "../../src/core/envelope.ts";
 import { checkRequest, destinationProblem } from "../../src/core/request.ts";
 import { type Arguments, callEnqueue, resultOf, TYPES } from "../fixtures/postgres/program.ts";
-import { PostgresWorld } from "../fixtures/postgres/world.ts";
+import { PostgresWorld } from "../support/postgres_world.ts";
 import { BODIES, REFUSED, TEXTS } from "../fixtures/store/sql_interface_cases.ts";
-import { T0 } from "../fixtures/world.ts";
+import { T0 } from "../support/basics.ts";
 
 /** Whether a value can reach the function. PostgreSQL itself refuses other types, and NUL. */
 function hasItsType([name, value]: readonly [string, unknown]): boolean {

@@ -1,8 +1,8 @@
 /** Enqueues beside the open transactions of programs (docs/postgres.md). */
 import { expect, test } from "bun:test";
 import { callEnqueue, resultOf, untilAwaited } from "../fixtures/postgres/program.ts";
-import { PostgresWorld } from "../fixtures/postgres/world.ts";
-import { request } from "../fixtures/store/world.ts";
+import { PostgresWorld } from "../support/postgres_world.ts";
+import { request } from "../support/world.ts";
 
 test.each([
   ["COMMIT", "duplicate"],

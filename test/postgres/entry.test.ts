@@ -1,13 +1,13 @@
 /** Enqueues from a host with another clock, over a bad network, or with few rights. */
 import { expect, test } from "bun:test";
-import { Place } from "../cli/outbox.ts";
-import { until, Workstation } from "../cli/running.ts";
+import { Place } from "../support/home.ts";
+import { until, Workstation } from "../support/workstation.ts";
 import { freshRole, freshSchema, Session } from "../fixtures/postgres/database.ts";
 import { callEnqueue, resultOf } from "../fixtures/postgres/program.ts";
 import { Relay } from "../fixtures/postgres/relay.ts";
-import { PostgresWorld } from "../fixtures/postgres/world.ts";
-import { request } from "../fixtures/store/world.ts";
-import { T0 } from "../fixtures/world.ts";
+import { PostgresWorld } from "../support/postgres_world.ts";
+import { request } from "../support/world.ts";
+import { T0 } from "../support/basics.ts";
 
 const ANY = { stdout: /^/, stderr: /^/ };
 const ENQUEUE = ["enqueue", "--kind", "k", "--to", "d"];

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { claimOptions } from "../../src/store/postgres/claim.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
-import { claiming } from "../fixtures/store/world.ts";
+import { claiming } from "../support/world.ts";
 
 const NOW = 100;
 const message = fc.record({

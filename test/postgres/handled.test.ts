@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import type { Queries } from "../../src/store/postgres/queries.ts";
 import { resultOf, untilAwaited } from "../fixtures/postgres/program.ts";
 import { Relay } from "../fixtures/postgres/relay.ts";
-import { PostgresWorld } from "../fixtures/postgres/world.ts";
+import { PostgresWorld } from "../support/postgres_world.ts";
 import { claimOf, MESSAGE, worker } from "../fixtures/store/inbox.ts";
 
 const ALREADY = "OX002 dispatch: this message is handled already";

@@ -2,8 +2,8 @@
 import { expect, test } from "bun:test";
 import { serverProblems } from "../../src/diagnostics/database_problems.ts";
 import { serverHealth } from "../../src/store/postgres/health.ts";
-import { Place } from "../cli/outbox.ts";
-import { until } from "../cli/running.ts";
+import { Place } from "../support/home.ts";
+import { until } from "../support/workstation.ts";
 import { asUser, clientAt } from "../fixtures/postgres/connecting.ts";
 import { admin, freshDatabase, freshRole, freshSchema } from "../fixtures/postgres/database.ts";
 

@@ -1,11 +1,11 @@
 /** A password opens the database from each place where it may stand, and shows nowhere. */
 import { describe, expect, test } from "bun:test";
 import { chmodSync, mkdirSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
-import { inProcess } from "../cli/in_process.ts";
-import { BINARY } from "../cli/outbox.ts";
-import { sh, until } from "../cli/running.ts";
+import { inProcess } from "../support/in_process.ts";
+import { BINARY } from "../support/home.ts";
+import { sh, until } from "../support/workstation.ts";
 import { freshRole, freshSchema } from "../fixtures/postgres/database.ts";
-import { scratch } from "../fixtures/world.ts";
+import { scratch } from "../support/basics.ts";
 import { DISPATCH, Host, TERMINAL } from "./team.ts";
 import { printArguments } from "../fixtures/processes.ts";
 

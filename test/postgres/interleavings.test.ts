@@ -2,9 +2,9 @@
 import { expect, test } from "bun:test";
 import { SCHEMA } from "../../src/store/postgres/schema.ts";
 import { Claimant } from "../../src/store/postgres/settle_and_claim.ts";
-import { PostgresWorld } from "../fixtures/postgres/world.ts";
+import { PostgresWorld } from "../support/postgres_world.ts";
 import { AT_ONCE } from "../fixtures/store/guards.ts";
-import { claiming, only, passOptions } from "../fixtures/store/world.ts";
+import { claiming, only, passOptions } from "../support/world.ts";
 import { INTERLEAVINGS, waitsFor } from "./interleavings.ts";
 
 test.each(Object.entries(INTERLEAVINGS))("side by side: %s", async (_, play) => {

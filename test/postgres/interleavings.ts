@@ -6,7 +6,7 @@ import { expect } from "bun:test";
 import type { SettleAndClaimOptions } from "../../src/store/delivery.ts";
 import { Claimant } from "../../src/store/postgres/settle_and_claim.ts";
 import type { Session } from "../fixtures/postgres/database.ts";
-import type { PostgresWorld } from "../fixtures/postgres/world.ts";
+import type { PostgresWorld } from "../support/postgres_world.ts";
 import { hold, openCircuit, times } from "../fixtures/store/guards.ts";
 import {
   CIRCUIT,
@@ -16,7 +16,7 @@ import {
   passOptions,
   request,
   settlement,
-} from "../fixtures/store/world.ts";
+} from "../support/world.ts";
 
 const KEYED = { ordering_key: "a" };
 const ENQUEUE = `SELECT outbox.enqueue('ping', 'seat-1', ordering_key => 'a')`;

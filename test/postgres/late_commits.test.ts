@@ -7,9 +7,9 @@ import { migrationScript } from "../../src/store/postgres/migration_script.ts";
 import type { Queries } from "../../src/store/postgres/queries.ts";
 import { freshRole } from "../fixtures/postgres/database.ts";
 import { callEnqueue } from "../fixtures/postgres/program.ts";
-import { PostgresWorld } from "../fixtures/postgres/world.ts";
+import { PostgresWorld } from "../support/postgres_world.ts";
 import { BASELINE } from "../fixtures/revisions.ts";
-import { only, passOptions, request } from "../fixtures/store/world.ts";
+import { only, passOptions, request } from "../support/world.ts";
 
 const KEYS = { dedup_key: "k", ordering_key: "o" };
 

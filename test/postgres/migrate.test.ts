@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { grant } from "../../src/store/postgres/grants.ts";
 import { prepare } from "../../src/store/postgres/migrate.ts";
 import { MIGRATIONS, SCHEMA } from "../../src/store/postgres/schema.ts";
-import { ID, Place } from "../cli/outbox.ts";
+import { ID, Place } from "../support/home.ts";
 import { asUser, clientAt, failureOf } from "../fixtures/postgres/connecting.ts";
 import { freshDatabase, freshRole, freshSchema } from "../fixtures/postgres/database.ts";
 

@@ -2,10 +2,10 @@
 import { expect, test } from "bun:test";
 import { routeBetween } from "../../src/store/move.ts";
 import { SCHEMA } from "../../src/store/postgres/schema.ts";
-import { Workstation } from "../cli/running.ts";
+import { Workstation } from "../support/workstation.ts";
 import { uncommitted } from "../fixtures/postgres/overlap.ts";
 import { Relay } from "../fixtures/postgres/relay.ts";
-import { PostgresWorld } from "../fixtures/postgres/world.ts";
+import { PostgresWorld } from "../support/postgres_world.ts";
 import {
   advance,
   BY,
@@ -16,7 +16,7 @@ import {
   moveOptions,
   STEPS,
 } from "../fixtures/store/changes.ts";
-import { CLAIM, passOptions, request } from "../fixtures/store/world.ts";
+import { CLAIM, passOptions, request } from "../support/world.ts";
 
 const KEYED = { ordering_key: "k" };
 

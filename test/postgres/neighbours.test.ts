@@ -1,9 +1,9 @@
 /** An outbox shares its database with an application, and with people who type SQL. */
 import { expect, test } from "bun:test";
-import { sh, until } from "../cli/running.ts";
+import { sh, until } from "../support/workstation.ts";
 import { freshDatabase, freshSchema, Session } from "../fixtures/postgres/database.ts";
-import { PostgresWorld } from "../fixtures/postgres/world.ts";
-import { passOptions } from "../fixtures/store/world.ts";
+import { PostgresWorld } from "../support/postgres_world.ts";
+import { passOptions } from "../support/world.ts";
 import { DISPATCH, Host } from "./team.ts";
 
 const LOCK_FIRST = `SELECT FROM outbox.dispatch_outbox WHERE seq = 1 FOR UPDATE`;

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { uncommitted } from "../fixtures/postgres/overlap.ts";
 import { Relay } from "../fixtures/postgres/relay.ts";
-import { PostgresWorld } from "../fixtures/postgres/world.ts";
+import { PostgresWorld } from "../support/postgres_world.ts";
 import {
   audit,
   BY,
@@ -17,7 +17,7 @@ import {
   RETRY_ALL,
   SEAT,
 } from "../fixtures/store/changes.ts";
-import { CLAIM, FAILED, only, passOptions, request, settlement } from "../fixtures/store/world.ts";
+import { CLAIM, FAILED, only, passOptions, request, settlement } from "../support/world.ts";
 
 test.each(["retry", "cancel", "purge"] as const)(
   "%s during a claim finds it live",

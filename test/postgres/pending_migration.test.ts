@@ -5,7 +5,7 @@ import pg from "pg";
 import { createOutbox } from "../../src/index.ts";
 import { MIGRATIONS } from "../../src/store/postgres/schema.ts";
 import { SCHEMA_REVISION } from "../../src/store/sqlite/version.ts";
-import { until } from "../cli/running.ts";
+import { until } from "../support/workstation.ts";
 import { asUser } from "../fixtures/postgres/connecting.ts";
 import { freshRole, freshSchema, uniqueName } from "../fixtures/postgres/database.ts";
 import { installRevision, postgresRevision } from "../fixtures/revisions.ts";

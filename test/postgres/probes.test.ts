@@ -1,7 +1,7 @@
 /** A replaced probe is locked and limited like any claim. The store contract has the rule itself. */
 import { expect, test } from "bun:test";
-import { PostgresWorld } from "../fixtures/postgres/world.ts";
-import { FAILED, only } from "../fixtures/store/world.ts";
+import { PostgresWorld } from "../support/postgres_world.ts";
+import { FAILED, only } from "../support/world.ts";
 
 const circuit = { failures: 1, cooldownS: 3_600 };
 

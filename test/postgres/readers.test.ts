@@ -6,10 +6,10 @@ import { grant } from "../../src/store/postgres/grants.ts";
 import { AGGREGATE_EVERY } from "../../src/store/postgres/retention.ts";
 import { SCHEMA } from "../../src/store/postgres/schema.ts";
 import { freshRole } from "../fixtures/postgres/database.ts";
-import { PostgresWorld } from "../fixtures/postgres/world.ts";
+import { PostgresWorld } from "../support/postgres_world.ts";
 import { attempt, DAY_S, many, seqsOf, sweep, TOUCHY } from "../fixtures/store/reading.ts";
-import { CLAIM, FAILED, HOLDER, request, settlement } from "../fixtures/store/world.ts";
-import { T0 } from "../fixtures/world.ts";
+import { CLAIM, FAILED, HOLDER, request, settlement } from "../support/world.ts";
+import { T0 } from "../support/basics.ts";
 
 const ENQUEUE = `SELECT outbox.enqueue('ping', 'seat-1')`;
 

@@ -1,6 +1,6 @@
 /** Commands whose server goes away for a while, or takes no writes. */
 import { expect, test } from "bun:test";
-import { until } from "../cli/running.ts";
+import { until } from "../support/workstation.ts";
 import { asUser } from "../fixtures/postgres/connecting.ts";
 import { admin, freshRole, freshSchema } from "../fixtures/postgres/database.ts";
 import { Relay } from "../fixtures/postgres/relay.ts";

@@ -1,6 +1,6 @@
 /** Settings that change while a claim is under way. A lock on the server makes that moment last. */
 import { expect, test } from "bun:test";
-import { sh, until } from "../cli/running.ts";
+import { sh, until } from "../support/workstation.ts";
 import { freshSchema, Session } from "../fixtures/postgres/database.ts";
 import { callEnqueue } from "../fixtures/postgres/program.ts";
 import { Host } from "./team.ts";

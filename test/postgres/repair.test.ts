@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { install } from "../../src/store/postgres/migrate.ts";
 import { MIGRATIONS, SCHEMA } from "../../src/store/postgres/schema.ts";
-import { until } from "../cli/running.ts";
+import { until } from "../support/workstation.ts";
 import { clientAt } from "../fixtures/postgres/connecting.ts";
 import { type Fresh, freshSchema } from "../fixtures/postgres/database.ts";
 import { callEnqueue } from "../fixtures/postgres/program.ts";

@@ -10,8 +10,8 @@ import { SCHEMA } from "../../src/store/postgres/schema.ts";
 import { freshRole, freshSchema, Session, uniqueName } from "../fixtures/postgres/database.ts";
 import { callEnqueue, untilAwaited } from "../fixtures/postgres/program.ts";
 import { startServer } from "../fixtures/postgres/server.ts";
-import { PostgresWorld } from "../fixtures/postgres/world.ts";
-import { request } from "../fixtures/store/world.ts";
+import { PostgresWorld } from "../support/postgres_world.ts";
+import { request } from "../support/world.ts";
 
 const REPLACE = { dedup_key: "k", on_duplicate: "replace" } as const;
 const MANY = 60;

@@ -1,7 +1,7 @@
 /** What a role can do with each right, and that it can do no more. The owner is no superuser. */
 import { afterAll, expect, test } from "bun:test";
-import { inProcess } from "../cli/in_process.ts";
-import { Workstation } from "../cli/running.ts";
+import { inProcess } from "../support/in_process.ts";
+import { Workstation } from "../support/workstation.ts";
 import { asUser, clientAt, failureOf } from "../fixtures/postgres/connecting.ts";
 import { admin, freshRole, freshSchema, uniqueName } from "../fixtures/postgres/database.ts";
 

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { SCHEMA } from "../../src/store/postgres/schema.ts";
 import { type Arguments, callEnqueue } from "../fixtures/postgres/program.ts";
-import { PostgresWorld } from "../fixtures/postgres/world.ts";
+import { PostgresWorld } from "../support/postgres_world.ts";
 
 const SERIALIZABLE = "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE; SELECT 1";
 

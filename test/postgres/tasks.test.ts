@@ -1,10 +1,10 @@
 /** Background tasks of a runner with a role of its own, and on a schema that is not migrated. */
 import { expect, test } from "bun:test";
 import { SCHEMA } from "../../src/store/postgres/schema.ts";
-import { until } from "../cli/running.ts";
+import { until } from "../support/workstation.ts";
 import { asUser } from "../fixtures/postgres/connecting.ts";
 import { freshRole, freshSchema, Session } from "../fixtures/postgres/database.ts";
-import { PostgresWorld } from "../fixtures/postgres/world.ts";
+import { PostgresWorld } from "../support/postgres_world.ts";
 import { Cron, own } from "../fixtures/store/cron.ts";
 import { DISPATCH, Host } from "./team.ts";
 

@@ -2,8 +2,8 @@
 import { expect } from "bun:test";
 import type { Terminal } from "../../src/cli/terminal/io.ts";
 import { hostClock } from "../../src/platform/host.ts";
-import { inProcess } from "../cli/in_process.ts";
-import { sh, Workstation } from "../cli/running.ts";
+import { inProcess } from "../support/in_process.ts";
+import { sh, Workstation } from "../support/workstation.ts";
 
 /** Notes the id of each message in `sent`. Rejects those to `bad`. */
 export const DISPATCH = {

@@ -6,11 +6,11 @@ import { bunDriver } from "../../src/store/postgres/drivers/bun.ts";
 import { Client } from "../../src/store/postgres/connection/client.ts";
 import { createStore } from "../../src/store/postgres/engine.ts";
 import { SCHEMA } from "../../src/store/postgres/schema.ts";
-import { until } from "../cli/running.ts";
+import { until } from "../support/workstation.ts";
 import { freshSchema, Session } from "../fixtures/postgres/database.ts";
 import { cached } from "../fixtures/postgres/programs.ts";
-import { claiming, request } from "../fixtures/store/world.ts";
-import { countedEntropy, handClock } from "../fixtures/world.ts";
+import { claiming, request } from "../support/world.ts";
+import { countedEntropy, handClock } from "../support/basics.ts";
 
 const STARTER = `
   const { startServer } = await import("./server.ts");

@@ -5,9 +5,9 @@ import type { Priorities } from "../../src/core/priority.ts";
 import { hostEntropy } from "../../src/platform/host.ts";
 import { Claimant } from "../../src/store/postgres/settle_and_claim.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
-import { PostgresWorld } from "../fixtures/postgres/world.ts";
+import { PostgresWorld } from "../support/postgres_world.ts";
 import { postgresRevision } from "../fixtures/revisions.ts";
-import { type Claim, claiming, settlement } from "../fixtures/store/world.ts";
+import { type Claim, claiming, settlement } from "../support/world.ts";
 
 const priorities: Priorities = new Map([
   ["urgent", "high"],

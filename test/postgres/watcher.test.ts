@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { bunDriver } from "../../src/store/postgres/drivers/bun.ts";
 import { ServerWatcher } from "../../src/store/postgres/watcher.ts";
 import { watchDatabase } from "../../src/store/open.ts";
-import { until } from "../cli/running.ts";
+import { until } from "../support/workstation.ts";
 import { admin, freshSchema, SERVER_URL, uniqueName } from "../fixtures/postgres/database.ts";
 import { Relay } from "../fixtures/postgres/relay.ts";
 import { connectTo } from "../fixtures/postgres/server.ts";

@@ -1,6 +1,6 @@
 /** Checks that a recipe recovers from an outage as the settings of `outbox init` do. */
 import { expect } from "bun:test";
-import { Workstation } from "../cli/running.ts";
+import { Workstation } from "../support/workstation.ts";
 import { deliver, follow, type Recipe } from "./recipe.ts";
 
 /** Returns the error that the outage left, and the bodies that arrived after it. */

@@ -1,6 +1,6 @@
 /** Takes a recipe from the manual, and follows it with a loopback server as its host. */
 import { expect } from "bun:test";
-import type { Workstation } from "../cli/running.ts";
+import type { Workstation } from "../support/workstation.ts";
 import { blocksOf } from "../docs/markdown.ts";
 import { textOf } from "../docs/pages.ts";
 

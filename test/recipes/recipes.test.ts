@@ -1,6 +1,6 @@
 /** The recipes of the manual on a bad day, against the receivers of services.ts. */
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
-import { Workstation } from "../cli/running.ts";
+import { Workstation } from "../support/workstation.ts";
 import { blocksOf } from "../docs/markdown.ts";
 import { textOf } from "../docs/pages.ts";
 import { Receiver } from "./receiver.ts";

@@ -8,8 +8,8 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 import { version } from "../../package.json" with { type: "json" };
 import { quoted } from "../../src/core/text.ts";
-import { until } from "../cli/running.ts";
-import { scratch } from "../fixtures/world.ts";
+import { until } from "../support/workstation.ts";
+import { scratch } from "../support/basics.ts";
 import { ROOT, User } from "../install/user.ts";
 
 const shared = scratch();

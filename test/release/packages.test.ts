@@ -4,7 +4,7 @@ import { chmodSync, cpSync, mkdirSync, readFileSync, statSync, writeFileSync } f
 import { join } from "node:path";
 import { version } from "../../package.json" with { type: "json" };
 import { hostClock } from "../../src/platform/host.ts";
-import { scratch } from "../fixtures/world.ts";
+import { scratch } from "../support/basics.ts";
 
 const RELEASE = join(import.meta.dir, "../../dist/release");
 const sums = new Map(

@@ -4,7 +4,7 @@ import type { Dispatch } from "../../src/core/dispatch.ts";
 import { deliver } from "../../src/library/deliver.ts";
 import { enqueueWithClaim } from "../../src/library/claim.ts";
 import { checkRequest } from "../../src/core/request.ts";
-import { enqueueOne, T0 } from "../fixtures/world.ts";
+import { enqueueOne, T0 } from "../support/basics.ts";
 import { type Act, type World, world } from "./world.ts";
 
 const REJECT: Act = { outcome: "reject", ms: 1 };

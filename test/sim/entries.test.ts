@@ -4,7 +4,7 @@ import { describe, expect, test } from "bun:test";
 import type { Standing } from "../../src/core/clock.ts";
 import { createStore } from "../../src/store/sqlite/engine.ts";
 import type { Runners } from "../../src/diagnostics/deliverer.ts";
-import { countedEntropy, enqueueOne, T0 } from "../fixtures/world.ts";
+import { countedEntropy, enqueueOne, T0 } from "../support/basics.ts";
 import { production } from "./production.ts";
 import { verdictOf } from "./status.ts";
 import { type World, world } from "./world.ts";

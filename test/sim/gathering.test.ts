@@ -1,6 +1,6 @@
 /** A busy server asks a runner to let outcomes wait for each other, so that they share a pass. */
 import { expect, test } from "bun:test";
-import { enqueueOne, T0 } from "../fixtures/world.ts";
+import { enqueueOne, T0 } from "../support/basics.ts";
 import { Link } from "./link.ts";
 import { world } from "./world.ts";
 

@@ -5,7 +5,7 @@ import { attemptsFor } from "../../src/core/backoff.ts";
 import type { Endpoint } from "../../src/core/http.ts";
 import type { Route } from "../../src/runner/plan.ts";
 import { HttpTransport } from "../../src/transport/http/http.ts";
-import { enqueueOne, T0 } from "../fixtures/world.ts";
+import { enqueueOne, T0 } from "../support/basics.ts";
 import { breaches } from "../store/invariants.ts";
 import { POLICY, route, world } from "./world.ts";
 

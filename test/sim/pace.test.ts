@@ -3,7 +3,7 @@
  * runners and any change of the clocks. Other destinations do not wait, and no runner spins.
  */
 import { describe, expect, test } from "bun:test";
-import { countedEntropy, enqueueOne, T0 } from "../fixtures/world.ts";
+import { countedEntropy, enqueueOne, T0 } from "../support/basics.ts";
 import { checkRequest } from "../../src/core/request.ts";
 import { createStore } from "../../src/store/sqlite/engine.ts";
 import { type World, world } from "./world.ts";

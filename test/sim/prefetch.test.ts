@@ -3,7 +3,7 @@ import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import type { EnqueueRequest } from "../../src/core/request.ts";
 import type { Plan } from "../../src/runner/plan.ts";
-import { enqueueOne, row, T0 } from "../fixtures/world.ts";
+import { enqueueOne, row, T0 } from "../support/basics.ts";
 import { Link } from "./link.ts";
 import { type Command, route, world } from "./world.ts";
 

@@ -6,7 +6,7 @@ import { scheduleIn, type ScheduleFields } from "../../src/core/schedule.ts";
 import { occurrenceOf } from "../../src/core/stored_text.ts";
 import { fixedZone } from "../../src/core/time_zones.ts";
 import type { Plan } from "../../src/runner/plan.ts";
-import { enqueueOne, T0 } from "../fixtures/world.ts";
+import { enqueueOne, T0 } from "../support/basics.ts";
 import { type World, world } from "./world.ts";
 
 const PERIOD_S = 20;

@@ -1,9 +1,9 @@
 /** `run --once` reports success only after it has sent everything that was due and not blocked. */
 import { expect, spyOn, test } from "bun:test";
 import { lineFor } from "../../src/cli/screens/event_lines.ts";
-import { forEachEngine, SqliteWorld } from "../fixtures/store/engines.ts";
-import { claiming, only } from "../fixtures/store/world.ts";
-import { enqueueOne, T0 } from "../fixtures/world.ts";
+import { forEachEngine, SqliteWorld } from "../support/engines.ts";
+import { claiming, only } from "../support/world.ts";
+import { enqueueOne, T0 } from "../support/basics.ts";
 import { world } from "./world.ts";
 
 /** With its margin, this pace allows a claim every 55 ms. */

@@ -1,6 +1,6 @@
 /** One runner with files and with servers that are slow or silent, in virtual time. */
 import { describe, expect, test } from "bun:test";
-import { enqueueOne, T0 } from "../fixtures/world.ts";
+import { enqueueOne, T0 } from "../support/basics.ts";
 import { Link } from "./link.ts";
 import { world } from "./world.ts";
 

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { type Outcome, plainReport } from "../../src/core/dispatch.ts";
 import type { Transport } from "../../src/transport/transport.ts";
-import { enqueueOne, row } from "../fixtures/world.ts";
+import { enqueueOne, row } from "../support/basics.ts";
 import { route, world } from "./world.ts";
 
 const OK: Outcome = { kind: "ok", report: plainReport(1) };

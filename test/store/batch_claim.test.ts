@@ -13,7 +13,7 @@ import {
   handClock,
   memory,
   T0,
-} from "../fixtures/world.ts";
+} from "../support/basics.ts";
 
 const backlog = fc.record({
   messages: fc.array(

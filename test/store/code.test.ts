@@ -8,7 +8,7 @@ import {
 import { upgradeSchema, install } from "../../src/store/sqlite/migrate.ts";
 import { openStore } from "../../src/store/open.ts";
 import { openOptions } from "../fixtures/store/open_options.ts";
-import { count, entropy, handClock, scratch } from "../fixtures/world.ts";
+import { count, entropy, handClock, scratch } from "../support/basics.ts";
 import { schemaOf, SCHEMA_REVISION } from "../../src/store/sqlite/version.ts";
 import knownSums from "../../src/store/sqlite/schema/sums.json";
 import { installRevision, SQLITE_REVISIONS } from "../fixtures/revisions.ts";

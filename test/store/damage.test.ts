@@ -11,7 +11,7 @@ import { TABLES } from "../../src/store/sqlite/version.ts";
 import { asOutboxError } from "../../src/store/sqlite/errors.ts";
 import { checkRequest } from "../../src/core/request.ts";
 import { openOptions } from "../fixtures/store/open_options.ts";
-import { entropy, handClock, scratch } from "../fixtures/world.ts";
+import { entropy, handClock, scratch } from "../support/basics.ts";
 import { errorWith, refusal } from "./refusal.ts";
 
 const seams = { clock: handClock(), entropy };

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import type { Outcome } from "../../src/core/dispatch.ts";
 import { createStore } from "../../src/store/sqlite/engine.ts";
-import { countedEntropy, enqueueOne, handClock, memory, POLICY } from "../fixtures/world.ts";
+import { countedEntropy, enqueueOne, handClock, memory, POLICY } from "../support/basics.ts";
 
 const DAY = 86_400;
 const REPORT = { exit: 64, signal: null, durationMs: 1, head: "", tail: "" };

@@ -9,7 +9,7 @@ import { bunDriver } from "../../src/store/sqlite/drivers/bun.ts";
 import { openDatabase } from "../../src/store/sqlite/open.ts";
 import { BY, finish, RETRY_ALL } from "../fixtures/store/changes.ts";
 import { openOptions } from "../fixtures/store/open_options.ts";
-import { scratch, T0 } from "../fixtures/world.ts";
+import { scratch, T0 } from "../support/basics.ts";
 import { writeDatabase } from "../fixtures/store/stages.ts";
 
 function unsupported(): never {

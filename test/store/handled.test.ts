@@ -5,7 +5,7 @@ import { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
 import { inbox, install } from "../../src/index.ts";
 import { MODES } from "../fixtures/store/sql_interface.ts";
-import { count, memory, scratch } from "../fixtures/world.ts";
+import { count, memory, scratch } from "../support/basics.ts";
 
 const ID = "0a".repeat(16);
 const HANDLED = "dispatch: this message is handled already";

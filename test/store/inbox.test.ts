@@ -21,7 +21,7 @@ import {
   memory,
   scratch,
   T0,
-} from "../fixtures/world.ts";
+} from "../support/basics.ts";
 
 const ID = "0a".repeat(16);
 const entropy = countedEntropy();

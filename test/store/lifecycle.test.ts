@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import type { Dispatch, Transition } from "../../src/core/dispatch.ts";
 import { EDGES, REASONS, type Status, STATUSES } from "../../src/core/lifecycle.ts";
 import { install } from "../../src/store/sqlite/migrate.ts";
-import { enqueueOne, memory, row, scratch, T0 } from "../fixtures/world.ts";
+import { enqueueOne, memory, row, scratch, T0 } from "../support/basics.ts";
 
 const MODES = ["", "OR ABORT", "OR FAIL", "OR IGNORE", "OR REPLACE", "OR ROLLBACK"] as const;
 type Mode = (typeof MODES)[number];

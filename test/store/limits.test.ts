@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { settleAndClaim } from "../../src/store/sqlite/settle_and_claim.ts";
-import { countedEntropy, enqueueOne, handClock, memory, T0 } from "../fixtures/world.ts";
+import { countedEntropy, enqueueOne, handClock, memory, T0 } from "../support/basics.ts";
 
 test("a free slot goes to a stale claim that an end in the same transaction lets go, as to one that nothing kept", () => {
   const db = memory();

@@ -9,7 +9,7 @@ import { migrate } from "../../src/store/sqlite/prepare.ts";
 import { openStore } from "../../src/store/open.ts";
 import type { Store } from "../../src/store/store.ts";
 import { openOptions } from "../fixtures/store/open_options.ts";
-import { countedEntropy, handClock, memory, scratch } from "../fixtures/world.ts";
+import { countedEntropy, handClock, memory, scratch } from "../support/basics.ts";
 
 const FOR_EVER = { deliveredS: 0, deadLetterS: 0, inboxS: 0 };
 const sweep = (store: Store) => store.sweep(FOR_EVER, () => false);

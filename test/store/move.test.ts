@@ -20,7 +20,7 @@ import {
   POLICY,
   row,
   T0,
-} from "../fixtures/world.ts";
+} from "../support/basics.ts";
 import { breaches } from "./invariants.ts";
 
 setDefaultTimeout(60_000);

@@ -22,7 +22,7 @@ import { installInto } from "../../src/store/sqlite/prepare.ts";
 import { SCHEMA_REVISION, SCHEMA_VERSION, TABLES } from "../../src/store/sqlite/version.ts";
 import { checkFileSystem } from "../../src/store/sqlite/file/file.ts";
 import { openOptions } from "../fixtures/store/open_options.ts";
-import { count, enqueueOne, scratch, take, T0 } from "../fixtures/world.ts";
+import { count, enqueueOne, scratch, take, T0 } from "../support/basics.ts";
 import { errorWith, refusal } from "./refusal.ts";
 import { MIGRATIONS, SCHEMA } from "../../src/store/sqlite/schema.ts";
 import { installRevision, SQLITE_REVISIONS } from "../fixtures/revisions.ts";

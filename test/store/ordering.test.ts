@@ -1,7 +1,7 @@
 import type { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
 import { breaches } from "./invariants.ts";
-import { enqueueOne, memory, T0, take } from "../fixtures/world.ts";
+import { enqueueOne, memory, T0, take } from "../support/basics.ts";
 
 /**
  * Enters a message with this key. Each has a destination of its own, so that only the key orders

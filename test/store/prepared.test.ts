@@ -15,7 +15,7 @@ import type { Handle } from "../../src/store/sqlite/driver.ts";
 import { enqueue } from "../../src/store/sqlite/enqueue.ts";
 import { install } from "../../src/store/sqlite/migrate.ts";
 import { probeFor } from "../../src/store/sqlite/probes.ts";
-import { T0, claimOptions, handClock } from "../fixtures/world.ts";
+import { T0, claimOptions, handClock } from "../support/basics.ts";
 
 const limits = claimOptions(T0, { routeLimits: new Map([["ping", { perDestination: 9 }]]) });
 const claiming = (otherwise: Partial<ClaimNextOptions>) => (db: Handle) =>

@@ -16,7 +16,7 @@ import { openDatabase } from "../fixtures/store/open.ts";
 import { schemaOf, SCHEMA_REVISION, SCHEMA_VERSION } from "../../src/store/sqlite/version.ts";
 import { settle } from "../../src/store/sqlite/settle.ts";
 import { openOptions } from "../fixtures/store/open_options.ts";
-import { POLICY, row, scratch, T0, take } from "../fixtures/world.ts";
+import { POLICY, row, scratch, T0, take } from "../support/basics.ts";
 import knownSums from "../../src/store/sqlite/schema/sums.json";
 import { installRevision } from "../fixtures/revisions.ts";
 

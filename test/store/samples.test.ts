@@ -8,7 +8,7 @@ import { createStore } from "../../src/store/sqlite/engine.ts";
 import { sampled } from "../../src/store/sqlite/stats.ts";
 import type { Happened } from "../../src/store/view.ts";
 import { ack, deliver, enqueue } from "../../src/index.ts";
-import { count, countedEntropy, handClock, memory, POLICY, T0 } from "../fixtures/world.ts";
+import { count, countedEntropy, handClock, memory, POLICY, T0 } from "../support/basics.ts";
 
 const REPORT = { exit: 0, signal: null, durationMs: 1, head: "", tail: "" };
 const OK: Outcome = { kind: "ok", report: REPORT };

@@ -9,7 +9,7 @@ import { REASONS, STATUSES } from "../../src/core/lifecycle.ts";
 import { install } from "../../src/store/sqlite/migrate.ts";
 import { TABLES } from "../../src/store/sqlite/version.ts";
 import { populate } from "../fixtures/store/stages.ts";
-import { T0 } from "../fixtures/world.ts";
+import { T0 } from "../support/basics.ts";
 import { installRevision } from "../fixtures/revisions.ts";
 
 type Row = Readonly<Record<string, unknown>>;

@@ -13,7 +13,7 @@ import { enqueue } from "../../src/store/sqlite/enqueue.ts";
 import { breaches } from "./invariants.ts";
 import { BODIES, REFUSED, TEXTS } from "../fixtures/store/sql_interface_cases.ts";
 import { VIEW_COLUMNS, insert, MODES, refusal } from "../fixtures/store/sql_interface.ts";
-import { count, enqueueOne, memory, row } from "../fixtures/world.ts";
+import { count, enqueueOne, memory, row } from "../support/basics.ts";
 
 const last = (db: Database): Dispatch => row(db, count(db, "dispatch_outbox"));
 const envelopeOf = (dispatch: Dispatch) => JSON.parse(dispatch.payload) as Record<string, unknown>;

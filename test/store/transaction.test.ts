@@ -1,7 +1,7 @@
 import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
 import { inReadTransaction, inWriteTransaction } from "../../src/store/sqlite/sqlite.ts";
-import { scratch } from "../fixtures/world.ts";
+import { scratch } from "../support/basics.ts";
 
 /** Opens one database twice, with a table of numbers. */
 function pair(path: string): readonly [Database, Database] {

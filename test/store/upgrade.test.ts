@@ -15,7 +15,7 @@ import { SCHEMA_REVISION, SCHEMA_VERSION } from "../../src/store/sqlite/version.
 import { settle } from "../../src/store/sqlite/settle.ts";
 import { seqOf, STAGES, writeDatabase } from "../fixtures/store/stages.ts";
 import { openOptions } from "../fixtures/store/open_options.ts";
-import { enqueueOne, POLICY, row, scratch, take, T0 } from "../fixtures/world.ts";
+import { enqueueOne, POLICY, row, scratch, take, T0 } from "../support/basics.ts";
 import { MIGRATIONS } from "../../src/store/sqlite/schema.ts";
 import { SQLITE_REVISIONS } from "../fixtures/revisions.ts";
 

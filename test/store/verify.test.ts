@@ -3,9 +3,9 @@ import { Database } from "bun:sqlite";
 import { expect, spyOn, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { openReadOnly } from "../../src/store/sqlite/connection.ts";
-import { Workstation } from "../cli/running.ts";
+import { Workstation } from "../support/workstation.ts";
 import { writeDatabase } from "../fixtures/store/stages.ts";
-import { scratch, T0 } from "../fixtures/world.ts";
+import { scratch, T0 } from "../support/basics.ts";
 
 const PAGE = 4096;
 

@@ -6,7 +6,7 @@ import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { startListening } from "../cli/listening.ts";
-import { until, WAITS, Workstation } from "../cli/running.ts";
+import { until, WAITS, Workstation } from "../support/workstation.ts";
 
 const RULES = join(import.meta.dir, "../../docs/alerts.yaml");
 /** Values for each minute of half an hour. The second stops after ten minutes. */

@@ -14,8 +14,8 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import { BINARY, ID, Place } from "../cli/outbox.ts";
-import { until } from "../cli/running.ts";
+import { BINARY, ID, Place } from "../support/home.ts";
+import { until } from "../support/workstation.ts";
 import { ALICE, Machine, MALLORY } from "../fixtures/system/users.ts";
 
 const ENQUEUE = ["enqueue", "--kind", "k", "--to", "d", "--text", "secret"];

@@ -5,7 +5,7 @@
 import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Place } from "../cli/outbox.ts";
+import { Place } from "../support/home.ts";
 
 /** The environment in which the clock is ahead by `shift`, such as `+2d`. */
 function ahead(shift: string): { readonly env: Readonly<Record<string, string>> } {

@@ -1,6 +1,6 @@
 /** Completion in the shells that not every machine has. `scripts/system.ts` runs this. */
 import { expect, test } from "bun:test";
-import { Place } from "../cli/outbox.ts";
+import { Place } from "../support/home.ts";
 import { TYPED, typeAll } from "../cli/typing.ts";
 
 test.each(["zsh", "fish"] as const)(

@@ -1,8 +1,8 @@
 /** An arbitrary uid without a home, and a ConfigMap on a read-only bind mount. Needs root. */
 import { expect, test } from "bun:test";
 import { chmodSync, copyFileSync } from "node:fs";
-import { BINARY, type Result } from "../cli/outbox.ts";
-import { Workstation } from "../cli/running.ts";
+import { BINARY, type Result } from "../support/home.ts";
+import { Workstation } from "../support/workstation.ts";
 
 /** `publish` updates the volume as the kubelet does. Its command acknowledges the message. */
 const SETUP = String.raw`

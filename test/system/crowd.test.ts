@@ -3,8 +3,8 @@
  * keeps the machine busy for a minute. Goal 10 of the benchmark measures how long they wait.
  */
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { ID } from "../cli/outbox.ts";
-import { until, Workstation } from "../cli/running.ts";
+import { ID } from "../support/home.ts";
+import { until, Workstation } from "../support/workstation.ts";
 
 setDefaultTimeout(300_000);
 

@@ -2,8 +2,8 @@
 import { expect, test } from "bun:test";
 import { mkdirSync, statfsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { ID, Place } from "../cli/outbox.ts";
-import { Workstation } from "../cli/running.ts";
+import { ID, Place } from "../support/home.ts";
+import { Workstation } from "../support/workstation.ts";
 
 const ENQUEUE = ["enqueue", "--kind", "ping", "--to", "seat-1"];
 

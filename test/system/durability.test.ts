@@ -5,7 +5,7 @@
 import { expect, test } from "bun:test";
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { BINARY, ID, Place } from "../cli/outbox.ts";
+import { BINARY, ID, Place } from "../support/home.ts";
 
 const ENQUEUE = ["enqueue", "--kind", "ping", "--to", "seat-1"];
 

@@ -3,7 +3,7 @@
  * memory and time; each is bounded in both.
  */
 import { expect, test } from "bun:test";
-import { BINARY, Place } from "../cli/outbox.ts";
+import { BINARY, Place } from "../support/home.ts";
 import { dirname } from "node:path";
 
 const LINE = '{"kind":"k","deliver_to":"d"}';

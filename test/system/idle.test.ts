@@ -6,8 +6,8 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { hostClock } from "../../src/platform/host.ts";
-import { BINARY } from "../cli/outbox.ts";
-import { Workstation } from "../cli/running.ts";
+import { BINARY } from "../support/home.ts";
+import { Workstation } from "../support/workstation.ts";
 
 setDefaultTimeout(240_000);
 

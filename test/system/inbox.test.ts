@@ -4,8 +4,8 @@
  */
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
-import { BINARY } from "../cli/outbox.ts";
-import { until, Workstation } from "../cli/running.ts";
+import { BINARY } from "../support/home.ts";
+import { until, Workstation } from "../support/workstation.ts";
 
 setDefaultTimeout(300_000);
 

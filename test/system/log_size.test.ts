@@ -8,8 +8,8 @@ import { Database } from "bun:sqlite";
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { rmSync, statSync, writeFileSync } from "node:fs";
 import { hostClock } from "../../src/platform/host.ts";
-import { BINARY } from "../cli/outbox.ts";
-import { type Background, until, Workstation } from "../cli/running.ts";
+import { BINARY } from "../support/home.ts";
+import { type Background, until, Workstation } from "../support/workstation.ts";
 
 setDefaultTimeout(150_000);
 

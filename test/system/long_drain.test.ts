@@ -7,7 +7,7 @@ import { Database } from "bun:sqlite";
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { readdirSync, readFileSync } from "node:fs";
 import { hostClock } from "../../src/platform/host.ts";
-import { sh, Workstation } from "../cli/running.ts";
+import { sh, Workstation } from "../support/workstation.ts";
 
 const ROWS = Number(process.env["OUTBOX_TEST_ROWS"] ?? 20_000);
 /**

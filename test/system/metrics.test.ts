@@ -5,7 +5,7 @@
 import { expect, test } from "bun:test";
 import { prometheus } from "../../src/app/status/prometheus.ts";
 import { startListening } from "../cli/listening.ts";
-import { Workstation, sh } from "../cli/running.ts";
+import { Workstation, sh } from "../support/workstation.ts";
 
 /**
  * What promtool says of a page, and what it exits with: 0, 1 for a page that is broken, 3 for names

@@ -4,7 +4,7 @@
  */
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
-import { until, Workstation } from "../cli/running.ts";
+import { until, Workstation } from "../support/workstation.ts";
 import { deliver, edited, follow, type Recipe, recipeOf, sectionOf } from "../recipes/recipe.ts";
 
 setDefaultTimeout(60_000);

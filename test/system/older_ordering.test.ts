@@ -8,7 +8,7 @@ import { metrics } from "../../src/store/sqlite/stats.ts";
 import { breaches } from "../store/invariants.ts";
 import { openDatabase } from "../fixtures/store/open.ts";
 import { openOptions } from "../fixtures/store/open_options.ts";
-import { scratch } from "../fixtures/world.ts";
+import { scratch } from "../support/basics.ts";
 
 test("Python's older SQLite enters keyed rows, holds, claims and deletes, and every cache and counter holds", async () => {
   using dir = scratch();

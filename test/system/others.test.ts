@@ -15,7 +15,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { hostClock } from "../../src/platform/host.ts";
-import { until } from "../cli/running.ts";
+import { until } from "../support/workstation.ts";
 import { writeDatabase } from "../fixtures/store/stages.ts";
 import { journalTo } from "../fixtures/system/journal.ts";
 import { ALICE, Machine, MALLORY } from "../fixtures/system/users.ts";

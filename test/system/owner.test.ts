@@ -13,8 +13,8 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import { BINARY, Place, type Result } from "../cli/outbox.ts";
-import { until } from "../cli/running.ts";
+import { BINARY, Place, type Result } from "../support/home.ts";
+import { until } from "../support/workstation.ts";
 import { ALICE, Machine } from "../fixtures/system/users.ts";
 
 /** A user that is neither root nor, on any usual machine, anybody. */

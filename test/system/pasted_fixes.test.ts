@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { chownSync, copyFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { BINARY, Place } from "../cli/outbox.ts";
+import { BINARY, Place } from "../support/home.ts";
 
 const SOMEBODY = 65_534;
 

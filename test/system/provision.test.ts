@@ -5,7 +5,7 @@
 import { expect, test } from "bun:test";
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { scratch } from "../fixtures/world.ts";
+import { scratch } from "../support/basics.ts";
 
 const SCRIPT = join(import.meta.dir, "../../scripts/apt-install.sh");
 const ALLOWS = "#!/bin/sh\nexit 0\n";

@@ -7,8 +7,8 @@ import { chmodSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { faketime } from "../../scripts/faketime.ts";
 import { given, odd, textFor } from "../cli/odd.ts";
-import { BINARY, ID } from "../cli/outbox.ts";
-import { until, type Workstation } from "../cli/running.ts";
+import { BINARY, ID } from "../support/home.ts";
+import { until, type Workstation } from "../support/workstation.ts";
 
 /**
  * Installs a table and starts the daemon, which sees crontabs and a /run of its own, a moment

@@ -5,7 +5,7 @@
 import { expect, test } from "bun:test";
 import { chownSync, existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { until } from "../cli/running.ts";
+import { until } from "../support/workstation.ts";
 import { ALICE, MALLORY, Machine } from "../fixtures/system/users.ts";
 
 /** Writes a file as Alice. */

@@ -7,12 +7,12 @@ import { join } from "node:path";
 import { checkRequest, DEFAULT_LIMITS } from "../../src/core/request.ts";
 import { breaches } from "../store/invariants.ts";
 import { openDatabase } from "../fixtures/store/open.ts";
-import { ID } from "../cli/outbox.ts";
-import { sh, until, Workstation } from "../cli/running.ts";
+import { ID } from "../support/home.ts";
+import { sh, until, Workstation } from "../support/workstation.ts";
 import { type ViewRow, MODES } from "../fixtures/store/sql_interface.ts";
 import { BODIES, REFUSED } from "../fixtures/store/sql_interface_cases.ts";
 import { openOptions } from "../fixtures/store/open_options.ts";
-import { count, row, scratch } from "../fixtures/world.ts";
+import { count, row, scratch } from "../support/basics.ts";
 
 setDefaultTimeout(60_000);
 

@@ -3,8 +3,8 @@
  * `scripts/system.ts` runs this.
  */
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { ID } from "../cli/outbox.ts";
-import { until, Workstation } from "../cli/running.ts";
+import { ID } from "../support/home.ts";
+import { until, Workstation } from "../support/workstation.ts";
 
 setDefaultTimeout(60_000);
 

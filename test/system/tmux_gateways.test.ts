@@ -2,7 +2,7 @@
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { existsSync, mkdirSync } from "node:fs";
 import { quoted } from "../../src/core/text.ts";
-import { until } from "../cli/running.ts";
+import { until } from "../support/workstation.ts";
 import { freePort } from "../fixtures/postgres/server.ts";
 import { agent, Desk, SOURCES, submitted } from "../fixtures/tmux/desk.ts";
 

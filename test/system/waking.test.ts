@@ -3,7 +3,7 @@
  * measures the delay.
  */
 import { expect, test } from "bun:test";
-import { until, Workstation } from "../cli/running.ts";
+import { until, Workstation } from "../support/workstation.ts";
 import { ROWS, slowCommits } from "../fixtures/system/slow_commits.ts";
 
 // The runner is notified of a commit before it can see it: how long before, only the disk knows.

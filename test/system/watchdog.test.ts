@@ -6,7 +6,7 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { hostClock } from "../../src/platform/host.ts";
-import { until, Workstation } from "../cli/running.ts";
+import { until, Workstation } from "../support/workstation.ts";
 import { writeDatabase } from "../fixtures/store/stages.ts";
 
 setDefaultTimeout(120_000);

@@ -18,7 +18,7 @@ import {
 } from "../../src/index.ts";
 import { hostClock } from "../../src/platform/host.ts";
 import { output } from "../fixtures/output.ts";
-import { count, scratch } from "../fixtures/world.ts";
+import { count, scratch } from "../support/basics.ts";
 
 const PING: EnqueueRequest = { kind: "ping", deliver_to: "seat-1" };
 

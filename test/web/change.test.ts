@@ -4,7 +4,7 @@ import { expect, test } from "bun:test";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { MAX_PLANS } from "../../src/web/change_plans.ts";
-import { until } from "../cli/running.ts";
+import { until } from "../support/workstation.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
 import { DISPATCH, Host } from "../postgres/team.ts";
 import { Serving } from "./serving.ts";

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { listen } from "../../src/web/listen.ts";
-import { type Background, until } from "../cli/running.ts";
+import { type Background, until } from "../support/workstation.ts";
 import { Host } from "../postgres/team.ts";
 import { Serving } from "./serving.ts";
 

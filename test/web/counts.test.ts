@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import type { Params } from "../../src/web/shapes.ts";
 import { withStatus } from "../../src/web/page/url.ts";
-import { sh } from "../cli/running.ts";
+import { sh } from "../support/workstation.ts";
 import { build, NOW, STATES } from "../cli/states.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
 import { homeIn } from "../fixtures/web/week.ts";

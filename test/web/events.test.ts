@@ -2,7 +2,7 @@
 import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
 import { GAP_MS, MAX_LISTENERS } from "../../src/web/events.ts";
-import { until } from "../cli/running.ts";
+import { until } from "../support/workstation.ts";
 import { freshDatabase } from "../fixtures/postgres/database.ts";
 import { Host } from "../postgres/team.ts";
 import { Serving } from "./serving.ts";

@@ -7,8 +7,8 @@ import { messageView } from "../../src/web/views/message.ts";
 import { messagesView } from "../../src/web/views/messages.ts";
 import { overviewView } from "../../src/web/views/overview.ts";
 import { Reader } from "../../src/web/views/reader.ts";
-import { ioIn } from "../cli/in_process.ts";
-import type { Place } from "../cli/outbox.ts";
+import { ioIn } from "../support/in_process.ts";
+import type { Place } from "../support/home.ts";
 import { NOW } from "../cli/states.ts";
 
 /** The clock of the states in `test/cli/states.ts`. */

@@ -3,10 +3,10 @@ import { describe, expect, test } from "bun:test";
 import { cropped, ticksOf } from "../../src/web/page/overview/scale.ts";
 import { fixesOn } from "../../src/web/page/steps.ts";
 import { attemptsText } from "../../src/web/page/words.ts";
-import { sh } from "../cli/running.ts";
+import { sh } from "../support/workstation.ts";
 import { build, NOW, STATES } from "../cli/states.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
-import { only } from "../fixtures/store/world.ts";
+import { only } from "../support/world.ts";
 import { DISPATCH, Host } from "../postgres/team.ts";
 import { Looking, STOPPED } from "./looking.ts";
 

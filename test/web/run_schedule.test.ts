@@ -1,7 +1,7 @@
 /** "Run now" enqueues the message of a schedule once, under the rules of every other change. */
 import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
-import { until } from "../cli/running.ts";
+import { until } from "../support/workstation.ts";
 import { asUser } from "../fixtures/postgres/connecting.ts";
 import { freshRole, freshSchema } from "../fixtures/postgres/database.ts";
 import { DISPATCH, Host } from "../postgres/team.ts";

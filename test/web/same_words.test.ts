@@ -1,8 +1,8 @@
 /** The page says what `status`, `ls` and `show` say, in the states of their screens. */
 import { expect, test } from "bun:test";
 import type { Fix } from "../../src/web/shapes.ts";
-import { inProcess } from "../cli/in_process.ts";
-import type { Place } from "../cli/outbox.ts";
+import { inProcess } from "../support/in_process.ts";
+import type { Place } from "../support/home.ts";
 import { build, NOW, STATES } from "../cli/states.ts";
 import { Looking, STOPPED } from "./looking.ts";
 

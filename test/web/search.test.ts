@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { hostClock } from "../../src/platform/host.ts";
 import { shortUrls } from "../../src/web/page/short_urls.ts";
-import { inProcess } from "../cli/in_process.ts";
+import { inProcess } from "../support/in_process.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
 import { DISPATCH, Host } from "../postgres/team.ts";
 import { Looking } from "./looking.ts";

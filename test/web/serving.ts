@@ -2,8 +2,8 @@
 import { expect } from "bun:test";
 import { hostClock } from "../../src/platform/host.ts";
 import type { ChangeReport, Preview } from "../../src/web/change_shapes.ts";
-import { inProcess } from "../cli/in_process.ts";
-import type { Place, Result } from "../cli/outbox.ts";
+import { inProcess } from "../support/in_process.ts";
+import type { Place, Result } from "../support/home.ts";
 
 /** Null leaves a header out. */
 export type HeaderValues = Readonly<Record<string, string | null>>;

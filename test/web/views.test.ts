@@ -1,7 +1,7 @@
 /** The views on both engines, and over several sources. */
 import { describe, expect, test } from "bun:test";
 import { hostClock } from "../../src/platform/host.ts";
-import { sh, until } from "../cli/running.ts";
+import { sh, until } from "../support/workstation.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
 import { Relay } from "../fixtures/postgres/relay.ts";
 import { DISPATCH, Host } from "../postgres/team.ts";

@@ -6,7 +6,7 @@ import { postgresClient } from "../../../src/store/open.ts";
 import { openClient } from "../../../src/store/postgres/open.ts";
 import { createStore } from "../../../src/store/postgres/engine.ts";
 import type { Store } from "../../../src/store/store.ts";
-import { passOptions, settlement } from "../../../test/fixtures/store/world.ts";
+import { passOptions, settlement } from "../../../test/support/world.ts";
 import type { Lab } from "./lab.ts";
 
 export const BATCH = 8;

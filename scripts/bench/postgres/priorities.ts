@@ -1,6 +1,6 @@
 /** Measures what priorities and turns cost, and how soon they serve a message (goal 12). */
 import type { Dispatch } from "../../../src/core/dispatch.ts";
-import { claiming, request, settlement } from "../../../test/fixtures/store/world.ts";
+import { claiming, request, settlement } from "../../../test/support/world.ts";
 import type { Line } from "../report.ts";
 import { MANY, rows } from "./flat.ts";
 import { compared, execute, inTurns, type Lab, type Rates, startLab } from "./lab.ts";

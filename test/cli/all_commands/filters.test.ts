@@ -15,7 +15,7 @@ import { BASELINE } from "../../fixtures/revisions.ts";
 import { Host } from "../../postgres/team.ts";
 import { Looking } from "../../web/looking.ts";
 import { Serving } from "../../web/serving.ts";
-import { inProcess } from "../in_process.ts";
+import { inProcess } from "../../support/in_process.ts";
 
 const VERBS = ["retry", "cancel", "purge"] as const;
 type Verb = (typeof VERBS)[number];

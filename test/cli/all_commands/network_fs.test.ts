@@ -2,8 +2,8 @@
 import { afterAll, expect, spyOn, test } from "bun:test";
 import * as fs from "node:fs";
 import * as macos from "../../../src/platform/macos.ts";
-import { inProcess } from "../in_process.ts";
-import { Workstation } from "../running.ts";
+import { inProcess } from "../../support/in_process.ts";
+import { Workstation } from "../../support/workstation.ts";
 
 const FLAG = "--allow-network-fs";
 const NFS = 0x6969;

@@ -7,8 +7,8 @@ import { expect, test } from "bun:test";
 import { chmodSync, existsSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { hostClock } from "../../../src/platform/host.ts";
-import { BINARY, ID } from "../outbox.ts";
-import { sh, until, Workstation } from "../running.ts";
+import { BINARY, ID } from "../../support/home.ts";
+import { sh, until, Workstation } from "../../support/workstation.ts";
 
 const TO = ["--kind", "k", "--to", "d"];
 const REPLACED = /path .* invalid UTF-8/;

@@ -4,9 +4,9 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { runCommandLine } from "../../../src/cli/command_line.ts";
 import type { Progress } from "../../../src/cli/terminal/io.ts";
 import { freshSchema } from "../../fixtures/postgres/database.ts";
-import { ioIn } from "../in_process.ts";
-import { BINARY } from "../outbox.ts";
-import { until, Workstation } from "../running.ts";
+import { ioIn } from "../../support/in_process.ts";
+import { BINARY } from "../../support/home.ts";
+import { until, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
 

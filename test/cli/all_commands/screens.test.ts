@@ -6,9 +6,9 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { hostClock } from "../../../src/platform/host.ts";
 import { expectScreen, fixture } from "../../fixtures/screens.ts";
-import { inProcess } from "../in_process.ts";
-import { BINARY } from "../outbox.ts";
-import { until } from "../running.ts";
+import { inProcess } from "../../support/in_process.ts";
+import { BINARY } from "../../support/home.ts";
+import { until } from "../../support/workstation.ts";
 import { build, NOW, STATES } from "../states.ts";
 
 setDefaultTimeout(60_000);

@@ -2,8 +2,8 @@
 import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
 import { chmodSync, mkdirSync } from "node:fs";
-import { BINARY, ID } from "../outbox.ts";
-import { Workstation } from "../running.ts";
+import { BINARY, ID } from "../../support/home.ts";
+import { Workstation } from "../../support/workstation.ts";
 
 const FLAG = "--allow-shared-dir";
 const ENQUEUE = ["enqueue", "--kind", "note", "--to", "me", "--ack"];

@@ -6,8 +6,8 @@ import { copyFileSync, rmSync, writeFileSync } from "node:fs";
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { Database } from "bun:sqlite";
 import fc from "fast-check";
-import { ID } from "../outbox.ts";
-import { Workstation } from "../running.ts";
+import { ID } from "../../support/home.ts";
+import { Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
 

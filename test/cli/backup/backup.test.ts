@@ -18,8 +18,8 @@ import {
 import { join } from "node:path";
 import { hostClock } from "../../../src/platform/host.ts";
 import { writeDatabase } from "../../fixtures/store/stages.ts";
-import { BINARY, ID, Place } from "../outbox.ts";
-import { sh, until, Workstation } from "../running.ts";
+import { BINARY, ID, Place } from "../../support/home.ts";
+import { sh, until, Workstation } from "../../support/workstation.ts";
 
 const ENQUEUE = ["enqueue", "--kind", "ping", "--to", "seat-1"];
 const backup = (place: Place): string => join(place.home, "outbox.backup");

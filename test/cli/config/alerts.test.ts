@@ -1,6 +1,6 @@
 /** `config check` warns if alerts depend on the URL whose failure they should report. */
 import { expect, test } from "bun:test";
-import { Workstation } from "../running.ts";
+import { Workstation } from "../../support/workstation.ts";
 
 const via = (url: string) => ({ http: { url } });
 const [A, B] = [via("https://a.example/hook"), via("https://b.example/hook")];

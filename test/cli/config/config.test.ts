@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { chmodSync, mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { settingsSchema } from "../../../src/settings/json_schema.ts";
-import { type Expected, Place } from "../outbox.ts";
+import { type Expected, Place } from "../../support/home.ts";
 
 /** Writes a settings file that outbox trusts, and returns its path. */
 function settings(place: Place, text: string): string {

@@ -1,7 +1,7 @@
 /** `outbox config edit`, with a script as the editor. */
 import { expect, test } from "bun:test";
 import { existsSync, readFileSync, statSync, utimesSync, writeFileSync } from "node:fs";
-import { Workstation } from "../running.ts";
+import { Workstation } from "../../support/workstation.ts";
 
 const WRONG = `# mine
 dispatch:

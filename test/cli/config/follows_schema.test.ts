@@ -3,8 +3,8 @@ import { expect, test } from "bun:test";
 import { httpSchema } from "../../../src/settings/http.ts";
 import { childrenOf, metadataOf } from "../../../src/settings/reference.ts";
 import { FILE, ROUTE } from "../../../src/settings/schema.ts";
-import { inProcess } from "../in_process.ts";
-import { Workstation } from "../running.ts";
+import { inProcess } from "../../support/in_process.ts";
+import { Workstation } from "../../support/workstation.ts";
 
 const HTTP_KEYS = [...childrenOf(httpSchema()).keys()];
 

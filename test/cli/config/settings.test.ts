@@ -15,8 +15,8 @@ import {
 } from "node:fs";
 import { dirname } from "node:path";
 import type { Dispatch } from "../../../src/core/dispatch.ts";
-import { BINARY, ID } from "../outbox.ts";
-import { sh, until, Workstation } from "../running.ts";
+import { BINARY, ID } from "../../support/home.ts";
+import { sh, until, Workstation } from "../../support/workstation.ts";
 
 interface State {
   readonly name: string;

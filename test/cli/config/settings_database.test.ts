@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { existsSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { Place } from "../outbox.ts";
+import { Place } from "../../support/home.ts";
 
 const DIRECTORY = ".config/outbox";
 const ENQUEUE = ["enqueue", "--kind", "k", "--to", "me"];

@@ -1,9 +1,9 @@
 /** The dedup options of `enqueue` and `revive`, on the command line and in the library. */
 import { expect, test } from "bun:test";
 import { deliver, enqueue, get, list, revive } from "../../../src/index.ts";
-import { memory } from "../../fixtures/world.ts";
-import { ID } from "../outbox.ts";
-import { sh, Workstation } from "../running.ts";
+import { memory } from "../../support/basics.ts";
+import { ID } from "../../support/home.ts";
+import { sh, Workstation } from "../../support/workstation.ts";
 
 const ENQUEUE = ["enqueue", "--kind", "beat", "--to", "me", "--quiet"];
 const KEYED = [...ENQUEUE, "--dedup-key", "k"];

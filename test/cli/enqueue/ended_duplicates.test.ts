@@ -1,7 +1,7 @@
 /** `enqueue` with a dedup key whose first message has ended. */
 import { expect, test } from "bun:test";
-import { ID } from "../outbox.ts";
-import { sh, Workstation } from "../running.ts";
+import { ID } from "../../support/home.ts";
+import { sh, Workstation } from "../../support/workstation.ts";
 
 const ASK = ["enqueue", "--kind", "backup", "--to", "me", "--dedup-key", "backup:today"];
 const SAID = "outbox: .*message 1 .*dedup key.*";

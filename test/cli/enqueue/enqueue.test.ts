@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test";
 import { existsSync, mkdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { inProcess } from "../in_process.ts";
-import { ID, Place } from "../outbox.ts";
+import { inProcess } from "../../support/in_process.ts";
+import { ID, Place } from "../../support/home.ts";
 
 const TO = ["--kind", "k", "--to", "d"];
 const envelope = (row: Record<string, unknown> | undefined) =>

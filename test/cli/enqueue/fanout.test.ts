@@ -1,7 +1,7 @@
 /** `enqueue` with a repeated `--to`, on both engines. */
 import { describe, expect, test } from "bun:test";
 import { freshSchema } from "../../fixtures/postgres/database.ts";
-import { sh, Workstation } from "../running.ts";
+import { sh, Workstation } from "../../support/workstation.ts";
 
 const KEY = ["--dedup-key", "k"];
 

@@ -4,10 +4,10 @@ import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { runCommandLine } from "../../../src/cli/command_line.ts";
-import { clockAt } from "../../fixtures/clocks.ts";
-import { T0 } from "../../fixtures/world.ts";
-import { ioIn } from "../in_process.ts";
-import { Place } from "../outbox.ts";
+import { clockAt } from "../../support/clocks.ts";
+import { T0 } from "../../support/basics.ts";
+import { ioIn } from "../../support/in_process.ts";
+import { Place } from "../../support/home.ts";
 
 const ENQUEUE = ["enqueue", "--kind", "k", "--to", "d", "--quiet"];
 const BATCH = [...ENQUEUE, "--batch", "-"];

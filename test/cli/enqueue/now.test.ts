@@ -4,9 +4,9 @@
  */
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { writeFileSync } from "node:fs";
-import { ID } from "../outbox.ts";
+import { ID } from "../../support/home.ts";
 import { aliveIn } from "../../fixtures/processes.ts";
-import { sh, until, Workstation } from "../running.ts";
+import { sh, until, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
 

@@ -4,8 +4,8 @@
  */
 import { expect, test } from "bun:test";
 import { join } from "node:path";
-import { BINARY, ID } from "../outbox.ts";
-import { Workstation } from "../running.ts";
+import { BINARY, ID } from "../../support/home.ts";
+import { Workstation } from "../../support/workstation.ts";
 
 const TO = ["enqueue", "--kind", "k", "--to", "d"];
 const FLAGS = [

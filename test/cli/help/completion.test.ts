@@ -8,9 +8,9 @@ import { COMMANDS } from "../../fixtures/cli/commands.ts";
 import type { Flag } from "../../../src/cli/args/command.ts";
 import { FILTER_FLAGS } from "../../../src/cli/args/filters.ts";
 import { COMMON } from "../../../src/cli/args/flags.ts";
-import { inProcess } from "../in_process.ts";
-import { BINARY, Place } from "../outbox.ts";
-import { Workstation } from "../running.ts";
+import { inProcess } from "../../support/in_process.ts";
+import { BINARY, Place } from "../../support/home.ts";
+import { Workstation } from "../../support/workstation.ts";
 import { TYPED, typeAll } from "../typing.ts";
 
 test("Tab completes commands, flags, and the values that are known", async () => {

@@ -15,10 +15,10 @@ import { hostClock } from "../../../src/platform/host.ts";
 import { CRONTAB } from "../../docs/reader.ts";
 import { COMMANDS, parse } from "../../fixtures/cli/commands.ts";
 import { lines } from "../../fixtures/cli/lines.ts";
-import { clockAt } from "../../fixtures/clocks.ts";
-import { inProcess, ioIn } from "../in_process.ts";
-import type { Result } from "../outbox.ts";
-import { Workstation } from "../running.ts";
+import { clockAt } from "../../support/clocks.ts";
+import { inProcess, ioIn } from "../../support/in_process.ts";
+import type { Result } from "../../support/home.ts";
+import { Workstation } from "../../support/workstation.ts";
 
 /** 2030-01-01 00:00 UTC. */
 const NOW = 1_893_456_000;

@@ -21,8 +21,8 @@ import { PLACEHOLDERS } from "../../../src/core/template.ts";
 import { parseDuration } from "../../../src/core/duration.ts";
 import { parseTime } from "../../../src/core/time.ts";
 import { problems } from "../../unit/settings/scratch.ts";
-import { ID, Place } from "../outbox.ts";
-import { until, Workstation } from "../running.ts";
+import { ID, Place } from "../../support/home.ts";
+import { until, Workstation } from "../../support/workstation.ts";
 
 const golden = async (name: string, text: string): Promise<void> => {
   const file = join(import.meta.dir, "../golden", `${name}.txt`);

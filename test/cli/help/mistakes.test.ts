@@ -6,8 +6,8 @@ import { expect, test } from "bun:test";
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { yearsAhead } from "../../fixtures/clocks.ts";
-import { ID, Place } from "../outbox.ts";
+import { yearsAhead } from "../../support/clocks.ts";
+import { ID, Place } from "../../support/home.ts";
 
 const ENQUEUE = ["enqueue", "--kind", "ping", "--to", "seat-1"];
 

@@ -6,7 +6,7 @@ import { COMMON } from "../../../src/cli/args/flags.ts";
 import { TOPICS } from "../../../src/cli/screens/help_topics.ts";
 import { OutboxError } from "../../../src/core/errors.ts";
 import { COMMANDS, parse } from "../../fixtures/cli/commands.ts";
-import { inProcess } from "../in_process.ts";
+import { inProcess } from "../../support/in_process.ts";
 
 const ROOT = join(import.meta.dir, "../../..");
 const NAMES = COMMANDS.map(({ name }) => name).join("|");

@@ -4,8 +4,8 @@ import { readFileSync } from "node:fs";
 import { Webhook } from "standardwebhooks";
 import { hostClock } from "../../../src/platform/host.ts";
 import { receiver } from "../../unit/transport/http/receiver.ts";
-import { inProcess } from "../in_process.ts";
-import { Workstation } from "../running.ts";
+import { inProcess } from "../../support/in_process.ts";
+import { Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
 

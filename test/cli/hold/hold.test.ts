@@ -1,9 +1,9 @@
 /** Holds: what they stop, for how long, and how they end. */
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { Database } from "bun:sqlite";
-import { yearsAhead } from "../../fixtures/clocks.ts";
-import { ID, Place } from "../outbox.ts";
-import { sh, until, Workstation } from "../running.ts";
+import { yearsAhead } from "../../support/clocks.ts";
+import { ID, Place } from "../../support/home.ts";
+import { sh, until, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
 

@@ -1,7 +1,7 @@
 /** The words for what `resume` has ended, and for a retry in the history. */
 import { test } from "bun:test";
 import { receiver } from "../../unit/transport/http/receiver.ts";
-import { Workstation } from "../running.ts";
+import { Workstation } from "../../support/workstation.ts";
 
 test.each([
   [429, "rate limit"],

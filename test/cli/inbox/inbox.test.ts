@@ -7,8 +7,8 @@ import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { quoted } from "../../../src/core/text.ts";
 import { chmodSync, copyFileSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { BINARY, LARGE_PAGES } from "../outbox.ts";
-import { type Background, sh, until, Workstation } from "../running.ts";
+import { BINARY, LARGE_PAGES } from "../../support/home.ts";
+import { type Background, sh, until, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
 

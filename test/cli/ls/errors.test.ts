@@ -1,8 +1,8 @@
 /** `ls` and `show` say why a message fails. */
 import { expect, test } from "bun:test";
 import { hostClock } from "../../../src/platform/host.ts";
-import { inProcess } from "../in_process.ts";
-import { Workstation } from "../running.ts";
+import { inProcess } from "../../support/in_process.ts";
+import { Workstation } from "../../support/workstation.ts";
 import { build, NOW, STATES } from "../states.ts";
 
 test("the last error appears once, and no line wraps", async () => {

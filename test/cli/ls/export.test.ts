@@ -5,7 +5,7 @@ import { BATCH_LIMIT } from "../../../src/cli/args/batch.ts";
 import { printExport } from "../../../src/cli/screens/export.ts";
 import { REQUEST_FIELDS } from "../../../src/core/request.ts";
 import { BASELINE } from "../../fixtures/revisions.ts";
-import { ioIn } from "../in_process.ts";
+import { ioIn } from "../../support/in_process.ts";
 import { ENGINES, Shop, suggested } from "../two_sources.ts";
 
 const BODY =

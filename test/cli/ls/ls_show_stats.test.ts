@@ -3,8 +3,8 @@ import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { ID, Place } from "../outbox.ts";
-import { sh, until, WAITS, Workstation } from "../running.ts";
+import { ID, Place } from "../../support/home.ts";
+import { sh, until, WAITS, Workstation } from "../../support/workstation.ts";
 
 async function filled(place: Place, count: number): Promise<void> {
   const stdin = Array.from(

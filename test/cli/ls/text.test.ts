@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { asUser } from "../../fixtures/postgres/connecting.ts";
 import { freshRole } from "../../fixtures/postgres/database.ts";
-import { inProcess } from "../in_process.ts";
+import { inProcess } from "../../support/in_process.ts";
 import { ENGINES, Shop } from "../two_sources.ts";
 
 const BAD_DAY = [

@@ -1,8 +1,8 @@
 /** `show --wait` and `ls --watch`, which wake up when others write. */
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { closeSync, openSync, readFileSync, writeFileSync } from "node:fs";
-import { BINARY } from "../outbox.ts";
-import { sh, until, Workstation } from "../running.ts";
+import { BINARY } from "../../support/home.ts";
+import { sh, until, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
 

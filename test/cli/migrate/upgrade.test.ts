@@ -12,8 +12,8 @@ import { breaches } from "../../store/invariants.ts";
 import { SCHEMA_REVISION, SCHEMA_VERSION } from "../../../src/store/sqlite/version.ts";
 import { seqOf, STAGES, writeDatabase } from "../../fixtures/store/stages.ts";
 import { Looking } from "../../web/looking.ts";
-import { inProcess } from "../in_process.ts";
-import { sh, until, Workstation } from "../running.ts";
+import { inProcess } from "../../support/in_process.ts";
+import { sh, until, Workstation } from "../../support/workstation.ts";
 
 /**
  * Every command, with command lines that open a database. Null if it opens none. A test fails if a

@@ -2,8 +2,8 @@
 import { Database } from "bun:sqlite";
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { copyFileSync, linkSync, rmSync, writeFileSync } from "node:fs";
-import { ID } from "../outbox.ts";
-import { Workstation } from "../running.ts";
+import { ID } from "../../support/home.ts";
+import { Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
 

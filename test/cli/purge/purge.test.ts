@@ -9,7 +9,7 @@ import { dirname } from "node:path";
 import { hostClock } from "../../../src/platform/host.ts";
 import { SCHEMA_VERSION } from "../../../src/store/sqlite/version.ts";
 import { writeDatabase } from "../../fixtures/store/stages.ts";
-import { sh, Workstation } from "../running.ts";
+import { sh, Workstation } from "../../support/workstation.ts";
 
 const SECRET = "T01/d3adb33f";
 const TO = `https://hooks.example.com/${SECRET}`;

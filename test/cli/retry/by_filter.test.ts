@@ -5,7 +5,7 @@
 import { Database } from "bun:sqlite";
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { breaches } from "../../store/invariants.ts";
-import { sh, until, Workstation } from "../running.ts";
+import { sh, until, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
 

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { Database } from "bun:sqlite";
 import { join } from "node:path";
 import { SCHEMA_REVISION, SCHEMA_VERSION } from "../../../src/store/sqlite/version.ts";
-import { ID, Place } from "../outbox.ts";
+import { ID, Place } from "../../support/home.ts";
 
 const enqueue = (place: Place, ...flags: string[]): Promise<string> =>
   place.here(["enqueue", "--kind", "k", "--to", "d", ...flags], { stdout: ID });

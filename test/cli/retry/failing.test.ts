@@ -7,7 +7,7 @@ import { connectTo } from "../../fixtures/postgres/server.ts";
 import { BASELINE } from "../../fixtures/revisions.ts";
 import { Host } from "../../postgres/team.ts";
 import { Serving } from "../../web/serving.ts";
-import { sh } from "../running.ts";
+import { sh } from "../../support/workstation.ts";
 
 const DISPATCH = {
   notify_template: sh('test -e up && echo "$OUTBOX_KIND $OUTBOX_CREATED_AT" >> sent'),

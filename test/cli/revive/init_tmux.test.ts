@@ -14,8 +14,8 @@ import {
 import { readSettings } from "../../../src/settings/load.ts";
 import { fixtureOf } from "../../compatibility/releases.ts";
 import { ODD } from "../odd.ts";
-import { BINARY } from "../outbox.ts";
-import { Workstation } from "../running.ts";
+import { BINARY } from "../../support/home.ts";
+import { Workstation } from "../../support/workstation.ts";
 
 class Desk extends Workstation {
   readonly script = this.file(".config/outbox/wake-tmux");

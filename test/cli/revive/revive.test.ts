@@ -1,12 +1,12 @@
 /** When `revive` schedules a ping, on both engines, and the warning about an unread stdin. */
 import { expect, test } from "bun:test";
 import { hostClock } from "../../../src/platform/host.ts";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
-import type { World } from "../../fixtures/store/world.ts";
-import { T0 } from "../../fixtures/world.ts";
-import { inProcess } from "../in_process.ts";
-import { BINARY, type Result } from "../outbox.ts";
-import { Workstation } from "../running.ts";
+import { forEachEngine } from "../../support/engines.ts";
+import type { World } from "../../support/world.ts";
+import { T0 } from "../../support/basics.ts";
+import { inProcess } from "../../support/in_process.ts";
+import { BINARY, type Result } from "../../support/home.ts";
+import { Workstation } from "../../support/workstation.ts";
 
 /** The first full hour after T0, and its clock time. */
 const HOUR = (Math.floor(T0 / 3_600) + 1) * 3_600;

@@ -3,7 +3,7 @@ import { describe, expect, test } from "bun:test";
 import { existsSync, writeFileSync } from "node:fs";
 import { drawn, recorded } from "../../fixtures/tmux/screens.ts";
 import { Stage } from "../../fixtures/tmux/stage.ts";
-import { Workstation } from "../running.ts";
+import { Workstation } from "../../support/workstation.ts";
 
 /** The reset in the recorded notices. */
 const RESET = Date.UTC(2026, 11, 26, 22, 4) / 1_000;

@@ -1,7 +1,7 @@
 /** A request has the numbers of the settings as they are written, or `config check` warns. */
 import { expect, test } from "bun:test";
 import { receiver } from "../../unit/transport/http/receiver.ts";
-import { Workstation } from "../running.ts";
+import { Workstation } from "../../support/workstation.ts";
 
 test.each([
   [

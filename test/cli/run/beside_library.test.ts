@@ -5,7 +5,7 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { sh, until, Workstation } from "../running.ts";
+import { sh, until, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
 

@@ -4,8 +4,8 @@
  */
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { chmodSync, existsSync, rmSync, writeFileSync } from "node:fs";
-import { clockAt } from "../../fixtures/clocks.ts";
-import { sh, until, WAITS, Workstation } from "../running.ts";
+import { clockAt } from "../../support/clocks.ts";
+import { sh, until, WAITS, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
 

@@ -5,7 +5,7 @@ import { Database } from "bun:sqlite";
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { chmodSync, existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { sh, Workstation } from "../running.ts";
+import { sh, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
 

@@ -1,8 +1,8 @@
 /** What happens when the terminal is closed, or somebody sends SIGHUP. */
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { existsSync, readFileSync } from "node:fs";
-import { BINARY } from "../outbox.ts";
-import { taken, until, WAITS, Workstation } from "../running.ts";
+import { BINARY } from "../../support/home.ts";
+import { taken, until, WAITS, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
 

@@ -4,8 +4,8 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { attemptsOf } from "../../../src/diagnostics/attempt_report.ts";
 import { receiver } from "../../unit/transport/http/receiver.ts";
-import { inProcess } from "../in_process.ts";
-import { Workstation } from "../running.ts";
+import { inProcess } from "../../support/in_process.ts";
+import { Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
 

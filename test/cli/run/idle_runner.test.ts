@@ -7,8 +7,8 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { mkdirSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { hostClock } from "../../../src/platform/host.ts";
-import { BINARY } from "../outbox.ts";
-import { type Background, sh, until, Workstation } from "../running.ts";
+import { BINARY } from "../../support/home.ts";
+import { type Background, sh, until, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
 

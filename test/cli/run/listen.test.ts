@@ -8,7 +8,7 @@ import { checkSite } from "../../../src/web/access.ts";
 import { freshSchema } from "../../fixtures/postgres/database.ts";
 import { Serving } from "../../web/serving.ts";
 import { startListening } from "../listening.ts";
-import { sh, until, Workstation } from "../running.ts";
+import { sh, until, Workstation } from "../../support/workstation.ts";
 
 test.each(["SQLite", "PostgreSQL"])(
   "%s: a failing receiver shows only in metrics",

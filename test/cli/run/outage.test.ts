@@ -2,7 +2,7 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { freshSchema } from "../../fixtures/postgres/database.ts";
 import { postgresRevision } from "../../fixtures/revisions.ts";
-import { sh, Workstation } from "../running.ts";
+import { sh, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
 

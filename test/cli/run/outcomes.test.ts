@@ -5,8 +5,8 @@
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { Dispatch } from "../../../src/core/dispatch.ts";
 import { aliveIn } from "../../fixtures/processes.ts";
-import { ID } from "../outbox.ts";
-import { sh, Workstation } from "../running.ts";
+import { ID } from "../../support/home.ts";
+import { sh, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
 

@@ -13,8 +13,8 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import { BINARY, ID } from "../outbox.ts";
-import { sh, taken, until, WAITS, Workstation } from "../running.ts";
+import { BINARY, ID } from "../../support/home.ts";
+import { sh, taken, until, WAITS, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
 

@@ -6,8 +6,8 @@ import { Database } from "bun:sqlite";
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { copyFileSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { hostClock } from "../../../src/platform/host.ts";
-import { ID } from "../outbox.ts";
-import { sh, until, Workstation } from "../running.ts";
+import { ID } from "../../support/home.ts";
+import { sh, until, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
 

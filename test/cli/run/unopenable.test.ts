@@ -2,8 +2,8 @@
 import { expect, test } from "bun:test";
 import { mkdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { Database } from "bun:sqlite";
-import { ID } from "../outbox.ts";
-import { sh, until, Workstation } from "../running.ts";
+import { ID } from "../../support/home.ts";
+import { sh, until, Workstation } from "../../support/workstation.ts";
 
 const ENQUEUE = ["enqueue", "--kind", "ping", "--to", "seat-1"];
 

@@ -4,7 +4,7 @@
  */
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { closeSync, constants, openSync, readSync, writeSync } from "node:fs";
-import { sh, taken, until, Workstation } from "../running.ts";
+import { sh, taken, until, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
 

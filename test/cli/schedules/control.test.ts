@@ -5,7 +5,7 @@ import { existsSync, writeFileSync } from "node:fs";
 import { hostClock } from "../../../src/platform/host.ts";
 import { freshSchema } from "../../fixtures/postgres/database.ts";
 import { Host, TERMINAL } from "../../postgres/team.ts";
-import { sh, until, Workstation } from "../running.ts";
+import { sh, until, Workstation } from "../../support/workstation.ts";
 
 const HOUR = 3_600;
 const dispatch = { notify_template: sh('echo "$OUTBOX_SCHEDULE" >> "$HOME/log"') };

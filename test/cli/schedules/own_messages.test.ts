@@ -1,7 +1,7 @@
 /** What commands record and recognize of the messages that outbox makes itself. */
 import { expect } from "bun:test";
 import { writeFileSync } from "node:fs";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
+import { forEachEngine } from "../../support/engines.ts";
 import { scenariosIn } from "../status/desk.ts";
 
 const schedules = {

@@ -5,7 +5,7 @@ import { hostClock } from "../../../src/platform/host.ts";
 import { freshSchema } from "../../fixtures/postgres/database.ts";
 import { Host, TERMINAL } from "../../postgres/team.ts";
 import { Looking } from "../../web/looking.ts";
-import { sh, until } from "../running.ts";
+import { sh, until } from "../../support/workstation.ts";
 
 const HOUR = 3_600;
 const dispatch = {

@@ -3,8 +3,8 @@ import { afterAll, expect, test } from "bun:test";
 import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { CRONTAB } from "../../docs/reader.ts";
 import { ODD } from "../odd.ts";
-import type { Expected } from "../outbox.ts";
-import { Workstation } from "../running.ts";
+import type { Expected } from "../../support/home.ts";
+import { Workstation } from "../../support/workstation.ts";
 
 const OTHERS =
   'MAILTO=""\r\n# caf\xe9\n\n  0 7 * * *\tbackup  \n#* * * * * PATH=/bin outbox run --once\n';

@@ -13,9 +13,9 @@ import {
   type Service,
   systemdUnit,
 } from "../../../src/cli/screens/service_units.ts";
-import { BINARY, ID, Place } from "../outbox.ts";
+import { BINARY, ID, Place } from "../../support/home.ts";
 import { given, ODD, odd, textFor } from "../odd.ts";
-import { Workstation } from "../running.ts";
+import { Workstation } from "../../support/workstation.ts";
 
 /** How each cron reads `%`, `#` and backslashes. cronie keeps `\\` as it is. */
 const CRONS: Readonly<Record<string, (command: string) => string>> = {

@@ -1,10 +1,10 @@
 /** "All is well" needs evidence: nothing lost, nothing late, and a runner that is ready. */
 import { expect, setDefaultTimeout } from "bun:test";
 import { writeFileSync } from "node:fs";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
+import { forEachEngine } from "../../support/engines.ts";
 import { many } from "../../fixtures/store/reading.ts";
-import { FAILED, only } from "../../fixtures/store/world.ts";
-import { T0 } from "../../fixtures/world.ts";
+import { FAILED, only } from "../../support/world.ts";
+import { T0 } from "../../support/basics.ts";
 import { type Desk, scenariosIn } from "./desk.ts";
 
 setDefaultTimeout(60_000);

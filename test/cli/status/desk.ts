@@ -3,11 +3,11 @@ import { expect, test } from "bun:test";
 import type { MachineTime } from "../../../src/core/clock.ts";
 import type { Outcome } from "../../../src/core/dispatch.ts";
 import { hostClock, ownHolder } from "../../../src/platform/host.ts";
-import { OK, type World } from "../../fixtures/store/world.ts";
+import { OK, type World } from "../../support/world.ts";
 import { Looking } from "../../web/looking.ts";
-import { inProcess } from "../in_process.ts";
-import type { Result } from "../outbox.ts";
-import { Workstation } from "../running.ts";
+import { inProcess } from "../../support/in_process.ts";
+import type { Result } from "../../support/home.ts";
+import { Workstation } from "../../support/workstation.ts";
 
 export const ONCE = { once: true, version: "1", path: "/bin", gone: [] };
 

@@ -5,12 +5,12 @@ import type { Priority } from "../../../src/core/priority.ts";
 import { isConnectionUrl } from "../../../src/core/text.ts";
 import { ownHolder } from "../../../src/platform/host.ts";
 import { workerPath } from "../../../src/store/runners.ts";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
+import { forEachEngine } from "../../support/engines.ts";
 import { many } from "../../fixtures/store/reading.ts";
-import { type Claim, FAILED, OK, only, type World } from "../../fixtures/store/world.ts";
-import { T0 } from "../../fixtures/world.ts";
+import { type Claim, FAILED, OK, only, type World } from "../../support/world.ts";
+import { T0 } from "../../support/basics.ts";
 import { Looking } from "../../web/looking.ts";
-import { Workstation } from "../running.ts";
+import { Workstation } from "../../support/workstation.ts";
 import { ONCE, scenariosIn } from "./desk.ts";
 
 setDefaultTimeout(60_000);

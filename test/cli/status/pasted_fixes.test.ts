@@ -2,8 +2,8 @@
 import { Database } from "bun:sqlite";
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
-import { ID } from "../outbox.ts";
-import { sh, Workstation } from "../running.ts";
+import { ID } from "../../support/home.ts";
+import { sh, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
 

@@ -13,8 +13,8 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { hostClock } from "../../../src/platform/host.ts";
-import { BINARY, ID } from "../outbox.ts";
-import { sh, until, Workstation } from "../running.ts";
+import { BINARY, ID } from "../../support/home.ts";
+import { sh, until, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
 

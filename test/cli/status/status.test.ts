@@ -2,9 +2,9 @@
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { chmodSync, writeFileSync } from "node:fs";
 import { hostClock, ownHolder } from "../../../src/platform/host.ts";
-import { ID } from "../outbox.ts";
+import { ID } from "../../support/home.ts";
 import { Past } from "../past.ts";
-import { sh, Workstation } from "../running.ts";
+import { sh, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
 

@@ -1,9 +1,9 @@
 /** Pastes every command that `status`, `ls` and `show` suggest, each into a fresh copy of the state. */
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { hostClock } from "../../../src/platform/host.ts";
-import { inProcess } from "../in_process.ts";
-import type { Result } from "../outbox.ts";
-import type { Workstation } from "../running.ts";
+import { inProcess } from "../../support/in_process.ts";
+import type { Result } from "../../support/home.ts";
+import type { Workstation } from "../../support/workstation.ts";
 import { build, COMMAND, NOW, STATES } from "../states.ts";
 
 setDefaultTimeout(60_000);

@@ -1,7 +1,7 @@
 /** `outbox test` runs the real command once, and shows all that the command was given. */
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { chmodSync, existsSync, writeFileSync } from "node:fs";
-import { sh, Workstation } from "../running.ts";
+import { sh, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
 

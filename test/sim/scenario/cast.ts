@@ -6,7 +6,7 @@ import type { Dispatch } from "../../../src/core/dispatch.ts";
 import type { CheckedRequest } from "../../../src/core/request.ts";
 import { routeLimitsOf } from "../../../src/runner/plan.ts";
 import type { Store } from "../../../src/store/store.ts";
-import { T0 } from "../../fixtures/world.ts";
+import { T0 } from "../../support/basics.ts";
 import { BAD, newCommand, nextAct } from "./commands.ts";
 import type { Process } from "./process.ts";
 import { workerPath } from "../../../src/store/runners.ts";

@@ -4,7 +4,7 @@ import type { Plan } from "../../../src/runner/plan.ts";
 import type { SettleAndClaimOptions } from "../../../src/store/delivery.ts";
 import type { Event } from "../../../src/runner/events.ts";
 import type { Store } from "../../../src/store/store.ts";
-import { countedEntropy, T0 } from "../../fixtures/world.ts";
+import { countedEntropy, T0 } from "../../support/basics.ts";
 import type { Production } from "../production.ts";
 import { type VirtualClock, virtualClock } from "../time.ts";
 import { type Stage, senderOf } from "./commands.ts";

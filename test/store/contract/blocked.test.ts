@@ -1,16 +1,9 @@
 /** Many blocked destinations are set aside, and go on as soon as they would have otherwise. */
 import { describe, expect, test } from "bun:test";
 import type { SettleAndClaimOptions } from "../../../src/store/delivery.ts";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
+import { forEachEngine } from "../../support/engines.ts";
 import { AT_ONCE, BY, EVERYTHING, hold, times } from "../../fixtures/store/guards.ts";
-import {
-  type Claim,
-  claiming,
-  FAILED,
-  OK,
-  settlement,
-  type World,
-} from "../../fixtures/store/world.ts";
+import { type Claim, claiming, FAILED, OK, settlement, type World } from "../../support/world.ts";
 
 const TENANTS = times(20, (n) => `tenant-${n + 10}`);
 const circuit = { failures: 1, cooldownS: 30 };

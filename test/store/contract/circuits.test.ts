@@ -2,9 +2,9 @@
 import { describe, expect, test } from "bun:test";
 import type { Outcome } from "../../../src/core/dispatch.ts";
 import { FAILED, filled, settleAll } from "../../fixtures/store/circuits.ts";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
-import { OK, REPORT } from "../../fixtures/store/world.ts";
-import { T0 } from "../../fixtures/world.ts";
+import { forEachEngine } from "../../support/engines.ts";
+import { OK, REPORT } from "../../support/world.ts";
+import { T0 } from "../../support/basics.ts";
 
 forEachEngine((open) => {
   describe("a circuit", () => {

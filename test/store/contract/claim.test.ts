@@ -1,10 +1,10 @@
 /** What a claim takes, and what it writes. */
 import { expect, test } from "bun:test";
 import { forEachClaimPath } from "../../fixtures/store/claim_paths.ts";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
+import { forEachEngine } from "../../support/engines.ts";
 import { hold, STRICT, times } from "../../fixtures/store/guards.ts";
-import { claiming, FAILED, HOLDER, OK, only, REPORT, request } from "../../fixtures/store/world.ts";
-import { POLICY, T0 } from "../../fixtures/world.ts";
+import { claiming, FAILED, HOLDER, OK, only, REPORT, request } from "../../support/world.ts";
+import { POLICY, T0 } from "../../support/basics.ts";
 
 /** An inline claim is for one new message. Its rules are in deliver_now.test.ts. */
 const ONLY_PASSES = { except: ["inline"] } as const;

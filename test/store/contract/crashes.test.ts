@@ -1,9 +1,9 @@
 /** A message that kills its runner takes no other with it. */
 import { expect, test } from "bun:test";
 import type { Dispatch } from "../../../src/core/dispatch.ts";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
+import { forEachEngine } from "../../support/engines.ts";
 import { times } from "../../fixtures/store/guards.ts";
-import { type Claim, only, settlement, type World } from "../../fixtures/store/world.ts";
+import { type Claim, only, settlement, type World } from "../../support/world.ts";
 
 /** Runners die whenever they hold a guilty message. Returns the dead letters. */
 async function play(world: World, guilty: number[], limits: Partial<Claim>): Promise<number[]> {

@@ -3,9 +3,9 @@ import { describe, expect, test } from "bun:test";
 import type { Answer, Outcome } from "../../../src/core/dispatch.ts";
 import { revivalRequests } from "../../../src/core/revival.ts";
 import { BY, finish, move } from "../../fixtures/store/changes.ts";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
-import { FAILED, OK, only, REPORT, request, type World } from "../../fixtures/store/world.ts";
-import { T0 } from "../../fixtures/world.ts";
+import { forEachEngine } from "../../support/engines.ts";
+import { FAILED, OK, only, REPORT, request, type World } from "../../support/world.ts";
+import { T0 } from "../../support/basics.ts";
 
 const REPLACE = { dedup_key: "k", on_duplicate: "replace" } as const;
 const HOURLY = { dedup_key: "k", dedup_window_seconds: 3_600 };

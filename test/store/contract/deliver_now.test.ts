@@ -3,10 +3,10 @@ import { describe, expect, test } from "bun:test";
 import type { EnqueueRequest } from "../../../src/core/request.ts";
 import { enqueueWithClaim } from "../../../src/library/claim.ts";
 import type { EnqueuedClaimed } from "../../../src/store/delivery.ts";
-import { forEachEngine, SqliteWorld } from "../../fixtures/store/engines.ts";
+import { forEachEngine, SqliteWorld } from "../../support/engines.ts";
 import { GUARDS, hold, openCircuit, STRICT } from "../../fixtures/store/guards.ts";
-import { CIRCUIT, request, type World } from "../../fixtures/store/world.ts";
-import { T0 } from "../../fixtures/world.ts";
+import { CIRCUIT, request, type World } from "../../support/world.ts";
+import { T0 } from "../../support/basics.ts";
 
 function deliverNow(world: World, otherwise: Parameters<typeof request>[0] = {}, limits = STRICT) {
   const options = { holder: "shop 7 7", leaseS: 30, circuit: CIRCUIT, ...limits };

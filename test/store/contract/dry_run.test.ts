@@ -1,10 +1,10 @@
 /** What a run that drains would do now. */
 import { expect, test } from "bun:test";
 import type { DryRunOptions } from "../../../src/store/dry_run.ts";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
+import { forEachEngine } from "../../support/engines.ts";
 import { attempt, DAY_S, hold, many, TOUCHY } from "../../fixtures/store/reading.ts";
-import { FAILED, settlement } from "../../fixtures/store/world.ts";
-import { T0 } from "../../fixtures/world.ts";
+import { FAILED, settlement } from "../../support/world.ts";
+import { T0 } from "../../support/basics.ts";
 
 const OPTIONS: DryRunOptions = {
   ...TOUCHY,

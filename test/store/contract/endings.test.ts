@@ -1,9 +1,9 @@
 /** Messages that a claim ends, and the alerts that tell of deaths. */
 import { expect, test } from "bun:test";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
+import { forEachEngine } from "../../support/engines.ts";
 import { BY, GUARDS, hold, STRICT, times } from "../../fixtures/store/guards.ts";
-import { claiming, FAILED, only, request, settlement } from "../../fixtures/store/world.ts";
-import { T0 } from "../../fixtures/world.ts";
+import { claiming, FAILED, only, request, settlement } from "../../support/world.ts";
+import { T0 } from "../../support/basics.ts";
 
 const ALERTING = { alerts: { to: "anna", maxAttempts: 3, naming: { source: null, flags: "" } } };
 

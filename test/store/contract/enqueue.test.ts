@@ -2,9 +2,9 @@
 import { expect, test } from "bun:test";
 import { envelope } from "../../../src/core/envelope.ts";
 import { checkRequest } from "../../../src/core/request.ts";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
-import { only, request } from "../../fixtures/store/world.ts";
-import { T0 } from "../../fixtures/world.ts";
+import { forEachEngine } from "../../support/engines.ts";
+import { only, request } from "../../support/world.ts";
+import { T0 } from "../../support/basics.ts";
 
 /** The fields that have a column of their name. */
 const STORED = {

@@ -1,10 +1,10 @@
 /** `alerts.on` chooses whether dead letters, expiries or both cause an alert. */
 import { expect, test } from "bun:test";
 import type { AlertEvent } from "../../../src/core/alert.ts";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
+import { forEachEngine } from "../../support/engines.ts";
 import { hold, times } from "../../fixtures/store/guards.ts";
-import { FAILED, only, type World } from "../../fixtures/store/world.ts";
-import { T0 } from "../../fixtures/world.ts";
+import { FAILED, only, type World } from "../../support/world.ts";
+import { T0 } from "../../support/basics.ts";
 
 const TTL = { expires_at: T0 + 5 };
 const PING = { kind: "revival_ping", ...TTL };

@@ -3,9 +3,9 @@ import { describe, expect, test } from "bun:test";
 import type { Outcome } from "../../../src/core/dispatch.ts";
 import { circuitTopic } from "../../../src/store/delivery.ts";
 import { CIRCUIT, FAILED, filled, settleAll } from "../../fixtures/store/circuits.ts";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
-import { OK, type World } from "../../fixtures/store/world.ts";
-import { T0 } from "../../fixtures/world.ts";
+import { forEachEngine } from "../../support/engines.ts";
+import { OK, type World } from "../../support/world.ts";
+import { T0 } from "../../support/basics.ts";
 
 forEachEngine((open) => {
   test("a circuit is closed by an operator who resumes its destination and nothing else", async () => {

@@ -3,9 +3,9 @@ import { describe, expect, test } from "bun:test";
 import type { Outcome } from "../../../src/core/dispatch.ts";
 import { rawBody } from "../../../src/core/envelope.ts";
 import { Cron, own } from "../../fixtures/store/cron.ts";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
+import { forEachEngine } from "../../support/engines.ts";
 import { times } from "../../fixtures/store/guards.ts";
-import { FAILED, OK, only, REPORT, request, type World } from "../../fixtures/store/world.ts";
+import { FAILED, OK, only, REPORT, request, type World } from "../../support/world.ts";
 
 const withFallback = (fallback: object | null, more: object = {}) => ({
   ...own("default"),

@@ -3,8 +3,8 @@ import { expect, expectTypeOf, test } from "bun:test";
 import type { Dispatch } from "../../../src/core/dispatch.ts";
 import { fieldsWithout, type FieldWith, MESSAGE_FIELDS } from "../../../src/core/fields.ts";
 import type { Listed } from "../../../src/store/view.ts";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
-import { only } from "../../fixtures/store/world.ts";
+import { forEachEngine } from "../../support/engines.ts";
+import { only } from "../../support/world.ts";
 
 /** Columns that only the engine itself uses. */
 const INTERNAL = {

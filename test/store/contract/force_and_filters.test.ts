@@ -2,8 +2,8 @@
 import { expect, test } from "bun:test";
 import type { Selection } from "../../../src/store/view.ts";
 import { audit, BY, finish, FIRST, RETRY, RETRY_ALL } from "../../fixtures/store/changes.ts";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
-import { FAILED, only } from "../../fixtures/store/world.ts";
+import { forEachEngine } from "../../support/engines.ts";
+import { FAILED, only } from "../../support/world.ts";
 
 forEachEngine((open) => {
   test("a filter retries withdrawn messages only if it asks for them", async () => {

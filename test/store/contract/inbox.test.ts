@@ -1,8 +1,8 @@
 /** An inbox lets a consumer handle each message once. */
 import { expect, test } from "bun:test";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
+import { forEachEngine } from "../../support/engines.ts";
 import { claimOf, MESSAGE, worker } from "../../fixtures/store/inbox.ts";
-import { T0 } from "../../fixtures/world.ts";
+import { T0 } from "../../support/basics.ts";
 
 forEachEngine((open) => {
   test("completed work is a duplicate, for its consumer alone", async () => {

@@ -3,9 +3,9 @@ import { expect, test } from "bun:test";
 import { dueText } from "../../../src/diagnostics/overview.ts";
 import { dueCount } from "../../../src/store/blockers.ts";
 import { HOLD } from "../../fixtures/store/changes.ts";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
-import { FAILED, only, type World } from "../../fixtures/store/world.ts";
-import { T0 } from "../../fixtures/world.ts";
+import { forEachEngine } from "../../support/engines.ts";
+import { FAILED, only, type World } from "../../support/world.ts";
+import { T0 } from "../../support/basics.ts";
 
 const OPTIONS = {
   faultyKinds: ["broken", "unset"],

@@ -1,10 +1,10 @@
 /** The database itself refuses what the lifecycle does not allow, whoever writes the SQL. */
 import { expect, test } from "bun:test";
 import { EDGES, REASONS, STATUSES, type Status } from "../../../src/core/lifecycle.ts";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
+import { forEachEngine } from "../../support/engines.ts";
 import { BY } from "../../fixtures/store/guards.ts";
-import { FAILED, only, type World } from "../../fixtures/store/world.ts";
-import { T0 } from "../../fixtures/world.ts";
+import { FAILED, only, type World } from "../../support/world.ts";
+import { T0 } from "../../support/basics.ts";
 
 type Columns = Readonly<Record<string, string | number | null>>;
 

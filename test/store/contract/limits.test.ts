@@ -1,10 +1,10 @@
 /** How much a destination gets, how often, and which one gets a free slot. */
 import { describe, expect, test } from "bun:test";
 import type { Dispatch } from "../../../src/core/dispatch.ts";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
+import { forEachEngine } from "../../support/engines.ts";
 import { hold, times } from "../../fixtures/store/guards.ts";
-import { claiming, settlement, type World } from "../../fixtures/store/world.ts";
-import { T0 } from "../../fixtures/world.ts";
+import { claiming, settlement, type World } from "../../support/world.ts";
+import { T0 } from "../../support/basics.ts";
 
 function backlog(world: World, deliverTo: string, count: number, inS = 0) {
   return world.enqueueAll(

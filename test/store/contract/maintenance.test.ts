@@ -2,13 +2,13 @@
 import { describe, expect, test } from "bun:test";
 import { OutboxError } from "../../../src/core/errors.ts";
 import { SCHEMA } from "../../../src/store/postgres/schema.ts";
-import { PostgresWorld } from "../../fixtures/postgres/world.ts";
+import { PostgresWorld } from "../../support/postgres_world.ts";
 import { postgresRevision } from "../../fixtures/revisions.ts";
 import { Cron, own } from "../../fixtures/store/cron.ts";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
+import { forEachEngine } from "../../support/engines.ts";
 import { times } from "../../fixtures/store/guards.ts";
 import { RETRY } from "../../fixtures/store/reading.ts";
-import { REPORT, type World } from "../../fixtures/store/world.ts";
+import { REPORT, type World } from "../../support/world.ts";
 
 const WEEK_S = 7 * 86_400;
 const REJECTED = { kind: "rejected", report: REPORT, error: "HTTP 400" } as const;

@@ -1,7 +1,7 @@
 /** Metrics, samples and the counts of dead letters. */
 import { expect, test } from "bun:test";
 import type { Store } from "../../../src/store/store.ts";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
+import { forEachEngine } from "../../support/engines.ts";
 import {
   attempt,
   DAY_S,
@@ -14,8 +14,8 @@ import {
   sweep,
   TOUCHY,
 } from "../../fixtures/store/reading.ts";
-import { FAILED, type World } from "../../fixtures/store/world.ts";
-import { T0 } from "../../fixtures/world.ts";
+import { FAILED, type World } from "../../support/world.ts";
+import { T0 } from "../../support/basics.ts";
 
 const NOTHING = { delivered: 0, failed: 0, died: 0, expired: 0 };
 

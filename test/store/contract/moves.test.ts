@@ -14,9 +14,9 @@ import {
   PURGE_ALL,
   RETRY,
 } from "../../fixtures/store/changes.ts";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
-import { FAILED, only, type World } from "../../fixtures/store/world.ts";
-import { T0 } from "../../fixtures/world.ts";
+import { forEachEngine } from "../../support/engines.ts";
+import { FAILED, only, type World } from "../../support/world.ts";
+import { T0 } from "../../support/basics.ts";
 
 const KEYED = { ordering_key: "k" };
 

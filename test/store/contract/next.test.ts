@@ -1,9 +1,9 @@
 /** What a runner asks when it has nothing to do. */
 import { expect, test } from "bun:test";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
+import { forEachEngine } from "../../support/engines.ts";
 import { GUARDS, hold, openCircuit, STRICT } from "../../fixtures/store/guards.ts";
-import { claiming, FAILED, only, request } from "../../fixtures/store/world.ts";
-import { T0 } from "../../fixtures/world.ts";
+import { claiming, FAILED, only, request } from "../../support/world.ts";
+import { T0 } from "../../support/basics.ts";
 
 forEachEngine((open) => {
   test("nothing is ahead but the end of a lease or of a wait", async () => {

@@ -1,8 +1,8 @@
 /** What is logged once, over all runners. */
 import { expect, test } from "bun:test";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
-import type { World } from "../../fixtures/store/world.ts";
-import { T0 } from "../../fixtures/world.ts";
+import { forEachEngine } from "../../support/engines.ts";
+import type { World } from "../../support/world.ts";
+import { T0 } from "../../support/basics.ts";
 
 /** Begins one topic at each of these seconds after T0. Returns those at which it is reported. */
 async function reportedAt(

@@ -15,9 +15,9 @@ import {
   RETRY_ALL,
   SEAT,
 } from "../../fixtures/store/changes.ts";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
-import { FAILED, only, type World } from "../../fixtures/store/world.ts";
-import { T0 } from "../../fixtures/world.ts";
+import { forEachEngine } from "../../support/engines.ts";
+import { FAILED, only, type World } from "../../support/world.ts";
+import { T0 } from "../../support/basics.ts";
 
 /** Leaves a dead letter, an open circuit and its notice. */
 async function openCircuit(world: World): Promise<void> {

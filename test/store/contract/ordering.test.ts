@@ -3,8 +3,8 @@ import { expect, test } from "bun:test";
 import type { Dispatch } from "../../../src/core/dispatch.ts";
 import { forEachClaimPath } from "../../fixtures/store/claim_paths.ts";
 import { AT_ONCE, BY, hold } from "../../fixtures/store/guards.ts";
-import { FAILED, OK, only, settlement, type World } from "../../fixtures/store/world.ts";
-import { T0 } from "../../fixtures/world.ts";
+import { FAILED, OK, only, settlement, type World } from "../../support/world.ts";
+import { T0 } from "../../support/basics.ts";
 
 /** Enters a message for each key. Each has its own destination, so only the key orders them. */
 function keyed(world: World, ...keys: (string | null)[]) {

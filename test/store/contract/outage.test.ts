@@ -2,9 +2,9 @@
 import { describe, expect, test } from "bun:test";
 import type { Outcome } from "../../../src/core/dispatch.ts";
 import { Cron, own } from "../../fixtures/store/cron.ts";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
+import { forEachEngine } from "../../support/engines.ts";
 import { times } from "../../fixtures/store/guards.ts";
-import { FAILED, OK, only, type World } from "../../fixtures/store/world.ts";
+import { FAILED, OK, only, type World } from "../../support/world.ts";
 
 const ROUTES = { ...own("default"), routes: { chat: own("chat"), page: own("page"), slow: {} } };
 const CATCH_UP = { ...ROUTES, catch_up: true };

@@ -1,8 +1,8 @@
 /** A paused schedule enqueues nothing, then or later. The clock starts at midnight, UTC. */
 import { expect, test } from "bun:test";
 import { Cron, own } from "../../fixtures/store/cron.ts";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
-import type { World } from "../../fixtures/store/world.ts";
+import { forEachEngine } from "../../support/engines.ts";
+import type { World } from "../../support/world.ts";
 
 const HOUR = 3_600;
 const HOURLY = { every: "1h" };

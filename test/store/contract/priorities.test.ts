@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { forEachClaimPath } from "../../fixtures/store/claim_paths.ts";
 import { times } from "../../fixtures/store/guards.ts";
-import { type Claim, FAILED, only, type World } from "../../fixtures/store/world.ts";
+import { type Claim, FAILED, only, type World } from "../../support/world.ts";
 
 const LEVELS = {
   priorities: new Map([

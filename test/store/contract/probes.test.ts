@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { forEachClaimPath } from "../../fixtures/store/claim_paths.ts";
 import { hold, times } from "../../fixtures/store/guards.ts";
-import { type Claim, FAILED, OK, only, type World } from "../../fixtures/store/world.ts";
+import { type Claim, FAILED, OK, only, type World } from "../../support/world.ts";
 
 /** Opens the circuit with messages 1 to 5, and leaves 6 to 8 untried behind them. */
 async function openCircuit(world: World): Promise<void> {

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import type { Outcome } from "../../../src/core/dispatch.ts";
 import type { RouteLimits } from "../../../src/store/delivery.ts";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
+import { forEachEngine } from "../../support/engines.ts";
 import { times } from "../../fixtures/store/guards.ts";
 import {
   CIRCUIT,
@@ -15,7 +15,7 @@ import {
   request,
   settlement,
   type World,
-} from "../../fixtures/store/world.ts";
+} from "../../support/world.ts";
 
 const throttled = (retryAfterMs: number | null): Outcome => ({
   ...FAILED,

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { FREE } from "../../../src/diagnostics/waiting_cause.ts";
 import type { Page, Selection } from "../../../src/store/view.ts";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
+import { forEachEngine } from "../../support/engines.ts";
 import {
   attempt,
   hold,
@@ -13,8 +13,8 @@ import {
   seqsOf,
   TOUCHY,
 } from "../../fixtures/store/reading.ts";
-import { FAILED, only } from "../../fixtures/store/world.ts";
-import { T0 } from "../../fixtures/world.ts";
+import { FAILED, only } from "../../support/world.ts";
+import { T0 } from "../../support/basics.ts";
 
 const ALL: Page = { selection: {}, limit: 0, oldestFirst: true, after: null };
 

@@ -1,9 +1,9 @@
 /** A claim that is given back keeps its place among the messages of its destination. */
 import { expect, test } from "bun:test";
 import type { Outcome } from "../../../src/core/dispatch.ts";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
-import { FAILED, only } from "../../fixtures/store/world.ts";
-import { T0 } from "../../fixtures/world.ts";
+import { forEachEngine } from "../../support/engines.ts";
+import { FAILED, only } from "../../support/world.ts";
+import { T0 } from "../../support/basics.ts";
 
 const RELEASED: Outcome = { kind: "released", error: "stopped", exhausted: false };
 

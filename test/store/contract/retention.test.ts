@@ -1,6 +1,6 @@
 /** What a sweep deletes, and what it keeps. */
 import { expect, test } from "bun:test";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
+import { forEachEngine } from "../../support/engines.ts";
 import {
   attempt,
   DAY_S,
@@ -11,8 +11,8 @@ import {
   sweep,
   TOUCHY,
 } from "../../fixtures/store/reading.ts";
-import { FAILED, only, type World } from "../../fixtures/store/world.ts";
-import { T0 } from "../../fixtures/world.ts";
+import { FAILED, only, type World } from "../../support/world.ts";
+import { T0 } from "../../support/basics.ts";
 
 async function audit(world: World, action: string): Promise<unknown[]> {
   const rows = await world.sql<{ details: string }>(

@@ -5,9 +5,9 @@ import type { EnqueueRequest } from "../../../src/core/request.ts";
 import type { ChangeManyOptions } from "../../../src/store/operations.ts";
 import type { Selection } from "../../../src/store/view.ts";
 import { audit, FIRST, finish, RETRY, RETRY_ALL } from "../../fixtures/store/changes.ts";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
+import { forEachEngine } from "../../support/engines.ts";
 import { times } from "../../fixtures/store/guards.ts";
-import { FAILED, OK, only, type World } from "../../fixtures/store/world.ts";
+import { FAILED, OK, only, type World } from "../../support/world.ts";
 
 const OPENS = { circuit: { failures: 1, cooldownS: 60 } };
 const LIMITED: Outcome = { ...FAILED, throttled: true, retryAfterMs: 5_000 };

@@ -2,8 +2,8 @@
 import { describe, expect, test } from "bun:test";
 import type { EnqueueRequest } from "../../../src/core/request.ts";
 import { Cron, own } from "../../fixtures/store/cron.ts";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
-import { FAILED, type World } from "../../fixtures/store/world.ts";
+import { forEachEngine } from "../../support/engines.ts";
+import { FAILED, type World } from "../../support/world.ts";
 
 const FIRST = "s@2026-01-01T00:01:00.000Z";
 const MODES: [string, Partial<EnqueueRequest>][] = [

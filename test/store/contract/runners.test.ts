@@ -2,11 +2,11 @@
 import { expect, test } from "bun:test";
 import type { Priorities } from "../../../src/core/priority.ts";
 import { RunnerRegistration } from "../../../src/runner/registration.ts";
-import { PostgresWorld } from "../../fixtures/postgres/world.ts";
+import { PostgresWorld } from "../../support/postgres_world.ts";
 import { BASELINE } from "../../fixtures/revisions.ts";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
-import { only } from "../../fixtures/store/world.ts";
-import { T0 } from "../../fixtures/world.ts";
+import { forEachEngine } from "../../support/engines.ts";
+import { only } from "../../support/world.ts";
+import { T0 } from "../../support/basics.ts";
 
 const RUN = { once: false, version: "1.2.3", path: "/bin", gone: [] };
 const ONCE = { ...RUN, once: true };

@@ -3,15 +3,15 @@
  * TEST_SEEDS says how many scenarios of each sort are played.
  */
 import { describe, expect, test } from "bun:test";
-import { PostgresWorld } from "../../fixtures/postgres/world.ts";
+import { PostgresWorld } from "../../support/postgres_world.ts";
 import { withEveryPassAside } from "../../fixtures/store/aside.ts";
 import { FeatureScenario } from "../../fixtures/store/comparison/features.ts";
 import { LifecycleScenario } from "../../fixtures/store/comparison/lifecycle.ts";
 import type { Scenario } from "../../fixtures/store/comparison/scenario.ts";
 import { TenantScenario } from "../../fixtures/store/comparison/tenants.ts";
-import { SqliteWorld } from "../../fixtures/store/engines.ts";
+import { SqliteWorld } from "../../support/engines.ts";
 import { times } from "../../fixtures/store/guards.ts";
-import type { World } from "../../fixtures/store/world.ts";
+import type { World } from "../../support/world.ts";
 
 /** The engines draw these in different orders. The payload contains some of them. */
 const DRAWN = new Set(["lock_token", "ack_token", "payload"]);

@@ -2,8 +2,8 @@
 import { describe, expect, test } from "bun:test";
 import { rawBody } from "../../../src/core/envelope.ts";
 import { Cron, own } from "../../fixtures/store/cron.ts";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
-import { FAILED, request, type World } from "../../fixtures/store/world.ts";
+import { forEachEngine } from "../../support/engines.ts";
+import { FAILED, request, type World } from "../../support/world.ts";
 
 const HOUR = 3_600;
 const DAY = 24 * HOUR;

@@ -5,10 +5,10 @@ import { STATUSES } from "../../../src/core/lifecycle.ts";
 import type { ChangeManyOptions } from "../../../src/store/operations.ts";
 import type { Searcher } from "../../../src/store/search/search.ts";
 import type { Selection } from "../../../src/store/view.ts";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
+import { forEachEngine } from "../../support/engines.ts";
 import { attempt, DAY_S, many, OPERATOR, REJECTED, seqsOf } from "../../fixtures/store/reading.ts";
-import { FAILED, type World } from "../../fixtures/store/world.ts";
-import { T0 } from "../../fixtures/world.ts";
+import { FAILED, type World } from "../../support/world.ts";
+import { T0 } from "../../support/basics.ts";
 
 const SHORT = { near: 2, walked: 6, lookedUp: 3, dead: 5 };
 const LONG_NAME = "x".repeat(3_000);

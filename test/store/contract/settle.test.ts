@@ -1,7 +1,7 @@
 /** What the outcome of an attempt does, and the renewal of a lease. */
 import { describe, expect, test } from "bun:test";
 import type { Outcome } from "../../../src/core/dispatch.ts";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
+import { forEachEngine } from "../../support/engines.ts";
 import { BY } from "../../fixtures/store/guards.ts";
 import {
   claiming,
@@ -13,8 +13,8 @@ import {
   REPORT,
   request,
   settlement,
-} from "../../fixtures/store/world.ts";
-import { POLICY, T0 } from "../../fixtures/world.ts";
+} from "../../support/world.ts";
+import { POLICY, T0 } from "../../support/basics.ts";
 
 forEachEngine((open, engine) => {
   test.each<[Outcome, reason: string, attempt: number, waitS: number]>([

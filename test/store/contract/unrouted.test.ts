@@ -1,10 +1,10 @@
 /** A large backlog without a route changes how claims search, but not what they may take. */
 import { describe, expect, test } from "bun:test";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
+import { forEachEngine } from "../../support/engines.ts";
 import { GUARDS, STRICT, times } from "../../fixtures/store/guards.ts";
-import { claiming, settlement, type World } from "../../fixtures/store/world.ts";
+import { claiming, settlement, type World } from "../../support/world.ts";
 import type { Dispatch } from "../../../src/core/dispatch.ts";
-import { T0 } from "../../fixtures/world.ts";
+import { T0 } from "../../support/basics.ts";
 
 const NULL_ROUTE = { kinds: new Map([["other", null]]) };
 const NO_ROUTE = { kinds: new Map(Object.entries({ ping: 15, note: 15 })), fallbackLeaseS: null };

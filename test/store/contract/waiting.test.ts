@@ -1,10 +1,10 @@
 /** What waits, and why. */
 import { expect, test } from "bun:test";
 import type { GroupOptions } from "../../../src/store/view.ts";
-import { forEachEngine } from "../../fixtures/store/engines.ts";
+import { forEachEngine } from "../../support/engines.ts";
 import { attempt, hold, many, TOUCHY } from "../../fixtures/store/reading.ts";
-import { FAILED, HOLDER, type World } from "../../fixtures/store/world.ts";
-import { T0 } from "../../fixtures/world.ts";
+import { FAILED, HOLDER, type World } from "../../support/world.ts";
+import { T0 } from "../../support/basics.ts";
 
 /** Returns the size of each group by the `seq` of its first message. */
 async function groups({ store }: World, options: Partial<GroupOptions> = {}) {

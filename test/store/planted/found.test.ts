@@ -2,7 +2,7 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";
 import { SERVER_URL } from "../../fixtures/postgres/database.ts";
-import { scratch } from "../../fixtures/world.ts";
+import { scratch } from "../../support/basics.ts";
 import { FAULTS } from "./faults.ts";
 
 setDefaultTimeout(120_000);

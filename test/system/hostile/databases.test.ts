@@ -13,7 +13,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import type { Workstation } from "../../cli/running.ts";
+import type { Workstation } from "../../support/workstation.ts";
 import { type Case, ENQUEUE, hostile, ID } from "../../hostile/cases.ts";
 
 /** Spoils the usual database, and tells what each command that opens one says of it. */

@@ -5,7 +5,7 @@
 import { existsSync, mkdirSync, statSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { describe, expect } from "bun:test";
-import { BINARY } from "../../cli/outbox.ts";
+import { BINARY } from "../../support/home.ts";
 import { type Case, ENQUEUE, hostile, ID } from "../../hostile/cases.ts";
 
 const TO = ENQUEUE.join(" ");

@@ -7,7 +7,7 @@ import fc from "fast-check";
 import { parse } from "../../fixtures/cli/commands.ts";
 import { EXIT_CODES } from "../../../src/cli/exit.ts";
 import { CONTROLS } from "../../../src/core/text.ts";
-import { Workstation } from "../../cli/running.ts";
+import { Workstation } from "../../support/workstation.ts";
 import { lines } from "../../fixtures/cli/lines.ts";
 import { TRACE } from "../../hostile/cases.ts";
 

@@ -2,7 +2,7 @@
 import { describe } from "bun:test";
 import { chmodSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Workstation } from "../../cli/running.ts";
+import type { Workstation } from "../../support/workstation.ts";
 import { type Case, ENQUEUE, hostile, ID } from "../../hostile/cases.ts";
 
 /** Writes the settings file where it is looked for. */

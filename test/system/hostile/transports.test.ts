@@ -6,8 +6,8 @@ import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
 import { CONTROLS } from "../../../src/core/text.ts";
 import type { Dispatch } from "../../../src/core/dispatch.ts";
-import { BINARY } from "../../cli/outbox.ts";
-import { Workstation } from "../../cli/running.ts";
+import { BINARY } from "../../support/home.ts";
+import { Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
 

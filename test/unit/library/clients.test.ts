@@ -6,7 +6,7 @@ import { countPending, type Database, enqueue, install } from "../../../src/inde
 import { handleOf } from "../../../src/library/handle.ts";
 import { adapt } from "../../../src/library/transaction.ts";
 import { openAside } from "../../../src/store/sqlite/sqlite.ts";
-import { scratch } from "../../fixtures/world.ts";
+import { scratch } from "../../support/basics.ts";
 
 test.each([
   ["undefined", undefined],

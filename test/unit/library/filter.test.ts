@@ -12,7 +12,7 @@ import {
   retry,
 } from "../../../src/index.ts";
 import { output } from "../../fixtures/output.ts";
-import { count } from "../../fixtures/world.ts";
+import { count } from "../../support/basics.ts";
 
 /** Six messages: kinds a, b, a, b, a, b; the last two have expired before they are cancelled. */
 function shop(): Database {

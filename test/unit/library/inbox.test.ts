@@ -2,7 +2,7 @@ import { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
 import { ownHolder } from "../../../src/platform/host.ts";
 import { enqueue, inbox, type InboxClaim, install, OutboxError } from "../../../src/index.ts";
-import { count, scratch } from "../../fixtures/world.ts";
+import { count, scratch } from "../../support/basics.ts";
 
 const ID = "0a".repeat(16);
 

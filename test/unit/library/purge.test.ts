@@ -4,7 +4,7 @@ import { expect, test } from "bun:test";
 import { readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { cancel, enqueue, install, purge } from "../../../src/index.ts";
-import { scratch } from "../../fixtures/world.ts";
+import { scratch } from "../../support/basics.ts";
 
 const SECRET = "card-4111-1111";
 

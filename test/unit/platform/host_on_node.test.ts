@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { hostClock } from "../../../src/platform/host.ts";
-import { scratch } from "../../fixtures/world.ts";
+import { scratch } from "../../support/basics.ts";
 
 test("Node draws version 7 ids and reads the same lease clock as Bun", async () => {
   using dir = scratch();

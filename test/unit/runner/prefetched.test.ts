@@ -1,6 +1,6 @@
 /** What a worker claims ahead, in virtual time. */
 import { describe, expect, test } from "bun:test";
-import { enqueueOne } from "../../fixtures/world.ts";
+import { enqueueOne } from "../../support/basics.ts";
 import { Link } from "../../sim/link.ts";
 import { route, world } from "../../sim/world.ts";
 

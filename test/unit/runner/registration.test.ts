@@ -3,8 +3,8 @@ import { OutboxError } from "../../../src/core/errors.ts";
 import { Connection } from "../../../src/runner/connection.ts";
 import { RunnerRegistration } from "../../../src/runner/registration.ts";
 import { createStore } from "../../../src/store/sqlite/engine.ts";
-import { claiming, HOLDER } from "../../fixtures/store/world.ts";
-import { countedEntropy, handClock, memory } from "../../fixtures/world.ts";
+import { claiming, HOLDER } from "../../support/world.ts";
+import { countedEntropy, handClock, memory } from "../../support/basics.ts";
 
 /** A runner whose first claim is committed, but ends in an error that closes the connection. */
 async function afterLostAnswer(path: string) {

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { scripts } from "../../../package.json" with { type: "json" };
 import { REQUIREMENTS } from "../../../scripts/requirements.ts";
 import { commandsOf, jobsOf } from "../../fixtures/workflows.ts";
-import { scratch } from "../../fixtures/world.ts";
+import { scratch } from "../../support/basics.ts";
 
 const ROOT = join(import.meta.dir, "../../..");
 const SUITES = [

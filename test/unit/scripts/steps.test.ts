@@ -3,7 +3,7 @@ import { expect, spyOn, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { downloadEnv, testEnv } from "../../../scripts/environment.ts";
 import { runStep } from "../../../scripts/steps.ts";
-import { scratch } from "../../fixtures/world.ts";
+import { scratch } from "../../support/basics.ts";
 
 const CALLER = {
   PATH: "/opt/bin",

@@ -4,7 +4,7 @@ import { COMMON } from "../../../../src/cli/args/flags.ts";
 import { commandName } from "../../../../src/cli/args/parse.ts";
 import { loadCommands } from "../../../../src/cli/commands/index.ts";
 import { withGuess } from "../../../../src/cli/guesses/hint.ts";
-import { ioIn } from "../../../cli/in_process.ts";
+import { ioIn } from "../../../support/in_process.ts";
 import { OutboxError } from "../../../../src/core/errors.ts";
 
 const read = (...argv: string[]) => parse(argv);

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import type { Io } from "../../../../src/cli/terminal/io.ts";
 import { runCommandLine } from "../../../../src/cli/command_line.ts";
 import { CONTROLS } from "../../../../src/core/text.ts";
-import { entropy, handClock } from "../../../fixtures/world.ts";
+import { entropy, handClock } from "../../../support/basics.ts";
 
 const home = mkdtempSync(join(tmpdir(), "outbox-values-"));
 afterAll(() => rmSync(home, { recursive: true, force: true }));

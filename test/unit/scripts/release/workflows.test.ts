@@ -4,7 +4,7 @@ import { chmodSync, cpSync, existsSync, mkdirSync, writeFileSync } from "node:fs
 import { join } from "node:path";
 import { scripts, version } from "../../../../package.json" with { type: "json" };
 import { commandsOf, jobsOf } from "../../../fixtures/workflows.ts";
-import { scratch } from "../../../fixtures/world.ts";
+import { scratch } from "../../../support/basics.ts";
 
 const ROOT = join(import.meta.dir, "../../../..");
 

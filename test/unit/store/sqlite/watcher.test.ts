@@ -1,7 +1,7 @@
 import { expect, jest, spyOn, test } from "bun:test";
 import { symlinkSync } from "node:fs";
 import { FileWatcher } from "../../../../src/store/sqlite/watcher.ts";
-import { scratch } from "../../../fixtures/world.ts";
+import { scratch } from "../../../support/basics.ts";
 
 test.each([
   ["a name that is too long", `${"n".repeat(256)}/a.db`],

@@ -20,7 +20,7 @@ import { hostClock } from "../../../../src/platform/host.ts";
 import { createSpawn } from "../../../../src/transport/command/spawn.ts";
 import { type Child, type Job, start } from "../../../../src/transport/command/start.ts";
 import { CommandTransport } from "../../../../src/transport/command/command.ts";
-import { sleepClock } from "../../../fixtures/clocks.ts";
+import { sleepClock } from "../../../support/clocks.ts";
 import { aliveIn } from "../../../fixtures/processes.ts";
 
 const spawn = createSpawn(hostClock);

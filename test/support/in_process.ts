@@ -7,7 +7,7 @@ import type { Clock } from "../../src/core/clock.ts";
 import type { Io, Terminal } from "../../src/cli/terminal/io.ts";
 import { runCommandLine } from "../../src/cli/command_line.ts";
 import { hostClock, hostEntropy } from "../../src/platform/host.ts";
-import type { Result } from "./outbox.ts";
+import type { Result } from "./home.ts";
 
 // Loaded here, because the first call would otherwise delay all tests that run at the same time.
 await import("../../src/cli/commands/enqueue.ts");

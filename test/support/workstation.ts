@@ -15,7 +15,7 @@ import {
 import { join } from "node:path";
 import type { Dispatch, Transition } from "../../src/core/dispatch.ts";
 import { hostClock } from "../../src/platform/host.ts";
-import { BINARY, Place } from "./outbox.ts";
+import { BINARY, Place } from "./home.ts";
 
 /**
  * Returns a template that runs a shell script. `{id}` and `{attempt}` are $1 and $2, and the

@@ -108,7 +108,7 @@ async function stepsInAndFollows(tab: Tab, home: Workstation): Promise<void> {
   await tab.ask(RETRY);
   await tab.confirm();
   expect(seqsIn(home, "dead_letter")).toEqual([2, 3]);
-  await home.start(["cancel", "1"]);
+  await home.runUnchecked(["cancel", "1"]);
   await tab.shows(/cancelled/i, "h1");
   expect(tab.complaints).toEqual([]);
 }

@@ -28,6 +28,6 @@ test("Firefox steps in, hands the token on, and follows a change", async () => {
   expect(seqsIn(shown.home, "dead_letter")).toEqual([3]);
   await using second = await Tab.open(browser, new URL("?id=4", shown.served.address()).href);
   await second.shows("ann");
-  await shown.home.start(["cancel", "4"]);
+  await shown.home.runUnchecked(["cancel", "4"]);
   await second.shows(/cancelled/i, "h1");
 });

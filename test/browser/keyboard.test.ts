@@ -51,7 +51,7 @@ test("news take neither the focus nor what is typed", async () => {
   await using shown = await scene(browser, DEAD);
   const { tab, home } = shown;
   await tab.page.type("[type=search]", "5");
-  await home.start(["retry", "1"]);
+  await home.runUnchecked(["retry", "1"]);
   await tab.shows("2 messages", "h2");
   await tab.page.keyboard.press("Enter");
   await tab.shows(home.row(5).id);

@@ -35,7 +35,7 @@ async function run(home: Workstation, ...requests: readonly Record<string, unkno
 }
 
 async function killDuringDelivery(home: Workstation): Promise<void> {
-  const runner = await run(home.waits(), {});
+  const runner = await run(home.makeWaitPipe(), {});
   await until(() => existsSync(home.file("log")));
   runner.kill("SIGKILL");
   await runner.exited;
@@ -86,7 +86,7 @@ const CAUSES: readonly Cause[] = [
     name: "a hold",
     bringAbout: async (home) => {
       await home.enqueue({});
-      await home.start(["hold", "--to=seat-1", "--note=bank holiday"]);
+      await home.runUnchecked(["hold", "--to=seat-1", "--note=bank holiday"]);
       await run(home, {});
     },
     clicks: [],
@@ -167,7 +167,7 @@ test.each(["", "?id=1"])("an expired ping is retried with a new expiry from %p",
   using home = new Workstation().settings({ dispatch: REFUSING });
   await home.enqueue({ kind: "revival_ping" });
   home.sql("UPDATE dispatch_outbox SET expires_at = created_at");
-  await home.start(["run", "--once"]);
+  await home.runUnchecked(["run", "--once"]);
   expect(home.row(1).status).toBe("expired");
   await using served = await serve(home);
   await using tab = await Tab.open(browser, served.address(query));

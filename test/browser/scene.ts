@@ -20,13 +20,15 @@ export async function smallHome(): Promise<Workstation> {
   const home = new Workstation().settings({ dispatch: REFUSING });
   await addDead(home, "ann", "ann", "bob");
   for (const to of ["ann", "bob"])
-    await home.here(["enqueue", "--kind=ping", `--to=${to}`, "--delay=1h"], { stdout: /./ });
+    await home.runInProcess(["enqueue", "--kind=ping", `--to=${to}`, "--delay=1h"], {
+      stdout: /./,
+    });
   return home;
 }
 
 export async function addDead(home: Workstation, ...destinations: readonly string[]) {
   await home.enqueue(...destinations.map((deliver_to) => ({ deliver_to, max_attempts: 1 })));
-  await home.start(["run", "--once"]);
+  await home.runUnchecked(["run", "--once"]);
 }
 
 export function seqsIn(home: Workstation, status: string): number[] {

@@ -71,9 +71,9 @@ test.each([
   await using schema = await freshSchema();
   using host = new Host().settings({ dispatch: DISPATCH });
   const role = await freshRole();
-  await host.type(`migrate --db ${schema.address} --grant ${role} ${right}`);
-  await host.type(`enqueue --db ${schema.address} --kind k --to bad --text hello`);
-  await host.start(["run", "--once", "--db", schema.address]);
+  await host.runLine(`migrate --db ${schema.address} --grant ${role} ${right}`);
+  await host.runLine(`enqueue --db ${schema.address} --kind k --to bad --text hello`);
+  await host.runUnchecked(["run", "--once", "--db", schema.address]);
   await using served = await serve(host, "--db", asUser(role, schema.address));
   for (const query of ["", DEAD, `${LIST}&search=hello`, "?id=1"]) {
     await using tab = await Tab.open(browser, served.address(query));

@@ -1,5 +1,5 @@
 /** Runs `outbox web` in a home. */
-import { BINARY, type Place } from "../support/home.ts";
+import { BINARY, type TestHome } from "../support/home.ts";
 
 export interface Served extends AsyncDisposable {
   /** The address that the command printed, with the query of a view. */
@@ -7,11 +7,11 @@ export interface Served extends AsyncDisposable {
   stop(): Promise<void>;
 }
 
-export function serve(home: Place, ...flags: readonly string[]): Promise<Served> {
+export function serve(home: TestHome, ...flags: readonly string[]): Promise<Served> {
   return serveBy(home, [BINARY, "web", ...flags]);
 }
 
-export async function serveBy(home: Place, command: readonly string[]): Promise<Served> {
+export async function serveBy(home: TestHome, command: readonly string[]): Promise<Served> {
   const child = Bun.spawn([...command], { cwd: home.home, env: home.env(), stderr: "pipe" });
   const { value } = await child.stdout.getReader().read();
   if (value === undefined)

@@ -33,7 +33,7 @@ test.each(["", `${LIST}&to=ann`, WAITING, `${LIST}&search=needle`, `${LIST}&fail
     const { tab, home } = shown;
     expect(await tab.text()).not.toContain("Retry failing");
     await home.enqueue({ deliver_to: "ann", body: { text: "needle" } });
-    await home.start(["run", "--once"]);
+    await home.runUnchecked(["run", "--once"]);
     const scheduled = [home.row(4), home.row(5)];
     await tab.page.reload();
     await tab.ask(/^Retry failing/);
@@ -91,7 +91,7 @@ test("a double click runs a paused schedule once, and leads to its message", asy
 test("a list of messages that are due soon shows its filter, and cancels only those", async () => {
   await using shown = await scene(browser, `${LIST}&due-before=1d`);
   const { tab, home } = shown;
-  await home.start(["retry", "5", "--delay=7d"]);
+  await home.runUnchecked(["retry", "5", "--delay=7d"]);
   await tab.shows("1 message", "#total");
   expect(await tab.text(".statuses [aria-current]")).toBe("Pending 2");
   for (const choice of ["scheduled", ""]) {
@@ -141,7 +141,7 @@ test("a change that comes too late is not called done", async () => {
   await using shown = await scene(browser, "?id=1");
   const { tab, home } = shown;
   await tab.ask(PURGE);
-  await home.start(["retry", "1"]);
+  await home.runUnchecked(["retry", "1"]);
   await tab.page.click("dialog [type=submit]");
   await tab.shows(/not/i, "dialog [role=alert] h2");
   expect(await tab.text(".report")).toBe("");

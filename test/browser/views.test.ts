@@ -48,9 +48,9 @@ test("schedules are listed without a flaw, and link to their last message", asyn
   };
   const schedules = { ["long-".repeat(12)]: standup, pulse: { every: "1s", kind: "k" } };
   home.settings({ dispatch: { notify_template: ["true"] }, schedules });
-  await home.start(["run", "--once"]);
+  await home.runUnchecked(["run", "--once"]);
   await Bun.sleep(1_000);
-  await home.start(["run", "--once"]);
+  await home.runUnchecked(["run", "--once"]);
   const link = await tab.page.waitForSelector(".schedules a");
   expect([...(await flaws(tab)), ...(await barriers(tab))]).toEqual([]);
   expect(await link?.evaluate((a) => `${a.textContent} ${a.search}`)).toMatch(

@@ -4,7 +4,7 @@
  */
 import { mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
-import { BINARY, type Place } from "../support/home.ts";
+import { BINARY, type TestHome } from "../support/home.ts";
 import { Workstation } from "../support/workstation.ts";
 
 export const ODD = `a b%c'd"e$HOME\\f\\\\g\\%h;i&j<k>é #l%%`;
@@ -18,13 +18,13 @@ export function odd(): Workstation {
 }
 
 /** Returns the flags that name the files of the workstation. */
-export function given(place: Place): readonly [string, string, string, string] {
+export function given(place: TestHome): readonly [string, string, string, string] {
   const directory = join(place.home, ODD);
   return ["--config", join(directory, "settings.yaml"), "--db", join(directory, "o.db")];
 }
 
 /** Returns what `outbox service` prints for the workstation. */
-export async function textFor(place: Place, manager: string): Promise<string> {
+export async function textFor(place: TestHome, manager: string): Promise<string> {
   const env = { PATH: `${join(place.home, ODD)}:/usr/bin:bin::/usr/bin` };
   return `${await place.run(["service", manager, ...given(place)], { stdout: /./ }, { env })}\n`;
 }

@@ -31,7 +31,7 @@ export class Shop extends Host implements AsyncDisposable {
     const texts = lines.map((line) =>
       typeof line === "string" ? line : JSON.stringify({ kind: "k", deliver_to: "me", ...line }),
     );
-    await this.type(`enqueue --batch - ${flags}`, { stdin: texts.join("\n") });
+    await this.runLine(`enqueue --batch - ${flags}`, { stdin: texts.join("\n") });
   }
 
   /** Runs a line in a shell, and returns its stdout. It must succeed. */

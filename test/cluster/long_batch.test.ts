@@ -1,17 +1,17 @@
 /** A batch that outlasts the deadline of a statement, with more keys than a server has locks. */
 import { expect, test } from "bun:test";
-import { Place } from "../support/home.ts";
+import { TestHome } from "../support/home.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
 
 test("100,000 lines with 50,000 ordering keys are stored in order, by one commit", async () => {
   await using schema = await freshSchema();
-  using place = new Place();
+  using place = new TestHome();
   const stdin = Array.from(
     { length: 100_000 },
     (_, at) => `{"dedup_key":"${at + 1}","ordering_key":"${at % 50_000}"}\n`,
   ).join("");
   const flags = ["--db", schema.address, "--kind", "k", "--to", "d", "--quiet"];
-  await place.here(["enqueue", ...flags, "--batch", "-"], {}, { stdin });
+  await place.runInProcess(["enqueue", ...flags, "--batch", "-"], {}, { stdin });
   const stored = await schema.db.all(
     `SELECT count(*) AS lines, count(DISTINCT xmin::text) AS commits
      FROM outbox.dispatch_outbox WHERE dedup_key = seq::text`,

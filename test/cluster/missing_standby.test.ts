@@ -20,7 +20,7 @@ async function primaryIn(stack: AsyncDisposableStack) {
   const host = stack.use(new Host());
   host.settings({ database: asUser("app", address), dispatch: DISPATCH });
   await db.run(`SET synchronous_commit = local; CREATE ROLE app LOGIN`);
-  await host.type(`migrate --install --grant app run --db ${address}`);
+  await host.runLine(`migrate --install --grant app run --db ${address}`);
   await Bun.write(await db.value<string>(`SHOW hba_file`), "host all,replication all all trust\n");
   const expects = async (names: string): Promise<void> => {
     await db.run(`ALTER SYSTEM SET synchronous_standby_names = '${names}'`);
@@ -49,10 +49,10 @@ test("status counts the standbys as the server does, with and without pg_monitor
   const check = async (names: string, missing: string | null): Promise<void> => {
     await expects(names);
     // The senders read the setting by themselves, and a commit succeeds only once they have.
-    if (missing === null) await host.type("hold --kind k");
+    if (missing === null) await host.runLine("hold --kind k");
     for (const flags of ["", ` --db ${address}`]) {
       const code = missing === null ? 0 : 1;
-      const text = await host.type(`status --check${flags}`, { code });
+      const text = await host.runLine(`status --check${flags}`, { code });
       expect([names, /\d of \d/.exec(text)?.[0] ?? null]).toEqual([names, missing]);
     }
   };
@@ -72,27 +72,27 @@ test("status counts the standbys as the server does, with and without pg_monitor
 
   await check("gone", "0 of 1");
   await db.run(`ALTER ROLE app SET synchronous_commit = local`);
-  await host.type("status --check");
+  await host.runLine("status --check");
   await db.run(`ALTER ROLE app SET synchronous_commit = off`); // outbox overrides this
-  await host.type("status --check", { code: 1 });
+  await host.runLine("status --check", { code: 1 });
 });
 
 test("a runner and status name the cause, and the fix resumes delivery", async () => {
   await using stack = new AsyncDisposableStack();
   const { address, host, expects } = await primaryIn(stack);
-  await host.type("enqueue --kind k --to d");
+  await host.runLine("enqueue --kind k --to d");
   await expects("gone");
   const runner = host.background("run");
-  await until(() => runner.said().includes("error"));
-  expect(runner.said()).toMatch(/synchronous standby.*synchronous_standby_names/);
-  const status = await host.type(`status --db ${address}`, { code: 1 });
+  await until(() => runner.readStderr().includes("error"));
+  expect(runner.readStderr()).toMatch(/synchronous standby.*synchronous_standby_names/);
+  const status = await host.runLine(`status --db ${address}`, { code: 1 });
   expect(status).toMatch(/^Delivery has stopped.*synchronous standby/s);
   expect(status).not.toContain("Start a runner");
   const [fix = ""] = /psql .*ALTER SYSTEM.*/.exec(status) ?? [];
   const env = { PATH: `${(await findPrograms()).bin}:/usr/bin:/bin` };
   expect(await Bun.spawn(["sh", "-c", fix], { env, stdout: "ignore" }).exited).toBe(0);
   await until(() => host.lines("sent").length === 1);
-  expect(runner.said()).not.toMatch(/URL|locked/);
+  expect(runner.readStderr()).not.toMatch(/URL|locked/);
 });
 
 test("so does an enqueue, and a call that waits for the lock of a waiting commit", async () => {

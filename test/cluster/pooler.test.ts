@@ -87,7 +87,7 @@ test("a runner says once that it hears nothing, and delivers each message once",
   await until(() => notes().length > 0);
   await Promise.all(Array.from({ length: 10 }, () => place.enqueue({}, { ordering_key: "a" })));
   await until(() => place.lines("sent").length >= 20);
-  await place.here(["status"], { stdout: /connection\s+pooler/ });
+  await place.runInProcess(["status"], { stdout: /connection\s+pooler/ });
   runner.kill();
   expect([await runner.exited, place.lines("sent").length, notes().length]).toEqual([0, 20, 1]);
 });
@@ -109,9 +109,9 @@ test("a runner leaves nothing in a pooled session, even if it is killed", async 
     database: `${POOLER}/cli?schema=cli`,
     dispatch: { notify_template: sh(`echo "$1" >> "$HOME/sent"`) },
   });
-  await place.here(["migrate", "--install"], { stdout: /schema/ });
+  await place.runInProcess(["migrate", "--install"], { stdout: /schema/ });
   const runner = place.background("run");
-  await until(() => runner.said().includes("pooler"));
+  await until(() => runner.readStderr().includes("pooler"));
   await place.enqueue({});
   await until(() => place.lines("sent").length === 1);
   expect(await stateOf("cli")).toEqual(before);

@@ -36,9 +36,9 @@ test.each([
       expect(await resultOf(viewer.run(`SELECT outbox.${call}`))).toStartWith("42501");
   };
   if (text === SCHEMA) await expectDenied();
-  await host.type(`migrate --grant ${role} look`);
+  await host.runLine(`migrate --grant ${role} look`);
   await expectDenied();
   expect(await resultOf(viewer.run(`SELECT outbox.lock_keys('{a}')`))).toStartWith("42501");
-  await host.type("run --once");
+  await host.runLine("run --once");
   expect(host.lines("sent")).toHaveLength(messages);
 });

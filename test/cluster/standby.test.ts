@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { bunDriver } from "../../src/store/postgres/drivers/bun.ts";
 import { serverHealth } from "../../src/store/postgres/health.ts";
 import { ServerWatcher } from "../../src/store/postgres/watcher.ts";
-import { ID, Place } from "../support/home.ts";
+import { ID, TestHome } from "../support/home.ts";
 import { until } from "../support/workstation.ts";
 import { clientAt } from "../fixtures/postgres/connecting.ts";
 import { startServer } from "../fixtures/postgres/server.ts";
@@ -13,10 +13,10 @@ const ENQUEUE = ["enqueue", "--kind", "k", "--to", "d", "--db"];
 
 test("writers and the watcher pass a standby over, until it is promoted", async () => {
   await using stack = new AsyncDisposableStack();
-  const place = stack.use(new Place());
+  const place = stack.use(new TestHome());
   const server = stack.use(await startServer());
   const primary = `${server.url}/postgres`;
-  await place.here(["migrate", "--install", "--db", primary], { stdout: /schema \d/ });
+  await place.runInProcess(["migrate", "--install", "--db", primary], { stdout: /schema \d/ });
   const standby = await standbyOf(primary, stack);
   const both = primary.replace("@", `@${new URL(standby).host},`);
   const [writer, follower] = [stack.use(clientAt(both)), stack.use(clientAt(standby))];
@@ -24,32 +24,35 @@ test("writers and the watcher pass a standby over, until it is promoted", async 
   stack.defer(() => watcher.close());
 
   await until(async () => (await serverHealth(writer)).hasAsynchronousStandby);
-  await place.here(["status", "--db", both], { stdout: /replicates asynchronously/ });
-  await place.here(["status", "--db", standby], { code: 1, stdout: /the server is a standby/ });
+  await place.runInProcess(["status", "--db", both], { stdout: /replicates asynchronously/ });
+  await place.runInProcess(["status", "--db", standby], {
+    code: 1,
+    stdout: /the server is a standby/,
+  });
   const { advice } = await serverHealth(follower);
   expect([await writer.run(advice.standbys), await follower.run(advice.primary)]).toEqual([1, 1]);
-  await place.here([...ENQUEUE, standby], {
+  await place.runInProcess([...ENQUEUE, standby], {
     code: 75,
     stderr: /is read-only.*nothing was stored/s,
   });
-  await place.here([...ENQUEUE, both], { stdout: ID });
+  await place.runInProcess([...ENQUEUE, both], { stdout: ID });
   await until(async () => (await follower.run(`TABLE outbox.dispatch_outbox`)) === 1);
-  expect(await place.look(["ls", "--db", standby])).toHaveLength(1);
+  expect(await place.jsonInProcess(["ls", "--db", standby])).toHaveLength(1);
   await until(() => watcher.isListening);
 
   await server[Symbol.asyncDispose]();
   await until(() => !watcher.isListening);
   await follower.run(`SELECT pg_promote()`);
   await until(() => watcher.isListening);
-  await place.here([...ENQUEUE, both], { stdout: ID });
+  await place.runInProcess([...ENQUEUE, both], { stdout: ID });
   expect(await writer.run(`TABLE outbox.dispatch_outbox`)).toBe(2);
 });
 
 test("a replayed enqueue waits for the synchronous standby", async () => {
   await using stack = new AsyncDisposableStack();
-  const place = stack.use(new Place());
+  const place = stack.use(new TestHome());
   const primary = `${stack.use(await startServer()).url}/postgres`;
-  await place.here(["migrate", "--install", "--db", primary], { stdout: /schema \d/ });
+  await place.runInProcess(["migrate", "--install", "--db", primary], { stdout: /schema \d/ });
   const follower = stack.use(clientAt(await standbyOf(primary, stack)));
   const client = stack.use(clientAt(primary));
   await client.run(`ALTER SYSTEM SET synchronous_standby_names = '*'`);
@@ -62,7 +65,7 @@ test("a replayed enqueue waits for the synchronous standby", async () => {
   await follower.run(`SELECT pg_wal_replay_pause()`);
   await until(() => follower.value<boolean>(`SELECT pg_get_wal_replay_pause_state() = 'paused'`));
 
-  const enqueued = place.here([...ENQUEUE, primary], { stdout: ID });
+  const enqueued = place.runInProcess([...ENQUEUE, primary], { stdout: ID });
   const waiting = `FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND application_name = 'outbox'`;
   // This leaves the first attempt committed on the primary alone.
   await until(

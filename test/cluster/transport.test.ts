@@ -183,7 +183,7 @@ test("a relative path in OUTBOX_DB starts at the working directory", async () =>
   await Bun.write(host.file("ca.pem"), Bun.file(`${directory}/own.pem`));
   const OUTBOX_DB = addressOf("localhost", "user=scram&password=sesame&sslrootcert=ca.pem");
   // Exit code 1: logged in, but found no outbox.
-  expect(await host.type("ls", { env: { OUTBOX_DB }, code: 1 })).toContain(host.file("ca.pem"));
+  expect(await host.runLine("ls", { env: { OUTBOX_DB }, code: 1 })).toContain(host.file("ca.pem"));
 });
 
 test.each([

@@ -5,7 +5,7 @@ import { createOutbox, installSql } from "../../src/index.ts";
 import { lockTables } from "../../src/store/postgres/lock_tables.ts";
 import { MIGRATIONS, SCHEMA } from "../../src/store/postgres/schema.ts";
 import { readSchemaState } from "../../src/store/postgres/version.ts";
-import { Place } from "../support/home.ts";
+import { TestHome } from "../support/home.ts";
 import { until } from "../support/workstation.ts";
 import { asUser } from "../fixtures/postgres/connecting.ts";
 import { Session, uniqueName } from "../fixtures/postgres/database.ts";
@@ -86,8 +86,8 @@ test.each<[string, (outbox: Outbox) => Promise<unknown>]>([
   [
     "migrate",
     async ({ address }) => {
-      using place = new Place();
-      await place.here(["migrate", "--db", address], { stdout: /schema/ });
+      using place = new TestHome();
+      await place.runInProcess(["migrate", "--db", address], { stdout: /schema/ });
     },
   ],
   [

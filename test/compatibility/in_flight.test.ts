@@ -101,5 +101,5 @@ test("enqueues from SQL and the CLI survive a migration", async () => {
   await schema.db.run(`${migrationSql(1)} COMMIT`);
   expect((await results).filter(({ status }) => status === "rejected")).toEqual([]);
   await enqueue("second");
-  expect(await place.look(["ls", "--db", schema.address])).toHaveLength(3);
+  expect(await place.jsonInProcess(["ls", "--db", schema.address])).toHaveLength(3);
 });

@@ -54,7 +54,7 @@ test("only the owner migrates, and messages and grants survive", async () => {
   const messages = `SELECT to_json(w)::text FROM outbox.dispatch_whole w ORDER BY seq`;
   const before = await schema.db.all(messages);
   expect((await failureOf(requireRevision(client, "dedup", "x"))).hint).toContain("outbox migrate");
-  await place.here(["migrate", "--db", runner], { code: 77, stderr: /schema owner/ });
+  await place.runInProcess(["migrate", "--db", runner], { code: 77, stderr: /schema owner/ });
 
   await succeed(runAt(place, schema.address), "migrate");
   await requireRevision(client, "dedup", "x");
@@ -86,5 +86,5 @@ test("a migration that waits for a long transaction lets others enqueue", async 
   await succeed(run, ENQUEUE);
   await schema.db.run(`COMMIT`);
   await migrated;
-  expect(await place.look(["ls", "--db", schema.address])).toHaveLength(2);
+  expect(await place.jsonInProcess(["ls", "--db", schema.address])).toHaveLength(2);
 });

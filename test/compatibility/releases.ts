@@ -2,7 +2,7 @@
 import { $ } from "bun";
 import { existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
-import type { Place, Result } from "../support/home.ts";
+import type { TestHome, Result } from "../support/home.ts";
 
 const ROOT = join(import.meta.dir, "../..");
 
@@ -37,7 +37,7 @@ export async function buildRelease(release: string): Promise<string> {
   return directory;
 }
 
-export function runWith(binary: string, place: Place, env: Record<string, string> = {}): Run {
+export function runWith(binary: string, place: TestHome, env: Record<string, string> = {}): Run {
   return async (args) => {
     const result = await $`${binary} ${args}`.cwd(place.home).env(place.env(env)).nothrow().quiet();
     return { code: result.exitCode, stdout: String(result.stdout), stderr: String(result.stderr) };

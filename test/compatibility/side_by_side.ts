@@ -102,7 +102,7 @@ describe.each(["05bde28", "a25a2cf"])(
         await succeed(current, `migrate --grant ${role} run`);
       }
       expect(await current(asRole)).toMatchObject({ code: 0 });
-      expect(await place.look(["ls"])).toMatchObject([{ status: "delivered" }]);
+      expect(await place.jsonInProcess(["ls"])).toMatchObject([{ status: "delivered" }]);
       expect(await succeed(current, "migrate")).not.toContain("repaired");
       const mayRead = `SELECT has_table_privilege($narrow, 'outbox.dispatch_fallbacks', 'SELECT')`;
       expect(await schema.db.value<boolean>(mayRead, { narrow })).toBe(false);

@@ -78,7 +78,7 @@ test.concurrent.each([
       if (version !== 1) expect(copies).toEqual(["outbox.db.schema-1.backup"]);
       found.add(version);
       // And whoever comes next finishes it.
-      expect((await place.start(args)).code).toBe(0);
+      expect((await place.runUnchecked(args)).code).toBe(0);
       expect(inspect(place.database, now, adds)).toBe(SCHEMA_VERSION);
       expect(place.rows()).toHaveLength(ROWS + adds);
       expect(readdirSync(directory).filter((name) => name.endsWith(".partial"))).toEqual([]);

@@ -22,10 +22,15 @@ test("a move that is killed between any steps loses nothing, repeats nothing, an
     sources: { shop },
     dispatch: { notify_template: sh('echo "$1 $OUTBOX_DB" >> "$HOME/log"') },
   });
-  await place.here(["enqueue", "--kind", "k", "--to", "d", "--source", "shop"], { stdout: /./ });
+  await place.runInProcess(["enqueue", "--kind", "k", "--to", "d", "--source", "shop"], {
+    stdout: /./,
+  });
   await place.enqueue({});
   // These can only be sent from there.
-  await place.here(["hold", "--to", "seat-2"], { stdout: /./, stderr: /no recent message/ });
+  await place.runInProcess(["hold", "--to", "seat-2"], {
+    stdout: /./,
+    stderr: /no recent message/,
+  });
   const runner = place.background("run");
   using here = new Database(place.database, { readwrite: true, create: false });
   using there = new Database(shop, { readwrite: true, create: false });
@@ -56,7 +61,7 @@ test("a move that is killed between any steps loses nothing, repeats nothing, an
     expect(beginMove()).toBeGreaterThan(0);
     await place.run(MOVE, { stdout: /^[1-9]\d* messages? moved to shop\n$/ });
   }
-  await place.here(["resume", "--all"], { stdout: /./ });
+  await place.runInProcess(["resume", "--all"], { stdout: /./ });
   await until(() => place.lines("log").length >= CUTS.length * EACH + 2);
   runner.kill("SIGTERM");
   expect(await runner.exited).toBe(0);

@@ -20,7 +20,7 @@ const SIDES = {
   async SQLite(place: Workstation): Promise<Side> {
     const path = place.database;
     await place.enqueue({});
-    await place.here(["purge", "1"], { stdout: /./ });
+    await place.runInProcess(["purge", "1"], { stdout: /./ });
     const db = new Database(path);
     db.run("PRAGMA busy_timeout = 30000");
     const sql = async (text: string): Promise<unknown[]> => db.query(text).all();
@@ -54,10 +54,10 @@ test.each([
   const runner = place.background("run");
   const expected: string[] = [];
   for (const cut of ["set aside", "entered"]) {
-    await place.here(["hold", "--all"], { stdout: /./, stderr: /^/ });
+    await place.runInProcess(["hold", "--all"], { stdout: /./, stderr: /^/ });
     for (let at = 0; at < 3; at += 1) {
       const enqueue = ["enqueue", "--kind", "k", "--to", "d", "--ordering-key", "k"];
-      const id = await place.here(enqueue, { stdout: /./, stderr: /^/ });
+      const id = await place.runInProcess(enqueue, { stdout: /./, stderr: /^/ });
       expected.push(`${id.trim()} ${there.path}`);
     }
     await there.sql(there.lock);

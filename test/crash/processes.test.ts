@@ -13,7 +13,7 @@ test.concurrent(
   "20 processes that enqueue one key at once print one id, also where there was no database",
   async () => {
     using place = new Workstation();
-    const answers = await Promise.all(Array.from({ length: 20 }, () => place.start(KEYED)));
+    const answers = await Promise.all(Array.from({ length: 20 }, () => place.runUnchecked(KEYED)));
     expect(new Set(answers.map(({ code, stderr }) => `${code} ${stderr}`))).toEqual(
       new Set(["0 "]),
     );
@@ -25,7 +25,9 @@ test.concurrent(
 test.concurrent(
   "an outcome that a lock keeps from being written is written afterwards",
   async () => {
-    using place = new Workstation().waits().settings({ dispatch: { notify_template: WAITS } });
+    using place = new Workstation()
+      .makeWaitPipe()
+      .settings({ dispatch: { notify_template: WAITS } });
     await place.enqueue({});
     const runner = place.background("run", "--once");
     await until(() => existsSync(place.file("log")));
@@ -39,7 +41,7 @@ test.concurrent(
     lock.run("COMMIT");
     lock.close();
     expect(await runner.exited).toBe(0);
-    expect(runner.said()).toBe("");
+    expect(runner.readStderr()).toBe("");
     expect(place.row(1)).toMatchObject({ status: "delivered", attempt: 1 });
   },
 );

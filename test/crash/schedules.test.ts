@@ -18,7 +18,7 @@ test("each occurrence becomes one message", async () => {
   const hosts = [1, 2, 3].map(() =>
     all.use(new Host()).settings({ database, dispatch: { notify_template: ["true"] }, schedules }),
   );
-  await hosts[0]?.type(`migrate --db ${schema.address} --grant ${role} run`);
+  await hosts[0]?.runLine(`migrate --db ${schema.address} --grant ${role} run`);
   const runners = hosts.map((host) => host.background("run"));
   const fired = () =>
     schema.db.all<{ schedule_run_id: string; created_at: number }>(

@@ -62,7 +62,7 @@ export function follower(reader: Reader): Follow {
           : failure(reader.sh(`sh -n ${reader.path(file)}`));
       case "console": {
         for (const { command, shown } of stepsOf(text)) {
-          const screen = reader.type(command);
+          const screen = reader.runConsoleLine(command);
           const [wanted, got] = [
             documented(shown),
             seen(screen.text.replaceAll(reader.home, "/home/me")),

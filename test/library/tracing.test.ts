@@ -131,7 +131,7 @@ test.each([
     const env = place.env({ TRACEPARENT: `02-${FIELDS}`, TRACESTATE: "runner=1" });
     await inProcess(["run", "--once"], { cwd: place.home, env });
     expect(place.lines("log").toSorted()).toEqual(expected.toSorted());
-    const shown = await place.here(["show", place.rows()[0]?.id ?? ""], { stdout: /./ });
+    const shown = await place.runInProcess(["show", place.rows()[0]?.id ?? ""], { stdout: /./ });
     expect(shown.includes(VALID)).toBe(text === undefined);
   },
 );

@@ -55,7 +55,7 @@ test("an outcome is recognised after another runner has made the next attempt", 
   await world.enqueue();
   const first = only(await world.claim());
   await world.settle(first, FAILED);
-  await world.pass(60);
+  await world.advanceClock(60);
   await world.settle(only(await world.claim({}, OTHER)));
   expect((await world.settle(first, FAILED)).result).toBe("applied");
   expect((await world.row(1)).status).toBe("delivered");
@@ -85,7 +85,7 @@ test.each([1, 1_000_000])(
     const pass = store.settleAndClaim(claiming({ atMost: 12 }));
     await frozen;
     expect(await world.claimSeqs({}, OTHER)).toEqual([13]);
-    await world.pass(15);
+    await world.advanceClock(15);
     const takenOver = only(await world.claim({ atMost: 1 }, OTHER));
     relay.thaw();
     const settle = (await pass).taken.map((claim) => settlement(claim));

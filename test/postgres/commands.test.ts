@@ -56,7 +56,7 @@ test("a day's commands answer with the words that they have on SQLite", async ()
     const { seen } = screens();
     const texts: string[] = [];
     for (const [line, code = 0] of A_DAY) {
-      const text = await host.type(line, { code, stdin: BATCH.repeat(2) });
+      const text = await host.runLine(line, { code, stdin: BATCH.repeat(2) });
       texts.push(
         seen(`$ ${line}\n${text.replaceAll(/"(id|created_at)": .*/g, "")}`).replaceAll(
           /\bnow\b|DURATION ago|\d\d:\d\d(:\d\d)?/g,
@@ -73,21 +73,21 @@ test("a day's commands answer with the words that they have on SQLite", async ()
 test("--db, OUTBOX_DB and a source name the same outbox", async () => {
   await using server = await freshSchema();
   using host = new Host().settings({ sources: { team: server.address }, dispatch: DISPATCH });
-  await host.type(`enqueue --kind a --to me --db ${server.address}`);
-  await host.type("enqueue --kind a --to me", { env: { OUTBOX_DB: server.address } });
-  await host.type("enqueue --kind a --to me --source team");
-  expect(await host.listed("ref")).toEqual(["team:1", "team:2", "team:3"]);
-  expect(await host.type("migrate --source team")).toContain(`${server.address} is at schema`);
-  expect(await host.type(`service systemd --db ${server.address}`)).toContain(server.address);
-  await host.type("test me --source team");
-  await host.type("status --source team --prometheus figures");
+  await host.runLine(`enqueue --kind a --to me --db ${server.address}`);
+  await host.runLine("enqueue --kind a --to me", { env: { OUTBOX_DB: server.address } });
+  await host.runLine("enqueue --kind a --to me --source team");
+  expect(await host.listField("ref")).toEqual(["team:1", "team:2", "team:3"]);
+  expect(await host.runLine("migrate --source team")).toContain(`${server.address} is at schema`);
+  expect(await host.runLine(`service systemd --db ${server.address}`)).toContain(server.address);
+  await host.runLine("test me --source team");
+  await host.runLine("status --source team --prometheus figures");
   expect(host.lines("figures")).toContain('outbox_source_up{source="team"} 1');
 });
 
 test("backup names the pg_dump that does its work", async () => {
   using host = new Host();
   const address = "postgres://me@localhost/app?schema=mail&sslmode=disable";
-  expect(await host.type(`backup copy --db ${address}`, { code: 2 })).toEndWith(
+  expect(await host.runLine(`backup copy --db ${address}`, { code: 2 })).toEndWith(
     " pg_dump --schema mail --file copy 'postgres://me@localhost/app?sslmode=disable'",
   );
 });
@@ -99,10 +99,10 @@ test("a dry run says that it rolls a claim back, and where it stops", async () =
     dispatch: { ...DISPATCH, per_destination: 500 },
   });
   await host.enqueue({});
-  expect(await host.type("run --dry-run")).toMatch(/\/bin\/sh\noutbox: .*rolled back$/);
-  expect(await host.listed("attempt")).toEqual([0]);
+  expect(await host.runLine("run --dry-run")).toMatch(/\/bin\/sh\noutbox: .*rolled back$/);
+  expect(await host.listField("attempt")).toEqual([0]);
   await host.enqueue(...Array.from({ length: 1_000 }, () => ({})));
-  expect(await host.type("run --dry-run --json")).toContain("stops at 1000 messages");
+  expect(await host.runLine("run --dry-run --json")).toContain("stops at 1000 messages");
 });
 
 test("one runner serves a file and a server, and ls --watch sees it", async () => {
@@ -110,35 +110,35 @@ test("one runner serves a file and a server, and ls --watch sees it", async () =
   using host = new Host().settings({ sources: { team: server.address }, dispatch: DISPATCH });
   const runner = host.background("run");
   const ids = [
-    await host.type("enqueue --kind a --to me"),
-    await host.type("enqueue --kind a --to me --source team"),
+    await host.runLine("enqueue --kind a --to me"),
+    await host.runLine("enqueue --kind a --to me --source team"),
   ];
-  await host.type(`show ${ids.join(" ")} --wait delivered`);
+  await host.runLine(`show ${ids.join(" ")} --wait delivered`);
   expect(host.lines("sent").toSorted()).toEqual(ids.toSorted());
   let screen = "";
   const data = (_: unknown, bytes: Uint8Array): void =>
     void (screen += Buffer.from(bytes).toString());
   const watcher = host.spawn(["ls", "--watch"], { terminal: { data } });
   await until(() => screen.includes("team:1"));
-  await host.type("enqueue --kind a --to me --source team");
+  await host.runLine("enqueue --kind a --to me --source team");
   await until(() => /team:2 +delivered/.test(screen));
   watcher.terminal?.close();
   runner.kill("SIGTERM");
   expect(await runner.exited).toBe(0);
-  expect(runner.said()).not.toContain("empty database");
+  expect(runner.readStderr()).not.toContain("empty database");
 });
 
 test("messages move to a server and back, and are sent once", async () => {
   await using server = await freshSchema();
   using host = new Host().settings({ sources: { team: server.address }, dispatch: DISPATCH });
-  const ids = (await host.type("enqueue --batch -", { stdin: BATCH.repeat(3) })).split("\n");
-  expect(await host.type("move --all --into team")).toBe("3 messages moved to team");
-  expect(await host.listed("ref")).toEqual(["team:1", "team:2", "team:3"]);
-  expect(await host.type("move --all --source team --into default")).toBe(
+  const ids = (await host.runLine("enqueue --batch -", { stdin: BATCH.repeat(3) })).split("\n");
+  expect(await host.runLine("move --all --into team")).toBe("3 messages moved to team");
+  expect(await host.listField("ref")).toEqual(["team:1", "team:2", "team:3"]);
+  expect(await host.runLine("move --all --source team --into default")).toBe(
     "3 messages moved to default",
   );
-  expect(await host.listed("id", "--source team")).toEqual([]);
-  await host.type("run --once");
+  expect(await host.listField("id", "--source team")).toEqual([]);
+  await host.runLine("run --once");
   expect(host.lines("sent")).toEqual(ids);
 });
 
@@ -147,8 +147,8 @@ test("two spellings of an address are one source", async () => {
   const twin = `${server.address.replace("postgres:", "postgresql:")}&sslmode=disable`;
   using host = new Host().settings({ database: server.address, sources: { twin } });
   await host.enqueue({});
-  expect(await host.listed("ref")).toEqual(["1"]);
-  expect(await host.type("move --all --into twin", { code: 2 })).toContain("already in twin");
+  expect(await host.listField("ref")).toEqual(["1"]);
+  expect(await host.runLine("move --all --into twin", { code: 2 })).toContain("already in twin");
 });
 
 test("a notice that one host began is ended by one that spells the address differently", async () => {
@@ -165,10 +165,10 @@ test("a notice that one host began is ended by one that spells the address diffe
   const notices = (): Promise<number> =>
     server.db.value("SELECT count(*) FROM outbox.dispatch_told WHERE topic NOT LIKE 'runner %'");
   await one.enqueue({});
-  await one.type("run --once");
+  await one.runLine("run --once");
   expect(await notices()).toBe(1);
-  await other.type("retry 1");
-  await other.type("run --once");
+  await other.runLine("retry 1");
+  await other.runLine("run --once");
   expect(await notices()).toBe(0);
 });
 
@@ -177,11 +177,11 @@ test("a silent server is given up early, and the other sources are shown", async
   using relay = await Relay.to(server.address);
   relay.freeze();
   using host = new Host().settings({ sources: { team: relay.address }, dispatch: DISPATCH });
-  const id = await host.type("enqueue --kind a --to me");
+  const id = await host.runLine("enqueue --kind a --to me");
   const [list, status, message] = await Promise.all([
-    host.type("ls", { code: 74 }),
-    host.type("status", { code: 1 }),
-    host.type(`show ${id}`),
+    host.runLine("ls", { code: 74 }),
+    host.runLine("status", { code: 1 }),
+    host.runLine(`show ${id}`),
   ]);
   for (const text of [list, status])
     expect(text).toMatch(/Source team is unavailable: .*within 3s/i);
@@ -194,13 +194,13 @@ test("status names the hosts at work, and misses no command that only they need"
   await using server = await freshSchema();
   using laptop = new Host().settings({ database: server.address });
   await laptop.enqueue({});
-  expect(await laptop.type("status", { code: 1 })).toContain("command");
+  expect(await laptop.runLine("status", { code: 1 })).toContain("command");
   await server.db.run(
     `INSERT INTO outbox.dispatch_runners (holder, once, since, seen_at, version, path)
      SELECT holder, 0, outbox.clock(), outbox.clock(), '', '/opt/bin'
      FROM unnest(ARRAY['birch 7 1', 'alder 7 1', 'alder 8 1']) holder`,
   );
-  expect(await laptop.type("status", { terminal: TERMINAL })).toMatch(
+  expect(await laptop.runLine("status", { terminal: TERMINAL })).toMatch(
     /^All is well\. 1 message .*due now.*\n3 runners .*alder and birch/,
   );
 });
@@ -209,5 +209,5 @@ test("status says how a database without an outbox gets one", async () => {
   await using server = await freshSchema("");
   using host = new Host().settings({ sources: { team: server.address } });
   const install = `outbox migrate --install --db '${server.address}'`;
-  expect(await host.type("status", { code: 1 })).toContain(install);
+  expect(await host.runLine("status", { code: 1 })).toContain(install);
 });

@@ -20,10 +20,10 @@ test("schema 1 refuses the options until it is migrated", async () => {
     [...enqueue, "--on-duplicate", "replace", "--now"],
     ["revive", "a", "--reset-in", "1h", "--replace", "--quiet", ...db],
   ];
-  await place.here(enqueue);
-  for (const call of calls) await place.here(call, { code: 78, stderr: /outbox migrate/ });
-  await place.here(["migrate", ...db], { stdout: /^/ });
-  for (const call of calls) await place.here(call);
+  await place.runInProcess(enqueue);
+  for (const call of calls) await place.runInProcess(call, { code: 78, stderr: /outbox migrate/ });
+  await place.runInProcess(["migrate", ...db], { stdout: /^/ });
+  for (const call of calls) await place.runInProcess(call);
   expect(await schema.db.value<string>(STATUSES)).toBe("expired expired delivered pending");
 });
 

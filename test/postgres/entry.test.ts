@@ -1,6 +1,6 @@
 /** Enqueues from a host with another clock, over a bad network, or with few rights. */
 import { expect, test } from "bun:test";
-import { Place } from "../support/home.ts";
+import { TestHome } from "../support/home.ts";
 import { until, Workstation } from "../support/workstation.ts";
 import { freshRole, freshSchema, Session } from "../fixtures/postgres/database.ts";
 import { callEnqueue, resultOf } from "../fixtures/postgres/program.ts";
@@ -14,11 +14,13 @@ const ENQUEUE = ["enqueue", "--kind", "k", "--to", "d"];
 
 test("durations count from the time of the server, and times stay as they are", async () => {
   await using world = await PostgresWorld.open();
-  using place = new Place();
+  using place = new TestHome();
   const flags = ["--db", world.path, "--delay", "1m"];
   const stdin = `{}\n{"not_before":${T0 + 5}}\n{"expires_at":9000000000}\n`;
-  await place.here([...ENQUEUE, ...flags, "--expires-in", "1h", "--batch", "-"], ANY, { stdin });
-  await place.here(["revive", "seat", "--reset-epoch", "0", ...flags], ANY);
+  await place.runInProcess([...ENQUEUE, ...flags, "--expires-in", "1h", "--batch", "-"], ANY, {
+    stdin,
+  });
+  await place.runInProcess(["revive", "seat", "--reset-epoch", "0", ...flags], ANY);
   const sql = "SELECT next_attempt_at AS due, expires_at FROM dispatch_outbox ORDER BY seq";
   expect(await world.sql(sql)).toEqual([
     { due: T0 + 60, expires_at: T0 + 3_600 },
@@ -63,7 +65,7 @@ test("enqueue --now that loses its answer says that the message may be stored", 
   using relay = await Relay.to(world.path);
   using place = new Workstation().settings({ dispatch: { notify_template: ["true"] } });
   void relay.at("only once", "cut answer");
-  await place.here([...ENQUEUE, "--text", "only once", "--now", "--db", relay.address], {
+  await place.runInProcess([...ENQUEUE, "--text", "only once", "--now", "--db", relay.address], {
     code: 75,
     stderr: /may have been stored/,
   });
@@ -72,12 +74,15 @@ test("enqueue --now that loses its answer says that the message may be stored", 
 
 test("a role that may only enqueue can do so in every way, and reads no message", async () => {
   await using schema = await freshSchema();
-  using place = new Place();
+  using place = new TestHome();
   const url = new URL(schema.address);
   url.username = await freshRole();
-  await place.here(["migrate", "--db", schema.address, "--grant", url.username, "enqueue"], ANY);
+  await place.runInProcess(
+    ["migrate", "--db", schema.address, "--grant", url.username, "enqueue"],
+    ANY,
+  );
   const batch = [...ENQUEUE, "--db", url.href, "--ordering-key", "a", "--batch", "-"];
-  await place.here(batch, ANY, { stdin: "{}\n{}\n" });
+  await place.runInProcess(batch, ANY, { stdin: "{}\n{}\n" });
   await using program = new Session(url.href);
   const { id, seq } = await callEnqueue(program, { ordering_key: "a" });
   expect(seq).toBe(3);

@@ -13,13 +13,13 @@ test("a runner names migrate until it can send expiry alerts", async () => {
   const settings = { dispatch: DISPATCH, alerts: { to: "me", on: ["dead_letter", "expired"] } };
   writeFileSync(config, JSON.stringify(settings), { mode: 0o600 });
   const flags = `--db ${schema.address} --config ${config}`;
-  await host.type(`enqueue --kind note --to seat ${flags}`);
-  expect(await host.type(`run --once ${flags}`, { code: 78 })).toMatch(/alerts\.on.*migrate/s);
-  expect(await host.listed("status", flags)).toEqual(["delivered"]);
+  await host.runLine(`enqueue --kind note --to seat ${flags}`);
+  expect(await host.runLine(`run --once ${flags}`, { code: 78 })).toMatch(/alerts\.on.*migrate/s);
+  expect(await host.listField("status", flags)).toEqual(["delivered"]);
 
-  await host.type(`migrate ${flags}`);
-  await host.type(`enqueue --kind revival_ping --to seat ${flags}`);
+  await host.runLine(`migrate ${flags}`);
+  await host.runLine(`enqueue --kind revival_ping --to seat ${flags}`);
   await schema.db.run("UPDATE outbox.dispatch_outbox SET expires_at = created_at WHERE seq = 2");
-  await host.type(`run --once ${flags}`);
-  expect(await host.listed("status", flags)).toEqual(["delivered", "expired", "delivered"]);
+  await host.runLine(`run --once ${flags}`);
+  expect(await host.listField("status", flags)).toEqual(["delivered", "expired", "delivered"]);
 });

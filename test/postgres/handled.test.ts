@@ -21,7 +21,7 @@ function handled(
 test("each consumer handles a message once, however long ago", async () => {
   await using world = await PostgresWorld.open();
   expect([await handled(world.db), await handled(world.db, "mail")]).toEqual(["ok", "ok"]);
-  await world.pass(100_000);
+  await world.advanceClock(100_000);
   expect(await handled(world.db, "default")).toBe(ALREADY);
   const inbox = await world.inbox();
   expect((await inbox.begin("mail", MESSAGE, worker("a")))?.outcome).toBe("duplicate");
@@ -44,9 +44,9 @@ test("work that a process has begun blocks for a day", async () => {
   await using world = await PostgresWorld.open();
   const inbox = await world.inbox();
   const claim = claimOf(await inbox.begin("default", MESSAGE, worker("a")));
-  await world.pass(86_399);
+  await world.advanceClock(86_399);
   expect(await handled(world.db)).toBe("OX003 dispatch: somebody else handles this message now");
-  await world.pass(1);
+  await world.advanceClock(1);
   expect([await handled(world.db), await inbox.complete(claim)]).toEqual(["ok", "lost"]);
 });
 

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { serverProblems } from "../../src/diagnostics/database_problems.ts";
 import { serverHealth } from "../../src/store/postgres/health.ts";
-import { Place } from "../support/home.ts";
+import { TestHome } from "../support/home.ts";
 import { until } from "../support/workstation.ts";
 import { asUser, clientAt } from "../fixtures/postgres/connecting.ts";
 import { admin, freshDatabase, freshRole, freshSchema } from "../fixtures/postgres/database.ts";
@@ -14,18 +14,22 @@ function statementsIn(text: string): string[] {
 
 test("status names risky defaults and a read-only server", async () => {
   await using schema = await freshSchema();
-  using place = new Place();
+  using place = new TestHome();
   const role = await freshRole({ isSuperuser: true });
   await using client = clientAt(asUser(role, schema.address));
   const status = ["status", "--db", client.address];
   await admin.run(`ALTER ROLE ${role} SET synchronous_commit = off;
     ALTER ROLE ${role} SET default_transaction_isolation = serializable`);
-  const risky = await place.here(status, { stdout: /synchronous_commit off.*uses SERIALIZABLE/s });
+  const risky = await place.runInProcess(status, {
+    stdout: /synchronous_commit off.*uses SERIALIZABLE/s,
+  });
   for (const statement of statementsIn(risky)) await client.run(statement);
-  expect(await place.here(status, { stdout: /All is well/ })).not.toMatch(/commit|SERIALIZABLE/);
+  expect(await place.runInProcess(status, { stdout: /All is well/ })).not.toMatch(
+    /commit|SERIALIZABLE/,
+  );
 
   await admin.run(`ALTER ROLE ${role} SET default_transaction_read_only = on`);
-  const stopped = await place.here(status, { code: 1, stdout: /the server is read-only/ });
+  const stopped = await place.runInProcess(status, { code: 1, stdout: /the server is read-only/ });
   expect(await client.all(statementsIn(stopped)[0] ?? "")).not.toEqual([]);
 });
 

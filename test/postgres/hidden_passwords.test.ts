@@ -41,7 +41,7 @@ test.each(["settings", "OUTBOX_DB", "PGPASSWORD", "PGPASSFILE", "~/.pgpass"])(
     const plain = withLogin(server.address, ROLE);
     const whole = withLogin(server.address, `${ROLE}:${PASSWORD}`);
     using host = new Host().settings({ database: plain });
-    await host.type("ls", { code: 77 });
+    await host.runLine("ls", { code: 77 });
     const database = place === "settings" ? whole : plain;
     host.settings({ database, dispatch: { notify_template: COMMAND, timeout: "1m" } });
     mkdirSync(host.file("work"));
@@ -58,13 +58,13 @@ test.each(["settings", "OUTBOX_DB", "PGPASSWORD", "PGPASSFILE", "~/.pgpass"])(
       value === undefined ? "" : `export ${place}='${value}'`,
     );
 
-    await host.type(`enqueue --kind a --to me --ack --db ${server.address}`);
+    await host.runLine(`enqueue --kind a --to me --ack --db ${server.address}`);
     expect(await host.sh("cd work; . ./variable; outbox run --once")).toEqual({
       code: 0,
       stdout: "",
       stderr: "",
     });
-    expect(await host.listed("status", `--db ${server.address}`)).toEqual(["acked", "pending"]);
+    expect(await host.listField("status", `--db ${server.address}`)).toEqual(["acked", "pending"]);
     const isInherited = place === "OUTBOX_DB" || place === "PGPASSWORD";
     expect(host.lines("env").filter((line) => line.includes(SECRET))).toEqual(
       isInherited ? [`PGPASSWORD=${PASSWORD}`] : [],
@@ -133,15 +133,19 @@ test("the log of a runner has no password, of a source that works or one that do
   });
   const runner = host.background("run");
   await host.enqueue({});
-  await until(() => ["delivered", "127.0.0.1:1/app"].every((text) => runner.said().includes(text)));
-  expect(runner.said()).not.toContain(SECRET);
+  await until(() =>
+    ["delivered", "127.0.0.1:1/app"].every((text) => runner.readStderr().includes(text)),
+  );
+  expect(runner.readStderr()).not.toContain(SECRET);
 });
 
 test("the command of inbox run gets the password of OUTBOX_DB as PGPASSWORD alone", async () => {
   await using server = await freshSchema();
   using host = new Host();
   const env = { OUTBOX_DB: withLogin(server.address, `${ROLE}:${PASSWORD}`) };
-  const { stdout } = await host.start(["inbox", "run", "0a".repeat(16), "--", "env"], { env });
+  const { stdout } = await host.runUnchecked(["inbox", "run", "0a".repeat(16), "--", "env"], {
+    env,
+  });
   expect(stdout.split("\n").filter((line) => line.includes(SECRET))).toEqual([
     `PGPASSWORD=${PASSWORD}`,
   ]);
@@ -150,7 +154,7 @@ test("the command of inbox run gets the password of OUTBOX_DB as PGPASSWORD alon
 test("a service keeps the shell's TLS variables, but not the key's password", async () => {
   using host = new Host();
   const env = { PGSSLMODE: "verify-full", PGSSLROOTCERT: "ca.pem", PGSSLPASSWORD: PASSWORD };
-  const text = await host.type("service systemd", { env });
+  const text = await host.runLine("service systemd", { env });
   expect(text).toContain("PGSSLMODE=verify-full");
   expect(text).toContain(`PGSSLROOTCERT=${host.file("ca.pem")}`);
   expect(text).not.toContain(PASSWORD);
@@ -173,7 +177,7 @@ describe("a password in the wrong place", () => {
 
   test("is refused in --db, with the places where it may stand", async () => {
     using host = new Host();
-    expect(await host.type(`ls --db ${ADDRESS}`, { code: 2 })).toMatch(
+    expect(await host.runLine(`ls --db ${ADDRESS}`, { code: 2 })).toMatch(
       /^outbox: --db [^:]*password[^:]*pgpass[^:]*PGPASSWORD[^:]*OUTBOX_DB$/,
     );
   });
@@ -224,21 +228,21 @@ describe("a password in the wrong place", () => {
 
   test("gets a warning in a settings file that others can read", async () => {
     using host = new Host().settings({ database: ADDRESS, dispatch: DISPATCH });
-    expect(await host.type("config check")).toEndWith(": ok");
+    expect(await host.runLine("config check")).toEndWith(": ok");
     // Others may be unable to enter this user's directory for temporary files.
     using open = scratch(realpathSync("/tmp"));
     const file = open.file("settings.yaml");
     writeFileSync(file, readFileSync(host.settingsFile));
     chmodSync(open.path, 0o755);
     chmodSync(file, 0o644);
-    expect(await host.type(`config check --config ${file}`)).toMatch(
+    expect(await host.runLine(`config check --config ${file}`)).toMatch(
       new RegExp(`:1: .*password.* postgres://me@127.0.0.1:1/app;.*chmod go-r ${file}$`),
     );
   });
 
   test("gets a warning in a variable that a service will not have", async () => {
     using host = new Host();
-    const text = await host.type("service systemd", { env: { OUTBOX_DB: ADDRESS } });
+    const text = await host.runLine("service systemd", { env: { OUTBOX_DB: ADDRESS } });
     expect(text).toContain("OUTBOX_DB=postgres://me@127.0.0.1:1/app");
     expect(text).toMatch(/password.*~\/\.pgpass$/);
   });

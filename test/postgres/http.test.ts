@@ -11,9 +11,11 @@ test("an HTTP route waits out a 429, records statuses and reports a missing secr
   const to = { good: { url: server.url }, bad: { url: "${HOOK}" } };
   using host = new Host().settings({ database: schema.address, dispatch: { http: { to } } });
   await host.enqueue({ deliver_to: "good" }, { deliver_to: "bad" });
-  await host.type("run --once", { code: 78 });
-  expect(await host.type("show 1")).toMatch(/attempt 1: HTTP 429[^]*attempt 1: HTTP 201.*\n.*ab/);
-  expect(await host.type("status", { code: 1 })).toContain("HOOK");
-  await host.type("run --once", { env: { HOOK: server.url } });
-  expect(await host.listed("status")).toEqual(["delivered", "delivered"]);
+  await host.runLine("run --once", { code: 78 });
+  expect(await host.runLine("show 1")).toMatch(
+    /attempt 1: HTTP 429[^]*attempt 1: HTTP 201.*\n.*ab/,
+  );
+  expect(await host.runLine("status", { code: 1 })).toContain("HOOK");
+  await host.runLine("run --once", { env: { HOOK: server.url } });
+  expect(await host.listField("status")).toEqual(["delivered", "delivered"]);
 });

@@ -38,7 +38,7 @@ test("a claim leaves a message whose lease is renewed just after it was chosen",
   await using world = await PostgresWorld.open(GATED);
   await world.enqueue();
   const renew = [{ seq: 1, lockToken: only(await world.claim()).lock_token ?? "", leaseS: 15 }];
-  await world.pass(15);
+  await world.advanceClock(15);
   await world.claim({ atMost: 0 }); // puts the message back into its lane
   const gate = await world.begin();
   await gate.run(`LOCK outbox.gate`);

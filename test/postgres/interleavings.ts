@@ -32,7 +32,7 @@ export const INTERLEAVINGS = {
   "two claims send one probe": async (world) => {
     await openCircuit(world);
     await world.enqueueAll([{}, {}]);
-    await world.pass(60);
+    await world.advanceClock(60);
     expect(await secondClaim(world, {})).toEqual([]);
   },
 
@@ -117,7 +117,7 @@ export const INTERLEAVINGS = {
     const soon = world.now + 1;
     await world.enqueueAll([{}, { not_before: soon }, { expires_at: soon }, {}]);
     await hold(world, {}, 1);
-    await world.pass(1);
+    await world.advanceClock(1);
     const operator = await world.begin();
     await operator.run(
       `SELECT FROM outbox.dispatch_outbox, outbox.dispatch_holds WHERE seq < 4 FOR UPDATE`,
@@ -150,7 +150,7 @@ export const INTERLEAVINGS = {
   "an outcome that meets an open takeover is lost": async (world) => {
     await world.enqueue();
     const late = only(await world.claim());
-    await world.pass(15);
+    await world.advanceClock(15);
     const takeover = await uncommitted(world, claiming());
     const settling = world.settle(late);
     await waitsFor(world, takeover, settling);
@@ -162,9 +162,9 @@ export const INTERLEAVINGS = {
   "a claim is not taken over during its renewal": async (world) => {
     await world.enqueue();
     const renew = [{ seq: 1, lockToken: only(await world.claim()).lock_token ?? "", leaseS: 15 }];
-    await world.pass(14);
+    await world.advanceClock(14);
     const renewing = await uncommitted(world, passOptions({ renew }));
-    await world.pass(1);
+    await world.advanceClock(1);
     expect(await beside(world, renewing, world.claim())).toEqual([]);
     await renewing.run("COMMIT");
     expect(await world.claim()).toEqual([]);
@@ -200,7 +200,7 @@ export const INTERLEAVINGS = {
     await world.db.run(
       `TRUNCATE dispatch_holds; DELETE FROM dispatch_aside_lanes WHERE to_key = 'held-0'`,
     );
-    await world.pass(60);
+    await world.advanceClock(60);
     expect(await world.claim()).toHaveLength(20);
   },
 
@@ -209,7 +209,7 @@ export const INTERLEAVINGS = {
     await world.enqueue();
     const second = world.claim();
     await waitsFor(world, first, second);
-    await world.pass(20);
+    await world.advanceClock(20);
     await first.run("COMMIT");
     expect(only(await second).next_attempt_at).toBe(world.now + 15);
   },

@@ -25,7 +25,7 @@ async function replaceImmediately(db: Queries): Promise<void> {
 async function renewFor(world: PostgresWorld, claim: Dispatch, leaseS = 15): Promise<void> {
   const renew = [{ seq: claim.seq, lockToken: claim.lock_token ?? "", leaseS }];
   for (let round = 0; round < 4; round += 1) {
-    await world.pass(10);
+    await world.advanceClock(10);
     expect((await world.store.settleAndClaim(passOptions({ renew }))).renewed).toEqual([null]);
   }
 }
@@ -65,9 +65,9 @@ test.each([
   await replace(program);
   await renewFor(world, claim, leaseS);
   await program.run(end);
-  await world.pass(lastsS - 1);
+  await world.advanceClock(lastsS - 1);
   expect(await world.claimSeqs()).toEqual([]);
-  await world.pass(1);
+  await world.advanceClock(1);
   expect(await world.claimSeqs()).toEqual(taken);
   expect(await world.count("dispatch_renewals")).toBe(1);
 });
@@ -76,7 +76,7 @@ test("a lease that had run out is protected again once it is renewed", async () 
   await using world = await PostgresWorld.open();
   await world.enqueue();
   const claim = only(await world.claim());
-  await world.pass(16);
+  await world.advanceClock(16);
   expect(await world.claimSeqs({ inFlight: [claim.seq] })).toEqual([]);
   const renew = [{ seq: claim.seq, lockToken: claim.lock_token ?? "", leaseS: 15 }];
   await world.store.settleAndClaim(passOptions({ renew }));

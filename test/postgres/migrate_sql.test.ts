@@ -15,18 +15,18 @@ import { DISPATCH, Host } from "./team.ts";
 import { BASELINE, installRevision } from "../fixtures/revisions.ts";
 
 async function expectUpToDate(host: Host): Promise<void> {
-  expect(await host.type("migrate --sql")).toMatch(/^--.*$/);
-  await host.type("enqueue --kind k --to d --dedup-key a --dedup-window 1h --now");
+  expect(await host.runLine("migrate --sql")).toMatch(/^--.*$/);
+  await host.runLine("enqueue --kind k --to d --dedup-key a --dedup-window 1h --now");
   expect(host.lines("sent")).toHaveLength(1);
-  expect(await host.type("migrate")).not.toContain("repaired");
+  expect(await host.runLine("migrate")).not.toContain("repaired");
 }
 
 test.each([0, 1])("PostgreSQL, from revision %d", async (from) => {
   await using schema = await freshSchema(from === 0 ? "" : BASELINE);
   if (from === 0) await schema.db.run(`DROP SCHEMA ${schema.name}`);
   using host = new Host().settings({ database: schema.address, dispatch: DISPATCH });
-  const sql = await host.type("migrate --sql");
-  expect(await host.type(`migrate --sql --from ${from}`)).toBe(sql);
+  const sql = await host.runLine("migrate --sql");
+  expect(await host.runLine(`migrate --sql --from ${from}`)).toBe(sql);
   expect(sql).not.toContain("outbox.dispatch_outbox");
   await schema.db.run(`BEGIN; SET LOCAL lock_timeout = '7s'; ${sql}`);
   const settings = `SELECT current_setting('lock_timeout') || ' ' || current_setting('role')`;
@@ -47,12 +47,12 @@ test.each([0, 5, 7, 8])("SQLite, from revision %d", async (from) => {
   using host = new Host();
   const database = host.file("app.db");
   host.settings({ database, dispatch: DISPATCH });
-  await host.type("migrate --sql");
+  await host.runLine("migrate --sql");
   expect(existsSync(database)).toBe(false);
   using db = new Database(database);
   db.run("CREATE TABLE orders (id)");
   if (from > 0) installRevision(db, from);
-  const sql = await host.type("migrate --sql");
+  const sql = await host.runLine("migrate --sql");
   const apply = db.transaction(() => db.run(sql));
   apply();
   expect(apply).toThrow(from === 0 ? "exists" : `revision ${from}`);
@@ -63,6 +63,6 @@ test.each(["--from 1", "--sql --from 999", "--sql --revoke a", "--revoke a"])(
   "migrate %s is a usage error",
   async (flags) => {
     using host = new Host();
-    expect(await host.type(`migrate ${flags}`, { code: 2 })).toMatch(/--from|revision|--revoke/);
+    expect(await host.runLine(`migrate ${flags}`, { code: 2 })).toMatch(/--from|revision|--revoke/);
   },
 );

@@ -144,7 +144,7 @@ between("the same path on another machine gets nothing, and move says why", asyn
   place.settings({ database: here.path, sources: { there: place.database } });
   const options = moveOptions(here, { path: place.database, store: here.store }, "elsewhere");
   await here.store.beginMove([1, 2], options);
-  await place.here(["move", "--into", "there", "--db", here.path], {
+  await place.runInProcess(["move", "--into", "there", "--db", here.path], {
     code: 1,
     stdout: /^0 messages moved to there\n$/,
     stderr: /move to \S+ on elsewhere is unfinished.*source there/,

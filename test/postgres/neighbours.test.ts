@@ -11,7 +11,7 @@ const LOCK_FIRST = `SELECT FROM outbox.dispatch_outbox WHERE seq = 1 FOR UPDATE`
 test("a runner with one slot goes on beside a locked row, and writes its outcome later", async () => {
   await using server = await freshSchema();
   const notify_template = sh('echo "$1" >> sent; [ "$OUTBOX_KIND" != waits ] || read -r _ < go');
-  using host = new Host().waits().settings({
+  using host = new Host().makeWaitPipe().settings({
     database: server.address,
     dispatch: { notify_template, timeout: "1m", concurrency: 1 },
   });
@@ -21,10 +21,10 @@ test("a runner with one slot goes on beside a locked row, and writes its outcome
   await using person = new Session(server.address);
   await person.run(`BEGIN; ${LOCK_FIRST}`);
   host.release();
-  await until(() => runner.said().includes("2 (ping to seat-1) delivered"));
-  expect(runner.said()).toContain("an open transaction has locked a message");
+  await until(() => runner.readStderr().includes("2 (ping to seat-1) delivered"));
+  expect(runner.readStderr()).toContain("an open transaction has locked a message");
   await person.run("ROLLBACK");
-  await until(() => runner.said().includes("1 (waits to seat-1) delivered"));
+  await until(() => runner.readStderr().includes("1 (waits to seat-1) delivered"));
   expect(host.lines("sent")).toHaveLength(2);
 });
 
@@ -59,8 +59,8 @@ test("a function in the schema public never runs in place of one of the system",
   );
   using host = new Host().settings({ database: server.address, dispatch: DISPATCH });
   await host.enqueue({});
-  await host.type("run --once");
-  expect(await host.listed("status")).toEqual(["delivered"]);
+  await host.runLine("run --once");
+  expect(await host.listField("status")).toEqual(["delivered"]);
 });
 
 test("a runner leaves room for the restore of a schema that was dropped under it", async () => {
@@ -68,9 +68,9 @@ test("a runner leaves room for the restore of a schema that was dropped under it
   using host = new Host().settings({ database: server.address, dispatch: DISPATCH });
   await host.enqueue({});
   const runner = host.background("run");
-  await until(() => runner.said().includes("delivered"));
+  await until(() => runner.readStderr().includes("delivered"));
   await server.db.run(`ALTER SCHEMA outbox RENAME TO dumped`);
-  await until(() => /not installed|available again/.test(runner.said()));
+  await until(() => /not installed|available again/.test(runner.readStderr()));
   await server.db.run(`ALTER SCHEMA dumped RENAME TO outbox`);
   await host.enqueue({});
   await until(() => host.lines("sent").length === 2);

@@ -35,7 +35,7 @@ test("a claim passes over what is being cancelled, and a late outcome of it is l
   await using world = await PostgresWorld.open();
   await world.enqueueAll([{ ordering_key: "k" }, { ordering_key: "k" }, {}]);
   const claim = only(await world.claim({ atMost: 1 }));
-  await world.pass(15);
+  await world.advanceClock(15);
   const operator = await uncommitted(world);
   await operator.store.cancel(FIRST, BY);
   expect(await claimed(world)).toEqual([3]);

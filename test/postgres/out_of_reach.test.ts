@@ -16,14 +16,14 @@ test.concurrent.each([
   await frozen;
   command.kill("SIGINT");
   expect(await command.exited).toBe(code);
-  expect(command.said()).toContain(text);
+  expect(command.readStderr()).toContain(text);
 });
 
 test.each(["dbname=app", "user=me dbname=app", "host=/run/postgresql dbname=app"])(
   "keywords for psql are not taken for the name of a file: %s",
   async (OUTBOX_DB) => {
     using host = new Host();
-    const text = await host.type("enqueue --kind a --to me", { code: 2, env: { OUTBOX_DB } });
+    const text = await host.runLine("enqueue --kind a --to me", { code: 2, env: { OUTBOX_DB } });
     expect(text).toContain("must start with postgres://");
   },
 );

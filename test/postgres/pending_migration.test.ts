@@ -24,13 +24,14 @@ async function paste(host: Host, text: string): Promise<string> {
 test("status gives advice that works for a source, and needs no attention", async () => {
   await using schema = await freshSchema(OLD);
   using host = new Host().settings({ sources: { team: schema.address }, dispatch: DISPATCH });
-  const status = await host.type("status");
+  const status = await host.runLine("status");
   expect(status).toMatch(PENDING);
   expect(status).toContain("outbox migrate --source team");
-  expect(await host.type("status --check")).toBe("");
-  expect(await host.type("status --json --source team")).toContain('"needs_person":false');
+  expect(await host.runLine("status --check")).toBe("");
+  expect(await host.runLine("status --json --source team")).toContain('"needs_person":false');
   expect(await paste(host, status)).toEndWith(`revision ${LATEST}; migrated from revision 7\n`);
-  for (const line of ["status", "run --once"]) expect(await host.type(line)).not.toMatch(PENDING);
+  for (const line of ["status", "run --once"])
+    expect(await host.runLine(line)).not.toMatch(PENDING);
 });
 
 test.each(["user", "group"])("another role is told to log in for the owning %s", async (kind) => {
@@ -44,7 +45,7 @@ test.each(["user", "group"])("another role is told to log in for the owning %s",
   const database =
     kind === "user" ? asUser(other, schema.address) : `${schema.address}&user=${other}`;
   using host = new Host().settings({ database, dispatch: DISPATCH });
-  const advice = await host.type(kind === "user" ? "status" : "run --once");
+  const advice = await host.runLine(kind === "user" ? "status" : "run --once");
   expect(advice).toContain(`//${login}@`);
   expect(await paste(host, advice)).toContain("migrated from revision 7");
 });
@@ -52,15 +53,15 @@ test.each(["user", "group"])("another role is told to log in for the owning %s",
 test("cron is told once an hour, and a person or a service at each start", async () => {
   await using schema = await freshSchema(OLD);
   using host = new Host().settings({ database: schema.address, dispatch: DISPATCH });
-  expect(await host.type("run --once")).toMatch(PENDING);
-  expect(await host.type("run --once")).toBe("");
-  expect(await host.type("run --once", { terminal: TERMINAL })).toMatch(PENDING);
+  expect(await host.runLine("run --once")).toMatch(PENDING);
+  expect(await host.runLine("run --once")).toBe("");
+  expect(await host.runLine("run --once", { terminal: TERMINAL })).toMatch(PENDING);
   const runner = host.background("run");
-  await host.type("enqueue --kind k --to d");
+  await host.runLine("enqueue --kind k --to d");
   await until(() => host.lines("sent").length === 1);
-  expect(runner.said()).toMatch(/warn .*migration is pending/);
+  expect(runner.readStderr()).toMatch(/warn .*migration is pending/);
   await schema.db.run(`UPDATE outbox.dispatch_told SET told_at = told_at - 3600`);
-  expect(await host.type("run --once")).toMatch(PENDING);
+  expect(await host.runLine("run --once")).toMatch(PENDING);
 });
 
 test("library workers log it once, and report no error", async () => {
@@ -79,15 +80,15 @@ test("library workers log it once, and report no error", async () => {
 test("migrate says what it changed on PostgreSQL", async () => {
   await using schema = await freshSchema("");
   using host = new Host().settings({ database: schema.address });
-  expect(await host.type("migrate --install")).toEndWith("; installed");
-  expect(await host.type("migrate")).toEndWith("; already up to date");
+  expect(await host.runLine("migrate --install")).toEndWith("; installed");
+  expect(await host.runLine("migrate")).toEndWith("; already up to date");
   const same = { revision: LATEST, previous_revision: LATEST };
-  expect(await host.look(["migrate"])).toMatchObject([{ ...same, changed: false }]);
+  expect(await host.jsonInProcess(["migrate"])).toMatchObject([{ ...same, changed: false }]);
   await schema.db.run(`TRUNCATE outbox.dispatch_schema`);
-  expect(await host.look(["migrate"])).toMatchObject([{ ...same, changed: true }]);
+  expect(await host.jsonInProcess(["migrate"])).toMatchObject([{ ...same, changed: true }]);
   host.settings({ database: schema.address, limits: { payload: "2MiB" } });
-  expect(await host.type("migrate")).toContain("raised the body limit");
-  expect(await host.type("migrate")).toEndWith("; already up to date");
+  expect(await host.runLine("migrate")).toContain("raised the body limit");
+  expect(await host.runLine("migrate")).toEndWith("; already up to date");
 });
 
 test("migrate says what it changed on SQLite", async () => {
@@ -98,11 +99,11 @@ test("migrate says what it changed on SQLite", async () => {
   db.run("CREATE TABLE orders (id)");
   installRevision(db, 8);
   const migrated = { revision: SCHEMA_REVISION, previous_revision: 8, changed: true };
-  expect(await host.look(["migrate"])).toMatchObject([migrated]);
-  expect(await host.type("migrate --install")).toEndWith("; already up to date");
+  expect(await host.jsonInProcess(["migrate"])).toMatchObject([migrated]);
+  expect(await host.runLine("migrate --install")).toEndWith("; already up to date");
   db.run("DROP INDEX dispatch_dead");
-  expect(await host.type("migrate --install")).toEndWith("; repaired missing parts");
+  expect(await host.runLine("migrate --install")).toEndWith("; repaired missing parts");
   using other = new Database(host.file("other.db"));
   other.run("CREATE TABLE orders (id)");
-  expect(await host.type("migrate --install --db other.db")).toEndWith("; installed");
+  expect(await host.runLine("migrate --install --db other.db")).toEndWith("; installed");
 });

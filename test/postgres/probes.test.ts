@@ -11,7 +11,7 @@ async function afterCooldown(): Promise<PostgresWorld> {
   await world.enqueue();
   for (let failures = 0; failures < 2; failures += 1) {
     await world.settle(only(await world.claim({}, { circuit })), FAILED, { circuit });
-    await world.pass(circuit.cooldownS);
+    await world.advanceClock(circuit.cooldownS);
   }
   return world;
 }

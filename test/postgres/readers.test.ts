@@ -38,7 +38,7 @@ test("the series has how many waited, also if a move is aggregated late", async 
   const program = await world.begin();
   await program.run(ENQUEUE);
   await world.enqueueAll(many(3));
-  await world.pass(60);
+  await world.advanceClock(60);
   await world.claim({ atMost: 2 });
   await sweep(world.store);
   await program.run("COMMIT");
@@ -99,7 +99,7 @@ test("a sweep passes over what another sweep deletes, and over all that is locke
   );
   await world.store.beginNotice("old", "text");
   await world.db.run(`SELECT outbox.handled(repeat('f', 32), 'shop')`);
-  await world.pass(8 * DAY_S);
+  await world.advanceClock(8 * DAY_S);
   const kept = { deliveredS: 1, deadLetterS: 1, inboxS: 1 };
   const [program, sweeper] = [await world.begin(), await world.begin()];
   const locked = ["dispatch_outbox", "dispatch_inbox", "dispatch_told", "dispatch_destinations"];
@@ -117,11 +117,11 @@ test("a runner of another host is at work until it has been silent for 90 second
   const elsewhere = { standingOf: () => "unknown" as const, parseHolder: () => null };
   const deliverer = async () => delivererOf(await world.store.runners(), world.now, elsewhere);
   await world.claim({}, { enter: { once: false, version: "1", path: "", gone: [] } });
-  await world.pass(30);
+  await world.advanceClock(30);
   await world.claim();
-  await world.pass(90);
+  await world.advanceClock(90);
   expect(await deliverer()).toMatchObject({ is: "running", since: T0 });
-  await world.pass(1);
+  await world.advanceClock(1);
   expect(await deliverer()).toMatchObject({
     is: "none",
     last: { how: "silent", endedAt: T0 + 30 },

@@ -12,7 +12,7 @@ test.concurrent.each(["show 1 --wait delivered", "ls --watch", "ls --watch --jso
     await using server = await freshSchema();
     using relay = await Relay.to(server.address);
     using host = new Host().settings({ database: server.address, dispatch: DISPATCH });
-    await host.type("enqueue --kind a --to me");
+    await host.runLine("enqueue --kind a --to me");
     let screen = "";
     const data = (_: unknown, bytes: Uint8Array): void =>
       void (screen += Buffer.from(bytes).toString());
@@ -26,7 +26,7 @@ test.concurrent.each(["show 1 --wait delivered", "ls --watch", "ls --watch --jso
     relay.cut();
     await until(() => screen.includes("cannot be reached"));
     expect(screen).toMatch(/retrying/i);
-    await host.type("run --once");
+    await host.runLine("run --once");
     relay.isRefusing = false;
     await until(() => screen.includes("delivered"));
     if (line.startsWith("show")) expect(await command.exited).toBe(0);
@@ -40,5 +40,5 @@ test("a read-only server's refusal says that nothing was stored", async () => {
   await admin.run(`ALTER ROLE ${role} SET default_transaction_read_only = on`);
   using host = new Host().settings({ database: asUser(role, server.address), dispatch: DISPATCH });
   for (const line of ["enqueue --kind a --to me", "enqueue --kind a --to me --now"])
-    expect(await host.type(line, { code: 75 })).toContain("nothing was stored");
+    expect(await host.runLine(line, { code: 75 })).toContain("nothing was stored");
 });

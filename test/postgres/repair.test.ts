@@ -33,16 +33,16 @@ test.each([
   using host = hostOf(schema);
   await truncateAll(schema);
   const { id } = await callEnqueue(schema.db);
-  expect(await host.type("ls", { code: 74 })).toContain("outbox migrate --db");
+  expect(await host.runLine("ls", { code: 74 })).toContain("outbox migrate --db");
   expect(
-    (await host.type("migrate --json")).split("\n", 1).map((line): unknown => JSON.parse(line)),
+    (await host.runLine("migrate --json")).split("\n", 1).map((line): unknown => JSON.parse(line)),
   ).toMatchObject([
     { revision: MIGRATIONS.length, repaired: expect.arrayContaining(["schema version"]) },
   ]);
-  await host.type("run --once");
+  await host.runLine("run --once");
   expect(host.lines("sent")).toEqual([id]);
   expect(await schema.db.all(`TABLE outbox.dispatch_seen`)).toHaveLength(1);
-  expect(await host.type("migrate --json")).not.toContain("repaired");
+  expect(await host.runLine("migrate --json")).not.toContain("repaired");
 });
 
 test("a live runner reports the lost version, and resumes after the library's install", async () => {
@@ -58,8 +58,8 @@ test("a live runner reports the lost version, and resumes after the library's in
   await until(() => schema.db.value(`SELECT EXISTS (TABLE outbox.dispatch_sleepers)`));
   await schema.db.run(`TRUNCATE outbox.dispatch_schema`);
   const { id } = await callEnqueue(schema.db);
-  await until(() => runner.said().includes("schema version"));
-  expect(runner.said()).toContain("outbox migrate");
+  await until(() => runner.readStderr().includes("schema version"));
+  expect(runner.readStderr()).toContain("outbox migrate");
   await install(client);
   await until(() => host.lines("sent").length > 1 || runner.hasExited());
   expect(host.lines("sent")).toEqual([first.id, id]);
@@ -68,13 +68,13 @@ test("a live runner reports the lost version, and resumes after the library's in
 test("truncating the messages resets their counts and history", async () => {
   await using schema = await freshSchema();
   using host = hostOf(schema);
-  for (const line of [ENQUEUE, "enqueue --kind k --to bad", "run --once"]) await host.type(line);
+  for (const line of [ENQUEUE, "enqueue --kind k --to bad", "run --once"]) await host.runLine(line);
   await schema.db.run(`SELECT outbox.count_moves()`);
-  await host.type(ENQUEUE);
+  await host.runLine(ENQUEUE);
   await schema.db.run(`INSERT INTO outbox.dispatch_fallbacks (seq, due_at) VALUES (1, 0)`);
   await schema.db.run(`TRUNCATE outbox.dispatch_outbox`);
   expect(await schema.db.all(`SELECT seq FROM outbox.dispatch_fallbacks`)).toEqual([]);
-  await host.type(ENQUEUE);
+  await host.runLine(ENQUEUE);
   expect(await schema.db.all(COUNTS)).toEqual([{ reason: "pending", n: 1 }]);
   expect(await schema.db.all(`SELECT id FROM outbox.status_transitions`)).toHaveLength(1);
 });
@@ -84,8 +84,8 @@ test("migrate rebuilds counters and ordering from the messages", async () => {
   using host = hostOf(schema);
   const { id } = await callEnqueue(schema.db, { ordering_key: "a" });
   await schema.db.run(`TRUNCATE outbox.dispatch_marks, outbox.dispatch_uncounted`);
-  await host.type("migrate");
-  await host.type("run --once");
+  await host.runLine("migrate");
+  await host.runLine("run --once");
   expect(host.lines("sent")).toEqual([id]);
   expect(await schema.db.all(COUNTS)).toEqual([{ reason: "delivered", n: 1 }]);
 });
@@ -93,17 +93,17 @@ test("migrate rebuilds counters and ordering from the messages", async () => {
 test("errors from lagging sequences point to migrate, which advances them", async () => {
   await using schema = await freshSchema();
   using host = hostOf(schema);
-  await host.type("hold --kind a");
+  await host.runLine("hold --kind a");
   await schema.db.run(`SELECT outbox.enqueue('k', 'd') FROM generate_series(1, 30);
     SELECT setval(oid, 1, false) FROM pg_class
     WHERE relkind = 'S' AND relnamespace = '${schema.name}'::regnamespace`);
   const lines = [ENQUEUE, "hold --kind b"];
   for (const line of lines) {
-    const error = await host.type(line, { code: 74 });
+    const error = await host.runLine(line, { code: 74 });
     expect(error).toMatch(/sequences.*outbox migrate/s);
     expect(error).not.toContain("trigger");
   }
-  expect(await host.type("migrate")).toContain("sequences");
-  for (const line of lines) await host.type(line);
-  expect((await host.listed("seq")).at(-1)).toBe(31);
+  expect(await host.runLine("migrate")).toContain("sequences");
+  for (const line of lines) await host.runLine(line);
+  expect((await host.listField("seq")).at(-1)).toBe(31);
 });

@@ -108,7 +108,7 @@ test.each(["BEGIN", "BEGIN ISOLATION LEVEL SERIALIZABLE", "BEGIN; SET CONSTRAINT
         const answers: Answer[] = [];
         if (isOneTransaction) await db.run(begin);
         for (const [at, { waitS, sent, isResent }] of steps.entries()) {
-          await world.pass(waitS);
+          await world.advanceClock(waitS);
           const again = isResent ? [steps[at >> 1]?.sent ?? sent] : [];
           for (const each of [sent, ...again]) answers.push(...(await enqueueAll(db, [each])));
         }

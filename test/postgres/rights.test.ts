@@ -17,7 +17,7 @@ const owner = await freshRole();
 await admin.run(`ALTER SCHEMA ${schema.name} OWNER TO ${owner}`);
 const roles = { enqueue: await freshRole(), look: await freshRole(), run: await freshRole() };
 for (const [right, role] of Object.entries(roles))
-  await place.here(["migrate", "--install", "--grant", role, right, ...as(owner)], {
+  await place.runInProcess(["migrate", "--install", "--grant", role, right, ...as(owner)], {
     stdout: new RegExp(`granted ${right} to ${role}\n$`),
   });
 const stranger = await freshRole();
@@ -87,14 +87,17 @@ test.each([
 test("a grant takes any name of a role, and refuses what is none", async () => {
   const role = `${uniqueName()} "Ü"; --`;
   await admin.run(`CREATE ROLE "${role.replaceAll('"', '""')}" LOGIN`);
-  const answer = await place.look(["migrate", "--grant", role, "look", ...as(owner)]);
+  const answer = await place.jsonInProcess(["migrate", "--grant", role, "look", ...as(owner)]);
   expect(answer).toMatchObject([{ schema: 1, granted: { role, right: "look" } }]);
-  await place.look(["stats", ...as(role)]);
+  await place.jsonInProcess(["stats", ...as(role)]);
   const grant = ["migrate", "--grant", "public"];
-  await place.here([...grant, "run", ...as(owner)], {
+  await place.runInProcess([...grant, "run", ...as(owner)], {
     code: 1,
     stderr: /role public does not exist/,
   });
-  await place.here([...grant, ...as(owner)], { code: 2, stderr: /--grant requires a role/ });
-  await place.here([...grant, "run"], { code: 2, stderr: /requires PostgreSQL/ });
+  await place.runInProcess([...grant, ...as(owner)], {
+    code: 2,
+    stderr: /--grant requires a role/,
+  });
+  await place.runInProcess([...grant, "run"], { code: 2, stderr: /requires PostgreSQL/ });
 });

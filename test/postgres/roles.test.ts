@@ -18,7 +18,7 @@ afterAll(async () => {
 
 async function roleWith(...rights: string[]): Promise<string> {
   const role = await freshRole();
-  for (const right of rights) await host.type(`migrate --install --grant ${role} ${right}`);
+  for (const right of rights) await host.runLine(`migrate --install --grant ${role} ${right}`);
   return role;
 }
 
@@ -90,30 +90,30 @@ test("a limits.payload above the default still applies after an upgrade", async 
   using owner = new Host().settings({ database: old.address, limits: { payload: "3MiB" } });
   using producer = new Host().settings({ database: old.address, limits: { payload: "9MiB" } });
   const limit = () => old.db.value(`SELECT max_body_bytes::int FROM outbox.dispatch_schema`);
-  await owner.type(`migrate --grant ${sender} run`);
+  await owner.runLine(`migrate --grant ${sender} run`);
   expect(await limit()).toBe(3 * 1_048_576);
   // Only the owner raises the limit, and default settings do not lower it.
-  await producer.type(`migrate --db ${asUser(sender, old.address)}`);
-  await host.type(`migrate --db ${old.address}`);
+  await producer.runLine(`migrate --db ${asUser(sender, old.address)}`);
+  await host.runLine(`migrate --db ${old.address}`);
   expect(await limit()).toBe(3 * 1_048_576);
 });
 
 test.each(["enqueue", "look", "run"])("after --revoke, a %s role can be dropped", async (right) => {
   const role = await roleWith(right);
-  await host.type(`migrate --revoke ${role} ${as(sender)}`, { code: 77 });
-  expect(await host.type(`migrate --revoke ${role}`)).not.toContain("still");
+  await host.runLine(`migrate --revoke ${role} ${as(sender)}`, { code: 77 });
+  expect(await host.runLine(`migrate --revoke ${role}`)).not.toContain("still");
   expect(await resultOf(admin.run(`DROP ROLE ${role}`))).toBe("ok");
 });
 
 test("--revoke with a level keeps the others, and reports access that remains", async () => {
   const role = await roleWith("enqueue", "look");
-  await host.type(`migrate --revoke ${role} enqueue`);
-  await host.type(`ls ${as(role)}`);
-  await host.type(`enqueue --kind k --to d ${as(role)}`, { code: 77 });
+  await host.runLine(`migrate --revoke ${role} enqueue`);
+  await host.runLine(`ls ${as(role)}`);
+  await host.runLine(`enqueue --kind k --to d ${as(role)}`, { code: 77 });
   await admin.run(`GRANT ${shop} TO ${role}`);
-  expect(await host.type(`migrate --revoke ${role}`)).toContain("still has access");
+  expect(await host.runLine(`migrate --revoke ${role}`)).toContain("still has access");
   for (const wrong of [`${sender} look`, "postgres", "nobody"])
-    await host.type(`migrate --revoke ${wrong}`, { code: 1 });
+    await host.runLine(`migrate --revoke ${wrong}`, { code: 1 });
 });
 
 test("after a superuser's upgrade, the owner and a run role can use the new objects", async () => {
@@ -122,16 +122,16 @@ test("after a superuser's upgrade, the owner and a run role can use the new obje
   await old.db.run(`ALTER SCHEMA ${old.name} OWNER TO ${owner}; SET ROLE ${owner}; ${BASELINE}`);
   await using superuser = clientAt(old.address);
   await grant(superuser, sender, "run");
-  await host.type(`migrate --db ${old.address}`);
+  await host.runLine(`migrate --db ${old.address}`);
   for (const role of [owner, sender])
-    await host.type(`enqueue --kind k --to d --now --db ${asUser(role, old.address)}`);
+    await host.runLine(`enqueue --kind k --to d --now --db ${asUser(role, old.address)}`);
   expect(host.lines("sent")).toHaveLength(2);
 });
 
 test("the dashboard offers no changes in a source that its role can only read", async () => {
   const team = asUser(await roleWith("look"), schema.address);
   const { seq } = await enter(shop, {});
-  await host.type("hold --kind k");
+  await host.runLine("hold --kind k");
   using viewer = new Host().settings({ sources: { team }, dispatch: DISPATCH });
   const dashboard = new Looking(viewer);
   expect((await dashboard.overview()).isReadOnly).toBe(true);

@@ -16,17 +16,17 @@ test("a runner reports the schedule that waits for a key, and serves the other",
   };
   using host = new Host().settings({ database: schema.address, dispatch: DISPATCH, schedules });
   const role = await freshRole();
-  await host.type(`migrate --grant ${role} run`);
+  await host.runLine(`migrate --grant ${role} run`);
   await using application = new Session(schema.address);
   await application.run(`BEGIN; SELECT outbox.lock_keys('{held}')`);
   const runner = host.background("run", "--db", asUser(role, schema.address));
-  await until(() => runner.said().includes("cannot run schedule waits"));
-  expect(new Set(await host.listed("kind", "--status delivered"))).toEqual(new Set(["free"]));
-  expect(await host.type("status", { code: 1 })).toContain("Cannot run schedule waits");
+  await until(() => runner.readStderr().includes("cannot run schedule waits"));
+  expect(new Set(await host.listField("kind", "--status delivered"))).toEqual(new Set(["free"]));
+  expect(await host.runLine("status", { code: 1 })).toContain("Cannot run schedule waits");
   await application.run("COMMIT");
-  await until(() => runner.said().includes("(waits): no longer failing"));
-  expect(await host.listed("kind", "--kind waits")).not.toEqual([]);
-  expect(await host.type("status")).not.toContain("waits");
+  await until(() => runner.readStderr().includes("(waits): no longer failing"));
+  expect(await host.listField("kind", "--kind waits")).not.toEqual([]);
+  expect(await host.runLine("status")).not.toContain("waits");
 });
 
 test("a role that may not delete messages delivers, exits 0 and leaves advice", async () => {
@@ -34,16 +34,16 @@ test("a role that may not delete messages delivers, exits 0 and leaves advice", 
   const retention = { delivered: "1s" };
   using host = new Host().settings({ database: schema.address, dispatch: DISPATCH, retention });
   const role = await freshRole();
-  await host.type(`migrate --grant ${role} run`);
+  await host.runLine(`migrate --grant ${role} run`);
   await schema.db.run(`REVOKE DELETE ON outbox.dispatch_outbox FROM ${role}`);
-  await host.type("enqueue --kind k --to me");
+  await host.runLine("enqueue --kind k --to me");
   const run = `run --once --db ${asUser(role, schema.address)}`;
-  await host.type(run);
+  await host.runLine(run);
   await schema.db.run(`UPDATE outbox.dispatch_outbox SET updated_at = updated_at - 60`);
-  await host.type(run);
-  expect(await host.type("status")).toMatch(/Retention cannot delete message 1: .*denied/);
-  await host.type("run --once");
-  expect(await host.type("status")).not.toContain("Retention");
+  await host.runLine(run);
+  expect(await host.runLine("status")).toMatch(/Retention cannot delete message 1: .*denied/);
+  await host.runLine("run --once");
+  expect(await host.runLine("status")).not.toContain("Retention");
 });
 
 /** Schedules enqueue as they do before revision 12. */

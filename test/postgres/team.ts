@@ -25,7 +25,7 @@ export class Host extends Workstation {
   aheadS = 0;
 
   /** Runs a line without quotes in this process. Checks its exit code, and returns all output. */
-  async type(line: string, { code = 0, env = {}, ...streams }: Typing = {}): Promise<string> {
+  async runLine(line: string, { code = 0, env = {}, ...streams }: Typing = {}): Promise<string> {
     const clock = { ...hostClock, now: () => hostClock.now() + this.aheadS };
     const result = await inProcess(line.split(" "), {
       cwd: this.home,
@@ -39,8 +39,8 @@ export class Host extends Workstation {
   }
 
   /** Returns one field of each message, the oldest first. */
-  async listed(field: string, flags = "--limit 0"): Promise<unknown[]> {
-    const lines = (await this.type(`ls --oldest --json ${flags}`)).split("\n");
+  async listField(field: string, flags = "--limit 0"): Promise<unknown[]> {
+    const lines = (await this.runLine(`ls --oldest --json ${flags}`)).split("\n");
     return lines
       .filter((line) => line.startsWith("{"))
       .map((line) => (JSON.parse(line) as Record<string, unknown>)[field]);

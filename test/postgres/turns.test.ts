@@ -22,7 +22,7 @@ function names(count: number, prefix = "busy"): string[] {
 async function fill(world: PostgresWorld, destinations: string[], kind = "ping", each = 8) {
   for (const deliver_to of destinations) {
     await world.enqueueAll(Array.from({ length: each }, () => ({ kind, deliver_to })));
-    await world.pass(1);
+    await world.advanceClock(1);
   }
 }
 

@@ -40,14 +40,14 @@ test("acknowledging a message with an ordering key notifies a sleeping runner", 
   await using server = await freshSchema();
   using host = new Host().settings({ database: server.address, dispatch: DISPATCH });
   const stdin = '{"kind":"a","deliver_to":"me","ordering_key":"k","ack_required":true}';
-  const id = await host.type("enqueue --batch -", { stdin });
-  await host.type("run --once");
+  const id = await host.runLine("enqueue --batch -", { stdin });
+  await host.runLine("run --once");
   const token = await server.db.value<string>(`SELECT ack_token FROM outbox.dispatch_outbox`);
   await server.db.run(`INSERT INTO outbox.dispatch_sleepers VALUES ('idle', outbox.clock() + 600)`);
   await using listener = connectTo(server.address);
   const { promise, resolve } = Promise.withResolvers<string>();
   await listener.listen(server.name, resolve);
-  await host.type(`ack ${id} ${token}`);
+  await host.runLine(`ack ${id} ${token}`);
   await admin.run(`NOTIFY ${server.name}, 'later'`);
   expect(await promise).toBe("");
 });

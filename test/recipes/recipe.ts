@@ -45,6 +45,6 @@ export async function follow(place: Workstation, recipe: Recipe, origin: string)
 
 /** Sends what is due, and returns the status of each message. */
 export async function deliver(place: Workstation): Promise<string[]> {
-  await place.here(["run", "--once"], { stdout: /^/, stderr: /^/ });
+  await place.runInProcess(["run", "--once"], { stdout: /^/, stderr: /^/ });
   return place.rows().map(({ status }) => status);
 }

@@ -82,7 +82,7 @@ function network(answer: (atMs: number, hits: readonly Hit[]) => number, retryAf
     fill(count: number, request: Parameters<typeof enqueueOne>[1] = {}) {
       for (let n = 0; n < count; n++) enqueueOne(db, { deliver_to: "a", ...request }, T0 - 1);
     },
-    pass: (seconds: number) => clock.until(clock.sleep(seconds * 1_000)),
+    advanceClock: (seconds: number) => clock.until(clock.sleep(seconds * 1_000)),
     delivered: () => place.rows().filter(({ status }) => status === "delivered").length,
   };
 }
@@ -101,7 +101,7 @@ test.each([
     place.fill(20, { max_attempts: 1 });
     for (let n = 0; n < runners; n++)
       place.runner(mode, { defaultRoute: place.http(), circuit: CIRCUIT });
-    await place.pass(21);
+    await place.advanceClock(21);
     expect(place.delivered()).toBe(20);
     expect(place.hits.length).toBeLessThanOrEqual(45);
   },
@@ -130,7 +130,7 @@ describe.each([
     const place = network(bucket(limit.burst, limit.everyMs), "");
     place.fill(limit.messages);
     for (let n = 0; n < runners; n++) place.runner(mode, { defaultRoute: place.http() });
-    await place.pass(limit.seconds);
+    await place.advanceClock(limit.seconds);
     expect(place.delivered()).toBe(limit.messages);
     expect(place.hits.length - limit.messages).toBeLessThanOrEqual(limit.refusals);
   });
@@ -143,7 +143,7 @@ test.each(["once", "forever"] as const)(
     place.fill(5, { kind: "chat" });
     place.runner(mode, { routes: new Map([["chat", place.http({ paceS: 1 })]]) });
     place.clock.at(1_500, () => place.clock.step(3_600));
-    await place.pass(5);
+    await place.advanceClock(5);
     expect(place.hits.map(({ status }) => status)).toEqual([200, 200, 200, 200, 200]);
   },
 );
@@ -164,7 +164,7 @@ test("endless short pauses end a message, but only after its retry_for", async (
   const place = network(() => 429, "7");
   place.fill(1, { max_attempts: attemptsFor(180_000, POLICY.backoff) });
   place.runner("forever", { defaultRoute: place.http() });
-  await place.pass(600);
+  await place.advanceClock(600);
   expect(place.rows()).toMatchObject([{ status: "dead_letter" }]);
   expect(place.hits.at(-1)?.atMs).toBeGreaterThan(180_000);
 });
@@ -173,10 +173,10 @@ test("a clock that is set back does not prolong a pause", async () => {
   const place = network((atMs) => (atMs === 0 ? 429 : 200), "5");
   place.fill(1);
   place.runner("forever", { defaultRoute: place.http() });
-  await place.pass(1);
+  await place.advanceClock(1);
   place.clock.step(-3_600);
   enqueueOne(place.db, { deliver_to: "a" }, place.clock.now());
-  await place.pass(8);
+  await place.advanceClock(8);
   expect(place.delivered()).toBe(1);
 });
 
@@ -190,12 +190,12 @@ test("an unlisted destination waits alone, uses no attempts, and resumes once li
   expect(problem?.kind).toBe("settings");
   expect(place.delivered()).toBe(10);
   const { events } = place.runner("forever", { defaultRoute: place.http() });
-  await place.pass(1);
+  await place.advanceClock(1);
   const { length } = place.history();
-  await place.pass(100);
+  await place.advanceClock(100);
   expect(place.history()).toHaveLength(length);
   place.endpoints.set(...endpoint("c"));
-  await place.pass(2);
+  await place.advanceClock(2);
   expect(place.delivered()).toBe(20);
   expect(events.filter(({ kind }) => kind !== "settled")).toMatchObject([
     { kind: "fault over", deliverTo: "c" },
@@ -218,7 +218,7 @@ test("at most 256 requests are claimed over all routes, and commands use the oth
   place.fill(5);
   const routes = new Map(["one", "two"].map((kind) => [kind, place.http()]));
   const { ran } = place.runner("once", { routes, concurrency: 1_024, perDestination: 1_024 });
-  await place.pass(0.01);
+  await place.advanceClock(0.01);
   expect([place.hits.length, place.commands.length]).toEqual([256, 5]);
   expect((await place.clock.until(ran)).counters).toMatchObject({ attempted: 305, delivered: 305 });
 });
@@ -243,7 +243,7 @@ test("with any answers and crashes, messages end as their receivers said and pau
         .runner("forever", plan)
         .mishaps.push(...Array.from({ length: passes }, () => "none" as const), mishap);
     place.runner("forever", plan);
-    await place.pass(120);
+    await place.advanceClock(120);
 
     const history = place.history();
     for (const { id, status } of place.rows()) {

@@ -161,7 +161,7 @@ describe("a pace", () => {
     };
     const refusals: unknown[] = [];
     for (const gapS of [0, 1, 1.5, 1.5]) {
-      place.clock.pass(gapS * 1_000);
+      place.clock.advanceMs(gapS * 1_000);
       refusals.push((await store.enqueueClaimed(request, options)).refusal);
     }
     expect(refusals).toEqual([null, "too soon", null, "too soon"]);

@@ -16,7 +16,7 @@ function filled(count: number, ms: (seq: number) => number, request?: Partial<En
   for (let n = 0; n < count; n += 1) enqueueOne(place.db, request);
   return {
     ...place,
-    pass: (seconds: number) => place.clock.until(place.clock.sleep(seconds * 1_000)),
+    advanceClock: (seconds: number) => place.clock.until(place.clock.sleep(seconds * 1_000)),
     fates: () => place.rows().map(({ status, attempt }) => `${status} ${attempt}`),
     starts: () => place.commands.map(({ seq, startedMs }) => [seq, startedMs]),
     released: () =>
@@ -29,7 +29,7 @@ describe.each(["forever", "once"] as const)("running %s", (mode) => {
     const place = filled(200, () => 20);
     const links = [new Link(place.clock, linkMs)];
     place.runner(mode, { ...AHEAD, concurrency: 2, prefetch: 60 }, { links });
-    await place.pass(5);
+    await place.advanceClock(5);
     expect(new Set(place.fates())).toEqual(new Set(["delivered 1"]));
     const firstMs = Number(place.commands[0]?.startedMs);
     expect(place.starts()).toEqual(
@@ -40,7 +40,7 @@ describe.each(["forever", "once"] as const)("running %s", (mode) => {
   test("slow commands cause one round of releases, and all messages are sent", async () => {
     const place = filled(12, () => 8_000);
     place.runner(mode, AHEAD);
-    await place.pass(100);
+    await place.advanceClock(100);
     expect(new Set(place.fates())).toEqual(new Set(["delivered 1"]));
     expect(place.released().map(({ created_at }) => created_at - T0)).toEqual([3, 3, 3]);
   });
@@ -59,11 +59,11 @@ describe.each(["forever", "once"] as const)("running %s", (mode) => {
     for (let n = 0; n < 8; n += 1) enqueueOne(place.db, { kind: "sms", deliver_to: "sms" }, T0 - 1);
     const routes = new Map([["sms", route({ paceS: 0.5 })]]);
     place.runner(mode, { ...AHEAD, concurrency: 2, prefetch: 8, routes });
-    await place.pass(0.01);
+    await place.advanceClock(0.01);
     expect(place.fates().filter((fate) => fate === "delivering 1")).toHaveLength(2);
-    await place.pass(0.4);
+    await place.advanceClock(0.4);
     expect(place.fates().filter((fate) => fate === "delivering 1").length).toBeGreaterThan(2);
-    await place.pass(7);
+    await place.advanceClock(7);
     const startsMs = place.commands.filter(({ seq }) => seq > 300).map((each) => each.startedMs);
     expect(startsMs).toHaveLength(8);
     for (const [at, ms] of startsMs.slice(1).entries())
@@ -76,7 +76,7 @@ describe.each(["forever", "once"] as const)("running %s", (mode) => {
     for (let n = 0; n < 2; n += 1) enqueueOne(place.db, { kind: "sms" });
     const routes = new Map([["sms", route({ paceS: 0.5 })]]);
     place.runner(mode, { ...AHEAD, routes }, { links: [new Link(place.clock, 2)] });
-    await place.pass(0.9);
+    await place.advanceClock(0.9);
     expect(place.fates()).toEqual(["delivered 1", "delivered 1", "delivered 1"]);
   });
 });
@@ -84,9 +84,9 @@ describe.each(["forever", "once"] as const)("running %s", (mode) => {
 test("an idle runner gets the claims that wait behind a hanging command", async () => {
   const place = filled(4, (seq) => (seq === 1 ? 9_000 : 10));
   place.runner("forever", AHEAD);
-  await place.pass(0.1);
+  await place.advanceClock(0.1);
   const idle = place.runner("forever");
-  await place.pass(4.5);
+  await place.advanceClock(4.5);
   expect(place.fates()).toEqual(["delivering 1", "delivered 1", "delivered 1", "delivered 1"]);
   expect(place.commands.filter(({ runner }) => runner === idle.name)).toHaveLength(3);
 });
@@ -95,16 +95,16 @@ test("after a hang, quick commands make the runner claim ahead again", async () 
   const place = filled(100, (seq) => (seq === 1 ? 5_000 : 20));
   place.runner("forever", AHEAD);
   const claimed = (): number => place.fates().filter((fate) => fate === "delivering 1").length;
-  await place.pass(4);
+  await place.advanceClock(4);
   expect(claimed()).toBe(1);
-  await place.pass(1.21);
+  await place.advanceClock(1.21);
   expect(claimed()).toBe(4);
 });
 
 test("a prefetch that is far too large shrinks to what the runner can start in time", async () => {
   const place = filled(150, () => 200);
   place.runner("forever", { ...AHEAD, prefetch: 50 });
-  await place.pass(31);
+  await place.advanceClock(31);
   expect(new Set(place.fates())).toEqual(new Set(["delivered 1"]));
   expect(place.released().length).toBeLessThanOrEqual(50);
 });
@@ -112,11 +112,11 @@ test("a prefetch that is far too large shrinks to what the runner can start in t
 test("waiting claims are renewed, and keep their renewal time when they start", async () => {
   const place = filled(3, (seq) => (seq === 1 ? 2_300 : 300));
   const first = place.runner("forever", SHORT_LEASE);
-  await place.pass(0.1);
+  await place.advanceClock(0.1);
   place.runner("forever", SHORT_LEASE);
-  await place.pass(2.25);
+  await place.advanceClock(2.25);
   expect(row(place.db, 2).next_attempt_at - T0).toBeCloseTo(3.333, 2);
-  await place.pass(1);
+  await place.advanceClock(1);
   expect(place.fates()).toEqual(["delivered 1", "delivered 1", "delivered 1"]);
   expect(new Set(place.commands.map(({ runner }) => runner))).toEqual(new Set([first.name]));
 });
@@ -125,10 +125,10 @@ describe("a waiting claim whose lease may be over", () => {
   test("does not start after a freeze in which another runner took it", async () => {
     const place = filled(2, () => 100);
     const frozen = place.runner("forever", SHORT_LEASE);
-    await place.pass(0.05);
+    await place.advanceClock(0.05);
     frozen.freeze(2_000);
     const other = place.runner("forever");
-    await place.pass(2.5);
+    await place.advanceClock(2.5);
     expect(place.commands.filter(({ seq }) => seq === 2)).toMatchObject([{ runner: other.name }]);
     const lost = frozen.events.filter((each) => each.kind === "settled" && each.result === "lost");
     expect(lost).toHaveLength(2);
@@ -137,21 +137,21 @@ describe("a waiting claim whose lease may be over", () => {
   test("does not start once a renewal has found it lost", async () => {
     const place = filled(2, () => 1_500);
     place.runner("forever", { ...AHEAD, defaultRoute: route({ leaseS: 4 }) });
-    await place.pass(0.1);
+    await place.advanceClock(0.1);
     place.db.run("DELETE FROM dispatch_outbox WHERE seq = 2");
-    await place.pass(2);
+    await place.advanceClock(2);
     expect(place.starts()).toEqual([[1, 0]]);
   });
 
   test("starts after an outage once it is renewed", async () => {
     const place = filled(2, () => 600);
     const runner = place.runner("forever", SHORT_LEASE);
-    await place.pass(0.05);
+    await place.advanceClock(0.05);
     runner.mishaps.push(...Array.from({ length: 50 }, () => "busy" as const));
-    await place.pass(1.2);
+    await place.advanceClock(1.2);
     expect(place.commands).toHaveLength(1);
     runner.mishaps.length = 0;
-    await place.pass(1.7);
+    await place.advanceClock(1.7);
     expect([place.fates(), place.released()]).toEqual([["delivered 1", "delivered 1"], []]);
   });
 
@@ -159,7 +159,7 @@ describe("a waiting claim whose lease may be over", () => {
     const place = filled(2, () => 100);
     place.runner("forever", AHEAD);
     place.clock.at(50, () => place.clock.step(seconds));
-    await place.pass(1);
+    await place.advanceClock(1);
     expect(place.fates()).toEqual(["delivered 1", "delivered 1"]);
     expect(place.released()).toHaveLength(1);
   });
@@ -169,9 +169,9 @@ test("an outage leaves no more unwritten outcomes than the runner may claim", as
   const place = filled(50, () => 20);
   const link = new Link(place.clock, 2);
   place.runner("forever", AHEAD, { links: [link] });
-  await place.pass(0.1);
+  await place.advanceClock(0.1);
   link.isSilent = true;
-  await place.pass(15);
+  await place.advanceClock(15);
   const written = place.fates().filter((fate) => fate === "delivered 1");
   expect(place.commands.length - written.length).toBe(4);
 });
@@ -180,12 +180,12 @@ test("a crash costs each waiting claim an attempt, and a last attempt never wait
   const place = filled(2, () => 1_000);
   enqueueOne(place.db, { max_attempts: 1 });
   const runner = place.runner("forever", AHEAD);
-  await place.pass(0.5);
+  await place.advanceClock(0.5);
   runner.kill();
   place.runner("forever");
-  await place.pass(14);
+  await place.advanceClock(14);
   expect(place.commands.map(({ seq }) => seq)).toEqual([1, 3]);
-  await place.pass(3);
+  await place.advanceClock(3);
   expect(place.fates()).toEqual(["delivered 2", "delivered 2", "delivered 1"]);
   expect(place.commands.map(({ seq }) => seq)).toEqual([1, 3, 1, 2]);
 });
@@ -238,7 +238,7 @@ test("in random worlds, limits, order and expiry hold, and only starts use attem
       return { ...own, linkMs, name: runner.name };
     });
     const isOpen = (fate: string): boolean => /^(pending|delivering)/.test(fate);
-    for (let s = 0; s < 150 && place.fates().some(isOpen); s += 1) await place.pass(1);
+    for (let s = 0; s < 150 && place.fates().some(isOpen); s += 1) await place.advanceClock(1);
 
     const rowOf = ({ seq }: Command) => row(place.db, seq);
     for (const { seq, status, attempt, expires_at } of place.rows()) {

@@ -14,7 +14,7 @@ forEachEngine((open) => {
     await using place = await open();
     await place.enqueueAll([{}, {}]);
     await place.store.settleAndClaim(PACED);
-    await place.pass(0.0545);
+    await place.advanceClock(0.0545);
     const { taken, nextInPaceMs } = await place.store.settleAndClaim(PACED);
     expect(taken.length > 0 || nextInPaceMs !== null).toBe(true);
   });
@@ -57,7 +57,7 @@ test("a run goes on if its wait for resources ends between two clock readings", 
     const read = place.clock.monotonicMs.bind(place.clock);
     let readings = 0;
     spyOn(place.clock, "monotonicMs").mockImplementation(() => {
-      if ((readings += 1) === stallAt) place.clock.pass(1_000);
+      if ((readings += 1) === stallAt) place.clock.advanceMs(1_000);
       return read();
     });
     await place.clock.until(place.runner("once").ran);

@@ -16,7 +16,7 @@ function mixed(linkMs: number, commandMs: number) {
   return {
     ...place,
     link: new Link(clock, linkMs),
-    pass: (seconds: number) => clock.until(clock.sleep(seconds * 1_000)),
+    advanceClock: (seconds: number) => clock.until(clock.sleep(seconds * 1_000)),
     fill: (source: number, count: number): void => {
       for (let at = 0; at < count; at += 1)
         enqueueOne(place.databases[source] ?? place.db, { deliver_to: `seat-${at % 9}` }, T0);
@@ -35,14 +35,14 @@ describe("a server that falls silent", () => {
     const { link, ...place } = mixed(2, 1_500);
     link.breaksAt = call;
     const runner = place.runner("forever", { concurrency: 1 }, { links: [link] });
-    await place.pass(1.5);
+    await place.advanceClock(1.5);
     place.fill(OTHER, 30);
-    await place.pass(46);
+    await place.advanceClock(46);
     expect([link.isSilent, place.fates()]).toEqual([true, ["delivered 1"]]);
-    await place.pass(60);
+    await place.advanceClock(60);
     Object.assign(link, { breaksAt: null, isSilent: false });
     place.fill(SERVER, 3);
-    await place.pass(30);
+    await place.advanceClock(30);
     expect(place.fates()).toEqual(["delivered 1"]);
     const reported = runner.events.map(({ kind }) => kind).filter((kind) => kind !== "settled");
     expect(reported).toEqual(["outage", "outage over"]);
@@ -53,12 +53,12 @@ describe("a server that falls silent", () => {
     place.fill(SERVER, 20);
     place.fill(OTHER, 20);
     place.runner("forever", {}, { links: [link] });
-    await place.pass(0.7);
+    await place.advanceClock(0.7);
     link.isSilent = true;
-    await place.pass(3);
+    await place.advanceClock(3);
     expect(place.startsMs(OTHER)).toHaveLength(20);
     link.isSilent = false;
-    await place.pass(25);
+    await place.advanceClock(25);
     expect([place.fates(), place.commands.length]).toEqual([["delivered 1"], 40]);
   });
 
@@ -66,9 +66,9 @@ describe("a server that falls silent", () => {
     const { link, ...place } = mixed(2, 9_000);
     place.fill(OTHER, 1);
     place.runner("forever", {}, { links: [link] });
-    await place.pass(0.5);
+    await place.advanceClock(0.5);
     link.isSilent = true;
-    await place.pass(5);
+    await place.advanceClock(5);
     expect(place.rows()[0]?.next_attempt_at).toBeGreaterThanOrEqual(T0 + 20);
   });
 
@@ -77,7 +77,7 @@ describe("a server that falls silent", () => {
     link.isSilent = true;
     place.fill(OTHER, 20);
     const { ran } = place.runner("once", {}, { links: [link] });
-    await place.pass(0.5);
+    await place.advanceClock(0.5);
     expect(place.fates()).toEqual(["delivered 1"]);
     expect((await place.clock.until(ran)).problem?.kind).toBe("busy");
     expect(place.clock.monotonicMs()).toBeLessThan(32_000);
@@ -87,7 +87,7 @@ describe("a server that falls silent", () => {
     const { link, ...place } = mixed(2, 50);
     link.breaksAt = call;
     const runner = place.runner("forever", {}, { links: [link] });
-    await place.pass(2);
+    await place.advanceClock(2);
     runner.stop();
     await place.clock.until(runner.ran);
     expect(link.isSilent).toBeTrue();
@@ -108,9 +108,9 @@ describe("a server that falls silent", () => {
     const { link, ...place } = mixed(2, 500);
     place.fill(SERVER, 1);
     const runner = place.runner("forever", {}, { links: [link] });
-    await place.pass(0.3);
+    await place.advanceClock(0.3);
     link.isSilent = true;
-    await place.pass(0.7);
+    await place.advanceClock(0.7);
     runner.stop();
     runner.now();
     expect((await place.clock.until(runner.ran)).problem?.kind).toBe("busy");
@@ -144,10 +144,10 @@ describe.each([30, 100, 400, 3_000])("a server that answers after %d ms", (linkM
   test("is asked twice a second at most while idle, and new messages are found", async () => {
     const { link, ...place } = mixed(linkMs, 50);
     place.runner("forever", {}, { links: [link] });
-    await place.pass(31);
+    await place.advanceClock(31);
     expect(link.calls.length).toBeLessThan(62);
     place.fill(SERVER, 1);
-    await place.pass(1 + (3 * linkMs) / 1_000);
+    await place.advanceClock(1 + (3 * linkMs) / 1_000);
     expect(place.commands).toHaveLength(1);
   });
 

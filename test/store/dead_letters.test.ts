@@ -36,7 +36,7 @@ function world() {
 test("what died in a time is reported by reason and destination, what there is most of first", async () => {
   const { clock, store, dies } = world();
   await dies("seat-1");
-  clock.pass(DAY);
+  clock.advance(DAY);
   const at = clock.now();
   for (const [to, outcome] of [
     ["seat-2", FAILED],
@@ -68,10 +68,10 @@ test("what was sent again is not dead any more", async () => {
 test("deaths that a person knows of count no more, and those after them do", async () => {
   const { clock, store, dies } = world();
   await dies("seat-1");
-  clock.pass(1);
+  clock.advance(1);
   await store.markSeen();
   expect(await store.newDeadLetters(DAY)).toEqual([]);
-  clock.pass(1);
+  clock.advance(1);
   await dies("seat-2");
   expect(await store.newDeadLetters(DAY)).toMatchObject([{ deliver_to: "seat-2", count: 1 }]);
 });
@@ -79,9 +79,9 @@ test("deaths that a person knows of count no more, and those after them do", asy
 test("a clock that was set back hides no death", async () => {
   const { clock, store, dies } = world();
   await store.markSeen();
-  clock.pass(-7_200);
+  clock.advance(-7_200);
   await dies("seat-1");
   expect(await store.newDeadLetters(DAY)).toMatchObject([{ deliver_to: "seat-1" }]);
-  clock.pass(3 * 3_600);
+  clock.advance(3 * 3_600);
   expect(await store.newDeadLetters(DAY)).toMatchObject([{ deliver_to: "seat-1" }]);
 });

@@ -99,7 +99,7 @@ test("what a sweep deleted is gone from the file and its log with the next sweep
   await store.cancel({ seq: 1 }, { actor: "somebody", dryRun: false });
   const there = (): boolean =>
     [path, `${path}-wal`].some((file) => readFileSync(file).includes(mark));
-  clock.pass(60);
+  clock.advance(60);
   const windows = { deliveredS: 1, deadLetterS: 1, inboxS: 1 };
   {
     using reader = new Database(path, { readonly: true });

@@ -89,8 +89,8 @@ class World {
   }
 
   /** Lets time pass. If a lease runs out, its runner was killed, and the command with it. */
-  pass(seconds: number): void {
-    this.clock.pass(seconds);
+  advanceClock(seconds: number): void {
+    this.clock.advance(seconds);
     this.running = this.running.filter(({ since }) => since + LEASE_S > this.clock.now());
   }
 
@@ -156,7 +156,7 @@ test("whoever moves, and whoever is killed when, each is delivered once and in t
           if (each.do === "kill") moves[each.who] = begin(each.who);
           if (each.do === "start") await world.start(each.here ? here : there);
           if (each.do === "end") await world.end(each.isOk);
-          if (each.do === "pass") world.pass(each.s);
+          if (each.do === "pass") world.advanceClock(each.s);
           if (each.do === "forget")
             for (const { db } of [here, there])
               db.run("DELETE FROM dispatch_outbox WHERE status = 'delivered'");
@@ -167,7 +167,7 @@ test("whoever moves, and whoever is killed when, each is delivered once and in t
         for (let round = 0; round < 30 && world.delivered.length < ids.length; round += 1) {
           for (const place of [here, there]) await world.start(place);
           while (world.running.length > 0) await world.end(true);
-          world.pass(2_000);
+          world.advanceClock(2_000);
         }
         for (const { db } of [here, there])
           expect(breaches(db, world.clock.now()).filter(({ counter }) => counter === null)).toEqual(

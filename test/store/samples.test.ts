@@ -92,11 +92,11 @@ describe("the last hour, day and week", () => {
   test("forget what is older, also if nobody ran since", async () => {
     const { clock, store, send } = world();
     await send(OK);
-    clock.pass(HOUR + MINUTE);
+    clock.advance(HOUR + MINUTE);
     expect(await store.samples()).toMatchObject({ hour: NOTHING, day: { delivered: 1 } });
-    clock.pass(DAY);
+    clock.advance(DAY);
     expect(await store.samples()).toMatchObject({ day: NOTHING, week: { delivered: 1 } });
-    clock.pass(WEEK);
+    clock.advance(WEEK);
     expect(await store.samples()).toMatchObject({ week: NOTHING, series: [] });
     await send(FAILED);
     const one = { ...NOTHING, failed: 1 };
@@ -106,10 +106,10 @@ describe("the last hour, day and week", () => {
   test("count what happened in a long gap for the minute in which it happened", async () => {
     const { clock, store, send } = world();
     await send(OK);
-    clock.pass(5 * HOUR);
+    clock.advance(5 * HOUR);
     await send(OK);
     await send(OK);
-    clock.pass(HOUR / 2);
+    clock.advance(HOUR / 2);
     const { hour, series } = await store.samples();
     expect(hour.delivered).toBe(2);
     expect(series.map(({ at, delivered }) => [at - T0, delivered])).toEqual([
@@ -122,17 +122,17 @@ describe("the last hour, day and week", () => {
     const { clock, store, send } = world();
     const sendsFor = async (hours: number): Promise<void> => {
       for (let n = 0; n < hours * 6; n++) {
-        clock.pass(HOUR / 6);
+        clock.advance(HOUR / 6);
         await send(OK);
       }
     };
     await sendsFor(2);
-    clock.pass(-2 * HOUR);
+    clock.advance(-2 * HOUR);
     // The true time is unknown, so it all counts as of now.
     expect((await store.samples()).hour.delivered).toBe(12);
     await sendsFor(1);
     await sendsFor(1);
-    clock.pass(MINUTE);
+    clock.advance(MINUTE);
     expect((await store.samples()).hour.delivered).toBe(6);
     expect((await store.samples()).day.delivered).toBe(24);
   });
@@ -168,7 +168,7 @@ describe("the last hour, day and week", () => {
     expect(count(db, "dispatch_samples")).toBe(0);
     for (let n = 0; n < 10; n++) await send(n % 2 === 0 ? OK : FAILED, n % 2 === 0 ? 0 : 1);
     expect(count(db, "dispatch_samples")).toBe(1);
-    clock.pass(MINUTE);
+    clock.advance(MINUTE);
     await send(OK);
     expect(count(db, "dispatch_samples")).toBe(2);
   });
@@ -184,14 +184,14 @@ describe("the last hour, day and week", () => {
     let most = 0;
     const happens = (times: number, everyS: number): void => {
       for (let n = 0; n < times; n++) {
-        clock.pass(everyS);
+        clock.advance(everyS);
         sampled(db, clock.now(), () => raise.run());
         if (n % 10 === 0) most = Math.max(most, count(db, "dispatch_samples"));
       }
     };
     happens(8 * 24 * 4, 900);
     happens(25 * 60, MINUTE);
-    clock.pass(MINUTE);
+    clock.advance(MINUTE);
     expect(most).toBeLessThan(2_100);
     const { hour, day, week } = await store.samples();
     expect([hour.delivered, day.delivered]).toEqual([60, 24 * 60]);
@@ -237,7 +237,7 @@ test("whoever sends, deletes or sets the clock, each window has what happened in
       let happened: { readonly what: keyof Happened; readonly at: number; readonly age: number }[] =
         [];
       for (const action of actions) {
-        if (action.do === "wait") clock.pass(action.seconds);
+        if (action.do === "wait") clock.advance(action.seconds);
         else if (action.do === "purge")
           db.run("DELETE FROM dispatch_outbox WHERE status NOT IN ('pending', 'delivering')");
         else if (action.do === "sweep")

@@ -22,7 +22,7 @@ test.each([
   );
   const bytes = readFileSync(place.database).fill(0, (rootpage - 1) * PAGE, rootpage * PAGE);
   writeFileSync(place.database, bytes);
-  await place.here(["migrate"], { code: 74, stderr: /damaged|corrupt/ });
+  await place.runInProcess(["migrate"], { code: 74, stderr: /damaged|corrupt/ });
 });
 
 test("migrate finds a zeroed page at the end of a long payload", async () => {
@@ -31,7 +31,7 @@ test("migrate finds a zeroed page at the end of a long payload", async () => {
   const bytes = readFileSync(place.database);
   const start = Math.floor(bytes.indexOf("the-end") / PAGE) * PAGE;
   writeFileSync(place.database, bytes.fill(0, start, start + PAGE));
-  await place.here(["migrate"], { code: 74, stderr: /damaged|corrupt/ });
+  await place.runInProcess(["migrate"], { code: 74, stderr: /damaged|corrupt/ });
 });
 
 test("a reader sees later commits where SQLite creates no log for it, as on macOS", async () => {

@@ -44,7 +44,7 @@ export interface Given {
 }
 
 /** A temporary home directory. `using` removes it. */
-export class Place implements Disposable {
+export class TestHome implements Disposable {
   readonly home = mkdtempSync(join(tmpdir(), "outbox-cli-"));
   /** The database that is used if no flag names one. */
   readonly database = join(this.home, ".local/state/outbox/outbox.db");
@@ -54,7 +54,7 @@ export class Place implements Disposable {
   }
 
   /** Starts the program and waits for its end. */
-  async start(args: readonly string[], given: Given = {}): Promise<Result> {
+  async runUnchecked(args: readonly string[], given: Given = {}): Promise<Result> {
     const child = Bun.spawn([BINARY, ...args], {
       cwd: this.home,
       env: this.env({ ...LARGE_PAGES, ...given.env }),
@@ -69,14 +69,18 @@ export class Place implements Disposable {
 
   /** Runs the program and checks its result. Returns stdout without the last newline. */
   async run(args: readonly string[], expected: Expected = {}, given: Given = {}): Promise<string> {
-    return checked(await this.start(args, given), expected);
+    return checked(await this.runUnchecked(args, given), expected);
   }
 
   /**
    * The same in the process of the test. Use it to prepare or look up something, and to check texts
    * and exit codes.
    */
-  async here(args: readonly string[], expected: Expected = {}, given: Given = {}): Promise<string> {
+  async runInProcess(
+    args: readonly string[],
+    expected: Expected = {},
+    given: Given = {},
+  ): Promise<string> {
     return checked(
       await inProcess(args, { ...given, cwd: this.home, env: this.env(given.env) }),
       expected,
@@ -84,11 +88,13 @@ export class Place implements Disposable {
   }
 
   /** Returns what `--json` prints, in the process of the test. */
-  async look(
+  async jsonInProcess(
     args: readonly string[],
     expected: Expected = {},
   ): Promise<readonly Record<string, unknown>[]> {
-    return linesOf(await this.here([...args, "--json"], { stdout: JSON_LINES, ...expected }));
+    return linesOf(
+      await this.runInProcess([...args, "--json"], { stdout: JSON_LINES, ...expected }),
+    );
   }
 
   /** Runs a line of sh, in which `outbox` is the program. */

@@ -15,7 +15,7 @@ import {
 import { join } from "node:path";
 import type { Dispatch, Transition } from "../../src/core/dispatch.ts";
 import { hostClock } from "../../src/platform/host.ts";
-import { BINARY, Place } from "./home.ts";
+import { BINARY, TestHome } from "./home.ts";
 
 /**
  * Returns a template that runs a shell script. `{id}` and `{attempt}` are $1 and $2, and the
@@ -33,7 +33,7 @@ type Streams =
   | { readonly terminal: Bun.TerminalOptions };
 
 /** A home with a settings file and direct access to its database. */
-export class Workstation extends Place {
+export class Workstation extends TestHome {
   readonly #children: Bun.Subprocess[] = [];
   readonly settingsFile = join(this.home, ".config/outbox/settings.yaml");
 
@@ -58,7 +58,7 @@ export class Workstation extends Place {
     const stdin = requests
       .map((request) => `${JSON.stringify({ kind: "ping", deliver_to: "seat-1", ...request })}\n`)
       .join("");
-    await this.here(["enqueue", "--batch", "-"], { stdout: /./ }, { stdin });
+    await this.runInProcess(["enqueue", "--batch", "-"], { stdout: /./ }, { stdin });
   }
 
   /** Reads or changes the database with SQL. */
@@ -111,7 +111,7 @@ export class Workstation extends Place {
   }
 
   /** Makes the pipe that `WAITS` reads. */
-  waits(): this {
+  makeWaitPipe(): this {
     Bun.spawnSync(["mkfifo", this.file("go")]);
     return this;
   }
@@ -142,7 +142,7 @@ export class Workstation extends Place {
       pid: child.pid,
       exited: child.exited.then(() => child.exitCode),
       hasExited: () => child.exitCode !== null || child.signalCode !== null,
-      said: () => readFileSync(stderr, "utf8"),
+      readStderr: () => readFileSync(stderr, "utf8"),
       kill: (signal) => child.kill(signal),
     };
   }
@@ -166,7 +166,7 @@ export interface Background {
   readonly exited: Promise<number | null>;
   hasExited(): boolean;
   /** What it has printed on stderr so far. */
-  said(): string;
+  readStderr(): string;
   kill(signal: NodeJS.Signals): void;
 }
 
@@ -179,7 +179,7 @@ export async function until(condition: () => boolean | Promise<boolean>): Promis
  * Waits until a process has handled all signals that it was sent: none is pending, and all its
  * threads sleep.
  */
-export async function taken(pid: number): Promise<void> {
+export async function untilSignalsHandled(pid: number): Promise<void> {
   const isPending = (): boolean =>
     /^(?:Shd|Sig)Pnd:\s*0*[1-9a-f]/m.test(readFileSync(`/proc/${pid}/status`, "utf8"));
   const isBusy = (): boolean =>

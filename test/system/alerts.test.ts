@@ -77,7 +77,7 @@ test("with cron, it fires only if the runner, the textfile or the exporter stops
 });
 
 test("a slow run --once counts as a runner", async () => {
-  using place = new Workstation().settings({ dispatch: { notify_template: WAITS } }).waits();
+  using place = new Workstation().settings({ dispatch: { notify_template: WAITS } }).makeWaitPipe();
   await place.enqueue({});
   const runner = place.background("run", "--once");
   await until(() => place.row(1).status === "delivering");

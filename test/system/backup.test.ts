@@ -14,7 +14,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import { BINARY, ID, Place } from "../support/home.ts";
+import { BINARY, ID, TestHome } from "../support/home.ts";
 import { until } from "../support/workstation.ts";
 import { ALICE, Machine, MALLORY } from "../fixtures/system/users.ts";
 
@@ -82,7 +82,7 @@ test("who takes the risk of a shared directory never writes where a link of thei
 });
 
 test("a disk that is full is reported by its own name, and the older backup stays", async () => {
-  using place = new Place();
+  using place = new TestHome();
   const disk = join(place.home, "disk");
   const copy = join(disk, "copy");
   mkdirSync(disk);
@@ -103,7 +103,7 @@ test("a disk that is full is reported by its own name, and the older backup stay
 });
 
 test("a disk that cannot sync a directory takes a backup", async () => {
-  using place = new Place();
+  using place = new TestHome();
   await place.run(ENQUEUE, { stdout: ID });
   // SQLite syncs the directory for a journal, and does not ask how that went. Then we do.
   const backup = (fault: string): Promise<number> => {
@@ -118,13 +118,13 @@ test("a disk that cannot sync a directory takes a backup", async () => {
 });
 
 test("killed at any of its calls, it leaves the older backup or the new one, and the next nothing else", async () => {
-  using place = new Place();
+  using place = new TestHome();
   const copy = join(place.home, "copy");
   let messages = 0;
   let before = 0;
   for (const call of ["pwrite64", "fsync", "rename", "unlink"])
     for (let when = 1, isDone = false; !isDone; when++) {
-      await place.here(ENQUEUE, { stdout: ID });
+      await place.runInProcess(ENQUEUE, { stdout: ID });
       messages += 1;
       const kill = ["-e", `trace=${call}`, "-e", `inject=${call}:signal=KILL:when=${when}`];
       const { exitCode } = Bun.spawnSync(

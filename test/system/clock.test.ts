@@ -5,7 +5,7 @@
 import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Place } from "../support/home.ts";
+import { TestHome } from "../support/home.ts";
 
 /** The environment in which the clock is ahead by `shift`, such as `+2d`. */
 function ahead(shift: string): { readonly env: Readonly<Record<string, string>> } {
@@ -19,8 +19,8 @@ function ahead(shift: string): { readonly env: Readonly<Record<string, string>> 
 }
 
 /** A place whose every message goes to `true`. */
-function deliveringPlace(): Place {
-  const place = new Place();
+function deliveringPlace(): TestHome {
+  const place = new TestHome();
   const settings = join(place.home, "settings.yaml");
   writeFileSync(settings, 'dispatch: { notify_template: ["true"] }\n', { mode: 0o600 });
   return place;

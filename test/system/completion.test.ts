@@ -1,6 +1,6 @@
 /** Completion in the shells that not every machine has. `scripts/system.ts` runs this. */
 import { expect, test } from "bun:test";
-import { Place } from "../support/home.ts";
+import { TestHome } from "../support/home.ts";
 import { TYPED, typeAll } from "../cli/typing.ts";
 
 test.each(["zsh", "fish"] as const)(
@@ -11,7 +11,7 @@ test.each(["zsh", "fish"] as const)(
 );
 
 test("fish describes each status by what it means", async () => {
-  using place = new Place();
+  using place = new TestHome();
   const { stdout } = await place.sh(
     `fish --no-config -c 'outbox completion fish | source; complete -C "outbox ls --status d"'`,
   );

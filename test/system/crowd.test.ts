@@ -55,5 +55,5 @@ test("eight loops of enqueues beside a busy run: none fails, and every id is in 
   expect(place.rows().every(({ attempt }) => attempt === 1)).toBeTrue();
   runner.kill("SIGTERM");
   expect(await runner.exited).toBe(0);
-  expect(runner.said().match(/ (?:error|warn) /g)).toBeNull();
+  expect(runner.readStderr().match(/ (?:error|warn) /g)).toBeNull();
 });

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { mkdirSync, statfsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { ID, Place } from "../support/home.ts";
+import { ID, TestHome } from "../support/home.ts";
 import { Workstation } from "../support/workstation.ts";
 
 const ENQUEUE = ["enqueue", "--kind", "ping", "--to", "seat-1"];
@@ -12,7 +12,7 @@ test.each([
   ["no block left", "size=64k"],
   ["no room for another file", "size=1m,nr_inodes=3"],
 ])("a full disk is reported as one: %s", async (_, options) => {
-  using place = new Place();
+  using place = new TestHome();
   const disk = join(place.home, "disk");
   mkdirSync(disk);
   expect(
@@ -50,7 +50,7 @@ test.each([
 });
 
 test("a file system that is read-only is reported as one, where a database is and where it would be made", async () => {
-  using place = new Place();
+  using place = new TestHome();
   const disk = join(place.home, "disk");
   const path = join(disk, "o.db");
   mkdirSync(disk);

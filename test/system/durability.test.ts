@@ -5,7 +5,7 @@
 import { expect, test } from "bun:test";
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { BINARY, ID, Place } from "../support/home.ts";
+import { BINARY, ID, TestHome } from "../support/home.ts";
 
 const ENQUEUE = ["enqueue", "--kind", "ping", "--to", "seat-1"];
 
@@ -13,7 +13,7 @@ const ENQUEUE = ["enqueue", "--kind", "ping", "--to", "seat-1"];
  * The calls of one enqueue, in order: `sync` for each fsync or fdatasync, `answer` where it writes
  * the id.
  */
-function calls(place: Place): readonly ("sync" | "answer")[] {
+function calls(place: TestHome): readonly ("sync" | "answer")[] {
   const log = join(place.home, "calls.txt");
   const strace = ["strace", "-f", "-qq", "-e", "trace=fsync,fdatasync,write", "-o", log];
   const run = Bun.spawnSync([...strace, BINARY, ...ENQUEUE], {
@@ -35,14 +35,14 @@ function calls(place: Place): readonly ("sync" | "answer")[] {
 }
 
 test("the first enqueue syncs before it answers", () => {
-  using place = new Place();
+  using place = new TestHome();
   const seen = calls(place);
   expect(seen[0]).toBe("sync");
   expect(seen.filter((call) => call === "answer")).toHaveLength(1);
 });
 
 test("an enqueue into an existing database syncs one to five times, and before it answers", () => {
-  using place = new Place();
+  using place = new TestHome();
   calls(place);
   const seen = calls(place);
   expect(seen[0]).toBe("sync");
@@ -52,7 +52,7 @@ test("an enqueue into an existing database syncs one to five times, and before i
 });
 
 /** The calls of `enqueue` that the filter names, each with the paths behind its descriptors. */
-function traced(place: Place, filter: string, more: readonly string[] = []): readonly string[] {
+function traced(place: TestHome, filter: string, more: readonly string[] = []): readonly string[] {
   const log = join(place.home, "traced.txt");
   const strace = ["strace", "-f", "-y", "-qq", "-e", `trace=${filter}`, "-o", log];
   const run = Bun.spawnSync([...strace, BINARY, ...ENQUEUE, ...more], {
@@ -70,7 +70,7 @@ function synced(calls: readonly string[]): readonly string[] {
 }
 
 test("the directory that holds a new name is synced: those of new directories, and that of the file before anything is in it", () => {
-  using place = new Place();
+  using place = new TestHome();
   const seen = synced(traced(place, "fsync,fdatasync"));
   const directory = dirname(place.database);
   const made = [
@@ -86,7 +86,7 @@ test("the directory that holds a new name is synced: those of new directories, a
 });
 
 test("the copy of an older schema is synced before it has its name, and the name after it", () => {
-  using place = new Place();
+  using place = new TestHome();
   const path = join(place.home, "old.db");
   copyFileSync(join(import.meta.dir, "../fixtures/releases/0.1.0/outbox.db"), path);
   const copy = `${path}.schema-1.backup`;
@@ -100,7 +100,7 @@ test("the copy of an older schema is synced before it has its name, and the name
 });
 
 test("the settings file is opened without waiting for a writer and without following a link that was put in its place", () => {
-  using place = new Place();
+  using place = new TestHome();
   const config = join(place.home, ".config/outbox/settings.yaml");
   mkdirSync(dirname(config), { recursive: true, mode: 0o700 });
   writeFileSync(config, "limits: { payload: 1MiB }\n", { mode: 0o600 });

@@ -3,7 +3,7 @@
  * memory and time; each is bounded in both.
  */
 import { expect, test } from "bun:test";
-import { BINARY, Place } from "../support/home.ts";
+import { BINARY, TestHome } from "../support/home.ts";
 import { dirname } from "node:path";
 
 const LINE = '{"kind":"k","deliver_to":"d"}';
@@ -19,7 +19,7 @@ interface Came {
  * Runs a line of sh with the program as `outbox`; the memory is that of whichever process took
  * most.
  */
-async function sh(place: Place, line: string): Promise<Came> {
+async function sh(place: TestHome, line: string): Promise<Came> {
   const child = Bun.spawn(["/bin/sh", "-c", line], {
     cwd: place.home,
     env: place.env({ PATH: `${dirname(BINARY)}:/usr/bin:/bin` }),
@@ -36,7 +36,7 @@ async function sh(place: Place, line: string): Promise<Came> {
 }
 
 test("a batch of 100,000 lines is stored whole, in order", async () => {
-  using place = new Place();
+  using place = new TestHome();
   const { code, stdout, stderr, megabytes } = await sh(
     place,
     `yes '${LINE}' | head -100000 | outbox enqueue --batch -`,
@@ -50,7 +50,7 @@ test("a batch of 100,000 lines is stored whole, in order", async () => {
 });
 
 test("a batch of 100,000 lines of which the last is bad is not stored at all", async () => {
-  using place = new Place();
+  using place = new TestHome();
   const came = await sh(
     place,
     `(yes '${LINE}' | head -100000; echo '{') | outbox enqueue --batch -`,
@@ -58,7 +58,7 @@ test("a batch of 100,000 lines of which the last is bad is not stored at all", a
   expect(came).toMatchObject({ code: 65, stdout: "" });
   expect(came.stderr).toMatch(/^outbox: batch line 100001: [^\n]*nothing was stored; [^\n]*\n$/);
   expect(came.megabytes).toBeLessThan(400);
-  expect((await place.start(["ls"])).code).toBe(1);
+  expect((await place.runUnchecked(["ls"])).code).toBe(1);
 });
 
 test.each([
@@ -75,7 +75,7 @@ test.each([
     /^outbox: stdin .* 268435456 bytes; .*smaller batches\n$/,
   ],
 ])("a batch of %s without end is refused in bounded memory", async (_, source, stderr) => {
-  using place = new Place();
+  using place = new TestHome();
   const came = await sh(place, `${source} | outbox enqueue --batch -`);
   expect(came).toMatchObject({ code: 65, stdout: "" });
   expect(came.stderr).toMatch(stderr);
@@ -83,7 +83,7 @@ test.each([
 });
 
 test("a hundred bodies of a megabyte cost a few times their size to store, and little to list", async () => {
-  using place = new Place();
+  using place = new TestHome();
   const body = `{"kind":"k","deliver_to":"d","body":{"t":"'"$(head -c 1000000 /dev/zero | tr '\\0' x)"'"}}`;
   const stored = await sh(
     place,
@@ -103,7 +103,7 @@ test("a hundred bodies of a megabyte cost a few times their size to store, and l
 });
 
 test("20,000 waiting messages cost a runner no more memory than a few", async () => {
-  using place = new Place();
+  using place = new TestHome();
   expect(
     (
       await sh(

@@ -143,7 +143,7 @@ const IDLE: readonly (readonly [string, (place: Workstation) => Promise<unknown>
         kind: "bad",
         deliver_to: "dead",
       });
-      await place.start(["run", "--once"]);
+      await place.runUnchecked(["run", "--once"]);
       expect(
         place.sql("SELECT 1 FROM dispatch_destinations WHERE open_until IS NOT NULL"),
       ).toHaveLength(1);

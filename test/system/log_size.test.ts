@@ -73,7 +73,7 @@ function busy(): { readonly place: Workstation; readonly runner: Background } {
 async function ended(runner: Background): Promise<void> {
   runner.kill("SIGTERM");
   expect(await runner.exited).toBe(0);
-  expect(runner.said().match(/ (?:error|warn) /g)).toBeNull();
+  expect(runner.readStderr().match(/ (?:error|warn) /g)).toBeNull();
 }
 
 test("a reader that comes again and again lets the log grow only while it stays", async () => {

@@ -43,7 +43,7 @@ test("promtool takes the page of an empty database, and that of one with everyth
     ),
   ).toEqual({ code: 0, said: "" });
   await place.enqueue(...NAMES.map((name) => ({ kind: name, deliver_to: name })));
-  await place.start(["run", "--once"]);
+  await place.runUnchecked(["run", "--once"]);
   const page = await place.run(["stats", "--prometheus"], { stdout: /outbox_circuit_open\{/ });
   expect(page.match(/^outbox_attempts_total\{source="default"/gm)).toHaveLength(101);
   expect(page.match(/^outbox_delivery_lag_seconds_count\{source="default"/gm)).toHaveLength(101);

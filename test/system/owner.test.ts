@@ -13,7 +13,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import { BINARY, Place, type Result } from "../support/home.ts";
+import { BINARY, TestHome, type Result } from "../support/home.ts";
 import { until } from "../support/workstation.ts";
 import { ALICE, Machine } from "../fixtures/system/users.ts";
 
@@ -22,7 +22,7 @@ const SOMEBODY = 54_321;
 const ENQUEUE = ["enqueue", "--kind", "ping", "--to", "seat-1"];
 
 test("run refuses a database that another user owns, although it is root", async () => {
-  using place = new Place();
+  using place = new TestHome();
   await place.run(ENQUEUE, { stdout: /./ });
   chownSync(place.database, SOMEBODY, SOMEBODY);
   await place.run(["run", "--once"], {
@@ -42,7 +42,7 @@ test("nothing is made in a directory that may not be read, where no name can be 
 });
 
 test("a settings file that another user owns stops enqueue, and nothing is stored", async () => {
-  using place = new Place();
+  using place = new TestHome();
   const settings = join(place.home, "settings.yaml");
   writeFileSync(settings, "{}\n", { mode: 0o600 });
   chownSync(settings, SOMEBODY, SOMEBODY);
@@ -54,7 +54,7 @@ test("a settings file that another user owns stops enqueue, and nothing is store
 });
 
 test("root with the home of a user is advised to run as that user, and never to take the settings away", async () => {
-  using place = new Place();
+  using place = new TestHome();
   const directory = join(place.home, ".config/outbox");
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   writeFileSync(join(directory, "settings.yaml"), "log: {}\n", { mode: 0o600 });
@@ -68,7 +68,7 @@ test("root with the home of a user is advised to run as that user, and never to 
 });
 
 test("a settings file that its user may not read stops only who has no other way to the database", () => {
-  using place = new Place();
+  using place = new TestHome();
   const binary = join(place.home, "binary");
   copyFileSync(BINARY, binary);
   const settings = join(place.home, "settings.yaml");
@@ -89,7 +89,7 @@ test("a settings file that its user may not read stops only who has no other way
 });
 
 test("companions that kept the mode of a database which was read-only are named, with what fixes them", async () => {
-  using place = new Place();
+  using place = new TestHome();
   // The binary may lie where others cannot reach it.
   const binary = join(place.home, "binary");
   copyFileSync(BINARY, binary);
@@ -138,7 +138,7 @@ test("companions that root left behind are given back to the owner of the databa
 });
 
 test("run --dry-run reads a database in a directory that may not be written, and leaves nothing in it", () => {
-  using place = new Place();
+  using place = new TestHome();
   const binary = join(place.home, "binary");
   copyFileSync(BINARY, binary);
   const directory = join(place.home, "a 100% odd #1?");
@@ -175,7 +175,7 @@ test("run --dry-run reads a database in a directory that may not be written, and
 });
 
 test("a run that may no longer look into the directory of its database says so, and goes on once it may", async () => {
-  using place = new Place();
+  using place = new TestHome();
   const binary = join(place.home, "binary");
   copyFileSync(BINARY, binary);
   const directory = join(place.home, "data");

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { chownSync, copyFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { BINARY, Place } from "../support/home.ts";
+import { BINARY, TestHome } from "../support/home.ts";
 
 const SOMEBODY = 65_534;
 
@@ -11,7 +11,7 @@ test.each([
   ["only root can read", 0, 0o600],
   ["is read-only", SOMEBODY, 0o400],
 ])("the command for a WAL file that %s fixes it", async (_, owner, mode) => {
-  using place = new Place();
+  using place = new TestHome();
   // The binary may lie where others cannot reach it.
   copyFileSync(BINARY, join(place.home, "binary"));
   chownSync(place.home, SOMEBODY, SOMEBODY);

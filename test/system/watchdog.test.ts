@@ -39,7 +39,7 @@ const ENQUEUE = ["enqueue", "--kind", "k", "--to", "d"];
 test("a command that hangs in it is ended, and says what it hangs in", async () => {
   const ended = [["run"], ENQUEUE].map(async (args) => {
     using place = await trapped(); // one each, or they would wait for each other's lock
-    return await place.start(args);
+    return await place.runUnchecked(args);
   });
   for (const { code, stderr } of await Promise.all(ended))
     expect([code, stderr]).toEqual([
@@ -108,7 +108,7 @@ test.each([[["stats", "--json"]], [["run", "--dry-run"]]])(
   "%p reads tables alone, and comes to its end there",
   async (args) => {
     using place = await trapped();
-    expect(await place.start(args)).toMatchObject({ code: 0 });
+    expect(await place.runUnchecked(args)).toMatchObject({ code: 0 });
   },
 );
 

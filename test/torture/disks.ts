@@ -213,7 +213,7 @@ async function recovers(site: Site, ids: readonly string[]): Promise<string[]> {
       return void (ids.length > 0 ? found.push(`${when}: the database is gone`) : null);
     found.push(
       ...site
-        .look((db) => broken(db, hostClock.now(), { ...NOTHING, ids }))
+        .withDatabase((db) => broken(db, hostClock.now(), { ...NOTHING, ids }))
         .map((what) => `${when}: ${what}`),
     );
     if (site.rows().length > 0) found.push(...site.unclaimed().map((what) => `${when}: ${what}`));

@@ -148,7 +148,7 @@ export const SCENARIOS: readonly Scenario[] = [
       await runner.exited;
       endCommandsOf(site);
       site.settings({});
-      site.look((db) =>
+      site.withDatabase((db) =>
         db.run(
           "UPDATE dispatch_outbox SET next_attempt_at = next_attempt_at - 3600, lease_ends_s = lease_ends_s - 3600 WHERE status = 'delivering'",
         ),

@@ -151,7 +151,7 @@ export class Site {
   }
 
   /** Looks into the database, or changes it by hand. */
-  look<Answer>(what: (db: Database) => Answer): Answer {
+  withDatabase<Answer>(what: (db: Database) => Answer): Answer {
     const db = new Database(this.database, { readwrite: true, create: false, strict: true });
     try {
       db.run("PRAGMA busy_timeout = 10000");
@@ -163,10 +163,10 @@ export class Site {
 
   rows(): Row[] {
     return existsSync(this.database) &&
-      this.look((db) =>
+      this.withDatabase((db) =>
         db.query("SELECT 1 FROM sqlite_schema WHERE name = 'dispatch_outbox'").get(),
       )
-      ? this.look(rowsOf)
+      ? this.withDatabase(rowsOf)
       : [];
   }
 
@@ -183,7 +183,7 @@ export class Site {
   unclaimed(): string[] {
     // The log first: a claim is in the database before its command is in the log.
     const notes = notesOf(this.log());
-    return this.look((db) => unclaimed(rowsOf(db), movesOf(db), notes));
+    return this.withDatabase((db) => unclaimed(rowsOf(db), movesOf(db), notes));
   }
 }
 

@@ -63,7 +63,7 @@ export function sameId({ code, stdout, stderr }: Ended, _: Site, printed: string
 
 /** Rows of a table, as a number. */
 export function count(site: Site, sql: string): number {
-  return site.look(
+  return site.withDatabase(
     (db) => db.query<{ n: number }, []>(`SELECT count(*) AS n FROM ${sql}`).get()?.n ?? 0,
   );
 }
@@ -87,7 +87,7 @@ export function counted(
   changed: (site: Site) => number,
 ): NonNullable<Stage["holds"]> {
   return (site) => {
-    const audited = site.look(
+    const audited = site.withDatabase(
       (db) =>
         db
           .query<{ n: number | null }, []>(

@@ -130,7 +130,7 @@ export const WORKLOADS: readonly Workload[] = [
     steps(site) {
       const [first, second, third, waiting, last] = site.rows().map(({ id }) => id);
       const ids = [first, second, third, waiting, last].map((id) => id ?? "");
-      const token = site.look(
+      const token = site.withDatabase(
         (db) =>
           db
             .query<{ ack_token: string }, []>(

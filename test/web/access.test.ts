@@ -5,7 +5,7 @@ import { Host } from "../postgres/team.ts";
 import { Serving } from "./serving.ts";
 
 const host = new Host();
-await host.type("enqueue --kind note --to confidential");
+await host.runLine("enqueue --kind note --to confidential");
 const web = await Serving.start(host);
 afterAll(async () => {
   await web.stop();

@@ -17,10 +17,10 @@ const POST = { method: "POST" };
 const PREPARED = await (async () => {
   using host = new Host().settings({ dispatch: DISPATCH });
   await host.enqueue({ deliver_to: "bad" }, { deliver_to: "bad" }, { deliver_to: "me" });
-  await host.start(["run", "--once"]);
+  await host.runUnchecked(["run", "--once"]);
   await host.enqueue({ deliver_to: "me" }, { deliver_to: ODD });
-  await host.type("hold --to me");
-  await host.type("backup copy.db");
+  await host.runLine("hold --to me");
+  await host.runLine("backup copy.db");
   return await Bun.file(host.file("copy.db")).bytes();
 })();
 
@@ -82,7 +82,7 @@ test("a filter covers both engines, and leaves out what came while a person read
   using host = prepared();
   writeFileSync(host.file("junk.db"), "no database".repeat(100), { mode: 0o600 });
   host.settings({ sources: { team: team.address, junk: host.file("junk.db") } });
-  await host.type("enqueue --kind note --to me --source team");
+  await host.runLine("enqueue --kind note --to me --source team");
   await using web = await Serving.start(host);
   await nextMillisecond();
   const preview = await web.preview("verb=cancel&to=me");
@@ -93,18 +93,18 @@ test("a filter covers both engines, and leaves out what came while a person read
   );
   await nextMillisecond();
   for (const name of ["default", "team"])
-    await host.type(`enqueue --kind note --to me --source ${name}`);
+    await host.runLine(`enqueue --kind note --to me --source ${name}`);
   expect(await web.change(preview)).toEqual({
     isDone: true,
     says: ["In default: 1 message cancelled", "In team: 1 message cancelled"],
   });
-  expect(await host.listed("status", "--source team")).toEqual(["expired", "pending"]);
+  expect(await host.listField("status", "--source team")).toEqual(["expired", "pending"]);
   expect(await web.status(`api/preview?verb=purge&id=${"a".repeat(32)}`)).toBe(400);
   await web.change(await web.preview("verb=purge&id=team:1"));
-  expect(await host.listed("status", "--source team")).toEqual(["pending"]);
+  expect(await host.listField("status", "--source team")).toEqual(["pending"]);
   expect(host.rows()).toHaveLength(6);
   await web.change(await web.preview("verb=hold&all&source=team"));
-  expect(await host.type("hold --source team")).toContain(" (web)");
+  expect(await host.runLine("hold --source team")).toContain(" (web)");
 });
 
 test.each(["--db", "--source", "OUTBOX_DB"])("%s names the database that changes", async (how) => {
@@ -157,7 +157,7 @@ test.each([
 
 test("a filter does nothing if a backup has brought more messages back", async () => {
   using host = prepared();
-  await host.type("purge 1");
+  await host.runLine("purge 1");
   await using web = await Serving.start(host);
   const preview = await web.preview("verb=purge&all");
   for (const end of ["", "-wal", "-shm"]) rmSync(host.database + end, { force: true });
@@ -206,7 +206,7 @@ test("a large purge shows a sample of its destinations, and counts the rows agai
 test("a password in OUTBOX_DB serves a change, and is not shown", async () => {
   await using team = await freshSchema();
   using host = new Host().settings({ sources: { team: team.address } });
-  await host.type("enqueue --kind note --to me --source team");
+  await host.runLine("enqueue --kind note --to me --source team");
   const url = new URL(team.address);
   url.password ||= "sesame";
   await using web = await Serving.start(host, [], { OUTBOX_DB: url.href });

@@ -43,7 +43,7 @@ test("the executable contains the page, and Ctrl-C ends it while a page listens"
 
 test("the executable holds in a thread, also beside triggers of others", async () => {
   using host = new Host();
-  await host.type("enqueue --kind note --to me");
+  await host.runLine("enqueue --kind note --to me");
   host.sql("CREATE TRIGGER theirs AFTER INSERT ON dispatch_holds BEGIN SELECT 1; END");
   const unix = host.file("web.sock");
   await startExecutable(host);
@@ -61,7 +61,7 @@ test("a socket is taken over only from a killed server of the same user", async 
   using host = new Host();
   const socket = host.file("web.sock");
   const child = await startExecutable(host);
-  expect(await host.type("web --socket web.sock", { code: 75 })).toMatch(
+  expect(await host.runLine("web --socket web.sock", { code: 75 })).toMatch(
     /web\.sock: .*in use.*--socket/,
   );
   child.kill("SIGKILL");
@@ -76,7 +76,7 @@ test("it listens on 127.0.0.1 alone, and shares its port with nobody", async () 
   using host = new Host();
   using server = await listen({ port: 0 }, 0, async () => new Response());
   expect(server.hostname).toBe("127.0.0.1");
-  expect(await host.type(`web --port ${server.port}`, { code: 75 })).toMatch(
+  expect(await host.runLine(`web --port ${server.port}`, { code: 75 })).toMatch(
     new RegExp(`port ${server.port}: .*in use.*--port`),
   );
 });
@@ -95,7 +95,7 @@ test.each([
 ])("web %s is refused", async (flags, code, why) => {
   using host = new Host();
   writeFileSync(host.file("precious"), "kept\n");
-  expect(await host.type(`web ${flags}`, { code })).toContain(why);
+  expect(await host.runLine(`web ${flags}`, { code })).toContain(why);
   expect(host.lines("precious")).toEqual(["kept"]);
 });
 

@@ -87,33 +87,34 @@ test.each(["SQLite", "PostgreSQL"])("a total in %s is a link while it is true", 
   host.settings({ database, dispatch: DISPATCH });
   const page = new Looking(host);
   const linked = async () => (await checkedLinks(page)).filter((name) => !name.includes(" "));
-  for (const to of ["me", "bad", "bad"]) await host.type(`enqueue --kind k --to ${to}`);
-  await host.type("run --once");
+  for (const to of ["me", "bad", "bad"]) await host.runLine(`enqueue --kind k --to ${to}`);
+  await host.runLine("run --once");
   expect(await linked()).toEqual(["delivered", "died"]);
-  await host.type("retry 2");
+  await host.runLine("retry 2");
   expect(await linked()).toEqual(["waiting", "delivered"]);
-  await host.type("purge 1");
+  await host.runLine("purge 1");
   expect(await linked()).toEqual(["waiting"]);
 });
 
 test("dead letters that were marked as seen are in neither the count nor its list", async () => {
   using host = new Host().settings({ dispatch: DISPATCH });
   const dies = ["enqueue --kind k --to bad", "run --once"];
-  for (const command of [...dies, "status --seen", ...dies, ...dies]) await host.type(command);
+  for (const command of [...dies, "status --seen", ...dies, ...dies]) await host.runLine(command);
   expect((await checkedLinks(new Looking(host)))[0]).toStartWith("2 dead letters since");
 });
 
 test("failed attempts are no link, even if as many messages are failing", async () => {
   using host = new Host().settings({ dispatch: { notify_template: sh("exit 1") } });
-  await host.type("enqueue --kind k --to me");
-  await host.type("run --once");
+  await host.runLine("enqueue --kind k --to me");
+  await host.runLine("run --once");
   const { figures } = await new Looking(host).overview();
   expect(figures).toMatchObject({ totals: { failed: 1 }, linked: ["waiting"] });
 });
 
 test("a problem that counts only a part of a list has a separate link", async () => {
   using host = new Host().settings({ dispatch: DISPATCH });
-  for (const flags of ["", "", " --delay 1h"]) await host.type(`enqueue --kind k --to me${flags}`);
+  for (const flags of ["", "", " --delay 1h"])
+    await host.runLine(`enqueue --kind k --to me${flags}`);
   expect((await new Looking(host).overview()).troubles).toMatchObject([
     { why: expect.stringMatching(/^2 messages/), lookLabel: "Show related messages" },
   ]);

@@ -12,8 +12,8 @@ const TOMORROW: Filter = [["due-before", "1d"]];
 async function reminders(): Promise<Host> {
   const host = new Host();
   for (const delay of ["1h", "7d", "1h"])
-    await host.type(`enqueue --kind k --to me --delay ${delay}`);
-  await host.type("cancel 3");
+    await host.runLine(`enqueue --kind k --to me --delay ${delay}`);
+  await host.runLine("cancel 3");
   return host;
 }
 
@@ -37,7 +37,7 @@ test("Cancel keeps to the filter, and its command has the time of the preview", 
   const preview = await web.preview(queryOf([["verb", "cancel"], ...(steps[1]?.params ?? [])]));
   expect(preview.command).toMatch(/ --due-before \S+Z/);
   await web.change(preview);
-  expect(await host.listed("status")).toEqual(["expired", "pending", "expired"]);
+  expect(await host.listField("status")).toEqual(["expired", "pending", "expired"]);
 });
 
 test("the dialog warns of `before` in the future, as the command does", async () => {

@@ -28,7 +28,7 @@ async function checkWatching(host: Host, isOpen: () => Promise<boolean>): Promis
   expect(await isOpen()).toBe(true);
   one.leave();
   const before = other.changes();
-  await host.type(ENQUEUE);
+  await host.runLine(ENQUEUE);
   await until(() => other.changes() > before);
   other.leave();
   await until(async () => web.sleeps.lasting === 0 && !(await isOpen()));
@@ -36,7 +36,7 @@ async function checkWatching(host: Host, isOpen: () => Promise<boolean>): Promis
 
 test.concurrent("a change of a file is reported, and it is closed when nobody looks", async () => {
   using host = new Host();
-  await host.type(ENQUEUE);
+  await host.runLine(ENQUEUE);
   await checkWatching(host, async () => {
     // Only the sole connection gets this lock.
     using db = new Database(host.database);
@@ -69,7 +69,7 @@ test.concurrent(
     const page = await listenTo(web);
     const beganMs = performance.now();
     await until(async () => {
-      await host.type(ENQUEUE);
+      await host.runLine(ENQUEUE);
       return page.changes() >= 3;
     });
     // A slow machine only makes this longer.

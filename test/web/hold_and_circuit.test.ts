@@ -26,9 +26,9 @@ describe.each(["SQLite", "PostgreSQL"])("a destination with both in %s", (engine
     const database =
       engine === "SQLite" ? host.file("own.db") : opened.use(await freshSchema()).address;
     host.settings({ database, dispatch: { notify_template: ["false"], circuit: { failures: 1 } } });
-    await host.type("enqueue --kind k --to ann");
-    await host.start(["run", "--once"]);
-    await host.type("hold --to ann");
+    await host.runLine("enqueue --kind k --to ann");
+    await host.runUnchecked(["run", "--once"]);
+    await host.runLine("hold --to ann");
     const web = opened.use(await Serving.start(host));
     const all = opened.move();
     return { host, web, [Symbol.asyncDispose]: () => all.disposeAsync() };

@@ -8,7 +8,7 @@ import { messagesView } from "../../src/web/views/messages.ts";
 import { overviewView } from "../../src/web/views/overview.ts";
 import { Reader } from "../../src/web/views/reader.ts";
 import { ioIn } from "../support/in_process.ts";
-import type { Place } from "../support/home.ts";
+import type { TestHome } from "../support/home.ts";
 import { NOW } from "../cli/states.ts";
 
 /** The clock of the states in `test/cli/states.ts`. */
@@ -17,7 +17,7 @@ export const STOPPED = { clock: { ...hostClock, now: () => NOW } };
 export class Looking {
   private readonly reader: Reader;
 
-  constructor(place: Place, io: Partial<Io> = {}, flags: readonly string[] = []) {
+  constructor(place: TestHome, io: Partial<Io> = {}, flags: readonly string[] = []) {
     const text = { type: "string" } as const;
     const { values } = parseArgs({
       args: [...flags],

@@ -23,13 +23,13 @@ describe("Resume", () => {
     ["--all", "to=ann", true],
   ])("of a hold %s is above the list %p, which is held: %p", async (scope, query, isHeld) => {
     using host = new Host();
-    await host.type("enqueue --kind k --to ann --ordering-key o");
-    await host.type(`hold ${scope} --note lunch`);
+    await host.runLine("enqueue --kind k --to ann --ordering-key o");
+    await host.runLine(`hold ${scope} --note lunch`);
     const page = new Looking(host);
     const list = await page.messages(query);
     const command = `outbox resume ${scope}`;
     expect(list).toMatchObject({ isHeld, blockers: [{ said: "lunch", remedies: [{ command }] }] });
-    await host.type(command.replace("outbox ", ""));
+    await host.runLine(command.replace("outbox ", ""));
     expect(await page.messages(query)).toMatchObject({ isHeld: false, blockers: [] });
   });
 
@@ -37,8 +37,8 @@ describe("Resume", () => {
     using host = new Host();
     host.settings({ sources: { shop: host.file("shop.db") } });
     for (const source of ["default", "shop"])
-      await host.type(`enqueue --source ${source} --kind k --to ann`);
-    await host.type("hold --source shop --to ann");
+      await host.runLine(`enqueue --source ${source} --kind k --to ann`);
+    await host.runLine("hold --source shop --to ann");
     const page = new Looking(host);
     const terms = { to: "ann", source: "shop" };
     expect(await page.messages("to=ann")).toMatchObject({
@@ -95,9 +95,9 @@ test.each(["SQLite", "PostgreSQL"])("a search in %s offers other matches", async
   const notify_template = sh('echo "Refused by $OUTBOX_KIND, PGPASSWORD=sesame" >&2; exit 1');
   host.settings({ database, dispatch: { notify_template } });
   const to = "https://erp.example/v1/orders";
-  await host.type(`enqueue --kind invoice --to ${to} --max-attempts 1`);
-  await host.type("enqueue --kind mail --to ann");
-  await host.type("run --once");
+  await host.runLine(`enqueue --kind invoice --to ${to} --max-attempts 1`);
+  await host.runLine("enqueue --kind mail --to ann");
+  await host.runLine("run --once");
   const page = new Looking(host);
   for (const [search, looks] of [
     ["ERP.example", [{ to }]],
@@ -138,10 +138,10 @@ describe("the chart", () => {
 test("a retried message accounts for its attempts, and has its audit log in words", async () => {
   using host = new Host().settings({ dispatch: DISPATCH });
   const page = new Looking(host);
-  await host.type("enqueue --kind k --to bad --max-attempts 2");
+  await host.runLine("enqueue --kind k --to bad --max-attempts 2");
   const texts = [];
   for (const command of ["run --once", "retry 1", "run --once"]) {
-    await host.type(command);
+    await host.runLine(command);
     texts.push(attemptsText(await page.message("1")));
   }
   expect(texts).toEqual([

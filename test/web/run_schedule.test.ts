@@ -47,15 +47,15 @@ test("the report names the message in its source, and warns if it has no route",
     id: "team:1",
     says: ["Schedule standup enqueued a message", expect.stringMatching(/^No command is set/)],
   });
-  await host.type(preview.command.replace("outbox ", ""));
-  expect(await host.listed("deliver_to", "--source team")).toEqual(["team", "team"]);
+  await host.runLine(preview.command.replace("outbox ", ""));
+  expect(await host.listField("deliver_to", "--source team")).toEqual(["team", "team"]);
 });
 
 test("a read-only dashboard or role cannot run it", async () => {
   await using team = await freshSchema();
   using host = withStandup({}, { database: team.address });
   const role = await freshRole();
-  await host.type(`migrate --grant ${role} look`);
+  await host.runLine(`migrate --grant ${role} look`);
   for (const flags of [["--read-only"], ["--db", asUser(role, team.address)]]) {
     const { schedules } = await new Looking(host, {}, flags).overview();
     expect(schedules).toMatchObject([{ mayRun: false }]);
@@ -68,7 +68,7 @@ test("a read-only dashboard or role cannot run it", async () => {
 
 test("only the schedule that the dialog showed is run", async () => {
   using host = withStandup();
-  await host.type("run --once");
+  await host.runLine("run --once");
   await using web = await Serving.start(host);
   const { plan } = await web.preview(RUN);
   host.settings({ dispatch: DISPATCH, schedules: { standup: { ...STANDUP, to: "everybody" } } });
@@ -83,7 +83,7 @@ test("only the schedule that the dialog showed is run", async () => {
 
 test("the server answers while a run waits for a lock", async () => {
   using host = withStandup();
-  await host.type("run --once");
+  await host.runLine("run --once");
   await using web = await Serving.start(host);
   const preview = await web.preview(RUN);
   using other = new Database(host.database);

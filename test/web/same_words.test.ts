@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import type { Fix } from "../../src/web/shapes.ts";
 import { inProcess } from "../support/in_process.ts";
-import type { Place } from "../support/home.ts";
+import type { TestHome } from "../support/home.ts";
 import { build, NOW, STATES } from "../cli/states.ts";
 import { Looking, STOPPED } from "./looking.ts";
 
@@ -18,7 +18,7 @@ const lines = (fixes: readonly Fix[]): string[] =>
 
 const total = (counts: readonly number[]): number => counts.reduce((sum, each) => sum + each, 0);
 
-async function printed(place: Place, ...args: readonly string[]): Promise<string> {
+async function printed(place: TestHome, ...args: readonly string[]): Promise<string> {
   return (await inProcess(args, { cwd: place.home, env: place.env(), ...STOPPED })).stdout;
 }
 

@@ -33,7 +33,7 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
   beforeAll(async () => {
     ({ host, db } = await open());
     for (const flags of MESSAGES)
-      await host.here(["enqueue", "--kind=k", "--to=bad", db, ...flags], { stdout: /./ });
+      await host.runInProcess(["enqueue", "--kind=k", "--to=bad", db, ...flags], { stdout: /./ });
     dashboard = new Looking(host, {}, [db]);
   });
 
@@ -87,17 +87,17 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
     ["--search 305 --after 1", [2]],
     ["--search 305 --status delivered", []],
   ])("ls %s", async (flags, seqs) => {
-    expect(await host.listed("seq", `${db} ${flags}`)).toEqual(seqs);
+    expect(await host.listField("seq", `${db} ${flags}`)).toEqual(seqs);
   });
 
   test("search text over the limit is a usage error", async () => {
-    expect(await host.type(`ls ${db} --search ${"x".repeat(1_001)}`, { code: 2 })).toContain(
+    expect(await host.runLine(`ls ${db} --search ${"x".repeat(1_001)}`, { code: 2 })).toContain(
       "1000",
     );
   });
 
   test("tokens are neither searched nor previewed", async () => {
-    const [token = ""] = /(?<=ack token +)\w{32}/.exec(await host.type(`show 4 ${db}`)) ?? [];
+    const [token = ""] = /(?<=ack token +)\w{32}/.exec(await host.runLine(`show 4 ${db}`)) ?? [];
     expect(await dashboard.rows({ search: token })).toEqual([]);
     const shown = JSON.stringify([await dashboard.rows(), await dashboard.rows({ search: "qu" })]);
     for (const secret of [token, QUOTED_TOKEN]) expect(shown).not.toContain(secret);
@@ -107,7 +107,7 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
     const text = "Order 305 shipped\nto Zürich";
     expect((await dashboard.rows()).at(-1)?.preview).toBe(text);
     expect((await dashboard.message("1")).texts).toEqual([{ path: "text", text }]);
-    expect(await host.type(`ls ${db} --search checkout`)).toContain("checkout-9");
+    expect(await host.runLine(`ls ${db} --search checkout`)).toContain("checkout-9");
   });
 
   test("a search counts the matches that arrived after it", async () => {
@@ -126,7 +126,7 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
         body: { text: "x".repeat(60_000) + (at < 2 ? "needle" : "") },
       }),
     ).join("\n");
-    await host.type(`enqueue --batch - ${db}`, { stdin });
+    await host.runLine(`enqueue --batch - ${db}`, { stdin });
     let nowMs = 0;
     const slow = new Looking(host, { clock: { ...hostClock, monotonicMs: () => (nowMs += 100) } }, [
       db,
@@ -141,12 +141,12 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
       "needle",
     ]);
     expect(await slow.rows("search=x")).toHaveLength(24);
-    expect(await host.listed("seq", `${db} --search x`)).toHaveLength(24);
+    expect(await host.listField("seq", `${db} --search x`)).toHaveLength(24);
     expect((await slow.rows())[0]?.preview).toMatch(/^.{0,10}x{190,200}…$/);
   });
 
   test("a destination that rejected its messages has a state", async () => {
-    await host.start(["run", "--once", db]);
+    await host.runUnchecked(["run", "--once", db]);
     expect((await dashboard.overview()).destinations).toMatchObject([
       { state: "6 rejected", tone: "lost" },
     ]);
@@ -157,8 +157,8 @@ test("a change by IDs spans sources and leaves other messages alone", async () =
   await using schema = await freshSchema();
   using host = new Host().settings({ dispatch: DISPATCH, sources: { shop: schema.address } });
   for (const source of ["default", "default", "default", "shop", "shop"])
-    await host.type(`enqueue --kind k --to me --source ${source}`);
-  await host.type("cancel 3");
+    await host.runLine(`enqueue --kind k --to me --source ${source}`);
+  await host.runLine("cancel 3");
   await using server = await Serving.start(host);
   for (const name of ["search", "correlation-id", "tenant-id"])
     expect((await server.preview(`verb=cancel&status=pending&${name}=x`)).count).toBe(0);
@@ -169,8 +169,8 @@ test("a change by IDs spans sources and leaves other messages alone", async () =
     command: "outbox cancel 1\noutbox cancel shop:2",
   });
   expect(await server.change(preview)).toMatchObject({ isDone: true });
-  expect(await host.listed("seq", "--status pending --source default")).toEqual([2]);
-  expect(await host.listed("seq", "--status pending --source shop")).toEqual([1]);
+  expect(await host.listField("seq", "--status pending --source default")).toEqual([2]);
+  expect(await host.listField("seq", "--status pending --source shop")).toEqual([1]);
 });
 
 test("shortened URLs differ, and leave out credentials", () => {

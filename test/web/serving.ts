@@ -3,7 +3,7 @@ import { expect } from "bun:test";
 import { hostClock } from "../../src/platform/host.ts";
 import type { ChangeReport, Preview } from "../../src/web/change_shapes.ts";
 import { inProcess } from "../support/in_process.ts";
-import type { Place, Result } from "../support/home.ts";
+import type { TestHome, Result } from "../support/home.ts";
 
 /** Null leaves a header out. */
 export type HeaderValues = Readonly<Record<string, string | null>>;
@@ -17,7 +17,7 @@ export class Serving implements AsyncDisposable {
   private readonly signal = new AbortController();
   private ended: Promise<Result> | undefined;
 
-  static async start(place: Place, flags: readonly string[] = [], env = {}): Promise<Serving> {
+  static async start(place: TestHome, flags: readonly string[] = [], env = {}): Promise<Serving> {
     const web = new Serving();
     const printed = Promise.withResolvers<string>();
     const sleep: typeof hostClock.sleep = async (ms, signal) => {

@@ -50,7 +50,7 @@ test("an expired message", async () => {
   using place = await build({ scene: null }, NOW);
   await place.enqueue({});
   place.sql("UPDATE dispatch_outbox SET expires_at = created_at");
-  await place.here(["run", "--once"], { stdout: /^/, stderr: /^/ });
+  await place.runInProcess(["run", "--once"], { stdout: /^/, stderr: /^/ });
   expect(await found(new Looking(place))).toMatch(/1 expired.* outbox retry 1 --expires-in/);
 });
 

@@ -9,7 +9,7 @@ import { Looking } from "./looking.ts";
 
 function enqueue(host: Host, source: string, count: number, request = {}): Promise<string> {
   const stdin = `${JSON.stringify({ kind: "ping", deliver_to: "me", ...request })}\n`.repeat(count);
-  return host.type(`enqueue --source ${source} --batch -`, { stdin });
+  return host.runLine(`enqueue --source ${source} --batch -`, { stdin });
 }
 
 const refusal = (view: Promise<unknown>): Promise<string> => view.then(() => "none", String);
@@ -31,14 +31,14 @@ describe.each(["SQLite", "PostgreSQL"])("with a second source in %s", (engine) =
     await enqueue(host, "default", 40, { kind: "mail" });
     await enqueue(host, "shop", 35, { deliver_to: "-you" });
     await enqueue(host, "default", 1, { dedup_key: "d" });
-    await host.type("cancel shop:40");
+    await host.runLine("cancel shop:40");
     const filters = "since=1h before=1h source=shop kind=mail to=-you ordering-key=k dedup-key=d";
     for (const filter of [
       ...filters.split(" "),
       "reason=cancelled",
       "status=cancelled&status=pending",
     ]) {
-      const listed = await host.type(`ls --limit 0 --${filter.replace("&", " --")}`);
+      const listed = await host.runLine(`ls --limit 0 --${filter.replace("&", " --")}`);
       const refs = Array.from(listed.matchAll(/^ *((?:shop:)?\d+) /gm), ([, ref = ""]) => ref);
       const { rows, total, next } = await page.messages(filter);
       const rest = next === null ? [] : await page.rows(`${filter}&after=${next}`);
@@ -63,7 +63,7 @@ describe.each(["SQLite", "PostgreSQL"])("with a second source in %s", (engine) =
     await enqueue(host, "default", 2, { deliver_to: "bad" });
     const id = await enqueue(host, "shop", 1, { deliver_to: "bad" });
     await enqueue(host, "shop", 1);
-    await host.type("run --once");
+    await host.runLine("run --once");
     const { troubles: problems, figures: metrics, dead } = await page.overview();
     expect(problems).toMatchObject(
       ["default", "shop"].map((source) => ({
@@ -75,7 +75,7 @@ describe.each(["SQLite", "PostgreSQL"])("with a second source in %s", (engine) =
     expect(dead).toMatchObject([
       { count: 3, why: expect.stringContaining("rejected"), example: "bad: exit 9" },
     ]);
-    await host.type("retry shop:1");
+    await host.runLine("retry shop:1");
     expect(await page.message(id)).toMatchObject({
       ref: "shop:1",
       attempts: [{ result: "exit 9", tone: "blocked" }],
@@ -99,12 +99,12 @@ describe.each(["SQLite", "PostgreSQL"])("with a second source in %s", (engine) =
     await enqueue(host, "shop", 2, { ack_required: true, ordering_key: "k" });
     for (const to of ["bad", "quiet"])
       await enqueue(host, "shop", 1, { ack_required: true, deliver_to: to });
-    await host.type("run --once");
+    await host.runLine("run --once");
     const list = await page.messages();
     expect(list.rows[0]?.kind).toBe("dead_letter");
     const messages = await Promise.all(list.rows.map(({ ref }) => page.message(ref)));
     const all = JSON.stringify([await page.overview(), list, messages]);
-    const shown = await host.type("show shop:1 shop:2 shop:3 shop:4");
+    const shown = await host.runLine("show shop:1 shop:2 shop:3 shop:4");
     const tokens = shown.match(/(?<=ack token +)\w{12}/g) ?? [];
     expect(tokens).toHaveLength(4);
     for (const secret of [...tokens, "sesame"]) expect(all).not.toContain(secret);
@@ -121,8 +121,8 @@ describe.each(["SQLite", "PostgreSQL"])("with a second source in %s", (engine) =
       ordering_key: odd,
       body: { odd },
     });
-    await host.type("run --once");
-    await host.type(`hold --source shop --to ${odd} --note ${odd}`);
+    await host.runLine("run --once");
+    await host.runLine(`hold --source shop --to ${odd} --note ${odd}`);
     const overview = await page.overview();
     const list = await page.messages(overview.troubles[0]?.look ?? { to: "nobody" });
     expect(list.rows).toHaveLength(2);
@@ -184,7 +184,7 @@ test("hashes are shown, and so are all digits of a message without a token", asy
   const script = `echo "${commit} ${trace} $OUTBOX_ID$OUTBOX_ACK_TOKEN" >&2; exit 1`;
   using host = new Host().settings({ dispatch: { notify_template: sh(script) } });
   for (const ack_required of [true, false]) await enqueue(host, "default", 1, { ack_required });
-  await host.type("run --once");
+  await host.runLine("run --once");
   const page = new Looking(host);
   expect((await page.message("1")).attempts[0]?.head).toBe(`${commit} [hidden] [hidden]\n`);
   expect((await page.message("2")).attempts[0]?.head).toStartWith(`${commit} ${trace} `);

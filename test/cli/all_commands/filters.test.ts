@@ -36,7 +36,7 @@ class Site {
   async open(engine: string): Promise<void> {
     if (engine === "SQLite") {
       this.flag = `--db=${this.host.file("outbox.db")}`;
-      await this.host.type(`enqueue --kind k --to me ${this.flag}`);
+      await this.host.runLine(`enqueue --kind k --to me ${this.flag}`);
       const db = this.stack.use(new Database(this.host.file("outbox.db")));
       db.run("PRAGMA synchronous = OFF");
       [this.sqlite, this.outbox] = [db, createOutbox(db)];
@@ -57,7 +57,7 @@ class Site {
   /** Returns the numbers of the new messages. */
   async enqueue(...messages: readonly object[]): Promise<number[]> {
     const lines = messages.map((each) => JSON.stringify({ kind: "k", deliver_to: "me", ...each }));
-    const printed = await this.host.type(`enqueue --batch - --json ${this.flag}`, {
+    const printed = await this.host.runLine(`enqueue --batch - --json ${this.flag}`, {
       stdin: lines.join("\n"),
     });
     return (printed.match(/(?<="seq":)\d+/g) ?? []).map(Number);
@@ -114,10 +114,12 @@ function interfacesOf(site: Site): Readonly<Record<string, Interface>> {
   return {
     "the command line": {
       list: async (filter) =>
-        seqsOf(await host.look(["ls", flag, "--limit=0", ...flagsOf(filter)], { stderr: /^/ })),
+        seqsOf(
+          await host.jsonInProcess(["ls", flag, "--limit=0", ...flagsOf(filter)], { stderr: /^/ }),
+        ),
       async change(verb, filter, isDryRun) {
         const line = [verb, flag, ...flagsOf(filter), ...(isDryRun ? ["--dry-run"] : [])];
-        return Number((await host.look(line))[0]?.["changed"]);
+        return Number((await host.jsonInProcess(line))[0]?.["changed"]);
       },
     },
     createOutbox: {
@@ -181,7 +183,7 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
   status: afterChanging("cancel", "pending"),
   async failing(site) {
     const [match = 0] = await site.enqueue({}, { not_before: 4e9 });
-    await site.host.type(`run --once ${site.flag}`);
+    await site.host.runLine(`run --once ${site.flag}`);
     return { value: true, match };
   },
   async scheduled(site) {
@@ -250,7 +252,7 @@ describe.each(["SQLite", "PostgreSQL", "PostgreSQL at revision 1"])("%s", (engin
     const filters = [[], null, false].map((wrong) => ({ kind: "k", [key]: wrong }));
     const changed = await site.changedBy(async () => {
       for (const line of lines)
-        expect(await site.host.type(`cancel ${site.flag} ${line}`, { code: 2 })).toMatch(
+        expect(await site.host.runLine(`cancel ${site.flag} ${line}`, { code: 2 })).toMatch(
           /cannot|does not take/,
         );
       for (const query of [...queries, `${parameter}&id=${match}`])
@@ -285,7 +287,10 @@ describe.each(["SQLite", "PostgreSQL", "PostgreSQL at revision 1"])("%s", (engin
     await site.enqueue({ body: { text: `a${search}b` } });
     const changed = await site.changedBy(async () => {
       const stderr = /--search cannot be (empty|blank)/;
-      await site.host.here(["cancel", site.flag, `--search=${search}`], { code: 2, stderr });
+      await site.host.runInProcess(["cancel", site.flag, `--search=${search}`], {
+        code: 2,
+        stderr,
+      });
       const query = new URLSearchParams({ verb: "cancel", kind: "k", search });
       expect(await site.web.status(`api/preview?${query.toString()}`)).toBe(400);
       const refusal = await site.outbox.cancel({ kind: "k", search }).catch(String);
@@ -366,7 +371,7 @@ describe.each(["SQLite", "PostgreSQL", "PostgreSQL at revision 1"])("%s", (engin
     const to = "https://example.com/secret";
     await site.enqueue({ deliver_to: to, dedup_key: "d", ordering_key: "o" });
     const flags = `--ordering-key o --dedup-key d --to ${to} --reason enqueued --kind k`;
-    await site.host.type(`cancel ${site.flag} ${flags}`);
+    await site.host.runLine(`cancel ${site.flag} ${flags}`);
     expect(JSON.stringify(await site.auditedFilter())).toBe(
       '{"kind":["k"],"reason":["enqueued"],"deliver_to":["https://example.com"],"dedup_key":["d"],"ordering_key":["o"]}',
     );
@@ -377,18 +382,20 @@ test("a change by search counts the other sources, and move takes the same filte
   await using schema = await freshSchema();
   using host = new Host().settings({ sources: { shop: schema.address } });
   for (const flags of ["needle", "needle --tenant-id a", "hay --tenant-id a", "needle"])
-    await host.type(`enqueue --kind k --to me --text ${flags}`);
-  await host.type("cancel 4");
-  expect(await host.type("move --search needle --tenant-id a --into shop")).toContain("1 message");
-  expect(await host.type("cancel --search needle")).toMatch(/^1 message cancelled\n.*1 in shop/);
-  expect(await host.type("move --search needle --into shop")).toContain("0 messages");
-  expect(await host.listed("seq", "--status pending --source default")).toEqual([3]);
+    await host.runLine(`enqueue --kind k --to me --text ${flags}`);
+  await host.runLine("cancel 4");
+  expect(await host.runLine("move --search needle --tenant-id a --into shop")).toContain(
+    "1 message",
+  );
+  expect(await host.runLine("cancel --search needle")).toMatch(/^1 message cancelled\n.*1 in shop/);
+  expect(await host.runLine("move --search needle --into shop")).toContain("0 messages");
+  expect(await host.listField("seq", "--status pending --source default")).toEqual([3]);
 });
 
 test("a secret that is purged by searching for it stays nowhere in the database", async () => {
   using host = new Host();
-  await host.type("enqueue --kind k --to me --text password=xyzzy");
-  await host.type("cancel --search xyzzy");
-  expect(await host.type("purge --status cancelled --search xyzzy")).toContain("1 message");
+  await host.runLine("enqueue --kind k --to me --text password=xyzzy");
+  await host.runLine("cancel --search xyzzy");
+  expect(await host.runLine("purge --status cancelled --search xyzzy")).toContain("1 message");
   expect(await Bun.file(host.database).text()).not.toContain("xyzzy");
 });

@@ -119,13 +119,13 @@ test("settings that vanish under a runner hold on, and that is reported once", a
   const runner = place.background("run");
   await until(() => place.lines("log").length === 1);
   rmSync(place.settingsFile);
-  await until(() => runner.said().includes(`${place.settingsFile} no longer exists`));
+  await until(() => runner.readStderr().includes(`${place.settingsFile} no longer exists`));
   runner.kill("SIGHUP");
   await place.enqueue({});
   await until(() => place.lines("log").length === 2);
-  expect(runner.said().split("no longer exists").length - 1).toBe(1);
+  expect(runner.readStderr().split("no longer exists").length - 1).toBe(1);
   place.settings({ dispatch: { notify_template: sh('echo "new $1" >> "$HOME/log"') } });
-  await until(() => runner.said().includes("reloaded"));
+  await until(() => runner.readStderr().includes("reloaded"));
   runner.kill("SIGTERM");
   expect(await runner.exited).toBe(0);
 });

@@ -49,7 +49,7 @@ test("the line appears while SQLite blocks, only on a terminal, and is erased be
   using db = new Database(place.database);
   db.run("BEGIN IMMEDIATE");
   const env = place.env({ TERM: "xterm" });
-  const piped = place.start(["cancel", "1"], { env });
+  const piped = place.runUnchecked(["cancel", "1"], { env });
   let screen = "";
   await using terminal = new Bun.Terminal({
     data: (_, bytes) => void (screen += Buffer.from(bytes).toString()),
@@ -67,7 +67,7 @@ test("the line appears while SQLite blocks, only on a terminal, and is erased be
 test("purge --json counts by status", async () => {
   using place = new Workstation();
   await place.enqueue({}, {}, {});
-  await place.look(["cancel", "1"]);
+  await place.jsonInProcess(["cancel", "1"]);
   const statuses = {
     pending: 2,
     delivering: 0,
@@ -77,5 +77,7 @@ test("purge --json counts by status", async () => {
     expired: 1,
   };
   for (const line of ["purge 1 2 3 --dry-run", "purge --status pending --status expired"])
-    expect(await place.look(line.split(" "))).toEqual([{ changed: 3, refused: 0, statuses }]);
+    expect(await place.jsonInProcess(line.split(" "))).toEqual([
+      { changed: 3, refused: 0, statuses },
+    ]);
 });

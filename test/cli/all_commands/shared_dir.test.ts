@@ -21,17 +21,21 @@ function sharedVolume(): Workstation {
 test("the variable is a boolean", async () => {
   using place = sharedVolume();
   for (const [value, code] of Object.entries({ "": 77, 0: 77, false: 77, maybe: 2, 1: 0, True: 0 }))
-    await place.here(ENQUEUE, code === 0 ? { stdout: ID } : { code, stderr: /allow.shared.dir/i }, {
-      env: { OUTBOX_ALLOW_SHARED_DIR: value },
-    });
+    await place.runInProcess(
+      ENQUEUE,
+      code === 0 ? { stdout: ID } : { code, stderr: /allow.shared.dir/i },
+      {
+        env: { OUTBOX_ALLOW_SHARED_DIR: value },
+      },
+    );
 });
 
 test("commands inherit the flag", async () => {
   using place = sharedVolume();
-  await place.here([...ENQUEUE, FLAG], { stdout: ID });
+  await place.runInProcess([...ENQUEUE, FLAG], { stdout: ID });
   await place.run(["run", "--once", FLAG]);
   await place.run([...ENQUEUE, "--now", FLAG], { stdout: ID });
-  expect(await place.look(["ls", "--status", "acked", FLAG])).toHaveLength(2);
+  expect(await place.jsonInProcess(["ls", "--status", "acked", FLAG])).toHaveLength(2);
   await place.run(["inbox", "run", "1", FLAG, "--", BINARY, ...ENQUEUE], { stdout: ID });
 });
 
@@ -39,8 +43,11 @@ test("suggested commands have each flag once", async () => {
   using place = sharedVolume();
   for (const db of [[], ["--db", "data/other.db"]]) {
     const flags = [FLAG, "--config", place.settingsFile, ...db];
-    await place.here([...ENQUEUE, ...flags], { stdout: ID });
-    const report = await place.here(["status", ...flags], { code: 1, stdout: /outbox run/ });
+    await place.runInProcess([...ENQUEUE, ...flags], { stdout: ID });
+    const report = await place.runInProcess(["status", ...flags], {
+      code: 1,
+      stdout: /outbox run/,
+    });
     const suggested = /outbox run .*/.exec(report)?.[0].match(/ --\S+/g);
     expect(suggested).toEqual([" --config", ...(db.length > 0 ? [" --db"] : []), ` ${FLAG}`]);
   }
@@ -54,10 +61,10 @@ test("the suggested install and repair work, and have the flag only where it is 
       using db = new Database(path);
       db.run(change);
       const flags = ["--db", path, FLAG];
-      const report = await place.here(["status", ...flags], { code: 1, stdout: /migrate/ });
+      const report = await place.runInProcess(["status", ...flags], { code: 1, stdout: /migrate/ });
       const suggested = /: {2,}outbox (migrate .*)/.exec(report)?.[1]?.split(/\s+/) ?? [];
       expect(suggested.includes(FLAG)).toBe(file !== "private.db");
-      await place.here(suggested, { stdout: /^/, stderr: /^/ });
-      await place.here([...ENQUEUE, ...flags], { stdout: ID });
+      await place.runInProcess(suggested, { stdout: /^/, stderr: /^/ });
+      await place.runInProcess([...ENQUEUE, ...flags], { stdout: ID });
     }
 });

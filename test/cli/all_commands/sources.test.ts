@@ -27,11 +27,11 @@ async function enqueue(
   ...flags: string[]
 ): Promise<string> {
   const line = ["enqueue", "--kind", "k", "--to", "d", "--source", source, ...flags];
-  return place.here(line, { stdout: ID });
+  return place.runInProcess(line, { stdout: ID });
 }
 
 const refs = async (place: Workstation, ...flags: string[]): Promise<unknown[]> =>
-  (await place.look(["ls", ...flags])).map(({ ref }) => ref);
+  (await place.jsonInProcess(["ls", ...flags])).map(({ ref }) => ref);
 
 test.concurrent("ls lists all of them by the time of their enqueuing", async () => {
   using place = withSources("shop", "blog");
@@ -48,7 +48,7 @@ test.concurrent("ls lists all of them by the time of their enqueuing", async () 
   ]);
   // This variable makes one database the only one.
   const env = { OUTBOX_DB: place.file("shop.db") };
-  await place.here(["ls"], { stdout: /^ +ID .*\nshop:2 .*\nshop:1 .*\n$/ }, { env });
+  await place.runInProcess(["ls"], { stdout: /^ +ID .*\nshop:2 .*\nshop:1 .*\n$/ }, { env });
 });
 
 test.concurrent("whatever is in which database, ls merges them and cuts at the limit", async () => {
@@ -78,7 +78,7 @@ test.concurrent("whatever is in which database, ls merges them and cuts at the l
         }
         const flags = ["--limit", String(limit), ...(oldest ? ["--oldest"] : [])];
         const said = all.length === 0 ? { stderr: /^outbox: no messages.*outbox enqueue/ } : {};
-        const listed = await place.look(["ls", ...flags], said);
+        const listed = await place.jsonInProcess(["ls", ...flags], said);
         const times = all.map(({ at }) => at).toSorted((one, other) => one - other);
         const expected = oldest ? times : times.toReversed();
         expect(listed.map(({ created_at: at }) => at)).toEqual(
@@ -93,14 +93,14 @@ test.concurrent("whatever is in which database, ls merges them and cuts at the l
 test.concurrent("--after turns the pages of one source", async () => {
   using place = withSources("shop");
   for (const source of ["default", "shop", "shop"]) await enqueue(place, source);
-  await place.here(["ls", "--after", "2"], {
+  await place.runInProcess(["ls", "--after", "2"], {
     code: 2,
     stderr: /--after.*--source.*default, shop/,
   });
   expect(await refs(place, "--after", "2", "--source", "shop")).toEqual(["shop:1"]);
   expect(await refs(place, "--after", "shop:2")).toEqual(["shop:1"]);
   for (const filter of [[], ["--kind", "k"]])
-    await place.here(["ls", "--after", "shop:1", ...filter], {
+    await place.runInProcess(["ls", "--after", "shop:1", ...filter], {
       stderr: "outbox: no more messages\n",
     });
 });
@@ -111,12 +111,11 @@ test.concurrent("one that does not answer hides no other", async () => {
   await enqueue(place, "shop");
   writeFileSync(place.file("team.db"), "x".repeat(5_000));
   const away = /^outbox: source team .*not a database.* outbox ls --source team\n$/;
-  expect((await place.look(["ls"], { code: 74, stderr: away })).map(({ ref }) => ref)).toEqual([
-    "shop:1",
-    "1",
-  ]);
+  expect(
+    (await place.jsonInProcess(["ls"], { code: 74, stderr: away })).map(({ ref }) => ref),
+  ).toEqual(["shop:1", "1"]);
   rmSync(place.file("team.db"));
-  await place.here(["ls"], { code: 74, stdout: /./, stderr: /no database .*team\.db/ });
+  await place.runInProcess(["ls"], { code: 74, stdout: /./, stderr: /no database .*team\.db/ });
 });
 
 test.concurrent("where the settings name no database, an unused one is none", async () => {
@@ -133,19 +132,22 @@ test.concurrent(
     await enqueue(place);
     const id = await enqueue(place, "shop", "--ack");
     writeFileSync(place.file("team.db"), "x".repeat(5_000));
-    const [found] = await place.look(["show", id]);
+    const [found] = await place.jsonInProcess(["show", id]);
     expect(found).toMatchObject({ id, ref: "shop:1" });
-    expect(await place.look(["show", "1", id])).toMatchObject([{ ref: "1" }, { ref: "shop:1" }]);
+    expect(await place.jsonInProcess(["show", "1", id])).toMatchObject([
+      { ref: "1" },
+      { ref: "shop:1" },
+    ]);
     await place.run(["ack", id, String(found?.["ack_token"])]);
-    await place.here(["purge", id], { stdout: "1 message purged: 1 acked\n" });
+    await place.runInProcess(["purge", id], { stdout: "1 message purged: 1 acked\n" });
     // The message may be in the database that does not answer.
-    await place.here(["show", id], {
+    await place.runInProcess(["show", id], {
       code: 74,
       stderr: new RegExp(
         `^outbox: .*team\\.db.* not a database.*\\noutbox: .*${id} not found: .* purged .*\\n$`,
       ),
     });
-    await place.here(["show", "7"], { code: 1, stderr: / 7 not found\n$/ });
+    await place.runInProcess(["show", "7"], { code: 1, stderr: / 7 not found\n$/ });
   },
 );
 
@@ -155,9 +157,13 @@ test.concurrent("an id that two sources have is refused with both names", async 
   const id = await enqueue(place);
   copyFileSync(place.database, place.file("shop.db"));
   const stderr = new RegExp(`${id}.* 2 and shop:2`);
-  await place.here(["show", id], { code: 1, stderr });
-  await place.here(["cancel", id, "1"], { code: 1, stdout: "1 message cancelled\n", stderr });
-  await place.here(["cancel", "shop:2"], { stdout: "1 message cancelled\n" });
+  await place.runInProcess(["show", id], { code: 1, stderr });
+  await place.runInProcess(["cancel", id, "1"], {
+    code: 1,
+    stdout: "1 message cancelled\n",
+    stderr,
+  });
+  await place.runInProcess(["cancel", "shop:2"], { stdout: "1 message cancelled\n" });
   expect(place.row(2).status).toBe("pending");
 });
 
@@ -166,15 +172,15 @@ test.concurrent(
   async () => {
     using place = withSources("shop", "blog", "none");
     for (const source of ["default", "shop", "shop", "blog"]) await enqueue(place, source);
-    await place.here(["cancel", "--kind", "k", "--dry-run"], {
+    await place.runInProcess(["cancel", "--kind", "k", "--dry-run"], {
       stdout: "1 message would be cancelled\n",
       stderr: / 3 .*2 in shop, 1 in blog.*--source/,
     });
-    await place.here(["cancel", "--all", "--source", "shop", "--source", "blog"], {
+    await place.runInProcess(["cancel", "--all", "--source", "shop", "--source", "blog"], {
       stdout: "3 messages cancelled\n",
     });
     expect(
-      (await place.look(["ls"], { code: 74, stderr: /none/ })).map(({ ref, status }) => [
+      (await place.jsonInProcess(["ls"], { code: 74, stderr: /none/ })).map(({ ref, status }) => [
         ref,
         status,
       ]),
@@ -184,8 +190,8 @@ test.concurrent(
       ["shop:1", "expired"],
       ["1", "pending"],
     ]);
-    await place.here(["cancel", "--all"], { stdout: "1 message cancelled\n" });
-    await place.here(["retry", "1", "--source", "shop", "--source", "blog"], {
+    await place.runInProcess(["cancel", "--all"], { stdout: "1 message cancelled\n" });
+    await place.runInProcess(["retry", "1", "--source", "shop", "--source", "blog"], {
       code: 2,
       stderr: /--source.*shop:12/,
     });

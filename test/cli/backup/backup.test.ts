@@ -18,11 +18,11 @@ import {
 import { join } from "node:path";
 import { hostClock } from "../../../src/platform/host.ts";
 import { writeDatabase } from "../../fixtures/store/stages.ts";
-import { BINARY, ID, Place } from "../../support/home.ts";
+import { BINARY, ID, TestHome } from "../../support/home.ts";
 import { sh, until, Workstation } from "../../support/workstation.ts";
 
 const ENQUEUE = ["enqueue", "--kind", "ping", "--to", "seat-1"];
-const backup = (place: Place): string => join(place.home, "outbox.backup");
+const backup = (place: TestHome): string => join(place.home, "outbox.backup");
 
 /** Returns the ids in a copy, and expects that the copy is whole. */
 function idsIn(file: string): readonly string[] {
@@ -41,7 +41,7 @@ describe("a copy", () => {
     await place.enqueue(...Array.from({ length: 50 }, () => ({})));
     place.background("run");
     for (let round = 0; round < 5; round++) {
-      const accepted = await place.here(ENQUEUE, { stdout: ID });
+      const accepted = await place.runInProcess(ENQUEUE, { stdout: ID });
       const [, writing] = await Promise.all([
         place.run(["backup", "--quiet", backup(place)]),
         place.run(ENQUEUE, { stdout: ID }),
@@ -56,7 +56,9 @@ describe("a copy", () => {
   test("is put back whole although a runner was forgotten, which goes on with it", async () => {
     using place = new Workstation();
     place.settings({ dispatch: { notify_template: sh("exit 0") } });
-    await place.here(["enqueue", "--kind", "k", "--to", "d", "--delay", "1h"], { stdout: ID });
+    await place.runInProcess(["enqueue", "--kind", "k", "--to", "d", "--delay", "1h"], {
+      stdout: ID,
+    });
     const { stdout } = await place.sh(`exec outbox backup ${backup(place)}`);
     const runner = place.background("run");
     await place.enqueue(...Array.from({ length: 50 }, () => ({})));
@@ -67,9 +69,9 @@ describe("a copy", () => {
       .join("\n")
       .replace(/outbox migrate.*/, "");
     expect((await place.sh(restore)).code).toBe(0);
-    await until(() => runner.said().includes("was replaced"));
+    await until(() => runner.readStderr().includes("was replaced"));
     expect(idsIn(place.database)).toHaveLength(1);
-    await place.here(ENQUEUE, { stdout: ID });
+    await place.runInProcess(ENQUEUE, { stdout: ID });
     await until(() => place.row(2).status === "delivered");
     runner.kill("SIGTERM");
     expect(await runner.exited).toBe(0);
@@ -77,11 +79,11 @@ describe("a copy", () => {
   });
 
   test("is put back by the commands that it names, and only its owner can read it", async () => {
-    using place = new Place();
+    using place = new TestHome();
     const odd = join(place.home, "it's my $disk");
     mkdirSync(odd);
     const [db, copy] = [join(odd, "my outbox.db"), join(odd, "a `copy`")];
-    const id = await place.here([...ENQUEUE, "--db", db], { stdout: ID });
+    const id = await place.runInProcess([...ENQUEUE, "--db", db], { stdout: ID });
     const { stdout, code } = await place.sh(
       `umask 0; exec outbox backup --db "${db.replace("$", "\\$")}" '${copy.replace("'", "'\\''")}'`,
     );
@@ -102,12 +104,12 @@ describe("a copy", () => {
       stdout: expect.stringContaining(`${db} is at schema 7, `),
       stderr: "",
     });
-    expect((await place.look(["ls", "--db", db])).map((row) => row["id"])).toEqual([id]);
+    expect((await place.jsonInProcess(["ls", "--db", db])).map((row) => row["id"])).toEqual([id]);
     expect(statSync(db).mode & 0o777).toBe(0o600);
   });
 
   test.each([1, 99])("is made of a database of schema %d, too", async (version) => {
-    using place = new Place();
+    using place = new TestHome();
     const db = join(place.home, "other.db");
     writeDatabase(db, hostClock.now(), 1);
     using handle = new Database(db);
@@ -136,7 +138,7 @@ describe("a copy", () => {
   );
 
   test("of a program's database has its tables too, also those that only the program can read", async () => {
-    using place = new Place();
+    using place = new TestHome();
     const db = join(place.home, "shop.db");
     {
       using shop = new Database(db);
@@ -158,10 +160,10 @@ describe("a copy", () => {
 
 describe("what stands at its name", () => {
   test("is replaced if it is an older backup, or empty", async () => {
-    using place = new Place();
+    using place = new TestHome();
     writeFileSync(backup(place), "", { mode: 0o644 });
     for (let messages = 1; messages < 4; messages++) {
-      await place.here(ENQUEUE, { stdout: ID });
+      await place.runInProcess(ENQUEUE, { stdout: ID });
       const [line] = await place.json(["backup", backup(place)]);
       expect(line).toEqual({
         file: backup(place),
@@ -174,7 +176,7 @@ describe("what stands at its name", () => {
   });
 
   const EXISTS = /not a backup/;
-  const put: Readonly<Record<string, (target: string, place: Place) => unknown>> = {
+  const put: Readonly<Record<string, (target: string, place: TestHome) => unknown>> = {
     "a text": (target) => writeFileSync(target, "my diary\n"),
     "a database of somebody else": (target) => {
       using db = new Database(target);
@@ -189,8 +191,8 @@ describe("what stands at its name", () => {
   };
 
   test.each(Object.keys(put))("stays if it is %s", async (what) => {
-    using place = new Place();
-    await place.here(ENQUEUE, { stdout: ID });
+    using place = new TestHome();
+    await place.runInProcess(ENQUEUE, { stdout: ID });
     await put[what]?.(backup(place), place);
     const before = readFileSync(backup(place));
     await place.run(["backup", backup(place)], { code: 1, stderr: EXISTS });
@@ -199,8 +201,8 @@ describe("what stands at its name", () => {
   });
 
   test("is never the database itself, whatever it is called", async () => {
-    using place = new Place();
-    const id = await place.here(ENQUEUE, { stdout: ID });
+    using place = new TestHome();
+    const id = await place.runInProcess(ENQUEUE, { stdout: ID });
     symlinkSync(place.database, join(place.home, "link"));
     linkSync(place.database, join(place.home, "second"));
     const names = ["", "-wal", "-shm", "-journal"].map((end) => place.database + end);
@@ -210,8 +212,8 @@ describe("what stands at its name", () => {
   });
 
   test("is no file beside which the log of another database lies", async () => {
-    using place = new Place();
-    await place.here(ENQUEUE, { stdout: ID });
+    using place = new TestHome();
+    await place.runInProcess(ENQUEUE, { stdout: ID });
     writeFileSync(`${backup(place)}-wal`, "what another database has not read yet");
     await place.run(["backup", backup(place)], {
       code: 1,
@@ -220,8 +222,8 @@ describe("what stands at its name", () => {
   });
 
   test("is followed if it is a link of one's own", async () => {
-    using place = new Place();
-    await place.here(ENQUEUE, { stdout: ID });
+    using place = new TestHome();
+    await place.runInProcess(ENQUEUE, { stdout: ID });
     mkdirSync(join(place.home, "disk"));
     writeFileSync(join(place.home, "disk/real"), "");
     symlinkSync("disk/real", backup(place));
@@ -240,13 +242,13 @@ describe("what stands at its name", () => {
     [2, "", "backup FILE"],
     [2, "-", "backup FILE"],
   ])("is refused with %d: %s", async (code, name, words) => {
-    using place = new Place();
-    await place.here(ENQUEUE, { stdout: ID });
+    using place = new TestHome();
+    await place.runInProcess(ENQUEUE, { stdout: ID });
     symlinkSync("gone", join(place.home, "nowhere"));
     mkdirSync(join(place.home, "long/".repeat(99)), { recursive: true });
     mkdirSync(join(place.home, "wide"));
     chmodSync(join(place.home, "wide"), 0o777); // the umask may have removed bits
-    const { stderr, ...result } = await place.start(["backup", name]);
+    const { stderr, ...result } = await place.runUnchecked(["backup", name]);
     expect({ ...result, stderr }).toEqual({
       code,
       stdout: "",
@@ -256,7 +258,7 @@ describe("what stands at its name", () => {
 });
 
 test("without a database there is no backup", async () => {
-  using place = new Place();
+  using place = new TestHome();
   const stderr = /^outbox: no database at \S+; .*--db/;
   await place.run(["backup", backup(place)], { code: 1, stderr });
   expect(existsSync(backup(place))).toBe(false);
@@ -279,7 +281,7 @@ describe("a backup that does not come to its end", () => {
     );
     return place;
   }
-  const partials = (place: Place): readonly string[] =>
+  const partials = (place: TestHome): readonly string[] =>
     readdirSync(place.home).filter((name) => name.includes(".partial"));
 
   test("leaves the older one as it was, and the next removes what it left", async () => {

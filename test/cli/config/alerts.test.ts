@@ -8,7 +8,7 @@ const COMMAND = { notify_template: ["true"] };
 
 async function warns(settings: object): Promise<boolean> {
   using place = new Workstation().settings(settings);
-  const [{ warnings } = {}] = await place.look(["config", "check"]);
+  const [{ warnings } = {}] = await place.jsonInProcess(["config", "check"]);
   return /:\d+: alerts\.to: .*only URL.*dispatch\.routes\.dead_letter/.test(String(warnings));
 }
 

@@ -3,46 +3,48 @@ import { expect, test } from "bun:test";
 import { chmodSync, mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { settingsSchema } from "../../../src/settings/json_schema.ts";
-import { type Expected, Place } from "../../support/home.ts";
+import { type Expected, TestHome } from "../../support/home.ts";
 
 /** Writes a settings file that outbox trusts, and returns its path. */
-function settings(place: Place, text: string): string {
+function settings(place: TestHome, text: string): string {
   const file = join(place.home, "settings.yaml");
   writeFileSync(file, text, { mode: 0o600 });
   return file;
 }
 
 test("init writes the user's file, private, and it delivers at once", async () => {
-  using place = new Place();
+  using place = new TestHome();
   const file = join(place.home, ".config/outbox/settings.yaml");
   await place.run(["init"], { stdout: `${file}\n` });
   expect(statSync(file).mode & 0o777).toBe(0o600);
   expect(statSync(join(file, "..")).mode & 0o777).toBe(0o700);
   await place.run(["config", "path"], { stdout: `${file}\n` });
   await place.run(["config", "check"], { stdout: `${file}: ok\n` });
-  await place.here(["test", "me", "--text", "hello"], { stdout: /exit 0/ });
+  await place.runInProcess(["test", "me", "--text", "hello"], { stdout: /exit 0/ });
   expect(readFileSync(join(place.home, "messages.txt"), "utf8")).toBe("hello\n");
   // These attempts take three days, because a workstation may be offline for a weekend.
   const [row] = await place.json(["enqueue", "--kind", "k", "--to", "d"]);
-  expect((await place.look(["show", String(row?.["id"])]))[0]).toMatchObject({ max_attempts: 149 });
+  expect((await place.jsonInProcess(["show", String(row?.["id"])]))[0]).toMatchObject({
+    max_attempts: 149,
+  });
 });
 
 test("no variable makes the parser of YAML print the settings", async () => {
-  using place = new Place();
+  using place = new TestHome();
   const file = settings(place, "dispatch: { notify_template: [cat] }\n");
   const env = { LOG_STREAM: "1", LOG_TOKENS: "1" };
   await place.run(["config", "check", "--config", file], { stdout: `${file}: ok\n` }, { env });
 });
 
 test("init tells a person where the messages go", async () => {
-  using place = new Place();
+  using place = new TestHome();
   const terminal = { stderr: true };
   const stderr = /~\/messages\.txt.*notify_template/;
-  await place.here(["init"], { stdout: /settings\.yaml\n$/, stderr }, { terminal });
+  await place.runInProcess(["init"], { stdout: /settings\.yaml\n$/, stderr }, { terminal });
 });
 
 test("config check looks for each command where a runner would, and exits 1 when one is missing", async () => {
-  using place = new Place();
+  using place = new TestHome();
   mkdirSync(join(place.home, "bin"), { mode: 0o700 });
   writeFileSync(join(place.home, "bin/notify"), "#!/bin/sh\n", { mode: 0o700 });
   const file = settings(
@@ -70,10 +72,10 @@ test("config check looks for each command where a runner would, and exits 1 when
 });
 
 test("config check asks that what tells of a death has a command", async () => {
-  using place = new Place();
+  using place = new TestHome();
   const check = (routes: string, expected: Expected): Promise<string> => {
     const file = settings(place, `dispatch: { routes: { ${routes} } }\nalerts: { to: me }\n`);
-    return place.here(["config", "check", "--config", file], expected);
+    return place.runInProcess(["config", "check", "--config", file], expected);
   };
   const cat = "{ notify_template: [cat] }";
   await check(`mail: ${cat}`, {
@@ -89,7 +91,7 @@ test("config check asks that what tells of a death has a command", async () => {
 });
 
 test("config check warns of a command that others can change", async () => {
-  using place = new Place();
+  using place = new TestHome();
   const bin = join(place.home, "bin");
   mkdirSync(bin);
   writeFileSync(join(bin, "notify"), "#!/bin/sh\n", { mode: 0o755 });
@@ -107,7 +109,7 @@ test("config check warns of a command that others can change", async () => {
 });
 
 test("init writes the file that is named, and never over an existing one or through a link", async () => {
-  using place = new Place();
+  using place = new TestHome();
   const file = join(place.home, "mine.yaml");
   await place.run(["init", "mine.yaml"], { stdout: `${file}\n` });
   const again = {
@@ -126,7 +128,7 @@ test("init writes the file that is named, and never over an existing one or thro
 });
 
 test("init says at once that its file will be refused where others can write", async () => {
-  using place = new Place();
+  using place = new TestHome();
   const open = join(place.home, "open");
   mkdirSync(open);
   chmodSync(open, 0o777);
@@ -138,7 +140,7 @@ test("init says at once that its file will be refused where others can write", a
 });
 
 test("config check tells every mistake on a line of its own and exits 78", async () => {
-  using place = new Place();
+  using place = new TestHome();
   const file = settings(
     place,
     "dispatch:\n  timeot: 3s\n  notify_template: [n, '{delivr_to}']\nlog: { level: '\\u001b[2J' }\n",
@@ -157,7 +159,7 @@ test("config check tells every mistake on a line of its own and exits 78", async
 });
 
 test("a wrong file is reported by its first mistake and the number of others", async () => {
-  using place = new Place();
+  using place = new TestHome();
   const file = settings(place, "a: 1\nb: 2\n");
   const stderr = `outbox: ${file}:1:1: a is not a known setting; 1 more: run outbox config check to list them`;
   for (const command of [
@@ -172,17 +174,17 @@ test("a wrong file is reported by its first mistake and the number of others", a
 });
 
 test("a file that others can write is named, with the chmod, and neither checked nor shown", async () => {
-  using place = new Place();
+  using place = new TestHome();
   const file = settings(place, "run: {}\n");
   chmodSync(file, 0o666);
   const env = { OUTBOX_CONFIG: file };
   for (const question of ["check", "show"])
-    await place.here(
+    await place.runInProcess(
       ["config", question],
       { code: 77, stderr: new RegExp(`; chmod go-w ${file}\n$`) },
       { env },
     );
-  await place.here(
+  await place.runInProcess(
     ["config", "path"],
     { stdout: `${file}\n`, stderr: new RegExp(`; chmod go-w ${file}; .*\n$`) },
     { env },
@@ -190,7 +192,7 @@ test("a file that others can write is named, with the chmod, and neither checked
 });
 
 test("config show says where each value comes from", async () => {
-  using place = new Place();
+  using place = new TestHome();
   const file = settings(place, "dispatch:\n  timeout: 3s\nsources: { shop: shop.db }\n");
   const show = async (flags: readonly string[], env = {}) =>
     new Map(
@@ -228,7 +230,7 @@ test("config show says where each value comes from", async () => {
 });
 
 test("config show fits a terminal, with the line of each value and how to see what is cut", async () => {
-  using place = new Place();
+  using place = new TestHome();
   const file = settings(place, `dispatch:\n  timeout: 3s\n  env: { ${"A".repeat(90)}: b }\n`);
   const { stdout } = await place.sh(
     `script -qec 'stty cols 80; export TERM=dumb; outbox config show --config ${file}' /dev/null`,
@@ -243,20 +245,22 @@ test("config show fits a terminal, with the line of each value and how to see wh
 });
 
 test("config show names the variables of commands, and hides what is in them", async () => {
-  using place = new Place();
+  using place = new TestHome();
   const file = settings(
     place,
     "dispatch: { env: { TOKEN: secret }, routes: { ping: { env: { PIN: secret } } } }\n",
   );
   for (const more of [[], ["--json"]]) {
-    const said = await place.here(["config", "show", "--config", file, ...more], { stdout: /./ });
+    const said = await place.runInProcess(["config", "show", "--config", file, ...more], {
+      stdout: /./,
+    });
     for (const name of ["TOKEN", "PIN"]) expect(said).toContain(name);
     expect(said).not.toContain("secret");
   }
 });
 
 test("config path says no where there is no file, and stops at a named one that is missing", async () => {
-  using place = new Place();
+  using place = new TestHome();
   await place.run(["config", "path"], {
     code: 1,
     stderr: /no settings file.*outbox init/,
@@ -272,7 +276,7 @@ test("config path says no where there is no file, and stops at a named one that 
 });
 
 test("config schema prints the JSON Schema", async () => {
-  using place = new Place();
+  using place = new TestHome();
   const text = await place.run(["config", "schema"], { stdout: /^\{\n/ });
   expect(text).toBe(settingsSchema().trimEnd());
 });

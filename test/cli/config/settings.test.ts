@@ -157,8 +157,12 @@ async function meet(
   mkdirSync(dirname(file), { mode: 0o700 });
   const entered =
     '{"kind":"ping","deliver_to":"seat-1","ack_required":true}\n{"kind":"ping","deliver_to":"seat-2"}\n';
-  await place.here(["enqueue", "--db", fresh, "--batch", "-"], { stdout: /./ }, { stdin: entered });
-  const [first] = await place.look(["show", "1", "--db", fresh]);
+  await place.runInProcess(
+    ["enqueue", "--db", fresh, "--batch", "-"],
+    { stdout: /./ },
+    { stdin: entered },
+  );
+  const [first] = await place.jsonInProcess(["show", "1", "--db", fresh]);
   copyFileSync(fresh, place.file("shop.db"));
   writeFileSync(file, RIGHT, { mode: 0o600 });
   spoil(file);
@@ -170,22 +174,22 @@ async function meet(
   );
   const stopped = { code, stderr: new RegExp(`^${line}\n$`) };
   const pending = async (): Promise<number> =>
-    (await place.look(["ls", "--db", mine, "--status", "pending"])).length;
+    (await place.jsonInProcess(["ls", "--db", mine, "--status", "pending"])).length;
 
   for (const env of [{ OUTBOX_CONFIG: file }, { OUTBOX_CONFIG: file, OUTBOX_DB: mine }]) {
     const isNamed = "OUTBOX_DB" in env;
     const goesOn = isNamed || knows === "all";
     copyFileSync(fresh, mine);
-    for (const args of RUNS) await place.here(args, stopped, { env });
+    for (const args of RUNS) await place.runInProcess(args, stopped, { env });
     expect(await pending()).toBe(2);
     for (const [stdout, ...args] of commands)
-      await place.here(args, goesOn ? { stdout, stderr: reported } : stopped, { env });
-    await place.here(
+      await place.runInProcess(args, goesOn ? { stdout, stderr: reported } : stopped, { env });
+    await place.runInProcess(
       ["ls", "--source", "shop"],
       knows === "none" ? stopped : { stdout: /ping/, stderr: reported },
       { env },
     );
-    await place.here(
+    await place.runInProcess(
       ["enqueue", "--now", "--kind", "now", "--to", "d"],
       goesOn ? { stdout: ID, stderr: unsent } : stopped,
       { env },
@@ -193,9 +197,11 @@ async function meet(
     expect(await pending()).toBe(goesOn ? 4 : 2);
     for (const args of SOLE) {
       const words = args.map((word) => (word === "TOKEN" ? String(first?.["ack_token"]) : word));
-      await place.here(words, goesOn ? { stderr: isNamed ? "" : reported } : stopped, { env });
+      await place.runInProcess(words, goesOn ? { stderr: isNamed ? "" : reported } : stopped, {
+        env,
+      });
     }
-    expect((await place.look(["show", "1", "--db", mine]))[0]).toMatchObject({
+    expect((await place.jsonInProcess(["show", "1", "--db", mine]))[0]).toMatchObject({
       status: goesOn ? "acked" : "pending",
     });
   }
@@ -217,7 +223,7 @@ describe("a run whose file changes", () => {
   };
 
   test("into any state while commands run ruins no work that is done", async () => {
-    using place = new Workstation().waits().settings({ dispatch });
+    using place = new Workstation().makeWaitPipe().settings({ dispatch });
     const { settingsFile: file } = place;
     const runner = place.background("run");
     for (const [at, { spoil }] of SORTS.entries()) {
@@ -244,7 +250,10 @@ describe("a run whose file changes", () => {
     const [first, second, third] = [place.file("1.db"), place.file("2.db"), place.file("3.db")];
     const right = { dispatch: { notify_template: sh('echo "$OUTBOX_DB" >> "$HOME/log"') } };
     const enqueue = (...flags: readonly string[]): Promise<string> =>
-      place.here(["enqueue", "--kind", "k", "--to", "d", ...flags], { stdout: ID, stderr: /^/ });
+      place.runInProcess(["enqueue", "--kind", "k", "--to", "d", ...flags], {
+        stdout: ID,
+        stderr: /^/,
+      });
     const sent: string[] = [];
     /**
      * Writes new settings, enqueues with these flags, and waits until each message is sent from its
@@ -262,7 +271,7 @@ describe("a run whose file changes", () => {
     };
     place.settings({ ...right, database: first });
     const runner = place.background("run");
-    const said = (text: string): number => runner.said().split(text).length - 1;
+    const said = (text: string): number => runner.readStderr().split(text).length - 1;
     await follows({ ...right, database: first }, [[first]]);
     await enqueue("--delay", "1h");
     const both = { database: second, sources: { shop: third } };
@@ -304,19 +313,19 @@ describe("a run whose file changes", () => {
   });
 
   test("has it call a message that it still settles by the database that it is in", async () => {
-    using place = new Workstation().waits();
+    using place = new Workstation().makeWaitPipe();
     const [first, second] = [place.file("1.db"), place.file("2.db")];
     const refuses = sh('echo began >> "$HOME/began"; read -r _ < "$HOME/go"; exit 64');
     const refusing = { dispatch: { notify_template: refuses, permanent_exit_codes: [64] } };
     place.settings({ ...refusing, database: first });
-    await place.here(["enqueue", "--kind", "k", "--to", "d"], { stdout: ID });
+    await place.runInProcess(["enqueue", "--kind", "k", "--to", "d"], { stdout: ID });
     const runner = place.background("run");
     await until(() => place.lines("began").length === 1);
     place.settings({ ...refusing, database: second });
-    await until(() => runner.said().includes(second));
+    await until(() => runner.readStderr().includes(second));
     place.release();
-    await until(() => runner.said().includes(`removed: ${first}`));
-    expect(runner.said()).toMatch(/dead-lettered.*outbox show 1 --db \S+\/1\.db\n/);
+    await until(() => runner.readStderr().includes(`removed: ${first}`));
+    expect(runner.readStderr()).toMatch(/dead-lettered.*outbox show 1 --db \S+\/1\.db\n/);
     runner.kill("SIGTERM");
     expect(await runner.exited).toBe(0);
   });

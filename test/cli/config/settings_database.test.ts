@@ -2,22 +2,22 @@
 import { expect, test } from "bun:test";
 import { existsSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { Place } from "../../support/home.ts";
+import { TestHome } from "../../support/home.ts";
 
 const DIRECTORY = ".config/outbox";
 const ENQUEUE = ["enqueue", "--kind", "k", "--to", "me"];
 const STORED = { stdout: /^[0-9a-f]{32}\n$/ };
 const COMMAND = "dispatch: { notify_template: [cat] }\n";
 
-function write(place: Place, text: string, name = `${DIRECTORY}/settings.yaml`): string {
+function write(place: TestHome, text: string, name = `${DIRECTORY}/settings.yaml`): string {
   const file = join(place.home, name);
   mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
   writeFileSync(file, text, { mode: 0o600 });
   return file;
 }
 
-async function warnings(place: Place): Promise<string> {
-  const json = await place.here(["config", "check", "--json"], { stdout: /"ok":true/ });
+async function warnings(place: TestHome): Promise<string> {
+  const json = await place.runInProcess(["config", "check", "--json"], { stdout: /"ok":true/ });
   return (JSON.parse(json) as { warnings: string[] }).warnings.join("\n");
 }
 
@@ -35,10 +35,10 @@ test.each([
     ["database", "default"],
     ["sources:\n  shop", "shop"],
   ] as const) {
-    using place = new Place();
+    using place = new TestHome();
     write(place, `${key}: ${value}\n`);
     const env = { DB: join(place.home, "a.db"), NAME: "${DB}", EMPTY: "" };
-    await place.here([...ENQUEUE, "--source", source], STORED, { env });
+    await place.runInProcess([...ENQUEUE, "--source", source], STORED, { env });
     expect(existsSync(join(place.home, file))).toBeTrue();
   }
 });
@@ -46,11 +46,13 @@ test.each([
 test.each(["${URL}", "postgres://me:${PASSWORD}@127.0.0.1/app"])(
   "config show expands %s and hides the password",
   async (value) => {
-    using place = new Place();
+    using place = new TestHome();
     write(place, `database: ${value}\n`);
     const env = { URL: "postgres://me:secret@127.0.0.1/app", PASSWORD: "secret@/?" };
     const stdout = /postgres:\/\/me@127\.0\.0\.1\/app/;
-    expect(await place.here(["config", "show"], { stdout }, { env })).not.toContain("secret");
+    expect(await place.runInProcess(["config", "show"], { stdout }, { env })).not.toContain(
+      "secret",
+    );
   },
 );
 
@@ -73,36 +75,36 @@ test.each([
   ["dispatch:\n  database_url: a.db", /database_url/],
   ["sources:\n  default: a.db", /sources\.default/],
 ])("%j exits 78 and stores nothing, unless --db is given", async (text, stderr) => {
-  using place = new Place();
+  using place = new TestHome();
   write(place, text);
   const env = { EMPTY: "", MYSQL: "mysql://h/d", PRISMA: "file:a.db", CONNINFO: "dbname=app" };
-  await place.here(ENQUEUE, { code: 78, stderr }, { env });
+  await place.runInProcess(ENQUEUE, { code: 78, stderr }, { env });
   expect(readdirSync(join(place.home, DIRECTORY))).toEqual(["settings.yaml"]);
   expect(existsSync(join(place.home, ".local/state/outbox/outbox.db"))).toBeFalse();
-  await place.here([...ENQUEUE, "--db", "b.db"], { ...STORED, stderr }, { env });
+  await place.runInProcess([...ENQUEUE, "--db", "b.db"], { ...STORED, stderr }, { env });
 });
 
 test("a database with the unexpanded name is reported, whether or not the variable is set", async () => {
-  using place = new Place();
+  using place = new TestHome();
   const old = join(dirname(write(place, COMMAND)), "${DB}");
-  await place.here([...ENQUEUE, "--db", old], STORED);
+  await place.runInProcess([...ENQUEUE, "--db", old], STORED);
   write(place, `${COMMAND}database: \${DB}`);
   const stderr = /--db '\S+\/\$\{DB\}'/;
-  await place.here(ENQUEUE, { code: 78, stderr });
-  await place.here(ENQUEUE, { ...STORED, stderr }, { env: { DB: "a.db" } });
-  await place.here(["config", "check"], { code: 78, stderr });
+  await place.runInProcess(ENQUEUE, { code: 78, stderr });
+  await place.runInProcess(ENQUEUE, { ...STORED, stderr }, { env: { DB: "a.db" } });
+  await place.runInProcess(["config", "check"], { code: 78, stderr });
 });
 
 test("a file with the unexpanded name is not reported if it has nothing to deliver", async () => {
-  using place = new Place();
+  using place = new TestHome();
   const old = join(dirname(write(place, "database: ${DB}")), "${DB}");
   const env = { DB: "a.db" };
-  await place.here([...ENQUEUE, "--db", old], STORED, { env });
-  await place.here(["cancel", "1", "--db", old], { stdout: /./ }, { env });
-  await place.here(ENQUEUE, STORED, { env });
+  await place.runInProcess([...ENQUEUE, "--db", old], STORED, { env });
+  await place.runInProcess(["cancel", "1", "--db", old], { stdout: /./ }, { env });
+  await place.runInProcess(ENQUEUE, STORED, { env });
   for (const content of ["", "not a database"]) {
     writeFileSync(old, content);
-    await place.here(ENQUEUE, STORED, { env });
+    await place.runInProcess(ENQUEUE, STORED, { env });
     expect(await Bun.file(old).text()).toBe(content);
   }
 });
@@ -115,14 +117,14 @@ test.each([
   ["database: ${DB:-a.db}", {}, ""],
   ["database: $HOME/a.db", {}, ""],
 ])("service says what happens to %j without the shell's %j", async (text, env, stderr) => {
-  using place = new Place();
+  using place = new TestHome();
   write(place, text);
-  const line = await place.here(["service", "cron"], { stdout: /--once/, stderr }, { env });
+  const line = await place.runInProcess(["service", "cron"], { stdout: /--once/, stderr }, { env });
   expect(line).not.toContain("secret");
 });
 
 test("service names the variables that it does not pass on", async () => {
-  using place = new Place();
+  using place = new TestHome();
   write(place, "database: ${DB}");
   await place.run(
     ["service", "cron"],
@@ -132,19 +134,19 @@ test("service names the variables that it does not pass on", async () => {
 });
 
 test.each(["settings.yml", "config.yaml"])("an ignored %s is named", async (name) => {
-  using place = new Place();
+  using place = new TestHome();
   const file = write(place, "database: a.db", `${DIRECTORY}/${name}`);
   const stderr = new RegExp(name);
-  await place.here(ENQUEUE, { ...STORED, stderr });
-  await place.here(["status"], { code: 1, stdout: /./, stderr });
-  await place.here(["config", "path"], { code: 1, stderr });
-  await place.here([...ENQUEUE, "--config", file], STORED);
-  await place.here(["init"], { stdout: /settings\.yaml/, stderr });
+  await place.runInProcess(ENQUEUE, { ...STORED, stderr });
+  await place.runInProcess(["status"], { code: 1, stdout: /./, stderr });
+  await place.runInProcess(["config", "path"], { code: 1, stderr });
+  await place.runInProcess([...ENQUEUE, "--config", file], STORED);
+  await place.runInProcess(["init"], { stdout: /settings\.yaml/, stderr });
   expect(await warnings(place)).toContain(file);
 });
 
 test("config check warns about a relative database in a symlinked file", async () => {
-  using place = new Place();
+  using place = new TestHome();
   const target = write(
     place,
     `${COMMAND}database: a.db\nsources: { b: ~/b.db }`,
@@ -167,7 +169,7 @@ test.each([
   ["[cat]\n  env: { PASSWORD: pa$word }", /^$/],
   ["[cat]\nsources:\n  database: a.db", /sources\.database/],
 ])("config check of notify_template: %j", async (rest, expected) => {
-  using place = new Place();
+  using place = new TestHome();
   write(place, "", "present.sh");
   write(place, `dispatch:\n  notify_template: ${rest}\n`);
   expect(await warnings(place)).toMatch(expected);

@@ -16,7 +16,7 @@ async function servedAndThen(
   encoding: BufferEncoding = "latin1",
 ): Promise<Workstation> {
   const place = new Workstation().settingsText(SOUND);
-  await place.here(["run", "--once"]);
+  await place.runInProcess(["run", "--once"]);
   writeFileSync(fileOf(place), text, encoding);
   return place;
 }
@@ -30,8 +30,8 @@ test.each([
   "log: \u001b\n",
 ])("enqueue and revive store their messages after %j", async (mistake) => {
   using place = await servedAndThen(SOUND + mistake);
-  await place.here(ENQUEUE, STORED);
-  await place.here(["revive", "seat", "--reset-epoch", "+1h"], STORED);
+  await place.runInProcess(ENQUEUE, STORED);
+  await place.runInProcess(["revive", "seat", "--reset-epoch", "+1h"], STORED);
   expect(place.rows().map(({ max_attempts }) => max_attempts)).toEqual([149, 149]);
 });
 
@@ -47,27 +47,27 @@ test.each([
 ])("%j may name another database", async (line) => {
   for (const encoding of ["utf8", "utf16le"] as const) {
     using place = await servedAndThen(`${SOUND}${COLON}${line}\n`, encoding);
-    await place.here(ENQUEUE, REFUSED);
+    await place.runInProcess(ENQUEUE, REFUSED);
     expect(place.rows()).toEqual([]);
   }
 });
 
 test("the default database must have been served last with this very file", async () => {
   using unused = new Workstation().settingsText(SOUND + COLON);
-  await unused.here(ENQUEUE, REFUSED);
+  await unused.runInProcess(ENQUEUE, REFUSED);
   using place = await servedAndThen(SOUND + COLON);
   writeFileSync(`${place.home}/other.yaml`, SOUND, { mode: 0o600 });
-  await place.here(["run", "--once", "--config", "other.yaml"]);
-  await place.here(ENQUEUE, REFUSED);
+  await place.runInProcess(["run", "--once", "--config", "other.yaml"]);
+  await place.runInProcess(ENQUEUE, REFUSED);
 });
 
 test("an unsafe file stays refused, and only readable defaults count", async () => {
   using place = await servedAndThen(SOUND + COLON);
-  await place.here(["enqueue", "--kind", "k"], { code: 2, stderr: /--to/ });
+  await place.runInProcess(["enqueue", "--kind", "k"], { code: 2, stderr: /--to/ });
   writeFileSync(fileOf(place), `${SOUND}# für später\n`, "latin1");
-  await place.here(["enqueue", "--kind", "k"], STORED);
+  await place.runInProcess(["enqueue", "--kind", "k"], STORED);
   chmodSync(fileOf(place), 0o666);
-  await place.here(ENQUEUE, { code: 77, stderr: /writable/ });
+  await place.runInProcess(ENQUEUE, { code: 77, stderr: /writable/ });
 });
 
 test.each([
@@ -79,7 +79,7 @@ test.each([
   ["time_out: 3s, routes: { other: { retry_for: 3d } }", 8],
 ])("with %j a message gets %d attempts", async (text, attempts) => {
   using place = new Workstation().settingsText(`dispatch: { notify_template: [x], ${text} }\n`);
-  await place.here(ENQUEUE, STORED);
+  await place.runInProcess(ENQUEUE, STORED);
   expect(place.rows()).toMatchObject([{ max_attempts: attempts }]);
 });
 
@@ -87,5 +87,8 @@ test("config check warns that a schedule does not use defaults.to", async () => 
   using place = new Workstation().settingsText(
     `${SOUND}schedules:\n  a: { every: 1h, kind: tea }\n  b: { every: 1h, kind: tea, to: tea }\n`,
   );
-  await place.here(["config", "check"], { stdout: /./, stderr: /^.*schedules\.a has no to.*\n$/ });
+  await place.runInProcess(["config", "check"], {
+    stdout: /./,
+    stderr: /^.*schedules\.a has no to.*\n$/,
+  });
 });

@@ -22,23 +22,25 @@ function statuses(place: Workstation): string {
 
 test("--now sends the replacement, and the older message stays withdrawn", async () => {
   using place = workstation();
-  await place.here([...KEYED, "--delay", "1h"]);
-  await place.here([...KEYED, ...REPLACE, "--now"]);
+  await place.runInProcess([...KEYED, "--delay", "1h"]);
+  await place.runInProcess([...KEYED, ...REPLACE, "--now"]);
   expect(statuses(place)).toBe("expired delivered");
-  await place.here(["status"], { stdout: /./ });
+  await place.runInProcess(["status"], { stdout: /./ });
 });
 
 test("a batch applies the flags to lines with a key, unless a line overrides them", async () => {
   using place = workstation();
   const stdin = '{"dedup_key":"k"}\n{}\n{"dedup_key":"k"}\n{"dedup_key":"k","on_duplicate":"keep"}';
-  await place.here([...ENQUEUE, ...REPLACE, "--batch", "-"], {}, { stdin });
+  await place.runInProcess([...ENQUEUE, ...REPLACE, "--batch", "-"], {}, { stdin });
   expect(statuses(place)).toBe("expired pending pending");
 });
 
 test("a window warns if it outlasts retention, and combines with fail", async () => {
   using place = workstation();
-  await place.here([...KEYED, "--dedup-window", "300d"], { stderr: /retention\.delivered/ });
-  await place.here([...KEYED, "--dedup-window", "1h", "--on-duplicate", "fail"], {
+  await place.runInProcess([...KEYED, "--dedup-window", "300d"], {
+    stderr: /retention\.delivered/,
+  });
+  await place.runInProcess([...KEYED, "--dedup-window", "1h", "--on-duplicate", "fail"], {
     code: 1,
     stderr: /already used/,
   });
@@ -48,9 +50,13 @@ test("a window warns if it outlasts retention, and combines with fail", async ()
 test("revive --reset-in --replace moves the ping", async () => {
   using place = workstation();
   for (const wait of ["1h", "5h"])
-    await place.here(["revive", "a", "--reset-in", wait, "--replace"], { stdout: ID });
+    await place.runInProcess(["revive", "a", "--reset-in", wait, "--replace"], { stdout: ID });
   expect(statuses(place)).toBe("expired pending");
-  const [{ next_attempt_at, created_at } = {}] = await place.look(["ls", "--status", "pending"]);
+  const [{ next_attempt_at, created_at } = {}] = await place.jsonInProcess([
+    "ls",
+    "--status",
+    "pending",
+  ]);
   expect(Number(next_attempt_at) - Number(created_at)).toBeCloseTo(5 * 3_600, -2);
 });
 
@@ -61,7 +67,7 @@ test.each<[string[], RegExp]>([
   [["revive", "a", "--reset-in", "1h", "--reset-epoch", "0"], /--reset-in/],
 ])("%j is a usage error", async (words, stderr) => {
   using place = workstation();
-  await place.here(words, { code: 2, stderr });
+  await place.runInProcess(words, { code: 2, stderr });
 });
 
 const REQUEST = { kind: "a", deliver_to: "b", dedup_key: "k", on_duplicate: "replace" } as const;

@@ -5,18 +5,18 @@ import { Host } from "../../postgres/team.ts";
 const DEFAULTS = { defaults: { kind: "note", to: "me" } };
 
 async function addresses(host: Host): Promise<string[]> {
-  const rows = await host.look(["ls", "--oldest"], { stderr: /^/ });
+  const rows = await host.jsonInProcess(["ls", "--oldest"], { stderr: /^/ });
   return rows.map((row) => `${String(row["kind"])} to ${String(row["deliver_to"])}`);
 }
 
 test.each(["init", "init --tmux"])("after %s, a text alone arrives", async (init) => {
   using host = new Host();
-  await host.type(init);
+  await host.runLine(init);
   await host.run(["enqueue", "--text", "hi"], { stdout: /^[\da-f]{32}\n$/ });
-  await host.type("run --once");
-  await host.type("enqueue --text now --now");
+  await host.runLine("run --once");
+  await host.runLine("enqueue --text now --now");
   expect(host.lines("messages.txt")).toEqual(["hi", "now"]);
-  expect(await host.type("config show")).toMatch(/defaults\.kind +note.*\ndefaults\.to +me/);
+  expect(await host.runLine("config show")).toMatch(/defaults\.kind +note.*\ndefaults\.to +me/);
 });
 
 test("flags replace the defaults, and the default kind selects the route's options", async () => {
@@ -25,11 +25,11 @@ test("flags replace the defaults, and the default kind selects the route's optio
     dispatch: { notify_template: ["true"], routes: { note: { max_attempts: 2 } } },
   });
   for (const flags of ["--text hi", "--kind k", "--to a --to b"])
-    await host.type(`enqueue ${flags}`);
+    await host.runLine(`enqueue ${flags}`);
   expect(await addresses(host)).toEqual(["note to me", "k to me", "note to a", "note to b"]);
-  expect(await host.listed("max_attempts")).toEqual([2, 8, 2, 2]);
-  await host.type("enqueue --text hi --db other.db");
-  expect(await host.listed("kind", "--db other.db")).toEqual(["note"]);
+  expect(await host.listField("max_attempts")).toEqual([2, 8, 2, 2]);
+  await host.runLine("enqueue --text hi --db other.db");
+  expect(await host.listField("kind", "--db other.db")).toEqual(["note"]);
 });
 
 test.each([
@@ -42,12 +42,12 @@ test.each([
   [DEFAULTS, "--quiet", "enqueue requires a message; "],
 ])("with %j, %s is refused", async (settings, flags, error) => {
   using host = new Host().settings(settings);
-  expect(await host.type(`enqueue ${flags}`, { code: 2 })).toContain(error);
+  expect(await host.runLine(`enqueue ${flags}`, { code: 2 })).toContain(error);
 });
 
 test("a mistake in the settings stops no enqueue", async () => {
   using host = new Host().settings({ defaults: { kind: "note", to: [] }, log: { level: "x" } });
-  expect(await host.type("enqueue --to a")).toContain("runners cannot start");
+  expect(await host.runLine("enqueue --to a")).toContain("runners cannot start");
   expect(await addresses(host)).toEqual(["note to a"]);
 });
 
@@ -55,8 +55,8 @@ test("a batch accepts to and text, which replace the flags", async () => {
   using host = new Host();
   const stdin =
     '{"to":"a","text":"é \\"x\\""} {"text":""} {"to":null,"deliver_to":"b","text":null}';
-  await host.type("enqueue --batch - --kind k --to c --text flag", { stdin });
-  const lines = (await host.type("ls --export")).split("\n");
+  await host.runLine("enqueue --batch - --kind k --to c --text flag", { stdin });
+  const lines = (await host.runLine("ls --export")).split("\n");
   expect(lines.map((line): unknown => JSON.parse(line))).toMatchObject([
     { deliver_to: "a", body: { text: 'é "x"' } },
     { deliver_to: "c", body: { text: "" } },
@@ -75,7 +75,7 @@ test.each([
 ])("the batch line %j is refused", async (line, error) => {
   using host = new Host().settings(DEFAULTS);
   const stdin = `{"kind":"k","to":"a"}\n${JSON.stringify(line)}`;
-  const said = await host.type("enqueue --batch -", { stdin, code: 65 });
+  const said = await host.runLine("enqueue --batch -", { stdin, code: 65 });
   expect(said).toMatch(error);
   expect(said).toMatch(/batch line 2: .*nothing was stored/);
 });

@@ -11,8 +11,8 @@ async function died(): Promise<Workstation> {
   const place = new Workstation().settings({
     dispatch: { notify_template: sh("exit 1"), max_attempts: 1 },
   });
-  await place.here(ASK, { stdout: ID });
-  await place.here(["run", "--once"], { stderr: /dead-lettered/ });
+  await place.runInProcess(ASK, { stdout: ID });
+  await place.runInProcess(["run", "--once"], { stderr: /dead-lettered/ });
   return place;
 }
 
@@ -20,16 +20,16 @@ test.concurrent(
   "a message that died is reported by every way in, with the command that sends it again",
   async () => {
     using place = await died();
-    const [{ id } = {}] = await place.look(["ls"]);
+    const [{ id } = {}] = await place.jsonInProcess(["ls"]);
     const stdout = `${String(id)}\n`;
     const stderr = new RegExp(`^${SAID} dead-lettered \\S+ ago; .*: outbox retry 1\n$`);
     await place.run(ASK, { stdout, stderr });
-    await place.here([...ASK, "--json"], {
+    await place.runInProcess([...ASK, "--json"], {
       stdout: /"outcome":"duplicate","status":"dead_letter"/,
       stderr,
     });
     await place.run([...ASK, "--now"], { stdout, stderr });
-    await place.here(
+    await place.runInProcess(
       ["enqueue", "--batch", "-"],
       { stdout, stderr },
       { stdin: '{"kind":"backup","deliver_to":"me","dedup_key":"backup:today"}\n' },
@@ -38,7 +38,10 @@ test.concurrent(
       `${stderr.source.slice(0, -1)}outbox: .*dedup key.* ${String(id)} \\(dead_letter\\); .*\n$`,
     );
     await place.run([...ASK, "--on-duplicate", "fail"], { code: 1, stderr: taken });
-    await place.here([...ASK, "--on-duplicate", "fail", "--now"], { code: 1, stderr: taken });
+    await place.runInProcess([...ASK, "--on-duplicate", "fail", "--now"], {
+      code: 1,
+      stderr: taken,
+    });
     expect(place.rows()).toHaveLength(1);
     // The command in the hint works.
     await place.run(["retry", "1"], { stdout: "1 message retried\n" });
@@ -51,16 +54,16 @@ test.concurrent(
   async () => {
     using place = new Workstation().settings({ dispatch: { notify_template: ["/bin/true"] } });
     const late = [...ASK, "--expires-at", "2020-01-01"];
-    await place.here(late, { stdout: ID, stderr: /expiry .*past/ });
-    await place.here(["run", "--once"]);
+    await place.runInProcess(late, { stdout: ID, stderr: /expiry .*past/ });
+    await place.runInProcess(["run", "--once"]);
     await place.run(late, { stdout: ID });
     const again = new RegExp(`^${SAID} expired .*; .*: outbox retry 1 --expires-in 2h\n$`);
     await place.run([...ASK, "--expires-in", "2h"], { stdout: ID, stderr: again });
     await place.run(["retry", "1", "--expires-in", "2h"], { stdout: "1 message retried\n" });
 
     const revive = ["revive", "seat-1", "seat-2", "--reset-epoch", "0"];
-    await place.here(revive, { stdout: /./ });
-    await place.here(["cancel", "3"], { stdout: /./ });
+    await place.runInProcess(revive, { stdout: /./ });
+    await place.runInProcess(["cancel", "3"], { stdout: /./ });
     await place.run(revive, {
       stdout: /./,
       stderr: /^outbox: .* message 3 .* cancelled .*; .*: outbox retry 3\n$/,
@@ -80,8 +83,8 @@ test.concurrent(
       /^[0-9a-f]{32}\n.* message 1 .* dead-lettered \S+ ago\n {4}.+: {2}outbox retry 1\n$/,
     );
     place.settings({ dispatch: { notify_template: ["/bin/true"] } });
-    await place.here(["retry", "1"], { stdout: /./ });
-    await place.here(["run", "--once"]);
+    await place.runInProcess(["retry", "1"], { stdout: /./ });
+    await place.runInProcess(["run", "--once"]);
     expect(await screen()).toMatch(/^[0-9a-f]{32}\n.* message 1 .* delivered \S+ ago\n$/);
     await place.run(ASK, { stdout: ID });
   },

@@ -10,7 +10,7 @@ function to(...destinations: readonly string[]): string[] {
 }
 
 async function column(place: Workstation, name: string, ...filter: string[]): Promise<string> {
-  const rows = await place.look(["ls", ...filter]);
+  const rows = await place.jsonInProcess(["ls", ...filter]);
   return rows
     .toSorted((a, b) => Number(a["seq"]) - Number(b["seq"]))
     .map((row) => row[name])
@@ -18,7 +18,7 @@ async function column(place: Workstation, name: string, ...filter: string[]): Pr
 }
 
 async function idsOf(place: Workstation, ...args: readonly string[]): Promise<unknown[]> {
-  return (await place.look(args)).map(({ id }) => id);
+  return (await place.jsonInProcess(args)).map(({ id }) => id);
 }
 
 describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
@@ -53,10 +53,10 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
   scenario("a conflict or invalid input stores nothing", async (place) => {
     await idsOf(place, ...to("a", "b"), ...KEY);
     const conflict = [...to("c", "b"), ...KEY, "--on-duplicate", "fail"];
-    await place.here(conflict, { code: 1, stderr: /already used/ });
-    await place.here([...conflict, "--now"], { code: 1, stderr: /already used/ });
-    await place.here(to("c", " "), { code: 65, stderr: /deliver_to/ });
-    await place.here([...to("c", "d"), "--dedup-key", "k".repeat(1_024)], {
+    await place.runInProcess(conflict, { code: 1, stderr: /already used/ });
+    await place.runInProcess([...conflict, "--now"], { code: 1, stderr: /already used/ });
+    await place.runInProcess(to("c", " "), { code: 65, stderr: /deliver_to/ });
+    await place.runInProcess([...to("c", "d"), "--dedup-key", "k".repeat(1_024)], {
       code: 65,
       stderr: /too long/,
     });
@@ -68,20 +68,20 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
     await idsOf(place, ...to("b", "c"), ...KEY, "--on-duplicate", "replace");
     for (const key of ["k 2", "k2"]) await idsOf(place, ...to("d"), "--dedup-key", key);
     expect(await column(place, "status", ...KEY)).toBe("pending expired pending pending");
-    await place.look(["cancel", ...KEY]);
+    await place.jsonInProcess(["cancel", ...KEY]);
     expect(await column(place, "deliver_to", "--status", "pending")).toBe("d d");
   });
 
   scenario("batch lines fan out unless they name a destination", async (place) => {
     const stdin = '{"dedup_key":"k"}\n{"deliver_to":"c"}\n{"dedup_key":"k"}\n{}';
-    await place.here([...to("a", "b"), "--batch", "-", "--quiet"], {}, { stdin });
+    await place.runInProcess([...to("a", "b"), "--batch", "-", "--quiet"], {}, { stdin });
     expect(await column(place, "deliver_to")).toBe("a b c a b");
   });
 
   scenario("--now tries every destination once, also along an ordering key", async (place) => {
-    await place.look([...to("a", "down", "b"), ...KEY, "--now"], { stderr: /down/ });
-    await place.look([...to("a", "c"), ...KEY, "--now"], { stderr: /already exists/ });
-    await place.look([...to("a", "b"), "--ordering-key", "o", "--now"]);
+    await place.jsonInProcess([...to("a", "down", "b"), ...KEY, "--now"], { stderr: /down/ });
+    await place.jsonInProcess([...to("a", "c"), ...KEY, "--now"], { stderr: /already exists/ });
+    await place.jsonInProcess([...to("a", "b"), "--ordering-key", "o", "--now"]);
     expect(await column(place, "deliver_to", "--status", "delivered")).toBe("a b c a b");
     expect(await column(place, "attempt")).toBe("1 1 1 1 1 1");
   });

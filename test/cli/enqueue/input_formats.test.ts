@@ -7,14 +7,14 @@ import { runCommandLine } from "../../../src/cli/command_line.ts";
 import { clockAt } from "../../support/clocks.ts";
 import { T0 } from "../../support/basics.ts";
 import { ioIn } from "../../support/in_process.ts";
-import { Place } from "../../support/home.ts";
+import { TestHome } from "../../support/home.ts";
 
 const ENQUEUE = ["enqueue", "--kind", "k", "--to", "d", "--quiet"];
 const BATCH = [...ENQUEUE, "--batch", "-"];
 const TEXT = "payload ->> '$.body.text'";
 const utf16 = (text: string): Buffer => Buffer.from(`\ufeff${text}`, "utf16le");
 
-function stored(place: Place, columns: string): unknown[] {
+function stored(place: TestHome, columns: string): unknown[] {
   using db = new Database(place.database);
   return db.query(`SELECT ${columns} FROM dispatch_outbox ORDER BY seq`).values().flat();
 }
@@ -28,30 +28,32 @@ test.each<[string[], string, Uint8Array | string, RegExp | string]>([
   [["--text", "-bash: x: not found"], "-bash: x: not found", "", ""],
   [["--body-file", "-"], "é", utf16('{"text":"é"}').swap16(), ""],
 ])("%j stores the text %p", async (flags, text, stdin, stderr) => {
-  using place = new Place();
-  await place.here([...ENQUEUE, ...flags], { stderr }, { stdin });
+  using place = new TestHome();
+  await place.runInProcess([...ENQUEUE, ...flags], { stderr }, { stdin });
   expect(stored(place, TEXT)).toEqual([text]);
 });
 
 test("--text - warns only if stdin is redirected", async () => {
-  using place = new Place();
+  using place = new TestHome();
   await place.run([...ENQUEUE, "--text", "-"], { stderr: /--text-file/ }, { stdin: "log" });
   await place.run([...ENQUEUE, "--text", "-"]);
   expect(stored(place, TEXT)).toEqual(["-", "-"]);
 });
 
 test("a text with NUL is delivered as an argument", async () => {
-  using place = new Place();
+  using place = new TestHome();
   const settings = 'dispatch: {notify_template: [test, "{text}", "=", "a\\uFFFDb"]}';
   writeFileSync(join(place.home, "s.yaml"), settings, { mode: 0o600 });
-  await place.start([...ENQUEUE, "--config=s.yaml", "--now", "--text-file=-"], { stdin: "a\0b" });
+  await place.runUnchecked([...ENQUEUE, "--config=s.yaml", "--now", "--text-file=-"], {
+    stdin: "a\0b",
+  });
   expect(stored(place, "status")).toEqual(["delivered"]);
 });
 
 test("revive accepts a negative chat ID and invalid text", async () => {
-  using place = new Place();
+  using place = new TestHome();
   const args = ["revive", "-100123", "--reset-epoch", "now", "--quiet", "--text", "\ufffd"];
-  await place.here(args, { stderr: /replaced/ });
+  await place.runInProcess(args, { stderr: /replaced/ });
   expect(stored(place, `deliver_to, ${TEXT}`)).toEqual(["-100123", "\ufffd"]);
 });
 
@@ -68,8 +70,8 @@ test.each<[string, string | Uint8Array]>([
   ["concatenated files with byte order marks", `\ufeff${PRETTY.join("\r\n\ufeff")}`],
   ["UTF-16", utf16(JSON.stringify(OBJECTS, null, 2))],
 ])("--batch reads %s, whole or byte by byte", async (_, stdin) => {
-  using place = new Place();
-  await place.here(BATCH, {}, { stdin });
+  using place = new TestHome();
+  await place.runInProcess(BATCH, {}, { stdin });
   await runCommandLine(BATCH, {
     ...ioIn({ cwd: place.home, env: place.env() }),
     async *stdin() {
@@ -86,18 +88,18 @@ test.each([
   ['[{\n},\n{"kind":1}]', /line 3, item 2: kind/],
   ['{}\n{"kind":"k"\n{}', /line 2: .*closing \}/],
 ])("--batch locates the error in %p", async (stdin, stderr) => {
-  using place = new Place();
-  await place.here(BATCH, { code: 65, stderr }, { stdin });
+  using place = new TestHome();
+  await place.runInProcess(BATCH, { code: 65, stderr }, { stdin });
 });
 
 test("--batch reads times as flags do, and warns once", async () => {
-  using place = new Place();
+  using place = new TestHome();
   const stdin = JSON.stringify([
     { not_before: "2040-01-02", expires_at: "10am" },
     { expires_at: 204001021000, not_before: 1800 },
     { expires_at: 2209107600, not_before: 1900 },
   ]);
-  await place.here(
+  await place.runInProcess(
     BATCH,
     { stderr: /^outbox: not_before "1800".*\n$/ },
     { stdin, clock: clockAt(T0) },
@@ -106,8 +108,12 @@ test("--batch reads times as flags do, and warns once", async () => {
 });
 
 test("a compact date in the past does not select today's messages", async () => {
-  using place = new Place();
-  await place.here(ENQUEUE);
-  expect(await place.look(["ls", "--before", "202001010000"], { stderr: /^/ })).toEqual([]);
-  expect(await place.look(["ls", "--since", "202001010000"], { stderr: /^/ })).toHaveLength(1);
+  using place = new TestHome();
+  await place.runInProcess(ENQUEUE);
+  expect(await place.jsonInProcess(["ls", "--before", "202001010000"], { stderr: /^/ })).toEqual(
+    [],
+  );
+  expect(
+    await place.jsonInProcess(["ls", "--since", "202001010000"], { stderr: /^/ }),
+  ).toHaveLength(1);
 });

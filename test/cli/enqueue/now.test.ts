@@ -63,7 +63,7 @@ test.each([
   ],
 ])("%s is reported and changes no exit code", async (_, script, flags, status, stderr) => {
   using station = place(script);
-  await station.here([...NOW, ...flags], { stdout: ID, stderr });
+  await station.runInProcess([...NOW, ...flags], { stdout: ID, stderr });
   expect(station.row(1)).toMatchObject({ status, attempt: 1 });
 });
 
@@ -90,8 +90,8 @@ describe("stays pending, and says why, where something is in its way:", () => {
     ],
   ])("%s", async (_, first, second, stderr) => {
     using station = place("exit 0");
-    await station.here([...NOW.slice(0, -1), ...first], { stdout: ID });
-    await station.here([...NOW, ...second], { stdout: ID, stderr });
+    await station.runInProcess([...NOW.slice(0, -1), ...first], { stdout: ID });
+    await station.runInProcess([...NOW, ...second], { stdout: ID, stderr });
     expect(
       station.rows().every(({ status, attempt }) => status === "pending" && attempt === 0),
     ).toBeTrue();
@@ -100,7 +100,7 @@ describe("stays pending, and says why, where something is in its way:", () => {
   test("a hold", async () => {
     using station = place("exit 0");
     await station.enqueue({});
-    await station.here(["hold", "--to", "seat-1"], { stdout: /./ });
+    await station.runInProcess(["hold", "--to", "seat-1"], { stdout: /./ });
     await station.run(NOW, {
       stdout: ID,
       stderr: /^outbox: not sent.*outbox hold.*pending\n$/,
@@ -114,7 +114,7 @@ describe("stays pending, and says why, where something is in its way:", () => {
       stdout: ID,
       stderr: /attempt 1 of 8 failed.*\noutbox: seat-1 .*circuit breaker is open/,
     });
-    await station.here(NOW, {
+    await station.runInProcess(NOW, {
       stdout: ID,
       stderr: /not sent.*circuit breaker.*pending\n$/,
     });
@@ -149,15 +149,15 @@ describe("stays pending, and says why, where something is in its way:", () => {
     ["a kind that is left to others", { routes: { ping: null } }, /not sent.*other runners/],
   ])("%s", async (_, dispatch, stderr) => {
     using station = new Workstation().settings({ dispatch });
-    await station.here(NOW, { stdout: ID, stderr });
+    await station.runInProcess(NOW, { stdout: ID, stderr });
     expect(station.row(1)).toMatchObject({ status: "pending", attempt: 0 });
   });
 });
 
 test("a duplicate with --on-duplicate fail is exit 1 and nothing runs", async () => {
   using station = place("exit 0");
-  await station.here([...NOW, "--dedup-key", "a"], { stdout: ID });
-  await station.here([...NOW, "--dedup-key", "a", "--on-duplicate", "fail"], {
+  await station.runInProcess([...NOW, "--dedup-key", "a"], { stdout: ID });
+  await station.runInProcess([...NOW, "--dedup-key", "a", "--on-duplicate", "fail"], {
     code: 1,
     stderr: /^outbox: .*dedup key.*[0-9a-f]{32}/,
   });
@@ -255,7 +255,7 @@ test("beside a live runner each message is sent once, by one of them", async () 
   const runner = station.background("run");
   await until(() => station.lines("sent").length === 1);
   for (let round = 0; round < 10; round += 1)
-    await Promise.all(Array.from({ length: 5 }, () => station.start(NOW)));
+    await Promise.all(Array.from({ length: 5 }, () => station.runUnchecked(NOW)));
   await until(() => station.rows().every(({ status }) => status === "delivered"));
   runner.kill("SIGTERM");
   expect(await runner.exited).toBe(0);

@@ -9,7 +9,7 @@ import type { Flag } from "../../../src/cli/args/command.ts";
 import { FILTER_FLAGS } from "../../../src/cli/args/filters.ts";
 import { COMMON } from "../../../src/cli/args/flags.ts";
 import { inProcess } from "../../support/in_process.ts";
-import { BINARY, Place } from "../../support/home.ts";
+import { BINARY, TestHome } from "../../support/home.ts";
 import { Workstation } from "../../support/workstation.ts";
 import { TYPED, typeAll } from "../typing.ts";
 
@@ -18,7 +18,7 @@ test("Tab completes commands, flags, and the values that are known", async () =>
 });
 
 test("after the name of a command exactly its flags are offered, and none again that may come once", async () => {
-  using place = new Place();
+  using place = new TestHome();
   const given = COMMANDS.map(({ name }) => `offer outbox ${name} --db x --`).join("\n");
   await Bun.write(
     `${place.home}/offers`,
@@ -50,7 +50,7 @@ test("every status and reason that is offered is one that ls takes", async () =>
     const offered = offerOf(name, FILTER_FLAGS[name] as Flag);
     expect(offered).toContain(name === "status" ? "dead_letter" : "max_attempts");
     for (const value of offered ?? [])
-      await place.here(["ls", `--${name}`, value], {
+      await place.runInProcess(["ls", `--${name}`, value], {
         stdout: /^(ID.*\n.*\n)?$/,
         stderr: /^(outbox: no .*match.*\n)?$/,
       });
@@ -64,21 +64,21 @@ test("every status that is offered has a description of its own", () => {
 test("sources are offered in silence, whatever is wrong in the settings", async () => {
   using place = new Workstation();
   place.settings({ sources: { shop: "shop.db" }, dispach: {} });
-  await place.here(["completion", "sources"], { stdout: "default\nshop\n" });
+  await place.runInProcess(["completion", "sources"], { stdout: "default\nshop\n" });
   place.settingsText("{");
-  await place.here(["completion", "sources"], { stdout: "default\n" });
+  await place.runInProcess(["completion", "sources"], { stdout: "default\n" });
 });
 
 test.each(["bash", "zsh", "fish"])(
   "at a terminal it says how to install that of %s, which works in a new home",
   async (shell) => {
-    using place = new Place();
+    using place = new TestHome();
     const terminal = { stdout: true, stderr: true };
     const given = { cwd: place.home, env: place.env(), terminal };
     const { stderr } = await inProcess(["completion", shell], given);
     expect(stderr).toMatch(/^\n[\w ]+: {2}.*outbox completion \w+.*\n$/);
     const { code, stderr: fault } = await place.sh(stderr.replace(/^[^:]*:/, ""));
     expect([code, fault]).toEqual([0, ""]);
-    await place.here(["completion", shell], { stdout: /./ });
+    await place.runInProcess(["completion", shell], { stdout: /./ });
   },
 );

@@ -8,8 +8,8 @@ async function mixed(): Promise<Shop> {
   const later = { kind: "report", deliver_to: "my erp", not_before: 4_000_000_000 };
   await shop.add([{}, { deliver_to: "bad" }, { deliver_to: "down" }, later, later]);
   await shop.add([{ deliver_to: "local" }], "--source default");
-  await shop.type("run --once");
-  await shop.type("cancel shop:5");
+  await shop.runLine("run --once");
+  await shop.runLine("cancel shop:5");
   return shop;
 }
 
@@ -51,7 +51,7 @@ test.each([
     (word) => [word, /filters such as --to, --kind and --search; usage: /] as const,
   ),
 ])("ls %s names filters, and makes no value of the word", async (words, hint) => {
-  const text = await shop.type(`ls ${words}`, { code: 2 });
+  const text = await shop.runLine(`ls ${words}`, { code: 2 });
   expect(text).toMatch(hint);
   expect(text.replace(/^.*? is not a message ID/, "")).not.toMatch(
     /bad|my erp|report|shop|nothing/,
@@ -60,12 +60,12 @@ test.each([
 
 test("a terminal gets a line for each command", async () => {
   const terminal = { stderr: true };
-  expect(await shop.type("ls --status failed", { code: 2, terminal })).toBe(
+  expect(await shop.runLine("ls --status failed", { code: 2, terminal })).toBe(
     'outbox: invalid --status "failed"\n' +
       "    Still being retried:  outbox ls --failing\n" +
       "    Dead letters:         outbox ls --status dead_letter",
   );
-  expect(await shop.type("ls --status xyzzy", { code: 2 })).toContain("use one of pending, ");
+  expect(await shop.runLine("ls --status xyzzy", { code: 2 })).toContain("use one of pending, ");
 });
 
 test.each<[string, RegExp[]]>([
@@ -77,21 +77,23 @@ test.each<[string, RegExp[]]>([
   ["ls --status held", [/shop:4 .*\nshop:3 /, /^$/]],
 ])("%s names only what the command accepts", async (line, outputs) => {
   await using own = await mixed();
-  const lines = suggested(await own.type(`${line} --source shop`, { code: 2 }));
+  const lines = suggested(await own.runLine(`${line} --source shop`, { code: 2 }));
   const printed = [];
   for (const each of lines) printed.push(await own.paste(each));
   expect(printed).toEqual(outputs.map((output) => expect.stringMatching(output)));
 });
 
 test("a status that the command refuses is not suggested", async () => {
-  const text = await shop.type("cancel --status sent", { code: 2 });
+  const text = await shop.runLine("cancel --status sent", { code: 2 });
   expect(text).toMatch(/"sent"; --status delivered: only .* can be cancelled/);
   expect(suggested(text)).toEqual([]);
 });
 
 test("retry --status sent leads to the pipe that sends copies", async () => {
   await using own = await mixed();
-  const [retry = ""] = suggested(await own.type("retry --status sent --source shop", { code: 2 }));
+  const [retry = ""] = suggested(
+    await own.runLine("retry --status sent --source shop", { code: 2 }),
+  );
   await own.paste(retry);
-  expect(await own.listed("status", "--to me")).toEqual(["delivered", "pending"]);
+  expect(await own.listField("status", "--to me")).toEqual(["delivered", "pending"]);
 });

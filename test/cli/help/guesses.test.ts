@@ -40,7 +40,7 @@ class Newcomer extends Workstation {
   }
 
   /** Runs a line as bash splits it. `|` passes stdout on, and `&&` stops at a failure. */
-  async type(line: string, now = NOW): Promise<Result> {
+  async runShellLine(line: string, now = NOW): Promise<Result> {
     const script = `outbox() { printf '%s\\0' "$@"; printf '\\1'; }; ${line.replace(" | ", "; ")}`;
     const split = Bun.spawnSync(["bash", "-c", script], { cwd: this.home });
     expect(split.stderr.toString()).toBe("");
@@ -94,9 +94,12 @@ class Newcomer extends Workstation {
 const SEED = await (async () => {
   using me = new Newcomer();
   const old = NOW - 40 * 86_400;
-  await me.type("outbox enqueue --kind build --to me --text old --dedup-key one --now", old);
-  await me.type("outbox enqueue --kind order --to erp --max-attempts 1 --now");
-  await me.type("outbox enqueue --kind order --to erp && outbox hold --to nas");
+  await me.runShellLine(
+    "outbox enqueue --kind build --to me --text old --dedup-key one --now",
+    old,
+  );
+  await me.runShellLine("outbox enqueue --kind order --to erp --max-attempts 1 --now");
+  await me.runShellLine("outbox enqueue --kind order --to erp && outbox hold --to nas");
   me.sql("PRAGMA wal_checkpoint(TRUNCATE)");
   return { database: readFileSync(me.database), state: await me.state() };
 })();
@@ -170,11 +173,11 @@ const CERTAIN: readonly (readonly [string, string, string | RegExp])[] = [
 test.each(CERTAIN)("outbox %s is repeated as %s", async (typed, suggested, effect) => {
   using me = new Newcomer(SEED.database);
   me.isAtTerminal = suggested.includes("--watch");
-  const { code, stderr } = await me.type(`outbox ${typed}`);
+  const { code, stderr } = await me.runShellLine(`outbox ${typed}`);
   expect(code).toBe(2);
   expect(await changes(me)).toBe("");
   expect(stderr).toEndWith(`ry: outbox ${suggested}\n`);
-  const pasted = await me.type(stderr.slice(stderr.lastIndexOf(": outbox ") + 2));
+  const pasted = await me.runShellLine(stderr.slice(stderr.lastIndexOf(": outbox ") + 2));
   expect(pasted).toMatchObject({ code: 0 });
   if (typeof effect === "string") expect(await changes(me)).toBe(effect);
   else {
@@ -316,7 +319,7 @@ test.each(
   UNCERTAIN.flatMap(([name, says, all]) => all.map((typed) => [typed, name, says] as const)),
 )("outbox %s gets the usage of %s", async (typed, name, says) => {
   using me = new Newcomer(SEED.database);
-  const { code, stderr } = await me.type(`outbox ${typed}`);
+  const { code, stderr } = await me.runShellLine(`outbox ${typed}`);
   expect(code).toBeOneOf([1, 2]);
   expect(await changes(me)).toBe("");
   const hint = stderr.trimEnd().split("\n").at(-1) ?? "";
@@ -383,7 +386,7 @@ test.each([
   ["ack 01a2b326 token", 1, /all 32 digits/],
 ])("outbox %s exits %d and says %p", async (typed, code, hint) => {
   using me = new Newcomer(SEED.database);
-  const result = await me.type(`outbox ${typed}`);
+  const result = await me.runShellLine(`outbox ${typed}`);
   expect(result.stderr.trimEnd().replace(/^outbox: /, "")).toMatch(hint);
   expect(result.code).toBe(code);
 });
@@ -407,14 +410,14 @@ test.each([
   ["defaults", /defaults in the settings/],
 ])("outbox %s leads to an everyday task", async (typed, hint) => {
   using me = new Newcomer(SEED.database);
-  const { code, stderr } = await me.type(`outbox ${typed}`);
+  const { code, stderr } = await me.runShellLine(`outbox ${typed}`);
   expect([code, stderr.trimEnd()]).toEqual([2, expect.stringMatching(hint)]);
 });
 
 test("the example for a reminder delays its message", async () => {
   using me = new Newcomer(SEED.database);
-  const { stderr } = await me.type("outbox remind me 'call mum' in 20m");
-  await me.type(stderr.slice(stderr.lastIndexOf(": outbox ") + 2));
+  const { stderr } = await me.runShellLine("outbox remind me 'call mum' in 20m");
+  await me.runShellLine(stderr.slice(stderr.lastIndexOf(": outbox ") + 2));
   expect(await changes(me)).toMatch(/^4 note me pending .* due=5$/);
 });
 
@@ -424,46 +427,52 @@ test.each([
   ["--kind biuld", 'the kind "biuld"', "hold build"],
 ])("hold %s holds and warns, and its hint moves the hold", async (flags, unknown, effect) => {
   using me = new Newcomer(SEED.database);
-  const { code, stdout, stderr } = await me.type(`outbox hold ${flags} --json`);
+  const { code, stdout, stderr } = await me.runShellLine(`outbox hold ${flags} --json`);
   expect([code, JSON.parse(stdout).id]).toEqual([0, 2]);
   const [why, command = ""] = stderr.split("; did you mean: ");
   expect(why).toBe(`outbox: no recent message has ${unknown}`);
-  expect(await me.type(command)).toMatchObject({ code: 0, stderr: "" });
+  expect(await me.runShellLine(command)).toMatchObject({ code: 0, stderr: "" });
   expect(await changes(me)).toBe(effect);
 });
 
 test("an empty list of dead letters leads to the messages that are still failing", async () => {
   using me = new Newcomer();
-  await me.type("outbox enqueue --kind order --to erp --now");
-  const { stderr } = await me.type("outbox ls --status dead_letter --to erp");
+  await me.runShellLine("outbox enqueue --kind order --to erp --now");
+  const { stderr } = await me.runShellLine("outbox ls --status dead_letter --to erp");
   expect(stderr).toEndWith(": outbox ls --failing --to erp\n");
-  expect((await me.type("outbox ls --failing --to erp")).stdout).toMatch(/^ID.*\n *1 .*\n$/);
-  const other = await me.type("outbox ls --status dead_letter --to nas");
+  expect((await me.runShellLine("outbox ls --failing --to erp")).stdout).toMatch(
+    /^ID.*\n *1 .*\n$/,
+  );
+  const other = await me.runShellLine("outbox ls --status dead_letter --to nas");
   expect(other.stderr).not.toContain("--failing");
 });
 
 test("hold does not take a numbered sibling for a typo", async () => {
   using me = new Newcomer();
-  await me.type("outbox enqueue --kind k --to seat-1");
-  expect((await me.type("outbox hold --to seat-2")).stderr).toEndWith('"seat-2"\n');
+  await me.runShellLine("outbox enqueue --kind k --to seat-1");
+  expect((await me.runShellLine("outbox hold --to seat-2")).stderr).toEndWith('"seat-2"\n');
 });
 
 test("hold knows a destination whose messages are all finished", async () => {
   using me = new Newcomer(SEED.database);
   me.sql("DELETE FROM dispatch_destinations WHERE deliver_to = 'me'");
-  expect(await me.type("outbox hold --to me")).toMatchObject({ code: 0, stderr: "" });
+  expect(await me.runShellLine("outbox hold --to me")).toMatchObject({ code: 0, stderr: "" });
 });
 
 test("a hold with an end and no similar name warns only on a terminal", async () => {
   using me = new Newcomer(SEED.database);
   const hold = ["hold", "--to", "phone", "--for", "8h"];
-  await me.here(hold, { stdout: /on hold/ });
-  await me.here(hold, { stdout: /on hold/, stderr: /"phone"/ }, { terminal: { stderr: true } });
+  await me.runInProcess(hold, { stdout: /on hold/ });
+  await me.runInProcess(
+    hold,
+    { stdout: /on hold/, stderr: /"phone"/ },
+    { terminal: { stderr: true } },
+  );
 });
 
 test("enqueue warns of curly quotes around a name", async () => {
   using me = new Newcomer(SEED.database);
-  const { code, stderr } = await me.type("outbox enqueue --kind k --to “me”");
+  const { code, stderr } = await me.runShellLine("outbox enqueue --kind k --to “me”");
   expect([code, stderr]).toEqual([0, expect.stringContaining("curly quotes of “me”")]);
 });
 

@@ -21,7 +21,7 @@ import { PLACEHOLDERS } from "../../../src/core/template.ts";
 import { parseDuration } from "../../../src/core/duration.ts";
 import { parseTime } from "../../../src/core/time.ts";
 import { problems } from "../../unit/settings/scratch.ts";
-import { ID, Place } from "../../support/home.ts";
+import { ID, TestHome } from "../../support/home.ts";
 import { until, Workstation } from "../../support/workstation.ts";
 
 const golden = async (name: string, text: string): Promise<void> => {
@@ -31,17 +31,17 @@ const golden = async (name: string, text: string): Promise<void> => {
 };
 
 test("--help, -h and help print the overview", async () => {
-  using place = new Place();
-  const { stdout } = await place.start(["--help"]);
+  using place = new TestHome();
+  const { stdout } = await place.runUnchecked(["--help"]);
   await golden("outbox", stdout);
   await place.run(["-h"], { stdout });
   await place.run(["help"], { stdout });
 });
 
 test.each(COMMANDS.map((command) => command.name))("%s --help is as written down", async (name) => {
-  using place = new Place();
+  using place = new TestHome();
   const words = name.split(" ");
-  const { stdout } = await place.start([...words, "--help"]);
+  const { stdout } = await place.runUnchecked([...words, "--help"]);
   await golden(words.join("-"), stdout);
   // `help schedules` is the topic.
   if (!TOPICS.has(name)) await place.run(["help", ...words], { stdout });
@@ -49,8 +49,8 @@ test.each(COMMANDS.map((command) => command.name))("%s --help is as written down
 });
 
 test.each([...TOPICS.keys()])("help %s is as written down", async (topic) => {
-  using place = new Place();
-  const { stdout } = await place.start(["help", topic]);
+  using place = new TestHome();
+  const { stdout } = await place.runUnchecked(["help", topic]);
   await golden(`help-${topic}`, stdout);
   for (const line of stdout.split("\n")) expect(Bun.stringWidth(line)).toBeLessThanOrEqual(80);
 });
@@ -71,7 +71,7 @@ test("every format in help time is accepted", () => {
 
 test("whoever has nothing but the help gets a first delivery with its three commands", async () => {
   using place = new Workstation();
-  const { stdout } = await place.start(["--help"]);
+  const { stdout } = await place.runUnchecked(["--help"]);
   const steps = [...stdout.matchAll(/^ {2}[A-Z][^:\n]*: +outbox (.*)$/gm)].map(([, line]) =>
     (line ?? "").split(" "),
   );
@@ -86,21 +86,21 @@ test("whoever has nothing but the help gets a first delivery with its three comm
 });
 
 test("help is without colour off a terminal", async () => {
-  using place = new Place();
-  const { stdout } = await place.start(["--help"], {
+  using place = new TestHome();
+  const { stdout } = await place.runUnchecked(["--help"], {
     env: { FORCE_COLOR: "1", TERM: "xterm-256color" },
   });
   expect(stdout).not.toContain("\u001b");
 });
 
 test("the program alone prints help on stderr and exits 2", async () => {
-  using place = new Place();
+  using place = new TestHome();
   await place.run([], { code: 2, stderr: /^Usage\n +outbox COMMAND/m });
   await place.run(["--db", "x"], { code: 2, stderr: /^Usage\n +outbox COMMAND/m });
 });
 
 test("version is printed alone", async () => {
-  using place = new Place();
+  using place = new TestHome();
   await place.run(["--version"], { stdout: /^outbox \d+\.\d+\.\d+\n$/ });
   await place.run(["version"], { stdout: /^outbox \d+\.\d+\.\d+\n$/ });
   expect(Object.keys((await place.json(["version"]))[0] ?? {})).toEqual([
@@ -123,7 +123,7 @@ test.each([
   ["__proto__", /"__proto__".*outbox --help/],
   ["\u001b[2J", /"\\x1b\[2J".*outbox --help/],
 ])("%j is no command", async (word, stderr) => {
-  using place = new Place();
+  using place = new TestHome();
   await place.run([word], { code: 2, stderr });
   await place.run(["help", word], { code: 2, stderr });
 });

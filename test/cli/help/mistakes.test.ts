@@ -7,7 +7,7 @@ import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { yearsAhead } from "../../support/clocks.ts";
-import { ID, Place } from "../../support/home.ts";
+import { ID, TestHome } from "../../support/home.ts";
 
 const ENQUEUE = ["enqueue", "--kind", "ping", "--to", "seat-1"];
 
@@ -17,15 +17,15 @@ test.each([
   ["FILE:x", "postgres://"],
   ["mysql://host/x", "postgres://"],
 ])("a database is a file, not %s", async (name, said) => {
-  using place = new Place();
+  using place = new TestHome();
   const refused = {
     code: 2,
     stderr: new RegExp(`--db .*${said}.* \\./${RegExp.escape(name)}\n$`),
   };
   await place.run(["--db", name, ...ENQUEUE], refused);
   for (const command of [["ls"], ["run", "--once"]])
-    await place.here(["--db", name, ...command], refused);
-  await place.here(
+    await place.runInProcess(["--db", name, ...command], refused);
+  await place.runInProcess(
     ["ls"],
     { code: 2, stderr: /^outbox: OUTBOX_DB .* is / },
     { env: { OUTBOX_DB: name } },
@@ -34,13 +34,13 @@ test.each([
 });
 
 test("a file that is really called :memory: is reached by its directory", async () => {
-  using place = new Place();
+  using place = new TestHome();
   await place.run(["--db", "./:memory:", ...ENQUEUE], { stdout: ID });
   expect(existsSync(join(place.home, ":memory:"))).toBe(true);
 });
 
 test("what is no regular file is refused by every command", async () => {
-  using place = new Place();
+  using place = new TestHome();
   spawnSync("mkfifo", [join(place.home, "pipe")]);
   writeFileSync(join(place.home, "s.yaml"), "dispatch: {notify_template: [/bin/true]}\n", {
     mode: 0o600,
@@ -64,23 +64,23 @@ test("what is no regular file is refused by every command", async () => {
       ["migrate", "--install"],
       ["run", "--once"],
     ])
-      await place.here([...at, ...command], refused);
+      await place.runInProcess([...at, ...command], refused);
   }
 });
 
 test("a file that has lost a table is reported by every command that needs it, and by migrate", async () => {
-  using place = new Place();
-  await place.here(ENQUEUE, { stdout: ID });
+  using place = new TestHome();
+  await place.runInProcess(ENQUEUE, { stdout: ID });
   const { Database } = await import("bun:sqlite");
   using db = new Database(place.database);
   db.run("DROP TABLE status_transitions");
   const lost = /status_transitions .*missing.*restore/;
   for (const command of [ENQUEUE, ["show", "1"], ["migrate"]])
-    await place.here(command, { code: 74, stderr: lost });
+    await place.runInProcess(command, { code: 74, stderr: lost });
 });
 
 test("a file size limit is reported as one, not as a failing disk", async () => {
-  using place = new Place();
+  using place = new TestHome();
   const { code, stderr } = await place.sh(
     "ulimit -f 8; exec outbox enqueue --kind ping --to seat-1",
   );
@@ -92,20 +92,20 @@ test.each([
   ["n".repeat(300), "too long", 65],
   [".", "is a directory", 65],
 ])("a body file that cannot be read is reported in a sentence: %#", async (name, said, code) => {
-  using place = new Place();
+  using place = new TestHome();
   writeFileSync(join(place.home, "file"), "");
-  await place.here([...ENQUEUE, "--body-file", name], {
+  await place.runInProcess([...ENQUEUE, "--body-file", name], {
     code,
     stderr: new RegExp(`${RegExp.escape(name)}: .*${said}`),
   });
 });
 
 test("a device is read like any other file, within the limit", async () => {
-  using place = new Place();
+  using place = new TestHome();
   await place.run([...ENQUEUE, "--text-file", "/dev/null"], { stdout: ID });
-  const [shown] = await place.look(["show", "1"]);
+  const [shown] = await place.jsonInProcess(["show", "1"]);
   expect(JSON.parse(String(shown?.["payload"]))).toMatchObject({ body: { text: "" } });
-  await place.here([...ENQUEUE, "--body-file", "/dev/null"], { code: 65, stderr: /empty/ });
+  await place.runInProcess([...ENQUEUE, "--body-file", "/dev/null"], { code: 65, stderr: /empty/ });
   await place.run([...ENQUEUE, "--text-file", "/dev/zero"], {
     code: 65,
     stderr: /\/dev\/zero .* \d+ bytes/,
@@ -125,43 +125,52 @@ test("a device is read like any other file, within the limit", async () => {
 });
 
 test("a retry-for that the backoff cannot meet is a slip of the flag, not of the settings", async () => {
-  using place = new Place();
+  using place = new TestHome();
   const refused = (begin: string) => ({
     code: 2,
     stderr: new RegExp(`--retry-for ${begin}.*--max-attempts`),
   });
-  await place.here([...ENQUEUE, "--retry-for", "36500d"], refused("36500d.* \\d+ attempts"));
+  await place.runInProcess(
+    [...ENQUEUE, "--retry-for", "36500d"],
+    refused("36500d.* \\d+ attempts"),
+  );
   writeFileSync(join(place.home, "s.yaml"), "dispatch: {backoff: {base: 0s}}\n", { mode: 0o600 });
-  await place.here(
+  await place.runInProcess(
     ["--config", join(place.home, "s.yaml"), ...ENQUEUE, "--retry-for", "1h"],
     refused("1h.*backoff"),
   );
   const batch = { stdin: '{"kind": "a", "deliver_to": "b"}\n' };
-  await place.here(["enqueue", "--batch", "-", "--retry-for", "36500d"], refused("36500d"), batch);
+  await place.runInProcess(
+    ["enqueue", "--batch", "-", "--retry-for", "36500d"],
+    refused("36500d"),
+    batch,
+  );
 });
 
 test("heartbeats that would end before they begin are a slip of the flags", async () => {
-  using place = new Place();
+  using place = new TestHome();
   const revive = ["revive", "d", "--reset-epoch", "2000000000"];
   await place.run([...revive, "--delay", "36500d"], {
     code: 2,
     stderr: /--reset-epoch .*--ttl.* before --delay/,
   });
-  await place.here([...revive, "--not-before", "2100-01-01"], {
+  await place.runInProcess([...revive, "--not-before", "2100-01-01"], {
     code: 2,
     stderr: /before --not-before/,
   });
-  await place.here(["revive", "d", "--reset-epoch", "0", "--delay", "36500d"], { stdout: ID });
+  await place.runInProcess(["revive", "d", "--reset-epoch", "0", "--delay", "36500d"], {
+    stdout: ID,
+  });
 });
 
 test("ack says which of the two variables is missing", async () => {
-  using place = new Place();
+  using place = new TestHome();
   const missing = (name: string) => ({
     code: 2,
     stderr: new RegExp(`${name} is not set`),
   });
   await place.run(["ack"], missing("OUTBOX_ACK_TOKEN"), { env: { OUTBOX_ID: "a" } });
-  await place.here(["ack"], missing("OUTBOX_ID"), { env: { OUTBOX_ACK_TOKEN: "a" } });
+  await place.runInProcess(["ack"], missing("OUTBOX_ID"), { env: { OUTBOX_ACK_TOKEN: "a" } });
 });
 
 test.each([
@@ -169,17 +178,17 @@ test.each([
   ["dispatch.dead_letter.max_attempts", "did you mean: outbox ls --reason max_attempts"],
   ["nonsense-of-some-kind", "one of enqueued, attempt, "],
 ])("ls knows every reason: %s", async (word, hint) => {
-  using place = new Place();
-  await place.here(["ls", "--reason", word], {
+  using place = new TestHome();
+  await place.runInProcess(["ls", "--reason", word], {
     code: 2,
     stderr: new RegExp(`--reason "${RegExp.escape(word)}".*${RegExp.escape(hint)}`),
   });
 });
 
 test("a home that is no absolute path is looked up like a missing one", async () => {
-  using place = new Place();
+  using place = new TestHome();
   const path = async (env: Record<string, string>): Promise<string> =>
-    (await place.start(["config", "path", "--json"], { env })).stderr.replace(
+    (await place.runUnchecked(["config", "path", "--json"], { env })).stderr.replace(
       /^.*init to create /,
       "",
     );
@@ -193,7 +202,7 @@ test("a home that is no absolute path is looked up like a missing one", async ()
 });
 
 test("a time zone that nobody knows is reported when a local time is read, once", async () => {
-  using place = new Place();
+  using place = new TestHome();
   const [env, year] = [{ TZ: "Europe/Berlni" }, yearsAhead(2)];
   const stderr = /^outbox: TZ "Europe\/Berlni" .*UTC.*\n$/;
   await place.run(
@@ -212,29 +221,29 @@ test("a time zone that nobody knows is reported when a local time is read, once"
 });
 
 test("init - writes to stdout, and init without a name is refused", async () => {
-  using place = new Place();
+  using place = new TestHome();
   const text = await place.run(["init", "-"], { stdout: /./ });
   await place.run(["init", "s.yaml"], { stdout: /s\.yaml/ });
   expect(`${text}\n`).toBe(readFileSync(join(place.home, "s.yaml"), "utf8"));
   expect(readdirSync(place.home)).toEqual(["s.yaml"]);
   await place.run(["init", ""], { code: 2, stderr: /requires a file name/ });
   mkdirSync(join(place.home, "d"));
-  await place.here(["init", `d/${"n".repeat(300)}`], {
+  await place.runInProcess(["init", `d/${"n".repeat(300)}`], {
     code: 74,
     stderr: /too long/,
   });
 });
 
 test("one message named twice is one message, whether it is changed or refused", async () => {
-  using place = new Place();
-  const id = await place.here(ENQUEUE, { stdout: ID });
-  await place.here(["cancel", "1"], { stdout: "1 message cancelled\n" });
+  using place = new TestHome();
+  const id = await place.runInProcess(ENQUEUE, { stdout: ID });
+  await place.runInProcess(["cancel", "1"], { stdout: "1 message cancelled\n" });
   await place.run(["cancel", "1", id, "1"], {
     code: 1,
     stdout: "0 messages cancelled\n",
     stderr: /^.*cancel 1: .*expired.*\n$/,
   });
-  expect(await place.look(["purge", "1", id, "--json"].slice(0, 3))).toEqual([
+  expect(await place.jsonInProcess(["purge", "1", id, "--json"].slice(0, 3))).toEqual([
     { changed: 1, refused: 0, statuses: expect.any(Object) },
   ]);
 });

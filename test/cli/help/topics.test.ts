@@ -26,7 +26,7 @@ async function follow(place: Workstation, text: string, afterSaving = ""): Promi
 test("help webhooks sets up a plain, a signed and a chat webhook, and a route per kind", async () => {
   using place = new Workstation();
   using server = receiver();
-  const help = await place.here(["help", "webhooks"], { stdout: /./ });
+  const help = await place.runInProcess(["help", "webhooks"], { stdout: /./ });
   const send = "outbox enqueue --kind order --to shop --text hi; outbox run --once";
   await follow(place, help.replaceAll("https://example.com", server.url), send);
   const key = new Webhook(readFileSync(place.file(".config/outbox/hook.key"), "utf8").trim());
@@ -49,8 +49,8 @@ test("help webhooks sets up a plain, a signed and a chat webhook, and a route pe
 
 test("help schedules sets up a message for 9:00 on each day", async () => {
   using place = new Workstation();
-  await follow(place, await place.here(["help", "schedules"], { stdout: /./ }));
-  const [{ next_at: next } = {}] = await place.look(["schedules"]);
+  await follow(place, await place.runInProcess(["help", "schedules"], { stdout: /./ }));
+  const [{ next_at: next } = {}] = await place.jsonInProcess(["schedules"]);
   const local = new Date(Number(next) * 1_000).toLocaleTimeString("de", {
     timeZone: "Europe/Berlin",
   });
@@ -70,15 +70,17 @@ test.each([
   ["time", "duration tiem"],
 ])("near names lead to help %s", async (topic, names) => {
   using place = new Workstation();
-  const stdout = `${await place.here(["help", topic], { stdout: /./ })}\n`;
-  for (const name of names.split(" ")) await place.here(["help", name], { stdout });
-  await place.here(["--help"], { stdout: new RegExp(`outbox help ${topic} `) });
-  await place.here(["help", "help"], { stdout: new RegExp(`Topics: .*${topic}`) });
-  await place.here(["completion", "bash"], { stdout: new RegExp(`\\b${topic}\\b`) });
+  const stdout = `${await place.runInProcess(["help", topic], { stdout: /./ })}\n`;
+  for (const name of names.split(" ")) await place.runInProcess(["help", name], { stdout });
+  await place.runInProcess(["--help"], { stdout: new RegExp(`outbox help ${topic} `) });
+  await place.runInProcess(["help", "help"], { stdout: new RegExp(`Topics: .*${topic}`) });
+  await place.runInProcess(["completion", "bash"], { stdout: new RegExp(`\\b${topic}\\b`) });
 });
 
 test("a command's help points to its topic", async () => {
   using place = new Workstation();
-  await place.here(["schedules", "--help"], { stdout: /^Usage\n[^]*outbox\shelp\sschedules/m });
-  await place.here(["help", "config"], { stdout: /^Usage\n[^]*outbox\shelp\ssettings/m });
+  await place.runInProcess(["schedules", "--help"], {
+    stdout: /^Usage\n[^]*outbox\shelp\sschedules/m,
+  });
+  await place.runInProcess(["help", "config"], { stdout: /^Usage\n[^]*outbox\shelp\ssettings/m });
 });

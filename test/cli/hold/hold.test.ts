@@ -2,7 +2,7 @@
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { Database } from "bun:sqlite";
 import { yearsAhead } from "../../support/clocks.ts";
-import { ID, Place } from "../../support/home.ts";
+import { ID, TestHome } from "../../support/home.ts";
 import { sh, until, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
@@ -46,8 +46,10 @@ test.each([
     { kind: "other", ordering_key: "a" },
     { kind: "more" },
   );
-  await place.here(["hold", ...flags], { stdout: new RegExp(`^${what} are .* until resumed`) });
-  await place.look(["run", "--once"]);
+  await place.runInProcess(["hold", ...flags], {
+    stdout: new RegExp(`^${what} are .* until resumed`),
+  });
+  await place.jsonInProcess(["run", "--once"]);
   expect(place.rows().flatMap(({ seq, status }) => (status === "delivered" ? [seq] : []))).toEqual(
     sent,
   );
@@ -56,48 +58,55 @@ test.each([
 test("a held message expires all the same", async () => {
   using place = workstation();
   await place.enqueue({ expires_at: 4_000_000_000 });
-  await place.here(["hold", "--all"], { stdout: /./ });
+  await place.runInProcess(["hold", "--all"], { stdout: /./ });
   place.sql("UPDATE dispatch_outbox SET expires_at = created_at, next_attempt_at = created_at");
-  expect(await place.look(["run", "--once"])).toMatchObject([{ attempted: 1, expired: 1 }]);
+  expect(await place.jsonInProcess(["run", "--once"])).toMatchObject([
+    { attempted: 1, expired: 1 },
+  ]);
 });
 
 test("hold --until ends at a local time, and a past time leaves the hold as it is", async () => {
   using place = workstation();
   await place.enqueue({});
   const hold = ["hold", "--to", "seat-1", "--until"];
-  await place.here([...hold, "07:00", "--dry-run"], { stdout: /would be on hold until .* 07:00/ });
+  await place.runInProcess([...hold, "07:00", "--dry-run"], {
+    stdout: /would be on hold until .* 07:00/,
+  });
   const justPassed = `${new Date(Date.now() - 600_000).toISOString().slice(11, 16)} UTC`;
-  const [next] = await place.look([...hold, justPassed]);
+  const [next] = await place.jsonInProcess([...hold, justPassed]);
   expect(next?.["ends_at"]).toBeGreaterThan(Date.now() / 1_000 + 23 * 3_600);
   const later = `${yearsAhead(2)}-01-01 07:00`;
-  await place.here([...hold, later], { stdout: new RegExp(`until ${later}`) });
-  await place.here([...hold, "2020-01-01"], {
+  await place.runInProcess([...hold, later], { stdout: new RegExp(`until ${later}`) });
+  await place.runInProcess([...hold, "2020-01-01"], {
     code: 2,
     stderr: /--until 2020-01-01 is in the past/,
   });
-  await place.here([...hold, "07:00", "--for", "1h"], { code: 2, stderr: /--for.*--until/ });
-  await place.here([...hold, "dawn"], { code: 2, stderr: /--until .*dawn/ });
-  await place.here(["hold", "--until", "07:00"], { code: 2, stderr: /requires --to/ });
-  const [{ ends_at } = {}] = await place.look(["hold"]);
+  await place.runInProcess([...hold, "07:00", "--for", "1h"], {
+    code: 2,
+    stderr: /--for.*--until/,
+  });
+  await place.runInProcess([...hold, "dawn"], { code: 2, stderr: /--until .*dawn/ });
+  await place.runInProcess(["hold", "--until", "07:00"], { code: 2, stderr: /requires --to/ });
+  const [{ ends_at } = {}] = await place.jsonInProcess(["hold"]);
   expect(ends_at).toBe(Date.parse(`${later}+01:00`) / 1_000);
-  expect(await place.look(["run", "--once"])).toMatchObject([{ attempted: 0 }]);
+  expect(await place.jsonInProcess(["run", "--once"])).toMatchObject([{ attempted: 0 }]);
 });
 
 test("hold --for ends by itself", async () => {
   using place = workstation();
   await place.enqueue({});
-  await place.here(["hold", "--all", "--for", "1h"], {
+  await place.runInProcess(["hold", "--all", "--for", "1h"], {
     stdout: /^all messages .* until \d{4}-/,
   });
-  expect(await place.look(["run", "--once"])).toMatchObject([{ attempted: 0 }]);
+  expect(await place.jsonInProcess(["run", "--once"])).toMatchObject([{ attempted: 0 }]);
   place.sql("UPDATE dispatch_holds SET ends_at = created_at");
-  await place.here(["hold"], { stderr: /no active holds/ });
-  expect(await place.look(["run", "--once"])).toMatchObject([{ delivered: 1 }]);
+  await place.runInProcess(["hold"], { stderr: /no active holds/ });
+  expect(await place.jsonInProcess(["run", "--once"])).toMatchObject([{ delivered: 1 }]);
 });
 
 test("hold alone lists what is held, escaped, and holding the same again changes it", async () => {
-  using place = new Place();
-  await place.here(["enqueue", "--kind", "k", "--to", "d"], { stdout: ID });
+  using place = new TestHome();
+  await place.runInProcess(["enqueue", "--kind", "k", "--to", "d"], { stdout: ID });
   expect(await place.json(["hold"], { stderr: /no active holds/ })).toEqual([]);
   const [first] = await place.json(["hold", "--to", "a\u001b[2J", "--note", "x\ny"], UNKNOWN);
   expect(Object.keys(first ?? {})).toEqual([
@@ -132,11 +141,11 @@ test("hold alone lists what is held, escaped, and holding the same again changes
 });
 
 test("resume ends exactly what it names, or all, and says with 1 that there was nothing", async () => {
-  using place = new Place();
-  await place.here(["enqueue", "--kind", "k", "--to", "d"], { stdout: ID });
-  await place.here(["hold", "--to", "a", "--kind", "k"], { stdout: /./, ...UNKNOWN });
-  await place.here(["hold", "--all"], { stdout: /./ });
-  await place.here(["resume", "--to", "a"], {
+  using place = new TestHome();
+  await place.runInProcess(["enqueue", "--kind", "k", "--to", "d"], { stdout: ID });
+  await place.runInProcess(["hold", "--to", "a", "--kind", "k"], { stdout: /./, ...UNKNOWN });
+  await place.runInProcess(["hold", "--all"], { stdout: /./ });
+  await place.runInProcess(["resume", "--to", "a"], {
     code: 1,
     stdout: "0 holds ended\n",
     stderr: /nothing to resume.* to a;.*outbox hold/,
@@ -144,9 +153,9 @@ test("resume ends exactly what it names, or all, and says with 1 that there was 
   expect(await place.json(["resume", "--kind", "k", "--to", "a"])).toEqual([
     { changed: 1, refused: 0 },
   ]);
-  expect(await place.look(["resume", "--all"])).toEqual([{ changed: 1, refused: 0 }]);
+  expect(await place.jsonInProcess(["resume", "--all"])).toEqual([{ changed: 1, refused: 0 }]);
   expect(
-    await place.look(["resume", "--all"], {
+    await place.jsonInProcess(["resume", "--all"], {
       code: 1,
       stderr: /no holds/,
     }),
@@ -165,75 +174,81 @@ describe("a destination that is left alone because it kept failing", () => {
   test("is tried again after resume --to, and by nothing that names less or more", async () => {
     using place = workstation().settings(dispatch("exit 1", "1h"));
     await place.enqueue({}, {});
-    await place.look(["run", "--once"], { stderr: /seat-1 keeps failing/ });
-    await place.here(["hold", "--to", "seat-1"], { stdout: /./ });
+    await place.jsonInProcess(["run", "--once"], { stderr: /seat-1 keeps failing/ });
+    await place.runInProcess(["hold", "--to", "seat-1"], { stdout: /./ });
     place.settings(dispatch("exit 0", "1h"));
     for (const other of [
       ["--kind", "ping", "--to", "seat-1"],
       ["--to", "seat-2"],
     ])
-      await place.here(["resume", ...other], {
+      await place.runInProcess(["resume", ...other], {
         code: 1,
         stdout: "0 holds ended\n",
         stderr: /nothing to resume/,
       });
     const both = (ended: string): string =>
       `1 hold ${ended}\nthe circuit breaker pause for seat-1 ${ended}\n`;
-    await place.here(["resume", "--to", "seat-1", "--dry-run"], { stdout: both("would be ended") });
-    expect(await place.look(["run", "--once"])).toMatchObject([{ attempted: 0 }]);
-    await place.here(["resume", "--to", "seat-1"], { stdout: both("ended") });
-    expect(await place.look(["run", "--once"])).toMatchObject([{ delivered: 2 }]);
+    await place.runInProcess(["resume", "--to", "seat-1", "--dry-run"], {
+      stdout: both("would be ended"),
+    });
+    expect(await place.jsonInProcess(["run", "--once"])).toMatchObject([{ attempted: 0 }]);
+    await place.runInProcess(["resume", "--to", "seat-1"], { stdout: both("ended") });
+    expect(await place.jsonInProcess(["run", "--once"])).toMatchObject([{ delivered: 2 }]);
   });
 
   test("counts as one change where nothing is held", async () => {
     using place = workstation().settings(dispatch("exit 1", "1h"));
     await place.enqueue({});
-    await place.look(["run", "--once"], { stderr: /seat-1 keeps failing/ });
-    expect(await place.look(["resume", "--to", "seat-1", "--dry-run"])).toEqual([
+    await place.jsonInProcess(["run", "--once"], { stderr: /seat-1 keeps failing/ });
+    expect(await place.jsonInProcess(["resume", "--to", "seat-1", "--dry-run"])).toEqual([
       { changed: 1, refused: 0 },
     ]);
-    expect(await place.look(["resume", "--to", "seat-1"])).toEqual([{ changed: 1, refused: 0 }]);
-    expect(await place.look(["resume", "--to", "seat-1"], { code: 1, stderr: /./ })).toEqual([
-      { changed: 0, refused: 1 },
+    expect(await place.jsonInProcess(["resume", "--to", "seat-1"])).toEqual([
+      { changed: 1, refused: 0 },
     ]);
+    expect(
+      await place.jsonInProcess(["resume", "--to", "seat-1"], { code: 1, stderr: /./ }),
+    ).toEqual([{ changed: 0, refused: 1 }]);
   });
 
   test("is tried again as soon as the settings of a live run say so", async () => {
     using place = workstation().settings(dispatch("exit 1", "1h"));
     await place.enqueue({});
     const runner = place.background("run");
-    await until(() => /seat-1 keeps failing/.test(runner.said()));
-    expect(await place.look(["run", "--once", "--dry-run"])).toEqual([]);
+    await until(() => /seat-1 keeps failing/.test(runner.readStderr()));
+    expect(await place.jsonInProcess(["run", "--once", "--dry-run"])).toEqual([]);
     place.settings(dispatch("exit 0", "1ms"));
     await until(() => place.row(1).status === "delivered");
   });
 });
 
 test("--dry-run says what would be held or ended, and changes nothing", async () => {
-  using place = new Place();
-  await place.here(["enqueue", "--kind", "k", "--to", "d"], { stdout: ID });
-  await place.here(["hold", "--kind", "k", "--dry-run"], {
+  using place = new TestHome();
+  await place.runInProcess(["enqueue", "--kind", "k", "--to", "d"], { stdout: ID });
+  await place.runInProcess(["hold", "--kind", "k", "--dry-run"], {
     stdout: /kind k would .* until resumed/,
   });
-  expect(await place.look(["hold", "--kind", "k", "--dry-run"])).toMatchObject([
+  expect(await place.jsonInProcess(["hold", "--kind", "k", "--dry-run"])).toMatchObject([
     { id: null, kind: "k" },
   ]);
-  await place.here(["resume", "--all", "--dry-run"], {
+  await place.runInProcess(["resume", "--all", "--dry-run"], {
     code: 1,
     stdout: "0 holds would be ended\n",
     stderr: /no holds/,
   });
-  await place.here(["hold", "--kind", "k"], { stdout: /./ });
-  await place.here(["resume", "--kind", "k", "--dry-run"], { stdout: "1 hold would be ended\n" });
-  expect(await place.look(["hold"])).toHaveLength(1);
+  await place.runInProcess(["hold", "--kind", "k"], { stdout: /./ });
+  await place.runInProcess(["resume", "--kind", "k", "--dry-run"], {
+    stdout: "1 hold would be ended\n",
+  });
+  expect(await place.jsonInProcess(["hold"])).toHaveLength(1);
 });
 
 test("hold and resume leave one audit row each", async () => {
-  using place = new Place();
-  await place.here(["enqueue", "--kind", "k", "--to", "d"], { stdout: ID });
-  await place.here(["hold", "--to", "a", "--note", "why"], { stdout: /./, ...UNKNOWN });
-  await place.here(["resume", "--to", "a"], { stdout: /./ });
-  await place.here(["resume", "--to", "a"], { code: 1, stdout: /./, stderr: /./ });
+  using place = new TestHome();
+  await place.runInProcess(["enqueue", "--kind", "k", "--to", "d"], { stdout: ID });
+  await place.runInProcess(["hold", "--to", "a", "--note", "why"], { stdout: /./, ...UNKNOWN });
+  await place.runInProcess(["resume", "--to", "a"], { stdout: /./ });
+  await place.runInProcess(["resume", "--to", "a"], { code: 1, stdout: /./, stderr: /./ });
   using db = new Database(place.database, { readonly: true });
   const events = db
     .query<{ action: string; actor: string; details: string }, []>(
@@ -257,23 +272,23 @@ test.each([
   [["hold", "--all", "--to", "a"], /--all .*combined.* --to/],
   [["hold", "--to="], /--to .*empty/],
 ])("%j is refused", async (words, stderr) => {
-  using place = new Place();
+  using place = new TestHome();
   // The built program runs one case of each command. The others run in this process.
   await (words.length === 1 || words[1] === "--dry-run"
     ? place.run(words, { code: 2, stderr })
-    : place.here(words, { code: 2, stderr }));
+    : place.runInProcess(words, { code: 2, stderr }));
 });
 
 test("a hold covers one source, and a person gets the command for the others", async () => {
   using place = new Workstation();
   place.settings({ sources: { shop: place.file("shop.db"), unused: place.file("unused.db") } });
   for (const source of ["default", "shop"])
-    await place.here(["enqueue", "--kind", "k", "--to", "robot", "--source", source], {
+    await place.runInProcess(["enqueue", "--kind", "k", "--to", "robot", "--source", source], {
       stdout: ID,
       stderr: /^/,
     });
   const reported = async (args: readonly string[], stderr: string | RegExp): Promise<unknown> =>
-    place.here(args, { stdout: /./, stderr }, { terminal: { stderr: true } });
+    place.runInProcess(args, { stdout: /./, stderr }, { terminal: { stderr: true } });
   await reported(
     ["hold", "--to", "robot", "--for", "2h"],
     /shop .*\n.*outbox hold --to robot --for 2h --source shop\n$/,

@@ -11,15 +11,19 @@ test.each([
   const dispatch = { circuit: { failures: 1 }, http: { url: server.url } };
   using place = new Workstation().settings({ dispatch });
   await place.enqueue({ deliver_to: "me" });
-  await place.start(["run", "--once"]);
-  await place.here(["resume", "--to", "me"], { stdout: `the ${name} pause for me ended\n` });
+  await place.runUnchecked(["run", "--once"]);
+  await place.runInProcess(["resume", "--to", "me"], {
+    stdout: `the ${name} pause for me ended\n`,
+  });
 });
 
 test("the history says retried, and JSON keeps the stored summary", async () => {
   using place = new Workstation().settings({ dispatch: { notify_template: ["true"] } });
   await place.enqueue({});
-  await place.start(["cancel", "1"]);
-  await place.start(["retry", "1"]);
-  await place.here(["show", "1"], { stdout: /retried by an operator from expired/ });
-  await place.here(["show", "1", "--json"], { stdout: /requeued by an operator from expired/ });
+  await place.runUnchecked(["cancel", "1"]);
+  await place.runUnchecked(["retry", "1"]);
+  await place.runInProcess(["show", "1"], { stdout: /retried by an operator from expired/ });
+  await place.runInProcess(["show", "1", "--json"], {
+    stdout: /requeued by an operator from expired/,
+  });
 });

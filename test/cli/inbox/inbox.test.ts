@@ -54,7 +54,7 @@ describe("inbox run", () => {
       stderr: "err\n",
     });
     await at.run([...RUN, "sh", "-c", "echo again; exit 7"]);
-    for (let n = 0; n < 2; n++) await at.here([...RUN, "sh", "-c", "exit 7"]);
+    for (let n = 0; n < 2; n++) await at.runInProcess([...RUN, "sh", "-c", "exit 7"]);
     expect(entries(at)).toEqual([
       { consumer: "default", dispatch_id: MESSAGE, done_at: expect.any(Number) },
     ]);
@@ -63,7 +63,7 @@ describe("inbox run", () => {
   test("is once for each consumer, and the number of a message is its id", async () => {
     using at = await place();
     const id = at.row(1).id;
-    for (const name of ["1", id]) await at.here(["inbox", "run", name, "--", ...work(at)]);
+    for (const name of ["1", id]) await at.runInProcess(["inbox", "run", name, "--", ...work(at)]);
     await at.run(
       ["inbox", "run", "--consumer", "audit", "--", ...WORK],
       {},
@@ -86,11 +86,11 @@ describe("inbox run", () => {
     using at = await place();
     const command = ["sh", "-c", `echo done >> ${at.file("done")}; ${end}`];
     await at.run([...RUN, ...command], { code });
-    await at.here([...RUN, ...command], { code });
+    await at.runInProcess([...RUN, ...command], { code });
     expect(at.lines("done")).toHaveLength(2);
     expect(entries(at)).toEqual([]);
-    await at.here([...RUN, ...work(at)]);
-    await at.here([...RUN, ...command]);
+    await at.runInProcess([...RUN, ...work(at)]);
+    await at.runInProcess([...RUN, ...command]);
     expect(at.lines("done")).toHaveLength(3);
   });
 
@@ -178,11 +178,11 @@ describe("inbox run", () => {
 
   test("makes no database, and migrates an older one", async () => {
     using at = new Workstation();
-    await at.here([...RUN, ...work(at)], { code: 1, stderr: /^outbox: no database at / });
+    await at.runInProcess([...RUN, ...work(at)], { code: 1, stderr: /^outbox: no database at / });
     expect(existsSync(at.database)).toBe(false);
     const old = at.file("old.db");
     copyFileSync(join(import.meta.dir, "../../fixtures/releases/0.1.0/outbox.db"), old);
-    await at.here(["--db", old, ...RUN, ...work(at)]);
+    await at.runInProcess(["--db", old, ...RUN, ...work(at)]);
     expect(at.lines("done")).toHaveLength(1);
   });
 
@@ -201,7 +201,7 @@ describe("inbox run", () => {
     using at = await place();
     // Only the program can read its own environment.
     if ("OUTBOX_ID" in env) await at.run(args, { code, stderr }, { env });
-    else await at.here(args, { code, stderr });
+    else await at.runInProcess(args, { code, stderr });
     expect(entries(at)).toEqual([]);
   });
 
@@ -216,7 +216,7 @@ describe("inbox run", () => {
   test("reads no settings where the environment names the database", async () => {
     using at = (await place()).settingsText("dispach: {}\n");
     await at.run([...RUN, ...WORK], {}, { env: { OUTBOX_DB: at.database } });
-    await at.here([...RUN, ...work(at)], { code: 78, stderr: /dispach/ });
+    await at.runInProcess([...RUN, ...work(at)], { code: 78, stderr: /dispach/ });
     expect(at.lines("done")).toHaveLength(1);
   });
 });
@@ -227,16 +227,18 @@ describe("while another works at the message", () => {
     const first = await started(at);
     const who = new RegExp(`consumer default .*message ${MESSAGE} .*process ${first.pid} `);
     await at.run([...RUN, ...WORK], { code: 75, stderr: who });
-    await at.here(["inbox", "run", MESSAGE, "--consumer", "other", "--", ...work(at)]);
+    await at.runInProcess(["inbox", "run", MESSAGE, "--consumer", "other", "--", ...work(at)]);
     writeFileSync(at.file("go"), "");
     expect(await first.exited).toBe(0);
-    await at.here([...RUN, ...work(at)]);
+    await at.runInProcess([...RUN, ...work(at)]);
     expect(at.lines("done")).toHaveLength(1);
   });
 
   test("of twenty at once exactly one runs the command", async () => {
     using at = await place();
-    const all = Array.from({ length: 20 }, () => at.start([...RUN, ...slow("echo done >> done")]));
+    const all = Array.from({ length: 20 }, () =>
+      at.runUnchecked([...RUN, ...slow("echo done >> done")]),
+    );
     const codes: (number | null)[] = [];
     for (const each of all) void each.then(({ code }) => codes.push(code));
     await until(() => codes.length === 19);
@@ -248,7 +250,7 @@ describe("while another works at the message", () => {
     ]);
     expect([at.lines("started").length, at.lines("done").length]).toEqual([1, 1]);
     await at.run([...RUN, ...WORK]);
-    await Promise.all(Array.from({ length: 19 }, () => at.here([...RUN, ...work(at)])));
+    await Promise.all(Array.from({ length: 19 }, () => at.runInProcess([...RUN, ...work(at)])));
     expect(at.lines("done")).toHaveLength(1);
   });
 });
@@ -299,10 +301,10 @@ describe("when it is killed", () => {
     await first.exited;
     const [pid = 0] = at.lines("started").map(Number);
     // The command of the killed process lives on, but nobody waits for it.
-    await at.here([...RUN, ...work(at)]);
+    await at.runInProcess([...RUN, ...work(at)]);
     expect(() => process.kill(pid, 0)).not.toThrow();
     process.kill(pid, "SIGKILL");
-    await at.here([...RUN, "false"]);
+    await at.runInProcess([...RUN, "false"]);
     expect(at.lines("done")).toHaveLength(1);
   });
 
@@ -311,8 +313,8 @@ describe("when it is killed", () => {
     const first = await started(at);
     for (const pid of [...at.lines("started").map(Number), first.pid]) process.kill(pid, "SIGKILL");
     await first.exited;
-    await at.here([...RUN, ...work(at)]);
-    await at.here([...RUN, "false"]);
+    await at.runInProcess([...RUN, ...work(at)]);
+    await at.runInProcess([...RUN, "false"]);
     expect(at.lines("done")).toHaveLength(1);
   });
 
@@ -321,9 +323,9 @@ describe("when it is killed", () => {
     const child = at.background(...RUN, "sh", "-c", "kill -KILL $PPID; echo done >> done");
     await child.exited;
     await until(() => at.lines("done").length === 1);
-    await at.here([...RUN, ...work(at)]);
+    await at.runInProcess([...RUN, ...work(at)]);
     expect(at.lines("done")).toHaveLength(2);
-    await at.here([...RUN, "false"]);
+    await at.runInProcess([...RUN, "false"]);
   });
 });
 
@@ -331,7 +333,7 @@ describe("a success that cannot be recorded", () => {
   test("because the database is gone, is reported, exit 74", async () => {
     using at = await place();
     const stderr = /^outbox: .*succeeded.*may run again.* no database at .*\n$/;
-    await at.here([...RUN, "rm", at.database], { code: 74, stderr });
+    await at.runInProcess([...RUN, "rm", at.database], { code: 74, stderr });
   });
 
   test("because its entry is another's by now, is reported, exit 74, and changes nothing of that", async () => {
@@ -340,7 +342,7 @@ describe("a success that cannot be recorded", () => {
     at.sql("UPDATE dispatch_inbox SET token = 'another', holder = 'elsewhere 1 1'");
     writeFileSync(at.file("go"), "");
     expect(await first.exited).toBe(74);
-    expect(first.said()).toMatch(/succeeded.*may run again.*claim/);
+    expect(first.readStderr()).toMatch(/succeeded.*may run again.*claim/);
     expect(at.sql("SELECT token, holder FROM dispatch_inbox")).toEqual([
       { token: "another", holder: "elsewhere 1 1" },
     ]);
@@ -352,7 +354,7 @@ describe("a success that cannot be recorded", () => {
     // This needs its own process, because the message becomes free when that process ends.
     await at.run([...RUN, "mv", at.database, away], { code: 74, stderr: /may run again/ });
     rmSync(at.database, { force: true });
-    await at.here(["--db", away, ...RUN, ...work(at)]);
+    await at.runInProcess(["--db", away, ...RUN, ...work(at)]);
     expect(at.lines("done")).toHaveLength(1);
   });
 });
@@ -409,7 +411,7 @@ test("retention.inbox forgets what was done before it, but not while its message
   });
   await at.enqueue({});
   for (const name of ["1", MESSAGE, "0b".repeat(16)])
-    await at.here(["inbox", "run", name, "--", ...work(at)]);
+    await at.runInProcess(["inbox", "run", name, "--", ...work(at)]);
   at.sql(
     `UPDATE dispatch_inbox SET done_at = done_at - 3600 WHERE dispatch_id <> '${"0b".repeat(16)}'`,
   );
@@ -419,7 +421,7 @@ test("retention.inbox forgets what was done before it, but not while its message
     "0b".repeat(16),
   ]);
   expect(at.sql("SELECT details ->> 'inbox' AS n FROM admin_events")).toEqual([{ n: 1 }]);
-  await at.here(["cancel", "1"], { stdout: /./ });
+  await at.runInProcess(["cancel", "1"], { stdout: /./ });
   await at.drain();
   expect(entries(at).map(({ dispatch_id }) => dispatch_id)).toEqual(["0b".repeat(16)]);
 });

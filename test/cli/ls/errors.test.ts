@@ -26,7 +26,7 @@ test("show summarizes a stack trace in one field and prints it whole under the a
   });
   await place.enqueue({});
   await inProcess(["run", "--once"], { cwd: place.home, env: place.env() });
-  const shown = await place.here(["show", "1"], { stdout: /./ });
+  const shown = await place.runInProcess(["show", "1"], { stdout: /./ });
   expect(shown).toMatch(/last error +ValueError: no seat/);
   for (const line of trace.split("\n")) expect(shown).toContain(`| ${line}\n`);
 });

@@ -45,8 +45,8 @@ describe.each(ENGINES)("%s", (engine) => {
     await shop.add([line, { deliver_to: "other" }]);
     await shop.paste("outbox ls --export --kind 'k ü' | outbox enqueue --db other.db --batch -");
     expect(await shop.paste("outbox ls --export --db other.db")).toBe(`${line}\n`);
-    expect(await shop.type("show 1 --body --db other.db")).toBe(BODY);
-    const shown = await shop.type("ls --export shop:1", { terminal: { stdout: true } });
+    expect(await shop.runLine("show 1 --body --db other.db")).toBe(BODY);
+    const shown = await shop.runLine("ls --export shop:1", { terminal: { stdout: true } });
     expect(shown).not.toContain("\u2028");
     expect(JSON.parse(shown)).toEqual(JSON.parse(line));
   });
@@ -57,7 +57,7 @@ describe.each(ENGINES)("%s", (engine) => {
     await shop.add([{ body: { n: 600 } }], "--source default");
     for (const n of [601, 602, 603]) await shop.add([{ body: { n, text: "x".repeat(700_000) } }]);
     const exported = async (flags: string): Promise<number[]> =>
-      numbersIn(await shop.type(`ls --export ${flags}`.trim()));
+      numbersIn(await shop.runLine(`ls --export ${flags}`.trim()));
     expect(await exported("")).toEqual([...Array(604).keys()]);
     expect(await exported("--limit 5")).toEqual([599, 600, 601, 602, 603]);
     expect(await exported("--limit 2 --oldest")).toEqual([0, 1]);
@@ -74,7 +74,7 @@ describe.each(ENGINES)("%s", (engine) => {
     await shop.paste(
       `outbox ls --export | { read -r first; echo "$first" | ${enqueue}; ${enqueue}; }`,
     );
-    expect(await shop.listed("seq")).toHaveLength(1_200);
+    expect(await shop.listField("seq")).toHaveLength(1_200);
   });
 
   test("only the message that holds a dedup key exports it, and a backoff is no schedule", async () => {
@@ -83,9 +83,9 @@ describe.each(ENGINES)("%s", (engine) => {
       await shop.add([
         { deliver_to: "down", dedup_key: "key", on_duplicate: "replace", body: { n } },
       ]);
-    await shop.type("run --once");
+    await shop.runLine("run --once");
     const line = '{"kind":"k","deliver_to":"down",';
-    expect((await shop.type("ls --export")).split("\n")).toEqual([
+    expect((await shop.runLine("ls --export")).split("\n")).toEqual([
       `${line}"max_attempts":8,"body":{"n":0}}`,
       `${line}"dedup_key":"key","max_attempts":8,"body":{"n":1}}`,
     ]);
@@ -95,7 +95,7 @@ describe.each(ENGINES)("%s", (engine) => {
     await using shop = await Shop.on(engine);
     await shop.add([{ deliver_to: "elsewhere" }], "--source default");
     await shop.add([{ dedup_key: "key", expires_at: 4_000_000_000, body: { n: 7 } }]);
-    await shop.type("run --once");
+    await shop.runLine("run --once");
     const expire = "UPDATE outbox.dispatch_outbox SET expires_at = created_at";
     if (shop.schema) await shop.schema.db.run(expire);
     else
@@ -112,26 +112,26 @@ describe.each(ENGINES)("%s", (engine) => {
       "store:1 --config other.yaml",
     ];
     for (const [at, way] of ways.entries()) {
-      const [command = ""] = suggested(await shop.type(`retry ${way}`, { code: 1 }));
+      const [command = ""] = suggested(await shop.runLine(`retry ${way}`, { code: 1 }));
       const id = (await shop.paste(command)).trim();
-      await shop.type("run --once");
+      await shop.runLine("run --once");
       expect(shop.lines("sent").slice(2 + at)).toEqual([id]);
-      expect(await shop.type(`show ${id} --body --source shop`)).toBe('{"n":7}');
+      expect(await shop.runLine(`show ${id} --body --source shop`)).toBe('{"n":7}');
     }
     const [command = ""] = suggested(
-      await shop.type("retry --status delivered --delay 1h", { code: 2 }),
+      await shop.runLine("retry --status delivered --delay 1h", { code: 2 }),
     );
     await shop.paste(command);
-    expect(await shop.listed("deliver_to", "--scheduled")).toEqual(["elsewhere"]);
+    expect(await shop.listField("deliver_to", "--scheduled")).toEqual(["elsewhere"]);
   });
 });
 
 test("a database that is not migrated can be exported and audited", async () => {
   await using shop = await Shop.on("PostgreSQL", BASELINE);
   await shop.add([{ dedup_key: "key" }]);
-  expect(await shop.type("ls --export")).toContain('"dedup_key":"key"');
-  await shop.type("purge shop:1");
-  expect(await shop.type("audit shop:1")).toContain("purged message shop:1");
+  expect(await shop.runLine("ls --export")).toContain('"dedup_key":"key"');
+  await shop.runLine("purge shop:1");
+  expect(await shop.runLine("audit shop:1")).toContain("purged message shop:1");
 });
 
 test("ls --json in a batch fails with a hint that works", async () => {
@@ -141,7 +141,7 @@ test("ls --json in a batch fails with a hint that works", async () => {
   const { code, stderr } = await shop.sh(pipe);
   expect([code, stderr]).toEqual([65, expect.stringContaining("ls --export instead of --json")]);
   await shop.paste(pipe.replace("--json", "--export"));
-  expect(await shop.type("show 1 --body")).toBe('{"n":1}');
+  expect(await shop.runLine("show 1 --body")).toBe('{"n":1}');
 });
 
 test.each([

@@ -3,15 +3,15 @@ import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { ID, Place } from "../../support/home.ts";
+import { ID, TestHome } from "../../support/home.ts";
 import { sh, until, WAITS, Workstation } from "../../support/workstation.ts";
 
-async function filled(place: Place, count: number): Promise<void> {
+async function filled(place: TestHome, count: number): Promise<void> {
   const stdin = Array.from(
     { length: count },
     (_, at) => `{"kind":"k${at % 2}","deliver_to":"d${at % 3}"}\n`,
   ).join("");
-  await place.here(["enqueue", "--batch", "-"], { stdout: /./ }, { stdin });
+  await place.runInProcess(["enqueue", "--batch", "-"], { stdout: /./ }, { stdin });
 }
 const seqs = (rows: readonly Record<string, unknown>[]) => rows.map((row) => row["seq"]);
 
@@ -29,13 +29,13 @@ test.each([
   [["hold", "--all"]],
   [["resume", "--all"]],
 ])("%j says that there is no database, and makes none", async (args) => {
-  using place = new Place();
-  await place.here(args, { code: 1, stderr: /^outbox: no database at .*outbox\.db; / });
+  using place = new TestHome();
+  await place.runInProcess(args, { code: 1, stderr: /^outbox: no database at .*outbox\.db; / });
   expect(existsSync(place.database)).toBeFalse();
 });
 
 test("ls prints a table, newest first", async () => {
-  using place = new Place();
+  using place = new TestHome();
   await filled(place, 3);
   const lines = (await place.run(["ls"], { stdout: /./ })).split("\n");
   expect(lines[0]).toMatch(
@@ -45,8 +45,8 @@ test("ls prints a table, newest first", async () => {
 });
 
 test("ls --json has no payload and no token", async () => {
-  using place = new Place();
-  await place.here(["enqueue", "--kind", "k", "--to", "d", "--ack"], { stdout: ID });
+  using place = new TestHome();
+  await place.runInProcess(["enqueue", "--kind", "k", "--to", "d", "--ack"], { stdout: ID });
   const [row] = await place.json(["ls"]);
   for (const secret of ["payload", "ack_token", "lock_token"])
     expect(row).not.toHaveProperty(secret);
@@ -54,29 +54,33 @@ test("ls --json has no payload and no token", async () => {
 });
 
 test("ls filters, limits and turns pages", async () => {
-  using place = new Place();
+  using place = new TestHome();
   await filled(place, 12);
-  expect(seqs(await place.look(["ls", "--kind", "k0", "--to", "d0", "--to", "d1"]))).toEqual([
-    11, 7, 5, 1,
+  expect(
+    seqs(await place.jsonInProcess(["ls", "--kind", "k0", "--to", "d0", "--to", "d1"])),
+  ).toEqual([11, 7, 5, 1]);
+  expect(seqs(await place.jsonInProcess(["ls", "--limit", "2"]))).toEqual([12, 11]);
+  expect(seqs(await place.jsonInProcess(["ls", "--limit", "2", "--after", "11"]))).toEqual([10, 9]);
+  expect(
+    seqs(await place.jsonInProcess(["ls", "--limit", "2", "--after", "11", "--oldest"])),
+  ).toEqual([12]);
+  const [first] = await place.jsonInProcess(["ls", "--limit", "1"]);
+  expect(
+    seqs(await place.jsonInProcess(["ls", "--limit", "1", "--after", String(first?.["id"])])),
+  ).toEqual([11]);
+  expect(seqs(await place.jsonInProcess(["ls", "--reason", "enqueued", "--limit", "1"]))).toEqual([
+    12,
   ]);
-  expect(seqs(await place.look(["ls", "--limit", "2"]))).toEqual([12, 11]);
-  expect(seqs(await place.look(["ls", "--limit", "2", "--after", "11"]))).toEqual([10, 9]);
-  expect(seqs(await place.look(["ls", "--limit", "2", "--after", "11", "--oldest"]))).toEqual([12]);
-  const [first] = await place.look(["ls", "--limit", "1"]);
-  expect(seqs(await place.look(["ls", "--limit", "1", "--after", String(first?.["id"])]))).toEqual([
-    11,
-  ]);
-  expect(seqs(await place.look(["ls", "--reason", "enqueued", "--limit", "1"]))).toEqual([12]);
-  expect(seqs(await place.look(["ls", "--since", "1h", "--limit", "1"]))).toEqual([12]);
+  expect(seqs(await place.jsonInProcess(["ls", "--since", "1h", "--limit", "1"]))).toEqual([12]);
 });
 
 test("an empty list is a sentence on stderr and nothing on stdout", async () => {
-  using place = new Place();
+  using place = new TestHome();
   await filled(place, 1);
   await place.run(["ls", "--kind", "nope"], { stderr: /no messages.* --kind nope\n$/ });
-  expect(await place.look(["ls", "--before", "1h"], { stderr: /no messages match\n$/ })).toEqual(
-    [],
-  );
+  expect(
+    await place.jsonInProcess(["ls", "--before", "1h"], { stderr: /no messages match\n$/ }),
+  ).toEqual([]);
 });
 
 test.each([
@@ -85,21 +89,21 @@ test.each([
   [["--after", "x"], /--after.*"x".* ID/],
   [["--since", "25:00"], /--since.*"25:00".*time/],
 ])("ls refuses %j", async (flags, stderr) => {
-  using place = new Place();
-  await place.here(["ls", ...flags], { code: 2, stderr });
+  using place = new TestHome();
+  await place.runInProcess(["ls", ...flags], { code: 2, stderr });
 });
 
 test("a filter whose bytes were replaced on their way is refused, exit 65", async () => {
-  using place = new Place();
-  await place.here(["ls", "--to", "a\ufffd"], { code: 65, stderr: /--to .*UTF-8/ });
-  await place.here(["purge", "--kind", "k", "--dedup-key", "\ufffd"], {
+  using place = new TestHome();
+  await place.runInProcess(["ls", "--to", "a\ufffd"], { code: 65, stderr: /--to .*UTF-8/ });
+  await place.runInProcess(["purge", "--kind", "k", "--dedup-key", "\ufffd"], {
     code: 65,
     stderr: /--dedup-key .*UTF-8/,
   });
 });
 
 test("3,000 rows arrive whole through a slow pipe, and as in a file", async () => {
-  using place = new Place();
+  using place = new TestHome();
   await filled(place, 3_000);
   const { code, stdout, stderr } = await place.sh(
     "outbox ls --limit 0 --json > b; outbox ls --limit 0 --json | (sleep 0.2; cat) > a; cmp a b && wc -l < a",
@@ -108,7 +112,7 @@ test("3,000 rows arrive whole through a slow pipe, and as in a file", async () =
 });
 
 test("a reader that has seen enough ends a list quietly", async () => {
-  using place = new Place();
+  using place = new TestHome();
   await filled(place, 3_000);
   const { stdout, stderr } = await place.sh(
     "(outbox ls --limit 0 --json; echo $? >&2) | head -1 | cut -c1-6",
@@ -117,21 +121,23 @@ test("a reader that has seen enough ends a list quietly", async () => {
 });
 
 test("show --body gives back what was enqueued, byte for byte", async () => {
-  using place = new Place();
+  using place = new TestHome();
   const body = '{"b": 1.0,"a":9007199254740993,"a":"\\u202e\u202e"}';
-  await place.here(["enqueue", "--kind", "k", "--to", "d", "--body", body], { stdout: ID });
-  const { stdout } = await place.start(["show", "1", "--body"]);
+  await place.runInProcess(["enqueue", "--kind", "k", "--to", "d", "--body", body], { stdout: ID });
+  const { stdout } = await place.runUnchecked(["show", "1", "--body"]);
   expect(stdout).toBe(body.replace(": ", ":"));
   expect(
     await place.sh("outbox show 1 --body | outbox enqueue --kind k --to other --body-file -"),
   ).toMatchObject({ code: 0 });
-  expect((await place.start(["show", "2", "1", "--body"])).stdout).toBe(`${stdout}\n${stdout}`);
+  expect((await place.runUnchecked(["show", "2", "1", "--body"])).stdout).toBe(
+    `${stdout}\n${stdout}`,
+  );
   const terminal = { terminal: { stdout: true } };
-  await place.here(["show", "1", "--body"], { stdout: /"\\u202e\\u202e"\}\n$/ }, terminal);
+  await place.runInProcess(["show", "1", "--body"], { stdout: /"\\u202e\\u202e"\}\n$/ }, terminal);
 });
 
 test("a full disk is reported, exit 74", async () => {
-  using place = new Place();
+  using place = new TestHome();
   await filled(place, 1);
   expect(await place.sh("outbox ls > /dev/full")).toEqual({
     code: 74,
@@ -141,25 +147,25 @@ test("a full disk is reported, exit 74", async () => {
 });
 
 test("control characters of stored text are escaped everywhere", async () => {
-  using place = new Place();
-  await place.here(
+  using place = new TestHome();
+  await place.runInProcess(
     ["enqueue", "--kind", "k\u001b[2J", "--to", "a\nb\u202e\u009b", "--text", "\u001b]0;x\u0007"],
     { stdout: ID },
   );
   for (const args of [["ls"], ["ls", "--json"], ["show", "1"], ["show", "1", "--json"]]) {
-    expect(await place.here(args, { stdout: /./ })).not.toMatch(
+    expect(await place.runInProcess(args, { stdout: /./ })).not.toMatch(
       /[\u0000-\u0009\u000b-\u001f\u007f-\u009f\u202e]/,
     );
   }
-  expect((await place.look(["ls"]))[0]).toMatchObject({
+  expect((await place.jsonInProcess(["ls"]))[0]).toMatchObject({
     kind: "k\u001b[2J",
     deliver_to: "a\nb\u202e\u009b",
   });
 });
 
 test("show prints row, envelope and history; several, and says which is missing", async () => {
-  using place = new Place();
-  const id = await place.here(
+  using place = new TestHome();
+  const id = await place.runInProcess(
     ["enqueue", "--kind", "k", "--to", "d", "--text", "hello", "--dedup-key", "once"],
     { stdout: ID },
   );
@@ -186,7 +192,7 @@ test("show prints row, envelope and history; several, and says which is missing"
 });
 
 test("stats counts by status", async () => {
-  using place = new Place();
+  using place = new TestHome();
   await filled(place, 3);
   await place.run(["cancel", "1"], { stdout: "1 message cancelled\n" });
   const [metrics] = await place.json(["stats"]);
@@ -204,7 +210,7 @@ test("stats counts by status", async () => {
   const added = ["dead_letters", "lag", "attempts", "dead_letters_total"];
   expect(Object.keys(metrics ?? {}).toSorted()).toEqual([...keys, ...added].toSorted());
   // Without flags, `stats` prints what `status` prints, but always exits with 0.
-  const { stdout } = await place.start(["status"]);
+  const { stdout } = await place.runUnchecked(["status"]);
   await place.run(["stats"], { stdout });
 });
 
@@ -212,25 +218,27 @@ test("stats tells of every database of the settings, and with 74 of one that can
   using place = new Workstation().settings({ sources: { shop: "shop.db", gone: "gone.db" } });
   const shop = join(place.settingsFile, "../shop.db");
   await filled(place, 3);
-  await place.here(["enqueue", "--kind", "k", "--to", "d", "--source", "shop"], { stdout: ID });
+  await place.runInProcess(["enqueue", "--kind", "k", "--to", "d", "--source", "shop"], {
+    stdout: ID,
+  });
   const left = {
     code: 74,
     stderr: /^outbox: skipped source gone: no database at .*gone\.db; /,
   };
-  const all = await place.look(["stats"], left);
+  const all = await place.jsonInProcess(["stats"], left);
   expect(all.map(({ source, depth }) => [source, depth])).toEqual([
     ["default", 3],
     ["shop", 1],
   ]);
   expect(all[1]?.["path"]).toBe(shop);
-  await place.here(["status"], {
+  await place.runInProcess(["status"], {
     code: 1,
     stdout: /\nSource gone .*no database.*gone\.db\n/,
   });
-  expect((await place.look(["stats", "--source", "shop"])).map(({ source }) => source)).toEqual([
-    "shop",
-  ]);
-  await place.here(["stats", "--json", "--source", "gone"], {
+  expect(
+    (await place.jsonInProcess(["stats", "--source", "shop"])).map(({ source }) => source),
+  ).toEqual(["shop"]);
+  await place.runInProcess(["stats", "--json", "--source", "gone"], {
     code: 1,
     stderr: /^outbox: no database at /,
   });
@@ -245,26 +253,26 @@ test("stats, ls and show tell of an open circuit", async () => {
     },
   });
   await place.enqueue({}, { kind: "later" });
-  await place.start(["run", "--once"]);
-  expect((await place.look(["stats"]))[0]).toMatchObject({
+  await place.runUnchecked(["run", "--once"]);
+  expect((await place.jsonInProcess(["stats"]))[0]).toMatchObject({
     open_circuits: 1,
     circuits: [{ deliver_to: "seat-1" }],
   });
-  await place.here(["status"], {
+  await place.runInProcess(["status"], {
     code: 1,
     stdout: /\n\d messages? .*circuit breaker.* seat-1\n {4}broken\n.* for \d.* in \d/,
   });
-  await place.here(["ls"], { stdout: / circuit breaker.* in \S+: broken / });
-  await place.here(["show", "1"], {
+  await place.runInProcess(["ls"], { stdout: / circuit breaker.* in \S+: broken / });
+  await place.runInProcess(["show", "1"], {
     stdout: /^Message 1 .*circuit breaker/,
   });
 });
 
 test("ls and show tell a runner that is stopped from one that was killed", async () => {
-  using place = new Workstation().settings({ dispatch: { notify_template: WAITS } }).waits();
+  using place = new Workstation().settings({ dispatch: { notify_template: WAITS } }).makeWaitPipe();
   await place.enqueue({});
   const next = async (): Promise<readonly string[]> =>
-    Promise.all([["ls"], ["show", "1"]].map((words) => place.here(words, { stdout: /./ })));
+    Promise.all([["ls"], ["show", "1"]].map((words) => place.runInProcess(words, { stdout: /./ })));
   const runner = place.background("run");
   await until(() => existsSync(place.file("log")));
   {
@@ -287,22 +295,26 @@ test("ls and show tell a runner that is stopped from one that was killed", async
 test("ls and show tell of order, and of holds with their note", async () => {
   using place = new Workstation().settings({ dispatch: { notify_template: ["/bin/true"] } });
   const step = ["enqueue", "--kind", "k", "--to", "d"];
-  await place.here([...step, "--ordering-key", "job-7"], { stdout: ID });
-  await place.here([...step, "--ordering-key", "job-7"], { stdout: ID });
-  await place.here([...step], { stdout: ID });
-  const table = await place.here(["ls", "--oldest"], {
+  await place.runInProcess([...step, "--ordering-key", "job-7"], { stdout: ID });
+  await place.runInProcess([...step, "--ordering-key", "job-7"], { stdout: ID });
+  await place.runInProcess([...step], { stdout: ID });
+  const table = await place.runInProcess(["ls", "--oldest"], {
     stdout: /^ID {2}STATUS {3}DETAILS /,
   });
   expect(table).toMatch(/\n +2 {2}pending +behind message 1 .* +d +k +0\/8 +\S+\n/);
-  expect(seqs(await place.look(["ls", "--ordering-key", "job-7"]))).toEqual([2, 1]);
-  expect((await place.look(["ls"])).map(({ waits_for }) => waits_for)).toEqual([null, 1, null]);
-  await place.here(["hold", "--to", "d", "--note", "broken\u001b[2J", "--for", "1h"], {
+  expect(seqs(await place.jsonInProcess(["ls", "--ordering-key", "job-7"]))).toEqual([2, 1]);
+  expect((await place.jsonInProcess(["ls"])).map(({ waits_for }) => waits_for)).toEqual([
+    null,
+    1,
+    null,
+  ]);
+  await place.runInProcess(["hold", "--to", "d", "--note", "broken\u001b[2J", "--for", "1h"], {
     stdout: /./,
   });
-  const text = await place.here(["show", "3"], { stdout: /./ });
+  const text = await place.runInProcess(["show", "3"], { stdout: /./ });
   expect(text).toMatch(/^Message 3 .*on hold.* to d\nbroken\\x1b\[2J\n.* ends in 59m\d+s\.\n/);
   expect(text).toMatch(/\n {2}on hold +since .*, until .*, by uid \d+: broken\\x1b\[2J\n/);
-  expect((await place.look(["show", "2"]))[0]).toMatchObject({
+  expect((await place.jsonInProcess(["show", "2"]))[0]).toMatchObject({
     ordering_key: "job-7",
     waits_for: 1,
     held_by: 1,
@@ -311,10 +323,10 @@ test("ls and show tell of order, and of holds with their note", async () => {
 });
 
 test("an absurdly long ID is answered in one readable line", async () => {
-  using place = new Place();
-  await place.here(["enqueue", "--kind", "k", "--to", "t"], { stdout: ID });
+  using place = new TestHome();
+  await place.runInProcess(["enqueue", "--kind", "k", "--to", "t"], { stdout: ID });
   for (const command of ["show", "retry", "purge"]) {
-    await place.here([command, "a".repeat(100_000)], {
+    await place.runInProcess([command, "a".repeat(100_000)], {
       code: 1,
       stdout: /^/,
       stderr: /^[^]{0,1999}$/,
@@ -327,15 +339,15 @@ test("an error of many lines is its first line in a list, and an attempt whose r
     dispatch: { notify_template: sh("kill -9 $PPID; sleep 5") },
   });
   await place.enqueue({ max_attempts: 2 });
-  await place.start(["run", "--once"]);
+  await place.runUnchecked(["run", "--once"]);
   place.ageLeases();
   const long = "x".repeat(2_500);
   place.settings({ dispatch: { notify_template: sh(`(echo ${long}; echo more) >&2; exit 1`) } });
-  await place.start(["run", "--once"]);
-  const shown = await place.here(["show", "1"], { stdout: /./ });
+  await place.runUnchecked(["run", "--once"]);
+  const shown = await place.runInProcess(["show", "1"], { stdout: /./ });
   expect(shown).toMatch(/^ {2}attempt 1: runner lost, \d{4}-.*$/m);
   expect(shown).toMatch(/^ {2}attempt 2: exit 1 after /m);
-  const lines = (await place.here(["ls"], { stdout: /./ })).split("\n");
+  const lines = (await place.runInProcess(["ls"], { stdout: /./ })).split("\n");
   expect(Math.max(...lines.map((line) => line.length))).toBeLessThan(300);
   expect(lines[1]).toContain(" …");
 });
@@ -349,9 +361,9 @@ test("every list fits a terminal of 60 columns", async () => {
     max_attempts: 1,
   };
   await place.enqueue(long, { ...long, ordering_key: "p" });
-  await place.start(["run", "--once"]);
-  await place.here(["retry", "1"], { stdout: /./ });
-  await place.here(
+  await place.runUnchecked(["run", "--once"]);
+  await place.runInProcess(["retry", "1"], { stdout: /./ });
+  await place.runInProcess(
     ["hold", "--to", long.deliver_to, "--kind", long.kind, "--note", "n".repeat(60), "--for", "2d"],
     { stdout: /./ },
   );
@@ -390,7 +402,7 @@ test("ls has every column if the table fits", async () => {
   await place.enqueue({});
   const heads = await Promise.all(
     [80, 81, 119, 60].map(async (columns) => {
-      const text = await place.here(["ls"], { stdout: /./ }, { terminal: { columns } });
+      const text = await place.runInProcess(["ls"], { stdout: /./ }, { terminal: { columns } });
       return text.split("\n")[0]?.includes("ATTEMPT");
     }),
   );

@@ -21,9 +21,9 @@ describe.each(ENGINES)("%s", (engine) => {
     await using shop = await Shop.on(engine);
     await shop.add(BAD_DAY);
     await shop.add([{ kind: "local", body: { text: "default" } }], "--source default");
-    await shop.type("run --once", { code: 0 });
+    await shop.runLine("run --once", { code: 0 });
     for (const columns of [60, 70, 80, 100, 120, 200]) {
-      const text = await shop.type("ls", { terminal: { stdout: true, columns } });
+      const text = await shop.runLine("ls", { terminal: { stdout: true, columns } });
       expect(text.split("\n").filter((line) => Bun.stringWidth(line) > columns)).toEqual([]);
       for (const row of [
         /shop:1 +delivered .* me +cjk .*注文が確/,
@@ -45,7 +45,7 @@ describe.each(ENGINES)("%s", (engine) => {
       ["", 9],
       [" --search two", 1],
     ] as const) {
-      const [head = "", ...lines] = (await shop.type(`ls${flags}`)).split("\n");
+      const [head = "", ...lines] = (await shop.runLine(`ls${flags}`)).split("\n");
       expect(head.trim().split(/ +/).join(" ")).toBe(
         "ID STATUS DETAILS DESTINATION KIND ATTEMPT AGE TEXT",
       );
@@ -61,14 +61,16 @@ describe.each(ENGINES)("%s", (engine) => {
     await using shop = await Shop.on(engine);
     await shop.add([{}, { body: { text: "second" } }, {}]);
     await shop.add([{}], "--source default");
-    const [, , third] = await shop.listed("id", "--source shop");
-    expect(await shop.listed("ref", `1 shop:1 ${String(third)} shop:1`)).toEqual([
+    const [, , third] = await shop.listField("id", "--source shop");
+    expect(await shop.listField("ref", `1 shop:1 ${String(third)} shop:1`)).toEqual([
       "shop:1",
       "shop:3",
       "1",
     ]);
-    expect(await shop.type("ls shop:2 shop:9", { code: 1 })).toMatch(/second\n.*shop:9 not found$/);
-    expect(await shop.type("ls 1 --to me", { code: 2 })).toContain("cannot be combined");
+    expect(await shop.runLine("ls shop:2 shop:9", { code: 1 })).toMatch(
+      /second\n.*shop:9 not found$/,
+    );
+    expect(await shop.runLine("ls 1 --to me", { code: 2 })).toContain("cannot be combined");
     const stop = new AbortController();
     const { stdout } = await inProcess(["ls", "shop:2", "--watch"], {
       cwd: shop.home,
@@ -85,15 +87,15 @@ test("a role that may not read bodies gets its list without texts", async () => 
   await using shop = await Shop.on("PostgreSQL");
   await shop.add([{ kind: "invoice", body: { text: "secret" } }]);
   const role = await freshRole();
-  await shop.type(`migrate --source shop --grant ${role} look`);
+  await shop.runLine(`migrate --source shop --grant ${role} look`);
   const ls = `ls --db ${asUser(role, shop.address)}`;
-  expect(await shop.type(ls)).toMatch(/invoice.*secret/);
+  expect(await shop.runLine(ls)).toMatch(/invoice.*secret/);
   const columns = await shop.schema?.db.value<string>(
     `SELECT string_agg(attname, ', ') FROM pg_attribute WHERE attnum > 0 AND NOT attisdropped
        AND attrelid = 'outbox.dispatch_outbox'::regclass AND attname <> 'payload'`,
   );
   await shop.schema?.db.run(`REVOKE SELECT ON outbox.dispatch_outbox FROM ${role};
     GRANT SELECT (${columns}) ON outbox.dispatch_outbox TO ${role}`);
-  expect(await shop.type(ls)).toMatch(/invoice +0\/8 +\S+$/);
-  await shop.type(`${ls} --export`, { code: 77 });
+  expect(await shop.runLine(ls)).toMatch(/invoice +0\/8 +\S+$/);
+  await shop.runLine(`${ls} --export`, { code: 77 });
 });

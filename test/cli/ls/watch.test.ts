@@ -21,18 +21,18 @@ test.concurrent("show --wait delivered ends when the command took it, exit 0", a
 test.concurrent("it is 1 when that cannot be any more, and 75 when it is not yet so", async () => {
   using place = new Workstation();
   await place.enqueue({}, {}, { ack_required: true });
-  await place.here(["cancel", "1"], { stdout: /./ });
-  await place.here(["show", "1", "--wait", "delivered"], { code: 1, stdout: /expired/ });
-  await place.here(["show", "2", "--wait", "acked"], { code: 1, stdout: /pending/ });
-  await place.here(["show", "9", "--wait", "acked"], { code: 1, stderr: /9 not found/ });
+  await place.runInProcess(["cancel", "1"], { stdout: /./ });
+  await place.runInProcess(["show", "1", "--wait", "delivered"], { code: 1, stdout: /expired/ });
+  await place.runInProcess(["show", "2", "--wait", "acked"], { code: 1, stdout: /pending/ });
+  await place.runInProcess(["show", "9", "--wait", "acked"], { code: 1, stderr: /9 not found/ });
   await place.run(["show", "2", "--wait", "delivered", "--timeout", "50ms"], {
     code: 75,
     stdout: /pending/,
     stderr: /message 2 .*not delivered/,
   });
   const waits = place.background("show", "3", "--wait", "acked");
-  const [row] = await place.look(["show", "3"]);
-  await place.here(["ack", "3", String(row?.["ack_token"])]);
+  const [row] = await place.jsonInProcess(["show", "3"]);
+  await place.runInProcess(["ack", "3", String(row?.["ack_token"])]);
   expect(await waits.exited).toBe(0);
 });
 
@@ -41,14 +41,14 @@ test.concurrent("one that waits for its acknowledgement is delivered", async () 
   place.settings({ dispatch: { notify_template: ["/bin/true"] } });
   await place.enqueue({ ack_required: true });
   await place.drain();
-  await place.here(["show", "1", "--wait", "delivered"], { stdout: /pending/ });
-  await place.here(["show", "1", "--wait", "acked", "--timeout", "0"], {
+  await place.runInProcess(["show", "1", "--wait", "delivered"], { stdout: /pending/ });
+  await place.runInProcess(["show", "1", "--wait", "acked", "--timeout", "0"], {
     code: 75,
     stdout: /pending/,
     stderr: /not acked yet/,
   });
-  await place.here(["retry", "1"], { stdout: /./ });
-  await place.here(["show", "1", "--wait", "delivered", "--timeout", "0"], {
+  await place.runInProcess(["retry", "1"], { stdout: /./ });
+  await place.runInProcess(["show", "1", "--wait", "delivered", "--timeout", "0"], {
     code: 75,
     stdout: /pending/,
     stderr: /not delivered yet/,
@@ -61,7 +61,7 @@ test.each([
 ])("show refuses %j", async (flags, stderr) => {
   using place = new Workstation();
   await place.enqueue({});
-  await place.here(["show", "1", ...flags], { code: 2, stderr });
+  await place.runInProcess(["show", "1", ...flags], { code: 2, stderr });
 });
 
 test.concurrent("ls --watch --json prints each message that moves, of every source", async () => {
@@ -73,7 +73,9 @@ test.concurrent("ls --watch --json prints each message that moves, of every sour
     dispatch: { notify_template: sh("exit 0") },
   });
   await place.enqueue({});
-  await place.here(["enqueue", "--kind", "k", "--to", "d", "--source", "shop"], { stdout: /./ });
+  await place.runInProcess(["enqueue", "--kind", "k", "--to", "d", "--source", "shop"], {
+    stdout: /./,
+  });
   const out = place.file("out");
   writeFileSync(out, "");
   const child = Bun.spawn(
@@ -97,12 +99,15 @@ test.concurrent("ls --watch --json prints each message that moves, of every sour
   // changes until one is printed.
   while (seen().length === 0) {
     await place.enqueue({});
-    await place.here(["cancel", "--status", "pending", "--to", "seat-1", "--source", "default"], {
-      stdout: /./,
-    });
+    await place.runInProcess(
+      ["cancel", "--status", "pending", "--to", "seat-1", "--source", "default"],
+      {
+        stdout: /./,
+      },
+    );
   }
   const before = seen().length;
-  await place.here(["cancel", "shop:1"], { stdout: /./ });
+  await place.runInProcess(["cancel", "shop:1"], { stdout: /./ });
   await until(() => seen().length > before && seen().includes("shop:1 expired"));
   child.kill("SIGTERM");
   expect(await child.exited).toBe(143);
@@ -155,11 +160,13 @@ test.concurrent("show --wait follows an ID of 32 digits to the source it is move
     sources: { shop },
     dispatch: { notify_template: ["/bin/true"] },
   });
-  await place.here(["enqueue", "--kind", "k", "--to", "d", "--source", "shop"], { stdout: /./ });
+  await place.runInProcess(["enqueue", "--kind", "k", "--to", "d", "--source", "shop"], {
+    stdout: /./,
+  });
   await place.enqueue({});
   const waits = place.background("show", place.row(1).id, "--wait", "delivered");
   await Bun.sleep(500);
-  await place.here(["move", "1", "--into", "shop"], { stdout: /^1 message moved/ });
+  await place.runInProcess(["move", "1", "--into", "shop"], { stdout: /^1 message moved/ });
   await Bun.sleep(1_500);
   await place.drain();
   expect(await waits.exited).toBe(0);

@@ -136,7 +136,7 @@ describe("a database that is newer", () => {
     expect(Object.keys(before)).toEqual(["outbox.db"]);
     const said = `schema version ${SCHEMA_VERSION + 1}\\b.* ${SCHEMA_VERSION}\\b.*upgrade.*\n`;
     const expected = { code: 78, stderr: new RegExp(`^[^\n]*${said}$`), stdout: pageOf(args) };
-    await (isFirstOf(name, args) ? place.run(args, expected) : place.here(args, expected));
+    await (isFirstOf(name, args) ? place.run(args, expected) : place.runInProcess(args, expected));
     expect(files(place)).toEqual(before);
   });
 
@@ -165,7 +165,7 @@ describe("a database that is newer", () => {
         ["backup", "copy"],
         ["completion", "bash"],
       ]).get(name);
-      await place.here(
+      await place.runInProcess(
         word === undefined ? [name] : [name, word],
         {
           code,
@@ -198,14 +198,14 @@ describe("a database that is newer", () => {
       const runner = place.background("run");
       await until(
         () =>
-          /source newer|newer\.db has schema/.test(runner.said()) &&
+          /source newer|newer\.db has schema/.test(runner.readStderr()) &&
           place.row(1).status === "delivered",
       );
-      await place.here(["enqueue", "--kind", "k", "--to", "d"], { stdout: /./ });
+      await place.runInProcess(["enqueue", "--kind", "k", "--to", "d"], { stdout: /./ });
       await until(() => place.row(STAGES.length + 1).status === "delivered");
       runner.kill("SIGTERM");
       expect(await runner.exited).toBe(0);
-      expect(runner.said().split("has schema").length - 1).toBe(1);
+      expect(runner.readStderr().split("has schema").length - 1).toBe(1);
     },
   );
 });
@@ -230,8 +230,8 @@ test.each(
 test("status, a dry run and the dashboard read an older file without changing it", async () => {
   using place = workstation(5);
   const before = files(place);
-  await place.here(["status"], { code: 1, stdout: /outbox resume --to held/ });
-  await place.here(["run", "--once", "--dry-run"], { stdout: /seat-1/, stderr: /^/ });
+  await place.runInProcess(["status"], { code: 1, stdout: /outbox resume --to held/ });
+  await place.runInProcess(["run", "--once", "--dry-run"], { stdout: /seat-1/, stderr: /^/ });
   expect(JSON.stringify(await new Looking(place).overview())).toContain("resume --to held");
   expect(files(place)).toEqual(before);
 });
@@ -302,7 +302,7 @@ describe("a runner whose database turns newer", () => {
       await until(() => place.row(1).status === "delivered");
       place.sql("UPDATE dispatch_schema SET version = version + 1");
       expect(await runner.exited).toBe(75);
-      expect(runner.said()).toMatch(/error database \S+ .*newer schema.*restart.*\n$/);
+      expect(runner.readStderr()).toMatch(/error database \S+ .*newer schema.*restart.*\n$/);
     },
   );
 
@@ -321,13 +321,13 @@ describe("a runner whose database turns newer", () => {
       // Each database has several messages for one destination, so only one of them may run.
       await place.enqueue({}, {}, {});
       for (let n = 0; n < 3; n++)
-        await place.here(["enqueue", "--kind", "k", "--to", "d", "--source", "other"], {
+        await place.runInProcess(["enqueue", "--kind", "k", "--to", "d", "--source", "other"], {
           stdout: /./,
         });
       const runner = place.background("run");
       await until(() => place.lines("log").length === 2);
       place.sql("UPDATE dispatch_schema SET version = version + 1");
-      await until(() => /newer schema/.test(runner.said()));
+      await until(() => /newer schema/.test(runner.readStderr()));
       writeFileSync(place.file("go"), "");
       expect(await runner.exited).toBe(75);
       const other = new Database(join(dirname(place.settingsFile), "other.db"));

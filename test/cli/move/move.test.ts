@@ -15,11 +15,13 @@ async function shop(): Promise<Workstation> {
     dispatch: { notify_template: ["/bin/true"] },
   });
   for (const source of ["shop", "blog"])
-    await place.here(["enqueue", "--kind", "k", "--to", "d", "--source", source], { stdout: ID });
+    await place.runInProcess(["enqueue", "--kind", "k", "--to", "d", "--source", source], {
+      stdout: ID,
+    });
   return place;
 }
 const refs = async (place: Workstation, ...flags: string[]): Promise<unknown[]> =>
-  (await place.look(["ls", "--oldest", ...flags])).map(({ ref }) => ref);
+  (await place.jsonInProcess(["ls", "--oldest", ...flags])).map(({ ref }) => ref);
 
 test.concurrent("messages go by ID, by filter and all at once, there and back", async () => {
   using place = await shop();
@@ -35,15 +37,15 @@ test.concurrent("messages go by ID, by filter and all at once, there and back", 
     stdout: "2 messages moved to shop\n",
   });
   expect(await refs(place, "--source", "default")).toEqual(["3"]);
-  expect(await place.look(["move", "blog:1", "shop:1", "--into", "default"])).toEqual([
+  expect(await place.jsonInProcess(["move", "blog:1", "shop:1", "--into", "default"])).toEqual([
     { changed: 2, refused: 0 },
   ]);
-  expect(await place.look(["move", first?.id ?? "", "--into", "default"])).toEqual([
+  expect(await place.jsonInProcess(["move", first?.id ?? "", "--into", "default"])).toEqual([
     { changed: 1, refused: 0 },
   ]);
-  expect(await place.look(["move", "--all", "--source", "shop", "--into", "default"])).toEqual([
-    { changed: 2, refused: 0 },
-  ]);
+  expect(
+    await place.jsonInProcess(["move", "--all", "--source", "shop", "--into", "default"]),
+  ).toEqual([{ changed: 2, refused: 0 }]);
   expect(await refs(place, "--source", "default")).toHaveLength(6);
   expect(await place.drain()).toMatchObject({ attempted: 6, delivered: 6 });
 });
@@ -51,7 +53,7 @@ test.concurrent("messages go by ID, by filter and all at once, there and back", 
 test.concurrent("what stays is said with its reason, exit 1", async () => {
   using place = await shop();
   await place.enqueue({ ordering_key: "k", not_before: 4e9 }, { ordering_key: "k" }, {});
-  await place.here(["cancel", "3"], { stdout: /./ });
+  await place.runInProcess(["cancel", "3"], { stdout: /./ });
   await place.run(["move", "2", "3", "9", "--into", "shop"], {
     code: 1,
     stdout: "0 messages moved to shop\n",
@@ -67,7 +69,7 @@ test.each([
 ])("%j is refused", async (args, stderr) => {
   using place = await shop();
   await place.enqueue({});
-  await place.here(args, { code: 2, stderr });
+  await place.runInProcess(args, { code: 2, stderr });
 });
 
 test.concurrent("a move that was cut off is reported by every look, and goes on", async () => {
@@ -78,17 +80,17 @@ test.concurrent("a move that was cut off is reported by every look, and goes on"
     VALUES ('', '', '', 'shop', unixepoch(), 'uid 0', '${place.file("shop.db")}')`);
   db.run("INSERT INTO dispatch_moving (seq, hold, token) VALUES (1, 1, 'f')");
   const goOn = /move to source shop.*: outbox move --into shop\n$/;
-  await place.here(["retry", "1"], { stdout: /./, stderr: goOn });
-  await place.here(["hold"], { stdout: /moving to shop\n$/ });
-  await place.here(["resume", "--all"], { code: 1, stdout: /^0/, stderr: /no holds/ });
-  await place.here(["cancel", "--all"], {
+  await place.runInProcess(["retry", "1"], { stdout: /./, stderr: goOn });
+  await place.runInProcess(["hold"], { stdout: /moving to shop\n$/ });
+  await place.runInProcess(["resume", "--all"], { code: 1, stdout: /^0/, stderr: /no holds/ });
+  await place.runInProcess(["cancel", "--all"], {
     code: 1,
     stdout: "1 message cancelled\n",
     stderr: /1 message was not cancelled: .*another source.*outbox move/,
   });
   expect(place.row(1).status).toBe("pending");
-  await place.here(["move", "--into", "shop"], { stdout: "1 message moved to shop\n" });
-  await place.here(["move", "--into", "shop"], { stdout: "0 messages moved to shop\n" });
+  await place.runInProcess(["move", "--into", "shop"], { stdout: "1 message moved to shop\n" });
+  await place.runInProcess(["move", "--into", "shop"], { stdout: "0 messages moved to shop\n" });
   expect(await refs(place, "--source", "shop")).toEqual(["shop:1", "shop:2"]);
 });
 
@@ -97,14 +99,19 @@ test.concurrent(
   async () => {
     using place = await shop();
     await place.enqueue({ deliver_to: "robot" }, {});
-    await place.here(["hold", "--to", "robot"], { stdout: /./ });
+    await place.runInProcess(["hold", "--to", "robot"], { stdout: /./ });
     const stderr = /hold .*: outbox hold --to robot --source shop\n$/;
     for (const which of [["1"], ["--all"], ["--to", "robot"]])
-      await place.here(["move", ...which, "--into", "shop", "--dry-run"], { stdout: /./, stderr });
+      await place.runInProcess(["move", ...which, "--into", "shop", "--dry-run"], {
+        stdout: /./,
+        stderr,
+      });
     for (const which of [["2"], ["--to", "seat-1"]])
-      await place.here(["move", ...which, "--into", "shop", "--dry-run"], { stdout: /./ });
-    await place.here(["hold", "--all", "--source", "shop"], { stdout: /./ });
-    await place.here(["move", "--all", "--into", "shop"], { stdout: "2 messages moved to shop\n" });
+      await place.runInProcess(["move", ...which, "--into", "shop", "--dry-run"], { stdout: /./ });
+    await place.runInProcess(["hold", "--all", "--source", "shop"], { stdout: /./ });
+    await place.runInProcess(["move", "--all", "--into", "shop"], {
+      stdout: "2 messages moved to shop\n",
+    });
   },
 );
 
@@ -116,9 +123,9 @@ test.concurrent("a move that was cut off goes on where its source lies now", asy
   place.sql(`INSERT INTO dispatch_holds (deliver_to, kind, ordering_key, note, created_at, actor, moving_to)
     VALUES ('', '', '', 'shop', unixepoch(), 'uid 0', '${old}')`);
   place.sql("INSERT INTO dispatch_moving (seq, hold, token) VALUES (1, 1, 'f')");
-  await place.here(["move", "--into", "shop"], { code: 1, stderr: /old\.db .*unfinished/ });
+  await place.runInProcess(["move", "--into", "shop"], { code: 1, stderr: /old\.db .*unfinished/ });
   rmSync(old);
-  await place.here(["move", "--into", "shop"], { stdout: "1 message moved to shop\n" });
+  await place.runInProcess(["move", "--into", "shop"], { stdout: "1 message moved to shop\n" });
 });
 
 test.concurrent("nothing moves to a second name of the same file", async () => {
@@ -128,7 +135,7 @@ test.concurrent("nothing moves to a second name of the same file", async () => {
   await place.enqueue({});
   linkSync(place.database, twin);
   const stderr = /already in twin/;
-  await place.here(["move", "--all", "--into", "twin"], { code: 2, stderr });
+  await place.runInProcess(["move", "--all", "--into", "twin"], { code: 2, stderr });
 });
 
 test.concurrent(
@@ -139,13 +146,13 @@ test.concurrent(
     const { id, ack_token } = place.row(1);
     const copy = place.file("copy.db");
     copyFileSync(place.database, copy);
-    await place.here(["move", "1", "--into", "shop"], { stdout: /^1 message moved/ });
+    await place.runInProcess(["move", "1", "--into", "shop"], { stdout: /^1 message moved/ });
     copyFileSync(copy, place.database);
     place.sql(`INSERT INTO dispatch_holds (deliver_to, kind, ordering_key, note, created_at, actor, moving_to)
     VALUES ('', '', '', 'shop', unixepoch(), 'uid 0', '${place.file("shop.db")}')`);
     place.sql("INSERT INTO dispatch_moving (seq, hold, token) VALUES (1, 1, 'f')");
-    expect(await place.look(["show", id])).toMatchObject([{ ref: "shop:2" }]);
-    await place.here(["ack", id, ack_token ?? ""]);
-    expect(await place.look(["show", "shop:2"])).toMatchObject([{ status: "acked" }]);
+    expect(await place.jsonInProcess(["show", id])).toMatchObject([{ ref: "shop:2" }]);
+    await place.runInProcess(["ack", id, ack_token ?? ""]);
+    expect(await place.jsonInProcess(["show", "shop:2"])).toMatchObject([{ status: "acked" }]);
   },
 );

@@ -42,15 +42,15 @@ test.each([
     });
     await place.enqueue({ deliver_to: TO });
     await place.run(["run", "--once"], { stderr: /./ });
-    await place.here(["retry", "1"], { stdout: /^1 /, stderr: /^/ });
-    await place.here(["cancel", "1"], { stdout: /^1 / });
+    await place.runInProcess(["retry", "1"], { stdout: /^1 /, stderr: /^/ });
+    await place.runInProcess(["cancel", "1"], { stdout: /^1 / });
     expect(tablesWith(place, SECRET)).toContainValues([
       "admin_events",
       "dispatch_destinations",
       "dispatch_outbox",
       "dispatch_told",
     ]);
-    await place.here(["purge", ...purge], { stdout: /^1 message purged/ });
+    await place.runInProcess(["purge", ...purge], { stdout: /^1 message purged/ });
     expect(tablesWith(place, SECRET)).toEqual([]);
   },
 );
@@ -62,7 +62,7 @@ test("a purge keeps how a destination does while a message waits for it", async 
   await place.enqueue({});
   await place.run(["run", "--once"], { stderr: /./ });
   await place.enqueue({});
-  await place.here(["purge", "1"], { stdout: /^1 message purged/ });
+  await place.runInProcess(["purge", "1"], { stdout: /^1 message purged/ });
   expect(place.sql("SELECT failures FROM dispatch_destinations")).toEqual([{ failures: 1 }]);
 });
 
@@ -73,21 +73,21 @@ async function upgraded(): Promise<{ readonly place: Workstation; readonly copy:
   writeDatabase(place.database, hostClock.now(), SCHEMA_VERSION - 1);
   const copy = `${place.database}.schema-${SCHEMA_VERSION - 1}.backup`;
   const said = new RegExp(`backed up .*${RegExp.escape(copy)}.*retention.*purge`);
-  await place.here(["migrate"], { stdout: /schema \d/, stderr: said });
+  await place.runInProcess(["migrate"], { stdout: /schema \d/, stderr: said });
   return { place, copy };
 }
 
 test("the copy from before an upgrade is named, and goes with the first purge", async () => {
   const { place, copy } = await upgraded();
   using _ = place;
-  await place.here(["purge", "7", "--dry-run"], { stdout: /would be purged/ });
-  await place.here(["purge", "4711"], {
+  await place.runInProcess(["purge", "7", "--dry-run"], { stdout: /would be purged/ });
+  await place.runInProcess(["purge", "4711"], {
     code: 1,
     stdout: /^0 /,
     stderr: /not found/,
   });
   expect(statSync(copy).mode & 0o777).toBe(0o600);
-  await place.here(["purge", "7"], { stdout: /^1 message purged/ });
+  await place.runInProcess(["purge", "7"], { stdout: /^1 message purged/ });
   expect(existsSync(copy)).toBe(false);
   expect(place.sql("SELECT action, details FROM admin_events ORDER BY id DESC LIMIT 1")).toEqual([
     { action: "dispatch.copies", details: JSON.stringify({ removed: [copy] }) },

@@ -42,25 +42,28 @@ describe("what is named", () => {
         code: 2,
         stderr: /an ID, a filter or --all/,
       });
-      await place.here([verb, "--dry-run"], { code: 2, stderr: /an ID, a filter or --all/ });
-      await place.here([verb, "1", "--kind", "ping"], {
+      await place.runInProcess([verb, "--dry-run"], {
+        code: 2,
+        stderr: /an ID, a filter or --all/,
+      });
+      await place.runInProcess([verb, "1", "--kind", "ping"], {
         code: 2,
         stderr: /IDs .*combined.* filter/,
       });
-      await place.here([verb, "1", "--all"], {
+      await place.runInProcess([verb, "1", "--all"], {
         code: 2,
         stderr: /IDs .*combined.* --all/,
       });
-      await place.here([verb, "--all", "--since", "1h"], {
+      await place.runInProcess([verb, "--all", "--since", "1h"], {
         code: 2,
         stderr: /--all .*combined.* filter/,
       });
     }
-    await place.here(["retry", "--status", "acked", "--status", "expired"], {
+    await place.runInProcess(["retry", "--status", "acked", "--status", "expired"], {
       code: 2,
       stderr: /--status acked: .* pending, delivering, dead_letter, expired\n$/,
     });
-    await place.here(["cancel", "--status", "acked"], {
+    await place.runInProcess(["cancel", "--status", "acked"], {
       code: 2,
       stderr: /--status acked: .* pending, delivering\n$/,
     });
@@ -117,31 +120,34 @@ describe("what was refused", () => {
   test.concurrent("is reported by reason, exit 1", async () => {
     using place = new Workstation();
     await place.enqueue({}, {}, { expires_at: 4_000_000_000 });
-    await place.here(["cancel", "--all"], { stdout: /./ });
+    await place.runInProcess(["cancel", "--all"], { stdout: /./ });
     place.sql("UPDATE dispatch_outbox SET expires_at = created_at WHERE seq < 3");
     await place.run(["retry", "--status", "cancelled", "--dry-run"], {
       code: 1,
       stdout: /^1 message would /,
       stderr: /2 messages would not .*has passed.*--expires-in/,
     });
-    await place.here(["retry", "--status", "cancelled", "--rate", "1/m", "--expires-in", "90s"], {
-      code: 1,
-      stdout: /^2 messages retried.* until .* \(in (\d+s|1m)\)\n$/,
-      stderr: /1 message was not .*would expire.*--expires-in.*--rate/,
-    });
+    await place.runInProcess(
+      ["retry", "--status", "cancelled", "--rate", "1/m", "--expires-in", "90s"],
+      {
+        code: 1,
+        stdout: /^2 messages retried.* until .* \(in (\d+s|1m)\)\n$/,
+        stderr: /1 message was not .*would expire.*--expires-in.*--rate/,
+      },
+    );
     place.sql(`UPDATE dispatch_outbox SET status = 'delivering', attempt = 1, next_attempt_at = unixepoch() + 600, lock_token = 'x', holder = 'h',
       updated_at = unixepoch(), reason_code = 'dispatch.delivering.attempt', source = 'scheduler', actor = 'test' WHERE seq = 1`);
-    await place.here(["cancel", "--all"], {
+    await place.runInProcess(["cancel", "--all"], {
       code: 1,
       stdout: "1 message cancelled\n",
       stderr: /1 message was not cancelled: .*claimed.*--force/,
     });
-    await place.here(["purge", "--status", "delivering"], {
+    await place.runInProcess(["purge", "--status", "delivering"], {
       code: 1,
       stdout: "0 messages purged\n",
       stderr: /1 message was not purged: .*claimed.*--force/,
     });
-    await place.here(["purge", "--status", "delivering", "--force"], {
+    await place.runInProcess(["purge", "--status", "delivering", "--force"], {
       stdout: "1 message purged: 1 delivering\n",
     });
     await soundAfter(place);
@@ -154,14 +160,14 @@ describe("retry --rate", () => {
     async () => {
       using place = new Workstation();
       await place.enqueue({}, {}, {});
-      await place.here(["cancel", "--all"], { stdout: /./ });
+      await place.runInProcess(["cancel", "--all"], { stdout: /./ });
       const ids = [String(place.row(3).seq), place.row(1).id, "2"];
       const until = /^3 messages would be retried.* until 20\d\d-.* \(in (1\d(\.\d+)?|20)s\)\n$/;
-      await place.here(["retry", ...ids, "--rate", "6/m", "--dry-run"], { stdout: until });
-      await place.here(["retry", "--status", "cancelled", "--rate", "6/m", "--dry-run"], {
+      await place.runInProcess(["retry", ...ids, "--rate", "6/m", "--dry-run"], { stdout: until });
+      await place.runInProcess(["retry", "--status", "cancelled", "--rate", "6/m", "--dry-run"], {
         stdout: until,
       });
-      await place.here(["retry", ...ids, "--rate", "6/m"], {
+      await place.runInProcess(["retry", ...ids, "--rate", "6/m"], {
         stdout: /^3 messages retried.* until 20.*\n$/,
       });
       const due = place.rows().map(({ next_attempt_at }) => next_attempt_at);
@@ -176,8 +182,10 @@ describe("retry --rate", () => {
     });
     await place.enqueue({ max_attempts: 1 }, { max_attempts: 1 });
     await place.run(["run", "--once"], { stderr: /dead-lettered/ });
-    await place.here(["retry", "1"], { stdout: /./ });
-    await place.here(["retry", "--reason", "max_attempts"], { stdout: "1 message retried\n" });
+    await place.runInProcess(["retry", "1"], { stdout: /./ });
+    await place.runInProcess(["retry", "--reason", "max_attempts"], {
+      stdout: "1 message retried\n",
+    });
     expect(
       place.rows().map(({ last_error, attempt, status }) => [last_error, attempt, status]),
     ).toEqual([
@@ -206,7 +214,7 @@ describe("a signal", () => {
       cancel.kill(signal);
       expect(await cancel.exited).toBe(code);
       db.run("ROLLBACK");
-      expect(cancel.said()).toMatch(/interrupted.*same command/);
+      expect(cancel.readStderr()).toMatch(/interrupted.*same command/);
       expect(place.row(1).status).toBe("pending");
     },
   );
@@ -243,12 +251,12 @@ describe("beside a runner at work", () => {
       ordering_key: n % 2 === 0 ? `key-${n % 10}` : null,
     }));
     await place.enqueue(...requests);
-    await place.here(["cancel", "--kind", "sent"], { stdout: "200 messages cancelled\n" });
+    await place.runInProcess(["cancel", "--kind", "sent"], { stdout: "200 messages cancelled\n" });
     const runner = place.background("run");
     await until(() => place.lines("sent").length > 3);
     const [retried] = await place.json(["retry", "--status", "cancelled"]);
     // Some of them are running, so they are refused.
-    const cancel = await place.start(["cancel", "--kind", "cancelled", "--json"]);
+    const cancel = await place.runUnchecked(["cancel", "--kind", "cancelled", "--json"]);
     const cancelled = JSON.parse(cancel.stdout) as { changed: number; refused: number };
     expect(cancel.code).toBe(cancelled.refused > 0 ? 1 : 0);
     expect(retried).toEqual({ changed: 200, refused: 0 });

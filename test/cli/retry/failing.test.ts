@@ -24,8 +24,8 @@ async function outage(engine: string) {
   const path = schema?.address ?? host.file("shop.db");
   host.settings({ sources: { shop: path }, dispatch: DISPATCH });
   for (const flags of ["a", "b", "c", "switch --delay 25h --expires-in 2d"])
-    await host.type(`enqueue --source shop --to me --kind ${flags}`);
-  await host.type("run --once");
+    await host.runLine(`enqueue --source shop --to me --kind ${flags}`);
+  await host.runLine("run --once");
   const db = schema ? null : stack.use(new Database(path));
   const outbox = db
     ? createOutbox(db)
@@ -38,7 +38,7 @@ describe.each(["SQLite", "PostgreSQL", "PostgreSQL at revision 1"])("%s", (engin
   test("a result of zero names a command that sends the failing messages", async () => {
     await using site = await outage(engine);
     const { host, outbox } = site;
-    const hint = (flags: string) => host.type(`retry --source shop ${flags}`);
+    const hint = (flags: string) => host.runLine(`retry --source shop ${flags}`);
     expect(await hint("--all")).toBe(
       "0 messages retried\noutbox: 3 messages are failing but still pending; " +
         "retry them: outbox retry --failing --source shop",
@@ -47,27 +47,27 @@ describe.each(["SQLite", "PostgreSQL", "PostgreSQL at revision 1"])("%s", (engin
       "retry it: outbox retry --failing --kind a --rate 1/s --source shop",
     );
     expect(await hint("--to you")).toBe("0 messages retried");
-    const [, command = ""] = (await host.type("retry --to me --since 1h")).split(": outbox ");
+    const [, command = ""] = (await host.runLine("retry --to me --since 1h")).split(": outbox ");
     expect(command).toBe("retry --failing --to me --since 1h --source shop");
     await Bun.write(host.file("up"), "");
-    expect(await host.type(command)).toBe("3 messages retried");
-    await host.type("run --once");
+    expect(await host.runLine(command)).toBe("3 messages retried");
+    await host.runLine("run --once");
     const rows = await outbox.list({ status: "delivered", oldest_first: true });
     expect(rows).toHaveLength(3);
     expect(host.lines("sent")).toEqual(
       rows.map((row) => `${row.kind} ${new Date(Math.round(row.created_at * 1_000)).toJSON()}`),
     );
-    expect(await host.listed("seq", "--scheduled")).toEqual([4]);
+    expect(await host.listField("seq", "--scheduled")).toEqual([4]);
   });
 
   test("every interface says how many scheduled messages a retry sends early", async () => {
     await using site = await outage(engine);
     const { host, outbox } = site;
     const pending = "retry --source shop --status pending";
-    expect(await host.type(`${pending} --dry-run`)).toBe(
+    expect(await host.runLine(`${pending} --dry-run`)).toBe(
       "4 messages would be retried. 1 scheduled message would be sent early.",
     );
-    expect(await host.type("retry shop:4 --dry-run --json")).toBe(
+    expect(await host.runLine("retry shop:4 --dry-run --json")).toBe(
       '{"changed":1,"refused":0,"sent_early":1}',
     );
     expect(await outbox.retry({ scheduled: true }, { dry_run: true })).toEqual({
@@ -86,7 +86,7 @@ describe.each(["SQLite", "PostgreSQL", "PostgreSQL at revision 1"])("%s", (engin
         /3 messages are failing .* outbox retry --failing --to me --source shop$/,
       ),
     ]);
-    expect(await host.type(pending)).toBe(
+    expect(await host.runLine(pending)).toBe(
       "4 messages retried. 1 scheduled message will be sent early.",
     );
   });
@@ -99,14 +99,16 @@ describe.each(["SQLite", "PostgreSQL", "PostgreSQL at revision 1"])("%s", (engin
       return Math.round((row?.next_attempt_at ?? 0) - (row?.updated_at ?? 0));
     };
     if (engine !== "SQLite") host.aheadS = 7_200;
-    expect(await host.type("retry shop:4 --delay 30h")).toMatch(/^1 message rescheduled for .*\)$/);
-    expect(await host.type("retry shop:4 --delay 3d", { code: 1 })).toContain(
+    expect(await host.runLine("retry shop:4 --delay 30h")).toMatch(
+      /^1 message rescheduled for .*\)$/,
+    );
+    expect(await host.runLine("retry shop:4 --delay 3d", { code: 1 })).toContain(
       "it would expire before it is due; choose an earlier time, or set a later expiry with --expires-in",
     );
     expect(await waitOf(4)).toBe(30 * 3_600);
-    await host.type("retry shop:4 --not-before 2100-01-01T00:00Z --expires-in 36500d");
+    await host.runLine("retry shop:4 --not-before 2100-01-01T00:00Z --expires-in 36500d");
     expect(await outbox.get(4)).toMatchObject({ next_attempt_at: 4_102_444_800 });
-    await host.type("retry --source shop --failing --delay 1h --rate 1/m");
+    await host.runLine("retry --source shop --failing --delay 1h --rate 1/m");
     expect([await waitOf(1), await waitOf(3)]).toEqual([3_600, 3_720]);
     await outbox.retry(1, { delay: "10m" });
     expect(await waitOf(1)).toBe(600);
@@ -128,8 +130,8 @@ test("the synchronous library retries failing messages through their circuit", a
 
 test("move takes the failing messages and leaves the scheduled one", async () => {
   await using site = await outage("SQLite");
-  await site.host.type("move --failing --source shop --into default");
-  expect(await site.host.listed("kind", "--status pending --source shop")).toEqual(["switch"]);
+  await site.host.runLine("move --failing --source shop --into default");
+  expect(await site.host.listField("kind", "--status pending --source shop")).toEqual(["switch"]);
 });
 
 test("contradictory input is refused with its fix", async () => {
@@ -148,7 +150,7 @@ test("contradictory input is refused with its fix", async () => {
     "retry 1 --delay soon": "--delay ",
   };
   for (const [line, text] of Object.entries(lines))
-    expect(await host.type(`${line} --source shop`, { code: 2 })).toContain(text);
+    expect(await host.runLine(`${line} --source shop`, { code: 2 })).toContain(text);
   const calls = {
     "failing cannot be combined with scheduled": () =>
       outbox.list({ failing: true, scheduled: true }),

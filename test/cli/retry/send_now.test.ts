@@ -29,14 +29,14 @@ test.concurrent(
     const template = sh('echo "$OUTBOX_ID" >> "$HOME/tried"; exit 1');
     place.settings({ dispatch: { notify_template: template, circuit: { failures: 2 } } });
     await place.enqueue({}, {}, {}, {}, {});
-    await place.start(["run", "--once"]);
+    await place.runUnchecked(["run", "--once"]);
     const before = place.lines("tried").length;
     expect(place.sql("SELECT 1 FROM dispatch_destinations WHERE open_until > 0")).toHaveLength(1);
     expect(await place.drain()).toMatchObject({ attempted: 0 });
-    await place.here(["retry", "4"], { stdout: DUE });
+    await place.runInProcess(["retry", "4"], { stdout: DUE });
     expect(await place.drain()).toMatchObject({ attempted: 1 });
     expect(place.lines("tried").slice(before)).toEqual([place.row(4).id]);
-    await place.here(
+    await place.runInProcess(
       ["retry", "3", "5"],
       {
         stdout: "2 messages retried\n",
@@ -56,12 +56,12 @@ test.concurrent("what still keeps it is said, with the command that changes it",
     { deliver_to: "bank" },
     { ordering_key: "k" },
   );
-  await place.here(["hold", "--to", "bank"], { stdout: /./ });
-  await place.here(["retry", "2"], {
+  await place.runInProcess(["hold", "--to", "bank"], { stdout: /./ });
+  await place.runInProcess(["retry", "2"], {
     stdout: DUE,
     stderr: /^outbox: message 2 .*message 1 .*ordering key.*outbox retry 1\n$/,
   });
-  await place.here(
+  await place.runInProcess(
     ["retry", "2", "3", "4"],
     {
       stdout: "3 messages retried\n",
@@ -71,7 +71,7 @@ test.concurrent("what still keeps it is said, with the command that changes it",
     AT_TERMINAL,
   );
   place.settings({ dispatch: { notify_template: ["no-such-command"] } });
-  await place.here(
+  await place.runInProcess(
     ["retry", "1"],
     {
       stdout: "1 message retried. 1 scheduled message will be sent early.\n",
@@ -82,12 +82,12 @@ test.concurrent("what still keeps it is said, with the command that changes it",
 });
 
 test.concurrent("one whose command runs is on its way, exit 0", async () => {
-  using place = new Workstation().waits();
+  using place = new Workstation().makeWaitPipe();
   place.settings({ dispatch: { notify_template: WAITS } });
   await place.enqueue({});
   const runner = place.background("run", "--once");
   await until(() => place.row(1).status === "delivering");
-  await place.here(["retry", "1"], {
+  await place.runInProcess(["retry", "1"], {
     stdout: "0 messages retried\n",
     stderr: /lease .* in \d.*: outbox retry 1 --force\n$/,
   });
@@ -99,13 +99,15 @@ test.concurrent("one whose command runs is on its way, exit 0", async () => {
 test.concurrent("filters mean what died or expired; waiting ones have to be named", async () => {
   using place = new Workstation();
   await place.enqueue({ not_before: 4_000_000_000 }, {}, {});
-  await place.here(["cancel", "2"], { stdout: /./ });
-  expect(await place.look(["retry", "--all", "--dry-run"])).toEqual([{ changed: 0, refused: 0 }]);
-  await place.here(["ls", "--status", "cancelled"], { stdout: /\n *2 .*\n$/ });
-  expect(await place.look(["retry", "--status", "cancelled"])).toEqual([
+  await place.runInProcess(["cancel", "2"], { stdout: /./ });
+  expect(await place.jsonInProcess(["retry", "--all", "--dry-run"])).toEqual([
+    { changed: 0, refused: 0 },
+  ]);
+  await place.runInProcess(["ls", "--status", "cancelled"], { stdout: /\n *2 .*\n$/ });
+  expect(await place.jsonInProcess(["retry", "--status", "cancelled"])).toEqual([
     { changed: 1, refused: 0 },
   ]);
-  expect(await place.look(["retry", "--status", "pending"])).toEqual([
+  expect(await place.jsonInProcess(["retry", "--status", "pending"])).toEqual([
     { changed: 3, refused: 0, sent_early: 1 },
   ]);
   expect(place.row(1).next_attempt_at).toBeLessThan(3_000_000_000);

@@ -37,20 +37,20 @@ test("the executable writes the script, and settings that retry a ping and alert
   await desk.run(["init", "--tmux"], { stdout: `${desk.settingsFile}\n${desk.script}\n` });
   expect(readFileSync(desk.script, "utf8").split("\n").length).toBeLessThan(10);
   expect(statSync(desk.script).mode & 0o777).toBe(0o700);
-  await desk.here(["config", "check"], { stdout: /: ok\n$/ });
-  const shown = await desk.look(["config", "show"]);
+  await desk.runInProcess(["config", "check"], { stdout: /: ok\n$/ });
+  const shown = await desk.jsonInProcess(["config", "show"]);
   expect(Object.fromEntries(shown.map(({ name, value }) => [name, value]))).toMatchObject({
     "dispatch.catch_up": true,
     "alerts.to": "me",
     "alerts.on": ["dead_letter", "expired"],
   });
-  await desk.here(["revive", "seat-1", "--reset-epoch", "0"], { stdout: /./ });
-  await desk.start(["run", "--once"]);
+  await desk.runInProcess(["revive", "seat-1", "--reset-epoch", "0"], { stdout: /./ });
+  await desk.runUnchecked(["run", "--once"]);
   const [ping] = desk.rows();
   expect(ping?.last_error).toStartWith("tmux seat-1: not found");
   // Three days at five minutes each.
   expect(ping?.max_attempts).toBeGreaterThan(800);
-  await desk.here(["init", "--tmux"], { stdout: /already sends revival pings/ });
+  await desk.runInProcess(["init", "--tmux"], { stdout: /already sends revival pings/ });
 });
 
 test("the script goes next to a named file, and cron gets TMUX_TMPDIR", async () => {
@@ -73,18 +73,18 @@ test("existing settings are kept, and the printed lines complete them", async ()
   using desk = new Desk();
   const before = "alerts: { to: ops, on: [expired] }\n";
   desk.settingsText(before);
-  const lines = await desk.here(["init", "--tmux"], { stdout: /left unchanged.*--add/s });
+  const lines = await desk.runInProcess(["init", "--tmux"], { stdout: /left unchanged.*--add/s });
   expect(readFileSync(desk.settingsFile, "utf8")).toBe(before);
   expect(lines).not.toContain("alerts:");
   appendFileSync(desk.settingsFile, lines);
-  await desk.here(["init", "--tmux"], { stdout: /already sends revival pings/ });
+  await desk.runInProcess(["init", "--tmux"], { stdout: /already sends revival pings/ });
 });
 
 test("invalid settings and a changed script are kept and reported", async () => {
   using desk = new Desk();
   desk.settingsText("dispach: {}\n");
   writeFileSync(desk.script, "mine");
-  await desk.here(["init", "--tmux"], {
+  await desk.runInProcess(["init", "--tmux"], {
     stdout: /revival_ping:[^]*alerts:/,
     stderr: /kept .*wake-tmux, which differs.* rm [^]*dispach/,
   });
@@ -93,9 +93,13 @@ test("invalid settings and a changed script are kept and reported", async () => 
 
 test("a missing tmux causes a warning, and stdout is no place for two files", async () => {
   using desk = new Desk();
-  await desk.here(["init", "-", "--tmux"], { code: 2, stderr: /two files/ });
+  await desk.runInProcess(["init", "-", "--tmux"], { code: 2, stderr: /two files/ });
   const env = { PATH: desk.home };
-  await desk.here(["init", "--tmux"], { stdout: /./, stderr: /tmux is not in your PATH/ }, { env });
+  await desk.runInProcess(
+    ["init", "--tmux"],
+    { stdout: /./, stderr: /tmux is not in your PATH/ },
+    { env },
+  );
 });
 
 test("the script finds outbox and tmux under cron's PATH, also after outbox has moved", async () => {
@@ -118,14 +122,14 @@ test("config check names the script of 0.3.0 and a command that replaces it", as
   await desk.run(["init", "--tmux"], { stdout: /./ });
   const old = readFileSync(fixtureOf("197ea76b", "wake-tmux"), "utf8");
   writeFileSync(desk.script, `${old}# mine\n`);
-  await desk.here(["config", "check"], { stdout: /: ok\n$/ });
+  await desk.runInProcess(["config", "check"], { stdout: /: ok\n$/ });
   writeFileSync(desk.script, old);
-  const [{ warnings } = {}] = await desk.look(["config", "check"]);
+  const [{ warnings } = {}] = await desk.jsonInProcess(["config", "check"]);
   const fix = /script of 0\.3\.0.*replace it with: (.*)/.exec(String(warnings))?.[1] ?? "false";
   symlinkSync(BINARY, desk.file("bin/outbox"));
   expect(Bun.spawnSync(["sh", "-c", fix], { env: desk.env() }).exitCode).toBe(0);
   expect(readFileSync(desk.script, "utf8")).toContain(" wake -- ");
-  await desk.here(["config", "check"], { stdout: /: ok\n$/ });
+  await desk.runInProcess(["config", "check"], { stdout: /: ok\n$/ });
 });
 
 test.each([
@@ -148,7 +152,7 @@ test.each([
   desk.settingsText(before);
   const read = () => readSettings({ env: desk.env(), uid: statSync(desk.home).uid });
   const { settings } = await read();
-  await desk.here(["init", "--tmux", "--add"], { stdout: /^(?:# )?Added/ });
+  await desk.runInProcess(["init", "--tmux", "--add"], { stdout: /^(?:# )?Added/ });
   const after = readFileSync(desk.settingsFile, "utf8");
   const now = await read();
   const routes = new Map(now.settings.dispatch.routes);
@@ -168,23 +172,23 @@ test.each([
   ]);
   if (before.includes("\r")) expect(after).not.toMatch(/[^\r]\n/);
   if (before.startsWith("{")) expect(JSON.parse(after)).toHaveProperty("dispatch.routes.a");
-  await desk.here(["init", "--tmux", "--add"], { stdout: /already sends revival pings/ });
+  await desk.runInProcess(["init", "--tmux", "--add"], { stdout: /already sends revival pings/ });
   expect(readFileSync(desk.settingsFile, "utf8")).toBe(after);
 });
 
 test("--add creates missing settings, and keeps a symlink and the mode of its target", async () => {
   using desk = new Desk();
   const real = desk.file("real.yaml");
-  await desk.here(["init", real], { stdout: /./ });
+  await desk.runInProcess(["init", real], { stdout: /./ });
   chmodSync(real, 0o640);
   symlinkSync(real, desk.file("link.yaml"));
-  const [setup] = await desk.look(["init", "link.yaml", "--tmux", "--add"]);
+  const [setup] = await desk.jsonInProcess(["init", "link.yaml", "--tmux", "--add"]);
   expect(setup).toMatchObject({ created: false, added: true });
   expect(lstatSync(desk.file("link.yaml")).isSymbolicLink()).toBe(true);
   expect(statSync(real).mode & 0o777).toBe(0o640);
   expect(readFileSync(real, "utf8")).toContain("  routes:\n    revival_ping:\n      notify_");
-  expect(await desk.look(["init", "--tmux", "--add"])).toMatchObject([{ created: true }]);
-  await desk.here(["init", "--add"], { code: 2, stderr: /--add requires --tmux/ });
+  expect(await desk.jsonInProcess(["init", "--tmux", "--add"])).toMatchObject([{ created: true }]);
+  await desk.runInProcess(["init", "--add"], { code: 2, stderr: /--add requires --tmux/ });
 });
 
 test.each([
@@ -199,6 +203,6 @@ test.each([
 ])("--add leaves %j unchanged", async (before, code, stderr) => {
   using desk = new Desk();
   desk.settingsText(before);
-  await desk.here(["init", "--tmux", "--add"], { code, stderr });
+  await desk.runInProcess(["init", "--tmux", "--add"], { code, stderr });
   expect(readFileSync(desk.settingsFile, "utf8")).toBe(before);
 });

@@ -43,12 +43,12 @@ forEachEngine((open) => {
 
   test("a notice that is read during its minute waits for the end of that minute", async () => {
     await using world = await open();
-    await world.pass(HOUR + 2 - T0);
+    await world.advanceClock(HOUR + 2 - T0);
     const first = await revive(world, ["--reset-epoch", NOTICE]);
-    await world.pass(57);
+    await world.advanceClock(57);
     expect(await revive(world, ["--reset-epoch", NOTICE])).toEqual(first);
     expect(await world.claimSeqs()).toEqual([]);
-    await world.pass(1);
+    await world.advanceClock(1);
     expect(await world.claimSeqs()).toEqual([1]);
   });
 });
@@ -57,9 +57,13 @@ test("revive refuses a bad margin, and a notice on stdin that is empty or too lo
   using place = new Workstation();
   const args = ["revive", "seat", "--reset-epoch", "-"];
   const noUnit = { code: 2, stderr: /--margin.*unit/ };
-  await place.here([...args, "--margin", "5"], noUnit, { stdin: NOTICE });
-  await place.here(args, { code: 2, stderr: /--reset-epoch "" is not a time/ });
-  await place.here(args, { code: 65, stderr: /262144 .*tail/ }, { stdin: "x".repeat(262_145) });
+  await place.runInProcess([...args, "--margin", "5"], noUnit, { stdin: NOTICE });
+  await place.runInProcess(args, { code: 2, stderr: /--reset-epoch "" is not a time/ });
+  await place.runInProcess(
+    args,
+    { code: 65, stderr: /262144 .*tail/ },
+    { stdin: "x".repeat(262_145) },
+  );
 });
 
 const ENQUEUE = "outbox enqueue --kind k --to me";

@@ -308,7 +308,11 @@ test.each([
   async (dispatch, stderr) => {
     using place = new Workstation().settings({ dispatch });
     const terminal = { stderr: true };
-    await place.here(["revive", "a", "--reset-in", "5h"], { stdout: /./, stderr }, { terminal });
-    await place.here(["revive", "b", "--reset-in", "5h"], { stdout: /./, stderr: "" });
+    await place.runInProcess(
+      ["revive", "a", "--reset-in", "5h"],
+      { stdout: /./, stderr },
+      { terminal },
+    );
+    await place.runInProcess(["revive", "b", "--reset-in", "5h"], { stdout: /./, stderr: "" });
   },
 );

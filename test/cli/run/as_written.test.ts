@@ -30,10 +30,13 @@ test.each([
     `dispatch:\n  http:\n    url: ${server.url}\n    ${written}\nschedules:\n  s: { every: 1d, kind: k, to: me, body: { n: 1.10 } }\n`,
   );
   await place.enqueue({ deliver_to: "me" });
-  await place.here(["run", "--once"]);
+  await place.runInProcess(["run", "--once"]);
   expect(server.requests.map(({ body }) => body)).toEqual([sent]);
   const lines = [...warned, "schedules.s.body.n"].map(
     (name) => `.*${name.replace("[", "\\[")} is a number .*\n`,
   );
-  await place.here(["config", "check"], { stdout: /./, stderr: RegExp(`^${lines.join("")}$`) });
+  await place.runInProcess(["config", "check"], {
+    stdout: /./,
+    stderr: RegExp(`^${lines.join("")}$`),
+  });
 });

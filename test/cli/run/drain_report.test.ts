@@ -17,7 +17,11 @@ const me = Bun.spawnSync(["id", "-un"]).stdout.toString().trim();
 
 /** Runs what is due, and expects one line on the terminal for each pattern. */
 async function drain(place: Workstation, lines: readonly string[], code = 0): Promise<void> {
-  await place.here(ONCE, { code, stderr: new RegExp(`^${lines.join(".*\n")}.*\n$`) }, AT_TERMINAL);
+  await place.runInProcess(
+    ONCE,
+    { code, stderr: new RegExp(`^${lines.join(".*\n")}.*\n$`) },
+    AT_TERMINAL,
+  );
 }
 
 describe("run --once at a terminal says", () => {
@@ -26,26 +30,26 @@ describe("run --once at a terminal says", () => {
     await drain(place, ["Nothing was due."]);
     await place.enqueue({ not_before: Date.now() / 1_000 + 299.5 }, { not_before: 4_000_000_000 });
     const stderr = /^Nothing was due\. 2 messages .* due in 4m\d\ds\.\n$/;
-    await place.here(ONCE, { stderr }, AT_TERMINAL);
+    await place.runInProcess(ONCE, { stderr }, AT_TERMINAL);
   });
 
   test.concurrent("that a message waits for the lease of a killed runner to end", async () => {
     using place = new Workstation()
       .settings({ dispatch: { notify_template: WAITS, timeout: "1h" } })
-      .waits();
+      .makeWaitPipe();
     await place.enqueue({});
     const runner = place.background("run");
     await until(() => existsSync(place.file("log")));
     const duringLease = () => ({ clock: clockAt(place.row(1).next_attempt_at - 10) });
     const isWell = /^All is well\. No messages.* 1 is being delivered/;
-    await place.here(["status"], { stdout: isWell }, duringLease());
+    await place.runInProcess(["status"], { stdout: isWell }, duringLease());
     runner.kill("SIGKILL");
     await runner.exited;
     const stdout = /^1 problem .* 1 message .*\n[^]*\n1 message .*runner exited/;
-    await place.here(["status"], { code: 1, stdout }, duringLease());
+    await place.runInProcess(["status"], { code: 1, stdout }, duringLease());
     const stderr =
       /^Nothing delivered\..* due in 10s\.\n1 message .*runner exited.*\n.*retry 1 --force\n.*cancel 1 --force\n$/;
-    await place.here(ONCE, { stderr }, { ...AT_TERMINAL, ...duringLease() });
+    await place.runInProcess(ONCE, { stderr }, { ...AT_TERMINAL, ...duringLease() });
     place.release();
   });
 
@@ -58,7 +62,7 @@ describe("run --once at a terminal says", () => {
       },
     });
     await place.enqueue({}, {}, { kind: "bad" }, { kind: "bad", max_attempts: 1 });
-    await place.here(
+    await place.runInProcess(
       ONCE,
       {
         stderr:
@@ -87,7 +91,7 @@ describe("run --once at a terminal says", () => {
     );
     const stdin =
       '{"kind":"theirs"}\n{"kind":"theirs"}\n{"kind":"theirs"}\n{"kind":"fax"}\n{"kind":"fax"}\n';
-    await place.here(
+    await place.runInProcess(
       ["enqueue", "--batch", "-", "--to", "me"],
       { stdout: /./, stderr: /no command .* "fax"/ },
       { stdin },
@@ -139,10 +143,10 @@ describe("run --once at a terminal says", () => {
         { deliver_to: "b", ordering_key: "k" },
         {},
       );
-      await place.here(["hold", "--to", "bank"], { stdout: /./ });
-      await place.here(ONCE, { stderr: /./ }, AT_TERMINAL);
+      await place.runInProcess(["hold", "--to", "bank"], { stdout: /./ });
+      await place.runInProcess(ONCE, { stderr: /./ }, AT_TERMINAL);
       await place.enqueue({ deliver_to: "away" }, { deliver_to: "away" }, { deliver_to: "away" });
-      await place.here(
+      await place.runInProcess(
         ONCE,
         {
           stderr: new RegExp(
@@ -169,10 +173,12 @@ describe("run --once at a terminal says", () => {
       const [shop, gone] = [place.file("shop.db"), place.file("gone.db")];
       place.settings({ ...TAKES, sources: { shop, gone } });
       writeFileSync(gone, "x".repeat(5_000), { mode: 0o600 });
-      await place.here(["enqueue", "--kind", "k", "--to", "d", "--db", shop], { stdout: /./ });
-      await place.here(["hold", "--all", "--db", shop], { stdout: /./ });
+      await place.runInProcess(["enqueue", "--kind", "k", "--to", "d", "--db", shop], {
+        stdout: /./,
+      });
+      await place.runInProcess(["hold", "--all", "--db", shop], { stdout: /./ });
       for (let call = 0; call < 2; call += 1)
-        await place.here(
+        await place.runInProcess(
           ONCE,
           {
             code: 74,
@@ -188,7 +194,7 @@ describe("run --once at a terminal says", () => {
   test.concurrent("its reasons beside the counts of --json", async () => {
     using place = new Workstation();
     await place.enqueue({});
-    await place.here(
+    await place.runInProcess(
       [...ONCE, "--json"],
       {
         code: 78,

@@ -43,7 +43,7 @@ async function mixed(place: Workstation): Promise<void> {
     place.sql(`UPDATE dispatch_outbox SET status = 'delivering', attempt = ${attempt}, lock_token = 't${attempt}', holder = 'gone 1 1',
       max_attempts = 2, updated_at = unixepoch() - ${lease}, next_attempt_at = unixepoch() - ${lease}, reason_code = 'dispatch.delivering.attempt'
       WHERE seq = 11`);
-  await place.here(["hold", "--to", "held"], { stdout: /./ });
+  await place.runInProcess(["hold", "--to", "held"], { stdout: /./ });
 }
 
 test.concurrent("it lists what the run after it does, and says what is left and why", async () => {
@@ -83,7 +83,7 @@ test.concurrent("it lists what the run after it does, and says what is left and 
     stderr: /\noutbox: .* 1 \D*configuration\D*2 on hold, 2 \D*ordering key\n$/,
   });
   const before = place.history().at(-1)?.id ?? 0;
-  await place.here(["run", "--once"], { code: 78, stderr: /./ });
+  await place.runInProcess(["run", "--once"], { code: 78, stderr: /./ });
   const moved = place
     .history()
     .filter(({ id, reason_code }) => id > before && !reason_code.endsWith("transport_ok"));
@@ -123,7 +123,7 @@ test.concurrent("it reads a file that may not be written", async () => {
   using place = new Workstation().settings(TAKES);
   await place.enqueue({});
   chmodSync(place.database, 0o400);
-  expect((await place.look(DRY)).map(({ seq }) => seq)).toEqual([1]);
+  expect((await place.jsonInProcess(DRY)).map(({ seq }) => seq)).toEqual([1]);
 });
 
 test.concurrent("it makes no database, and says that there is none", async () => {
@@ -143,7 +143,9 @@ test.concurrent(
     const shop = join(place.home, "shop.db");
     place.settings({ ...TAKES, sources: { shop, gone: join(place.home, "gone.db") } });
     await place.enqueue({});
-    await place.here(["enqueue", "--kind", "order", "--to", "b", "--db", shop], { stdout: /./ });
+    await place.runInProcess(["enqueue", "--kind", "order", "--to", "b", "--db", shop], {
+      stdout: /./,
+    });
     const listed = await place.json(DRY, {
       code: 1,
       stderr: /^outbox: source gone: no database at .*gone\.db; .*\n$/,
@@ -152,11 +154,15 @@ test.concurrent(
       ["default", "1", "ping"],
       ["shop", "shop:1", "order"],
     ]);
-    await place.here([...DRY, "--source", "shop"], {
+    await place.runInProcess([...DRY, "--source", "shop"], {
       stdout:
         /^ +ID +KIND +DESTINATION +ACTION\nshop:1 +order +b +send attempt 1\/8 with \/bin\/sh\n$/,
     });
-    await place.here(DRY, { code: 1, stdout: /^ID .*\n +1 .*\nshop:1 .*\n$/, stderr: /gone\.db/ });
+    await place.runInProcess(DRY, {
+      code: 1,
+      stdout: /^ID .*\n +1 .*\nshop:1 .*\n$/,
+      stderr: /gone\.db/,
+    });
   },
 );
 
@@ -166,10 +172,10 @@ test.concurrent(
     using place = new Workstation().settings(TAKES);
     await place.enqueue({ not_before: 4_000_000_000 });
     await place.run(DRY, { stderr: "outbox: nothing is due\n" });
-    await place.here([...DRY, "--once", "--json"]);
-    await place.here(["hold", "--all"], { stdout: /./ });
+    await place.runInProcess([...DRY, "--once", "--json"]);
+    await place.runInProcess(["hold", "--all"], { stdout: /./ });
     await place.enqueue({});
-    await place.here(DRY, {
+    await place.runInProcess(DRY, {
       stderr: /^outbox: nothing would .*\n\D*1 on hold\n$/,
     });
   },
@@ -215,7 +221,7 @@ test.concurrent("it says what waits for commands of other runners", async () => 
   await place.enqueue({}, {}, {});
   place.sql(`UPDATE dispatch_outbox SET status = 'delivering', attempt = 1, lock_token = 't', holder = 'other 1 1',
     next_attempt_at = unixepoch() + 600, reason_code = 'dispatch.delivering.attempt' WHERE seq = 1`);
-  await place.here(DRY, {
+  await place.runInProcess(DRY, {
     stderr: /^outbox: nothing would .*\n\D*2 \D*destination\D*1 in flight\n$/,
   });
   place.settings({ dispatch: { ...TAKES.dispatch, per_destination: 2 } });

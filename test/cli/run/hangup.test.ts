@@ -2,13 +2,15 @@
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { existsSync, readFileSync } from "node:fs";
 import { BINARY } from "../../support/home.ts";
-import { taken, until, WAITS, Workstation } from "../../support/workstation.ts";
+import { untilSignalsHandled, until, WAITS, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
 
 const NOW = ["enqueue", "--kind", "ping", "--to", "seat-1", "--now"];
 const waiting = (): Workstation =>
-  new Workstation().waits().settings({ dispatch: { notify_template: WAITS, concurrency: 1 } });
+  new Workstation()
+    .makeWaitPipe()
+    .settings({ dispatch: { notify_template: WAITS, concurrency: 1 } });
 const isRunning = (place: Workstation) => (): boolean => existsSync(place.file("log"));
 
 /**
@@ -33,7 +35,7 @@ describe("a terminal that is closed", () => {
     await until(() => !hasTerminal(child.pid));
     // The system sends SIGHUP once, and the shell that started the program sends it again.
     child.kill("SIGHUP");
-    await taken(child.pid);
+    await untilSignalsHandled(child.pid);
     place.release();
     expect(await child.exited).toBe(0);
     const [first, ...others] = place.rows();
@@ -62,7 +64,7 @@ describe("a terminal that is closed", () => {
 });
 
 test("under nohup the command of inbox run lives on too", async () => {
-  using place = new Workstation().waits();
+  using place = new Workstation().makeWaitPipe();
   await place.enqueue({});
   const work = ["sh", "-c", "echo >> log; read -r _ < go; echo done >> done"];
   const child = Bun.spawn(["nohup", BINARY, "inbox", "run", "1", "--", ...work], {

@@ -20,7 +20,7 @@ test("{created_at} is replaced as a whole value, and stays literal inside other 
     dispatch: { http, routes: { command: { notify_template } } },
   });
   for (const kind of ["http", "command"])
-    await place.start(["enqueue", "--now", "--to=me", `--kind=${kind}`]);
+    await place.runUnchecked(["enqueue", "--now", "--to=me", `--kind=${kind}`]);
   const [sent, run] = place
     .rows()
     .map((row) => new Date(Math.round(row.created_at * 1e3)).toJSON());
@@ -38,12 +38,12 @@ test("show has the response, and no output or stored row has a secret", async ()
   using place = new Workstation().settings({ dispatch: { http } });
   await place.enqueue({});
   const env = place.env({ A: "SECRET-token", BUN_CONFIG_VERBOSE_FETCH: "curl" });
-  const outputs: unknown[] = [await place.start(["run", "--once"], { env })];
+  const outputs: unknown[] = [await place.runUnchecked(["run", "--once"], { env })];
   place.ageWaits();
   for (const line of ["test me", "test me --json", "config show", "run --dry-run", "service cron"])
     outputs.push(await inProcess(line.split(" "), { cwd: place.home, env }));
   expect(JSON.stringify([outputs, place.rows(), place.history()])).not.toContain("SECRET");
-  expect(await place.here(["show", "1"], ANY)).toMatch(/attempt 1: HTTP 401 .*\n.*denied/);
+  expect(await place.runInProcess(["show", "1"], ANY)).toMatch(/attempt 1: HTTP 401 .*\n.*denied/);
 });
 
 test("a secret that is echoed with escapes reaches no output and no stored row", async () => {
@@ -66,12 +66,12 @@ test("test --body and a dry run show the request, and the stored message stays w
   using place = new Workstation().settings({ dispatch: { http } });
   writeFileSync(place.file(".config/outbox/key"), "SECRET", { mode: 0o600 });
   const body = '--body={"n":9007199254740993,"text":"abcd"}';
-  const shown = await place.here(["test", "me", body], { stdout: /method +PUT/ });
+  const shown = await place.runInProcess(["test", "me", body], { stdout: /method +PUT/ });
   expect(shown).toMatch(/key=file \S+key&n=9007199254740993&text=ab%E2%80%A6/);
-  await place.here(["test", "me", "--body=[]"], { code: 65, stderr: /not an object/ });
-  await place.here(["test", "me", body, "--text=a"], { code: 2, stderr: /--text/ });
-  await place.here(["enqueue", "--kind=k", "--to=me", body], ANY);
-  await place.here(["run", "--dry-run"], { ...ANY, stdout: /HTTP PUT/ });
+  await place.runInProcess(["test", "me", "--body=[]"], { code: 65, stderr: /not an object/ });
+  await place.runInProcess(["test", "me", body, "--text=a"], { code: 2, stderr: /--text/ });
+  await place.runInProcess(["enqueue", "--kind=k", "--to=me", body], ANY);
+  await place.runInProcess(["run", "--dry-run"], { ...ANY, stdout: /HTTP PUT/ });
   await place.run(["run", "--once"]);
   const expected = "key=SECRET&n=9007199254740993&text=ab%E2%80%A6";
   expect(server.requests.map((request) => request.body)).toEqual([expected, expected]);
@@ -83,14 +83,14 @@ test("status follows the runner's environment, not the shell's", async () => {
   using place = new Workstation().settings({ dispatch: { http: { url: "${HOOK}" } } });
   const env = { HOOK: server.url };
   await place.enqueue({});
-  await place.here(["config", "check"], { ...ANY, stderr: /HOOK/ });
-  await place.here(["service", "cron"], { ...ANY, stderr: /HOOK/ });
+  await place.runInProcess(["config", "check"], { ...ANY, stderr: /HOOK/ });
+  await place.runInProcess(["service", "cron"], { ...ANY, stderr: /HOOK/ });
   await place.run(["run", "--once"], { code: 78, stderr: /HOOK/ });
   expect(place.row(1).attempt).toBe(0);
-  await place.here(["status"], { code: 1, stdout: /HOOK/ }, { env });
+  await place.runInProcess(["status"], { code: 1, stdout: /HOOK/ }, { env });
   await place.run(["run", "--once"], ANY, { env });
   await place.enqueue({});
-  expect(await place.here(["status"], ANY)).not.toContain("HOOK");
+  expect(await place.runInProcess(["status"], ANY)).not.toContain("HOOK");
 });
 
 test("a broken destination stops no other, as the dry run predicts", async () => {
@@ -98,17 +98,19 @@ test("a broken destination stops no other, as the dry run predicts", async () =>
   const to = { good: { url: server.url }, bad: { url: { file: "absent" } } };
   using place = new Workstation().settings({ dispatch: { http: { to } } });
   await place.enqueue({ deliver_to: "bad" }, { deliver_to: "good" });
-  await place.here(["enqueue", "--kind", "k", "--to", "typo"], { ...ANY, stderr: /typo/ });
-  await place.here(["config", "check"], { code: 1, stderr: /absent/ });
+  await place.runInProcess(["enqueue", "--kind", "k", "--to", "typo"], { ...ANY, stderr: /typo/ });
+  await place.runInProcess(["config", "check"], { code: 1, stderr: /absent/ });
   const fault = { code: 78, stderr: /absent/ };
-  expect(await place.look(["run", "--dry-run"], fault)).toMatchObject([{ deliver_to: "good" }]);
+  expect(await place.jsonInProcess(["run", "--dry-run"], fault)).toMatchObject([
+    { deliver_to: "good" },
+  ]);
   await place.run(["run", "--once"], fault);
   expect(place.rows().map(({ attempt }) => attempt)).toEqual([0, 1, 0]);
-  await place.here(["status"], { code: 1, stdout: /absent/ });
+  await place.runInProcess(["status"], { code: 1, stdout: /absent/ });
   writeFileSync(place.file(".config/outbox/absent"), server.url);
-  await place.start(["run", "--once"]);
+  await place.runUnchecked(["run", "--once"]);
   await place.enqueue({ deliver_to: "bad" });
-  expect(await place.here(["status"], { ...ANY, code: 1 })).not.toContain("absent");
+  expect(await place.runInProcess(["status"], { ...ANY, code: 1 })).not.toContain("absent");
 });
 
 test.each([
@@ -122,7 +124,7 @@ test.each([
 ])("test warns about a 200 that looks like a refusal (%#)", async (body, stderr) => {
   using server = receiver(() => new Response(body));
   using place = new Workstation().settings({ dispatch: { http: { url: server.url } } });
-  await place.here(["test", "me"], { stdout: /succeeded: HTTP 200/, stderr });
+  await place.runInProcess(["test", "me"], { stdout: /succeeded: HTTP 200/, stderr });
 });
 
 test("a response that fails expect is retried, opens the circuit and leads to the fallback", async () => {
@@ -132,12 +134,12 @@ test("a response that fails expect is retried, opens the circuit and leads to th
   const dispatch = { circuit: { failures: 2 }, routes: { chat, spare } };
   using place = new Workstation().settings({ dispatch });
   const stdout = /^Test delivery failed: HTTP 200: .*http.expect.*invalid_auth/;
-  await place.here(["test", "me", "--kind=chat"], { code: 1, stdout });
-  await place.here(["test", "me", "--kind=spare"], { stdout: /succeeded/ });
+  await place.runInProcess(["test", "me", "--kind=chat"], { code: 1, stdout });
+  await place.runInProcess(["test", "me", "--kind=spare"], { stdout: /succeeded/ });
   await place.enqueue({ kind: "chat" }, { kind: "chat", max_attempts: 1 });
-  await place.here(["run", "--once"], ANY);
+  await place.runInProcess(["run", "--once"], ANY);
   expect(place.rows().map(({ status }) => status)).toEqual(["pending", "dead_letter", "delivered"]);
-  await place.here(["status"], { code: 1, stdout: /circuit[^]*invalid_auth/i });
+  await place.runInProcess(["status"], { code: 1, stdout: /circuit[^]*invalid_auth/i });
 });
 
 test("proxy variables apply, and a SOCKS proxy is not bypassed", async () => {
@@ -169,7 +171,7 @@ test("an attempt that ends with a status of success_statuses is shown as a succe
   const routes = { listed: { http: { url: server.url, success_statuses: [302] } } };
   using place = new Workstation().settings({ dispatch: { http: { url: server.url }, routes } });
   for (const kind of ["listed", "other"]) await place.enqueue({ kind });
-  await place.start(["run", "--once"]);
+  await place.runUnchecked(["run", "--once"]);
   const results = [];
   for (const seq of ["1", "2"]) {
     const { history } = JSON.parse(await place.run(["show", seq, "--json"], ANY));

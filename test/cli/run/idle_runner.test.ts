@@ -83,7 +83,7 @@ test("a row that enters by the SQL interface wakes it", async () => {
   const { place, runner } = idle();
   using _ = place;
   await until(() => Bun.file(place.database).size > 0);
-  await place.here(["enqueue", "--kind", "ping", "--to", "seat-1"], { stdout: /./ });
+  await place.runInProcess(["enqueue", "--kind", "ping", "--to", "seat-1"], { stdout: /./ });
   await until(() => place.row(1).status === "delivered");
   place.sql("INSERT INTO dispatch_enqueue (kind, deliver_to) VALUES ('ping', 'seat-1')");
   await until(() => place.row(2).status === "delivered");
@@ -126,11 +126,11 @@ test("a file that was replaced, a directory that went and came back, an emptied 
   await until(() => place.lines("log").includes("elsewhere"));
   await arrives("after the file was replaced");
   renameSync(directory, place.file("away"));
-  await until(() => runner.said().includes("does not exist"));
+  await until(() => runner.readStderr().includes("does not exist"));
   mkdirSync(directory, { mode: 0o700 });
-  await until(() => runner.said().includes("available again"));
+  await until(() => runner.readStderr().includes("available again"));
   await arrives("after the directory came back");
-  expect(runner.said().match(/ error /g)).toHaveLength(1);
+  expect(runner.readStderr().match(/ error /g)).toHaveLength(1);
   await ended(runner);
 });
 

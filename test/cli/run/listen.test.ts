@@ -28,7 +28,7 @@ test.each(["SQLite", "PostgreSQL"])(
     else await server.db.run(`UPDATE outbox.${backdate}`);
     const runner = await startListening(place);
     await until(async () =>
-      (await place.look(["ls"])).every(({ status }) => status === "dead_letter"),
+      (await place.jsonInProcess(["ls"])).every(({ status }) => status === "dead_letter"),
     );
     const page = await (await runner.get("/metrics")).text();
     const bucket = 'outbox_delivery_lag_seconds_bucket{source="default"';
@@ -41,7 +41,7 @@ test.each(["SQLite", "PostgreSQL"])(
     ]);
     expect(page).toMatch(/_sum\{source="default",kind="late"\} 4\d\d/);
     expect(page).not.toContain("secret");
-    await place.here(["status", "--prometheus"], { stdout: page });
+    await place.runInProcess(["status", "--prometheus"], { stdout: page });
     expect((await runner.get("/healthz")).status).toBe(200);
     expect(runner.url.hostname).toBe("127.0.0.1");
     expect((await runner.get("/metrics", { headers: { host: "a.example" } })).status).toBe(421);
@@ -58,14 +58,17 @@ test("health follows each database, and metrics survive invalid settings", async
   // A foreign trigger starts the watchdog inside the thread that reads the metrics.
   place.sql("CREATE TRIGGER theirs AFTER INSERT ON dispatch_holds BEGIN SELECT 1; END");
   const runner = await startListening(place, "127.0.0.2:0");
-  await until(() => runner.said().includes("shop.db"));
+  await until(() => runner.readStderr().includes("shop.db"));
   const health = await runner.get("/healthz", { headers: { host: "outbox.example" } });
   expect(health.status).toBe(503);
   expect(await health.text()).toContain('{"source":"shop","reachable":false}');
   expect(await (await runner.get("/metrics")).text()).toContain('source_up{source="shop"} 0');
   mkdirSync(place.file("disk"), { mode: 0o700 });
   await runner.untilHealth(200);
-  await place.here(["run", "--listen", runner.url.host], { code: 75, stderr: /in use.*--listen/ });
+  await place.runInProcess(["run", "--listen", runner.url.host], {
+    code: 75,
+    stderr: /in use.*--listen/,
+  });
   place.settingsText("{");
   expect((await (await runner.get("/metrics")).text()).split("\n")).toContainValues([
     'outbox_source_up{source="shop"} 1',
@@ -95,7 +98,7 @@ test("--listen takes a port with an optional host, on a continuous runner", asyn
     expect(() => parseListen(text)).toThrow("--listen");
   using place = new Workstation();
   for (const flag of ["--once", "--dry-run"])
-    await place.here(["run", flag, "--listen", "0"], { code: 2, stderr: /--listen/ });
+    await place.runInProcess(["run", flag, "--listen", "0"], { code: 2, stderr: /--listen/ });
 });
 
 test("web --host still requires the token, its own host and its own origin", async () => {
@@ -119,5 +122,5 @@ test.each(["0.0.0.0", "[::]"])("on %s, the dashboard accepts IP addresses but no
 
 test("zsh completion escapes the colon in HOST:PORT, which separates its fields", async () => {
   using place = new Workstation();
-  await place.here(["completion", "zsh"], { stdout: /--listen=.*:\[HOST\\:\]PORT: '/ });
+  await place.runInProcess(["completion", "zsh"], { stdout: /--listen=.*:\[HOST\\:\]PORT: '/ });
 });

@@ -17,13 +17,15 @@ test.concurrent("status names the broken route, and its suggestion sends the bac
   await place.run(["run", "--once"], { stderr: /me \(route chat\) keeps failing/ });
   expect(place.lines("log")).toEqual(["sms me"]);
   const suggested = "retry --failing --to me --kind chat";
-  await place.here(["status"], {
+  await place.runInProcess(["status"], {
     code: 1,
     stdout: new RegExp(`open for me \\(route chat\\)[^]*outbox ${suggested}\n`),
   });
-  await place.here(["stats", "--prometheus"], { stdout: /^outbox_circuit_open\{.*to="me"\} 1$/m });
+  await place.runInProcess(["stats", "--prometheus"], {
+    stdout: /^outbox_circuit_open\{.*to="me"\} 1$/m,
+  });
   await place.sh("touch up");
-  await place.here(suggested.split(" "), { stdout: "12 messages retried\n" });
+  await place.runInProcess(suggested.split(" "), { stdout: "12 messages retried\n" });
   expect(await place.drain()).toMatchObject({ delivered: 12 });
 });
 
@@ -49,7 +51,7 @@ test.concurrent.each(["sqlite", "postgres"])(
     using place = new Workstation().settings({ database: schema?.address, dispatch });
     await place.enqueue(message("chat"), message("chat"));
     await place.drain();
-    await place.here(["status"], {
+    await place.runInProcess(["status"], {
       stdout:
         /^Some messages are rate limited\.[^]*2 messages .*me is rate limited until .*\n +HTTP 429: slow down/,
     });
@@ -65,10 +67,10 @@ test.concurrent("the log and show link a dead letter and its fallback copy", asy
     stderr: /message 1 \(chat to me\) was dead-lettered; .*fallback, message 2 \(sms to phone\)/,
   });
   expect(place.lines("log")).toEqual(["sms phone"]);
-  await place.here(["show", "1"], { stdout: /^ +fallback +message 2$/m });
+  await place.runInProcess(["show", "1"], { stdout: /^ +fallback +message 2$/m });
   const terminal = { terminal: { stdout: true } };
-  await place.here(["show", "2"], { stdout: /^fallback of +message 1$/m }, terminal);
-  expect(await place.look(["show", "1", "2"])).toMatchObject([
+  await place.runInProcess(["show", "2"], { stdout: /^fallback of +message 1$/m }, terminal);
+  expect(await place.jsonInProcess(["show", "1", "2"])).toMatchObject([
     { fallback_copy: place.row(2).id },
     { fallback_of: place.row(1).id },
   ]);
@@ -87,19 +89,21 @@ test.concurrent.each(["sqlite", "postgres"])(
     await place.enqueue(...Array.from({ length: 4 }, () => message("chat")));
     await Bun.sleep(1_100);
     await place.run(["run", "--once"], { stderr: /fallback/ });
-    await place.here(["cancel", "1"], {
+    await place.runInProcess(["cancel", "1"], {
       stdout: "1 message cancelled\n",
       stderr: /fallback copy 5 .*outbox cancel 5\n$/,
     });
-    await place.here(["cancel", "2", "--json"], {
+    await place.runInProcess(["cancel", "2", "--json"], {
       stdout: /^\{"changed":1,"refused":0,"fallback_copies":\["\w{32}"\]\}\n$/,
       stderr: /outbox cancel 6\n$/,
     });
-    await place.here(["cancel", "--kind", "chat"], {
+    await place.runInProcess(["cancel", "--kind", "chat"], {
       stdout: "2 messages cancelled\n",
       stderr: /2 fallback copies .*outbox cancel 7 8\n$/,
     });
-    await place.here(["cancel", "7", "8", "--json"], { stdout: '{"changed":2,"refused":0}\n' });
+    await place.runInProcess(["cancel", "7", "8", "--json"], {
+      stdout: '{"changed":2,"refused":0}\n',
+    });
   },
 );
 
@@ -116,7 +120,7 @@ test.concurrent("fallbacks work before the migration for inherited lateness", as
   await place.enqueue(message("chat"));
   await Bun.sleep(1_100);
   await place.run(["run", "--once"], { stderr: /fallback, message 2/ });
-  await place.here(["cancel", "1"], { stdout: /./, stderr: /outbox cancel 2\n$/ });
+  await place.runInProcess(["cancel", "1"], { stdout: /./, stderr: /outbox cancel 2\n$/ });
 });
 
 test.concurrent(
@@ -134,7 +138,7 @@ test.concurrent(
     await place.enqueue(message("sms"));
     await place.run(["run", "--once"], { code: 78, stderr: /catch_up.*outbox migrate/ });
     expect(place.lines("log")).toHaveLength(2);
-    await place.here(["migrate"], { stdout: /./ });
+    await place.runInProcess(["migrate"], { stdout: /./ });
     expect(await place.drain()).toMatchObject({ attempted: 0 });
   },
 );

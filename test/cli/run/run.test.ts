@@ -14,7 +14,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { BINARY, ID } from "../../support/home.ts";
-import { sh, taken, until, WAITS, Workstation } from "../../support/workstation.ts";
+import { sh, untilSignalsHandled, until, WAITS, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
 
@@ -70,7 +70,7 @@ describe("run --once", () => {
           routes: { reply: { notify_template: TRUE } },
         },
       });
-      await place.here(
+      await place.runInProcess(
         [
           "enqueue",
           "--kind",
@@ -279,10 +279,13 @@ describe("a kind without a route", () => {
       using place = new Workstation().settings({ dispatch: known });
       await place.enqueue({ kind: "known" }, { kind: "theirs" });
       await place.run(ONCE);
-      await place.here(["enqueue", "--kind", "ping", "--to", "seat-1", "--max-attempts", "1"], {
-        stdout: /./,
-        stderr: /./,
-      });
+      await place.runInProcess(
+        ["enqueue", "--kind", "ping", "--to", "seat-1", "--max-attempts", "1"],
+        {
+          stdout: /./,
+          stderr: /./,
+        },
+      );
       await place.run(ONCE, { code: 78, stderr: /^outbox: route "ping": no command .*\n$/ });
       await place.run(ONCE, { code: 78 });
       expect(place.rows().map(({ status, attempt }) => [status, attempt])).toEqual([
@@ -298,7 +301,7 @@ describe("a kind without a route", () => {
   test.concurrent("is not called fixed when it is left to other runners", async () => {
     using place = new Workstation().settings({ dispatch: known });
     const enqueue = ["enqueue", "--kind", "ping", "--to", "seat-1"];
-    await place.here(enqueue, { stdout: /./, stderr: /no command is set/ });
+    await place.runInProcess(enqueue, { stdout: /./, stderr: /no command is set/ });
     await place.run(ONCE, { code: 78, stderr: /./ });
     place.settings({ dispatch: { routes: { ...known.routes, ping: null } } });
     await place.run(ONCE, { stderr: /^outbox: route "ping": .*other runners\n$/ });
@@ -314,7 +317,11 @@ describe("a kind without a route", () => {
         ...one,
       }));
       const stdin = messages.map((message) => `${JSON.stringify(message)}\n`).join("");
-      await place.here(["enqueue", "--batch", "-"], { stdout: /./, stderr: warning }, { stdin });
+      await place.runInProcess(
+        ["enqueue", "--batch", "-"],
+        { stdout: /./, stderr: warning },
+        { stdin },
+      );
       await place.run(ONCE, {
         stderr:
           /^outbox: message 1 .*no command.*retrying once.*\noutbox: message 2 .* dead-lettered \(unresolvable\): .*\n$/,
@@ -343,7 +350,7 @@ describe("the exit code says what is wrong", () => {
     ["settings that are wrong", ["--config", "wrong.yaml"], 78, /wrong\.yaml/],
   ])("of %s", async (_, flags, code, stderr) => {
     using place = new Workstation().settings({ dispatch: { notify_template: TRUE } });
-    await place.here(["enqueue", "--kind", "k", "--to", "d"], { stdout: /./ });
+    await place.runInProcess(["enqueue", "--kind", "k", "--to", "d"], { stdout: /./ });
     writeFileSync(place.file("text"), "x".repeat(5_000));
     writeFileSync(place.file("wrong.yaml"), "dispach: {}\n", { mode: 0o600 });
     symlinkSync(place.file("nothing"), place.file("dangling.db"));
@@ -398,7 +405,7 @@ describe("run", () => {
       await until(() => place.rows().every(({ status }) => status === "delivered"));
       runner.kill("SIGTERM");
       expect(await runner.exited).toBe(0);
-      const lines = runner.said().split("\n");
+      const lines = runner.readStderr().split("\n");
       expect(lines).toHaveLength(3);
       for (const [at, line] of lines.slice(0, 2).entries())
         expect(line).toMatch(
@@ -412,10 +419,10 @@ describe("run", () => {
     using place = new Workstation().settings({ ...settings, log: { format: "json" } });
     await place.enqueue({});
     const runner = place.background("run");
-    await until(() => runner.said() !== "");
+    await until(() => runner.readStderr() !== "");
     runner.kill("SIGINT");
     expect(await runner.exited).toBe(0);
-    expect(JSON.parse(runner.said())).toMatchObject({
+    expect(JSON.parse(runner.readStderr())).toMatchObject({
       level: "info",
       seq: 1,
       kind: "ping",
@@ -425,13 +432,13 @@ describe("run", () => {
   });
   test.concurrent("lets commands finish within the grace and claims nothing more", async () => {
     using place = new Workstation()
-      .waits()
+      .makeWaitPipe()
       .settings({ dispatch: { notify_template: WAITS, concurrency: 1 } });
     await place.enqueue({}, {});
     const runner = place.background("run");
     await until(() => existsSync(place.file("log")));
     runner.kill("SIGTERM");
-    await taken(runner.pid);
+    await untilSignalsHandled(runner.pid);
     place.release();
     expect(await runner.exited).toBe(0);
     expect(place.rows().map(({ status, attempt }) => [status, attempt])).toEqual([
@@ -480,7 +487,7 @@ describe("run", () => {
       runner.kill("SIGTERM");
       // If two signals are pending, the one with the lower number is handled first. So this waits
       // until SIGTERM is handled.
-      await taken(runner.pid);
+      await untilSignalsHandled(runner.pid);
       // Two signals of the same kind may arrive as one, and a third changes nothing.
       await until(() => {
         runner.kill(signal);
@@ -496,16 +503,16 @@ describe("run", () => {
   });
   test.concurrent("that is to drain ends in order at a signal too", async () => {
     using place = new Workstation()
-      .waits()
+      .makeWaitPipe()
       .settings({ dispatch: { notify_template: WAITS, concurrency: 1 } });
     await place.enqueue({}, {}, {});
     const runner = place.background(...ONCE);
     await until(() => existsSync(place.file("log")));
     runner.kill("SIGTERM");
-    await taken(runner.pid);
+    await untilSignalsHandled(runner.pid);
     place.release();
     expect(await runner.exited).toBe(0);
-    expect(runner.said()).toBe("");
+    expect(runner.readStderr()).toBe("");
     expect(place.rows().map(({ status, attempt }) => [status, attempt])).toEqual([
       ["delivered", 1],
       ["pending", 0],
@@ -518,9 +525,9 @@ describe("run", () => {
       using place = new Workstation();
       await place.enqueue({});
       const runner = place.background("run");
-      await until(() => runner.said().includes("no dispatch.notify_template configured"));
+      await until(() => runner.readStderr().includes("no dispatch.notify_template configured"));
       place.settingsText("dispach: {}\n");
-      const complaints = (): number => runner.said().split("previous settings").length - 1;
+      const complaints = (): number => runner.readStderr().split("previous settings").length - 1;
       runner.kill("SIGHUP");
       await until(() => complaints() > 0);
       runner.kill("SIGHUP");
@@ -528,7 +535,7 @@ describe("run", () => {
       place.settings(settings);
       runner.kill("SIGHUP");
       await until(() => place.row(1).status === "delivered");
-      expect(runner.said()).toContain(`reloaded from ${place.settingsFile}`);
+      expect(runner.readStderr()).toContain(`reloaded from ${place.settingsFile}`);
       expect(complaints()).toBe(1);
       // From here on, the runner notices changes without a signal.
       place.settingsText("dispach: {}\n");
@@ -541,7 +548,7 @@ describe("run", () => {
     "claims no more from a database that has become newer, settles what runs and asks for a new start",
     async () => {
       using place = new Workstation()
-        .waits()
+        .makeWaitPipe()
         .settings({ dispatch: { notify_template: WAITS, concurrency: 1 } });
       await place.enqueue({}, {});
       const runner = place.background("run");
@@ -553,7 +560,7 @@ describe("run", () => {
         ["delivered", 1],
         ["pending", 0],
       ]);
-      expect(runner.said()).toMatch(/error database .* newer schema; restart.*\n$/);
+      expect(runner.readStderr()).toMatch(/error database .* newer schema; restart.*\n$/);
     },
   );
 });
@@ -571,7 +578,9 @@ test.concurrent("a command reads on stdin what the settings say, beside the temp
     },
   });
   for (const kind of ["other", "body", "envelope"])
-    await place.here(["enqueue", "--kind", kind, "--to", "me", "--text", "hello"], { stdout: ID });
+    await place.runInProcess(["enqueue", "--kind", kind, "--to", "me", "--text", "hello"], {
+      stdout: ID,
+    });
   expect(await place.drain()).toMatchObject({ delivered: 3 });
   const read = (name: string): string => readFileSync(place.file(name), "utf8");
   expect(read("text")).toBe("hello");
@@ -586,7 +595,7 @@ test("a command that becomes executable is used within seconds", async () => {
   place.settings({ dispatch: { notify_template: [command] }, run: { interval: "1h" } });
   await place.enqueue({});
   const runner = place.background("run");
-  await until(() => runner.said().includes("is not executable"));
+  await until(() => runner.readStderr().includes("is not executable"));
   chmodSync(command, 0o700);
   await until(() => place.row(1).status === "delivered");
 });

@@ -27,7 +27,7 @@ async function enqueueIn(place: Workstation, path: string, count = 1): Promise<v
   const stdin = Array.from({ length: count }, () => '{"kind":"ping","deliver_to":"seat-1"}\n').join(
     "",
   );
-  await place.here(["enqueue", "--db", path, "--batch", "-"], { stdout: /./ }, { stdin });
+  await place.runInProcess(["enqueue", "--db", path, "--batch", "-"], { stdout: /./ }, { stdin });
 }
 
 function statuses(path: string): string[] {
@@ -146,7 +146,7 @@ test.concurrent.each(WRONG)(
   "a source of which $what is reported once over all runs, skipped, and the exit code",
   async ({ code, stderr, spoil }) => {
     using place = withSources("good");
-    await place.here(["enqueue", "--kind", "k", "--to", "d"], { stdout: /./ });
+    await place.runInProcess(["enqueue", "--kind", "k", "--to", "d"], { stdout: /./ });
     await enqueueIn(place, place.file("good.db"));
     const dispatch = { notify_template: ["/bin/true"] };
     place.settings({
@@ -160,16 +160,16 @@ test.concurrent.each(WRONG)(
       stdout: /^\{"attempted":2,"delivered":2/,
       stderr: said,
     });
-    for (let run = 0; run < 2; run += 1) await place.here(ONCE, { code });
+    for (let run = 0; run < 2; run += 1) await place.runInProcess(ONCE, { code });
     // `dispatch_told` remembers what was printed. Its row is made an hour older.
     expect(
       place.sql<{ text: string }>("SELECT text FROM dispatch_told WHERE topic <> 'runner once'"),
     ).toHaveLength(1);
     place.sql("UPDATE dispatch_told SET told_at = told_at - 3601");
     await place.run(ONCE, { code, stderr: said });
-    await place.here(ONCE, { code });
+    await place.runInProcess(ONCE, { code });
     place.sql("UPDATE dispatch_told SET text = 'something else'");
-    await place.here(ONCE, { code, stderr: said });
+    await place.runInProcess(ONCE, { code, stderr: said });
   },
 );
 
@@ -187,9 +187,9 @@ test.concurrent("a fault is reported once over all runs, and its end", async () 
   using place = new Workstation().settings({ dispatch: { notify_template: ["no-such-command"] } });
   await place.enqueue({});
   await place.run(ONCE, { code: 78, stderr: /^outbox: command "no-such-command".*\n$/ });
-  for (let run = 0; run < 2; run += 1) await place.here(ONCE, { code: 78 });
+  for (let run = 0; run < 2; run += 1) await place.runInProcess(ONCE, { code: 78 });
   place.settings({ dispatch: { notify_template: ["nor-this-one"] } });
-  await place.here(ONCE, { code: 78, stderr: /^outbox: command "nor-this-one".*\n$/ });
+  await place.runInProcess(ONCE, { code: 78, stderr: /^outbox: command "nor-this-one".*\n$/ });
   place.settings({ dispatch: { notify_template: ["/bin/true"] } });
   await place.run(ONCE, { stderr: /^outbox: .*resumed\n$/ });
   await place.run(ONCE);
@@ -204,8 +204,8 @@ test.concurrent(
     await place.run(ONCE, { code: 78, stderr: /^outbox: command "only-here".*PATH .*\n$/ });
     for (let turn = 0; turn < 2; turn += 1) {
       await place.enqueue({});
-      await place.here(ONCE, {}, there);
-      await place.here(ONCE, { code: 78 });
+      await place.runInProcess(ONCE, {}, there);
+      await place.runInProcess(ONCE, { code: 78 });
     }
     expect(place.rows().map(({ status }) => status)).toEqual(["delivered", "delivered"]);
   },
@@ -317,10 +317,10 @@ describe("with several sources", () => {
     async () => {
       using place = dying();
       await place.enqueue({ kind: "own" });
-      await place.here(["enqueue", "--kind", "order", "--to", "erp", "--source", "shop"], {
+      await place.runInProcess(["enqueue", "--kind", "order", "--to", "erp", "--source", "shop"], {
         stdout: ID,
       });
-      const { stderr } = await place.start(ONCE);
+      const { stderr } = await place.runUnchecked(ONCE);
       expect(stderr.trimEnd().split("\n").toSorted()).toEqual([
         expect.stringMatching(/ 1 \(own to seat-1\).*max_attempts.*outbox show 1$/),
         expect.stringMatching(/ shop:1 \(order to erp\).*max_attempts.*outbox show shop:1$/),
@@ -330,7 +330,7 @@ describe("with several sources", () => {
       await place.run(["show", "shop:1"], {
         stdout: /\nshop:1 {2}[0-9a-f]{32} {2}dead_letter\n {2}kind +order\n/,
       });
-      await place.here(["show", "1"], {
+      await place.runInProcess(["show", "1"], {
         stdout: /\n1 {2}[0-9a-f]{32} {2}dead_letter\n {2}kind +own\n/,
       });
     },
@@ -338,8 +338,10 @@ describe("with several sources", () => {
 
   test.concurrent("a sweep says in which of them it deleted dead letters", async () => {
     using place = dying({ retention: { dead_letter: "1h" } });
-    await place.here(["enqueue", "--kind", "k", "--to", "d", "--source", "shop"], { stdout: ID });
-    await place.start(ONCE);
+    await place.runInProcess(["enqueue", "--kind", "k", "--to", "d", "--source", "shop"], {
+      stdout: ID,
+    });
+    await place.runUnchecked(ONCE);
     const db = new Database(place.file("shop.db"), { readwrite: true, create: false });
     db.run("UPDATE dispatch_outbox SET updated_at = updated_at - 7200");
     db.close();
@@ -352,12 +354,14 @@ describe("with several sources", () => {
     "each line of JSON names the source, and the message by what finds it again",
     async () => {
       using place = dying({ log: { format: "json" } });
-      await place.here(["enqueue", "--kind", "k", "--to", "d", "--source", "shop"], { stdout: ID });
+      await place.runInProcess(["enqueue", "--kind", "k", "--to", "d", "--source", "shop"], {
+        stdout: ID,
+      });
       await place.enqueue({});
       const runner = place.background("run");
       const lines = () =>
         runner
-          .said()
+          .readStderr()
           .trimEnd()
           .split("\n")
           .filter(Boolean)
@@ -385,8 +389,8 @@ describe("an ID with the name of its source", () => {
     using place = withSources("shop");
     const elsewhere = { env: { OUTBOX_DB: place.file("elsewhere.db") } };
     for (let at = 0; at < 4; at += 1)
-      await place.here(["enqueue", ...SHOP, "--ack"], { stdout: ID });
-    const [third] = await place.look(["show", "shop:3"]);
+      await place.runInProcess(["enqueue", ...SHOP, "--ack"], { stdout: ID });
+    const [third] = await place.jsonInProcess(["show", "shop:3"]);
     expect(third).toMatchObject({ seq: 3, ref: "shop:3", source: "system" });
     await place.run(["ack", "shop:3", String(third?.["ack_token"])], {}, elsewhere);
     await place.run(
@@ -399,20 +403,27 @@ describe("an ID with the name of its source", () => {
       { stdout: "1 message retried\n" },
       elsewhere,
     );
-    await place.here(["purge", "shop:1"], { stdout: "1 message purged: 1 expired\n" }, elsewhere);
+    await place.runInProcess(
+      ["purge", "shop:1"],
+      { stdout: "1 message purged: 1 expired\n" },
+      elsewhere,
+    );
     await place.run(
       ["inbox", "run", "shop:4", "--", "sh", "-c", "echo handled >> handled"],
       {},
       elsewhere,
     );
-    await place.here(
+    await place.runInProcess(
       ["inbox", "run", "shop:4", "--", "sh", "-c", "echo twice >> handled"],
       {},
       elsewhere,
     );
     expect(place.lines("handled")).toEqual(["handled"]);
     expect(
-      (await place.look(["ls", "--after", "shop:4"])).map(({ ref, status }) => [ref, status]),
+      (await place.jsonInProcess(["ls", "--after", "shop:4"])).map(({ ref, status }) => [
+        ref,
+        status,
+      ]),
     ).toEqual([
       ["shop:3", "acked"],
       ["shop:2", "pending"],
@@ -424,21 +435,23 @@ describe("an ID with the name of its source", () => {
     async () => {
       using place = withSources("shop");
       for (let at = 0; at < 2; at += 1)
-        await place.here(["enqueue", ...SHOP, "--ordering-key", "o"], { stdout: ID });
+        await place.runInProcess(["enqueue", ...SHOP, "--ordering-key", "o"], { stdout: ID });
       const path = place.file("shop.db");
       for (const flags of [
         ["--source", "shop"],
         ["--db", path],
       ]) {
-        const table = await place.here(["ls", ...flags], { stdout: /^ +ID / });
+        const table = await place.runInProcess(["ls", ...flags], { stdout: /^ +ID / });
         expect(table).toMatch(/\nshop:2 .* message shop:1 .*ordering key.*\nshop:1 .* no runner /);
-        await place.here(["show", ...flags, "shop:2"], { stdout: /^Message shop:2 .*waiting/ });
+        await place.runInProcess(["show", ...flags, "shop:2"], {
+          stdout: /^Message shop:2 .*waiting/,
+        });
       }
-      await place.here(["show", "shop:2", "--source", "default"], {
+      await place.runInProcess(["show", "shop:2", "--source", "default"], {
         code: 2,
         stderr: /^outbox: (?=.*shop)(?=.*--source).*\n$/,
       });
-      await place.here(["show", "shp:2"], {
+      await place.runInProcess(["show", "shp:2"], {
         code: 2,
         stderr: /^outbox: .*"shp".*shop.*\n$/,
       });
@@ -448,13 +461,13 @@ describe("an ID with the name of its source", () => {
   test.concurrent("may stand beside others: all that can be done is done", async () => {
     using place = withSources("shop", "gone");
     await place.enqueue({}, {});
-    await place.here(["enqueue", ...SHOP], { stdout: ID });
-    await place.here(["cancel", "1", "shop:1", "gone:1"], {
+    await place.runInProcess(["enqueue", ...SHOP], { stdout: ID });
+    await place.runInProcess(["cancel", "1", "shop:1", "gone:1"], {
       code: 1,
       stdout: "2 messages cancelled\n",
       stderr: /^outbox: no database at .*gone\.db; .*\n$/,
     });
-    await place.here(["retry", "shop:1", "1", "shop:7", "shop:1"], {
+    await place.runInProcess(["retry", "shop:1", "1", "shop:7", "shop:1"], {
       code: 1,
       stdout: "2 messages retried\n",
       stderr: /^outbox: .*shop:7.*not found\n$/,
@@ -503,10 +516,10 @@ test("a terminal and a log both report a source without a database", async () =>
   place.settings({ dispatch, sources: { shop } });
   const made = (path: string): string => `empty database at ${path}`;
   const stderr = new RegExp(`^outbox: .*${made(shop)}\\nNothing was due\\.\\n$`);
-  await place.here(ONCE, { stderr }, { terminal: { stderr: true } });
-  await place.here(ONCE, { stderr: "Nothing was due.\n" }, { terminal: { stderr: true } });
+  await place.runInProcess(ONCE, { stderr }, { terminal: { stderr: true } });
+  await place.runInProcess(ONCE, { stderr: "Nothing was due.\n" }, { terminal: { stderr: true } });
   place.settings({ dispatch, sources: { shop, blog } });
   const runner = place.background("run");
-  await until(() => runner.said().includes(made(blog)));
-  expect(runner.said()).not.toContain(made(shop));
+  await until(() => runner.readStderr().includes(made(blog)));
+  expect(runner.readStderr()).not.toContain(made(shop));
 });

@@ -38,40 +38,40 @@ test("run goes on where another of its databases can be opened, and where its ow
     sources: { shop: place.file("text.db") },
     dispatch: { notify_template: sh("echo $1 >>sent") },
   });
-  await place.here(ENQUEUE, { stdout: ID });
+  await place.runInProcess(ENQUEUE, { stdout: ID });
   const runner = place.background("run");
-  await until(() => /not a SQLite database/.test(runner.said()));
-  await place.here(ENQUEUE, { stdout: ID });
-  await until(() => /\b2 .*seat-1.* delivered/.test(runner.said()));
+  await until(() => /not a SQLite database/.test(runner.readStderr()));
+  await place.runInProcess(ENQUEUE, { stdout: ID });
+  await until(() => /\b2 .*seat-1.* delivered/.test(runner.readStderr()));
   for (const suffix of ["", "-wal", "-shm"]) rmSync(place.database + suffix, { force: true });
   writeFileSync(place.database, "dear diary, ".repeat(1_000));
-  await until(() => /outbox\.db: not a SQLite database/.test(runner.said()));
+  await until(() => /outbox\.db: not a SQLite database/.test(runner.readStderr()));
   rmSync(place.database);
-  await place.here(ENQUEUE, { stdout: ID });
-  await until(() => /source default .*available again/.test(runner.said()));
+  await place.runInProcess(ENQUEUE, { stdout: ID });
+  await until(() => /source default .*available again/.test(runner.readStderr()));
   runner.kill("SIGTERM");
   expect(await runner.exited).toBe(0);
 });
 
 test("a lock that lasts long enough to be reported is reported to its end, also where run then ends well", async () => {
   using place = workstation();
-  await place.here(ENQUEUE, { stdout: ID });
+  await place.runInProcess(ENQUEUE, { stdout: ID });
   using other = new Database(place.database);
   other.run("BEGIN IMMEDIATE");
   const runner = place.background("run", "--once");
-  await until(() => /write lock/.test(runner.said()));
+  await until(() => /write lock/.test(runner.readStderr()));
   other.run("ROLLBACK");
   expect(await runner.exited).toBe(0);
-  expect(runner.said()).toMatch(/^.*write lock.*\n.*default .*available again\n$/);
+  expect(runner.readStderr()).toMatch(/^.*write lock.*\n.*default .*available again\n$/);
 });
 
 test("no database is made under a name that SQLite uses beside another one", async () => {
   using place = workstation();
-  await place.here(ENQUEUE, { stdout: ID });
+  await place.runInProcess(ENQUEUE, { stdout: ID });
   for (const end of ["-wal", "-shm", "-journal"])
     await place.run([...ENQUEUE, "--db", place.database + end], {
       code: 1,
       stderr: /reserves .*outbox\.db;/,
     });
-  await place.here(ENQUEUE, { stdout: ID });
+  await place.runInProcess(ENQUEUE, { stdout: ID });
 });

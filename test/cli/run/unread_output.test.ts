@@ -4,7 +4,7 @@
  */
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { closeSync, constants, openSync, readSync, writeSync } from "node:fs";
-import { sh, taken, until, Workstation } from "../../support/workstation.ts";
+import { sh, untilSignalsHandled, until, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
 
@@ -99,7 +99,7 @@ describe("stderr that nobody reads", () => {
           let said = "";
           await until(() => (said += stderr.read()).includes("dead-lettered"));
         } else {
-          await taken(runner.pid);
+          await untilSignalsHandled(runner.pid);
           expect(runner.exitCode).toBeNull();
           runner.kill("SIGTERM");
         }

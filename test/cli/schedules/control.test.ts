@@ -14,9 +14,9 @@ const UTC = { env: { TZ: "UTC" } };
 const epoch = (time: string): number => Date.parse(`2026-12-${time}Z`) / 1_000;
 
 /** Sets the clock of the host, and types a line. */
-function at(host: Host, time: string, ...typed: Parameters<Host["type"]>): Promise<string> {
+function at(host: Host, time: string, ...typed: Parameters<Host["runLine"]>): Promise<string> {
   host.aheadS = epoch(time) - hostClock.now();
-  return host.type(...typed);
+  return host.runLine(...typed);
 }
 
 /** Runs once at this time. Only one run of each process is recorded, so this deletes the last. */
@@ -29,7 +29,7 @@ async function tick(host: Host, time: string, typing = {}): Promise<void> {
 }
 
 async function state(host: Host, typing = {}): Promise<Record<string, unknown>> {
-  return JSON.parse(await host.type("schedules --json", typing));
+  return JSON.parse(await host.runLine("schedules --json", typing));
 }
 
 describe("schedules run", () => {
@@ -43,14 +43,14 @@ describe("schedules run", () => {
     await using schema = engine === "SQLite" ? null : await freshSchema();
     const s = { ...NINE, to: "me", replace: true, expires_in: "1h", paused: true };
     using host = new Host().settings({ database: schema?.address, dispatch, schedules: { s } });
-    const id = await host.type("schedules run s");
-    const second = JSON.parse(await host.type("schedules run s --json"));
+    const id = await host.runLine("schedules run s");
+    const second = JSON.parse(await host.runLine("schedules run s --json"));
     expect(second).toMatchObject({ outcome: "created", status: "pending" });
-    expect(await host.listed("id")).toEqual([id, second.id]);
-    const shown = JSON.parse(await host.type("show 1 --json"));
+    expect(await host.listField("id")).toEqual([id, second.id]);
+    const shown = JSON.parse(await host.runLine("show 1 --json"));
     expect(shown).toMatchObject({ schedule: "s", deliver_to: "me" });
     expect(shown.expires_at - shown.created_at).toBeCloseTo(HOUR, -1);
-    await host.type("run --once");
+    await host.runLine("run --once");
     expect(host.lines("log")).toEqual(["s", "s"]);
     expect(await state(host)).toMatchObject({ last_at: null, last_id: null });
   });
@@ -58,29 +58,31 @@ describe("schedules run", () => {
   test("neither suppresses nor replaces an occurrence", async () => {
     using host = new Host().settings({ dispatch, schedules: { s: { ...NINE, replace: true } } });
     await at(host, "28T08:59", "run --once");
-    await host.type("hold --kind k");
+    await host.runLine("hold --kind k");
     await at(host, "28T09:00", "schedules run s");
-    await host.type("run --once");
+    await host.runLine("run --once");
     const before = await state(host);
     expect(before).toMatchObject({ last_at: epoch("28T09:00"), last_ref: "2" });
-    expect(await host.type("schedules run s --quiet")).toBe("");
+    expect(await host.runLine("schedules run s --quiet")).toBe("");
     expect(await state(host)).toEqual(before);
-    expect(await host.listed("status")).toEqual(["pending", "pending", "pending"]);
+    expect(await host.listField("status")).toEqual(["pending", "pending", "pending"]);
   });
 
   test("uses the schedule's source, and says if nothing delivers from it", async () => {
     const schedules = { s: { ...NINE, source: "shop" } };
     using host = new Host().settings({ dispatch, schedules, sources: { shop: "shop.db" } });
-    expect(await host.type("schedules run s", { terminal: TERMINAL })).toContain(
+    expect(await host.runLine("schedules run s", { terminal: TERMINAL })).toContain(
       "Message shop:1 is waiting",
     );
-    expect(await host.type("schedules run s --source default", { code: 1 })).toContain(
+    expect(await host.runLine("schedules run s --source default", { code: 1 })).toContain(
       "use --source shop",
     );
     const routes = { other: dispatch };
     host.settings({ dispatch: { routes }, schedules, sources: { shop: "shop.db" } });
-    expect(await host.type("schedules run s --source shop")).toContain("cannot be delivered yet");
-    expect(await host.listed("kind", "--source shop")).toEqual(["k", "k"]);
+    expect(await host.runLine("schedules run s --source shop")).toContain(
+      "cannot be delivered yet",
+    );
+    expect(await host.listField("kind", "--source shop")).toEqual(["k", "k"]);
   });
 
   test.each([
@@ -91,7 +93,7 @@ describe("schedules run", () => {
   ])("refuses %j", async (words, code, why) => {
     const schedules = { standup: NINE, bad: { every: "0s", kind: "k" } };
     using host = new Host().settings({ dispatch, schedules });
-    expect(await host.type(`schedules ${words}`, { code })).toContain(why);
+    expect(await host.runLine(`schedules ${words}`, { code })).toContain(why);
     expect(existsSync(host.database)).toBe(false);
   });
 });
@@ -104,10 +106,10 @@ describe("paused", () => {
     await at(host, "27T08:00", "run --once");
     await at(host, "27T09:00", "run --once");
     host.settings(settings(true));
-    expect(await host.type("schedules")).toMatch(/UTC +paused +delivered.* 1$/);
+    expect(await host.runLine("schedules")).toMatch(/UTC +paused +delivered.* 1$/);
     expect(await at(host, "28T10:00", "status")).toContain("All is well");
-    expect(await host.type("run --dry-run")).toContain("nothing is due");
-    await host.type("run --once");
+    expect(await host.runLine("run --dry-run")).toContain("nothing is due");
+    await host.runLine("run --once");
     host.settings(settings(false));
     expect(await at(host, "29T10:00", "run --dry-run")).toContain("nothing is due");
     expect(await state(host)).toMatchObject({
@@ -115,7 +117,7 @@ describe("paused", () => {
       due_at: null,
       next_at: epoch("30T09:00"),
     });
-    await host.type("run --once");
+    await host.runLine("run --once");
     expect(await state(host)).toMatchObject({ started: true, last_at: epoch("27T09:00") });
     expect(host.lines("log")).toHaveLength(1);
   });
@@ -125,9 +127,9 @@ describe("paused", () => {
     writeFileSync(host.file("other.yaml"), JSON.stringify(settings(false)), { mode: 0o600 });
     await at(host, "28T08:00", "run --once --config other.yaml");
     await at(host, "28T08:01", "run --once");
-    expect(await host.type("schedules")).toContain("s: another runner had it unpaused");
+    expect(await host.runLine("schedules")).toContain("s: another runner had it unpaused");
     await at(host, "28T08:22", "run --once");
-    expect(await host.type("schedules")).not.toContain("another runner");
+    expect(await host.runLine("schedules")).not.toContain("another runner");
   });
 
   test("is followed by an active runner", async () => {
@@ -143,7 +145,7 @@ describe("paused", () => {
     const resumedAt = hostClock.now();
     host.settings(pulse(false));
     await until(() => host.lines("log").length > 0);
-    expect(JSON.parse(await host.type("show 1 --json")).scheduled_at).toBeGreaterThan(resumedAt);
+    expect(JSON.parse(await host.runLine("show 1 --json")).scheduled_at).toBeGreaterThan(resumedAt);
   });
 });
 
@@ -170,11 +172,11 @@ describe("the list", () => {
     // The shell's 9:00 passes first, and the runner's at 14:00.
     for (const time of ["28T08:58", "28T08:59", "28T09:00", "28T09:04", "28T14:00"]) {
       await tick(host, time, runner);
-      expect(await host.type("status", UTC)).toContain("All is well");
+      expect(await host.runLine("status", UTC)).toContain("All is well");
     }
-    expect(await host.type("schedules", UTC)).toContain("* America/New_York  2026-12-29 14:00");
+    expect(await host.runLine("schedules", UTC)).toContain("* America/New_York  2026-12-29 14:00");
     host.settings({ dispatch, schedules: { added: s } });
-    expect(await host.type("schedules", UTC)).toMatch(/added .*New_York +2026-12-29 14:00/);
+    expect(await host.runLine("schedules", UTC)).toMatch(/added .*New_York +2026-12-29 14:00/);
   });
 
   test("uses the offset of a rule in the runner's TZ", async () => {
@@ -188,7 +190,7 @@ describe("the list", () => {
 test("config check shows both meanings of a stepped day with a weekday", async () => {
   const s = { ...NINE, cron: "0 9 */2 * Monday-Friday" };
   using host = new Host().settings({ dispatch, schedules: { s } });
-  expect(await host.type("config check")).toContain(
+  expect(await host.runLine("config check")).toContain(
     '"0 9 */2 * +Monday-Friday" to require both, or "0 9 1-31/2 * Monday-Friday"',
   );
   expect(await state(host)).toMatchObject({ cron: s.cron });

@@ -17,10 +17,10 @@ forEachEngine((open) => {
     desk.configure({ schedules }, { ping, sms: {} });
     await world.enqueue({ max_attempts: 1 });
     await desk.cron(0, 60);
-    const exported = (await desk.type("ls --export")).stdout;
+    const exported = (await desk.runLineUnchecked("ls --export")).stdout;
     const answers = async (lines: string): Promise<string[]> => {
       writeFileSync(`${desk.home}/batch`, lines);
-      const { stdout } = await desk.type(`enqueue --json --batch ${desk.home}/batch`);
+      const { stdout } = await desk.runLineUnchecked(`enqueue --json --batch ${desk.home}/batch`);
       return Array.from(
         stdout.matchAll(/"seq":(\d+),"outcome":"(\w+)"/g),
         ([, n, it]) => `${n} ${it}`,
@@ -32,9 +32,9 @@ forEachEngine((open) => {
       "3 duplicate",
       "4 duplicate",
     ]);
-    expect((await desk.type(`enqueue --on-duplicate fail --batch ${desk.home}/batch`)).code).toBe(
-      1,
-    );
+    expect(
+      (await desk.runLineUnchecked(`enqueue --on-duplicate fail --batch ${desk.home}/batch`)).code,
+    ).toBe(1);
     expect(await world.count("dispatch_outbox")).toBe(5);
     const others = exported
       .replace('"kind":"sms"', '"kind":"x"')
@@ -44,9 +44,11 @@ forEachEngine((open) => {
 
   scenario("the audit log says who ran a schedule", async (desk) => {
     desk.configure({ schedules });
-    await desk.type("schedules run a");
-    expect((await desk.type("audit")).stdout).toContain("ran schedule a, which enqueued message 1");
-    expect((await desk.type("audit 1 --json")).stdout).toContain(
+    await desk.runLineUnchecked("schedules run a");
+    expect((await desk.runLineUnchecked("audit")).stdout).toContain(
+      "ran schedule a, which enqueued message 1",
+    );
+    expect((await desk.runLineUnchecked("audit 1 --json")).stdout).toContain(
       `"actor":"uid ${process.getuid?.()}"`,
     );
   });

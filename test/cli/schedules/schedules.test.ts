@@ -24,38 +24,46 @@ function setClock(host: Host, time: string): void {
 }
 
 async function listed(host: Host, flags = "") {
-  const lines = (await host.type(`schedules --json${flags}`)).split("\n").filter(Boolean);
+  const lines = (await host.runLine(`schedules --json${flags}`)).split("\n").filter(Boolean);
   return lines.map((line) => JSON.parse(line) as Record<string, unknown>);
 }
 
 test("a week in the life of a schedule", async () => {
   using host = new Host().settings({ dispatch, schedules: { standup: STANDUP } });
   setClock(host, "27T12:00");
-  expect(await host.type("status", { code: 1 })).toContain("No runner is serving schedule standup");
-  expect(await host.type("schedules")).toMatch(
+  expect(await host.runLine("status", { code: 1 })).toContain(
+    "No runner is serving schedule standup",
+  );
+  expect(await host.runLine("schedules")).toMatch(
     /standup +0 9 \* \* mon-fri Europe\/Berlin +2026-12-28 09:00/,
   );
-  await host.type("run --once");
-  expect(await host.type("status")).toContain("All is well");
-  expect(await host.type("run --dry-run")).toContain("nothing is due");
+  await host.runLine("run --once");
+  expect(await host.runLine("status")).toContain("All is well");
+  expect(await host.runLine("run --dry-run")).toContain("nothing is due");
 
   setClock(host, "29T10:00");
   const at = Date.parse("2026-12-29T08:00Z") / 1_000;
-  expect(await host.type("status", { code: 1 })).toContain("No runner is serving schedule standup");
+  expect(await host.runLine("status", { code: 1 })).toContain(
+    "No runner is serving schedule standup",
+  );
   expect(await listed(host)).toMatchObject([{ due_at: at, served: false, last_result: null }]);
-  expect(await host.type("run --dry-run")).toMatch(/- +reminder +me +enqueue for schedule standup/);
-  expect(JSON.parse(await host.type("run --dry-run --json"))).toMatchObject({
+  expect(await host.runLine("run --dry-run")).toMatch(
+    /- +reminder +me +enqueue for schedule standup/,
+  );
+  expect(JSON.parse(await host.runLine("run --dry-run --json"))).toMatchObject({
     action: "enqueue",
     schedule: "standup",
     scheduled_at: at,
   });
   expect(host.rows()).toEqual([]);
 
-  expect(await host.type("run --once")).toBe("");
+  expect(await host.runLine("run --once")).toBe("");
   const both = "standup|2026-12-29T08:00:00.000Z";
   expect(host.lines("log")).toEqual([`${both}|${both}`]);
-  expect(await host.type("show 1")).toMatch(/schedule +standup\n +scheduled +2026-12-29 09:00:00/);
-  expect(JSON.parse(await host.type("show 1 --json"))).toMatchObject({
+  expect(await host.runLine("show 1")).toMatch(
+    /schedule +standup\n +scheduled +2026-12-29 09:00:00/,
+  );
+  expect(JSON.parse(await host.runLine("show 1 --json"))).toMatchObject({
     schedule: "standup",
     scheduled_at: at,
   });
@@ -74,51 +82,53 @@ test("a week in the life of a schedule", async () => {
   expect((await page.overview()).schedules).toMatchObject([
     { name: "standup", nextAt: at + 24 * HOUR, last: "delivered, 2h ago", look: { id: "1" } },
   ]);
-  await host.type("purge 1");
+  await host.runLine("purge 1");
   expect(await listed(host)).toMatchObject([{ last_result: "deleted", last_ref: null }]);
 
   setClock(host, "27T12:00");
-  expect(await host.type("status", { code: 1 })).toContain(
+  expect(await host.runLine("status", { code: 1 })).toContain(
     "schedule standup will not fire before 2026-12-30 09:00",
   );
   host.settings({ dispatch });
-  await host.type("run --once");
-  expect(await host.type("schedules")).toContain("no schedules");
-  expect(await host.type("status")).toContain("All is well");
+  await host.runLine("run --once");
+  expect(await host.runLine("schedules")).toContain("no schedules");
+  expect(await host.runLine("status")).toContain("All is well");
 });
 
 test("an ordinary message names no schedule, even if its runner inherited one", async () => {
   using host = new Host().settings({ dispatch });
-  await host.type("enqueue --kind k --to me --schedule-run-id run-7");
-  await host.type("run --once", { env: { OUTBOX_SCHEDULE: "outer", OUTBOX_SCHEDULED_AT: "then" } });
+  await host.runLine("enqueue --kind k --to me --schedule-run-id run-7");
+  await host.runLine("run --once", {
+    env: { OUTBOX_SCHEDULE: "outer", OUTBOX_SCHEDULED_AT: "then" },
+  });
   expect(host.lines("log")).toEqual(["|||"]);
 });
 
 test("{schedule} inside other text stays literal, as in released versions", async () => {
   const notify_template = [...sh('echo "$3" >> "$HOME/log"'), "a {schedule}"];
   using host = new Host().settings({ dispatch: { notify_template } });
-  await host.type("enqueue --kind k --to me --now");
+  await host.runLine("enqueue --kind k --to me --now");
   expect(host.lines("log")).toEqual(["a {schedule}"]);
 });
 
 test("status reports a schedule that the active runner does not have", async () => {
   using host = new Host().settings({ dispatch, schedules: { standup: STANDUP } });
   writeFileSync(host.file("other.yaml"), JSON.stringify({ dispatch }), { mode: 0o600 });
-  await host.type("run --once --config other.yaml");
-  expect(await host.type("status", { code: 1 })).toContain(
+  await host.runLine("run --once --config other.yaml");
+  expect(await host.runLine("status", { code: 1 })).toContain(
     "check that the runner uses these settings",
   );
-  await host.type("run --once");
+  await host.runLine("run --once");
   expect(await listed(host, " --config other.yaml")).toMatchObject([{ in_settings: false }]);
   host.aheadS = HOUR;
-  await host.type("run --once --config other.yaml");
+  await host.runLine("run --once --config other.yaml");
   expect(await listed(host, " --config other.yaml")).toEqual([]);
-  expect(await host.type("status --config other.yaml")).toContain("All is well");
+  expect(await host.runLine("status --config other.yaml")).toContain("All is well");
 });
 
 test("a schedule counts as unserved as soon as an occurrence is overdue", async () => {
   using host = new Host().settings({ dispatch, schedules: { pulse: PULSE } });
-  await host.type("run --once");
+  await host.runLine("run --once");
   expect(await listed(host)).toMatchObject([{ served: true }]);
   host.aheadS = 180;
   expect(await listed(host)).toMatchObject([{ served: false }]);
@@ -129,11 +139,13 @@ test("the dry run leaves out the message that would be replaced", async () => {
   using host = new Host().settings({ dispatch: { notify_template: ["false"] }, schedules });
   for (const hour of [0, 1]) {
     host.aheadS = hour * HOUR;
-    await host.type("run --once");
+    await host.runLine("run --once");
   }
   expect(await listed(host)).toMatchObject([{ last_result: "retrying" }]);
   host.aheadS += HOUR;
-  expect(JSON.parse(await host.type("run --dry-run --json"))).toMatchObject({ action: "enqueue" });
+  expect(JSON.parse(await host.runLine("run --dry-run --json"))).toMatchObject({
+    action: "enqueue",
+  });
 });
 
 test("source names the database, under any of its names", async () => {
@@ -143,7 +155,7 @@ test("source names the database, under any of its names", async () => {
   host.settings({ dispatch, schedules, sources: { shop, alias: shop } });
   const names = (db: string) =>
     host
-      .listed("schedule_run_id", `--db ${db}`)
+      .listField("schedule_run_id", `--db ${db}`)
       .then((ids) => ids.map((id) => String(id).split("@")[0]));
   // A command that a runner starts has its message's database in OUTBOX_DB.
   for (const [flags, env] of [
@@ -154,7 +166,7 @@ test("source names the database, under any of its names", async () => {
     [" --db new.db", {}],
     [" --db new.db", {}],
   ] as const) {
-    await host.type(`run --once${flags}`, { env });
+    await host.runLine(`run --once${flags}`, { env });
     host.aheadS += 2;
   }
   expect(await Promise.all([host.database, shop, "new.db"].map(names))).toEqual([
@@ -173,10 +185,10 @@ describe.each(["SQLite", "PostgreSQL"])("on %s", (engine) => {
     host.settings({ ...base, schedules: { pulse: PULSE } });
     await until(() => host.lines("log").length > 0);
     host.settings({ ...base, schedules: { pulse: { ...PULSE, to: "you" } } });
-    await until(async () => (await host.listed("deliver_to")).includes("you"));
+    await until(async () => (await host.listField("deliver_to")).includes("you"));
     host.settings(base);
-    await until(async () => !(await host.type("schedules --json")).includes("pulse"));
-    expect(runner.said()).toMatch(/schedule pulse enqueued message 1 for \d/);
+    await until(async () => !(await host.runLine("schedules --json")).includes("pulse"));
+    expect(runner.readStderr()).toMatch(/schedule pulse enqueued message 1 for \d/);
   });
 
   test.each(["Asia/Kolkata", "IST-5:30"])("the default zone with TZ=%s", async (TZ) => {
@@ -209,8 +221,8 @@ test("before the migration, a runner says so and still delivers", async () => {
     dispatch,
     schedules: { pulse: PULSE },
   });
-  await host.type("enqueue --kind k --to me");
-  expect(await host.type("run --once", { code: 78 })).toContain(
+  await host.runLine("enqueue --kind k --to me");
+  expect(await host.runLine("run --once", { code: 78 })).toContain(
     "a schedule requires a newer schema",
   );
   expect(host.lines("log")).toHaveLength(1);
@@ -243,51 +255,51 @@ schedules:
   ])("such as %j leaves the rest running", async (lines) => {
     using host = new Host().settingsText(file(lines));
     setClock(host, "28T08:00");
-    await host.type("enqueue --kind k --to me");
+    await host.runLine("enqueue --kind k --to me");
     for (const time of ["28T08:30", "28T09:30"]) {
       setClock(host, time);
-      expect(await host.type("run --once", { code: 78 })).toMatch(/yaml:\d.*skip schedule bad /);
+      expect(await host.runLine("run --once", { code: 78 })).toMatch(/yaml:\d.*skip schedule bad /);
     }
     expect(fired(host)).toEqual(["", "good"]);
-    await host.type("config check", { code: 78 });
+    await host.runLine("config check", { code: 78 });
   });
 
   test.each(["sqlite", "postgres"])("keeps its position and message on %s", async (engine) => {
     await using schema = engine === "sqlite" ? null : await freshSchema();
     const database = schema === null ? "" : `database: ${schema.address}\n`;
     using host = new Host().settingsText(file("every: 1s", database));
-    await host.type("run --once");
-    await host.type("hold --kind k");
+    await host.runLine("run --once");
+    await host.runLine("hold --kind k");
     await Bun.sleep(1_100);
-    await host.type("run --once");
+    await host.runLine("run --once");
     host.settingsText(file("every: 1 sek", database));
     await Bun.sleep(1_100);
-    await host.type("run --once", { code: 78 });
-    expect(await host.type("run --dry-run", { code: 78 })).toContain("skip schedule bad");
-    const status = await host.type("status", { code: 1 });
+    await host.runLine("run --once", { code: 78 });
+    expect(await host.runLine("run --dry-run", { code: 78 })).toContain("skip schedule bad");
+    const status = await host.runLine("status", { code: 1 });
     expect(status).toContain("skip schedule bad");
     expect(status).not.toContain("cannot start");
-    expect(await host.type("ls --json --status pending")).toContain('"bad@');
+    expect(await host.runLine("ls --json --status pending")).toContain('"bad@');
     host.settingsText(file("every: 1s", database));
-    await host.type("run --once");
-    expect(await host.type("ls --json --status replaced")).toContain('"bad@');
+    await host.runLine("run --once");
+    expect(await host.runLine("ls --json --status replaced")).toContain('"bad@');
   });
 
   test("is skipped until a reload finds it fixed, and a later one is not loaded", async () => {
     using host = new Host().settingsText(file("every: 0s"));
     const runner = host.background("run");
-    await until(() => runner.said().includes("skip schedule bad"));
+    await until(() => runner.readStderr().includes("skip schedule bad"));
     host.settingsText(file("every: 1s"));
     await until(() => fired(host).includes("bad"));
     host.settingsText(file("every: 0s"));
-    await until(() => runner.said().includes("keeping the previous settings"));
+    await until(() => runner.readStderr().includes("keeping the previous settings"));
     const before = fired(host).length;
     await until(() => fired(host).length > before + 1);
   });
 
   test("does not stop enqueue --now", async () => {
     using host = new Host().settingsText(file("cron: @daily"));
-    await host.type("enqueue --now --kind k --to me");
+    await host.runLine("enqueue --now --kind k --to me");
     expect(host.lines("log")).toHaveLength(1);
   });
 
@@ -295,8 +307,8 @@ schedules:
     "stops the runner if another setting is affected too: %j",
     async (lines) => {
       using host = new Host().settingsText(file(lines));
-      await host.type("enqueue --kind k --to me");
-      await host.type("run --once", { code: 78 });
+      await host.runLine("enqueue --kind k --to me");
+      await host.runLine("run --once", { code: 78 });
       expect(host.lines("log")).toEqual([]);
     },
   );
@@ -329,14 +341,14 @@ describe("config check", () => {
     ],
   ])("refuses %j", async (lines, error) => {
     using host = new Host().settingsText(`schedules:\n  s:\n    kind: k\n    ${lines}\n`);
-    expect(await host.type("config check", { code: 78 })).toContain(`settings.yaml${error}`);
-    expect(await host.type("run --once", { code: 78 })).toContain("settings.yaml:");
+    expect(await host.runLine("config check", { code: 78 })).toContain(`settings.yaml${error}`);
+    expect(await host.runLine("run --once", { code: 78 })).toContain("settings.yaml:");
   });
 
   test("refuses more than 1000 schedules", async () => {
     const schedules = Object.fromEntries(Array.from({ length: 1_001 }, (_, n) => [`s${n}`, PULSE]));
     using host = new Host().settings({ schedules });
-    expect(await host.type("config check", { code: 78 })).toContain("more than 1000 entries");
+    expect(await host.runLine("config check", { code: 78 })).toContain("more than 1000 entries");
   });
 
   test("warns of a kind without a route, and of a zone without effect", async () => {
@@ -345,7 +357,7 @@ describe("config check", () => {
       dispatch: { routes: { other: { notify_template: ["true"] } } },
       schedules,
     });
-    const said = await host.type("config check");
+    const said = await host.runLine("config check");
     expect(said).toContain(
       'schedules.s cannot be delivered: no command is set for kind "heartbeat"',
     );
@@ -354,10 +366,10 @@ describe("config check", () => {
 
   test("a mistake in a schedule does not stop enqueue", async () => {
     using host = new Host().settings({ dispatch, schedules: { s: { ...PULSE, every: "0s" } } });
-    expect(await host.type("enqueue --kind k --to me", { terminal: TERMINAL })).toContain(
+    expect(await host.runLine("enqueue --kind k --to me", { terminal: TERMINAL })).toContain(
       "runners that start will skip schedule s until this is fixed",
     );
-    expect(await host.type("enqueue --kind k --to me")).toMatch(/^\w{32}$/);
+    expect(await host.runLine("enqueue --kind k --to me")).toMatch(/^\w{32}$/);
     expect(host.rows()).toHaveLength(2);
   });
 });

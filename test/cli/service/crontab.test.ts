@@ -38,7 +38,9 @@ class CronUser extends Workstation {
   }
 
   cron(flags: readonly string[], expected: Expected, env = {}): Promise<string> {
-    return this.here(["service", "cron", ...flags], expected, { env: { PATH: this.path, ...env } });
+    return this.runInProcess(["service", "cron", ...flags], expected, {
+      env: { PATH: this.path, ...env },
+    });
   }
 
   async printed(...flags: readonly string[]): Promise<string> {
@@ -151,5 +153,8 @@ test("a rejected crontab, a missing program and wrong flags are errors", async (
   await me.cron(["--install"], { code: 74, stderr: /cannot update your crontab: bad minute/ });
   await me.cron(["--install"], { code: 74, stderr: /install cron/ }, { PATH: me.home });
   await me.cron(["--install", "--uninstall"], { code: 2, stderr: /--install.*--uninstall/ });
-  await me.here(["service", "systemd", "--install"], { code: 2, stderr: /only applies to cron/ });
+  await me.runInProcess(["service", "systemd", "--install"], {
+    code: 2,
+    stderr: /only applies to cron/,
+  });
 });

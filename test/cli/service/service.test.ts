@@ -13,7 +13,7 @@ import {
   type Service,
   systemdUnit,
 } from "../../../src/cli/screens/service_units.ts";
-import { BINARY, ID, Place } from "../../support/home.ts";
+import { BINARY, ID, TestHome } from "../../support/home.ts";
 import { given, ODD, odd, textFor } from "../odd.ts";
 import { Workstation } from "../../support/workstation.ts";
 
@@ -51,7 +51,7 @@ describe("the line for cron", () => {
   });
 
   test.each(["é", "語", "📦"])("fits cron's limit in bytes with %s in PATH", async (letter) => {
-    using place = new Place();
+    using place = new TestHome();
     const directories = Array.from({ length: 12 }, (_, n) => `/${n}${letter.repeat(50)}`);
     const env = { PATH: `${directories.join(":")}:/bin` };
     const text = await place.run(["service", "cron"], { stdout: /./, stderr: /PATH/ }, { env });
@@ -60,7 +60,7 @@ describe("the line for cron", () => {
   });
 
   test("warns if it is too long even with the shortest PATH", async () => {
-    using place = new Place();
+    using place = new TestHome();
     const args = ["service", "cron", "--ping", `https://ping.example/${"é".repeat(500)}`];
     await place.run(args, { stdout: /./, stderr: /998 bytes/ }, { env: { PATH: "/bin" } });
   });
@@ -129,7 +129,7 @@ test("the property list for launchd has the same words", async () => {
 });
 
 test("what leads to settings and database in this shell does so for the service, unless a flag does", async () => {
-  using place = new Place();
+  using place = new TestHome();
   const env = { OUTBOX_DB: "x.db", OUTBOX_CONFIG: "", XDG_STATE_HOME: "/srv/state" };
   const line = async (...flags: readonly string[]): Promise<string> =>
     (await place.run(["service", "cron", ...flags], { stdout: /./ }, { env })).split("\n")[1] ?? "";
@@ -198,11 +198,11 @@ describe("at a terminal it says how to install the text", () => {
     ["systemd", /: +(.*) > \S+outbox\.service\n/],
     ["launchd", /: +(.*) > \S+outbox\.plist\n/],
   ])("%s", async (manager, how) => {
-    using place = new Place();
+    using place = new TestHome();
     const given = ["service", manager, "--db", "my db"];
     const [stdout, terminal] = [/./, { stdout: true, stderr: true }];
-    await place.here(given, { stdout, stderr: how }, { terminal });
-    await place.here(given, { stdout }, { terminal: { ...terminal, stdout: false } });
+    await place.runInProcess(given, { stdout, stderr: how }, { terminal });
+    await place.runInProcess(given, { stdout }, { terminal: { ...terminal, stdout: false } });
     expect(existsSync(place.database)).toBe(false);
   });
 });
@@ -213,16 +213,18 @@ test.each([
   [["service", "systemd", "--ping", "https://a.example"], "outbox service cron --ping URL"],
   [["service", "cron", "--ping", "example.com"], "valid URL"],
 ])("%j is refused", async (args, words) => {
-  using place = new Place();
-  await place.here(args, { code: 2, stderr: new RegExp(RegExp.escape(words)) });
+  using place = new TestHome();
+  await place.runInProcess(args, { code: 2, stderr: new RegExp(RegExp.escape(words)) });
 });
 
 test("a source that the settings do not name is refused", async () => {
   using place = new Workstation();
   place.settings({ sources: { shop: place.file("shop.db") } });
-  await place.here(["service", "cron", "--source", "shop"], { stdout: / --source shop\n$/ });
+  await place.runInProcess(["service", "cron", "--source", "shop"], {
+    stdout: / --source shop\n$/,
+  });
   for (const manager of ["cron", "systemd", "launchd"])
-    await place.here(["service", manager, "--source", "shp"], {
+    await place.runInProcess(["service", manager, "--source", "shp"], {
       code: 2,
       stderr: /source "shp".*shop/,
     });

@@ -43,11 +43,11 @@ forEachEngine((open) => {
   scenario("an untried message is lost from its deadline on", async (desk, world) => {
     await desk.tick(0);
     await world.enqueue({ expires_at: T0 + 20 });
-    await world.pass(30);
+    await world.advanceClock(30);
     expect(await desk.status(0)).toStartWith(LOST);
     await desk.tick(30);
     expect(await desk.everywhere(0)).toMatch(/^Some messages were lost.*Message 1 .* expired/s);
-    await desk.type("purge 1");
+    await desk.runLineUnchecked("purge 1");
     expect(await desk.status(0)).toStartWith(WELL);
   });
 
@@ -106,7 +106,7 @@ forEachEngine((open) => {
 
   scenario("an overdue message is late while another is being sent", async (desk, world) => {
     await world.enqueueAll([{}, {}]);
-    await world.pass(2 * DAY);
+    await world.advanceClock(2 * DAY);
     const running = only(await world.claim({ atMost: 1 }));
     await desk.register();
     expect(await desk.everywhere(0)).toMatch(/^Some messages are late.*Message 2 .* is late/s);
@@ -121,7 +121,7 @@ forEachEngine((open) => {
     expect(await desk.status(0)).toStartWith(WELL);
     await minutes(desk, 2);
     expect(await desk.everywhere(0)).toMatch(/are late.*Message 2 .*behind message 1/s);
-    await desk.type("hold --ordering-key k");
+    await desk.runLineUnchecked("hold --ordering-key k");
     expect(await desk.status(0)).toStartWith("Some messages are on hold.");
   });
 
@@ -133,7 +133,7 @@ forEachEngine((open) => {
     }
     await world.enqueue({ ...BEAT, not_before: world.now + 30 });
     expect(await desk.status(0)).toStartWith(WELL);
-    await world.pass(31);
+    await world.advanceClock(31);
     expect(await desk.status(0)).toStartWith(LATE);
     await desk.tick(29);
     await world.enqueue(BEAT);
@@ -153,18 +153,18 @@ forEachEngine((open) => {
   scenario("two runs prove no interval, and a third that agrees does", async (desk, world) => {
     await desk.cron(0, DAY);
     await world.enqueue();
-    await world.pass(3_600);
+    await world.advanceClock(3_600);
     await desk.everywhere(1);
     await desk.cron(DAY - 3_600);
     await world.enqueue();
-    await world.pass(3_600);
+    await world.advanceClock(3_600);
     expect(await desk.everywhere(0)).toStartWith(WELL);
   });
 
   scenario("a runner is needed only while something waits", async (desk, world) => {
     await world.enqueue(LATER);
     expect(await desk.everywhere(0)).toStartWith(UNREADY);
-    await desk.type("cancel 1");
+    await desk.runLineUnchecked("cancel 1");
     expect(await desk.status(0)).toStartWith(WELL);
   });
 
@@ -172,7 +172,7 @@ forEachEngine((open) => {
     desk.sleptS = DAY;
     await world.enqueue(LATER);
     await desk.cron(0, 60, 60);
-    await world.pass(600);
+    await world.advanceClock(600);
     expect(await desk.everywhere(1)).toContain("has stopped running");
   });
 
@@ -180,10 +180,10 @@ forEachEngine((open) => {
     desk.configure({ schedules: HOURLY });
     await world.enqueue({ not_before: T0 + 3_600 });
     await desk.cron(0, 60, 60);
-    await world.pass(28_830);
+    await world.advanceClock(28_830);
     desk.sleptS += 28_800;
     expect(await desk.everywhere(0)).toStartWith(LATE);
-    await world.pass(120);
+    await world.advanceClock(120);
     await desk.status(1);
     await desk.cron(0);
     expect(await desk.status(0)).toStartWith(WELL);
@@ -192,7 +192,7 @@ forEachEngine((open) => {
   scenario("a run in the future proves nothing", async (desk, world) => {
     await world.enqueue(LATER);
     await desk.cron(DAY, 60, 60);
-    await world.pass(-3_600);
+    await world.advanceClock(-3_600);
     expect(await desk.everywhere(1)).toContain("future");
     await desk.cron(0);
     expect(await desk.status(0)).toStartWith(WELL);
@@ -202,7 +202,7 @@ forEachEngine((open) => {
     await desk.cron(0, 60, 60);
     desk.configure({ schedules: HOURLY });
     expect(await desk.everywhere(0)).toStartWith(WELL);
-    await world.pass(121);
+    await world.advanceClock(121);
     await desk.status(1);
   });
 
@@ -232,7 +232,7 @@ forEachEngine((open) => {
       const other = `${desk.home}/other.yaml`;
       writeFileSync(other, JSON.stringify({ database: world.path }), { mode: 0o600 });
       await world.enqueue(message);
-      await desk.type(`run --once --config ${other}`);
+      await desk.runLineUnchecked(`run --once --config ${other}`);
       expect(await desk.everywhere(1)).toContain(other);
       await desk.cron(60);
       expect(await desk.status(0)).toStartWith(WELL);
@@ -257,7 +257,7 @@ forEachEngine((open) => {
   scenario("the first success after a reset still starts the catch-up", async (desk, world) => {
     await world.enqueueAll(many(6));
     await desk.tick(0, FAILED);
-    await desk.type("resume --to seat-1");
+    await desk.runLineUnchecked("resume --to seat-1");
     await world.enqueue();
     await desk.cron(1);
     expect((await world.store.metrics()).status.delivered).toBe(7);
@@ -268,13 +268,13 @@ forEachEngine((open) => {
     async (desk, world) => {
       await world.enqueue();
       const warning = async (end: string) =>
-        (await desk.type(`hold --to seat-1 ${end}`.trim())).stderr;
+        (await desk.runLineUnchecked(`hold --to seat-1 ${end}`.trim())).stderr;
       expect(await warning("")).toBe("");
       expect(await warning(`--until ${T0 + 600}`)).toContain("had no end");
       expect(await warning(`--until ${T0 + 600}`)).toBe("");
       expect(await warning("--for 1h")).toBe("");
       const [, restore = ""] = /: outbox (hold .*)/.exec(await warning("--for 1m")) ?? [];
-      await desk.type(restore);
+      await desk.runLineUnchecked(restore);
       expect(await world.store.holds()).toMatchObject([{ ends_at: T0 + 3_600 }]);
     },
   );

@@ -44,8 +44,8 @@ export class Desk extends Workstation {
   async cron(...pausesS: number[]): Promise<number | null> {
     let code = null;
     for (const pauseS of pausesS) {
-      await this.world.pass(pauseS);
-      ({ code } = await this.type("run --once"));
+      await this.world.advanceClock(pauseS);
+      ({ code } = await this.runLineUnchecked("run --once"));
       // All runs are this process, and would share one registration.
       await this.world.sql(
         `UPDATE dispatch_runners SET holder = holder || '${++this.runs}' WHERE holder = '${ownHolder()}'`,
@@ -59,13 +59,13 @@ export class Desk extends Workstation {
     await this.world.claim({ atMost: 0 }, { holder: `${ownHolder()}${++this.runs}`, enter: ONCE });
   }
 
-  type(line: string): Promise<Result> {
+  runLineUnchecked(line: string): Promise<Result> {
     return inProcess(line.split(" "), { cwd: this.home, env: this.env(), clock: this.clock });
   }
 
   /** Acts as one `run --once` that has ended. With a null outcome it is killed after its claim. */
   async tick(afterS: number, outcome: Outcome | null = OK): Promise<void> {
-    await this.world.pass(afterS);
+    await this.world.advanceClock(afterS);
     const options = { holder: `${ownHolder()}${++this.runs}`, enter: ONCE };
     const claim = { kinds: new Map([["theirs", null]]), fallbackLeaseS: 600 };
     for (const row of await this.world.claim(claim, options))
@@ -74,7 +74,7 @@ export class Desk extends Workstation {
 
   /** Checks the exit code of `status`, and returns its screen. */
   async status(code: 0 | 1): Promise<string> {
-    const { stdout, code: actual } = await this.type("status");
+    const { stdout, code: actual } = await this.runLineUnchecked("status");
     expect({ stdout, code: actual }).toEqual({ stdout, code });
     return stdout;
   }
@@ -82,10 +82,12 @@ export class Desk extends Workstation {
   /** Like `status`, and checks that every other output has the same verdict. */
   async everywhere(code: 0 | 1): Promise<string> {
     const screen = await this.status(code);
-    const check = await this.type("status --check");
+    const check = await this.runLineUnchecked("status --check");
     expect([check.code, check.stdout === ""]).toEqual([code, code === 0]);
-    expect((await this.type("status --json")).stdout).toContain(`"needs_person":${code === 1}`);
-    expect((await this.type("status --prometheus")).stdout).toContain(
+    expect((await this.runLineUnchecked("status --json")).stdout).toContain(
+      `"needs_person":${code === 1}`,
+    );
+    expect((await this.runLineUnchecked("status --prometheus")).stdout).toContain(
       `outbox_needs_attention{source="default"} ${code}`,
     );
     const { state, headline } = await new Looking(this, { clock: this.clock }).overview();
@@ -97,7 +99,7 @@ export class Desk extends Workstation {
   /** Runs the first command on a screen that has this verb. */
   async paste(screen: string, verb: string): Promise<void> {
     const [, line = ""] = new RegExp(`  outbox (${verb} .*)`).exec(screen) ?? [];
-    expect(await this.type(line)).toMatchObject({ code: 0 });
+    expect(await this.runLineUnchecked(line)).toMatchObject({ code: 0 });
   }
 }
 

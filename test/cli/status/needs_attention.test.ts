@@ -33,12 +33,12 @@ forEachEngine((open) => {
   scenario("an expired ping needs attention until it is sent again", async (desk, world) => {
     await desk.tick(0);
     await world.enqueue(PING);
-    await world.pass(30);
+    await world.advanceClock(30);
     expect(await desk.status(1)).toContain("seat-1");
     await desk.tick(30);
     const screen = await desk.everywhere(1);
     expect(screen).toContain("seat-1");
-    expect((await desk.type("status --check --max-dead 0")).code).toBe(0);
+    expect((await desk.runLineUnchecked("status --check --max-dead 0")).code).toBe(0);
     await desk.paste(screen, "retry");
     await desk.tick(60);
     expect((await world.row(1)).status).toBe("delivered");
@@ -47,7 +47,7 @@ forEachEngine((open) => {
 
   scenario("expiries count only after an attempt, and never if cancelled", async (desk, world) => {
     await world.enqueueAll([{ expires_at: T0 + 1 }, PING]);
-    await desk.type("cancel 2");
+    await desk.runLineUnchecked("cancel 2");
     await desk.tick(5);
     await desk.status(0);
     await world.enqueueAll([{ expires_at: T0 + 20 }, { expires_at: T0 + 20 }]);
@@ -64,8 +64,8 @@ forEachEngine((open) => {
     await desk.tick(0, REFUSED);
     await world.enqueue({ ...PING, dedup_key: "k", on_duplicate: "replace" });
     await desk.status(0);
-    expect((await desk.type("ls")).stdout).toMatch(/1 +replaced/);
-    expect((await desk.type("show 1")).stdout).toMatch(/^Message 1 was replaced/);
+    expect((await desk.runLineUnchecked("ls")).stdout).toMatch(/1 +replaced/);
+    expect((await desk.runLineUnchecked("show 1")).stdout).toMatch(/^Message 1 was replaced/);
   });
 
   scenario("an expiry clears with --seen, or after a day", async (desk, world) => {
@@ -133,9 +133,9 @@ forEachEngine((open) => {
     await world.enqueueAll([{}, { not_before: T0 + 9_000 }]);
     await desk.status(0);
     for (let run = 0; run < 3; run++) await desk.tick(60);
-    await world.pass(55);
+    await world.advanceClock(55);
     expect(await desk.status(0)).toContain("last ran 55s ago");
-    await world.pass(70);
+    await world.advanceClock(70);
     expect(await desk.status(1)).toContain("service cron");
   });
 
@@ -143,9 +143,9 @@ forEachEngine((open) => {
     scenario(`a scheduled ping needs attention after ${runs} manual runs`, async (desk, world) => {
       await world.enqueue(LATER);
       if (runs === 1) await desk.tick(0);
-      await world.pass(119);
+      await world.advanceClock(119);
       await desk.everywhere(0);
-      await world.pass(2);
+      await world.advanceClock(2);
       expect(await desk.everywhere(1)).toContain("cron daemon");
       await desk.tick(0);
       await desk.status(0);
@@ -153,10 +153,10 @@ forEachEngine((open) => {
 
   scenario("a scheduled message needs no runner while it is parked", async (desk, world) => {
     await world.enqueueAll([LATER, { ...LATER, kind: "theirs", deliver_to: "other" }]);
-    await desk.type("hold --to seat-1");
-    await world.pass(600);
+    await desk.runLineUnchecked("hold --to seat-1");
+    await world.advanceClock(600);
     await desk.status(0);
-    await desk.type("hold --to seat-1 --for 1h");
+    await desk.runLineUnchecked("hold --to seat-1 --for 1h");
     await desk.status(1);
   });
 
@@ -166,9 +166,9 @@ forEachEngine((open) => {
       await desk.tick(0);
       await desk.tick(gapS);
       await desk.tick(gapS);
-      await world.pass(2 * gapS - 1);
+      await world.advanceClock(2 * gapS - 1);
       await desk.status(0);
-      await world.pass(2);
+      await world.advanceClock(2);
       await desk.status(1);
     });
 
@@ -177,7 +177,7 @@ forEachEngine((open) => {
     const code = isConnectionUrl(world.path) ? 1 : 0;
     await world.enqueue(LATER);
     for (let run = 0; run < 3; run++) await desk.tick(60);
-    await world.pass(28_800);
+    await world.advanceClock(28_800);
     desk.awakeS = 30;
     await desk.everywhere(code);
     desk.awakeS = 1e6;
@@ -186,7 +186,7 @@ forEachEngine((open) => {
     desk.sleptS = 50_000;
     expect(await desk.everywhere(code)).toContain(code === 0 ? "asleep" : "stopped");
     await world.enqueue({ ...LATER, not_before: T0 + 80_000 });
-    await world.pass(121);
+    await world.advanceClock(121);
     await desk.status(1);
   });
 
@@ -196,14 +196,18 @@ forEachEngine((open) => {
       async (desk, world) => {
         for (let run = 0; run < 3; run++) await desk.tick(60);
         await world.enqueue(message);
-        await world.pass(600);
+        await world.advanceClock(600);
         desk.settings({
           database: world.path,
           dispatch: { notify_template: ["/bin/true"], time_out: "3s" },
         });
         expect(await desk.everywhere(1)).not.toMatch(/cron|no runner/);
-        expect((await desk.type("status --check")).stdout).toMatch(/^Invalid settings.*\n$/);
-        expect(JSON.parse((await desk.type("status --json")).stdout).troubles).toHaveLength(1);
+        expect((await desk.runLineUnchecked("status --check")).stdout).toMatch(
+          /^Invalid settings.*\n$/,
+        );
+        expect(
+          JSON.parse((await desk.runLineUnchecked("status --json")).stdout).troubles,
+        ).toHaveLength(1);
       },
     );
 
@@ -211,11 +215,11 @@ forEachEngine((open) => {
     await world.enqueue();
     await desk.tick(0, REFUSED);
     await world.enqueue();
-    await world.pass(100);
+    await world.advanceClock(100);
     const screen = await desk.everywhere(0);
     expect(screen).toContain(REFUSED.error);
     expect(screen).not.toMatch(/All is well|systemd|No runner/);
-    await world.pass(100);
+    await world.advanceClock(100);
     const stopped = await desk.status(1);
     expect(stopped).toContain(REFUSED.error);
     await desk.paste(stopped, "run");
@@ -232,9 +236,9 @@ forEachEngine((open) => {
       await world.enqueue({ ack_required: true, deliver_to: "seat-2" });
       await desk.tick(await waitS(), outcome);
       expect(await desk.status(1)).toContain("seat-1");
-      await desk.type("cancel 2");
+      await desk.runLineUnchecked("cancel 2");
       await desk.tick((await waitS()) - 5);
-      await world.pass(5);
+      await world.advanceClock(5);
       expect(await desk.status(1)).toContain("seat-1");
       expect(only(await world.claim()).attempt).toBe(5);
       expect(await desk.status(1)).toContain("seat-1");
@@ -246,7 +250,7 @@ forEachEngine((open) => {
       if (minute >= 10) expect(await desk.status(1)).toMatch(CUT_OFF);
       await desk.tick(0, REFUSED);
       if (minute >= 10) expect(await desk.status(1)).toMatch(CUT_OFF);
-      await world.pass(61);
+      await world.advanceClock(61);
     }
     await world.enqueue({ dedup_key: "beat", on_duplicate: "replace" });
     const probe = only(await world.claim());
@@ -259,7 +263,7 @@ forEachEngine((open) => {
     await world.enqueueAll(many(5));
     await desk.tick(0, REFUSED);
     await world.enqueue(LATER);
-    await desk.type("cancel 1 2 3 4 5");
+    await desk.runLineUnchecked("cancel 1 2 3 4 5");
     expect(await desk.everywhere(0)).toStartWith("All is well.");
   });
 
@@ -271,15 +275,15 @@ forEachEngine((open) => {
     scenario(`a circuit keeps the error of messages that were ${how}`, async (desk, world) => {
       await world.enqueue();
       await desk.tick(0, { ...FAILED, error: "an older error" });
-      await world.pass(2);
+      await world.advanceClock(2);
       await world.enqueueAll([...many(4, () => ending), { deliver_to: "seat-2", max_attempts: 1 }]);
       for (const row of await world.claim())
         await world.settle(row, row.deliver_to === "seat-1" ? REFUSED : FAILED);
       await desk.tick(10);
-      if (how === "cancelled") await desk.type("cancel 2 3 4 5");
+      if (how === "cancelled") await desk.runLineUnchecked("cancel 2 3 4 5");
       await world.enqueue();
       expect(await desk.status(1)).toMatch(CUT_OFF);
-      expect((await desk.type("show 7")).stdout).toContain(REFUSED.error);
+      expect((await desk.runLineUnchecked("show 7")).stdout).toContain(REFUSED.error);
       const { blockers } = await new Looking(desk).messages("to=seat-1");
       expect(JSON.stringify(blockers)).toContain(REFUSED.error);
     });
@@ -292,16 +296,18 @@ forEachEngine((open) => {
         await desk.tick(2);
         await world.enqueueAll(many(5));
         await desk.tick(0, REFUSED);
-        await desk.type("cancel 2 3 4 5 6");
+        await desk.runLineUnchecked("cancel 2 3 4 5 6");
         await world.enqueue({ expires_at: T0 + 20 });
-        await world.pass(30);
+        await world.advanceClock(30);
         expect(await desk.status(1)).toContain(REFUSED.error);
         await desk.tick(0);
         await desk.tick(60);
         expect(await desk.everywhere(1)).toMatch(/Message 7 .* expired.*\n +connection refused/);
-        expect((await desk.type("show 7")).stdout).toMatch(/circuit breaker.*\nconnection refused/);
-        expect((await desk.type("show 1")).stdout).not.toContain("circuit");
-        await (fix === null ? world.enqueue() : desk.type(fix));
+        expect((await desk.runLineUnchecked("show 7")).stdout).toMatch(
+          /circuit breaker.*\nconnection refused/,
+        );
+        expect((await desk.runLineUnchecked("show 1")).stdout).not.toContain("circuit");
+        await (fix === null ? world.enqueue() : desk.runLineUnchecked(fix));
         await desk.tick(1);
         const isSeen = fix === "status --seen";
         await desk.everywhere(isSeen ? 0 : 1);
@@ -328,7 +334,7 @@ forEachEngine((open) => {
     await world.enqueueAll([{ ordering_key: "k" }, { ordering_key: "k", not_before: T0 + 10 }]);
     await desk.tick(0, REFUSED);
     expect(await desk.status(0)).toStartWith("Some attempts are failing.");
-    await world.pass(10);
+    await world.advanceClock(10);
     expect(await desk.status(0)).toStartWith("Some messages are delayed.");
   });
 
@@ -342,8 +348,10 @@ forEachEngine((open) => {
       await world.enqueueAll(many(2, () => ({ kind: "news", deliver_to: "c" })));
       await claim({ atMost: 1, inFlight: [4, 5, 6], fallbackLeaseS: 600 });
       expect(await desk.everywhere(0)).toMatch(/2 messages .* reset has a higher .* kind news/);
-      expect((await desk.type("show 4")).stdout).toContain("higher priority than kind ping");
-      expect((await desk.type("show 2")).stdout).not.toContain("priority");
+      expect((await desk.runLineUnchecked("show 4")).stdout).toContain(
+        "higher priority than kind ping",
+      );
+      expect((await desk.runLineUnchecked("show 2")).stdout).not.toContain("priority");
       // Once its own kind has a slot, it only waits for its turn.
       await claim({ atMost: 1, inFlight: [1, 2, 3, 4] });
       expect(await desk.status(0)).not.toContain("priority");
@@ -358,13 +366,13 @@ forEachEngine((open) => {
         await world.enqueueAll(many(2, () => ({ kind: "news", deliver_to: "other" })));
         const taken = await claim({ ...limit, fallbackLeaseS: 600 });
         if ("paceS" in limit) for (const row of taken) await world.settle(row);
-        await world.pass(61);
+        await world.advanceClock(61);
         const screen = await desk.status(0);
         expect(screen).toStartWith("Some messages are delayed.");
         expect(screen).toContain("1 message is waiting: kind ping has a higher priority");
-        expect((await desk.type("show 3")).stdout).toContain("higher priority");
-        expect((await desk.type("show 5")).stdout).not.toContain("priority");
-        await desk.type("hold --kind ping");
+        expect((await desk.runLineUnchecked("show 3")).stdout).toContain("higher priority");
+        expect((await desk.runLineUnchecked("show 5")).stdout).not.toContain("priority");
+        await desk.runLineUnchecked("hold --kind ping");
         expect(await desk.status(0)).not.toContain("priority");
       },
     );
@@ -381,8 +389,10 @@ forEachEngine((open) => {
       forHandlers: true,
     };
     expect(await world.claimSeqs(claim, { holder: ownHolder(), enter })).toEqual([1]);
-    expect((await desk.type("show 3")).stdout).toContain("kind reset has a higher priority");
-    expect((await desk.type("show 4")).stdout).not.toContain("priority");
+    expect((await desk.runLineUnchecked("show 3")).stdout).toContain(
+      "kind reset has a higher priority",
+    );
+    expect((await desk.runLineUnchecked("show 4")).stdout).not.toContain("priority");
   });
 
   scenario("only the kinds of one runner compete for its slots", async (desk, world) => {
@@ -403,7 +413,7 @@ forEachEngine((open) => {
 
   scenario("a null route needs attention when no other runner takes it", async (desk, world) => {
     await world.enqueueAll([{ kind: "theirs", deliver_to: "paused" }]);
-    await desk.type("hold --to paused");
+    await desk.runLineUnchecked("hold --to paused");
     for (let run = 0; run < 3; run++) await desk.tick(60);
     await world.enqueueAll([{ kind: "theirs" }, { kind: "theirs" }]);
     await desk.tick(60);
@@ -417,9 +427,9 @@ forEachEngine((open) => {
   scenario("after a kill, the lease is shown and can be broken", async (desk, world) => {
     await world.enqueueAll([{}, {}]);
     await desk.tick(0, null);
-    await world.pass(60);
+    await world.advanceClock(60);
     for (const line of ["status", "ls", "show 1"])
-      expect((await desk.type(line)).stdout).toContain("lease ends in 9m");
+      expect((await desk.runLineUnchecked(line)).stdout).toContain("lease ends in 9m");
     await desk.paste(await desk.status(1), "cancel");
     await desk.paste(await desk.status(1), "retry");
     expect(await world.claimSeqs()).toEqual([2]);
@@ -432,6 +442,6 @@ test("stats exits 74 on a corrupt file", async () => {
   const bytes = await Bun.file(place.database).bytes();
   for (const from of [4_096, 0]) {
     writeFileSync(place.database, bytes.fill(7, from));
-    await place.here(["stats"], { code: 74, stdout: /./ });
+    await place.runInProcess(["stats"], { code: 74, stdout: /./ });
   }
 });

@@ -54,9 +54,9 @@ test.each([
     dispatch: { notify_template: sh("exec sleep 9"), timeout: "20ms", routes: { ping } },
   });
   await place.enqueue({});
-  await place.start(["run", "--once"]);
+  await place.runUnchecked(["run", "--once"]);
   for (const command of [["status"], ["show", "1"]])
-    expect((await place.start(command)).stdout).toContain(`Increase ${setting}:`);
+    expect((await place.runUnchecked(command)).stdout).toContain(`Increase ${setting}:`);
 });
 
 test.each([
@@ -68,12 +68,12 @@ test.each([
   });
   const send = ["enqueue", "--kind", "ping", "--to", "me", "--now"];
   await place.run(send, { stdout: ID });
-  expect((await place.start(send)).stderr).toContain(`rate limit reached (${setting})`);
+  expect((await place.runUnchecked(send)).stderr).toContain(`rate limit reached (${setting})`);
 });
 
 test("config check accepts smart quotes around a path, and warns of them", async () => {
   using place = new Workstation().settingsText(
     "database: “x.db”\ndispatch:\n  notify_template: [sh]",
   );
-  await place.here(["config", "check"], { stdout: /: ok\n$/, stderr: /:1: smart quotes/ });
+  await place.runInProcess(["config", "check"], { stdout: /: ok\n$/, stderr: /:1: smart quotes/ });
 });

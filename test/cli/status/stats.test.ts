@@ -32,9 +32,11 @@ test("stats --prometheus tells of all sources in one page, whatever kinds and de
     { kind: WEIRD, deliver_to: WEIRD },
     { kind: "later", not_before: hostClock.now() + 3_600 },
   );
-  await place.here(["enqueue", "--kind", "ping", "--to", "d", "--source", "shop"], { stdout: ID });
-  await place.here(["hold", "--to", "d", "--source", "shop"], { stdout: /./ });
-  await place.start(["run", "--once", "--source", "default"]);
+  await place.runInProcess(["enqueue", "--kind", "ping", "--to", "d", "--source", "shop"], {
+    stdout: ID,
+  });
+  await place.runInProcess(["hold", "--to", "d", "--source", "shop"], { stdout: /./ });
+  await place.runUnchecked(["run", "--once", "--source", "default"]);
   const left = {
     code: 74,
     stderr: /^outbox: skipped source gone: no database at .*gone\.db; /,
@@ -82,15 +84,15 @@ test("no metric holds more of an address than its host: the rest is often a secr
       deliver_to: `https://me:secret@hooks.example.com/secret/${name}`,
     })),
   );
-  await place.start(["run", "--once"]);
-  const [metrics] = await place.look(["status"]);
+  await place.runUnchecked(["run", "--once"]);
+  const [metrics] = await place.jsonInProcess(["status"]);
   expect(metrics?.["troubles"]).toMatchObject([
     { why: expect.stringMatching(/^2 messages.*circuit breaker.* https:\/\/hooks.example.com$/) },
   ]);
   expect(metrics?.["circuits"]).toMatchObject([
     { deliver_to: "https://hooks.example.com", destinations: 2 },
   ]);
-  const page = await place.here(["stats", "--prometheus"], { stdout: /./ });
+  const page = await place.runInProcess(["stats", "--prometheus"], { stdout: /./ });
   expect(lines(page, "outbox_circuit_open")).toEqual([
     'outbox_circuit_open{source="default",to="https://hooks.example.com"} 2',
   ]);
@@ -102,7 +104,7 @@ test("stats --prometheus FILE makes a file that others may read and nobody else 
   await place.enqueue({});
   const old = process.umask(0);
   try {
-    await place.here(["stats", "--prometheus", "outbox.prom"]);
+    await place.runInProcess(["stats", "--prometheus", "outbox.prom"]);
   } finally {
     process.umask(old);
   }
@@ -129,7 +131,7 @@ test("stats --prometheus FILE replaces the file in one step, also when a source 
     'outbox_source_up{source="gone"} 0',
   ]);
   expect(statSync(file).mode & 0o777).toBe(0o640);
-  await place.here(["stats", "--prometheus", "outbox.prom", "--source", "gone"], {
+  await place.runInProcess(["stats", "--prometheus", "outbox.prom", "--source", "gone"], {
     code: 74,
     stderr: /^outbox: no database at .*gone\.db; /,
   });
@@ -153,7 +155,7 @@ test.each([
 ])("stats --prometheus FILE refuses %s", async (_, file, code, stderr) => {
   using place = new Workstation();
   await place.enqueue({});
-  await place.here(["stats", "--prometheus", file], { code, stderr });
+  await place.runInProcess(["stats", "--prometheus", file], { code, stderr });
 });
 
 test("what is due is reported while it waits, and is 0 again after the drain; a live claim is not due", async () => {
@@ -161,7 +163,7 @@ test("what is due is reported while it waits, and is 0 again after the drain; a 
     dispatch: { notify_template: sh('echo > "$HOME/begun"; cat "$HOME/go"'), timeout: "20s" },
   });
   const oldest = async (): Promise<number> =>
-    Number((await place.look(["stats"]))[0]?.["oldest_due_age"]);
+    Number((await place.jsonInProcess(["stats"]))[0]?.["oldest_due_age"]);
   Bun.spawnSync(["mkfifo", place.file("go")]);
   await place.enqueue({});
   expect(await oldest()).toBeGreaterThan(0);
@@ -170,7 +172,7 @@ test("what is due is reported while it waits, and is 0 again after the drain; a 
   expect(await oldest()).toBe(0);
   writeFileSync(place.file("go"), "");
   expect(await runner.exited).toBe(0);
-  expect((await place.look(["stats"]))[0]).toMatchObject({
+  expect((await place.jsonInProcess(["stats"]))[0]).toMatchObject({
     depth: 0,
     oldest_due_age: 0,
     lag: { count: 1 },
@@ -181,9 +183,11 @@ test("what is due is reported while it waits, and is 0 again after the drain; a 
 test("stats --check is silent within its limits, and tells each that is passed, of each source", async () => {
   using place = new Workstation().settings({ sources: { shop: "shop.db" } });
   await place.enqueue({}, {});
-  await place.here(["enqueue", "--kind", "k", "--to", "d", "--source", "shop"], { stdout: ID });
+  await place.runInProcess(["enqueue", "--kind", "k", "--to", "d", "--source", "shop"], {
+    stdout: ID,
+  });
   await place.run(["stats", "--check"]);
-  await place.here([
+  await place.runInProcess([
     "stats",
     "--check",
     "--max-age",
@@ -199,11 +203,11 @@ test("stats --check is silent within its limits, and tells each that is passed, 
       /^default: .*oldest.*limit: 0s\)\ndefault: 2 unfinished.*limit: 1\)\nshop: .*oldest.*limit: 0s\)\n$/,
   });
   place.sql("UPDATE dispatch_outbox SET next_attempt_at = next_attempt_at - 1000");
-  await place.here(["stats", "--check"], {
+  await place.runInProcess(["stats", "--check"], {
     code: 1,
     stdout: /^default: .*oldest.* 16m\d+s.*limit: 15m\)\n$/,
   });
-  await place.here(["stats", "--check", "--max-dead", "0"]);
+  await place.runInProcess(["stats", "--check", "--max-dead", "0"]);
 });
 
 test("stats --check says 74 of what it cannot read, besides what it finds in the others", async () => {
@@ -211,12 +215,12 @@ test("stats --check says 74 of what it cannot read, besides what it finds in the
   await place.enqueue({});
   const gone = /^outbox: skipped source gone: no database at .*; /;
   await place.run(["stats", "--check"], { code: 74, stderr: gone });
-  await place.here(["stats", "--check", "--max-pending", "0"], {
+  await place.runInProcess(["stats", "--check", "--max-pending", "0"], {
     code: 74,
     stderr: gone,
     stdout: /^default: 1 unfinished.*limit: 0\)\n$/,
   });
-  await place.here(["stats", "--check", "--source", "gone"], {
+  await place.runInProcess(["stats", "--check", "--source", "gone"], {
     code: 74,
     stderr: /^outbox: no database at .*gone\.db; /,
   });
@@ -226,11 +230,11 @@ test("a database that --db names is called as the settings call it, else by its 
   using place = new Workstation().settings({ sources: { shop: "shop.db" } });
   const [shop, other] = [join(place.settingsFile, "../shop.db"), place.file("other.db")];
   for (const path of [place.database, shop, other]) {
-    await place.here(
+    await place.runInProcess(
       ["enqueue", "--kind", "k", "--to", "d", ...(path === place.database ? [] : ["--db", path])],
       { stdout: ID },
     );
-    const page = await place.here(["stats", "--prometheus", "--db", path], { stdout: /./ });
+    const page = await place.runInProcess(["stats", "--prometheus", "--db", path], { stdout: /./ });
     const name = path === shop ? "shop" : path === other ? other : "default";
     expect(lines(page, "outbox_holds")).toEqual([`outbox_holds{source="${name}"} 0`]);
   }
@@ -269,7 +273,7 @@ test.each([
   // The built program runs one of these cases. The others run in this process.
   await (flags[0] === "--max-dead"
     ? place.run(["stats", ...flags], refused)
-    : place.here(["stats", ...flags], refused));
+    : place.runInProcess(["stats", ...flags], refused));
 });
 
 /** Returns hashes of a database and of its log. */
@@ -293,10 +297,12 @@ async function resting(): Promise<Workstation> {
     { kind: "held", deliver_to: "x" },
     { kind: "later", not_before: hostClock.now() + 3_600 },
   );
-  await place.here(["hold", "--to", "x"], { stdout: /./ });
-  await place.here(["enqueue", "--kind", "done", "--to", "d", "--source", "shop"], { stdout: ID });
-  await place.start(["run", "--once"]);
-  await place.start(["run", "--once"]); // removes and reports what the first run left
+  await place.runInProcess(["hold", "--to", "x"], { stdout: /./ });
+  await place.runInProcess(["enqueue", "--kind", "done", "--to", "d", "--source", "shop"], {
+    stdout: ID,
+  });
+  await place.runUnchecked(["run", "--once"]);
+  await place.runUnchecked(["run", "--once"]); // removes and reports what the first run left
   return place;
 }
 
@@ -309,7 +315,7 @@ test("stats and ls leave every byte as it was", async () => {
     holds: 1,
   });
   for (const args of [["stats", "--prometheus"], ["stats", "--check", "--max-dead", "9"], ["ls"]]) {
-    await place.start(args);
+    await place.runUnchecked(args);
     expect([args, databases.map(bytes)]).toEqual([args, before]);
   }
 });

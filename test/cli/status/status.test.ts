@@ -34,18 +34,20 @@ test("deaths that somebody knows need nobody, and those after them do", async ()
     stdout: /\n1 dead letter .*last day.*failed.*erp/,
   });
   await workstation.run(["status", "--seen"]);
-  await workstation.here(["status"], { stdout: /^All is well\. No messages.* 2 dead/ });
+  await workstation.runInProcess(["status"], { stdout: /^All is well\. No messages.* 2 dead/ });
 
   workstation.settings({ dispatch: { notify_template: sh("exit 1"), max_attempts: 1 } });
   await workstation.enqueue({});
-  await workstation.here(["run", "--once"], { stderr: /dead-lettered/ });
-  const screen = await workstation.here(["status"], {
+  await workstation.runInProcess(["run", "--once"], { stderr: /dead-lettered/ });
+  const screen = await workstation.runInProcess(["status"], {
     code: 1,
     stdout: /\n1 dead letter since \d\d:\d\d:\d\d.*failed.*seat-1/,
   });
   // The command selects exactly the messages that the sentence counts.
   const [, flags = ""] = /outbox retry (.*)/.exec(screen) ?? [];
-  await workstation.here(["retry", "--dry-run", ...flags.split(" ")], { stdout: /^1 message / });
+  await workstation.runInProcess(["retry", "--dry-run", ...flags.split(" ")], {
+    stdout: /^1 message /,
+  });
 });
 
 test("programs get 0, and the answer says that a problem needs attention", async () => {
@@ -76,7 +78,7 @@ test("a runner that was killed was at work", async () => {
   while (!(await isAtWork())) await Bun.sleep(50);
   runner.kill("SIGKILL");
   await runner.exited;
-  await workstation.here(["status"], {
+  await workstation.runInProcess(["status"], {
     stdout: /^All is well\. No messages.*\n.*runner.*killed/,
   });
 });
@@ -89,16 +91,16 @@ test("a scheduled message needs attention two minutes after its runner stopped",
     using workstation = await place((past) =>
       past.message(1, { to: "me", ago: "1h", dueIn: "4h" }).runner("2h", stopped),
     );
-    await workstation.here(["status"], { code, stdout: /The last runner stopped/ });
+    await workstation.runInProcess(["status"], { code, stdout: /The last runner stopped/ });
   }
 });
 
 test("a hold that keeps nothing yet is shown, and needs nobody", async () => {
   using workstation = await place((past) => past.runner("2h"));
   const unknown = { stdout: /./, stderr: /no recent message has/ };
-  await workstation.here(["hold", "--to", "erp", "--note", "new disk"], unknown);
-  await workstation.here(["hold", "--kind", "k", "--for", "1ms"], { stdout: /./ });
-  await workstation.here(["status"], {
+  await workstation.runInProcess(["hold", "--to", "erp", "--note", "new disk"], unknown);
+  await workstation.runInProcess(["hold", "--kind", "k", "--for", "1ms"], { stdout: /./ });
+  await workstation.runInProcess(["status"], {
     stdout:
       /^All is well\. No messages.*\n.*\n\nNew messages.*on hold.* to erp\n {4}new disk\n {4}Resume: {2}outbox resume --to erp\n\n/,
   });
@@ -110,22 +112,22 @@ test("the commands that deliver have the settings and the database that were giv
   const given = ["--config", config, "--db", db];
   const flags = given.join(" ");
   writeFileSync(config, "dispatch: { time_out: 3s }\n", { mode: 0o600 });
-  const wrong = await workstation.here([...given, "status"], { code: 1, stdout: /./ });
+  const wrong = await workstation.runInProcess([...given, "status"], { code: 1, stdout: /./ });
   // The first message makes the database, so it is no problem that there is none.
   expect(wrong).toStartWith("Delivery has stopped.\n\nInvalid settings: ");
   expect(wrong).toContain(`outbox run ${flags}`);
   writeFileSync(config, "dispatch: { notify_template: [/bin/true] }\n");
-  const fresh = await workstation.here([...given, "status"], { code: 1, stdout: /./ });
+  const fresh = await workstation.runInProcess([...given, "status"], { code: 1, stdout: /./ });
   expect(fresh).toContain(`outbox run ${flags}`);
-  await workstation.here([...given, "enqueue", "--kind", "a", "--to", "b"], { stdout: ID });
-  const waits = await workstation.here([...given, "status"], { code: 1, stdout: /./ });
+  await workstation.runInProcess([...given, "enqueue", "--kind", "a", "--to", "b"], { stdout: ID });
+  const waits = await workstation.runInProcess([...given, "status"], { code: 1, stdout: /./ });
   expect(waits).toContain(`outbox run ${flags}`);
 });
 
 test("a database on a disk that is not mounted is no fresh start", async () => {
   using workstation = new Workstation();
   workstation.settings({ ...TAKES, database: workstation.file("disk/a.db") });
-  await workstation.here(["status"], {
+  await workstation.runInProcess(["status"], {
     code: 1,
     stdout: /^1 problem [^]*directory \S+\/disk .*\n {4}Mount /,
   });
@@ -137,7 +139,7 @@ test("a clock that was set back makes messages late", async () => {
     using past = await Past.at(workstation.database, hostClock.now() + 7_200);
     past.message(1, { to: "me", ago: "0", dueIn: "1h" }).runner("3h");
   }
-  await workstation.here(["status"], {
+  await workstation.runInProcess(["status"], {
     code: 1,
     stdout: /clock.* back by (?:2h|1h59m)\n/,
   });
@@ -149,7 +151,7 @@ describe("at three in the morning status names reason and fix where", () => {
     await workstation.enqueue({});
     const directory = workstation.database.slice(0, workstation.database.lastIndexOf("/"));
     chmodSync(directory, 0o777);
-    await workstation.here(["status"], {
+    await workstation.runInProcess(["status"], {
       code: 1,
       stdout: new RegExp(`stopped.*${directory} is writable.* chmod go-w ${directory}\n$`, "s"),
     });
@@ -158,7 +160,7 @@ describe("at three in the morning status names reason and fix where", () => {
   test.concurrent("the settings may be changed by others", async () => {
     using workstation = new Workstation().settings(TAKES);
     chmodSync(workstation.settingsFile, 0o666);
-    await workstation.here(["status"], {
+    await workstation.runInProcess(["status"], {
       code: 1,
       stdout: /^1 problem .*\n\n.*settings.*\n.*cannot be enqueued.*\n.* chmod go-w /,
     });
@@ -169,12 +171,12 @@ describe("at three in the morning status names reason and fix where", () => {
     ["a timeout", { dispatch: { timeout: "1x" } }, 0, "^Delivery has stopped\\..*cannot start"],
   ])("the settings are wrong about %s", async (_, settings, code, said) => {
     using workstation = new Workstation().settings({ ...settings });
-    await workstation.here(["enqueue", "--kind", "k", "--to", "me"], {
+    await workstation.runInProcess(["enqueue", "--kind", "k", "--to", "me"], {
       code,
       stdout: /^/,
       stderr: /./,
     });
-    await workstation.here(["status"], {
+    await workstation.runInProcess(["status"], {
       code: 1,
       stdout: new RegExp(said, "s"),
     });
@@ -184,7 +186,7 @@ describe("at three in the morning status names reason and fix where", () => {
     using workstation = new Workstation().settings(TAKES);
     const file = workstation.file("notes.txt");
     writeFileSync(file, "x".repeat(5_000), { mode: 0o600 });
-    await workstation.here(["status", "--db", file], {
+    await workstation.runInProcess(["status", "--db", file], {
       code: 1,
       stdout: /^1 problem .*\n\n.*not an? (?:SQLite )?database/,
     });
@@ -200,8 +202,8 @@ describe("at three in the morning status names reason and fix where", () => {
       },
     });
     await workstation.enqueue({});
-    await workstation.start(["run", "--once"]);
-    await workstation.here(["status"], {
+    await workstation.runUnchecked(["run", "--once"]);
+    await workstation.runInProcess(["status"], {
       code: 1,
       stdout: /\n1 message .*seat-1\n {4}timed out after 50ms\n/,
     });
@@ -212,10 +214,10 @@ test("a source without a database is reported, and one that nobody uses is not",
   using workstation = new Workstation();
   const [shop, gone] = [workstation.file("shop.db"), workstation.file("gone.db")];
   workstation.settings({ ...TAKES, sources: { shop, gone } });
-  await workstation.here(["enqueue", "--kind", "k", "--to", "d", "--source", "shop"], {
+  await workstation.runInProcess(["enqueue", "--kind", "k", "--to", "d", "--source", "shop"], {
     stdout: ID,
   });
-  const screen = await workstation.here(["status"], { code: 1, stdout: /./ });
+  const screen = await workstation.runInProcess(["status"], { code: 1, stdout: /./ });
   expect(screen).toMatch(new RegExp(`Source gone .*no database.* ${gone}\n`));
   expect(screen).toMatch(/\nshop +- +- +- +1\ngone +\? +\? +\? +\?$/);
 });
@@ -224,7 +226,7 @@ test("messages whose runner vanished are among those that wait", async () => {
   using workstation = await place((past) =>
     past.message(1, { to: "me", ago: "1h" }).claim(1, "1h", `${ownHolder()}0`).runner("2h"),
   );
-  await workstation.here(["status"], {
+  await workstation.runInProcess(["status"], {
     code: 1,
     stdout: /^1 problem .* 1 message .*\n[^]*\n1 message .*runner exited/,
   });

@@ -20,7 +20,7 @@ function withProgram(name: string, script: string, dispatch: object): Workstatio
 
 /** Returns the screen, with fixed words for what differs each time. */
 async function screen(place: Workstation, args: readonly string[], code: number): Promise<string> {
-  const text = await place.here(["test", ...args], { code, stdout: /./ }, SCREEN);
+  const text = await place.runInProcess(["test", ...args], { code, stdout: /./ }, SCREEN);
   return text
     .replace(/after \d\S*$/m, "after 12ms")
     .replace(/(OUTBOX_ID=)[0-9a-f]{32}/, "$1ID")
@@ -91,14 +91,14 @@ test.concurrent("each way to end has its words and its exit code", async () => {
     ["gone", /^.*permanently rejected: exit 65 after /],
     ["killed", /^.*failed: signal SIGKILL after /],
   ] as const)
-    await place.here(test(kind), { code: 1, stdout: heading });
+    await place.runInProcess(test(kind), { code: 1, stdout: heading });
   for (const [kind, why] of [
     ["missing", /^outbox: .*notify-phone.*PATH.*outbox config edit\n/],
     ["others", /^outbox: .*kind others.*other runners/],
     ["test", /^outbox: .*no command.*kind test; /],
   ] as const)
-    await place.here(test(kind), { code: 1, stderr: why });
-  await place.here(["test", " "], { code: 65, stderr: /^outbox: deliver_to .*blank\n$/ });
+    await place.runInProcess(test(kind), { code: 1, stderr: why });
+  await place.runInProcess(["test", " "], { code: 65, stderr: /^outbox: deliver_to .*blank\n$/ });
 });
 
 test.concurrent("a signal ends the command too", async () => {
@@ -124,7 +124,7 @@ test.concurrent(
       stdin: "hello",
     });
     place.settings({ dispatch: { notify_template: ["/bin/cat"], timout: "1s" } });
-    await place.here(["test", "me"], { code: 78, stderr: /timout .*known setting/ });
+    await place.runInProcess(["test", "me"], { code: 78, stderr: /timout .*known setting/ });
   },
 );
 

@@ -42,7 +42,7 @@ import { status } from "./status.ts";
 export interface InvariantChecker {
   readonly state: State;
   begins(by: Process): void;
-  look(by: Process, when: "before" | "after"): void;
+  checkDatabase(by: Process, when: "before" | "after"): void;
   /** Announces what a runner passes to its next transaction; null once that is over. */
   passes(by: Process, options: Pass["options"] | null): void;
   /** Called with the counters that a runner returns. */
@@ -223,7 +223,7 @@ export function createChecker(
     begins(by) {
       for (const feature of features) feature.begins?.(by);
     },
-    look(by, when) {
+    checkDatabase(by, when) {
       const seen = seenSince(db, last);
       if (when === "before" && seen.entries.length > 0)
         accuse(`${by.name} wrote outside of a transaction`);

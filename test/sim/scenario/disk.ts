@@ -18,7 +18,7 @@ export interface Shared {
    * Lets the invariant checker check the database, before and after each transaction. Before one,
    * there must be no new changes.
    */
-  readonly look: (by: Process, when: "before" | "after") => void;
+  readonly checkDatabase: (by: Process, when: "before" | "after") => void;
   /** Called before each write transaction, also one that will change nothing. */
   readonly begins: (by: Process) => void;
   /** Called after a slow transaction, during which no other process could write. */
@@ -53,11 +53,11 @@ export function handleOf(shared: Shared, process: Process): Database {
   /** The planned mishap of the open transaction; null if this process has none open. */
   let mishap: Mishap | null = null;
 
-  const lookBefore = (): void => {
-    if (db.inTransaction || total() !== shared.changes) shared.look(process, "before");
+  const checkBefore = (): void => {
+    if (db.inTransaction || total() !== shared.changes) shared.checkDatabase(process, "before");
   };
   const begin = (): void => {
-    lookBefore();
+    checkBefore();
     const next = process.mishaps.shift() ?? "none";
     if (next !== "none") process.faulty();
     if (next === "busy") throw sqliteError(5);
@@ -83,7 +83,7 @@ export function handleOf(shared: Shared, process: Process): Database {
         own += 1;
         shared.rang(process);
       }
-      if (changes !== shared.changes) shared.look(process, "after");
+      if (changes !== shared.changes) shared.checkDatabase(process, "after");
       shared.changes = changes;
     }
     if (how === "ROLLBACK") return;
@@ -105,7 +105,7 @@ export function handleOf(shared: Shared, process: Process): Database {
     return answer;
   };
   const reading = <T>(body: () => T): T => {
-    if (!shared.writing) lookBefore();
+    if (!shared.writing) checkBefore();
     return db.transaction(body).deferred();
   };
   const run = (sql: string, ...values: []): unknown => {

@@ -76,7 +76,7 @@ export function host(
     changes: changesOf(db),
     writing: false,
     commits: 0,
-    look: (by, when) => checker.look(by, when),
+    checkDatabase: (by, when) => checker.checkDatabase(by, when),
     begins: (by) => checker.begins(by),
     stalled: () => {
       checker.state.stalledAtMs = clock.monotonicMs();

@@ -90,7 +90,7 @@ export function startProcess(
     startedMs: clock.monotonicMs(),
     clock: {
       now: () => {
-        clock.pass(process.lookMs);
+        clock.advanceMs(process.lookMs);
         return clock.now();
       },
       monotonicMs: () => clock.monotonicMs(),

@@ -37,7 +37,7 @@ async function blocked(world: World, by: Block) {
     const seqs = await world.claimSeqs({ ...limits, ...other }, { circuit, ...options });
     return seqs.toSorted((a, b) => a - b);
   };
-  await world.pass(1);
+  await world.advanceClock(1);
   await claim();
   const firsts = (await world.enqueueAll(each)).map(({ seq }) => seq);
   await world.enqueueAll(each);
@@ -56,10 +56,10 @@ forEachEngine((open) => {
       const other = await world.enqueue({ deliver_to: "tenant-15b", max_attempts: 1 });
       expect(await claim({ fallbackLeaseS: 100 })).toEqual([other.seq]);
       expect(await world.store.nextInMs()).toBeWithin(28_900, 29_500);
-      await world.pass(28.9);
+      await world.advanceClock(28.9);
       expect(await claim()).toEqual([]);
       await world.enqueue({ deliver_to: "tenant-15" });
-      await world.pass(0.6);
+      await world.advanceClock(0.6);
       expect(await claim()).toEqual(firsts);
       expect(await world.breaches()).toEqual([]);
     });
@@ -68,7 +68,7 @@ forEachEngine((open) => {
       await using world = await open();
       const { claim, firsts } = await blocked(world, by);
       await world.sql("DELETE FROM dispatch_aside_lanes");
-      await world.pass(30);
+      await world.advanceClock(30);
       expect(await claim()).toEqual(firsts);
     });
   });
@@ -85,7 +85,7 @@ forEachEngine((open) => {
     const { claim, firsts } = await blocked(world, "their kind's pace");
     for (const seq of [...firsts, ...firsts.map((first) => first + TENANTS.length)])
       await world.store.cancel({ seq }, BY);
-    await world.pass(60);
+    await world.advanceClock(60);
     expect(await claim()).toEqual([]);
     await world.store.retry({ seq: firsts[0] ?? 0 }, AT_ONCE);
     expect(await claim()).toEqual(firsts.slice(0, 1));
@@ -102,7 +102,7 @@ forEachEngine((open) => {
     await using world = await open();
     const { claim, firsts } = await blocked(world, by);
     const atOnce = await claim(limits, options);
-    await world.pass(1);
+    await world.advanceClock(1);
     expect([...atOnce, ...(await claim(limits, options))]).toEqual(firsts);
   });
 
@@ -123,9 +123,9 @@ forEachEngine((open) => {
       await world.enqueueAll(TENANTS.map((deliver_to) => ({ kind, deliver_to })));
     await world.claim();
     await world.sql("DELETE FROM dispatch_aside_lanes");
-    await world.pass(60);
+    await world.advanceClock(60);
     expect(await world.claim()).toEqual([]);
-    await world.pass(30);
+    await world.advanceClock(30);
     expect(await world.claim()).toHaveLength(40);
   });
 

@@ -24,11 +24,11 @@ forEachEngine((open) => {
       ]);
       expect((await store.metrics()).open_circuits).toBe(1);
       const before = await world.count("status_transitions");
-      await world.pass(59.999);
+      await world.advanceClock(59.999);
       expect(await claim()).toEqual([]);
       expect(await world.count("status_transitions")).toBe(before);
       expect(await store.nextInMs()).toBeCloseTo(1, 3);
-      await world.pass(0.001);
+      await world.advanceClock(0.001);
       expect(await claim()).toHaveLength(1);
     });
 
@@ -52,7 +52,7 @@ forEachEngine((open) => {
       await using world = await open();
       const { attempts, claim } = await filled(world);
       await attempts(FAILED, 3);
-      await world.pass(60);
+      await world.advanceClock(60);
       const claims = await Promise.all([claim(), claim(), claim(), claim()]);
       expect(claims.map((taken) => taken.length)).toEqual([1, 0, 0, 0]);
     });
@@ -61,11 +61,11 @@ forEachEngine((open) => {
       await using world = await open();
       const { attempts, claim } = await filled(world);
       await attempts(FAILED, 3);
-      await world.pass(60);
+      await world.advanceClock(60);
       expect(await claim()).toHaveLength(1);
-      await world.pass(14.999);
+      await world.advanceClock(14.999);
       expect(await claim()).toHaveLength(0);
-      await world.pass(0.001);
+      await world.advanceClock(0.001);
       expect([(await claim()).length, (await claim()).length]).toEqual([1, 0]);
     });
 
@@ -73,11 +73,11 @@ forEachEngine((open) => {
       await using world = await open();
       const { attempts, claim } = await filled(world);
       await attempts(FAILED, 3);
-      await world.pass(61);
+      await world.advanceClock(61);
       expect(await attempts(FAILED, 1)).toEqual(["still open"]);
-      await world.pass(59);
+      await world.advanceClock(59);
       expect(await claim()).toEqual([]);
-      await world.pass(1);
+      await world.advanceClock(1);
       expect(await claim()).toHaveLength(1);
     });
 
@@ -91,7 +91,7 @@ forEachEngine((open) => {
         (await pass(settleAll(claims.slice(3), OK))).settled.map((one) => one.circuit),
       ).toEqual(["closed"]);
       expect(await store.circuits()).toEqual([]);
-      await world.pass(1);
+      await world.advanceClock(1);
       expect(await claim()).toHaveLength(4);
     });
 
@@ -103,7 +103,7 @@ forEachEngine((open) => {
       for (let n = 0; n < 5; n++) await world.enqueue();
       await attempts(FAILED, 3);
       expect(await store.ack({ id: acked.id }, acked.ack_token ?? "")).toBe("acked");
-      await world.pass(1);
+      await world.advanceClock(1);
       const { settled } = await pass(settleAll(first === undefined ? [] : [first], OK));
       expect(settled).toMatchObject([{ result: "acked", circuit: "closed" }]);
     });
@@ -113,7 +113,7 @@ forEachEngine((open) => {
       const { claim, pass, store } = await filled(world);
       const claims = await claim(4);
       await pass(settleAll(claims.slice(0, 3), FAILED));
-      await world.pass(10);
+      await world.advanceClock(10);
       expect(
         (await pass(settleAll(claims.slice(3), FAILED))).settled.map((one) => one.circuit),
       ).toEqual(["still open"]);
@@ -130,7 +130,7 @@ forEachEngine((open) => {
       const { attempts, store } = await filled(world);
       await attempts(FAILED, 2);
       expect(await attempts(outcome, 1)).toEqual([null]);
-      await world.pass(100);
+      await world.advanceClock(100);
       expect(await attempts(outcome, 1)).toEqual([null]);
       expect(await store.circuits()).toEqual([]);
       expect(await attempts(FAILED, 1)).toEqual(["opened"]);
@@ -141,7 +141,7 @@ forEachEngine((open) => {
       const { claim, pass, store } = await filled(world, 4);
       const late = await claim(4);
       for (let n = 0; n < 5; n++) {
-        await world.pass(15);
+        await world.advanceClock(15);
         await claim(4);
       }
       expect(
@@ -159,7 +159,7 @@ forEachEngine((open) => {
       const { attempts, claim } = await filled(world, 3);
       await world.enqueue({ expires_at: T0 + 5 });
       await attempts(FAILED, 3);
-      await world.pass(5);
+      await world.advanceClock(5);
       expect(await claim()).toMatchObject([{ seq: 4, status: "expired" }]);
       expect(await world.breaches()).toEqual([]);
     });
@@ -182,7 +182,7 @@ forEachEngine((open) => {
       await using world = await open();
       const { attempts, pass, store } = await filled(world);
       await attempts(FAILED, 3);
-      await world.pass(30);
+      await world.advanceClock(30);
       const taken = async (cooldownS: number): Promise<number> =>
         (await pass({ circuit: { failures: 3, cooldownS } })).taken.length;
       expect(await taken(600)).toBe(0);
@@ -195,12 +195,12 @@ forEachEngine((open) => {
     test("lasts no longer than its cooldown after a clock that was ahead is set right", async () => {
       await using world = await open();
       const { attempts, claim, store } = await filled(world);
-      await world.pass(7_200);
+      await world.advanceClock(7_200);
       await attempts(FAILED, 3);
-      await world.pass(-7_200);
+      await world.advanceClock(-7_200);
       expect(await claim()).toEqual([]);
       expect(await store.circuits()).toMatchObject([{ open_until: T0 + 60 }]);
-      await world.pass(60);
+      await world.advanceClock(60);
       expect(await claim()).toHaveLength(1);
     });
 

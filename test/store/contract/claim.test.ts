@@ -13,7 +13,7 @@ forEachClaimPath((open) => {
   test("a claim is the whole message, with a lease and a token of its own", async () => {
     await using world = await open("in one lane");
     await world.enqueueAll([{ body: { text: 'é😀"\\\n' }, ack_required: true }, { kind: "slow" }]);
-    await world.pass(0.125);
+    await world.advanceClock(0.125);
     const claims = await world.claim({ kinds: new Map([["slow", 90]]) });
     expect(claims).toEqual([await world.row(1), await world.row(2)]);
     expect(claims[0]).toMatchObject({
@@ -34,9 +34,9 @@ forEachClaimPath((open) => {
   test("takes nothing early, and first what has been due for longest", async () => {
     await using world = await open();
     await world.enqueueAll([3, 1, 2, 1].map((inS) => ({ not_before: T0 + inS })));
-    await world.pass(0.875);
+    await world.advanceClock(0.875);
     expect(await world.claimSeqs()).toEqual([]);
-    await world.pass(1.125);
+    await world.advanceClock(1.125);
     expect(await world.claimSeqs()).toEqual([2, 4, 3]);
   });
 
@@ -44,9 +44,9 @@ forEachClaimPath((open) => {
     await using world = await open();
     await world.enqueue();
     await world.claim();
-    await world.pass(14.875);
+    await world.advanceClock(14.875);
     expect(await world.claim()).toEqual([]);
-    await world.pass(0.125);
+    await world.advanceClock(0.125);
     expect(await world.claim({}, { holder: "shop 2 2" })).toMatchObject([
       { holder: "shop 2 2", reason_summary: "attempt 2 of 8; the runner of attempt 1 vanished" },
     ]);
@@ -67,7 +67,7 @@ forEachClaimPath((open) => {
     await using world = await open();
     await world.enqueueAll([{}, { max_attempts: 1 }, { expires_at: T0 + 5 }, {}]);
     await world.claim();
-    await world.pass(15);
+    await world.advanceClock(15);
     expect(await world.claimSeqs({ inFlight: [1, 2, 3] })).toEqual([4]);
     expect(await world.claimSeqs()).toEqual([3, 2, 1]);
   });
@@ -91,7 +91,7 @@ forEachClaimPath((open) => {
   test("a drain takes what was due at its start, and what it has given back", async () => {
     await using world = await open();
     await world.enqueueAll([{}, { not_before: T0 + 1 }]);
-    await world.pass(5);
+    await world.advanceClock(5);
     await world.enqueue();
     const drain = { dueBy: T0 };
     const released = { kind: "released", error: "no processes", exhausted: true } as const;
@@ -122,9 +122,9 @@ forEachClaimPath((open) => {
         ordering_key: n < 4 ? null : `key-${n}`,
       })),
     );
-    await world.pass(9.875);
+    await world.advanceClock(9.875);
     expect(new Set(await world.claimSeqs())).toEqual(new Set(free));
-    await world.pass(0.125);
+    await world.advanceClock(0.125);
     expect(await world.claim()).toHaveLength(8 - free.length);
     expect(await world.store.holds()).toEqual([]);
   });
@@ -203,7 +203,7 @@ forEachEngine((open) => {
     await using world = await open();
     const body = { text: "é".repeat(520_000) };
     await world.enqueueAll([{ body, not_before: T0 + 1 }, {}, { body, expires_at: T0 + 1 }]);
-    await world.pass(1);
+    await world.advanceClock(1);
     const taken = await world.claim();
     expect(taken).toEqual([await world.row(3), await world.row(2), await world.row(1)]);
     expect(taken[2]?.payload.includes(body.text)).toBe(true);
@@ -213,7 +213,7 @@ forEachEngine((open) => {
     await using world = await open();
     await world.enqueueAll(times(1_001, (n) => ({ ordering_key: `${n}`, not_before: T0 + 1 })));
     const { seq } = await world.enqueue({ kind: "last", ordering_key: "z", not_before: T0 + 2 });
-    await world.pass(2);
+    await world.advanceClock(2);
     expect(await world.claimSeqs({ kinds: new Map([["ping", null]]) })).toEqual([seq]);
   });
 });

@@ -16,7 +16,7 @@ async function play(world: World, guilty: number[], limits: Partial<Claim>): Pro
     running.push(...taken.filter(({ status }) => status === "delivering"));
     if (!running.some(({ seq }) => guilty.includes(seq))) continue;
     [running, pid] = [[], pid + 1];
-    await world.pass(15);
+    await world.advanceClock(15);
   }
   const dead = `SELECT seq FROM dispatch_outbox WHERE status <> 'delivered' ORDER BY seq`;
   return (await world.sql<Dispatch>(dead)).map(({ seq }) => seq);
@@ -24,7 +24,7 @@ async function play(world: World, guilty: number[], limits: Partial<Claim>): Pro
 
 async function crash(world: World): Promise<number> {
   const taken = await world.claim({}, { holder: `gone ${world.now} 1` });
-  await world.pass(15);
+  await world.advanceClock(15);
   return taken.length;
 }
 

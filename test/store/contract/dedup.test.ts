@@ -30,7 +30,7 @@ forEachEngine((open, engine) => {
     await using world = await open();
     const older = await world.enqueue({ dedup_key: "k", ordering_key: "o" });
     await world.enqueue({ ordering_key: "o" });
-    await world.pass(5);
+    await world.advanceClock(5);
     const newer = await world.enqueue({ ...REPLACE, ordering_key: "o" });
     expect(await history(world, older)).toBe("enqueued replaced");
     expect(await world.row(1)).toMatchObject({
@@ -74,12 +74,12 @@ forEachEngine((open, engine) => {
     const older = await world.enqueue({ ...REPLACE, ...fields, ordering_key: "o" });
     const claim = only(await world.claim());
     await world.enqueue({ ...REPLACE, ordering_key: "o" });
-    await world.pass(1);
+    await world.advanceClock(1);
     expect(await world.claimSeqs()).toEqual([]);
     const settled = await world.settle(claim, outcome);
     expect(await history(world, older)).toBe(`enqueued attempt ${end}`);
     expect(settled).toMatchObject({ result: "applied", move: { to: (await world.row(1)).status } });
-    await world.pass(600);
+    await world.advanceClock(600);
     expect(await world.claimSeqs()).toEqual([2]);
     expect(await world.breaches()).toEqual([]);
   });
@@ -89,7 +89,7 @@ forEachEngine((open, engine) => {
     await world.enqueue({ ...REPLACE, max_attempts: 1, expires_at: T0 + 10 });
     await world.claim();
     await world.enqueue(REPLACE);
-    await world.pass(16);
+    await world.advanceClock(16);
     await world.claim();
     expect(await reasons(world)).toBe("replaced attempt");
   });
@@ -124,7 +124,7 @@ forEachEngine((open, engine) => {
     await using world = await open();
     const seqs: number[] = [];
     for (const waitS of [0, 3_599, 1, 3_599]) {
-      await world.pass(waitS);
+      await world.advanceClock(waitS);
       seqs.push((await world.enqueue(HOURLY)).seq);
     }
     expect(seqs).toEqual([1, 1, 2, 2]);
@@ -139,7 +139,7 @@ forEachEngine((open, engine) => {
     const seqs: number[] = [];
     for (const inS of [10, 10, 20, 10]) seqs.push((await revive(world, "a", inS)).seq);
     expect(seqs).toEqual([2, 2, 3, 4]);
-    await world.pass(30);
+    await world.advanceClock(30);
     await world.settle(only(await world.claim()));
     await revive(world, "a", 10);
     expect(await reasons(world)).toBe("enqueued replaced replaced transport_ok");
@@ -161,7 +161,7 @@ forEachEngine((open, engine) => {
       await using world = await open();
       await world.enqueueAll([REPLACE, REPLACE]);
       await world.store.cancel({ seq: 2 }, BY);
-      await world.pass(11);
+      await world.advanceClock(11);
       await world.store.sweep({ deliveredS, deadLetterS, inboxS: 0 }, () => true);
       expect(await reasons(world)).toBe(kept);
     },
@@ -179,9 +179,9 @@ forEachEngine((open, engine) => {
                on_duplicate => '${mode}', dedup_window_seconds => ${windowS})`,
       );
     // The SQLite view reads the real clock, so the first message is old by both clocks.
-    await world.pass(-1e9);
+    await world.advanceClock(-1e9);
     await world.enqueue({ dedup_key: "k" });
-    await world.pass(1e9);
+    await world.advanceClock(1e9);
     await enqueue("'k'", "keep", "3600");
     for (const [key, mode, windowS, body, named] of [
       ["'k'", "replace", "NULL", "[", "body"],
@@ -203,7 +203,7 @@ forEachEngine((open, engine) => {
       await using there = await open();
       for (let skipped = 0; skipped < 100; skipped += 1) there.deps.entropy.id();
       await here.enqueueAll([REPLACE, REPLACE]);
-      await here.pass(3_600);
+      await here.advanceClock(3_600);
       const { id } = await here.enqueue(HOURLY);
       await finish(move(here, there));
       expect(await reasons(here)).toBe("replaced");

@@ -30,7 +30,7 @@ forEachEngine((open) => {
     expect(answer).toMatchObject({ ...leased, seq: 1, outcome: "created" });
     expect(await world.count("status_transitions")).toBe(2);
     expect(await world.claim()).toEqual([]);
-    await world.pass(30);
+    await world.advanceClock(30);
     expect(await world.claimSeqs()).toEqual([1]);
   });
 
@@ -39,7 +39,7 @@ forEachEngine((open) => {
     await openCircuit(world);
     await hold(world, {}, 60);
     await world.enqueue();
-    await world.pass(60);
+    await world.advanceClock(60);
     const wide = { perDestination: 4, paceS: 0 };
     expect((await deliverNow(world, {}, wide)).claim?.seq).toBe(3);
     expect(await world.count("dispatch_holds")).toBe(0);

@@ -36,7 +36,7 @@ forEachEngine((open) => {
       { expires_at: T0 + 1 },
       { kind: "lost", deliver_to: "nobody" },
     ]);
-    await world.pass(DAY_S);
+    await world.advanceClock(DAY_S);
     const state = async () => [
       await world.sql("SELECT * FROM dispatch_outbox ORDER BY seq"),
       await world.count("status_transitions"),

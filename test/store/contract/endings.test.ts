@@ -13,9 +13,9 @@ forEachEngine((open) => {
     await guard(world);
     const { seq } = await world.enqueue({ ordering_key: "a", expires_at: T0 + 5 });
     await world.enqueue({ ordering_key: "a", deliver_to: "seat-2" });
-    await world.pass(4);
+    await world.advanceClock(4);
     expect(await world.claim(STRICT)).toEqual([]);
-    await world.pass(1);
+    await world.advanceClock(1);
     const next = why === "behind its key" ? [] : [{ seq: seq + 1, status: "delivering" }];
     expect(await world.claim(STRICT)).toMatchObject([
       {
@@ -33,9 +33,9 @@ forEachEngine((open) => {
     await using world = await open();
     await world.enqueue({ expires_at: T0 + 5, max_attempts: 1 });
     await world.claim();
-    await world.pass(14);
+    await world.advanceClock(14);
     expect(await world.claim()).toEqual([]);
-    await world.pass(1);
+    await world.advanceClock(1);
     expect(await world.claim()).toMatchObject([
       {
         status: "expired",
@@ -49,7 +49,7 @@ forEachEngine((open) => {
     await world.enqueue({ max_attempts: 2 });
     for (const attempt of [1, 2]) {
       expect(await world.claim()).toMatchObject([{ status: "delivering", attempt }]);
-      await world.pass(15);
+      await world.advanceClock(15);
     }
     expect(only(await world.claim())).toMatchObject({
       reason_code: "dispatch.dead_letter.max_attempts",
@@ -65,7 +65,7 @@ forEachEngine((open) => {
     await world.settle(only(await world.claim()));
     expect(await world.claim()).toEqual([]);
     await hold(world, { kind: "ping" });
-    await world.pass(10_000);
+    await world.advanceClock(10_000);
     expect(only(await world.claim()).reason_code).toBe("dispatch.dead_letter.ack_timeout");
     await world.store.resume("all", BY);
     expect(await world.claimSeqs()).toEqual([2]);
@@ -95,7 +95,7 @@ forEachEngine((open) => {
     await using world = await open();
     await world.enqueueAll(times(3, () => ({ max_attempts: 1 })));
     const claims = await world.claim();
-    await world.pass(20);
+    await world.advanceClock(20);
     const settle = how === "fail" ? claims.map((claim) => settlement(claim, FAILED)) : [];
     const taken = await world.claim({}, { ...ALERTING, settle, dueBy: T0 + 15 });
     const alert = only(taken.filter(({ status }) => status === "delivering"));
@@ -109,14 +109,14 @@ forEachEngine((open) => {
     await using world = await open();
     await world.enqueue({ max_attempts: 1 });
     const late = only(await world.claim());
-    await world.pass(15);
+    await world.advanceClock(15);
     await world.claim();
     await world.settle(late, FAILED, ALERTING);
     await world.enqueueAll(times(2, () => ({ kind: "dead_letter", max_attempts: 1 })));
     await world.enqueue({ expires_at: T0 + 20 });
     await world.settle(only(await world.claim({ atMost: 1 })), FAILED, ALERTING);
     await world.claim();
-    await world.pass(15);
+    await world.advanceClock(15);
     expect(await world.claimSeqs({}, ALERTING)).toEqual([4, 3]);
     expect(await world.count("dispatch_outbox")).toBe(4);
   });

@@ -52,7 +52,7 @@ forEachEngine((open) => {
 
   test.each([0, 0.001, 0.12, 0.999])("the envelope is exact at %d s", async (seconds) => {
     await using world = await open();
-    await world.pass(seconds);
+    await world.advanceClock(seconds);
     const ascii = String.fromCodePoint(...Array.from({ length: 127 }, (_, at) => at + 1));
     const odd = `${ascii}%s é\u2028\ufeff😀`;
     const body = '{"b":1.0,"b":1e400,"a":"\\u0000 \\/","n":12345678901234567890}';
@@ -84,7 +84,7 @@ forEachEngine((open) => {
   test("a duplicate gets the first answer, and uses up no number", async () => {
     await using world = await open();
     const first = await world.enqueue({ ...FULL, dedup_key: "a" });
-    await world.pass(1);
+    await world.advanceClock(1);
     expect(await world.enqueue({ ...FULL, dedup_key: "a" })).toEqual({
       ...first,
       outcome: "duplicate",
@@ -150,7 +150,7 @@ forEachEngine((open) => {
   test("endings are those of the duplicates that have ended", async () => {
     await using world = await open();
     const { id } = await world.enqueue({ dedup_key: "a" });
-    await world.pass(2);
+    await world.advanceClock(2);
     await world.settle(only(await world.claim()));
     const answers = await world.enqueueAll(["a", "b", "b"].map((dedup_key) => ({ dedup_key })));
     const ending = {

@@ -12,7 +12,7 @@ const OPTIONS = { to: "me", maxAttempts: 3, naming: { source: null, flags: "" } 
 
 /** Returns the bodies of the alerts that one pass of a later `run --once` claims. */
 async function alertsSent(world: World, on: AlertEvent[]): Promise<unknown[]> {
-  await world.pass(20);
+  await world.advanceClock(20);
   const taken = await world.claim({}, { alerts: { ...OPTIONS, on }, dueBy: world.now - 1 });
   return taken
     .filter(({ deliver_to }) => deliver_to === "me")

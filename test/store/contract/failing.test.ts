@@ -40,7 +40,7 @@ forEachEngine((open) => {
           '{"deliver_to":"seat-1","kind":null,"ordering_key":null,"ended":0,"circuit_closed":true}',
       },
     ]);
-    await world.pass(1);
+    await world.advanceClock(1);
     expect(await claim(4)).toHaveLength(4);
     // The failures are counted from 0 again, and the next opening is reported again.
     expect(await world.count("dispatch_destinations WHERE failures <> 0")).toBe(0);
@@ -55,7 +55,7 @@ forEachEngine((open) => {
       await using world = await open();
       const { store, pass } = await filled(world, 8);
       const comesTo = async (outcome: Outcome): Promise<void> => {
-        await world.pass(10);
+        await world.advanceClock(10);
         const { taken } = await pass({ circuit }, 1);
         await pass({ circuit, claim: null, ...settleAll(taken, outcome) });
       };

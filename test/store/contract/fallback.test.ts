@@ -97,7 +97,7 @@ forEachEngine((open) => {
       const cron = await start(world, answer);
       if (isFaulty) cron.faulty.add("alert");
       await alerts(world, 130);
-      await world.pass(3_600);
+      await world.advanceClock(3_600);
       expect(await cron.run()).toHaveLength(130);
       expect(cron.sent.filter(({ kind }) => kind === "alert").length).toBeLessThan(9);
     });
@@ -115,7 +115,7 @@ forEachEngine((open) => {
       await alerts(world, 6);
       await cron.run();
       await alerts(world, 20);
-      await world.pass(8 * 3_600);
+      await world.advanceClock(8 * 3_600);
       cron.answers["alert"] = OK;
       expect(await cron.run()).toHaveLength(26);
       expect(await copies(world)).toEqual([]);
@@ -142,7 +142,7 @@ forEachEngine((open) => {
       await cron.run();
       await world.store.cancel({ seq: 1 }, BY);
       await world.enqueue({ kind: "other", dedup_key: "k", on_duplicate: "replace" });
-      await world.pass(3_600);
+      await world.advanceClock(3_600);
       expect(await cron.run()).toEqual([4]);
     });
 
@@ -150,7 +150,7 @@ forEachEngine((open) => {
       await using world = await open();
       await start(world);
       await alerts(world);
-      await world.pass(601);
+      await world.advanceClock(601);
       const copy = { of: await world.row(1), request: request({ kind: "sms" }) };
       await world.settle(only(await world.claim()));
       expect((await world.store.fallBack({ copies: [copy], ended: [], dueBy: null })).made).toEqual(
@@ -299,7 +299,7 @@ forEachEngine((open) => {
       await using world = await open();
       const cron = await start(world);
       await alerts(world, 1, BEAT);
-      await world.pass(3_600);
+      await world.advanceClock(3_600);
       const claim = only(await world.claim());
       await alerts(world, 1, BEAT);
       await alerts(world, 1, BEAT);
@@ -397,7 +397,7 @@ forEachEngine((open) => {
       await using world = await open();
       const cron = await start(world, OK);
       await alerts(world, 2, { ...KEY, ack_required: true });
-      await world.pass(8 * 3_600);
+      await world.advanceClock(8 * 3_600);
       await cron.run();
       await cron.minutes(9);
       expect(await copies(world)).toHaveLength(0);
@@ -475,7 +475,7 @@ forEachEngine((open) => {
     await world.store.hold(ME, { actor: "me", forS: null, note: null });
     await alerts(world, 10_050);
     await alerts(world, 1, { deliver_to: "you" });
-    await world.pass(3_600);
+    await world.advanceClock(3_600);
     cron.faulty.add("alert");
     cron.configure(SETTINGS);
     expect(await cron.run()).toEqual([10_052]);

@@ -9,7 +9,7 @@ forEachEngine((open) => {
     await using world = await open();
     const inbox = await world.inbox();
     const claim = claimOf(await inbox.begin("mail", MESSAGE, worker("a")));
-    await world.pass(1.5);
+    await world.advanceClock(1.5);
     expect(await inbox.complete(claim)).toBe("completed");
     expect([await inbox.complete(claim), await inbox.abandon(claim)]).toEqual(["lost", "lost"]);
     expect(await inbox.begin("mail", MESSAGE, worker("b", "gone"))).toEqual({
@@ -37,7 +37,7 @@ forEachEngine((open) => {
     await using world = await open();
     const inbox = await world.inbox();
     await inbox.begin("mail", MESSAGE, worker("a"));
-    await world.pass(seconds);
+    await world.advanceClock(seconds);
     expect(await inbox.begin("mail", MESSAGE, worker("b", standing))).toEqual({
       outcome: "held",
       holder: "a",
@@ -54,7 +54,7 @@ forEachEngine((open) => {
       await using world = await open();
       const [inbox, second] = [await world.inbox(), await world.inbox()];
       const old = claimOf(await inbox.begin("mail", MESSAGE, worker("a")));
-      await world.pass(seconds);
+      await world.advanceClock(seconds);
       const both = await Promise.all([
         inbox.begin("mail", MESSAGE, worker("b", standing)),
         second.begin("mail", MESSAGE, worker("c", standing)),

@@ -74,7 +74,7 @@ forEachEngine((open, engine) => {
     ]);
     await world.store.hold({ deliverTo: "held", kind: null, orderingKey: null }, HOLD);
     await world.store.hold({ deliverTo: null, kind: null, orderingKey: "h" }, HOLD);
-    await world.pass(2);
+    await world.advanceClock(2);
     const exact = await world.store.waitingGroups(OPTIONS);
     expect(exact.map(({ isLowerBound }) => isLowerBound)).toEqual(Array(10).fill(undefined));
 
@@ -85,7 +85,7 @@ forEachEngine((open, engine) => {
     for (const group of exact) expect(sampled).toContainEqual({ ...group, isLowerBound: true });
     expect(sampled.reduce((sum, { count }) => sum + count, 0)).toBeLessThan(EACH);
     expect(await world.store.waiting()).toMatchObject({ count: 2 * EACH + 9, due: EACH + 7 });
-    await world.pass(2);
+    await world.advanceClock(2);
     expect((await world.store.waiting()).due).toBe(2 * EACH + 7);
   });
 });

@@ -16,7 +16,7 @@ async function dispatchThatIs(world: World, status: Status, ackRequired: boolean
   if (status === "pending") await world.settle(claim, FAILED);
   if (status === "dead_letter") await world.settle(claim, { ...FAILED, kind: "rejected" });
   if (status === "acked") await world.store.ack({ seq: 1 }, ack_token ?? "");
-  await world.pass(15);
+  await world.advanceClock(15);
   if (status === "expired") await world.store.cancel({ seq: 1 }, BY);
   expect((await world.row(1)).status).toBe(status);
 }

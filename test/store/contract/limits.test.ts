@@ -39,7 +39,7 @@ forEachEngine((open) => {
            WHERE status = 'delivering' AND next_attempt_at > ${world.now} GROUP BY deliver_to`,
         );
         expect(live).toEqual(times(3, () => ({ n: 4 })));
-        await world.pass(9);
+        await world.advanceClock(9);
       }
     });
 
@@ -47,9 +47,9 @@ forEachEngine((open) => {
       await using world = await open();
       await backlog(world, "a", 8);
       expect(await batch(world, 4)).toHaveLength(4);
-      await world.pass(14);
+      await world.advanceClock(14);
       expect(await batch(world, 8)).toHaveLength(0);
-      await world.pass(1);
+      await world.advanceClock(1);
       expect(await batch(world, 8)).toHaveLength(4);
     });
   });
@@ -60,7 +60,7 @@ forEachEngine((open) => {
       await backlog(world, "a", 1, 2);
       await backlog(world, "b", 2, 1);
       await backlog(world, "c", 4);
-      await world.pass(2);
+      await world.advanceClock(2);
       expect(await batch(world, 7)).toEqual(["c", "b", "a", "c", "b", "c", "c"]);
     });
 
@@ -70,7 +70,7 @@ forEachEngine((open) => {
       const quick = times(6, (n) => `quick-${n}`);
       for (const to of quick) await backlog(world, to, 1, 10);
       expect(await batch(world, 4, 8)).toEqual(["hung-1", "hung-2", "hung-1", "hung-2"]);
-      await world.pass(10);
+      await world.advanceClock(10);
       // The slots become free one by one while both destinations hang.
       for (const to of [...quick, "hung-1"]) expect(await batch(world, 1, 8)).toEqual([to]);
     });
@@ -80,9 +80,9 @@ forEachEngine((open) => {
       await backlog(world, "crashed", 3);
       await backlog(world, "busy", 4, 10);
       expect(await batch(world, 3)).toHaveLength(3);
-      await world.pass(10);
+      await world.advanceClock(10);
       expect(await batch(world, 1)).toEqual(["busy"]);
-      await world.pass(6);
+      await world.advanceClock(6);
       expect(await batch(world, 1)).toEqual(["crashed"]);
     });
 
@@ -113,7 +113,7 @@ forEachEngine((open) => {
       const served = new Set<string>();
       let claims: readonly Dispatch[] = [];
       for (let round = 0; round < 30 && served.size < 60; round++) {
-        await world.pass(1);
+        await world.advanceClock(1);
         const settle = claims.map((claim) => settlement(claim));
         claims = await world.claim({ atMost: 4 }, { settle });
         expect(claims).toHaveLength(4);
@@ -138,10 +138,10 @@ forEachEngine((open) => {
       await using world = await open();
       await world.enqueueAll([{}, { kind: "other" }, {}, { deliver_to: "seat-2" }]);
       expect(await world.claimSeqs(paced)).toEqual([1, 4]);
-      await world.pass(2);
+      await world.advanceClock(2);
       expect((await (await world.connect()).settleAndClaim(claiming(paced))).taken).toEqual([]);
       expect(await world.store.nextInMs()).toBeCloseTo(50);
-      await world.pass(0.125);
+      await world.advanceClock(0.125);
       expect(await world.claimSeqs(paced)).toEqual([2]);
     });
 
@@ -149,9 +149,9 @@ forEachEngine((open) => {
       await using world = await open();
       await backlog(world, "a", 4);
       await world.claim({ paceS: 600 });
-      await world.pass(3);
+      await world.advanceClock(3);
       expect(await world.claimSeqs(paced)).toEqual([2]);
-      await world.pass(3);
+      await world.advanceClock(3);
       expect(await world.claimSeqs({ paceS: 5 })).toEqual([]);
       expect(await world.claimSeqs()).toEqual([3, 4]);
     });
@@ -162,7 +162,7 @@ forEachEngine((open) => {
         world.store.settleAndClaim({ ...claiming({ ...paced, atMost: 1 }), dueBy: T0 });
       await world.enqueueAll(["a", "b", "b", "a"].map((to) => ({ deliver_to: to })));
       await drain();
-      await world.pass(1);
+      await world.advanceClock(1);
       await drain();
       expect((await drain()).nextInPaceMs).toBeCloseTo(1_050);
       await hold(world, {});

@@ -59,7 +59,7 @@ forEachEngine((shared, engine) => {
       await cron.schedule({ a: hourly("a"), bad: hourly("bad"), c: hourly("c") }).run();
       const drop = await refuse(world, "INSERT ON dispatch_outbox", "NEW.kind = 'bad'");
       await world.enqueue();
-      await world.pass(3_600);
+      await world.advanceClock(3_600);
       expect([await run(cron), await run(cron)]).toEqual(["io", "io"]);
       return { cron, drop };
     }
@@ -140,7 +140,7 @@ forEachEngine((shared, engine) => {
     await world.enqueueAll(times(230, () => ({})));
     await cron.run();
     const drop = await keep(world, how);
-    await world.pass(WEEK_S);
+    await world.advanceClock(WEEK_S);
     await world.enqueue();
     expect(await run(cron)).toBe("ok");
     expect(await world.count(`dispatch_outbox WHERE NOT (${KEPT})`)).toBe(1);
@@ -162,10 +162,10 @@ forEachEngine((shared, engine) => {
     await world.enqueueAll(times(230, () => ({})));
     await cron.run();
     await reference(world, "");
-    await world.pass(WEEK_S);
+    await world.advanceClock(WEEK_S);
     const { store } = world;
     const sweep = store.sweep.bind(store);
-    store.sweep = (...given) => world.pass(0.2).then(() => sweep(...given));
+    store.sweep = (...given) => world.advanceClock(0.2).then(() => sweep(...given));
     const left = () => world.count(`dispatch_outbox WHERE NOT (${KEPT})`);
     const before = world.now;
     await cron.run();
@@ -179,7 +179,7 @@ forEachEngine((shared, engine) => {
     const kept = { deliveredS: 1, deadLetterS: 1, inboxS: 0 };
     await world.enqueue();
     await world.store.cancel({ seq: 1 }, { actor: "me", dryRun: false });
-    await world.pass(1);
+    await world.advanceClock(1);
     expect(await world.store.pastRetention({ ...kept, deadLetterS: 0 })).toEqual([]);
     expect(await world.store.pastRetention(kept)).toEqual([1]);
     await world.store.retry({ seq: 1 }, RETRY);
@@ -200,7 +200,7 @@ describe("on PostgreSQL", () => {
     await world.enqueue();
     const application = await world.begin();
     await application.run(`SELECT outbox.lock_keys('{held}')`);
-    await world.pass(3_600);
+    await world.advanceClock(3_600);
     expect([await run(cron), kindsSent(cron)]).toEqual(["busy", ["free", "ping"]]);
     expect(await stored(world)).toContain("cannot run schedule waits: an open transaction");
     await application.run("COMMIT");
@@ -215,7 +215,7 @@ describe("on PostgreSQL", () => {
     await cron.run();
     await world.sql(`CREATE TABLE orders (seq bigint REFERENCES dispatch_outbox (seq))`);
     await world.sql(`INSERT INTO orders VALUES (2)`);
-    await world.pass(WEEK_S);
+    await world.advanceClock(WEEK_S);
     await cron.run();
     expect(await world.sql(`SELECT seq FROM dispatch_outbox`)).toEqual([{ seq: 2 }]);
     expect(await stored(world)).toContain("retention cannot delete message 2:");

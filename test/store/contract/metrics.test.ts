@@ -42,7 +42,7 @@ forEachEngine((open) => {
     await world.store.purge({ seq: 4 }, { ...OPERATOR, force: false });
     await hold(world, { kind: "over" }, 7);
     await hold(world, { kind: "standing" });
-    await world.pass(7);
+    await world.advanceClock(7);
     expect(await metrics(world)).toEqual({
       depth: 2,
       oldest_due_age: 7,
@@ -64,7 +64,7 @@ forEachEngine((open) => {
     await using world = await open();
     await world.enqueue({ max_attempts: 2 });
     for (const seconds of [1, 15 + 2 * DAY_S, 15]) {
-      await world.pass(seconds);
+      await world.advanceClock(seconds);
       await world.claim({}, { holder: `after ${seconds}` });
     }
     const { attempts, lag } = await metrics(world);
@@ -93,7 +93,7 @@ forEachEngine((open) => {
     await using world = await open();
     await world.enqueueAll([{}, { expires_at: T0 + 1 }]);
     await world.store.cancel({ seq: 1 }, OPERATOR);
-    await world.pass(60);
+    await world.advanceClock(60);
     await world.claim();
     await attempt(world, [{}], { kind: "released", error: "stopped", exhausted: false });
     await attempt(world, [{}], { kind: "fault", error: "no command" });
@@ -106,7 +106,7 @@ forEachEngine((open) => {
     await using world = await open();
     await attempt(world, [{}]);
     await attempt(world, many(2), FAILED);
-    await world.pass(3_600);
+    await world.advanceClock(3_600);
     await world.enqueueAll(many(5));
     const waiting = async () => (await samples(world)).series.map((each) => each.waiting);
     expect(await waiting()).toEqual([2]);
@@ -117,7 +117,7 @@ forEachEngine((open) => {
   test("samples are minutes for a day, and quarters of an hour for a week", async () => {
     await using world = await open();
     for (const seconds of [0, 2 * DAY_S, 60, 6 * DAY_S, 7_200]) {
-      await world.pass(seconds);
+      await world.advanceClock(seconds);
       await attempt(world, [{}]);
       await sweep(world.store);
     }
@@ -132,7 +132,7 @@ forEachEngine((open) => {
     const { store } = world;
     await attempt(world, [{ max_attempts: 1 }], FAILED);
     for (const deliver_to of ["a", "a", "b"]) {
-      await world.pass(10);
+      await world.advanceClock(10);
       await attempt(world, [{ deliver_to }], REJECTED);
     }
     expect(await steady(world, () => store.deadLetters())).toEqual([
@@ -145,7 +145,7 @@ forEachEngine((open) => {
     ]);
     expect(await store.seenAt()).toBeNull();
     await store.markSeen();
-    await world.pass(1);
+    await world.advanceClock(1);
     await attempt(world, [{}], REJECTED);
     expect(await store.seenAt()).toBe(T0 + 30);
     expect(seqsOf(await store.newDeadLetters(DAY_S))).toEqual([5]);
@@ -155,7 +155,7 @@ forEachEngine((open) => {
     await using world = await open();
     await attempt(world, [{}]);
     await world.store.markSeen();
-    await world.pass(-3_600);
+    await world.advanceClock(-3_600);
     await attempt(world, [{}], REJECTED);
     expect(seqsOf(await steady(world, (store) => store.newDeadLetters(60)))).toEqual([2]);
     expect((await samples(world)).series).toEqual([

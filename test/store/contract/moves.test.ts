@@ -79,7 +79,7 @@ function moves(from: () => Promise<World>, into: () => Promise<World>): void {
   });
 
   between("what is due stays due where the clock is an hour behind", async (here, there) => {
-    await here.pass(3_600);
+    await here.advanceClock(3_600);
     await here.enqueue();
     await finish(move(here, there));
     expect(await claimed(there)).toEqual([1]);
@@ -128,7 +128,7 @@ function moves(from: () => Promise<World>, into: () => Promise<World>): void {
   between("the claims of a vanished runner move, also past their expiry", async (here, there) => {
     await here.enqueueAll([{}, { expires_at: T0 + 5 }]);
     const claims = await here.claim();
-    for (const world of [here, there]) await world.pass(15);
+    for (const world of [here, there]) await world.advanceClock(15);
     const moving = await advance(move(here, there), "set aside");
     for (const claim of claims) expect((await here.settle(claim)).result).toBe("lost");
     await finish(moving);

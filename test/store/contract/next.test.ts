@@ -15,7 +15,7 @@ forEachEngine((open) => {
     expect(await store.nextInMs()).toBe(15_000);
     await world.settle(claim, { ...FAILED, retryAfterMs: 40_000 });
     expect(await store.nextInMs()).toBe(40_000);
-    await world.pass(40);
+    await world.advanceClock(40);
     await world.settle(only(await world.claim()));
     expect(await store.nextInMs()).toBeNull();
   });
@@ -24,7 +24,7 @@ forEachEngine((open) => {
     await using world = await open();
     await guard(world);
     await world.enqueue({ ordering_key: "a" });
-    await world.pass(1);
+    await world.advanceClock(1);
     expect(await world.claim(STRICT)).toEqual([]);
     expect((await world.store.nextInMs()) ?? Infinity).toBeGreaterThan(9_000);
   });
@@ -42,9 +42,9 @@ forEachEngine((open) => {
       { actor: "anna", forS: 20, note: null },
     );
     expect(await store.nextInMs()).toBe(20_000);
-    await world.pass(20);
+    await world.advanceClock(20);
     expect(await store.nextInMs()).toBe(10_000);
-    await world.pass(10);
+    await world.advanceClock(10);
     expect(await store.nextInMs()).toBe(10_000);
   });
 
@@ -52,14 +52,14 @@ forEachEngine((open) => {
     await using world = await open();
     const { store } = world;
     await store.enqueue([request({ not_before: T0 + 10 }), request({ not_before: T0 + 20 })]);
-    await world.pass(15);
+    await world.advanceClock(15);
     expect(await store.nextInMs()).toBe(5_000);
-    await world.pass(-6);
+    await world.advanceClock(-6);
     expect((await store.settleAndClaim(claiming())).taken).toEqual([]);
     expect(await store.nextInMs()).toBe(1_000);
-    await world.pass(6);
+    await world.advanceClock(6);
     expect(await store.nextInMs()).toBe(0);
-    await world.pass(-3_600);
+    await world.advanceClock(-3_600);
     expect(await store.nextInMs()).toBe(3_595_000);
   });
 
@@ -89,7 +89,7 @@ forEachEngine((open) => {
       { kind: "later", not_before: T0 + 2 },
     ];
     await world.enqueueAll(waiting.map((each) => ({ ...each, deliver_to: "seat-2" })));
-    await world.pass(1);
+    await world.advanceClock(1);
     await world.claim({ fallbackLeaseS: null });
     const due = (dueBy: number | null) => world.store.dueKinds({ except: ["known"], dueBy });
     expect([await due(null), await due(T0)]).toEqual([["first", "soon"], ["first"]]);

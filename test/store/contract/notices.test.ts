@@ -12,7 +12,7 @@ async function reportedAt(
 ): Promise<number[]> {
   const reported: number[] = [];
   for (const moment of moments) {
-    await world.pass(T0 + moment - world.now);
+    await world.advanceClock(T0 + moment - world.now);
     if ((await world.store.beginNotice("a", text)) === "report") reported.push(moment);
   }
   return reported;

@@ -89,7 +89,7 @@ forEachEngine((open) => {
       ],
     ]);
     expect(await claimed(world)).toEqual([]);
-    await world.pass(5);
+    await world.advanceClock(5);
     expect(await claimed(world)).toEqual([1]);
   });
 
@@ -98,7 +98,7 @@ forEachEngine((open) => {
     const { store } = world;
     await world.enqueue({ expires_at: T0 + 10 });
     expect((await store.retry(FIRST, { ...RETRY, dueInS: 10 })).outcome).toBe("expires_first");
-    await world.pass(10);
+    await world.advanceClock(10);
     expect((await store.retry(FIRST, RETRY)).outcome).toBe("past_expiry");
     await store.retry(FIRST, { ...RETRY, expiresInS: 5 });
     expect(await world.row(1)).toMatchObject({ next_attempt_at: T0, expires_at: T0 + 15 });
@@ -114,7 +114,7 @@ forEachEngine((open) => {
       await using world = await open();
       await world.enqueueAll([{ ordering_key: "k" }, { ordering_key: "k" }]);
       const claim = only(await world.claim());
-      await world.pass(15);
+      await world.advanceClock(15);
       await world.store[verb](FIRST, { ...RETRY, ...PURGE });
       expect((await world.settle(claim)).result).toBe("lost");
       expect(await world.claim()).toMatchObject([{ seq: next, attempt: 1 }]);
@@ -128,7 +128,7 @@ forEachEngine((open) => {
     await openCircuit(world);
     await world.enqueueAll([{ ordering_key: "k" }, { ordering_key: "k" }, { kind: "held" }]);
     await store.hold({ ...SEAT, kind: "held" }, HOLD);
-    await world.pass(1);
+    await world.advanceClock(1);
     await store.retry(FIRST, { ...RETRY, dueInS: 1 });
     for (const seq of [3, 4]) await store.retry({ seq }, RETRY);
     expect(await claimed(world)).toEqual([]);
@@ -166,7 +166,7 @@ forEachEngine((open) => {
     expect(second).toEqual({ ...first, ends_at: T0 + 5 });
     expect(await world.store.holds()).toEqual([second]);
     expect(await claimed(world)).toEqual([2]);
-    await world.pass(5);
+    await world.advanceClock(5);
     expect(await claimed(world)).toEqual([1]);
   });
 

@@ -13,7 +13,7 @@ function keyed(world: World, ...keys: (string | null)[]) {
 
 /** Claims all that may go after so many seconds. */
 async function after(world: World, seconds: number): Promise<number[]> {
-  await world.pass(seconds);
+  await world.advanceClock(seconds);
   const seqs = await world.claimSeqs();
   expect(await world.breaches()).toEqual([]);
   return seqs;
@@ -131,7 +131,7 @@ forEachClaimPath((open) => {
     await world.enqueueAll([{ ordering_key: "a", not_before: T0 + 5 }, { ordering_key: "a" }]);
     await world.sql("UPDATE dispatch_outbox SET ready = true");
     expect(await world.claimSeqs()).toEqual([]);
-    await world.pass(5);
+    await world.advanceClock(5);
     expect(await world.claimSeqs()).toEqual([1]);
   });
 

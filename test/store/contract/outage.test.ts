@@ -137,7 +137,7 @@ forEachEngine((open) => {
       await cron.run();
       await fill(world, 2, "page");
       await fill(world, 2, "slow");
-      await world.pass(61);
+      await world.advanceClock(61);
       const kinds = [...(await world.claim()), ...(await world.claim())].map(({ kind }) => kind);
       // "mail" and "slow" share a circuit, whose probe is the newest untried message this time.
       expect(kinds.toSorted()).toEqual(["chat", "page", "page", "slow"]);
@@ -195,7 +195,7 @@ forEachEngine((open) => {
       await cron.minutes(4);
       cron.answers["chat"] = OK;
       await fill(world, 1, "chat");
-      await world.pass(60);
+      await world.advanceClock(60);
       return cron;
     }
 
@@ -239,11 +239,11 @@ forEachEngine((open) => {
       await cron.run();
       await fill(world, 1, "theirs");
       const off = { circuit: { failures: 0, cooldownS: 60 } };
-      await world.pass(60);
+      await world.advanceClock(60);
       await world.settle(only(await world.claim()), { ...FAILED }, off);
       Object.assign(cron.answers, { mail: OK, page: OK });
       await fill(world, 1, "slow");
-      await world.pass(1);
+      await world.advanceClock(1);
       expect(await cron.run()).toEqual([11, 5, 6]);
     });
 
@@ -256,7 +256,7 @@ forEachEngine((open) => {
       await cron.run();
       while ((await world.row(1)).status === "pending" && world.now < began + 600) {
         await fill(world, 1, "chat");
-        await world.pass(20);
+        await world.advanceClock(20);
         await cron.run();
       }
       const { status, attempt, updated_at } = await world.row(1);
@@ -272,13 +272,13 @@ forEachEngine((open) => {
       await fill(world, 1, "chat");
       await cron.run();
       await fill(world, 1, "chat");
-      await world.pass(2);
+      await world.advanceClock(2);
       await cron.run();
       await world.store.retry(
         { seq: 1 },
         { actor: "me", dryRun: false, dueInS: 0, expiresInS: null },
       );
-      await world.pass(2);
+      await world.advanceClock(2);
       await cron.run();
       expect(await world.row(1)).toMatchObject({ attempt: 1, next_attempt_at: world.now + 60 });
     });
@@ -292,7 +292,7 @@ forEachEngine((open) => {
       cron.answers["chat"] = () =>
         world.now - acceptedAt < 0.5 ? limited(null) : ((acceptedAt = world.now), OK);
       await fill(world, 20, "chat", { max_attempts: 1 });
-      await world.pass(55);
+      await world.advanceClock(55);
       const began = world.now;
       expect(await cron.run()).toHaveLength(20);
       expect(world.now - began).toBeLessThan(30);
@@ -337,7 +337,7 @@ forEachEngine((open) => {
     await world.enqueue();
     for (let attempt = 0; attempt < 2; attempt++) {
       await world.settle(only(await world.claim({}, { circuit })), FAILED, { circuit });
-      await world.pass(600);
+      await world.advanceClock(600);
     }
     const put = [{ kind: "ping", hasCircuit: true, fallbackAfterS: null }];
     await world.store.setRoutes({ put, remove: [], changesFallbacks: false });

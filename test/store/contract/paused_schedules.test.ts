@@ -10,7 +10,7 @@ const HOURLY = { every: "1h" };
 /** Lets time pass, runs once with these settings, and returns the times of what was sent. */
 function runner(world: World, owner: string | null, fields: object = HOURLY) {
   return async (seconds: number, paused: boolean): Promise<string[]> => {
-    await world.pass(seconds);
+    await world.advanceClock(seconds);
     const cron = new Cron(world, own("default"));
     await cron.schedule({ s: { ...fields, kind: "k", paused } }, owner).run();
     return cron.sent.map((row) => String(row.schedule_run_id).slice(13, 18));

@@ -19,7 +19,7 @@ const SEVERAL_LEVELS = [...SEVERAL_KINDS, "by destination"] as const;
 /** Enqueues messages to these destinations, a moment after the earlier ones. */
 async function add(world: World, kind: string, to: readonly string[], more: object = {}) {
   const answers = await world.enqueueAll(to.map((deliver_to) => ({ kind, deliver_to, ...more })));
-  await world.pass(0.01);
+  await world.advanceClock(0.01);
   return answers.map(({ seq }) => seq);
 }
 
@@ -29,7 +29,7 @@ async function serve(world: World, count: number, limits: Partial<Claim>): Promi
   while (served.length < count) {
     const claim = only(await world.claim({ ...limits, atMost: 1 }));
     served.push(claim.deliver_to);
-    await world.pass(0.01);
+    await world.advanceClock(0.01);
     await world.settle(claim);
   }
   return served;
@@ -83,7 +83,7 @@ forEachClaimPath(
           const high = await add(world, "reset", ["a"]);
           const other = await add(world, "news", ["b"]);
           expect(await world.claimSeqs(limits)).toEqual(other);
-          await world.pass(11);
+          await world.advanceClock(11);
           await world.settle(running);
           expect(await world.claimSeqs(limits)).toEqual(high);
         },
@@ -106,7 +106,7 @@ forEachClaimPath(
         );
         await add(world, "reset", ["b"], { not_before: world.now + 0.5 });
         expect([await next(), await next()]).toEqual(["ping", "ping"]);
-        await world.pass(0.5);
+        await world.advanceClock(0.5);
         expect([await next(), await next()]).toEqual(["reset", "ping"]);
         await add(world, "reset", ["b"]);
         expect([await next(), await next()]).toEqual(["reset", "ping"]);
@@ -133,7 +133,7 @@ forEachClaimPath(
         const low = await add(world, "news", ["a", "a"]);
         const high = await add(world, "reset", ["b"]);
         expect(await world.claimSeqs({ ...LEVELS, atMost: 1 })).toEqual(high);
-        await world.pass(20);
+        await world.advanceClock(20);
         const kinds = new Map([["reset", null]]);
         expect(await world.claimSeqs({ ...LEVELS, kinds, atMost: 1 })).toEqual(low.slice(0, 1));
         expect(await world.claimSeqs({ ...LEVELS, atMost: 1 })).toEqual(high);
@@ -197,7 +197,7 @@ forEachClaimPath(
         await using world = await open(...SEVERAL_LEVELS);
         const vanished = await add(world, "ping", ["a", "a", "a"]);
         await world.claim();
-        await world.pass(20);
+        await world.advanceClock(20);
         await add(world, "news", ["b"]);
         const limits = { ...LEVELS, ...TURNS, freeSlots: 2 };
         expect(await world.claimSeqs(limits)).toEqual(vanished.slice(0, 2));
@@ -241,9 +241,9 @@ forEachClaimPath(
       test("are served after the clock was set back", async () => {
         await using world = await open(...SEVERAL_KINDS);
         await add(world, "ping", ["a", "a"]);
-        await world.pass(7_200);
+        await world.advanceClock(7_200);
         await serve(world, 1, TURNS);
-        await world.pass(-3_600);
+        await world.advanceClock(-3_600);
         expect(await serve(world, 1, TURNS)).toEqual(["a"]);
       });
     });

@@ -8,7 +8,7 @@ import { type Claim, FAILED, OK, only, type World } from "../../support/world.ts
 async function openCircuit(world: World): Promise<void> {
   await world.enqueueAll(times(5, () => ({ max_attempts: 99 })));
   for (const claim of await world.claim()) await world.settle(claim, FAILED);
-  await world.pass(7_200);
+  await world.advanceClock(7_200);
   await world.enqueueAll(times(3, () => ({ max_attempts: 99 })));
 }
 
@@ -21,7 +21,7 @@ async function failingProbes(world: World, count: number, limits: Partial<Claim>
     expect(await world.claim(limits)).toEqual([]);
     await world.settle(probe, FAILED);
     expect(await world.claim(limits)).toEqual([]);
-    await world.pass(60);
+    await world.advanceClock(60);
   }
   return probes;
 }
@@ -124,7 +124,7 @@ forEachClaimPath(
           for (let claims; (claims = await world.claim({ atMost: 4 })).length > 0;)
             for (const claim of claims)
               await world.settle(claim, claim.seq > 8 ? OK : FAILED, { catchUp });
-          await world.pass(60);
+          await world.advanceClock(60);
         };
         await world.enqueueAll(times(8, () => ({ max_attempts: 99 })));
         for (let minute = 0; minute < 120; minute += 1) await run();

@@ -61,7 +61,7 @@ forEachEngine((open) => {
       expect(await lanes(world)).toEqual({ "chat other": 5 });
       expect(await drainWaitMs(world)).toBeCloseTo(3_000, -1);
       expect(await world.store.nextInMs()).toBeCloseTo(3_000, -1);
-      await world.pass(3);
+      await world.advanceClock(3);
       for (let accepted = 0; accepted < 8; accepted++) {
         const probe = only(await world.claim());
         expect(await lanes(world, chat({ perDestination: 9 }))).toEqual({});
@@ -79,7 +79,7 @@ forEachEngine((open) => {
       const refuse = async (pauseS: number): Promise<void> => {
         await world.settle(only(await world.claim({ atMost: 1 })), throttled(null));
         expect(await world.store.nextInMs()).toBeCloseTo(pauseS * 1_000, -1);
-        await world.pass(pauseS + 0.01);
+        await world.advanceClock(pauseS + 0.01);
       };
       const accept = async () => world.settle(only(await world.claim()));
       for (const pauseS of [1, 2, 4]) await refuse(pauseS);
@@ -95,7 +95,7 @@ forEachEngine((open) => {
       await using world = await open();
       await pause(world, 3_000);
       await world.enqueueAll([{ kind: "chat", deliver_to: "seat-1", not_before: world.now + 99 }]);
-      await world.pass(3);
+      await world.advanceClock(3);
       for (let left = 5; left > 0; left--) await world.settle(only(await world.claim()));
       await fill(world, "chat");
       expect(await lanes(world)).toEqual({ "chat seat-1": 5 });
@@ -104,7 +104,7 @@ forEachEngine((open) => {
     test("leaves an ordinary failure to the circuit breaker", async () => {
       await using world = await open();
       await pause(world, 3_000);
-      await world.pass(3);
+      await world.advanceClock(3);
       await world.settle(only(await world.claim()), FAILED);
       expect(await lanes(world)).toEqual({ "chat seat-1": 4 });
     });
@@ -117,7 +117,7 @@ forEachEngine((open) => {
         await world.settle(claim, [throttled(5_000), throttled(1_000)][at], { circuit });
       expect(await world.store.circuits()).toEqual([]);
       expect(await world.row(1)).toMatchObject({ status: "pending", attempt: 0 });
-      await world.pass(4);
+      await world.advanceClock(4);
       expect(await world.claim({}, { circuit: { failures: 0, cooldownS: 0 } })).toEqual([]);
     });
 
@@ -128,10 +128,10 @@ forEachEngine((open) => {
         await pause(world, ms);
         for (const pauseS of [1, 2, 4, 8, 16]) {
           expect(await world.store.nextInMs()).toBeCloseTo(pauseS * 1_000, -1);
-          await world.pass(pauseS);
+          await world.advanceClock(pauseS);
           await world.settle(only(await world.claim()), throttled(ms));
         }
-        await world.pass(20);
+        await world.advanceClock(20);
         expect(await lanes(world)).toEqual({});
         expect(await drainWaitMs(world)).toBeNull();
         const options = { ...CLAIM, circuit: CIRCUIT, kindsDiffer: false };
@@ -141,7 +141,7 @@ forEachEngine((open) => {
           moves: [],
           left: [{ why: "rate limited", deliver_to: "seat-1", count: 4 }],
         });
-        await world.pass(60);
+        await world.advanceClock(60);
         expect(await lanes(world)).toEqual({ "chat seat-1": 1 });
       },
     );
@@ -198,7 +198,7 @@ forEachEngine((open) => {
       expect(await lanes(world, limits)).toEqual({ "mail seat-1": 5, "chat other": 1 });
       expect(await drainWaitMs(world, limits)).toBeWithin(2_000, 2_100);
       expect(await world.store.nextInMs()).toBeWithin(2_000, 2_100);
-      await world.pass(2.1);
+      await world.advanceClock(2.1);
       expect(await lanes(world, limits)).toEqual({ "chat seat-1": 1, "chat other": 1 });
     });
 
@@ -217,7 +217,7 @@ forEachEngine((open) => {
       await fill(world, "chat");
       await lanes(world, chat({ paceS: 3_600 }));
       await lanes(world, chat({ paceS: 1 }));
-      await world.pass(1.1);
+      await world.advanceClock(1.1);
       expect(await lanes(world, chat({ paceS: 1 }))).toEqual({ "chat seat-1": 1 });
     });
   });

@@ -57,7 +57,7 @@ forEachEngine((open) => {
     await attempt(world, [{ deliver_to: odd }], REJECTED);
     await world.enqueueAll([{ expires_at: T0 + 5 }, { dedup_key: "d" }]);
     await world.store.cancel({ seq: 4 }, OPERATOR);
-    await world.pass(10);
+    await world.advanceClock(10);
     await world.claim();
     await world.enqueue({ kind: "b", ordering_key: "k" });
     const cases: [Selection, number[]][] = [
@@ -102,7 +102,7 @@ forEachEngine((open) => {
       { ...FREE, open_until: T0 + 60 },
       { ...FREE, waits_for: 2, held_by: id },
     ]);
-    await world.pass(10);
+    await world.advanceClock(10);
     expect((await world.store.list(ALL))[2]?.held_by).toBeNull();
     expect(await world.store.names("kind")).toEqual(["ping"]);
     expect((await world.store.names("deliver_to")).toSorted()).toEqual(["bank", "seat-1"]);

@@ -15,12 +15,12 @@ forEachEngine((open) => {
     await using world = await open();
     for (const kind of ["a", "b", "a", "c", "b"]) {
       await world.enqueue({ kind });
-      await world.pass(1);
+      await world.advanceClock(1);
     }
     for (let round = 0; round < 2; round += 1) {
       const claims = await world.claim({ atMost: 3 });
       expect(claims.map(({ seq }) => seq)).toEqual([1, 2, 3]);
-      await world.pass(1);
+      await world.advanceClock(1);
       for (const at of order) await world.settle(only(claims.slice(at, at + 1)), RELEASED);
     }
     const claims = await world.claim({ atMost: 5, perDestination: 5 });
@@ -31,7 +31,7 @@ forEachEngine((open) => {
     await using world = await open();
     for (const ordering_key of ["key", "key", null]) {
       await world.enqueue({ ordering_key });
-      await world.pass(1);
+      await world.advanceClock(1);
     }
     await world.settle(only(await world.claim({ atMost: 1 })), RELEASED);
     expect((await world.claim()).map(({ seq }) => seq)).toEqual([1, 3]);
@@ -40,9 +40,9 @@ forEachEngine((open) => {
   test("a hold that begins during the claim does not cost the place", async () => {
     await using world = await open();
     await world.enqueue();
-    await world.pass(1);
+    await world.advanceClock(1);
     await world.enqueue();
-    await world.pass(1);
+    await world.advanceClock(1);
     const claim = only(await world.claim({ atMost: 1 }));
     const scope = { deliverTo: claim.deliver_to, kind: null, orderingKey: null };
     await world.store.hold(scope, { actor: "ops", forS: null, note: null });
@@ -56,9 +56,9 @@ forEachEngine((open) => {
     const kinds = new Map([["unrouted", null]]);
     await world.enqueue({ not_before: wait === "delay" ? T0 + 60 : null });
     if (wait === "backoff") await world.settle(only(await world.claim({ kinds })), FAILED);
-    await world.pass(61);
+    await world.advanceClock(61);
     const claim = only(await world.claim({ kinds }));
-    await world.pass(1);
+    await world.advanceClock(1);
     await world.settle(claim, RELEASED);
     expect((await world.row(2)).next_attempt_at).toBe(world.now);
   });
@@ -66,12 +66,12 @@ forEachEngine((open) => {
   test("a snooze and a missing command still go to the back", async () => {
     await using world = await open();
     for (let n = 0; n < 3; n += 1) await world.enqueue();
-    await world.pass(1);
+    await world.advanceClock(1);
     const snoozed: Outcome = { kind: "snoozed", error: "later", waitMs: 1_000 };
     const fault: Outcome = { kind: "fault", error: "no URL", destinationOnly: true };
     for (const outcome of [fault, snoozed])
       await world.settle(only(await world.claim({ atMost: 1 })), outcome);
-    await world.pass(1);
+    await world.advanceClock(1);
     expect((await world.claim()).map(({ seq }) => seq)).toEqual([3, 1, 2]);
   });
 });

@@ -33,11 +33,11 @@ forEachEngine((open) => {
     await world.enqueueAll(many(2));
     await store.cancel({ seq: 4 }, OPERATOR);
     const kept = { deliveredS: 10, deadLetterS: 20 };
-    await world.pass(9);
+    await world.advanceClock(9);
     expect(await sweep(store, kept)).toEqual({ removed: 0, deadLetters: 0 });
-    await world.pass(1);
+    await world.advanceClock(1);
     expect(await sweep(store, kept)).toEqual({ removed: 2, deadLetters: 0 });
-    await world.pass(10);
+    await world.advanceClock(10);
     expect(await sweep(store, { deadLetterS: 0 })).toEqual({ removed: 0, deadLetters: 0 });
     expect(await sweep(store, kept)).toEqual({ removed: 2, deadLetters: 1 });
     expect(await audit(world, "sweep")).toEqual([
@@ -52,7 +52,7 @@ forEachEngine((open) => {
   test("all batches of a sweep share one audit row, which is right after each", async () => {
     await using world = await open();
     await attempt(world, many(201));
-    await world.pass(1);
+    await world.advanceClock(1);
     const kept = { deliveredS: 1, deadLetterS: 1, inboxS: 1 };
     expect(await world.store.sweep(kept, () => false)).toMatchObject({ removed: 200, more: true });
     expect(await audit(world, "sweep")).toMatchObject([{ delivered: 200 }]);
@@ -66,7 +66,7 @@ forEachEngine((open) => {
     await world.store.retry({ seq: 1 }, RETRY);
     expect(only(await audit(world, "retry"))).toHaveProperty("last_error", "refused");
     await world.settle(only(await world.claim()));
-    await world.pass(1);
+    await world.advanceClock(1);
     await sweep(world.store, { deliveredS: 1 });
     expect(only(await audit(world, "retry"))).not.toHaveProperty("last_error");
   });
@@ -99,7 +99,7 @@ forEachEngine((open) => {
       TOUCHY,
     );
     await world.store.beginNotice("old", "text");
-    await world.pass(7 * DAY_S);
+    await world.advanceClock(7 * DAY_S);
     await world.store.beginNotice("new", "text");
     await attempt(world, [{ deliver_to: "recent", max_attempts: 1 }], FAILED);
     await world.enqueue({ deliver_to: "awaited", not_before: world.now + 9 });

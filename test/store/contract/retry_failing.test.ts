@@ -48,7 +48,7 @@ const CASES: Readonly<Record<string, Case>> = {
   "has reached its scheduled time": {
     then: async (world) => {
       await world.store.retry(FIRST, { ...RETRY, dueInS: 10 });
-      await world.pass(10);
+      await world.advanceClock(10);
     },
     is: ["", "failing"],
   },
@@ -61,7 +61,7 @@ const CASES: Readonly<Record<string, Case>> = {
   "awaits an ack and is due again": {
     request: ACK,
     attempts: [OK],
-    then: (world) => world.pass(DAY_S),
+    then: (world) => world.advanceClock(DAY_S),
     is: ["", ""],
   },
   "awaits an ack and was given back": { request: ACK, attempts: [OK, RELEASED], is: ["", ""] },
@@ -85,7 +85,7 @@ forEachEngine((open) => {
     await using world = await open();
     await world.enqueue(given.request);
     for (const outcome of given.attempts ?? []) {
-      await world.pass(DAY_S);
+      await world.advanceClock(DAY_S);
       await world.settle(only(await world.claim()), outcome);
     }
     await given.then?.(world);
@@ -113,7 +113,7 @@ forEachEngine((open) => {
     await openCircuit(world, { deliver_to: "refused", expires_at: world.now + 10 });
     await openCircuit(world, { deliver_to: "unselected", kind: "other" });
     await world.enqueueAll([{}, { not_before: 4e9 }]);
-    await world.pass(20);
+    await world.advanceClock(20);
     const selection = { failing: true, kind: ["ping"] } as const;
     const result = { changed: 2, early: 0, refused: { past_expiry: 1 } };
     expect(await retry(world, selection, {}, true)).toMatchObject(result);

@@ -112,7 +112,7 @@ forEachEngine((open, engine) => {
     await using world = await open();
     const cron = await start(world, { every: "1h", replace: true, missed: "skip" });
     for (const seconds of [3_600, 4_200, 3_000]) {
-      await world.pass(seconds);
+      await world.advanceClock(seconds);
       await cron.run();
     }
     expect(await pending(world)).toEqual(["2 tick"]);

@@ -17,7 +17,7 @@ forEachEngine((open) => {
     expect(await world.store.runners()).toEqual({ running: [], ended: null, once: null });
     for (const holder of ["a", "b", "c", "a"]) {
       await world.claim({}, { holder, enter: RUN });
-      await world.pass(1);
+      await world.advanceClock(1);
     }
     await world.store.leave("c");
     await world.store.leave("b");
@@ -48,7 +48,7 @@ forEachEngine((open) => {
         T0,
         priorities && Object.fromEntries(priorities),
       ]);
-      await world.pass(1);
+      await world.advanceClock(1);
     }
   });
 
@@ -73,7 +73,7 @@ forEachEngine((open) => {
     await world.enqueue();
     await world.settle(only(await world.claim({}, { holder: "busy", enter: ONCE })));
     for (let run = 1; run <= 23; run++) {
-      await world.pass(300);
+      await world.advanceClock(300);
       await world.claim({}, { holder: `idle ${run}`, enter: ONCE });
     }
     const latest = { holder: "idle 23", since: T0 + 6_900, version: "1.2.3", path: "/bin" };

@@ -20,7 +20,7 @@ async function start(world: World, schedules: object, owner?: string | null): Pr
 
 /** Lets time pass, runs each runner, and returns the day and time of what was sent. */
 async function after(world: World, seconds: number, ...runners: Cron[]): Promise<string[]> {
-  await world.pass(seconds);
+  await world.advanceClock(seconds);
   const sent = [];
   for (const cron of runners) {
     const before = cron.sent.length;
@@ -93,7 +93,7 @@ forEachEngine((open) => {
   describe("time", () => {
     test("a new schedule never fires for the past", async () => {
       await using world = await open();
-      await world.pass(9 * HOUR + 1);
+      await world.advanceClock(9 * HOUR + 1);
       const cron = await start(world, daily(9));
       expect(await after(world, HOUR, cron)).toEqual([]);
       expect(cron.sent).toEqual([]);
@@ -104,7 +104,7 @@ forEachEngine((open) => {
       async (days) => {
         await using world = await open();
         const cron = await start(world, { s: { every: "1s", kind: "k" } });
-        await world.pass(days * DAY + 0.5);
+        await world.advanceClock(days * DAY + 0.5);
         await cron.run();
         const time = new Date((world.now - 0.5) * 1_000).toISOString().slice(0, 19);
         expect(cron.sent.map((row) => row.schedule_run_id)).toEqual([`s@${time}.000Z`]);
@@ -215,7 +215,7 @@ forEachEngine((open) => {
     test("a new host catches up for one that is gone, and hosts do not pile up", async () => {
       await using world = await open();
       for (let pod = 0; pod < 20; pod++) await start(world, daily(9), `pod ${pod}`);
-      await world.pass(10 * HOUR);
+      await world.advanceClock(10 * HOUR);
       expect((await start(world, daily(9), "next")).sent).toHaveLength(1);
       expect((await world.store.schedules())?.get("s")?.served).toHaveLength(16);
     });

@@ -17,11 +17,11 @@ const LONG_NAME = "x".repeat(3_000);
 async function fill(world: World): Promise<void> {
   await attempt(world, [{ max_attempts: 1, kind: "rare", ordering_key: "k" }], FAILED);
   await attempt(world, [{ expires_at: T0 + 5 }, {}, { deliver_to: LONG_NAME }], REJECTED);
-  await world.pass(10);
+  await world.advanceClock(10);
   await attempt(world, [{ deliver_to: "b" }], REJECTED);
   await attempt(world, [{ kind: "rare", dedup_key: "d" }]);
   await world.enqueueAll(many(7));
-  await world.pass(10);
+  await world.advanceClock(10);
   await attempt(world, []);
   await world.enqueue();
   await world.claim();
@@ -141,7 +141,7 @@ forEachEngine((open) => {
     const route = { from: "here", into: "there", name: "there" };
     await world.enqueue({ expires_at: world.now + 1 });
     await world.store.beginMove([17, 18], { ...OPERATOR, route, which: [17, 18] });
-    await world.pass(1);
+    await world.advanceClock(1);
     const searcher = await world.store.searcher(SHORT);
     const retry = { verb: "retry", gapS: 0, expiresInS: null } as const;
     const { changed: to } = await searcher.foresee({ selection: {}, change: retry });
@@ -167,7 +167,7 @@ forEachEngine((open) => {
   test("a large purge is counted from the totals, unless only the rows can tell", async () => {
     await using world = await open();
     await fill(world);
-    await world.pass(1);
+    await world.advanceClock(1);
     await attempt(world, []);
     const searcher = await world.store.searcher(SHORT);
     const unreadOf = async (selection: Selection): Promise<number> => {
@@ -206,10 +206,10 @@ forEachEngine((open) => {
   test("pending messages are counted by the minute in which they came", async () => {
     await using world = await open();
     await world.enqueue();
-    await world.pass(600 - (T0 % 60));
+    await world.advanceClock(600 - (T0 % 60));
     for (const seconds of [59, 1, 1, 1]) {
       await world.enqueue();
-      await world.pass(seconds);
+      await world.advanceClock(seconds);
     }
     await world.store.cancel({ seq: 5 }, OPERATOR);
     const minute = T0 + 600 - (T0 % 60);
@@ -225,9 +225,9 @@ forEachEngine((open) => {
     await world.claim({}, { holder: "lives", enter });
     for (const holder of ["a", "b", "c"]) {
       await world.claim({}, { holder, enter });
-      await world.pass(DAY_S);
+      await world.advanceClock(DAY_S);
       await world.store.leave(holder);
-      await world.pass(3 * DAY_S);
+      await world.advanceClock(3 * DAY_S);
     }
     await world.claim({}, { holder: "cron", enter: { ...enter, once: true } });
     expect(await (await world.store.searcher()).shifts()).toEqual([

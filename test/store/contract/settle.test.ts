@@ -30,7 +30,7 @@ forEachEngine((open, engine) => {
     await using world = await open();
     await world.enqueue({ expires_at: T0 + 100 });
     const claim = only(await world.claim());
-    await world.pass(1);
+    await world.advanceClock(1);
     const { result, move } = await world.settle(claim, outcome);
     expect([result, move.nextAttemptAt]).toEqual(["applied", world.now + waitS]);
     const moved = {
@@ -60,7 +60,7 @@ forEachEngine((open, engine) => {
       const claim = only(await world.claim());
       await world.store.settleAndClaim(passOptions({ settle: [{ claim, outcome, policy }] }));
       expect(await world.row(1)).toMatchObject({ reason_code: `dispatch.${reason}` });
-      await world.pass(60);
+      await world.advanceClock(60);
     }
   });
 
@@ -68,7 +68,7 @@ forEachEngine((open, engine) => {
     await using world = await open();
     await world.enqueueAll([{}, {}, { ack_required: true }, {}]);
     const late = await world.claim();
-    await world.pass(15);
+    await world.advanceClock(15);
     const taken = only(await world.claim({ atMost: 1 }));
     await world.store.ack({ seq: 3 }, late[2]?.ack_token ?? "");
     await world.store.purge({ seq: 4 }, { ...BY, force: true });
@@ -123,7 +123,7 @@ forEachEngine((open, engine) => {
         lockToken: seq === 1 ? (token ?? "") : "another",
         leaseS: 20,
       }));
-      await world.pass(10);
+      await world.advanceClock(10);
       const before = await world.count("status_transitions");
       expect((await store.settleAndClaim({ ...passOptions(), renew })).renewed).toEqual([
         true,
@@ -134,7 +134,7 @@ forEachEngine((open, engine) => {
         T0 + 15,
       ]);
       expect(await world.count("status_transitions")).toBe(before);
-      await world.pass(19);
+      await world.advanceClock(19);
       expect((await store.settleAndClaim(claiming())).taken.map((one) => one.seq)).toEqual([2]);
     });
 
@@ -144,7 +144,7 @@ forEachEngine((open, engine) => {
       const [answer] = await store.enqueue([request({ ack_required: true }), request()]);
       const { taken } = await store.settleAndClaim(claiming());
       await store.ack({ seq: 1 }, answer?.ack_token ?? "");
-      await world.pass(15);
+      await world.advanceClock(15);
       await store.settleAndClaim({ ...claiming(), holder: "desk 2 2" });
       const renew = taken.map(({ seq, lock_token: token }) => ({
         seq,

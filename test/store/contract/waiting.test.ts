@@ -22,7 +22,7 @@ forEachEngine((open) => {
     const claimed = [{ holder: HOLDER, lease_ends_at: T0 + 15 }];
     expect(await world.store.waiting()).toEqual({ count: 3, due: 1, nextDueAt: T0 + 5, claimed });
     expect(await world.store.setBackS()).toBe(0);
-    await world.pass(-100);
+    await world.advanceClock(-100);
     expect(await world.store.setBackS()).toBe(100);
   });
 
@@ -72,7 +72,7 @@ forEachEngine((open) => {
       ...many(3),
       { deliver_to: "away", not_before: T0 + 50 },
     ]);
-    await world.pass(1);
+    await world.advanceClock(1);
     const sizes = { 1: 1, 2: 1, 3: 1, 5: 1, 6: 1, 7: 1, 8: 1, 9: 1, 10: 1, 11: 1, 12: 3, 15: 2 };
     expect(await groups(world, { faultyKinds: ["broken"] })).toEqual(sizes);
     expect(await groups(world, { soundKinds: ["ping"], isFallbackFaulty: true })).toEqual(sizes);
@@ -95,7 +95,7 @@ forEachEngine((open) => {
   test("of many groups the largest are returned", async () => {
     await using world = await open();
     await world.enqueueAll(many(61, (index) => ({ kind: `k${Math.min(index, 59)}` })));
-    await world.pass(-1);
+    await world.advanceClock(-1);
     const options = { faultyKinds: [], soundKinds: [], isFallbackFaulty: true };
     const all = await world.store.waitingGroups(options);
     expect(all).toHaveLength(50);
@@ -134,7 +134,7 @@ forEachEngine((open) => {
     await using world = await open();
     await attempt(world, [{ deliver_to: "c" }], FAILED);
     for (const deliver_to of ["b", "a"]) {
-      await world.pass(1);
+      await world.advanceClock(1);
       await attempt(world, [{ deliver_to }], FAILED, TOUCHY);
     }
     expect(await world.store.failing()).toEqual(

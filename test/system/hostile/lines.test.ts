@@ -30,7 +30,9 @@ test(`60 random lines, seed ${seed}`, async () => {
   using place = new Workstation().settings({ dispatch: { notify_template: ["/bin/true"] } });
   await place.enqueue({}, { ack_required: true }, { dedup_key: "k" });
   for (const argv of LINES) {
-    const { code, stdout, stderr } = await place.start(argv, { env: { TMUX_TMPDIR: place.home } });
+    const { code, stdout, stderr } = await place.runUnchecked(argv, {
+      env: { TMUX_TMPDIR: place.home },
+    });
     const said = { argv, code, stderr: stderr.slice(0, 500) };
     expect(
       [...EXIT_CODES.map((each) => each.code), ...(argv[0] === "inbox" ? [126, 127] : [])],

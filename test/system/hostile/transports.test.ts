@@ -339,7 +339,7 @@ test("ls and show print what commands left without a control character", async (
     ["show", ...dirty],
     ["show", "--json", ...dirty],
   ]) {
-    const { code, stdout, stderr } = await place.start(args);
+    const { code, stdout, stderr } = await place.runUnchecked(args);
     expect([code, stderr]).toEqual([0, ""]);
     expect(stdout.replaceAll("\n", "")).not.toMatch(CONTROLS);
   }

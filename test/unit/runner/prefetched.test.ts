@@ -10,7 +10,7 @@ function filled(count: number, maxAttempts: (seq: number) => number = () => 8, m
   const place = world({ acts: () => ({ outcome: "ok", ms }) });
   for (let seq = 1; seq <= count; seq += 1)
     enqueueOne(place.db, { max_attempts: maxAttempts(seq) });
-  return { ...place, pass: (ms: number) => place.clock.until(place.clock.sleep(ms)) };
+  return { ...place, advanceMs: (ms: number) => place.clock.until(place.clock.sleep(ms)) };
 }
 
 /** Counts the transactions of a runner, each of which takes one mishap from its list. */
@@ -26,7 +26,7 @@ describe.each(["forever", "once"] as const)("running %s", (mode) => {
   ])("a last attempt of %s starts with its claim, and no slot is idle", async (_, maxAttempts) => {
     const place = filled(12, maxAttempts);
     const transactions = counted(place.runner(mode, AHEAD));
-    await place.pass(650);
+    await place.advanceMs(650);
     expect(place.commands.map(({ seq, startedMs }) => [seq, startedMs])).toEqual(
       place.rows().map(({ seq }, at) => [seq, 100 * Math.floor(at / 2)]),
     );
@@ -44,7 +44,7 @@ test("a priority with nothing due costs no more transactions, and leaves no slot
     const routes = new Map([["reset", route({ priority })]]);
     const links = [new Link(place.clock, 4)];
     const transactions = counted(place.runner("forever", { ...AHEAD, routes }, { links }));
-    await place.pass(1_500);
+    await place.advanceMs(1_500);
     results.push([transactions(), place.commands.map(({ startedMs }) => startedMs)]);
   }
   expect(results[1]).toEqual(results[0]);
@@ -69,7 +69,7 @@ test.each([250, 260, 270, 280, 290, 300])(
     for (let ms = 0; ms < 400; ms += 5) {
       enqueueOne(place.db);
       runner.wake();
-      await place.pass(5);
+      await place.advanceMs(5);
     }
     expect(place.commands.slice(2, 4).map((each) => each.seq)).toContain(seq);
   },
@@ -79,10 +79,10 @@ test("waiting claims that a higher priority keeps passing are given back", async
   const place = filled(8);
   const routes = new Map([["reset", route({ priority: "high" })]]);
   const runner = place.runner("forever", { ...AHEAD, routes });
-  await place.pass(50);
+  await place.advanceMs(50);
   for (let n = 0; n < 100; n += 1) enqueueOne(place.db, { kind: "reset" });
   runner.wake();
-  await place.pass(3_500);
+  await place.advanceMs(3_500);
   expect(place.commands.filter(({ seq }) => seq <= 8).length).toBeLessThan(8);
   expect(place.rows().filter(({ seq, status }) => seq <= 8 && status === "delivering")).toEqual([]);
 });

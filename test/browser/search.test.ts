@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { asUser } from "../fixtures/postgres/connecting.ts";
 import { freshRole, freshSchema } from "../fixtures/postgres/database.ts";
-import { DISPATCH, Host } from "../postgres/team.ts";
+import { DISPATCH, Workstation } from "../support/workstation.ts";
 import { barriers, flaws } from "./flaws.ts";
 import { browserOfFile, scene, seqsIn } from "./scene.ts";
 import { serve } from "./served.ts";
@@ -69,7 +69,7 @@ test.each([
   ["run", true],
 ])("a PostgreSQL role with %s access has buttons and checkboxes: %p", async (right, mayChange) => {
   await using schema = await freshSchema();
-  using host = new Host().settings({ dispatch: DISPATCH });
+  using host = new Workstation().settings({ dispatch: DISPATCH });
   const role = await freshRole();
   await host.runLine(`migrate --db ${schema.address} --grant ${role} ${right}`);
   await host.runLine(`enqueue --db ${schema.address} --kind k --to bad --text hello`);

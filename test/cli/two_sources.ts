@@ -1,8 +1,7 @@
 /** A home whose source `shop` is on either engine, and a shell in which hints are pasted. */
 import { expect } from "bun:test";
 import { freshSchema } from "../fixtures/postgres/database.ts";
-import { DISPATCH, Host } from "../postgres/team.ts";
-import { sh } from "../support/workstation.ts";
+import { DISPATCH, sh, Workstation } from "../support/workstation.ts";
 
 export const ENGINES = ["SQLite", "PostgreSQL"] as const;
 
@@ -14,7 +13,7 @@ const dispatch = {
   ),
 };
 
-export class Shop extends Host implements AsyncDisposable {
+export class Shop extends Workstation implements AsyncDisposable {
   schema: Awaited<ReturnType<typeof freshSchema>> | null = null;
   address = this.file("shop.db");
 

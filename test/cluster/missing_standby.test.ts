@@ -2,14 +2,13 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { chmodSync, mkdtempSync, rmSync } from "node:fs";
 import { createEntry } from "../../src/store/postgres/entry.ts";
-import { until } from "../support/workstation.ts";
+import { DISPATCH, until, Workstation } from "../support/workstation.ts";
 import { asUser, clientAt, failureOf } from "../fixtures/postgres/connecting.ts";
 import { Session } from "../fixtures/postgres/database.ts";
 import { findPrograms, SERVER_USER } from "../fixtures/postgres/programs.ts";
 import { startServer } from "../fixtures/postgres/server.ts";
 import { request } from "../support/world.ts";
 import { countedEntropy, handClock } from "../support/basics.ts";
-import { DISPATCH, Host } from "../postgres/team.ts";
 
 setDefaultTimeout(120_000);
 
@@ -17,7 +16,7 @@ setDefaultTimeout(120_000);
 async function primaryIn(stack: AsyncDisposableStack) {
   const address = `${stack.use(await startServer()).url}/postgres`;
   const db = stack.use(new Session(address));
-  const host = stack.use(new Host());
+  const host = stack.use(new Workstation());
   host.settings({ database: asUser("app", address), dispatch: DISPATCH });
   await db.run(`SET synchronous_commit = local; CREATE ROLE app LOGIN`);
   await host.runLine(`migrate --install --grant app run --db ${address}`);

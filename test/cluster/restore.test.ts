@@ -6,7 +6,7 @@ import { asUser } from "../fixtures/postgres/connecting.ts";
 import { freshDatabase, freshRole, Session } from "../fixtures/postgres/database.ts";
 import { callEnqueue, resultOf } from "../fixtures/postgres/program.ts";
 import { findPrograms } from "../fixtures/postgres/programs.ts";
-import { DISPATCH, Host } from "../postgres/team.ts";
+import { DISPATCH, Workstation } from "../support/workstation.ts";
 import { BASELINE } from "../fixtures/revisions.ts";
 
 setDefaultTimeout(120_000);
@@ -20,7 +20,7 @@ test.each([
 ])("the %s schema works after pg_restore --no-acl %s", async (_, flag, text, messages) => {
   await using original = await freshDatabase();
   await using copy = await freshDatabase();
-  using host = new Host().settings({ database: copy.address, dispatch: DISPATCH });
+  using host = new Workstation().settings({ database: copy.address, dispatch: DISPATCH });
   await original.db.run(`CREATE SCHEMA outbox; ${text}`);
   await original.db.run(`REVOKE ALL ON ALL FUNCTIONS IN SCHEMA outbox FROM PUBLIC`);
   await callEnqueue(original.db);

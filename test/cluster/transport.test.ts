@@ -3,7 +3,7 @@ import { afterAll, expect, test } from "bun:test";
 import { chownSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import pg from "pg";
 import { ownConnections } from "../../src/store/postgres/drivers/application.ts";
-import { Host } from "../postgres/team.ts";
+import { Workstation } from "../support/workstation.ts";
 import { clientAt, logIn } from "../fixtures/postgres/connecting.ts";
 import { SERVER_USER } from "../fixtures/postgres/programs.ts";
 import { serverUrl, startServer } from "../fixtures/postgres/server.ts";
@@ -179,7 +179,7 @@ test("a client certificate in the environment does not rule out a local server w
 });
 
 test("a relative path in OUTBOX_DB starts at the working directory", async () => {
-  using host = new Host();
+  using host = new Workstation();
   await Bun.write(host.file("ca.pem"), Bun.file(`${directory}/own.pem`));
   const OUTBOX_DB = addressOf("localhost", "user=scram&password=sesame&sslrootcert=ca.pem");
   // Exit code 1: logged in, but found no outbox.

@@ -1,9 +1,8 @@
 /** Three real runners share the schedules of a PostgreSQL database, and are killed in turn. */
 import { expect, test } from "bun:test";
 import { occurrenceOf } from "../../src/core/stored_text.ts";
-import { until } from "../support/workstation.ts";
+import { until, Workstation } from "../support/workstation.ts";
 import { freshRole, freshSchema } from "../fixtures/postgres/database.ts";
-import { Host } from "../postgres/team.ts";
 
 const NAMES = Array.from({ length: 20 }, (_, n) => `s${n}`);
 
@@ -16,7 +15,9 @@ test("each occurrence becomes one message", async () => {
   const schedules = Object.fromEntries(NAMES.map((name) => [name, every]));
   using all = new DisposableStack();
   const hosts = [1, 2, 3].map(() =>
-    all.use(new Host()).settings({ database, dispatch: { notify_template: ["true"] }, schedules }),
+    all
+      .use(new Workstation())
+      .settings({ database, dispatch: { notify_template: ["true"] }, schedules }),
   );
   await hosts[0]?.runLine(`migrate --db ${schema.address} --grant ${role} run`);
   const runners = hosts.map((host) => host.background("run"));
@@ -29,7 +30,7 @@ test("each occurrence becomes one message", async () => {
   for (let round = 0; round < 12; round++) {
     await Bun.sleep(1_000 - (Date.now() % 1_000) + round * 4);
     runners.shift()?.kill("SIGKILL");
-    runners.push((hosts[round % 3] as Host).background("run"));
+    runners.push((hosts[round % 3] as Workstation).background("run"));
   }
   const rows = (await fired()).map((row) => ({ ...row, ...occurrenceOf(row) }));
   expect(new Set(rows.map((row) => row.schedule_run_id)).size).toBe(rows.length);

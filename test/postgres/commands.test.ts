@@ -1,10 +1,9 @@
 /** Every command on PostgreSQL, from the command line to the server and back. */
 import { expect, test } from "bun:test";
 import { screens } from "../docs/markdown.ts";
-import { until } from "../support/workstation.ts";
+import { DISPATCH, TERMINAL, until, Workstation } from "../support/workstation.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
 import { Relay } from "../fixtures/postgres/relay.ts";
-import { DISPATCH, Host, TERMINAL } from "./team.ts";
 
 const BATCH = '{"kind":"a","deliver_to":"me","ordering_key":"k"}\n';
 
@@ -52,7 +51,7 @@ const A_DAY: readonly (readonly [line: string, code?: number])[] = [
 test("a day's commands answer with the words that they have on SQLite", async () => {
   await using server = await freshSchema();
   const dayOn = async (database: string): Promise<readonly string[]> => {
-    using host = new Host().settings({ database, dispatch: DISPATCH });
+    using host = new Workstation().settings({ database, dispatch: DISPATCH });
     const { seen } = screens();
     const texts: string[] = [];
     for (const [line, code = 0] of A_DAY) {
@@ -72,7 +71,10 @@ test("a day's commands answer with the words that they have on SQLite", async ()
 
 test("--db, OUTBOX_DB and a source name the same outbox", async () => {
   await using server = await freshSchema();
-  using host = new Host().settings({ sources: { team: server.address }, dispatch: DISPATCH });
+  using host = new Workstation().settings({
+    sources: { team: server.address },
+    dispatch: DISPATCH,
+  });
   await host.runLine(`enqueue --kind a --to me --db ${server.address}`);
   await host.runLine("enqueue --kind a --to me", { env: { OUTBOX_DB: server.address } });
   await host.runLine("enqueue --kind a --to me --source team");
@@ -85,7 +87,7 @@ test("--db, OUTBOX_DB and a source name the same outbox", async () => {
 });
 
 test("backup names the pg_dump that does its work", async () => {
-  using host = new Host();
+  using host = new Workstation();
   const address = "postgres://me@localhost/app?schema=mail&sslmode=disable";
   expect(await host.runLine(`backup copy --db ${address}`, { code: 2 })).toEndWith(
     " pg_dump --schema mail --file copy 'postgres://me@localhost/app?sslmode=disable'",
@@ -94,7 +96,7 @@ test("backup names the pg_dump that does its work", async () => {
 
 test("a dry run says that it rolls a claim back, and where it stops", async () => {
   await using server = await freshSchema();
-  using host = new Host().settings({
+  using host = new Workstation().settings({
     database: server.address,
     dispatch: { ...DISPATCH, per_destination: 500 },
   });
@@ -107,7 +109,10 @@ test("a dry run says that it rolls a claim back, and where it stops", async () =
 
 test("one runner serves a file and a server, and ls --watch sees it", async () => {
   await using server = await freshSchema();
-  using host = new Host().settings({ sources: { team: server.address }, dispatch: DISPATCH });
+  using host = new Workstation().settings({
+    sources: { team: server.address },
+    dispatch: DISPATCH,
+  });
   const runner = host.background("run");
   const ids = [
     await host.runLine("enqueue --kind a --to me"),
@@ -130,7 +135,10 @@ test("one runner serves a file and a server, and ls --watch sees it", async () =
 
 test("messages move to a server and back, and are sent once", async () => {
   await using server = await freshSchema();
-  using host = new Host().settings({ sources: { team: server.address }, dispatch: DISPATCH });
+  using host = new Workstation().settings({
+    sources: { team: server.address },
+    dispatch: DISPATCH,
+  });
   const ids = (await host.runLine("enqueue --batch -", { stdin: BATCH.repeat(3) })).split("\n");
   expect(await host.runLine("move --all --into team")).toBe("3 messages moved to team");
   expect(await host.listField("ref")).toEqual(["team:1", "team:2", "team:3"]);
@@ -145,7 +153,7 @@ test("messages move to a server and back, and are sent once", async () => {
 test("two spellings of an address are one source", async () => {
   await using server = await freshSchema();
   const twin = `${server.address.replace("postgres:", "postgresql:")}&sslmode=disable`;
-  using host = new Host().settings({ database: server.address, sources: { twin } });
+  using host = new Workstation().settings({ database: server.address, sources: { twin } });
   await host.enqueue({});
   expect(await host.listField("ref")).toEqual(["1"]);
   expect(await host.runLine("move --all --into twin", { code: 2 })).toContain("already in twin");
@@ -157,8 +165,8 @@ test("a notice that one host began is ended by one that spells the address diffe
     notify_template: [program],
     circuit: { failures: 1 },
   });
-  using one = new Host().settings({ database: server.address, dispatch: dispatch("false") });
-  using other = new Host().settings({
+  using one = new Workstation().settings({ database: server.address, dispatch: dispatch("false") });
+  using other = new Workstation().settings({
     database: `${server.address}&sslmode=disable`,
     dispatch: dispatch("true"),
   });
@@ -176,7 +184,7 @@ test("a silent server is given up early, and the other sources are shown", async
   await using server = await freshSchema();
   using relay = await Relay.to(server.address);
   relay.freeze();
-  using host = new Host().settings({ sources: { team: relay.address }, dispatch: DISPATCH });
+  using host = new Workstation().settings({ sources: { team: relay.address }, dispatch: DISPATCH });
   const id = await host.runLine("enqueue --kind a --to me");
   const [list, status, message] = await Promise.all([
     host.runLine("ls", { code: 74 }),
@@ -192,7 +200,7 @@ test("a silent server is given up early, and the other sources are shown", async
 
 test("status names the hosts at work, and misses no command that only they need", async () => {
   await using server = await freshSchema();
-  using laptop = new Host().settings({ database: server.address });
+  using laptop = new Workstation().settings({ database: server.address });
   await laptop.enqueue({});
   expect(await laptop.runLine("status", { code: 1 })).toContain("command");
   await server.db.run(
@@ -207,7 +215,7 @@ test("status names the hosts at work, and misses no command that only they need"
 
 test("status says how a database without an outbox gets one", async () => {
   await using server = await freshSchema("");
-  using host = new Host().settings({ sources: { team: server.address } });
+  using host = new Workstation().settings({ sources: { team: server.address } });
   const install = `outbox migrate --install --db '${server.address}'`;
   expect(await host.runLine("status", { code: 1 })).toContain(install);
 });

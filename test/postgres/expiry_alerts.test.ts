@@ -3,12 +3,12 @@ import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { freshSchema } from "../fixtures/postgres/database.ts";
-import { DISPATCH, Host } from "./team.ts";
+import { DISPATCH, Workstation } from "../support/workstation.ts";
 import { BASELINE } from "../fixtures/revisions.ts";
 
 test("a runner names migrate until it can send expiry alerts", async () => {
   await using schema = await freshSchema(BASELINE);
-  using host = new Host();
+  using host = new Workstation();
   const config = join(host.home, "alerts.yaml");
   const settings = { dispatch: DISPATCH, alerts: { to: "me", on: ["dead_letter", "expired"] } };
   writeFileSync(config, JSON.stringify(settings), { mode: 0o600 });

@@ -3,10 +3,9 @@ import { describe, expect, test } from "bun:test";
 import { chmodSync, mkdirSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
 import { inProcess } from "../support/in_process.ts";
 import { BINARY } from "../support/home.ts";
-import { sh, until } from "../support/workstation.ts";
+import { DISPATCH, sh, TERMINAL, until, Workstation } from "../support/workstation.ts";
 import { freshRole, freshSchema } from "../fixtures/postgres/database.ts";
 import { scratch } from "../support/basics.ts";
-import { DISPATCH, Host, TERMINAL } from "./team.ts";
 import { printArguments } from "../fixtures/processes.ts";
 
 /** Both ends of the password have this, so that half of it is noticed too. */
@@ -19,7 +18,7 @@ function withLogin(address: string, login: string): string {
 }
 
 /** Returns all that a command prints, into a pipe and on a terminal, whatever its exit code. */
-async function outputOf(host: Host, args: readonly string[], env = {}): Promise<string> {
+async function outputOf(host: Workstation, args: readonly string[], env = {}): Promise<string> {
   let text = "";
   for (const terminal of [{}, TERMINAL]) {
     const result = await inProcess(args, { cwd: host.home, env: host.env(env), terminal });
@@ -40,7 +39,7 @@ test.each(["settings", "OUTBOX_DB", "PGPASSWORD", "PGPASSFILE", "~/.pgpass"])(
     await using server = await freshSchema();
     const plain = withLogin(server.address, ROLE);
     const whole = withLogin(server.address, `${ROLE}:${PASSWORD}`);
-    using host = new Host().settings({ database: plain });
+    using host = new Workstation().settings({ database: plain });
     await host.runLine("ls", { code: 77 });
     const database = place === "settings" ? whole : plain;
     host.settings({ database, dispatch: { notify_template: COMMAND, timeout: "1m" } });
@@ -111,7 +110,11 @@ test.each([
 ])("no output and no row has a password that is %s", async (_, password) => {
   await using server = await freshSchema();
   const database = withLogin(server.address, `${ROLE}:${password}`);
-  using host = new Host().settings({ database, sources: { own: "~/own.db" }, dispatch: DISPATCH });
+  using host = new Workstation().settings({
+    database,
+    sources: { own: "~/own.db" },
+    dispatch: DISPATCH,
+  });
   let text = "";
   for (const line of LINES) text += await outputOf(host, line.split(" "), { OUTBOX_DB: database });
   expect(text).toContain(withLogin(server.address, ROLE));
@@ -125,7 +128,7 @@ test.each([
 
 test("the log of a runner has no password, of a source that works or one that does not", async () => {
   await using server = await freshSchema();
-  using host = new Host().settings({
+  using host = new Workstation().settings({
     database: withLogin(server.address, `${ROLE}:${PASSWORD}`),
     sources: { away: `postgres://me@127.0.0.1:1/app?password=${SECRET}` },
     dispatch: DISPATCH,
@@ -141,7 +144,7 @@ test("the log of a runner has no password, of a source that works or one that do
 
 test("the command of inbox run gets the password of OUTBOX_DB as PGPASSWORD alone", async () => {
   await using server = await freshSchema();
-  using host = new Host();
+  using host = new Workstation();
   const env = { OUTBOX_DB: withLogin(server.address, `${ROLE}:${PASSWORD}`) };
   const { stdout } = await host.runUnchecked(["inbox", "run", "0a".repeat(16), "--", "env"], {
     env,
@@ -152,7 +155,7 @@ test("the command of inbox run gets the password of OUTBOX_DB as PGPASSWORD alon
 });
 
 test("a service keeps the shell's TLS variables, but not the key's password", async () => {
-  using host = new Host();
+  using host = new Workstation();
   const env = { PGSSLMODE: "verify-full", PGSSLROOTCERT: "ca.pem", PGSSLPASSWORD: PASSWORD };
   const text = await host.runLine("service systemd", { env });
   expect(text).toContain("PGSSLMODE=verify-full");
@@ -176,14 +179,14 @@ describe("a password in the wrong place", () => {
   ];
 
   test("is refused in --db, with the places where it may stand", async () => {
-    using host = new Host();
+    using host = new Workstation();
     expect(await host.runLine(`ls --db ${ADDRESS}`, { code: 2 })).toMatch(
       /^outbox: --db [^:]*password[^:]*pgpass[^:]*PGPASSWORD[^:]*OUTBOX_DB$/,
     );
   });
 
   test.each(WRITTEN)("is not repeated by an error about the command line: %s", async (text) => {
-    using host = new Host();
+    using host = new Workstation();
     const before = [
       "",
       "ls",
@@ -205,7 +208,7 @@ describe("a password in the wrong place", () => {
   });
 
   test.each(WRITTEN)("is not repeated by an error about the settings: %s", async (text) => {
-    using host = new Host();
+    using host = new Workstation();
     const files = [
       "%",
       "database: %",
@@ -227,7 +230,7 @@ describe("a password in the wrong place", () => {
   });
 
   test("gets a warning in a settings file that others can read", async () => {
-    using host = new Host().settings({ database: ADDRESS, dispatch: DISPATCH });
+    using host = new Workstation().settings({ database: ADDRESS, dispatch: DISPATCH });
     expect(await host.runLine("config check")).toEndWith(": ok");
     // Others may be unable to enter this user's directory for temporary files.
     using open = scratch(realpathSync("/tmp"));
@@ -241,7 +244,7 @@ describe("a password in the wrong place", () => {
   });
 
   test("gets a warning in a variable that a service will not have", async () => {
-    using host = new Host();
+    using host = new Workstation();
     const text = await host.runLine("service systemd", { env: { OUTBOX_DB: ADDRESS } });
     expect(text).toContain("OUTBOX_DB=postgres://me@127.0.0.1:1/app");
     expect(text).toMatch(/password.*~\/\.pgpass$/);

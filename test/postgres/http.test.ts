@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { freshSchema } from "../fixtures/postgres/database.ts";
 import { receiver } from "../unit/transport/http/receiver.ts";
-import { Host } from "./team.ts";
+import { Workstation } from "../support/workstation.ts";
 
 test("an HTTP route waits out a 429, records statuses and reports a missing secret", async () => {
   const statuses = [429];
@@ -9,7 +9,7 @@ test("an HTTP route waits out a 429, records statuses and reports a missing secr
   using server = receiver(() => new Response("a\0b", { status: statuses.pop() ?? 201, headers }));
   await using schema = await freshSchema();
   const to = { good: { url: server.url }, bad: { url: "${HOOK}" } };
-  using host = new Host().settings({ database: schema.address, dispatch: { http: { to } } });
+  using host = new Workstation().settings({ database: schema.address, dispatch: { http: { to } } });
   await host.enqueue({ deliver_to: "good" }, { deliver_to: "bad" });
   await host.runLine("run --once", { code: 78 });
   expect(await host.runLine("show 1")).toMatch(

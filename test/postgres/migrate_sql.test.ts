@@ -11,10 +11,10 @@ import {
   uniqueName,
 } from "../fixtures/postgres/database.ts";
 import { resultOf } from "../fixtures/postgres/program.ts";
-import { DISPATCH, Host } from "./team.ts";
+import { DISPATCH, Workstation } from "../support/workstation.ts";
 import { BASELINE, installRevision } from "../fixtures/revisions.ts";
 
-async function expectUpToDate(host: Host): Promise<void> {
+async function expectUpToDate(host: Workstation): Promise<void> {
   expect(await host.runLine("migrate --sql")).toMatch(/^--.*$/);
   await host.runLine("enqueue --kind k --to d --dedup-key a --dedup-window 1h --now");
   expect(host.lines("sent")).toHaveLength(1);
@@ -24,7 +24,7 @@ async function expectUpToDate(host: Host): Promise<void> {
 test.each([0, 1])("PostgreSQL, from revision %d", async (from) => {
   await using schema = await freshSchema(from === 0 ? "" : BASELINE);
   if (from === 0) await schema.db.run(`DROP SCHEMA ${schema.name}`);
-  using host = new Host().settings({ database: schema.address, dispatch: DISPATCH });
+  using host = new Workstation().settings({ database: schema.address, dispatch: DISPATCH });
   const sql = await host.runLine("migrate --sql");
   expect(await host.runLine(`migrate --sql --from ${from}`)).toBe(sql);
   expect(sql).not.toContain("outbox.dispatch_outbox");
@@ -44,7 +44,7 @@ test.each(["LATIN1", "SQL_ASCII"])("the script does not install into %s", async 
 });
 
 test.each([0, 5, 7, 8])("SQLite, from revision %d", async (from) => {
-  using host = new Host();
+  using host = new Workstation();
   const database = host.file("app.db");
   host.settings({ database, dispatch: DISPATCH });
   await host.runLine("migrate --sql");
@@ -62,7 +62,7 @@ test.each([0, 5, 7, 8])("SQLite, from revision %d", async (from) => {
 test.each(["--from 1", "--sql --from 999", "--sql --revoke a", "--revoke a"])(
   "migrate %s is a usage error",
   async (flags) => {
-    using host = new Host();
+    using host = new Workstation();
     expect(await host.runLine(`migrate ${flags}`, { code: 2 })).toMatch(/--from|revision|--revoke/);
   },
 );

@@ -1,17 +1,16 @@
 /** An outbox shares its database with an application, and with people who type SQL. */
 import { expect, test } from "bun:test";
-import { sh, until } from "../support/workstation.ts";
+import { DISPATCH, sh, until, Workstation } from "../support/workstation.ts";
 import { freshDatabase, freshSchema, Session } from "../fixtures/postgres/database.ts";
 import { PostgresWorld } from "../support/postgres_world.ts";
 import { passOptions } from "../support/world.ts";
-import { DISPATCH, Host } from "./team.ts";
 
 const LOCK_FIRST = `SELECT FROM outbox.dispatch_outbox WHERE seq = 1 FOR UPDATE`;
 
 test("a runner with one slot goes on beside a locked row, and writes its outcome later", async () => {
   await using server = await freshSchema();
   const notify_template = sh('echo "$1" >> sent; [ "$OUTBOX_KIND" != waits ] || read -r _ < go');
-  using host = new Host().makeWaitPipe().settings({
+  using host = new Workstation().makeWaitPipe().settings({
     database: server.address,
     dispatch: { notify_template, timeout: "1m", concurrency: 1 },
   });
@@ -57,7 +56,7 @@ test("a function in the schema public never runs in place of one of the system",
     `CREATE FUNCTION public.cardinality(bigint[]) RETURNS integer LANGUAGE plpgsql
      AS $$ BEGIN RAISE 'it ran as %', current_user; END $$`,
   );
-  using host = new Host().settings({ database: server.address, dispatch: DISPATCH });
+  using host = new Workstation().settings({ database: server.address, dispatch: DISPATCH });
   await host.enqueue({});
   await host.runLine("run --once");
   expect(await host.listField("status")).toEqual(["delivered"]);
@@ -65,7 +64,7 @@ test("a function in the schema public never runs in place of one of the system",
 
 test("a runner leaves room for the restore of a schema that was dropped under it", async () => {
   await using server = await freshDatabase({ install: true });
-  using host = new Host().settings({ database: server.address, dispatch: DISPATCH });
+  using host = new Workstation().settings({ database: server.address, dispatch: DISPATCH });
   await host.enqueue({});
   const runner = host.background("run");
   await until(() => runner.readStderr().includes("delivered"));

@@ -5,25 +5,27 @@ import pg from "pg";
 import { createOutbox } from "../../src/index.ts";
 import { MIGRATIONS } from "../../src/store/postgres/schema.ts";
 import { SCHEMA_REVISION } from "../../src/store/sqlite/version.ts";
-import { until } from "../support/workstation.ts";
+import { DISPATCH, TERMINAL, until, Workstation } from "../support/workstation.ts";
 import { asUser } from "../fixtures/postgres/connecting.ts";
 import { freshRole, freshSchema, uniqueName } from "../fixtures/postgres/database.ts";
 import { installRevision, postgresRevision } from "../fixtures/revisions.ts";
-import { DISPATCH, Host, TERMINAL } from "./team.ts";
 
 const LATEST = MIGRATIONS.length;
 const OLD = postgresRevision(7);
 const PENDING = /migration is pending/;
 
 /** Runs the command that a text suggests, in a shell. */
-async function paste(host: Host, text: string): Promise<string> {
+async function paste(host: Workstation, text: string): Promise<string> {
   const { stdout, stderr } = await host.sh(/outbox migrate.*/.exec(text)?.[0] ?? "");
   return stdout + stderr;
 }
 
 test("status gives advice that works for a source, and needs no attention", async () => {
   await using schema = await freshSchema(OLD);
-  using host = new Host().settings({ sources: { team: schema.address }, dispatch: DISPATCH });
+  using host = new Workstation().settings({
+    sources: { team: schema.address },
+    dispatch: DISPATCH,
+  });
   const status = await host.runLine("status");
   expect(status).toMatch(PENDING);
   expect(status).toContain("outbox migrate --source team");
@@ -44,7 +46,7 @@ test.each(["user", "group"])("another role is told to log in for the owning %s",
     GRANT ALL ON ALL TABLES IN SCHEMA ${schema.name} TO ${other}`);
   const database =
     kind === "user" ? asUser(other, schema.address) : `${schema.address}&user=${other}`;
-  using host = new Host().settings({ database, dispatch: DISPATCH });
+  using host = new Workstation().settings({ database, dispatch: DISPATCH });
   const advice = await host.runLine(kind === "user" ? "status" : "run --once");
   expect(advice).toContain(`//${login}@`);
   expect(await paste(host, advice)).toContain("migrated from revision 7");
@@ -52,7 +54,7 @@ test.each(["user", "group"])("another role is told to log in for the owning %s",
 
 test("cron is told once an hour, and a person or a service at each start", async () => {
   await using schema = await freshSchema(OLD);
-  using host = new Host().settings({ database: schema.address, dispatch: DISPATCH });
+  using host = new Workstation().settings({ database: schema.address, dispatch: DISPATCH });
   expect(await host.runLine("run --once")).toMatch(PENDING);
   expect(await host.runLine("run --once")).toBe("");
   expect(await host.runLine("run --once", { terminal: TERMINAL })).toMatch(PENDING);
@@ -79,7 +81,7 @@ test("library workers log it once, and report no error", async () => {
 
 test("migrate says what it changed on PostgreSQL", async () => {
   await using schema = await freshSchema("");
-  using host = new Host().settings({ database: schema.address });
+  using host = new Workstation().settings({ database: schema.address });
   expect(await host.runLine("migrate --install")).toEndWith("; installed");
   expect(await host.runLine("migrate")).toEndWith("; already up to date");
   const same = { revision: LATEST, previous_revision: LATEST };
@@ -92,7 +94,7 @@ test("migrate says what it changed on PostgreSQL", async () => {
 });
 
 test("migrate says what it changed on SQLite", async () => {
-  using host = new Host();
+  using host = new Workstation();
   const database = host.file("app.db");
   host.settings({ database });
   using db = new Database(database);

@@ -1,17 +1,16 @@
 /** Commands whose server goes away for a while, or takes no writes. */
 import { expect, test } from "bun:test";
-import { until } from "../support/workstation.ts";
+import { DISPATCH, until, Workstation } from "../support/workstation.ts";
 import { asUser } from "../fixtures/postgres/connecting.ts";
 import { admin, freshRole, freshSchema } from "../fixtures/postgres/database.ts";
 import { Relay } from "../fixtures/postgres/relay.ts";
-import { DISPATCH, Host } from "./team.ts";
 
 test.concurrent.each(["show 1 --wait delivered", "ls --watch", "ls --watch --json"])(
   "%s outlasts an outage",
   async (line) => {
     await using server = await freshSchema();
     using relay = await Relay.to(server.address);
-    using host = new Host().settings({ database: server.address, dispatch: DISPATCH });
+    using host = new Workstation().settings({ database: server.address, dispatch: DISPATCH });
     await host.runLine("enqueue --kind a --to me");
     let screen = "";
     const data = (_: unknown, bytes: Uint8Array): void =>
@@ -38,7 +37,10 @@ test("a read-only server's refusal says that nothing was stored", async () => {
   await using server = await freshSchema();
   const role = await freshRole({ isSuperuser: true });
   await admin.run(`ALTER ROLE ${role} SET default_transaction_read_only = on`);
-  using host = new Host().settings({ database: asUser(role, server.address), dispatch: DISPATCH });
+  using host = new Workstation().settings({
+    database: asUser(role, server.address),
+    dispatch: DISPATCH,
+  });
   for (const line of ["enqueue --kind a --to me", "enqueue --kind a --to me --now"])
     expect(await host.runLine(line, { code: 75 })).toContain("nothing was stored");
 });

@@ -1,9 +1,8 @@
 /** Settings that change while a claim is under way. A lock on the server makes that moment last. */
 import { expect, test } from "bun:test";
-import { sh, until } from "../support/workstation.ts";
+import { sh, until, Workstation } from "../support/workstation.ts";
 import { freshSchema, Session } from "../fixtures/postgres/database.ts";
 import { callEnqueue } from "../fixtures/postgres/program.ts";
-import { Host } from "./team.ts";
 
 test.each(["run", "run --once"])(
   "%s uses a command that was corrected during the claim, at no cost in attempts",
@@ -13,7 +12,7 @@ test.each(["run", "run --once"])(
       database: schema.address,
       dispatch: { notify_template: sh(`echo ${word} $2 >> "$HOME/log"`) },
     });
-    using host = new Host().settings(writes("old"));
+    using host = new Workstation().settings(writes("old"));
     await callEnqueue(schema.db);
     await using other = new Session(schema.address);
     await other.run("BEGIN; LOCK outbox.dispatch_outbox IN SHARE MODE");

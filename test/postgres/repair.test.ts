@@ -2,19 +2,18 @@
 import { expect, test } from "bun:test";
 import { install } from "../../src/store/postgres/migrate.ts";
 import { MIGRATIONS, SCHEMA } from "../../src/store/postgres/schema.ts";
-import { until } from "../support/workstation.ts";
+import { DISPATCH, until, Workstation } from "../support/workstation.ts";
 import { clientAt } from "../fixtures/postgres/connecting.ts";
 import { type Fresh, freshSchema } from "../fixtures/postgres/database.ts";
 import { callEnqueue } from "../fixtures/postgres/program.ts";
-import { DISPATCH, Host } from "./team.ts";
 import { BASELINE } from "../fixtures/revisions.ts";
 
 const ENQUEUE = "enqueue --kind k --to d";
 const COUNTS = `SELECT reason, n FROM outbox.dispatch_totals
   WHERE name IN ('status', 'dead') AND n <> 0`;
 
-function hostOf({ address }: Fresh): Host {
-  return new Host().settings({ database: address, dispatch: DISPATCH });
+function hostOf({ address }: Fresh): Workstation {
+  return new Workstation().settings({ database: address, dispatch: DISPATCH });
 }
 
 async function truncateAll({ db, name }: Fresh): Promise<void> {

@@ -6,11 +6,11 @@ import { asUser, clientAt } from "../fixtures/postgres/connecting.ts";
 import { admin, freshRole, freshSchema, Session } from "../fixtures/postgres/database.ts";
 import { callEnqueue, resultOf } from "../fixtures/postgres/program.ts";
 import { Looking } from "../web/looking.ts";
-import { DISPATCH, Host } from "./team.ts";
+import { DISPATCH, Workstation } from "../support/workstation.ts";
 import { BASELINE } from "../fixtures/revisions.ts";
 
 const schema = await freshSchema("");
-const host = new Host().settings({ database: schema.address, dispatch: DISPATCH });
+const host = new Workstation().settings({ database: schema.address, dispatch: DISPATCH });
 afterAll(async () => {
   host[Symbol.dispose]();
   await schema[Symbol.asyncDispose]();
@@ -87,8 +87,11 @@ test("an enqueue role stores no more than the owner allows", async () => {
 
 test("a limits.payload above the default still applies after an upgrade", async () => {
   await using old = await freshSchema(BASELINE);
-  using owner = new Host().settings({ database: old.address, limits: { payload: "3MiB" } });
-  using producer = new Host().settings({ database: old.address, limits: { payload: "9MiB" } });
+  using owner = new Workstation().settings({ database: old.address, limits: { payload: "3MiB" } });
+  using producer = new Workstation().settings({
+    database: old.address,
+    limits: { payload: "9MiB" },
+  });
   const limit = () => old.db.value(`SELECT max_body_bytes::int FROM outbox.dispatch_schema`);
   await owner.runLine(`migrate --grant ${sender} run`);
   expect(await limit()).toBe(3 * 1_048_576);
@@ -132,7 +135,7 @@ test("the dashboard offers no changes in a source that its role can only read", 
   const team = asUser(await roleWith("look"), schema.address);
   const { seq } = await enter(shop, {});
   await host.runLine("hold --kind k");
-  using viewer = new Host().settings({ sources: { team }, dispatch: DISPATCH });
+  using viewer = new Workstation().settings({ sources: { team }, dispatch: DISPATCH });
   const dashboard = new Looking(viewer);
   expect((await dashboard.overview()).isReadOnly).toBe(true);
   await viewer.enqueue({});

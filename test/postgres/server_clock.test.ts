@@ -5,7 +5,7 @@
 import { expect, test } from "bun:test";
 import { hostClock } from "../../src/platform/host.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
-import { DISPATCH, Host, TERMINAL } from "./team.ts";
+import { DISPATCH, Workstation, TERMINAL } from "../support/workstation.ts";
 
 /** A screen may be drawn a little after the server was asked. */
 const TEN_MINUTES = String.raw`(10m|9m\d+s)`;
@@ -18,7 +18,7 @@ test.each([3_600, -3_600])(
     const setClock = (epochS: number): Promise<unknown> =>
       server.db.run(`CREATE OR REPLACE FUNCTION outbox.clock() RETURNS float8 RETURN ${epochS}`);
     await setClock(start);
-    using host = new Host().settings({
+    using host = new Workstation().settings({
       database: server.address,
       sources: { own: "own.db" },
       dispatch: DISPATCH,

@@ -1,12 +1,11 @@
 /** Background tasks of a runner with a role of its own, and on a schema that is not migrated. */
 import { expect, test } from "bun:test";
 import { SCHEMA } from "../../src/store/postgres/schema.ts";
-import { until } from "../support/workstation.ts";
+import { DISPATCH, until, Workstation } from "../support/workstation.ts";
 import { asUser } from "../fixtures/postgres/connecting.ts";
 import { freshRole, freshSchema, Session } from "../fixtures/postgres/database.ts";
 import { PostgresWorld } from "../support/postgres_world.ts";
 import { Cron, own } from "../fixtures/store/cron.ts";
-import { DISPATCH, Host } from "./team.ts";
 
 test("a runner reports the schedule that waits for a key, and serves the other", async () => {
   await using schema = await freshSchema();
@@ -14,7 +13,11 @@ test("a runner reports the schedule that waits for a key, and serves the other",
     free: { every: "1s", kind: "free" },
     waits: { every: "1s", kind: "waits", ordering_key: "held" },
   };
-  using host = new Host().settings({ database: schema.address, dispatch: DISPATCH, schedules });
+  using host = new Workstation().settings({
+    database: schema.address,
+    dispatch: DISPATCH,
+    schedules,
+  });
   const role = await freshRole();
   await host.runLine(`migrate --grant ${role} run`);
   await using application = new Session(schema.address);
@@ -32,7 +35,11 @@ test("a runner reports the schedule that waits for a key, and serves the other",
 test("a role that may not delete messages delivers, exits 0 and leaves advice", async () => {
   await using schema = await freshSchema();
   const retention = { delivered: "1s" };
-  using host = new Host().settings({ database: schema.address, dispatch: DISPATCH, retention });
+  using host = new Workstation().settings({
+    database: schema.address,
+    dispatch: DISPATCH,
+    retention,
+  });
   const role = await freshRole();
   await host.runLine(`migrate --grant ${role} run`);
   await schema.db.run(`REVOKE DELETE ON outbox.dispatch_outbox FROM ${role}`);

@@ -3,11 +3,10 @@ import { expect, test } from "bun:test";
 import { bunDriver } from "../../src/store/postgres/drivers/bun.ts";
 import { ServerWatcher } from "../../src/store/postgres/watcher.ts";
 import { watchDatabase } from "../../src/store/open.ts";
-import { until } from "../support/workstation.ts";
+import { DISPATCH, until, Workstation } from "../support/workstation.ts";
 import { admin, freshSchema, SERVER_URL, uniqueName } from "../fixtures/postgres/database.ts";
 import { Relay } from "../fixtures/postgres/relay.ts";
 import { connectTo } from "../fixtures/postgres/server.ts";
-import { DISPATCH, Host } from "./team.ts";
 
 test("it hears the server, looks while that is away, and then listens at another host", async () => {
   const schema = uniqueName();
@@ -38,7 +37,7 @@ test("it hears the server, looks while that is away, and then listens at another
 
 test("acknowledging a message with an ordering key notifies a sleeping runner", async () => {
   await using server = await freshSchema();
-  using host = new Host().settings({ database: server.address, dispatch: DISPATCH });
+  using host = new Workstation().settings({ database: server.address, dispatch: DISPATCH });
   const stdin = '{"kind":"a","deliver_to":"me","ordering_key":"k","ack_required":true}';
   const id = await host.runLine("enqueue --batch -", { stdin });
   await host.runLine("run --once");

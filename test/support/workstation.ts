@@ -1,8 +1,9 @@
 /**
- * What tests of runners need besides a home: settings, the rows of the database, and a runner in
- * the background.
+ * What most tests of commands need besides a home: settings, command lines, the rows of the
+ * database, and a runner in the background.
  */
 import { Database } from "bun:sqlite";
+import { expect } from "bun:test";
 import {
   appendFileSync,
   existsSync,
@@ -13,9 +14,11 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
+import type { Terminal } from "../../src/cli/terminal/io.ts";
 import type { Dispatch, Transition } from "../../src/core/dispatch.ts";
 import { hostClock } from "../../src/platform/host.ts";
 import { BINARY, TestHome } from "./home.ts";
+import { inProcess } from "./in_process.ts";
 
 /**
  * Returns a template that runs a shell script. `{id}` and `{attempt}` are $1 and $2, and the
@@ -28,6 +31,22 @@ export function sh(script: string): readonly string[] {
 /** Appends a line to `log`, and ends after `release()`. */
 export const WAITS = sh('echo >> "$HOME/log"; read -r _ < "$HOME/go"; exit 0');
 
+/** Notes the id of each message in `sent`. Rejects those to `bad`. */
+export const DISPATCH = {
+  notify_template: sh('[ "$OUTBOX_DELIVER_TO" != bad ] || exit 9; echo "$1" >> sent'),
+  permanent_exit_codes: [9],
+};
+
+export const TERMINAL = { stdout: true, stderr: true, columns: 160 };
+
+interface LineOptions {
+  /** The expected exit code; 0 by default. */
+  readonly code?: number;
+  readonly env?: Readonly<Record<string, string>>;
+  readonly stdin?: string;
+  readonly terminal?: Partial<Terminal>;
+}
+
 type Streams =
   | { readonly stdout: "ignore" | number; readonly stderr: "ignore" | number | Bun.BunFile }
   | { readonly terminal: Bun.TerminalOptions };
@@ -36,6 +55,8 @@ type Streams =
 export class Workstation extends TestHome {
   readonly #children: Bun.Subprocess[] = [];
   readonly settingsFile = join(this.home, ".config/outbox/settings.yaml");
+  /** By how many seconds the clock of `runLine` is ahead of the real one. */
+  aheadS = 0;
 
   /** Writes the settings file. JSON is YAML. */
   settings(settings: Readonly<Record<string, unknown>>): this {
@@ -51,6 +72,31 @@ export class Workstation extends TestHome {
     writeFileSync(`${this.settingsFile}.new`, text, { mode: 0o600 });
     renameSync(`${this.settingsFile}.new`, this.settingsFile);
     return this;
+  }
+
+  /** Runs a line without quotes in this process. Checks its exit code, and returns all output. */
+  async runLine(
+    line: string,
+    { code = 0, env = {}, ...streams }: LineOptions = {},
+  ): Promise<string> {
+    const clock = { ...hostClock, now: () => hostClock.now() + this.aheadS };
+    const result = await inProcess(line.split(" "), {
+      cwd: this.home,
+      env: this.env(env),
+      clock,
+      ...streams,
+    });
+    const text = `${result.stdout}${result.stderr}`.trimEnd();
+    expect({ line, text, code: result.code }).toEqual({ line, text, code });
+    return text;
+  }
+
+  /** Returns one field of each message, the oldest first. */
+  async listField(field: string, flags = "--limit 0"): Promise<unknown[]> {
+    const lines = (await this.runLine(`ls --oldest --json ${flags}`)).split("\n");
+    return lines
+      .filter((line) => line.startsWith("{"))
+      .map((line) => (JSON.parse(line) as Record<string, unknown>)[field]);
   }
 
   /** Enqueues messages in a single batch, in the process of the test. */

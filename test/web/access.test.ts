@@ -1,10 +1,10 @@
 /** Who gets an answer from `outbox web`. */
 import { afterAll, expect, test } from "bun:test";
 import { SAFE_HEADERS } from "../../src/web/access.ts";
-import { Host } from "../postgres/team.ts";
+import { Workstation } from "../support/workstation.ts";
 import { Serving } from "./serving.ts";
 
-const host = new Host();
+const host = new Workstation();
 await host.runLine("enqueue --kind note --to confidential");
 const web = await Serving.start(host);
 afterAll(async () => {

@@ -4,9 +4,8 @@ import { expect, test } from "bun:test";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { MAX_PLANS } from "../../src/web/change_plans.ts";
-import { until } from "../support/workstation.ts";
+import { DISPATCH, until, Workstation } from "../support/workstation.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
-import { DISPATCH, Host } from "../postgres/team.ts";
 import { Serving } from "./serving.ts";
 
 const ODD = "-x '$(touch owned)' \u202e<b>";
@@ -15,7 +14,7 @@ const POST = { method: "POST" };
 
 /** 1 and 2 are dead, 3 is delivered, 4 and 5 wait, and 4 is held. */
 const PREPARED = await (async () => {
-  using host = new Host().settings({ dispatch: DISPATCH });
+  using host = new Workstation().settings({ dispatch: DISPATCH });
   await host.enqueue({ deliver_to: "bad" }, { deliver_to: "bad" }, { deliver_to: "me" });
   await host.runUnchecked(["run", "--once"]);
   await host.enqueue({ deliver_to: "me" }, { deliver_to: ODD });
@@ -24,8 +23,8 @@ const PREPARED = await (async () => {
   return await Bun.file(host.file("copy.db")).bytes();
 })();
 
-function prepared(): Host {
-  const host = new Host();
+function prepared(): Workstation {
+  const host = new Workstation();
   mkdirSync(dirname(host.database), { recursive: true, mode: 0o700 });
   writeFileSync(host.database, PREPARED, { mode: 0o600 });
   host.sql("PRAGMA journal_mode = WAL");
@@ -38,7 +37,7 @@ async function nextMillisecond(): Promise<void> {
   await until(() => Date.now() > now + 1);
 }
 
-function stateOf(host: Host): unknown {
+function stateOf(host: Workstation): unknown {
   return [
     "SELECT id, status, reason_code, attempt, last_error, expires_at > 0 FROM dispatch_outbox",
     "SELECT entity_id, reason_code FROM status_transitions",
@@ -205,7 +204,7 @@ test("a large purge shows a sample of its destinations, and counts the rows agai
 
 test("a password in OUTBOX_DB serves a change, and is not shown", async () => {
   await using team = await freshSchema();
-  using host = new Host().settings({ sources: { team: team.address } });
+  using host = new Workstation().settings({ sources: { team: team.address } });
   await host.runLine("enqueue --kind note --to me --source team");
   const url = new URL(team.address);
   url.password ||= "sesame";

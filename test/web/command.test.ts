@@ -3,12 +3,11 @@ import { expect, test } from "bun:test";
 import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { listen } from "../../src/web/listen.ts";
-import { type Background, until } from "../support/workstation.ts";
-import { Host } from "../postgres/team.ts";
+import { type Background, until, Workstation } from "../support/workstation.ts";
 import { Serving } from "./serving.ts";
 
 /** Starts the built program on `web.sock`, and waits until it answers. */
-async function startExecutable(host: Host): Promise<Background> {
+async function startExecutable(host: Workstation): Promise<Background> {
   const child = host.background("web", "--socket", "web.sock");
   const unix = host.file("web.sock");
   await until(() =>
@@ -21,7 +20,7 @@ async function startExecutable(host: Host): Promise<Background> {
 }
 
 test("the executable contains the page, and Ctrl-C ends it while a page listens", async () => {
-  using host = new Host();
+  using host = new Workstation();
   const unix = host.file("web.sock");
   const child = await startExecutable(host);
   expect(statSync(unix).mode & 0o777).toBe(0o600);
@@ -42,7 +41,7 @@ test("the executable contains the page, and Ctrl-C ends it while a page listens"
 });
 
 test("the executable holds in a thread, also beside triggers of others", async () => {
-  using host = new Host();
+  using host = new Workstation();
   await host.runLine("enqueue --kind note --to me");
   host.sql("CREATE TRIGGER theirs AFTER INSERT ON dispatch_holds BEGIN SELECT 1; END");
   const unix = host.file("web.sock");
@@ -58,7 +57,7 @@ test("the executable holds in a thread, also beside triggers of others", async (
 });
 
 test("a socket is taken over only from a killed server of the same user", async () => {
-  using host = new Host();
+  using host = new Workstation();
   const socket = host.file("web.sock");
   const child = await startExecutable(host);
   expect(await host.runLine("web --socket web.sock", { code: 75 })).toMatch(
@@ -73,7 +72,7 @@ test("a socket is taken over only from a killed server of the same user", async 
 });
 
 test("it listens on 127.0.0.1 alone, and shares its port with nobody", async () => {
-  using host = new Host();
+  using host = new Workstation();
   using server = await listen({ port: 0 }, 0, async () => new Response());
   expect(server.hostname).toBe("127.0.0.1");
   expect(await host.runLine(`web --port ${server.port}`, { code: 75 })).toMatch(
@@ -93,14 +92,14 @@ test.each([
   ["--origin https://example.org/?a", 2, "--origin"],
   ["--source shop", 2, "shop"],
 ])("web %s is refused", async (flags, code, why) => {
-  using host = new Host();
+  using host = new Workstation();
   writeFileSync(host.file("precious"), "kept\n");
   expect(await host.runLine(`web ${flags}`, { code })).toContain(why);
   expect(host.lines("precious")).toEqual(["kept"]);
 });
 
 test("--open gives the browser a private file, and not the token", async () => {
-  using host = new Host();
+  using host = new Workstation();
   writeFileSync(host.file("browser"), '#!/bin/sh\necho "$*" > "$HOME/argv"\n', { mode: 0o700 });
   const env = { BROWSER: host.file("browser"), TMPDIR: host.home };
   await using web = await Serving.start(host, ["--open"], env);
@@ -114,14 +113,14 @@ test("--open gives the browser a private file, and not the token", async () => {
 });
 
 test("--open without a browser says so, and the page is served", async () => {
-  using host = new Host();
+  using host = new Workstation();
   await using web = await Serving.start(host, ["--open"], { PATH: host.home });
   expect(await web.status("")).toBe(200);
   expect((await web.stop())?.stderr).toMatch(/^outbox: cannot open a browser: .*\n$/);
 });
 
 test("settings that name no database are a problem on the page, until they are fixed", async () => {
-  using host = new Host();
+  using host = new Workstation();
   const file = host.file("own.yaml");
   writeFileSync(file, "database: [", { mode: 0o600 });
   await using web = await Serving.start(host, ["--config", file]);
@@ -132,7 +131,7 @@ test("settings that name no database are a problem on the page, until they are f
 });
 
 test("a port in Host that cannot exist is the mistake of the caller", async () => {
-  using host = new Host();
+  using host = new Workstation();
   await using web = await Serving.start(host);
   expect(await web.status("", { host: "localhost:99999", origin: null })).toBe(400);
 });

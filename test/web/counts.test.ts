@@ -2,11 +2,10 @@
 import { expect, test } from "bun:test";
 import type { Params } from "../../src/web/shapes.ts";
 import { withStatus } from "../../src/web/page/url.ts";
-import { sh } from "../support/workstation.ts";
+import { DISPATCH, sh, Workstation } from "../support/workstation.ts";
 import { build, NOW, STATES } from "../cli/states.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
 import { homeIn } from "../fixtures/web/week.ts";
-import { DISPATCH, Host } from "../postgres/team.ts";
 import { Looking, STOPPED } from "./looking.ts";
 
 type Link = readonly [name: string, count: number, look: Params];
@@ -81,7 +80,7 @@ test.each(["busy", "sources"] as const)("the links and tabs of a %s week", async
 
 test.each(["SQLite", "PostgreSQL"])("a total in %s is a link while it is true", async (engine) => {
   await using opened = new AsyncDisposableStack();
-  const host = opened.use(new Host());
+  const host = opened.use(new Workstation());
   const database =
     engine === "SQLite" ? host.file("own.db") : opened.use(await freshSchema()).address;
   host.settings({ database, dispatch: DISPATCH });
@@ -97,14 +96,14 @@ test.each(["SQLite", "PostgreSQL"])("a total in %s is a link while it is true", 
 });
 
 test("dead letters that were marked as seen are in neither the count nor its list", async () => {
-  using host = new Host().settings({ dispatch: DISPATCH });
+  using host = new Workstation().settings({ dispatch: DISPATCH });
   const dies = ["enqueue --kind k --to bad", "run --once"];
   for (const command of [...dies, "status --seen", ...dies, ...dies]) await host.runLine(command);
   expect((await checkedLinks(new Looking(host)))[0]).toStartWith("2 dead letters since");
 });
 
 test("failed attempts are no link, even if as many messages are failing", async () => {
-  using host = new Host().settings({ dispatch: { notify_template: sh("exit 1") } });
+  using host = new Workstation().settings({ dispatch: { notify_template: sh("exit 1") } });
   await host.runLine("enqueue --kind k --to me");
   await host.runLine("run --once");
   const { figures } = await new Looking(host).overview();
@@ -112,7 +111,7 @@ test("failed attempts are no link, even if as many messages are failing", async 
 });
 
 test("a problem that counts only a part of a list has a separate link", async () => {
-  using host = new Host().settings({ dispatch: DISPATCH });
+  using host = new Workstation().settings({ dispatch: DISPATCH });
   for (const flags of ["", "", " --delay 1h"])
     await host.runLine(`enqueue --kind k --to me${flags}`);
   expect((await new Looking(host).overview()).troubles).toMatchObject([

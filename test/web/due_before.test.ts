@@ -2,15 +2,15 @@
 import { expect, test } from "bun:test";
 import { stepsFor } from "../../src/web/page/steps.ts";
 import { type Filter, queryOf, withStatus } from "../../src/web/page/url.ts";
-import { Host } from "../postgres/team.ts";
+import { Workstation } from "../support/workstation.ts";
 import { Looking } from "./looking.ts";
 import { Serving } from "./serving.ts";
 
 const TOMORROW: Filter = [["due-before", "1d"]];
 
 /** 1 is due in an hour and 2 in a week. 3 is cancelled. */
-async function reminders(): Promise<Host> {
-  const host = new Host();
+async function reminders(): Promise<Workstation> {
+  const host = new Workstation();
   for (const delay of ["1h", "7d", "1h"])
     await host.runLine(`enqueue --kind k --to me --delay ${delay}`);
   await host.runLine("cancel 3");

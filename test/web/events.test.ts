@@ -2,9 +2,8 @@
 import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
 import { GAP_MS, MAX_LISTENERS } from "../../src/web/events.ts";
-import { until } from "../support/workstation.ts";
+import { until, Workstation } from "../support/workstation.ts";
 import { freshDatabase } from "../fixtures/postgres/database.ts";
-import { Host } from "../postgres/team.ts";
 import { Serving } from "./serving.ts";
 
 const ENQUEUE = "enqueue --kind note --to me";
@@ -20,7 +19,7 @@ async function listenTo(web: Serving) {
 }
 
 /** A database is open only while a page listens. */
-async function checkWatching(host: Host, isOpen: () => Promise<boolean>): Promise<void> {
+async function checkWatching(host: Workstation, isOpen: () => Promise<boolean>): Promise<void> {
   await using web = await Serving.start(host);
   expect(web.sleeps.begun).toBe(0);
   const [one, other] = [await listenTo(web), await listenTo(web)];
@@ -35,7 +34,7 @@ async function checkWatching(host: Host, isOpen: () => Promise<boolean>): Promis
 }
 
 test.concurrent("a change of a file is reported, and it is closed when nobody looks", async () => {
-  using host = new Host();
+  using host = new Workstation();
   await host.runLine(ENQUEUE);
   await checkWatching(host, async () => {
     // Only the sole connection gets this lock.
@@ -52,7 +51,7 @@ test.concurrent("a change of a file is reported, and it is closed when nobody lo
 
 test.concurrent("a change on a server is reported, and it is left when nobody looks", async () => {
   await using fresh = await freshDatabase({ install: true });
-  using host = new Host().settings({ database: fresh.address });
+  using host = new Workstation().settings({ database: fresh.address });
   await checkWatching(host, () =>
     fresh.db.value(
       `SELECT count(*) > 1 FROM pg_stat_activity
@@ -64,7 +63,7 @@ test.concurrent("a change on a server is reported, and it is left when nobody lo
 test.concurrent(
   "a database that appears and stays busy is reported twice a second at most",
   async () => {
-    using host = new Host();
+    using host = new Workstation();
     await using web = await Serving.start(host);
     const page = await listenTo(web);
     const beganMs = performance.now();
@@ -78,7 +77,7 @@ test.concurrent(
 );
 
 test("the number of listeners is bounded, and one that leaves makes room", async () => {
-  using host = new Host();
+  using host = new Workstation();
   await using web = await Serving.start(host);
   const pages = await Promise.all(Array.from({ length: MAX_LISTENERS }, () => listenTo(web)));
   expect(await web.status("api/events")).toBe(429);

@@ -3,7 +3,7 @@ import { describe, expect, test } from "bun:test";
 import { fixesOn, stepsOfFixes } from "../../src/web/page/steps.ts";
 import { queryOf } from "../../src/web/page/url.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
-import { Host } from "../postgres/team.ts";
+import { Workstation } from "../support/workstation.ts";
 import { Looking } from "./looking.ts";
 import { Serving } from "./serving.ts";
 
@@ -11,7 +11,7 @@ const END = "End hold";
 const RESET = "Reset circuit breaker";
 
 /** Returns the preview query of each button above the list of ann, by its label. */
-async function buttonsOf(host: Host): Promise<Record<string, string>> {
+async function buttonsOf(host: Workstation): Promise<Record<string, string>> {
   const { blockers } = await new Looking(host).messages("to=ann");
   const steps = blockers.flatMap((problem) => stepsOfFixes(fixesOn(null, problem)));
   return Object.fromEntries(
@@ -22,7 +22,7 @@ async function buttonsOf(host: Host): Promise<Record<string, string>> {
 describe.each(["SQLite", "PostgreSQL"])("a destination with both in %s", (engine) => {
   async function blocked() {
     await using opened = new AsyncDisposableStack();
-    const host = opened.use(new Host());
+    const host = opened.use(new Workstation());
     const database =
       engine === "SQLite" ? host.file("own.db") : opened.use(await freshSchema()).address;
     host.settings({ database, dispatch: { notify_template: ["false"], circuit: { failures: 1 } } });

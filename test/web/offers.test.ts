@@ -3,11 +3,10 @@ import { describe, expect, test } from "bun:test";
 import { cropped, ticksOf } from "../../src/web/page/overview/scale.ts";
 import { fixesOn } from "../../src/web/page/steps.ts";
 import { attemptsText } from "../../src/web/page/words.ts";
-import { sh } from "../support/workstation.ts";
+import { DISPATCH, sh, Workstation } from "../support/workstation.ts";
 import { build, NOW, STATES } from "../cli/states.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
 import { only } from "../support/world.ts";
-import { DISPATCH, Host } from "../postgres/team.ts";
 import { Looking, STOPPED } from "./looking.ts";
 
 describe("Resume", () => {
@@ -22,7 +21,7 @@ describe("Resume", () => {
     ["--all", "", true],
     ["--all", "to=ann", true],
   ])("of a hold %s is above the list %p, which is held: %p", async (scope, query, isHeld) => {
-    using host = new Host();
+    using host = new Workstation();
     await host.runLine("enqueue --kind k --to ann --ordering-key o");
     await host.runLine(`hold ${scope} --note lunch`);
     const page = new Looking(host);
@@ -34,7 +33,7 @@ describe("Resume", () => {
   });
 
   test("keeps to the destination and the source of its hold", async () => {
-    using host = new Host();
+    using host = new Workstation();
     host.settings({ sources: { shop: host.file("shop.db") } });
     for (const source of ["default", "shop"])
       await host.runLine(`enqueue --source ${source} --kind k --to ann`);
@@ -73,13 +72,13 @@ test.each([
   ["status=cancelled&status=acked", "cancelled consumer"],
   ["scheduled", "enqueued operator_retry"],
 ])("the Reason menu of %s has %s", async (query, values) => {
-  using host = new Host();
+  using host = new Workstation();
   const { reasons } = await new Looking(host).messages(query);
   expect(reasons.map(({ value }) => value).join(" ")).toBe(values);
 });
 
 test("every reason has words, and a URL with an impossible one still works", async () => {
-  using host = new Host();
+  using host = new Workstation();
   const page = new Looking(host);
   const { reasons } = await page.messages();
   expect(reasons).toHaveLength(15);
@@ -89,7 +88,7 @@ test("every reason has words, and a URL with an impossible one still works", asy
 
 test.each(["SQLite", "PostgreSQL"])("a search in %s offers other matches", async (engine) => {
   await using opened = new AsyncDisposableStack();
-  const host = opened.use(new Host());
+  const host = opened.use(new Workstation());
   const database =
     engine === "SQLite" ? host.file("own.db") : opened.use(await freshSchema()).address;
   const notify_template = sh('echo "Refused by $OUTBOX_KIND, PGPASSWORD=sesame" >&2; exit 1');
@@ -136,7 +135,7 @@ describe("the chart", () => {
 });
 
 test("a retried message accounts for its attempts, and has its audit log in words", async () => {
-  using host = new Host().settings({ dispatch: DISPATCH });
+  using host = new Workstation().settings({ dispatch: DISPATCH });
   const page = new Looking(host);
   await host.runLine("enqueue --kind k --to bad --max-attempts 2");
   const texts = [];

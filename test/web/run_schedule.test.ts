@@ -1,10 +1,9 @@
 /** "Run now" enqueues the message of a schedule once, under the rules of every other change. */
 import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
-import { until } from "../support/workstation.ts";
+import { DISPATCH, until, Workstation } from "../support/workstation.ts";
 import { asUser } from "../fixtures/postgres/connecting.ts";
 import { freshRole, freshSchema } from "../fixtures/postgres/database.ts";
-import { DISPATCH, Host } from "../postgres/team.ts";
 import { Looking } from "./looking.ts";
 import { Serving } from "./serving.ts";
 
@@ -12,9 +11,9 @@ const STANDUP = { cron: "0 9 * * mon-fri", kind: "reminder", to: "team" };
 const RUN = "verb=run&schedule=standup";
 const POST = { method: "POST" };
 
-function withStandup(more: object = {}, settings: object = {}): Host {
+function withStandup(more: object = {}, settings: object = {}): Workstation {
   const schedules = { standup: { ...STANDUP, ...more } };
-  return new Host().settings({ dispatch: DISPATCH, schedules, ...settings });
+  return new Workstation().settings({ dispatch: DISPATCH, schedules, ...settings });
 }
 
 test("a paused schedule runs once for two requests, even before there is a database", async () => {

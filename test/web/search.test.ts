@@ -4,7 +4,7 @@ import { hostClock } from "../../src/platform/host.ts";
 import { shortUrls } from "../../src/web/page/short_urls.ts";
 import { inProcess } from "../support/in_process.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
-import { DISPATCH, Host } from "../postgres/team.ts";
+import { DISPATCH, Workstation } from "../support/workstation.ts";
 import { Looking } from "./looking.ts";
 import { Serving } from "./serving.ts";
 
@@ -21,13 +21,13 @@ const MESSAGES = [
 describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
   const stack = new AsyncDisposableStack();
   afterAll(() => stack.disposeAsync());
-  const open = async (): Promise<{ host: Host; db: string }> => {
-    const host = stack.use(new Host().settings({ dispatch: DISPATCH }));
+  const open = async (): Promise<{ host: Workstation; db: string }> => {
+    const host = stack.use(new Workstation().settings({ dispatch: DISPATCH }));
     const path =
       engine === "SQLite" ? host.file("outbox.db") : stack.use(await freshSchema()).address;
     return { host, db: `--db=${path}` };
   };
-  let host: Host;
+  let host: Workstation;
   let db: string;
   let dashboard: Looking;
   beforeAll(async () => {
@@ -155,7 +155,10 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
 
 test("a change by IDs spans sources and leaves other messages alone", async () => {
   await using schema = await freshSchema();
-  using host = new Host().settings({ dispatch: DISPATCH, sources: { shop: schema.address } });
+  using host = new Workstation().settings({
+    dispatch: DISPATCH,
+    sources: { shop: schema.address },
+  });
   for (const source of ["default", "default", "default", "shop", "shop"])
     await host.runLine(`enqueue --kind k --to me --source ${source}`);
   await host.runLine("cancel 3");

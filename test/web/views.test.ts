@@ -1,13 +1,12 @@
 /** The views on both engines, and over several sources. */
 import { describe, expect, test } from "bun:test";
 import { hostClock } from "../../src/platform/host.ts";
-import { sh, until } from "../support/workstation.ts";
+import { DISPATCH, sh, until, Workstation } from "../support/workstation.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
 import { Relay } from "../fixtures/postgres/relay.ts";
-import { DISPATCH, Host } from "../postgres/team.ts";
 import { Looking } from "./looking.ts";
 
-function enqueue(host: Host, source: string, count: number, request = {}): Promise<string> {
+function enqueue(host: Workstation, source: string, count: number, request = {}): Promise<string> {
   const stdin = `${JSON.stringify({ kind: "ping", deliver_to: "me", ...request })}\n`.repeat(count);
   return host.runLine(`enqueue --source ${source} --batch -`, { stdin });
 }
@@ -17,7 +16,7 @@ const refusal = (view: Promise<unknown>): Promise<string> => view.then(() => "no
 describe.each(["SQLite", "PostgreSQL"])("with a second source in %s", (engine) => {
   async function open(dispatch: object = DISPATCH, more = {}) {
     const opened = new AsyncDisposableStack();
-    const host = opened.use(new Host());
+    const host = opened.use(new Workstation());
     const shop =
       engine === "SQLite" ? host.file("shop.db") : opened.use(await freshSchema()).address;
     host.settings({ sources: { shop }, dispatch, ...more });
@@ -139,7 +138,7 @@ describe.each(["SQLite", "PostgreSQL"])("with a second source in %s", (engine) =
 });
 
 test("the views follow the settings, from no database to a file that cannot be read", async () => {
-  using host = new Host();
+  using host = new Workstation();
   const page = new Looking(host, {}, ["--read-only"]);
   expect(await page.overview()).toMatchObject({ state: "fresh", isReadOnly: true });
   expect(await page.messages()).toMatchObject({ rows: [], troubles: [] });
@@ -157,14 +156,16 @@ test.each([
   ["after=x", "cursor"],
   ["to=%00", "NUL"],
 ])("the list refuses %s", async (query, why) => {
-  using host = new Host();
+  using host = new Workstation();
   expect(await refusal(new Looking(host).messages(query))).toContain(why);
 });
 
 test("a silent server is a problem, is waited for only once, and comes back", async () => {
   await using fresh = await freshSchema();
   using relay = await Relay.to(fresh.address);
-  using host = new Host().settings({ sources: { shop: relay.address.replace("@", ":sesame@") } });
+  using host = new Workstation().settings({
+    sources: { shop: relay.address.replace("@", ":sesame@") },
+  });
   for (const source of ["default", "shop"]) await enqueue(host, source, 1);
   // By this clock, every failure has taken long.
   let ms = 0;
@@ -182,7 +183,7 @@ test("a silent server is a problem, is waited for only once, and comes back", as
 test("hashes are shown, and so are all digits of a message without a token", async () => {
   const [commit, trace] = ["c0".repeat(20), "7e".repeat(16)];
   const script = `echo "${commit} ${trace} $OUTBOX_ID$OUTBOX_ACK_TOKEN" >&2; exit 1`;
-  using host = new Host().settings({ dispatch: { notify_template: sh(script) } });
+  using host = new Workstation().settings({ dispatch: { notify_template: sh(script) } });
   for (const ack_required of [true, false]) await enqueue(host, "default", 1, { ack_required });
   await host.runLine("run --once");
   const page = new Looking(host);

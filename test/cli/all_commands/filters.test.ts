@@ -12,7 +12,7 @@ import { hostClock } from "../../../src/platform/host.ts";
 import { freshSchema } from "../../fixtures/postgres/database.ts";
 import { connectTo } from "../../fixtures/postgres/server.ts";
 import { BASELINE } from "../../fixtures/revisions.ts";
-import { Host } from "../../postgres/team.ts";
+import { Workstation } from "../../support/workstation.ts";
 import { Looking } from "../../web/looking.ts";
 import { Serving } from "../../web/serving.ts";
 import { inProcess } from "../../support/in_process.ts";
@@ -26,7 +26,9 @@ type Given = Readonly<Record<string, Value>>;
 /** One database, with everything that can read and change it. */
 class Site {
   readonly stack = new AsyncDisposableStack();
-  readonly host = this.stack.use(new Host().settings({ dispatch: { notify_template: ["false"] } }));
+  readonly host = this.stack.use(
+    new Workstation().settings({ dispatch: { notify_template: ["false"] } }),
+  );
   flag = "";
   outbox!: Outbox;
   web!: Serving;
@@ -380,7 +382,7 @@ describe.each(["SQLite", "PostgreSQL", "PostgreSQL at revision 1"])("%s", (engin
 
 test("a change by search counts the other sources, and move takes the same filters", async () => {
   await using schema = await freshSchema();
-  using host = new Host().settings({ sources: { shop: schema.address } });
+  using host = new Workstation().settings({ sources: { shop: schema.address } });
   for (const flags of ["needle", "needle --tenant-id a", "hay --tenant-id a", "needle"])
     await host.runLine(`enqueue --kind k --to me --text ${flags}`);
   await host.runLine("cancel 4");
@@ -393,7 +395,7 @@ test("a change by search counts the other sources, and move takes the same filte
 });
 
 test("a secret that is purged by searching for it stays nowhere in the database", async () => {
-  using host = new Host();
+  using host = new Workstation();
   await host.runLine("enqueue --kind k --to me --text password=xyzzy");
   await host.runLine("cancel --search xyzzy");
   expect(await host.runLine("purge --status cancelled --search xyzzy")).toContain("1 message");

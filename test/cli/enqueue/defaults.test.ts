@@ -1,16 +1,16 @@
 /** `defaults` in the settings, and the short names `to` and `text` in a batch. */
 import { expect, test } from "bun:test";
-import { Host } from "../../postgres/team.ts";
+import { Workstation } from "../../support/workstation.ts";
 
 const DEFAULTS = { defaults: { kind: "note", to: "me" } };
 
-async function addresses(host: Host): Promise<string[]> {
+async function addresses(host: Workstation): Promise<string[]> {
   const rows = await host.jsonInProcess(["ls", "--oldest"], { stderr: /^/ });
   return rows.map((row) => `${String(row["kind"])} to ${String(row["deliver_to"])}`);
 }
 
 test.each(["init", "init --tmux"])("after %s, a text alone arrives", async (init) => {
-  using host = new Host();
+  using host = new Workstation();
   await host.runLine(init);
   await host.run(["enqueue", "--text", "hi"], { stdout: /^[\da-f]{32}\n$/ });
   await host.runLine("run --once");
@@ -20,7 +20,7 @@ test.each(["init", "init --tmux"])("after %s, a text alone arrives", async (init
 });
 
 test("flags replace the defaults, and the default kind selects the route's options", async () => {
-  using host = new Host().settings({
+  using host = new Workstation().settings({
     ...DEFAULTS,
     dispatch: { notify_template: ["true"], routes: { note: { max_attempts: 2 } } },
   });
@@ -41,18 +41,21 @@ test.each([
   [DEFAULTS, "--text hi --kind=", "--kind cannot be empty"],
   [DEFAULTS, "--quiet", "enqueue requires a message; "],
 ])("with %j, %s is refused", async (settings, flags, error) => {
-  using host = new Host().settings(settings);
+  using host = new Workstation().settings(settings);
   expect(await host.runLine(`enqueue ${flags}`, { code: 2 })).toContain(error);
 });
 
 test("a mistake in the settings stops no enqueue", async () => {
-  using host = new Host().settings({ defaults: { kind: "note", to: [] }, log: { level: "x" } });
+  using host = new Workstation().settings({
+    defaults: { kind: "note", to: [] },
+    log: { level: "x" },
+  });
   expect(await host.runLine("enqueue --to a")).toContain("runners cannot start");
   expect(await addresses(host)).toEqual(["note to a"]);
 });
 
 test("a batch accepts to and text, which replace the flags", async () => {
-  using host = new Host();
+  using host = new Workstation();
   const stdin =
     '{"to":"a","text":"é \\"x\\""} {"text":""} {"to":null,"deliver_to":"b","text":null}';
   await host.runLine("enqueue --batch - --kind k --to c --text flag", { stdin });
@@ -73,7 +76,7 @@ test.each([
   [{ kind: "k", to: "a", text: 5 }, /: text must be a string/],
   [{ kind: "k", to: "" }, /deliver_to is empty/],
 ])("the batch line %j is refused", async (line, error) => {
-  using host = new Host().settings(DEFAULTS);
+  using host = new Workstation().settings(DEFAULTS);
   const stdin = `{"kind":"k","to":"a"}\n${JSON.stringify(line)}`;
   const said = await host.runLine("enqueue --batch -", { stdin, code: 65 });
   expect(said).toMatch(error);

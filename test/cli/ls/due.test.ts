@@ -2,20 +2,20 @@
 import { describe, expect, test } from "bun:test";
 import { formatTime } from "../../../src/core/time.ts";
 import { freshSchema } from "../../fixtures/postgres/database.ts";
-import { Host } from "../../postgres/team.ts";
+import { Workstation } from "../../support/workstation.ts";
 
 const local = (epochS: unknown, offsetS: number): string =>
   formatTime(Number(epochS), { utcOffsetS: () => offsetS });
 
 test("the error for a wrong time offers a duration", async () => {
-  using host = new Host();
+  using host = new Workstation();
   expect(await host.runLine("ls --due-before soon", { code: 2 })).toContain('"in 2h"');
 });
 
 describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
   test("it selects pending messages by their next attempt, and a duration looks forward", async () => {
     await using schema = engine === "SQLite" ? null : await freshSchema();
-    using host = new Host().settings({
+    using host = new Workstation().settings({
       ...(schema && { database: schema.address }),
       sources: { other: "other.db" },
       dispatch: { notify_template: ["false"], backoff: { base: "2h", max: "2h" } },
@@ -49,7 +49,7 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
 
 test("a duration counts from the clock of the server", async () => {
   await using schema = await freshSchema();
-  using host = new Host().settings({ database: schema.address });
+  using host = new Workstation().settings({ database: schema.address });
   for (const delay of ["30m", "90m"])
     await host.runLine(`enqueue --kind k --to me --delay ${delay}`);
   host.aheadS = 3_600;
@@ -57,7 +57,7 @@ test("a duration counts from the clock of the server", async () => {
 });
 
 test("a day means its start, and an empty list names the time", async () => {
-  using host = new Host();
+  using host = new Workstation();
   const stdin = JSON.stringify({ kind: "k", deliver_to: "me", not_before: "tomorrow 9am" });
   await host.runLine("enqueue --batch -", { stdin });
   expect(await host.runLine("ls --due-before tomorrow")).toMatch(
@@ -72,14 +72,14 @@ test.each([
   ["retry --reason max_attempts", "--due-before cannot be combined with --reason max_attempts"],
   ["purge", "--due-before selects messages that are still waiting; add --status pending"],
 ])("%s is refused with --due-before", async (line, error) => {
-  using host = new Host();
+  using host = new Workstation();
   expect(await host.runLine(`${line} --due-before 1d`, { code: 2 })).toContain(error);
 });
 
 test.each(["ls", "cancel", "retry --scheduled", "purge --status pending", "move --into other"])(
   "%s warns once about a --before in the future, and selects the same messages",
   async (line) => {
-    using host = new Host().settings({ sources: { other: "other.db" } });
+    using host = new Workstation().settings({ sources: { other: "other.db" } });
     await host.runLine("enqueue --kind k --to me --delay 7d");
     await host.runLine("enqueue --kind k --to me --source other");
     const args = [...line.split(" "), "--source", "default", "--json", "--before"];
@@ -90,7 +90,7 @@ test.each(["ls", "cancel", "retry --scheduled", "purge --status pending", "move 
 );
 
 test("ls gives the local time of a scheduled message, whatever else delays it", async () => {
-  using host = new Host().settings({ dispatch: { notify_template: ["true"] } });
+  using host = new Workstation().settings({ dispatch: { notify_template: ["true"] } });
   await host.runLine("enqueue --kind k --to me --delay 3d");
   const [row] = await host.jsonInProcess(["ls"]);
   const time = local(row?.["next_attempt_at"], 9 * 3_600).slice(0, 16);

@@ -5,9 +5,8 @@ import { createOutbox, list, retry } from "../../../src/index.ts";
 import { freshSchema } from "../../fixtures/postgres/database.ts";
 import { connectTo } from "../../fixtures/postgres/server.ts";
 import { BASELINE } from "../../fixtures/revisions.ts";
-import { Host } from "../../postgres/team.ts";
+import { sh, Workstation } from "../../support/workstation.ts";
 import { Serving } from "../../web/serving.ts";
-import { sh } from "../../support/workstation.ts";
 
 const DISPATCH = {
   notify_template: sh('test -e up && echo "$OUTBOX_KIND $OUTBOX_CREATED_AT" >> sent'),
@@ -18,7 +17,7 @@ const DISPATCH = {
 /** In the source `shop`, 1 has failed, 2 and 3 wait behind the circuit, and 4 is scheduled. */
 async function outage(engine: string) {
   await using stack = new AsyncDisposableStack();
-  const host = stack.use(new Host());
+  const host = stack.use(new Workstation());
   const revision = engine.endsWith("revision 1") ? BASELINE : undefined;
   const schema = engine === "SQLite" ? null : stack.use(await freshSchema(revision));
   const path = schema?.address ?? host.file("shop.db");

@@ -1,11 +1,11 @@
 /** What `run --once` and a later `status` say about a background task that fails. */
 import { expect, test } from "bun:test";
-import { DISPATCH, Host } from "../../postgres/team.ts";
+import { DISPATCH, Workstation } from "../../support/workstation.ts";
 
 const HOURLY = { report: { every: "1h", kind: "report" } };
 
 test("a refused schedule gives 74 after delivering, and needs attention until it is fixed", async () => {
-  using host = new Host().settings({ dispatch: DISPATCH, schedules: HOURLY });
+  using host = new Workstation().settings({ dispatch: DISPATCH, schedules: HOURLY });
   await host.runLine("run --once");
   host.sql(`CREATE TRIGGER refuses BEFORE INSERT ON dispatch_outbox WHEN NEW.kind = 'report'
     BEGIN SELECT RAISE(ABORT, 'not today'); END`);
@@ -25,7 +25,7 @@ test("a refused schedule gives 74 after delivering, and needs attention until it
 });
 
 test("failed retention is advice", async () => {
-  using host = new Host().settings({ dispatch: DISPATCH, retention: { delivered: "1h" } });
+  using host = new Workstation().settings({ dispatch: DISPATCH, retention: { delivered: "1h" } });
   for (const _ of [1, 2]) await host.runLine("enqueue --kind k --to me");
   await host.runLine("run --once");
   host.sql("CREATE TABLE orders (seq REFERENCES dispatch_outbox (seq))");
@@ -42,7 +42,7 @@ test("failed retention is advice", async () => {
 
 test("an export of an occurrence has its key, and the schedule leaves the import alone", async () => {
   const schedules = { report: { ...HOURLY.report, replace: true } };
-  using host = new Host().settings({ dispatch: DISPATCH, schedules });
+  using host = new Workstation().settings({ dispatch: DISPATCH, schedules });
   await host.runLine("run --once");
   await host.runLine("hold --kind report");
   host.aheadS = 3_600;

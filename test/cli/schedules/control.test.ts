@@ -4,8 +4,7 @@ import { describe, expect, test } from "bun:test";
 import { existsSync, writeFileSync } from "node:fs";
 import { hostClock } from "../../../src/platform/host.ts";
 import { freshSchema } from "../../fixtures/postgres/database.ts";
-import { Host, TERMINAL } from "../../postgres/team.ts";
-import { sh, until, Workstation } from "../../support/workstation.ts";
+import { sh, TERMINAL, until, Workstation } from "../../support/workstation.ts";
 
 const HOUR = 3_600;
 const dispatch = { notify_template: sh('echo "$OUTBOX_SCHEDULE" >> "$HOME/log"') };
@@ -14,13 +13,17 @@ const UTC = { env: { TZ: "UTC" } };
 const epoch = (time: string): number => Date.parse(`2026-12-${time}Z`) / 1_000;
 
 /** Sets the clock of the host, and types a line. */
-function at(host: Host, time: string, ...typed: Parameters<Host["runLine"]>): Promise<string> {
+function at(
+  host: Workstation,
+  time: string,
+  ...typed: Parameters<Workstation["runLine"]>
+): Promise<string> {
   host.aheadS = epoch(time) - hostClock.now();
   return host.runLine(...typed);
 }
 
 /** Runs once at this time. Only one run of each process is recorded, so this deletes the last. */
-async function tick(host: Host, time: string, typing = {}): Promise<void> {
+async function tick(host: Workstation, time: string, typing = {}): Promise<void> {
   if (existsSync(host.database)) {
     using db = new Database(host.database);
     db.run("DELETE FROM dispatch_runners");
@@ -28,7 +31,7 @@ async function tick(host: Host, time: string, typing = {}): Promise<void> {
   await at(host, time, "run --once", typing);
 }
 
-async function state(host: Host, typing = {}): Promise<Record<string, unknown>> {
+async function state(host: Workstation, typing = {}): Promise<Record<string, unknown>> {
   return JSON.parse(await host.runLine("schedules --json", typing));
 }
 
@@ -42,7 +45,11 @@ describe("schedules run", () => {
   test.each(["SQLite", "PostgreSQL"])("enqueues a paused schedule twice on %s", async (engine) => {
     await using schema = engine === "SQLite" ? null : await freshSchema();
     const s = { ...NINE, to: "me", replace: true, expires_in: "1h", paused: true };
-    using host = new Host().settings({ database: schema?.address, dispatch, schedules: { s } });
+    using host = new Workstation().settings({
+      database: schema?.address,
+      dispatch,
+      schedules: { s },
+    });
     const id = await host.runLine("schedules run s");
     const second = JSON.parse(await host.runLine("schedules run s --json"));
     expect(second).toMatchObject({ outcome: "created", status: "pending" });
@@ -56,7 +63,10 @@ describe("schedules run", () => {
   });
 
   test("neither suppresses nor replaces an occurrence", async () => {
-    using host = new Host().settings({ dispatch, schedules: { s: { ...NINE, replace: true } } });
+    using host = new Workstation().settings({
+      dispatch,
+      schedules: { s: { ...NINE, replace: true } },
+    });
     await at(host, "28T08:59", "run --once");
     await host.runLine("hold --kind k");
     await at(host, "28T09:00", "schedules run s");
@@ -70,7 +80,7 @@ describe("schedules run", () => {
 
   test("uses the schedule's source, and says if nothing delivers from it", async () => {
     const schedules = { s: { ...NINE, source: "shop" } };
-    using host = new Host().settings({ dispatch, schedules, sources: { shop: "shop.db" } });
+    using host = new Workstation().settings({ dispatch, schedules, sources: { shop: "shop.db" } });
     expect(await host.runLine("schedules run s", { terminal: TERMINAL })).toContain(
       "Message shop:1 is waiting",
     );
@@ -92,7 +102,7 @@ describe("schedules run", () => {
     ["run", 2, "requires NAME"],
   ])("refuses %j", async (words, code, why) => {
     const schedules = { standup: NINE, bad: { every: "0s", kind: "k" } };
-    using host = new Host().settings({ dispatch, schedules });
+    using host = new Workstation().settings({ dispatch, schedules });
     expect(await host.runLine(`schedules ${words}`, { code })).toContain(why);
     expect(existsSync(host.database)).toBe(false);
   });
@@ -102,7 +112,7 @@ describe("paused", () => {
   const settings = (paused: boolean) => ({ dispatch, schedules: { s: { ...NINE, paused } } });
 
   test("is listed, is no problem, and leaves nothing due", async () => {
-    using host = new Host().settings(settings(false));
+    using host = new Workstation().settings(settings(false));
     await at(host, "27T08:00", "run --once");
     await at(host, "27T09:00", "run --once");
     host.settings(settings(true));
@@ -123,7 +133,7 @@ describe("paused", () => {
   });
 
   test("is qualified while another runner has the schedule unpaused", async () => {
-    using host = new Host().settings(settings(true));
+    using host = new Workstation().settings(settings(true));
     writeFileSync(host.file("other.yaml"), JSON.stringify(settings(false)), { mode: 0o600 });
     await at(host, "28T08:00", "run --once --config other.yaml");
     await at(host, "28T08:01", "run --once");
@@ -137,7 +147,7 @@ describe("paused", () => {
       dispatch,
       schedules: { s: { every: "1s", kind: "k", paused } },
     });
-    using host = new Host().settings(pulse(true));
+    using host = new Workstation().settings(pulse(true));
     host.background("run");
     await until(async () => (await state(host)).started === true);
     const { next_at: missed } = await state(host);
@@ -156,7 +166,7 @@ describe("the list", () => {
     ["moved", { s: { ...NINE, cron: "0 10 * * *" } }, "29T09:00"],
     ["narrowed", { s: { ...NINE, cron: "0 9,10 * * *" } }, "28T09:00"],
   ])("has the real first time of a schedule that is %s under cron", async (_, before, first) => {
-    using host = new Host().settings({ dispatch, schedules: before });
+    using host = new Workstation().settings({ dispatch, schedules: before });
     await tick(host, "28T08:59:01");
     host.settings({ dispatch, schedules: { s: NINE } });
     expect(await at(host, "28T08:59:30", "schedules")).toContain("starts at the runner's next run");
@@ -167,7 +177,7 @@ describe("the list", () => {
 
   test("uses the runner's zone, in which status finds no problem", async () => {
     const s = { cron: "0 9 * * *", kind: "k" };
-    using host = new Host().settings({ dispatch, schedules: { s } });
+    using host = new Workstation().settings({ dispatch, schedules: { s } });
     const runner = { env: { TZ: "America/New_York" } };
     // The shell's 9:00 passes first, and the runner's at 14:00.
     for (const time of ["28T08:58", "28T08:59", "28T09:00", "28T09:04", "28T14:00"]) {
@@ -180,7 +190,10 @@ describe("the list", () => {
   });
 
   test("uses the offset of a rule in the runner's TZ", async () => {
-    using host = new Host().settings({ dispatch, schedules: { s: { cron: "@daily", kind: "k" } } });
+    using host = new Workstation().settings({
+      dispatch,
+      schedules: { s: { cron: "@daily", kind: "k" } },
+    });
     await host.run(["run", "--once"], {}, { env: { TZ: "IST-5:30" } });
     const { next_at, runner_timezone } = await state(host, UTC);
     expect([Number(next_at) % (24 * HOUR), runner_timezone]).toEqual([18.5 * HOUR, "IST-5:30"]);
@@ -189,7 +202,7 @@ describe("the list", () => {
 
 test("config check shows both meanings of a stepped day with a weekday", async () => {
   const s = { ...NINE, cron: "0 9 */2 * Monday-Friday" };
-  using host = new Host().settings({ dispatch, schedules: { s } });
+  using host = new Workstation().settings({ dispatch, schedules: { s } });
   expect(await host.runLine("config check")).toContain(
     '"0 9 */2 * +Monday-Friday" to require both, or "0 9 1-31/2 * Monday-Friday"',
   );

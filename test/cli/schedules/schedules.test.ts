@@ -3,9 +3,8 @@ import { describe, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { hostClock } from "../../../src/platform/host.ts";
 import { freshSchema } from "../../fixtures/postgres/database.ts";
-import { Host, TERMINAL } from "../../postgres/team.ts";
+import { sh, TERMINAL, until, Workstation } from "../../support/workstation.ts";
 import { Looking } from "../../web/looking.ts";
-import { sh, until } from "../../support/workstation.ts";
 
 const HOUR = 3_600;
 const dispatch = {
@@ -19,17 +18,17 @@ const STANDUP = { cron: "0 9 * * mon-fri", timezone: "Europe/Berlin", kind: "rem
 const PULSE = { every: "1s", kind: "heartbeat" };
 
 /** Sets the clock of a host. 2026-12-28 is a Monday. */
-function setClock(host: Host, time: string): void {
+function setClock(host: Workstation, time: string): void {
   host.aheadS = Date.parse(`2026-12-${time}Z`) / 1_000 - hostClock.now();
 }
 
-async function listed(host: Host, flags = "") {
+async function listed(host: Workstation, flags = "") {
   const lines = (await host.runLine(`schedules --json${flags}`)).split("\n").filter(Boolean);
   return lines.map((line) => JSON.parse(line) as Record<string, unknown>);
 }
 
 test("a week in the life of a schedule", async () => {
-  using host = new Host().settings({ dispatch, schedules: { standup: STANDUP } });
+  using host = new Workstation().settings({ dispatch, schedules: { standup: STANDUP } });
   setClock(host, "27T12:00");
   expect(await host.runLine("status", { code: 1 })).toContain(
     "No runner is serving schedule standup",
@@ -96,7 +95,7 @@ test("a week in the life of a schedule", async () => {
 });
 
 test("an ordinary message names no schedule, even if its runner inherited one", async () => {
-  using host = new Host().settings({ dispatch });
+  using host = new Workstation().settings({ dispatch });
   await host.runLine("enqueue --kind k --to me --schedule-run-id run-7");
   await host.runLine("run --once", {
     env: { OUTBOX_SCHEDULE: "outer", OUTBOX_SCHEDULED_AT: "then" },
@@ -106,13 +105,13 @@ test("an ordinary message names no schedule, even if its runner inherited one", 
 
 test("{schedule} inside other text stays literal, as in released versions", async () => {
   const notify_template = [...sh('echo "$3" >> "$HOME/log"'), "a {schedule}"];
-  using host = new Host().settings({ dispatch: { notify_template } });
+  using host = new Workstation().settings({ dispatch: { notify_template } });
   await host.runLine("enqueue --kind k --to me --now");
   expect(host.lines("log")).toEqual(["a {schedule}"]);
 });
 
 test("status reports a schedule that the active runner does not have", async () => {
-  using host = new Host().settings({ dispatch, schedules: { standup: STANDUP } });
+  using host = new Workstation().settings({ dispatch, schedules: { standup: STANDUP } });
   writeFileSync(host.file("other.yaml"), JSON.stringify({ dispatch }), { mode: 0o600 });
   await host.runLine("run --once --config other.yaml");
   expect(await host.runLine("status", { code: 1 })).toContain(
@@ -127,7 +126,7 @@ test("status reports a schedule that the active runner does not have", async () 
 });
 
 test("a schedule counts as unserved as soon as an occurrence is overdue", async () => {
-  using host = new Host().settings({ dispatch, schedules: { pulse: PULSE } });
+  using host = new Workstation().settings({ dispatch, schedules: { pulse: PULSE } });
   await host.runLine("run --once");
   expect(await listed(host)).toMatchObject([{ served: true }]);
   host.aheadS = 180;
@@ -136,7 +135,7 @@ test("a schedule counts as unserved as soon as an occurrence is overdue", async 
 
 test("the dry run leaves out the message that would be replaced", async () => {
   const schedules = { pulse: { ...PULSE, every: "1h", replace: true } };
-  using host = new Host().settings({ dispatch: { notify_template: ["false"] }, schedules });
+  using host = new Workstation().settings({ dispatch: { notify_template: ["false"] }, schedules });
   for (const hour of [0, 1]) {
     host.aheadS = hour * HOUR;
     await host.runLine("run --once");
@@ -149,7 +148,7 @@ test("the dry run leaves out the message that would be replaced", async () => {
 });
 
 test("source names the database, under any of its names", async () => {
-  using host = new Host();
+  using host = new Workstation();
   const shop = host.file("shop.db");
   const schedules = { own: PULSE, theirs: { ...PULSE, source: "alias" } };
   host.settings({ dispatch, schedules, sources: { shop, alias: shop } });
@@ -180,7 +179,7 @@ describe.each(["SQLite", "PostgreSQL"])("on %s", (engine) => {
   test("a runner follows an added, edited and removed schedule", async () => {
     await using schema = engine === "SQLite" ? null : await freshSchema();
     const base = { database: schema?.address, dispatch };
-    using host = new Host().settings(base);
+    using host = new Workstation().settings(base);
     const runner = host.background("run");
     host.settings({ ...base, schedules: { pulse: PULSE } });
     await until(() => host.lines("log").length > 0);
@@ -194,7 +193,7 @@ describe.each(["SQLite", "PostgreSQL"])("on %s", (engine) => {
   test.each(["Asia/Kolkata", "IST-5:30"])("the default zone with TZ=%s", async (TZ) => {
     await using schema = engine === "SQLite" ? null : await freshSchema();
     const schedules = { s: { cron: "0 9 * * *", kind: "k" } };
-    using host = new Host().settings({ database: schema?.address, dispatch, schedules });
+    using host = new Workstation().settings({ database: schema?.address, dispatch, schedules });
     const env = { TZ };
     await host.run(["run", "--once"], {}, { env });
     const { next_at } = JSON.parse(
@@ -206,7 +205,7 @@ describe.each(["SQLite", "PostgreSQL"])("on %s", (engine) => {
 
 test("the executable moves a skipped time to the end of the gap", async () => {
   const s = { cron: "30 2 * mar sun#L", timezone: "Europe/Berlin", kind: "k" };
-  using host = new Host().settings({ dispatch, schedules: { s } });
+  using host = new Workstation().settings({ dispatch, schedules: { s } });
   const { next_at } = JSON.parse(await host.run(["schedules", "--json"], { stdout: /./ }));
   expect(next_at % (24 * HOUR)).toBe(HOUR);
 });
@@ -216,7 +215,7 @@ test("before the migration, a runner says so and still delivers", async () => {
   await schema.db.run(
     "UPDATE outbox.dispatch_schema SET revision = 9; DROP TABLE outbox.dispatch_schedules",
   );
-  using host = new Host().settings({
+  using host = new Workstation().settings({
     database: schema.address,
     dispatch,
     schedules: { pulse: PULSE },
@@ -239,7 +238,7 @@ schedules:
     kind: k
     replace: true
     ${lines}\n`;
-  const fired = (host: Host) => host.lines("log").map((line) => line.split("|")[0]);
+  const fired = (host: Workstation) => host.lines("log").map((line) => line.split("|")[0]);
 
   test.each([
     'cron: "0 25 * * *"',
@@ -253,7 +252,7 @@ schedules:
     "every: 1h\n    every: 2h",
     "to: me",
   ])("such as %j leaves the rest running", async (lines) => {
-    using host = new Host().settingsText(file(lines));
+    using host = new Workstation().settingsText(file(lines));
     setClock(host, "28T08:00");
     await host.runLine("enqueue --kind k --to me");
     for (const time of ["28T08:30", "28T09:30"]) {
@@ -267,7 +266,7 @@ schedules:
   test.each(["sqlite", "postgres"])("keeps its position and message on %s", async (engine) => {
     await using schema = engine === "sqlite" ? null : await freshSchema();
     const database = schema === null ? "" : `database: ${schema.address}\n`;
-    using host = new Host().settingsText(file("every: 1s", database));
+    using host = new Workstation().settingsText(file("every: 1s", database));
     await host.runLine("run --once");
     await host.runLine("hold --kind k");
     await Bun.sleep(1_100);
@@ -286,7 +285,7 @@ schedules:
   });
 
   test("is skipped until a reload finds it fixed, and a later one is not loaded", async () => {
-    using host = new Host().settingsText(file("every: 0s"));
+    using host = new Workstation().settingsText(file("every: 0s"));
     const runner = host.background("run");
     await until(() => runner.readStderr().includes("skip schedule bad"));
     host.settingsText(file("every: 1s"));
@@ -298,7 +297,7 @@ schedules:
   });
 
   test("does not stop enqueue --now", async () => {
-    using host = new Host().settingsText(file("cron: @daily"));
+    using host = new Workstation().settingsText(file("cron: @daily"));
     await host.runLine("enqueue --now --kind k --to me");
     expect(host.lines("log")).toHaveLength(1);
   });
@@ -306,7 +305,7 @@ schedules:
   test.each(["every: 1h\n  retention: { delivered: 0 }", "every: 0s\nlog: 5"])(
     "stops the runner if another setting is affected too: %j",
     async (lines) => {
-      using host = new Host().settingsText(file(lines));
+      using host = new Workstation().settingsText(file(lines));
       await host.runLine("enqueue --kind k --to me");
       await host.runLine("run --once", { code: 78 });
       expect(host.lines("log")).toEqual([]);
@@ -340,20 +339,20 @@ describe("config check", () => {
       ":2:3: schedules.s is invalid: the body has",
     ],
   ])("refuses %j", async (lines, error) => {
-    using host = new Host().settingsText(`schedules:\n  s:\n    kind: k\n    ${lines}\n`);
+    using host = new Workstation().settingsText(`schedules:\n  s:\n    kind: k\n    ${lines}\n`);
     expect(await host.runLine("config check", { code: 78 })).toContain(`settings.yaml${error}`);
     expect(await host.runLine("run --once", { code: 78 })).toContain("settings.yaml:");
   });
 
   test("refuses more than 1000 schedules", async () => {
     const schedules = Object.fromEntries(Array.from({ length: 1_001 }, (_, n) => [`s${n}`, PULSE]));
-    using host = new Host().settings({ schedules });
+    using host = new Workstation().settings({ schedules });
     expect(await host.runLine("config check", { code: 78 })).toContain("more than 1000 entries");
   });
 
   test("warns of a kind without a route, and of a zone without effect", async () => {
     const schedules = { s: { ...PULSE, timezone: "UTC" } };
-    using host = new Host().settings({
+    using host = new Workstation().settings({
       dispatch: { routes: { other: { notify_template: ["true"] } } },
       schedules,
     });
@@ -365,7 +364,10 @@ describe("config check", () => {
   });
 
   test("a mistake in a schedule does not stop enqueue", async () => {
-    using host = new Host().settings({ dispatch, schedules: { s: { ...PULSE, every: "0s" } } });
+    using host = new Workstation().settings({
+      dispatch,
+      schedules: { s: { ...PULSE, every: "0s" } },
+    });
     expect(await host.runLine("enqueue --kind k --to me", { terminal: TERMINAL })).toContain(
       "runners that start will skip schedule s until this is fixed",
     );

@@ -59,16 +59,16 @@ export function attemptsOf(history: readonly Transition[], isRunning: boolean): 
 }
 
 /** The metadata of a transition. Other programs may write there too, so every type is checked. */
-export type Report = Readonly<Partial<Record<ReportKey, unknown>>>;
+export type AttemptMetadata = Readonly<Partial<Record<ReportKey, unknown>>>;
 type ReportKey = "attempt" | "status" | "exit" | "signal" | "duration_ms" | "head" | "tail";
 
-export function reportOf({ metadata }: Transition): Report {
+export function reportOf({ metadata }: Transition): AttemptMetadata {
   const report = parseOrText(metadata);
   return typeof report === "object" && report !== null ? report : {};
 }
 
 export function resultOf(
-  { status, signal, exit }: Report,
+  { status, signal, exit }: AttemptMetadata,
   { reason_code, reason_summary }: Transition,
 ): Result {
   if (typeof status === "number")

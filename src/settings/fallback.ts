@@ -2,7 +2,7 @@
 import { type Endpoint, endpointFor, placeholdersOf } from "../core/http.ts";
 import { nearest } from "../core/text.ts";
 import type { File, RouteSettings } from "./schema.ts";
-import { hasTransport, type Report, type RoutePolicy, type Settings } from "./settings.ts";
+import { hasTransport, type ReportProblem, type RoutePolicy, type Settings } from "./settings.ts";
 import { excerpt } from "./validators.ts";
 
 export type Policies = Pick<Settings["dispatch"], "default" | "routes">;
@@ -12,7 +12,7 @@ type Written = NonNullable<RouteSettings["fallback"]>;
 export function withFallbacks(
   policies: Policies,
   dispatch: File["dispatch"],
-  report: Report,
+  report: ReportProblem,
 ): Policies {
   const resolve = (policy: RoutePolicy, written?: Written | null, path?: string[]): RoutePolicy => {
     if (written == null) return policy;

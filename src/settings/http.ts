@@ -15,7 +15,7 @@ import {
   valueOf,
   type Written,
 } from "./http_values.ts";
-import type { Key, Path, Report } from "./settings.ts";
+import type { Key, Path, ReportProblem } from "./settings.ts";
 import * as is from "./validators.ts";
 import { isMapping } from "./yaml.ts";
 
@@ -119,7 +119,8 @@ const RESERVED_HEADER =
 export function httpRouteOf(http: HttpSettings, path: Path, outer: Omit<Scope, "warn">): HttpRoute {
   // Destinations share the settings beside `to`, whose problems are reported once.
   const problems = new Map<string, [Path, string]>();
-  const report: Report = (at, message) => void problems.set(JSON.stringify(at), [at, message]);
+  const report: ReportProblem = (at, message) =>
+    void problems.set(JSON.stringify(at), [at, message]);
   if (http.to?.size === 0) report([...path, "to"], "is empty; add a destination or remove it");
   const route = new Map<string | null, Endpoint>();
   if (http.form !== undefined && http.body !== undefined) report([...path, "form"], BOTH_BODIES);

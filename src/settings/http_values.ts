@@ -14,7 +14,7 @@ import { placementProblem } from "../core/http_url.ts";
 import { isReserved, PLACEHOLDERS, WAS_LITERAL } from "../core/template.ts";
 import { nearest } from "../core/text.ts";
 import { absolute, type Place } from "./file.ts";
-import type { Key, Report } from "./settings.ts";
+import type { Key, ReportProblem } from "./settings.ts";
 import * as is from "./validators.ts";
 import { expandVariables, UNSUPPORTED } from "./variables.ts";
 import { isMapping } from "./yaml.ts";
@@ -24,7 +24,7 @@ export type FormValue = Written | number | boolean;
 
 export interface Scope {
   readonly place: Place;
-  readonly report: Report;
+  readonly report: ReportProblem;
   /** For a likely mistake that released versions accept. */
   readonly warn: (path: readonly Key[], message: string) => void;
 }

@@ -20,7 +20,7 @@ import {
   type Path,
   type Problem,
   type Reading,
-  type Report,
+  type ReportProblem,
   type RoutePolicy,
   type Settings,
   TRACED,
@@ -39,7 +39,7 @@ export function interpret(raw: unknown, place: Place): Interpreted {
   if (!result.success)
     return { databases, problems: [...problems, ...result.issues.map(problemOf)] };
   if (problems.length > 0) return { databases, problems };
-  const report: Report = (path, message, more) =>
+  const report: ReportProblem = (path, message, more) =>
     void problems.push({ path, of: "key", message, ...more });
   const { dispatch } = result.output;
   const scope = { place, report };
@@ -165,7 +165,7 @@ function policyOf(
   };
 }
 
-function checkTransport(section: RouteSettings, path: Path, report: Report): void {
+function checkTransport(section: RouteSettings, path: Path, report: ReportProblem): void {
   if (section.notify_template !== undefined) {
     const message = "cannot be combined with notify_template; remove one, or move it to a route";
     if (section.http !== undefined) report([...path, "http"], message);

@@ -7,7 +7,7 @@ import { checkCron, checkZone } from "../core/recurrence.ts";
 import { checkRequest } from "../core/request.ts";
 import { conflictIn, EVERY_MS, MAX_SCHEDULES } from "../core/schedule.ts";
 import { nearest } from "../core/text.ts";
-import { limitsFor, type Report, type Settings } from "./settings.ts";
+import { limitsFor, type ReportProblem, type Settings } from "./settings.ts";
 import * as is from "./validators.ts";
 import { isMapping } from "./yaml.ts";
 
@@ -53,7 +53,7 @@ export type WrittenSchedule = v.InferOutput<ReturnType<typeof scheduleSchema>>;
 export function schedulesOf(
   written: ReadonlyMap<string, WrittenSchedule>,
   settings: Omit<Settings, "schedules">,
-  report: Report,
+  report: ReportProblem,
 ): Settings["schedules"] {
   const { sources } = settings;
   const refuse = (message: string, ...path: string[]): [] => {

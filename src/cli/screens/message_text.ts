@@ -13,7 +13,7 @@ import { type Naming, refOf } from "../../core/ref.ts";
 import { shownSummary, vanishedAttemptIn } from "../../core/stored_text.ts";
 import { escapeControls } from "../../core/text.ts";
 import { formatTime } from "../../core/time.ts";
-import { type Report, reportOf, resultOf } from "../../diagnostics/attempt_report.ts";
+import { type AttemptMetadata, reportOf, resultOf } from "../../diagnostics/attempt_report.ts";
 import { auditText } from "../../diagnostics/audit_text.ts";
 import type { Explained } from "../../diagnostics/explain.ts";
 import type { Found } from "../../store/view.ts";
@@ -83,7 +83,7 @@ function attemptLines(transition: Transition, view: PageView): readonly string[]
 /** Returns the attempt whose runner had vanished before this transition; null if there was none. */
 function vanishedAttempt(
   { previous_status, reason_summary, reason_code }: Transition,
-  report: Report,
+  report: AttemptMetadata,
 ): string | null {
   if (previous_status !== "delivering") return null;
   const attempt = vanishedAttemptIn(reason_summary);

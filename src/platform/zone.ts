@@ -6,25 +6,25 @@ import type { Zone } from "../core/clock.ts";
 import type { Libc } from "./libc.ts";
 
 /**
- * Returns the zone of the C library, or `fallback` if the library is missing or does not know the
- * zone. The library reads more than Date does, such as `EST5EDT,M3.2.0,M11.1.0` or the path of a
- * file. But it silently uses UTC for an unknown name, and for every name on small images without
- * zone files. So if a zone seems to be UTC under another name, `fallback` is used.
+ * Returns the zone of the C library, or `runtimeZone` if the library is missing or does not know
+ * the zone. The library reads more than Date does, such as `EST5EDT,M3.2.0,M11.1.0` or the path of
+ * a file. But it silently uses UTC for an unknown name, and for every name on small images without
+ * zone files. So if a zone seems to be UTC under another name, `runtimeZone` is used.
  * @param tz the variable TZ
  */
 export function localZone(
   tz: string | undefined,
   libc: () => Pick<Libc, "utcOffsetS"> | null,
-  fallback: Zone,
+  runtimeZone: Zone,
 ): Zone {
   let chosen: Zone | undefined;
   const choose = (): Zone => {
     const c = libc();
-    if (c === null) return fallback;
+    if (c === null) return runtimeZone;
     const zone: Zone = {
-      utcOffsetS: (epochS) => c.utcOffsetS(epochS) ?? fallback.utcOffsetS(epochS),
+      utcOffsetS: (epochS) => c.utcOffsetS(epochS) ?? runtimeZone.utcOffsetS(epochS),
     };
-    return NAMES_OF_UTC.has(tz ?? "") || !isUtc(zone) ? zone : fallback;
+    return NAMES_OF_UTC.has(tz ?? "") || !isUtc(zone) ? zone : runtimeZone;
   };
   return { utcOffsetS: (epochS) => (chosen ??= choose()).utcOffsetS(epochS) };
 }

@@ -51,9 +51,9 @@ export function aboutNumbers(text: string): Advice[] {
 
 /** Warns of kinds whose messages wait because no command is set for them. */
 function aboutKinds({ settings }: Loaded, lineOf: LineOf): Advice[] {
-  const { default: fallback, routes } = settings.dispatch;
+  const { default: defaultRoute, routes } = settings.dispatch;
   const warnings: Advice[] = [];
-  if (!hasTransport(fallback) && [...routes.values()].some(hasTransport))
+  if (!hasTransport(defaultRoute) && [...routes.values()].some(hasTransport))
     warnings.push({
       line: null,
       message: "dispatch.notify_template is not set, so kinds without a route are not delivered",

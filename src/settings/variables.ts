@@ -21,17 +21,18 @@ export function expandVariables(template: string, env: Choice["env"]): Expansion
   let problem: string | null = null;
   const text = template.replace(/\$?\$\{[^{}]*[{}]/g, (reference) => {
     if (reference.startsWith("$$")) return reference.slice(1);
-    const [, name, fallback] = /^\$\{([A-Za-z_]\w{0,127})(?::-([^$]*))?\}$/.exec(reference) ?? [];
+    const [, name, defaultValue] =
+      /^\$\{([A-Za-z_]\w{0,127})(?::-([^$]*))?\}$/.exec(reference) ?? [];
     if (name === undefined) {
       problem ??= UNSUPPORTED;
       return reference;
     }
-    variables.push({ name, hasDefault: fallback !== undefined });
+    variables.push({ name, hasDefault: defaultValue !== undefined });
     const value = Object.hasOwn(env, name) ? env[name] : undefined;
     if (value !== undefined && value !== "") return value;
-    if (fallback === undefined)
+    if (defaultValue === undefined)
       problem ??= `needs the environment variable ${name}, which is ${value === "" ? "empty" : "not set"}`;
-    return fallback ?? reference;
+    return defaultValue ?? reference;
   });
   return { text, variables, problem };
 }

@@ -6,7 +6,7 @@ export interface ListenOptions extends Pick<ServerOptions, "postgresDriver"> {
   /** Called for each connection, because the password in the settings may change. */
   readonly credentials: () => Credentials;
   /** Called once, with a sentence for the log, if a pooler swallows the notifications. */
-  readonly onPollingFallback?: (text: string) => void;
+  readonly onSwitchToPolling?: (text: string) => void;
 }
 
 export interface Watcher {

@@ -160,7 +160,7 @@ test.each([
   let polls = false;
   const watcher = new ServerWatcher(driverFor(client, pools), `${POOLER}/app`, () => {}, {
     credentials: () => ({ password: "secret" }),
-    onPollingFallback: () => void (polls = true),
+    onSwitchToPolling: () => void (polls = true),
   });
   await until(() => polls || watcher.isListening);
   expect(watcher.isListening).toBe(listens);

@@ -91,7 +91,7 @@ export function createWorker(context: Context, loaded: Loaded, options: WorkerOp
       watch: (path, onChange) =>
         watchDatabase(path, onChange, {
           credentials: () => ({ password: sources.find((it) => it.path === path)?.password, env }),
-          onPollingFallback: (text) => options.log("info", text, { path }),
+          onSwitchToPolling: (text) => options.log("info", text, { path }),
         }),
       holder: holders.own,
       isAlive: (holder) => holders.isAlive(holder),

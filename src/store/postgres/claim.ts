@@ -30,6 +30,7 @@ export function claimOptions(
       per_destination: claim.perDestination,
       pace_s: claimGapS(claim.paceS ?? 0),
       leases: Object.fromEntries(claim.kinds),
+      // The default lease, unrelated to fallbacks. Released SQL fixes the attribute's name.
       fallback_s: claim.fallbackLeaseS,
       in_hand: claim.inFlight,
       for_handlers: claim.forHandlers === true,

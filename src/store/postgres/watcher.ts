@@ -76,7 +76,7 @@ export class ServerWatcher {
     this.hasEcho = result === "heard";
     if (!this.hasEcho) this.connection?.close();
     if (result === "swallowed")
-      options.onPollingFallback?.(
+      options.onSwitchToPolling?.(
         `database ${this.address} is behind a pooler without LISTEN/NOTIFY support; ` +
           "polling every 250ms instead",
       );

@@ -164,7 +164,7 @@ export class Pane {
 
 /**
  * Returns the ID and name of each pane that the target names. tmux's own lookup also accepts
- * prefixes and patterns, and falls back to the active pane.
+ * prefixes and patterns, and uses the active pane if nothing matches.
  */
 function matchingPanes(list: string, target: string): ReadonlyMap<string, string> {
   const offers = list

@@ -9,7 +9,7 @@ import type { PostgresDriver, QueryResult, Session, SessionConfig, TlsConfig } f
 
 export interface LoginConfig extends Omit<SessionConfig, "prepare" | "onClose"> {
   /** What to try if the server rejects `tls`. */
-  readonly fallbackTls: (() => TlsConfig) | undefined;
+  readonly secondChoiceTls: (() => TlsConfig) | undefined;
   readonly applicationName: string;
   /** Whether the URL says that it leads to a pooler. Otherwise the login finds out. */
   readonly isPooled: boolean;
@@ -77,8 +77,8 @@ export class Connection {
     try {
       await this.logIn(login);
     } catch (error) {
-      if (login.fallbackTls === undefined || !rejectsEncryption(error)) throw error;
-      await this.logIn({ ...login, tls: login.fallbackTls() }).catch((second: unknown) => {
+      if (login.secondChoiceTls === undefined || !rejectsEncryption(error)) throw error;
+      await this.logIn({ ...login, tls: login.secondChoiceTls() }).catch((second: unknown) => {
         throw refusedCode(second).endsWith("TLS_NOT_AVAILABLE") ? error : second;
       });
     }

@@ -92,7 +92,7 @@ function loginFor(
   const host = isMacSocket ? { ...listed, name: "/tmp" } : listed;
   const user = address.user ?? env["USER"] ?? systemUser();
   const { passfile = env["PGPASSFILE"], options, pgbouncer } = parameters;
-  const [tls, fallbackTls] = tlsChoices(host, parameters, env);
+  const [tls, secondChoiceTls] = tlsChoices(host, parameters, env);
   return {
     host,
     database,
@@ -102,12 +102,13 @@ function loginFor(
       { password, env: { ...env, PGPASSFILE: passfile } },
     ),
     tls,
-    fallbackTls,
+    secondChoiceTls,
     // Form encoding writes the spaces around -c as +.
     parameters: options === undefined ? {} : { options: options.replace(/\+?-c\+/g, " -c ") },
     applicationName:
       parameters["application_name"] ??
       env["PGAPPNAME"] ??
+      // libpq's name for a default, unrelated to fallbacks.
       parameters["fallback_application_name"] ??
       "outbox",
     isPooled: pgbouncer === "true",

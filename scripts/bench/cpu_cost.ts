@@ -36,18 +36,21 @@ export async function start(path: string, setup: Setup): Promise<Side> {
     { ...openOptions(path), missing: "make" },
     { clock: hostClock, entropy: hostEntropy },
   );
-  const options = claiming({
+  const current = claiming({
     atMost: BATCH,
     takesTurns: true,
     forHandlers: true,
     ...(block === "paced" && { routeLimits: new Map([["hook", { paceS: HOUR_S }]]) }),
   });
+  // The store of an older checkout reads the default lease under its earlier name.
+  const claim = current.claim && { ...current.claim, fallbackLeaseS: current.claim.defaultLeaseS };
+  const options = { ...current, claim };
   const circuit = { failures: block === "broken" ? 1 : 0, cooldownS: HOUR_S };
   const passesMs: number[] = [];
   const deliver = async (count: number, outcome: Outcome): Promise<void> => {
     for (let done = 0, taken: readonly Dispatch[] = []; done < count;) {
       done += taken.length;
-      const settle = taken.map((claim) => settlement(claim, outcome));
+      const settle = taken.map((row) => settlement(row, outcome));
       const beganMs = performance.now();
       ({ taken } = await store.settleAndClaim({ ...options, circuit, settle }));
       passesMs.push(performance.now() - beganMs);

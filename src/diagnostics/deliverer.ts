@@ -22,13 +22,13 @@ export interface KnownRunner extends Ranking {
   readonly seen?: { readonly at: number; readonly isFresh: boolean };
   /** Set if its latest sign of life is dated in the future, and so proves nothing. */
   readonly isAhead?: boolean;
-  readonly report?: Report;
+  readonly report?: RunnerReport;
   /** False while nothing is waiting, because a runner then writes nothing. */
   readonly owesSign?: boolean;
 }
 
 /** What a runner stores about itself. This is JSON, so its keys must stay. */
-export interface Report extends Pick<KnownRunner, "version" | "path"> {
+export interface RunnerReport extends Pick<KnownRunner, "version" | "path"> {
   readonly file: string | null;
   readonly has_schedules?: boolean | undefined;
   /** A null route is the default. `is_unrouted`: the kind of a due message had no route. */

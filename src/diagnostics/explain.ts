@@ -11,7 +11,7 @@ import { ahead, type Cause, lasting, type Tone, type View, whenText } from "./ca
 import { onMessage, type Fix, sendAgain } from "./fixes.ts";
 import { count } from "../core/format.ts";
 import {
-  type Around,
+  type ExplainContext,
   causeOf,
   type Explainable,
   expiresFirst,
@@ -38,7 +38,7 @@ export interface Explained {
   readonly fixes: readonly Fix[];
 }
 
-export function explain(row: Explainable, around: Around): Explained {
+export function explain(row: Explainable, around: ExplainContext): Explained {
   if (row.status !== "pending" && row.status !== "delivering") return ended(row, around);
   const found = causeOf(row, around);
   const how = found.is === "running" ? "is being delivered" : "is waiting";
@@ -57,7 +57,7 @@ export function explain(row: Explainable, around: Around): Explained {
 /** The part of an explanation that a table shows. */
 export type Summary = Pick<Explained, "tone" | "status" | "brief" | "undated" | "said">;
 
-export function summarize(row: Explainable, around: Around): Summary {
+export function summarize(row: Explainable, around: ExplainContext): Summary {
   if (row.status !== "pending" && row.status !== "delivering") return ended(row, around);
   return summaryOf(row, causeOf(row, around), around);
 }
@@ -80,7 +80,7 @@ function hasNote({ is }: Cause): boolean {
 }
 
 /** Says how many failures or how much time the message has left. */
-function outlook(row: Explainable, { is }: Cause, around: Around): string {
+function outlook(row: Explainable, { is }: Cause, around: ExplainContext): string {
   // If the message is not sent again before it expires, the cause already says so.
   if (expiresFirst(row) && ["failing", "unacknowledged"].includes(is)) return "";
   const left = row.max_attempts - row.attempt;
@@ -108,7 +108,7 @@ function withCancel(row: Explainable, { is, fixes }: Cause, { naming, now }: Vie
   return cannot ? fixes : [...fixes, onMessage("Cancel", "cancel", row.seq, naming)];
 }
 
-function ended(row: Explainable, around: Around): Explained {
+function ended(row: Explainable, around: ExplainContext): Explained {
   const name = `Message ${refOf(row.seq, around.naming)}`;
   const ago = `${lasting(row.updated_at, around)} ago`;
   const over = (what: string, ...then: string[]): Explained => ({

@@ -5,7 +5,7 @@ import { refOf } from "../core/ref.ts";
 import { inLocalTime, lasting, type View } from "./causes.ts";
 import { byFilter, flagsOf, inShell, NEW_EXPIRY, onMessage, sourceFlags } from "./fixes.ts";
 import { type Problem, problem } from "./problems.ts";
-import { type Around, type Explainable, lastErrorOf } from "./waiting_cause.ts";
+import { type ExplainContext, type Explainable, lastErrorOf } from "./waiting_cause.ts";
 
 /** Dead letters with the same reason and destination. */
 export interface DeadLetterGroup {
@@ -98,7 +98,7 @@ export const MAX_LISTED = 10;
 export function lossProblems(
   { groups, isCapped }: Losses,
   isOnly: boolean,
-  view: Around,
+  view: ExplainContext,
 ): Problem[] {
   const source = sourceFlags(view.naming, isOnly);
   const seen = inShell("Mark as seen", `outbox status --seen${source}`, "seen");
@@ -122,7 +122,7 @@ function gravityOf({ isUrgent }: Missed): Pick<Problem, "weight" | "tone" | "fla
   return { weight: "lost", tone: isUrgent ? "lost" : "waits", flaw: "lost" };
 }
 
-function groupProblem(group: Missed, view: Around): Problem {
+function groupProblem(group: Missed, view: ExplainContext): Problem {
   const { seq, kind, deliver_to: to, status, count, newest } = group;
   const isDead = status === "dead_letter";
   const how = isDead ? `${count === 1 ? "was" : "were"} dead-lettered` : "expired";

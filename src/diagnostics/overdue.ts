@@ -3,7 +3,7 @@ import { formatDuration } from "../core/duration.ts";
 import { count } from "../core/format.ts";
 import { parseOrText } from "../core/json.ts";
 import { refOf } from "../core/ref.ts";
-import type { Around } from "./waiting_cause.ts";
+import type { ExplainContext } from "./waiting_cause.ts";
 import { type Problem, problem, showMessage } from "./problems.ts";
 
 /** Begins the topic of the notice that a worker keeps while it has overdue handlers. */
@@ -20,7 +20,7 @@ export interface OverdueNotice {
   readonly timeout_ms: number;
 }
 
-export function overdueProblems(texts: Iterable<string>, around: Around): Problem[] {
+export function overdueProblems(texts: Iterable<string>, around: ExplainContext): Problem[] {
   const notices = Array.from(texts, (text) => Object(parseOrText(text)) as OverdueNotice).filter(
     ({ until, holder }) => until > around.now && around.standingOf(holder) !== "gone",
   );

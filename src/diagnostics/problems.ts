@@ -8,7 +8,13 @@ import { circuitKey } from "../core/circuit_key.ts";
 import { shortDuration } from "../core/duration.ts";
 import { shortReason } from "../core/lifecycle.ts";
 import { commandFor, refOf } from "../core/ref.ts";
-import { type Around, causeOf, circuitOf, type Explainable, PACED_S } from "./waiting_cause.ts";
+import {
+  type ExplainContext,
+  causeOf,
+  circuitOf,
+  type Explainable,
+  PACED_S,
+} from "./waiting_cause.ts";
 import {
   ahead,
   type Cause,
@@ -104,7 +110,10 @@ export interface Group {
 export const MANY_FAILURES = 4;
 
 /** Returns one problem for each reason why messages wait. */
-export function waitingProblems(groups: readonly Group[], around: Around): readonly Problem[] {
+export function waitingProblems(
+  groups: readonly Group[],
+  around: ExplainContext,
+): readonly Problem[] {
   const found = new Map<string, Problem>();
   for (const group of groups) {
     const own = problemOf(group, around);
@@ -127,7 +136,7 @@ export function waitingProblems(groups: readonly Group[], around: Around): reado
 }
 
 /** Returns null if there is nothing to say about these messages. */
-export function problemOf({ count, first }: Group, around: Around): Problem | null {
+export function problemOf({ count, first }: Group, around: ExplainContext): Problem | null {
   const own = withCircuit(causeOf(first, around), first, around);
   if (own.is === "running") return retryInProgress({ count, first }, own, around);
   const hasWorker = [...(around.workers?.values() ?? [])].some(({ is }) => is === "running");
@@ -185,7 +194,7 @@ export function problemOf({ count, first }: Group, around: Around): Problem | nu
 }
 
 /** A message that is probing an open circuit, or will try it again, is waiting for that circuit. */
-function withCircuit(own: Cause, row: Explainable, around: Around): Cause {
+function withCircuit(own: Cause, row: Explainable, around: ExplainContext): Cause {
   if (row.open_until === null || !["running", "failing", "due"].includes(own.is)) return own;
   const circuit = circuitOf(row, around);
   if (own.is === "running") return { ...cutOff(row.seq, around.now, circuit, around), fixes: [] };
@@ -193,7 +202,11 @@ function withCircuit(own: Cause, row: Explainable, around: Around): Cause {
 }
 
 /** Keeps a failing message on the list while its next attempt is running. */
-function retryInProgress({ count, first }: Group, running: Cause, around: Around): Problem | null {
+function retryInProgress(
+  { count, first }: Group,
+  running: Cause,
+  around: ExplainContext,
+): Problem | null {
   const isUrgent = first.attempt > MANY_FAILURES;
   if (!isUrgent && (first.attempt === 1 || first.last_error === null)) return null;
   const named = isUrgent
@@ -215,7 +228,7 @@ export function showMessage({ seq }: Pick<Explainable, "seq">, { naming }: View)
 }
 
 /** Returns the cause of the first message in words that are true for the whole group. */
-function causeOfAll(cause: Cause, { count, first }: Group, around: Around): Cause {
+function causeOfAll(cause: Cause, { count, first }: Group, around: ExplainContext): Cause {
   if (cause.is === "no runner") {
     const oldest = `The oldest has been due for ${lasting(first.next_attempt_at, around)}.`;
     const { deliverer } = around;
@@ -256,7 +269,7 @@ function causeOfAll(cause: Cause, { count, first }: Group, around: Around): Caus
 }
 
 /** Names the destination only if the whole group has it, and if it is no secret URL. */
-function retryFailing(first: Explainable, { is }: Cause, around: Around): Fix {
+function retryFailing(first: Explainable, { is }: Cause, around: ExplainContext): Fix {
   const { kind, deliver_to: to } = first;
   const hasOneTo = is === "destination" || first.attempt >= MANY_FAILURES;
   const isRoute = is === "destination" && around.destinations.has(circuitKey(to, kind));

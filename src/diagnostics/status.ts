@@ -13,7 +13,7 @@ import {
 import { type Deliverer, MOST_SKEW_S, type Runners } from "./deliverer.ts";
 import { type DeadLetterGroup, deadLetterProblem, type Losses, lossProblems } from "./losses.ts";
 import { type LateMessage, lateProblems, unreadyProblems } from "./verdict.ts";
-import { type Around, type Need } from "./waiting_cause.ts";
+import { type ExplainContext, type Need } from "./waiting_cause.ts";
 import { overdueProblems } from "./overdue.ts";
 import { migrationProblem } from "./pending_migration.ts";
 import {
@@ -43,7 +43,7 @@ interface Unopened extends Pick<DatabaseFacts, "schedules"> {
 }
 
 export interface DatabaseFacts {
-  readonly around: Around;
+  readonly around: ExplainContext;
   readonly groups: readonly Group[];
   readonly late: readonly LateMessage[];
   readonly runners: Runners;

@@ -3,7 +3,7 @@ import type { Uptime } from "../core/clock.ts";
 import { shortDuration } from "../core/duration.ts";
 import { CHECK_CRON, lasting, noRunner, printCronLine } from "./causes.ts";
 import { CRON_TICK_S, type Runners } from "./deliverer.ts";
-import type { Around, Explainable } from "./waiting_cause.ts";
+import type { ExplainContext, Explainable } from "./waiting_cause.ts";
 import { inShell } from "./fixes.ts";
 import { type Group, type Problem, problem } from "./problems.ts";
 
@@ -18,7 +18,7 @@ export function unattendedProblems(
   groups: readonly Group[],
   { once, running }: Runners,
   uptime: Uptime | null,
-  around: Around,
+  around: ExplainContext,
 ): readonly Problem[] {
   const { deliverer, now } = around;
   if (deliverer.is !== "none") return [];
@@ -70,7 +70,7 @@ export function unattendedProblems(
 }
 
 /** False for a message that is being sent, has no route here, or is on a hold without an end. */
-function needsRunner(row: Explainable, { faultOf, holds }: Around): boolean {
+function needsRunner(row: Explainable, { faultOf, holds }: ExplainContext): boolean {
   const isParked = holds.get(row.held_by ?? 0)?.ends_at === null;
   return row.status === "pending" && !isParked && faultOf(row.kind, row.deliver_to) === null;
 }

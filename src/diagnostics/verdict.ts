@@ -7,7 +7,7 @@ import { editSettings, lasting, noRunner, noWorker, printCronLine } from "./caus
 import type { Deliverer } from "./deliverer.ts";
 import { needsAttention, type Problem, problem, problemOf, showMessage } from "./problems.ts";
 import {
-  type Around,
+  type ExplainContext,
   causeOf,
   delivererFor,
   type Explainable,
@@ -46,7 +46,7 @@ export const MOST_LATE = 100;
 export function lateProblems(
   late: readonly LateMessage[],
   others: readonly Problem[],
-  around: Around,
+  around: ExplainContext,
 ): Problem[] {
   const isUnwell = (it: Problem | null): boolean =>
     it !== null && (needsAttention(it) || it.flaw !== undefined);
@@ -73,7 +73,7 @@ export function lateProblems(
 export function unreadyProblems(
   needs: readonly Need[],
   isForeign: (runner: Deliverer) => boolean,
-  around: Around,
+  around: ExplainContext,
 ): Problem[] {
   const calm = { weight: "kept", tone: "waits", flaw: "unready" } as const;
   for (const need of needs) {

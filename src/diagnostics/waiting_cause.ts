@@ -66,7 +66,7 @@ export type Explainable = Situation &
 export type Need = Pick<Explainable, "kind">;
 
 /** What the explanation depends on, besides the message. */
-export interface Around extends View {
+export interface ExplainContext extends View {
   /** Who delivers the kinds that have no handler. */
   readonly deliverer: Deliverer;
   /** For each kind that belongs to a handler, the library worker that delivers it. */
@@ -94,7 +94,7 @@ export interface Around extends View {
 }
 
 /** Returns why the message waits, or that its command is running. */
-export function causeOf(row: Explainable, around: Around): Cause {
+export function causeOf(row: Explainable, around: ExplainContext): Cause {
   const found = findCause(row, around);
   if (around.workers?.has(row.kind) !== true || found.is === "key") return found;
   // Neither a runner nor its settings can help a handler.
@@ -102,11 +102,11 @@ export function causeOf(row: Explainable, around: Around): Cause {
   return { ...found, fixes };
 }
 
-export function delivererFor({ kind }: Need, { workers, deliverer }: Around): Deliverer {
+export function delivererFor({ kind }: Need, { workers, deliverer }: ExplainContext): Deliverer {
   return workers?.get(kind) ?? deliverer;
 }
 
-function findCause(row: Explainable, around: Around): Cause {
+function findCause(row: Explainable, around: ExplainContext): Cause {
   if (row.status === "delivering") return underWay(row, around);
   const { now, naming } = around;
   if (row.expires_at !== null && row.expires_at <= now)
@@ -169,12 +169,15 @@ function findCause(row: Explainable, around: Around): Cause {
   });
 }
 
-function runUnlessRunning(around: Around): readonly Fix[] {
+function runUnlessRunning(around: ExplainContext): readonly Fix[] {
   return around.deliverer.is === "running" ? [] : [runOnce(around)];
 }
 
 /** Offers the settings if the error says that the command in them cannot succeed. */
-function changeCommand({ kind, last_error: error }: Explainable, around: Around): readonly Fix[] {
+function changeCommand(
+  { kind, last_error: error }: Explainable,
+  around: ExplainContext,
+): readonly Fix[] {
   const edit = `outbox config edit${around.configFlag}`;
   if (isTimeout(error)) {
     const setting = around.timeoutSettingOf?.(kind) ?? "dispatch.timeout";
@@ -192,7 +195,7 @@ export function expiresFirst(row: Pick<Explainable, "expires_at" | "next_attempt
 }
 
 /** Returns what delays the message, apart from its due time. Null if nothing does. */
-function blocked(row: Explainable, around: Around): Cause | null {
+function blocked(row: Explainable, around: ExplainContext): Cause | null {
   const fault = around.faultOf(row.kind, row.deliver_to);
   if (fault?.tone === "blocked") return fault;
   if (row.held_by !== null) {
@@ -216,14 +219,14 @@ function blocked(row: Explainable, around: Around): Cause | null {
 }
 
 /** For a message whose circuit is open. */
-export function circuitOf(row: Explainable, { destinations }: Around): FailingDestination {
+export function circuitOf(row: Explainable, { destinations }: ExplainContext): FailingDestination {
   const { deliver_to, kind, last_error } = row;
   const found = destinations.get(circuitKey(deliver_to, kind)) ?? destinations.get(deliver_to);
   return found ?? { deliver_to, failing_since: null, last_error };
 }
 
 /** Returns the message's own error, or else that of its open circuit. */
-export function lastErrorOf(row: Explainable, around: Around): string | null {
+export function lastErrorOf(row: Explainable, around: ExplainContext): string | null {
   return row.last_error ?? (row.open_until === null ? null : circuitOf(row, around).last_error);
 }
 
@@ -231,7 +234,7 @@ export function lastErrorOf(row: Explainable, around: Around): string | null {
 export const PACED_S = 60;
 
 /** For a due message without a blocker. */
-function due(row: Explainable, around: Around): Cause {
+function due(row: Explainable, around: ExplainContext): Cause {
   const { isBusy, now } = around;
   const deliverer = delivererFor(row, around);
   const delegated = around.faultOf(row.kind, row.deliver_to);
@@ -264,12 +267,12 @@ function due(row: Explainable, around: Around): Cause {
 }
 
 /** Whether a message of the same kind is being sent. */
-export function hasClaim({ kind }: Need, { claimed = [] }: Around): boolean {
+export function hasClaim({ kind }: Need, { claimed = [] }: ExplainContext): boolean {
   return claimed.some((each) => each.kind === kind);
 }
 
 /** Returns a message of a higher priority, if such messages take all slots or this one's turns. */
-function goesFirst(row: Explainable, around: Around): Explainable | undefined {
+function goesFirst(row: Explainable, around: ExplainContext): Explainable | undefined {
   const { priorities } = delivererFor(row, around);
   if (priorities === undefined || row.attempt > 0 || row.last_error !== null) return undefined;
   const own = new Map(Object.entries(priorities));
@@ -288,7 +291,7 @@ function goesFirst(row: Explainable, around: Around): Explainable | undefined {
   return ready.find((each) => isHere(each) && each.paced_until === row.paced_until);
 }
 
-function rateLimited(row: Explainable, view: Around): Cause {
+function rateLimited(row: Explainable, view: ExplainContext): Cause {
   const { paced_until, deliver_to, last_error, kind } = row;
   const until = paced_until ?? 0;
   const why = `rate limited${until > view.now ? ` until ${whenText(until, view)}` : ""}`;
@@ -302,7 +305,7 @@ function isPaced({ paced_until }: Explainable, now: number): boolean {
 }
 
 /** For a due message whose route is null. The runner that takes its kind may be a cron job. */
-function dueElsewhere(row: Explainable, delegated: Cause, around: Around): Cause {
+function dueElsewhere(row: Explainable, delegated: Cause, around: ExplainContext): Cause {
   const { deliverer, now } = around;
   const graceS = deliverer.is === "none" ? 0 : Math.max(pickupTimeoutS(deliverer), 2 * CRON_TICK_S);
   const isTaken = hasClaim(row, around) || isPaced(row, now);
@@ -316,7 +319,7 @@ function dueElsewhere(row: Explainable, delegated: Cause, around: Around): Cause
   });
 }
 
-function underWay(row: Explainable, around: Around): Cause {
+function underWay(row: Explainable, around: ExplainContext): Cause {
   const hasVanished = row.holder !== null && around.standingOf(row.holder) === "gone";
   if (row.next_attempt_at > around.now && !hasVanished)
     return cause({
@@ -354,7 +357,7 @@ function underWay(row: Explainable, around: Around): Cause {
 const FORCE = { force: "" };
 
 /** For a message without an attempt left. */
-function lastSent(row: Explainable, around: Around): Cause {
+function lastSent(row: Explainable, around: ExplainContext): Cause {
   const isSent = shortReason(row.reason_code) === "transport_ok";
   if (!isSent || row.next_attempt_at <= around.now)
     return ending(row, isSent ? "never acknowledged" : "no attempts left", around);
@@ -366,7 +369,7 @@ function lastSent(row: Explainable, around: Around): Cause {
  * For a message that was sent and is not sent again.
  * @param end how it ends without an acknowledgement, such as `times out in 5m`
  */
-function unacknowledged(row: Explainable, end: string, around: Around): Cause {
+function unacknowledged(row: Explainable, end: string, around: ExplainContext): Cause {
   return cause({
     is: "unacknowledged",
     tone: "blocked",
@@ -378,7 +381,7 @@ function unacknowledged(row: Explainable, end: string, around: Around): Cause {
 }
 
 /** For a message that the next runner ends instead of sending it. */
-function ending(row: Explainable, why: string, around: Around): Cause {
+function ending(row: Explainable, why: string, around: ExplainContext): Cause {
   const then = "It will not be retried automatically.";
   const fixes = [sendAgain(row, around)];
   return cause({ is: "ended", tone: "blocked", why, said: lastErrorOf(row, around), then, fixes });

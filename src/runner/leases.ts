@@ -32,7 +32,7 @@ export function ageS(clock: Clock, { epochS, monotonicMs }: Moment): number {
 }
 
 /** The lease in seconds for each kind. Null means that the kind is not claimed now. */
-export type Leases = Pick<ClaimLimits, "kinds" | "fallbackLeaseS">;
+export type Leases = Pick<ClaimLimits, "kinds" | "defaultLeaseS">;
 
 /** @param isBlocked whether messages of this route must not be claimed now; null is the default route */
 export function leasesOf(plan: Plan, isBlocked: (route: string | null) => boolean): Leases {
@@ -42,6 +42,6 @@ export function leasesOf(plan: Plan, isBlocked: (route: string | null) => boolea
   const isClaimed = plan.defaultRoute !== null || plan.policy.onConfigError === "fail";
   return {
     kinds: new Map([...plan.routes].map(([kind, route]) => [kind, leaseOf(kind, route)])),
-    fallbackLeaseS: isClaimed && !isBlocked(null) ? leaseS(plan.defaultRoute) : null,
+    defaultLeaseS: isClaimed && !isBlocked(null) ? leaseS(plan.defaultRoute) : null,
   };
 }

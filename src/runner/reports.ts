@@ -1,7 +1,7 @@
 /** Stores the evidence by which `status` judges a runner: its signs of life and its faults. */
 import { uptimeOf } from "../core/clock.ts";
 import { isConnectionUrl } from "../core/text.ts";
-import type { Report } from "../diagnostics/deliverer.ts";
+import type { RunnerReport } from "../diagnostics/deliverer.ts";
 import { REPORT_TOPIC } from "../store/runners.ts";
 import type { Store } from "../store/store.ts";
 import type { SourceDeps } from "./deps.ts";
@@ -48,7 +48,7 @@ export class Reports {
     // The registration dates a short `run --once`, so the next run has nothing new to write.
     const isDated = signs && (!isOnce || clock.monotonicMs() - drainSinceMs >= SIGN_EVERY_S * 500);
     const uptime = signs ? uptimeOf(clock) : null;
-    const report: Report = {
+    const report: RunnerReport = {
       ...facts,
       ...(isDated && { at: await store.now() }),
       ...(uptime && { boot: uptime.boot, slept_s: Math.round(uptime.sleptS / 5) * 5 }),

@@ -5,7 +5,7 @@ import type { Operable } from "./operations.ts";
 
 export interface DryRunOptions extends Pick<
   ClaimLimits,
-  "kinds" | "fallbackLeaseS" | "perDestination" | "routeLimits" | "priorities" | "takesTurns"
+  "kinds" | "defaultLeaseS" | "perDestination" | "routeLimits" | "priorities" | "takesTurns"
 > {
   readonly circuit: CircuitOptions;
   readonly catchUp?: CatchUp | undefined;

@@ -11,7 +11,7 @@ import type { Sql, Work } from "./sql.ts";
 import type { Store } from "./store.ts";
 import type { Selection } from "./view.ts";
 import type { AuditEntry } from "./audit.ts";
-import { isLive, type Operable, type Operation } from "./operations.ts";
+import { isLive, type Operable, type ChangeContext } from "./operations.ts";
 import { connectionIdentity, isLocal, parseConnectionUrl } from "../core/connection_url.ts";
 import { isConnectionUrl } from "../core/text.ts";
 
@@ -322,7 +322,11 @@ function isList(which: readonly number[] | Selection): which is readonly number[
  * Finds or creates the hold for all messages that move on this route. Its filters are empty texts,
  * which match no message; each moving message refers to the hold instead.
  */
-export function* holdFor(db: Sql, route: TransferRoute, { now, actor }: Operation): Work<number> {
+export function* holdFor(
+  db: Sql,
+  route: TransferRoute,
+  { now, actor }: ChangeContext,
+): Work<number> {
   const find = `SELECT id FROM ${db.schema}.dispatch_holds WHERE moving_to = $into`;
   const add = `INSERT INTO ${db.schema}.dispatch_holds (
       deliver_to, kind, ordering_key, note, created_at, actor, moving_to)

@@ -30,7 +30,7 @@ export interface Page {
 export type Mark = number | string;
 
 /** The messages that had a transition between two calls. */
-export interface Moved {
+export interface ChangedSince {
   readonly rows: readonly (Listed & Situation)[];
   /** Pass this to the next call, which continues from here. */
   readonly mark: Mark;
@@ -69,7 +69,7 @@ export interface GroupOptions {
   /** The kinds that are left to other runners. */
   readonly delegatedKinds?: readonly string[];
   /** Whether no command can start for all other kinds. */
-  readonly isFallbackFaulty: boolean;
+  readonly isDefaultRouteFaulty: boolean;
   /** Whether kinds have priorities. Due messages are then grouped by kind and busy destination. */
   readonly isRanked?: boolean;
 }

@@ -150,7 +150,7 @@ test("a role that may only look gets the same answers as the owner", async () =>
   const answers = async (store: typeof world.store) => [
     await store.find({ seq: 2 }),
     await store.blockers(await store.list(page)),
-    await store.waitingGroups({ faultyKinds: [], soundKinds: [], isFallbackFaulty: false }),
+    await store.waitingGroups({ faultyKinds: [], soundKinds: [], isDefaultRouteFaulty: false }),
     await store.metrics(),
     await store.samples(),
     await store.deadLetters(),

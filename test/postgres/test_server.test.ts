@@ -29,7 +29,7 @@ test("an idle runner changes nothing on a server, which ends when its tests are 
   await client.run(`CREATE SCHEMA outbox; ${SCHEMA}`);
   const store = createStore(client, { clock: handClock(), entropy: countedEntropy() });
   await store.enqueue([request({ ordering_key: "a" }), request({ ordering_key: "a" })]);
-  const idle = claiming({ fallbackLeaseS: null });
+  const idle = claiming({ defaultLeaseS: null });
   await store.settleAndClaim(idle);
   expect(await store.changed()).toBe(true);
   await store.settleAndClaim(idle);

@@ -7,7 +7,11 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { noCommand } from "../../src/diagnostics/causes.ts";
-import { type Around, causeOf, type Explainable } from "../../src/diagnostics/waiting_cause.ts";
+import {
+  type ExplainContext,
+  causeOf,
+  type Explainable,
+} from "../../src/diagnostics/waiting_cause.ts";
 import { hostClock, hostEntropy } from "../../src/platform/host.ts";
 import { openStore } from "../../src/store/open.ts";
 import type { Store } from "../../src/store/store.ts";
@@ -62,7 +66,7 @@ async function open(path: string): Promise<Store> {
   return openStore(options, { clock: { ...hostClock, now: () => NOW }, entropy: hostEntropy });
 }
 
-async function aroundOf(store: Store, rows: readonly Explainable[]): Promise<Around> {
+async function aroundOf(store: Store, rows: readonly Explainable[]): Promise<ExplainContext> {
   const { holds, firsts, destinations } = await store.blockers(rows);
   const view = {
     now: NOW,
@@ -121,7 +125,7 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8])(
       const groups = await store.waitingGroups({
         faultyKinds: [FAULTY],
         soundKinds: [],
-        isFallbackFaulty: false,
+        isDefaultRouteFaulty: false,
       });
       const around = await aroundOf(
         store,

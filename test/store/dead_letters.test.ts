@@ -21,7 +21,7 @@ function world() {
   /** Lets a message die on its only attempt. */
   async function dies(deliver_to: string, outcome = REJECTED): Promise<void> {
     enqueueOne(db, { deliver_to, max_attempts: 1 }, clock.now());
-    const claim = { atMost: 1, fallbackLeaseS: 15, kinds: new Map(), perDestination: 4 };
+    const claim = { atMost: 1, defaultLeaseS: 15, kinds: new Map(), perDestination: 4 };
     const { taken } = await store.settleAndClaim({
       ...options,
       settle: [],

@@ -16,7 +16,7 @@ test("a free slot goes to a stale claim that an end in the same transaction lets
   );
   const claim = {
     atMost: 2,
-    fallbackLeaseS: 15,
+    defaultLeaseS: 15,
     kinds: new Map(),
     perDestination: 4,
     inFlight: [],

@@ -99,7 +99,7 @@ class World {
     atMost: number,
     ...settle: Parameters<Store["settleAndClaim"]>[0]["settle"]
   ): ReturnType<Store["settleAndClaim"]> {
-    const limits = { perDestination: 9, fallbackLeaseS: LEASE_S, kinds: new Map(), inFlight: [] };
+    const limits = { perDestination: 9, defaultLeaseS: LEASE_S, kinds: new Map(), inFlight: [] };
     return store.settleAndClaim({
       holder: "desk 1 1",
       circuit: { failures: 0, cooldownS: 1 },

@@ -36,7 +36,7 @@ function world() {
       settle: [],
       claim: {
         atMost: 1,
-        fallbackLeaseS: 15,
+        defaultLeaseS: 15,
         kinds: new Map(),
         perDestination: 100,
         inFlight: [],
@@ -61,7 +61,7 @@ function world() {
       ...base,
       holder: "desk 1 1",
       settle: [],
-      claim: { atMost: 0, fallbackLeaseS: 15, kinds: new Map(), perDestination: 1, inFlight: [] },
+      claim: { atMost: 0, defaultLeaseS: 15, kinds: new Map(), perDestination: 1, inFlight: [] },
     });
   }
   return { db, clock, store: runners[0], runners, send, expire };
@@ -150,7 +150,7 @@ describe("the last hour, day and week", () => {
 
   test("have no row for what is looked at, refused or enqueued, and one for a minute", async () => {
     const { db, clock, runners, send } = world();
-    const claim = { atMost: 8, fallbackLeaseS: 15, kinds: new Map(), perDestination: 1 };
+    const claim = { atMost: 8, defaultLeaseS: 15, kinds: new Map(), perDestination: 1 };
     for (const store of runners) {
       await store.settleAndClaim({
         holder: "desk 1 1",

@@ -29,7 +29,7 @@ export type Explainable = Situation & Pick<Dispatch, FieldWith<"explained">> & P
 /** What needs a runner: a waiting message, or a schedule. */
 export type Need = Pick<Explainable, "kind">;
 /** What the explanation depends on, besides the message. */
-export interface Around extends View {
+export interface ExplainContext extends View {
     /** Who delivers the kinds that have no handler. */
     readonly deliverer: Deliverer;
     /** For each kind that belongs to a handler, the library worker that delivers it. */
@@ -56,15 +56,15 @@ export interface Around extends View {
     readonly destinations: ReadonlyMap<string, FailingDestination>;
 }
 /** Returns why the message waits, or that its command is running. */
-export declare function causeOf(row: Explainable, around: Around): Cause;
-export declare function delivererFor({ kind }: Need, { workers, deliverer }: Around): Deliverer;
+export declare function causeOf(row: Explainable, around: ExplainContext): Cause;
+export declare function delivererFor({ kind }: Need, { workers, deliverer }: ExplainContext): Deliverer;
 /** Whether a message expires before it can be sent again. Its due time is then its expiry. */
 export declare function expiresFirst(row: Pick<Explainable, "expires_at" | "next_attempt_at">): boolean;
 /** For a message whose circuit is open. */
-export declare function circuitOf(row: Explainable, { destinations }: Around): FailingDestination;
+export declare function circuitOf(row: Explainable, { destinations }: ExplainContext): FailingDestination;
 /** Returns the message's own error, or else that of its open circuit. */
-export declare function lastErrorOf(row: Explainable, around: Around): string | null;
+export declare function lastErrorOf(row: Explainable, around: ExplainContext): string | null;
 /** For how many seconds after a pause that `dispatch.pace` asks for the next start counts as near. */
 export declare const PACED_S = 60;
 /** Whether a message of the same kind is being sent. */
-export declare function hasClaim({ kind }: Need, { claimed }: Around): boolean;
+export declare function hasClaim({ kind }: Need, { claimed }: ExplainContext): boolean;

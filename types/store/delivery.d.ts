@@ -92,7 +92,7 @@ export interface ClaimLimits {
      */
     readonly kinds: ReadonlyMap<string, number | null>;
     /** The lease for all other kinds. Null means that they are not claimed. */
-    readonly fallbackLeaseS: number | null;
+    readonly defaultLeaseS: number | null;
     /** `seq` of messages to leave out: this runner is sending them, or has sent them already. */
     readonly inFlight: readonly number[];
 }

@@ -75,7 +75,7 @@ export class Ours implements Queue, AsyncDisposable {
           atMost: BATCH,
           perDestination: 4,
           kinds: this.kinds,
-          fallbackLeaseS: HOUR_S,
+          defaultLeaseS: HOUR_S,
           inFlight: [],
         },
       }),

@@ -55,7 +55,7 @@ async function besideLow(lab: Lab, destinations: number): Promise<readonly Line[
   const running: Dispatch[] = [];
   const pass = async (): Promise<void> => {
     const settle = running.splice(0, 1).map((claim) => settlement(claim));
-    const limits = { priorities, takesTurns: true, perDestination: BATCH, fallbackLeaseS: HOUR_S };
+    const limits = { priorities, takesTurns: true, perDestination: BATCH, defaultLeaseS: HOUR_S };
     const options = claiming({ ...limits, atMost: BATCH - running.length });
     running.push(...(await store.settleAndClaim({ ...options, settle })).taken);
   };

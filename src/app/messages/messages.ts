@@ -6,7 +6,7 @@ import type { MessageRef } from "../../core/dispatch.ts";
 import { OutboxError } from "../../core/errors.ts";
 import type { Naming } from "../../core/ref.ts";
 import { summarize, type Summary } from "../../diagnostics/explain.ts";
-import type { Around } from "../../diagnostics/waiting_cause.ts";
+import type { ExplainContext } from "../../diagnostics/waiting_cause.ts";
 import {
   merged,
   needsAttention,
@@ -58,7 +58,10 @@ export async function listMessages(
   inspector: Inspector,
 ): Promise<readonly ExplainedListing[]> {
   const listings = (await Array.fromAsync(streamMessages(sources, options))).flat();
-  const known = new Map<Naming, { around: Around; previews: ReadonlyMap<number, string> }>();
+  const known = new Map<
+    Naming,
+    { around: ExplainContext; previews: ReadonlyMap<number, string> }
+  >();
   for (const { store, naming } of sources) {
     const rows = listings.filter((each) => each.naming === naming).map(({ row }) => row);
     if (rows.length === 0) continue;

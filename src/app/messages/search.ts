@@ -6,7 +6,7 @@ import type { Clock } from "../../core/clock.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { escapeControls } from "../../core/text.ts";
 import { targeted } from "../../store/batches.ts";
-import type { Many, ChangeManyOptions } from "../../store/operations.ts";
+import type { BulkChange, ChangeManyOptions } from "../../store/operations.ts";
 import type { Content, ScanOptions, Searched } from "../../store/search/search.ts";
 import type { Store } from "../../store/store.ts";
 import type { Listed, Page, Selection } from "../../store/view.ts";
@@ -139,7 +139,7 @@ export async function beginChange(
   store: Store,
   change: ChangeManyOptions,
   control: ScanControl,
-): Promise<Many> {
+): Promise<BulkChange> {
   const { search: text, ...selection } = change.selection;
   if (text === undefined) return store.changeMany(change);
   const matches = await allMatches(store, targeted(change), control);

@@ -20,7 +20,7 @@ export interface CommandFaults {
 
 export const NO_FAULTS: CommandFaults = {
   faultOf: () => null,
-  groups: { faultyKinds: [], soundKinds: [], isFallbackFaulty: false },
+  groups: { faultyKinds: [], soundKinds: [], isDefaultRouteFaulty: false },
 };
 
 /** Stands for every kind without its own route. No kind has an empty name. */
@@ -91,7 +91,7 @@ export function commandFaults(
     ),
     delegatedKinds: kinds.get("waits") ?? [],
     soundKinds: kinds.get(undefined) ?? [],
-    isFallbackFaulty: faultOf(ANY_OTHER) !== null,
+    isDefaultRouteFaulty: faultOf(ANY_OTHER) !== null,
   };
   return { faultOf, groups };
 }

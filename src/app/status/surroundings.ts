@@ -5,7 +5,7 @@ import type { Naming } from "../../core/ref.ts";
 import { isConnectionUrl, quoted } from "../../core/text.ts";
 import type { View } from "../../diagnostics/causes.ts";
 import { type Deliverer, delivererOf, type Runners } from "../../diagnostics/deliverer.ts";
-import type { Around, Explainable } from "../../diagnostics/waiting_cause.ts";
+import type { ExplainContext, Explainable } from "../../diagnostics/waiting_cause.ts";
 import type { Group } from "../../diagnostics/problems.ts";
 import { users } from "../../platform/files.ts";
 import { parseHolder, standingOf } from "../../platform/host.ts";
@@ -24,7 +24,7 @@ export interface Inspector {
   /** Reads the settings at the first call, and keeps them. */
   readonly reading: () => Promise<Reading>;
   readonly view: Omit<View, "naming" | "now">;
-  readonly standingOf: Around["standingOf"];
+  readonly standingOf: ExplainContext["standingOf"];
 }
 
 /** @param known the settings, if the caller has read them already */
@@ -61,7 +61,10 @@ export interface Surroundings {
   readonly handled: readonly string[];
   readonly faults: CommandFaults;
   /** Reads what delays these messages. With all `groups`, that includes higher priorities. */
-  readonly around: (rows: readonly Explainable[], groups?: readonly Group[]) => Promise<Around>;
+  readonly around: (
+    rows: readonly Explainable[],
+    groups?: readonly Group[],
+  ) => Promise<ExplainContext>;
 }
 
 /**
@@ -99,12 +102,12 @@ export async function inspectSource(
   }
   const { faultOf, groups: grouping } = exceptKinds(reserved, found);
   const faults: CommandFaults = { faultOf, groups: { ...grouping, isRanked } };
-  const { isFallbackFaulty, soundKinds, delegatedKinds = [] } = faults.groups;
+  const { isDefaultRouteFaulty, soundKinds, delegatedKinds = [] } = faults.groups;
   const common = {
     ...view,
     deliverer,
     workers,
-    canSend: !isFallbackFaulty || soundKinds.length > 0,
+    canSend: !isDefaultRouteFaulty || soundKinds.length > 0,
     standingOf: inspector.standingOf,
     faultOf,
     timeoutSettingOf: (kind: string) => settingFor(settings, kind, "timeout"),
@@ -162,7 +165,7 @@ export async function surroundingsOf(
   store: Store,
   naming: Naming,
   inspector: Inspector,
-): Promise<Around> {
+): Promise<ExplainContext> {
   const isOpen = ({ status }: Explainable): boolean => ["pending", "delivering"].includes(status);
   if (rows.some((row) => isOpen(row) || row.open_until !== null)) {
     const { around, faults } = await inspectSource(store, naming, inspector);

@@ -1,13 +1,13 @@
 /** Writes audit rows. Each write also wakes the runners. */
 import type { AuditEntry } from "../audit.ts";
-import type { Operation } from "../operations.ts";
+import type { ChangeContext } from "../operations.ts";
 import { jsonOf, type Queries } from "./queries.ts";
 
 /** Returns the id of the first new row; null without entries. */
 export async function record(
   db: Queries,
   entries: readonly AuditEntry[],
-  { now, actor }: Operation,
+  { now, actor }: ChangeContext,
 ): Promise<number | null> {
   const first = await db.get<{ id: number }>(
     `INSERT INTO outbox.admin_events (created_at, action, target_id, details, actor)

@@ -31,7 +31,7 @@ export function claimOptions(
       pace_s: claimGapS(claim.paceS ?? 0),
       leases: Object.fromEntries(claim.kinds),
       // The default lease, unrelated to fallbacks. Released SQL fixes the attribute's name.
-      fallback_s: claim.fallbackLeaseS,
+      fallback_s: claim.defaultLeaseS,
       in_hand: claim.inFlight,
       for_handlers: claim.forHandlers === true,
       free_slots: claim.freeSlots,

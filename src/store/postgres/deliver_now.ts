@@ -25,7 +25,7 @@ export async function enqueueClaimed(
   if (!isStored) await checkDedupSupport(db, [request]);
   const entering = isStored ? null : jsonOf(prepareRequest(request, entropy));
   const tokenPrefix = newTokenPrefix(entropy);
-  const one = { ...limits, atMost: 1, kinds: new Map(), fallbackLeaseS: leaseS, inFlight: [] };
+  const one = { ...limits, atMost: 1, kinds: new Map(), defaultLeaseS: leaseS, inFlight: [] };
   const options = jsonOf(claimOptions({ holder, circuit, dueBy: null, claim: one }, tokenPrefix));
   const reply = isStored
     ? claimStored(db, request, options)

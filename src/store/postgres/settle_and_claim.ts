@@ -193,9 +193,9 @@ export class Claimant {
    * A claim that leaves out some kinds, such as those at their `concurrency`, has its own turns.
    * Otherwise it would move the search past the destinations of those kinds.
    */
-  private async turnsOf({ kinds, fallbackLeaseS }: ClaimLimits): Promise<Turns> {
+  private async turnsOf({ kinds, defaultLeaseS }: ClaimLimits): Promise<Turns> {
     const names = [...kinds].map(([kind, leaseS]) => `${kind} ${leaseS === null}`);
-    const search = [fallbackLeaseS === null, ...names.toSorted()].join("\n");
+    const search = [defaultLeaseS === null, ...names.toSorted()].join("\n");
     const turns = this.turns.get(search) ?? (await Turns.load(this.db, search));
     if (this.turns.size > MOST_TURNS) this.turns.clear();
     this.turns.set(search, turns);

@@ -1,14 +1,14 @@
 /** Writes audit rows. */
 import { invariant } from "../../core/errors.ts";
 import type { AuditEntry } from "../audit.ts";
-import type { Operation } from "../operations.ts";
+import type { ChangeContext } from "../operations.ts";
 import { type Handle, statement } from "./sqlite.ts";
 
 /** Returns the id of the new row. */
 export function record(
   db: Handle,
   { action, target, details }: AuditEntry,
-  { now, actor }: Operation,
+  { now, actor }: ChangeContext,
 ): number {
   const row = statement<{ id: number }>(
     db,

@@ -34,7 +34,7 @@ export function enqueueClaimed(
   }
   endHolds(db, options.now);
   applyPace(db, options);
-  alignLeases(db, options, options.fallbackLeaseS ?? 0);
+  alignLeases(db, options, options.defaultLeaseS ?? 0);
   // The due time is the creation time, rounded to milliseconds. It may lie a little after `now`.
   const now = Math.max(options.now, Math.round(options.now * 1_000) / 1_000);
   const all = { ...options, now, dueBy: now, inFlight: [] };

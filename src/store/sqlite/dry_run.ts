@@ -149,7 +149,7 @@ function fill(copy: Handle): void {
 }
 
 function play(copy: Handle, options: DryRunOptions, dueBy: number, deps: SettleAndClaimDeps): void {
-  const { circuit, catchUp, settlementOf, kinds, fallbackLeaseS, perDestination } = options;
+  const { circuit, catchUp, settlementOf, kinds, defaultLeaseS, perDestination } = options;
   // A drain waits for paces and short pauses.
   const routeLimits = new Map(
     [...(options.routeLimits ?? [])].map(([kind, limits]) => [kind, { ...limits, paceS: 0 }]),
@@ -158,7 +158,7 @@ function play(copy: Handle, options: DryRunOptions, dueBy: number, deps: SettleA
     copy,
     `UPDATE main.dispatch_destinations SET throttled_until = NULL WHERE throttled_until <= $soon`,
   ).run({ soon: dueBy + SHORT_PAUSE_S });
-  const claim = { routeLimits, kinds, fallbackLeaseS, perDestination, atMost: 1_000, inFlight: [] };
+  const claim = { routeLimits, kinds, defaultLeaseS, perDestination, atMost: 1_000, inFlight: [] };
   let settle: readonly Settlement[] = [];
   for (;;) {
     const pass = { holder: HOLDER, circuit, catchUp, dueBy, settle, renew: [], claim };

@@ -53,7 +53,7 @@ export function levelsToSearch(db: Handle, options: ClaimNextOptions): Level[] {
   const isLimited = needsKinds || isPaced;
   const arePaused = exceeds(db, PAUSED, { now }, FEW_PAUSES);
   const differ = isLimited || arePaused || anyOf([...(priorities?.keys() ?? [])]);
-  const hasUnrouted = [options.fallbackLeaseS, ...options.kinds.values()].includes(null);
+  const hasUnrouted = [options.defaultLeaseS, ...options.kinds.values()].includes(null);
   const waiting = differ || hasUnrouted ? waitingKinds(db, options, differ) : null;
   if (waiting === null) return [{ options, kinds: [], isByKind: false, isLimited }];
   const { due, asleep } = waiting;
@@ -68,7 +68,7 @@ export function levelsToSearch(db: Handle, options: ClaimNextOptions): Level[] {
     const steppedOver = [...due.filter((kind) => !leases.has(kind)), ...paced];
     return {
       options:
-        level === levels.at(-1) ? options : { ...options, kinds: leases, fallbackLeaseS: null },
+        level === levels.at(-1) ? options : { ...options, kinds: leases, defaultLeaseS: null },
       kinds,
       isByKind: isByKind || isLarge(db, steppedOver, kinds.length, options),
       isLimited,
@@ -76,8 +76,8 @@ export function levelsToSearch(db: Handle, options: ClaimNextOptions): Level[] {
   });
 }
 
-export function leaseOf({ kinds, fallbackLeaseS }: ClaimNextOptions, kind: string): number | null {
-  return kinds.has(kind) ? (kinds.get(kind) ?? null) : fallbackLeaseS;
+export function leaseOf({ kinds, defaultLeaseS }: ClaimNextOptions, kind: string): number | null {
+  return kinds.has(kind) ? (kinds.get(kind) ?? null) : defaultLeaseS;
 }
 
 /**

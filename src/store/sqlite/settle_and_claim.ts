@@ -194,13 +194,13 @@ function take(
   return { taken, nextInPaceMs: nextInPaceMs(db, rules, kinds) };
 }
 
-type Leases = Pick<ClaimLimits, "kinds" | "fallbackLeaseS">;
+type Leases = Pick<ClaimLimits, "kinds" | "defaultLeaseS">;
 
 /** Whether any kind may be claimed. */
-function canClaim({ kinds, fallbackLeaseS }: Leases): boolean {
-  return fallbackLeaseS !== null || [...kinds.values()].some((leaseS) => leaseS !== null);
+function canClaim({ kinds, defaultLeaseS }: Leases): boolean {
+  return defaultLeaseS !== null || [...kinds.values()].some((leaseS) => leaseS !== null);
 }
 
-function longestLeaseS({ kinds, fallbackLeaseS }: Leases): number {
-  return Math.max(0, fallbackLeaseS ?? 0, ...[...kinds.values()].map((leaseS) => leaseS ?? 0));
+function longestLeaseS({ kinds, defaultLeaseS }: Leases): number {
+  return Math.max(0, defaultLeaseS ?? 0, ...[...kinds.values()].map((leaseS) => leaseS ?? 0));
 }

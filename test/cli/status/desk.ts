@@ -67,7 +67,7 @@ export class Desk extends Workstation {
   async tick(afterS: number, outcome: Outcome | null = OK): Promise<void> {
     await this.world.advanceClock(afterS);
     const options = { holder: `${ownHolder()}${++this.runs}`, enter: ONCE };
-    const claim = { kinds: new Map([["theirs", null]]), fallbackLeaseS: 600 };
+    const claim = { kinds: new Map([["theirs", null]]), defaultLeaseS: 600 };
     for (const row of await this.world.claim(claim, options))
       if (row.status === "delivering" && outcome !== null) await this.world.settle(row, outcome);
   }

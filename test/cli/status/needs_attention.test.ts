@@ -346,7 +346,7 @@ forEachEngine((open) => {
         { kind: "ping", deliver_to: "b" },
       ]);
       await world.enqueueAll(many(2, () => ({ kind: "news", deliver_to: "c" })));
-      await claim({ atMost: 1, inFlight: [4, 5, 6], fallbackLeaseS: 600 });
+      await claim({ atMost: 1, inFlight: [4, 5, 6], defaultLeaseS: 600 });
       expect(await desk.everywhere(0)).toMatch(/2 messages .* reset has a higher .* kind news/);
       expect((await desk.runLineUnchecked("show 4")).stdout).toContain(
         "higher priority than kind ping",
@@ -364,7 +364,7 @@ forEachEngine((open) => {
         const claim = ranking(world, false, { news: "low" });
         await world.enqueueAll([{}, {}, { kind: "news" }]);
         await world.enqueueAll(many(2, () => ({ kind: "news", deliver_to: "other" })));
-        const taken = await claim({ ...limit, fallbackLeaseS: 600 });
+        const taken = await claim({ ...limit, defaultLeaseS: 600 });
         if ("paceS" in limit) for (const row of taken) await world.settle(row);
         await world.advanceClock(61);
         const screen = await desk.status(0);
@@ -385,7 +385,7 @@ forEachEngine((open) => {
     const claim = {
       atMost: 1,
       kinds: new Map([["reset", 15]]),
-      fallbackLeaseS: null,
+      defaultLeaseS: null,
       forHandlers: true,
     };
     expect(await world.claimSeqs(claim, { holder: ownHolder(), enter })).toEqual([1]);

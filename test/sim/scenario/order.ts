@@ -15,7 +15,7 @@ export function isOffered({ pass }: Transaction, row: Row): boolean {
   const { claim, dueBy } = pass.options;
   const isKindTaken = claim.kinds.has(row.kind)
     ? claim.kinds.get(row.kind) !== null
-    : row.kind === "fax" && claim.fallbackLeaseS !== null;
+    : row.kind === "fax" && claim.defaultLeaseS !== null;
   return (
     isKindTaken && !claim.inFlight.includes(row.seq) && row.next_attempt_at <= (dueBy ?? Infinity)
   );

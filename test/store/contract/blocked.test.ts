@@ -54,7 +54,7 @@ forEachEngine((open) => {
       await using world = await open();
       const { claim, firsts } = await blocked(world, by);
       const other = await world.enqueue({ deliver_to: "tenant-15b", max_attempts: 1 });
-      expect(await claim({ fallbackLeaseS: 100 })).toEqual([other.seq]);
+      expect(await claim({ defaultLeaseS: 100 })).toEqual([other.seq]);
       expect(await world.store.nextInMs()).toBeWithin(28_900, 29_500);
       await world.advanceClock(28.9);
       expect(await claim()).toEqual([]);

@@ -59,7 +59,7 @@ forEachClaimPath((open) => {
       ["a", null],
       ["b", 5],
     ]);
-    expect(await world.claimSeqs({ kinds, fallbackLeaseS: null })).toEqual([2]);
+    expect(await world.claimSeqs({ kinds, defaultLeaseS: null })).toEqual([2]);
     expect(await world.claimSeqs({ kinds })).toEqual([3]);
   });
 

@@ -12,7 +12,7 @@ const OPTIONS: DryRunOptions = {
     ["ping", 15],
     ["lost", 15],
   ]),
-  fallbackLeaseS: null,
+  defaultLeaseS: null,
   perDestination: 1,
   kindsDiffer: true,
   settlementOf: (claim) =>

@@ -86,7 +86,7 @@ forEachEngine((open) => {
     const { store } = world;
     await store.enqueue([request(), request({ expires_at: T0 - 1 })]);
     const { taken } = await store.settleAndClaim(
-      claiming({ fallbackLeaseS: null, kinds: new Map([["ping", null]]) }),
+      claiming({ defaultLeaseS: null, kinds: new Map([["ping", null]]) }),
     );
     expect(taken).toMatchObject([{ seq: 2, status: "expired" }]);
   });

@@ -11,7 +11,7 @@ const OPTIONS = {
   faultyKinds: ["broken", "unset"],
   faultyDestinations: ["no secret"],
   soundKinds: [],
-  isFallbackFaulty: false,
+  isDefaultRouteFaulty: false,
 };
 const EACH = 5_100;
 

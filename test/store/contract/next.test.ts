@@ -90,7 +90,7 @@ forEachEngine((open) => {
     ];
     await world.enqueueAll(waiting.map((each) => ({ ...each, deliver_to: "seat-2" })));
     await world.advanceClock(1);
-    await world.claim({ fallbackLeaseS: null });
+    await world.claim({ defaultLeaseS: null });
     const due = (dueBy: number | null) => world.store.dueKinds({ except: ["known"], dueBy });
     expect([await due(null), await due(T0)]).toEqual([["first", "soon"], ["first"]]);
   });

@@ -78,7 +78,7 @@ forEachClaimPath((open) => {
       const first = { ack_required: end === "acked", max_attempts: 1, expires_at: T0 + 60 };
       const { id, ack_token } = await world.enqueue({ ordering_key: "a", ...first });
       await keyed(world, "a");
-      await world.claim({ fallbackLeaseS: null });
+      await world.claim({ defaultLeaseS: null });
       if (end === "cancelled") await world.store.cancel({ id }, BY);
       else if (end === "purged") await world.store.purge({ id }, { ...BY, force: false });
       else {
@@ -101,7 +101,7 @@ forEachClaimPath((open) => {
     await using world = await open("in one lane");
     await keyed(world, "a", "a", "a");
     await world.store.cancel({ seq: 1 }, BY);
-    await world.claim({ fallbackLeaseS: null });
+    await world.claim({ defaultLeaseS: null });
     await world.store.retry({ seq: 1 }, { ...AT_ONCE, dueInS: 5 });
     expect([await after(world, 0), await after(world, 5)]).toEqual([[], [1]]);
     await world.settle(await world.row(1));

@@ -9,7 +9,7 @@ import { FAILED, OK, only, type World } from "../../support/world.ts";
 const ROUTES = { ...own("default"), routes: { chat: own("chat"), page: own("page"), slow: {} } };
 const CATCH_UP = { ...ROUTES, catch_up: true };
 const OPS = { deliverTo: "ops", kind: null, orderingKey: null };
-const NO_FAULTS = { faultyKinds: [], soundKinds: [], isFallbackFaulty: false };
+const NO_FAULTS = { faultyKinds: [], soundKinds: [], isDefaultRouteFaulty: false };
 
 const limited = (retryAfterMs: number | null): Outcome => ({
   ...FAILED,

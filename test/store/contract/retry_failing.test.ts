@@ -124,7 +124,7 @@ forEachEngine((open) => {
       ["dispatch.retry", { filter: selection, changed: 2 }],
       ["dispatch.resume", { deliver_to: "seat-1", circuit_closed: true }],
     ]);
-    const claimed = await world.claim({ kinds: new Map([["ping", 15]]), fallbackLeaseS: null });
+    const claimed = await world.claim({ kinds: new Map([["ping", 15]]), defaultLeaseS: null });
     const sent = claimed.filter(({ status }) => status === "delivering");
     expect(sent.map(({ seq }) => seq)).toEqual([1, 4]);
   });

@@ -7,7 +7,7 @@ import type { Dispatch } from "../../../src/core/dispatch.ts";
 import { T0 } from "../../support/basics.ts";
 
 const NULL_ROUTE = { kinds: new Map([["other", null]]) };
-const NO_ROUTE = { kinds: new Map(Object.entries({ ping: 15, note: 15 })), fallbackLeaseS: null };
+const NO_ROUTE = { kinds: new Map(Object.entries({ ping: 15, note: 15 })), defaultLeaseS: null };
 
 async function addBacklog(world: World): Promise<void> {
   await world.enqueueAll(times(70, (n) => ({ kind: "other", deliver_to: `seat-${n % 35}` })));

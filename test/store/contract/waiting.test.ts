@@ -8,7 +8,7 @@ import { T0 } from "../../support/basics.ts";
 
 /** Returns the size of each group by the `seq` of its first message. */
 async function groups({ store }: World, options: Partial<GroupOptions> = {}) {
-  const sound = { faultyKinds: [], soundKinds: [], isFallbackFaulty: false };
+  const sound = { faultyKinds: [], soundKinds: [], isDefaultRouteFaulty: false };
   const all = await store.waitingGroups({ ...sound, ...options });
   return Object.fromEntries(all.map(({ first, count }) => [first.seq, count]));
 }
@@ -49,7 +49,7 @@ forEachEngine((open) => {
       { kind: "a" },
       { kind: "C" },
     ]);
-    const faults = { faultyKinds: ["a", "b", "C"], soundKinds: [], isFallbackFaulty: false };
+    const faults = { faultyKinds: ["a", "b", "C"], soundKinds: [], isDefaultRouteFaulty: false };
     const all = await world.store.waitingGroups(faults);
     expect(all.map(({ first }) => first.seq)).toEqual([5, 4, 3, 2, 1]);
   });
@@ -75,7 +75,9 @@ forEachEngine((open) => {
     await world.advanceClock(1);
     const sizes = { 1: 1, 2: 1, 3: 1, 5: 1, 6: 1, 7: 1, 8: 1, 9: 1, 10: 1, 11: 1, 12: 3, 15: 2 };
     expect(await groups(world, { faultyKinds: ["broken"] })).toEqual(sizes);
-    expect(await groups(world, { soundKinds: ["ping"], isFallbackFaulty: true })).toEqual(sizes);
+    expect(await groups(world, { soundKinds: ["ping"], isDefaultRouteFaulty: true })).toEqual(
+      sizes,
+    );
   });
 
   test("a key shares the reason of its first message, unless that one failed", async () => {
@@ -96,7 +98,7 @@ forEachEngine((open) => {
     await using world = await open();
     await world.enqueueAll(many(61, (index) => ({ kind: `k${Math.min(index, 59)}` })));
     await world.advanceClock(-1);
-    const options = { faultyKinds: [], soundKinds: [], isFallbackFaulty: true };
+    const options = { faultyKinds: [], soundKinds: [], isDefaultRouteFaulty: true };
     const all = await world.store.waitingGroups(options);
     expect(all).toHaveLength(50);
     expect(all[0]).toMatchObject({ count: 2, due: 0, ahead: 2, first: { seq: 60 } });

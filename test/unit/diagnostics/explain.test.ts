@@ -4,7 +4,7 @@ import type { Standing } from "../../../src/core/clock.ts";
 import type { Deliverer } from "../../../src/diagnostics/deliverer.ts";
 import { explain } from "../../../src/diagnostics/explain.ts";
 import {
-  type Around,
+  type ExplainContext,
   causeOf,
   type Explainable,
   FREE,
@@ -15,7 +15,7 @@ import { inShell } from "../../../src/diagnostics/fixes.ts";
 const NOW = 1_000_000;
 const RUNNING: Deliverer = { is: "running", host: "desk", since: NOW - 60, path: "/bin" };
 const NOBODY: Deliverer = { is: "none", last: null, path: null };
-const AROUND: Around = {
+const AROUND: ExplainContext = {
   now: NOW,
   zone: { utcOffsetS: () => 0 },
   naming: { source: null, flags: "" },
@@ -157,7 +157,7 @@ describe("a list says of a message", () => {
 
   test("that its command is missing, before all that a runner would look at", () => {
     const fault = { is: "missing", reason: "no command x in PATH", looked: null } as const;
-    const faulty: Around = { ...AROUND, faultOf: () => noCommand(fault, AROUND) };
+    const faulty: ExplainContext = { ...AROUND, faultOf: () => noCommand(fault, AROUND) };
     expect(explain({ ...FRESH, held_by: 1 }, faulty).brief).toBe("no command x in PATH");
   });
 });
@@ -249,7 +249,7 @@ test("a handler's message is offered no fix for runners, whatever the command is
   const around = { ...AROUND, workers: new Map([["report", RUNNING]]), faultOf: () => fault };
   expect(causeOf(FRESH, around).fixes).toMatchObject([{ label: "B" }]);
   const timedOut = { ...FAILED, last_error: "timed out after 1s", next_attempt_at: NOW + 9 };
-  const labels = (each: Around): string[] =>
+  const labels = (each: ExplainContext): string[] =>
     causeOf(timedOut, each).fixes.map(({ label }) => label);
   expect(labels(AROUND)).toEqual(["Increase dispatch.timeout", "Retry now"]);
   expect(labels({ ...AROUND, workers: around.workers })).toEqual(["Retry now"]);

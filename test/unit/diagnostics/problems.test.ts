@@ -9,7 +9,11 @@ import {
 import type { Deliverer } from "../../../src/diagnostics/deliverer.ts";
 import { type About, OutboxError } from "../../../src/core/errors.ts";
 import { deadLetterProblem } from "../../../src/diagnostics/losses.ts";
-import { type Around, type Explainable, FREE } from "../../../src/diagnostics/waiting_cause.ts";
+import {
+  type ExplainContext,
+  type Explainable,
+  FREE,
+} from "../../../src/diagnostics/waiting_cause.ts";
 import {
   clockProblem,
   inOrder,
@@ -26,7 +30,7 @@ const RUNNING: Deliverer = { is: "running", host: "desk", since: NOW - H, path: 
 const NOBODY: Deliverer = { is: "none", last: null, path: null };
 const PAGER = "https://pager.example.com/v2/enqueue";
 
-const AROUND: Around = {
+const AROUND: ExplainContext = {
   now: NOW,
   zone: { utcOffsetS: () => 0 },
   naming: { source: null, flags: "" },
@@ -83,12 +87,12 @@ function expectProblem(found: Problem | null | undefined, expected: Expected): v
 function waits(
   count: number,
   first: Explainable,
-  around: Partial<Around> = {},
+  around: Partial<ExplainContext> = {},
 ): Problem | undefined {
   return waitingProblems([{ count, first }], { ...AROUND, ...around })[0];
 }
 
-function withFault(fault: CommandFault): Partial<Around> {
+function withFault(fault: CommandFault): Partial<ExplainContext> {
   return { faultOf: () => noCommand(fault, AROUND) };
 }
 

@@ -130,14 +130,48 @@ function allowed({ target, how }: Import, { may, types = [] }: Layer): boolean {
 
 /** The import cycles at run time, also through `import()`, and those through the runner's types. */
 export function importCycles(files: ReadonlyMap<string, string>): string[] {
+  return cyclesIn([...files.keys()], (path) =>
+    /^src\/.*\.tsx?$/.test(path)
+      ? importsOf(path, files.get(path) ?? "")
+          .filter(({ how, target }) => how !== "type" || target.startsWith("src/runner/"))
+          .map(({ target }) => target)
+      : [],
+  );
+}
+
+/**
+ * The cycles between the folders of `src/app`, through imports of any kind. A file that lies
+ * directly in `src/app` counts as a folder of its own.
+ */
+export function appFolderCycles(files: ReadonlyMap<string, string>): string[] {
+  const folderOf = (path: string): string | undefined => /^src\/app\/[^/]+/.exec(path)?.[0];
+  const imported = new Map<string, Set<string>>();
+  for (const [path, text] of files) {
+    const folder = folderOf(path);
+    if (folder === undefined) continue;
+    const others = imported.get(folder) ?? new Set();
+    for (const { target } of importsOf(path, text)) {
+      const other = folderOf(target);
+      if (other !== undefined && other !== folder) others.add(other);
+    }
+    imported.set(folder, others);
+  }
+  return cyclesIn([...imported.keys()], (folder) => [...(imported.get(folder) ?? [])]);
+}
+
+/** The index files in `src/app`. Importing one would load its whole folder, and slow the start. */
+export function appIndexFiles(files: ReadonlyMap<string, string>): string[] {
+  return [...files.keys()].filter((path) => /^src\/app\/(?:.*\/)?index\.\w+$/.test(path));
+}
+
+/** Returns the cycles of a graph, each as `a > b > a`. */
+function cyclesIn(nodes: readonly string[], next: (node: string) => readonly string[]): string[] {
   const visited = new Set<string>();
-  const visit = (path: string, trail: readonly string[]): string[] => {
-    if (trail.includes(path)) return [[...trail.slice(trail.indexOf(path)), path].join(" > ")];
-    if (visited.has(path) || !/^src\/.*\.tsx?$/.test(path)) return [];
-    visited.add(path);
-    return importsOf(path, files.get(path) ?? "")
-      .filter(({ how, target }) => how !== "type" || target.startsWith("src/runner/"))
-      .flatMap(({ target }) => visit(target, [...trail, path]));
+  const visit = (node: string, trail: readonly string[]): string[] => {
+    if (trail.includes(node)) return [[...trail.slice(trail.indexOf(node)), node].join(" > ")];
+    if (visited.has(node)) return [];
+    visited.add(node);
+    return next(node).flatMap((target) => visit(target, [...trail, node]));
   };
-  return [...files.keys()].flatMap((path) => visit(path, []));
+  return nodes.flatMap((node) => visit(node, []));
 }

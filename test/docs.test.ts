@@ -68,7 +68,7 @@ const LEFT: Readonly<Record<string, readonly (readonly [file: string, text: stri
   ],
 };
 
-test.each(LOCAL_PAGES)("the examples of %s, in order, but for those in python", (page) => {
+test.each(LOCAL_PAGES)("the examples of %s run in order, except those in Python", (page) => {
   using reader = readerOf(page);
   expect(firstWrong(reader, blocksOf(textOf(page)))).toBeNull();
   for (const [file, text] of LEFT[page] ?? [])
@@ -76,7 +76,7 @@ test.each(LOCAL_PAGES)("the examples of %s, in order, but for those in python", 
   expect(reader.exposed()).toEqual([]);
 });
 
-test("every kind of example is there, and every page of those that leave something", () => {
+test("the manual has examples in every expected language, and every page with exceptions exists", () => {
   const languages = new Set(
     PAGES.flatMap((page) => blocksOf(textOf(page)).map((each) => each.language)),
   );
@@ -100,7 +100,7 @@ describe("an example that does not do what it says is noticed", () => {
   test.each([
     ["a script that fails", "exit 1", block("sh", "false\ntrue\n")],
     [
-      "a flag that there is not",
+      "an unknown flag",
       "unknown flag --frobnicate",
       block("sh", "outbox enqueue --kind a --to b --frobnicate\n"),
     ],
@@ -235,7 +235,7 @@ describe("an example that does not do what it says is noticed", () => {
     return `# x\n[Unit]\nDescription=x\n\n[Service]\n${service}\n\n[Install]\nWantedBy=default.target\n`;
   }
 
-  test("and one that does is not", () => {
+  test("and a correct example is not", () => {
     using reader = new Reader();
     expect(
       follower(reader)(block("ini", unit("ExecStart=%h/outbox run\nRestartPreventExitStatus=78"))),
@@ -246,7 +246,7 @@ describe("an example that does not do what it says is noticed", () => {
   });
 });
 
-test("the loop for a busy database asks again after 75 and after no other code", () => {
+test("the retry loop for a busy database repeats after exit 75 and after no other code", () => {
   const loop = blockWith("docs/enqueue.md", "-eq 75").text;
   for (const [codes, ends] of [
     ["75 75 0", 0],
@@ -350,7 +350,7 @@ test("docs/reference/runner.md names every placeholder and every variable that a
   );
 });
 
-test("docs/reference/sqlite.md takes out every table and view, and no other", () => {
+test("the removal script in docs/reference/sqlite.md drops every table and view of outbox, and no other", () => {
   using db = new Database(":memory:");
   db.run("CREATE TABLE orders (id INTEGER PRIMARY KEY)");
   install(db);
@@ -386,7 +386,7 @@ function asUser(text: string): string {
     .replace("multi-user.target", "default.target");
 }
 
-test("who follows docs/install.md has nothing of it left", () => {
+test("the uninstall steps in docs/install.md leave nothing behind", () => {
   using reader = readerOf("docs/install.md");
   const found = "find . -name '*outbox*' -not -path './src/*' -not -path './stand-ins/*'";
   expect(reader.sh("outbox init && outbox enqueue --kind a --to b").code).toBe(0);
@@ -419,7 +419,7 @@ test("every command that prints data takes --json", () => {
   ).toEqual(["wake", "web", "inbox run", "service", "completion", "help"]);
 });
 
-describe("what the documents warn of is so", () => {
+describe("the warnings in the manual are true:", () => {
   test("a message sent twice has one id in both commands", () => {
     using reader = new Reader();
     reader.write(
@@ -500,7 +500,7 @@ describe("what the documents warn of is so", () => {
     ).toBe(1);
   });
 
-  test("messages and tokens stand in clear in a file of mode 0600", () => {
+  test("messages and tokens are stored unencrypted in a file of mode 0600", () => {
     using reader = new Reader();
     const made = reader.sh("outbox enqueue --kind a --to b --text secret --ack --json").text;
     expect(statSync(reader.path("~/.local/state/outbox/outbox.db")).mode & 0o777).toBe(0o600);
@@ -515,13 +515,16 @@ describe("what the documents warn of is so", () => {
   });
 });
 
-test.each(DOCUMENTS)("%s: links lead somewhere, files exist, nothing is of one machine", (page) => {
-  const text = textOf(page);
-  expect(text).not.toBe("");
-  expect(brokenLinks(text, (target) => read(join(dirname(page), target)))).toEqual([]);
-  expect(namedFiles(text).filter((path) => !existsSync(join(ROOT, path)))).toEqual([]);
-  expect(strangers(text)).toEqual([]);
-});
+test.each(DOCUMENTS)(
+  "%s: links resolve, named files exist, and no path is specific to one machine",
+  (page) => {
+    const text = textOf(page);
+    expect(text).not.toBe("");
+    expect(brokenLinks(text, (target) => read(join(dirname(page), target)))).toEqual([]);
+    expect(namedFiles(text).filter((path) => !existsSync(join(ROOT, path)))).toEqual([]);
+    expect(strangers(text)).toEqual([]);
+  },
+);
 
 /** All that the pattern finds in our own code. */
 function foundIn(files: string, pattern: RegExp): string[] {
@@ -579,7 +582,7 @@ test("a guide with a whole settings file says how to keep the reader's own", () 
   expect(overwriting.filter((page) => !textOf(page).includes("#following-the-"))).toEqual([]);
 });
 
-test("the figures and limits name no older release", () => {
+test("the benchmark results and limits name no older release", () => {
   for (const page of ["docs/reference/performance.md", "docs/reference/limits.md"])
     expect(textOf(page)).not.toMatch(/(?:outbox|relative to|than|since|before) 0\.\d\.0/);
 });
@@ -611,7 +614,7 @@ test("docs/reference/monitoring.md explains every metric", () => {
   expect(explained.toSorted()).toEqual(named.toSorted());
 });
 
-describe("the looks at a document can fail", () => {
+describe("the checks of the manual can fail", () => {
   test("brokenLinks()", () => {
     const document =
       "# A b: `c`!\n[x](#a-b-c) [x](#a) [x](OTHER.md) [x](OTHER.md#c) [x](NONE.md) `[x](no)` [x](https://a.example)";

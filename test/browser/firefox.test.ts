@@ -21,7 +21,7 @@ test("Firefox shows the views of a busy outbox without a flaw", async () => {
   expect(found).toEqual([]);
 }, 300_000);
 
-test("Firefox steps in, hands the token on, and follows a change", async () => {
+test("Firefox makes a change, passes the token to a new tab, and shows a live update", async () => {
   await using shown = await scene(browser, `${DEAD}&to=ann`);
   await shown.tab.ask(RETRY);
   await shown.tab.confirm();

@@ -47,7 +47,7 @@ test("the keys choose a time in the chart, and open its messages", async () => {
   await shown.tab.shows(/since: .*before: /s, ".chip");
 });
 
-test("news take neither the focus nor what is typed", async () => {
+test("a live update takes neither the focus nor the typed text", async () => {
   await using shown = await scene(browser, DEAD);
   const { tab, home } = shown;
   await tab.page.type("[type=search]", "5");

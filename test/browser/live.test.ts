@@ -32,7 +32,7 @@ test("new messages wait behind a button, so that no row moves", async () => {
   await tab.shows("7\n6\n3\n2\n1", "tbody th");
 });
 
-test("a hidden tab asks nothing, and catches up when it shows again", async () => {
+test("a hidden tab sends no requests, and catches up when it is visible again", async () => {
   await using shown = await scene(browser);
   const { tab, home, served } = shown;
   const ended: string[] = [];
@@ -50,7 +50,7 @@ test("a hidden tab asks nothing, and catches up when it shows again", async () =
   await tab.shows("5 dead letters");
 });
 
-test("without its server the page keeps its text, and it goes on with the next one", async () => {
+test("the dashboard keeps its content while the server is down, and reconnects to the next server", async () => {
   await using shown = await scene(browser);
   const { tab, home, served } = shown;
   expect(await tab.text("button:enabled")).toContain("…");
@@ -66,7 +66,7 @@ test("without its server the page keeps its text, and it goes on with the next o
   await tab.shows("3 dead letters");
 });
 
-test("a source on PostgreSQL is shown, changed and missed beside a file", async () => {
+test("a PostgreSQL source beside a SQLite one is shown, changed, and reported when it is down", async () => {
   await using team = await freshSchema();
   using relay = await Relay.to(team.address);
   using home = await smallHome();

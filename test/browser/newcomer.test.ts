@@ -36,7 +36,7 @@ test("a hold takes a duration and a note, and its list then offers to end it", a
   expect(home.sql(HOLDS)).toEqual([]);
 });
 
-test("on a bad day, counts lead to their lists, and the table names its fixes", async () => {
+test("during an outage, counts link to their lists, and the table names the fixes", async () => {
   using home = await homeIn("busy", 1);
   await using served = await serve(home);
   await using tab = await Tab.open(browser, served.address());

@@ -13,7 +13,7 @@ import { CANCEL, DEAD, LIST, openView, RETRY } from "./views.ts";
 const browser = await browserOfFile();
 const HIDDEN = /[\u0007\u001b\u202e]/;
 
-test("a foreign name that leads to the loopback gets neither page nor script", async () => {
+test("a foreign host name that resolves to the loopback gets neither the page nor its script", async () => {
   await using shown = await scene(browser);
   const { page } = shown.tab;
   const script = await page.$eval("script", ({ src }) => src);
@@ -59,7 +59,7 @@ test("a site on another port can neither read, change nor frame the page", async
   expect(seqsIn(shown.home, "dead_letter")).toEqual([2, 3]);
 });
 
-test("the token leaves the address, outlasts a reload, and is in no cookie or query", async () => {
+test("the token is removed from the URL, survives a reload, and is in no cookie or query", async () => {
   await using shown = await scene(browser, "?id=1");
   const { tab, served } = shown;
   const [address = "", token = ""] = served.address("?id=1").split("#");
@@ -159,7 +159,7 @@ test.each(["-x'; touch owned; '$(touch owned)", "a\u202e\u001b[2Jb"])(
   },
 );
 
-test("an address cannot name another database or other settings", async () => {
+test("a URL cannot select another database or other settings", async () => {
   await using shown = await scene(browser, `${DEAD}&db=other.db&config=other.yaml`);
   await shown.tab.ask(RETRY);
   await shown.tab.shows("3 messages", "dialog h2");

@@ -104,7 +104,7 @@ test("a list of messages that are due soon shows its filter, and cancels only th
   expect(seqsIn(home, "pending")).toEqual([5]);
 });
 
-test("dead letters that are left dead are no problem any more", async () => {
+test("dead letters that are marked as seen are no longer a problem", async () => {
   await using shown = await scene(browser);
   await shown.tab.unfold();
   await shown.tab.ask(/^Mark as seen/);
@@ -126,7 +126,7 @@ test("several messages are purged only after their number is typed", async () =>
   expect(home.rows().map(({ seq }) => seq)).toEqual([3, 4, 5]);
 });
 
-test("what dies while the dialog is open is neither counted nor changed", async () => {
+test("a message that is dead-lettered while the dialog is open is neither counted nor changed", async () => {
   await using shown = await scene(browser, DEAD);
   const { tab, home } = shown;
   await tab.ask(RETRY);
@@ -137,7 +137,7 @@ test("what dies while the dialog is open is neither counted nor changed", async 
   expect(seqsIn(home, "dead_letter")).toEqual([6]);
 });
 
-test("a change that comes too late is not called done", async () => {
+test("a change that comes too late is not reported as done", async () => {
   await using shown = await scene(browser, "?id=1");
   const { tab, home } = shown;
   await tab.ask(PURGE);

@@ -69,7 +69,7 @@ test.each(["crashes", "vanishes", "crashes"] as const)(
   },
 );
 
-test("nor is anything lost or sent twice by runners whose passes skip the sync", async () => {
+test("runners whose passes skip the sync neither lose nor repeat a message", async () => {
   expect(await failOver("sync", "crashes", true)).toEqual({ wrong: [], lost: 0, twice: 0 });
 });
 

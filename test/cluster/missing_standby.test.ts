@@ -94,7 +94,7 @@ test("a runner and status name the cause, and the fix resumes delivery", async (
   expect(runner.readStderr()).not.toMatch(/URL|locked/);
 });
 
-test("so does an enqueue, and a call that waits for the lock of a waiting commit", async () => {
+test("an enqueue names the missing standby too, and so does a call that waits for a blocked commit", async () => {
   await using stack = new AsyncDisposableStack();
   const { address, db, expects } = await primaryIn(stack);
   await expects("gone");

@@ -76,7 +76,7 @@ test("our settings hold for each statement, and for no other user of the session
   expect(await other.value<string>(sql)).toBe("off, repeatable read, 0");
 });
 
-test("a runner says once that it hears nothing, and delivers each message once", async () => {
+test("a runner says once that it gets no notifications, and delivers each message once", async () => {
   using place = new Workstation().settings({
     database: `${POOLER}/app`,
     dispatch: { notify_template: sh(`echo "$1" >> "$HOME/sent"`) },
@@ -120,7 +120,7 @@ test("a runner leaves nothing in a pooled session, even if it is killed", async 
   expect(await stateOf("cli")).toMatchObject({ channels: 0, statements: 0, locks: 0 });
 });
 
-test("nor does a library worker", async () => {
+test("a library worker leaves nothing in a pooled session", async () => {
   const before = await stateOf("library");
   const pool = new pg.Pool({ connectionString: `${POOLER}/library` });
   const outbox = createOutbox(pool, { schema: "library" });

@@ -11,7 +11,7 @@ import { standbyOf } from "./standby.ts";
 
 const ENQUEUE = ["enqueue", "--kind", "k", "--to", "d", "--db"];
 
-test("writers and the watcher pass a standby over, until it is promoted", async () => {
+test("writers and the watcher skip a standby until it is promoted", async () => {
   await using stack = new AsyncDisposableStack();
   const place = stack.use(new TestHome());
   const server = stack.use(await startServer());

@@ -100,7 +100,7 @@ test.each([
   expect(await logIn(addressOf(host, query))).toMatch(why);
 });
 
-test("another machine without TLS is refused, unless the address allows that", async () => {
+test("a remote server without TLS is refused, unless the URL allows that", async () => {
   const plain = await serverUrl();
   expect(await logIn(addressOf(REMOTE, "", plain))).toMatch(/^permission.*does not support TLS/);
   expect(await logIn(addressOf(REMOTE, "sslmode=prefer", plain))).toBe("ok");

@@ -41,7 +41,7 @@ test.concurrent.each([
   ["migrate", ["migrate"], 0],
   ["enqueue", ["enqueue", "--kind", "k", "--to", "d", "--dedup-key", "after"], 1],
 ] as const)(
-  "%s that is killed at any moment leaves a whole database, and whoever comes next finishes it",
+  "%s that is killed at any moment leaves an intact database, and the next process finishes the migration",
   async (_, args, adds) => {
     using place = new Workstation();
     const now = hostClock.now();

@@ -10,7 +10,7 @@ setDefaultTimeout(60_000);
 const KEYED = ["enqueue", "--kind", "ping", "--to", "seat-1", "--dedup-key", "one"];
 
 test.concurrent(
-  "20 processes that enqueue one key at once print one id, also where there was no database",
+  "20 processes that enqueue one key at once print one ID, even if there was no database",
   async () => {
     using place = new Workstation();
     const answers = await Promise.all(Array.from({ length: 20 }, () => place.runUnchecked(KEYED)));
@@ -74,7 +74,7 @@ test.concurrent(
 );
 
 test.concurrent(
-  "an id that nobody could read is exit 74, and asking again with its key answers it",
+  "an ID that could not be printed gives exit 74, and a repeat with the same key returns it",
   async () => {
     using place = new Workstation();
     const line = `outbox ${KEYED.join(" ")}`;

@@ -49,13 +49,13 @@ const damaged = (
 
 describe("a damaged database is reported as one", () => {
   hostile([
-    damaged("that says it is of a later format", ["ls"], (place) =>
+    damaged("that claims a later file format", ["ls"], (place) =>
       change(place, (bytes) => bytes.writeUInt32BE(9, 44)),
     ),
-    damaged("of which a trigger names an index that is none", ENQUEUE, (place) =>
+    damaged("whose trigger names an index that does not exist", ENQUEUE, (place) =>
       spoil(place, "INDEXED BY dispatch_flight", "INDEXED BY dispa7ch_flight"),
     ),
-    damaged("of which a lawful move is misspelt", ENQUEUE, (place) =>
+    damaged("in which an allowed transition is misspelt", ENQUEUE, (place) =>
       spoil(place, "dispatch.pending.enqueued", "dispatch.pending.enqueuex"),
     ),
     damaged("with bytes for a destination", ["ls"], (place) => mistype(place, "deliver_to")),

@@ -19,7 +19,7 @@ const BROUGHT = [
   ".local/share/man/man1/outbox.1",
 ];
 
-test("installs without root and without Node, delivers, is updated under a running run, and is uninstalled", async () => {
+test("installs without root or Node, delivers, is updated under an active runner, and is uninstalled", async () => {
   using me = new Newcomer();
   writeRelease(me.folder, readFileSync(BINARY));
   expect(me.install("--from downloads")).toEqual({
@@ -75,7 +75,7 @@ test("installs without root and without Node, delivers, is updated under a runni
   expect(me.files()).toEqual(["delivered"]);
 });
 
-describe("a program that runs stays as it was", () => {
+describe("an update keeps the installed program", () => {
   /** Makes a user who has version 1, and version 2 in `downloads`. */
   function owner(): Newcomer {
     const me = new Newcomer();
@@ -150,7 +150,7 @@ describe("a program that runs stays as it was", () => {
     expect(me.sh(".local/bin/outbox version").stdout).toBe("outbox 1.0.0\n");
   });
 
-  test("and a whole new one takes its place", () => {
+  test("unless the download is intact", () => {
     using me = owner();
     expect(me.install("--from downloads").code).toBe(0);
     expect(me.sh(".local/bin/outbox version").stdout).toBe("outbox 2.0.0\n");
@@ -196,7 +196,7 @@ test("uninstalling points out the line in the crontab", () => {
   expect(me.install("--uninstall", env).stdout).toContain("crontab -e\n");
 });
 
-test("there may be nothing to uninstall, and a link is removed without what lies behind it", () => {
+test("uninstalling succeeds if nothing is installed, and removes a symlink but not its target", () => {
   using me = new Newcomer();
   expect(me.install("--uninstall")).toEqual({
     code: 1,
@@ -210,7 +210,7 @@ test("there may be nothing to uninstall, and a link is removed without what lies
   expect(me.files()).toEqual(["disk/file"]);
 });
 
-test("an older version is installed, with a word about the databases that it refuses", () => {
+test("an older version is installed with a warning about the databases that it refuses", () => {
   using me = new Newcomer();
   writeRelease(me.folder, standIn("2.0.0", 8));
   expect(me.install("--from downloads").stdout).not.toContain("downgrade");
@@ -218,7 +218,7 @@ test("an older version is installed, with a word about the databases that it ref
   expect(me.install("--from downloads").stdout).toContain("downgrade");
 });
 
-test("it is for one user, and says so to sudo", () => {
+test("it installs for one user, and says so under sudo", () => {
   using me = new Newcomer();
   expect(me.install("--from downloads", { SUDO_USER: "me" })).toEqual({
     code: 1,

@@ -40,7 +40,7 @@ async function stored(inOneCall: boolean): Promise<unknown> {
     .split('"seq"');
 }
 
-test("a batch gets the same answers, rows and history as single calls", async () => {
+test("a batch gets the same results, rows and history as single calls", async () => {
   setSystemTime(new Date(1_900_000_000_123));
   try {
     expect(await stored(true)).toEqual(await stored(false));

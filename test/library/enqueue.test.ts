@@ -87,7 +87,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(seen.warnings.slice(3)).toEqual([expect.stringContaining("not_before: 1 ")]);
   });
 
-  test("enqueueMany joins the transaction, and answers in order", async () => {
+  test("enqueueMany joins the transaction, and returns its results in order", async () => {
     await using app = await application(engine);
     const kinds = { paid: { body: typed<{ n: number }>(), max_attempts: 3 }, ship: {} };
     const outbox = app.outbox(kinds);

@@ -155,7 +155,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(attempts.toSorted((a, b) => a - b)).toEqual([1, 2, 2]);
   });
 
-  test("the problem ends when the handler returns, and one that obeys its signal is none", async () => {
+  test("the problem ends when the handler returns, and a handler that obeys its signal is no problem", async () => {
     await using app = await application(engine);
     using seen = output();
     const outbox = app.outbox({ late: { timeout: "1ms" }, prompt: { timeout: "1ms" } });

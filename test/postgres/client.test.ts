@@ -18,7 +18,7 @@ const ADDRESS = `${SERVER_URL}/postgres`;
 const TABLE = `CREATE TABLE outbox.t (n integer)`;
 const INSERT = `INSERT INTO outbox.t VALUES (1)`;
 
-test("the password comes from the address, else PGPASSWORD, else a private file", async () => {
+test("the password comes from the URL, else from PGPASSWORD, else from a private file", async () => {
   const role = await freshRole({ password: "se@cret" });
   const address = asUser(role, ADDRESS);
   using home = scratch();
@@ -38,7 +38,7 @@ test("the password comes from the address, else PGPASSWORD, else a private file"
   );
 });
 
-test("the address holds against the environment, and a silent host keeps no process", async () => {
+test("the URL overrides the environment, and a silent host does not keep the process alive", async () => {
   using silent = await Relay.to(ADDRESS);
   silent.freeze();
   const address = ADDRESS.replace("@", `@127.0.0.1:1,${new URL(silent.address).host},`);

@@ -48,7 +48,7 @@ const A_DAY: readonly (readonly [line: string, code?: number])[] = [
   ["ls"],
 ];
 
-test("a day's commands answer with the words that they have on SQLite", async () => {
+test("everyday commands print the same text as on SQLite", async () => {
   await using server = await freshSchema();
   const dayOn = async (database: string): Promise<readonly string[]> => {
     using host = new Workstation().settings({ database, dispatch: DISPATCH });
@@ -150,7 +150,7 @@ test("messages move to a server and back, and are sent once", async () => {
   expect(host.lines("sent")).toEqual(ids);
 });
 
-test("two spellings of an address are one source", async () => {
+test("two spellings of a connection URL are one source", async () => {
   await using server = await freshSchema();
   const twin = `${server.address.replace("postgres:", "postgresql:")}&sslmode=disable`;
   using host = new Workstation().settings({ database: server.address, sources: { twin } });
@@ -159,7 +159,7 @@ test("two spellings of an address are one source", async () => {
   expect(await host.runLine("move --all --into twin", { code: 2 })).toContain("already in twin");
 });
 
-test("a notice that one host began is ended by one that spells the address differently", async () => {
+test("a notice that one host began is ended by a host that spells the URL differently", async () => {
   await using server = await freshSchema();
   const dispatch = (program: string): object => ({
     notify_template: [program],
@@ -198,7 +198,7 @@ test("a silent server is given up early, and the other sources are shown", async
   expect(message).toContain(id);
 });
 
-test("status names the hosts at work, and misses no command that only they need", async () => {
+test("status names the active hosts, and does not report commands that only they need as missing", async () => {
   await using server = await freshSchema();
   using laptop = new Workstation().settings({ database: server.address });
   await laptop.enqueue({});

@@ -24,7 +24,7 @@ test("it refuses what the view refuses, in the same words", async () => {
   expect((await callEnqueue(world.db)).seq).toBe(1);
 });
 
-test("a body at the border is refused or stored as by the library, on one line", async () => {
+test("a body at the size limit is refused or stored as by the library, on one line", async () => {
   await using world = await PostgresWorld.open();
   for (const body of [...BODIES, '{\n "a b": "\\" \\\\" ,\r\n\t"c": [ 1, " " ] }']) {
     const wanted = await Promise.try(

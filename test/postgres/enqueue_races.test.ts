@@ -7,7 +7,7 @@ import { request } from "../support/world.ts";
 test.each([
   ["COMMIT", "duplicate"],
   ["ROLLBACK", "created"],
-])("who waits for the %s of the same dedup key is answered %s", async (end, outcome) => {
+])("a caller that waits for the %s of the same dedup key gets %s", async (end, outcome) => {
   await using world = await PostgresWorld.open();
   const program = await world.begin();
   await callEnqueue(program, { dedup_key: "k" });

@@ -15,7 +15,7 @@ const request = (fields: object = {}, durations: object = {}) => ({
 const TEXTS = "session_id schedule_run_id emitter_role tenant_id user_id user_roles correlation_id";
 const traceparent = `00-${"1".repeat(32)}-${"2".repeat(16)}-01`;
 
-test("a batch stores and answers the same as one request after the other, even if it is resent", async () => {
+test("a batch stores and returns the same as single requests, even if it is resent", async () => {
   const requests = [
     request({ ...Object.fromEntries(TEXTS.split(" ").map((name) => [name, name])), traceparent }),
     request({ body: { text: 'é"\\' }, ack_required: true, max_attempts: 3, ordering_key: "o" }),

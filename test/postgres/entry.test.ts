@@ -60,7 +60,7 @@ test("if the server cannot be asked again, the error says that it may be stored"
   });
 });
 
-test("enqueue --now that loses its answer says that the message may be stored", async () => {
+test("enqueue --now that loses the server's response says that the message may be stored", async () => {
   await using world = await PostgresWorld.open();
   using relay = await Relay.to(world.path);
   using place = new Workstation().settings({ dispatch: { notify_template: ["true"] } });

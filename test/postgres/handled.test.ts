@@ -58,7 +58,7 @@ test("a wrong argument is refused by its name", async () => {
     expect(await handled(world.db, consumer)).toStartWith("OX001 dispatch: consumer ");
 });
 
-test("work is begun and completed, although both answers are lost", async () => {
+test("work is begun and completed although both responses are lost", async () => {
   await using world = await PostgresWorld.open();
   using relay = await Relay.to(world.path);
   const inbox = await world.inbox(relay.address);

@@ -163,7 +163,7 @@ test("a service keeps the shell's TLS variables, but not the key's password", as
   expect(text).not.toContain(PASSWORD);
 });
 
-describe("a password in the wrong place", () => {
+describe("a misplaced password", () => {
   const ADDRESS = `postgres://me:${PASSWORD}@127.0.0.1:1/app`;
   const WRITTEN = [
     ADDRESS,
@@ -178,7 +178,7 @@ describe("a password in the wrong place", () => {
     `host=127.0.0.1 password=${SECRET}`,
   ];
 
-  test("is refused in --db, with the places where it may stand", async () => {
+  test("is refused in --db, and the error says where it belongs", async () => {
     using host = new Workstation();
     expect(await host.runLine(`ls --db ${ADDRESS}`, { code: 2 })).toMatch(
       /^outbox: --db [^:]*password[^:]*pgpass[^:]*PGPASSWORD[^:]*OUTBOX_DB$/,

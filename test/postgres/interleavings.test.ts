@@ -7,7 +7,7 @@ import { AT_ONCE } from "../fixtures/store/guards.ts";
 import { claiming, only, passOptions } from "../support/world.ts";
 import { INTERLEAVINGS, waitsFor } from "./interleavings.ts";
 
-test.each(Object.entries(INTERLEAVINGS))("side by side: %s", async (_, play) => {
+test.each(Object.entries(INTERLEAVINGS))("concurrently: %s", async (_, play) => {
   await using world = await PostgresWorld.open();
   await play(world);
   expect(await world.breaches()).toEqual([]);

@@ -9,7 +9,7 @@ import { freshDatabase, freshRole, freshSchema } from "../fixtures/postgres/data
 
 const ENQUEUE = ["enqueue", "--kind", "k", "--to", "d"];
 
-test("only an empty database gets an outbox without being asked, and only once", async () => {
+test("only an empty database gets an outbox automatically, and only once", async () => {
   await using database = await freshDatabase();
   using place = new TestHome();
   const db = ["--db", database.address];
@@ -55,7 +55,7 @@ test.each(["dispatch_outbox", "dispatch_schema"])("a foreign table %s is refused
     });
 });
 
-test("steps run once, all or none, keep the rights, and never lead back", async () => {
+test("migrations run once and atomically, keep the grants, and never downgrade", async () => {
   await using schema = await freshSchema();
   await using one = clientAt(schema.address);
   await using other = clientAt(schema.address);

@@ -35,21 +35,27 @@ function between(
   });
 }
 
-between("a key stays whole if its first dispatch is being claimed", async (here, there) => {
-  const runner = await uncommitted(here);
-  await runner.store.settleAndClaim(passOptions({ claim: CLAIM }));
-  const { refused } = await runner.commitDuring(finish(move(here, there)));
-  expect([...refused.values()]).toEqual(["live", "live"]);
-});
+between(
+  "an ordering key is not split if its first message is being claimed",
+  async (here, there) => {
+    const runner = await uncommitted(here);
+    await runner.store.settleAndClaim(passOptions({ claim: CLAIM }));
+    const { refused } = await runner.commitDuring(finish(move(here, there)));
+    expect([...refused.values()]).toEqual(["live", "live"]);
+  },
+);
 
-between("what is being set aside is neither claimed nor cancelled", async (here, there) => {
-  await here.enqueueAll([KEYED, {}]);
-  const mover = await uncommitted(here);
-  await mover.store.beginMove([1, 2], moveOptions(here, there));
-  expect(await claimed(here)).toEqual([4]);
-  expect((await mover.commitDuring(here.store.cancel(FIRST, BY))).outcome).toBe("moving");
-  expect(await claimed(here)).toEqual([]);
-});
+between(
+  "a message whose move is beginning is neither claimed nor cancelled",
+  async (here, there) => {
+    await here.enqueueAll([KEYED, {}]);
+    const mover = await uncommitted(here);
+    await mover.store.beginMove([1, 2], moveOptions(here, there));
+    expect(await claimed(here)).toEqual([4]);
+    expect((await mover.commitDuring(here.store.cancel(FIRST, BY))).outcome).toBe("moving");
+    expect(await claimed(here)).toEqual([]);
+  },
+);
 
 between("two moves at once share one hold", async (here, there) => {
   await here.enqueue();
@@ -59,24 +65,32 @@ between("two moves at once share one hold", async (here, there) => {
   expect(await here.store.holds()).toHaveLength(1);
 });
 
-between("two moves at once get one verdict, and one of them lets go", async (here, there) => {
-  const { seq } = await here.enqueue();
-  const options = moveOptions(here, there);
-  await here.store.beginMove([seq], options);
-  const page = await here.store.movingTo(options.route);
-  const [entering, leaving] = [await uncommitted(there), await uncommitted(here)];
-  const decided = await entering.store.importMove(page, options);
-  expect(await entering.commitDuring(there.store.importMove(page, options))).toEqual(decided);
-  expect(await leaving.store.finishMove(decided, options)).toMatchObject([{ verdict: "entered" }]);
-  expect(await leaving.commitDuring(here.store.finishMove(decided, options))).toEqual([]);
-});
+between(
+  "two concurrent moves get one verdict, and only one of them finishes the move",
+  async (here, there) => {
+    const { seq } = await here.enqueue();
+    const options = moveOptions(here, there);
+    await here.store.beginMove([seq], options);
+    const page = await here.store.movingTo(options.route);
+    const [entering, leaving] = [await uncommitted(there), await uncommitted(here)];
+    const decided = await entering.store.importMove(page, options);
+    expect(await entering.commitDuring(there.store.importMove(page, options))).toEqual(decided);
+    expect(await leaving.store.finishMove(decided, options)).toMatchObject([
+      { verdict: "entered" },
+    ]);
+    expect(await leaving.commitDuring(here.store.finishMove(decided, options))).toEqual([]);
+  },
+);
 
-between("a move lines up behind a program that is adding to the key", async (here, there) => {
-  const program = await uncommitted(there);
-  await program.store.enqueue([request(KEYED)]);
-  expect((await program.commitDuring(finish(move(here, there)))).moved).toBe(2);
-  expect(await there.claim()).toMatchObject([{ seq: 1, dedup_key: null }]);
-});
+between(
+  "a move waits for a program that is enqueueing with the same ordering key",
+  async (here, there) => {
+    const program = await uncommitted(there);
+    await program.store.enqueue([request(KEYED)]);
+    expect((await program.commitDuring(finish(move(here, there)))).moved).toBe(2);
+    expect(await there.claim()).toMatchObject([{ seq: 1, dedup_key: null }]);
+  },
+);
 
 between("a dedup key that a program is committing is taken", async (here, there) => {
   const program = await uncommitted(there);
@@ -121,7 +135,7 @@ between("a key that needs several transactions stays or goes whole", async (here
   expect((await finish(move(here, there))).moved).toBe(261);
 });
 
-between("triggers of others lose nothing and double nothing", async (here) => {
+between("application triggers cause no lost or duplicated message", async (here) => {
   await using there = await PostgresWorld.open(SCHEMA);
   await there.db.run(`
     CREATE FUNCTION theirs() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN

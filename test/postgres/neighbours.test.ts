@@ -75,7 +75,7 @@ test("a runner leaves room for the restore of a schema that was dropped under it
   await until(() => host.lines("sent").length === 2);
 });
 
-test("history from another server is no news when this one reaches its transactions", async () => {
+test("history restored from another server is not reported as new when transaction IDs catch up", async () => {
   await using world = await PostgresWorld.open();
   await world.enqueue();
   const { mark } = await world.store.moved({}, null);

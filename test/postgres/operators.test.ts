@@ -20,7 +20,7 @@ import {
 import { CLAIM, FAILED, only, passOptions, request, settlement } from "../support/world.ts";
 
 test.each(["retry", "cancel", "purge"] as const)(
-  "%s during a claim finds it live",
+  "%s during a claim sees a live lease",
   async (verb) => {
     await using world = await PostgresWorld.open();
     await world.enqueue();
@@ -31,7 +31,7 @@ test.each(["retry", "cancel", "purge"] as const)(
   },
 );
 
-test("a claim passes over what is being cancelled, and a late outcome of it is lost", async () => {
+test("a claim skips a message that is being cancelled, and its late outcome is discarded", async () => {
   await using world = await PostgresWorld.open();
   await world.enqueueAll([{ ordering_key: "k" }, { ordering_key: "k" }, {}]);
   const claim = only(await world.claim({ atMost: 1 }));
@@ -77,7 +77,7 @@ test("two equal holds at once are one", async () => {
   expect(await world.store.holds()).toEqual([first]);
 });
 
-test("a purge by filter spares what another operator is putting back", async () => {
+test("a purge by filter spares a message that another operator is retrying", async () => {
   await using world = await PostgresWorld.open();
   await world.enqueueAll([{}, {}]);
   await finish(world.store.changeMany(CANCEL_ALL));

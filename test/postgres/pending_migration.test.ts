@@ -36,23 +36,26 @@ test("status gives advice that works for a source, and needs no attention", asyn
     expect(await host.runLine(line)).not.toMatch(PENDING);
 });
 
-test.each(["user", "group"])("another role is told to log in for the owning %s", async (kind) => {
-  await using schema = await freshSchema("");
-  const [login, other] = [await freshRole(), await freshRole()];
-  const owner = kind === "user" ? login : uniqueName();
-  if (kind === "group") await schema.db.run(`CREATE ROLE ${owner} ROLE ${login}`);
-  await schema.db.run(`ALTER SCHEMA ${schema.name} OWNER TO ${owner}; SET ROLE ${owner}; ${OLD};
+test.each(["user", "group"])(
+  "another role is advised to log in for the owning %s",
+  async (kind) => {
+    await using schema = await freshSchema("");
+    const [login, other] = [await freshRole(), await freshRole()];
+    const owner = kind === "user" ? login : uniqueName();
+    if (kind === "group") await schema.db.run(`CREATE ROLE ${owner} ROLE ${login}`);
+    await schema.db.run(`ALTER SCHEMA ${schema.name} OWNER TO ${owner}; SET ROLE ${owner}; ${OLD};
     GRANT USAGE ON SCHEMA ${schema.name} TO ${other};
     GRANT ALL ON ALL TABLES IN SCHEMA ${schema.name} TO ${other}`);
-  const database =
-    kind === "user" ? asUser(other, schema.address) : `${schema.address}&user=${other}`;
-  using host = new Workstation().settings({ database, dispatch: DISPATCH });
-  const advice = await host.runLine(kind === "user" ? "status" : "run --once");
-  expect(advice).toContain(`//${login}@`);
-  expect(await paste(host, advice)).toContain("migrated from revision 7");
-});
+    const database =
+      kind === "user" ? asUser(other, schema.address) : `${schema.address}&user=${other}`;
+    using host = new Workstation().settings({ database, dispatch: DISPATCH });
+    const advice = await host.runLine(kind === "user" ? "status" : "run --once");
+    expect(advice).toContain(`//${login}@`);
+    expect(await paste(host, advice)).toContain("migrated from revision 7");
+  },
+);
 
-test("cron is told once an hour, and a person or a service at each start", async () => {
+test("the warning is logged hourly under cron, and at each start on a terminal or in a service", async () => {
   await using schema = await freshSchema(OLD);
   using host = new Workstation().settings({ database: schema.address, dispatch: DISPATCH });
   expect(await host.runLine("run --once")).toMatch(PENDING);

@@ -16,7 +16,7 @@ async function afterCooldown(): Promise<PostgresWorld> {
   return world;
 }
 
-test("a probe passes over an untried message that others have locked", async () => {
+test("a probe skips an untried message that another session has locked", async () => {
   await using world = await afterCooldown();
   await world.enqueueAll([{}, {}, {}]);
   await (await world.begin()).run(`SELECT FROM outbox.dispatch_outbox WHERE seq = 4 FOR UPDATE`);

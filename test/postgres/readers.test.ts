@@ -13,7 +13,7 @@ import { T0 } from "../support/basics.ts";
 
 const ENQUEUE = `SELECT outbox.enqueue('ping', 'seat-1')`;
 
-test("a move that commits after a later one is not missed", async () => {
+test("a transition that commits after a later one is not missed", async () => {
   await using world = await PostgresWorld.open();
   const [early, late] = [await world.begin(), await world.begin()];
   await early.run(ENQUEUE);
@@ -33,7 +33,7 @@ test("a move that commits after a later one is not missed", async () => {
   expect(await next()).toEqual([]);
 });
 
-test("the series has how many waited, also if a move is aggregated late", async () => {
+test("the samples have the waiting count, even if a transition is aggregated late", async () => {
   await using world = await PostgresWorld.open();
   const program = await world.begin();
   await program.run(ENQUEUE);
@@ -81,7 +81,7 @@ test("a runner that never sweeps aggregates too, a batch with each pass", async 
   expect((await world.store.metrics()).status).toMatchObject({ acked: 4_000, pending: 0 });
 });
 
-test("where messages are only sent at once, one of many senders aggregates", async () => {
+test("if messages are only sent with --now, one of many senders aggregates", async () => {
   await using world = await PostgresWorld.open();
   await world.sql(`SELECT setval('dispatch_outbox_seq_seq', ${AGGREGATE_EVERY}, false)`);
   const options = { holder: HOLDER, leaseS: 15, perDestination: 1, ...TOUCHY };
@@ -90,7 +90,7 @@ test("where messages are only sent at once, one of many senders aggregates", asy
   expect(await world.count("dispatch_uncounted")).toBe(1);
 });
 
-test("a sweep passes over what another sweep deletes, and over all that is locked", async () => {
+test("a sweep skips rows that are locked or that another sweep is deleting", async () => {
   await using world = await PostgresWorld.open();
   await attempt(
     world,
@@ -112,7 +112,7 @@ test("a sweep passes over what another sweep deletes, and over all that is locke
   for (const table of locked) expect(await world.count(table)).toBe(0);
 });
 
-test("a runner of another host is at work until it has been silent for 90 seconds", async () => {
+test("a runner on another host is active until it has been silent for 90 seconds", async () => {
   await using world = await PostgresWorld.open();
   const elsewhere = { standingOf: () => "unknown" as const, parseHolder: () => null };
   const deliverer = async () => delivererOf(await world.store.runners(), world.now, elsewhere);
@@ -140,7 +140,7 @@ test("a dry run stops after a thousand messages, and says so", async () => {
   expect(dry.rolledBack).toEqual({ atMost: 1_000, isCut: true });
 });
 
-test("a role that may only look gets the same answers as the owner", async () => {
+test("a role with the look right gets the same results as the owner", async () => {
   await using world = await PostgresWorld.open(SCHEMA);
   await attempt(world, [{ max_attempts: 1 }, { ordering_key: "k" }], FAILED, TOUCHY);
   const address = new URL(world.path);
@@ -161,7 +161,7 @@ test("a role that may only look gets the same answers as the owner", async () =>
   expect(await answers(await world.connect(address.href))).toEqual(await answers(world.store));
 });
 
-test("no row enters that is too large for the index of dead letters", async () => {
+test("a row that is too large for the index of dead letters is refused", async () => {
   await using world = await PostgresWorld.open();
   const entered = world.sql(
     `INSERT INTO dispatch_outbox (

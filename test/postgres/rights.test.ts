@@ -63,7 +63,7 @@ test.each([
   }
 });
 
-test("the functions for programs are open to enqueue, and closed to look", async () => {
+test("the functions for applications are granted to the enqueue right, and not to look", async () => {
   await using program = clientAt(asUser(roles.enqueue, schema.address));
   await using viewer = clientAt(asUser(roles.look, schema.address));
   for (const call of [`enqueue('k', 'd')`, `handled(repeat('a', 32))`, `lock_keys('{a}')`]) {
@@ -76,7 +76,7 @@ test.each([
   [{ body: "[1]" }, "body is not a JSON object"],
   [{ delay_s: 9e14 }, "not_before is not a time"],
   [{ expires_in_s: -9e14 }, "expires_at is not a time"],
-])("a role that calls the function of the command line cannot enter %j", async (wrong, text) => {
+])("a role that calls the function of the command line cannot enqueue %j", async (wrong, text) => {
   await using program = clientAt(asUser(roles.enqueue, schema.address));
   const fine = { id: "a".repeat(32), signal_id: "s", kind: "k", deliver_to: "d", max_attempts: 1 };
   const all = JSON.stringify([{ ...fine, body: "{}", ...wrong }]);
@@ -84,7 +84,7 @@ test.each([
   expect((await failureOf(entering)).message).toContain(text);
 });
 
-test("a grant takes any name of a role, and refuses what is none", async () => {
+test("a grant accepts any role name, and refuses a role that does not exist", async () => {
   const role = `${uniqueName()} "Ü"; --`;
   await admin.run(`CREATE ROLE "${role.replaceAll('"', '""')}" LOGIN`);
   const answer = await place.jsonInProcess(["migrate", "--grant", role, "look", ...as(owner)]);

@@ -8,7 +8,7 @@ import { admin, freshSchema, SERVER_URL, uniqueName } from "../fixtures/postgres
 import { Relay } from "../fixtures/postgres/relay.ts";
 import { connectTo } from "../fixtures/postgres/server.ts";
 
-test("it hears the server, looks while that is away, and then listens at another host", async () => {
+test("it gets notifications, polls while the server is down, and then listens on another host", async () => {
   const schema = uniqueName();
   using first = await Relay.to(`${SERVER_URL}/postgres?schema=${schema}`);
   using second = await Relay.to(SERVER_URL);

@@ -87,7 +87,7 @@ const until = async (condition: () => boolean): Promise<void> => {
 };
 
 describe.each(["dash", "bash", "busybox"])("with nothing but %s and a few tools", (shell) => {
-  test("installed, the first message delivered, updated under a running run, uninstalled", async () => {
+  test("it installs, delivers a first message, updates under an active runner, and uninstalls", async () => {
     using user = new User(shell);
     expect(user.sh("command -v node").text).toBe("");
     const installed = user.sh(`sh ${RELEASE}/install.sh --from ${RELEASE}`);
@@ -129,24 +129,27 @@ describe.each(["dash", "bash", "busybox"])("with nothing but %s and a few tools"
   });
 });
 
-test.each(["dash", "busybox"])("from an address, with what %s has to fetch it", async (shell) => {
-  using server = Bun.serve({
-    hostname: "127.0.0.1",
-    port: 0,
-    fetch: ({ url }) => new Response(Bun.file(join(RELEASE, new URL(url).pathname))),
-  });
-  using user = new User(shell);
-  const line = `sh ${RELEASE}/install.sh --from http://127.0.0.1:${server.port}`;
-  const child = Bun.spawn(user.command(line), { cwd: "/", stdout: "pipe", stderr: "pipe" });
-  const said = await child.stdout.text();
-  expect({ code: await child.exited, stderr: await child.stderr.text() }).toEqual({
-    code: 0,
-    stderr: expect.any(String) as string,
-  });
-  expect(said).toContain("/.local/bin/outbox");
-});
+test.each(["dash", "busybox"])(
+  "it installs from a URL with the download tool that %s has",
+  async (shell) => {
+    using server = Bun.serve({
+      hostname: "127.0.0.1",
+      port: 0,
+      fetch: ({ url }) => new Response(Bun.file(join(RELEASE, new URL(url).pathname))),
+    });
+    using user = new User(shell);
+    const line = `sh ${RELEASE}/install.sh --from http://127.0.0.1:${server.port}`;
+    const child = Bun.spawn(user.command(line), { cwd: "/", stdout: "pipe", stderr: "pipe" });
+    const said = await child.stdout.text();
+    expect({ code: await child.exited, stderr: await child.stderr.text() }).toEqual({
+      code: 0,
+      stderr: expect.any(String) as string,
+    });
+    expect(said).toContain("/.local/bin/outbox");
+  },
+);
 
-test("a full disk leaves what was there, and nothing else", () => {
+test("a full disk leaves the old installation, and no other file", () => {
   using user = new User("dash");
   const bin = join(user.home, ".local/bin");
   mkdirSync(bin, { recursive: true });

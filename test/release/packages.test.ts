@@ -50,7 +50,7 @@ test("the formula gives each machine its own file, and is sound Ruby", () => {
   });
 });
 
-test("man has nothing against the manual but long lines", () => {
+test("man has no warning about the manual except for long lines", () => {
   expect(run(["mandoc", "-T", "lint", "-W", "warning", "outbox.1"])).toEqual({ code: 0, text: "" });
 });
 
@@ -60,7 +60,7 @@ function step(name: string): string {
   return steps.find((each) => each.startsWith(`RUN ${name}`))?.slice(4) ?? "";
 }
 
-test("the container file unpacks what its sum names, and refuses all else", () => {
+test("the container file unpacks an archive with the right checksum, and refuses any other", () => {
   using root = scratch();
   for (const name of ["outbox-linux-x64.gz", "outbox-linux-arm64.gz"])
     cpSync(join(RELEASE, name), root.file(name));

@@ -29,8 +29,8 @@ const alerts = (place: World): readonly Dispatch[] =>
 const bodyOf = ({ payload }: Dispatch): unknown =>
   (JSON.parse(payload) as { readonly body: unknown }).body;
 
-describe("a death", () => {
-  test("is reported by a message, which the drain that saw it sends", async () => {
+describe("a dead letter", () => {
+  test("causes an alert, which the same drain sends", async () => {
     const place = dying(1);
     const { counters } = await place.clock.until(place.runner("once", ALERTS).ran);
     expect(counters).toMatchObject({ attempted: 2, dead_letter: 1, delivered: 1 });
@@ -49,7 +49,7 @@ describe("a death", () => {
     });
   });
 
-  test("without an attempt is reported by the drain that found it", async () => {
+  test("without an attempt causes an alert in the drain that found it", async () => {
     const place = dying(0);
     enqueueOne(place.db, { max_attempts: 1, ack_required: true }, T0 - 100);
     place.db.run(
@@ -59,7 +59,7 @@ describe("a death", () => {
     expect(alerts(place).map(({ status }) => status)).toEqual(["delivered"]);
   });
 
-  test("names the source in which it happened", async () => {
+  test("causes an alert that names its source", async () => {
     const place = world({ databases: 2, acts: () => REJECT });
     enqueueOne(place.databases[1] ?? place.db, {}, place.clock.now());
     await place.clock.until(place.runner("once", ALERTS).ran);
@@ -68,7 +68,7 @@ describe("a death", () => {
     ]);
   });
 
-  test("is reported twice an hour at most: at once, and at the hour's end that there were more", async () => {
+  test("causes at most two alerts an hour: one at once, and a summary at the end of the hour", async () => {
     const place = dying(20);
     place.runner("forever", ALERTS);
     await pass(place, 10);
@@ -91,7 +91,7 @@ describe("a death", () => {
     expect(alerts(place)).toHaveLength(3);
   });
 
-  test("of what tells of one is not reported, nor an expiry, nor without a setting", async () => {
+  test("causes no alert if it is itself an alert or if alerts are off, and neither does an expiry", async () => {
     const place = world({ acts: () => REJECT });
     enqueueOne(place.db, {}, place.clock.now());
     enqueueOne(place.db, { expires_at: T0 - 1 }, T0 - 10);
@@ -102,7 +102,7 @@ describe("a death", () => {
     expect(alerts(quiet)).toEqual([]);
   });
 
-  test("in a program's own hands is the program's business", async () => {
+  test("from a library's own delivery causes no alert", async () => {
     const place = dying(0);
     const request = checkRequest({ kind: "ping", deliver_to: "seat-1", max_attempts: 1 });
     const { claim } = enqueueWithClaim(place.db, request, { claim: true });
@@ -117,7 +117,7 @@ describe("a death", () => {
   });
 
   test.each(["ABORT", "FAIL", "ROLLBACK"])(
-    "is recorded also where the database refuses to take what tells of it (%s)",
+    "is recorded even if the database refuses its alert (%s)",
     async (how) => {
       const place = dying(3);
       place.db.run(
@@ -133,7 +133,7 @@ describe("a death", () => {
     },
   );
 
-  test("is recorded also where there is no room for what tells of it", async () => {
+  test("is recorded even if there is no room for its alert", async () => {
     const place = dying(3);
     const { page_count: pages = 0 } =
       place.db.query<{ page_count: number }, []>("PRAGMA page_count").get() ?? {};

@@ -38,8 +38,8 @@ async function cron(
   }
 }
 
-describe("a run", () => {
-  test("is there from its first claim until its end, with version and PATH", async () => {
+describe("a continuous runner", () => {
+  test("is registered from its first claim until its end, with its version and PATH", async () => {
     const place = world();
     const runner = place.runner("forever");
     await pass(place, 100);
@@ -53,7 +53,7 @@ describe("a run", () => {
     expect(await asked(place)).toEqual({ running: [], ended, once: null });
   });
 
-  test("is there with the claim of its first message, in one transaction", async () => {
+  test("is registered in the transaction that claims its first message", async () => {
     const place = world();
     enqueueOne(place.db);
     const runner = place.runner("forever");
@@ -63,7 +63,7 @@ describe("a run", () => {
     expect((await asked(place)).running).toMatchObject([{ holder: runner.name }]);
   });
 
-  test("that cannot write at first is there as soon as it can", async () => {
+  test("that cannot write at first is registered as soon as it can", async () => {
     const place = world();
     const runner = place.runner("forever");
     runner.mishaps.push("busy");
@@ -71,7 +71,7 @@ describe("a run", () => {
     expect((await asked(place)).running).toMatchObject([{ holder: runner.name }]);
   });
 
-  test("that was killed stays until the next one begins, and one that lives stays", async () => {
+  test("that was killed stays registered until the next one starts, and a live one stays", async () => {
     const place = world();
     const [killed, lives] = [place.runner("forever"), place.runner("forever")];
     await pass(place, 1);
@@ -87,7 +87,7 @@ describe("a run", () => {
     expect(await holders()).toEqual([lives.name, next.name]);
   });
 
-  test("leaves a database that the settings no longer name, and comes back", async () => {
+  test("deregisters from a database that leaves the settings, and registers again when it returns", async () => {
     const place = world({ databases: 2 });
     const runner = place.runner("forever");
     await pass(place, 1);
@@ -102,7 +102,7 @@ describe("a run", () => {
     expect(await asked(place)).toMatchObject({ running: [{ since: T0 + 2 }], ended: null });
   });
 
-  test("writes nothing more while nothing is to do, and wakes nobody", async () => {
+  test("writes nothing more while it is idle, and wakes no other runner", async () => {
     const place = world();
     for (let n = 0; n < 3; n++) place.runner("forever");
     await pass(place, 40);
@@ -123,7 +123,7 @@ describe("signs of life", () => {
   };
 
   test.each(["alive", "unknown"] as const)(
-    "are owed by a runner that is %s, while a message waits",
+    "are written by a runner that is %s, while a message is waiting",
     async (standing) => {
       const place = world();
       place.runner("forever");
@@ -142,7 +142,7 @@ describe("signs of life", () => {
 });
 
 describe("run --once", () => {
-  test("notes itself each time that it finds something to do", async () => {
+  test("is recorded each time that it finds work", async () => {
     const place = world();
     await cron(place, { times: 20, everyS: 5 * MINUTE_S, work: true });
     const since = place.clock.now() - 5 * MINUTE_S;
@@ -152,7 +152,7 @@ describe("run --once", () => {
     });
   });
 
-  test("notes itself every time when nothing is due, and writes nothing else", async () => {
+  test("is recorded each time that nothing is due, and writes nothing else", async () => {
     const place = world();
     await cron(place, { times: 1, everyS: MINUTE_S, work: true });
     const before = changes(place.db);
@@ -165,7 +165,7 @@ describe("run --once", () => {
     });
   });
 
-  test("keeps few entries, and the last one that found something to do", async () => {
+  test("keeps only a few records, including the last run that found work", async () => {
     const place = world();
     await cron(place, { times: 1, everyS: MINUTE_S, work: true });
     await cron(place, { times: 100, everyS: 30 * MINUTE_S, work: false });
@@ -173,7 +173,7 @@ describe("run --once", () => {
     expect(place.db.query("SELECT 1 FROM dispatch_runners").all()).toHaveLength(10);
   });
 
-  test("has a usual gap that neither a night nor a run by hand changes", async () => {
+  test("has a usual interval that neither a night's pause nor a manual run changes", async () => {
     const place = world();
     await cron(place, { times: 6, everyS: 30 * MINUTE_S, work: false });
     await pass(place, 8 * 3_600);
@@ -182,7 +182,7 @@ describe("run --once", () => {
     expect((await asked(place)).once?.gap_s).toBe(30 * MINUTE_S);
   });
 
-  test("that is killed with its first claim is noted", async () => {
+  test("is recorded even if it is killed with its first claim", async () => {
     const place = world();
     enqueueOne(place.db);
     const runner = place.runner("once");

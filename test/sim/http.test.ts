@@ -126,7 +126,7 @@ describe.each([
     { burst: 60, everyMs: 5_000, messages: 90, seconds: 165, refusals: 50 },
     { burst: 1, everyMs: 500, messages: 20, seconds: 21, refusals: 25 },
     { burst: 100, everyMs: 10, messages: 400, seconds: 5, refusals: 12 },
-  ])("a backlog is neither slow nor pushy: %j", async (limit) => {
+  ])("a backlog is sent promptly, with few 429s: %j", async (limit) => {
     const place = network(bucket(limit.burst, limit.everyMs), "");
     place.fill(limit.messages);
     for (let n = 0; n < runners; n++) place.runner(mode, { defaultRoute: place.http() });
@@ -223,7 +223,7 @@ test("at most 256 requests are claimed over all routes, and commands use the oth
   expect((await place.clock.until(ran)).counters).toMatchObject({ attempted: 305, delivered: 305 });
 });
 
-test("with any answers and crashes, messages end as their receivers said and pauses are kept", async () => {
+test("with any responses and crashes, messages end as their receivers said and pauses are kept", async () => {
   const answers = fc.array(fc.constantFrom(200, 0, 302, 401, 410, 429, 429, 500), {
     minLength: 10,
     maxLength: 30,

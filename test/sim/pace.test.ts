@@ -41,7 +41,7 @@ function expectPace(found: readonly number[], count: number, paceS = PACE_S): vo
   for (const gap of found) expect(gap).toBeWithin(paceS, paceS + SOON_S);
 }
 
-describe("a pace", () => {
+describe("a rate limit (pace)", () => {
   test.each([1, 4])("keeps the starts of %d runners apart, and makes none late", async (count) => {
     const place = filled(6, "seat-1");
     for (let n = 0; n < count; n++) place.runner("forever", { paceS: PACE_S });
@@ -71,7 +71,7 @@ describe("a pace", () => {
   });
 
   test.each([-3_600, -1, 0.9, 3_600])(
-    "holds when the wall clock goes on by %d s",
+    "holds when the wall clock jumps by %d s",
     async (seconds) => {
       const place = filled(6, "seat-1");
       for (let n = 0; n < 2; n++) place.runner("forever", { paceS: PACE_S });
@@ -103,7 +103,7 @@ describe("a pace", () => {
     expect(place.commands).toHaveLength(9);
   });
 
-  test("is kept by runners of different settings each for itself, and they do not wake each other", async () => {
+  test("is kept separately by runners with different settings, which do not wake each other", async () => {
     const place = filled(30, "seat-1");
     place.runner("forever", { paceS: 10 });
     const quick = place.runner("forever", { paceS: 2 });
@@ -126,7 +126,7 @@ describe("a pace", () => {
     expect(place.clock.monotonicMs()).toBeLessThan(3 * (PACE_S + SOON_S) * 1_000);
   });
 
-  test("a drain does not wait for what it would not send when the pace allows it", async () => {
+  test("a drain does not wait for the pace of a message that it could not send anyway", async () => {
     const place = filled(1, "seat-1");
     place.script.set(1, [{ outcome: "fail", ms: 1, retryAfterMs: 0 }]);
     enqueueOne(place.db, { kind: "unknown" }, place.clock.now());
@@ -135,7 +135,7 @@ describe("a pace", () => {
     expect(place.clock.monotonicMs()).toBeLessThan(1_000);
   });
 
-  test("a drain that waits for it ends when it is asked to", async () => {
+  test("a drain that is waiting for the pace can be stopped", async () => {
     const place = filled(2, "seat-1");
     const runner = place.runner("once", { paceS: 3_600 });
     await pass(place, 5);
@@ -145,7 +145,7 @@ describe("a pace", () => {
     expect(place.rows().map(({ status }) => status)).toEqual(["delivered", "pending"]);
   });
 
-  test("what is sent as it is enqueued counts, and waits for a runner where it comes too soon", async () => {
+  test("enqueue --now counts for the pace, and leaves a message to a runner if it comes too soon", async () => {
     const place = world();
     const store = createStore(place.db, ":memory:", {
       clock: place.clock,

@@ -40,7 +40,7 @@ describe("the simulation finds that", () => {
   });
 });
 
-test("the same scenarios go well with a copy in which nothing was changed", async () => {
+test("the same scenarios pass with an unchanged copy of the sources", async () => {
   using copy = plant([]);
   const code = await production(copy.src);
   const distinct = new Map(FAULTS.map((it) => [JSON.stringify([it.scenario, it.theme]), it]));

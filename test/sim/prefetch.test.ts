@@ -215,7 +215,7 @@ const SCENARIOS = fc.record({
   failures: fc.constantFrom(0, 2),
 });
 
-test("in random worlds, limits, order and expiry hold, and only starts use attempts", async () => {
+test("in random scenarios, limits, order and expiry hold, and only starts use attempts", async () => {
   const property = fc.asyncProperty(SCENARIOS, async ({ messages, runners, ...limits }) => {
     const place = filled(0, () => 10);
     for (const { expiresInS, ms, fails, ...request } of messages) {

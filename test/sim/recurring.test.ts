@@ -37,7 +37,7 @@ function record({ db }: World): () => number[] {
   return () => all.all().map((row) => Number(occurrenceOf(row)?.scheduled_at) - T0);
 }
 
-test("three runners, of which one dies at every commit in turn, miss no occurrence", async () => {
+test("three runners miss no occurrence, whichever commit one of them crashes at", async () => {
   const place = world();
   const fired = record(place);
   const runners = [0, 1, 0].map((at) => place.runner("forever", PLANS[at]));

@@ -62,7 +62,7 @@ describe("a server that falls silent", () => {
     expect([place.fates(), place.commands.length]).toEqual([["delivered 1"], 40]);
   });
 
-  test("keeps no lease of a file from being renewed", async () => {
+  test("does not delay the lease renewals of a SQLite source", async () => {
     const { link, ...place } = mixed(2, 9_000);
     place.fill(OTHER, 1);
     place.runner("forever", {}, { links: [link] });
@@ -104,7 +104,7 @@ describe("a server that falls silent", () => {
     expect(place.commands[0]?.endedS).toBe(T0 + 4);
   });
 
-  test("is left soon after a second signal, and the outcome under way is reported", async () => {
+  test("is given up soon after a second signal, and the unwritten outcome is reported", async () => {
     const { link, ...place } = mixed(2, 500);
     place.fill(SERVER, 1);
     const runner = place.runner("forever", {}, { links: [link] });
@@ -141,7 +141,7 @@ describe.each([30, 100, 400, 3_000])("a server that answers after %d ms", (linkM
     expect(place.mostAtOnce()).toBeLessThanOrEqual(4);
   });
 
-  test("is asked twice a second at most while idle, and new messages are found", async () => {
+  test("is polled at most twice a second while idle, and new messages are found", async () => {
     const { link, ...place } = mixed(linkMs, 50);
     place.runner("forever", {}, { links: [link] });
     await place.advanceClock(31);
@@ -151,7 +151,7 @@ describe.each([30, 100, 400, 3_000])("a server that answers after %d ms", (linkM
     expect(place.commands).toHaveLength(1);
   });
 
-  test("gets a claim back that was under way at a signal", async () => {
+  test("gets back a claim that was in flight when a signal came", async () => {
     const { link, ...place } = mixed(linkMs, 50);
     place.fill(SERVER, 2);
     const runner = place.runner("forever", {}, { links: [link] });

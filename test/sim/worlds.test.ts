@@ -21,14 +21,14 @@ const code = await production();
 const themes = Object.keys(THEMES) as ThemeName[];
 const scenarios = scenariosOf();
 
-test("in 500 worlds nothing is lost, late, out of turn or unaccounted for, and all comes to rest", async () => {
+test("in 500 scenarios no message is lost, late, out of order or unaccounted for, and all work ends", async () => {
   const theme = themes.filter((name) => !(name in OWN_WORLDS));
   const { failure } = await worlds(code, { count: 500, seed: 20_261_129, theme, shorten: true });
   expect(failure?.text ?? null).toBeNull();
 });
 
 test.each(Object.entries(OWN_WORLDS))(
-  "the same holds for the theme %s in %d worlds",
+  "the same holds for the theme %s in %d scenarios",
   async (name, count) => {
     const { failure } = await worlds(code, {
       count,
@@ -40,7 +40,7 @@ test.each(Object.entries(OWN_WORLDS))(
   },
 );
 
-test("the same scenario plays the same way, to the last move", async () => {
+test("a scenario is deterministic, down to the last transition", async () => {
   const some = fc.sample(scenarios, { numRuns: 6, seed: 7 });
   const [one, other] = await Promise.all([journals(some), journals(some)]);
   expect(one.join().length).toBeGreaterThan(10_000);

@@ -24,7 +24,7 @@ function sumOf(db: Database): string {
   return String(schemaOf(db)?.sum);
 }
 
-describe("what others wrote and runs with our statements is found", () => {
+describe("foreign code that runs with our statements is found", () => {
   test.each([
     [
       "a trigger",
@@ -80,7 +80,7 @@ describe("what others wrote and runs with our statements is found", () => {
     expect(knownSums).not.toContain(sumOf(db));
   });
 
-  test("and nothing else of theirs", () => {
+  test("and other foreign objects are ignored", () => {
     using db = made(
       "CREATE TABLE orders (id INTEGER PRIMARY KEY, paid INTEGER)",
       "CREATE VIEW waiting AS SELECT * FROM dispatch_outbox WHERE status = 'pending'",
@@ -94,7 +94,7 @@ describe("what others wrote and runs with our statements is found", () => {
 });
 
 test.each([...SQLITE_REVISIONS])(
-  "a database that came from schema %d is as one that is new",
+  "a database that was migrated from schema %d equals a new one",
   (version) => {
     using db = new Database(":memory:");
     installRevision(db, version);
@@ -105,12 +105,12 @@ test.each([...SQLITE_REVISIONS])(
   },
 );
 
-test("the sum of a new database is known", () => {
+test("the checksum of a new database is known", () => {
   using db = made();
   expect(knownSums).toContain(sumOf(db));
 });
 
-test("a copy whose parts stand in another order has the same sum", () => {
+test("a copy whose objects are in another order has the same checksum", () => {
   using dir = scratch();
   using db = made("CREATE TABLE orders (id INTEGER PRIMARY KEY)");
   db.run("VACUUM INTO ?", [dir.file("copy.db")]);
@@ -118,7 +118,7 @@ test("a copy whose parts stand in another order has the same sum", () => {
   expect(knownSums).toContain(sumOf(copy));
 });
 
-test("who watches a statement gives it ten seconds, and more in a large database", async () => {
+test("the watchdog allows a statement ten seconds, and more in a large database", async () => {
   const mine = "CREATE TRIGGER mine AFTER INSERT ON dispatch_outbox BEGIN SELECT 1; END";
   const given: [string, number][] = [];
   for (const bytes of [0, 30_000_000]) {
@@ -134,7 +134,7 @@ test("who watches a statement gives it ten seconds, and more in a large database
   ]);
 });
 
-test("code that comes while a store is open is reported before a statement runs with it", async () => {
+test("foreign code that is added while a store is open is reported before a statement runs with it", async () => {
   using dir = scratch();
   const path = dir.file("a.db");
   using other = new Database(path, { create: true });
@@ -164,7 +164,7 @@ test("code that comes while a store is open is reported before a statement runs 
   await store.close();
 });
 
-test("a name with a character that only looks like a blank is another one", () => {
+test("a name with a character that only looks like a space is a different name", () => {
   using db = made();
   const { sql } = db
     .query<{ sql: string }, []>("SELECT sql FROM sqlite_schema WHERE name = 'dispatch_moves'")
@@ -182,7 +182,7 @@ test.each([
     "DROP TRIGGER dispatch_edges_lose_none; DELETE FROM dispatch_edges WHERE to_status = 'acked'",
     "dispatch_edges_lose_none",
   ],
-])("what is gone of ours is named: %s", (sql, name) => {
+])("a missing part of our schema is named: %s", (sql, name) => {
   using db = made(sql);
   expect(changedPart(db, SCHEMA_REVISION)).toBe(name);
 });

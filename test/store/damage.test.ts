@@ -52,7 +52,7 @@ test.each([
   ],
   ["an index", "mine", "CREATE INDEX mine ON dispatch_outbox (json_extract(kind, '$'))"],
 ])(
-  "%s of others that cannot be worked with is named, and no fault of ours",
+  "%s of an application that fails is named, and is not reported as our bug",
   async (_, name, sql) => {
     using dir = scratch();
     const path = await damaged(dir.file("a.db"), sql);
@@ -61,7 +61,7 @@ test.each([
   },
 );
 
-describe("a file of ours of which a part is gone", () => {
+describe("a database that has lost a part of our schema", () => {
   test.each([
     ["DROP TABLE status_transitions", "status_transitions is missing"],
     ["DROP TABLE dispatch_destinations", "dispatch_destinations is missing"],
@@ -72,7 +72,7 @@ describe("a file of ours of which a part is gone", () => {
     expect(await used(path, (store) => store.enqueue([REQUEST]))).toMatch(whole(path, lost));
   });
 
-  test("is reported when an operator's move cannot be noted", async () => {
+  test("is reported when an operator's change cannot be recorded", async () => {
     using dir = scratch();
     const path = await damaged(dir.file("a.db"), "DROP TABLE admin_events");
     const cancel = async (store: Store): Promise<unknown> => {
@@ -89,7 +89,7 @@ describe("a file of ours of which a part is gone", () => {
     ["(other)", "version is missing"],
     ["(version); INSERT INTO dispatch_schema VALUES (1)", "dispatch_outbox is missing"],
     ["(version); INSERT INTO dispatch_schema VALUES (0)", "dispatch_schema does not match"],
-  ])("is no database to bring forward: dispatch_schema %s", async (columns, lost) => {
+  ])("is not migrated: dispatch_schema %s", async (columns, lost) => {
     using dir = scratch();
     const path = dir.file("a.db");
     {
@@ -100,7 +100,7 @@ describe("a file of ours of which a part is gone", () => {
       expect(await refusal(attempt)).toMatch(whole(path, lost));
   });
 
-  test("is not brought forward where it says an older schema than it has", async () => {
+  test("is not migrated if it claims an older schema than it has", async () => {
     using dir = scratch();
     const path = await damaged(
       dir.file("a.db"),
@@ -121,7 +121,7 @@ describe("a file of ours of which a part is gone", () => {
       "status_transitions.metadata is missing",
       /./,
     ],
-  ])("is not sound for migrate: %s", async (sql, lost, more) => {
+  ])("fails the check of migrate: %s", async (sql, lost, more) => {
     using dir = scratch();
     const path = await damaged(dir.file("a.db"), sql);
     const said = await refusal(() => migrate(openOptions(path)));
@@ -129,7 +129,7 @@ describe("a file of ours of which a part is gone", () => {
     expect(said).toMatch(more);
   });
 
-  test("is not one to which a program added tables, columns and indexes of its own", async () => {
+  test("is not confused with one to which an application added its own tables, columns and indexes", async () => {
     using dir = scratch();
     const more =
       "CREATE TABLE orders (id); ALTER TABLE dispatch_outbox ADD COLUMN shop TEXT; CREATE INDEX by_shop ON dispatch_outbox (shop)";
@@ -137,7 +137,7 @@ describe("a file of ours of which a part is gone", () => {
     expect(await refusal(() => migrate(openOptions(path)))).toBe("accepted");
   });
 
-  test("shows also in a program's own handle", async () => {
+  test("is also reported on an application's own connection", async () => {
     using db = new Database(":memory:");
     const store = createStore(db, "shop.db", seams);
     expect(await refusal(() => store.enqueue([REQUEST]))).toMatch(
@@ -176,7 +176,7 @@ describe("a view in the place of a table, which may compute for ever", () => {
     );
   });
 
-  test("is another program's affair in a file that has no table of ours", async () => {
+  test("is ignored in a file that has none of our tables", async () => {
     using dir = scratch();
     const path = dir.file("shop.db");
     {
@@ -198,9 +198,9 @@ test("the tables that are known are those of the schema", () => {
   expect(there.all().map(({ name }) => name)).toEqual([...TABLES]);
 });
 
-describe("what is no regular file", () => {
+describe("a path that is not a regular file", () => {
   test.each(["make", "refuse"] as const)(
-    "is refused as what it is, never waited for (missing: %s)",
+    "is refused with its type, and never waited for (missing: %s)",
     async (missing) => {
       using dir = scratch();
       spawnSync("mkfifo", [dir.file("pipe")]);
@@ -218,7 +218,7 @@ describe("what is no regular file", () => {
   );
 
   test.each(["make", "refuse"] as const)(
-    "stands in the way as a part of the path (missing: %s)",
+    "is refused as a directory in the path (missing: %s)",
     async (missing) => {
       using dir = scratch();
       await Bun.write(dir.file("file"), "");
@@ -233,7 +233,7 @@ describe("what is no regular file", () => {
   );
 });
 
-test("shared memory for which there is no room is a full disk", async () => {
+test("a shared memory file that cannot grow is reported as a full disk", async () => {
   using dir = scratch();
   const path = dir.file("a.db");
   const sqlite = (errno: number): Error =>

@@ -33,7 +33,7 @@ function world() {
   return { clock, store, dies };
 }
 
-test("what died in a time is reported by reason and destination, what there is most of first", async () => {
+test("the dead letters of a period are reported by reason and destination, the most frequent first", async () => {
   const { clock, store, dies } = world();
   await dies("seat-1");
   clock.advance(DAY);
@@ -58,14 +58,14 @@ test("what died in a time is reported by reason and destination, what there is m
   expect(await store.newDeadLetters(2 * DAY)).toMatchObject([{ count: 3 }, { count: 1 }]);
 });
 
-test("what was sent again is not dead any more", async () => {
+test("a retried message no longer counts as a dead letter", async () => {
   const { store, dies } = world();
   await dies("seat-1");
   await store.retry({ seq: 1 }, { actor: "anna", dryRun: false, dueInS: 0, expiresInS: null });
   expect(await store.newDeadLetters(DAY)).toEqual([]);
 });
 
-test("deaths that a person knows of count no more, and those after them do", async () => {
+test("dead letters that were marked as seen no longer count, but later ones do", async () => {
   const { clock, store, dies } = world();
   await dies("seat-1");
   clock.advance(1);
@@ -76,7 +76,7 @@ test("deaths that a person knows of count no more, and those after them do", asy
   expect(await store.newDeadLetters(DAY)).toMatchObject([{ deliver_to: "seat-2", count: 1 }]);
 });
 
-test("a clock that was set back hides no death", async () => {
+test("a clock that was set back hides no dead letter", async () => {
   const { clock, store, dies } = world();
   await store.markSeen();
   clock.advance(-7_200);

@@ -23,7 +23,7 @@ function mark(db: Database, id: unknown = ID, consumer: unknown = "billing", mod
   }
 }
 
-describe("the mark of a message", () => {
+describe("the record of a handled message", () => {
   test.each(MODES)(
     "is refused the second time, INSERT %s, and each consumer has its own",
     (mode) => {
@@ -57,7 +57,7 @@ describe("the mark of a message", () => {
     expect(db.query("SELECT card FROM charged").values()).toEqual([["b"]]);
   });
 
-  test("is one for two that come at the same time: the second waits, and is refused", () => {
+  test("is written by one of two concurrent consumers: the second waits, and is refused", () => {
     using dir = scratch();
     using one = new Database(dir.file("a.db"));
     using two = new Database(dir.file("a.db"));
@@ -71,7 +71,7 @@ describe("the mark of a message", () => {
     expect(mark(two)).toBe(HANDLED);
   });
 
-  test("is the one of the library and of inbox run", () => {
+  test("is shared with the library and with inbox run", () => {
     const db = memory();
     const begun = inbox.begin(db, "billing", ID);
     expect(mark(db)).toBe(HELD);
@@ -99,7 +99,7 @@ test.each([
   [ID, "", "CHECK constraint failed: consumer_is_not_empty"],
   [ID, "a\0b", "CHECK constraint failed: consumer_has_no_nul"],
   [ID, "é".repeat(128), "CHECK constraint failed: consumer_has_at_most_255_bytes"],
-])("a mark of %j by %j is refused in every conflict mode", (id, consumer, said) => {
+])("a record of %j by %j is refused in every conflict mode", (id, consumer, said) => {
   const db = memory();
   for (const mode of MODES)
     expect([mode, mark(db, id, consumer, mode)]).toEqual([

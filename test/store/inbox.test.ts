@@ -73,7 +73,7 @@ const entries = (db: Database): unknown[] =>
   db.query("SELECT * FROM dispatch_inbox ORDER BY consumer, dispatch_id").all();
 
 describe("an inbox", () => {
-  test("begins what nobody has begun, and holds it against everybody else", () => {
+  test("begins new work, and locks out all other processes", () => {
     const db = memory();
     expect(begun(db)).toMatchObject({ consumer: "c", dispatch_id: ID });
     expect(ask(db, { holder: "desk 2 2", now: T0 + 5 })).toEqual({
@@ -84,7 +84,7 @@ describe("an inbox", () => {
     expect(ask(db)).toMatchObject({ outcome: "held" }); // also for the process that holds it
   });
 
-  test("tells a duplicate once the success is recorded, for ever", () => {
+  test("reports a duplicate for ever once the success is recorded", () => {
     const db = memory();
     expect(complete(db, begun(db), T0 + 3)).toBe("completed");
     for (const standing of ["alive", "gone", "unknown"] as const)
@@ -106,14 +106,14 @@ describe("an inbox", () => {
     ]);
   });
 
-  test("begins anew what was abandoned", () => {
+  test("begins abandoned work again", () => {
     const db = memory();
     expect(abandon(db, begun(db))).toBe("abandoned");
     expect(count(db, "dispatch_inbox")).toBe(0);
     begun(db);
   });
 
-  test("is one for each consumer, and knows messages of other databases", () => {
+  test("is separate for each consumer, and accepts messages of other databases", () => {
     const db = memory();
     complete(db, begun(db), T0);
     begun(db, { consumer: "d" });
@@ -137,7 +137,7 @@ describe("an inbox", () => {
     ["had its clock set back by a year", "boot 1", -365 * 86_400, TAKE_OVER_UNKNOWN_S, "begun"],
     ["started anew", "boot 2", TAKE_OVER_UNKNOWN_S, 60, "begun"],
   ] as const)(
-    "work that cannot be looked at lasts by the machine's own clock: one that %s",
+    "work whose process cannot be checked times out by the machine's own clock: a clock that %s",
     (_, boot, wallS, ownS, outcome) => {
       const db = memory();
       begun(db, { machine: { boot: "boot 1", s: 0 } });
@@ -146,7 +146,7 @@ describe("an inbox", () => {
     },
   );
 
-  test("who lost an entry changes nothing", () => {
+  test("a process that has lost its entry changes nothing", () => {
     const db = memory();
     const first = begun(db);
     const second = begun(db, { standing: "gone", holder: "desk 2 2", now: T0 + 9 });
@@ -161,7 +161,7 @@ describe("an inbox", () => {
     expect(ask(db)).toEqual({ outcome: "duplicate", done_at: T0 + 10 });
   });
 
-  test("a claim of one message or consumer is none of another", () => {
+  test("a claim for one message or consumer is not valid for another", () => {
     const db = memory();
     const claim = begun(db);
     begun(db, { consumer: "d" });
@@ -192,7 +192,7 @@ describe("an inbox", () => {
     ["holder_if_and_only_if_not_done", "'c', $id, 1, 'h', NULL, 1"],
     ["begun_at_is_finite", "'c', $id, 9e999, 'h', 't', NULL"],
     ["done_at_is_finite", "'c', $id, 1, NULL, NULL, 9e999"],
-  ])("the database itself holds that %s", (constraint, values) => {
+  ])("the database itself enforces that %s", (constraint, values) => {
     const db = memory();
     expect(() =>
       db.query(`INSERT INTO dispatch_inbox (${COLUMNS}) VALUES (${values})`).run({ id: ID }),
@@ -224,14 +224,14 @@ describe("an inbox", () => {
   });
 });
 
-describe("what is known of a holder", () => {
+describe("the standing of a holder", () => {
   const own = parseHolder(ownHolder());
   if (own === null) throw new Error("this process has no name as a holder");
   const { namespace, start } = own;
   /** Process ids are unique only within this host and namespace. */
   const host = [own.host, namespace].filter((part) => part !== null).join(" ");
 
-  test("this process is alive, and one that came after another with its number is not that other", async () => {
+  test("this process is alive, and is not mistaken for an earlier one with the same PID", async () => {
     const holders = await hostHolders();
     const isSeen = process.platform === "linux";
     expect(standingOf(ownHolder())).toBe(isSeen ? "alive" : "unknown");
@@ -241,14 +241,14 @@ describe("what is known of a holder", () => {
     expect(holders.isAlive(ownHolder())).toBe(true);
   });
 
-  test("one that has ended, or never was, is gone", async () => {
+  test("a process that has ended or never existed is gone", async () => {
     const child = Bun.spawn(["true"]);
     await child.exited;
     expect(standingOf(`${host} ${child.pid} 1`)).toBe("gone");
     expect(standingOf(`${host} 2147483647 1`)).toBe("gone");
   });
 
-  test("one of another PID namespace of this host cannot be seen, whoever has its number here", async () => {
+  test("a process in another PID namespace of this host is unknown, whoever has its PID here", async () => {
     const holders = await hostHolders();
     for (const other of [
       `${own.host} pid:[1] ${process.pid} ${start}`,
@@ -259,7 +259,7 @@ describe("what is known of a holder", () => {
     }
   });
 
-  test("one that an older version wrote down, without a namespace, is looked for in this one", () => {
+  test("a holder that an older version stored without a namespace is looked up in this one", () => {
     expect(standingOf(`${own.host} ${process.pid} ${start}`)).toBe(standingOf(ownHolder()));
     expect(standingOf(`${own.host} 2147483647 1`)).toBe("gone");
   });
@@ -271,7 +271,7 @@ describe("what is known of a holder", () => {
     ["desk 12", null],
   ])("%j names %j", (text, holder) => expect(parseHolder(text)).toEqual(holder));
 
-  test("of another host, or in words that are none of ours, nothing is known", () => {
+  test("a holder on another host, or in an unknown format, is unknown", () => {
     for (const holder of [
       `other${host} ${process.pid} ${start}`,
       "",

@@ -170,7 +170,7 @@ describe("the lifecycle in the database", () => {
   }
 
   test.each(MODES)(
-    "UPDATE %s: every status to every status for every reason with every arithmetic is accepted if and only if it is lawful",
+    "UPDATE %s: each combination of statuses, reason and attempt count is accepted if and only if it is allowed",
     (mode) => {
       const accepted = new Set<string>();
       const wrong: unknown[] = [];
@@ -242,7 +242,7 @@ test("dispatch_edges holds exactly EDGES", () => {
 });
 
 describe.each(["OFF", "ON"])(
-  "with recursive_triggers %s the table of lawful moves is sealed",
+  "with recursive_triggers %s the table of allowed transitions cannot be changed",
   (recursive) => {
     const NEW = "VALUES ('delivered', 'pending', 'dispatch.pending.again')";
     const KNOWN = "VALUES ('pending', 'acked', 'dispatch.acked.consumer')";
@@ -298,7 +298,7 @@ function everything(db: Database): unknown {
 }
 
 describe.each(MODES)("INSERT %s", (mode) => {
-  test("a lawful row enters with its history row", () => {
+  test("a valid row is inserted with its history row", () => {
     const db = memory();
     expect(insert(db, {}, mode)).toBe(1);
     expect(
@@ -322,7 +322,7 @@ describe.each(MODES)("INSERT %s", (mode) => {
     ["seq", { seq: 1 }, "dispatch: this seq is taken"],
     ["id", { id: "d" }, "dispatch: this id is taken"],
     ["dedup_key", { dedup_key: "daily" }, "dispatch: this dedup_key is taken"],
-  ] as const)("a taken %s is refused and the first row stands", (_, otherwise, message) => {
+  ] as const)("a duplicate %s is refused and the first row stays", (_, otherwise, message) => {
     const db = memory();
     const first = enqueueOne(db, { dedup_key: "daily" });
     const before = everything(db);
@@ -331,7 +331,7 @@ describe.each(MODES)("INSERT %s", (mode) => {
     expect(everything(db)).toEqual(before);
   });
 
-  test("a taken seq is refused under its other names too", () => {
+  test("a duplicate seq is refused under its aliases too", () => {
     const db = memory();
     enqueueOne(db);
     for (const name of ["rowid", "oid", "_rowid_"])
@@ -346,7 +346,7 @@ describe.each(MODES)("INSERT %s", (mode) => {
     ),
     { status: "pending", reason_code: "dispatch.pending.enqueued", attempt: 1 },
   ])(
-    "a row enters as $status, $reason_code, attempt $attempt only if that is its birth",
+    "a row is inserted as $status, $reason_code, attempt $attempt only if that is a valid initial state",
     (birth) => {
       if (db.inTransaction) db.run("ROLLBACK");
       db.run("BEGIN");
@@ -413,20 +413,23 @@ describe.each(MODES)("UPDATE %s", (mode) => {
     ["status", "UPDATE $ dispatch_outbox SET status = NULL"],
     ["attempt", "UPDATE $ dispatch_outbox SET attempt = NULL"],
     ["reason_code", "UPDATE $ dispatch_outbox SET reason_code = NULL"],
-  ])("does not move a row by %s NULL, which OR REPLACE turns into the default", (_, sql) => {
-    const db = memory();
-    const seq = walk(db, "pending", false);
-    const before = everything(db);
-    try {
-      db.run(sql.replace("$", mode));
-    } catch (error) {
-      expect(error).toBeInstanceOf(SQLiteError);
-    }
-    expect(everything(db)).toEqual(before);
-    expect(row(db, seq).attempt).toBe(2);
-  });
+  ])(
+    "does not change a row's state by %s NULL, which OR REPLACE turns into the default",
+    (_, sql) => {
+      const db = memory();
+      const seq = walk(db, "pending", false);
+      const before = everything(db);
+      try {
+        db.run(sql.replace("$", mode));
+      } catch (error) {
+        expect(error).toBeInstanceOf(SQLiteError);
+      }
+      expect(everything(db)).toEqual(before);
+      expect(row(db, seq).attempt).toBe(2);
+    },
+  );
 
-  test("writes no history row for what is no move", () => {
+  test("writes no history row without a transition", () => {
     const db = memory();
     walk(db, "delivering", false);
     const before = db.query("SELECT * FROM status_transitions").all();
@@ -437,7 +440,7 @@ describe.each(MODES)("UPDATE %s", (mode) => {
   });
 });
 
-test("a lawful UPDATE of several rows writes one history row each", () => {
+test("an allowed UPDATE of several rows writes one history row each", () => {
   const db = memory();
   for (let n = 0; n < 3; n++) enqueueOne(db);
   db.run(
@@ -449,7 +452,7 @@ test("a lawful UPDATE of several rows writes one history row each", () => {
   expect(moved).toEqual(db.query("SELECT id FROM dispatch_outbox ORDER BY seq").values());
 });
 
-test("one unlawful row of several takes the whole statement back", () => {
+test("one forbidden transition among several rolls the whole statement back", () => {
   const db = memory();
   enqueueOne(db);
   walk(db, "dead_letter", false);
@@ -463,16 +466,19 @@ test("one unlawful row of several takes the whole statement back", () => {
   expect(everything(db)).toEqual(before);
 });
 
-test.each(MODES)("INSERT %s ON CONFLICT DO UPDATE is refused like any other taken id", (mode) => {
-  const db = memory();
-  const { id } = enqueueOne(db);
-  expect(() =>
-    db.run(
-      `INSERT ${mode} INTO dispatch_outbox (id, kind, deliver_to, payload, next_attempt_at, created_at, updated_at) VALUES ('${id}', 'k', 'd', '{}', 0, 0, 0)
+test.each(MODES)(
+  "INSERT %s ON CONFLICT DO UPDATE is refused like any other duplicate ID",
+  (mode) => {
+    const db = memory();
+    const { id } = enqueueOne(db);
+    expect(() =>
+      db.run(
+        `INSERT ${mode} INTO dispatch_outbox (id, kind, deliver_to, payload, next_attempt_at, created_at, updated_at) VALUES ('${id}', 'k', 'd', '{}', 0, 0, 0)
        ON CONFLICT (id) DO UPDATE SET status = 'acked', reason_code = 'dispatch.acked.consumer'`,
-    ),
-  ).toThrow("this id is taken");
-});
+      ),
+    ).toThrow("this id is taken");
+  },
+);
 
 describe("a history row that cannot be written", () => {
   /**
@@ -499,7 +505,7 @@ describe("a history row that cannot be written", () => {
     ),
   );
 
-  test.each(cases)("%s: a move is taken back (%s)", (_, mode, sql) => {
+  test.each(cases)("%s: a transition is rolled back (%s)", (_, mode, sql) => {
     const db = memory();
     const { seq } = enqueueOne(db);
     const before = row(db, seq);
@@ -512,14 +518,14 @@ describe("a history row that cannot be written", () => {
     expect(row(db, seq)).toEqual(before);
   });
 
-  test.each(cases)("%s: a birth is taken back (%s)", (_, mode, sql) => {
+  test.each(cases)("%s: an insert is rolled back (%s)", (_, mode, sql) => {
     const db = memory();
     db.run(sql);
     expect(() => insert(db, {}, mode)).toThrow();
     expect(db.query("SELECT * FROM dispatch_outbox").all()).toEqual([]);
   });
 
-  test("the history refuses nothing that the row accepts, so that OR FAIL never leaves a move without it", () => {
+  test("the history accepts whatever the row accepts, so that OR FAIL never leaves a transition unrecorded", () => {
     const odd = ["", "\0", "x".repeat(100_000), "\uFEFF", "1", "{}"];
     const changes = ["reason_summary", "source", "actor"].flatMap((column) =>
       [...odd, null, 1].map((value) => [column, value] as const),

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { settleAndClaim } from "../../src/store/sqlite/settle_and_claim.ts";
 import { countedEntropy, enqueueOne, handClock, memory, T0 } from "../support/basics.ts";
 
-test("a free slot goes to a stale claim that an end in the same transaction lets go, as to one that nothing kept", () => {
+test("a stale claim that is unblocked in the same transaction gets a free slot like any other", () => {
   const db = memory();
   for (let n = 0; n < 2; n++) enqueueOne(db, { deliver_to: "busy" });
   enqueueOne(db, { deliver_to: "ends", ordering_key: "k", expires_at: T0 + 20 });

@@ -33,7 +33,7 @@ test("LOG_LIMIT is the journal_size_limit of a handle that we opened", async () 
 });
 
 test.each(["a.db", "link.db"])(
-  "a sweep empties a log beyond its limit, also behind a symlink: %s",
+  "a sweep truncates a WAL file beyond its limit, even behind a symlink: %s",
   async (opened) => {
     using dir = scratch();
     const path = dir.file("a.db");
@@ -51,7 +51,7 @@ test.each(["a.db", "link.db"])(
   },
 );
 
-test("a log within its limit is left as it is: a sweep that removes nothing writes nothing", async () => {
+test("a WAL file within its limit is left alone, so a sweep that removes nothing writes nothing", async () => {
   using dir = scratch();
   const path = dir.file("a.db");
   const store = await openStore(openOptions(path), {
@@ -67,7 +67,7 @@ test("a log within its limit is left as it is: a sweep that removes nothing writ
   await store.close();
 });
 
-test("a reader in its way is waited out until another time, and costs no sweep", async () => {
+test("a reader postpones the truncation, and does not fail the sweep", async () => {
   using dir = scratch();
   const path = dir.file("a.db");
   const store = await openStore(openOptions(path, { lockTimeoutMs: 10 }), {
@@ -86,7 +86,7 @@ test("a reader in its way is waited out until another time, and costs no sweep",
   await store.close();
 });
 
-test("what a sweep deleted is gone from the file and its log with the next sweep, as soon as no reader is in the way", async () => {
+test("swept data is gone from the file and its WAL after the next sweep that no reader blocks", async () => {
   using dir = scratch();
   const path = dir.file("a.db");
   const clock = handClock();
@@ -142,7 +142,7 @@ describe("a file that lost its write-ahead log", () => {
   });
 
   test.each(Object.entries(opened))(
-    "and is that of a program is left to it by %s",
+    "and belongs to an application is left alone by %s",
     async (_, open) => {
       using dir = scratch();
       // The names of the program's tables make no difference.
@@ -154,7 +154,7 @@ describe("a file that lost its write-ahead log", () => {
     },
   );
 
-  test("is opened to hand in, or to look, as it is", async () => {
+  test("is opened unchanged to enqueue or to read", async () => {
     using dir = scratch();
     const path = await changed(dir.file("a.db"));
     await (await openStore(openOptions(path), seams())).close();
@@ -167,7 +167,7 @@ describe("a file that lost its write-ahead log", () => {
     expect(modeOf(path)).toBe("delete");
   });
 
-  test("gets it from a later sweep where somebody reads when it is opened, who is not waited for", async () => {
+  test("gets it from a later sweep if a reader is active at the open, without waiting for that reader", async () => {
     using dir = scratch();
     const path = await changed(dir.file("a.db"));
     using reader = new Database(path, { readonly: true });

@@ -137,7 +137,7 @@ const request: fc.Arbitrary<Partial<EnqueueRequest>> = fc.record({
   not_before: fc.constantFrom(T0, T0, T0 + 30),
 });
 
-test("whoever moves, and whoever is killed when, each is delivered once and in the order of its key", async () => {
+test("with any moves and crashes, each message is delivered once and in the order of its key", async () => {
   const [one, other] = [memory(), memory()];
   await fc.assert(
     fc.asyncProperty(
@@ -188,7 +188,7 @@ test("whoever moves, and whoever is killed when, each is delivered once and in t
 });
 
 describe("a move", () => {
-  test("leaves what runs, was sent and waits for its acknowledgement, has ended, or is known there", async () => {
+  test("leaves messages that are running, waiting for an acknowledgement, finished, or known in the target", async () => {
     const world = new World();
     const { here, there } = world;
     enqueueOne(here.db, { ordering_key: "k" }); // 1 runs
@@ -223,7 +223,7 @@ describe("a move", () => {
     expect(breaches(here.db, T0)).toEqual([]);
   });
 
-  test("leaves those behind one that the other database does not take", async () => {
+  test("leaves the messages behind one that the target refuses", async () => {
     const world = new World();
     const { here, there } = world;
     enqueueOne(there.db, { dedup_key: "once" });
@@ -240,7 +240,7 @@ describe("a move", () => {
   });
 
   test.each(["ignore", "abort, 'not here'"])(
-    "loses and holds up nothing where a trigger of others refuses a message: %s",
+    "loses and blocks nothing if an application's trigger refuses a message: %s",
     async (how) => {
       const world = new World();
       const { here, there } = world;
@@ -254,7 +254,7 @@ describe("a move", () => {
     },
   );
 
-  test("sends nothing twice where a trigger of others keeps a message", async () => {
+  test("sends nothing twice if an application's trigger keeps a message", async () => {
     const world = new World();
     const { here, there } = world;
     here.db.run(`CREATE TRIGGER theirs BEFORE DELETE ON dispatch_outbox
@@ -269,7 +269,7 @@ describe("a move", () => {
   });
 });
 
-test("those of a key are set aside together", () => {
+test("the messages of a key begin their move together", () => {
   const all = Array.from({ length: 800 }, (_, at) => ({
     seq: at + 1,
     ordering_key: at % 2 === 0 ? "k" : null,

@@ -107,8 +107,8 @@ async function untouched(path: string, work: () => unknown): Promise<void> {
   expect(readFileSync(path).equals(before)).toBe(true);
 }
 
-describe("a database that is made", () => {
-  test("is 0600 with its companions, in a 0700 directory, whatever the umask", async () => {
+describe("a new database", () => {
+  test("is 0600 with its WAL files, in a 0700 directory, whatever the umask", async () => {
     using dir = scratch();
     const old = process.umask(0);
     try {
@@ -126,7 +126,7 @@ describe("a database that is made", () => {
     }
   });
 
-  test("takes no other file from others that has its name by then", () => {
+  test("does not replace another file that has taken its name meanwhile", () => {
     using dir = scratch();
     const [path, other] = [dir.file("a.db"), dir.file("other")];
     writeFileSync(other, "");
@@ -176,7 +176,7 @@ describe("a database that is made", () => {
     db.close();
   });
 
-  test("is as durable from its first write on as ever after", async () => {
+  test("is fully durable from its first write on", async () => {
     using dir = scratch();
     const spies = [spyOn(Database.prototype, "query"), spyOn(Database.prototype, "run")];
     const path = dir.file("a.db");
@@ -232,7 +232,7 @@ describe("a database that is made", () => {
 });
 
 describe("a missing database", () => {
-  test("is the answer no for a command that makes none, and stays missing", async () => {
+  test("is an error for a command that creates none, and stays missing", async () => {
     using dir = scratch();
     const path = dir.file("a.db");
     expect(await refusal(() => open(path, { missing: "refuse" }))).toMatch(
@@ -248,7 +248,7 @@ describe("a missing database", () => {
     );
   });
 
-  test("in a missing directory is refused except at the default place", async () => {
+  test("in a missing directory is refused except at the default path", async () => {
     using dir = scratch();
     expect(await refusal(() => open(dir.file("disk/a.db")))).toMatch(
       errorWith("io", dir.file("disk/a.db"), "directory", "does not exist"),
@@ -261,7 +261,7 @@ describe("a missing database", () => {
   test.each([
     ["a name of 256 bytes", "n".repeat(256)],
     ["a path of 5,000 bytes", "a/".repeat(2_500)],
-  ])("with %s is refused, whatever the command makes", async (_, name) => {
+  ])("with %s is refused, even by a command that creates databases", async (_, name) => {
     using dir = scratch();
     for (const missing of ["make", "refuse"] as const)
       expect(await refusal(() => open(dir.file(name), { missing }))).toMatch(
@@ -279,7 +279,7 @@ describe("a missing database", () => {
   });
 });
 
-describe("what is no database of ours", () => {
+describe("a file that is not an outbox database", () => {
   test.each(["delete", "wal"])(
     "another program's file (journal mode %s) is refused and stays as it is",
     async (journal) => {
@@ -361,7 +361,7 @@ describe("what is no database of ours", () => {
     expect(query.mock.calls.filter(([sql]) => sql.includes("journal_mode = WAL"))).toHaveLength(1);
   });
 
-  test("who only reads waits for a lock too", async () => {
+  test("a reader waits for a lock too", async () => {
     using dir = scratch();
     const path = await ours(dir.file("a.db"));
     using other = new Database(path);
@@ -374,8 +374,8 @@ describe("what is no database of ours", () => {
   });
 });
 
-describe("where a database may lie", () => {
-  test("not behind a link that leads nowhere", async () => {
+describe("where a database may be", () => {
+  test("not behind a dangling symlink", async () => {
     using dir = scratch();
     symlinkSync(dir.file("gone.db"), dir.file("a.db"));
     for (const missing of ["make", "refuse"] as const)
@@ -399,7 +399,7 @@ describe("where a database may lie", () => {
     }
   });
 
-  test("behind a link of the caller's own in a sticky directory, for nobody else can take it away", async () => {
+  test("behind the caller's own symlink in a sticky directory, because nobody else can replace it", async () => {
     using dir = scratch();
     await ours(dir.file("real.db"));
     mkdirSync(dir.file("sticky"));
@@ -450,7 +450,7 @@ describe("where a database may lie", () => {
   });
 
   test.each(["own/circle", "own/circle/a.db", "own/gone/a.db", "own/gone.db"])(
-    "not at %s, behind a link that leads nowhere",
+    "not at %s, behind a dangling symlink",
     async (name) => {
       using dir = scratch();
       mkdirSync(dir.file("own"));
@@ -512,7 +512,7 @@ describe("where a database may lie", () => {
     },
   );
 
-  test("not under another user's name, also for root", async () => {
+  test("not in a file of another user, even for root", async () => {
     using dir = scratch();
     const path = await ours(dir.file("a.db"));
     const uid = statSync(path).uid;
@@ -594,7 +594,7 @@ describe("install() in a program's own database", () => {
       "CREATE TABLE admin_events (id); CREATE TABLE dispatch_edges (id)",
       "admin_events and dispatch_edges",
     ],
-  ])("refuses by name what is taken: %s", async (sql, named) => {
+  ])("names an object that has one of our names: %s", async (sql, named) => {
     using db = new Database(":memory:");
     db.run(sql);
     const before = db.query("SELECT * FROM sqlite_schema").all();
@@ -604,7 +604,7 @@ describe("install() in a program's own database", () => {
     expect(db.query("SELECT * FROM sqlite_schema").all()).toEqual(before);
   });
 
-  test("refuses by name what a later schema needs", async () => {
+  test("names an object whose name a later schema needs", async () => {
     using db = new Database(":memory:");
     installRevision(db, 1);
     db.run("CREATE TABLE dispatch_runners (id)");
@@ -615,7 +615,7 @@ describe("install() in a program's own database", () => {
   });
 
   test.each([["UTF-16le"], ["UTF-16be"]])(
-    "refuses a database that keeps its text in %s: the bytes that our CHECKs count are others",
+    "refuses a database with the text encoding %s, in which our CHECKs would count other bytes",
     async (encoding) => {
       using dir = scratch();
       const path = dir.file("shop.db");
@@ -645,7 +645,7 @@ describe("install() in a program's own database", () => {
     });
   });
 
-  test("brings an older schema forward", () => {
+  test("migrates an older schema", () => {
     using db = new Database(":memory:");
     installRevision(db, 1);
     db.run(
@@ -675,7 +675,7 @@ describe("install() in a program's own database", () => {
     expect(enqueueOne(db).seq).toBe(1);
   });
 
-  test("writes the version of its last step", () => {
+  test("writes the version of its last migration", () => {
     using db = new Database(":memory:");
     install(db, [...MIGRATIONS, NEXT]);
     expect(ownership(db)).toEqual({
@@ -710,7 +710,7 @@ describe("installInto()", () => {
     db.close();
   });
 
-  test("changes nothing where the tables are, and brings older ones forward", async () => {
+  test("changes nothing if the tables are current, and migrates older ones", async () => {
     using dir = scratch();
     const path = foreign(dir.file("shop.db"));
     using db = new Database(path);
@@ -726,7 +726,7 @@ describe("installInto()", () => {
     }
   });
 
-  test("refuses what is newer or missing", async () => {
+  test("refuses a newer schema and a missing file", async () => {
     using dir = scratch();
     await ours(dir.file("b.db"), (db) => db.run("UPDATE dispatch_schema SET version = 99"));
     expect(await refusal(() => installInto(openOptions(dir.file("b.db"))))).toStartWith(
@@ -754,7 +754,7 @@ describe("an older or newer schema", () => {
     );
   });
 
-  test("an older one is brought forward after a copy beside it, 0600", async () => {
+  test("an older one is migrated after a copy with mode 0600 is made beside it", async () => {
     using dir = scratch();
     const path = await ours(dir.file("a.db"), (db) => enqueueOne(db, { dedup_key: "k" }));
     const umask = process.umask(0);
@@ -773,7 +773,7 @@ describe("an older or newer schema", () => {
     expect(readdirSync(dir.path).toSorted()).toEqual(["a.db", `a.db.schema-${old}.backup`]);
   });
 
-  test("the copy is whole also where others could exchange it, with what stands in the log alone", async () => {
+  test("the copy is complete, including data that is only in the WAL, even where others could replace it", async () => {
     using dir = scratch();
     const path = await ours(dir.file("a.db"));
     const other = await open(path); // the last process that closes it empties the log
@@ -801,7 +801,7 @@ describe("an older or newer schema", () => {
     expect(readFileSync(path).equals(before)).toBeTrue();
   });
 
-  test("a claim of before is settled after", async () => {
+  test("a claim from before the migration is settled after it", async () => {
     using dir = scratch();
     const path = await ours(dir.file("a.db"), (db) => (enqueueOne(db), take(db, T0)));
     const db = await open(path, {}, steps);
@@ -813,7 +813,7 @@ describe("an older or newer schema", () => {
     db.close();
   });
 
-  test("several upgraders at once: one brings it forward, and the copy is of before", async () => {
+  test("of several concurrent upgraders one migrates, and the copy has the old schema", async () => {
     using dir = scratch();
     const path = await ours(dir.file("a.db"), enqueueOne);
     expect(await openers(6, path, [NEXT])).toEqual([]);
@@ -826,7 +826,7 @@ describe("an older or newer schema", () => {
     await ours(path, (db) => expect(count(db, "dispatch_outbox")).toBe(7), steps);
   }, 60_000);
 
-  test("the rest of an interrupted copy is no copy, and does not stand in the way", async () => {
+  test("the leftover of an interrupted copy is not used, and blocks nothing", async () => {
     using dir = scratch();
     const path = await ours(dir.file("a.db"), enqueueOne);
     for (const end of ["", "-journal"])
@@ -838,7 +838,7 @@ describe("an older or newer schema", () => {
     expect(readdirSync(dir.path).toSorted()).toEqual(["a.db", `a.db.schema-${old}.backup`]);
   });
 
-  test("without a copy nothing is brought forward", async () => {
+  test("nothing is migrated without a copy", async () => {
     using dir = scratch();
     const path = await ours(dir.file("a.db"), enqueueOne);
     mkdirSync(`${path}.schema-${old}.backup`); // a directory takes its name
@@ -851,7 +851,7 @@ describe("an older or newer schema", () => {
     expect(readdirSync(dir.path).toSorted()).toEqual(["a.db", `a.db.schema-${old}.backup`]);
   });
 
-  test("a step that fails leaves the schema as it was", async () => {
+  test("a migration that fails leaves the schema as it was", async () => {
     using dir = scratch();
     const path = await ours(dir.file("a.db"), enqueueOne);
     const wrong = [...MIGRATIONS, NEXT, "CREATE TABLE main.dispatch_outbox (x)"];
@@ -866,7 +866,7 @@ describe("an older or newer schema", () => {
     );
   });
 
-  test("no copy is made of a program's file, which is its affair", async () => {
+  test("no copy is made of an application's own file", async () => {
     using dir = scratch();
     const path = foreign(dir.file("shop.db"));
     await installInto(openOptions(path));
@@ -883,7 +883,7 @@ describe("an older or newer schema", () => {
   });
 });
 
-test("the number of the schema is that of its steps", () => {
+test("the schema version equals the number of migrations", () => {
   expect(SCHEMA_REVISION).toBe(MIGRATIONS.length);
 });
 

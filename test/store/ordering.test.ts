@@ -34,7 +34,7 @@ function all(db: Database, now: number): (number | string)[] {
 }
 
 describe("the order of a key", () => {
-  test("takes a row whose number a program chose into its place", () => {
+  test("includes a row whose number an application chose, in the right position", () => {
     const db = memory();
     db.run(
       `INSERT INTO dispatch_outbox (seq, id, kind, deliver_to, ordering_key, payload, next_attempt_at, created_at, updated_at)
@@ -82,7 +82,7 @@ describe("a wrong cache", () => {
     expect(take(db, T0, { perDestination: 2 })?.seq).toBe(2); // a high count only puts it last
   });
 
-  test("that says never, delays until the next move of its destination or key", () => {
+  test("that says never delays a message until the next transition of its destination or key", () => {
     const db = memory();
     enqueueOne(db);
     db.run("UPDATE dispatch_destinations SET due_at = NULL");

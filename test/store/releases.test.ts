@@ -38,7 +38,7 @@ describe.each(readdirSync(RELEASES))("the file of release %s", (release) => {
     return openDatabase(openOptions(dir.file("outbox.db")));
   }
 
-  test("is brought forward with every row as it was, and with caches that hold", async () => {
+  test("is migrated with every row unchanged, and with correct caches", async () => {
     using dir = scratch();
     copyFileSync(join(RELEASES, release, "outbox.db"), dir.file("old.db"));
     const old = new Database(dir.file("old.db"), { readwrite: true, strict: true });
@@ -102,7 +102,7 @@ describe("the file of release 0.1.0", () => {
   });
 });
 
-test("what stands in a table of schema 1, keyed or not, waiting, claimed or finished, gets the caches and counters of later ones", () => {
+test("every row of schema 1, keyed or not, waiting, claimed or finished, gets the caches and counters of later schemas", () => {
   const db = new Database(":memory:", { strict: true });
   installRevision(db, 1);
   for (let n = 1; n <= 60; n++)
@@ -134,7 +134,7 @@ test("what stands in a table of schema 1, keyed or not, waiting, claimed or fini
 });
 
 test.each([1, 2])(
-  "the history in a table of schema %d fills the counters of what ever happened",
+  "the history in a table of schema %d fills the cumulative counters",
   (version) => {
     const db = new Database(":memory:", { strict: true });
     installRevision(db, version);

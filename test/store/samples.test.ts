@@ -68,7 +68,7 @@ function world() {
 }
 
 describe("the last hour, day and week", () => {
-  test("say what was delivered, failed, died and expired, from the first minute on", async () => {
+  test("count delivered, failed, dead-lettered and expired messages, from the first minute on", async () => {
     const { store, send, expire } = world();
     expect(await store.samples()).toEqual({
       hour: NOTHING,
@@ -148,7 +148,7 @@ describe("the last hour, day and week", () => {
     expect((await store.samples()).series.reduce((sum, each) => sum + each.delivered, 0)).toBe(2);
   });
 
-  test("have no row for what is looked at, refused or enqueued, and one for a minute", async () => {
+  test("get no row for a read, a refusal or an enqueue, and one row per minute otherwise", async () => {
     const { db, clock, runners, send } = world();
     const claim = { atMost: 8, defaultLeaseS: 15, kinds: new Map(), perDestination: 1 };
     for (const store of runners) {
@@ -230,7 +230,7 @@ const ACTION: fc.Arbitrary<Action> = fc.oneof(
   { weight: 1, arbitrary: fc.constantFrom({ do: "purge" } as const, { do: "sweep" } as const) },
 );
 
-test("whoever sends, deletes or sets the clock, each window has what happened in it", async () => {
+test("with any sends, deletes and clock jumps, each window counts what happened in it", async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(ACTION, { maxLength: 40 }), async (actions) => {
       const { db, clock, store, runners, send, expire } = world();

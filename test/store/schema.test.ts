@@ -46,7 +46,7 @@ function plain(sql: string): string {
   return outside(outside(sql, /--.*$/, ""), /\s+/, " ").replaceAll(/ ?([(),]) ?/g, "$1");
 }
 
-test("both have the same tables and columns", () => {
+test("new and migrated databases have the same tables and columns", () => {
   const [fresh, older] = both((db) => [
     all(
       db,
@@ -62,7 +62,7 @@ test("both have the same tables and columns", () => {
   expect(fresh).toEqual(older);
 });
 
-test("both have the same indexes, views and triggers", () => {
+test("new and migrated databases have the same indexes, views and triggers", () => {
   const [fresh, older] = both((db) => [
     all(
       db,
@@ -80,7 +80,7 @@ test("both have the same indexes, views and triggers", () => {
   expect(fresh).toEqual(older);
 });
 
-test("both begin with the same rows, and come to the same by the same moves", () => {
+test("new and migrated databases begin with the same rows, and stay equal after the same transitions", () => {
   const [fresh, older] = both((db) => {
     const first = contents(db);
     populate(db, T0);
@@ -116,7 +116,7 @@ const DOUBTFUL = [
   new Uint8Array(2),
 ];
 
-test("both refuse the same values in every column of every table, by the same names", () => {
+test("new and migrated databases refuse the same values in every column, by the same constraints", () => {
   const [fresh, older] = both((db) => {
     populate(db, T0);
     db.run("INSERT INTO dispatch_told (topic, text, since, told_at) VALUES ('t', 'x', 1, 1)");
@@ -146,7 +146,7 @@ test("both refuse the same values in every column of every table, by the same na
   expect(refusals.size).toBeGreaterThan(100);
 });
 
-test("both refuse the same moves", () => {
+test("new and migrated databases refuse the same transitions", () => {
   const [fresh, older] = both((db) => {
     populate(db, T0);
     const first = all(db, "SELECT min(seq) AS seq, attempt FROM dispatch_outbox GROUP BY status");

@@ -18,7 +18,7 @@ import { count, enqueueOne, memory, row } from "../support/basics.ts";
 const last = (db: Database): Dispatch => row(db, count(db, "dispatch_outbox"));
 const envelopeOf = (dispatch: Dispatch) => JSON.parse(dispatch.payload) as Record<string, unknown>;
 
-describe("a row that enters by the SQL interface", () => {
+describe("a message that is enqueued through the SQL interface", () => {
   test("has ids, envelope, defaults and history of its own", () => {
     const db = memory();
     insert(db, { body: '{"n": 1}', ack_required: 1 });
@@ -44,7 +44,7 @@ describe("a row that enters by the SQL interface", () => {
     ]);
   });
 
-  test("is the row that the library enters for the same request, envelope and all", () => {
+  test("equals the row that the library inserts for the same request, including the envelope", () => {
     const text = fc
       .string({ unit: "binary", minLength: 1, maxLength: 40 })
       .filter((each) => nameProblem(each, 1_000) === null);
@@ -121,7 +121,7 @@ describe("a row that enters by the SQL interface", () => {
     );
   });
 
-  test("has one id in column and envelope, however many enter at once", () => {
+  test("has the same ID in column and envelope, however many are enqueued at once", () => {
     const db = memory();
     db.run(
       `WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 2000)
@@ -151,7 +151,7 @@ describe("a row that enters by the SQL interface", () => {
     expect([count(db, "dispatch_outbox"), row(db, 1).kind]).toEqual([1, "ping"]);
   });
 
-  test("is entered once for a dedup key, without an error, also from one statement, in every conflict mode", () => {
+  test("is stored once for a dedup key without an error, even within one statement and in every conflict mode", () => {
     const db = memory();
     const { id } = enqueueOne(db, { dedup_key: "k" });
     for (const mode of MODES)
@@ -182,7 +182,7 @@ describe("a row that enters by the SQL interface", () => {
     expect([count(db, "dispatch_outbox"), count(db, "status_transitions")]).toEqual([1, 1]);
   });
 
-  test("needs no trust in the schema, and is not led astray by a TEMP table of the same name", () => {
+  test("works with trusted_schema off, and ignores a TEMP table of the same name", () => {
     const db = memory();
     db.run("PRAGMA trusted_schema = OFF");
     db.run(
@@ -193,7 +193,7 @@ describe("a row that enters by the SQL interface", () => {
   });
 
   test.each(MODES.map((mode) => [mode]))(
-    "enters, or is refused, in a trigger of the program's own, whose statement is INSERT %s",
+    "is stored or refused within an application's trigger, whose statement is INSERT %s",
     (mode) => {
       const db = memory();
       db.run("CREATE TABLE orders (id INTEGER PRIMARY KEY, payer TEXT)");
@@ -270,7 +270,7 @@ describe("a row that enters by the SQL interface", () => {
     });
   });
 
-  test("is seen through the view in the words of its request", () => {
+  test("appears in the view with the values of its request", () => {
     const db = memory();
     const body = '{"z":1.0, "a":"\\",\\"body\\":","z":2}';
     const given = {
@@ -312,7 +312,7 @@ describe("the SQL interface refuses, in every conflict mode,", () => {
     ]).toEqual([0, 0, 0]);
   });
 
-  test("and takes what just fits", () => {
+  test("but accepts values that just fit", () => {
     const db = memory();
     const full = Object.fromEntries(TEXTS.map(([field, limit]) => [field, "x".repeat(limit)]));
     expect(
@@ -363,7 +363,7 @@ describe("the SQL interface refuses, in every conflict mode,", () => {
   });
 
   test.each(MODES.map((mode) => [mode]))(
-    "INSERT %s: to pass over what the table, or a trigger of somebody else's, does not take",
+    "INSERT %s: to ignore a row that the table or an application's trigger rejects",
     (mode) => {
       const db = memory();
       db.run(
@@ -416,7 +416,7 @@ describe("library and SQL interface agree", () => {
     for (const body of BODIES) agree(db, body);
   });
 
-  test("on what is JSON and what is not, whatever was broken in it", () => {
+  test("on which texts are valid JSON, however they were damaged", () => {
     const db = memory();
     const piece = fc.constantFrom(
       ...Array.from("{}[]:,\"\\ \t\n0123456789+-.eEulxnatrfs/*'"),
@@ -454,7 +454,7 @@ describe("library and SQL interface agree", () => {
     );
   });
 
-  test("on the halves of characters", () => {
+  test("on lone surrogates", () => {
     const db = memory();
     const unit = fc.constantFrom(
       "\\ud83d",
@@ -476,7 +476,7 @@ describe("library and SQL interface agree", () => {
     );
   });
 
-  test("on which characters show nothing", () => {
+  test("on which characters are invisible", () => {
     const db = memory();
     const all = Array.from({ length: 0x20_000 + 0x1_100 }, (_, at) =>
       at < 0x20_000 ? at : at + 0xc0_000,
@@ -494,7 +494,7 @@ describe("library and SQL interface agree", () => {
     expect(taken).toEqual([]);
   });
 
-  test("on what is UTF-8, as everybody else does", () => {
+  test("on which bytes are valid UTF-8, as the standard does", () => {
     const db = memory();
     const byte = fc.oneof(
       fc.integer({ min: 1, max: 255 }),

@@ -20,7 +20,7 @@ const numbers = (db: Database): number[] =>
     .map(({ n }) => n);
 const add = (db: Database, n: number): void => void db.run("INSERT INTO number VALUES (?)", [n]);
 
-test("at one moment nothing is seen of what another commits meanwhile, and afterwards all of it", () => {
+test("a read transaction sees none of a concurrent commit, and the next one sees all of it", () => {
   using dir = scratch();
   const [reader, writer] = pair(dir.file("a.db"));
   add(writer, 1);
@@ -33,7 +33,7 @@ test("at one moment nothing is seen of what another commits meanwhile, and after
   expect(numbers(reader)).toEqual([1, 2]);
 });
 
-test("inWriteTransaction: others cannot write from its first moment on", () => {
+test("inWriteTransaction locks out other writers from its start", () => {
   using dir = scratch();
   const [one, other] = pair(dir.file("a.db"));
   inWriteTransaction(one, () => expect(() => add(other, 1)).toThrow("database is locked"));
@@ -45,7 +45,7 @@ test.each([
   ["inWriteTransaction", inWriteTransaction],
   ["at one moment", inReadTransaction],
 ])(
-  "%s: what a body did that throws is taken back, its error passes, and the handle is free",
+  "%s: a body that throws is rolled back, its error is rethrown, and the connection is free",
   (_, within) => {
     using dir = scratch();
     const [one, other] = pair(dir.file("a.db"));

@@ -61,7 +61,7 @@ function inMemory(version: number): Database {
 const SEALED = 6;
 
 test.each(OLDER.filter((version) => version < SEALED))(
-  "a database of schema %d gets the lawful moves of today and no others, also where somebody had changed them",
+  "a database of schema %d gets exactly today's allowed transitions, even if they had been changed",
   (version) => {
     const db = inMemory(version);
     db.run("DELETE FROM dispatch_edges WHERE from_status = 'expired'");
@@ -77,7 +77,7 @@ test.each(OLDER.filter((version) => version < SEALED))(
 );
 
 describe.each(OLDER)("a database of schema %d", (version) => {
-  test("is brought forward with every row and its history as they were, and with the parts and caches of a new one", async () => {
+  test("is migrated with every row and its history unchanged, and with the objects and caches of a new one", async () => {
     using dir = scratch();
     const path = dir.file("outbox.db");
     writeFileSync(path, imageOf(version), { mode: 0o600 });
@@ -118,7 +118,7 @@ describe.each(OLDER)("a database of schema %d", (version) => {
     expect(counters(db)).toEqual(counters(inMemory(SCHEMA_REVISION)));
   });
 
-  test("keeps the copy of before, whole and of its schema", async () => {
+  test("keeps a complete copy with the old schema", async () => {
     using dir = scratch();
     const path = dir.file("outbox.db");
     writeFileSync(path, imageOf(version), { mode: 0o600 });
@@ -136,7 +136,7 @@ describe.each(OLDER)("a database of schema %d", (version) => {
     expect(contents(copy, columnsOf(kept))).toEqual(contents(kept, columnsOf(kept)));
   });
 
-  test("goes on where it stopped: what was claimed is settled by its token, what was left is taken, the order of keys stays", () => {
+  test("continues where it stopped: claims are settled by their tokens, waiting messages are claimed, and keys keep their order", () => {
     const db = inMemory(version);
     upgradeSchema(db);
     const claim = row(db, seqOf("claimed in its key"));
@@ -179,7 +179,7 @@ describe.each(OLDER)("a database of schema %d", (version) => {
   });
 });
 
-test("a step that fails leaves the file as it was, with its copy beside it", async () => {
+test("a migration that fails leaves the file as it was, with its copy beside it", async () => {
   using dir = scratch();
   const path = dir.file("outbox.db");
   writeDatabase(path, T0, SCHEMA_REVISION);
@@ -206,7 +206,7 @@ test("a step that fails leaves the file as it was, with its copy beside it", asy
   expect(readFileSync(path).equals(before)).toBeTrue();
 });
 
-test("the stages show every status and every reason that there is", () => {
+test("the test databases cover every status and every reason", () => {
   const db = inMemory(SCHEMA_REVISION);
   enqueueOne(db, { dedup_key: "once", on_duplicate: "replace" }); // no older schema has this stage
   expect(

@@ -20,7 +20,7 @@ import { ALICE, Machine, MALLORY } from "../fixtures/system/users.ts";
 
 const ENQUEUE = ["enqueue", "--kind", "k", "--to", "d", "--text", "secret"];
 
-test("goes to no directory that another user could change, and leaves nothing there", () => {
+test("a backup is refused in a directory that another user could change, and leaves nothing there", () => {
   using machine = new Machine();
   const db = join(machine.directory("data", ALICE, 0o700), "o.db");
   expect(machine.outbox(ALICE, [...ENQUEUE, "--db", db]).code).toBe(0);
@@ -36,7 +36,7 @@ test("goes to no directory that another user could change, and leaves nothing th
   }
 });
 
-test("root's goes nowhere that the link of a user leads", () => {
+test("a backup by root does not follow a user's symlink", () => {
   using machine = new Machine();
   const db = join(machine.directory("data", 0, 0o700), "o.db");
   expect(machine.outbox(0, [...ENQUEUE, "--db", db]).code).toBe(0);
@@ -57,7 +57,7 @@ test("root's goes nowhere that the link of a user leads", () => {
   expect(readFileSync(target, "utf8")).toBe("");
 });
 
-test("who takes the risk of a shared directory never writes where a link of theirs leads", async () => {
+test("a backup with --allow-shared-dir never writes through another user's symlink", async () => {
   using machine = new Machine();
   const db = join(machine.directory("data", 0, 0o700), "o.db");
   const target = join(machine.directory("root", 0, 0o755), "target");
@@ -117,7 +117,7 @@ test("a disk that cannot sync a directory takes a backup", async () => {
   expect(await backup("EIO")).toBe(74);
 });
 
-test("killed at any of its calls, it leaves the older backup or the new one, and the next nothing else", async () => {
+test("a backup that is killed at any system call leaves the old or the new file, and the next one cleans up", async () => {
   using place = new TestHome();
   const copy = join(place.home, "copy");
   let messages = 0;
@@ -143,7 +143,7 @@ test("killed at any of its calls, it leaves the older backup or the new one, and
   expect(readdirSync(place.home).toSorted()).toEqual([".local", "copy"]);
 });
 
-test("a file of another user's of that name stays", () => {
+test("another user's file at the backup's path is kept", () => {
   using machine = new Machine();
   const db = join(machine.directory("data", ALICE, 0o700), "o.db");
   expect(machine.outbox(ALICE, [...ENQUEUE, "--db", db]).code).toBe(0);

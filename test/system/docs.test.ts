@@ -18,7 +18,7 @@ test.each(LOCAL_PAGES)(
   },
 );
 
-test("what python, JavaScript and the sqlite3 shell enter is delivered", () => {
+test("messages that Python, JavaScript and the sqlite3 shell enqueue are delivered", () => {
   using reader = readerOf("docs/sql.md", true);
   const blocks = blocksOf(textOf("docs/sql.md"));
   expect(firstWrong(reader, blocks)).toBeNull();

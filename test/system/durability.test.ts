@@ -34,14 +34,14 @@ function calls(place: TestHome): readonly ("sync" | "answer")[] {
     );
 }
 
-test("the first enqueue syncs before it answers", () => {
+test("the first enqueue syncs before it prints the ID", () => {
   using place = new TestHome();
   const seen = calls(place);
   expect(seen[0]).toBe("sync");
   expect(seen.filter((call) => call === "answer")).toHaveLength(1);
 });
 
-test("an enqueue into an existing database syncs one to five times, and before it answers", () => {
+test("an enqueue into an existing database syncs one to five times before it prints the ID", () => {
   using place = new TestHome();
   calls(place);
   const seen = calls(place);
@@ -69,7 +69,7 @@ function synced(calls: readonly string[]): readonly string[] {
   return calls.flatMap((line) => /\bf(?:data)?sync\(\d+<([^>]*)>/.exec(line)?.[1] ?? []);
 }
 
-test("the directory that holds a new name is synced: those of new directories, and that of the file before anything is in it", () => {
+test("the parent of each new directory is synced, and that of the new file before it has data", () => {
   using place = new TestHome();
   const seen = synced(traced(place, "fsync,fdatasync"));
   const directory = dirname(place.database);
@@ -85,7 +85,7 @@ test("the directory that holds a new name is synced: those of new directories, a
   ).toBeTrue();
 });
 
-test("the copy of an older schema is synced before it has its name, and the name after it", () => {
+test("the copy of an older schema is synced before its rename, and its directory afterwards", () => {
   using place = new TestHome();
   const path = join(place.home, "old.db");
   copyFileSync(join(import.meta.dir, "../fixtures/releases/0.1.0/outbox.db"), path);

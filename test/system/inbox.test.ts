@@ -48,7 +48,7 @@ async function traced(
   return { code: child.exitCode, killed: child.signalCode === "SIGKILL" };
 }
 
-test("killed at any of its calls, it records no success that was not, and forgets none that it answered", async () => {
+test("inbox run that is killed at any system call records no false success, and forgets no reported one", async () => {
   using at = new Workstation();
   await at.enqueue({});
   expect(await traced(at, "whole", ["-e", `trace=${CALLS}`])).toEqual({ code: 0, killed: false });
@@ -151,7 +151,7 @@ describe.each([
   ];
   const RUN = ["inbox", "run", MESSAGE, "--"];
 
-  test("does not begin what somebody outside works at", async () => {
+  test("does not begin work that a process outside is doing", async () => {
     using at = new Workstation();
     await at.enqueue({});
     const first = at.background(...RUN, ...WAITS);
@@ -166,7 +166,7 @@ describe.each([
     expect(await inside(at, ...RUN, "false").exited).toBe(0);
   });
 
-  test("keeps out who works outside, and who comes into it later", async () => {
+  test("locks out a process outside, and one that joins the namespace later", async () => {
     using at = new Workstation();
     await at.enqueue({});
     // Both within one namespace: the first has begun when the second one comes.

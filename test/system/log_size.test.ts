@@ -76,7 +76,7 @@ async function ended(runner: Background): Promise<void> {
   expect(runner.readStderr().match(/ (?:error|warn) /g)).toBeNull();
 }
 
-test("a reader that comes again and again lets the log grow only while it stays", async () => {
+test("a recurring reader lets the WAL file grow only while it is reading", async () => {
   const { place, runner } = busy();
   using _ = place;
   await place.enqueue({});
@@ -101,7 +101,7 @@ test("a reader that comes again and again lets the log grow only while it stays"
   await ended(runner);
 });
 
-test("a log that a reader let grow is emptied when it has gone, also if nothing is committed any more", async () => {
+test("a WAL file that a reader let grow is truncated after the reader has gone, even without new commits", async () => {
   const { place, runner } = busy();
   using _ = place;
   await place.enqueue({});

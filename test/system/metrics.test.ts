@@ -29,7 +29,7 @@ const NAMES = [
   ...Array.from({ length: 0xa0 }, (_, code) => `${String.fromCharCode(code + 1)}.`),
 ];
 
-test("promtool takes the page of an empty database, and that of one with everything in it", async () => {
+test("promtool accepts the metrics of an empty database and of a full one", async () => {
   using place = new Workstation().settings({
     sources: { shop: "shop.db" },
     dispatch: { notify_template: sh("exit 1"), max_attempts: 1, circuit: { failures: 1 } },
@@ -53,7 +53,7 @@ test("promtool takes the page of an empty database, and that of one with everyth
   expect(promtool(`${page}\n`)).toEqual({ code: 0, said: "" });
 });
 
-test("a page that is broken is noticed, and so is a name that is unwise", () => {
+test("promtool catches a broken page and a badly named metric", () => {
   expect(promtool('outbox_attempts_total{kind="a"b"} 1\n').code).not.toBe(0);
   expect(
     promtool("# HELP outbox_attempts x\n# TYPE outbox_attempts counter\noutbox_attempts 1\n").code,

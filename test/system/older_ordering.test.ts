@@ -10,7 +10,7 @@ import { openDatabase } from "../fixtures/store/open.ts";
 import { openOptions } from "../fixtures/store/open_options.ts";
 import { scratch } from "../support/basics.ts";
 
-test("Python's older SQLite enters keyed rows, holds, claims and deletes, and every cache and counter holds", async () => {
+test("Python's older SQLite enqueues with keys, holds, claims and deletes, and every cache and counter stays correct", async () => {
   using dir = scratch();
   const path = dir.file("a.db");
   const db = await openDatabase(openOptions(path));

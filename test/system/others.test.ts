@@ -85,7 +85,7 @@ describe("in a directory that others may write", () => {
     ["0777", 0o777],
     ["1777", 0o1777],
     ["0773", 0o773],
-  ])("(%s) a forged journal is believed by nobody", (_, mode) => {
+  ])("(%s) no command trusts a forged journal", (_, mode) => {
     using machine = new Machine();
     const { directory, db, log, config } = alices(machine);
     const own = join(machine.directory("mallory", MALLORY, 0o700), "own.db");
@@ -127,7 +127,7 @@ describe("in a directory that others may write", () => {
     expect(existsSync(log)).toBe(false);
   });
 
-  test("nobody reads what is handed in next through a log that was put there", () => {
+  test("a planted WAL file does not reveal later messages", () => {
     using machine = new Machine();
     const { directory, db } = alices(machine);
     chmodSync(directory, 0o1777);
@@ -138,7 +138,7 @@ describe("in a directory that others may write", () => {
     expect(machine.run(MALLORY, ["cat", `${db}-wal`]).stdout).not.toContain("a secret");
   });
 
-  test("nobody waits at a pipe that was put beside the database, not even who takes the risk", () => {
+  test("a planted pipe beside the database blocks no command, even with --allow-shared-dir", () => {
     using machine = new Machine();
     const { directory, db } = alices(machine);
     chmodSync(directory, 0o1777);
@@ -178,7 +178,7 @@ describe("in a directory that others may write", () => {
 });
 
 describe("a database file that others may write", () => {
-  test("is believed by no command, whatever they wrote into it", () => {
+  test("is trusted by no command, whatever they wrote into it", () => {
     using machine = new Machine();
     const { directory, db, log, config } = alices(machine);
     const own = join(machine.directory("mallory", MALLORY, 0o700), "own.db");
@@ -205,7 +205,7 @@ describe("a database file that others may write", () => {
     expect(machine.outbox(ALICE, ["ls", "--db", db, "--allow-shared-dir"]).code).toBe(0);
   });
 
-  test("is fixed by the command that is reported, its log included", () => {
+  test("is fixed by the suggested command, including its WAL file", () => {
     using machine = new Machine();
     const { directory } = alices(machine);
     const db = join(directory, "it's hers.db");
@@ -219,7 +219,7 @@ describe("a database file that others may write", () => {
     expect(machine.outbox(ALICE, ["ls", "--db", db])).toMatchObject({ code: 0, stderr: "" });
   });
 
-  test("through a group that may have other members, is one too", () => {
+  test("is also refused if they can write through a group that may have other members", () => {
     using machine = new Machine();
     const { db } = alices(machine);
     chmodSync(db, 0o660);
@@ -227,7 +227,7 @@ describe("a database file that others may write", () => {
   });
 });
 
-test("nobody is advised to take a directory away from the group that it was given to", () => {
+test("no hint advises taking a directory away from the group that it was given to", () => {
   using machine = new Machine();
   const directory = machine.directory("app", 0, 0o775);
   const said = (): string =>
@@ -239,7 +239,7 @@ test("nobody is advised to take a directory away from the group that it was give
   expect(said()).toContain(`; run \`chmod go-w ${directory}\``);
 });
 
-test("a directory above that others may write is one in which they could exchange the database's own", () => {
+test("a parent directory that others can write counts too, because they could replace the database's directory", () => {
   using machine = new Machine();
   const team = machine.directory("team", 0, 0o777);
   const directory = machine.directory("team/alice", ALICE, 0o700);
@@ -253,7 +253,7 @@ test("a directory above that others may write is one in which they could exchang
   expect(machine.outbox(ALICE, [...enqueue("x"), "--db", db]).code).toBe(0);
 });
 
-describe("root at the database of a user", () => {
+describe("root using a user's database", () => {
   /** One with an older schema, of which a copy would be made. */
   function older(machine: Machine): { readonly directory: string; readonly db: string } {
     const directory = machine.directory("mallory", MALLORY, 0o755);
@@ -263,7 +263,7 @@ describe("root at the database of a user", () => {
     return { directory, db };
   }
 
-  test("writes nothing where that user's links lead", async () => {
+  test("writes nothing through that user's symlinks", async () => {
     using machine = new Machine();
     const { directory, db } = older(machine);
     const target = join(machine.directory("root", 0, 0o755), "target");
@@ -291,7 +291,7 @@ describe("root at the database of a user", () => {
       ]);
   });
 
-  test("makes nothing in that user's home, also when asked to take the risk", () => {
+  test("creates nothing in that user's home, even with --allow-shared-dir", () => {
     using machine = new Machine();
     const home = machine.directory("home", MALLORY, 0o755);
     for (const more of [[], ["--allow-shared-dir"]]) {
@@ -306,8 +306,8 @@ describe("root at the database of a user", () => {
   });
 });
 
-describe("root who takes the risk of a directory that others may write", () => {
-  test("never copies the messages to where a link of theirs leads", async () => {
+describe("root with --allow-shared-dir in a directory that others can write", () => {
+  test("never copies the messages through their symlink", async () => {
     using machine = new Machine();
     const target = join(machine.directory("root", 0, 0o755), "target");
     // They win the race now and then.
@@ -348,7 +348,7 @@ describe("root who takes the risk of a directory that others may write", () => {
   });
 });
 
-test("an empty file that was there becomes one that nobody else can read, nor lock", () => {
+test("an existing empty file is replaced by one that nobody else can read or lock", () => {
   using machine = new Machine();
   const db = join(machine.directory("alice", ALICE, 0o755), "o.db");
   expect(machine.run(ALICE, ["touch", db]).code).toBe(0);
@@ -356,7 +356,7 @@ test("an empty file that was there becomes one that nobody else can read, nor lo
   expect(machine.run(MALLORY, ["cat", db]).code).toBe(1);
 });
 
-test("an empty file that others may write is not filled: they could be faster", () => {
+test("an empty file that others can write is not used, because they could write first", () => {
   using machine = new Machine();
   const db = join(machine.directory("alice", ALICE, 0o755), "o.db");
   expect(machine.run(ALICE, ["/bin/sh", "-c", `umask 0; : > ${db}`]).code).toBe(0);

@@ -31,7 +31,7 @@ test("run refuses a database that another user owns, although it is root", async
   });
 });
 
-test("nothing is made in a directory that may not be read, where no name can be made durable", () => {
+test("nothing is created in an unreadable directory, because it cannot be synced", () => {
   using machine = new Machine();
   const directory = machine.directory("box", ALICE, 0o300);
   expect(machine.outbox(ALICE, [...ENQUEUE, "--db", join(directory, "o.db")])).toMatchObject({
@@ -67,7 +67,7 @@ test("root with the home of a user is advised to run as that user, and never to 
     await place.run(command, { code: 77, stderr });
 });
 
-test("a settings file that its user may not read stops only who has no other way to the database", () => {
+test("an unreadable settings file stops only commands that have no other way to find the database", () => {
   using place = new TestHome();
   const binary = join(place.home, "binary");
   copyFileSync(BINARY, binary);
@@ -88,7 +88,7 @@ test("a settings file that its user may not read stops only who has no other way
   ]).toEqual([77, 0, 77]);
 });
 
-test("companions that kept the mode of a database which was read-only are named, with what fixes them", async () => {
+test("WAL files that kept the mode of a read-only database are named, with the fix", async () => {
   using place = new TestHome();
   // The binary may lie where others cannot reach it.
   const binary = join(place.home, "binary");
@@ -127,7 +127,7 @@ test("companions that kept the mode of a database which was read-only are named,
   expect(start(...ENQUEUE).code).toBe(0);
 });
 
-test("companions that root left behind are given back to the owner of the database", () => {
+test("WAL files that root left behind are given back to the owner of the database", () => {
   using machine = new Machine();
   const database = join(machine.directory("alice", ALICE, 0o700), "o.db");
   expect(machine.outbox(ALICE, ["--db", database, ...ENQUEUE]).code).toBe(0);
@@ -174,7 +174,7 @@ test("run --dry-run reads a database in a directory that may not be written, and
   expect(readdirSync(directory)).toEqual(["o.db"]);
 });
 
-test("a run that may no longer look into the directory of its database says so, and goes on once it may", async () => {
+test("a runner that loses access to its database's directory says so, and continues once access returns", async () => {
   using place = new TestHome();
   const binary = join(place.home, "binary");
   copyFileSync(BINARY, binary);

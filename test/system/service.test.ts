@@ -28,7 +28,7 @@ test.each([
   ["cron", CRON],
   ["BusyBox", BUSYBOX],
 ])(
-  "%s delivers by the line for it, and has nothing to mail",
+  "%s delivers with the generated crontab line, and has no output to mail",
   async (_, script) => {
     using place = odd();
     const [, config, , db] = given(place);
@@ -130,7 +130,7 @@ function verified(
   return { said: verify("info").split("\n").filter(Boolean), words: words.trimEnd().split("\n") };
 }
 
-test("systemd takes the unit, and reads in it what was meant", async () => {
+test("systemd accepts the unit, and parses the intended values", async () => {
   using place = odd();
   const { said, words } = verified(place, await textFor(place, "systemd"));
   // Systemd before version 254 does not know the two that make the waits longer.
@@ -145,7 +145,7 @@ test("systemd takes the unit, and reads in it what was meant", async () => {
   ]);
 });
 
-test("systemd says so where a unit is wrong", async () => {
+test("systemd reports an invalid unit", async () => {
   using place = odd();
   const { said } = verified(place, "[Service]\nExecStart=/no/such/program\n");
   expect(said.join("\n")).toContain("/no/such/program is not executable");

@@ -17,7 +17,7 @@ function write(machine: Machine, path: string, text: string): string {
   return path;
 }
 
-test("a settings file that others could exchange by a directory above its own names no command that runs", () => {
+test("no command runs from a settings file that others could replace through a parent directory", () => {
   using machine = new Machine();
   const [home, team] = [
     machine.directory("home", ALICE, 0o700),
@@ -48,7 +48,7 @@ test("a settings file that others could exchange by a directory above its own na
   expect(existsSync(join(home, "came"))).toBe(false);
 });
 
-test("nor does one of another user within a user namespace, where all others look like one", () => {
+test("no command runs from another user's settings within a user namespace, where all others look alike", () => {
   using machine = new Machine();
   chownSync(machine.path, ALICE, ALICE); // root's would be anybody's, in a directory of all
   const theirs = machine.directory("theirs", MALLORY, 0o755);
@@ -86,7 +86,7 @@ async function whileExchanged(
   return { text: readFileSync(target, "utf8"), mode: statSync(target).mode & 0o777 };
 }
 
-test("init writes nothing where a link leads that somebody put into a directory of all", () => {
+test("init does not write through a symlink that somebody put into a world-writable directory", () => {
   using machine = new Machine();
   const all = machine.directory("all", 0, 0o1777);
   const theirs = machine.directory("theirs", 0, 0o777);
@@ -103,7 +103,7 @@ test("init writes nothing where a link leads that somebody put into a directory 
   expect(readdirSync(theirs)).toEqual([]);
 });
 
-test("init writes into the file that it made, whatever has its name by then", async () => {
+test("init writes into the file that it created, even if another file has taken its name", async () => {
   const after = await whileExchanged(
     "new",
     (directory) => `rm -f ${directory}/new; ./outbox init ${directory}/new`,
@@ -111,13 +111,13 @@ test("init writes into the file that it made, whatever has its name by then", as
   expect(after.text).toBe("hers");
 });
 
-test("stats --prometheus gives its mode to the file that it made, whatever has its name by then", async () => {
+test("stats --prometheus sets the mode of the file that it created, even if another file has taken its name", async () => {
   const command = (directory: string): string =>
     `rm -f ${directory}/m; touch ${directory}/m; chmod 666 ${directory}/m; ./outbox stats --prometheus ${directory}/m`;
   expect((await whileExchanged("m.", command)).mode).toBe(0o600);
 });
 
-test("root makes neither settings nor a database in the home of a user, whom that would lock out", () => {
+test("root creates neither settings nor a database in a user's home, which would lock that user out", () => {
   using machine = new Machine();
   machine.directory("all", 0, 0o1777);
   const linked = machine.directory("linked", ALICE, 0o755);

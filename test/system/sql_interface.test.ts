@@ -54,7 +54,7 @@ function answers(
     .map((line) => JSON.parse(line) as string | null);
 }
 
-test("an older library refuses the same by the same names, in every conflict mode", async () => {
+test("an older SQLite refuses the same rows by the same constraints, in every conflict mode", async () => {
   using dir = scratch();
   const path = dir.file("a.db");
   const db = await openDatabase(openOptions(path));
@@ -68,7 +68,7 @@ test("an older library refuses the same by the same names, in every conflict mod
   db.close();
 });
 
-test("an older library takes and refuses the same bodies, and makes the same envelope", async () => {
+test("an older SQLite accepts and refuses the same bodies, and builds the same envelope", async () => {
   using dir = scratch();
   const path = dir.file("a.db");
   const db = await openDatabase(openOptions(path));
@@ -152,7 +152,7 @@ with db: db.execute("INSERT INTO dispatch_enqueue (kind, deliver_to) VALUES ('pi
   expect(await runner.exited).toBe(0);
 });
 
-test("the sqlite3 shell: within BEGIN and COMMIT, and after a ROLLBACK nothing", async () => {
+test("the sqlite3 shell enqueues within BEGIN and COMMIT, and stores nothing after a ROLLBACK", async () => {
   using place = new Workstation();
   await place.run(["enqueue", "--kind", "ping", "--to", "seat-1"], { stdout: ID });
   const { exitCode, stderr } = Bun.spawnSync(["sqlite3", "-bail", place.database], {

@@ -19,7 +19,7 @@ const WRITER = `
   await Bun.write(process.argv.at(-2), "written");
   setInterval(() => db.inTransaction, 1_000);`; // a handle that nothing names any more is closed
 
-test("keeps an enqueue out until that answers 75, and nothing is lost or left behind", async () => {
+test("a process that is stopped while it holds the lock makes enqueue exit 75, and nothing is lost or left behind", async () => {
   using place = new Workstation();
   const first = await place.run(ENQUEUE, { stdout: ID });
   await Bun.write(place.file("writer.ts"), WRITER);

@@ -36,7 +36,7 @@ async function trapped(): Promise<Workstation> {
 
 const ENQUEUE = ["enqueue", "--kind", "k", "--to", "d"];
 
-test("a command that hangs in it is ended, and says what it hangs in", async () => {
+test("a command that hangs in foreign SQL code is ended, and names that code", async () => {
   const ended = [["run"], ENQUEUE].map(async (args) => {
     using place = await trapped(); // one each, or they would wait for each other's lock
     return await place.runUnchecked(args);
@@ -63,7 +63,7 @@ test.each([
   [["status"]],
   [["hold", "--to", "d"]],
   [["resume", "--all"]],
-])("%p is watched while it works there", async (args) => {
+])("%p is watched while foreign SQL code can run", async (args) => {
   using place = await trapped();
   const token = place.row(1).ack_token ?? "";
   const words = args.map((word) => (word === "TOKEN" ? token : word));
@@ -74,7 +74,7 @@ test.each([
   await command.exited;
 });
 
-test("a runner is watched from when such code comes into a database that it has open", async () => {
+test("a runner is watched as soon as foreign code is added to its open database", async () => {
   using place = new Workstation().settings({ dispatch: { notify_template: ["/bin/true"] } });
   await place.enqueue({});
   const runner = place.background("run");
@@ -90,7 +90,7 @@ test("a runner is watched from when such code comes into a database that it has 
   await runner.exited;
 });
 
-test("and so is one that brings an older database forward", async () => {
+test("a runner that migrates an older database is watched too", async () => {
   using place = new Workstation().settings({ dispatch: { notify_template: ["/bin/true"] } });
   mkdirSync(dirname(place.database), { recursive: true, mode: 0o700 });
   writeDatabase(place.database, hostClock.now(), 1);
@@ -105,7 +105,7 @@ test("and so is one that brings an older database forward", async () => {
 });
 
 test.each([[["stats", "--json"]], [["run", "--dry-run"]]])(
-  "%p reads tables alone, and comes to its end there",
+  "%p reads only tables, and finishes despite foreign code",
   async (args) => {
     using place = await trapped();
     expect(await place.runUnchecked(args)).toMatchObject({ code: 0 });

@@ -65,11 +65,11 @@ const look = (recording: Recording): Promise<readonly string[]> =>
     ({ violations }) => violations,
   );
 
-test("a program that syncs before it answers loses nothing to a power loss", async () => {
+test("a program that syncs before it prints the ID loses nothing to a power loss", async () => {
   expect(await look(recording(() => false))).toEqual([]);
 });
 
-test("a program that answers before it syncs is caught", async () => {
+test("a program that prints the ID before it syncs is caught", async () => {
   expect((await look(recording(({ kind }) => kind === "sync"))).join("\n")).toMatch(
     /lost: [0-9a-f]{32} was answered/,
   );
@@ -104,7 +104,7 @@ const ended = (more: Partial<Ended>): Ended => ({
   ...more,
 });
 
-test("an answer on a broken disk is a code, a sentence and a way out, and an id only with success", () => {
+test("on a broken disk a command gives an exit code, an error and a fix, and an ID only on success", () => {
   const args = ["enqueue"];
   const id = `${"f".repeat(32)}\n`;
   expect(answered({ args }, ended({}))).toEqual([]);
@@ -126,7 +126,7 @@ test("an answer on a broken disk is a code, a sentence and a way out, and an id 
     });
 });
 
-test("two commands of one message at one time are caught, one after the other are not", () => {
+test("two concurrent commands for one message are caught, but consecutive ones are not", () => {
   const id = "f".repeat(32);
   const notes = (text: string): string[] => overlapping(notesOf(text));
   expect(notes(`start ${id} 1 7\nend ${id} 1 7 1\nstart ${id} 2 8\nend ${id} 2 8 0\n`)).toEqual([]);
@@ -135,7 +135,7 @@ test("two commands of one message at one time are caught, one after the other ar
   ]);
 });
 
-test("a part that cannot be done has failed", async () => {
+test("a part of the suite that cannot run counts as failed", async () => {
   const result = await part("crash", () => Promise.reject(new Error("no strace")));
   expect(result.violations.join("\n")).toContain("no strace");
   expect(lineOf({ ...result, counts: { "kill points": 3 }, seconds: 2 })).toBe(

@@ -32,13 +32,13 @@ const MADE: readonly Change[] = [
   { kind: "sync names", path: "/d" },
 ];
 
-test("what was synced is there, whatever happens", () => {
+test("synced data survives any power loss", () => {
   expect(outcomes([...MADE, write("/d/a", "one"), { kind: "sync", path: "/d/a" }], "/d/a")).toEqual(
     new Set(["one"]),
   );
 });
 
-test("what was written since may be there, missing, or without what was written before it", () => {
+test("unsynced writes may survive, be lost, or survive without earlier writes", () => {
   const changes = [
     ...MADE,
     write("/d/a", "abc"),
@@ -58,7 +58,7 @@ test("a name whose directory was not synced may be missing although its file was
   expect(outcomes(changes, "/d/a")).toEqual(new Set([undefined, "one"]));
 });
 
-test("a file is there only where its new directory is", () => {
+test("a file survives only if its new directory does", () => {
   const changes: readonly Change[] = [
     { kind: "directory", path: "/h/d" },
     { kind: "make", path: "/h/d/a" },

@@ -26,11 +26,11 @@ function reported(breaking: (db: Database) => void, promised = NOTHING): string[
   return broken(db, 0, promised);
 }
 
-test("a database that is whole breaks nothing", () => {
+test("an intact database violates no invariant", () => {
   expect(reported(() => undefined)).toEqual([]);
 });
 
-test("a file without tables breaks nothing as long as nothing was answered", () => {
+test("a file without tables violates nothing as long as no ID was printed", () => {
   using db = new Database(":memory:");
   expect(broken(db, 0, NOTHING)).toEqual([]);
   expect(broken(db, 0, { ...NOTHING, ids: [ID] })).toEqual([`lost: ${ID} was answered`]);
@@ -113,7 +113,7 @@ const SENT: Step = ["delivering", "delivered", "delivered.transport_ok", 1];
 const FAILED: Step = ["delivering", "pending", "pending.retry_backoff", 1];
 const RELEASED: Step = ["delivering", "pending", "pending.released", 0];
 
-test("attempts are counted as they are given: claimed, given back, begun anew", () => {
+test("attempts are counted through claims, releases and retries", () => {
   expect(unlawful([row], history(BORN, claim(1), SENT))).toEqual([]);
   expect(unlawful([row], history(BORN, claim(1), RELEASED, claim(1), SENT))).toEqual([]);
   const dead: Step = ["delivering", "dead_letter", "dead_letter.max_attempts", 2];
@@ -155,7 +155,7 @@ test("one key on two rows is reported", () => {
   expect(unlawful([first, second], []).join("\n")).toContain("the key a is on 2 rows");
 });
 
-test("what was answered and is lost is reported, and what was deleted and is back", () => {
+test("an accepted message that is lost is reported, and so is a deleted one that is back", () => {
   const move = { id: ID, reason: "dispatch.delivering.attempt", attempt: 1 };
   const moves = history(BORN, claim(1));
   expect(lost([row], moves, { ids: [ID], moves: [move], gone: [] })).toEqual([]);
@@ -179,7 +179,7 @@ test("a command without a claim, a second one of a claim, and a delivery without
   ]);
 });
 
-test("what came to no end is reported", () => {
+test("a message that never finished is reported", () => {
   expect(open([row, { ...row, status: "delivering" }])).toEqual([
     `${ID}: came to no end, it is delivering`,
   ]);

@@ -12,7 +12,7 @@ const read = (...lines: readonly string[]): unknown[] =>
     "bytes" in event ? { ...event, bytes: Buffer.from(event.bytes).toString() } : event,
   );
 
-test("changes of the database and what is answered are read; what else is done is not", () => {
+test("the recording has the writes to the database and the printed output, and ignores other calls", () => {
   expect(
     read(
       `7 openat(AT_FDCWD<${hex("/h")}>, "${hex("/h/d/o.db")}", O_RDWR|O_CREAT, 0600) = ${on(5, "/h/d/o.db")}`,
@@ -38,7 +38,7 @@ test("changes of the database and what is answered are read; what else is done i
   ]);
 });
 
-test("of what happens at one time an answer counts from its begin, and a sync from its end", () => {
+test("among concurrent calls, output counts from its start and a sync from its end", () => {
   expect(
     read(
       `7 fsync(${on(5, "/h/d/o.db")} <unfinished ...>`,
@@ -61,7 +61,7 @@ test("a call that is not understood is an error, not a gap", () => {
   ).toThrow("mapped");
 });
 
-test("the points of a run are its calls by name and number, without those that only read", () => {
+test("the fault points of a run are its calls by name and number, except those that only read", () => {
   const log =
     'openat(AT_FDCWD, "/a", O_RDONLY) = 3\npwrite64(3</a>, "", 0, 0) = 0\nopenat(AT_FDCWD, "/b", O_RDWR|O_CREAT, 0600) = 4\n+++ exited +++';
   expect(pointsOf(log)).toEqual([

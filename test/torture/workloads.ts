@@ -166,7 +166,7 @@ export const WORKLOADS: readonly Workload[] = [
     ],
   },
   {
-    name: "an older schema brought forward",
+    name: "an older schema that is migrated",
     share: 1,
     migrates: true,
     options: { settings: KEEPS },

@@ -44,7 +44,7 @@ const rows = (db: Database): number[] =>
   ["orders", "dispatch_outbox", "status_transitions"].map((table) => count(db, table));
 
 describe("in the program's transaction", () => {
-  test("messages and business commit together", () => {
+  test("messages and application data commit together", () => {
     const db = shop();
     db.transaction(() => {
       db.run("INSERT INTO orders VALUES (7, 1)");
@@ -54,7 +54,7 @@ describe("in the program's transaction", () => {
     expect(rows(db)).toEqual([1, 2, 2]);
   });
 
-  test("messages and business roll back together", () => {
+  test("messages and application data roll back together", () => {
     const db = shop();
     const change = db.transaction(() => {
       db.run("INSERT INTO orders VALUES (7, 1)");
@@ -77,7 +77,7 @@ describe("in the program's transaction", () => {
     expect(rows(db)).toEqual([0, 0, 0]);
   });
 
-  test("a refused message leaves the transaction usable, and what it did before", () => {
+  test("a refused message leaves the transaction usable, with its earlier changes", () => {
     const db = shop();
     db.transaction(() => {
       db.run("INSERT INTO orders VALUES (7, 1)");
@@ -98,7 +98,7 @@ describe("in the program's transaction", () => {
     expect(rows(db)).toEqual([1, 1, 1]);
   });
 
-  test("what the database refuses takes back the whole call and nothing more", () => {
+  test("a refusal by the database rolls back the whole call and nothing more", () => {
     const db = shop();
     db.run(
       "CREATE TRIGGER t BEFORE INSERT ON dispatch_outbox WHEN NEW.deliver_to = 'b' BEGIN SELECT RAISE(ABORT, 'not b'); END",
@@ -120,7 +120,7 @@ describe("in the program's transaction", () => {
   });
 });
 
-describe("outside of a transaction each call is whole by itself", () => {
+describe("outside a transaction each call is atomic", () => {
   test("an audited deletion is not done without its audit row", () => {
     const db = shop();
     enqueue(db, PING);
@@ -150,7 +150,7 @@ describe.each([
   ["safeIntegers", { safeIntegers: true }],
   ["both", { strict: true, safeIntegers: true }],
 ] as const)("a handle opened with %s", (_, options) => {
-  test("goes through everything", () => {
+  test("supports every function", () => {
     using _ = output();
     const db = shop(options);
     const first = enqueue(db, { ...PING, ack_required: true, dedup_key: "k" });
@@ -212,7 +212,7 @@ test("heartbeats are due at their reset, unless the program says otherwise", () 
   expect(get(db, 1)?.ack_token).toBeString();
 });
 
-test("a TEMP table of the program does not come between", () => {
+test("a TEMP table of the application is ignored", () => {
   const db = shop();
   for (const table of ["dispatch_outbox", "dispatch_schema", "status_transitions", "admin_events"])
     db.run(`CREATE TEMP TABLE ${table} (version, id, status)`);
@@ -265,7 +265,7 @@ describe("a database that is not ready", () => {
     expect(count(db, "dispatch_schema")).toBe(1);
   });
 
-  test("install() refuses what is taken", () => {
+  test("install() refuses an object that has one of our names", () => {
     const db = new Database(":memory:");
     db.run("CREATE TABLE admin_events (id)");
     expect(refusal(() => install(db))).toMatch(/^no: .*conflict.*admin_events/);
@@ -305,7 +305,7 @@ describe("a body", () => {
     expect(rows(db)).toEqual([0, 0, 0]);
   });
 
-  test("is written as JSON once, when it is entered", () => {
+  test("is serialized as JSON once, when it is enqueued", () => {
     const db = shop();
     let asked = 0;
     const body = { toJSON: () => ({ asked: (asked += 1) }) };
@@ -332,7 +332,7 @@ describe("an ID", () => {
     -1,
     1.5,
     99,
-  ])("%p names nothing", (id) => {
+  ])("%p matches no message", (id) => {
     const db = shop();
     enqueue(db, PING);
     expect([
@@ -363,7 +363,7 @@ describe("the origin of a process", () => {
     }
   }
 
-  test("is that of a request that names none, however it is entered", () => {
+  test("applies to a request without an origin, however it is enqueued", () => {
     const db = shop();
     within(ENV, () => {
       enqueue(db, PING);
@@ -395,7 +395,7 @@ describe("the origin of a process", () => {
     ]);
   });
 
-  test("is refused by the name of its variable where it cannot be kept", () => {
+  test("is refused with the name of its variable if it is invalid", () => {
     const db = shop();
     expect(
       refusal(() => within({ OUTBOX_USER_ID: "x".repeat(65) }, () => enqueue(db, PING))),
@@ -405,7 +405,7 @@ describe("the origin of a process", () => {
 });
 
 describe("countPending()", () => {
-  test("counts what has not come to its end, claimed or not, in the transaction that asks", () => {
+  test("counts unfinished messages, claimed or not, within the caller's transaction", () => {
     const db = shop();
     expect(countPending(db)).toBe(0);
     enqueue(db, { kind: "k", deliver_to: "d" });
@@ -425,7 +425,7 @@ describe("countPending()", () => {
 });
 
 describe("list()", () => {
-  test("tells the newest 50 by default", () => {
+  test("returns the newest 50 by default", () => {
     const db = shop();
     for (let n = 0; n < 60; n++) enqueue(db, PING);
     expect(list(db)).toHaveLength(50);
@@ -437,7 +437,7 @@ describe("list()", () => {
     expect(list(db, { status: "pending", reason: "enqueued", since: 0, before: 1 })).toEqual([]);
   });
 
-  test("refuses a status that there is not, and a limit that is no count", () => {
+  test("refuses an unknown status and an invalid limit", () => {
     const db = shop();
     const status = "done" as "pending"; // as JavaScript would pass it
     expect(refusal(() => list(db, { status }))).toMatch(/^data: .*"done".*pending, delivering/);
@@ -446,7 +446,7 @@ describe("list()", () => {
   });
 });
 
-test("retry() refuses a time that is none", () => {
+test("retry() refuses an invalid time", () => {
   const db = shop();
   for (const bad of [Number.NaN, -1, Infinity])
     expect(refusal(() => retry(db, 1, { expires_at: bad }))).toMatch(/^data: expires_at .*1970/);
@@ -462,7 +462,7 @@ test("an error of SQLite says which database and what to do", () => {
 /** As JavaScript would call: any argument may be anything. */
 const any = (value: unknown): never => value as never;
 
-describe("what a program passes that is wrong is refused as data, in words, and changes nothing", () => {
+describe("an invalid argument is refused with a readable data error, and changes nothing", () => {
   const wrong: readonly (readonly [
     what: string,
     call: (db: Database) => unknown,

@@ -27,7 +27,7 @@ test("the files of the page need no token and hold no data", async () => {
   }
 });
 
-test("every answer has the content policy, and none has a cookie or lets other sites read", async () => {
+test("every response has the content policy, and none has a cookie or lets other sites read it", async () => {
   const answers = await Promise.all([
     ...[...FILES, ...DATA, "nothing", "api/preview"].map((path) => web.ask(path)),
     web.ask(PREVIEW, { authorization: null }),

@@ -76,7 +76,7 @@ test.each([
   });
 });
 
-test("a filter covers both engines, and leaves out what came while a person read", async () => {
+test("a filter covers both engines, and leaves out messages that arrived after the preview", async () => {
   await using team = await freshSchema();
   using host = prepared();
   writeFileSync(host.file("junk.db"), "no database".repeat(100), { mode: 0o600 });
@@ -243,7 +243,7 @@ test.each(["verb=retry&id=1", "verb=retry&all", "verb=hold&all"])(
   },
 );
 
-test("a page hears how a change ended that Ctrl-C has interrupted", async () => {
+test("the page learns the result of a change that Ctrl-C has interrupted", async () => {
   using host = prepared();
   await using web = await Serving.start(host);
   const preview = await web.preview("verb=retry&id=1");

@@ -40,7 +40,7 @@ test("the executable contains the page, and Ctrl-C ends it while a page listens"
   expect(existsSync(host.database)).toBe(false);
 });
 
-test("the executable holds in a thread, also beside triggers of others", async () => {
+test("the executable places a hold in a thread, even beside an application's triggers", async () => {
   using host = new Workstation();
   await host.runLine("enqueue --kind note --to me");
   host.sql("CREATE TRIGGER theirs AFTER INSERT ON dispatch_holds BEGIN SELECT 1; END");

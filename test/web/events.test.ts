@@ -33,32 +33,38 @@ async function checkWatching(host: Workstation, isOpen: () => Promise<boolean>):
   await until(async () => web.sleeps.lasting === 0 && !(await isOpen()));
 }
 
-test.concurrent("a change of a file is reported, and it is closed when nobody looks", async () => {
-  using host = new Workstation();
-  await host.runLine(ENQUEUE);
-  await checkWatching(host, async () => {
-    // Only the sole connection gets this lock.
-    using db = new Database(host.database);
-    try {
-      db.run("PRAGMA locking_mode = EXCLUSIVE");
-      db.run("BEGIN EXCLUSIVE");
-      return false;
-    } catch {
-      return true;
-    }
-  });
-});
+test.concurrent(
+  "a change of a file is reported, and the file is closed when no page is listening",
+  async () => {
+    using host = new Workstation();
+    await host.runLine(ENQUEUE);
+    await checkWatching(host, async () => {
+      // Only the sole connection gets this lock.
+      using db = new Database(host.database);
+      try {
+        db.run("PRAGMA locking_mode = EXCLUSIVE");
+        db.run("BEGIN EXCLUSIVE");
+        return false;
+      } catch {
+        return true;
+      }
+    });
+  },
+);
 
-test.concurrent("a change on a server is reported, and it is left when nobody looks", async () => {
-  await using fresh = await freshDatabase({ install: true });
-  using host = new Workstation().settings({ database: fresh.address });
-  await checkWatching(host, () =>
-    fresh.db.value(
-      `SELECT count(*) > 1 FROM pg_stat_activity
+test.concurrent(
+  "a change on a server is reported, and the connection is closed when no page is listening",
+  async () => {
+    await using fresh = await freshDatabase({ install: true });
+    using host = new Workstation().settings({ database: fresh.address });
+    await checkWatching(host, () =>
+      fresh.db.value(
+        `SELECT count(*) > 1 FROM pg_stat_activity
        WHERE datname = current_database() AND backend_type = 'client backend'`,
-    ),
-  );
-});
+      ),
+    );
+  },
+);
 
 test.concurrent(
   "a database that appears and stays busy is reported twice a second at most",

@@ -14,7 +14,7 @@ import { shownFix } from "../../src/web/views/problems.ts";
 import { age, cappedCount, inOwnZone, momentOf, totalOf } from "../../src/web/page/words.ts";
 import type { Bucket, Messages, ListRow } from "../../src/web/shapes.ts";
 
-describe("an address", () => {
+describe("a dashboard URL", () => {
   test("carries any value unchanged, also of a flag that repeats", () => {
     const text = fc.oneof(fc.string({ minLength: 1, unit: "binary" }), fc.constant("%2F &id=#+"));
     const through = (address: string) => placeOf(new URL(address, "http://localhost/a/").search);
@@ -44,7 +44,7 @@ describe("an address", () => {
   });
 });
 
-describe("stepping in", () => {
+describe("making changes", () => {
   test.each([
     ["", []],
     ["status=pending&status=acked", []],
@@ -87,7 +87,7 @@ describe("stepping in", () => {
 describe("the chart", () => {
   const QUIET: Bucket = { waiting: 0, delivered: 0, failed: 0, died: 0, expired: 0 };
 
-  test("has one scale, on which a single death shows and which a backlog leaves alone", () => {
+  test("has one scale, on which a single dead letter is visible and which a backlog does not change", () => {
     const buckets = [{ waiting: 9_000, delivered: 400, failed: 100, died: 1, expired: 0 }, null];
     const strips = ["waiting", "delivered", "failed", "died", "expired"] as const;
     const heights = strips.map((series) => heightsOf({ buckets, backlog: [null, 4_500] }, series));
@@ -95,7 +95,7 @@ describe("the chart", () => {
     expect(heights.map(([, inGap]) => inGap)).toEqual([50, 0, 0, 0, 0]);
   });
 
-  test("tells gaps from quiet times", () => {
+  test("distinguishes gaps from quiet times", () => {
     expect(gapsOf([null, null, QUIET, null])).toEqual([
       { start: 0, length: 2 },
       { start: 3, length: 1 },
@@ -155,7 +155,7 @@ describe("the list", () => {
     expect(value).toMatchObject({ next: "6", total: { isMore: true } });
   });
 
-  test("changes rows in their places while somebody aims", () => {
+  test("updates rows in place while the user is pointing at the list", () => {
     const shown = ["a1", "b1"].map((row) => ({ row, isGone: false }));
     expect(inPlace(shown, ["b2", "c2"], (row) => row.charAt(0))).toEqual([
       { row: "a1", isGone: true },
@@ -164,7 +164,7 @@ describe("the list", () => {
   });
 });
 
-test("all news during a request lead to one more request, after it", async () => {
+test("all updates during a request cause one more request after it", async () => {
   const answer = Promise.withResolvers<void>();
   let requests = 0;
   const load = oneAtATime(() => {

@@ -122,7 +122,7 @@ test("the metrics have a gap where nobody ran, and zeros where a runner was idle
   );
 });
 
-test("what waits is seen to grow since the last runner ended", async () => {
+test("the backlog is shown growing since the last runner ended", async () => {
   using place = await build(
     {
       scene: (past) =>
@@ -144,7 +144,7 @@ test("a row leaves its age to the last column, and keeps its reason", async () =
   expect(briefs).toContain("not delivered in time");
 });
 
-test("a destination tells what is in its way", async () => {
+test("a destination shows its blockers", async () => {
   using place = await build(STATES["ls-mix"], NOW);
   place.sql(
     `UPDATE dispatch_destinations SET failures = 1, failing_since = ${NOW - 555}, failed_at = ${NOW}

@@ -27,7 +27,7 @@ test.each([
   expect(existsSync(place.file("a\ufffd.db"))).toBeFalse();
 });
 
-test("bytes that are no UTF-8 are such a path", async () => {
+test("a path with invalid UTF-8 counts as one whose bytes were replaced", async () => {
   using place = new Workstation();
   const { code, stderr } = await place.sh(
     `outbox enqueue ${TO.join(" ")} --db "$(printf 'a\\377.db')"`,
@@ -65,7 +65,7 @@ test("commands run in / where the home is below a file", async () => {
   expect(place.lines("where")).toEqual(["/"]);
 });
 
-test("run refuses a database behind a link that others could have made, although it exists", async () => {
+test("run refuses an existing database behind a symlink that other users could have made", async () => {
   using place = new Workstation();
   place.settings({ dispatch: { notify_template: ["true"] } });
   await place.run(["enqueue", ...TO], { stdout: ID });
@@ -79,7 +79,7 @@ test("run refuses a database behind a link that others could have made, although
   });
 });
 
-test("a runner that waits for a lock of others has its hands free: what it does meanwhile is late by a fraction of a second", async () => {
+test("a runner that is waiting for a lock does its other work within a fraction of a second", async () => {
   using place = new Workstation();
   place.settings({
     sources: { other: "./other.db" },
@@ -103,13 +103,13 @@ test("a runner that waits for a lock of others has its hands free: what it does 
   expect(await runner.exited).toBe(0);
 });
 
-test("the largest number that a flag takes is named", async () => {
+test("the error names the largest number that a flag accepts", async () => {
   using place = new Workstation();
   const stderr = /--limit "10000000000".* 0 to 999999999/;
   await place.run(["ls", "--limit", "10000000000"], { code: 2, stderr });
 });
 
-test("settings that vanish under a runner hold on, and that is reported once", async () => {
+test("a runner keeps its settings if their file vanishes, and reports that once", async () => {
   using place = new Workstation();
   place.settings({
     dispatch: { notify_template: sh('echo "$1" >> "$HOME/log"') },

@@ -33,7 +33,7 @@ async function enqueue(
 const refs = async (place: Workstation, ...flags: string[]): Promise<unknown[]> =>
   (await place.jsonInProcess(["ls", ...flags])).map(({ ref }) => ref);
 
-test.concurrent("ls lists all of them by the time of their enqueuing", async () => {
+test.concurrent("ls lists the messages of all sources by the time of their enqueue", async () => {
   using place = withSources("shop", "blog");
   for (const source of ["default", "shop", "default", "blog", "shop"]) await enqueue(place, source);
   const all = ["1", "shop:1", "2", "blog:1", "shop:2"];
@@ -51,46 +51,49 @@ test.concurrent("ls lists all of them by the time of their enqueuing", async () 
   await place.runInProcess(["ls"], { stdout: /^ +ID .*\nshop:2 .*\nshop:1 .*\n$/ }, { env });
 });
 
-test.concurrent("whatever is in which database, ls merges them and cuts at the limit", async () => {
-  using place = withSources("shop", "blog");
-  const names = ["default", "shop", "blog"];
-  for (const name of names) await enqueue(place, name);
-  const rows = fc.array(fc.record({ source: fc.nat(2), at: fc.integer({ min: 1, max: 9 }) }), {
-    maxLength: 12,
-  });
-  await fc.assert(
-    fc.asyncProperty(
-      rows,
-      fc.integer({ min: 0, max: 14 }),
-      fc.boolean(),
-      async (all, limit, oldest) => {
-        for (const [at, name] of names.entries()) {
-          using db = new Database(name === "default" ? place.database : place.file(`${name}.db`));
-          db.run("DELETE FROM dispatch_outbox");
-          for (const row of all
-            .filter(({ source }) => source === at)
-            .toSorted((a, b) => a.at - b.at))
-            db.run(
-              `INSERT INTO dispatch_outbox (id, kind, deliver_to, payload, next_attempt_at, created_at, updated_at)
+test.concurrent(
+  "ls merges the sources and stops at the limit, however the messages are distributed",
+  async () => {
+    using place = withSources("shop", "blog");
+    const names = ["default", "shop", "blog"];
+    for (const name of names) await enqueue(place, name);
+    const rows = fc.array(fc.record({ source: fc.nat(2), at: fc.integer({ min: 1, max: 9 }) }), {
+      maxLength: 12,
+    });
+    await fc.assert(
+      fc.asyncProperty(
+        rows,
+        fc.integer({ min: 0, max: 14 }),
+        fc.boolean(),
+        async (all, limit, oldest) => {
+          for (const [at, name] of names.entries()) {
+            using db = new Database(name === "default" ? place.database : place.file(`${name}.db`));
+            db.run("DELETE FROM dispatch_outbox");
+            for (const row of all
+              .filter(({ source }) => source === at)
+              .toSorted((a, b) => a.at - b.at))
+              db.run(
+                `INSERT INTO dispatch_outbox (id, kind, deliver_to, payload, next_attempt_at, created_at, updated_at)
              VALUES (lower(hex(randomblob(16))), 'k', 'd', '{}', 0, ?, 0)`,
-              [row.at],
-            );
-        }
-        const flags = ["--limit", String(limit), ...(oldest ? ["--oldest"] : [])];
-        const said = all.length === 0 ? { stderr: /^outbox: no messages.*outbox enqueue/ } : {};
-        const listed = await place.jsonInProcess(["ls", ...flags], said);
-        const times = all.map(({ at }) => at).toSorted((one, other) => one - other);
-        const expected = oldest ? times : times.toReversed();
-        expect(listed.map(({ created_at: at }) => at)).toEqual(
-          limit === 0 ? expected : expected.slice(0, limit),
-        );
-      },
-    ),
-    { numRuns: 60, seed: 18 },
-  );
-});
+                [row.at],
+              );
+          }
+          const flags = ["--limit", String(limit), ...(oldest ? ["--oldest"] : [])];
+          const said = all.length === 0 ? { stderr: /^outbox: no messages.*outbox enqueue/ } : {};
+          const listed = await place.jsonInProcess(["ls", ...flags], said);
+          const times = all.map(({ at }) => at).toSorted((one, other) => one - other);
+          const expected = oldest ? times : times.toReversed();
+          expect(listed.map(({ created_at: at }) => at)).toEqual(
+            limit === 0 ? expected : expected.slice(0, limit),
+          );
+        },
+      ),
+      { numRuns: 60, seed: 18 },
+    );
+  },
+);
 
-test.concurrent("--after turns the pages of one source", async () => {
+test.concurrent("--after pages through one source", async () => {
   using place = withSources("shop");
   for (const source of ["default", "shop", "shop"]) await enqueue(place, source);
   await place.runInProcess(["ls", "--after", "2"], {
@@ -105,7 +108,7 @@ test.concurrent("--after turns the pages of one source", async () => {
     });
 });
 
-test.concurrent("one that does not answer hides no other", async () => {
+test.concurrent("an unreachable source does not hide the others", async () => {
   using place = withSources("shop", "team");
   await enqueue(place);
   await enqueue(place, "shop");
@@ -118,15 +121,18 @@ test.concurrent("one that does not answer hides no other", async () => {
   await place.runInProcess(["ls"], { code: 74, stdout: /./, stderr: /no database .*team\.db/ });
 });
 
-test.concurrent("where the settings name no database, an unused one is none", async () => {
-  using place = new Workstation();
-  place.settings({ sources: { shop: place.file("shop.db") } });
-  await enqueue(place, "shop");
-  expect(await refs(place)).toEqual(["shop:1"]);
-});
+test.concurrent(
+  "an unused default database is no source if the settings do not name it",
+  async () => {
+    using place = new Workstation();
+    place.settings({ sources: { shop: place.file("shop.db") } });
+    await enqueue(place, "shop");
+    expect(await refs(place)).toEqual(["shop:1"]);
+  },
+);
 
 test.concurrent(
-  "an id is found wherever it is, a number is one of the default source",
+  "an ID is found in any source, and a number refers to the default source",
   async () => {
     using place = withSources("shop", "team");
     await enqueue(place);

@@ -34,7 +34,7 @@ function idsIn(file: string): readonly string[] {
     .map(({ id }) => id);
 }
 
-describe("a copy", () => {
+describe("a backup", () => {
   test("holds every message that was accepted before, while a runner and others write", async () => {
     using place = new Workstation();
     place.settings({ dispatch: { notify_template: sh("exit 0") } });
@@ -53,7 +53,7 @@ describe("a copy", () => {
     }
   });
 
-  test("is put back whole although a runner was forgotten, which goes on with it", async () => {
+  test("can be restored while a runner is still active, which continues with it", async () => {
     using place = new Workstation();
     place.settings({ dispatch: { notify_template: sh("exit 0") } });
     await place.runInProcess(["enqueue", "--kind", "k", "--to", "d", "--delay", "1h"], {
@@ -78,7 +78,7 @@ describe("a copy", () => {
     expect(idsIn(place.database)).toHaveLength(2);
   });
 
-  test("is put back by the commands that it names, and only its owner can read it", async () => {
+  test("is restored by the commands that it prints, and only its owner can read it", async () => {
     using place = new TestHome();
     const odd = join(place.home, "it's my $disk");
     mkdirSync(odd);
@@ -121,7 +121,7 @@ describe("a copy", () => {
   });
 
   test.each([[], ["--allow-shared-dir"]])(
-    "knows no runner, since on another machine nobody could see that it is gone (%j)",
+    "lists no runner, because another machine could not see that it is gone (%j)",
     async (...risk) => {
       using place = new Workstation();
       await place.enqueue({});
@@ -137,7 +137,7 @@ describe("a copy", () => {
     },
   );
 
-  test("of a program's database has its tables too, also those that only the program can read", async () => {
+  test("of an application's database includes its tables, even those that only the application can read", async () => {
     using place = new TestHome();
     const db = join(place.home, "shop.db");
     {
@@ -158,7 +158,7 @@ describe("a copy", () => {
   });
 });
 
-describe("what stands at its name", () => {
+describe("an existing file at the backup's path", () => {
   test("is replaced if it is an older backup, or empty", async () => {
     using place = new TestHome();
     writeFileSync(backup(place), "", { mode: 0o644 });
@@ -211,7 +211,7 @@ describe("what stands at its name", () => {
     expect(idsIn(place.database)).toEqual([id]);
   });
 
-  test("is no file beside which the log of another database lies", async () => {
+  test("is not replaced if the WAL file of another database lies beside it", async () => {
     using place = new TestHome();
     await place.runInProcess(ENQUEUE, { stdout: ID });
     writeFileSync(`${backup(place)}-wal`, "what another database has not read yet");
@@ -221,7 +221,7 @@ describe("what stands at its name", () => {
     });
   });
 
-  test("is followed if it is a link of one's own", async () => {
+  test("is followed if it is the user's own symlink", async () => {
     using place = new TestHome();
     await place.runInProcess(ENQUEUE, { stdout: ID });
     mkdirSync(join(place.home, "disk"));
@@ -270,7 +270,7 @@ test("without a database there is no backup", async () => {
   });
 });
 
-describe("a backup that does not come to its end", () => {
+describe("a backup that does not finish", () => {
   /** Makes a database that takes a while to copy. */
   async function large(): Promise<Workstation> {
     const place = new Workstation();
@@ -284,7 +284,7 @@ describe("a backup that does not come to its end", () => {
   const partials = (place: TestHome): readonly string[] =>
     readdirSync(place.home).filter((name) => name.includes(".partial"));
 
-  test("leaves the older one as it was, and the next removes what it left", async () => {
+  test("keeps the older backup, and the next one removes its leftovers", async () => {
     using place = await large();
     await place.run(["backup", "--quiet", backup(place)]);
     const before = readFileSync(backup(place));
@@ -302,7 +302,7 @@ describe("a backup that does not come to its end", () => {
     expect(partials(place)).toEqual([]);
   });
 
-  test("for want of room says where that is, and leaves nothing", async () => {
+  test("because the disk is full names that disk, and leaves nothing behind", async () => {
     using place = await large();
     const { code, stdout, stderr } = await place.sh(`ulimit -f 9000; outbox backup outbox.backup`);
     expect({ code, stdout, stderr }).toEqual({
@@ -313,7 +313,7 @@ describe("a backup that does not come to its end", () => {
     expect(readdirSync(place.home).filter((name) => name.startsWith("outbox"))).toEqual([]);
   });
 
-  test("keeps no other from its own: of several at once each is whole", async () => {
+  test("does not disturb another: each of several concurrent backups is complete", async () => {
     using place = await large();
     await Promise.all(
       Array.from({ length: 3 }, () => place.run(["backup", "--quiet", backup(place)])),

@@ -36,7 +36,7 @@ test("no variable makes the parser of YAML print the settings", async () => {
   await place.run(["config", "check", "--config", file], { stdout: `${file}: ok\n` }, { env });
 });
 
-test("init tells a person where the messages go", async () => {
+test("init says on a terminal where the messages go", async () => {
   using place = new TestHome();
   const terminal = { stderr: true };
   const stderr = /~\/messages\.txt.*notify_template/;
@@ -71,7 +71,7 @@ test("config check looks for each command where a runner would, and exits 1 when
   expect(answer).toEqual({ file, ok: false, problems, warnings: [] });
 });
 
-test("config check asks that what tells of a death has a command", async () => {
+test("config check requires a command for dead-letter alerts", async () => {
   using place = new TestHome();
   const check = (routes: string, expected: Expected): Promise<string> => {
     const file = settings(place, `dispatch: { routes: { ${routes} } }\nalerts: { to: me }\n`);
@@ -139,7 +139,7 @@ test("init says at once that its file will be refused where others can write", a
   });
 });
 
-test("config check tells every mistake on a line of its own and exits 78", async () => {
+test("config check reports each mistake on its own line and exits 78", async () => {
   using place = new TestHome();
   const file = settings(
     place,
@@ -229,7 +229,7 @@ test("config show says where each value comes from", async () => {
   });
 });
 
-test("config show fits a terminal, with the line of each value and how to see what is cut", async () => {
+test("config show fits a terminal, with the line of each value and a hint for truncated values", async () => {
   using place = new TestHome();
   const file = settings(place, `dispatch:\n  timeout: 3s\n  env: { ${"A".repeat(90)}: b }\n`);
   const { stdout } = await place.sh(
@@ -259,7 +259,7 @@ test("config show names the variables of commands, and hides what is in them", a
   }
 });
 
-test("config path says no where there is no file, and stops at a named one that is missing", async () => {
+test("config path fails if there is no settings file, or if the named one is missing", async () => {
   using place = new TestHome();
   await place.run(["config", "path"], {
     code: 1,

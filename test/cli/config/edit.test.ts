@@ -40,7 +40,7 @@ test("opens the file at the line that is wrong, and replaces it in one step", as
   expect([after.mode, after.ino === before.ino]).toEqual([before.mode, false]);
 });
 
-test("keeps the file as it is while the draft is wrong, unless somebody insists", async () => {
+test("keeps the file unchanged while the draft is invalid, unless the user insists", async () => {
   using place = new Workstation().settingsText(RIGHT);
   const refused = {
     code: 78,
@@ -80,7 +80,7 @@ test("changes nothing when the editor changed nothing, failed, or is not there",
   expect(existsSync(`${place.settingsFile}.draft`)).toBeFalse();
 });
 
-test("never overwrites what somebody else changed meanwhile, unless somebody insists", async () => {
+test("never overwrites a concurrent change, unless the user insists", async () => {
   using place = new Workstation().settingsText(RIGHT);
   const other = `${RIGHT}# theirs\n`;
   const refused = {

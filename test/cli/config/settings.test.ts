@@ -94,7 +94,7 @@ const STATES: readonly State[] = [
   ),
   refusal("missing although named", 78, /does not exist/, (file) => rmSync(file)),
   refusal(
-    "a directory in its place",
+    "the settings file is a directory",
     78,
     /is a directory/,
     (file) => (rmSync(file), mkdirSync(file)),
@@ -106,8 +106,11 @@ const STATES: readonly State[] = [
     (file) => (rmSync(file), symlinkSync("nothing", file)),
   ),
   refusal("written by others", 77, /is writable by other users/, (file) => chmodSync(file, 0o622)),
-  refusal("in a directory that others write", 77, /directory .* is writable/, (file) =>
-    chmodSync(dirname(file), 0o777),
+  refusal(
+    "the settings file is in a directory that other users can write",
+    77,
+    /directory .* is writable/,
+    (file) => chmodSync(dirname(file), 0o777),
   ),
 ];
 
@@ -209,7 +212,7 @@ async function meet(
   expect(existsSync(place.database)).toBeFalse();
 }
 
-describe("a run whose file changes", () => {
+describe("a runner whose settings file changes", () => {
   /**
    * Waits for `release()`. Then it works like a consumer that takes everything from its
    * environment.
@@ -222,7 +225,7 @@ describe("a run whose file changes", () => {
     routes: { reply: { notify_template: ["/bin/true"] } },
   };
 
-  test("into any state while commands run ruins no work that is done", async () => {
+  test("to any state while commands are running loses no finished work", async () => {
     using place = new Workstation().makeWaitPipe().settings({ dispatch });
     const { settingsFile: file } = place;
     const runner = place.background("run");
@@ -245,7 +248,7 @@ describe("a run whose file changes", () => {
     expect(await runner.exited).toBe(0);
   });
 
-  test("has it drain what enqueue fills, also while something else in the file is wrong", async () => {
+  test("drains the database that enqueue uses, even while another setting is invalid", async () => {
     using place = new Workstation();
     const [first, second, third] = [place.file("1.db"), place.file("2.db"), place.file("3.db")];
     const right = { dispatch: { notify_template: sh('echo "$OUTBOX_DB" >> "$HOME/log"') } };
@@ -312,7 +315,7 @@ describe("a run whose file changes", () => {
     expect(await runner.exited).toBe(0);
   });
 
-  test("has it call a message that it still settles by the database that it is in", async () => {
+  test("names a message that it is still settling by the database that holds it", async () => {
     using place = new Workstation().makeWaitPipe();
     const [first, second] = [place.file("1.db"), place.file("2.db")];
     const refuses = sh('echo began >> "$HOME/began"; read -r _ < "$HOME/go"; exit 64');

@@ -52,7 +52,7 @@ test.each([
   }
 });
 
-test("the default database must have been served last with this very file", async () => {
+test("the default database is used only if its last runner had this same settings file", async () => {
   using unused = new Workstation().settingsText(SOUND + COLON);
   await unused.runInProcess(ENQUEUE, REFUSED);
   using place = await servedAndThen(SOUND + COLON);

@@ -17,7 +17,7 @@ async function died(): Promise<Workstation> {
 }
 
 test.concurrent(
-  "a message that died is reported by every way in, with the command that sends it again",
+  "every way to enqueue reports a dead-lettered duplicate, with the command that resends it",
   async () => {
     using place = await died();
     const [{ id } = {}] = await place.jsonInProcess(["ls"]);
@@ -50,7 +50,7 @@ test.concurrent(
 );
 
 test.concurrent(
-  "so is one that was cancelled, or expired although it would still be sent, and a heartbeat",
+  "a duplicate of a cancelled or expired message is reported too, and so is that of a heartbeat",
   async () => {
     using place = new Workstation().settings({ dispatch: { notify_template: ["/bin/true"] } });
     const late = [...ASK, "--expires-at", "2020-01-01"];
@@ -72,7 +72,7 @@ test.concurrent(
 );
 
 test.concurrent(
-  "on a terminal the command has its own line, and one that was delivered is reported too",
+  "on a terminal the command has its own line, and a delivered duplicate is reported too",
   async () => {
     using place = await died();
     const screen = async (): Promise<string> => {

@@ -36,14 +36,14 @@ test("prints the id, and nothing else, once the message is stored", async () => 
   });
 });
 
-test("makes its database private at the default place", async () => {
+test("creates a private database at the default path", async () => {
   using place = new TestHome();
   await place.run(["enqueue", ...TO], { stdout: ID });
   expect(statSync(place.database).mode & 0o777).toBe(0o600);
   expect(statSync(join(place.database, "..")).mode & 0o777).toBe(0o700);
 });
 
-test("keeps a body to the letter, from a flag, a file and stdin", async () => {
+test("keeps a body verbatim, from a flag, a file and stdin", async () => {
   using place = new TestHome();
   const body = '{"z":1.0,"a":1e3,"z":"\\u00e9 é"}';
   writeFileSync(join(place.home, "body.json"), `${body}\n`);
@@ -77,7 +77,7 @@ test("turns text into a body, from a flag, a file and stdin", async () => {
   }
 });
 
-test("--json answers with everything a script needs", async () => {
+test("--json prints everything that a script needs", async () => {
   using place = new TestHome();
   const [answer] = await place.json([
     "enqueue",
@@ -125,7 +125,7 @@ test("a repeat with a different body warns a person, but not a script", async ()
   ]).toEqual([true, false, false, false]);
 });
 
-test("a known dedup key answers with the first id and changes nothing", async () => {
+test("a known dedup key returns the first ID and changes nothing", async () => {
   using place = new TestHome();
   const id = await place.runInProcess(["enqueue", ...TO, "--dedup-key", "once", "--text", "a"], {
     stdout: ID,
@@ -285,7 +285,7 @@ test("--retry-for becomes as many attempts as the backoff needs", async () => {
   expect((await place.jsonInProcess(["show", id]))[0]).toMatchObject({ max_attempts: 149 });
 });
 
-test("the attempts of a kind's route hold unless a flag says otherwise", async () => {
+test("the attempts of a kind's route apply unless a flag overrides them", async () => {
   using place = new TestHome();
   const config = settingsFile(
     place,
@@ -352,7 +352,7 @@ test("--db wins over OUTBOX_DB, which wins over the settings; --source picks one
   );
 });
 
-test("a missing directory elsewhere is not made", async () => {
+test("a missing directory is not created outside the default path", async () => {
   using place = new TestHome();
   await place.runInProcess(["enqueue", ...TO, "--db", "unmounted/a.db"], {
     code: 74,
@@ -407,7 +407,7 @@ test.each([
   expect(existsSync(place.database)).toBeFalse();
 });
 
-test("an id that cannot be written is exit 74, and stderr tells it", async () => {
+test("an ID that cannot be printed gives exit 74, and is named on stderr", async () => {
   using place = new TestHome();
   const full = await place.sh("outbox enqueue --kind k --to d > /dev/full");
   expect(full).toMatchObject({ code: 74, stdout: "" });
@@ -435,7 +435,7 @@ test("closed streams change nothing else", async () => {
   });
 });
 
-test("revive enters one heartbeat for each seat and epoch", async () => {
+test("revive enqueues one heartbeat for each seat and epoch", async () => {
   using place = new TestHome();
   const args = ["revive", "seat-1", "seat-2", "--reset-epoch", "32472144000.0", "--ttl", "30m"];
   const stdout = `${await place.run(args, { stdout: /^([0-9a-f]{32}\n){2}$/ })}\n`;
@@ -473,14 +473,14 @@ test("a heartbeat waits for its reset, unless --delay or --not-before says other
   expect(await dueAt("--reset-epoch", "0")).toBeWithin(now, now + 20);
 });
 
-test("at once is at once also for a job that comes too late: its message expires, and is no error", async () => {
+test("a late job that asks for immediate delivery succeeds, and its message expires", async () => {
   using place = new TestHome();
   const late = { stdout: ID, stderr: /^outbox: .*expiry .*past[^\n]*\n$/ };
   await place.runInProcess(["revive", "seat", "--reset-epoch", "1767225600", "--delay", "0"], late);
   await place.runInProcess(["enqueue", ...TO, "--expires-at", "2020-01-01", "--delay", "0"], late);
 });
 
-test("a heartbeat takes a clock time, a text and the wish for an acknowledgement", async () => {
+test("a heartbeat accepts a clock time, a text and a request for an acknowledgement", async () => {
   using place = new TestHome();
   const args = ["revive", "seat", "--reset-epoch", "18:00", "--text", "go on", "--ack"];
   const id = await place.run(args, { stdout: ID }, { env: { TZ: "UTC" } });
@@ -571,7 +571,7 @@ test("an ordering key comes from the flag, from a batch line, and for lines that
   });
 });
 
-test("a duplicate with another ordering key is warned of", async () => {
+test("a duplicate with another ordering key gets a warning", async () => {
   using place = new TestHome();
   const once = ["enqueue", ...TO, "--dedup-key", "once"];
   const id = await place.runInProcess([...once, "--ordering-key", "a"], { stdout: ID });

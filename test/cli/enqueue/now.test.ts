@@ -14,7 +14,7 @@ const NOW = ["enqueue", "--kind", "ping", "--to", "seat-1", "--now"];
 const place = (script: string, more: Readonly<Record<string, unknown>> = {}): Workstation =>
   new Workstation().settings({ dispatch: { notify_template: sh(script), ...more } });
 
-test("prints the id alone and has sent it when it returns", async () => {
+test("prints only the ID, and has sent the message when it exits", async () => {
   using station = place(
     'cat > "$HOME/envelope"; echo "$OUTBOX_ATTEMPT $OUTBOX_DB $OUTBOX_ID" > "$HOME/env"; echo out; echo err >&2',
   );
@@ -34,7 +34,7 @@ test("prints the id alone and has sent it when it returns", async () => {
   ]);
 });
 
-test("--json answers before the command runs: leased, attempt 1", async () => {
+test("--json prints the message before the command runs: leased, attempt 1", async () => {
   using station = place('sed -n 1p "$HOME/answer" > "$HOME/seen"');
   const { code } = await station.sh(`outbox ${NOW.join(" ")} --json > answer`);
   expect(code).toBe(0);
@@ -67,7 +67,7 @@ test.each([
   expect(station.row(1)).toMatchObject({ status, attempt: 1 });
 });
 
-describe("stays pending, and says why, where something is in its way:", () => {
+describe("the message stays pending, with a reason, if it is blocked by", () => {
   test.each<[string, readonly string[], readonly string[], RegExp]>([
     [
       "a known key",
@@ -172,7 +172,7 @@ test("--now and --batch exclude each other", async () => {
   });
 });
 
-test("an id that cannot be written is exit 74, and the message is sent all the same", async () => {
+test("an ID that cannot be printed gives exit 74, and the message is still sent", async () => {
   using station = place("exit 0");
   const { code, stderr } = await station.sh(`outbox ${NOW.join(" ")} > /dev/full`);
   expect({ code, stderr }).toMatchObject({
@@ -192,7 +192,7 @@ describe("a signal", () => {
     expect(station.row(1)).toMatchObject({ status: "delivered" });
   });
 
-  test("ends the group when the grace is over, as a failed attempt", async () => {
+  test("ends the process group after the grace period, as a failed attempt", async () => {
     using station = new Workstation().settings({
       dispatch: { notify_template: sh('echo $$ >> "$HOME/began"; sleep 60') },
       run: { shutdown_grace: "100ms" },
@@ -209,7 +209,7 @@ describe("a signal", () => {
     expect(aliveIn(Number(station.lines("began")[0]))).toEqual([]);
   });
 
-  test("a second one does not wait: 130 or 143, settled", async () => {
+  test("that is repeated ends the command at once: exit 130 or 143, settled", async () => {
     using station = place('echo $$ >> "$HOME/began"; sleep 60');
     const child = station.background(...NOW);
     await until(() => station.lines("began").length === 1);

@@ -38,7 +38,7 @@ const FROM_ENV = {
 };
 const NONE = { tenant_id: null, user_id: null, user_roles: null, correlation_id: null };
 
-test("a flag beats the environment, and an empty variable is none", async () => {
+test("a flag overrides the environment, and an empty variable counts as unset", async () => {
   using place = new Workstation();
   await place.run([...TO, ...FLAGS], { stdout: ID }, { env: ENV });
   await place.run([...TO, "--user-id", "u-1"], { stdout: ID }, { env: ENV });
@@ -64,7 +64,7 @@ test("in a batch the line beats the flag, and the flag the environment", async (
   ]);
 });
 
-test("show tells it to a person and to a script", async () => {
+test("show prints the origin as text and as JSON", async () => {
   using place = new Workstation();
   const id = await place.run([...TO, ...FLAGS], { stdout: ID });
   expect(await place.json(["show", id])).toMatchObject([FROM_FLAGS]);
@@ -89,7 +89,7 @@ test("a duplicate reports that its origin differs, without a warning", async () 
   expect(answer).toMatchObject({ outcome: "duplicate", differs: ["tenant_id", "user_roles"] });
 });
 
-test("roles are cut at a comma; what cannot be kept is refused by the name under which it came", async () => {
+test("roles are cut at a comma, and the error for an invalid value names its flag or variable", async () => {
   using place = new Workstation();
   await place.run([...TO, "--user-roles", `reader,${"x".repeat(510)}`], { stdout: ID });
   expect(place.row(1).user_roles).toBe("reader");
@@ -120,7 +120,7 @@ test("roles are cut at a comma; what cannot be kept is refused by the name under
   expect(place.rows()).toHaveLength(2);
 });
 
-test("a command that enqueues hands its origin on, and one without an origin none, whatever its runner has", async () => {
+test("a command that enqueues passes on its message's origin, and never that of its runner", async () => {
   using place = new Workstation();
   const path = `${join(BINARY, "..")}:/usr/bin:/bin`;
   place.settings({

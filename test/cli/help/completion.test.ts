@@ -61,7 +61,7 @@ test("every status that is offered has a description of its own", () => {
   expect(offerOf("status", FILTER_FLAGS["status"] as Flag)).toEqual(Object.keys(MEANINGS));
 });
 
-test("sources are offered in silence, whatever is wrong in the settings", async () => {
+test("sources are completed without an error, whatever is wrong in the settings", async () => {
   using place = new Workstation();
   place.settings({ sources: { shop: "shop.db" }, dispach: {} });
   await place.runInProcess(["completion", "sources"], { stdout: "default\nshop\n" });
@@ -70,7 +70,7 @@ test("sources are offered in silence, whatever is wrong in the settings", async 
 });
 
 test.each(["bash", "zsh", "fish"])(
-  "at a terminal it says how to install that of %s, which works in a new home",
+  "on a terminal it says how to install the completion for %s, which works in a new home",
   async (shell) => {
     using place = new TestHome();
     const terminal = { stdout: true, stderr: true };

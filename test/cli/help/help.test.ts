@@ -38,17 +38,20 @@ test("--help, -h and help print the overview", async () => {
   await place.run(["help"], { stdout });
 });
 
-test.each(COMMANDS.map((command) => command.name))("%s --help is as written down", async (name) => {
-  using place = new TestHome();
-  const words = name.split(" ");
-  const { stdout } = await place.runUnchecked([...words, "--help"]);
-  await golden(words.join("-"), stdout);
-  // `help schedules` is the topic.
-  if (!TOPICS.has(name)) await place.run(["help", ...words], { stdout });
-  for (const line of stdout.split("\n")) expect(Bun.stringWidth(line)).toBeLessThanOrEqual(80);
-});
+test.each(COMMANDS.map((command) => command.name))(
+  "%s --help matches its golden file",
+  async (name) => {
+    using place = new TestHome();
+    const words = name.split(" ");
+    const { stdout } = await place.runUnchecked([...words, "--help"]);
+    await golden(words.join("-"), stdout);
+    // `help schedules` is the topic.
+    if (!TOPICS.has(name)) await place.run(["help", ...words], { stdout });
+    for (const line of stdout.split("\n")) expect(Bun.stringWidth(line)).toBeLessThanOrEqual(80);
+  },
+);
 
-test.each([...TOPICS.keys()])("help %s is as written down", async (topic) => {
+test.each([...TOPICS.keys()])("help %s matches its golden file", async (topic) => {
   using place = new TestHome();
   const { stdout } = await place.runUnchecked(["help", topic]);
   await golden(`help-${topic}`, stdout);
@@ -69,7 +72,7 @@ test("every format in help time is accepted", () => {
     expect(Math.abs(parseTime(text, context) - context.now)).toBeLessThan(2 * 86_400);
 });
 
-test("whoever has nothing but the help gets a first delivery with its three commands", async () => {
+test("the three commands in the help are enough for a first delivery", async () => {
   using place = new Workstation();
   const { stdout } = await place.runUnchecked(["--help"]);
   const steps = [...stdout.matchAll(/^ {2}[A-Z][^:\n]*: +outbox (.*)$/gm)].map(([, line]) =>
@@ -85,7 +88,7 @@ test("whoever has nothing but the help gets a first delivery with its three comm
   expect(statSync(place.file("messages.txt")).mode & 0o777).toBe(0o600);
 });
 
-test("help is without colour off a terminal", async () => {
+test("help has no colour outside a terminal", async () => {
   using place = new TestHome();
   const { stdout } = await place.runUnchecked(["--help"], {
     env: { FORCE_COLOR: "1", TERM: "xterm-256color" },

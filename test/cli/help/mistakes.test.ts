@@ -39,7 +39,7 @@ test("a file that is really called :memory: is reached by its directory", async 
   expect(existsSync(join(place.home, ":memory:"))).toBe(true);
 });
 
-test("what is no regular file is refused by every command", async () => {
+test("every command refuses a database that is not a regular file", async () => {
   using place = new TestHome();
   spawnSync("mkfifo", [join(place.home, "pipe")]);
   writeFileSync(join(place.home, "s.yaml"), "dispatch: {notify_template: [/bin/true]}\n", {
@@ -124,7 +124,7 @@ test("a device is read like any other file, within the limit", async () => {
   ).toBe(0);
 });
 
-test("a retry-for that the backoff cannot meet is a slip of the flag, not of the settings", async () => {
+test("a retry-for that the backoff cannot meet is blamed on the flag, not on the settings", async () => {
   using place = new TestHome();
   const refused = (begin: string) => ({
     code: 2,
@@ -147,7 +147,7 @@ test("a retry-for that the backoff cannot meet is a slip of the flag, not of the
   );
 });
 
-test("heartbeats that would end before they begin are a slip of the flags", async () => {
+test("heartbeats that would expire before they are due are a usage error", async () => {
   using place = new TestHome();
   const revive = ["revive", "d", "--reset-epoch", "2000000000"];
   await place.run([...revive, "--delay", "36500d"], {
@@ -201,7 +201,7 @@ test("a home that is no absolute path is looked up like a missing one", async ()
   );
 });
 
-test("a time zone that nobody knows is reported when a local time is read, once", async () => {
+test("an unknown time zone is reported once, when a local time is read", async () => {
   using place = new TestHome();
   const [env, year] = [{ TZ: "Europe/Berlni" }, yearsAhead(2)];
   const stderr = /^outbox: TZ "Europe\/Berlni" .*UTC.*\n$/;

@@ -94,6 +94,6 @@ test.each([
   "run outbox doctor --json",
   "see outbox help nothing",
   "outbox config validate",
-])("%s is found out", (text) => {
+])("the check catches %s", (text) => {
   expect(flaws(text)).toHaveLength(1);
 });

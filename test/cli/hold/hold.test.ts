@@ -12,7 +12,7 @@ const workstation = (): Workstation =>
 
 const UNKNOWN = { stderr: /^outbox: no recent message has the destination "a.*"\n$/ };
 
-test("what is held is not sent, what comes later neither, and resume lets all of it go", async () => {
+test("a hold stops existing and new messages, and resume releases them all", async () => {
   using place = workstation();
   await place.enqueue({}, { kind: "other" }, { deliver_to: "seat-2" });
   await place.run(["hold", "--to", "seat-1"], {
@@ -140,7 +140,7 @@ test("hold alone lists what is held, escaped, and holding the same again changes
   expect((await place.json(["hold"])).map(({ id }) => id)).toEqual([1, 2]);
 });
 
-test("resume ends exactly what it names, or all, and says with 1 that there was nothing", async () => {
+test("resume ends exactly the named hold, or all holds, and exits 1 if there was none", async () => {
   using place = new TestHome();
   await place.runInProcess(["enqueue", "--kind", "k", "--to", "d"], { stdout: ID });
   await place.runInProcess(["hold", "--to", "a", "--kind", "k"], { stdout: /./, ...UNKNOWN });
@@ -162,7 +162,7 @@ test("resume ends exactly what it names, or all, and says with 1 that there was 
   ).toEqual([{ changed: 0, refused: 0 }]);
 });
 
-describe("a destination that is left alone because it kept failing", () => {
+describe("a destination with an open circuit breaker", () => {
   const dispatch = (command: string, cooldown: string) => ({
     dispatch: {
       notify_template: sh(command),
@@ -171,7 +171,7 @@ describe("a destination that is left alone because it kept failing", () => {
     },
   });
 
-  test("is tried again after resume --to, and by nothing that names less or more", async () => {
+  test("is tried again after resume --to, but not after a wider or narrower resume", async () => {
     using place = workstation().settings(dispatch("exit 1", "1h"));
     await place.enqueue({}, {});
     await place.jsonInProcess(["run", "--once"], { stderr: /seat-1 keeps failing/ });
@@ -211,7 +211,7 @@ describe("a destination that is left alone because it kept failing", () => {
     ).toEqual([{ changed: 0, refused: 1 }]);
   });
 
-  test("is tried again as soon as the settings of a live run say so", async () => {
+  test("is tried again as soon as the settings of an active runner allow it", async () => {
     using place = workstation().settings(dispatch("exit 1", "1h"));
     await place.enqueue({});
     const runner = place.background("run");

@@ -47,7 +47,7 @@ async function started(at: Workstation, command = slow()): Promise<Background> {
 }
 
 describe("inbox run", () => {
-  test("runs the command once: afterwards it does nothing, in silence, and exits 0", async () => {
+  test("runs the command once, and afterwards exits 0 silently", async () => {
     using at = await place();
     await at.run([...RUN, "sh", "-c", "echo out; echo err >&2"], {
       stdout: "out\n",
@@ -60,7 +60,7 @@ describe("inbox run", () => {
     ]);
   });
 
-  test("is once for each consumer, and the number of a message is its id", async () => {
+  test("runs once for each consumer, and treats a message's number like its ID", async () => {
     using at = await place();
     const id = at.row(1).id;
     for (const name of ["1", id]) await at.runInProcess(["inbox", "run", name, "--", ...work(at)]);
@@ -113,7 +113,7 @@ describe("inbox run", () => {
     ]).toEqual([0, 0, 0]);
   });
 
-  test("everything after -- is the command's, to the letter", async () => {
+  test("passes everything after -- to the command verbatim", async () => {
     using at = await place();
     const odd = ["--help", "--", "-h", "", " a\n", "$HOME *", "--db=x", "é😀"];
     await at.run([...RUN, "printf", "[%s]", ...odd], {
@@ -121,7 +121,7 @@ describe("inbox run", () => {
     });
   });
 
-  test("the command has our environment, as it is, and our directory", async () => {
+  test("passes its environment and working directory to the command unchanged", async () => {
     using at = await place();
     const env = { OUTBOX_ID: MESSAGE, OUTBOX_ATTEMPT: "3", OUTBOX_DB: at.database, ODD: "a\tb" };
     const shown = await at.run(
@@ -176,7 +176,7 @@ describe("inbox run", () => {
     },
   );
 
-  test("makes no database, and migrates an older one", async () => {
+  test("creates no database, and migrates an older one", async () => {
     using at = new Workstation();
     await at.runInProcess([...RUN, ...work(at)], { code: 1, stderr: /^outbox: no database at / });
     expect(existsSync(at.database)).toBe(false);
@@ -205,7 +205,7 @@ describe("inbox run", () => {
     expect(entries(at)).toEqual([]);
   });
 
-  test("refuses words whose bytes were replaced on their way", async () => {
+  test("refuses arguments whose invalid bytes were replaced", async () => {
     using at = await place();
     for (const words of ['--consumer "$ODD" -- true', '-- "$ODD"', '-- echo "$ODD"']) {
       const { code, stderr } = await at.sh(`ODD=$(printf 'a\\377'); outbox inbox run 1 ${words}`);
@@ -221,8 +221,8 @@ describe("inbox run", () => {
   });
 });
 
-describe("while another works at the message", () => {
-  test("it exits 75 and says who does", async () => {
+describe("while another process is handling the message", () => {
+  test("it exits 75 and names that process", async () => {
     using at = await place();
     const first = await started(at);
     const who = new RegExp(`consumer default .*message ${MESSAGE} .*process ${first.pid} `);
@@ -234,7 +234,7 @@ describe("while another works at the message", () => {
     expect(at.lines("done")).toHaveLength(1);
   });
 
-  test("of twenty at once exactly one runs the command", async () => {
+  test("exactly one of twenty concurrent calls runs the command", async () => {
     using at = await place();
     const all = Array.from({ length: 20 }, () =>
       at.runUnchecked([...RUN, ...slow("echo done >> done")]),
@@ -257,7 +257,7 @@ describe("while another works at the message", () => {
 
 describe("a signal", () => {
   test.each(["SIGTERM", "SIGINT", "SIGHUP"] as const)(
-    "%s is handed on once, and the command's own end counts",
+    "%s is forwarded once, and the command's own exit decides the result",
     async (signal) => {
       using at = await place();
       const trap = `trap 'echo ${signal} >> heard' ${signal.slice(3)}; `;
@@ -294,7 +294,7 @@ describe("a signal", () => {
 });
 
 describe("when it is killed", () => {
-  test("while its command runs, the next call runs it again, and the dead one's entry is in nobody's way", async () => {
+  test("while its command runs, the next call runs the command again despite the stale entry", async () => {
     using at = await place();
     const first = await started(at);
     first.kill("SIGKILL");
@@ -336,7 +336,7 @@ describe("a success that cannot be recorded", () => {
     await at.runInProcess([...RUN, "rm", at.database], { code: 74, stderr });
   });
 
-  test("because its entry is another's by now, is reported, exit 74, and changes nothing of that", async () => {
+  test("because another process now has the entry is reported with exit 74, and leaves that entry alone", async () => {
     using at = await place();
     const first = await started(at);
     at.sql("UPDATE dispatch_inbox SET token = 'another', holder = 'elsewhere 1 1'");
@@ -360,7 +360,7 @@ describe("a success that cannot be recorded", () => {
 });
 
 describe("within a delivered command", () => {
-  test("it knows which message is meant, and its failure is a failed attempt", async () => {
+  test("it finds the message ID by itself, and its failure is a failed attempt", async () => {
     using at = new Workstation().settings({
       dispatch: {
         backoff: { base: "1s" },
@@ -404,7 +404,7 @@ describe("within a delivered command", () => {
   });
 });
 
-test("retention.inbox forgets what was done before it, but not while its message may come again", async () => {
+test("retention.inbox deletes old entries, unless their message may be sent again", async () => {
   using at = new Workstation().settings({
     dispatch: { notify_template: ["/bin/false"] },
     retention: { inbox: "1h" },

@@ -28,7 +28,7 @@ test.each([
   [["hold"]],
   [["hold", "--all"]],
   [["resume", "--all"]],
-])("%j says that there is no database, and makes none", async (args) => {
+])("%j reports a missing database, and does not create it", async (args) => {
   using place = new TestHome();
   await place.runInProcess(args, { code: 1, stderr: /^outbox: no database at .*outbox\.db; / });
   expect(existsSync(place.database)).toBeFalse();
@@ -53,7 +53,7 @@ test("ls --json has no payload and no token", async () => {
   expect(row).toMatchObject({ seq: 1, ack_required: 1, metadata: {} });
 });
 
-test("ls filters, limits and turns pages", async () => {
+test("ls filters, limits and paginates", async () => {
   using place = new TestHome();
   await filled(place, 12);
   expect(
@@ -93,7 +93,7 @@ test.each([
   await place.runInProcess(["ls", ...flags], { code: 2, stderr });
 });
 
-test("a filter whose bytes were replaced on their way is refused, exit 65", async () => {
+test("a filter whose invalid bytes were replaced is refused with exit 65", async () => {
   using place = new TestHome();
   await place.runInProcess(["ls", "--to", "a\ufffd"], { code: 65, stderr: /--to .*UTF-8/ });
   await place.runInProcess(["purge", "--kind", "k", "--dedup-key", "\ufffd"], {
@@ -111,7 +111,7 @@ test("3,000 rows arrive whole through a slow pipe, and as in a file", async () =
   expect({ code, lines: stdout.trim(), stderr }).toEqual({ code: 0, lines: "3000", stderr: "" });
 });
 
-test("a reader that has seen enough ends a list quietly", async () => {
+test("a list ends quietly when its reader closes the pipe", async () => {
   using place = new TestHome();
   await filled(place, 3_000);
   const { stdout, stderr } = await place.sh(
@@ -214,7 +214,7 @@ test("stats counts by status", async () => {
   await place.run(["stats"], { stdout });
 });
 
-test("stats tells of every database of the settings, and with 74 of one that cannot be read", async () => {
+test("stats reports every database of the settings, and exits 74 if one cannot be read", async () => {
   using place = new Workstation().settings({ sources: { shop: "shop.db", gone: "gone.db" } });
   const shop = join(place.settingsFile, "../shop.db");
   await filled(place, 3);
@@ -244,7 +244,7 @@ test("stats tells of every database of the settings, and with 74 of one that can
   });
 });
 
-test("stats, ls and show tell of an open circuit", async () => {
+test("stats, ls and show report an open circuit", async () => {
   using place = new Workstation().settings({
     dispatch: {
       notify_template: sh("echo broken >&2; exit 1"),
@@ -268,7 +268,7 @@ test("stats, ls and show tell of an open circuit", async () => {
   });
 });
 
-test("ls and show tell a runner that is stopped from one that was killed", async () => {
+test("ls and show distinguish a stopped runner from a killed one", async () => {
   using place = new Workstation().settings({ dispatch: { notify_template: WAITS } }).makeWaitPipe();
   await place.enqueue({});
   const next = async (): Promise<readonly string[]> =>
@@ -292,7 +292,7 @@ test("ls and show tell a runner that is stopped from one that was killed", async
   place.release();
 });
 
-test("ls and show tell of order, and of holds with their note", async () => {
+test("ls and show report waits for an ordering key, and holds with their note", async () => {
   using place = new Workstation().settings({ dispatch: { notify_template: ["/bin/true"] } });
   const step = ["enqueue", "--kind", "k", "--to", "d"];
   await place.runInProcess([...step, "--ordering-key", "job-7"], { stdout: ID });
@@ -322,7 +322,7 @@ test("ls and show tell of order, and of holds with their note", async () => {
   });
 });
 
-test("an absurdly long ID is answered in one readable line", async () => {
+test("a very long ID gives an error of one readable line", async () => {
   using place = new TestHome();
   await place.runInProcess(["enqueue", "--kind", "k", "--to", "t"], { stdout: ID });
   for (const command of ["show", "retry", "purge"]) {
@@ -334,7 +334,7 @@ test("an absurdly long ID is answered in one readable line", async () => {
   }
 });
 
-test("an error of many lines is its first line in a list, and an attempt whose runner vanished is one in show", async () => {
+test("ls shows the first line of a long error, and show lists an attempt whose runner vanished", async () => {
   using place = new Workstation().settings({
     dispatch: { notify_template: sh("kill -9 $PPID; sleep 5") },
   });

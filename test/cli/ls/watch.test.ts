@@ -6,7 +6,7 @@ import { sh, until, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
 
-test.concurrent("show --wait delivered ends when the command took it, exit 0", async () => {
+test.concurrent("show --wait delivered exits 0 once the message is delivered", async () => {
   using place = new Workstation();
   place.settings({ dispatch: { notify_template: ["/bin/true"] } });
   await place.enqueue({}, {});
@@ -18,42 +18,48 @@ test.concurrent("show --wait delivered ends when the command took it, exit 0", a
   ]);
 });
 
-test.concurrent("it is 1 when that cannot be any more, and 75 when it is not yet so", async () => {
-  using place = new Workstation();
-  await place.enqueue({}, {}, { ack_required: true });
-  await place.runInProcess(["cancel", "1"], { stdout: /./ });
-  await place.runInProcess(["show", "1", "--wait", "delivered"], { code: 1, stdout: /expired/ });
-  await place.runInProcess(["show", "2", "--wait", "acked"], { code: 1, stdout: /pending/ });
-  await place.runInProcess(["show", "9", "--wait", "acked"], { code: 1, stderr: /9 not found/ });
-  await place.run(["show", "2", "--wait", "delivered", "--timeout", "50ms"], {
-    code: 75,
-    stdout: /pending/,
-    stderr: /message 2 .*not delivered/,
-  });
-  const waits = place.background("show", "3", "--wait", "acked");
-  const [row] = await place.jsonInProcess(["show", "3"]);
-  await place.runInProcess(["ack", "3", String(row?.["ack_token"])]);
-  expect(await waits.exited).toBe(0);
-});
+test.concurrent(
+  "show --wait exits 1 if the status can no longer be reached, and 75 on a timeout",
+  async () => {
+    using place = new Workstation();
+    await place.enqueue({}, {}, { ack_required: true });
+    await place.runInProcess(["cancel", "1"], { stdout: /./ });
+    await place.runInProcess(["show", "1", "--wait", "delivered"], { code: 1, stdout: /expired/ });
+    await place.runInProcess(["show", "2", "--wait", "acked"], { code: 1, stdout: /pending/ });
+    await place.runInProcess(["show", "9", "--wait", "acked"], { code: 1, stderr: /9 not found/ });
+    await place.run(["show", "2", "--wait", "delivered", "--timeout", "50ms"], {
+      code: 75,
+      stdout: /pending/,
+      stderr: /message 2 .*not delivered/,
+    });
+    const waits = place.background("show", "3", "--wait", "acked");
+    const [row] = await place.jsonInProcess(["show", "3"]);
+    await place.runInProcess(["ack", "3", String(row?.["ack_token"])]);
+    expect(await waits.exited).toBe(0);
+  },
+);
 
-test.concurrent("one that waits for its acknowledgement is delivered", async () => {
-  using place = new Workstation();
-  place.settings({ dispatch: { notify_template: ["/bin/true"] } });
-  await place.enqueue({ ack_required: true });
-  await place.drain();
-  await place.runInProcess(["show", "1", "--wait", "delivered"], { stdout: /pending/ });
-  await place.runInProcess(["show", "1", "--wait", "acked", "--timeout", "0"], {
-    code: 75,
-    stdout: /pending/,
-    stderr: /not acked yet/,
-  });
-  await place.runInProcess(["retry", "1"], { stdout: /./ });
-  await place.runInProcess(["show", "1", "--wait", "delivered", "--timeout", "0"], {
-    code: 75,
-    stdout: /pending/,
-    stderr: /not delivered yet/,
-  });
-});
+test.concurrent(
+  "a message that is waiting for its acknowledgement counts as delivered",
+  async () => {
+    using place = new Workstation();
+    place.settings({ dispatch: { notify_template: ["/bin/true"] } });
+    await place.enqueue({ ack_required: true });
+    await place.drain();
+    await place.runInProcess(["show", "1", "--wait", "delivered"], { stdout: /pending/ });
+    await place.runInProcess(["show", "1", "--wait", "acked", "--timeout", "0"], {
+      code: 75,
+      stdout: /pending/,
+      stderr: /not acked yet/,
+    });
+    await place.runInProcess(["retry", "1"], { stdout: /./ });
+    await place.runInProcess(["show", "1", "--wait", "delivered", "--timeout", "0"], {
+      code: 75,
+      stdout: /pending/,
+      stderr: /not delivered yet/,
+    });
+  },
+);
 
 test.each([
   [["--wait", "read"], /--wait.*"read".*delivered.*acked/],
@@ -64,7 +70,7 @@ test.each([
   await place.runInProcess(["show", "1", ...flags], { code: 2, stderr });
 });
 
-test.concurrent("ls --watch --json prints each message that moves, of every source", async () => {
+test.concurrent("ls --watch --json prints each message that changes, in every source", async () => {
   using place = new Workstation();
   const shop = place.file("shop.db");
   place.settings({
@@ -113,7 +119,7 @@ test.concurrent("ls --watch --json prints each message that moves, of every sour
   expect(await child.exited).toBe(143);
 });
 
-test.concurrent("ls --watch draws anew on a terminal, and ends with Ctrl-C", async () => {
+test.concurrent("ls --watch redraws on a terminal, and ends with Ctrl-C", async () => {
   using place = new Workstation();
   await place.enqueue({});
   let screen = "";

@@ -128,7 +128,7 @@ function pageOf(args: readonly string[]): string | RegExp {
     : "";
 }
 
-describe("a database that is newer", () => {
+describe("a database with a newer schema", () => {
   test.concurrent.each(lines)("is refused untouched by: %s", async (_, args, name) => {
     using place = workstation(SCHEMA_REVISION, false, name === "move");
     place.sql(`UPDATE dispatch_schema SET version = ${SCHEMA_VERSION + 1}`);
@@ -150,7 +150,7 @@ describe("a database that is newer", () => {
   });
 
   test.concurrent.each(Object.entries(OPENS).filter(([, all]) => all === null))(
-    "does not keep anybody from: %s",
+    "does not prevent: %s",
     async (name) => {
       using place = workstation();
       place.sql(`UPDATE dispatch_schema SET version = ${SCHEMA_VERSION + 1}`);
@@ -179,7 +179,7 @@ describe("a database that is newer", () => {
   );
 
   test.concurrent(
-    "keeps no other from being counted or drained, at the start and later",
+    "does not keep other databases from being counted or drained, at the start or later",
     async () => {
       using place = workstation(SCHEMA_REVISION, true);
       writeDatabase(place.file("newer.db"), hostClock.now());
@@ -246,7 +246,7 @@ test("an additive migration of a later release locks nobody out", async () => {
 
 describe.each(OLDER)("a database of schema %d", (version) => {
   test.concurrent(
-    "is brought forward by run and delivered: what was in flight too, once its lease is over",
+    "is migrated and delivered by run, including messages in flight once their lease is over",
     async () => {
       using place = workstation(version, true);
       await place.run(["run", "--once"], { stderr: /^outbox: .*ping to .*dead-lettered[^\n]*\n$/ });
@@ -289,25 +289,22 @@ describe.each(OLDER)("a database of schema %d", (version) => {
   );
 });
 
-describe("a runner whose database turns newer", () => {
-  test.concurrent(
-    "while it has nothing to do ends with the code that asks for a new start",
-    async () => {
-      using place = new Workstation().settings({
-        dispatch: { notify_template: sh('echo "$1" >> "$HOME/log"') },
-        run: { interval: "100ms" },
-      });
-      await place.enqueue({});
-      const runner = place.background("run");
-      await until(() => place.row(1).status === "delivered");
-      place.sql("UPDATE dispatch_schema SET version = version + 1");
-      expect(await runner.exited).toBe(75);
-      expect(runner.readStderr()).toMatch(/error database \S+ .*newer schema.*restart.*\n$/);
-    },
-  );
+describe("a runner whose database gets a newer schema", () => {
+  test.concurrent("while it is idle exits with the code that asks for a restart", async () => {
+    using place = new Workstation().settings({
+      dispatch: { notify_template: sh('echo "$1" >> "$HOME/log"') },
+      run: { interval: "100ms" },
+    });
+    await place.enqueue({});
+    const runner = place.background("run");
+    await until(() => place.row(1).status === "delivered");
+    place.sql("UPDATE dispatch_schema SET version = version + 1");
+    expect(await runner.exited).toBe(75);
+    expect(runner.readStderr()).toMatch(/error database \S+ .*newer schema.*restart.*\n$/);
+  });
 
   test.concurrent(
-    "settles what runs and claims nothing more, also of its other databases",
+    "settles running attempts and claims nothing more, even from its other databases",
     async () => {
       using place = new Workstation();
       const dispatch = {

@@ -50,7 +50,7 @@ test.concurrent("messages go by ID, by filter and all at once, there and back", 
   expect(await place.drain()).toMatchObject({ attempted: 6, delivered: 6 });
 });
 
-test.concurrent("what stays is said with its reason, exit 1", async () => {
+test.concurrent("a message that is not moved is reported with its reason, exit 1", async () => {
   using place = await shop();
   await place.enqueue({ ordering_key: "k", not_before: 4e9 }, { ordering_key: "k" }, {});
   await place.runInProcess(["cancel", "3"], { stdout: /./ });
@@ -72,30 +72,33 @@ test.each([
   await place.runInProcess(args, { code: 2, stderr });
 });
 
-test.concurrent("a move that was cut off is reported by every look, and goes on", async () => {
-  using place = await shop();
-  await place.enqueue({}, {});
-  using db = new Database(place.database, { readwrite: true, create: false });
-  db.run(`INSERT INTO dispatch_holds (deliver_to, kind, ordering_key, note, created_at, actor, moving_to)
+test.concurrent(
+  "an interrupted move is reported by every reading command, and can be resumed",
+  async () => {
+    using place = await shop();
+    await place.enqueue({}, {});
+    using db = new Database(place.database, { readwrite: true, create: false });
+    db.run(`INSERT INTO dispatch_holds (deliver_to, kind, ordering_key, note, created_at, actor, moving_to)
     VALUES ('', '', '', 'shop', unixepoch(), 'uid 0', '${place.file("shop.db")}')`);
-  db.run("INSERT INTO dispatch_moving (seq, hold, token) VALUES (1, 1, 'f')");
-  const goOn = /move to source shop.*: outbox move --into shop\n$/;
-  await place.runInProcess(["retry", "1"], { stdout: /./, stderr: goOn });
-  await place.runInProcess(["hold"], { stdout: /moving to shop\n$/ });
-  await place.runInProcess(["resume", "--all"], { code: 1, stdout: /^0/, stderr: /no holds/ });
-  await place.runInProcess(["cancel", "--all"], {
-    code: 1,
-    stdout: "1 message cancelled\n",
-    stderr: /1 message was not cancelled: .*another source.*outbox move/,
-  });
-  expect(place.row(1).status).toBe("pending");
-  await place.runInProcess(["move", "--into", "shop"], { stdout: "1 message moved to shop\n" });
-  await place.runInProcess(["move", "--into", "shop"], { stdout: "0 messages moved to shop\n" });
-  expect(await refs(place, "--source", "shop")).toEqual(["shop:1", "shop:2"]);
-});
+    db.run("INSERT INTO dispatch_moving (seq, hold, token) VALUES (1, 1, 'f')");
+    const goOn = /move to source shop.*: outbox move --into shop\n$/;
+    await place.runInProcess(["retry", "1"], { stdout: /./, stderr: goOn });
+    await place.runInProcess(["hold"], { stdout: /moving to shop\n$/ });
+    await place.runInProcess(["resume", "--all"], { code: 1, stdout: /^0/, stderr: /no holds/ });
+    await place.runInProcess(["cancel", "--all"], {
+      code: 1,
+      stdout: "1 message cancelled\n",
+      stderr: /1 message was not cancelled: .*another source.*outbox move/,
+    });
+    expect(place.row(1).status).toBe("pending");
+    await place.runInProcess(["move", "--into", "shop"], { stdout: "1 message moved to shop\n" });
+    await place.runInProcess(["move", "--into", "shop"], { stdout: "0 messages moved to shop\n" });
+    expect(await refs(place, "--source", "shop")).toEqual(["shop:1", "shop:2"]);
+  },
+);
 
 test.concurrent(
-  "held messages are not held there, which is said before with the command",
+  "a move warns that holds do not apply in the target, and names the command",
   async () => {
     using place = await shop();
     await place.enqueue({ deliver_to: "robot" }, {});
@@ -115,7 +118,7 @@ test.concurrent(
   },
 );
 
-test.concurrent("a move that was cut off goes on where its source lies now", async () => {
+test.concurrent("an interrupted move resumes after its source has changed its path", async () => {
   using place = await shop();
   await place.enqueue({});
   const old = place.file("old.db");
@@ -139,7 +142,7 @@ test.concurrent("nothing moves to a second name of the same file", async () => {
 });
 
 test.concurrent(
-  "an ID names the message in its new source before the old one has let it go",
+  "an ID names the message in its new source before the move has finished",
   async () => {
     using place = await shop();
     await place.enqueue({ ack_required: true });

@@ -31,7 +31,7 @@ test.each([
   ["its number", ["1"]],
   ["its destination", ["--to", TO]],
 ])(
-  "a purge by %s leaves the destination nowhere, although it was failing and put back",
+  "a purge by %s leaves no trace of a destination that was failing and retried",
   async (_, purge) => {
     using place = new Workstation().settings({
       dispatch: {
@@ -55,7 +55,7 @@ test.each([
   },
 );
 
-test("a purge keeps how a destination does while a message waits for it", async () => {
+test("a purge keeps the state of a destination while a message is waiting for it", async () => {
   using place = new Workstation().settings({
     dispatch: { notify_template: ["/bin/false"], circuit: { failures: 1, cooldown: "1m" } },
   });
@@ -77,7 +77,7 @@ async function upgraded(): Promise<{ readonly place: Workstation; readonly copy:
   return { place, copy };
 }
 
-test("the copy from before an upgrade is named, and goes with the first purge", async () => {
+test("the pre-upgrade copy is reported, and the first purge deletes it", async () => {
   const { place, copy } = await upgraded();
   using _ = place;
   await place.runInProcess(["purge", "7", "--dry-run"], { stdout: /would be purged/ });
@@ -94,7 +94,7 @@ test("the copy from before an upgrade is named, and goes with the first purge", 
   ]);
 });
 
-test("the copy goes when what it holds would have been deleted", async () => {
+test("the pre-upgrade copy is deleted when retention would have deleted its messages", async () => {
   const { place, copy } = await upgraded();
   using _ = place;
   const aged = (days: number): void => utimesSync(copy, 0, hostClock.now() - days * 86_400);

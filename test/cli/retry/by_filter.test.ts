@@ -33,8 +33,8 @@ const NONE_PURGED = {
   expired: 0,
 };
 
-describe("what is named", () => {
-  test.concurrent("is said: an ID, a filter or --all, and one of them", async () => {
+describe("the selection of messages", () => {
+  test.concurrent("must be exactly one of an ID, a filter and --all", async () => {
     using place = new Workstation();
     await place.enqueue({}, { kind: "other" });
     for (const verb of ["retry", "cancel", "purge"]) {
@@ -71,52 +71,49 @@ describe("what is named", () => {
     expect(audits(place)).toEqual([]);
   });
 
-  test.concurrent(
-    "is changed, counted, and audited once; a dry run says the same before",
-    async () => {
-      using place = new Workstation();
-      await place.enqueue(
-        { kind: "a" },
-        { kind: "b" },
-        { kind: "a", deliver_to: "seat-2" },
-        { kind: "a" },
-      );
-      const cancel = ["cancel", "--kind", "a", "--to", "seat-1"];
-      await place.run([...cancel, "--dry-run"], { stdout: "2 messages would be cancelled\n" });
-      expect(await place.json([...cancel, "--dry-run"])).toEqual([{ changed: 2, refused: 0 }]);
-      expect(audits(place)).toEqual([]);
-      await place.run(cancel, { stdout: "2 messages cancelled\n" });
-      await place.run(cancel, { stdout: "0 messages cancelled\n" });
-      expect(place.rows().map(({ status }) => status)).toEqual([
-        "expired",
-        "pending",
-        "pending",
-        "expired",
-      ]);
-      expect(await place.json(["retry", "--status", "cancelled"])).toEqual([
-        { changed: 2, refused: 0 },
-      ]);
-      expect(await place.json(["purge", "--all"])).toEqual([
-        { changed: 0, refused: 0, statuses: NONE_PURGED },
-      ]);
-      await place.run(["purge", "--status", "pending", "--kind", "b"], {
-        stdout: "1 message purged: 1 pending\n",
-      });
-      expect(audits(place)).toEqual([
-        ["dispatch.cancel", 2, 0],
-        ["dispatch.retry", 2, 0],
-        ["dispatch.purge", 1, 0],
-      ]);
-    },
-  );
+  test.concurrent("is changed, counted and audited once, as a dry run predicts", async () => {
+    using place = new Workstation();
+    await place.enqueue(
+      { kind: "a" },
+      { kind: "b" },
+      { kind: "a", deliver_to: "seat-2" },
+      { kind: "a" },
+    );
+    const cancel = ["cancel", "--kind", "a", "--to", "seat-1"];
+    await place.run([...cancel, "--dry-run"], { stdout: "2 messages would be cancelled\n" });
+    expect(await place.json([...cancel, "--dry-run"])).toEqual([{ changed: 2, refused: 0 }]);
+    expect(audits(place)).toEqual([]);
+    await place.run(cancel, { stdout: "2 messages cancelled\n" });
+    await place.run(cancel, { stdout: "0 messages cancelled\n" });
+    expect(place.rows().map(({ status }) => status)).toEqual([
+      "expired",
+      "pending",
+      "pending",
+      "expired",
+    ]);
+    expect(await place.json(["retry", "--status", "cancelled"])).toEqual([
+      { changed: 2, refused: 0 },
+    ]);
+    expect(await place.json(["purge", "--all"])).toEqual([
+      { changed: 0, refused: 0, statuses: NONE_PURGED },
+    ]);
+    await place.run(["purge", "--status", "pending", "--kind", "b"], {
+      stdout: "1 message purged: 1 pending\n",
+    });
+    expect(audits(place)).toEqual([
+      ["dispatch.cancel", 2, 0],
+      ["dispatch.retry", 2, 0],
+      ["dispatch.purge", 1, 0],
+    ]);
+  });
 
-  test.concurrent("a database that is not there is not made", async () => {
+  test.concurrent("a missing database is not created", async () => {
     using place = new Workstation();
     await place.run(["cancel", "--all"], { code: 1, stderr: /^outbox: no database at / });
   });
 });
 
-describe("what was refused", () => {
+describe("a refused message", () => {
   test.concurrent("is reported by reason, exit 1", async () => {
     using place = new Workstation();
     await place.enqueue({}, {}, { expires_at: 4_000_000_000 });
@@ -221,7 +218,7 @@ describe("a signal", () => {
 });
 
 test.concurrent(
-  "killed in the middle, it leaves an audit entry that counts what it had done, and the same command goes on",
+  "a killed change leaves an audit entry with its count so far, and the same command continues it",
   async () => {
     using place = new Workstation();
     await place.enqueue(...Array.from({ length: 3_000 }, () => ({})));
@@ -236,7 +233,7 @@ test.concurrent(
   },
 );
 
-describe("beside a runner at work", () => {
+describe("beside an active runner", () => {
   test("nothing is lost, doubled or out of order, the audit counts what was done, and every cache is right", async () => {
     using place = new Workstation().settings({
       dispatch: {

@@ -10,7 +10,7 @@ const enqueue = (place: TestHome, ...flags: string[]): Promise<string> =>
 const status = async (place: TestHome, id: string): Promise<unknown> =>
   (await place.jsonInProcess(["show", id]))[0]?.["status"];
 
-test("ack takes the token once, and says yes again", async () => {
+test("ack accepts the token, and succeeds again if it is repeated", async () => {
   using place = new TestHome();
   const [answer] = await place.jsonInProcess(["enqueue", "--kind", "k", "--to", "d", "--ack"]);
   const [id, token] = [String(answer?.["id"]), String(answer?.["ack_token"])];
@@ -29,7 +29,7 @@ test.each([
   [["nonsense", "t"], "not_found"],
   [["1", "t"], "not_requested"],
   [["2", "t"], "mismatch"],
-])("ack %j answers %p, exit 1", async (words, outcome) => {
+])("ack %j prints %p, exit 1", async (words, outcome) => {
   using place = new TestHome();
   await enqueue(place);
   await enqueue(place, "--ack");
@@ -41,7 +41,7 @@ test.each([
   ).toEqual([{ outcome }]);
 });
 
-test("ack needs both words or the environment of a delivered command", async () => {
+test("ack needs both arguments or the environment of a delivered command", async () => {
   using place = new TestHome();
   await place.run(["ack"], { code: 2, stderr: /OUTBOX_ID is not set/ });
   await place.run(["ack", "1"], { code: 2, stderr: /requires TOKEN/ });
@@ -66,7 +66,7 @@ test("cancel and retry do all that they can and exit 1 if one was refused", asyn
   expect(await status(place, "1")).toBe("pending");
 });
 
-test("an ID that a script left empty is reported as what it is", async () => {
+test("an empty ID is reported as empty", async () => {
   using place = new TestHome();
   await enqueue(place);
   for (const verb of ["cancel", "purge"])
@@ -165,7 +165,7 @@ test("purge deletes whatever the status, and an audit row stays", async () => {
   expect(db.query("SELECT action FROM admin_events").all()).toEqual([{ action: "dispatch.purge" }]);
 });
 
-test("purge says in which statuses the messages were that are gone, by ID and by filter", async () => {
+test("purge reports the statuses of the deleted messages, by ID and by filter", async () => {
   using place = new TestHome();
   for (let at = 0; at < 5; at += 1) await enqueue(place);
   await place.runInProcess(["cancel", "2", "3", "4"], { stdout: "3 messages cancelled\n" });
@@ -207,7 +207,7 @@ test("purge refuses a message whose command runs, unless forced", async () => {
   });
 });
 
-test("migrate gives a database its write-ahead log again, or says who has to", async () => {
+test("migrate restores WAL mode, or says who has to", async () => {
   using place = new TestHome();
   await place.runInProcess(["enqueue", "--kind", "k", "--to", "d"], { stdout: ID });
   using db = new Database(place.database);

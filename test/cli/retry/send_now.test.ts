@@ -22,32 +22,29 @@ test.concurrent(
   },
 );
 
-test.concurrent(
-  "through an open circuit the named message tries, and none of the others",
-  async () => {
-    using place = new Workstation();
-    const template = sh('echo "$OUTBOX_ID" >> "$HOME/tried"; exit 1');
-    place.settings({ dispatch: { notify_template: template, circuit: { failures: 2 } } });
-    await place.enqueue({}, {}, {}, {}, {});
-    await place.runUnchecked(["run", "--once"]);
-    const before = place.lines("tried").length;
-    expect(place.sql("SELECT 1 FROM dispatch_destinations WHERE open_until > 0")).toHaveLength(1);
-    expect(await place.drain()).toMatchObject({ attempted: 0 });
-    await place.runInProcess(["retry", "4"], { stdout: DUE });
-    expect(await place.drain()).toMatchObject({ attempted: 1 });
-    expect(place.lines("tried").slice(before)).toEqual([place.row(4).id]);
-    await place.runInProcess(
-      ["retry", "3", "5"],
-      {
-        stdout: "2 messages retried\n",
-        stderr: /^Circuit breaker .*seat-1.*one message now.*\n$/,
-      },
-      AT_TERMINAL,
-    );
-  },
-);
+test.concurrent("behind an open circuit, only the named message is attempted", async () => {
+  using place = new Workstation();
+  const template = sh('echo "$OUTBOX_ID" >> "$HOME/tried"; exit 1');
+  place.settings({ dispatch: { notify_template: template, circuit: { failures: 2 } } });
+  await place.enqueue({}, {}, {}, {}, {});
+  await place.runUnchecked(["run", "--once"]);
+  const before = place.lines("tried").length;
+  expect(place.sql("SELECT 1 FROM dispatch_destinations WHERE open_until > 0")).toHaveLength(1);
+  expect(await place.drain()).toMatchObject({ attempted: 0 });
+  await place.runInProcess(["retry", "4"], { stdout: DUE });
+  expect(await place.drain()).toMatchObject({ attempted: 1 });
+  expect(place.lines("tried").slice(before)).toEqual([place.row(4).id]);
+  await place.runInProcess(
+    ["retry", "3", "5"],
+    {
+      stdout: "2 messages retried\n",
+      stderr: /^Circuit breaker .*seat-1.*one message now.*\n$/,
+    },
+    AT_TERMINAL,
+  );
+});
 
-test.concurrent("what still keeps it is said, with the command that changes it", async () => {
+test.concurrent("a remaining blocker is reported with the command that removes it", async () => {
   using place = new Workstation();
   place.settings({ dispatch: { notify_template: ["/bin/true"] } });
   await place.enqueue(
@@ -81,34 +78,40 @@ test.concurrent("what still keeps it is said, with the command that changes it",
   );
 });
 
-test.concurrent("one whose command runs is on its way, exit 0", async () => {
-  using place = new Workstation().makeWaitPipe();
-  place.settings({ dispatch: { notify_template: WAITS } });
-  await place.enqueue({});
-  const runner = place.background("run", "--once");
-  await until(() => place.row(1).status === "delivering");
-  await place.runInProcess(["retry", "1"], {
-    stdout: "0 messages retried\n",
-    stderr: /lease .* in \d.*: outbox retry 1 --force\n$/,
-  });
-  place.release();
-  expect(await runner.exited).toBe(0);
-  expect(place.row(1).status).toBe("delivered");
-});
+test.concurrent(
+  "a message whose command is running is reported as being sent, exit 0",
+  async () => {
+    using place = new Workstation().makeWaitPipe();
+    place.settings({ dispatch: { notify_template: WAITS } });
+    await place.enqueue({});
+    const runner = place.background("run", "--once");
+    await until(() => place.row(1).status === "delivering");
+    await place.runInProcess(["retry", "1"], {
+      stdout: "0 messages retried\n",
+      stderr: /lease .* in \d.*: outbox retry 1 --force\n$/,
+    });
+    place.release();
+    expect(await runner.exited).toBe(0);
+    expect(place.row(1).status).toBe("delivered");
+  },
+);
 
-test.concurrent("filters mean what died or expired; waiting ones have to be named", async () => {
-  using place = new Workstation();
-  await place.enqueue({ not_before: 4_000_000_000 }, {}, {});
-  await place.runInProcess(["cancel", "2"], { stdout: /./ });
-  expect(await place.jsonInProcess(["retry", "--all", "--dry-run"])).toEqual([
-    { changed: 0, refused: 0 },
-  ]);
-  await place.runInProcess(["ls", "--status", "cancelled"], { stdout: /\n *2 .*\n$/ });
-  expect(await place.jsonInProcess(["retry", "--status", "cancelled"])).toEqual([
-    { changed: 1, refused: 0 },
-  ]);
-  expect(await place.jsonInProcess(["retry", "--status", "pending"])).toEqual([
-    { changed: 3, refused: 0, sent_early: 1 },
-  ]);
-  expect(place.row(1).next_attempt_at).toBeLessThan(3_000_000_000);
-});
+test.concurrent(
+  "a filter selects dead and expired messages; waiting ones must be asked for",
+  async () => {
+    using place = new Workstation();
+    await place.enqueue({ not_before: 4_000_000_000 }, {}, {});
+    await place.runInProcess(["cancel", "2"], { stdout: /./ });
+    expect(await place.jsonInProcess(["retry", "--all", "--dry-run"])).toEqual([
+      { changed: 0, refused: 0 },
+    ]);
+    await place.runInProcess(["ls", "--status", "cancelled"], { stdout: /\n *2 .*\n$/ });
+    expect(await place.jsonInProcess(["retry", "--status", "cancelled"])).toEqual([
+      { changed: 1, refused: 0 },
+    ]);
+    expect(await place.jsonInProcess(["retry", "--status", "pending"])).toEqual([
+      { changed: 3, refused: 0, sent_early: 1 },
+    ]);
+    expect(place.row(1).next_attempt_at).toBeLessThan(3_000_000_000);
+  },
+);

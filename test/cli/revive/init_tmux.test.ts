@@ -91,7 +91,7 @@ test("invalid settings and a changed script are kept and reported", async () => 
   expect(readFileSync(desk.script, "utf8")).toBe("mine");
 });
 
-test("a missing tmux causes a warning, and stdout is no place for two files", async () => {
+test("a missing tmux causes a warning, and writing both files to stdout is refused", async () => {
   using desk = new Desk();
   await desk.runInProcess(["init", "-", "--tmux"], { code: 2, stderr: /two files/ });
   const env = { PATH: desk.home };

@@ -22,7 +22,7 @@ function pings(place: Stage): unknown[] {
 }
 
 describe("typing", () => {
-  test.each(["claude", "codex", "gemini", "opencode"])("%s takes a ping", async (agent) => {
+  test.each(["claude", "codex", "gemini", "opencode"])("%s accepts a ping", async (agent) => {
     using place = stage(`${agent}-idle ${agent}-pasted-short ${agent}-idle`);
     expect(await place.outbox("wake work", '{"reset_epoch":0}')).toMatchObject({ code: 0 });
     expect([place.keys, pings(place)]).toEqual(["go on<Enter>", []]);
@@ -95,7 +95,7 @@ describe("typing", () => {
   });
 
   test.each(["claude-reader", "gemini-reader", "gemini-minimal", "pi", "qwen"])(
-    "%s takes a ping",
+    "%s accepts a ping",
     async (layout) => {
       using place = stage(`${layout}-idle ${layout}-pasted-short ${layout}-idle`);
       expect([await place.outbox("wake work"), place.keys]).toMatchObject([

@@ -74,7 +74,7 @@ test("a program that is killed in its handler leaves the message to a runner, on
   expect(station.row(2)).toMatchObject({ status: "delivered", attempt: 2 });
 });
 
-test("what a program's handler failed at is a runner's at once", async () => {
+test("a message whose handler failed is available to a runner at once", async () => {
   using station = new Workstation().settings({ dispatch: { notify_template: sh(SENT_BY_RUNNER) } });
   await station.enqueue({ not_before: 4_000_000_000 });
   const child = program(

@@ -25,7 +25,7 @@ async function drain(place: Workstation, lines: readonly string[], code = 0): Pr
 }
 
 describe("run --once at a terminal says", () => {
-  test.concurrent("that nothing was due, and what waits", async () => {
+  test.concurrent("that nothing was due, and which messages are waiting", async () => {
     using place = new Workstation().settings(TAKES);
     await drain(place, ["Nothing was due."]);
     await place.enqueue({ not_before: Date.now() / 1_000 + 299.5 }, { not_before: 4_000_000_000 });
@@ -53,7 +53,7 @@ describe("run --once at a terminal says", () => {
     place.release();
   });
 
-  test.concurrent("what was sent, and each death with the command's own words", async () => {
+  test.concurrent("what was sent, and each dead letter with the command's error", async () => {
     using place = new Workstation();
     place.settings({
       dispatch: {
@@ -80,7 +80,7 @@ describe("run --once at a terminal says", () => {
     for (let call = 0; call < 3; call += 1) await drain(place, left, 78);
   });
 
-  test.concurrent("what else keeps messages from having a command", async () => {
+  test.concurrent("other reasons why messages have no command", async () => {
     using place = new Workstation();
     await place.enqueue({});
     await drain(place, ["Nothing delivered.", "1 message .*no command", ".* outbox init"], 78);
@@ -112,7 +112,7 @@ describe("run --once at a terminal says", () => {
   });
 
   test.concurrent(
-    "a fault also where no message waits for it, since the exit code tells it",
+    "a fault that no message is waiting for, because it affects the exit code",
     async () => {
       using place = new Workstation().settings({
         dispatch: { ...TAKES.dispatch, routes: { sms: { notify_template: ["notify-phone"] } } },
@@ -127,7 +127,7 @@ describe("run --once at a terminal says", () => {
   );
 
   test.concurrent(
-    "what is held, what goes first in a key, and which destination takes nothing",
+    "which messages are held, which is first in its key, and which destination is failing",
     async () => {
       using place = new Workstation();
       place.settings({
@@ -167,7 +167,7 @@ describe("run --once at a terminal says", () => {
   );
 
   test.concurrent(
-    "where a message is that is in another source, and at every call which source does not answer",
+    "the source of each message, and on every run which source is unreachable",
     async () => {
       using place = new Workstation();
       const [shop, gone] = [place.file("shop.db"), place.file("gone.db")];
@@ -206,7 +206,7 @@ describe("run --once at a terminal says", () => {
   });
 });
 
-test("the built program knows a terminal when it is at one", async () => {
+test("the executable detects a terminal", async () => {
   using place = new Workstation().settings(TAKES);
   await place.enqueue({});
   let shown = "";

@@ -46,7 +46,7 @@ async function mixed(place: Workstation): Promise<void> {
   await place.runInProcess(["hold", "--to", "held"], { stdout: /./ });
 }
 
-test.concurrent("it lists what the run after it does, and says what is left and why", async () => {
+test.concurrent("it lists what the next run will send, and what will remain and why", async () => {
   using place = new Workstation();
   await mixed(place);
   const fault = /^outbox: route "broken": .*"no-such-command".*PATH .*\n/;
@@ -101,7 +101,7 @@ test.concurrent("it lists what the run after it does, and says what is left and 
 });
 
 test.concurrent(
-  "it changes no byte, also beside a lock and with outcomes that stand only in the log",
+  "it changes no byte, even beside a lock and with outcomes that are only in the WAL file",
   async () => {
     using place = new Workstation().settings(TAKES);
     await place.enqueue({}, {});
@@ -126,7 +126,7 @@ test.concurrent("it reads a file that may not be written", async () => {
   expect((await place.jsonInProcess(DRY)).map(({ seq }) => seq)).toEqual([1]);
 });
 
-test.concurrent("it makes no database, and says that there is none", async () => {
+test.concurrent("it reports a missing database, and does not create it", async () => {
   using place = new Workstation().settings(TAKES);
   await place.run(DRY, {
     code: 1,
@@ -136,50 +136,44 @@ test.concurrent("it makes no database, and says that there is none", async () =>
   expect(readdirSync(place.home)).toEqual([".config"]);
 });
 
-test.concurrent(
-  "it goes over all sources; one that is not there is reported and passed over",
-  async () => {
-    using place = new Workstation();
-    const shop = join(place.home, "shop.db");
-    place.settings({ ...TAKES, sources: { shop, gone: join(place.home, "gone.db") } });
-    await place.enqueue({});
-    await place.runInProcess(["enqueue", "--kind", "order", "--to", "b", "--db", shop], {
-      stdout: /./,
-    });
-    const listed = await place.json(DRY, {
-      code: 1,
-      stderr: /^outbox: source gone: no database at .*gone\.db; .*\n$/,
-    });
-    expect(listed.map(({ source, ref, kind }) => [source, ref, kind])).toEqual([
-      ["default", "1", "ping"],
-      ["shop", "shop:1", "order"],
-    ]);
-    await place.runInProcess([...DRY, "--source", "shop"], {
-      stdout:
-        /^ +ID +KIND +DESTINATION +ACTION\nshop:1 +order +b +send attempt 1\/8 with \/bin\/sh\n$/,
-    });
-    await place.runInProcess(DRY, {
-      code: 1,
-      stdout: /^ID .*\n +1 .*\nshop:1 .*\n$/,
-      stderr: /gone\.db/,
-    });
-  },
-);
+test.concurrent("it covers all sources, and reports and skips a missing one", async () => {
+  using place = new Workstation();
+  const shop = join(place.home, "shop.db");
+  place.settings({ ...TAKES, sources: { shop, gone: join(place.home, "gone.db") } });
+  await place.enqueue({});
+  await place.runInProcess(["enqueue", "--kind", "order", "--to", "b", "--db", shop], {
+    stdout: /./,
+  });
+  const listed = await place.json(DRY, {
+    code: 1,
+    stderr: /^outbox: source gone: no database at .*gone\.db; .*\n$/,
+  });
+  expect(listed.map(({ source, ref, kind }) => [source, ref, kind])).toEqual([
+    ["default", "1", "ping"],
+    ["shop", "shop:1", "order"],
+  ]);
+  await place.runInProcess([...DRY, "--source", "shop"], {
+    stdout:
+      /^ +ID +KIND +DESTINATION +ACTION\nshop:1 +order +b +send attempt 1\/8 with \/bin\/sh\n$/,
+  });
+  await place.runInProcess(DRY, {
+    code: 1,
+    stdout: /^ID .*\n +1 .*\nshop:1 .*\n$/,
+    stderr: /gone\.db/,
+  });
+});
 
-test.concurrent(
-  "where there is nothing to do it says so, and prints nothing for machines",
-  async () => {
-    using place = new Workstation().settings(TAKES);
-    await place.enqueue({ not_before: 4_000_000_000 });
-    await place.run(DRY, { stderr: "outbox: nothing is due\n" });
-    await place.runInProcess([...DRY, "--once", "--json"]);
-    await place.runInProcess(["hold", "--all"], { stdout: /./ });
-    await place.enqueue({});
-    await place.runInProcess(DRY, {
-      stderr: /^outbox: nothing would .*\n\D*1 on hold\n$/,
-    });
-  },
-);
+test.concurrent("with nothing to do it says so, and prints nothing with --json", async () => {
+  using place = new Workstation().settings(TAKES);
+  await place.enqueue({ not_before: 4_000_000_000 });
+  await place.run(DRY, { stderr: "outbox: nothing is due\n" });
+  await place.runInProcess([...DRY, "--once", "--json"]);
+  await place.runInProcess(["hold", "--all"], { stdout: /./ });
+  await place.enqueue({});
+  await place.runInProcess(DRY, {
+    stderr: /^outbox: nothing would .*\n\D*1 on hold\n$/,
+  });
+});
 
 test.concurrent(
   "without a template it exits as the run would, and settings that are wrong are reported as by the run",
@@ -214,7 +208,7 @@ test.concurrent(
   },
 );
 
-test.concurrent("it says what waits for commands of other runners", async () => {
+test.concurrent("it reports the messages that are left to other runners", async () => {
   using place = new Workstation().settings({
     dispatch: { ...TAKES.dispatch, per_destination: 1 },
   });

@@ -26,7 +26,7 @@ describe("a terminal that is closed", () => {
     ["run", ["run"]],
     ["run --once", ["run", "--once"]],
     ["enqueue --now", NOW],
-  ])("ends %s in order: the command that runs is settled", async (_, args) => {
+  ])("shuts %s down gracefully, and the running command is settled", async (_, args) => {
     using place = waiting();
     if (args !== NOW) await place.enqueue({}, {});
     const child = place.spawn(args, { terminal: {} });
@@ -81,26 +81,23 @@ test("under nohup the command of inbox run lives on too", async () => {
 });
 
 describe("SIGHUP", () => {
-  test.concurrent(
-    "makes a run read its settings again, also at a terminal that is there",
-    async () => {
-      using place = waiting();
-      let said = "";
-      const child = place.spawn(["run"], {
-        terminal: { data: (_, piece) => void (said += piece.toString()) },
-      });
-      await until(() => existsSync(place.database));
-      child.kill("SIGHUP");
-      await until(() => said.includes("reloaded"));
-      child.kill("SIGTERM");
-      expect(await child.exited).toBe(0);
-    },
-  );
+  test.concurrent("makes a runner reload its settings, even on an open terminal", async () => {
+    using place = waiting();
+    let said = "";
+    const child = place.spawn(["run"], {
+      terminal: { data: (_, piece) => void (said += piece.toString()) },
+    });
+    await until(() => existsSync(place.database));
+    child.kill("SIGHUP");
+    await until(() => said.includes("reloaded"));
+    child.kill("SIGTERM");
+    expect(await child.exited).toBe(0);
+  });
 
   test.concurrent.each([
     ["run --once", ["run", "--once"]],
     ["enqueue --now", NOW],
-  ])("without a terminal ends %s in order", async (_, args) => {
+  ])("without a terminal shuts %s down gracefully", async (_, args) => {
     using place = waiting();
     if (args !== NOW) await place.enqueue({});
     const child = place.background(...args);

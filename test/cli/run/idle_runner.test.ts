@@ -79,7 +79,7 @@ test("a hundred commits of other processes wake it a hundred times", async () =>
   expect(ms.filter((each) => each > 500).length).toBeLessThan(5);
 });
 
-test("a row that enters by the SQL interface wakes it", async () => {
+test("a message that is enqueued through the SQL interface wakes it", async () => {
   const { place, runner } = idle();
   using _ = place;
   await until(() => Bun.file(place.database).size > 0);
@@ -91,7 +91,7 @@ test("a row that enters by the SQL interface wakes it", async () => {
   await ended(runner);
 });
 
-test("a file that was replaced, a directory that went and came back, an emptied log: it is woken all the same", async () => {
+test("it is still woken after its file is replaced, its directory is recreated or its WAL is truncated", async () => {
   const place = new Workstation();
   using _ = place;
   const directory = place.file("data");
@@ -134,7 +134,7 @@ test("a file that was replaced, a directory that went and came back, an emptied 
   await ended(runner);
 });
 
-test("idling costs next to nothing, and what happens beside the database nothing more", async () => {
+test("an idle runner rarely wakes up", async () => {
   const { place, runner } = idle();
   using _ = place;
   await until(() => Bun.file(place.database).size > 0);

@@ -141,7 +141,7 @@ function groupOf(row: Dispatch): number {
 }
 
 test.each(CASES)(
-  "a command that $kind comes to what it must, in time, and leaves nobody behind",
+  "a command that $kind has the expected outcome in time, and leaves no process behind",
   ({ kind, row: expected, leaves }) => {
     const row = rowOf(kind);
     expect(row).toMatchObject(expected);
@@ -157,19 +157,19 @@ test("commands run at the same time", () => {
   expect(isClaim.indexOf(false)).toBeGreaterThanOrEqual(CASES.length);
 });
 
-test("output is kept head and tail, within the bound", () => {
+test("the head and tail of the output are kept, within the limit", () => {
   for (const kind of ["floods both streams for ever", "prints 20 MB"]) {
     const { head, tail } = metadataOf(rowOf(kind));
     expect([head.length, tail.length]).toEqual([4_096, 4_096]);
   }
 });
 
-test("a wait that the command asks for is kept to", () => {
+test("a retry delay that the command asks for is respected", () => {
   const { next_attempt_at, updated_at } = rowOf("knows when to be asked again");
   expect(next_attempt_at - updated_at).toBeCloseTo(7_200, 1);
 });
 
-test("a payload that is too long for an argument dies at once, with the advice to use stdin", () => {
+test("a payload that is too long for an argument is dead-lettered at once, with the advice to use stdin", () => {
   expect(rowOf("is too long for an argument")).toMatchObject({ status: "dead_letter", attempt: 1 });
   expect(rowOf("is too long for an argument").last_error).toMatch(/\{payload\}.*stdin/);
 });

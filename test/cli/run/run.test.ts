@@ -25,7 +25,7 @@ const FAULT = /^outbox: no dispatch\.notify_template configured; .*no attempts.*
 const TRUE = ["/bin/true"];
 
 describe("run --once", () => {
-  test.concurrent("makes the database, delivers nothing and says nothing", async () => {
+  test.concurrent("creates the database, delivers nothing and prints nothing", async () => {
     using place = new Workstation().settings({ dispatch: { notify_template: TRUE } });
     await place.run(ONCE);
     expect(existsSync(place.database)).toBeTrue();
@@ -58,7 +58,7 @@ describe("run --once", () => {
     expect(place.row(5)).toMatchObject({ status: "pending", attempt: 0 });
   });
   test.concurrent(
-    "hands the command the envelope and the row, and its database to work on",
+    "passes the envelope, the message's fields and its database to the command",
     async () => {
       using place = new Workstation();
       place.settings({
@@ -126,7 +126,7 @@ describe("run --once", () => {
     expect(await place.drain()).toMatchObject({ attempted: 2, retried: 2 });
   });
   test.concurrent(
-    "waits a backoff for the acknowledgement and dies of the last one that does not come",
+    "waits one backoff for an acknowledgement, and dead-letters the message after the last attempt",
     async () => {
       using place = new Workstation().settings({ dispatch: { notify_template: TRUE } });
       await place.enqueue({ ack_required: true, max_attempts: 1 });
@@ -148,7 +148,7 @@ describe("run --once", () => {
 });
 
 describe("a message that kills its runner every time", () => {
-  test.concurrent("dies after max_attempts executions", async () => {
+  test.concurrent("is dead-lettered after max_attempts executions", async () => {
     using place = new Workstation();
     place.settings({
       dispatch: {
@@ -177,7 +177,7 @@ describe("a message that kills its runner every time", () => {
 
 describe("a fault", () => {
   test.concurrent(
-    "of a missing template spends nothing, is reported once and is exit 78; rows still expire",
+    "of a missing template uses no attempt, is reported once and exits 78; messages still expire",
     async () => {
       using place = new Workstation();
       await place.enqueue({}, {}, { expires_at: 4_000_000_000 });
@@ -227,7 +227,7 @@ describe("a fault", () => {
     },
   );
   test.concurrent(
-    "that shows only at the start gives the attempts back and puts the rows off",
+    "that appears only when the command starts refunds the attempts and postpones the messages",
     async () => {
       using place = new Workstation();
       const script = place.file("script");
@@ -250,7 +250,7 @@ describe("a fault", () => {
     },
   );
   test.concurrent(
-    "of the machine, out of files, costs nothing and is reported once; what there is room for is sent all the same",
+    "of too many open files uses no attempt and is reported once, and other messages are still sent",
     async () => {
       using place = new Workstation().settings({
         dispatch: { notify_template: sh("sleep 0.3"), concurrency: 100 },
@@ -307,7 +307,7 @@ describe("a kind without a route", () => {
     await place.run(ONCE, { stderr: /^outbox: route "ping": .*other runners\n$/ });
   });
   test.concurrent(
-    "is retried once with a warning, then dies, where faults count; with one attempt it dies at once",
+    "is retried once with a warning and then dead-lettered if faults count as failures; at once with one attempt",
     async () => {
       using place = new Workstation().settings({ dispatch: { ...known, on_config_error: "fail" } });
       const warning = /^outbox: no command .*"ping".*dispatch\.routes.*\n$/;
@@ -362,7 +362,7 @@ describe("the exit code says what is wrong", () => {
       stderr: new RegExp(`^outbox: .*${stderr.source}.*\n$`),
     });
   });
-  test.concurrent("for the service too, where waiting does not help", async () => {
+  test.concurrent("for a continuous runner too, if waiting cannot help", async () => {
     using place = new Workstation().settings({ dispatch: { notify_template: TRUE } });
     await place.enqueue({});
     place.sql("UPDATE dispatch_schema SET version = 9");
@@ -371,7 +371,7 @@ describe("the exit code says what is wrong", () => {
     await place.run(["run"], { code: 78, stderr: /^outbox: .*dispach.*\n$/ });
   });
   test.concurrent(
-    "also when the counts cannot be written; a reader who has gone is no problem",
+    "even if the counts cannot be printed, but a closed pipe is no error",
     async () => {
       using place = new Workstation().settings({ dispatch: { notify_template: TRUE } });
       expect(await place.sh("outbox run --once --json > /dev/full")).toEqual({
@@ -395,7 +395,7 @@ describe("run", () => {
   };
 
   test.concurrent(
-    "delivers what comes, logs a line for each outcome and ends in order",
+    "delivers new messages, logs each outcome and shuts down gracefully",
     async () => {
       using place = new Workstation().settings(settings);
       await place.enqueue({});
@@ -430,24 +430,27 @@ describe("run", () => {
       attempt: 1,
     });
   });
-  test.concurrent("lets commands finish within the grace and claims nothing more", async () => {
-    using place = new Workstation()
-      .makeWaitPipe()
-      .settings({ dispatch: { notify_template: WAITS, concurrency: 1 } });
-    await place.enqueue({}, {});
-    const runner = place.background("run");
-    await until(() => existsSync(place.file("log")));
-    runner.kill("SIGTERM");
-    await untilSignalsHandled(runner.pid);
-    place.release();
-    expect(await runner.exited).toBe(0);
-    expect(place.rows().map(({ status, attempt }) => [status, attempt])).toEqual([
-      ["delivered", 1],
-      ["pending", 0],
-    ]);
-  });
   test.concurrent(
-    "ends the groups after the grace and settles them as failed attempts",
+    "lets commands finish within the grace period and claims nothing more",
+    async () => {
+      using place = new Workstation()
+        .makeWaitPipe()
+        .settings({ dispatch: { notify_template: WAITS, concurrency: 1 } });
+      await place.enqueue({}, {});
+      const runner = place.background("run");
+      await until(() => existsSync(place.file("log")));
+      runner.kill("SIGTERM");
+      await untilSignalsHandled(runner.pid);
+      place.release();
+      expect(await runner.exited).toBe(0);
+      expect(place.rows().map(({ status, attempt }) => [status, attempt])).toEqual([
+        ["delivered", 1],
+        ["pending", 0],
+      ]);
+    },
+  );
+  test.concurrent(
+    "ends the process groups after the grace period and settles them as failed attempts",
     async () => {
       using place = new Workstation();
       place.settings({
@@ -470,38 +473,41 @@ describe("run", () => {
   test.concurrent.each([
     ["SIGTERM", 143],
     ["SIGINT", 130],
-  ] as const)("ends at once at a second %s, and what ran is settled", async (signal, code) => {
-    using place = new Workstation();
-    place.settings({
-      dispatch: {
-        notify_template: sh('trap "" TERM; echo >> "$HOME/log"; while :; do sleep 0.05; done'),
-        timeout: "30s",
-      },
-    });
-    await place.enqueue({});
-    for (const args of [["run"], ["run", "--once"]]) {
-      rmSync(place.file("log"), { force: true });
-      place.ageWaits();
-      const runner = place.background(...args);
-      await until(() => existsSync(place.file("log")));
-      runner.kill("SIGTERM");
-      // If two signals are pending, the one with the lower number is handled first. So this waits
-      // until SIGTERM is handled.
-      await untilSignalsHandled(runner.pid);
-      // Two signals of the same kind may arrive as one, and a third changes nothing.
-      await until(() => {
-        runner.kill(signal);
-        return runner.hasExited();
+  ] as const)(
+    "ends at once on a second %s, and settles the running attempts",
+    async (signal, code) => {
+      using place = new Workstation();
+      place.settings({
+        dispatch: {
+          notify_template: sh('trap "" TERM; echo >> "$HOME/log"; while :; do sleep 0.05; done'),
+          timeout: "30s",
+        },
       });
-      expect(await runner.exited).toBe(code);
-      expect(place.row(1)).toMatchObject({
-        status: "pending",
-        last_error: "stopped by the runner before it finished",
-      });
-    }
-    expect(place.row(1).attempt).toBe(2);
-  });
-  test.concurrent("that is to drain ends in order at a signal too", async () => {
+      await place.enqueue({});
+      for (const args of [["run"], ["run", "--once"]]) {
+        rmSync(place.file("log"), { force: true });
+        place.ageWaits();
+        const runner = place.background(...args);
+        await until(() => existsSync(place.file("log")));
+        runner.kill("SIGTERM");
+        // If two signals are pending, the one with the lower number is handled first. So this waits
+        // until SIGTERM is handled.
+        await untilSignalsHandled(runner.pid);
+        // Two signals of the same kind may arrive as one, and a third changes nothing.
+        await until(() => {
+          runner.kill(signal);
+          return runner.hasExited();
+        });
+        expect(await runner.exited).toBe(code);
+        expect(place.row(1)).toMatchObject({
+          status: "pending",
+          last_error: "stopped by the runner before it finished",
+        });
+      }
+      expect(place.row(1).attempt).toBe(2);
+    },
+  );
+  test.concurrent("with --once also shuts down gracefully on a signal", async () => {
     using place = new Workstation()
       .makeWaitPipe()
       .settings({ dispatch: { notify_template: WAITS, concurrency: 1 } });
@@ -520,7 +526,7 @@ describe("run", () => {
     ]);
   });
   test.concurrent(
-    "reads its settings again: a wrong new one is reported once, a right one holds at once",
+    "reloads its settings: an invalid file is reported once, and a valid one applies at once",
     async () => {
       using place = new Workstation();
       await place.enqueue({});
@@ -545,7 +551,7 @@ describe("run", () => {
     },
   );
   test.concurrent(
-    "claims no more from a database that has become newer, settles what runs and asks for a new start",
+    "stops claiming from a database with a newer schema, settles running attempts and asks for a restart",
     async () => {
       using place = new Workstation()
         .makeWaitPipe()

@@ -40,20 +40,23 @@ function statuses(path: string): string[] {
   return rows.map(({ status }) => status);
 }
 
-test.concurrent("one run drains all of them, and hands each command its own", async () => {
-  using place = withSources("shop", "blog");
-  await place.enqueue({});
-  await enqueueIn(place, place.file("shop.db"), 2);
-  await enqueueIn(place, place.file("blog.db"), 3);
-  expect(await place.drain()).toMatchObject({ attempted: 6, delivered: 6 });
-  expect(place.lines("log").toSorted()).toEqual(
-    [
-      place.database,
-      ...Array<string>(2).fill(place.file("shop.db")),
-      ...Array<string>(3).fill(place.file("blog.db")),
-    ].toSorted(),
-  );
-});
+test.concurrent(
+  "one run drains all sources, and passes each command its own database",
+  async () => {
+    using place = withSources("shop", "blog");
+    await place.enqueue({});
+    await enqueueIn(place, place.file("shop.db"), 2);
+    await enqueueIn(place, place.file("blog.db"), 3);
+    expect(await place.drain()).toMatchObject({ attempted: 6, delivered: 6 });
+    expect(place.lines("log").toSorted()).toEqual(
+      [
+        place.database,
+        ...Array<string>(2).fill(place.file("shop.db")),
+        ...Array<string>(3).fill(place.file("blog.db")),
+      ].toSorted(),
+    );
+  },
+);
 
 test.concurrent(
   "OUTBOX_DB takes the place of `database` only; --source and --db name one",
@@ -80,21 +83,24 @@ test.concurrent(
   },
 );
 
-test.concurrent("two names of one file are one, also before it is made", async () => {
-  using place = new Workstation();
-  mkdirSync(place.file("data"), { mode: 0o700 });
-  symlinkSync(place.file("data"), place.file("link"));
-  const path = place.file("data/o.db");
-  place.settings({
-    database: path,
-    sources: { twin: place.file("link/o.db") },
-    dispatch: { notify_template: sh('sleep 0.1; echo x >> "$HOME/log"') },
-  });
-  await place.run([...ONCE, "--json"], { stdout: /^\{"attempted":0/ });
-  await enqueueIn(place, path, 3);
-  await place.run([...ONCE, "--json"], { stdout: /^\{"attempted":3,"delivered":3/ });
-  expect(place.lines("log")).toHaveLength(3);
-});
+test.concurrent(
+  "two paths of the same file are one source, even before the file exists",
+  async () => {
+    using place = new Workstation();
+    mkdirSync(place.file("data"), { mode: 0o700 });
+    symlinkSync(place.file("data"), place.file("link"));
+    const path = place.file("data/o.db");
+    place.settings({
+      database: path,
+      sources: { twin: place.file("link/o.db") },
+      dispatch: { notify_template: sh('sleep 0.1; echo x >> "$HOME/log"') },
+    });
+    await place.run([...ONCE, "--json"], { stdout: /^\{"attempted":0/ });
+    await enqueueIn(place, path, 3);
+    await place.run([...ONCE, "--json"], { stdout: /^\{"attempted":3,"delivered":3/ });
+    expect(place.lines("log")).toHaveLength(3);
+  },
+);
 
 /** A problem of a source, and how `run --once` ends because of it. */
 interface Wrong {
@@ -143,7 +149,7 @@ const WRONG: readonly Wrong[] = [
 ];
 
 test.concurrent.each(WRONG)(
-  "a source of which $what is reported once over all runs, skipped, and the exit code",
+  "a source of which $what is reported once over all runs, is skipped, and sets the exit code",
   async ({ code, stderr, spoil }) => {
     using place = withSources("good");
     await place.runInProcess(["enqueue", "--kind", "k", "--to", "d"], { stdout: /./ });
@@ -183,7 +189,7 @@ test.concurrent("the end of a problem is reported once", async () => {
   await place.run(ONCE);
 });
 
-test.concurrent("a fault is reported once over all runs, and its end", async () => {
+test.concurrent("a fault and its end are each reported once over all runs", async () => {
   using place = new Workstation().settings({ dispatch: { notify_template: ["no-such-command"] } });
   await place.enqueue({});
   await place.run(ONCE, { code: 78, stderr: /^outbox: command "no-such-command".*\n$/ });
@@ -196,7 +202,7 @@ test.concurrent("a fault is reported once over all runs, and its end", async () 
 });
 
 test.concurrent(
-  "a fault that cron has and a terminal has not, because of their PATH, is reported once and never as over",
+  "a fault that only cron's PATH causes is reported once, and a run on a terminal does not end it",
   async () => {
     using place = new Workstation().settings({ dispatch: { notify_template: ["only-here"] } });
     writeFileSync(place.file("only-here"), "#!/bin/sh\n", { mode: 0o755 });
@@ -212,7 +218,7 @@ test.concurrent(
 );
 
 test.concurrent(
-  "a source that another process locks for seconds keeps the others at their pace",
+  "a source that another process locks for seconds does not slow the others",
   async () => {
     using place = withSources("locked", "good");
     await place.run(ONCE);
@@ -270,7 +276,7 @@ test.concurrent(
 );
 
 test.concurrent(
-  "retention: a drain sweeps at its end and warns of the dead letters that went",
+  "retention: a drain sweeps at its end and warns of the dead letters that it deleted",
   async () => {
     using place = withSources("shop");
     place.settings({
@@ -313,7 +319,7 @@ describe("with several sources", () => {
   }
 
   test.concurrent(
-    "a death is reported with the command that shows this message and no other",
+    "a dead letter is reported with a command that shows exactly that message",
     async () => {
       using place = dying();
       await place.enqueue({ kind: "own" });
@@ -351,7 +357,7 @@ describe("with several sources", () => {
   });
 
   test.concurrent(
-    "each line of JSON names the source, and the message by what finds it again",
+    "each JSON line names the source and a reference that finds the message",
     async () => {
       using place = dying({ log: { format: "json" } });
       await place.runInProcess(["enqueue", "--kind", "k", "--to", "d", "--source", "shop"], {
@@ -458,7 +464,7 @@ describe("an ID with the name of its source", () => {
     },
   );
 
-  test.concurrent("may stand beside others: all that can be done is done", async () => {
+  test.concurrent("can be mixed with other IDs, and every possible change is made", async () => {
     using place = withSources("shop", "gone");
     await place.enqueue({}, {});
     await place.runInProcess(["enqueue", ...SHOP], { stdout: ID });

@@ -11,7 +11,7 @@ function workstation(): Workstation {
   return new Workstation().settings({ dispatch: { notify_template: sh("echo $1 >>sent") } });
 }
 
-test("run ends at once where its only database can never be opened, as run --once does", async () => {
+test("run exits at once if its only database can never be opened, as run --once does", async () => {
   using place = workstation();
   writeFileSync(place.file("text.db"), "dear diary, ".repeat(1_000));
   symlinkSync(place.file("gone"), place.file("link.db"));
@@ -31,7 +31,7 @@ test("run ends at once where its only database can never be opened, as run --onc
       await place.run(["--db", name, "run", ...once], { code, stderr: said });
 });
 
-test("run goes on where another of its databases can be opened, and where its own turns bad later", async () => {
+test("run continues if another of its databases can be opened, or if its database fails later", async () => {
   using place = workstation();
   writeFileSync(place.file("text.db"), "dear diary, ".repeat(1_000));
   place.settings({
@@ -53,7 +53,7 @@ test("run goes on where another of its databases can be opened, and where its ow
   expect(await runner.exited).toBe(0);
 });
 
-test("a lock that lasts long enough to be reported is reported to its end, also where run then ends well", async () => {
+test("the end of a reported lock is reported too, even if run then exits normally", async () => {
   using place = workstation();
   await place.runInProcess(ENQUEUE, { stdout: ID });
   using other = new Database(place.database);
@@ -65,7 +65,7 @@ test("a lock that lasts long enough to be reported is reported to its end, also 
   expect(runner.readStderr()).toMatch(/^.*write lock.*\n.*default .*available again\n$/);
 });
 
-test("no database is made under a name that SQLite uses beside another one", async () => {
+test("no database is created under the name of another one's WAL or journal file", async () => {
   using place = workstation();
   await place.runInProcess(ENQUEUE, { stdout: ID });
   for (const end of ["-wal", "-shm", "-journal"])

@@ -60,23 +60,20 @@ const isDone = ({ status }: { readonly status: string }): boolean =>
   status === "delivered" || status === "dead_letter";
 
 describe("stderr that nobody reads", () => {
-  test.concurrent(
-    "keeps no message of a run waiting; who reads again gets every line",
-    async () => {
-      using place = new Workstation().settings(SENDS);
-      using stderr = new FullPipe(place);
-      await place.enqueue(...Array.from({ length: 20 }, () => ({})));
-      const runner = place.spawn(["run"], { stdout: "ignore", stderr: stderr.end });
-      await until(() => place.rows().every(isDone));
-      let said = "";
-      await until(() => (said += stderr.read()).split("delivered").length > 20);
-      expect(said.trimEnd().split("\n")).toHaveLength(20);
-      runner.kill("SIGTERM");
-      expect(await runner.exited).toBe(0);
-    },
-  );
+  test.concurrent("delays no message, and a reader that resumes gets every line", async () => {
+    using place = new Workstation().settings(SENDS);
+    using stderr = new FullPipe(place);
+    await place.enqueue(...Array.from({ length: 20 }, () => ({})));
+    const runner = place.spawn(["run"], { stdout: "ignore", stderr: stderr.end });
+    await until(() => place.rows().every(isDone));
+    let said = "";
+    await until(() => (said += stderr.read()).split("delivered").length > 20);
+    expect(said.trimEnd().split("\n")).toHaveLength(20);
+    runner.kill("SIGTERM");
+    expect(await runner.exited).toBe(0);
+  });
 
-  test.concurrent("keeps no signal waiting", async () => {
+  test.concurrent("delays no signal", async () => {
     using place = new Workstation().settings(SENDS);
     using stderr = new FullPipe(place);
     await place.enqueue({});
@@ -108,7 +105,7 @@ describe("stderr that nobody reads", () => {
     },
   );
 
-  test.concurrent("keeps no message from being stored that is warned of", async () => {
+  test.concurrent("does not keep a message with a warning from being stored", async () => {
     using place = new Workstation().settings(SENDS);
     using stderr = new FullPipe(place);
     await place.enqueue({});
@@ -148,7 +145,7 @@ describe("stdout that nobody reads", () => {
     ["enqueue --now", NOW],
     ["run --once --json", ["run", "--once", "--json"]],
   ])(
-    "does not keep a signal from ending %s: exit 74, since its answer is lost",
+    "does not keep a signal from ending %s: exit 74, since its output is lost",
     async (_, args) => {
       using place = new Workstation().settings(SENDS);
       using stdout = new FullPipe(place);
@@ -162,7 +159,7 @@ describe("stdout that nobody reads", () => {
 });
 
 describe("a terminal", () => {
-  test("that ^S stops keeps no message waiting; ^Q brings every line", async () => {
+  test("that ^S has stopped delays no message, and ^Q prints every line", async () => {
     using place = new Workstation().settings({ dispatch: { ...SENDS.dispatch, concurrency: 1 } });
     let said = "";
     const runner = place.spawn(["run"], {
@@ -180,7 +177,7 @@ describe("a terminal", () => {
     expect(await runner.exited).toBe(0);
   });
 
-  test("whose other side is not read, as behind a connection that hangs, keeps no work waiting", async () => {
+  test("that is not read, as behind a hanging connection, delays no work", async () => {
     using place = new Workstation();
     await place.enqueue({});
     // The errors for these words are long enough to fill the terminal's buffer.

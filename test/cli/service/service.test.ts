@@ -65,7 +65,7 @@ describe("the line for cron", () => {
     await place.run(args, { stdout: /./, stderr: /998 bytes/ }, { env: { PATH: "/bin" } });
   });
 
-  test("asks for the address of --ping after a run that could do its work, and only then", async () => {
+  test("requests the URL of --ping after a successful run, and only then", async () => {
     using place = new Workstation();
     await Bun.write(place.file("bin/curl"), '#!/bin/sh\nprintf "%s\\n" "$@" >> "$HOME/asked"\n');
     Bun.spawnSync(["chmod", "+x", place.file("bin/curl")]);
@@ -100,7 +100,7 @@ function systemdWords(line: string): readonly string[] {
   );
 }
 
-test("the unit for systemd starts this program with these files, through a shell where its path asks for one", async () => {
+test("the systemd unit starts this program with these files, through a shell if its path needs one", async () => {
   using place = odd();
   const unit = await textFor(place, "systemd");
   const words = systemdWords(/^ExecStart=(.*)$/m.exec(unit)?.[1] ?? "");
@@ -117,7 +117,7 @@ test("the unit for systemd starts this program with these files, through a shell
   ]);
 });
 
-test("the property list for launchd has the same words", async () => {
+test("the launchd property list has the same arguments", async () => {
   using place = odd();
   const list = await textFor(place, "launchd");
   const words = [...list.matchAll(/<string>(.*)<\/string>/g)].map((match) =>
@@ -128,7 +128,7 @@ test("the property list for launchd has the same words", async () => {
   expect(words.slice(1, 7)).toEqual([join(place.home, ODD, "outbox"), "run", ...given(place)]);
 });
 
-test("what leads to settings and database in this shell does so for the service, unless a flag does", async () => {
+test("the service gets the settings and database of this shell, unless a flag names others", async () => {
   using place = new TestHome();
   const env = { OUTBOX_DB: "x.db", OUTBOX_CONFIG: "", XDG_STATE_HOME: "/srv/state" };
   const line = async (...flags: readonly string[]): Promise<string> =>
@@ -152,7 +152,7 @@ test("the runner is started again after every exit code, for ever", () => {
   expect(launchdPlist(SERVICE)).toContain("<key>KeepAlive</key>\n  <true/>\n");
 });
 
-test("the time to stop is that of the settings, whatever else is wrong in them", async () => {
+test("the stop timeout comes from the settings, even if they have other mistakes", async () => {
   using place = new Workstation();
   const stop = async (): Promise<string | undefined> =>
     /^TimeoutStopSec=(.*)$/m.exec(await place.run(["service", "systemd"], { stdout: /./ }))?.[1];
@@ -183,7 +183,7 @@ test("where PATH is too long for cron, its last directories are left out and nam
   expect(left).toEqual(many.slice(-left.length));
 });
 
-test("what a text cannot hold is refused, and a unit holds it", () => {
+test("a value that the format cannot represent is refused, but a systemd unit accepts it", () => {
   const program = "/home/me/a\nb\u0007/outbox";
   expect(() => crontab({ ...SERVICE, program }, null)).toThrow("line break");
   expect(() => launchdPlist({ ...SERVICE, program })).toThrow("property list");

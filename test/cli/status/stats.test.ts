@@ -23,7 +23,7 @@ const ESCAPED = 'a\\"b\\\\c\\nd\\\\x09e\\\\x1b[2J';
 const lines = (page: string, prefix: string): readonly string[] =>
   page.split("\n").filter((line) => line.startsWith(prefix));
 
-test("stats --prometheus tells of all sources in one page, whatever kinds and destinations are called", async () => {
+test("stats --prometheus reports all sources in one page, whatever kinds and destinations are called", async () => {
   using place = new Workstation().settings({
     sources: { shop: "shop.db", gone: "gone.db" },
     dispatch: { notify_template: sh("exit 1"), circuit: { failures: 1 }, max_attempts: 1 },
@@ -75,7 +75,7 @@ test("stats --prometheus tells of all sources in one page, whatever kinds and de
   );
 });
 
-test("no metric holds more of an address than its host: the rest is often a secret", async () => {
+test("no metric has more of a URL than its host, because the rest is often a secret", async () => {
   using place = new Workstation().settings({
     dispatch: { notify_template: sh("exit 1"), circuit: { failures: 1, cooldown: "1h" } },
   });
@@ -158,7 +158,7 @@ test.each([
   await place.runInProcess(["stats", "--prometheus", file], { code, stderr });
 });
 
-test("what is due is reported while it waits, and is 0 again after the drain; a live claim is not due", async () => {
+test("the due count is reported while messages wait and is 0 after the drain; a live claim is not due", async () => {
   using place = new Workstation().settings({
     dispatch: { notify_template: sh('echo > "$HOME/begun"; cat "$HOME/go"'), timeout: "20s" },
   });
@@ -180,7 +180,7 @@ test("what is due is reported while it waits, and is 0 again after the drain; a 
   });
 });
 
-test("stats --check is silent within its limits, and tells each that is passed, of each source", async () => {
+test("stats --check is silent within its limits, and reports each exceeded limit of each source", async () => {
   using place = new Workstation().settings({ sources: { shop: "shop.db" } });
   await place.enqueue({}, {});
   await place.runInProcess(["enqueue", "--kind", "k", "--to", "d", "--source", "shop"], {
@@ -210,7 +210,7 @@ test("stats --check is silent within its limits, and tells each that is passed, 
   await place.runInProcess(["stats", "--check", "--max-dead", "0"]);
 });
 
-test("stats --check says 74 of what it cannot read, besides what it finds in the others", async () => {
+test("stats --check exits 74 for an unreadable source, and still checks the others", async () => {
   using place = new Workstation().settings({ sources: { gone: "gone.db" } });
   await place.enqueue({});
   const gone = /^outbox: skipped source gone: no database at .*; /;
@@ -226,7 +226,7 @@ test("stats --check says 74 of what it cannot read, besides what it finds in the
   });
 });
 
-test("a database that --db names is called as the settings call it, else by its path: two of them are two to Prometheus", async () => {
+test("a database from --db is labelled with its source name or else its path, so that two stay distinct", async () => {
   using place = new Workstation().settings({ sources: { shop: "shop.db" } });
   const [shop, other] = [join(place.settingsFile, "../shop.db"), place.file("other.db")];
   for (const path of [place.database, shop, other]) {
@@ -240,7 +240,7 @@ test("a database that --db names is called as the settings call it, else by its 
   }
 });
 
-test("the answer of stats is in its exit code also where nobody reads its lines", async () => {
+test("stats keeps its exit code even if nobody reads its output", async () => {
   using place = new Workstation().settings({ sources: { shop: "shop.db" } });
   await place.enqueue({});
   // The reader is gone before anything is written.
@@ -320,7 +320,7 @@ test("stats and ls leave every byte as it was", async () => {
   }
 });
 
-test("an idle run writes nothing, however often it looks", async () => {
+test("an idle runner writes nothing, however often it polls", async () => {
   using place = await resting();
   const runner = place.background("run");
   const looks = (): number =>

@@ -20,7 +20,7 @@ async function place(
   return workstation;
 }
 
-test("deaths that somebody knows need nobody, and those after them do", async () => {
+test("dead letters that were marked as seen need no attention, but later ones do", async () => {
   using workstation = await place((past) =>
     past
       .message(1, { to: "erp", ago: "2h" })
@@ -50,7 +50,7 @@ test("deaths that somebody knows need nobody, and those after them do", async ()
   });
 });
 
-test("programs get 0, and the answer says that a problem needs attention", async () => {
+test("machine-readable output exits 0, and says that a problem needs attention", async () => {
   using workstation = await place((past) => past.message(1, { to: "me", ago: "1h" }));
   const [answer] = await workstation.json(["status"]);
   expect(answer).toMatchObject({
@@ -70,7 +70,7 @@ test("programs get 0, and the answer says that a problem needs attention", async
   await workstation.run(["stats"], { stdout: /^Delivery has stopped\. / });
 });
 
-test("a runner that was killed was at work", async () => {
+test("a killed runner is reported as having been active", async () => {
   using workstation = new Workstation().settings(TAKES);
   const runner = workstation.background("run");
   const isAtWork = async (): Promise<boolean> =>
@@ -95,7 +95,7 @@ test("a scheduled message needs attention two minutes after its runner stopped",
   }
 });
 
-test("a hold that keeps nothing yet is shown, and needs nobody", async () => {
+test("a hold that stops no message yet is shown, and needs no attention", async () => {
   using workstation = await place((past) => past.runner("2h"));
   const unknown = { stdout: /./, stderr: /no recent message has/ };
   await workstation.runInProcess(["hold", "--to", "erp", "--note", "new disk"], unknown);
@@ -124,7 +124,7 @@ test("the commands that deliver have the settings and the database that were giv
   expect(waits).toContain(`outbox run ${flags}`);
 });
 
-test("a database on a disk that is not mounted is no fresh start", async () => {
+test("a database on an unmounted disk is not taken for a fresh install", async () => {
   using workstation = new Workstation();
   workstation.settings({ ...TAKES, database: workstation.file("disk/a.db") });
   await workstation.runInProcess(["status"], {
@@ -145,8 +145,8 @@ test("a clock that was set back makes messages late", async () => {
   });
 });
 
-describe("at three in the morning status names reason and fix where", () => {
-  test.concurrent("the database stands where others may write", async () => {
+describe("status names the cause and the fix when", () => {
+  test.concurrent("the database is in a directory that other users can write", async () => {
     using workstation = new Workstation().settings(TAKES);
     await workstation.enqueue({});
     const directory = workstation.database.slice(0, workstation.database.lastIndexOf("/"));
@@ -192,7 +192,7 @@ describe("at three in the morning status names reason and fix where", () => {
     });
   });
 
-  test.concurrent("a command takes longer than it may", async () => {
+  test.concurrent("a command exceeds its timeout", async () => {
     using workstation = new Workstation().settings({
       dispatch: {
         notify_template: sh("sleep 9"),

@@ -36,7 +36,7 @@ const ENVIRONMENT = (kind: string, to: string): string => `environment  OUTBOX_K
              OUTBOX_CREATED_AT=TIME
              PATH=…`;
 
-test.concurrent("a command that takes the message", async () => {
+test.concurrent("a command that accepts the message", async () => {
   using place = withProgram("notify-seat", 'echo "woke $1"', {
     notify_template: ["notify-seat", "{deliver_to}", "{text}", "{dedup_key}"],
   });
@@ -53,7 +53,7 @@ ${ENVIRONMENT("test", "seat-1")}`);
   expect(existsSync(place.database)).toBeFalse();
 });
 
-test.concurrent("a command that fails, with its own words cut to the width", async () => {
+test.concurrent("a command that fails, with its error cut to the terminal's width", async () => {
   const words = `curl: (7) Failed to connect to hooks.example.com port 443 after 3 ms: Connection refused`;
   using place = withProgram("curl", `echo '${words}' >&2; exit 7`, WEBHOOK);
   const to = "https://hooks.example.com/ci";
@@ -71,7 +71,7 @@ ${ENVIRONMENT("ci", to)}`);
   expect(await place.run(["test", to], { code: 1, stdout: /./ })).toContain(`    ${words}\n`);
 });
 
-test.concurrent("each way to end has its words and its exit code", async () => {
+test.concurrent("each outcome has its own text and exit code", async () => {
   using place = new Workstation().settings({
     dispatch: {
       timeout: "300ms",
@@ -108,27 +108,24 @@ test.concurrent("a signal ends the command too", async () => {
   await place.run(["test", "me"], { code: 130, stdout: /^.*interrupted after / });
 });
 
-test.concurrent(
-  "--json has the same for programs, and wrong settings execute nothing",
-  async () => {
-    using place = new Workstation().settings({
-      dispatch: { notify_template: ["/bin/cat"], stdin: "text" },
-    });
-    const [answer] = await place.json(["test", "me", "--text", "hello"]);
-    expect(answer).toMatchObject({
-      ok: true,
-      exit: 0,
-      error: null,
-      output: "hello",
-      argv: ["/bin/cat"],
-      stdin: "hello",
-    });
-    place.settings({ dispatch: { notify_template: ["/bin/cat"], timout: "1s" } });
-    await place.runInProcess(["test", "me"], { code: 78, stderr: /timout .*known setting/ });
-  },
-);
+test.concurrent("--json reports the same, and invalid settings execute nothing", async () => {
+  using place = new Workstation().settings({
+    dispatch: { notify_template: ["/bin/cat"], stdin: "text" },
+  });
+  const [answer] = await place.json(["test", "me", "--text", "hello"]);
+  expect(answer).toMatchObject({
+    ok: true,
+    exit: 0,
+    error: null,
+    output: "hello",
+    argv: ["/bin/cat"],
+    stdin: "hello",
+  });
+  place.settings({ dispatch: { notify_template: ["/bin/cat"], timout: "1s" } });
+  await place.runInProcess(["test", "me"], { code: 78, stderr: /timout .*known setting/ });
+});
 
-test.concurrent("who reads its first line alone still gets the exit code", async () => {
+test.concurrent("the exit code is kept if only the first line is read", async () => {
   using place = new Workstation().settings({ dispatch: { notify_template: sh("exit 3") } });
   const { stdout } = await place.sh("(outbox test me; echo $? >&2) 2> code | true; cat code");
   expect(stdout).toBe("1\n");

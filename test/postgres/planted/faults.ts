@@ -16,7 +16,7 @@ export const FAULTS: readonly Fault[] = [
     name: "a claim ignores a running attempt of the same ordering key",
     text: "o.ordering_key <> ALL (live_keys)",
     becomes: "true",
-    foundBy: ["store/contract/ordering.test.ts", "from joining a younger one that runs"],
+    foundBy: ["store/contract/ordering.test.ts", "from running beside a younger one"],
   },
   {
     name: "a claim does not check the due time again under the row lock",
@@ -40,7 +40,7 @@ export const FAULTS: readonly Fault[] = [
     name: "a claim takes an expired message that it had no room to end",
     text: "AND (o.expires_at IS NULL OR o.expires_at > t.now)",
     becomes: "",
-    foundBy: ["store/contract/endings.test.ts", "one pass ends only so many"],
+    foundBy: ["store/contract/endings.test.ts", "one pass ends a limited number"],
   },
   {
     name: "an outcome is written whoever has the claim",
@@ -53,7 +53,7 @@ export const FAULTS: readonly Fault[] = [
     name: "the failure of a lost claim counts for the circuit",
     text: "WHEN NOT s.is_success AND is_written THEN",
     becomes: "WHEN NOT s.is_success THEN",
-    foundBy: ["store/contract/circuits.test.ts", "does not count runners that vanished"],
+    foundBy: ["store/contract/circuits.test.ts", "counts neither vanished runners"],
   },
   {
     name: "a lost response releases the runner's running attempts too",

@@ -8,7 +8,7 @@ import { T0 } from "../../support/basics.ts";
 
 forEachEngine((open) => {
   describe("a circuit", () => {
-    test("opens after so many failures in a row, and nothing is claimed or spent until its cooldown is over", async () => {
+    test("opens after the configured failures in a row, and nothing is claimed until its cooldown is over", async () => {
       await using world = await open();
       const { attempts, claim, store } = await filled(world);
       expect(await attempts(FAILED, 3)).toEqual([null, null, "opened"]);
@@ -32,7 +32,7 @@ forEachEngine((open) => {
       expect(await claim()).toHaveLength(1);
     });
 
-    test("counts failures in a row: a success between them begins anew", async () => {
+    test("counts only failures in a row, so a success resets the count", async () => {
       await using world = await open();
       const { attempts } = await filled(world);
       expect(await attempts(FAILED, 2)).toEqual([null, null]);
@@ -48,7 +48,7 @@ forEachEngine((open) => {
       expect((await claim()).map((one) => one.deliver_to)).toEqual(["seat-2"]);
     });
 
-    test("has room for exactly one probe after its cooldown, over all runners and batches", async () => {
+    test("allows exactly one probe after its cooldown, over all runners and batches", async () => {
       await using world = await open();
       const { attempts, claim } = await filled(world);
       await attempts(FAILED, 3);
@@ -57,7 +57,7 @@ forEachEngine((open) => {
       expect(claims.map((taken) => taken.length)).toEqual([1, 0, 0, 0]);
     });
 
-    test("needs no flag: a probe whose runner was killed is a lease that ran out, and then there is one more", async () => {
+    test("allows another probe once the lease of a killed runner's probe has run out", async () => {
       await using world = await open();
       const { attempts, claim } = await filled(world);
       await attempts(FAILED, 3);
@@ -108,7 +108,7 @@ forEachEngine((open) => {
       expect(settled).toMatchObject([{ result: "acked", circuit: "closed" }]);
     });
 
-    test("keeps its cooldown when another that began earlier fails meanwhile", async () => {
+    test("keeps its cooldown when an attempt that began earlier fails meanwhile", async () => {
       await using world = await open();
       const { claim, pass, store } = await filled(world);
       const claims = await claim(4);
@@ -125,7 +125,7 @@ forEachEngine((open) => {
       { kind: "fault", error: "no such command" },
       { kind: "released", error: "shut down", exhausted: false },
       { kind: "unresolvable", error: "no route" },
-    ])("does not count what is $kind", async (outcome) => {
+    ])("does not count an outcome that is $kind", async (outcome) => {
       await using world = await open();
       const { attempts, store } = await filled(world);
       await attempts(FAILED, 2);
@@ -136,7 +136,7 @@ forEachEngine((open) => {
       expect(await attempts(FAILED, 1)).toEqual(["opened"]);
     });
 
-    test("does not count runners that vanished, nor what one that lost its token says", async () => {
+    test("counts neither vanished runners nor the outcome of a runner that lost its token", async () => {
       await using world = await open();
       const { claim, pass, store } = await filled(world, 4);
       const late = await claim(4);
@@ -154,7 +154,7 @@ forEachEngine((open) => {
       expect(await world.count("dispatch_destinations WHERE failures <> 0")).toBe(0);
     });
 
-    test("keeps no row from expiring", async () => {
+    test("does not keep a message from expiring", async () => {
       await using world = await open();
       const { attempts, claim } = await filled(world, 3);
       await world.enqueue({ expires_at: T0 + 5 });
@@ -204,7 +204,7 @@ forEachEngine((open) => {
       expect(await claim()).toHaveLength(1);
     });
 
-    test("opens at the first failure where one is enough", async () => {
+    test("opens at the first failure if the threshold is 1", async () => {
       await using world = await open();
       const { pass, claim } = await filled(world);
       const [one] = await claim(1);

@@ -31,7 +31,7 @@ forEachClaimPath((open) => {
     expect(claims[0]?.lock_token).not.toBe(claims[1]?.lock_token);
   });
 
-  test("takes nothing early, and first what has been due for longest", async () => {
+  test("claims nothing early, and first the message that has been due longest", async () => {
     await using world = await open();
     await world.enqueueAll([3, 1, 2, 1].map((inS) => ({ not_before: T0 + inS })));
     await world.advanceClock(0.875);
@@ -63,7 +63,7 @@ forEachClaimPath((open) => {
     expect(await world.claimSeqs({ kinds })).toEqual([3]);
   });
 
-  test("neither takes nor ends what the runner has in flight", async () => {
+  test("neither claims nor ends a message that the runner has in flight", async () => {
     await using world = await open();
     await world.enqueueAll([{}, { max_attempts: 1 }, { expires_at: T0 + 5 }, {}]);
     await world.claim();
@@ -88,7 +88,7 @@ forEachClaimPath((open) => {
     expect(sent.map(({ seq }) => seq)).toEqual([258]);
   });
 
-  test("a drain takes what was due at its start, and what it has given back", async () => {
+  test("a drain claims the messages that were due at its start, and those that it has released", async () => {
     await using world = await open();
     await world.enqueueAll([{}, { not_before: T0 + 1 }]);
     await world.advanceClock(5);
@@ -156,7 +156,7 @@ forEachClaimPath((open) => {
     ]);
   });
 
-  test("settles before it claims, so that what was put back at once is taken again", async () => {
+  test("settles before it claims, so that a message that is due again at once is claimed again", async () => {
     await using world = await open("set aside");
     const { store } = world;
     await store.enqueue([request()]);
@@ -178,7 +178,7 @@ forEachClaimPath((open) => {
     expect(exchanged.taken[0]?.lock_token).not.toBe(first.lock_token);
   });
 
-  test("settles a claim of before when the schema has turned newer, and claims no more", async () => {
+  test("settles an earlier claim after the schema has become newer, and claims no more", async () => {
     await using world = await open();
     const { store } = world;
     await store.enqueue([request(), request()]);

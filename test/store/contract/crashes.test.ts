@@ -38,17 +38,20 @@ forEachEngine((open) => {
     ["two of them", [3, 11], [3], {}],
     ["one of a higher priority", [2], [2, 4], { priorities: new Map([["k1", "high"]]) }],
     ["one with a limit", [1], [3], { routeLimits: new Map([["k0", { perDestination: 2 }]]) }],
-  ])("only the guilty die: %s", async (_, guilty, attempts, limits) => {
-    await using world = await open();
-    await world.enqueueAll(
-      times(16, (n) => ({
-        kind: `k${n % 2}`,
-        deliver_to: `to-${n % 3}`,
-        max_attempts: attempts[n % attempts.length] ?? 0,
-      })),
-    );
-    expect(await play(world, guilty, limits)).toEqual(guilty);
-  });
+  ])(
+    "only messages that crash their runner are dead-lettered: %s",
+    async (_, guilty, attempts, limits) => {
+      await using world = await open();
+      await world.enqueueAll(
+        times(16, (n) => ({
+          kind: `k${n % 2}`,
+          deliver_to: `to-${n % 3}`,
+          max_attempts: attempts[n % attempts.length] ?? 0,
+        })),
+      );
+      expect(await play(world, guilty, limits)).toEqual(guilty);
+    },
+  );
 
   test("one crash slows nothing, and after two only the suspects take turns", async () => {
     await using world = await open();

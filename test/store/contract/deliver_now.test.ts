@@ -20,7 +20,7 @@ async function deliverStored(world: World, otherwise: Partial<EnqueueRequest>) {
 }
 
 forEachEngine((open) => {
-  test.each([1, 1_000_000])("a body of %d letters enters with a lease", async (size) => {
+  test.each([1, 1_000_000])("a body of %d characters is enqueued with a lease", async (size) => {
     await using world = await open();
     const body = { text: "x".repeat(size) };
     const { answer, claim, refusal } = await deliverNow(world, { body, ordering_key: "a" });
@@ -34,7 +34,7 @@ forEachEngine((open) => {
     expect(await world.claimSeqs()).toEqual([1]);
   });
 
-  test("passes a hold that is over and an older row, and is the only probe", async () => {
+  test("ignores an ended hold and an older message, and is the only probe", async () => {
     await using world = await open();
     await openCircuit(world);
     await hold(world, {}, 60);

@@ -26,7 +26,7 @@ const OPTIONS: DryRunOptions = {
 };
 
 forEachEngine((open) => {
-  test("a dry run tells what would be sent, fail and end, and changes nothing", async () => {
+  test("a dry run reports what would be sent, fail and end, and changes nothing", async () => {
     await using world = await open();
     const { store } = world;
     await attempt(world, [{ ack_required: true, max_attempts: 1 }]);

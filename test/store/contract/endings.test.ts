@@ -44,7 +44,7 @@ forEachEngine((open) => {
     ]);
   });
 
-  test("a message whose runners all vanish dies after its last attempt", async () => {
+  test("a message whose runners all vanish is dead-lettered after its last attempt", async () => {
     await using world = await open();
     await world.enqueue({ max_attempts: 2 });
     for (const attempt of [1, 2]) {
@@ -58,7 +58,7 @@ forEachEngine((open) => {
     });
   });
 
-  test("a held row that waited in vain for its acknowledgement dies", async () => {
+  test("a held message whose last acknowledgement does not come is dead-lettered", async () => {
     await using world = await open();
     await world.enqueue({ ordering_key: "a", ack_required: true, max_attempts: 1 });
     await world.enqueue({ ordering_key: "a" });
@@ -72,7 +72,7 @@ forEachEngine((open) => {
     expect(await world.breaches()).toEqual([]);
   });
 
-  test("one pass ends only so many, and sends none of the others", async () => {
+  test("one pass ends a limited number of messages, and sends none of the rest", async () => {
     await using world = await open();
     await world.enqueueAll(times(260, () => ({ expires_at: T0 })));
     for (const count of [256, 4]) {
@@ -81,7 +81,7 @@ forEachEngine((open) => {
     }
   });
 
-  test("a pass without any route claims nothing, but ends what has ended", async () => {
+  test("a pass without any route claims nothing, but still ends expired and exhausted messages", async () => {
     await using world = await open();
     const { store } = world;
     await store.enqueue([request(), request({ expires_at: T0 - 1 })]);
@@ -91,7 +91,7 @@ forEachEngine((open) => {
     expect(taken).toMatchObject([{ seq: 2, status: "expired" }]);
   });
 
-  test.each(["fail", "vanish"])("of three that %s, one alert tells at once", async (how) => {
+  test.each(["fail", "vanish"])("of three that %s, one causes an alert at once", async (how) => {
     await using world = await open();
     await world.enqueueAll(times(3, () => ({ max_attempts: 1 })));
     const claims = await world.claim();
@@ -105,7 +105,7 @@ forEachEngine((open) => {
     expect(await world.sql(waiting)).toEqual([{ next_attempt_at: T0 + 3_600 }]);
   });
 
-  test("no alert tells of an expiry, a dead alert, or an outcome that came too late", async () => {
+  test("no alert is sent for an expiry, a failed alert, or an outcome that came too late", async () => {
     await using world = await open();
     await world.enqueue({ max_attempts: 1 });
     const late = only(await world.claim());

@@ -81,7 +81,7 @@ forEachEngine((open) => {
     expect(answers.map((each) => each.next_attempt_at)).toEqual([T0, T0, 5]);
   });
 
-  test("a duplicate gets the first answer, and uses up no number", async () => {
+  test("a duplicate returns the first message, and uses up no number", async () => {
     await using world = await open();
     const first = await world.enqueue({ ...FULL, dedup_key: "a" });
     await world.advanceClock(1);
@@ -117,7 +117,7 @@ forEachEngine((open) => {
     expect(bare.differs).toEqual(["kind", "deliver_to", "ack_required"]);
   });
 
-  test("a field that the first lacks differs, but no start after a claim", async () => {
+  test("a field that the first message lacks counts as different, except for the start time after a claim", async () => {
     await using world = await open();
     await world.enqueue({ dedup_key: "k" });
     await world.claim();
@@ -147,7 +147,7 @@ forEachEngine((open) => {
     expect(await world.count("dispatch_outbox")).toBe(501);
   });
 
-  test("endings are those of the duplicates that have ended", async () => {
+  test("endings are returned only for duplicates that have ended", async () => {
     await using world = await open();
     const { id } = await world.enqueue({ dedup_key: "a" });
     await world.advanceClock(2);

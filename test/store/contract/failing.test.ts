@@ -104,7 +104,7 @@ forEachEngine((open) => {
       expect(await world.breaches()).toEqual([]);
     });
 
-    test("leaves the cooldown alone where something else keeps the message", async () => {
+    test("leaves the cooldown alone if something else blocks the message", async () => {
       await using world = await open();
       const here = await filled(world, 3);
       await world.enqueue({ ordering_key: "k", not_before: T0 + 900 });
@@ -116,7 +116,7 @@ forEachEngine((open) => {
       expect((await here.claim()).map(({ seq }) => seq)).toEqual([4]);
     });
 
-    test("does so once: of several the first is the probe", async () => {
+    test("of several retried messages, only the first is the probe", async () => {
       await using world = await open();
       const here = await filled(world);
       await here.attempts(FAILED, 3);

@@ -19,7 +19,7 @@ forEachEngine((open) => {
     expect((await inbox.begin("print", MESSAGE, worker("b")))?.outcome).toBe("begun");
   });
 
-  test("abandoned work can be begun again, and a number stands for its id", async () => {
+  test("abandoned work can be begun again, and a message's number is equivalent to its ID", async () => {
     await using world = await open();
     const inbox = await world.inbox();
     expect(await inbox.begin("mail", { seq: 1 }, worker("a"))).toBeNull();

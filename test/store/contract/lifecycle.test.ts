@@ -55,20 +55,23 @@ async function accepts(world: World, columns: Columns): Promise<boolean> {
 }
 
 forEachEngine((open) => {
-  test.each([...STATUSES])("from %s, exactly the moves of EDGES are accepted", async (from) => {
-    await using world = await open();
-    await dispatchThatIs(world, from, from === "acked");
-    const accepted = new Set<string>();
-    for (const to of STATUSES)
-      for (const reason of REASONS)
-        if (await accepts(world, moveTo(to, reason))) accepted.add(`${to} ${reason}`);
-    const listed = EDGES.filter((edge) => edge.from === from).map(
-      ({ to, reason }) => `${to} ${reason}`,
-    );
-    // The next test has this edge.
-    const needsAck = "pending dispatch.delivered.transport_ok";
-    expect(accepted).toEqual(new Set(listed.filter((edge) => edge !== needsAck)));
-  });
+  test.each([...STATUSES])(
+    "from %s, exactly the transitions of EDGES are accepted",
+    async (from) => {
+      await using world = await open();
+      await dispatchThatIs(world, from, from === "acked");
+      const accepted = new Set<string>();
+      for (const to of STATUSES)
+        for (const reason of REASONS)
+          if (await accepts(world, moveTo(to, reason))) accepted.add(`${to} ${reason}`);
+      const listed = EDGES.filter((edge) => edge.from === from).map(
+        ({ to, reason }) => `${to} ${reason}`,
+      );
+      // The next test has this edge.
+      const needsAck = "pending dispatch.delivered.transport_ok";
+      expect(accepted).toEqual(new Set(listed.filter((edge) => edge !== needsAck)));
+    },
+  );
 
   test("a success leaves a message pending that needs an acknowledgement", async () => {
     await using world = await open();
@@ -79,7 +82,7 @@ forEachEngine((open) => {
   });
 
   test.each(["pending", "delivering", "dead_letter"] as const)(
-    "a move from %s is refused with a wrong attempt, token, time or source",
+    "a transition from %s is refused with a wrong attempt, token, time or source",
     async (from) => {
       await using world = await open();
       await dispatchThatIs(world, from, false);

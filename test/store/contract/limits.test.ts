@@ -55,7 +55,7 @@ forEachEngine((open) => {
   });
 
   describe("a free slot goes", () => {
-    test("to the destination with the fewest live claims, then to who has waited longest", async () => {
+    test("to the destination with the fewest live claims, then to the one that has waited longest", async () => {
       await using world = await open();
       await backlog(world, "a", 1, 2);
       await backlog(world, "b", 2, 1);
@@ -131,10 +131,10 @@ forEachEngine((open) => {
     });
   });
 
-  describe("a pace", () => {
+  describe("a rate limit (pace)", () => {
     const paced = { paceS: 2 };
 
-    test("lies between two starts for a destination, over all kinds and runners", async () => {
+    test("separates two starts for a destination, over all kinds and runners", async () => {
       await using world = await open();
       await world.enqueueAll([{}, { kind: "other" }, {}, { deliver_to: "seat-2" }]);
       expect(await world.claimSeqs(paced)).toEqual([1, 4]);
@@ -145,7 +145,7 @@ forEachEngine((open) => {
       expect(await world.claimSeqs(paced)).toEqual([2]);
     });
 
-    test("is the one that the settings have now", async () => {
+    test("follows the current settings", async () => {
       await using world = await open();
       await backlog(world, "a", 4);
       await world.claim({ paceS: 600 });

@@ -151,7 +151,7 @@ forEachEngine((open) => {
     expect(seqsOf(await store.newDeadLetters(DAY_S))).toEqual([5]);
   });
 
-  test("a clock that was set back hides no death, and leaves no sample in the future", async () => {
+  test("a clock that was set back hides no dead letter, and leaves no sample in the future", async () => {
     await using world = await open();
     await attempt(world, [{}]);
     await world.store.markSeen();

@@ -40,7 +40,7 @@ function moves(from: () => Promise<World>, into: () => Promise<World>): void {
       await play(here, there);
     });
 
-  between("all goes along but the attempts", async (here, there) => {
+  between("every field is moved except the attempts", async (here, there) => {
     await here.enqueueAll([
       {
         ...KEYED,
@@ -85,7 +85,7 @@ function moves(from: () => Promise<World>, into: () => Promise<World>): void {
     expect(await claimed(there)).toEqual([1]);
   });
 
-  between("each one that stays has its reason", async (here, there) => {
+  between("each message that stays has a reason", async (here, there) => {
     await here.enqueue({ ack_required: true });
     await here.settle(only(await here.claim()));
     await here.enqueueAll([KEYED, KEYED]);
@@ -108,7 +108,7 @@ function moves(from: () => Promise<World>, into: () => Promise<World>): void {
     expect(await claimed(here)).toEqual([4]);
   });
 
-  between("none overtakes an earlier one of its key", async (here, there) => {
+  between("no message overtakes an earlier one of its key", async (here, there) => {
     await here.enqueueAll([KEYED, KEYED, KEYED]);
     const { refused } = await finish(move(here, there, { which: [2, 3] }));
     expect(Object.fromEntries(refused)).toEqual({ 2: "behind", 3: "behind" });
@@ -116,7 +116,7 @@ function moves(from: () => Promise<World>, into: () => Promise<World>): void {
     expect(await claimed(here)).toEqual([3]);
   });
 
-  between("none overtakes one that is put back meanwhile", async (here, there) => {
+  between("no message overtakes one that is retried meanwhile", async (here, there) => {
     await here.enqueueAll([KEYED, KEYED]);
     await here.store.cancel(FIRST, BY);
     const moving = await advance(move(here, there), "set aside");
@@ -148,13 +148,16 @@ function moves(from: () => Promise<World>, into: () => Promise<World>): void {
       expect([sent, await here.count("dispatch_outbox")]).toEqual([ids, 0]);
     });
 
-  between("what comes back before it was let go is sent once", async (here, there) => {
-    const ids = (await here.enqueueAll([KEYED, KEYED])).map(({ id }) => id);
-    const stalled = await advance(move(here, there), "entered");
-    expect((await finish(move(there, here))).moved).toBe(2);
-    expect((await finish(stalled)).moved).toBe(0);
-    expect([await drain(here), await drain(there)]).toEqual([ids, []]);
-  });
+  between(
+    "a message that is moved back before its first move has finished is sent once",
+    async (here, there) => {
+      const ids = (await here.enqueueAll([KEYED, KEYED])).map(({ id }) => id);
+      const stalled = await advance(move(here, there), "entered");
+      expect((await finish(move(there, here))).moved).toBe(2);
+      expect((await finish(stalled)).moved).toBe(0);
+      expect([await drain(here), await drain(there)]).toEqual([ids, []]);
+    },
+  );
 
   between("nobody else can end an interrupted move", async (here, there) => {
     const { store } = here;

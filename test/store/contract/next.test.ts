@@ -6,7 +6,7 @@ import { claiming, FAILED, only, request } from "../../support/world.ts";
 import { T0 } from "../../support/basics.ts";
 
 forEachEngine((open) => {
-  test("nothing is ahead but the end of a lease or of a wait", async () => {
+  test("the next wake-up is the end of a lease or of a backoff", async () => {
     await using world = await open();
     const { store } = world;
     expect(await store.nextInMs()).toBeNull();
@@ -20,7 +20,7 @@ forEachEngine((open) => {
     expect(await store.nextInMs()).toBeNull();
   });
 
-  test.each(GUARDS)("what is due and kept back lets a runner sleep: %s", async (_, guard) => {
+  test.each(GUARDS)("a due message that is blocked lets a runner sleep: %s", async (_, guard) => {
     await using world = await open();
     await guard(world);
     await world.enqueue({ ordering_key: "a" });
@@ -29,7 +29,7 @@ forEachEngine((open) => {
     expect((await world.store.nextInMs()) ?? Infinity).toBeGreaterThan(9_000);
   });
 
-  test("what happens next: the row behind one that something keeps, the end of a hold, the expiry of what is held", async () => {
+  test("the next wake-up covers a message behind a blocked one, the end of a hold, and a held message's expiry", async () => {
     await using world = await open();
     const { store } = world;
     await store.enqueue([
@@ -48,7 +48,7 @@ forEachEngine((open) => {
     expect(await store.nextInMs()).toBe(10_000);
   });
 
-  test("what came due after the latest claim is ahead, since that claim may have missed it", async () => {
+  test("a message that became due after the latest claim causes a wake-up, since that claim may have missed it", async () => {
     await using world = await open();
     const { store } = world;
     await store.enqueue([request({ not_before: T0 + 10 }), request({ not_before: T0 + 20 })]);

@@ -29,12 +29,12 @@ forEachEngine((open) => {
     ]);
   });
 
-  test("a clock that was set back does not silence for longer than the step and an hour", async () => {
+  test("a clock that was set back silences a notice for no longer than the jump plus an hour", async () => {
     await using world = await open();
     expect(await reportedAt(world, "t", [0, -1_800, -3_600])).toEqual([0, -3_600]);
   });
 
-  test("its end is reported once, and then it begins anew", async () => {
+  test("the end of a notice is reported once, and then it can begin again", async () => {
     await using world = await open();
     const { store } = world;
     expect(await store.endNotice("a")).toBe(false);
@@ -43,7 +43,7 @@ forEachEngine((open) => {
     expect(await store.beginNotice("a", "t")).toBe("report");
   });
 
-  test("topics are apart, and found by how they begin, with no sign that stands for others", async () => {
+  test("topics are independent, and are found by a prefix without wildcards", async () => {
     await using world = await open();
     const { store } = world;
     for (const topic of ["fault b", "fault a", "fault%", "circuit a"])
@@ -53,7 +53,7 @@ forEachEngine((open) => {
     expect([...(await store.notices("")).keys()]).toHaveLength(4);
   });
 
-  test("what one store logged, another one of the same database keeps quiet about", async () => {
+  test("a notice that one store has logged is not logged by another store of the same database", async () => {
     await using world = await open();
     const stores = [world.store, await world.connect()];
     const begun = await Promise.all(stores.map((store) => store.beginNotice("a", "t")));

@@ -137,7 +137,7 @@ forEachEngine((open) => {
     expect(await store.circuits()).toHaveLength(1);
   });
 
-  test("a purge leaves only the audit, and forgets a destination with its last dispatch", async () => {
+  test("a purge leaves only the audit row, and forgets a destination with its last message", async () => {
     await using world = await open();
     const { store } = world;
     await openCircuit(world);

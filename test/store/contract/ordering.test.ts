@@ -97,7 +97,7 @@ forEachClaimPath((open) => {
     expect(await world.claimSeqs({}, { settle })).toEqual([2]);
   });
 
-  test("puts a row that an operator brought back into its old place", async () => {
+  test("puts a retried message back in its old position", async () => {
     await using world = await open("in one lane");
     await keyed(world, "a", "a", "a");
     await world.store.cancel({ seq: 1 }, BY);
@@ -108,7 +108,7 @@ forEachClaimPath((open) => {
     expect(await after(world, 0)).toEqual([2]);
   });
 
-  test("keeps a row that was brought back from joining a younger one that runs, until that one's lease is over", async () => {
+  test("keeps a retried message from running beside a younger one, until that one's lease is over", async () => {
     await using world = await open("in one lane", "inline");
     await overtake(world);
     expect(await after(world, 14.875)).toEqual([]);
@@ -118,7 +118,7 @@ forEachClaimPath((open) => {
     expect(await after(world, 0)).toEqual([2]);
   });
 
-  test("starts a row that was brought back only when the younger one is delivered", async () => {
+  test("starts a retried message only when the younger one is delivered", async () => {
     await using world = await open();
     const younger = await overtake(world);
     expect(await after(world, 0)).toEqual([]);

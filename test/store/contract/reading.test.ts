@@ -91,7 +91,7 @@ forEachEngine((open) => {
     }
   });
 
-  test("a list says what keeps each unfinished message back", async () => {
+  test("a list names the blocker of each unfinished message", async () => {
     await using world = await open();
     await attempt(world, [{}]);
     await attempt(world, [{ ordering_key: "k" }], FAILED, TOUCHY);
@@ -108,7 +108,7 @@ forEachEngine((open) => {
     expect((await world.store.names("deliver_to")).toSorted()).toEqual(["bank", "seat-1"]);
   });
 
-  test("what has moved comes once, as it is now, in the order of the latest moves", async () => {
+  test("each changed message is returned once, in its current state and in the order of the latest transitions", async () => {
     await using world = await open();
     await world.enqueue();
     const start = await world.store.moved({}, null);
@@ -122,7 +122,7 @@ forEachEngine((open) => {
     expect((await world.store.moved({ to: ["seat-1"] }, start.mark)).rows).toHaveLength(3);
   });
 
-  test("many moves come in parts, also those that are made meanwhile", async () => {
+  test("many changes are returned in parts, including those that are made meanwhile", async () => {
     await using world = await open();
     const { mark } = await world.store.moved({}, null);
     const entered = await world.enqueueAll(many(1_001));

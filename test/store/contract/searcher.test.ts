@@ -54,7 +54,7 @@ async function pages(
 }
 
 forEachEngine((open) => {
-  test("searches and counts agree with the list, whatever their reach", async () => {
+  test("searches and counts agree with the list, whatever their row limit", async () => {
     await using world = await open();
     await fill(world);
     for (const reach of [SHORT, { ...SHORT, dead: 1 }, { ...SHORT, lookedUp: 8 }]) {
@@ -78,7 +78,7 @@ forEachEngine((open) => {
     }
   });
 
-  test("an answer stops at its reach and says so, unless an index or a counter has it", async () => {
+  test("a search stops at its row limit and says so, unless an index or a counter has the result", async () => {
     await using world = await open();
     const searcher = await world.store.searcher(SHORT);
     expect(await searcher.top()).toBe(0);
@@ -97,7 +97,7 @@ forEachEngine((open) => {
     expect(await searcher.newer({}, 13)).toEqual({ count: 3, isMore: true });
   });
 
-  test("destinations and reasons of death are summed up", async () => {
+  test("destinations and dead-letter reasons are summed up", async () => {
     await using world = await open();
     await fill(world);
     const searcher = await world.store.searcher();
@@ -135,7 +135,7 @@ forEachEngine((open) => {
     ]);
   });
 
-  test("a change is foreseen as its dry run counts it", async () => {
+  test("the preview of a change has the same counts as its dry run", async () => {
     await using world = await open();
     await fill(world);
     const route = { from: "here", into: "there", name: "there" };
@@ -164,7 +164,7 @@ forEachEngine((open) => {
     expect(await stopped.catch((error: unknown) => error)).toBe(stop);
   });
 
-  test("a large purge is counted from the totals, unless only the rows can tell", async () => {
+  test("a large purge is counted from the totals, unless its filter needs the rows", async () => {
     await using world = await open();
     await fill(world);
     await world.advanceClock(1);
@@ -188,7 +188,7 @@ forEachEngine((open) => {
     expect(await unreadOf({ status: STATUSES })).toBe(0);
   });
 
-  test("a message with the longest names can die, and is counted", async () => {
+  test("a message with the longest names can be dead-lettered, and is counted", async () => {
     await using world = await open();
     // Characters of four bytes in no order, which an index cannot compress.
     const noise = (length: number): string =>
@@ -219,7 +219,7 @@ forEachEngine((open) => {
     ]);
   });
 
-  test("the shifts of runners that have ended are kept for a week", async () => {
+  test("the active periods of ended runners are kept for a week", async () => {
     await using world = await open();
     const enter = { once: false, version: "1.2.3", path: "/bin", gone: [] };
     await world.claim({}, { holder: "lives", enter });

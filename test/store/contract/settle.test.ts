@@ -113,7 +113,7 @@ forEachEngine((open, engine) => {
   });
 
   describe("renewal", () => {
-    test("gives a claim in flight another lease under its token, without a row of history; what is lost stays lost", async () => {
+    test("extends a claim under its token without a history row, and does not revive a lost claim", async () => {
       await using world = await open();
       const { store } = world;
       await store.enqueue([request(), request()]);
@@ -157,7 +157,7 @@ forEachEngine((open, engine) => {
       ]);
     });
 
-    test("settles, renews and claims in one commit, each place filled by what became free", async () => {
+    test("settles, renews and claims in one commit, and fills the slots that became free", async () => {
       await using world = await open();
       const { store } = world;
       await store.enqueue([request(), request(), request()]);

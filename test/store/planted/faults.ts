@@ -17,7 +17,7 @@ const LANES_SQL = "store/postgres/schema/lanes.sql";
 
 const IN_ORDER = ["ordering.test.ts", "even if the cache marks a later row as ready"] as const;
 const ALONE = ["ordering.test.ts", "only when the younger one is delivered"] as const;
-const IN_FLIGHT = ["claim.test.ts", "what the runner has in flight"] as const;
+const IN_FLIGHT = ["claim.test.ts", "that the runner has in flight"] as const;
 const LASTS = ["claim.test.ts", "that the pass had no room to end"] as const;
 const ROOM = ["claim.test.ts", "than a destination has room for"] as const;
 

@@ -167,14 +167,14 @@ describe("a database", () => {
       stores: 1,
     },
     {
-      name: "that is empty, for those who look",
+      name: "that is empty, for commands that only read",
       args: ["ls"],
       before: (place) => write(place, ""),
       code: 1,
     },
     { name: "of two bytes", args: ENQUEUE, before: (place) => write(place, "xx"), code: 74 },
     {
-      name: "that is a pipe, for those who hand in",
+      name: "that is a pipe, for commands that enqueue",
       sh: `mkfifo p; outbox ${ENQUEUE.join(" ")} --db p`,
       code: 74,
     },
@@ -233,7 +233,7 @@ describe("a database", () => {
       code: 74,
     },
     {
-      name: "in a directory that is missing, for those who look",
+      name: "in a directory that is missing, for commands that only read",
       args: ["ls", "--db", "no/such/a.db"],
       code: 1,
     },

@@ -46,7 +46,7 @@ describe("an environment", () => {
       code: 1,
     },
     {
-      name: "with a HOME that is missing, for those who hand in",
+      name: "with a HOME that is missing, for commands that enqueue",
       sh: `env -i HOME=/proc/nonexistent ${BINARY} ${TO}`,
       code: [74, 77],
     },
@@ -116,7 +116,7 @@ describe("an environment", () => {
       code: 0,
     },
     {
-      name: "with a locale that is none",
+      name: "with an unknown locale",
       args: ["ls"],
       env: { LANG: "xx_YY.nonsense", LC_ALL: "nonsense" },
       code: 0,

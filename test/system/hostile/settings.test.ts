@@ -80,7 +80,7 @@ const laughs = (levels: number): string =>
   `a0: &a0 [lol, lol, lol, lol, lol, lol, lol, lol, lol]\n${Array.from({ length: levels }, (_, n) => `a${n + 1}: &a${n + 1} [${Array(9).fill(`*a${n}`).join(", ")}]\n`).join("")}`;
 const mergeBomb = `x0: &x0 {a: 1}\n${Array.from({ length: 40 }, (_, n) => `x${n + 1}: &x${n + 1} {<<: [*x${n}, *x${n}]}\n`).join("")}`;
 
-describe("a settings file of which the text is hostile", () => {
+describe("a settings file with hostile content", () => {
   hostile([
     ...bomb("a billion laughs", laughs(9)),
     ...bomb("a million merges", mergeBomb),
@@ -144,7 +144,7 @@ describe("a settings file of which the text is hostile", () => {
   ]);
 });
 
-describe("a settings file that is no such file", () => {
+describe("a settings file that is not a usable file", () => {
   const named = ["config", "check", "--config", "named"];
   const refused = (
     name: string,
@@ -162,15 +162,15 @@ describe("a settings file that is no such file", () => {
     refused("is missing", 78, () => undefined),
     refused("is empty", 78, (place) => writeFileSync(place.file("named"), "", { mode: 0o600 })),
     refused("is a directory", 78, (place) => mkdirSync(place.file("named"))),
-    refused("is a link to nothing", 78, (place) => symlinkSync("nothing", place.file("named"))),
+    refused("is a dangling symlink", 78, (place) => symlinkSync("nothing", place.file("named"))),
     refused("is a link to itself", 78, (place) => symlinkSync("named", place.file("named"))),
-    refused("is a link to a device without end", 78, (place) =>
+    refused("is a symlink to an endless device", 78, (place) =>
       symlinkSync("/dev/zero", place.file("named")),
     ),
     refused("is larger than 256 KiB", 78, (place) =>
       writeFileSync(place.file("named"), `#${"x".repeat(262_144)}`),
     ),
-    refused("is a gigabyte of holes", 78, (place) =>
+    refused("is a sparse file of a gigabyte", 78, (place) =>
       Bun.spawnSync(["truncate", "-s", "1G", place.file("named")]),
     ),
     refused(

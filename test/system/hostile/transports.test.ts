@@ -303,7 +303,7 @@ beforeAll(async () => {
 });
 afterAll(() => place[Symbol.dispose]());
 
-test("every exit code is what it is: 0 delivered, every other one a failed attempt that names it", () => {
+test("exit 0 is a delivery, and every other exit code is a failed attempt that names it", () => {
   for (let code = 0; code < 256; code++) {
     const row = rows.get(`exit ${code}`);
     expect(row).toMatchObject(code === 0 ? delivered : failed(`exit ${code}`));
@@ -319,13 +319,13 @@ test.each(COMMANDS)("a command that $does", ({ does, row: expected, waits }) => 
   expect(row?.last_error?.length ?? 0).toBeLessThanOrEqual(2_000);
 });
 
-test("what is reported of them is clean, a line each, and names no body", () => {
+test("hostile commands are reported in one clean line each, without the body", () => {
   expect(reported).toMatch(/^(outbox: [^\n]+\n)+$/);
   expect(reported.replaceAll("\n", "")).not.toMatch(CONTROLS);
   expect(reported).not.toContain("xxxxxxxxxx");
 });
 
-test("none of it costs the runner more memory than a few of the bodies", () => {
+test("hostile commands cost the runner no more memory than a few of the bodies", () => {
   expect(maxRss).toBeLessThan(400_000_000);
 });
 

@@ -24,7 +24,7 @@ describe("backoffMs()", () => {
     [0, 48],
     [0.5, 60],
     [0.999_999, 72],
-  ])("spreads the first wait by a fifth (dice %p: %p s)", (random, seconds) => {
+  ])("spreads the first wait by a fifth (random %p: %p s)", (random, seconds) => {
     expect(backoffMs(1, DEFAULT_BACKOFF, random) / 1_000).toBeCloseTo(seconds, 3);
   });
 
@@ -72,7 +72,7 @@ describe("backoffMs()", () => {
     );
   });
 
-  test("never shrinks from one attempt to the next, for the same dice", () => {
+  test("never shrinks from one attempt to the next, for the same random value", () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 200 }), backoffs, dice, (attempt, backoff, random) => {
         expect(backoffMs(attempt + 1, backoff, random)).toBeGreaterThanOrEqual(
@@ -125,7 +125,7 @@ describe("attemptsFor()", () => {
     [{ ...STILL, baseMs: 0 }, "non-zero backoff"],
     [{ ...STILL, maxMs: 0 }, "non-zero backoff"],
     [{ ...STILL, maxMs: 1 }, `retry_for would take ${3 * DAY + 1} attempts`],
-  ])("refuses a backoff that does not get there: %p", (backoff, message) => {
+  ])("refuses a backoff that cannot last that long: %p", (backoff, message) => {
     expect(() => attemptsFor(3 * DAY, backoff)).toThrow(message);
   });
 

@@ -10,7 +10,7 @@ import { hidePasswords, isConnectionUrl, splitPassword } from "../../../src/core
 import { tlsChoices } from "../../../src/store/postgres/connection/tls.ts";
 import { passwordIn } from "../../../src/store/postgres/connection/password.ts";
 
-test("only the two schemes make an address", () => {
+test("only the two PostgreSQL schemes make a connection URL", () => {
   const names = [
     "postgres://h/d",
     "postgresql://h/d",

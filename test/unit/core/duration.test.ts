@@ -111,7 +111,7 @@ describe("parseDuration()", () => {
     );
   });
 
-  test("answers a whole number of milliseconds or refuses, whatever it gets", () => {
+  test("returns a whole number of milliseconds or refuses, for any input", () => {
     fc.assert(
       fc.property(
         fc.oneof(

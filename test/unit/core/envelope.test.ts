@@ -29,7 +29,7 @@ describe("envelope()", () => {
     expect(parsed).toMatchObject({ emitter_role: "scheduler", ack_token: "f".repeat(32) });
   });
 
-  test("carries the body to the letter", () => {
+  test("carries the body verbatim", () => {
     const body = '{ "b":9007199254740993,\n "a":1.0, "a":2, "é":"\\u00e9" }';
     expect(envelope({ ...PARTS, body }).endsWith(`,"body":${body}}`)).toBe(true);
   });

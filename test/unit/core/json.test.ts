@@ -104,7 +104,7 @@ describe("objectProblem()", () => {
     );
   });
 
-  test("finds half a character exactly where the platform does", () => {
+  test("finds a lone surrogate exactly where the platform does", () => {
     const unit = fc.constantFrom(
       "\\ud800",
       "\\udbff",

@@ -360,14 +360,14 @@ describe("moveAfter()", () => {
   });
 });
 
-test("cutError() keeps 2,000 characters and no half of one", () => {
+test("cutError() keeps 2,000 characters and never splits one", () => {
   expect(cutError("x".repeat(3_000))).toHaveLength(2_000);
   expect(cutError(`${"x".repeat(1_999)}😀`)).toBe("x".repeat(1_999));
   expect(cutError(`${"x".repeat(1_998)}😀`)).toBe(`${"x".repeat(1_998)}😀`);
   expect(cutError("")).toBe("");
 });
 
-test("EDGES names no move twice, and no way out of delivered and acked", () => {
+test("EDGES names no transition twice, and none out of delivered and acked", () => {
   const moves = EDGES.map((edge) => `${edge.from} ${edge.to} ${edge.reason}`);
   expect(new Set(moves).size).toBe(moves.length);
   expect(EDGES.map((edge): string | null => edge.from)).not.toContain("delivered");
@@ -375,7 +375,7 @@ test("EDGES names no move twice, and no way out of delivered and acked", () => {
   expect(EDGES.filter((edge) => edge.from === null)).toHaveLength(1);
 });
 
-test("every reason says its status first, but for the send that waits for its acknowledgement", () => {
+test("every reason begins with its status, except that of a send that awaits its acknowledgement", () => {
   for (const edge of EDGES)
     if (!(
       edge.from === "delivering" &&

@@ -16,7 +16,7 @@ test.each([
   ["", { source: null, ref: null }],
 ])("readRef() reads %p", (text, given) => expect(readRef(text)).toEqual(given));
 
-test("a message is named in its source, and a command for it says what it needs besides", () => {
+test("a message is named with its source, and a command for it has the flags that it needs", () => {
   const shop = { source: "shop", flags: "" };
   const unnamed = { source: null, flags: " --db '/srv/my shop.db'" };
   expect([shop, unnamed].map((naming) => refOf(417, naming))).toEqual(["shop:417", "417"]);

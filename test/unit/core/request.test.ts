@@ -30,7 +30,7 @@ function refusal(
 }
 
 describe("checkRequest()", () => {
-  test("fills in what is not asked for", () => {
+  test("fills in defaults for omitted fields", () => {
     expect(checkRequest(LEAST)).toEqual({
       kind: "ping",
       deliver_to: "seat-1",
@@ -52,7 +52,7 @@ describe("checkRequest()", () => {
     });
   });
 
-  test("keeps what is asked for, and remembers what that was", () => {
+  test("keeps the given fields, and remembers which were given", () => {
     const request = {
       kind: "k",
       deliver_to: "d",
@@ -78,7 +78,7 @@ describe("checkRequest()", () => {
     });
   });
 
-  test("null and undefined are not asked for", () => {
+  test("treats null and undefined as omitted", () => {
     const nothing = {
       body: null,
       dedup_key: null,
@@ -145,7 +145,7 @@ describe("checkRequest()", () => {
       expect(refusal({ [field]: fine })).toBe("accepted");
   });
 
-  test("a name shows something: blanks alone are no kind, destination or key", () => {
+  test("a kind, destination or key must have a visible character", () => {
     for (const field of ["kind", "deliver_to", "dedup_key", "ordering_key"])
       for (const blank of [
         " ",
@@ -258,7 +258,7 @@ describe("the body", () => {
     ["an object with half a character", { a: "\uD800" }, "lone surrogate"],
   ])("is not %s", (_, body, said) => expect(refusal({ body })).toContain(said));
 
-  test("is kept to the letter when it comes as text, without the white space between its parts", () => {
+  test("is kept verbatim when it is given as text, except for white space between tokens", () => {
     const text = ' \t{ "b":9007199254740993,\n "a" : 1.0, "a":[2, " \\" \\n "] }\r\n';
     expect(checkRequest(LEAST, DEFAULT_LIMITS, text)).toMatchObject({
       body: '{"b":9007199254740993,"a":1.0,"a":[2," \\" \\n "]}',

@@ -88,7 +88,7 @@ describe("revivalRequests()", () => {
     expect(revivalRequests(["s"], { resetEpoch: 1, ttlS: 1 })[0]?.expires_at).toBe(2);
   });
 
-  test("gives requests that can be stored, also at the end of time", () => {
+  test("gives requests that can be stored, even for the latest possible time", () => {
     for (const resetEpoch of [0, 1, T, MAX_TIME])
       for (const ttlS of [0.001, 3_600, MAX_TIME])
         for (const request of revivalRequests(["s", "x".repeat(960)], { resetEpoch, ttlS }))

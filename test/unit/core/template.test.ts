@@ -88,7 +88,7 @@ describe("rawBody()", () => {
   test.each(bodies)("gives back %s as it was written", (body) => {
     expect(rawBody(envelope(body))).toBe(body);
   });
-  test("is not led astray by a kind that looks like a body", () => {
+  test("is not misled by a kind that looks like a body", () => {
     expect(rawBody('{"kind":"\\",\\"body\\":1","deliver_to":"body","body":{"x":2}}')).toBe(
       '{"x":2}',
     );
@@ -173,7 +173,7 @@ describe("messageOf()", () => {
   });
 
   test.each(["../../x", "", `${"0123456789abcdef".repeat(2)}\n`, "0123456789ABCDEF".repeat(2)])(
-    "makes nothing of a row with the id %j, of which a command would make the name of a file",
+    "refuses a row with the ID %j, which a command could use as a file name",
     (id) => {
       expect(() => messageOf(row({ id }), settings())).toThrow("32 hex digits");
     },
@@ -254,7 +254,7 @@ describe("environmentOf()", () => {
     ]);
     expect(env["OUTBOX_ID"]).toBe("0123456789abcdef0123456789abcdef");
   });
-  test("puts the settings over the runner and the row over both", () => {
+  test("lets the settings override the runner's environment, and the message override both", () => {
     const env = environmentOf(
       row(),
       settings({

@@ -22,7 +22,7 @@ test.each<[string, readonly (readonly [number, Standing])[], number]>([
     ],
     2,
   ],
-])("of several runners, %s is at work", (_, all, since) => {
+])("of several runners, %s is the active one", (_, all, since) => {
   const running = all.map(([at, standing]) => ({ holder: standing, since: at, path: `/${at}` }));
   const processes = {
     standingOf: (holder: string) => holder as Standing,

@@ -137,7 +137,7 @@ describe("a list says of a message", () => {
     expect(explain({ ...row, ...situation }, AROUND).brief).toEndWith(brief);
   });
 
-  test("that nobody is there to send it, unless something else keeps it", () => {
+  test("that no runner is active, unless something else blocks it", () => {
     const alone = { ...AROUND, deliverer: NOBODY };
     const due = { ...FRESH, next_attempt_at: NOW - 90 };
     expect(explain(due, alone).is).toBe("no runner");
@@ -155,14 +155,14 @@ describe("a list says of a message", () => {
     expect(causeOf(late, { ...AROUND, deliverer: cron }).why).toBe("due for 1m30s");
   });
 
-  test("that its command is missing, before all that a runner would look at", () => {
+  test("that its command is missing, before any other blocker", () => {
     const fault = { is: "missing", reason: "no command x in PATH", looked: null } as const;
     const faulty: ExplainContext = { ...AROUND, faultOf: () => noCommand(fault, AROUND) };
     expect(explain({ ...FRESH, held_by: 1 }, faulty).brief).toBe("no command x in PATH");
   });
 });
 
-test("a message that expires before its next attempt: that is said once", () => {
+test("once that it expires before its next attempt", () => {
   const last = { ...FAILED, next_attempt_at: NOW + 40, expires_at: NOW + 40 };
   expect(explain(last, AROUND).then).toEqual([expect.stringContaining("expires in 40s")]);
   const sent = { ...last, reason_code: "dispatch.delivered.transport_ok", ack_required: 1 };
@@ -175,7 +175,7 @@ test("a message that expires before its next attempt: that is said once", () => 
   ]);
 });
 
-describe("a message whose command was begun", () => {
+describe("a message whose command has started", () => {
   const over: Explainable = { ...SENDING, next_attempt_at: NOW - 120 };
   test.each<[string, string, Explainable, Standing]>([
     ["exited; lease ends in 15s", "15s, at 13:46:55.*then retry", SENDING, "gone"],
@@ -205,7 +205,7 @@ describe("a message whose command was begun", () => {
   });
 });
 
-test("the commands that change something name the message as its database is named", () => {
+test("suggested commands name the message with its source", () => {
   const around = { ...AROUND, naming: { source: "shop", flags: " --config a" } };
   const first = { ...FAILED, seq: 12, attempt: 6, next_attempt_at: NOW + 40 };
   const found = explain({ ...FRESH, waits_for: 12 }, { ...around, firsts: new Map([[12, first]]) });
@@ -221,7 +221,7 @@ test("the commands that change something name the message as its database is nam
   expect(found.fixes[0]).toMatchObject({ verb: "retry", params: { id: "shop:12" } });
 });
 
-test("one whose time was over is sent again with a new time", () => {
+test("the fix for an expired message retries it with a new expiry", () => {
   const row: Explainable = {
     ...FRESH,
     status: "expired",

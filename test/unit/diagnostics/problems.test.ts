@@ -288,7 +288,7 @@ describe("messages wait", () => {
     expectProblem(problem, words);
   });
 
-  test("a message that keeps others of its key is reported with them alone", () => {
+  test("a message that blocks others of its key is reported only with them", () => {
     const head = { ...FAILED, seq: 2867 };
     const around = { ...AROUND, firsts: new Map([[2867, head]]) };
     const groups = [
@@ -301,7 +301,7 @@ describe("messages wait", () => {
 
 const died = (count: number, reason: string, to: string) => ({ count, reason, deliver_to: to });
 
-describe("messages died", () => {
+describe("messages were dead-lettered", () => {
   const commands = (since: string): readonly string[] => [
     `outbox retry --status dead_letter --since ${since}`,
     `outbox ls --status dead_letter --since ${since}`,
@@ -324,7 +324,7 @@ describe("messages died", () => {
     expectProblem(deadLetterProblem(deadLetters, seenAt, true, AROUND), words);
   });
 
-  test("and the commands take no other source", () => {
+  test("and the suggested commands affect no other source", () => {
     const died = deadLetterProblem(
       [{ reason: "rejected", deliver_to: "a", count: 1 }],
       null,
@@ -381,7 +381,7 @@ test.each<[About, Expected]>([
   expectProblem(unopenedProblem(error, view), ["lost", ...words]);
 });
 
-test("a directory that others need as it is: what else to do", () => {
+test("a directory that others need to write gets an alternative fix", () => {
   const about: About = { is: "open to others", path: "/tmp", remedy: null };
   const error = new OutboxError("permission", "", "name a database elsewhere", { about });
   expectProblem(unopenedProblem(error, { ...AROUND, path: PATH, source: null }), [
@@ -392,7 +392,7 @@ test("a directory that others need as it is: what else to do", () => {
   ]);
 });
 
-test("a source that does not answer keeps its messages", () => {
+test("an unreachable source is reported as keeping its messages", () => {
   const error = new OutboxError("io", `database ${PATH}: it is corrupt`);
   const view = { ...AROUND, path: PATH, source: "shop" };
   expectProblem(unopenedProblem(error, view), [
@@ -420,7 +420,7 @@ test("a clock that was set back", () => {
   ]);
 });
 
-test("what stops everything comes first, then what was lost, then what most messages wait for", () => {
+test("problems are ordered: delivery stopped, messages lost, then by the number of waiting messages", () => {
   const all = [
     waits(1, ROW),
     waits(14, FAILED),
@@ -431,14 +431,14 @@ test("what stops everything comes first, then what was lost, then what most mess
   expect(all.every(needsAttention)).toBeTrue();
 });
 
-test("what several databases have alike is reported once", () => {
+test("a problem that several databases share is reported once", () => {
   const one = waits(2, ROW, { deliverer: NOBODY });
   expect(merged([one, one].flatMap((each) => each ?? [])).map(({ why }) => why)).toEqual([
     expect.stringMatching(/^4 message.*no runner/),
   ]);
 });
 
-test("what is on its way to another source is ended by the move alone", () => {
+test("the only fix for a message that is being moved is to finish the move", () => {
   const what = { deliver_to: "", kind: "", ordering_key: "", created_at: 0, actor: "mira" };
   const hold = { ...what, ends_at: null, note: "shop", moving_to: "/srv/shop.db" };
   const view = { ...AROUND, now: 60, naming: { source: "blog", flags: "" } };

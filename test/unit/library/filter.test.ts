@@ -31,7 +31,7 @@ function shop(): Database {
 const statuses = (db: Database): string[] =>
   list(db, { oldest_first: true }).map(({ status }) => status);
 
-test("retry(), cancel() and purge() take a filter in the place of an id, and answer how many", () => {
+test("retry(), cancel() and purge() accept a filter instead of an ID, and return the count", () => {
   const db = shop();
   expect(cancel(db, { kind: "a", deliver_to: ["seat-0", "seat-1", "seat-2"] })).toEqual({
     changed: 2,
@@ -84,7 +84,7 @@ describe("in the program's transaction", () => {
   test.each<[string, (db: Database) => unknown]>([
     ["cancel", (db) => cancel(db, { all: true })],
     ["purge", (db) => purge(db, { status: "pending" })],
-  ])("%s commits with it, and is taken back with it", (_, change) => {
+  ])("%s commits and rolls back with it", (_, change) => {
     const db = shop();
     const before = db.serialize();
     const regret = db.transaction(() => {

@@ -46,13 +46,13 @@ describe("in one transaction", () => {
       })
       .immediate();
 
-  test("the changes and the mark commit together, and the second time nothing happens", () => {
+  test("the changes and the inbox entry commit together, and a repeat does nothing", () => {
     const db = accounts();
     expect([charge(db), charge(db), charge(db)]).toEqual(["completed", "duplicate", "duplicate"]);
     expect(balance(db)).toBe(95);
   });
 
-  test("a rollback abandons both, and the next time begins anew", () => {
+  test("a rollback abandons both, and the next call begins again", () => {
     const db = accounts();
     let claim: InboxClaim | null = null;
     const failing = db.transaction(() => {
@@ -102,7 +102,7 @@ describe("in one transaction", () => {
 });
 
 describe("around an await", () => {
-  test("what is begun is held until it is completed, and then a duplicate", async () => {
+  test("begun work is locked until it is completed, and is then a duplicate", async () => {
     const db = accounts();
     const claim = begun(db);
     expect(db.inTransaction).toBe(false);
@@ -115,7 +115,7 @@ describe("around an await", () => {
     });
   });
 
-  test("what failed is abandoned and begins anew", () => {
+  test("failed work is abandoned, and can begin again", () => {
     const db = accounts();
     const claim = begun(db);
     expect([inbox.abandon(db, claim), inbox.abandon(db, claim), inbox.complete(db, claim)]).toEqual(
@@ -124,7 +124,7 @@ describe("around an await", () => {
     expect(inbox.complete(db, begun(db))).toBe("completed");
   });
 
-  test("a program that died with it leaves it to the next", async () => {
+  test("the work of a crashed program is left to the next one", async () => {
     using dir = scratch();
     const path = dir.file("accounts.db");
     const db = accounts(path);
@@ -177,7 +177,7 @@ test.each([
   expect(refusal(() => inbox.begin(accounts(), "c", id as string))).toStartWith(said);
 });
 
-test("refuses what is no claim, and a database without the tables, before it does anything", () => {
+test("refuses an invalid claim and a database without the tables, before it changes anything", () => {
   const said = "data: invalid claim";
   for (const wrong of [
     null,

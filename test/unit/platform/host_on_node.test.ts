@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { hostClock } from "../../../src/platform/host.ts";
 import { scratch } from "../../support/basics.ts";
 
-test("Node draws version 7 ids and reads the same lease clock as Bun", async () => {
+test("Node generates version 7 IDs and reads the same lease clock as Bun", async () => {
   using dir = scratch();
   const entrypoints = [`${import.meta.dir}/../../../src/platform/host.ts`];
   await Bun.build({ entrypoints, target: "node", outdir: dir.path, naming: "host.mjs" });

@@ -5,14 +5,14 @@ import { scratch } from "../../support/basics.ts";
 
 const c = libc();
 
-test("it is there on Linux with glibc", () => {
+test("the C library is found on Linux with glibc", () => {
   const report = process.report.getReport() as { header?: { glibcVersionRuntime?: string } };
   const isGlibc = process.platform === "linux" && report.header?.glibcVersionRuntime !== undefined;
   expect(c !== null).toBe(isGlibc && ["x64", "arm64"].includes(process.arch));
 });
 
 describe("libc()", () => {
-  test("tells a terminal from what is none", () => {
+  test("detects whether a descriptor is a terminal", () => {
     using dir = scratch();
     const descriptors = [openSync(dir.file("file"), "w"), openSync("/dev/ptmx", "r+")];
     expect(descriptors.map((descriptor) => c?.isTerminal(descriptor))).toEqual([false, true]);
@@ -20,12 +20,12 @@ describe("libc()", () => {
     expect(c?.isTerminal(descriptors[0] ?? -1)).toBe(false);
   });
 
-  test("takes no path that NUL would cut short", () => {
+  test("refuses a path that NUL would cut short", () => {
     expect(() => c?.hasAcl("/etc\0/passwd")).toThrow("NUL");
   });
 });
 
-test("openPoll() tells a pipe that takes bytes from one that is full", () => {
+test("openPoll() distinguishes a writable pipe from a full one", () => {
   using dir = scratch();
   Bun.spawnSync(["mkfifo", dir.file("pipe")]);
   const pipe = openSync(dir.file("pipe"), constants.O_RDWR | constants.O_NONBLOCK);

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { hasOnlyZombies } from "../../../src/platform/linux.ts";
 import { groupLives } from "../../../src/transport/command/group.ts";
 
-test("a group of zombies is one, and no other is", async () => {
+test("only a process group that consists of zombies counts as one", async () => {
   // `sleep` takes the place of the shell, and never asks for the child that the shell has begun.
   await using parent = Bun.spawn(["sh", "-c", "setsid sleep 0.3 & echo $!; exec sleep 9"], {
     stdout: "pipe",

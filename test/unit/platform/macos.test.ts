@@ -10,7 +10,7 @@ function statfs(flags: number, type: string): Uint8Array {
   return answer;
 }
 
-test("a file system is a network's unless macOS calls it local", () => {
+test("a file system counts as remote unless macOS calls it local", () => {
   expect(networkNameIn(statfs(0x0400_5000, "apfs"))).toBeNull();
   expect(networkNameIn(statfs(0x0400_0000, "smbfs"))).toBe("smbfs");
 });

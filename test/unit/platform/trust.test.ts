@@ -99,7 +99,7 @@ describe("who could change what a path leads to", () => {
     expect(opened(entries)).toBe(open);
   });
 
-  test("a directory in a kept one that is not one's own may have been put there", () => {
+  test("another user's directory within a sticky one may have been planted", () => {
     const entries: Readonly<Record<string, Entry>> = {
       "/tmp": ["directory", 0, 0o1777],
       "/tmp/x": ["directory", BOB, 0o755],
@@ -110,7 +110,7 @@ describe("who could change what a path leads to", () => {
     ).toBeNull();
   });
 
-  test("a kept directory keeps nothing from its own owner", () => {
+  test("a sticky directory does not protect against its own owner", () => {
     const entries: Readonly<Record<string, Entry>> = {
       "/srv": ["directory", BOB, 0o1777],
       "/srv/x": ["directory", ALICE, 0o700],
@@ -122,14 +122,14 @@ describe("who could change what a path leads to", () => {
     });
   });
 
-  test("what is still to be made will be one's own", () => {
+  test("a path that is yet to be created counts as the caller's own", () => {
     const tmp: Readonly<Record<string, Entry>> = { "/tmp": ["directory", 0, 0o1777] };
     expect(opened(tmp, {}, "/tmp/new/directory/o.db")).toBeNull();
     expect(opened(tmp, {}, "/tmp/o.db")).toBe("/tmp");
     expect(opened({ "/tmp": ["directory", 0, 0o777] }, {}, "/tmp/new/o.db")).toBe("/tmp");
   });
 
-  test("where the ids of a container are not the machine's, the owner of everything is as good as root", () => {
+  test("in a container with mapped IDs, the owner of everything counts as root", () => {
     const nobody = 65_534;
     const entries: Readonly<Record<string, Entry>> = {
       "/": ["directory", nobody, 0o755],
@@ -146,7 +146,7 @@ describe("who could change what a path leads to", () => {
   });
 });
 
-describe("a group of one", () => {
+describe("a private group", () => {
   const shared: Readonly<Record<string, Entry>> = { "/home/alice": ["directory", ALICE, 0o775] };
   test.each<[string, string | null, Machine]>([
     ["is nobody else", null, {}],
@@ -176,7 +176,7 @@ describe("a group of one", () => {
     expect(opened(shared, machine)).toBe(open);
   });
 
-  test("is root's too, and so is one that nobody is in", () => {
+  test("includes root's group, and a group without members", () => {
     const at = (uid: number, gid: number, groups = `${GROUPS}staff:x:50:\n`): string | null =>
       opened(
         { "/srv": ["directory", 0, 0o2775, { gid }], "/srv/o.db": ["file", uid, 0o600] },
@@ -193,7 +193,7 @@ describe("a group of one", () => {
   });
 });
 
-test("a group that nobody here is in may have members where the system asks a directory, but for one's own", () => {
+test("a group without local members may have some in a directory service, unless it is the user's own", () => {
   const at = (gid: number, sources: string): string | null =>
     opened(
       { "/srv": ["directory", 0, 0o2775, { gid }], "/srv/o.db": ["file", ALICE, 0o600] },
@@ -206,7 +206,7 @@ test("a group that nobody here is in may have members where the system asks a di
   expect([at(50, local), at(50, company), at(ALICE, company)]).toEqual([null, "/srv", null]);
 });
 
-describe("links", () => {
+describe("symlinks", () => {
   const data: Readonly<Record<string, Entry>> = {
     "/home/alice/real": ["directory", ALICE, 0o700],
     "/home/alice/real/o.db": ["file", ALICE, 0o600],
@@ -227,7 +227,7 @@ describe("links", () => {
     });
   });
 
-  test("that lead nowhere, or in a circle, are reported", () => {
+  test("that dangle or form a loop are reported", () => {
     const entries: Readonly<Record<string, Entry>> = {
       "/home/alice/gone": ["link", ALICE, 0o777, { to: "/nothing" }],
       "/home/alice/round": ["link", ALICE, 0o777, { to: "round" }],
@@ -236,7 +236,7 @@ describe("links", () => {
       expect(way(`/home/alice/${name}`, entries).link).toEqual({ is: "dangling" });
   });
 
-  test("are believed where nobody else could have made or turned them", () => {
+  test("are trusted if nobody else could have created or changed them", () => {
     const at = (directory: Entry, link: Entry): Readonly<Record<string, Entry>> => ({
       "/tmp": directory,
       "/tmp/l": link,
@@ -256,7 +256,7 @@ describe("links", () => {
   });
 });
 
-describe("a file that nothing is believed beside", () => {
+describe("a companion file, beside which nothing is trusted,", () => {
   const way = (entries: Readonly<Record<string, Entry>>, path = "/home/alice/o.db") =>
     follow(path, ALICE, files({ ...OWN, ...entries }));
   const tmp: Readonly<Record<string, Entry>> = {
@@ -264,7 +264,7 @@ describe("a file that nothing is believed beside", () => {
     "/tmp/f": ["file", ALICE, 0o600],
   };
 
-  test("cannot be exchanged where names are kept", () => {
+  test("cannot be replaced in a sticky directory", () => {
     expect(way(tmp, "/tmp/f")).toMatchObject({ exchangeable: null, open: { path: "/tmp" } });
     expect(way({ ...tmp, "/tmp/f": ["file", BOB, 0o644] }, "/tmp/f").exchangeable?.path).toBe(
       "/tmp",
@@ -274,7 +274,7 @@ describe("a file that nothing is believed beside", () => {
     );
   });
 
-  test("is another's where somebody else owns it or could write to it", () => {
+  test("is foreign if another user owns it or can write to it", () => {
     const isShared = (entry: Entry): boolean => way({ "/home/alice/o.db": entry }).isShared;
     expect([["file", ALICE, 0o664] as const, ["file", 0, 0o644] as const].map(isShared)).toEqual([
       false,
@@ -286,7 +286,7 @@ describe("a file that nothing is believed beside", () => {
     ]);
   });
 
-  test("is open to those whom its mode or its access list lets in", () => {
+  test("is open to the users that its mode or its access list allows", () => {
     const path = "/home/alice/o.db";
     const lets = (mode: number, gid: number, listed: readonly string[] = []): readonly string[] => {
       const facts: FileFacts = { kind: "file", uid: ALICE, gid, mode, size: 1 };
@@ -300,7 +300,7 @@ describe("a file that nothing is believed beside", () => {
     expect(lets(0o660, ALICE, [path])).toEqual(["read", "write"]);
   });
 
-  test("is below the directory of another user, wherever that lies", () => {
+  test("is reported below another user's directory, wherever that is", () => {
     expect(way({}).foreign).toBeNull();
     expect(
       way({ ...tmp, "/tmp/bob": ["directory", BOB, 0o755] }, "/tmp/bob/new/f").foreign?.path,

@@ -39,7 +39,7 @@ test.each([
   if (tz !== undefined) expect(said.length - 4).toBe(changes * 2);
 });
 
-test("what only the system understands holds, as with `date`, where the system can be asked", () => {
+test("a TZ that only the C library understands applies, as with `date`, if that library is available", () => {
   for (const [tz, hours] of [
     ["EST5EDT,M3.2.0,M11.1.0", [-5, -4]],
     ["<+0330>-3:30", [3.5]],
@@ -56,7 +56,7 @@ describe("localZone()", () => {
   };
   const level = { utcOffsetS: () => 0 };
 
-  test("asks Date where there is no C library", () => {
+  test("uses Date if there is no C library", () => {
     expect(localZone("Europe/Berlin", () => null, berlin).utcOffsetS(JULY)).toBe(
       berlin.utcOffsetS(JULY),
     );
@@ -65,7 +65,7 @@ describe("localZone()", () => {
     );
   });
 
-  test("asks Date of a name that the C library takes for UTC, as where zone files are not installed", () => {
+  test("uses Date for a name that the C library takes for UTC, as without zone files", () => {
     expect(localZone("Europe/Berlin", () => level, berlin).utcOffsetS(JANUARY)).toBe(
       berlin.utcOffsetS(JANUARY),
     );
@@ -73,13 +73,13 @@ describe("localZone()", () => {
       expect(localZone(tz, () => level, berlin).utcOffsetS(JANUARY)).toBe(0);
   });
 
-  test("asks Date of an instant that the C library cannot tell", () => {
+  test("uses Date for an instant that the C library cannot convert", () => {
     expect(localZone("", () => ({ utcOffsetS: () => null }), berlin).utcOffsetS(JANUARY)).toBe(
       berlin.utcOffsetS(JANUARY),
     );
   });
 
-  test("loads nothing before somebody asks", () => {
+  test("loads nothing before its first use", () => {
     let loaded = 0;
     const zone = localZone("", () => ((loaded += 1), level), berlin);
     expect(loaded).toBe(0);

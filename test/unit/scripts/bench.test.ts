@@ -38,7 +38,7 @@ test("the growth curves stay unless they were measured again", () => {
   expect(updated(stored, { ...run("new", [6]), growth: "new" }).growth).toBe("new");
 });
 
-test("figures are published only if they come from one machine and one day", () => {
+test("results are published only if they come from one machine and one day", () => {
   const file = run("a", [1, 2]);
   const server = { ...file, server: "18" };
   expect(sharedConditions([file, server])).toEqual({

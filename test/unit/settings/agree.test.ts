@@ -85,7 +85,7 @@ describe("the two parsers", () => {
     );
   });
 
-  test("never read different settings from a file that both accept, whatever slipped into it", () => {
+  test("never read different settings from a file that both accept, however it was mutated", () => {
     fc.assert(
       fc.property(
         settings,

@@ -112,20 +112,20 @@ describe("the settings file", () => {
     },
   );
 
-  test("is not passed over when it is a link to nothing", async () => {
+  test("is not skipped if it is a dangling symlink", async () => {
     const path = directory();
     mkdirSync(join(path, "outbox"));
     symlinkSync("/nowhere", join(path, "outbox/settings.yaml"));
     expect(await refused({ env: { XDG_CONFIG_HOME: path } })).toMatchObject({ kind: "settings" });
   });
 
-  test("tells nothing when others can write it", async () => {
+  test("provides no settings if other users can write it", async () => {
     const { env, file } = home();
     chmodSync(file, 0o666);
     expect(await refused({ env })).toMatchObject({ kind: "permission" });
   });
 
-  test("tells nothing when there is not one byte in it, unlike one with a comment alone", async () => {
+  test("provides no settings if it is empty, unlike a file with only a comment", async () => {
     const { env, file } = home();
     write(file, "");
     expect(await refused({ env })).toMatchObject({
@@ -136,7 +136,7 @@ describe("the settings file", () => {
     expect(await read({ env })).toMatchObject({ file, knowsDatabase: true });
   });
 
-  test("is worded with line and column when something in it is wrong", async () => {
+  test("has its mistakes reported with line and column", async () => {
     const { env, file } = home();
     write(file, "run: { intervall: 1s }");
     const { wrong } = await readSettings({ env, uid: UID });
@@ -147,7 +147,7 @@ describe("the settings file", () => {
 });
 
 describe("without a settings file", () => {
-  test("the built-in settings hold", () => {
+  test("the built-in settings apply", () => {
     expect(interpret(undefined, placeOf("/", "/home/me", {}))).toEqual({
       databases: [],
       settings: {
@@ -196,14 +196,14 @@ describe("without a settings file", () => {
   });
 
   test.each([{}, { HOME: "" }, { HOME: "relative" }])(
-    "home is what the system says where the environment is %j",
+    "the home comes from the system if the environment is %j",
     (env) => {
       expect(homeOf(env)).toBe(homedir());
       expect(userFile(env)).toBe(`${homedir()}/.config/outbox/settings.yaml`);
     },
   );
 
-  test("a relative path in a file starts where its real name lies", async () => {
+  test("a relative path in a file starts at the file's real directory", async () => {
     const real = realpathSync(directory());
     const links = directory();
     symlinkSync(

@@ -54,7 +54,7 @@ async function flaw(text: string, read: Reader): Promise<string | null> {
   return odd === undefined ? null : `it said ${JSON.stringify(odd)}`;
 }
 
-test("every file is read to its end, by the quick way as by the whole one, and what is said of it is a line with its place", async () => {
+test("both parsers finish any file, and each error is one line with its position", async () => {
   const came = { right: 0, wrong: 0 };
   await fc.assert(
     fc.asyncProperty(documents, async (text) => {
@@ -88,7 +88,7 @@ test.each([
     },
   ],
 ] as const satisfies readonly (readonly [string, Reader])[])(
-  "a reader that %s is found out",
+  "a reader that %s is caught",
   async (_, read) => {
     const search = fc.asyncProperty(
       documents,

@@ -284,7 +284,7 @@ const WRONG: readonly (readonly [string, ...string[]])[] = [
 ];
 
 describe("a wrong file", () => {
-  test.each(WRONG)("%j is listed with its place", (text, ...mistakes) => {
+  test.each(WRONG)("%j is listed with its position", (text, ...mistakes) => {
     expect(problems(text)).toEqual(mistakes);
   });
 

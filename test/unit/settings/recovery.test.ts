@@ -155,7 +155,7 @@ function changed(
   };
 }
 
-describe("a mistake among settings that are right costs no other setting", () => {
+describe("one mistake among valid settings loses no other setting", () => {
   const section = fc.constantFrom<readonly string[]>(
     ["dispatch"],
     ["dispatch", "backoff"],
@@ -163,7 +163,7 @@ describe("a mistake among settings that are right costs no other setting", () =>
     ["run"],
     ["limits"],
   );
-  test("as a name that is none", () => {
+  test("if it is an unknown name", () => {
     fc.assert(
       fc.property(settings, section, (value, path) => {
         const right = changed(value, path, (before) => before ?? {});
@@ -186,7 +186,7 @@ describe("a mistake among settings that are right costs no other setting", () =>
     ["sources"],
     ["database"],
   );
-  test("as a value that is wrong", () => {
+  test("if it is an invalid value", () => {
     fc.assert(
       fc.property(settings, setting, (value, path) => {
         const without = JSON.stringify(changed(value, path, () => undefined));

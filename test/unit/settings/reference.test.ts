@@ -32,7 +32,7 @@ function inForce(wanted: (name: string) => boolean): string {
 }
 
 describe("the file that init writes", () => {
-  test("delivers, and leaves all else as it is without a file, to both readers", () => {
+  test("delivers, and otherwise equals the built-in settings, with both parsers", () => {
     expect(careful(skeleton()).settings).toEqual(careful(SET).settings);
     expect(quick(skeleton())).toEqual(careful(SET).settings);
     expect(advise(skeleton())).toEqual([]);
@@ -51,7 +51,7 @@ describe("the file that init writes", () => {
     expect(careful(text).settings).toEqual(careful("").settings);
   });
 
-  test("shows examples that are right, and asks only for a template", () => {
+  test("shows valid examples, which need only a template", () => {
     for (const name of ["notify_template", "env", "routes", "sources", "retry_for"]) {
       const text = inForce((line) => line === name);
       expect(text).not.toBe(skeleton());
@@ -125,7 +125,7 @@ describe("effectiveSettings()", () => {
     expect(shown.toSorted()).toEqual(fixed.map(({ path }) => path.join(".")).toSorted());
   });
 
-  test("says where each value comes from, for a route the nearest place", () => {
+  test("says where each value comes from, and for a route names the most specific place", () => {
     const text =
       "dispatch:\n  timeout: 3s\n  retry_for: 3d\n  routes:\n    ping:\n      timeout: 4s\nsources: { shop: /s.db }";
     const shown = new Map(

@@ -31,7 +31,7 @@ describe("a path", () => {
     expect(settingsOf(text).dispatch.default.notify_template).toEqual([resolved, "~/x", "./y"]);
   });
 
-  test("of a database is the default place however it is written", () => {
+  test("of a database is recognized as the default path however it is written", () => {
     expect(settingsOf("database: ~/.local/state/outbox/outbox.db").databaseIsDefault).toBeTrue();
     expect(settingsOf("database: ~/outbox.db").databaseIsDefault).toBeFalse();
   });
@@ -59,7 +59,7 @@ dispatch:
     theirs: null
     own: { notify_template: [own], timeout: 4s, max_attempts: 6, backoff: { max: 2m }, permanent_exit_codes: [], env: { B: own } }
 `;
-  test("takes what it does not set from dispatch", () => {
+  test("inherits unset values from dispatch", () => {
     const { dispatch } = settingsOf(text);
     expect(dispatch.routes.get("bare")).toEqual(dispatch.default);
     expect(dispatch.routes.get("theirs")).toBeNull();
@@ -75,7 +75,7 @@ dispatch:
     });
   });
 
-  test("counts a time for all kinds out with its own backoff", () => {
+  test("turns a shared retry_for into attempts with its own backoff", () => {
     const { dispatch } = settingsOf(
       "dispatch: { retry_for: 3d, routes: { a: { backoff: { max: 1h } }, b: { retry_for: 1h }, c: { max_attempts: 2 } } }",
     );
@@ -88,7 +88,7 @@ dispatch:
     expect(dispatch.routes.get("c")?.max_attempts).toBe(2);
   });
 
-  test("has an environment without a prototype, so that no name is there unasked", () => {
+  test("has an environment without a prototype, so that it inherits no names", () => {
     const { dispatch } = settingsOf(
       "dispatch: { env: { A: x }, routes: { a: { env: { __proto__: y } } } }",
     );
@@ -162,7 +162,7 @@ describe("a size", () => {
     expect(v.parse(size(0, 2 ** 30), formatSize(bytes))).toBe(bytes);
   });
 
-  test.each(["", "1k", "1KB", "-1", "1e3", "0.5B", "1 MiB x"])("%j is none", (text) => {
+  test.each(["", "1k", "1KB", "-1", "1e3", "0.5B", "1 MiB x"])("%j is refused", (text) => {
     expect(() => v.parse(size(0, 2 ** 30), text)).toThrow();
   });
 });

@@ -37,7 +37,7 @@ describe("a settings file", () => {
     expect(readTrusted(join(other, "link-to-link"), UID).file).toBe(file);
   });
 
-  test("is refused behind a link that others could turn to another file", async () => {
+  test("is refused behind a symlink that other users could change", async () => {
     const [real, open] = [directory(), directory()];
     symlinkSync(write(join(real, "s.yaml"), ""), join(open, "link"));
     chmodSync(open, 0o777);
@@ -74,7 +74,7 @@ describe("a settings file", () => {
     },
   );
 
-  test("refuses a file of which others could exchange a directory above its own", async () => {
+  test("refuses a file whose parent directories other users could replace", async () => {
     const path = directory();
     mkdirSync(join(path, "above/own"), { recursive: true, mode: 0o700 });
     const file = write(join(path, "above/own/s.yaml"), "");
@@ -88,14 +88,14 @@ describe("a settings file", () => {
     expect(readTrusted(file, UID)).toMatchObject({ file });
   });
 
-  test("reads the caller's own file in a sticky directory, from which nobody else can take it", () => {
+  test("reads the caller's own file in a sticky directory, where nobody else can replace it", () => {
     const path = directory();
     const file = write(join(path, "s.yaml"), "run: {}");
     chmodSync(path, 0o1777);
     expect(readTrusted(file, UID)).toMatchObject({ file });
   });
 
-  test("never has others kept out of a sticky directory", async () => {
+  test("never advises locking others out of a sticky directory", async () => {
     const path = directory();
     const file = write(join(path, "s.yaml"), "");
     chmodSync(path, 0o1777);
@@ -160,7 +160,7 @@ describe("a settings file", () => {
     }
   });
 
-  test("refuses links to nothing and in a circle", async () => {
+  test("refuses dangling and circular symlinks", async () => {
     const path = directory();
     symlinkSync(join(path, "gone"), join(path, "dangling"));
     symlinkSync(join(path, "round"), join(path, "round"));
@@ -196,7 +196,7 @@ describe("a settings file", () => {
     ["a NUL", "a: b\nc: \0", "2:4: unexpected control character (U+0000)"],
     ["an escape sequence", "a: \u001b[2J", "1:4: unexpected control character (U+001B)"],
     ["a carriage return within a line", "a: b\rc: d", "1:5: unexpected control character (U+000D)"],
-  ])("refuses %s with its place", async (_, content, reported) => {
+  ])("refuses %s with its position", async (_, content, reported) => {
     const file = write(join(directory(), "s.yaml"), content);
     expect(await problem(() => readTrusted(file, UID))).toMatchObject({
       kind: "settings",

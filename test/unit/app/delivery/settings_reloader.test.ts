@@ -50,7 +50,7 @@ async function changed(
   return { now, said };
 }
 
-test("a file that its editor takes away, or empties, for a moment is no wrong one", async () => {
+test("a file that an editor briefly removes or empties is not reported as invalid", async () => {
   const said = [expect.stringMatching(/^info: .*reloaded.*settings\.yaml/)];
   for (const begin of [(file: string) => rmSync(file), (file: string) => void write(file, "")]) {
     const answer = await changed(begin, (file) => write(file, "database: /b.db\n"));
@@ -63,7 +63,7 @@ test("a change while the runner starts is not missed", async () => {
   expect(now?.settings.database).toBe("/b.db");
 });
 
-test("of a wrong file the databases are taken that it tells, and nothing else", async () => {
+test("only the databases are taken from an invalid file", async () => {
   const { now, said } = await changed((file) => {
     write(file, "database: /b.db\nsources: { shop: 5, blog: /blog.db }\nrun: { interval: 9s }\n");
   });
@@ -76,7 +76,7 @@ test("of a wrong file the databases are taken that it tells, and nothing else", 
   expect(said).toEqual([expect.stringMatching(/^error: .*sources\.shop .*previous settings/)]);
 });
 
-test("without the file the database is that of those who enqueue without it", async () => {
+test("without the file, the runner uses the same database as enqueue does", async () => {
   const { now, said } = await changed((file) => renameSync(file, `${file}.old`));
   expect(now?.settings.run.interval).toBe(7_000);
   const { database, sources } = now?.settings ?? {};

@@ -14,7 +14,7 @@ const EMPTY: Metrics = {
   dead_letters_total: [],
 };
 
-test("destinations at one host are one circuit, with the metrics of the worst", () => {
+test("destinations on one host are one circuit, with the metrics of the worst", () => {
   const open = [
     {
       deliver_to: "https://hooks.example.com/secret1",
@@ -70,12 +70,12 @@ describe("a limit", () => {
     oldest_due_age: 60,
     status: { ...EMPTY.status, dead_letter: 1 },
   };
-  test("that is just reached is not passed", () => {
+  test("that is just reached is not exceeded", () => {
     expect(exceededLimits(metrics, { ageMs: 60_000, dead: 1, pending: 3 })).toEqual([]);
     expect(exceededLimits(EMPTY, { ageMs: 0, dead: 0, pending: 0 })).toEqual([]);
   });
 
-  test("that is passed is reported, each in a line", () => {
+  test("that is exceeded is reported on its own line", () => {
     expect(exceededLimits(metrics, { ageMs: 59_999, dead: 0, pending: 2 })).toEqual([
       expect.stringMatching(/oldest.* 1m .* 59s999ms/),
       expect.stringMatching(/^1 dead letter.* 0/),

@@ -66,7 +66,7 @@ function read(page: string): Map<string, number> {
 }
 
 describe("a page of metrics", () => {
-  test("says 0 where there is nothing, and nothing of what nobody counted", () => {
+  test("has 0 for empty counts, and omits what was not measured", () => {
     const samples = read(prometheus([exposed("default")]));
     expect([...samples].filter(([, value]) => value !== 0)).toEqual([
       ['outbox_source_up{source="default"}', 1],
@@ -84,7 +84,7 @@ describe("a page of metrics", () => {
     expect(prometheus([])).toBe("");
   });
 
-  test("says of a source that could not be read that it is not up, and nothing else", () => {
+  test("says only that an unreadable source is not up", () => {
     const page = prometheus([exposed("default")], [{ source: "shop" }]);
     read(page);
     expect(lines(page, "outbox_source_up")).toEqual([
@@ -112,7 +112,7 @@ describe("a page of metrics", () => {
     ]);
   });
 
-  test("tells the lag in cumulative buckets, the last without bound", () => {
+  test("reports the lag in cumulative buckets, the last one unbounded", () => {
     const lag = {
       count: 3,
       sum: 100_001.5,
@@ -142,7 +142,7 @@ describe("a page of metrics", () => {
     ["half a character", "a\ud800", "a\\\\u{d800}"],
     ["braces and commas", 'x",y="z}{', 'x\\",y=\\"z}{'],
     ["nothing", "", ""],
-  ])("holds %s in a kind and a destination", (_, text, written) => {
+  ])("escapes %s in a kind and a destination", (_, text, written) => {
     const page = prometheus([exposed("default", attempts(text), [text])]);
     read(page);
     expect(lines(page, "outbox_attempts_total")).toEqual([
@@ -153,7 +153,7 @@ describe("a page of metrics", () => {
     ]);
   });
 
-  test("adds up what looks alike once it is visible: the same labels twice would break it", () => {
+  test("adds up samples whose escaped labels are equal, because duplicates would break the page", () => {
     const page = prometheus([
       exposed("default", attempts("a\u0001", "a\\x01"), ["b\u0001", "b\\x01"]),
     ]);

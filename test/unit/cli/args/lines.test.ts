@@ -39,7 +39,7 @@ function readAll(
   return args.words.length > most ? "more words than the command takes" : null;
 }
 
-test("the parser takes a line or refuses it in a sentence", () => {
+test("the parser accepts a command line or refuses it with a readable error", () => {
   const came = { taken: 0, refused: 0 };
   fc.assert(
     fc.property(lines, (argv) => {
@@ -96,7 +96,7 @@ test.each([
     },
   ],
 ] as const satisfies readonly (readonly [string, Parser])[])(
-  "a parser that %s is found out",
+  "a parser that %s is caught",
   (_, broken: Parser) => {
     expect(
       fc.check(

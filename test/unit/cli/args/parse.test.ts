@@ -87,7 +87,7 @@ describe("parse() accepts", () => {
     expect(args("enqueue", "--text=--help").text("text")).toBe("--help");
   });
 
-  test("everything after -- as words", () => {
+  test("everything after -- as positional arguments", () => {
     expect(args("show", "--json", "--", "--help", "-h", "--").words).toEqual([
       "--help",
       "-h",
@@ -105,7 +105,7 @@ describe("parse() accepts", () => {
     ]);
   });
 
-  test("everything after -- as somebody else's command, to the letter", () => {
+  test("everything after -- verbatim, as another program's command", () => {
     const odd = ["--help", "--", "-h", "", "--consumer", "--db=x", "inbox"];
     expect(args("inbox", "run", "--", ...odd)).toMatchObject({ words: [], rest: odd });
     expect(args("inbox", "run", "--", "cmd", ...odd)).toMatchObject({
@@ -141,7 +141,7 @@ describe("parse() finds help and version", () => {
     expect(refusal("--version", "enqueue")).toStartWith('unexpected argument "enqueue"');
   });
 
-  test("no command is nothing, also with common flags", () => {
+  test("and reports a line without a command, even if it has common flags", () => {
     expect(read().what).toBe("nothing");
     expect(read("--db", "x").what).toBe("nothing");
   });

@@ -189,7 +189,7 @@ test.each([
     ],
   ],
   ["--max-attempts", ["1", "1000000", "007"]],
-] as const)("%s takes what is odd and has one meaning", async (flag, values) => {
+] as const)("%s accepts unusual values that are unambiguous", async (flag, values) => {
   for (const value of values)
     expect(await outbox(...ENQUEUE, flag, value)).toMatchObject({ code: 0, stderr: "" });
 });

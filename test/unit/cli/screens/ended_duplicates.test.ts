@@ -30,8 +30,8 @@ const EXPIRED = {
 const CANCELLED = { status: "expired", reason_code: "dispatch.expired.cancelled" } as const;
 
 test.each<[string, Partial<Ending>, number | null, string, string]>([
-  ["that died", {}, null, "dead-lettered", "outbox retry 7"],
-  ["that died, asked for too late", {}, NOW - 1, "dead-lettered", "outbox retry 7"],
+  ["that was dead-lettered", {}, null, "dead-lettered", "outbox retry 7"],
+  ["that was dead-lettered, asked for too late", {}, NOW - 1, "dead-lettered", "outbox retry 7"],
   ["that was cancelled", CANCELLED, null, "was cancelled", "outbox retry 7"],
   [
     "that was cancelled and would still be sent",
@@ -50,7 +50,7 @@ test.each<[string, Partial<Ending>, number | null, string, string]>([
     "outbox retry 7 --expires-in 1d",
   ],
   [
-    "that died and has expired since",
+    "that was dead-lettered and has expired since",
     { expires_at: NOW - 1 },
     NOW + 90,
     "dead-lettered",
@@ -68,11 +68,11 @@ test.each<[string, Partial<Ending>, number | null, string, string]>([
   },
 );
 
-test("nothing is said where what is asked for now would not be sent either", () => {
+test("nothing is reported if the new request would not be sent either", () => {
   expect(reasonsFor([duplicate(EXPIRED, NOW)], view)).toEqual([]);
 });
 
-test("that a message was delivered is news to a person, and to no program", () => {
+test("a delivered duplicate is reported on a terminal, but not to a script", () => {
   const delivered = duplicate({
     status: "delivered",
     reason_code: "dispatch.delivered.transport_ok",
@@ -86,7 +86,7 @@ test("that a message was delivered is news to a person, and to no program", () =
   ]);
 });
 
-test("a message is said once, and of very many ten", () => {
+test("each message is reported once, and at most ten are reported", () => {
   expect(reasonsFor([duplicate({}), duplicate({})], view)).toHaveLength(1);
   const many = reasonsFor(
     Array.from({ length: 1_000 }, (_, seq) => duplicate({ seq })),

@@ -16,7 +16,7 @@ function expired(deliverTo: string): Parameters<typeof lineFor>[0] {
 }
 
 describe("the log", () => {
-  test("shows scheme and host of an address, because the rest is often a secret", () => {
+  test("shows only the scheme and host of a URL, because the rest is often a secret", () => {
     const deliverTo = "https://hooks.example.com/T01/secret";
     const about = { source: "default", deliverTo };
     const lines = [

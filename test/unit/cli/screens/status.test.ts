@@ -135,7 +135,7 @@ test("the database of another user", () => {
   expectScreen("status-other-user.txt", screenOf([own], [source("default", null)]));
 });
 
-test("a source that is away beside two others", () => {
+test("an unreachable source beside two others", () => {
   const [next, later] = [NOW + 5 * M, NOW + 7 * M];
   const day = (delivered: number, failed: number): Content["happened"] => ({
     hour: happened(0, 0),
@@ -227,7 +227,7 @@ test.each([
   expectScreen(name, text);
 });
 
-test("what others wrote moves no cursor", () => {
+test("stored text cannot move the cursor", () => {
   const evil = "\u001b[2J\r\u202e";
   const destination = { deliver_to: evil, failing_since: null, last_error: evil };
   const problems = [messages(2, cutOff(1, NOW, destination, VIEW))];

@@ -25,7 +25,7 @@ describe("the log", () => {
     expect(logged("plain", "said")).toEqual(["outbox: said"]);
   });
 
-  test("words a gap in its own format", () => {
+  test("reports dropped lines in its own format", () => {
     const gaps: string[] = [];
     for (const format of ["plain", "text", "json"] as const)
       createLog(

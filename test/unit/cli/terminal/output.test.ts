@@ -60,14 +60,14 @@ function errorLine(error: unknown): string {
 }
 
 describe("the line for an error", () => {
-  test("says what and what to do", () => {
+  test("has the problem and the fix", () => {
     expect(errorLine(new OutboxError("no", "no database at x", "check --db"))).toBe(
       "outbox: no database at x; check --db",
     );
     expect(errorLine(new OutboxError("no", "no database at x"))).toBe("outbox: no database at x");
   });
 
-  test("is one line without escapes, also of a bug", () => {
+  test("is one line without escapes, even for a bug", () => {
     expect(errorLine(new TypeError("x is\nnot \u001b[1ma function"))).toMatch(
       /internal error: x is\\x0anot \\x1b\[1ma function; .*report/,
     );
@@ -103,7 +103,7 @@ describe("table()", () => {
     expect(lines[2]).toBe("1234  me           ok");
   });
 
-  test("is never cut off a terminal", () => {
+  test("is never truncated outside a terminal", () => {
     expect(
       table(columns, [["1", "x".repeat(5_000), "y"]], { columns: null, color: false }),
     ).toContain("x".repeat(5_000));

@@ -29,7 +29,7 @@ test("a line is written at once where there is room, and otherwise when there is
   expect(lines.flush()).toBeTrue();
 });
 
-test("what nobody reads is bounded, and a line in its place says how many are left out", () => {
+test("unread lines are bounded, and a replacement line says how many were dropped", () => {
   const { seen, lines } = reader();
   const long = "x".repeat(99_999);
   for (let line = 0; line < 200; line += 1) lines.add(`${line % 10}${long.slice(1)}`, gapText);

@@ -25,7 +25,7 @@ test("tar reads what is packed, with the modes and the time that it was given", 
   expect(lines[0]).toContain("2026-01-01");
 });
 
-test("an archive of ar begins each member at an even place", () => {
+test("an ar archive begins each member at an even offset", () => {
   const text = Buffer.from(
     ar(
       [

@@ -28,7 +28,7 @@ function program(pages: number): Uint8Array {
   return file;
 }
 
-test("a program without a signature is given one that holds, whatever its length", () => {
+test("an unsigned program gets a valid signature, whatever its length", () => {
   for (const pages of [1, 2, 7]) {
     const file = program(pages);
     expect(wrongSignature(file)).toBe("there is no signature");
@@ -48,7 +48,7 @@ test("one changed byte is found in any page", () => {
   }
 });
 
-test("a signature that is about less than the file is wrong", () => {
+test("a signature that covers only a part of the file is invalid", () => {
   const made = signed(program(3), "outbox");
   const view = new DataView(made.buffer, made.byteOffset);
   const directory = 3 * PAGE + 16 + 20;
@@ -59,6 +59,6 @@ test("a signature that is about less than the file is wrong", () => {
   );
 });
 
-test("what is no program for macOS is refused", () => {
+test("a file that is not a macOS program is refused", () => {
   expect(() => wrongSignature(new Uint8Array(64))).toThrow("no program for macOS");
 });

@@ -21,7 +21,7 @@ const script = readFileSync(
   "utf8",
 );
 
-test("the manual has every command with its flags, and no line of text that man would obey", () => {
+test("the manual has every command with its flags, and no text line that man would take for a macro", () => {
   const lines = manual("1.2.3", "2026-12-24").split("\n");
   const page = lines.join("\n").replaceAll("\\-", "-");
   expect(lines[0]).toBe('.TH OUTBOX 1 "2026-12-24" "outbox 1.2.3" "User Commands"');
@@ -33,7 +33,7 @@ test("the manual has every command with its flags, and no line of text that man 
   expect(requests.filter((line) => !/^\.(?:TH|SH|SS|TP|PP|EX|EE|B|I)\b/.test(line))).toEqual([]);
 });
 
-test("the licences name every package of which something is in the program, and JavaScriptCore's", async () => {
+test("the licences name every bundled package, and JavaScriptCore", async () => {
   const text = await licences();
   expect(await bundledPackages()).toEqual([
     "@valibot/to-json-schema",
@@ -58,7 +58,7 @@ test("a build without Bun has the licences of only its own packages", async () =
 describe("CHANGELOG.md", () => {
   const changelog =
     "# Changelog\n\n## [Unreleased]\n\n- a\n\n## [1.1.0] - 2026-12-24\n\n### Added\n\n- b\n\n## [1.0.0] - unreleased\n\n- c\n";
-  test("has an entry for a version once that is dated", () => {
+  test("has an entry for a version only once that entry is dated", () => {
     expect(entryOf(changelog, "1.1.0")).toEqual({ date: "2026-12-24", text: "### Added\n\n- b" });
     expect(entryOf(changelog, "1.0.0")).toBeNull();
     expect(entryOf(changelog, "1.1")).toBeNull();
@@ -70,7 +70,7 @@ test.each([
   "github:me/outbox",
   "https://github.com/me/outbox",
   "git+https://github.com/me/outbox.git",
-])("releases of %s lie at GitHub", (repository) => {
+])("releases of %s are hosted on GitHub", (repository) => {
   expect(placeOf(repository, "1.2.3")).toEqual({
     page: "https://github.com/me/outbox",
     files: "https://github.com/me/outbox/releases/download/v1.2.3",
@@ -78,14 +78,14 @@ test.each([
   });
 });
 
-test("a repository elsewhere is refused, and none is none", () => {
+test("a repository outside GitHub is refused, and an empty one means none", () => {
   expect(() => placeOf("https://example.com/me/outbox", "1.2.3")).toThrow(
     "no repository on GitHub",
   );
   expect(placeOf("", "1.2.3")).toBeNull();
 });
 
-test("the texts name the place of the releases with the sum of each file", () => {
+test("the texts name the release URL and the checksum of each file", () => {
   const release = { version: "1.2.3", place: placeOf("me/outbox", "1.2.3"), sums };
   expect(installer(script, release.place)).toContain(
     "\nreleases='https://github.com/me/outbox/releases/latest/download'\n",
@@ -102,7 +102,7 @@ test("the texts name the place of the releases with the sum of each file", () =>
   expect(containerFile(release)).toContain(`file=outbox-linux-x64.gz sum=${"0".repeat(64)} ;;`);
 });
 
-test("without a place install.sh stays as it is, and the formula has a blank that it names", () => {
+test("without a release URL install.sh is unchanged, and the formula has a named placeholder", () => {
   const release = { version: "1.2.3", place: null, sums };
   expect(installer(script, null)).toBe(script);
   expect(formula(release).split("\n")[0]).toMatch(new RegExp(`^# .*${BLANK}`));

@@ -38,7 +38,7 @@ test("a release is published only after every suite, test:integrations and test:
   ]);
 });
 
-test("a release is published at the tag of its version, if its files are whole", () => {
+test("a release is published at the tag of its version, if its files are intact", () => {
   using place = scratch();
   mkdirSync(place.file("scripts/release"), { recursive: true });
   mkdirSync(place.file("dist/release"), { recursive: true });

@@ -7,7 +7,7 @@ test.each([
   ["a name that is too long", `${"n".repeat(256)}/a.db`],
   ["a path that is too long", `${"a/".repeat(2_500)}a.db`],
   ["a link that leads back to itself", "loop/a.db"],
-])("%s is nothing to watch, and opening it has to say so", (_, name) => {
+])("%s cannot be watched, and the error is left to the open", (_, name) => {
   using dir = scratch();
   symlinkSync("loop", dir.file("loop"));
   const watching = new FileWatcher(dir.file(name), () => undefined);
@@ -17,7 +17,7 @@ test.each([
   watching.close();
 });
 
-test("after an event it looks at least every 15 ms, until a slow disk has shown the commit", () => {
+test("after an event it polls at least every 15 ms, until a slow disk has shown the commit", () => {
   using dir = scratch();
   using watch = spyOn(process.getBuiltinModule("node:fs"), "watch");
   const looks = [0];

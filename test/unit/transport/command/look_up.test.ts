@@ -33,7 +33,7 @@ describe("lookUp()", () => {
     ["plain", "b/plain"],
     ["link", "b/link"],
   ])(
-    "finds %s in the PATH of the environment that it is given, passing over what is not executable",
+    "finds %s in the PATH of the given environment, and skips files that are not executable",
     (name, path) => {
       expect(lookUp(name, { PATH })).toEqual({ kind: "found", path: at(path) });
     },
@@ -54,7 +54,7 @@ describe("lookUp()", () => {
     expect(lookUp("sh", env).kind).toBe("found");
     expect(errorOf("nope", env)).toMatch(/"nope".*\(\/usr\/bin:\/bin,.*default/);
   });
-  test("never looks into the current directory, nor from there", () => {
+  test("never searches the current directory, or paths relative to it", () => {
     const here = process.cwd();
     process.chdir(home);
     try {
@@ -96,7 +96,7 @@ describe("lookUp()", () => {
     ["#!/bin/sh\n", null],
     ["#!/usr/bin/env nowhere\n", null],
     ["\x7fELF\0", null],
-  ])("says what the beginning %j of a file tells before it is started: %s", (text, why) => {
+  ])("detects from the beginning %j of a file whether it can start: %s", (text, why) => {
     const script = at("a/script");
     writeFileSync(script, text, { mode: 0o755 });
     const error = errorOf(script);

@@ -95,7 +95,7 @@ function script(name: string, text: string, mode = 0o755): string {
 }
 
 describe("a command that ends by itself", () => {
-  test.concurrent("takes its message with exit 0", async () => {
+  test.concurrent("delivers its message with exit 0", async () => {
     const outcome = await sh("echo out; echo err >&2");
     expect(outcome).toMatchObject({ kind: "ok", report: { exit: 0, signal: null, tail: "" } });
     expect(reportOf(outcome).head.split("\n").toSorted()).toEqual(["", "err", "out"]);
@@ -120,23 +120,26 @@ describe("a command that ends by itself", () => {
       report: { exit: 64 },
     });
   });
-  test.concurrent("names its own wait", async () => {
+  test.concurrent("can ask for a retry delay", async () => {
     expect(await sh("echo busy; echo retry-after: 90s; exit 1")).toMatchObject({
       kind: "failed",
       retryAfterMs: 90_000,
     });
   });
-  test.concurrent("can die by a signal, also of one that it sends to its whole group", async () => {
-    expect(await sh("kill -SEGV $$")).toMatchObject({
-      kind: "failed",
-      error: "signal SIGSEGV",
-      report: { exit: null, signal: "SIGSEGV" },
-    });
-    expect(await sh("sleep 30 & kill -KILL 0")).toMatchObject({
-      kind: "failed",
-      error: "signal SIGKILL",
-    });
-  });
+  test.concurrent(
+    "can be killed by a signal, even one that it sends to its whole group",
+    async () => {
+      expect(await sh("kill -SEGV $$")).toMatchObject({
+        kind: "failed",
+        error: "signal SIGSEGV",
+        report: { exit: null, signal: "SIGSEGV" },
+      });
+      expect(await sh("sleep 30 & kill -KILL 0")).toMatchObject({
+        kind: "failed",
+        error: "signal SIGKILL",
+      });
+    },
+  );
   test.concurrent("reads its stdin byte for byte, or leaves 1 MiB of it unread", async () => {
     const stdin = new Uint8Array(1_048_576).map((_, index) => index % 256);
     const sum = new Bun.CryptoHasher("md5").update(stdin).digest("hex");
@@ -166,7 +169,7 @@ describe("a command that ends by itself", () => {
       );
     },
   );
-  test.concurrent("leads a group of its own", async () => {
+  test.concurrent("leads its own process group", async () => {
     // A group has the ID of its leader, and a signal reaches only a group that exists.
     expect(await sh("kill -s 0 -- -$$")).toMatchObject({ kind: "ok" });
     expect(await sh("sh -c 'kill -s 0 -- -$$'; exit $?")).toMatchObject({ kind: "failed" });
@@ -178,7 +181,7 @@ describe("a command that ends by itself", () => {
     expect(reportOf(await sh("pwd", { cwd: file })).head).toBe("/\n");
   });
   test.concurrent(
-    "is let go although a process that it left behind holds its pipes, and that process lives on",
+    "is finished although a process that it left behind holds its pipes, and that process lives on",
     async () => {
       const clock = sleepClock();
       const argv = ["sh", "-c", "echo $$; sleep 90 & exit 0"];
@@ -201,7 +204,7 @@ describe("a command that ends by itself", () => {
   });
 });
 
-describe("a command that is over its time", () => {
+describe("a command that exceeds its timeout", () => {
   test.concurrent("is ended when it hangs", async () => {
     const { report } = await timeOut("ready; exec sleep 30");
     expect(report).toMatchObject({ exit: null, signal: "SIGTERM" });
@@ -222,24 +225,21 @@ describe("a command that is over its time", () => {
     const { report } = await timeOut("trap 'echo went on; exit' TERM; ready; kill -STOP $$");
     expect(report).toMatchObject({ exit: 0, head: expect.stringContaining("went on") });
   });
-  test.concurrent("leaves nobody behind who ignores SIGTERM", async () => {
+  test.concurrent("leaves no process behind that ignores SIGTERM", async () => {
     await timeOut("(trap '' TERM; ready; while :; do sleep 0.1; done) & exec sleep 30");
   });
-  test.concurrent(
-    "gives what it started the time to end in order, also when it goes first itself",
-    async () => {
-      const { report } = await timeOut(
-        "(trap 'sleep 0.2; echo cleaned up; exit' TERM; ready; while :; do sleep 0.05; done) & exec sleep 30",
-      );
-      expect(report.head).toContain("cleaned up");
-    },
-  );
+  test.concurrent("gives its children time to shut down, even if it exits first", async () => {
+    const { report } = await timeOut(
+      "(trap 'sleep 0.2; echo cleaned up; exit' TERM; ready; while :; do sleep 0.05; done) & exec sleep 30",
+    );
+    expect(report.head).toContain("cleaned up");
+  });
   test.concurrent("is ended and kept within bounds when it floods both streams", async () => {
     const { report } = await timeOut("yes | head -c 999999; ready; yes out & yes err >&2");
     expect(Buffer.byteLength(report.head)).toBe(4_096);
     expect(Buffer.byteLength(report.tail)).toBe(4_096);
   });
-  test("has its signal although the event loop was late while it died", async () => {
+  test("is reported with its signal although the event loop was late while it was killed", async () => {
     // The first wait after SIGTERM takes long, and lets no event in.
     const sleep: typeof hostClock.sleep = async (ms, signal) =>
       ms === 10 ? Bun.sleepSync(300) : hostClock.sleep(ms, signal);
@@ -323,7 +323,7 @@ describe("the kill signal", () => {
     return { outcome, tookMs: clock.monotonicMs() };
   }
   test.concurrent(
-    "ends the group in order, and the attempt has failed whatever its exit code is",
+    "ends the group gracefully, and the attempt has failed whatever its exit code is",
     async () => {
       const { outcome } = await killWhenReady("orderly", "echo $$; trap 'exit 0' TERM");
       expect(outcome).toMatchObject({
@@ -338,7 +338,7 @@ describe("the kill signal", () => {
     ["with it", "at once", "now", "trap '' TERM"],
     ["after it", "once asked", "later", `trap ': > ${join(home, "later.asked")}' TERM`],
   ] as const)(
-    "kills at once when nothing is to be waited for, said %s",
+    "kills at once if asked not to wait, whether that is asked %s",
     async (_, hurry, name, trap) => {
       const { outcome, tookMs } = await killWhenReady(name, `echo $$; ${trap}`, hurry);
       expect(outcome).toMatchObject({ kind: "failed", report: { signal: "SIGKILL" } });
@@ -432,7 +432,7 @@ describe("a command that cannot start", () => {
     expect<string>(outcome.kind).toBe(kind);
     expect("error" in outcome && outcome.error).toContain(why);
   });
-  test("takes the longest argument and the longest value that there may be", async () => {
+  test("accepts the longest possible argument and variable", async () => {
     expect(
       await run({
         argv: ["true", "x".repeat(131_071)],
@@ -455,7 +455,7 @@ describe("a command that cannot start", () => {
       after: "ok",
     });
   });
-  test("is no command that only lacks what those before it have left open", () => {
+  test("is not reported for a command that only lacks descriptors that earlier commands left open", () => {
     const command = `ulimit -n 40; exec "$0" test/fixtures/transport/few_at_a_time.ts`;
     const { stdout } = Bun.spawnSync(["sh", "-c", command, process.execPath]);
     expect(JSON.parse(stdout.toString())).toEqual({ ok: 60 });
@@ -465,7 +465,7 @@ describe("a command that cannot start", () => {
 describe("open files", () => {
   const open = (): number =>
     readdirSync(process.platform === "linux" ? "/proc/self/fd" : "/dev/fd").length;
-  test("are closed after commands that started, did not start, or left somebody behind", async () => {
+  test("are closed after commands that started, did not start, or left a process behind", async () => {
     await sh("exit 0");
     const before = open();
     for (let n = 0; n < 20; n += 1) {

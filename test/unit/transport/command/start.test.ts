@@ -24,7 +24,7 @@ describe("notStarted()", () => {
     expect("error" in outcome && outcome.error).toContain(code);
     expect("exhausted" in outcome && outcome.exhausted).toBe(kind === "released");
   });
-  test("words an error that is none of the system's", () => {
+  test("describes an error that does not come from the system", () => {
     expect(notStarted(new TypeError("odd"), "/bin/tool")).toEqual({
       kind: "rejected",
       report: null,

@@ -27,7 +27,7 @@ const SEQUENCES = [
   ["a short one", "\u001b7"],
 ] as const;
 
-describe("a sequence for a terminal", () => {
+describe("a terminal escape sequence", () => {
   test.each(SEQUENCES)("leaves nothing behind: %s", (_, sequence) => {
     expect(left(bytes(`${sequence}no route${sequence}\n${sequence}${sequence}m`))).toBe(
       "no route\nm",
@@ -49,12 +49,12 @@ describe("a sequence for a terminal", () => {
   });
 });
 
-describe("what only begins like one", () => {
+describe("text that only begins like an escape sequence", () => {
   test.each([
     ["a title without an end takes no line with it", "\u001b]0;title\nno route\n\u001b]0;x\u0007"],
     ["a title that another sequence cuts off", "\u001b]0;title \u001b"],
     ["a text that is too long to be one", `\u001b]0;${"x".repeat(5_000)}\u0007`],
-    ["an escape before a letter that is none of ASCII", "\u001bé"],
+    ["an escape before a letter outside ASCII", "\u001bé"],
     ["an escape at the end", "no route\u001b"],
     ["a colour that is cut off", "no route\u001b[3"],
   ])("stays: %s", (_, text) => {
@@ -62,7 +62,7 @@ describe("what only begins like one", () => {
   });
 });
 
-test("an error in colour is its text, and a wait in colour is heard", () => {
+test("colour is stripped from an error, and a coloured retry-after is still read", () => {
   const capture = createCapture(1_000);
   capture.stderr(bytes("\n\u001b[31m\u001b[1mError:\u001b[0m no route\u001b[0m\n"));
   capture.stdout(bytes("\u001b[33mretry-after: 5m\u001b[0m\n"));

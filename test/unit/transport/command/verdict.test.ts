@@ -77,7 +77,7 @@ describe("verdict()", () => {
       error,
     ]);
   });
-  test("reports what was seen", () => {
+  test("reports the exit, duration and output", () => {
     expect(verdict(ending({ exit: 3 }), OPTIONS)).toEqual({
       kind: "failed",
       report: { exit: 3, signal: null, durationMs: 12, head: "h", tail: "t" },
@@ -128,7 +128,7 @@ describe("verdict()", () => {
         retryAfterMs,
       });
   });
-  test("knows no wait for a command that succeeded or can never succeed", () => {
+  test("has no retry delay for a command that succeeded or was permanently rejected", () => {
     for (const exit of [0, 64])
       expect(verdict(ending({ exit, lastLine: "retry-after: 1s" }), OPTIONS)).not.toHaveProperty(
         "retryAfterMs",

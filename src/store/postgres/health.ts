@@ -1,5 +1,6 @@
 /** Asks a server for what `status` should say about it. Any role may ask. */
-import type { Advice, OldSnapshot, ServerHealth } from "../../diagnostics/database_problems.ts";
+import type { Advice, ServerHealth } from "../../diagnostics/database_problems.ts";
+import type { OldSnapshot } from "../../diagnostics/old_snapshot.ts";
 import type { PendingMigration } from "../../diagnostics/pending_migration.ts";
 import type { Client } from "./connection/client.ts";
 import { missingStandbys } from "./connection/standbys.ts";
@@ -7,8 +8,11 @@ import type { Queries } from "./queries.ts";
 import { readSchemaState } from "./version.ts";
 
 const OLD_S = 300;
-/** The server hides since when other roles work, but not how many transactions began since. */
-const OLD_TRANSACTIONS = 100_000;
+/**
+ * The server has no time for a standby or a slot, and hides that of other roles. Their age is then
+ * the number of transactions that have begun since, at this rate.
+ */
+const TRANSACTIONS_PER_S = 100_000 / OLD_S;
 
 const ADVICE: Advice = {
   commitDurably: `ALTER ROLE CURRENT_USER SET synchronous_commit = on`,
@@ -19,6 +23,9 @@ const ADVICE: Advice = {
   whyReadOnly: `SELECT name, setting, source FROM pg_settings WHERE name ~ $$_read_only$$`,
   activityOf: (pid) => `SELECT query FROM pg_stat_activity WHERE pid = ${pid}`,
   terminate: (pid) => `SELECT pg_terminate_backend(${pid})`,
+  prepared: `SELECT gid, prepared, owner, database FROM pg_prepared_xacts`,
+  // The name of a slot has only letters, digits and underscores.
+  dropSlot: (name) => `SELECT pg_drop_replication_slot($$${name}$$)`,
 };
 
 type Separate = "isPooled" | "oldSnapshot" | "missingStandbys" | "pendingMigration" | "advice";
@@ -67,17 +74,37 @@ async function pendingMigration(db: Queries): Promise<PendingMigration | null> {
   return { from, to, login: other?.login ?? null };
 }
 
-/** A vacuum has a snapshot too, but keeps no rows with it. */
+/**
+ * Returns the oldest holder of a snapshot. A writer counts in any database, because every snapshot
+ * on the server reaches back to it. Others that seem just as old may therefore be new. A vacuum
+ * keeps no rows with its snapshot, and a logical slot keeps only those of the catalogs.
+ */
 function oldSnapshot(db: Queries, oldS: number): Promise<OldSnapshot | null> {
   return db.get(
-    `SELECT pid, usename::text AS role, application_name AS program, open_s AS "openS"
-     FROM pg_stat_activity,
-       date_part('epoch', clock_timestamp() - xact_start) AS open_s,
-       greatest(age(backend_xmin), age(backend_xid)) AS transactions
-     WHERE datname = current_database() AND pid <> pg_backend_pid() AND usename IS NOT NULL
-       AND pid NOT IN (SELECT pid FROM pg_stat_progress_vacuum) AND transactions IS NOT NULL
-       AND coalesce(open_s >= $oldS::float8, transactions >= ${OLD_TRANSACTIONS})
-     ORDER BY transactions DESC LIMIT 1`,
+    `WITH holders (sort, name, pid, role, database, since, writer, reader) AS (
+       SELECT CASE WHEN datid IS NULL THEN 'standby' ELSE 'session' END, application_name, pid,
+         usename::text, nullif(datname, current_database())::text, xact_start, backend_xid,
+         CASE WHEN coalesce(datname = current_database(), true) THEN backend_xmin END
+       FROM pg_stat_activity
+       WHERE pid <> pg_backend_pid() AND usename IS NOT NULL
+         AND pid NOT IN (SELECT pid FROM pg_stat_progress_vacuum)
+       UNION ALL
+       SELECT 'prepared', gid, NULL, NULL, database, prepared, transaction, NULL
+       FROM pg_prepared_xacts
+       UNION ALL
+       SELECT CASE WHEN active THEN 'standby' ELSE 'unused slot' END,
+         coalesce((SELECT application_name FROM pg_stat_activity WHERE pid = active_pid), slot_name),
+         NULL, NULL, NULL, NULL, NULL, xmin
+       FROM pg_replication_slots)
+     SELECT sort AS "is", name, pid, role, database, open_s AS "openS"
+     FROM holders,
+       date_part('epoch', clock_timestamp() - since) AS open_s,
+       greatest(age(writer), age(reader)) AS transactions
+     WHERE transactions IS NOT NULL
+       AND coalesce(open_s, transactions / ${TRANSACTIONS_PER_S}) >= $oldS::float8
+       AND (since IS NOT NULL OR age(writer) = transactions
+         OR NOT EXISTS (SELECT FROM holders other WHERE age(other.writer) = transactions))
+     ORDER BY transactions DESC, age(writer) DESC NULLS LAST LIMIT 1`,
     { oldS },
   );
 }

@@ -14,7 +14,7 @@ const FROZEN_MS = 1_000;
 
 async function failOver(
   mode: "sync" | "async",
-  deadLetterReason: "crashes" | "vanishes",
+  failure: "crashes" | "vanishes",
   isContended = false,
 ) {
   await using network = new Network();
@@ -39,7 +39,7 @@ async function failOver(
 
   await primary.host.sh(`ip route add blackhole ${standby.host.ip}`);
   await Bun.sleep(FROZEN_MS);
-  if (deadLetterReason === "vanishes") await network.freeze(primary.host);
+  if (failure === "vanishes") await network.freeze(primary.host);
   await primary.stop("SIGQUIT");
   const diedMs = performance.now();
   await standby.all("SELECT pg_promote()");
@@ -64,8 +64,8 @@ async function failOver(
 
 test.each(["crashes", "vanishes", "crashes"] as const)(
   "with a synchronous standby nothing is lost or sent twice when the primary %s",
-  async (deadLetterReason) => {
-    expect(await failOver("sync", deadLetterReason)).toEqual({ wrong: [], lost: 0, twice: 0 });
+  async (failure) => {
+    expect(await failOver("sync", failure)).toEqual({ wrong: [], lost: 0, twice: 0 });
   },
 );
 

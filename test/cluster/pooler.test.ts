@@ -3,11 +3,18 @@ import { afterAll, expect, test } from "bun:test";
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import pg from "pg";
 import { createOutbox } from "../../src/index.ts";
+import { hostEntropy } from "../../src/platform/host.ts";
+import type { Settlement } from "../../src/store/delivery.ts";
+import { install } from "../../src/store/postgres/migrate.ts";
+import { Claimant } from "../../src/store/postgres/settle_and_claim.ts";
 import { ownConnections } from "../../src/store/postgres/drivers/application.ts";
 import { bunDriver } from "../../src/store/postgres/drivers/bun.ts";
 import { ServerWatcher } from "../../src/store/postgres/watcher.ts";
 import { BINARY } from "../support/home.ts";
 import { sh, until, Workstation } from "../support/workstation.ts";
+import { claiming, settlement } from "../support/world.ts";
+import { beginBookmark, hasBookmark } from "../fixtures/postgres/bookmark.ts";
+import { callEnqueue } from "../fixtures/postgres/program.ts";
 import { clientAt, logIn } from "../fixtures/postgres/connecting.ts";
 import { admin, freshDatabase, SERVER_URL, Session } from "../fixtures/postgres/database.ts";
 import { SERVER_USER } from "../fixtures/postgres/programs.ts";
@@ -31,6 +38,7 @@ writeFileSync(
    single = ${target} pool_size=1
    cli = ${target} pool_size=1
    library = ${target} pool_size=1
+   bookmarks = ${target} pool_size=3
    session = ${target} pool_mode=session
    left = ${target} pool_size=1
    right = ${target} pool_size=1
@@ -135,6 +143,30 @@ test("a library worker leaves nothing in a pooled session", async () => {
   await worker.stop();
   await pool.end();
   expect([during, await stateOf("library")]).toEqual([before, before]);
+});
+
+test("claims miss nothing when they take turns on pooled sessions with bookmarks", async () => {
+  const address = `${POOLER}/bookmarks?schema=bookmarks`;
+  await using client = clientAt(address);
+  await install(client);
+  await using stack = new AsyncDisposableStack();
+  const sessions = [1, 2, 3].map(() => stack.use(new Session(address)));
+  for (const session of sessions) await session.run("BEGIN ISOLATION LEVEL READ COMMITTED");
+  for (const session of sessions.slice(1)) await beginBookmark(session);
+  for (const session of sessions) await session.run("COMMIT");
+
+  const claimant = new Claimant(client, hostEntropy);
+  const kept = new Set<boolean>();
+  let settle: Settlement[] = [];
+  for (let round = 0; round < 30; round += 1) {
+    const fields = { deliver_to: `d${round % 4}`, ordering_key: round % 3 === 0 ? null : "k" };
+    const { id } = await callEnqueue(client, fields);
+    const { taken } = await claimant.settleAndClaim({ ...claiming(), settle });
+    expect(taken).toMatchObject([{ id }]);
+    settle = taken.map((claim) => settlement(claim));
+    for (let skips = 0; skips <= round % 3; skips += 1) kept.add(await hasBookmark(client));
+  }
+  expect(kept).toEqual(new Set([true, false]));
 });
 
 /** Returns a driver whose connections go to these pools in turn, as through a load balancer. */

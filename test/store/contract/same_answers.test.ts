@@ -4,6 +4,7 @@
  */
 import { describe, expect, test } from "bun:test";
 import { PostgresWorld } from "../../support/postgres_world.ts";
+import { beginBookmark } from "../../fixtures/postgres/bookmark.ts";
 import { withEveryPassAside } from "../../fixtures/store/aside.ts";
 import { FeatureScenario } from "../../fixtures/store/comparison/features.ts";
 import { LifecycleScenario } from "../../fixtures/store/comparison/lifecycle.ts";
@@ -46,9 +47,26 @@ describe.each(["sqlite", "postgres"])("with every lane set aside on %s alone", (
   );
 });
 
-async function compare(scenarioIn: (world: World) => Scenario, steps: number): Promise<void> {
+describe("with a bookmark on PostgreSQL", () => {
+  test.each(seeds(2))("the answers are the same in scenario %d", (seed) =>
+    compare((world) => new LifecycleScenario(world, seed), 200, beginBookmark),
+  );
+  test.each(seeds(6))("the answers are the same in scenario %d with all settings", (seed) =>
+    compare((world) => new FeatureScenario(world, seed), 300, beginBookmark),
+  );
+  test.each(seeds(1))("the claims are the same among many tenants, with seed %d", (seed) =>
+    compare((world) => new TenantScenario(world, seed), 12, beginBookmark),
+  );
+});
+
+async function compare(
+  scenarioIn: (world: World) => Scenario,
+  steps: number,
+  prepare?: typeof beginBookmark,
+): Promise<void> {
   await using sqlite = new SqliteWorld();
   await using postgres = await PostgresWorld.open();
+  await prepare?.(postgres.client);
   const [reference, other] = [scenarioIn(sqlite), scenarioIn(postgres)];
   const [ofSqlite, ofPostgres] = [comparable(), comparable()];
   for (let step = 0; step < steps; step++)

@@ -99,7 +99,12 @@ export const FAULTS: readonly Fault[] = [
     name: "only the claim in one lane ignores a running message of the key",
     edits: [[CHOOSE_SQL, "lanes.due_ats[1], live.ordering_keys", "lanes.due_ats[1], '{}'"]],
     foundBy: ALONE,
-    onlyIn: ["PostgreSQL", "PostgreSQL, in one lane", "PostgreSQL, set aside"],
+    onlyIn: [
+      "PostgreSQL",
+      "PostgreSQL, in one lane",
+      "PostgreSQL, set aside",
+      "PostgreSQL, by bookmark",
+    ],
   },
   {
     name: "only the claim in a few lanes ignores a running message of the key",

@@ -9,12 +9,23 @@ BEGIN
   SELECT to_key, deliver_to, t.now, t.now + t.pace_s
   FROM outbox.dispatch_outbox
   WHERE seq = ANY (seqs) AND t.pace_s > 0 AND t.route_paces -> kind IS NULL
-  ON CONFLICT (to_key) DO UPDATE SET paced_at = t.now, paced_until = t.now + t.pace_s;
+  ON CONFLICT (to_key) DO UPDATE
+  SET paced_at = t.now, paced_until = t.now + t.pace_s, was_shortened = NULL;
   INSERT INTO outbox.dispatch_lanes (to_key, kind, paced_at, paced_until)
   SELECT to_key, kind, t.now, t.now + outbox.pace_of(t, kind)
   FROM outbox.dispatch_outbox WHERE seq = ANY (seqs) AND (t.route_paces ->> kind)::float8 > 0
-  ON CONFLICT (to_key, kind) DO UPDATE SET paced_at = t.now, paced_until = excluded.paced_until;
+  ON CONFLICT (to_key, kind) DO UPDATE
+  SET paced_at = t.now, paced_until = excluded.paced_until, was_shortened = NULL;
 END $$;
+
+-- Whether a pace changes this wait. One that was shortened is not made longer again. Otherwise,
+-- runners with different paces would rewrite all waits in turn, as during a rolling deploy.
+CREATE FUNCTION outbox.changes_wait(
+  pace_s float8, at float8, paced_at float8, paced_until float8, was_shortened boolean
+) RETURNS boolean LANGUAGE sql IMMUTABLE AS $$
+  SELECT CASE WHEN was_shortened THEN paced_until > least(paced_at, at) + pace_s
+    ELSE paced_until <> least(paced_at, at) + pace_s END
+$$;
 
 -- Applies the current settings to cooldowns and paces that began under older ones, or under a clock
 -- that was ahead. It writes only what changes. A library worker has its own options, so it leaves
@@ -27,13 +38,15 @@ BEGIN
     WITH changed AS (
       UPDATE outbox.dispatch_lanes
       SET paced_at = least(paced_at, t.now),
-        paced_until = least(paced_at, t.now) + outbox.pace_of(t, kind)
+        paced_until = least(paced_at, t.now) + outbox.pace_of(t, kind),
+        was_shortened = paced_until > least(paced_at, t.now) + outbox.pace_of(t, kind)
       WHERE kind || '' = ANY (ARRAY(
-        SELECT own FROM jsonb_object_keys(t.route_paces) own WHERE (
-          SELECT paced_until <> least(paced_at, t.now) + outbox.pace_of(t, own)
-          FROM outbox.dispatch_lanes WHERE kind || '' = own ORDER BY paced_at DESC LIMIT 1)))
-      RETURNING to_key)
-    INSERT INTO outbox.dispatch_openings TABLE changed;
+          SELECT own FROM jsonb_object_keys(t.route_paces) own WHERE (
+            SELECT outbox.changes_wait(outbox.pace_of(t, own), t.now, paced_at, paced_until, was_shortened)
+            FROM outbox.dispatch_lanes WHERE kind || '' = own ORDER BY paced_at DESC LIMIT 1)))
+        AND outbox.changes_wait(outbox.pace_of(t, kind), t.now, paced_at, paced_until, was_shortened)
+      RETURNING to_key, was_shortened)
+    INSERT INTO outbox.dispatch_openings SELECT to_key FROM changed WHERE was_shortened;
     DELETE FROM outbox.dispatch_lanes WHERE paced_until <= t.now;
   END IF;
   IF t.for_handlers THEN RETURN; END IF;
@@ -53,12 +66,14 @@ BEGIN
     UPDATE outbox.dispatch_destinations SET paced_at = NULL, paced_until = NULL
     WHERE paced_until IS NOT NULL;
   ELSIF (
-    SELECT paced_until <> least(paced_at, t.now) + t.pace_s FROM outbox.dispatch_destinations
-    WHERE paced_until IS NOT NULL ORDER BY paced_until DESC LIMIT 1)
+    SELECT outbox.changes_wait(t.pace_s, t.now, paced_at, paced_until, was_shortened)
+    FROM outbox.dispatch_destinations WHERE paced_until IS NOT NULL ORDER BY paced_until DESC LIMIT 1)
   THEN
     UPDATE outbox.dispatch_destinations
-    SET paced_at = least(paced_at, t.now), paced_until = least(paced_at, t.now) + t.pace_s
-    WHERE paced_until > t.now - t.pace_s AND paced_until <> least(paced_at, t.now) + t.pace_s;
+    SET paced_at = least(paced_at, t.now), paced_until = least(paced_at, t.now) + t.pace_s,
+      was_shortened = paced_until > least(paced_at, t.now) + t.pace_s
+    WHERE paced_until > t.now - t.pace_s
+      AND outbox.changes_wait(t.pace_s, t.now, paced_at, paced_until, was_shortened);
   END IF;
 END $$;
 

@@ -1,9 +1,11 @@
 /** `status` names whatever holds vacuum back. Each test has a server to itself. */
+import { $ } from "bun";
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { serverProblems } from "../../src/diagnostics/database_problems.ts";
 import { serverHealth } from "../../src/store/postgres/health.ts";
 import { asUser, clientAt } from "../fixtures/postgres/connecting.ts";
 import { Session } from "../fixtures/postgres/database.ts";
+import { findPrograms } from "../fixtures/postgres/programs.ts";
 import { startServer } from "../fixtures/postgres/server.ts";
 import { until, Workstation } from "../support/workstation.ts";
 import { standbyOf, useTransactionIds } from "./standby.ts";
@@ -25,12 +27,13 @@ async function start(stack: AsyncDisposableStack) {
     serverProblems(await serverHealth(viewer, oldS), { path: address, source: null }).find(
       ({ why }) => why.includes("old snapshot"),
     );
-  /** Runs the suggested statements, and returns the result of the first. */
-  const follow = async (): Promise<unknown> => {
-    const results = [];
-    for (const [, sql = ""] of JSON.stringify(await note()).matchAll(/ -c '(.*?)'/g))
-      results.push(await db.all(sql));
-    return results[0];
+  /** Pastes the suggested commands into a shell, and returns what the first one prints. */
+  const follow = async (): Promise<string | undefined> => {
+    const env = { PATH: `${(await findPrograms()).bin}:/usr/bin:/bin` };
+    const printed = [];
+    for (const fix of (await note())?.fixes ?? [])
+      printed.push(await $`sh -c ${fix.command}`.env(env).text());
+    return printed[0];
   };
   return { address, db, other: stack.use(new Session(`${url}/other`)), note, follow };
 }
@@ -43,7 +46,7 @@ test("in another database, a writer is named and a reader is not", async () => {
   expect(await note()).toBeUndefined();
   await other.run("CREATE TABLE t ()");
   expect((await note())?.why).toEndWith("import (postgres), which has written in database other");
-  expect(await follow()).toEqual([{ query: "CREATE TABLE t ()" }]);
+  expect(await follow()).toContain("CREATE TABLE t ()");
   await until(async () => (await note()) === undefined);
 });
 
@@ -57,7 +60,7 @@ test("a prepared transaction is named instead of a query that only reaches back 
     why: expect.stringContaining("for prepared transaction 'order 7' in database other"),
     then: expect.stringContaining("COMMIT PREPARED or ROLLBACK PREPARED"),
   });
-  expect(await follow()).toMatchObject([{ gid: "order 7", database: "other" }]);
+  expect(await follow()).toMatch(/order 7 .* other/);
   // By the count of transactions it is old, but its time says otherwise.
   expect(await note(70)).toBeUndefined();
 });
@@ -85,7 +88,7 @@ test.each([
     why: expect.stringMatching(/for standby walreceiver$/),
     then: expect.stringContaining("hot_standby_feedback"),
   });
-  expect(await follow()).toMatchObject([{ application_name: "walreceiver" }]);
+  expect(await follow()).toContain("walreceiver");
   expect(await note(300)).toBeUndefined();
   await set("hot_standby_feedback = off");
   await until(async () => (await note()) === undefined);

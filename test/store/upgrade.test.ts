@@ -219,3 +219,46 @@ test("the test databases cover every status and every reason", () => {
   );
   expect(reasons.toSorted()).toEqual(REASONS.toSorted());
 });
+
+describe.each([0, 1])("on a connection with ignore_check_constraints = %d", (setting) => {
+  const ADD = "ALTER TABLE main.dispatch_outbox\n  ADD COLUMN extra INTEGER";
+
+  /** Runs one more migration, and checks that the connection keeps its setting. */
+  function migrateWith(step: string, prepare = "SELECT 1"): string {
+    using db = inMemory(SCHEMA_REVISION);
+    db.run(`PRAGMA ignore_check_constraints = ON; ${prepare}`);
+    db.run(`PRAGMA ignore_check_constraints = ${setting}`);
+    try {
+      upgradeSchema(db, [...MIGRATIONS, step]);
+      return "migrated";
+    } catch (error) {
+      return String(error);
+    } finally {
+      const after = all(db, "PRAGMA ignore_check_constraints");
+      expect(after).toEqual([{ ignore_check_constraints: setting }]);
+    }
+  }
+
+  test("a new column does not make SQLite check the existing rows again", () => {
+    // Only a check of every row would find this one.
+    const spoil = "UPDATE dispatch_outbox SET unresolved = -1 WHERE seq = 1";
+    expect(migrateWith(`-- A comment.\n${ADD};\n`, spoil)).toBe("migrated");
+  });
+
+  test.each([
+    ["a new column with a CHECK", `${ADD} DEFAULT 2 check (extra < 2);`],
+    ["changed rows", `${ADD};\nUPDATE main.dispatch_outbox SET unresolved = -1;`],
+    ["changed rows on the same line", `${ADD}; UPDATE main.dispatch_outbox SET unresolved = -1;`],
+    [
+      "copied rows",
+      `${ADD};\nCREATE TABLE main.dispatch_next (n CHECK (n < 0));
+       INSERT INTO main.dispatch_next SELECT seq FROM main.dispatch_outbox;`,
+    ],
+  ])("a migration still checks %s", (_, step) => {
+    expect(migrateWith(step)).toContain("CHECK constraint failed");
+  });
+
+  test("the setting is restored if a column cannot be added", () => {
+    expect(migrateWith(`${ADD};\n${ADD};`)).toContain("duplicate column");
+  });
+});

@@ -97,9 +97,29 @@ export function replaceDefinitions(
       type === "trigger" && !ours.includes(name) && owners.includes(owner.toLowerCase()),
   );
   const drops = [...theirs, ...definitions].map(dropSql);
-  for (const sql of [...drops, ...changes, ...definitions.map(({ sql }) => sql)]) db.run(sql);
+  for (const sql of drops) db.run(sql);
+  runChanges(db, changes);
+  for (const { sql } of definitions) db.run(sql);
   // A prepared statement ignores whatever follows the trigger in the stored text.
   for (const { sql } of theirs) statement(db, sql.replace(/^CREATE TRIGGER /, "$&main.")).run({});
+}
+
+/** A statement on lines of its own that adds a column without a CHECK. */
+const PLAIN_COLUMN = /^(ALTER TABLE \S+\s+ADD COLUMN (?![^;]*\bCHECK\b)[^;]*;)$/im;
+
+/**
+ * When a STRICT table gets a column, SQLite tests every row against all CHECKs of the table again.
+ * A plain column cannot break them, so they are off for those statements, and on for all others.
+ */
+function runChanges(db: Handle, changes: readonly string[]): void {
+  const pragma = "PRAGMA ignore_check_constraints";
+  const [before] = column<number>(db, pragma);
+  try {
+    for (const sql of changes.flatMap((change) => change.split(PLAIN_COLUMN)))
+      db.run(`${pragma} = ${PLAIN_COLUMN.test(sql)};\n${sql}`);
+  } finally {
+    db.run(`${pragma} = ${before}`);
+  }
 }
 
 function setRevision(db: Handle, revision: number): void {

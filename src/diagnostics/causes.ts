@@ -22,6 +22,7 @@ export interface Cause {
   readonly is:
     | "running"
     | "vanished"
+    | "apart"
     | "ended"
     | "no command"
     | "held"

@@ -170,6 +170,8 @@ export function problemOf({ count, first }: Group, around: ExplainContext): Prob
     case "moving":
     case "vanished":
       return blocks;
+    case "apart":
+      return cause.tone === "blocked" ? blocks : keeps;
     case "failing":
       return first.attempt >= MANY_FAILURES ? blocks : { ...keeps, flaw: "failing" };
     case "unacknowledged":

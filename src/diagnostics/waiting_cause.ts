@@ -62,6 +62,14 @@ export type Explainable = Situation &
   // Not every list selects these.
   Partial<Pick<Dispatch, "ack_token" | "unresolved">>;
 
+/** A message that waits until another one, which was interrupted too, is no longer running. */
+export interface Apart {
+  readonly seq: number;
+  /** The `seq` of the other message, and its runner. */
+  readonly running: number;
+  readonly holder: string;
+}
+
 /** What needs a runner: a waiting message, or a schedule. */
 export type Need = Pick<Explainable, "kind">;
 
@@ -89,6 +97,8 @@ export interface ExplainContext extends View {
   readonly holds: ReadonlyMap<number, Held>;
   /** The first message of each ordering key, by `seq`. */
   readonly firsts: ReadonlyMap<number, Explainable>;
+  /** By `seq`. */
+  readonly apart?: ReadonlyMap<number, Apart>;
   /** By `circuitKey`. */
   readonly destinations: ReadonlyMap<string, FailingDestination>;
 }
@@ -107,13 +117,13 @@ export function delivererFor({ kind }: Need, { workers, deliverer }: ExplainCont
 }
 
 function findCause(row: Explainable, around: ExplainContext): Cause {
-  if (row.status === "delivering") return underWay(row, around);
+  if (row.status === "delivering") return keptApart(row, around) ?? underWay(row, around);
   const { now, naming } = around;
   if (row.expires_at !== null && row.expires_at <= now)
     return ending(row, "not delivered in time", around);
   // Blockers only delay attempts. A message without an attempt left ends in spite of them.
   if (row.attempt >= row.max_attempts) return lastSent(row, around);
-  const block = blocked(row, around);
+  const block = blocked(row, around) ?? keptApart(row, around);
   if (block !== null) return block;
   const dueIn = ahead(row.next_attempt_at, around);
   const action = row.attempt === 0 ? "Deliver" : "Retry";
@@ -316,6 +326,20 @@ function dueElsewhere(row: Explainable, delegated: Cause, around: ExplainContext
     why: `no runner is handling kind ${row.kind}`,
     then: `Due for ${lasting(row.next_attempt_at, around)}. Its route is null or empty, so another runner must deliver it.`,
     fixes: delegated.fixes,
+  });
+}
+
+function keptApart(row: Explainable, around: ExplainContext): Cause | null {
+  const found = around.apart?.get(row.seq);
+  if (found === undefined || around.standingOf(found.holder) === "gone") return null;
+  const other = refOf(found.running, around.naming);
+  return cause({
+    is: "apart",
+    // A lost claim needs attention until a runner has taken it again.
+    tone: row.status === "delivering" ? "blocked" : "waits",
+    brief: `kept apart from message ${other} after a crash`,
+    why: "kept apart from other interrupted messages after a crash",
+    then: `Message ${other} is running. An interrupted message with few attempts left runs beside no other interrupted one, in case one of them causes the crashes.`,
   });
 }
 

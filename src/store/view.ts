@@ -2,7 +2,7 @@
 import type { AdminEvent, Dispatch, Transition } from "../core/dispatch.ts";
 import type { FilterFields } from "../core/filters.ts";
 import type { FailingDestination } from "../diagnostics/causes.ts";
-import type { Explainable, Situation } from "../diagnostics/waiting_cause.ts";
+import type { Apart, Explainable, Situation } from "../diagnostics/waiting_cause.ts";
 import type { Status } from "../core/lifecycle.ts";
 
 /** A message as lists show it: without payload and tokens. */
@@ -103,6 +103,8 @@ export interface Blockers {
   readonly firsts: readonly Explainable[];
   /** Destinations whose circuit is open. */
   readonly destinations: readonly FailingDestination[];
+  /** Those of the messages that are kept apart after a crash. */
+  readonly apart: readonly Apart[];
   /** Whether any message is claimed. */
   readonly isBusy: boolean;
 }

@@ -116,6 +116,19 @@ export class Past implements Disposable {
     return this;
   }
 
+  /** Claims a message again after its runner has vanished. */
+  reclaim(seq: number, ago: string, holder = ownHolder()): this {
+    this.run(`UPDATE dispatch_outbox SET lost_attempt = attempt WHERE seq = $seq`, { seq });
+    return this.claim(seq, ago, holder);
+  }
+
+  /** Makes a lease end this long from now. */
+  renew(seq: number, endsIn: string): this {
+    const sql = `UPDATE dispatch_outbox SET next_attempt_at = $at WHERE seq = $seq`;
+    this.run(sql, { seq, at: this.now + s(endsIn) });
+    return this;
+  }
+
   private claimAt(seq: number, at: number, holder: string): void {
     this.run(
       `UPDATE dispatch_outbox SET status = 'delivering', attempt = attempt + 1, lock_token = $token, holder = $holder, next_attempt_at = $at + 15,

@@ -114,7 +114,7 @@ export async function inspectSource(
     hasOwnCircuit: (kind: string) => hasOwnTransport(settings.dispatch.routes.get(kind)),
   };
   const around: Surroundings["around"] = async (rows, groups = []) => {
-    const { holds, firsts, destinations, isBusy } = await store.blockers(rows);
+    const { holds, firsts, destinations, apart, isBusy } = await store.blockers(rows);
     const isAsked = delegatedKinds.length > 0 || (isRanked && groups.length > 0);
     return {
       ...common,
@@ -123,6 +123,7 @@ export async function inspectSource(
       waiting: groups.map(({ first }) => first),
       holds: new Map(holds.map((hold) => [hold.id, hold])),
       firsts: new Map(firsts.map((row) => [row.seq, row])),
+      apart: new Map(apart.map((each) => [each.seq, each])),
       destinations: new Map(
         destinations.map((each) => [circuitKey(each.deliver_to, each.route), each]),
       ),

@@ -17,6 +17,7 @@ import {
 } from "../blockers.ts";
 import type { Lane } from "../delivery.ts";
 import { withLists } from "../sql.ts";
+import { apartFrom } from "../suspects.ts";
 import type { GroupOptions, Blockers } from "../view.ts";
 import { jsonOf, type Queries } from "./queries.ts";
 import { circuitKeyOf } from "./circuits.ts";
@@ -33,7 +34,8 @@ async function isLarge(db: Queries): Promise<boolean> {
  * Adds the blockers to each unfinished row. The subqueries are look-ups whatever the statistics
  * say; a join could compare each row with each destination.
  */
-const placed = (circuit: string): string => `SELECT ${circuit} AS circuit,
+const placed = (circuit: string, isApart: string): string => `SELECT ${circuit} AS circuit,
+    ${isApart} AS is_apart,
     seq, status, kind, to_key, ordering_key, holder, attempt, max_attempts,
     next_attempt_at, expires_at, updated_at, reason_code, last_error,
     coalesce(moving_hold, CASE WHEN EXISTS (SELECT FROM standing) THEN (
@@ -83,11 +85,14 @@ export async function groupsOf(db: Queries, options: GroupOptions): Promise<Grou
        SELECT ' ' || to_key FROM outbox.dispatch_destinations WHERE throttled_until ${recent} UNION ALL
        SELECT kind || ' ' || to_key FROM outbox.dispatch_lanes WHERE paced_until ${recent}`
     : paced;
+  const isApart = (await hasRevision(db, "suspects"))
+    ? `${apartFrom(POSTGRES, "$now::float8")} IS NOT NULL`
+    : "false";
   const now = await db.now();
   const groups = await db.all<Group>(
     `WITH standing AS MATERIALIZED (
        SELECT * FROM outbox.dispatch_holds WHERE ends_at IS NULL OR ends_at > $now::float8
-     ), limited (name) AS (${limited}), placed AS (${placed(await circuitKeyOf(db))} WHERE ${rows} OFFSET 0), named AS (${NAMED}), shared AS (${SHARED})
+     ), limited (name) AS (${limited}), placed AS (${placed(await circuitKeyOf(db), isApart)} WHERE ${rows} OFFSET 0), named AS (${NAMED}), shared AS (${SHARED})
      SELECT count(*) AS count, count(*) FILTER (WHERE next_attempt_at <= $now::float8) AS due,
        count(*) FILTER (WHERE updated_at > $now::float8) AS ahead,
        (min(ARRAY[follows::integer - (refused AND name LIKE 'paced %')::integer,

@@ -22,6 +22,7 @@ const REVISIONS = {
   priorities: 13,
   lateness: 14,
   turns: 15,
+  suspects: 16,
 } as const;
 type Migration = keyof typeof REVISIONS;
 

@@ -1,9 +1,6 @@
-/**
- * A message may be what kills its runner, and must not take others with it. So among the messages
- * that lost their previous attempt in a crash, a process runs one on its last attempt alone. One
- * that lost two in a row starts only while none of the others runs.
- */
+/** Applies the rule of ../suspects.ts to a claim. */
 import { WORKER_NUMBER } from "../../core/stored_text.ts";
+import { runsAlone } from "../suspects.ts";
 import type { Choice, ClaimNextOptions } from "./claim.ts";
 import { type Handle, statement } from "./sqlite.ts";
 
@@ -12,7 +9,7 @@ const processOf = (holder: string): string =>
 
 const KEPT_APART = `WITH crashed AS (
     SELECT seq, holder, next_attempt_at > $now AS is_running, lost_attempt = attempt - 1 AS was_lost,
-      attempt + (next_attempt_at <= $now) >= max_attempts AS is_last,
+      ${runsAlone("attempt + (next_attempt_at <= $now)")} AS is_alone,
       (SELECT key FROM json_each($chosen) WHERE value = seq) AS place
     FROM main.dispatch_outbox WHERE (status = 'delivering' OR lost_attempt = attempt) AND seq IN (
       SELECT value FROM json_each($chosen) UNION ALL
@@ -20,9 +17,9 @@ const KEPT_APART = `WITH crashed AS (
   ), first AS (
     SELECT * FROM crashed
     WHERE place IS NOT NULL OR is_running AND was_lost AND ${processOf("holder")} = ${processOf("$holder")}
-    ORDER BY place, is_last DESC LIMIT 1)
+    ORDER BY place, is_alone DESC LIMIT 1)
   SELECT c.seq FROM crashed c, first
-  WHERE c.seq <> first.seq AND NOT c.is_running AND (c.was_lost OR c.is_last OR first.is_last)`;
+  WHERE c.seq <> first.seq AND NOT c.is_running AND (c.is_alone OR first.is_alone)`;
 
 /** Returns the messages to leave out, if some of the chosen ones are among them. */
 export function keptApart(db: Handle, chosen: Choice[], options: ClaimNextOptions): number[] {

@@ -120,5 +120,5 @@ async function abandonedIn(
   const selection = { status: ["delivering"] } as const;
   const rows = await store.list({ selection, limit: 0, oldestFirst: false, after: null });
   const around = await surroundingsOf(rows, store, naming, inspector);
-  return rows.filter((row) => causeOf(row, around).is === "vanished").map((row) => row.deliver_to);
+  return rows.filter((row) => causeOf(row, around).is !== "running").map((row) => row.deliver_to);
 }

@@ -231,3 +231,30 @@ test("messages whose runner vanished are among those that wait", async () => {
     stdout: /^1 problem .* 1 message .*\n[^]*\n1 message .*runner exited/,
   });
 });
+
+describe("a message that is kept apart after a crash", () => {
+  const GONE = `${ownHolder()}0`;
+  const APART = "kept apart from other interrupted messages after a crash";
+  /** Messages 1 and 2 have lost seven attempts, and 3 has lost one. Then 1 is claimed again. */
+  const interrupted = (holder: string) =>
+    place((past) => {
+      for (const seq of [1, 2, 3])
+        past.message(seq, { to: "me", ago: "1h" }).claim(seq, "1h", GONE);
+      for (const seq of [1, 2]) for (let n = 0; n < 6; n += 1) past.reclaim(seq, `${9 - n}m`, GONE);
+      past.reclaim(1, "1s", holder).renew(1, "1h").runner("2h");
+    });
+
+  test("is named by status, show and ls", async () => {
+    using workstation = await interrupted(ownHolder());
+    const stdout = new RegExp(`\n2 messages are waiting: ${APART}\n`);
+    await workstation.runInProcess(["status"], { code: 1, stdout });
+    await workstation.runInProcess(["show", "3"], { stdout: /kept apart[^]*Message 1 is running/ });
+    await workstation.runInProcess(["ls"], { stdout: /kept apart from message 1/ });
+  });
+
+  test("does not wait for the claim of a runner that has exited", async () => {
+    using workstation = await interrupted(GONE);
+    const screen = await workstation.runInProcess(["status"], { code: 1, stdout: /runner exited/ });
+    expect(screen).not.toContain("kept apart");
+  });
+});

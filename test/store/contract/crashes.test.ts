@@ -5,6 +5,8 @@ import { forEachEngine } from "../../support/engines.ts";
 import { times } from "../../fixtures/store/guards.ts";
 import { type Claim, only, settlement, type World } from "../../support/world.ts";
 
+const RELEASED = { kind: "released", error: "", exhausted: false } as const;
+
 /** Runners die whenever they hold a guilty message. Returns the dead letters. */
 async function play(world: World, guilty: number[], limits: Partial<Claim>): Promise<number[]> {
   let running: Dispatch[] = [];
@@ -28,6 +30,18 @@ async function crash(world: World): Promise<number> {
   return taken.length;
 }
 
+/** Returns each message that is said to be kept apart, with the running one that it waits for. */
+async function apart({ store }: World): Promise<number[][]> {
+  const rows = await store.list({ selection: {}, limit: 0, oldestFirst: true, after: null });
+  return (await store.blockers(rows)).apart.map(({ seq, running }) => [seq, running]);
+}
+
+async function groupSizes({ store }: World): Promise<Record<number, number>> {
+  const sound = { faultyKinds: [], soundKinds: [], isDefaultRouteFaulty: false };
+  const groups = await store.waitingGroups(sound);
+  return Object.fromEntries(groups.map(({ first, count }) => [first.seq, count]));
+}
+
 forEachEngine((open) => {
   test.each<[string, number[], number[], Partial<Claim>]>([
     ["the first", [1], [4], {}],
@@ -35,7 +49,11 @@ forEachEngine((open) => {
     ["one of those with two attempts", [5], [2], {}],
     ["one with more attempts than its neighbours", [2], [2, 6, 3], {}],
     ["one with fewer attempts", [1], [2, 6, 3], { takesTurns: true }],
+    ["one of those with eight attempts", [2], [8], {}],
+    ["one with eight attempts beside fewer", [1], [8, 2, 3, 4, 5], { takesTurns: true }],
+    ["one that was claimed ahead", [7], [8, 2, 3], { freeSlots: 2 }],
     ["two of them", [3, 11], [3], {}],
+    ["two of them with eight attempts", [3, 11], [8], {}],
     ["one of a higher priority", [2], [2, 4], { priorities: new Map([["k1", "high"]]) }],
     ["one with a limit", [1], [3], { routeLimits: new Map([["k0", { perDestination: 2 }]]) }],
   ])(
@@ -53,14 +71,73 @@ forEachEngine((open) => {
     },
   );
 
-  test("one crash slows nothing, and after two only the suspects take turns", async () => {
+  test.each([
+    [2, 1],
+    [3, 2],
+    [4, 2],
+    [5, 3],
+    [8, 6],
+  ])("with %d attempts, interrupted messages run together for %d", async (max_attempts, count) => {
     await using world = await open();
-    await world.enqueueAll(times(64, () => ({})));
+    await world.enqueueAll(times(24, () => ({ max_attempts })));
+    for (let n = 0; n < count; n += 1) expect(await crash(world)).toBe(24);
+    expect(await world.claimSeqs()).toEqual([1]);
+  });
+
+  test("a suspect with many attempts does not join one with few, nor the reverse", async () => {
+    await using world = await open();
+    await world.enqueueAll([4, 8, 8, 4].map((max_attempts) => ({ max_attempts })));
+    expect([await crash(world), await crash(world)]).toEqual([4, 4]);
+    expect(await world.claimSeqs({}, { holder: "desk 1 1" })).toEqual([1]);
+    expect(await world.claimSeqs({}, { holder: "desk 1 1 #2" })).toEqual([]);
+    expect(await world.claimSeqs({}, { holder: "desk 2 1" })).toEqual([2, 3]);
+    expect(await world.claimSeqs({}, { holder: "desk 2 1 #2" })).toEqual([]);
+  });
+
+  test("a suspect survives a second guilty message that arrives while it runs alone", async () => {
+    await using world = await open();
+    await world.enqueueAll(times(2, () => ({})));
+    while ((await world.row(1)).attempt < 6) await crash(world);
+    await world.enqueue();
+    expect(await crash(world)).toBe(2);
+    expect(await play(world, [2, 3], {})).toEqual([2, 3]);
+  });
+
+  test("only the suspects take turns, and only within a process", async () => {
+    await using world = await open();
+    await world.enqueueAll(times(64, () => ({ max_attempts: 4 })));
     expect([await crash(world), await crash(world)]).toEqual([64, 64]);
     await world.enqueueAll([{}, {}]);
     expect(await world.claimSeqs({ atMost: 3 }, { holder: "desk 1 1" })).toEqual([1, 65, 66]);
     expect(await world.claimSeqs({}, { holder: "desk 1 1 #2" })).toEqual([]);
     expect(await world.claimSeqs({}, { holder: "desk 2 1" })).toEqual([2]);
+  });
+
+  test.each([2, 3, 4, 5, 8])(
+    "the messages that a claim leaves beside one with %d attempts are reported as kept apart",
+    async (first) => {
+      await using world = await open();
+      await world.enqueueAll([first, 3, 4, 5, 8].map((max_attempts) => ({ max_attempts })));
+      for (let n = 0; n < Math.min(first - 1, 2); n += 1) await crash(world);
+      expect(await apart(world)).toEqual([]);
+      expect(await world.claimSeqs({ atMost: 1 })).toEqual([1]);
+      const reported = await apart(world);
+      const claimed = await world.claimSeqs();
+      const left = [2, 3, 4, 5].filter((seq) => !claimed.includes(seq));
+      expect(left).toEqual(first > 4 ? [2, 3] : [2, 3, 4, 5]);
+      expect(reported).toEqual(left.map((seq) => [seq, 1]));
+    },
+  );
+
+  test("those that are kept apart are counted on their own, also if given back", async () => {
+    await using world = await open();
+    await world.enqueueAll([2, 8, 2, 2, 8].map((max_attempts) => ({ max_attempts })));
+    await crash(world);
+    await world.settle(only(await world.claim()), RELEASED);
+    await world.enqueue();
+    expect(await world.claimSeqs({ atMost: 1, inFlight: [1, 6] })).toEqual([2]);
+    expect(await apart(world)).toEqual([1, 3, 4].map((seq) => [seq, 2]));
+    expect(await groupSizes(world)).toEqual({ 1: 1, 2: 1, 3: 2, 5: 1, 6: 1 });
   });
 
   test("a suspect that cannot start keeps no other waiting", async () => {
@@ -74,11 +151,7 @@ forEachEngine((open) => {
     await using world = await open();
     await world.enqueueAll(times(2, () => ({ max_attempts: 2 })));
     await crash(world);
-    await world.settle(only(await world.claim()), {
-      kind: "released",
-      error: "",
-      exhausted: false,
-    });
+    await world.settle(only(await world.claim()), RELEASED);
     expect(await world.claimSeqs()).toEqual([1]);
     expect(await world.claimSeqs()).toEqual([]);
   });

@@ -17,6 +17,9 @@ export const BLOCKS = ["paced", "broken", "held"] as const;
 interface Setup {
   readonly block?: (typeof BLOCKS)[number];
   readonly tenants?: number;
+  /** Messages for tomorrow, and messages that wait for a retry. Each has its own destination. */
+  readonly scheduled?: number;
+  readonly failing?: number;
   readonly destinations?: number;
   readonly checkout?: string;
 }
@@ -56,9 +59,15 @@ export async function start(path: string, setup: Setup): Promise<Side> {
       passesMs.push(performance.now() - beganMs);
     }
   };
+  const { scheduled = 0, failing = 0 } = setup;
+  const backingOff = { ...FAILED, retryAfterMs: HOUR_S * 1_000 };
+  await store.enqueue(times(failing, (n) => request({ deliver_to: `failing-${n}` })));
+  await deliver(failing, backingOff);
+  const not_before = hostClock.now() + 24 * HOUR_S;
+  await store.enqueue(times(scheduled, (n) => request({ deliver_to: `later-${n}`, not_before })));
   const hooks = times(tenants, (n) => request({ kind: "hook", deliver_to: `tenant-${n}` }));
   await store.enqueue(hooks);
-  await deliver(tenants, block === "broken" ? { ...FAILED, retryAfterMs: HOUR_S * 1_000 } : OK);
+  await deliver(tenants, block === "broken" ? backingOff : OK);
   for (const { deliver_to: deliverTo } of block === "held" ? hooks : [])
     await store.hold({ ...EVERYTHING, deliverTo }, { actor: "bench", forS: null, note: null });
   await store.enqueue(hooks);

@@ -14,7 +14,11 @@ import { median, ratio } from "./rounds.ts";
 
 /** The last commit that sets nothing aside. */
 const BASELINE = "4c9c9a4b";
-const TENANTS = 5_000;
+const MOST_TENANTS = 5_000;
+const TENANTS = [300, 3_000, MOST_TENANTS];
+/** What else waits, with and without the blocked destinations. */
+const OTHERS = { scheduled: 600, failing: 100 };
+const MANY_SCHEDULED = { ...OTHERS, scheduled: 30_000 };
 /** A difference of a few percent takes this many rounds to show. */
 const CLOSE_ROUNDS = 180;
 const PACE_MS = 3_000;
@@ -41,11 +45,18 @@ async function measure(goal: number, rounds: number, make: () => Promise<string>
     const both = [a, b].map((side) => median(costs(side)).toFixed(2)).join(" against ");
     lines.push({ goal, what, value, unit: "x", atMost, note: `${both} ms, rounds ${spread}` });
   };
-  for (const block of BLOCKS) {
-    await using beside = await start(await make(), { block, tenants: TENANTS });
-    await using alone = await start(await make(), { block });
+  const cases = [
+    ...BLOCKS.flatMap((block) => TENANTS.map((tenants) => ({ block, tenants, ...OTHERS }))),
+    { block: "paced", tenants: 3_000, ...MANY_SCHEDULED } as const,
+  ];
+  for (const setup of cases) {
+    const { block, tenants, scheduled } = setup;
+    await using beside = await start(await make(), setup);
+    await using alone = await start(await make(), { ...setup, tenants: 0 });
     using held = watchingLock();
-    await compare(`CPU beside ${TENANTS} ${block} destinations`, 1.5, beside, alone, rounds);
+    const name = `CPU beside ${tenants} ${block} destinations, ${scheduled} scheduled`;
+    await compare(name, 1.5, beside, alone, rounds);
+    if (tenants < MOST_TENANTS) continue;
     const value = Math.max(...(isServer(beside.path) ? held.ms : beside.passesMs));
     const what = `longest claim lock beside ${block} destinations`;
     lines.push({ goal, what, value, unit: "ms", atMost: 100, note: "including the first passes" });

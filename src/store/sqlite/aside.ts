@@ -1,14 +1,15 @@
 /**
- * Keeps blocked lanes out of the way of the search by kind, without changing a message. Where many
- * are blocked, `dispatch_aside_lanes` lists all lanes of the kind up to some name, and the search
- * skips those that are asleep. Older runners ignore the list, and emptying it is always safe.
+ * Keeps lanes that are blocked or not yet due out of the way of the search by kind, without changing
+ * a message. Where there are many, `dispatch_aside_lanes` lists all lanes of the kind up to some
+ * name, and the search skips those that are asleep. Older runners ignore the list, and emptying it
+ * is always safe.
  */
 import { hasOwnCircuit, joinCircuit } from "./circuits.ts";
 import { READY_BY_KIND } from "./kinds.ts";
 import { type Handle, type Params, statement } from "./sqlite.ts";
 
 /** How many lanes a search may pass before they are set aside, and how many that is at most. */
-const ASIDE = { few: 16, atOnce: 1_000 };
+export const ASIDE = { few: 16, atOnce: 1_000 };
 
 const LIST = "main.dispatch_aside_lanes";
 const OF_KIND = `FROM ${LIST} a INDEXED BY dispatch_asleep WHERE a.kind = +$kind`;
@@ -19,8 +20,8 @@ export const LAST_LISTED = `(SELECT coalesce(max(deliver_to), '') FROM ${LIST} W
 const TERMS = `(($own_pace IS NOT NULL) + 2 * ${hasOwnCircuit("$kind")})`;
 const FIRST_DUE = `(SELECT min(o.next_attempt_at) ${READY_BY_KIND} AND o.kind = a.kind AND o.deliver_to = a.deliver_to)`;
 /** Lane `a` cannot start before this time. The monotonic clock may end a pace 0.1 s early. */
-const WAKES_AT = `(SELECT max(${FIRST_DUE}, coalesce(c.open_until, 0), coalesce(c.throttled_until, 0),
-    coalesce(iif($own_pace IS NULL, d.paced_until, l.paced_until), 0)) - 0.11
+const WAKES_AT = `(SELECT max(${FIRST_DUE}, max(coalesce(c.open_until, 0), coalesce(c.throttled_until, 0),
+    coalesce(iif($own_pace IS NULL, d.paced_until, l.paced_until), 0)) - 0.11)
   FROM main.dispatch_destinations d ${joinCircuit("a.kind", "a.deliver_to")}
   LEFT JOIN main.dispatch_lanes l ON l.kind = a.kind AND l.deliver_to = a.deliver_to
   WHERE d.deliver_to = a.deliver_to)`;
@@ -36,11 +37,14 @@ const LIST_MORE = `WITH RECURSIVE walk (name) AS (
     FROM walk WHERE name IS NOT NULL LIMIT ${ASIDE.atOnce} OFFSET 1)
   INSERT INTO ${LIST} (kind, deliver_to) SELECT $kind, name FROM walk WHERE name IS NOT NULL`;
 
-/** @param params those of a claim, with `kind`, and with `own_pace` for that kind alone */
-export function wakeLanes(db: Handle, params: Params): void {
+/**
+ * Wakes lanes whose time has come, and returns how many.
+ * @param params those of a claim, with `kind`, and with `own_pace` for that kind alone
+ */
+export function wakeLanes(db: Handle, params: Params, atMost = -1): number {
   const wake = `UPDATE ${LIST} SET terms = NULL, wakes_at = NULL
-    WHERE kind = +$kind AND deliver_to IN (${TO_WAKE})`;
-  statement(db, wake).run(params);
+    WHERE kind = +$kind AND deliver_to IN (${TO_WAKE} LIMIT $at_most + 0)`;
+  return statement(db, wake).run({ ...params, at_most: atMost }).changes;
 }
 
 /** Of the lanes that had nothing to offer, puts the blocked ones to sleep and drops the empty ones. */

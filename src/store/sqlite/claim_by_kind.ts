@@ -4,7 +4,7 @@
  * destinations than it needs, and the next pass continues after them.
  */
 import type { Dispatch } from "../../core/dispatch.ts";
-import { AWAKE_LANES, LAST_LISTED, setAside, wakeLanes } from "./aside.ts";
+import { ASIDE, AWAKE_LANES, LAST_LISTED, setAside, wakeLanes } from "./aside.ts";
 import { joinCircuit } from "./circuits.ts";
 import {
   CHOICE,
@@ -39,11 +39,17 @@ const CIRCUIT = joinCircuit("k.value", "d.deliver_to");
 const HAS_BLOCKED_ROUTE = `EXISTS (SELECT 1 FROM main.dispatch_destinations r WHERE r.deliver_to > d.deliver_to
   AND r.deliver_to < d.deliver_to || ' ' AND coalesce(r.open_until, r.throttled_until) IS NOT NULL)`;
 
+/**
+ * A lane whose messages are all due later is visited so that it can be set aside. Once a pass has
+ * found as many lanes as it can set aside, it steps over such messages in the index.
+ */
+const IS_VISITED = `(+${DUE} OR $visits_later AND +o.next_attempt_at > $now AND o.status = 'pending')`;
+
 /** The unary plus keeps SQLite from a skip-scan over all destinations. */
 const destinationAfter = (previous: string): string => `coalesce(
   (SELECT a.deliver_to ${AWAKE_LANES} AND a.deliver_to > ${previous} ORDER BY a.deliver_to LIMIT 1),
   (SELECT o.deliver_to ${READY_BY_KIND} AND o.kind = +$kind
-     AND o.deliver_to > max(${previous}, ${LAST_LISTED}) AND +${DUE} ORDER BY o.deliver_to LIMIT 1))`;
+     AND o.deliver_to > max(${previous}, ${LAST_LISTED}) AND ${IS_VISITED} ORDER BY o.deliver_to LIMIT 1))`;
 
 /** A lane that has nothing to offer has no `seq`. */
 const LANES = `WITH RECURSIVE walk (deliver_to) AS (
@@ -87,7 +93,8 @@ export function searchByKind(db: Handle, level: Level, wanted: number): Search<C
     // Only its own entry: reading those of all kinds for each kind would take quadratic time.
     const pace = options.routeLimits?.get(kind)?.paceS;
     const own = { ...params, kind, own_pace: pace === undefined ? null : JSON.stringify([kind]) };
-    if (hasAside) wakeLanes(db, own);
+    // Many lanes may be due at the same moment. The rest wake in later passes, unless they are needed.
+    const hasMoreToWake = hasAside && wakeLanes(db, own, ASIDE.atOnce) === ASIDE.atOnce;
     const search = (after: string): Candidate[] => candidates(db, own, after, most);
     let after = before.get(kind) ?? "";
     let found = search(after);
@@ -95,10 +102,12 @@ export function searchByKind(db: Handle, level: Level, wanted: number): Search<C
       after = statement<Offer>(db, LAST_STARTED).get({ kind })?.deliver_to ?? "";
       found = search(after);
     }
-    next.set(kind, "");
-    if (found.length < enough) return after === "" ? found : found.concat(search(""));
-    next.set(kind, found.at(-1)?.deliver_to ?? "");
-    return found;
+    next.set(kind, found.length < enough ? "" : (found.at(-1)?.deliver_to ?? ""));
+    if (found.length >= enough) return found;
+    const first = after === "" ? [] : search("");
+    if (!hasMoreToWake || first.length >= enough) return found.concat(first);
+    wakeLanes(db, own);
+    return found.concat(search(""));
   });
   cursors.set(db, next);
   all.sort((a, b) => a.turn - b.turn || a.next_attempt_at - b.next_attempt_at || a.seq - b.seq);
@@ -127,6 +136,7 @@ function candidates(db: Handle, params: Params, after: string, most: number): Ca
       ...params,
       after: from,
       count,
+      visits_later: Number(passed.length < ASIDE.atOnce),
     });
     for (const lane of lanes)
       if (lane.seq !== null) found.push(lane);

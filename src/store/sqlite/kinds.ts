@@ -52,9 +52,13 @@ const lastAsleep = new WeakMap<Handle, Asleep>();
 
 export const AMONG = `o.kind IN (SELECT value FROM json_each($among))`;
 const OF_KIND = `${READY_BY_KIND} AND o.kind = kinds.kind`;
-/** `due_at` is 0 for a due kind. The unary plus keeps SQLite from a skip-scan. */
+/**
+ * `due_at` is 0 for a due kind. A kind with lanes that are set aside counts as due, because the
+ * search by kind finds out without reading them. The unary plus keeps SQLite from a skip-scan.
+ */
 const WAITING = `${KINDS} SELECT kind, (SELECT max(seq) FROM main.dispatch_outbox) AS seq, CASE
     WHEN kind IN (SELECT value FROM json_each($among)) THEN NULL
+    WHEN EXISTS (SELECT 1 FROM main.dispatch_aside_lanes a WHERE a.kind = kinds.kind) THEN 0
     WHEN EXISTS (SELECT 1 ${OF_KIND} AND +o.next_attempt_at <= $due_by) THEN 0
     ELSE (SELECT iif(count(*) > ${ASLEEP.rows}, min(o.next_attempt_at), NULL) ${OF_KIND}) END AS due_at
   FROM kinds WHERE kind IS NOT NULL LIMIT $at_most + 0`;

@@ -15,13 +15,11 @@ export interface Level {
   readonly isLimited: boolean;
 }
 
-/** Backlogs are compared at these sizes, because counting them would take too long. */
-const BACKLOG_SIZES = [64, 512, 4_096];
+/** The search by destination steps over rows that it cannot claim, which is faster up to this many. */
+const FEW_ROWS = 64;
 /** The search by destination steps over this many rows in the time that one kind takes. */
 const ROWS_PER_KIND = 16;
 
-const DUE_LATER = `FROM main.dispatch_outbox INDEXED BY dispatch_due
-  WHERE status IN ('pending', 'delivering') AND status = 'pending' AND next_attempt_at > $due_by`;
 /** A running message that was put on hold is no longer ready, but still counts for its route. */
 const RUNNING = `FROM main.dispatch_outbox o INDEXED BY dispatch_flight WHERE o.status = 'delivering'`;
 const PACED = `FROM main.dispatch_destinations INDEXED BY dispatch_paced WHERE paced_until > $now`;
@@ -37,8 +35,9 @@ const FEW_PAUSES = 256;
 export function levelsToSearch(db: Handle, options: ClaimNextOptions): Level[] {
   const { priorities, skip = [], now } = options;
   const routes = [...(options.routeLimits ?? [])];
-  const anyOf = (kinds: readonly string[], rows = READY_BY_KIND): boolean =>
-    kinds.length > 0 && exceeds(db, `${rows} AND ${AMONG}`, { among: JSON.stringify(kinds) });
+  const anyOf = (kinds: readonly string[], rows = READY_BY_KIND, beyond = 0): boolean =>
+    kinds.length > 0 &&
+    exceeds(db, `${rows} AND ${AMONG}`, { among: JSON.stringify(kinds) }, beyond);
   const paced = routes.flatMap(([kind, { paceS }]) => (paceS === undefined ? [] : kind));
   const isPaced = anyOf(paced);
   const apart = [
@@ -61,16 +60,16 @@ export function levelsToSearch(db: Handle, options: ClaimNextOptions): Level[] {
     asleep.includes(kind) ? PRIORITIES.length : rankOf(priorities, kind);
   const routed = [...due, ...asleep].filter((kind) => leaseOf(options, kind) !== null);
   const levels = [...new Set(routed.map(levelOf))].toSorted((a, b) => a - b);
-  const isByKind = needsKinds || (arePaused && asleep.length === 0);
   return levels.map((level) => {
     const kinds = routed.filter((kind) => levelOf(kind) <= level);
     const leases = new Map(kinds.map((kind) => [kind, leaseOf(options, kind)]));
     const steppedOver = [...due.filter((kind) => !leases.has(kind)), ...paced];
+    const few = FEW_ROWS + kinds.length * ROWS_PER_KIND;
     return {
       options:
         level === levels.at(-1) ? options : { ...options, kinds: leases, defaultLeaseS: null },
       kinds,
-      isByKind: isByKind || isLarge(db, steppedOver, kinds.length, options),
+      isByKind: needsKinds || arePaused || anyOf(steppedOver, READY_BY_KIND, few),
       isLimited,
     };
   });
@@ -78,23 +77,4 @@ export function levelsToSearch(db: Handle, options: ClaimNextOptions): Level[] {
 
 export function leaseOf({ kinds, defaultLeaseS }: ClaimNextOptions, kind: string): number | null {
   return kinds.has(kind) ? (kinds.get(kind) ?? null) : defaultLeaseS;
-}
-
-/**
- * Whether stepping over the rows of these kinds costs more than a search by kind, which steps
- * over the rows that are due later.
- */
-function isLarge(
-  db: Handle,
-  kinds: string[],
-  searched: number,
-  { dueBy }: ClaimNextOptions,
-): boolean {
-  const params = { among: JSON.stringify(kinds), due_by: dueBy };
-  for (const size of kinds.length > 0 ? BACKLOG_SIZES : []) {
-    if (!exceeds(db, `${READY_BY_KIND} AND ${AMONG}`, params, size + searched * ROWS_PER_KIND))
-      return false;
-    if (!exceeds(db, DUE_LATER, params, size)) break;
-  }
-  return kinds.length > 0;
 }

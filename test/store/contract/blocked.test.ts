@@ -129,6 +129,25 @@ forEachEngine((open) => {
     expect(await world.claim()).toHaveLength(40);
   });
 
+  test("messages for later go at their time beside blocked destinations", async () => {
+    await using world = await open();
+    const { claim, firsts } = await blocked(world, "their kind's pace");
+    const later = await world.enqueueAll(
+      times(40, (n) => ({ deliver_to: `later-${n}`, not_before: world.now + 10 })),
+    );
+    expect(await claim()).toEqual([]);
+    const { seq = 0 } = later[7] ?? {};
+    await world.store.retry({ seq }, AT_ONCE);
+    expect(await claim({ defaultLeaseS: 100 })).toEqual([seq]);
+    await world.advanceClock(9.99);
+    expect(await claim()).toEqual([]);
+    await world.advanceClock(0.02);
+    expect(await claim({ defaultLeaseS: 100 })).toHaveLength(39);
+    await world.advanceClock(20);
+    expect(await claim()).toEqual(firsts);
+    expect(await world.breaches()).toEqual([]);
+  });
+
   test("a low priority does not pass a high one behind hundreds of holds", async () => {
     await using world = await open();
     await world.enqueueAll(times(500, (n) => ({ deliver_to: `held-${n}` })));

@@ -93,7 +93,7 @@ export function searchByKind(db: Handle, level: Level, wanted: number): Search<C
     // Only its own entry: reading those of all kinds for each kind would take quadratic time.
     const pace = options.routeLimits?.get(kind)?.paceS;
     const own = { ...params, kind, own_pace: pace === undefined ? null : JSON.stringify([kind]) };
-    // Many lanes may be due at the same moment. The rest wake in later passes, unless they are needed.
+    // If many lanes come due together, the rest wake in later passes, unless this one needs them.
     const hasMoreToWake = hasAside && wakeLanes(db, own, ASIDE.atOnce) === ASIDE.atOnce;
     const search = (after: string): Candidate[] => candidates(db, own, after, most);
     let after = before.get(kind) ?? "";

@@ -56,9 +56,19 @@ forEachClaimPath(
         ]);
       });
 
-      test.each([1, 20, 300])("finds its message beside a backlog for %i", async (count) => {
-        await using world = await open(...SEVERAL_LEVELS);
-        const backlog = times(600, (n) => `to-${n % count}`);
+      test.each([
+        [60, 1],
+        [60, 20],
+        [60, 60],
+        [600, 1],
+        [600, 20],
+        [600, 300],
+      ])("finds its message beside a backlog of %i for %i", async (size, count) => {
+        // SQLite searches by kind beside a large backlog of a lower priority.
+        const byDestination =
+          size > 64 ? (["one by one", "with a pace", "in a batch"] as const) : [];
+        await using world = await open(...SEVERAL_LEVELS, ...byDestination);
+        const backlog = times(size, (n) => `to-${n % count}`);
         await add(world, "news", backlog);
         await add(world, "reset", backlog, { not_before: world.now + 3_600 });
         const limits = { ...LEVELS, ...TURNS, atMost: 1 };

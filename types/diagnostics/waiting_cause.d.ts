@@ -26,6 +26,13 @@ export interface Situation {
 /** No blocker. */
 export declare const FREE: Situation;
 export type Explainable = Situation & Pick<Dispatch, FieldWith<"explained">> & Partial<Pick<Dispatch, "ack_token" | "unresolved">>;
+/** A message that waits until another one, which was interrupted too, is no longer running. */
+export interface Apart {
+    readonly seq: number;
+    /** The `seq` of the other message, and its runner. */
+    readonly running: number;
+    readonly holder: string;
+}
 /** What needs a runner: a waiting message, or a schedule. */
 export type Need = Pick<Explainable, "kind">;
 /** What the explanation depends on, besides the message. */
@@ -52,6 +59,8 @@ export interface ExplainContext extends View {
     readonly holds: ReadonlyMap<number, Held>;
     /** The first message of each ordering key, by `seq`. */
     readonly firsts: ReadonlyMap<number, Explainable>;
+    /** By `seq`. */
+    readonly apart?: ReadonlyMap<number, Apart>;
     /** By `circuitKey`. */
     readonly destinations: ReadonlyMap<string, FailingDestination>;
 }

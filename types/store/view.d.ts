@@ -2,7 +2,7 @@
 import type { AdminEvent, Dispatch, Transition } from "../core/dispatch.js";
 import type { FilterFields } from "../core/filters.js";
 import type { FailingDestination } from "../diagnostics/causes.js";
-import type { Explainable, Situation } from "../diagnostics/waiting_cause.js";
+import type { Apart, Explainable, Situation } from "../diagnostics/waiting_cause.js";
 import type { Status } from "../core/lifecycle.js";
 /** A message as lists show it: without payload and tokens. */
 export type Listed = Omit<Dispatch, "payload" | "ack_token" | "lock_token" | "traceparent">;
@@ -92,6 +92,8 @@ export interface Blockers {
     readonly firsts: readonly Explainable[];
     /** Destinations whose circuit is open. */
     readonly destinations: readonly FailingDestination[];
+    /** Those of the messages that are kept apart after a crash. */
+    readonly apart: readonly Apart[];
     /** Whether any message is claimed. */
     readonly isBusy: boolean;
 }

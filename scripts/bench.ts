@@ -48,7 +48,12 @@ import {
 import { priorityRates, slotsUntilServed } from "./bench/postgres/priorities.ts";
 import { batchRate, drainRates, enqueueRates } from "./bench/postgres/rates.ts";
 import { idleToStart, takeover } from "./bench/postgres/runners.ts";
-import { openTransaction } from "./bench/postgres/snapshot.ts";
+import {
+  healthyDatabase,
+  jobsBesideSnapshot,
+  migrationWait,
+  reusedKey,
+} from "./bench/postgres/snapshot.ts";
 import { oneWorker, severalWorkers } from "./bench/postgres/workers.ts";
 import { rateLimits } from "./bench/rate_limits.ts";
 import { againstRelease } from "./bench/release.ts";
@@ -124,7 +129,10 @@ const ON_POSTGRES: readonly Measurement[] = [
   { goals: [12], measure: () => priorityRates(Math.ceil(ROUNDS / 5)) },
   { goals: [12], measure: slotsUntilServed },
   { goals: [13], measure: () => tenantsOfServer(ROUNDS) },
-  { goals: [14], measure: () => openTransaction(Math.ceil(ROUNDS / 3)) },
+  { goals: [14], measure: () => jobsBesideSnapshot(Math.ceil(ROUNDS / 5)) },
+  { goals: [14], measure: () => reusedKey(Math.ceil(ROUNDS / 3)) },
+  { goals: [14], measure: healthyDatabase },
+  { goals: [14], measure: migrationWait },
   { goals: [20], measure: (place) => statusOfServer(place, 20) },
 ];
 

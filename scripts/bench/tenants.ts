@@ -54,7 +54,8 @@ async function measure(goal: number, rounds: number, make: () => Promise<string>
     await using beside = await start(await make(), setup);
     await using alone = await start(await make(), { ...setup, tenants: 0 });
     using held = watchingLock();
-    const name = `CPU beside ${tenants} ${block} destinations, ${scheduled} scheduled`;
+    const sort = scheduled === OTHERS.scheduled ? `${block} destinations` : "many scheduled";
+    const name = `CPU beside ${sort}: ${tenants} ${block}, ${scheduled} scheduled`;
     await compare(name, 1.5, beside, alone, rounds);
     if (tenants < MOST_TENANTS) continue;
     const value = Math.max(...(isServer(beside.path) ? held.ms : beside.passesMs));

@@ -21,6 +21,10 @@ export interface Workload {
   readonly handlerMs: number;
   /** Whether `VACUUM ANALYZE` runs after the jobs are added. */
   readonly vacuum: boolean;
+  /** Whether graphile-worker works in batches, whatever its name says. */
+  readonly isBulk?: boolean;
+  /** The ordering key of all jobs. */
+  readonly key?: string;
 }
 
 const ONE_WORKER: Workload = { workers: 1, concurrency: BATCH, handlerMs: 0, vacuum: false };
@@ -32,6 +36,12 @@ export interface Peer extends Queue {
    * @throws Error unless each job was handled once
    */
   drain(count: number, workload?: Partial<Workload>): Promise<number>;
+  /** Like `drain`, but returns the server's CPU time for one job. */
+  jobCpuMs(count: number, workload: Partial<Workload>): Promise<number>;
+  /** Adds jobs one by one, and returns the server's CPU time for one. */
+  enqueueCpuMs(count: number, workload: Partial<Workload>): Promise<number>;
+  /** Handles the jobs of `enqueueCpuMs`. */
+  workOff(): Promise<unknown>;
   /** Like `drain`, but the handlers wait for `resume`. */
   pause(count: number, workload: Partial<Workload>): Promise<unknown>;
   /** Works off so many of the jobs of `pause`. Returns jobs a second. */
@@ -80,6 +90,9 @@ export async function startPeer(lab: Lab, name: string, kinds = 1): Promise<Peer
     address,
     enqueue: ask("enqueue"),
     drain: ask("drain"),
+    jobCpuMs: ask("jobCpuMs"),
+    enqueueCpuMs: ask("enqueueCpuMs"),
+    workOff: ask("workOff"),
     pause: ask("pause"),
     resume: ask("resume"),
     finish: ask("finish"),

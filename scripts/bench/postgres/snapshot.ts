@@ -1,35 +1,128 @@
 /** Measures what an open transaction costs by holding vacuum back (goal 14). */
+import { join } from "node:path";
+import { migrationScript } from "../../../src/store/postgres/migration_script.ts";
+import { buildRelease } from "../../../test/compatibility/releases.ts";
 import { connectTo } from "../../../test/fixtures/postgres/server.ts";
-import { MESSAGES, start } from "../cpu_cost.ts";
+import { start } from "../cpu_cost.ts";
 import type { Line } from "../report.ts";
 import { median, ratio } from "../rounds.ts";
-import { execute, inTurns, startLab } from "./lab.ts";
-import { QUIET } from "./workers.ts";
+import { FINISHED } from "./flat.ts";
+import { compared, execute, inTurns, type Lab, startLab } from "./lab.ts";
+import { type Peer, startPeer } from "./others.ts";
+import { KINDS } from "./ours.ts";
+import { HANDLER_MS, QUIET } from "./workers.ts";
 
-export async function openTransaction(rounds: number): Promise<readonly Line[]> {
-  await using lab = await startLab(QUIET);
-  await using held = await start(await lab.database(), {});
-  await using free = await start(await lab.database(), {});
-  const sides = [held, free];
-  const compare = async (when: string): Promise<Line> => {
-    for (const { path } of sides) await execute(path, "VACUUM ANALYZE");
-    const costs = await inTurns(sides, rounds, (side) => side.cost(), 0);
-    const { median: value, spread } = ratio(costs(held), costs(free));
-    const both = sides.map((side) => median(costs(side)).toFixed(2)).join(" against ");
-    const note = `${both} ms, rounds ${spread}`;
-    return { goal: 14, what: `open transaction, CPU ${when}`, value, unit: "x", note };
-  };
-  // A transaction that writes nothing holds vacuum back only in its own database.
-  await using reader = connectTo(held.path);
+const goal = 14;
+/** The last release without bookmarks. */
+const RELEASE = "2ecf26b8";
+const OLD_JOBS = 50_000;
+const OLD_USES_OF_KEY = 5_000;
+const LEASE_MS = 15_000;
+/** A difference of a few percent takes this many rounds to show. */
+const CLOSE_ROUNDS = 450;
+
+interface Pair {
+  readonly held: Peer;
+  readonly free: Peer;
+}
+
+/** Starts a queue twice. A transaction that writes nothing holds vacuum back in its database. */
+async function startPair(lab: Lab, name: string): Promise<Pair> {
+  const [held, free] = [await startPeer(lab, name, KINDS), await startPeer(lab, name, KINDS)];
+  await lab.keep(connectTo(held.address)).unsafe("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1");
+  return { held, free };
+}
+
+function cpuLine(what: string, one: readonly number[], other: readonly number[]): Line {
+  const { median: value, spread } = ratio(one, other);
+  const both = [one, other].map((costs) => median(costs).toFixed(2)).join(" against ");
+  return { goal, what, value, unit: "x", note: `${both} ms, rounds ${spread}` };
+}
+
+async function compareCpu(
+  what: string,
+  { held, free }: Pair,
+  rounds: number,
+  measure: (peer: Peer) => Promise<number>,
+): Promise<Line> {
+  const costs = await inTurns([held, free], rounds, measure, 0);
+  return cpuLine(`open transaction, ${what}`, costs(held), costs(free));
+}
+
+export async function jobsBesideSnapshot(rounds: number): Promise<readonly Line[]> {
   const lines: Line[] = [];
-  await reader.begin("ISOLATION LEVEL REPEATABLE READ", async (tx) => {
-    await tx`SELECT 1`;
-    let done = 0;
-    for (const count of [5_000, 50_000]) {
-      for (; done < count; done += MESSAGES) await Promise.all(sides.map((side) => side.cost()));
-      lines.push(await compare(`after ${count} messages`));
-      done += rounds * MESSAGES;
-    }
-  });
-  return [...lines, await compare("after its end")];
+  for (const name of ["outbox", "graphile-worker", "pg-boss in batches"]) {
+    await using lab = await startLab(QUIET);
+    const pair = await startPair(lab, name);
+    for (let done = 0; done < OLD_JOBS; done += 10_000)
+      await pair.held.drain(8_000, { concurrency: 500, isBulk: true });
+    const what = `${name}: CPU of a job after ${OLD_JOBS}`;
+    const line = await compareCpu(what, pair, rounds, async (peer) => {
+      // The leases end first, as they would if the jobs had come over an hour.
+      if (name === "outbox" && peer === pair.held) await Bun.sleep(LEASE_MS);
+      return peer.jobCpuMs(800, { vacuum: true });
+    });
+    lines.push({ ...line, ...(name === "outbox" && { atMost: 1.5 }) });
+    if (name === "outbox") lines.push(await busyWorkers(pair));
+  }
+  return lines;
+}
+
+/** A round lasts longer than a lease, because the old versions of that time are what is left. */
+async function busyWorkers({ held, free }: Pair): Promise<Line> {
+  const workload = { workers: 8, handlerMs: HANDLER_MS, vacuum: true };
+  const rates = await inTurns([held, free], 1, (peer) => peer.drain(20_000, workload), 0);
+  return { goal, what: "open transaction, 8 busy workers", ...compared(rates(held), rates(free)) };
+}
+
+export async function reusedKey(rounds: number): Promise<readonly Line[]> {
+  await using lab = await startLab(QUIET);
+  const pair = await startPair(lab, "outbox");
+  const workload = { key: "one", vacuum: true };
+  await pair.held.enqueueCpuMs(OLD_USES_OF_KEY, workload);
+  const what = (step: string): string => `CPU of ${step} after ${OLD_USES_OF_KEY} with its key`;
+  const enqueue = await compareCpu(what("an enqueue"), pair, rounds, (peer) =>
+    peer.enqueueCpuMs(40, workload),
+  );
+  for (const peer of [pair.held, pair.free]) await peer.workOff();
+  const job = await compareCpu(what("a job"), pair, rounds, (peer) => peer.jobCpuMs(60, workload));
+  return [enqueue, job];
+}
+
+/** What bookmarks cost a database that needs none. */
+export async function healthyDatabase(): Promise<readonly Line[]> {
+  await using lab = await startLab(QUIET);
+  const checkout = await buildRelease(RELEASE);
+  await using now = await start(await lab.database(), { destinations: KINDS });
+  await using before = await start(await lab.database(), { destinations: KINDS, checkout });
+  const [ours, theirs]: [number[], number[]] = [[], []];
+  while (ours.length < CLOSE_ROUNDS) {
+    for (const { path } of [now, before]) await execute(path, "VACUUM ANALYZE");
+    const costs = await inTurns([now, before], 30, (side) => side.cost());
+    ours.push(...costs(now));
+    theirs.push(...costs(before));
+  }
+  const what = `no open transaction, CPU of a job: of ${RELEASE}`;
+  return [{ ...cpuLine(what, ours, theirs), atMost: 1.05 }];
+}
+
+/** Enqueues without a pause while the release's schema is migrated. */
+export async function migrationWait(): Promise<readonly Line[]> {
+  await using lab = await startLab(QUIET);
+  const released = join(await buildRelease(RELEASE), "src/store/postgres/schema.ts");
+  const { SCHEMA, MIGRATIONS } = (await import(released)) as { SCHEMA: string; MIGRATIONS: [] };
+  const address = await lab.database();
+  await execute(address, `CREATE SCHEMA outbox; ${SCHEMA} ${FINISHED.sql}`);
+  await execute(address, "VACUUM ANALYZE");
+  await using producer = connectTo(address);
+  const migration = execute(address, migrationScript("outbox", MIGRATIONS.length));
+  let value = 0;
+  while (Bun.peek.status(migration) === "pending") {
+    const beganMs = performance.now();
+    await producer`SELECT outbox.enqueue('k', 'd')`;
+    value = Math.max(value, performance.now() - beganMs);
+  }
+  await migration;
+  const what = `longest enqueue during the migration from ${RELEASE}`;
+  return [{ goal, what, value, unit: "ms", note: `one run, beside ${FINISHED.what}` }];
 }

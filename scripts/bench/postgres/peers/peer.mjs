@@ -1,13 +1,14 @@
 /**
  * Drives a queue through its own API: `node peer.mjs NAME ADDRESS KINDS [LIBRARY]`, where LIBRARY
  * is a build of outbox. Each line of the input is a JSON array of a verb and its arguments. The
- * answer is a line with the jobs a second.
+ * answer is a line with the jobs a second, or with milliseconds if the verb's name says so.
  */
 import { createInterface } from "node:readline";
 import { Logger, makeWorkerUtils, run } from "graphile-worker";
 import pg from "pg";
 import { PgBoss } from "pg-boss";
 import { Handlers } from "./handlers.mjs";
+import { serverCpuMs } from "./server_cpu.mjs";
 
 const [name, connectionString, kindCount, library] = process.argv.slice(2);
 const BODY = { text: "x".repeat(200) };
@@ -27,12 +28,12 @@ async function ours(options, priorities = {}) {
   await outbox.install();
   return {
     unfinished: () => "outbox.dispatch_outbox WHERE status IN ('pending', 'delivering')",
-    add: () => outbox.enqueue(pool, KIND, BODY),
-    addMany: ({ length }) =>
+    add: (key) => outbox.enqueue(pool, KIND, BODY, key && { ordering_key: key }),
+    addMany: (keys) =>
       pool.query(
-        `SELECT count(outbox.enqueue('k' || n % $3, 'k' || n % $3, $1::text))
-        FROM generate_series(1, $2) n`,
-        [JSON.stringify(BODY), length, KINDS.length],
+        `SELECT count(outbox.enqueue('k' || n % $3, 'k' || n % $3, $1::text, ordering_key => key))
+        FROM unnest($2::text[]) WITH ORDINALITY keys (key, n)`,
+        [JSON.stringify(BODY), keys, KINDS.length],
       ),
     work: (onJob, concurrency) => {
       const handle = ({ id }) => onJob(id);
@@ -95,8 +96,8 @@ async function graphile(optionsFor) {
     addMany: (keys) => utils.addJobs(keys.map(job)),
     keepOne: () =>
       new Promise((kept) => void start({ concurrentJobs: 1 }, () => new Promise(() => kept()))),
-    work: async (onJob, concurrentJobs) => {
-      const options = { concurrentJobs, ...optionsFor(concurrentJobs) };
+    work: async (onJob, concurrentJobs, isBulk) => {
+      const options = { concurrentJobs, ...(isBulk ? batches : optionsFor)(concurrentJobs) };
       const runner = await start(options, (_, { job }) => onJob(job.id));
       return () => runner.stop();
     },
@@ -104,6 +105,8 @@ async function graphile(optionsFor) {
 }
 
 const bursts = (batchSize) => ({ batchSize, pollingIntervalSeconds: 0.5, burstWhenBatchFull: true });
+
+const batches = (size) => ({ localQueue: { size }, completeJobBatchDelay: 0, failJobBatchDelay: 0 });
 
 const QUEUES = {
   outbox: () => ours({}),
@@ -115,8 +118,7 @@ const QUEUES = {
   "pg-boss in batches": () => pgBoss("standard", bursts),
   "pg-boss with keys": () => pgBoss("key_strict_fifo", bursts),
   "graphile-worker": () => graphile(() => ({})),
-  "graphile-worker in batches": () =>
-    graphile((size) => ({ localQueue: { size }, completeJobBatchDelay: 0, failJobBatchDelay: 0 })),
+  "graphile-worker in batches": () => graphile(batches),
 };
 if (!Object.hasOwn(QUEUES, name))
   throw new Error(`unknown queue "${name}"; use one of: ${Object.keys(QUEUES).join(", ")}`);
@@ -136,15 +138,19 @@ async function inTransaction(count, work) {
 }
 
 let isBlocked = false;
+/** The jobs that `enqueueCpuMs` has added. */
+let waiting = 0;
 /** The workers that `pause` started. */
 let paused;
 
 /** Adds jobs and starts workers. `finish` returns the time at which every outcome was written. */
-async function startWorkers(handlers, { workers, concurrency, vacuum }) {
-  await queue.addMany(Array.from({ length: handlers.total }));
+async function startWorkers(handlers, { workers, concurrency, vacuum, isBulk, key }, added = 0) {
+  await queue.addMany(Array.from({ length: handlers.total - added }, () => key));
   if (vacuum) await pool.query("VACUUM ANALYZE");
   const stops = await Promise.all(
-    Array.from({ length: workers }, () => queue.work((id) => handlers.run(id), concurrency)),
+    Array.from({ length: workers }, () =>
+      queue.work((id) => handlers.run(id), concurrency, isBulk),
+    ),
   );
   const finish = async () => {
     await handlers.untilFinished(handlers.total);
@@ -190,6 +196,35 @@ const VERBS = {
       startWorkers(handlers, workload),
     ]);
     return perSecond(count, began, await finish());
+  },
+
+  /** Like `drain`, but returns the server's CPU time for one job. */
+  async jobCpuMs(count, workload) {
+    const untimed = Math.ceil(count / 4);
+    const handlers = new Handlers(untimed + count, workload.handlerMs);
+    const cpuAfter = (jobs) => handlers.untilFinished(jobs).then(() => serverCpuMs(pool));
+    const [began, { finish }] = await Promise.all([
+      cpuAfter(untimed),
+      startWorkers(handlers, workload),
+    ]);
+    const ended = await cpuAfter(handlers.total);
+    await finish();
+    return (ended - began) / count;
+  },
+
+  async enqueueCpuMs(count, { key }) {
+    const began = await serverCpuMs(pool);
+    for (let done = 0; done < count; done += 1) await queue.add(key);
+    waiting += count;
+    return ((await serverCpuMs(pool)) - began) / count;
+  },
+
+  /** Handles the jobs of `enqueueCpuMs`. */
+  async workOff(_, workload) {
+    const { finish } = await startWorkers(new Handlers(waiting, 0), workload, waiting);
+    await finish();
+    waiting = 0;
+    return 0;
   },
 
   /** Starts workers whose handlers wait for `resume`, with enough jobs to resume for `count`. */

@@ -24,6 +24,7 @@ const INTERNAL = {
     "enqueued_by",
     "first_due_at",
     "is_aside",
+    "written_by",
     "is_later",
     "lost_attempt",
     "moving_hold",

@@ -161,12 +161,30 @@ export function postgresTable(): string {
 }
 
 export function snapshotSection(): string {
-  const [few, many, ended] = ["5000 messages", "50000 messages", "its end"].map((when) =>
-    rounded(worst(postgres, `open transaction, CPU after ${when}`)),
+  const job = "CPU of a job after 50000";
+  const rows = {
+    "outbox: CPU per job, after 50,000": `outbox: ${job}`,
+    "graphile-worker: the same": `graphile-worker: ${job}`,
+    "pg-boss, batched: the same": `pg-boss in batches: ${job}`,
+    "outbox: 8 busy workers with waiting handlers (one run)": "8 busy workers",
+    "outbox: CPU per enqueue, after 5,000 with its ordering key": "CPU of an enqueue",
+    "outbox: CPU per job, after 5,000 with its ordering key": "CPU of a job",
+  };
+  return table(
+    ["Server", "Vacuum is free", "Vacuum is held back"],
+    Object.entries(rows).map(([label, prefix]) => {
+      const [held, free] = sides(postgres, `open transaction, ${prefix}`);
+      return [label, free, held];
+    }),
   );
+}
+
+export function bookmarkCosts(): string {
+  const healthy = worst(postgres, "no open transaction");
+  const wait = worst(postgres, "longest enqueue during the migration");
   return (
-    `With vacuum held back, a message takes ${few} times the server's usual CPU time after 5,000 others,\n` +
-    `and ${many} times after 50,000. Once the transaction ends and vacuum has run, the factor is ${ended}.`
+    `Without an open transaction, a job takes ${healthy} the server's CPU time of release 0.5.0. Beside\n` +
+    `1,000,000 messages, the migration from that release made an enqueue wait for ${wait} (one run).`
   );
 }
 
@@ -187,10 +205,11 @@ export function backlogTable(): string {
       `${beside} 100000 rows for a full`,
     ],
     "100,000 without a route": ["run --once beside", `${beside} 100000 rows without a route`],
-    "5,000 destinations that wait for their `pace`": ["CPU beside 5000 paced"],
-    "5,000 with an open circuit breaker": ["CPU beside 5000 broken"],
-    "5,000 on hold": ["CPU beside 5000 held"],
-    "Longest claim lock beside those 5,000": ["longest claim lock"],
+    "Up to 5,000 destinations that wait for their `pace`": ["CPU beside paced destinations"],
+    "3,000 of those, beside 30,000 scheduled messages": ["CPU beside many scheduled"],
+    "Up to 5,000 with an open circuit breaker": ["CPU beside broken destinations"],
+    "Up to 5,000 on hold": ["CPU beside held destinations"],
+    "Longest claim lock beside 5,000": ["longest claim lock"],
     "Longest wait of a paced message after its turn": ["longest wait of a paced"],
     "`status` with 1,000,000 pending messages instead of 1,000": ["status with"],
   };

@@ -14,6 +14,7 @@ import {
   postgresTable,
   proofTable,
   snapshotSection,
+  bookmarkCosts,
   webTable,
   workerTable,
 } from "./docs-figures.ts";
@@ -52,6 +53,7 @@ const SECTIONS: Readonly<Record<string, Readonly<Record<string, () => string>>>>
     worker: workerTable,
     postgres: postgresTable,
     snapshot: snapshotSection,
+    bookmark: bookmarkCosts,
     backlog: backlogTable,
     web: webTable,
   },

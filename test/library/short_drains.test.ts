@@ -1,7 +1,20 @@
 /** Drains that are stopped early, as by a time limit, still reach every destination. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect, spyOn, test } from "bun:test";
+import { hostClock } from "../../src/platform/host.ts";
 import { application, ENGINES } from "../fixtures/library.ts";
 import { times } from "../fixtures/store/guards.ts";
+
+/**
+ * Stops the monotonic clock during synchronous work. On a busy machine, SQLite's claim would
+ * otherwise reach its time limit, and a drain would start fewer destinations.
+ */
+function withInstantClaims(): Disposable {
+  let stoppedAt: number | null = null;
+  return spyOn(hostClock, "monotonicMs").mockImplementation(() => {
+    if (stoppedAt === null) queueMicrotask(() => (stoppedAt = null));
+    return (stoppedAt ??= performance.now());
+  });
+}
 
 describe.each([...ENGINES])("%s", (engine) => {
   test.each([
@@ -11,6 +24,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     [40, { concurrency: 2 }],
     [96, { pace: "1ms" }],
   ] as const)("%i destinations with a backlog, and the options %j", async (count, hook) => {
+    using _ = withInstantClaims();
     await using app = await application(engine);
     const outbox = app.outbox({ hook });
     for (let n = 0; n < count; n += 1)

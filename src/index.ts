@@ -42,6 +42,8 @@ export { type AsyncTransaction, SQLITE_TABLES, type SyncTransaction } from "./li
 export { createOutbox } from "./library/outbox.ts";
 export { installSql, type InstallSqlOptions } from "./store/install_sql.ts";
 export { typed } from "./library/kinds.ts";
+export { webhook } from "./library/webhook.ts";
+export type { WebhookTarget } from "./transport/webhook.ts";
 export { Permanent, RetryAfter, Snooze } from "./transport/handler_errors.ts";
 export { type ErrorKind, type ErrorKind as Trouble, OutboxError } from "./core/errors.ts";
 export {

@@ -20,6 +20,8 @@ export { type AsyncTransaction, SQLITE_TABLES, type SyncTransaction } from "./li
 export { createOutbox } from "./library/outbox.js";
 export { installSql, type InstallSqlOptions } from "./store/install_sql.js";
 export { typed } from "./library/kinds.js";
+export { webhook } from "./library/webhook.js";
+export type { WebhookTarget } from "./transport/webhook.js";
 export { Permanent, RetryAfter, Snooze } from "./transport/handler_errors.js";
 export { type ErrorKind, type ErrorKind as Trouble, OutboxError } from "./core/errors.js";
 export { deliver, type DeliverOptions, type Delivery, type Handler, type HandlerInput, } from "./library/deliver.js";

@@ -36,6 +36,14 @@ export type Value = Secret | MessageField;
 
 export const METHODS = ["POST", "PUT", "PATCH"] as const;
 
+export const PERMANENT_STATUSES: readonly number[] = [400, 410, 413, 415, 422];
+
+export const HEADER_NAME: RegExp = /^[\w!#$%&'*+.^`|~-]+$/;
+
+/** The headers that only outbox sets. */
+export const RESERVED_HEADER: RegExp =
+  /^(?:host|connection|upgrade|content-length|transfer-encoding|webhook-(?:id|timestamp|signature))$/i;
+
 export const BODY_FORMATS = ["body", "text", "payload"] as const;
 
 export type BodyFormat = (typeof BODY_FORMATS)[number];

@@ -64,7 +64,7 @@ export interface LastPause {
 export const LAST_ERROR_LIMIT = 2_000;
 
 /** Longest wait that a command may ask for with `retry-after`. */
-const RETRY_AFTER_LIMIT_MS = 86_400_000;
+export const RETRY_AFTER_LIMIT_MS = 86_400_000;
 
 /** The first pause for a receiver that is rate limiting and does not say for how long. */
 const FIRST_PAUSE_MS = 1_000;

@@ -5,7 +5,7 @@ import { listPage } from "../app/messages/search.ts";
 import { withBody } from "../core/envelope.ts";
 import type { OperatorOutcome } from "../store/operations.ts";
 import type { Store } from "../store/store.ts";
-import type { HoldScope } from "../store/view.ts";
+import type { HoldScope, Listed } from "../store/view.ts";
 import { isConnectionUrl, nameProblem } from "../core/text.ts";
 import type { Admin, ChangeMessages, Delays, HoldFilter, MessageFilter } from "./api.ts";
 import {
@@ -43,8 +43,14 @@ export function createAdmin(backend: Backend): Admin {
       const found = ref && (await use((store) => store.find(ref)));
       return found && { ...withBody(found.row), history: found.history };
     },
-    list: (filter = {}) =>
-      use(async (store) => listPage(store, pageOf(withoutDates(filter), await store.now()))),
+    list: (filter = {}, options: { readonly bodies?: boolean | undefined } = {}) =>
+      use(async (store) => {
+        // `filters.map(outbox.list)` passes an index.
+        if (typeof options !== "number")
+          checkOptions("list() options", options, { bodies: boolean });
+        const rows = await listPage(store, pageOf(withoutDates(filter), await store.now()));
+        return options.bodies === true ? withBodies(store, rows) : rows;
+      }),
     stats: () => use((store) => store.metrics()),
     retry: changer("retry"),
     cancel: changer("cancel"),
@@ -84,6 +90,17 @@ export function createAdmin(backend: Backend): Admin {
       return use((store) => store.releaseKind(kind));
     },
   };
+}
+
+/** Leaves out a message that has been deleted since it was listed. */
+async function withBodies(
+  store: Store,
+  rows: readonly Listed[],
+): Promise<(Listed & { readonly body: unknown })[]> {
+  const bodies = new Map<number, unknown>();
+  for await (const each of (await store.searcher()).originals(rows.map(({ seq }) => seq)))
+    bodies.set(each.seq, withBody(each).body);
+  return rows.flatMap((row) => (bodies.has(row.seq) ? { ...row, body: bodies.get(row.seq) } : []));
 }
 
 async function change(

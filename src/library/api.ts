@@ -42,7 +42,9 @@ export interface KindOptions {
   readonly on_invalid?: "dead_letter" | "retry" | undefined;
   /** 8 by default. */
   readonly max_attempts?: number | undefined;
-  /** When the handler's signal aborts; 5 minutes by default. */
+  /** Keeps retrying for about this long. It becomes the message's `max_attempts` at enqueue. */
+  readonly retry_for?: Duration | undefined;
+  /** When the handler's signal aborts; 5 minutes by default, or 10 seconds for a webhook. */
   readonly timeout?: Duration | undefined;
   /** The delay after attempt n is `base * 2^n`, up to `max`. The defaults are 30s, 30m and 0.2. */
   readonly backoff?:
@@ -51,6 +53,8 @@ export interface KindOptions {
   readonly priority?: "high" | "normal" | "low" | undefined;
   /** How many handlers of this kind run at once: in each worker, and for each destination. */
   readonly concurrency?: number | undefined;
+  /** How many run at once for each destination, across all workers; 4 for a webhook by default. */
+  readonly per_destination?: number | undefined;
   /** The least time between two starts of this kind for one destination, across all workers. */
   readonly pace?: Duration | undefined;
   /** Set to false for a kind that `outbox run` delivers. */
@@ -167,17 +171,25 @@ export interface ScheduleOptions {
 export interface WorkOptions {
   /** Recurring messages by name. Each occurrence is enqueued once, however many workers have it. */
   readonly schedules?: Readonly<Record<string, ScheduleOptions>> | undefined;
-  /** How many handlers run at once in this worker; 8 by default. */
+  /**
+   * How many handlers run at once in this worker; 8 by default. With a webhook the default is 64,
+   * of which the other kinds use at most 8.
+   */
   readonly concurrency?: number | undefined;
-  /** The same limit per destination, across all workers. Unlimited by default. */
+  /** The same limit per destination, across all workers. By default, only webhooks have one. */
   readonly per_destination?: number | undefined;
   /**
    * How many more messages the worker claims, which then wait in this process for a free slot. Up
    * to 1,000; 0 by default. A crash costs each waiting message an attempt.
    */
   readonly prefetch?: number | undefined;
-  /** Pauses a destination after consecutive failures. Off unless set; `{}` means 5 and 1m. */
+  /**
+   * Pauses a destination after consecutive failures. `{}` means 5 and 1m.
+   * If this is unset, only webhooks have circuit breakers.
+   */
   readonly circuit?: { readonly failures?: number; readonly cooldown?: Duration } | undefined;
+  /** When a circuit breaker closes, the messages that failed there become due at once. */
+  readonly catch_up?: boolean | undefined;
   /** How soon after a crash another worker takes over; 15 seconds by default. */
   readonly lease?: Duration | undefined;
   /**
@@ -218,6 +230,8 @@ export interface Worker {
   stop(options?: {
     readonly grace?: Duration | undefined;
     readonly abandon?: boolean | undefined;
+    /** Gives back the attempts that fail after this stop has aborted them. */
+    readonly refund?: boolean | undefined;
   }): Promise<WorkCounts>;
 }
 
@@ -236,6 +250,11 @@ export type HoldFilter =
 /** These calls commit on their own, outside the application's transactions. */
 export interface Admin {
   get(id: Id): Promise<(StoredMessage & { readonly history: readonly Transition[] }) | null>;
+  /** With `bodies`, each message has its parsed JSON `body`. */
+  list(
+    filter: WithDates<ListFilter, "since" | "before" | "due_before">,
+    options: { readonly bodies?: boolean | undefined },
+  ): Promise<readonly (Listed & { readonly body?: unknown })[]>;
   list(
     filter?: WithDates<ListFilter, "since" | "before" | "due_before">,
   ): Promise<readonly Listed[]>;

@@ -40,12 +40,14 @@ export const signal: Check = (value) =>
 /**
  * Checks an object of options. A value of undefined counts as not given.
  * @param what a name for messages: "retry() options"
+ * @param hints what to use in place of some unknown keys
  * @throws OutboxError `data`, with the name of the wrong option
  */
 export function checkOptions(
   what: string,
   given: unknown,
   checks: Readonly<Record<string, Check>>,
+  hints?: ReadonlyMap<string, string>,
 ): void {
   if (typeof given !== "object" || given === null || Array.isArray(given))
     throw bad(`${what} must be an object, not ${nameOf(given)}`);
@@ -55,7 +57,7 @@ export function checkOptions(
     if (check === undefined)
       throw bad(
         `unknown key "${name}" in ${what}`,
-        `valid keys: ${Object.keys(checks).join(", ")}`,
+        hints?.get(name) ?? `valid keys: ${Object.keys(checks).join(", ")}`,
       );
     const problem = check(value);
     if (problem !== null) throw bad(`${name} ${problem}`);

@@ -6,7 +6,7 @@ import { bytesOf } from "../core/text.ts";
 import type { EnqueueOptions, Kinds } from "./api.ts";
 import { bad, nameOf } from "./arguments.ts";
 import type { Joined } from "./backend.ts";
-import { kindOf, validateBody } from "./kinds.ts";
+import { attemptsOf, kindOf, validateBody } from "./kinds.ts";
 import { warnOfMistakes } from "./mistakes.ts";
 import { object, withoutDates } from "./options.ts";
 import { requestOf } from "./request.ts";
@@ -72,12 +72,13 @@ function check(
   onRequest?: (request: CheckedRequest) => void,
 ): CheckedRequest | Promise<CheckedRequest> {
   const { kind, body } = message;
-  const { body: schema, max_attempts } = kindOf(kinds, kind);
+  const declared = kindOf(kinds, kind);
+  const schema = declared.body;
   const request = requestOf({
     ...withoutDates(message),
     body,
     deliver_to: message.deliver_to ?? kind,
-    max_attempts: message.max_attempts ?? max_attempts,
+    max_attempts: message.max_attempts ?? attemptsOf(kind, declared),
   });
   onRequest?.(request);
   // The stored JSON is checked, because that is what the handler's check will see.

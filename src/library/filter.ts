@@ -34,7 +34,7 @@ type OneOrMany<T> = T extends readonly (infer Each)[] ? Each | T : T;
 type FilterKeys = {
   readonly [K in keyof Filters]?:
     | OneOrMany<FilterValues[Filters[K]["type"]]>
-    | (K extends "due_before" ? string : never)
+    | (Filters[K]["type"] extends "time" ? string : never)
     | undefined;
 };
 
@@ -65,7 +65,7 @@ const CHECK_BY_TYPE: Readonly<Record<FilterType, Check>> = {
   strings: texts,
   statuses: texts,
   reasons: texts,
-  time: number,
+  time: (value) => (typeof value === "string" ? duration()(withoutAgo(value)) : number(value)),
   text(value) {
     if (typeof value !== "string") return "must be a string";
     return value.trim() === "" ? "must not be blank" : searchProblem(value);
@@ -81,6 +81,10 @@ function withoutIn(ahead: string): string {
   return ahead.replace(/^in /i, "");
 }
 
+function withoutAgo(past: string): string {
+  return past.replace(/ ago$/i, "");
+}
+
 /**
  * Checks a filter. Refuses an empty list: if it counted as no filter, a change would hit too much.
  * @param now the time of the database, from which a duration counts
@@ -88,7 +92,10 @@ function withoutIn(ahead: string): string {
  */
 function selectionOf({ due_before: due, ...rest }: Filter, now: number): Selection {
   const dueBefore = typeof due === "string" ? now + seconds(withoutIn(due)) : due;
-  const filter = { ...rest, due_before: dueBefore };
+  const [since, before] = [rest.since, rest.before].map((time) =>
+    typeof time === "string" ? now - seconds(withoutAgo(time)) : time,
+  );
+  const filter = { ...rest, since, before, due_before: dueBefore };
   for (const [name, value] of Object.entries(filter))
     if (Array.isArray(value) && value.length === 0)
       throw bad(`${name} must not be empty`, "pass at least one value, or omit it");

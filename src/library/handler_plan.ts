@@ -2,23 +2,28 @@
 import { DEFAULT_BACKOFF } from "../core/backoff.ts";
 import { parseDuration } from "../core/duration.ts";
 import { occurrenceOf } from "../core/stored_text.ts";
+import type { CircuitOptions } from "../store/delivery.ts";
 import type { Plan, Route } from "../runner/plan.ts";
 import { Permanent } from "../transport/handler_errors.ts";
 import type { Transport } from "../transport/transport.ts";
-import type { KindOptions, Kinds, Message, WorkOptions } from "./api.ts";
-import { bad, type Check, nameOf, wholeNumber } from "./arguments.ts";
+import type { DrainOptions, KindOptions, Kinds, Message, WorkOptions } from "./api.ts";
+import { bad, boolean, type Check, nameOf, wholeNumber } from "./arguments.ts";
 import { backoffOf, kindOf, validateBody } from "./kinds.ts";
-import { callback, countUpTo, duration, nested, object, seconds } from "./options.ts";
+import { callback, countUpTo, duration, nested, object, seconds, UNLIMITED } from "./options.ts";
+import { isWebhook } from "./webhook.ts";
 
-const UNLIMITED = 1_000_000;
 const MAX_PREFETCH = 1_000;
 export const DEFAULT_LEASE = "15s";
+const SLOTS = 8;
+/** With only `SLOTS`, two receivers that hang would stop the whole worker. */
+const WEBHOOK = { timeout: "10s", perDestination: 4, slots: 64 };
 
 export const WORK_OPTIONS: Readonly<Record<keyof WorkOptions, Check>> = {
   concurrency: countUpTo(10_000),
   prefetch: countUpTo(MAX_PREFETCH, 0),
   per_destination: countUpTo(UNLIMITED),
   circuit: nested("circuit", { failures: wholeNumber, cooldown: duration(1) }),
+  catch_up: boolean,
   lease: duration(1_000),
   retention: nested("retention", {
     delivered: duration(),
@@ -32,11 +37,18 @@ export const WORK_OPTIONS: Readonly<Record<keyof WorkOptions, Check>> = {
 
 export interface HandledKind extends KindOptions {
   readonly run: (message: Message) => unknown;
+  readonly isWebhook: boolean;
+  /** The warnings that this outbox has given. */
+  readonly warned: Set<string>;
 }
 
 export type Handled = ReadonlyMap<string, HandledKind>;
 
-export function handledKinds(kinds: Kinds | undefined, handlers: object): Handled {
+export function handledKinds(
+  kinds: Kinds | undefined,
+  handlers: object,
+  warned: Set<string>,
+): Handled {
   const entries: [string, unknown][] = object(handlers) === null ? Object.entries(handlers) : [];
   if (entries.length === 0) throw bad("handlers must be an object with a function for each kind");
   return new Map(
@@ -45,7 +57,8 @@ export function handledKinds(kinds: Kinds | undefined, handlers: object): Handle
       if (typeof handler !== "function")
         throw bad(`the handler of kind "${name}" must be a function, not ${nameOf(handler)}`);
       if (kind.handler === false) throw bad(`kind "${name}" is declared with handler: false`);
-      return [name, { ...kind, run: (handler as HandledKind["run"]).bind(handlers) }];
+      const run = (handler as HandledKind["run"]).bind(handlers);
+      return [name, { ...kind, run, isWebhook: isWebhook(handler), warned }];
     }),
   );
 }
@@ -89,16 +102,20 @@ export async function callHandler(
 
 export function handlerPlan(
   handled: Handled,
-  transport: Transport,
-  { circuit, retention, ...options }: WorkOptions,
+  given: Transport,
+  { retention, ...options }: DrainOptions,
 ): Plan {
-  const routeOf = (kind: KindOptions): Route => ({
-    transport,
-    timeoutMs: parseDuration(kind.timeout ?? "5m"),
+  const hasWebhooks = [...handled.values()].some((kind) => kind.isWebhook);
+  const isWide = hasWebhooks && options.concurrency === undefined;
+  const transport = options.skip_waits ? withoutPauses(given) : given;
+  const routeOf = (kind: HandledKind): Route => ({
+    transport: isWide && !kind.isWebhook ? { ...transport, maxInFlight: SLOTS } : transport,
+    timeoutMs: parseDuration(kind.timeout ?? (kind.isWebhook ? WEBHOOK.timeout : "5m")),
     leaseS: seconds(options.lease ?? DEFAULT_LEASE),
     priority: kind.priority,
+    hasCircuit: kind.isWebhook,
     concurrency: kind.concurrency,
-    perDestination: kind.concurrency,
+    perDestination: kind.per_destination ?? perDestinationOf(kind, options),
     paceS: kind.pace === undefined ? undefined : seconds(kind.pace),
     policy: { backoff: backoffOf(kind), onConfigError: "wait" },
   });
@@ -106,14 +123,14 @@ export function handlerPlan(
     routes: new Map([...handled].map(([name, kind]) => [name, routeOf(kind)])),
     defaultRoute: null,
     policy: { backoff: DEFAULT_BACKOFF, onConfigError: "wait" },
-    concurrency: options.concurrency ?? 8,
+    concurrency: options.concurrency ?? (isWide ? WEBHOOK.slots : SLOTS),
     prefetch: options.prefetch,
     perDestination: options.per_destination ?? UNLIMITED,
     paceS: 0,
-    circuit: {
-      failures: circuit === undefined ? 0 : (circuit.failures ?? 5),
-      cooldownS: seconds(circuit?.cooldown ?? "1m"),
-    },
+    circuit: circuitOf([...handled.values()], options),
+    catchUp: options.catch_up === true,
+    publishesRoutes: hasWebhooks,
+    runsHandlers: true,
     alerts: null,
     retention: {
       deliveredS: seconds(retention?.delivered ?? "7d"),
@@ -122,5 +139,34 @@ export function handlerPlan(
     },
     intervalMs: 5_000,
     shutdownGraceMs: 0,
+  };
+}
+
+function perDestinationOf(kind: HandledKind, options: WorkOptions): number | undefined {
+  if (!kind.isWebhook) return kind.concurrency;
+  return Math.min(options.per_destination ?? WEBHOOK.perDestination, kind.concurrency ?? UNLIMITED);
+}
+
+/** Without the option `circuit`, only webhooks have circuits, and not while waits are skipped. */
+function circuitOf(kinds: readonly HandledKind[], options: DrainOptions): CircuitOptions {
+  const { circuit } = options;
+  const isImplied = circuit === undefined && kinds.some((kind) => kind.isWebhook);
+  const failures = circuit === undefined && !isImplied ? 0 : (circuit?.failures ?? 5);
+  if (options.catch_up && failures === 0)
+    throw bad("catch_up needs a circuit breaker", "set circuit: {}, or remove catch_up");
+  const cooldownS = seconds(circuit?.cooldown ?? "1m");
+  if (!isImplied) return { failures, cooldownS };
+  if (options.skip_waits) return { failures: 0, cooldownS };
+  return { failures, cooldownS, ownOnly: kinds.some((kind) => !kind.isWebhook) };
+}
+
+/** Makes a rate limit an ordinary failure, which `skip_waits` retries at once. */
+function withoutPauses(transport: Transport): Transport {
+  return {
+    ...transport,
+    async send(dispatch, options) {
+      const outcome = await transport.send(dispatch, options);
+      return outcome.kind === "failed" ? { ...outcome, throttled: false } : outcome;
+    },
   };
 }

@@ -13,12 +13,13 @@ import type { SettleAndClaimOptions, SettledAndClaimed } from "../store/delivery
 import { runnersFor, workerPath } from "../store/runners.ts";
 import type { Store } from "../store/store.ts";
 import { type HandlerTransport, handlerTransport, REACTION_MS } from "../transport/handler.ts";
-import type { WorkCounts, WorkOptions } from "./api.ts";
+import type { DrainOptions, WorkCounts, Worker, WorkOptions } from "./api.ts";
 import type { Backend } from "./backend.ts";
 import { Reporter } from "./events.ts";
 import { callHandler, DEFAULT_LEASE, type Handled, handlerPlan } from "./handler_plan.ts";
 import { messageName, warn, withLibraryHint } from "./log.ts";
 import { OverdueHandlers } from "./overdue.ts";
+import { warnOfWebhook } from "./webhook.ts";
 
 /** How many workers this process has started. Each registers under its own name. */
 let started = 0;
@@ -40,25 +41,31 @@ export class HandlerRunner {
   private readonly renewedAtMs = new Map<string | null, number>();
   private graceEndsAtMs = Infinity;
   private shouldAbandon = false;
+  private shouldRefund = false;
   private hasEnded = false;
   private cancelStopTimer: (() => void) | undefined;
   private plan: Plan;
 
-  constructor(backend: Backend, handled: Handled, options: WorkOptions) {
+  constructor(backend: Backend, handled: Handled, options: DrainOptions) {
     this.backend = backend;
     this.options = options;
     this.kinds = [...handled.keys()];
     this.reporter = new Reporter(options.on_event);
     this.transport = handlerTransport(
-      (input) => {
+      async (input) => {
         const kind = handled.get(input.dispatch.kind);
         invariant(kind !== undefined, "only kinds with a handler are claimed");
-        return callHandler(kind, input, options.around);
+        try {
+          return await callHandler(kind, input, options.around);
+        } finally {
+          warnOfWebhook(input.dispatch, kind);
+        }
       },
       hostClock,
       {
         onError: (error, dispatch) => this.reporter.thrown.set(dispatch, error),
         onOverdue: (dispatch, timeoutMs) => this.onOverdue(dispatch, timeoutMs),
+        refunds: () => this.shouldRefund,
       },
     );
     this.plan = handlerPlan(handled, this.transport, options);
@@ -101,10 +108,10 @@ export class HandlerRunner {
     return counters;
   }
 
-  /** @param abandon whether to end without the handlers that ignore the end of the grace period */
-  stop(graceMs: number, abandon: boolean): void {
+  stop(graceMs: number, { abandon, refund }: Parameters<Worker["stop"]>[0] = {}): void {
     if (this.hasEnded) return;
-    this.shouldAbandon ||= abandon;
+    this.shouldAbandon ||= abandon === true;
+    this.shouldRefund ||= refund === true;
     this.plan = { ...this.plan, shutdownGraceMs: graceMs };
     this.graceEndsAtMs = hostClock.monotonicMs() + graceMs;
     this.stopper.abort();

@@ -1,11 +1,13 @@
 /** The kinds that an application declares, and the validation of their bodies. */
-import { type Backoff, DEFAULT_BACKOFF, MAX_ATTEMPTS_LIMIT } from "../core/backoff.ts";
+import { attemptsFor, type Backoff, DEFAULT_BACKOFF, MAX_ATTEMPTS_LIMIT } from "../core/backoff.ts";
 import { parseDuration } from "../core/duration.ts";
+import { OutboxError } from "../core/errors.ts";
 import { PRIORITIES } from "../core/priority.ts";
 import { nameProblem } from "../core/text.ts";
 import type { BodySchema, KindOptions, Kinds, Validation } from "./api.ts";
 import { bad, boolean, type Check, checkOptions } from "./arguments.ts";
-import { countUpTo, duration, nested } from "./options.ts";
+import { COUNTERPARTS } from "./counterparts.ts";
+import { countUpTo, duration, nested, UNLIMITED } from "./options.ts";
 
 const KIND_OPTIONS: Readonly<Record<keyof KindOptions, Check>> = {
   body: (value) =>
@@ -13,6 +15,7 @@ const KIND_OPTIONS: Readonly<Record<keyof KindOptions, Check>> = {
       ? null
       : "must be a Standard Schema, such as one from Zod, Valibot or ArkType",
   max_attempts: countUpTo(MAX_ATTEMPTS_LIMIT),
+  retry_for: duration(1),
   timeout: duration(1),
   backoff: nested("backoff", {
     base: duration(),
@@ -25,6 +28,7 @@ const KIND_OPTIONS: Readonly<Record<keyof KindOptions, Check>> = {
   priority: (value) =>
     PRIORITIES.some((each) => each === value) ? null : 'must be "high", "normal" or "low"',
   concurrency: countUpTo(10_000),
+  per_destination: countUpTo(UNLIMITED),
   pace: duration(),
   handler: boolean,
 };
@@ -40,7 +44,8 @@ export function typed<Body extends object>(): BodySchema<Body> {
 export function checkKinds(kinds: Kinds): void {
   for (const [name, options] of Object.entries(kinds)) {
     checkKindName(name);
-    checkOptions(`kind "${name}"`, options, KIND_OPTIONS);
+    checkOptions(`kind "${name}"`, options, KIND_OPTIONS, COUNTERPARTS);
+    attemptsOf(name, options);
   }
 }
 
@@ -57,6 +62,19 @@ export function kindOf(kinds: Kinds | undefined, name: string): KindOptions {
     `unknown kind "${name}" (declared: ${Object.keys(kinds).join(", ") || "none"})`,
     "add it to the kinds of createOutbox()",
   );
+}
+
+/** Returns the `max_attempts` of a kind's new messages, if the kind sets any. */
+export function attemptsOf(name: string, kind: KindOptions): number | undefined {
+  if (kind.retry_for === undefined) return kind.max_attempts;
+  const subject = `retry_for of kind "${name}"`;
+  if (kind.max_attempts !== undefined)
+    throw bad(`${subject} cannot be combined with max_attempts`, "remove one");
+  try {
+    return attemptsFor(parseDuration(kind.retry_for), backoffOf(kind), subject);
+  } catch (error) {
+    throw error instanceof OutboxError ? bad(error.message, error.hint) : error;
+  }
 }
 
 export function backoffOf({ backoff = {} }: KindOptions): Backoff {

@@ -3,6 +3,9 @@ import { isDate } from "../core/clock.ts";
 import { formatDuration, parseDuration } from "../core/duration.ts";
 import { type Check, checkOptions } from "./arguments.ts";
 
+/** A `per_destination` that never applies. */
+export const UNLIMITED = 1_000_000;
+
 export const callback: Check = (value) =>
   typeof value === "function" ? null : "must be a function";
 

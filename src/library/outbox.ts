@@ -4,9 +4,10 @@ import { createAdmin } from "./admin.ts";
 import type { EnqueueOptions, Kinds, Outbox, OutboxInbox, OutboxOptions } from "./api.ts";
 import { bad, type Check, checkClaim, checkOptions, inboxRef } from "./arguments.ts";
 import type { Backend, Joined } from "./backend.ts";
+import { COUNTERPARTS } from "./counterparts.ts";
 import { enqueueMany, enqueueOne } from "./enqueue.ts";
 import { sqliteHandle } from "./handle.ts";
-import { handledKinds } from "./handler_plan.ts";
+import { type Handled, handledKinds } from "./handler_plan.ts";
 import { checkKinds } from "./kinds.ts";
 import { object } from "./options.ts";
 import { postgresBackend } from "./postgres_backend.ts";
@@ -28,7 +29,8 @@ export function createOutbox<K extends Kinds = Kinds>(
   db: object,
   options: OutboxOptions<K> = {},
 ): Outbox<K> {
-  checkOptions("createOutbox() options", options, { kinds: object, schema: schemaName });
+  const checks = { kinds: object, schema: schemaName };
+  checkOptions("createOutbox() options", options, checks, COUNTERPARTS);
   const { kinds } = options;
   const declared = kinds ?? ({} as K);
   checkKinds(declared);
@@ -42,6 +44,8 @@ export function createOutbox<K extends Kinds = Kinds>(
     });
   const many = (tx: unknown, messages: never): unknown =>
     within(backend.join(tx), (joined) => enqueueMany(joined, kinds, messages));
+  const warned = new Set<string>();
+  const handled = (handlers: object): Handled => handledKinds(kinds, handlers, warned);
 
   return {
     ...createAdmin(backend),
@@ -50,9 +54,8 @@ export function createOutbox<K extends Kinds = Kinds>(
     install: () => backend.install(reserved),
     enqueue: one as Outbox<K>["enqueue"],
     enqueueMany: many as Outbox<K>["enqueueMany"],
-    work: (handlers, given = {}) => work(backend, handledKinds(kinds, handlers), given, kinds),
-    drain: async (handlers, given = {}) =>
-      drain(backend, handledKinds(kinds, handlers), given, kinds),
+    work: (handlers, given = {}) => work(backend, handled(handlers), given, kinds),
+    drain: async (handlers, given = {}) => drain(backend, handled(handlers), given, kinds),
   };
 }
 

@@ -10,7 +10,7 @@ import { localZoneName } from "../platform/zone.ts";
 import type { Plan } from "../runner/plan.ts";
 import type { Kinds, ScheduleOptions, WorkOptions } from "./api.ts";
 import { bad, boolean, type Check, checkOptions } from "./arguments.ts";
-import { kindOf, validateBody } from "./kinds.ts";
+import { attemptsOf, kindOf, validateBody } from "./kinds.ts";
 import { duration, object } from "./options.ts";
 
 const string =
@@ -80,7 +80,7 @@ function fieldsOf(
   const conflict = conflictIn(fields);
   if (conflict !== null) throw bad(`it ${conflict}`);
   const body = text === undefined ? options.body : { ...options.body, text };
-  const { max_attempts } = kindOf(kinds, kind);
+  const max_attempts = attemptsOf(kind, kindOf(kinds, kind));
   return {
     ...fields,
     request: checkRequest({ kind, body, deliver_to, ordering_key, max_attempts }),

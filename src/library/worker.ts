@@ -9,6 +9,7 @@ import type { Plan } from "../runner/plan.ts";
 import type { DrainOptions, Kinds, WorkCounts, Worker, WorkOptions } from "./api.ts";
 import { boolean, checkOptions, signal } from "./arguments.ts";
 import { type Backend, onDemand } from "./backend.ts";
+import { COUNTERPARTS } from "./counterparts.ts";
 import { atFrozenTime } from "./frozen_time.ts";
 import { HERE } from "./handle.ts";
 import { type Handled, WORK_OPTIONS } from "./handler_plan.ts";
@@ -16,21 +17,23 @@ import { HandlerRunner } from "./handler_runner.ts";
 import { duration } from "./options.ts";
 import { schedulePlans } from "./schedules.ts";
 
+const STOP_OPTIONS = { grace: duration(), abandon: boolean, refund: boolean };
+
 export function work(
   backend: Backend,
   handled: Handled,
   options: WorkOptions,
   declared: Kinds | undefined,
 ): Worker {
-  checkOptions("work() options", options, WORK_OPTIONS);
+  checkOptions("work() options", options, WORK_OPTIONS, COUNTERPARTS);
   const runner = new HandlerRunner(backend, handled, options);
   const done = runner.run("forever", schedulePlans(options.schedules, declared, backend.path));
   done.catch((cause: unknown) => runner.reporter.fatal(cause));
   return {
     done,
     async stop(stopOptions = {}) {
-      checkOptions("stop() options", stopOptions, { grace: duration(), abandon: boolean });
-      runner.stop(parseDuration(stopOptions.grace ?? "10s"), stopOptions.abandon === true);
+      checkOptions("stop() options", stopOptions, STOP_OPTIONS);
+      runner.stop(parseDuration(stopOptions.grace ?? "10s"), stopOptions);
       return done;
     },
   };
@@ -44,7 +47,7 @@ export async function drain(
   options: DrainOptions,
   declared: Kinds | undefined,
 ): Promise<WorkCounts> {
-  checkOptions("drain() options", options, DRAIN_OPTIONS);
+  checkOptions("drain() options", options, DRAIN_OPTIONS, COUNTERPARTS);
   const schedules = await schedulePlans(options.schedules, declared, backend.path);
   const skipsWaits = options.skip_waits === true;
   const handled = new Map(kinds);
@@ -82,8 +85,8 @@ async function drainOnce(
   // A server has a clock of its own.
   const isFrozen = hostClock.now() === before && !isConnectionUrl(backend.path);
   const runner = new HandlerRunner(isFrozen ? atFrozenTime(backend) : backend, handled, options);
-  const { signal: abort, abandon = false } = options;
-  const stop = (): void => runner.stop(0, abandon);
+  const { signal: abort, abandon } = options;
+  const stop = (): void => runner.stop(0, { abandon });
   if (abort?.aborted === true) stop();
   abort?.addEventListener("abort", stop);
   return runner

@@ -12,3 +12,14 @@ export function sha256(text: string): string {
     return process.getBuiltinModule("node:crypto").createHash("sha256").update(text).digest("hex");
   return Bun.CryptoHasher.hash("sha256", text, "hex");
 }
+
+/** Returns the HMAC-SHA256 of a prefix and a body, in base64. */
+export function hmac(key: Uint8Array, prefix: string, body: Uint8Array): string {
+  const hasher =
+    typeof Bun === "undefined"
+      ? process.getBuiltinModule("node:crypto").createHmac("sha256", key)
+      : new Bun.CryptoHasher("sha256", key);
+  hasher.update(prefix);
+  hasher.update(body);
+  return hasher.digest().toString("base64");
+}

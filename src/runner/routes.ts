@@ -3,7 +3,7 @@
  * other programs apply the same rules as this runner.
  */
 import type { Clock } from "../core/clock.ts";
-import type { ForRoutes, RouteChange, StoredRoute } from "../store/routes.ts";
+import type { ForRoutes, ReadRoute, RouteChange, StoredRoute } from "../store/routes.ts";
 import type { Connection } from "./connection.ts";
 import type { Progress, Stage, Task } from "./maintenance.ts";
 import { hasFallbacks, type Plan, type Route } from "./plan.ts";
@@ -53,15 +53,16 @@ export class PublishedRoutes implements Task {
 
   /** Writes only if the database has other routes than the plan. */
   async run(store: ForRoutes, plan: Plan): Promise<Progress> {
+    const stored = await store.routes();
+    this.isSupported = stored !== null;
+    const own = withoutWebhooks(plan, stored ?? []);
     const routes = JSON.stringify(
-      [["", plan.defaultRoute] as const, ...plan.routes].map(([kind, route]) => [
+      [["", own.defaultRoute] as const, ...own.routes].map(([kind, route]) => [
         kind,
         route && [route.hasCircuit, route.fallsBackTo?.afterS],
       ]),
     );
-    const stored = await store.routes();
-    this.isSupported = stored !== null;
-    const change = stored && changeOf(stored, plan, this.published === routes ? "add" : "replace");
+    const change = stored && changeOf(stored, own, this.published === routes ? "add" : "replace");
     if (change !== null) await store.setRoutes(change);
     this.published = routes;
     const isUnapplied = change?.changesFallbacks === true || stored?.some((it) => !it.isApplied);
@@ -84,6 +85,14 @@ export async function publishOnce(store: ForRoutes, plan: Plan): Promise<void> {
   const stored = await store.routes();
   const change = stored && changeOf(stored, plan, "add");
   if (change !== null) await store.setRoutes(change);
+}
+
+/** Leaves the routes of webhooks to their workers, whatever the settings say about these kinds. */
+function withoutWebhooks(plan: Plan, stored: readonly ReadRoute[]): Plan {
+  if (plan.runsHandlers === true) return plan;
+  const webhooks = stored.filter(({ isReserved, hasCircuit }) => isReserved && hasCircuit);
+  const left = webhooks.map(({ kind }) => kind).toSorted();
+  return { ...plan, routes: new Map([...plan.routes, ...left.map((it) => [it, null] as const)]) };
 }
 
 /**

@@ -1,6 +1,15 @@
 /** The `http` section of a route. No error message quotes a value, because it may be a secret. */
 import * as v from "valibot";
-import { BODY_FORMATS, type Endpoint, type HttpRoute, METHODS, type Value } from "../core/http.ts";
+import {
+  BODY_FORMATS,
+  type Endpoint,
+  HEADER_NAME,
+  type HttpRoute,
+  METHODS,
+  PERMANENT_STATUSES,
+  RESERVED_HEADER,
+  type Value,
+} from "../core/http.ts";
 import {
   checkExpected,
   formTemplate,
@@ -83,7 +92,7 @@ function buildSchema() {
   );
   const headerName = v.pipe(
     v.string(),
-    v.regex(/^[\w!#$%&'*+.^`|~-]+$/, "is not a valid header name"),
+    v.regex(HEADER_NAME, "is not a valid header name"),
     v.check((name) => !RESERVED_HEADER.test(name), "is set by outbox; remove it"),
   );
   const expect = v.pipe(
@@ -111,9 +120,6 @@ function buildSchema() {
   const to = v.optional(is.dictionary(is.destination, is.section(endpoint)));
   return is.section({ ...endpoint, to });
 }
-
-const RESERVED_HEADER =
-  /^(?:host|connection|upgrade|content-length|transfer-encoding|webhook-(?:id|timestamp|signature))$/i;
 
 /** An unset variable is not a problem here, because only the runner needs its value. */
 export function httpRouteOf(http: HttpSettings, path: Path, outer: Omit<Scope, "warn">): HttpRoute {
@@ -164,7 +170,7 @@ function endpointOf(
       ? sign.map((key, index) => secretOf(key, [...pathOf("sign"), index], scope))
       : [secretOf(sign, pathOf("sign"), scope)],
     tls: tlsOf(http.tls ?? {}, pathOf("tls"), scope),
-    permanentStatuses: http.permanent_statuses ?? [400, 410, 413, 415, 422],
+    permanentStatuses: http.permanent_statuses ?? PERMANENT_STATUSES,
     successStatuses: http.success_statuses ?? [],
     ...(http.expect && { expect: http.expect }),
     allowPrivate: http.allow_private ?? false,

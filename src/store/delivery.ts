@@ -34,6 +34,8 @@ export interface SettleAndClaimOptions {
 export interface CatchUp {
   /** Kinds that other runners deliver, and that therefore failed elsewhere. */
   readonly exceptKinds: readonly string[];
+  /** The kinds of a library worker. By default, all that belong to no handler. */
+  readonly onlyKinds?: readonly string[];
   /** How many messages of one circuit become due, oldest first. The others keep their backoff. */
   readonly atMost: number;
 }
@@ -168,6 +170,13 @@ export interface CircuitOptions {
   readonly failures: number;
   /** Seconds from the opening to the next attempt. */
   readonly cooldownS: number;
+  /** Set if circuits are off for the kinds that have none of their own. */
+  readonly ownOnly?: boolean;
+}
+
+/** Returns the options of one circuit. @param route as in `circuitKey` */
+export function optionsAt(circuit: CircuitOptions, route: string | null): CircuitOptions {
+  return route === null && circuit.ownOnly === true ? { ...circuit, failures: 0 } : circuit;
 }
 
 export type CircuitChange = "opened" | "closed" | "still open" | null;

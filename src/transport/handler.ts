@@ -3,6 +3,7 @@ import type { Clock } from "../core/clock.ts";
 import { type Dispatch, type Outcome, plainReport, type Report } from "../core/dispatch.ts";
 import { timeoutError } from "../core/stored_text.ts";
 import { OutboxError } from "../core/errors.ts";
+import { RETRY_AFTER_LIMIT_MS } from "../core/transition.ts";
 import { MAX_TIMER_MS, setTimer } from "../platform/timers.ts";
 import { isA } from "./handler_errors.ts";
 import { codesOf, messageOf, traceOf } from "./thrown.ts";
@@ -24,6 +25,19 @@ export interface HandlerHooks {
   readonly onError?: (error: unknown, dispatch: Dispatch) => void;
   /** Called for a handler that ignores its timeout. Returns a function to call when it ends. */
   readonly onOverdue?: (dispatch: Dispatch, timeoutMs: number) => () => void;
+  /** Whether an attempt is given back if it fails after a stop has aborted it. */
+  readonly refunds?: () => boolean;
+}
+
+const OUTCOME = Symbol.for("outbox.outcome");
+
+/** Lets what a handler returns or throws carry the outcome of another transport. */
+export function withOutcome<T extends object>(carrier: T, outcome: Outcome): T {
+  return Object.defineProperty(carrier, OUTCOME, { value: outcome });
+}
+
+function outcomeIn(carrier: unknown): Outcome | undefined {
+  return Object.getOwnPropertyDescriptor(Object(carrier), OUTCOME)?.value as Outcome | undefined;
 }
 
 /** How long a handler may take to react to its aborted signal. */
@@ -34,6 +48,8 @@ interface Attempt {
   readonly controller: AbortController;
   /** Cancels its current timer, or reports that it is no longer overdue. */
   end?: () => void;
+  /** Whether a stop was the first to abort its signal. */
+  isStopped?: boolean;
 }
 
 /**
@@ -43,11 +59,15 @@ interface Attempt {
 export function handlerTransport(
   handler: (input: { dispatch: Dispatch; signal: AbortSignal }) => unknown,
   clock: Clock,
-  { onError, onOverdue }: HandlerHooks = {},
+  { onError, onOverdue, refunds }: HandlerHooks = {},
 ): HandlerTransport {
   const running = new Map<string | null, Attempt>();
   let shutdown: AbortSignal | undefined;
-  const abortAll = (): void => running.forEach((each) => each.controller.abort(shutdown?.reason));
+  const abortAll = (): void =>
+    running.forEach((each) => {
+      each.isStopped ??= !each.controller.signal.aborted;
+      each.controller.abort(shutdown?.reason);
+    });
   return {
     mayOutliveTimeout: true,
     check: () => null,
@@ -76,14 +96,16 @@ export function handlerTransport(
       const startMs = clock.monotonicMs();
       const report = (): Report => plainReport(Math.round(clock.monotonicMs() - startMs));
       try {
-        await handler({ dispatch, signal: controller.signal });
-        return { kind: "ok", report: report() };
+        const sent = outcomeIn(await handler({ dispatch, signal: controller.signal }));
+        return sent?.kind === "ok" ? sent : { kind: "ok", report: report() };
       } catch (thrown) {
         onError?.(thrown, dispatch);
         if (isA(thrown, "Snooze"))
           return { kind: "snoozed", error: messageOf(thrown), waitMs: thrown.delay_ms };
         const details = { head: traceOf(thrown), thrown: codesOf(thrown) };
-        return failureOf(thrown, { ...report(), ...details }, timeout);
+        const failure = failureOf(thrown, { ...report(), ...details }, timeout);
+        const isRefunded = attempt.isStopped === true && refunds?.() === true;
+        return outcomeIn(thrown) ?? (isRefunded ? refunded(failure) : failure);
       } finally {
         attempt.end?.();
         running.delete(dispatch.lock_token);
@@ -97,4 +119,13 @@ function failureOf(thrown: unknown, report: Report, timeout: string | null): Out
   if (isA(thrown, "Permanent")) return { kind: "rejected", report, error };
   const retryAfterMs = isA(thrown, "RetryAfter") && thrown.delay_ms > 0 ? thrown.delay_ms : null;
   return { kind: "failed", report, error: timeout ?? error, retryAfterMs };
+}
+
+/** A handler's `Permanent` and the delay of its `RetryAfter` still apply. */
+function refunded(failure: Outcome): Outcome {
+  if (failure.kind !== "failed") return failure;
+  const error = "the worker was stopped, so the attempt is not counted";
+  return failure.retryAfterMs === null
+    ? { kind: "released", error, exhausted: false }
+    : { kind: "snoozed", error, waitMs: Math.min(failure.retryAfterMs, RETRY_AFTER_LIMIT_MS) };
 }

@@ -53,6 +53,8 @@ export interface LastPause {
 }
 /** Longest error that a row keeps, in characters (docs/reference/limits.md#delivery). */
 export declare const LAST_ERROR_LIMIT = 2000;
+/** Longest wait that a command may ask for with `retry-after`. */
+export declare const RETRY_AFTER_LIMIT_MS = 86400000;
 /** A drain waits for a rate-limited destination whose pause ends within this many seconds. */
 export declare const SHORT_PAUSE_S = 10;
 /** After a pause, messages are sent one at a time until the receiver has accepted this many. */

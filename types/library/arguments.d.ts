@@ -23,9 +23,10 @@ export declare const signal: Check;
 /**
  * Checks an object of options. A value of undefined counts as not given.
  * @param what a name for messages: "retry() options"
+ * @param hints what to use in place of some unknown keys
  * @throws OutboxError `data`, with the name of the wrong option
  */
-export declare function checkOptions(what: string, given: unknown, checks: Readonly<Record<string, Check>>): void;
+export declare function checkOptions(what: string, given: unknown, checks: Readonly<Record<string, Check>>, hints?: ReadonlyMap<string, string>): void;
 /**
  * Parses an id; null if no message can have it.
  * @throws OutboxError `data` if the id is neither a string nor a number

@@ -5,7 +5,7 @@ import { type Change } from "../store/operations.js";
 import type { Page, Selection } from "../store/view.js";
 type OneOrMany<T> = T extends readonly (infer Each)[] ? Each | T : T;
 type FilterKeys = {
-    readonly [K in keyof Filters]?: OneOrMany<FilterValues[Filters[K]["type"]]> | (K extends "due_before" ? string : never) | undefined;
+    readonly [K in keyof Filters]?: OneOrMany<FilterValues[Filters[K]["type"]]> | (Filters[K]["type"] extends "time" ? string : never) | undefined;
 };
 /** Selects messages. All given filters must match; for a list, any of its values. */
 export interface Filter extends FilterKeys {

@@ -10,6 +10,8 @@ export declare function checkKinds(kinds: Kinds): void;
 export declare function checkKindName(name: unknown): void;
 /** @param kinds undefined accepts any kind */
 export declare function kindOf(kinds: Kinds | undefined, name: string): KindOptions;
+/** Returns the `max_attempts` of a kind's new messages, if the kind sets any. */
+export declare function attemptsOf(name: string, kind: KindOptions): number | undefined;
 export declare function backoffOf({ backoff }: KindOptions): Backoff;
 /**
  * Returns the schema's output for a parsed JSON body, or a promise if the schema is asynchronous.

@@ -32,6 +32,8 @@ export interface SettleAndClaimOptions {
 export interface CatchUp {
     /** Kinds that other runners deliver, and that therefore failed elsewhere. */
     readonly exceptKinds: readonly string[];
+    /** The kinds of a library worker. By default, all that belong to no handler. */
+    readonly onlyKinds?: readonly string[];
     /** How many messages of one circuit become due, oldest first. The others keep their backoff. */
     readonly atMost: number;
 }
@@ -154,7 +156,11 @@ export interface CircuitOptions {
     readonly failures: number;
     /** Seconds from the opening to the next attempt. */
     readonly cooldownS: number;
+    /** Set if circuits are off for the kinds that have none of their own. */
+    readonly ownOnly?: boolean;
 }
+/** Returns the options of one circuit. @param route as in `circuitKey` */
+export declare function optionsAt(circuit: CircuitOptions, route: string | null): CircuitOptions;
 export type CircuitChange = "opened" | "closed" | "still open" | null;
 /** How many seconds to keep things after they ended. 0 means for ever. */
 export interface RetentionOptions {

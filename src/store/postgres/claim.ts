@@ -25,6 +25,7 @@ export function claimOptions(
     due_by: dueBy,
     failures: circuit.failures,
     cooldown_s: circuit.cooldownS,
+    own_circuits_only: circuit.ownOnly,
     ...(claim !== null && {
       at_most: claim.atMost,
       per_destination: claim.perDestination,

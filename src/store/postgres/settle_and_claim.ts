@@ -11,6 +11,7 @@ import {
   type CircuitChange,
   type ClaimLimits,
   needsOwnPause,
+  optionsAt,
   type Registration,
   type SettleAndClaimOptions,
   type Settled,
@@ -125,7 +126,13 @@ export class Claimant {
   async settleAndClaim(options: SettleAndClaimOptions): Promise<SettledAndClaimed> {
     const tokenPrefix = newTokenPrefix(this.entropy);
     try {
-      return await this.pass(options, tokenPrefix);
+      const unsupported = workerFeatureIn(options);
+      if (unsupported === null || (await hasRevision(this.db, "webhooks")))
+        return await this.pass(options, tokenPrefix);
+      // An older revision would catch up the kinds of other runners, and count every failure.
+      const circuit = optionsAt(options.circuit, null);
+      const passed = await this.pass({ ...options, circuit, catchUp: undefined }, tokenPrefix);
+      return { unsupported, ...passed };
     } catch (error) {
       // While a synchronous standby is away, every confirmation would leave a session waiting on
       // the server. A synchronous pass waits with the lock, which keeps further ones out.
@@ -305,6 +312,12 @@ function featureNeedingMigration({ alerts, claim, settle }: SettleAndClaimOption
   if (alerts?.on?.includes("expired")) return "alerts.on: expired";
   if (claim?.routeLimits?.size) return "pace or per_destination in a route";
   return settle.some(isThrottled) ? "pausing a rate-limited destination" : null;
+}
+
+/** Names a feature of a library worker that needs the revision for webhooks; null if there is none. */
+function workerFeatureIn({ circuit, catchUp }: SettleAndClaimOptions): string | null {
+  if (circuit.ownOnly === true) return "a circuit breaker for a webhook beside other handlers";
+  return catchUp?.onlyKinds === undefined ? null : "catch_up";
 }
 
 function isThrottled({ outcome }: Pick<Settlement, "outcome">): boolean {

@@ -23,6 +23,7 @@ const REVISIONS = {
   lateness: 14,
   turns: 15,
   suspects: 16,
+  webhooks: 17,
 } as const;
 type Migration = keyof typeof REVISIONS;
 

@@ -32,7 +32,8 @@ export function catchUp(
          AND deliver_to = $to AND next_attempt_at > created_at
          AND iif($route IS NULL, NOT ${hasOwnCircuit("o.kind")}, o.kind = $route)
          AND o.kind NOT IN (SELECT value FROM json_each($except))
-         AND o.kind NOT IN (SELECT kind FROM main.dispatch_handler_kinds)
+         AND iif($only IS NULL, o.kind NOT IN (SELECT kind FROM main.dispatch_handler_kinds),
+           o.kind IN (SELECT value FROM json_each($only)))
        ORDER BY seq LIMIT $at_most + 0)`,
   ).run({
     now,
@@ -40,6 +41,7 @@ export function catchUp(
     to: closed.deliverTo,
     route: routeOf(db, closed.kind),
     except: JSON.stringify(options.exceptKinds),
+    only: options.onlyKinds === undefined ? null : JSON.stringify(options.onlyKinds),
     at_most: options.atMost,
   });
 }

@@ -8,6 +8,7 @@ import {
   type Choice,
   claimParams,
   type ClaimNextOptions,
+  ignored,
   MAY_BE_CLAIMED,
   notSkipped,
   perDestination,
@@ -28,12 +29,12 @@ const UNTRIED = `SELECT ${CHOICE} FROM main.dispatch_outbox o WHERE o.seq = (
     ORDER BY o.next_attempt_at DESC, o.seq DESC LIMIT 1)
   FROM main.dispatch_outbox due CROSS JOIN main.dispatch_destinations probed
   WHERE due.seq = +$seq AND probed.deliver_to = ${keyOf("due.kind", "due.deliver_to")}
-    AND (probed.failures - $failures) % 2
+    AND NOT ${ignored("probed")} AND (probed.failures - $failures) % 2
     AND due.reason_code <> 'dispatch.pending.operator_retry')`;
 
 /** Returns the row to claim in place of the next due one, which as a rule is that row itself. */
 export function probeFor(db: Handle, due: Choice, options: ClaimNextOptions): Choice {
-  if (!due.is_probe || options.failures === 0) return due;
+  if (!due.is_probe) return due;
   const params = { ...claimParams(options), seq: due.seq, failures: options.failures };
   return statement<Choice>(db, UNTRIED).get(params) ?? due;
 }

@@ -14,6 +14,7 @@ import {
   type Settlement,
   isDelivered,
   needsOwnPause,
+  optionsAt,
   staysDue,
 } from "../delivery.ts";
 import { alignThrottles, hasThrottled, lastPause, throttle, unthrottle } from "./throttle.ts";
@@ -129,7 +130,7 @@ function settleOne(
   let circuit: CircuitChange = null;
   if (outcome.kind === "ok" && result !== "lost") circuit = noteSuccess(db, deliver_to, at.route);
   if (outcome.kind === "failed" && outcome.throttled !== true && result === "applied")
-    circuit = noteFailure(db, deliver_to, options.circuit, now, at.route);
+    circuit = noteFailure(db, deliver_to, optionsAt(options.circuit, at.route), now, at.route);
   return { result, move: finalMove(db, claim.seq, move), circuit };
 }
 
@@ -161,11 +162,12 @@ function take(
   // could be too early for `endNext`, too late for a claim, and block its destination.
   const moment = momentOf(deps.clock);
   const { now } = moment;
-  const { failures } = circuit;
-  const rules = { ...limits, ...moment, paceS, holder, failures, dueBy: dueBy ?? now };
+  const { failures, ownOnly } = circuit;
+  const rules = { ...limits, ...moment, paceS, holder, failures, ownOnly, dueBy: dueBy ?? now };
   endHolds(db, now);
   // A worker without circuits leaves those of other runners alone.
-  if (limits.forHandlers !== true || failures > 0) applyCircuitOptions(db, circuit, now);
+  if (limits.forHandlers !== true) applyCircuitOptions(db, circuit, now);
+  else if (failures > 0) applyCircuitOptions(db, circuit, now, [...limits.kinds.keys()]);
   applyPace(db, rules);
   const isThrottled = hasThrottled(db);
   if (isThrottled) alignThrottles(db, now);

@@ -19,16 +19,18 @@ import {
   describeFailure,
   errorCode,
   hostNetwork,
+  hostOf,
   type Network,
   post,
   postToPublic,
   PrivateAddressError,
   proxyFor,
+  type Reply,
 } from "./network.ts";
 import { redactor } from "./redact.ts";
 import { buildContent, renderBody, targetOf } from "./request.ts";
 import { outcomeOf, readBody, storedText } from "./response.ts";
-import { fileVersion, SecretError } from "./secrets.ts";
+import { fileVersion, SecretError, urlSecrets } from "./secrets.ts";
 
 export interface HttpOptions {
   readonly route: HttpRoute;
@@ -36,6 +38,8 @@ export interface HttpOptions {
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly outputLimit: number;
   readonly userAgent: string;
+  /** Set for a program's webhook, which has no settings, and whose URL is secret with its host. */
+  readonly isWebhook?: boolean;
 }
 
 /** A request without its secrets. */
@@ -133,21 +137,25 @@ export class HttpTransport implements Transport {
     const proxy = isTrusted && proxyFor(url, options.env);
     const startMs = clock.monotonicMs();
     const report = (): Report => plainReport(Math.round(clock.monotonicMs() - startMs));
-    let response: Response;
+    let response: Reply;
     try {
       response = await (isTrusted
         ? post(network, request, proxy)
         : postToPublic(network, request, message.attempt));
     } catch (error) {
+      if (error instanceof PrivateAddressError)
+        return rejected(`${options.isWebhook ? "the URL's host" : hostOf(url)} ${error.message}`);
       return signal.aborted
         ? { kind: "failed", report: report(), error: String(signal.reason), retryAfterMs: null }
         : failure(error, report(), message.attempt, proxy !== false);
     }
     const secrets = [...endpoint.secrets, ...target.secrets, ...content.secrets];
+    if (options.isWebhook) secrets.push(hostOf(url), ...urlSecrets(url, true));
     const redact = redactor(secrets);
     const read = await readBody(response, options.outputLimit, controller, "expect" in settings);
     const head = await storedText(read, options.outputLimit, secrets);
-    const rules = { settings, url, redact, body: read, signal, now: clock.now() };
+    const { isWebhook = false } = options;
+    const rules = { settings, url, redact, body: read, signal, now: clock.now(), isWebhook };
     return outcomeOf(response, { ...report(), status: response.status, head }, rules);
   }
 
@@ -172,7 +180,6 @@ function rejected(error: string): Outcome {
 }
 
 function failure(thrown: unknown, report: Report, attempt: number, hasProxy: boolean): Outcome {
-  if (thrown instanceof PrivateAddressError) return rejected(thrown.message);
   const code = errorCode(thrown);
   if (hasProxy && /UnsupportedProxy|InvalidProxy|ERR_INVALID_ARG/.test(code)) {
     const error =

@@ -4,9 +4,19 @@ import { ipVersion, isPublicAddress } from "./address.ts";
 import type { Content } from "./request.ts";
 import type { TlsFiles } from "./tls.ts";
 
+/** The part of a `Response` that is read. */
+export interface Reply extends Pick<Response, "ok" | "status"> {
+  readonly headers: Pick<Headers, "get">;
+  readonly body: {
+    getReader(): {
+      read(): Promise<{ readonly done?: boolean; readonly value?: Uint8Array | undefined }>;
+    };
+  } | null;
+}
+
 export interface Network {
   readonly resolve: (hostname: string) => Promise<readonly string[]>;
-  readonly fetch: (url: string, init: BunFetchRequestInit) => Promise<Response>;
+  readonly fetch: (url: string, init: BunFetchRequestInit) => Promise<Reply>;
 }
 
 let session: Bun.FetchSession | undefined;
@@ -30,7 +40,7 @@ export interface Post extends Pick<Content, "headers" | "body"> {
   readonly signal: AbortSignal;
 }
 
-export function post(network: Network, request: Post, proxy: string | false): Promise<Response> {
+export function post(network: Network, request: Post, proxy: string | false): Promise<Reply> {
   const { url, method, headers, body, tls, signal } = request;
   return network.fetch(url.href, {
     method,
@@ -63,7 +73,13 @@ export function proxyFor(
   return proxy.includes("://") ? proxy : `http://${proxy}`;
 }
 
+/** Its message continues the name of the host. */
 export class PrivateAddressError extends Error {}
+
+/** Returns the host of a URL, without the brackets of an IPv6 address. */
+export function hostOf(url: URL): string {
+  return url.hostname.replace(/^\[|\]$/g, "");
+}
 
 /** After these errors nothing has been sent, so another address can be tried. */
 const NOT_CONNECTED = /^(?:ECONNREFUSED|E(?:HOST|NET)UNREACH|EADDRNOTAVAIL|FailedToOpenSocket)$/;
@@ -77,13 +93,13 @@ export async function postToPublic(
   network: Network,
   request: Post,
   attempt: number,
-): Promise<Response> {
-  const host = request.url.hostname.replace(/^\[|\]$/g, "");
+): Promise<Reply> {
+  const host = hostOf(request.url);
   const isName = ipVersion(host) === 0;
   const addresses = isName ? await resolve(network, host, request.signal) : [host];
   if (!addresses.every(isPublicAddress))
     throw new PrivateAddressError(
-      `${host} ${isName ? "resolves to" : "is"} a private or reserved address; set allow_private: true to deliver there`,
+      `${isName ? "resolves to" : "is"} a private or reserved address; set allow_private: true to deliver there`,
     );
   const headers = { ...request.headers, host: request.url.host };
   const tls = isName ? { ...request.tls, serverName: host.replace(/\.$/, "") } : request.tls;
@@ -124,7 +140,7 @@ const FAILURES: readonly (readonly [code: RegExp, text: string])[] = [
   [/CERT_HAS_EXPIRED/, "the server's certificate has expired"],
   [
     /VERIFY|SELF_SIGNED|ISSUER/,
-    "the server's certificate is not trusted; set tls.ca for a private CA",
+    "the server's certificate is not trusted; for a private CA, set NODE_EXTRA_CA_CERTS or a route's tls.ca",
   ],
   [/EPROTO|SSL|TLS/, "TLS handshake failed; check the URL's scheme and the client certificate"],
   [/PROXY/, "the proxy refused the request"],

@@ -2,14 +2,16 @@
 import type { Redact } from "./redact.ts";
 import { TOKEN_LENGTH } from "./secrets.ts";
 
-export function redirectText(from: URL, location: string, status: number, redact: Redact): string {
-  const to = URL.parse(location, from.href);
-  const fix =
-    status === 302 || status === 303
-      ? `, or list ${status} in success_statuses if the message arrived`
-      : "";
+export function redirectText(from: URL, location: string, redact: Redact): string {
+  const to = URL.canParse(location, from.href) ? new URL(location, from) : null;
   const target = to === null || to.origin === "null" ? "an invalid URL" : change(from, to, redact);
-  return `redirect to ${target} was not followed; update the URL${fix}`;
+  return `redirect to ${target} was not followed; update the URL`;
+}
+
+/** Continues `redirectText`, for the statuses with which a receiver may confirm a request. */
+export function acceptAdvice(status: number): string {
+  if (status !== 302 && status !== 303) return "";
+  return `, or list ${status} in success_statuses if the message arrived`;
 }
 
 function change(from: URL, to: URL, redact: Redact): string {

@@ -5,6 +5,7 @@ import { bodyField, fill, formEncoded, type Part, type Piece } from "../../core/
 import { fillUrl } from "../../core/http_url.ts";
 import type { CommandFields } from "../../core/template.ts";
 import { validTraceparent } from "../../core/traceparent.ts";
+import { hmac } from "../../platform/hash.ts";
 import { headerValue, literalsOf, type LoadedEndpoint } from "./endpoint.ts";
 import { asHtml, asXml } from "./markup.ts";
 import { headerSecrets, urlSecrets } from "./secrets.ts";
@@ -131,10 +132,9 @@ export function buildContent(
       secrets.push(...notWithin(inserted, headerSecrets(sent)));
     }
   }
-  const signatures = endpoint.keys.map((key) => {
-    const hmac = new Bun.CryptoHasher("sha256", key).update(`${message.id}.${timestamp}.`);
-    return `v1,${hmac.update(body).digest("base64")}`;
-  });
+  const signatures = endpoint.keys.map(
+    (key) => `v1,${hmac(key, `${message.id}.${timestamp}.`, body)}`,
+  );
   if (signatures.length > 0) headers["webhook-signature"] = signatures.join(" ");
   return { headers, body, secrets, problem };
 }

@@ -6,8 +6,9 @@ import type { Endpoint } from "../../core/http.ts";
 import { parseRetryAfter } from "../../core/retry_after.ts";
 import { COMPRESSED, decompress, type Head } from "./compression.ts";
 import { EXPECT_LIMIT, mismatchOf } from "./expectation.ts";
+import type { Reply } from "./network.ts";
 import { type Redact, redacting } from "./redact.ts";
-import { redirectText } from "./redirect.ts";
+import { acceptAdvice, redirectText } from "./redirect.ts";
 
 /** If the status decides the outcome, a slow body must not occupy a delivery slot for long. */
 const BODY_TIMEOUT_MS = 1_000;
@@ -21,7 +22,7 @@ const EMPTY: Head = { bytes: Buffer.alloc(0), isPartial: false };
  * @param isNeeded whether the body decides the outcome, and so gets the rest of the attempt's time
  */
 export async function readBody(
-  response: Response,
+  response: Reply,
   limit: number,
   request: AbortController,
   isNeeded: boolean,
@@ -51,12 +52,8 @@ export async function storedText(
   return Buffer.byteLength(text) > limit ? decode(Buffer.from(text), limit) : text;
 }
 
-async function readHead(
-  response: Response,
-  limit: number,
-  request: AbortController,
-): Promise<Head> {
-  const reader = (response.body as ReadableStream<Uint8Array> | null)?.getReader();
+async function readHead(response: Reply, limit: number, request: AbortController): Promise<Head> {
+  const reader = response.body?.getReader();
   if (reader === undefined) return EMPTY;
   const chunks: Uint8Array[] = [];
   let size = 0;
@@ -88,6 +85,7 @@ interface Rules {
   readonly signal: AbortSignal;
   /** Epoch seconds. */
   readonly now: number;
+  readonly isWebhook: boolean;
 }
 
 /** Servers often send these statuses without a body. */
@@ -96,11 +94,7 @@ const TOO_LONG: Readonly<Record<number, string>> = {
   431: "the headers or the URL are too long for the receiver",
 };
 
-export function outcomeOf(
-  { ok, status, headers }: Response,
-  report: Report,
-  rules: Rules,
-): Outcome {
+export function outcomeOf({ ok, status, headers }: Reply, report: Report, rules: Rules): Outcome {
   const { settings, url, redact } = rules;
   const isAccepted = ok || settings.successStatuses.includes(status);
   const mismatch =
@@ -110,7 +104,7 @@ export function outcomeOf(
   const detail =
     location === null
       ? excerpt(report.head) || (TOO_LONG[status] ?? "")
-      : redirectText(url, location, status, redact);
+      : redirectText(url, location, redact) + (rules.isWebhook ? "" : acceptAdvice(status));
   const error = [httpError(status), mismatch, detail].filter(Boolean).join(": ");
   if (settings.permanentStatuses.includes(status)) return { kind: "rejected", report, error };
   const retryAfter = headers.get("retry-after");

@@ -29,7 +29,8 @@ LANGUAGE sql STABLE AS $$
     WHEN cause = 'hold' OR outbox.lease_of(t, kind) IS NULL THEN t.now
     WHEN (cause LIKE 'own %') <> CASE WHEN cause LIKE '%pace' THEN t.route_paces -> kind IS NOT NULL
       ELSE outbox.route_of(kind) IS NOT NULL END THEN 'infinity'
-    WHEN cause LIKE '%circuit' AND t.failures > 0 THEN t.due_by
+    WHEN cause LIKE '%circuit' AND outbox.has_circuit(t, CASE WHEN cause LIKE 'own %' THEN kind END)
+      THEN t.due_by
     WHEN cause LIKE '%pause' OR cause LIKE '%pace' AND outbox.pace_of(t, kind) > 0 THEN t.now
     ELSE 'infinity' END
 $$;

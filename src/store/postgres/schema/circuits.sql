@@ -12,11 +12,19 @@ CREATE FUNCTION outbox.circuit_key(key text, kind text) RETURNS text LANGUAGE sq
   SELECT key || coalesce(E'\x1froute=' || outbox.route_of(kind), '')
 $$;
 
+-- Whether the settings have the circuit of this route, or the shared one if that is null.
+CREATE FUNCTION outbox.has_circuit(t outbox.claim_terms, route text) RETURNS boolean
+LANGUAGE sql IMMUTABLE AS $$
+  SELECT t.failures > 0 AND (t.own_circuits_only IS NOT TRUE OR route IS NOT NULL)
+$$;
+
 -- Records a failure. Enough failures in a row open the circuit, and a failure after the cooldown
--- starts a new one. Returns a `CircuitChange` of src/store/delivery.ts.
+-- starts a new one. Returns a `CircuitChange` of src/store/delivery.ts. It copies `t` for the same
+-- reason as `take`.
 CREATE FUNCTION outbox.count_failure(t outbox.claim_terms, destination text, kind text)
 RETURNS text LANGUAGE plpgsql AS $$
 DECLARE
+  t outbox.claim_terms := (SELECT count_failure.t);
   d outbox.dispatch_destinations;
 BEGIN
   INSERT INTO outbox.dispatch_destinations AS known (to_key, deliver_to, route, failing_since)
@@ -25,7 +33,7 @@ BEGIN
     t.now)
   ON CONFLICT (to_key) DO UPDATE SET failing_since = coalesce(known.failing_since, t.now)
   RETURNING * INTO d;
-  IF t.failures = 0 THEN RETURN NULL; END IF;
+  IF NOT outbox.has_circuit(t, d.route) THEN RETURN NULL; END IF;
   UPDATE outbox.dispatch_destinations SET failures = failures + 1, failed_at = t.now
   WHERE to_key = d.to_key;
   IF d.open_until IS NULL AND d.failures + 1 < t.failures THEN RETURN NULL; END IF;
@@ -115,7 +123,8 @@ BEGIN
       AND reason_code = 'dispatch.pending.retry_backoff' AND to_key = closed.to_key
       AND next_attempt_at > created_at AND outbox.route_of(kind) IS NOT DISTINCT FROM closed.route
       AND NOT options -> 'exceptKinds' ? kind
-      AND NOT EXISTS (SELECT FROM outbox.dispatch_handler_kinds h WHERE h.kind = o.kind)
+      AND coalesce(options -> 'onlyKinds' ? kind,
+        NOT EXISTS (SELECT FROM outbox.dispatch_handler_kinds h WHERE h.kind = o.kind))
       AND (next_attempt_at <= at OR (reason_summary NOT LIKE '% (retry-after)' AND updated_at
         + coalesce(substring(metadata FROM '^[{]"attempt":[0-9]+,"retry_after_ms":([0-9]+)')::float8, 0)
         / 1000 <= at))

@@ -29,7 +29,7 @@ $$;
 
 -- Applies the current settings to cooldowns and paces that began under older ones, or under a clock
 -- that was ahead. It writes only what changes. A library worker has its own options, so it leaves
--- the circuits and paces of runners alone.
+-- the circuits and paces of runners alone, and they leave the circuits of its routes alone.
 --
 -- Every start follows a call of this. So if the latest pace of a sort is right, all of them are.
 CREATE FUNCTION outbox.apply_terms(t outbox.claim_terms) RETURNS void LANGUAGE plpgsql AS $$
@@ -54,13 +54,15 @@ BEGIN
   IF t.failures = 0 THEN
     UPDATE outbox.dispatch_destinations
     SET failures = 0, failed_at = NULL, opened_at = NULL, open_until = NULL
-    WHERE open_until IS NOT NULL;
+    WHERE open_until IS NOT NULL
+      AND coalesce(route NOT IN (SELECT kind FROM outbox.dispatch_handler_kinds), true);
   ELSE
     UPDATE outbox.dispatch_destinations SET open_until = least(failed_at, t.now) + t.cooldown_s
     WHERE (open_until > t.due_by) IS TRUE AND ctid = ANY (ARRAY(
       SELECT ctid FROM outbox.dispatch_destinations WHERE open_until > t.now + t.cooldown_s
       UNION ALL
-      SELECT ctid FROM outbox.dispatch_destinations WHERE open_until - failed_at > t.cooldown_s + 0.001));
+      SELECT ctid FROM outbox.dispatch_destinations WHERE open_until - failed_at > t.cooldown_s + 0.001))
+      AND coalesce(route NOT IN (SELECT kind FROM outbox.dispatch_handler_kinds), true);
   END IF;
   IF t.pace_s = 0 THEN
     UPDATE outbox.dispatch_destinations SET paced_at = NULL, paced_until = NULL

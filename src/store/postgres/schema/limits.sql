@@ -71,7 +71,7 @@ LANGUAGE plpgsql STABLE AS $$
 DECLARE
   circuit constant text := outbox.circuit_key(key, kind);
   most constant integer := (
-    SELECT outbox.probe_limit(t, open_until, throttled_until)
+    SELECT outbox.probe_limit(t, CASE WHEN outbox.has_circuit(t, route) THEN open_until END, throttled_until)
     FROM outbox.dispatch_destinations WHERE to_key = circuit);
 BEGIN
   RETURN CASE most WHEN 0 THEN 0 WHEN 1 THEN (outbox.circuit_flight(t.now, key, kind) = 0)::integer END;

@@ -32,11 +32,18 @@ export function receiver(
   return { url: server.url.origin, requests, [Symbol.dispose]: () => void server.stop(true) };
 }
 
+let adapter = hostNetwork;
+
+/** Makes `LOOPBACK` send through this adapter. */
+export function useAdapter(network: Network): void {
+  adapter = network;
+}
+
 export const LOOPBACK: Network = {
   resolve: () => Promise.reject(new Error("tests resolve no names")),
   fetch: (url, init) =>
     new URL(url).hostname === "127.0.0.1"
-      ? hostNetwork.fetch(url, init)
+      ? adapter.fetch(url, init)
       : Promise.reject(new Error("tests connect only to loopback")),
 };
 

@@ -1,0 +1,124 @@
+/** A handler that sends its message as an HTTP request. */
+import { VERSION } from "../app/version.ts";
+import type { Dispatch } from "../core/dispatch.ts";
+import { OutboxError } from "../core/errors.ts";
+import { HEADER_NAME, RESERVED_HEADER } from "../core/http.ts";
+import { withOutcome } from "../transport/handler.ts";
+import { runtimeProblem, sendWebhook, type WebhookTarget } from "../transport/webhook.ts";
+import type { Message } from "./api.ts";
+import { bad, boolean, type Check, checkOptions, content, nameOf, texts } from "./arguments.ts";
+import { callback, countUpTo, object } from "./options.ts";
+import { TARGET_COUNTERPARTS } from "./counterparts.ts";
+import { warn } from "./log.ts";
+
+/** Marks the handler, and each message that it has been called for. */
+const WEBHOOK = Symbol.for("outbox.webhook");
+
+/** No problem quotes a value, because the error is stored. */
+const TARGET: Readonly<Record<keyof WebhookTarget, Check>> = {
+  url: content,
+  sign: (value) =>
+    value == null || value === "" || (Array.isArray(value) && value.length === 0)
+      ? "is empty; return a key, or omit sign to send without a signature"
+      : texts(value),
+  headers(value) {
+    if (object(value) !== null || Symbol.iterator in Object(value)) return "must be a plain object";
+    for (const [name, text] of Object.entries(Object(value))) {
+      if (!HEADER_NAME.test(name)) return "has an invalid name";
+      if (RESERVED_HEADER.test(name)) return `cannot have ${name}, which outbox sets`;
+      if (typeof text !== "string") return `must have a string for ${name}, not ${nameOf(text)}`;
+    }
+    return null;
+  },
+  allow_private: boolean,
+  permanent_statuses: (value) =>
+    Array.isArray(value) && value.every((each) => countUpTo(599, 300)(each) === null)
+      ? null
+      : "must be an array of integers from 300 to 599",
+};
+
+/**
+ * Returns a handler that posts the stored JSON body. Pass it to `work` as it is, so that its kind
+ * gets a timeout of 10 seconds, and 4 requests at once and a circuit breaker for each `deliver_to`.
+ * @param lookup runs before each attempt, within its timeout, and may throw like any handler
+ * @example webhook(async ({ dispatch }) => ({ url: await urlOf(dispatch.deliver_to) }))
+ */
+export function webhook<Body = unknown>(
+  lookup: (message: Message<Body>) => WebhookTarget | PromiseLike<WebhookTarget>,
+): (message: Message<Body>) => Promise<{ readonly status: number | undefined }> {
+  if (callback(lookup) !== null)
+    throw bad(
+      `webhook() takes a function, not ${nameOf(lookup)}`,
+      "write webhook(() => ({ url }))",
+    );
+  const problem = runtimeProblem();
+  if (problem !== null) throw bad(problem);
+  const handler: ReturnType<typeof webhook<Body>> = async (message) => {
+    Reflect.defineProperty(message.dispatch, WEBHOOK, {});
+    const target = checkedTarget(await lookup(message));
+    const outcome = await sendWebhook(target, message, `outbox/${VERSION}`);
+    const status = "report" in outcome ? outcome.report?.status : undefined;
+    if (outcome.kind === "ok") return withOutcome({ status }, outcome);
+    if (status === undefined) message.signal.throwIfAborted();
+    // A fault would wait for new settings. Here, the next attempt may get a better key.
+    if (outcome.kind === "fault") throw bad(outcome.error);
+    throw withOutcome(Object.assign(new Error(outcome.error), { status }), outcome);
+  };
+  return Object.defineProperty(handler, WEBHOOK, {});
+}
+
+/**
+ * Elsewhere `undefined` means that an option is not given. Here it is probably a key that the lookup
+ * did not find, so only the fields without a secret may have it.
+ */
+function checkedTarget(given: WebhookTarget): WebhookTarget {
+  if (object(given) !== null)
+    throw bad(`the webhook's lookup must return an object with a url, not ${nameOf(given)}`);
+  // An instance of a class may have getters.
+  const { url, headers, allow_private, permanent_statuses } = given;
+  const target = {
+    ...Object.fromEntries(Object.keys(given).map((name) => [name, null])),
+    ...("sign" in given && { sign: given.sign ?? "" }),
+    url: url ?? null,
+    headers,
+    allow_private,
+    permanent_statuses,
+  };
+  try {
+    checkOptions("its result", target, TARGET, TARGET_COUNTERPARTS);
+    return target;
+  } catch (error) {
+    // Only the message of an error is stored.
+    const { message, hint } = error instanceof OutboxError ? error : bad(String(error));
+    throw bad(`the webhook's lookup is wrong: ${message}${hint && `; ${hint}`}`);
+  }
+}
+
+/** @internal */
+export function isWebhook(handler: object): boolean {
+  return WEBHOOK in handler;
+}
+
+/** @internal Call this after a handler has ended. */
+export function warnOfWebhook(
+  dispatch: Dispatch,
+  { isWebhook, warned }: { readonly isWebhook: boolean; readonly warned: Set<string> },
+): void {
+  if (!(WEBHOOK in dispatch)) return;
+  const once = (problem: string): void => {
+    const text = `the webhook of kind "${dispatch.kind}" ${problem}`;
+    if (!warned.has(text)) warn(text);
+    warned.add(text);
+  };
+  if (!isWebhook)
+    once(
+      "is wrapped in another function, so it lacks its default timeout, its limits and its " +
+        "circuit breakers; pass the result of webhook() as the handler, and wrap it with the " +
+        "worker's option around",
+    );
+  if (dispatch.deliver_to === dispatch.kind)
+    once(
+      "has a message without deliver_to, so its receivers share one circuit breaker and one " +
+        "limit; enqueue with deliver_to set to the ID of the customer or endpoint",
+    );
+}

@@ -1,0 +1,71 @@
+/** Sends one message with the HTTP transport, to an endpoint that a program has just looked up. */
+import type { Dispatch, Outcome } from "../core/dispatch.ts";
+import { type Endpoint, parseHttpUrl, PERMANENT_STATUSES, type Secret } from "../core/http.ts";
+import { hostClock } from "../platform/host.ts";
+import { MAX_TIMER_MS } from "../platform/timers.ts";
+import { HttpTransport } from "./http/http.ts";
+import { nodeNetwork, runtimeProblem } from "./http/node_network.ts";
+
+/** @internal */
+export { runtimeProblem };
+
+/** Where a webhook goes. Every value is literal, and none is stored or logged. */
+export interface WebhookTarget {
+  readonly url: string;
+  /**
+   * `whsec_` and 24 to 64 bytes in base64, or several keys while you rotate one. To send without a
+   * signature, omit this field: `undefined` fails the attempt.
+   */
+  readonly sign?: string | readonly string[];
+  readonly headers?: Readonly<Record<string, string>> | undefined;
+  /** Without this, a URL with a private address dead-letters the message. */
+  readonly allow_private?: boolean | undefined;
+  /** The statuses that dead-letter the message; 400, 410, 413, 415 and 422 by default. */
+  readonly permanent_statuses?: readonly number[] | undefined;
+}
+
+/** How many bytes of a response are stored, as in the default settings. */
+const OUTPUT_LIMIT = 8_192;
+
+function literal(name: string, text: string): Secret {
+  return { path: [], name, text, variables: [], problem: null };
+}
+
+/** @internal The signal also carries the timeout. */
+export async function sendWebhook(
+  { url, sign = [], headers = {}, ...rules }: WebhookTarget,
+  { dispatch, signal }: { readonly dispatch: Dispatch; readonly signal: AbortSignal },
+  userAgent: string,
+): Promise<Outcome> {
+  if (parseHttpUrl(url) === null)
+    return {
+      kind: "rejected",
+      report: null,
+      error: "the webhook's url is not an http:// or https:// URL",
+    };
+  const problem = runtimeProblem(headers);
+  if (problem !== null) return { kind: "fault", error: problem };
+  const endpoint: Endpoint = {
+    url: null,
+    method: "POST",
+    headers: Object.entries(headers).map(([name, value]) => [
+      name.toLowerCase(),
+      literal(`the webhook's header ${name}`, value),
+    ]),
+    body: "body",
+    isForm: false,
+    maxText: null,
+    sign: [sign].flat().map((key) => literal("the webhook's sign", key)),
+    tls: {},
+    permanentStatuses: rules.permanent_statuses ?? PERMANENT_STATUSES,
+    successStatuses: [],
+    allowPrivate: rules.allow_private ?? false,
+    warnings: [],
+  };
+  const route = new Map([[null, endpoint]]);
+  const options = { route, env: {}, outputLimit: OUTPUT_LIMIT, userAgent, isWebhook: true };
+  return new HttpTransport(options, hostClock, nodeNetwork).send(
+    { ...dispatch, deliver_to: url },
+    { database: "", timeoutMs: MAX_TIMER_MS, abort: signal, force: signal },
+  );
+}

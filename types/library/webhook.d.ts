@@ -1,0 +1,11 @@
+import { type WebhookTarget } from "../transport/webhook.js";
+import type { Message } from "./api.js";
+/**
+ * Returns a handler that posts the stored JSON body. Pass it to `work` as it is, so that its kind
+ * gets a timeout of 10 seconds, and 4 requests at once and a circuit breaker for each `deliver_to`.
+ * @param lookup runs before each attempt, within its timeout, and may throw like any handler
+ * @example webhook(async ({ dispatch }) => ({ url: await urlOf(dispatch.deliver_to) }))
+ */
+export declare function webhook<Body = unknown>(lookup: (message: Message<Body>) => WebhookTarget | PromiseLike<WebhookTarget>): (message: Message<Body>) => Promise<{
+    readonly status: number | undefined;
+}>;

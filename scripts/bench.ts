@@ -19,6 +19,7 @@
  *   npm run bench -- postgres --only 10 several workers on a slow disk; 11 is one on a fast disk
  *   npm run bench -- postgres --only 12 priorities and turns, against a release
  *   npm run bench -- postgres --only 14 what an open transaction costs
+ *   npm run bench -- postgres --only 15 webhooks to 1,000 customers, some of which are down
  *   npm run bench -- web                the page with a million messages: 1 SQLite, 2 PostgreSQL
  *
  * Other options: --rounds N (30; 15 for postgres, 7 for web), --json, --save FILE (the output of
@@ -54,6 +55,7 @@ import {
   migrationWait,
   reusedKey,
 } from "./bench/postgres/snapshot.ts";
+import { webhooks } from "./bench/postgres/webhooks.ts";
 import { oneWorker, severalWorkers } from "./bench/postgres/workers.ts";
 import { rateLimits } from "./bench/rate_limits.ts";
 import { againstRelease } from "./bench/release.ts";
@@ -133,6 +135,7 @@ const ON_POSTGRES: readonly Measurement[] = [
   { goals: [14], measure: () => reusedKey(Math.ceil(ROUNDS / 3)) },
   { goals: [14], measure: healthyDatabase },
   { goals: [14], measure: migrationWait },
+  { goals: [15], measure: webhooks },
   { goals: [20], measure: (place) => statusOfServer(place, 20) },
 ];
 

@@ -22,6 +22,7 @@ export const SLOW: readonly string[] = [
   "store/batch_claim.test.ts",
   "unit/runner/prefetched.test.ts",
   "library/batch.test.ts",
+  "library/webhook_outages.test.ts",
   "store/contract/fallback.test.ts",
   "unit/settings/fuzz.test.ts",
   "sim/planted.test.ts",

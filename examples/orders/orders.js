@@ -1,11 +1,13 @@
-/** Stores each order with a message, which a worker in this process turns into an invoice. */
+/** Stores each order with its messages. A worker in this process invoices it, and sends webhooks. */
+import { randomBytes } from "node:crypto";
 import { createServer } from "node:http";
 import { json } from "node:stream/consumers";
-import { createOutbox } from "outbox";
+import { createOutbox, Permanent, webhook } from "outbox";
 import pg from "pg";
 import * as v from "valibot";
 
 const Order = v.object({ order: v.number(), cents: v.number() });
+const Endpoint = v.object({ url: v.pipe(v.string(), v.url()) });
 const url = process.env["DATABASE_URL"] || fail("set DATABASE_URL to a PostgreSQL connection URL");
 const port = Number(process.env["PORT"] || 3000);
 if (!Number.isInteger(port) || port < 0 || port > 65_535) fail("set PORT to a port number");
@@ -14,11 +16,14 @@ const pool = new pg.Pool({ connectionString: url, connectionTimeoutMillis: 10_00
 pool.on("connect", (client) => client.on("error", (error) => console.error(String(error))));
 pool.on("error", () => {});
 
-const outbox = createOutbox(pool, { kinds: { order_paid: { body: Order, max_attempts: 20 } } });
+const outbox = createOutbox(pool, {
+  kinds: { order_paid: { body: Order, max_attempts: 20 }, event: { retry_for: "3d" } },
+});
 await outbox.install().catch((error) => fail(`cannot use DATABASE_URL: ${error.message}`));
 await pool.query(`
   CREATE TABLE IF NOT EXISTS orders (id int PRIMARY KEY, cents int CHECK (cents > 0));
-  CREATE TABLE IF NOT EXISTS invoices (order_id int, cents int)`);
+  CREATE TABLE IF NOT EXISTS invoices (order_id int, cents int);
+  CREATE TABLE IF NOT EXISTS endpoints (id uuid PRIMARY KEY DEFAULT gen_random_uuid(), url text, key text)`);
 
 /** @type {import("outbox").Handlers<typeof outbox>} */
 const handlers = {
@@ -31,22 +36,44 @@ const handlers = {
     });
     if (isNew) console.log(`invoiced order ${body.order}`);
   },
+  event: webhook(async ({ dispatch }) => {
+    const sql = "SELECT url, key FROM endpoints WHERE id = $1";
+    const [endpoint] = (await pool.query(sql, [dispatch.deliver_to])).rows;
+    if (endpoint === undefined) throw new Permanent("the endpoint was deleted");
+    const allow_private = process.env["ALLOW_PRIVATE"] === "1";
+    return { url: endpoint.url, sign: endpoint.key, allow_private };
+  }),
 };
-const worker = outbox.work(handlers, { concurrency: 8, lease: "15s" });
+const worker = outbox.work(handlers, { catch_up: true, lease: "15s" });
 
 /** @param {import("node:http").IncomingMessage} request */
 async function pay(request) {
   const paid = v.parse(Order, await json(request));
   await transaction(async (tx) => {
     await outbox.enqueue(tx, "order_paid", paid);
-    // If this fails, the message is rolled back too.
+    const event = { type: "order.paid", data: paid };
+    for (const { id } of (await tx.query("SELECT id FROM endpoints")).rows)
+      await outbox.enqueue(tx, "event", event, { deliver_to: id });
+    // If this fails, the messages are rolled back too.
     await tx.query("INSERT INTO orders VALUES ($1, $2)", [paid.order, paid.cents]);
   });
+  return "paid";
+}
+
+/**
+ * Adds an endpoint for webhooks, and returns its signing key.
+ * @param {import("node:http").IncomingMessage} request
+ */
+async function subscribe(request) {
+  const endpoint = v.parse(Endpoint, await json(request));
+  const key = `whsec_${randomBytes(32).toString("base64")}`;
+  await pool.query("INSERT INTO endpoints (url, key) VALUES ($1, $2)", [endpoint.url, key]);
+  return key;
 }
 
 const server = createServer((request, response) => {
-  pay(request).then(
-    () => response.writeHead(201).end("paid\n"),
+  (request.url === "/endpoints" ? subscribe : pay)(request).then(
+    (answer) => response.writeHead(201).end(`${answer}\n`),
     (error) => response.writeHead(statusOf(error)).end(`${error.message || error.code}\n`),
   );
 });
@@ -57,7 +84,7 @@ server.listen(port, "127.0.0.1", () => {
 });
 
 for (const signal of ["SIGINT", "SIGTERM"])
-  process.once(signal, () => server.close(() => void worker.stop({ grace: "10s" })));
+  process.once(signal, () => server.close(() => void worker.stop({ grace: "10s", refund: true })));
 await worker.done.catch((error) => fail(error.message));
 await pool.end();
 

@@ -37,13 +37,14 @@ export async function sendWebhook(
   { dispatch, signal }: { readonly dispatch: Dispatch; readonly signal: AbortSignal },
   userAgent: string,
 ): Promise<Outcome> {
-  if (parseHttpUrl(url) === null)
+  const parsed = parseHttpUrl(url);
+  if (parsed === null)
     return {
       kind: "rejected",
       report: null,
       error: "the webhook's url is not an http:// or https:// URL",
     };
-  const problem = runtimeProblem(headers);
+  const problem = runtimeProblem(headers, rules.allow_private ? undefined : parsed);
   if (problem !== null) return { kind: "fault", error: problem };
   const endpoint: Endpoint = {
     url: null,

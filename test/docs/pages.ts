@@ -31,6 +31,7 @@ export const LOCAL_PAGES: readonly string[] = PAGES.filter(
 
 /** The pages that continue in the project of docs/library.md. */
 const SHOP_PAGES = [
+  "docs/customer-webhooks.md",
   "docs/library-tests.md",
   "docs/reference/library.md",
   "docs/schedules.md",

@@ -18,6 +18,8 @@ test.each([
   "prefetch",
   "batch",
   "priority",
+  "webhook",
+  "webhook_outages",
 ])("test/library/%s.test.ts passes under Vitest", async (name) => {
   await using db = await freshDatabase();
   const env = ["env", "NO_COLOR=1", `DATABASE_URL=${db.address}`, `OUTBOX_BIN=${OUTBOX_BIN}`];

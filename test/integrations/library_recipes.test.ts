@@ -111,14 +111,14 @@ describe.each([...ENGINES])("%s", (engine) => {
   });
 
   test.each([
-    ["the recipe keeps", "new Snooze", { status: "pending", attempt: 0 }],
-    ["without Snooze, a deploy uses up", "new Error", { status: "dead_letter", attempt: 1 }],
-  ])("%s the last attempt", async (_, thrown, expected) => {
+    ["the recipe keeps", "refund: true", { status: "pending", attempt: 0 }],
+    ["without refund, a deploy uses up", "refund: false", { status: "dead_letter", attempt: 1 }],
+  ])("%s the last attempt", async (_, option, expected) => {
     await using app = await application(engine);
     const outbox = app.outbox(KINDS);
     using project = shop({
       "kinds.js": kindsModule(app),
-      "deploy.js": fromWorkersPage("deploy").replace("new Snooze", thrown),
+      "deploy.js": fromWorkersPage("deploy").replace("refund: true", option),
       "main.js": `import { setTimeout } from "node:timers/promises";
         import { workUntilSigterm } from "./deploy.js";
         import { pool } from "./kinds.js";
@@ -230,6 +230,48 @@ test("the service of the library guide enqueues, handles and stops, on PostgreSQ
   await until(() => invoices.length > 0);
   expect(await worker.end("SIGTERM")).toBe(0);
   expect(invoices).toEqual(["/invoices/7"]);
+});
+
+test("the webhook guide rotates a key, lists, resends and deletes, as it says", async () => {
+  const files = ["events", "send", "receiver", "try", "manage"].map((name) => [
+    `${name}.ts`,
+    blockWith("docs/customer-webhooks.md", `// ~/shop/${name}.ts`).text,
+  ]);
+  using project = shop({
+    ...Object.fromEntries(files),
+    "main.js": `import assert from "node:assert/strict";
+      import { once } from "node:events";
+      import { db, outbox, pay } from "./events.ts";
+      import { deleteEndpoint, deliveryLog, resend, rotateKey } from "./manage.ts";
+      import { receiver } from "./receiver.ts";
+      import { event } from "./send.ts";
+      const [old, next] = [1, 2].map((byte) => "whsec_" + Buffer.alloc(32, byte).toString("base64"));
+      for (const [id, key] of [["ep_1", old], ["ep_2", next]]) {
+        const server = receiver(key).listen(0, "127.0.0.1").unref();
+        await once(server, "listening");
+        const url = "http://127.0.0.1:" + server.address().port;
+        db.prepare("REPLACE INTO endpoints VALUES (?, 'acme', ?, ?, NULL)").run(id, url, old);
+      }
+      const send = async () => (await outbox.drain({ event }, { on_event() {} })).delivered;
+      pay("acme", 8);
+      assert.equal(await send(), 1);
+      const [failed, sent] = await deliveryLog("acme");
+      assert.deepEqual([failed.last_error, sent.body.data], ["HTTP 401: bad signature", { order: 8 }]);
+      assert.deepEqual(await deliveryLog("other"), []);
+      await assert.rejects(resend("other", sent.id), /not found/);
+      for (const id of ["ep_1", "ep_2"]) rotateKey(id, next);
+      for (const { id } of [failed, sent]) await resend("acme", id);
+      assert.equal(await send(), 2);
+      pay("acme", 9);
+      await deleteEndpoint("ep_2");
+      assert.equal(await send(), 1);
+      assert.equal((await outbox.stats()).status.dead_letter, 0);`,
+  });
+  const received = (...orders: number[]): string =>
+    orders.map((order) => `received {"type":"order.paid","data":{"order":${order}}}\n`).join("");
+  const node = ["env", "ALLOW_PRIVATE=1", nodePath("26"), "--no-warnings"];
+  expect(await project.run(...node, "try.ts")).toBe(received(7));
+  expect(await project.run(...node, "main.js")).toBe(received(8, 8, 8, 9));
 });
 
 test("the Drizzle example commits its message with the order", async () => {

@@ -36,11 +36,15 @@ test("the order service runs as its README shows, and stops on Ctrl-C", async ()
   for (const { command, shown } of example.steps("node orders.js")) {
     await using service = new Program(local(command), cwd, { PORT });
     await service.prints("listening");
+    const [customer = { command: "", shown: "" }] = example.steps("node receiver.js");
+    await using receiver = new Program(customer.command, cwd, { PORT });
+    await receiver.prints("subscribed");
     for (const step of example.steps("curl")) {
       await using curl = new Program(local(step.command), cwd);
       await curl.shows(step.shown);
     }
     await service.shows(local(shown));
+    await receiver.shows(customer.shown);
     expect(await service.exit("SIGINT")).toBe(0);
   }
 });

@@ -11,6 +11,7 @@ import { MODULES, NODE_VERSIONS, nodePath } from "./project.ts";
 const SHOP = {
   "scenario.js": readFileSync(join(import.meta.dir, "dist/scenario.js"), "utf8"),
   "functions.js": readFileSync(join(import.meta.dir, "dist/functions.js"), "utf8"),
+  "webhooks.js": readFileSync(join(import.meta.dir, "dist/webhooks.js"), "utf8"),
   "required.cjs": 'module.exports = require("outbox");',
   "shop.js": `
     import assert from "node:assert/strict";
@@ -18,6 +19,7 @@ const SHOP = {
     import required from "./required.cjs";
     import { checkFunctions } from "./functions.js";
     import { check } from "./scenario.js";
+    import { checkWebhook } from "./webhooks.js";
 
     const [driver, address] = process.argv.slice(2);
     const open = {
@@ -49,6 +51,7 @@ const SHOP = {
         }
       }, () => committed);
       tx.release?.();
+      await checkWebhook(db);
       await (db.end ?? db.close).call(db);
       console.log("passed");
     }

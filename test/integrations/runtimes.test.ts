@@ -1,7 +1,9 @@
-/** The library on other versions of Bun and SQLite than the one that builds outbox. */
-import { expect, test } from "bun:test";
+/** The library on other versions of Bun, Node and SQLite than the one that builds outbox. */
+import { describe, expect, test } from "bun:test";
+import { join } from "node:path";
 import { scratch } from "../support/basics.ts";
-import { BUN_VERSIONS, bunPath, run, sqlitePath } from "./project.ts";
+import { freshDatabase } from "../fixtures/postgres/database.ts";
+import { BUN_VERSIONS, bunPath, NODE_VERSIONS, nodePath, run, sqlitePath } from "./project.ts";
 
 const RESULT = JSON.stringify({
   outcome: "duplicate",
@@ -29,4 +31,74 @@ test("SQLite 3.39 is refused with the version that is needed", async () => {
   const output = await tour(process.execPath, sqlitePath("3.39.4")).catch(String);
   expect(output).toMatch(/OutboxError: .* needs SQLite 3\.41 or later/);
   expect(output).not.toContain("report this bug");
+});
+
+describe.each([
+  ...BUN_VERSIONS.map((version) => [`Bun ${version}`, bunPath(version)]),
+  ...NODE_VERSIONS.map((version) => [`Node ${version}`, nodePath(version)]),
+])("a webhook on %s", (runtime, binary) => {
+  const isOldBun = runtime === "Bun 1.3.0";
+  const fixture = (name: string): string => join(import.meta.dir, "../fixtures/http", name);
+
+  /** Returns the last error of a message to each URL, or its status. */
+  async function send(targets: object[], env: string[] = []): Promise<string[]> {
+    await using db = await freshDatabase();
+    const insecure = [
+      "NODE_TLS_REJECT_UNAUTHORIZED=0",
+      "NODE_USE_ENV_PROXY=1",
+      "NODE_NO_WARNINGS=1",
+    ];
+    const program = [binary, "dist/pinned.js", db.address, JSON.stringify(targets)];
+    return JSON.parse(await run(["env", "-i", ...insecure, ...env, ...program]));
+  }
+
+  function receiver(tls?: Bun.TLSOptions) {
+    const requests: Record<string, string>[] = [];
+    const fetch = ({ headers }: Request) => Response.json(requests.push(headers.toJSON()));
+    const server = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch, ...(tls && { tls }) });
+    return { port: server.port, requests, [Symbol.dispose]: () => void server.stop(true) };
+  }
+
+  test("verifies the host name at the address that it has checked", async () => {
+    const [cert, key] = ["server.crt", "server.key"].map((name) => Bun.file(fixture(name)));
+    using server = receiver({ cert, key });
+    const hosts = ["hook.example", "other.example", "mixed.example"];
+    const targets = [...hosts, `hook.example:${server.port}`].map((it) => ({
+      url: `https://${it}`,
+    }));
+    const port = `HTTPS_PORT=${server.port}`;
+    expect(await send(targets, [port, `NODE_EXTRA_CA_CERTS=${fixture("server.crt")}`])).toEqual([
+      "delivered",
+      expect.stringContaining("for another host name"),
+      expect.stringContaining("resolves to a private"),
+      isOldBun ? expect.stringContaining("a port other than 443") : "delivered",
+    ]);
+    expect(await send(targets.slice(0, 1), [port])).toEqual([
+      expect.stringContaining("is not trusted"),
+    ]);
+    const named = ["hook.example", ...(isOldBun ? [] : [`hook.example:${server.port}`])];
+    expect(server.requests.map(({ host }) => host).toSorted()).toEqual(named);
+  });
+
+  test.each(["HTTP_PROXY", "http_proxy", "ALL_PROXY"])("never uses %s", async (name) => {
+    using server = receiver();
+    using proxy = receiver();
+    const targets = [
+      { url: `http://hook.example:${server.port}` },
+      { url: `http://127.0.0.1:${server.port}`, allow_private: true },
+    ];
+    const sent = await send(targets, [`${name}=http://127.0.0.1:${proxy.port}`]).catch(String);
+    if (isOldBun && name !== "ALL_PROXY") expect(sent).toContain(`through the proxy in ${name}`);
+    else expect(sent).toEqual(["delivered", "delivered"]);
+    expect(proxy.requests).toEqual([]);
+  });
+
+  test("sends a header as UTF-8, or not at all", async () => {
+    using server = receiver();
+    const url = `http://hook.example:${server.port}`;
+    const [fate] = await send([{ url, headers: { name: "é😀" } }]);
+    const names = server.requests.map(({ name = "" }) => Buffer.from(name, "latin1").toString());
+    expect(fate).toMatch(isOldBun ? /garble the header name/ : /^delivered$/);
+    expect(names).toEqual(isOldBun ? [] : ["é😀"]);
+  });
 });

@@ -4,6 +4,8 @@ import { createOutbox } from "../../src/index.ts";
 import { postgresClient } from "../../src/store/open.ts";
 import { grant } from "../../src/store/postgres/grants.ts";
 import { freshRole, freshSchema } from "../fixtures/postgres/database.ts";
+import { batch, customers, ignore } from "../fixtures/customers.ts";
+import { output } from "../fixtures/output.ts";
 import { application, ENGINES, until } from "../fixtures/library.ts";
 
 setDefaultTimeout(60_000);
@@ -28,6 +30,31 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(dryRun.stdout + dryRun.stderr).toContain("3 for other runners");
     expect([await outbox.release("drained"), await outbox.release("typo")]).toEqual([true, false]);
     expect(await delivered()).toEqual(["drained", "command"]);
+  });
+
+  test.each([
+    ["no route", ""],
+    ["a route without a command", "routes: { event: { timeout: 1m } }"],
+    ["no breakers", "circuit: { failures: 0 }"],
+    ["a short cooldown", "circuit: { cooldown: 1ms }"],
+  ])("a runner with %s leaves the breaker of a webhook as it is", async (_, more) => {
+    await using app = await application(engine);
+    using _printed = output();
+    using server = await customers(() => 500);
+    const outbox = app.outbox({ event: {} });
+    await outbox.enqueueMany(app.db, batch("event", 9, "acme") as never);
+    const options = { circuit: { cooldown: "1h" }, per_destination: 1, on_event: ignore };
+    const drain = () => outbox.drain({ event: server.hook() }, options);
+    await drain();
+    const config = app.write("outbox.yaml", `dispatch: { notify_template: ["true"], ${more} }`);
+    await app.cli("enqueue", "--kind", "command", "--to", "acme");
+    expect(await app.cli("run", "--once", "--config", config)).toMatchObject({ code: 0 });
+    expect(await drain()).toMatchObject({ attempted: 0 });
+    expect(await outbox.stats()).toMatchObject({ open_circuits: 1, status: { delivered: 1 } });
+    await outbox.cancel({ kind: "event" });
+    await outbox.release("event");
+    await app.cli("run", "--once", "--config", config);
+    expect(await outbox.stats()).toMatchObject({ open_circuits: 0 });
   });
 
   test("status is well beside a busy worker, and names a kind that has none", async () => {

@@ -61,15 +61,10 @@ export interface Peer extends Queue {
  * @throws Error if Node or the packages cannot be had
  */
 export async function startPeer(lab: Lab, name: string, kinds = 1): Promise<Peer> {
-  cpSync(join(import.meta.dir, "peers"), HOME, { recursive: true });
-  const commit = /^outbox ([\da-f]{7,40})\b/.exec(name)?.[1];
-  const queue = commit === undefined ? name : name.replace(` ${commit}`, "");
-  const library = queue.startsWith("outbox") ? [await libraryOf(commit)] : [];
-  const node = await findNode();
-  if (!existsSync(join(HOME, "node_modules", ".package-lock.json"))) await installPackages(HOME);
+  const { node, script, queue, library } = await peerCommand("peer.mjs", name);
   const address = await lab.database();
   const child = lab.keep(
-    Bun.spawn([node, join(HOME, "peer.mjs"), queue, address, String(kinds), ...library], {
+    Bun.spawn([node, script, queue, address, String(kinds), ...library], {
       env: { NODE_NO_WARNINGS: "1" },
       stdio: ["pipe", "pipe", "inherit"],
       timeout: PEER_TIMEOUT_MS,
@@ -99,6 +94,26 @@ export async function startPeer(lab: Lab, name: string, kinds = 1): Promise<Peer
     block: ask("block"),
     inTransaction: (how, count) => ask(how)(count),
   };
+}
+
+interface PeerCommand {
+  readonly node: string;
+  readonly script: string;
+  /** The name without its commit. */
+  readonly queue: string;
+  /** The path of the library's build, if the queue is outbox. */
+  readonly library: readonly string[];
+}
+
+/** Installs what a script in peers/ needs to run the named queue. */
+export async function peerCommand(file: string, name: string): Promise<PeerCommand> {
+  cpSync(join(import.meta.dir, "peers"), HOME, { recursive: true });
+  const commit = /^outbox ([\da-f]{7,40})\b/.exec(name)?.[1];
+  const queue = commit === undefined ? name : name.replace(` ${commit}`, "");
+  const library = queue.startsWith("outbox") ? [await libraryOf(commit)] : [];
+  const node = await findNode();
+  if (!existsSync(join(HOME, "node_modules", ".package-lock.json"))) await installPackages(HOME);
+  return { node, script: join(HOME, file), queue, library };
 }
 
 async function libraryOf(commit: string | undefined): Promise<string> {

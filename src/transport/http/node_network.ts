@@ -72,13 +72,21 @@ function proxyVariable(): string | undefined {
 /** Such a Bun keeps using a proxy whose variable the program has deleted. */
 const PROXY_AT_START = IS_OLD_BUN ? proxyVariable() : undefined;
 
-/** Returns why this runtime cannot send a request with these headers as it should, or null. */
-export function runtimeProblem(headers: Readonly<Record<string, string>> = {}): string | null {
+/**
+ * Returns why this runtime cannot send a request as it should, or null.
+ * @param pinned the URL, if the request goes to an address that was checked
+ */
+export function runtimeProblem(
+  headers: Readonly<Record<string, string>> = {},
+  pinned?: URL,
+): string | null {
   if (!IS_OLD_BUN) return null;
   const bun = `Bun ${process.versions["bun"]}`;
   const proxy = PROXY_AT_START ?? proxyVariable();
   if (proxy !== undefined)
     return `${bun} would send webhooks through the proxy in ${proxy}, past the check for private addresses; upgrade to Bun 1.4, or start it without that variable`;
+  if (pinned?.protocol === "https:" && pinned.port !== "")
+    return `${bun} cannot verify a certificate on a port other than 443; upgrade to Bun 1.4`;
   const name = Object.keys(headers).find((it) => /\P{ASCII}/u.test(headers[it] ?? ""));
   if (name === undefined) return null;
   return `${bun} would garble the header ${name}, which is not ASCII; upgrade to Bun 1.4`;

@@ -1,0 +1,112 @@
+/**
+ * Sends signed webhooks to 1,000 customers from a backlog: `node --expose-gc webhooks.mjs NAME
+ * ADDRESS ORIGIN BROKEN [LIBRARY]`, where BROKEN is how many customers fail. Prints one `Run` of
+ * ../webhooks.ts.
+ */
+import { createHmac, randomBytes } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Logger, makeWorkerUtils, run } from "graphile-worker";
+import pg from "pg";
+
+const [name, connectionString, origin, broken, library] = process.argv.slice(2);
+const CUSTOMERS = 1_000;
+const BACKLOG = 250_000;
+const SLOTS = 64;
+const BODY = { text: "x".repeat(200) };
+const KEY = randomBytes(32);
+const WINDOW_MS = 20_000;
+/** Memory is compared after these numbers of delivered requests. */
+const SAMPLED = [20_000, 100_000];
+
+const pool = new pg.Pool({ connectionString });
+let delivered = 0;
+
+async function ours() {
+  const { createOutbox, webhook } = await import(library);
+  const outbox = createOutbox(pool, { kinds: { event: { retry_for: "3d" } } });
+  await outbox.install();
+  const sign = `whsec_${KEY.toString("base64")}`;
+  const event = webhook(({ dispatch }) => ({
+    url: `${origin}/${dispatch.deliver_to}`,
+    sign,
+    allow_private: true,
+  }));
+  console.error = () => {}; // a line for each breaker
+  return {
+    add: (customers) =>
+      outbox.enqueueMany(
+        pool,
+        customers.map((deliver_to) => ({ kind: "event", body: BODY, deliver_to })),
+      ),
+    work: () =>
+      outbox.work({ event }, { on_event: ({ type }) => (delivered += type === "delivered") }),
+    isSettled: async () => (await outbox.stats()).open_circuits >= Number(broken),
+  };
+}
+
+async function graphile() {
+  const logger = new Logger(() => () => {});
+  const utils = await makeWorkerUtils({ connectionString, logger });
+  await utils.migrate();
+  async function event({ customer }, { job }) {
+    const [body, timestamp] = [JSON.stringify(BODY), Math.floor(Date.now() / 1_000)];
+    const hmac = createHmac("sha256", KEY).update(`${job.id}.${timestamp}.${body}`);
+    const headers = {
+      "content-type": "application/json",
+      "webhook-id": job.id,
+      "webhook-timestamp": timestamp,
+      "webhook-signature": `v1,${hmac.digest("base64")}`,
+    };
+    const signal = AbortSignal.timeout(10_000);
+    const response = await fetch(`${origin}/${customer}`, { method: "POST", headers, body, signal });
+    await response.text();
+    if (!response.ok) throw new Error(`HTTP ${response.status}`);
+    delivered += 1;
+  }
+  const preset = { worker: { connectionString, concurrentJobs: SLOTS } };
+  return {
+    add: (customers) =>
+      utils.addJobs(
+        customers.map((customer) => ({ identifier: "event", payload: { customer, ...BODY } })),
+      ),
+    work: () => run({ preset, logger, noHandleSignals: true, taskList: { event } }),
+    // It has no breakers, so its rate stays as it is.
+    isSettled: async () => true,
+  };
+}
+
+async function rate() {
+  const [before, began] = [delivered, performance.now()];
+  await sleep(WINDOW_MS);
+  if (delivered > BACKLOG * 0.9) throw new Error("the backlog ran out");
+  return ((delivered - before) / (performance.now() - began)) * 1_000;
+}
+
+async function rates() {
+  // Until the first timeouts, hanging requests are still taking slots.
+  await sleep(broken === "0" ? 3_000 : 11_000);
+  const early = await rate();
+  while (!(await queue.isSettled())) await sleep(1_000);
+  return { early, late: await rate() };
+}
+
+async function memory() {
+  const samples = [];
+  for (const count of name === "outbox" ? SAMPLED : []) {
+    while (delivered < count) await sleep(20);
+    globalThis.gc();
+    const { heapUsed, rss } = process.memoryUsage();
+    samples.push({ heapMiB: heapUsed / 2 ** 20, rssMiB: rss / 2 ** 20 });
+  }
+  return samples;
+}
+
+const queue = await (name === "outbox" ? ours() : graphile());
+const customers = Array.from({ length: CUSTOMERS }, (_, at) => String(at));
+for (let added = 0; added < BACKLOG; added += CUSTOMERS) await queue.add(customers);
+await pool.query("VACUUM ANALYZE");
+await pool.query("CHECKPOINT");
+await queue.work();
+const [measured, samples] = await Promise.all([rates(), memory()]);
+console.log(JSON.stringify({ ...measured, samples }));
+process.exit(0);

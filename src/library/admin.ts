@@ -43,12 +43,16 @@ export function createAdmin(backend: Backend): Admin {
       const found = ref && (await use((store) => store.find(ref)));
       return found && { ...withBody(found.row), history: found.history };
     },
-    list: (filter = {}, options: { readonly bodies?: boolean | undefined } = {}) =>
+    list: (
+      filter?: Parameters<Admin["list"]>[0],
+      given?: { readonly bodies?: boolean | undefined },
+    ) =>
       use(async (store) => {
         // `filters.map(outbox.list)` passes an index.
-        if (typeof options !== "number")
-          checkOptions("list() options", options, { bodies: boolean });
-        const rows = await listPage(store, pageOf(withoutDates(filter), await store.now()));
+        const options = typeof given === "number" ? {} : (given ?? {});
+        checkOptions("list() options", options, { bodies: boolean });
+        const page = pageOf(withoutDates(filter === undefined ? {} : filter), await store.now());
+        const rows = await listPage(store, page);
         return options.bodies === true ? withBodies(store, rows) : rows;
       }),
     stats: () => use((store) => store.metrics()),

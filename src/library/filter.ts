@@ -65,7 +65,9 @@ const CHECK_BY_TYPE: Readonly<Record<FilterType, Check>> = {
   strings: texts,
   statuses: texts,
   reasons: texts,
-  time: (value) => (typeof value === "string" ? duration()(withoutAgo(value)) : number(value)),
+  time: (value) =>
+    (typeof value === "string" ? duration()(withoutAgo(value)) : number(value)) &&
+    'must be a number of epoch seconds, or a duration such as "1d"',
   text(value) {
     if (typeof value !== "string") return "must be a string";
     return value.trim() === "" ? "must not be blank" : searchProblem(value);

@@ -68,8 +68,8 @@ export function webhook<Body = unknown>(
 }
 
 /**
- * Elsewhere `undefined` means that an option is not given. Here it is probably a key that the lookup
- * did not find, so only the fields without a secret may have it.
+ * Elsewhere `undefined` means that an option is not given. Here it is probably a key that the
+ * lookup did not find, so only the fields without a secret may have it.
  */
 function checkedTarget(given: WebhookTarget): WebhookTarget {
   if (object(given) !== null)

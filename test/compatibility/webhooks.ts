@@ -36,7 +36,12 @@ export function webhooksOn(engine: string): void {
     const outbox = createOutbox(db, { schema: schema?.name });
     const stack = starting.move();
     return {
-      ...{ old, place, db, server, outbox, recover: () => void (status = 204) },
+      old,
+      place,
+      db,
+      server,
+      outbox,
+      recover: () => void (status = 204),
       [Symbol.asyncDispose]: () => stack.disposeAsync(),
     };
   }

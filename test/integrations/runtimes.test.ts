@@ -77,7 +77,7 @@ describe.each([
       expect.stringContaining("is not trusted"),
     ]);
     const named = ["hook.example", ...(isOldBun ? [] : [`hook.example:${server.port}`])];
-    expect(server.requests.map(({ host }) => host).toSorted()).toEqual(named);
+    expect(server.requests.map(({ host }) => String(host)).toSorted()).toEqual(named);
   });
 
   test.each(["HTTP_PROXY", "http_proxy", "ALL_PROXY"])("never uses %s", async (name) => {

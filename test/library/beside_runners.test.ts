@@ -37,9 +37,9 @@ describe.each([...ENGINES])("%s", (engine) => {
     ["a route without a command", "routes: { event: { timeout: 1m } }"],
     ["no breakers", "circuit: { failures: 0 }"],
     ["a short cooldown", "circuit: { cooldown: 1ms }"],
-  ])("a runner with %s leaves the breaker of a webhook as it is", async (_, more) => {
+  ])("a runner with %s leaves the breaker of a webhook as it is", async (...[, more]) => {
     await using app = await application(engine);
-    using _printed = output();
+    using _ = output();
     using server = await customers(() => 500);
     const outbox = app.outbox({ event: {} });
     await outbox.enqueueMany(app.db, batch("event", 9, "acme") as never);

@@ -41,12 +41,12 @@ describe.each([...ENGINES])("%s", (engine) => {
     const outbox = app.outbox();
     await outbox.enqueue(app.db, "k", {});
     const filters = [{ since: "1d" }, { since: "1h ago" }, { before: "1d" }];
-    const found = await Promise.all(filters.map(outbox.list));
+    const found = await Promise.all(filters.map(outbox.list.bind(outbox)));
     expect(found.map((rows) => rows.length)).toEqual([1, 1, 0]);
     expect(await outbox.cancel({ before: "1d" })).toMatchObject({ changed: 0 });
     expect(await outbox.cancel({ since: "1d" })).toMatchObject({ changed: 1 });
     for (const since of ["", "soon", "-1d", "in 1d"])
-      expect(await errorOf(() => outbox.list({ since }))).toMatch(/since must be a duration/);
+      expect(await errorOf(() => outbox.list({ since }))).toMatch(/since must be .* a duration/);
   });
 
   test("list returns whole bodies on request, in the order of the page", async () => {

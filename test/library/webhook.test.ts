@@ -68,7 +68,7 @@ describe.each([...ENGINES])("%s", (engine) => {
         `${headers["x-key"]} ${echo}`,
       ];
     });
-    const outbox = app.outbox({ event: {} });
+    const outbox = app.outbox();
     const fates = ["200", "302", "400", "429", "500", "refused", "private", "invalid"];
     await outbox.enqueueMany(
       app.db,

@@ -19,7 +19,7 @@ interface Run {
 
 async function run(name: string, hasOutages: boolean): Promise<Run> {
   await using lab = await startLab();
-  await using receiver = Bun.serve({
+  using receiver = Bun.serve({
     hostname: "127.0.0.1",
     port: 0,
     idleTimeout: 0,

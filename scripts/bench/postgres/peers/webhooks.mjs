@@ -93,7 +93,8 @@ async function rates() {
 async function memory() {
   const samples = [];
   for (const count of name === "outbox" ? SAMPLED : []) {
-    while (delivered < count) await sleep(20);
+    const isReached = () => delivered >= count;
+    while (!isReached()) await sleep(20);
     globalThis.gc();
     const { heapUsed, rss } = process.memoryUsage();
     samples.push({ heapMiB: heapUsed / 2 ** 20, rssMiB: rss / 2 ** 20 });

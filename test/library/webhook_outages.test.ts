@@ -129,7 +129,8 @@ describe.each([...ENGINES])("%s", (engine) => {
         const open = `open_until - failed_at > ${cooldown === "1h" ? 3_599 : 0}`;
         expect(await app.circuits(open)).toHaveLength(count);
         await app.add("email", count * 3, (n) => `c${n % count}`);
-        await app.outbox.drain({ other: fail }, { circuit: { failures: 1, cooldown }, ...QUIET });
+        // A worker that obeys the breakers sets the blocked lanes aside.
+        if (cooldown === "1h") await app.outbox.drain({ email: fail }, { circuit: { cooldown } });
         const claims: Message["dispatch"][] = [];
         const email = ({ dispatch }: Message) => claims.push(dispatch) && fail();
         await app.outbox.drain({ email, ...(hasWebhook && { event: app.hook() }) }, QUIET);

@@ -73,6 +73,8 @@ export const FILTERS = {
   tenant_id: row("tenant-id", "column", "ID", "Filter by tenant ID"),
   /** Literal text in the body, correlation ID, tenant ID or a key. Case is ignored. */
   search: row("search", "text", "TEXT", "Filter by text in the body or keys"),
+  /** Literal text in the last error. Case is ignored. */
+  error: row("error", "text", "TEXT", "Filter by text in the last error"),
 };
 
 export type Filters = typeof FILTERS;
@@ -107,6 +109,21 @@ export function filtersIn(fields: FilterFields): readonly FilterDefinition[] {
     const value = fields[field];
     return Array.isArray(value) ? value.length > 0 : value !== undefined;
   });
+}
+
+/** The filters that no database evaluates. `app/messages/search.ts` matches them. */
+export const TEXT_FILTERS: readonly FilterDefinition[] = FILTER_LIST.filter(
+  ({ type }) => type === "text",
+);
+
+export function hasTextFilter(fields: FilterFields): boolean {
+  return TEXT_FILTERS.some(({ field }) => fields[field] !== undefined);
+}
+
+export function withoutTextFilters<Fields extends FilterFields>(fields: Fields): Fields {
+  const rest = { ...fields };
+  for (const { field } of TEXT_FILTERS) delete rest[field];
+  return rest;
 }
 
 /**

@@ -75,14 +75,12 @@ function namesOf(scope: HoldScope | "all"): object {
 
 /** The one entry of a change by filter, with the totals so far. */
 export function manyEntry(
-  { change, selection, matches }: ChangeBatchOptions,
+  { change, selection }: ChangeBatchOptions,
   { changed, refused }: Tally,
   now: number,
 ): AuditEntry {
   const totals = { changed, refused: countRefused(refused), ended_at: now };
-  // A search text is a part of the bodies, which a purge must erase.
-  const filter = filterOf({ ...selection, ...(matches && { search: "[hidden]" }) });
-  const details = { ...filter, ...how(change), ...forcedMark(change), ...totals };
+  const details = { ...filterOf(selection), ...how(change), ...forcedMark(change), ...totals };
   return { action: `dispatch.${change.verb}`, target: null, details };
 }
 
@@ -90,10 +88,11 @@ export function manyEntry(
 function filterOf(selection: Selection): object {
   const filter = filtersIn(selection)
     .toSorted((one, other) => Number(one.key !== one.field) - Number(other.key !== other.field))
-    .map(({ key, field }) => [
-      key,
-      field === "to" ? selection.to?.map(shownDestination) : selection[field],
-    ]);
+    .map(({ key, field, type }) => {
+      // The text is a part of the bodies or errors, which a purge must erase.
+      if (type === "text") return [key, "[hidden]"];
+      return [key, field === "to" ? selection.to?.map(shownDestination) : selection[field]];
+    });
   return filter.length === 0 ? { all: true } : { filter: Object.fromEntries(filter) };
 }
 

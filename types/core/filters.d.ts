@@ -53,6 +53,8 @@ export declare const FILTERS: {
     tenant_id: Row<"tenant-id", "column">;
     /** Literal text in the body, correlation ID, tenant ID or a key. Case is ignored. */
     search: Row<"search", "text">;
+    /** Literal text in the last error. Case is ignored. */
+    error: Row<"error", "text">;
 };
 export type Filters = typeof FILTERS;
 /** In a `Selection`, a filter has the name of its flag in camel case. */
@@ -69,6 +71,10 @@ export declare const FILTER_LIST: FilterDefinition[];
 export declare function isRepeatable(type: FilterType): boolean;
 /** Returns the filters that are set, in the order of the table. An empty list sets no filter. */
 export declare function filtersIn(fields: FilterFields): readonly FilterDefinition[];
+/** The filters that no database evaluates. `app/messages/search.ts` matches them. */
+export declare const TEXT_FILTERS: readonly FilterDefinition[];
+export declare function hasTextFilter(fields: FilterFields): boolean;
+export declare function withoutTextFilters<Fields extends FilterFields>(fields: Fields): Fields;
 /**
  * The filters that select some of the pending messages, with the reasons that those can have. No
  * message matches both.

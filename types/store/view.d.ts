@@ -7,7 +7,7 @@ import type { Status } from "../core/lifecycle.js";
 /** A message as lists show it: without payload and tokens. */
 export type Listed = Omit<Dispatch, "payload" | "ack_token" | "lock_token" | "traceparent">;
 /**
- * A filter. A store refuses `search`, which `app/messages/search.ts` matches against the content.
+ * A filter. A store refuses `search` and `error`, which `app/messages/search.ts` matches.
  */
 export interface Selection extends FilterFields {
     /** Leaves out messages whose latest reason ends in one of these words. */

@@ -84,7 +84,7 @@ function parseValue(
   }
   const problem = searchProblem(first);
   if (problem === null) return first;
-  throw new OutboxError("usage", `search ${problem}`, "search for a part of it");
+  throw new OutboxError("usage", `${flag} ${problem}`, "search for a part of it");
 }
 
 /** @throws UnknownValue */

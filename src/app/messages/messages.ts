@@ -4,6 +4,7 @@
  */
 import type { MessageRef } from "../../core/dispatch.ts";
 import { OutboxError } from "../../core/errors.ts";
+import { hasTextFilter } from "../../core/filters.ts";
 import type { Naming } from "../../core/ref.ts";
 import { summarize, type Summary } from "../../diagnostics/explain.ts";
 import type { ExplainContext } from "../../diagnostics/waiting_cause.ts";
@@ -66,7 +67,7 @@ export async function listMessages(
     const rows = listings.filter((each) => each.naming === naming).map(({ row }) => row);
     if (rows.length === 0) continue;
     const around = await surroundingsOf(rows, store, naming, inspector);
-    const isSearch = options.selection.search !== undefined;
+    const isSearch = hasTextFilter(options.selection);
     known.set(naming, { around, previews: await previewsOf(store, isSearch ? [] : rows) });
   }
   return listings.flatMap((listing) => {
@@ -160,7 +161,7 @@ async function* chunksOf(
   for (let left = page.limit === 0 ? Number.POSITIVE_INFINITY : page.limit; left > 0;) {
     const limit = Math.min(left, CHUNK);
     const chunk = { ...page, selection, after, limit };
-    const found = selection.search === undefined ? null : await searchMessages(store, chunk);
+    const found = hasTextFilter(selection) ? await searchMessages(store, chunk) : null;
     const rows = found?.rows ?? (await (only ? listNamed(store, only, chunk) : store.list(chunk)));
     if (rows.length > 0)
       yield rows.map((row) => ({

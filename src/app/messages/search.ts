@@ -1,16 +1,19 @@
 /**
- * Finds messages by their content. The database only narrows down the candidates. Matching happens
- * here, so that both engines agree on case and escapes, and hidden text never matches.
+ * Finds messages by their content or last error. The database only narrows down the candidates.
+ * Matching happens here, so that both engines agree on case and escapes, and no search reveals a
+ * secret.
  */
 import type { Clock } from "../../core/clock.ts";
 import { OutboxError } from "../../core/errors.ts";
+import { hasTextFilter } from "../../core/filters.ts";
 import { escapeControls } from "../../core/text.ts";
 import { targeted } from "../../store/batches.ts";
 import type { BulkChange, ChangeManyOptions } from "../../store/operations.ts";
-import type { Content, ScanOptions, Searched } from "../../store/search/search.ts";
+import type { Content, ScanOptions, Searched, Words } from "../../store/search/search.ts";
 import type { Store } from "../../store/store.ts";
 import type { Listed, Page, Selection } from "../../store/view.ts";
 import { bodyTexts, excerpt, previewOf } from "./content.ts";
+import { secretsHiderOf } from "./secrets.ts";
 
 const MAX_SEARCH_LENGTH = 1_000;
 
@@ -20,22 +23,49 @@ export function searchProblem(text: string): string | null {
   return `text has ${length} characters; the limit is ${MAX_SEARCH_LENGTH}`;
 }
 
-/** A selection in two parts: what the database can check, and the pattern for its candidates. */
+/** A selection in two parts: what the database can check, and the patterns for its candidates. */
 interface Search extends Pick<ScanOptions, "selection" | "words"> {
-  readonly pattern: RegExp;
+  readonly patterns: Readonly<Record<keyof Words, RegExp | null>>;
 }
 
-export function splitSearch({ search = "", ...selection }: Selection): Search {
-  const text = search.normalize();
+export function splitSearch({ search, error, ...selection }: Selection): Search {
   return {
     selection,
-    words: (text.match(/[a-zA-Z\d]+/g) ?? []).map((word) => word.toLowerCase()),
-    pattern: new RegExp(text.replace(/[$()*+.?[\\\]^{|}]/g, "\\$&"), "iu"),
+    words: { search: wordsOf(search), error: wordsOf(error) },
+    patterns: { search: patternOf(search), error: patternOf(error) },
   };
 }
 
-/** Returns a preview that shows the match, or null if the message does not match. */
-export function matchOf(content: Content, { pattern }: Search): string | null {
+function wordsOf(text: string | undefined): string[] | null {
+  if (text === undefined) return null;
+  return (text.normalize().match(/[a-zA-Z\d]+/g) ?? []).map((word) => word.toLowerCase());
+}
+
+/** The pattern is a group, so that `split` keeps what it matches. */
+function patternOf(text: string | undefined): RegExp | null {
+  if (text === undefined) return null;
+  return new RegExp(`(${text.normalize().replace(/[$()*+.?[\\\]^{|}]/g, "\\$&")})`, "iu");
+}
+
+/** Returns a preview, which shows what `search` has found, or null if the message does not match. */
+export function matchOf(content: Content, { patterns: { search, error } }: Search): string | null {
+  if (error !== null && !hasInError(content, error)) return null;
+  return search === null ? previewOf(content) : matchInContent(content, search);
+}
+
+/**
+ * A secret that the dashboard hides matches only as a whole. So a pasted error is found, but nobody
+ * can guess a secret character by character.
+ */
+function hasInError(content: Content, pattern: RegExp): boolean {
+  const error = content.last_error?.normalize() ?? "";
+  if (!pattern.test(error)) return false;
+  const hide = secretsHiderOf(content);
+  const shown = hide(error);
+  return pattern.test(shown) || error.split(pattern).map(hide).join("") === shown;
+}
+
+function matchInContent(content: Content, pattern: RegExp): string | null {
   for (const each of bodyTexts(content)) {
     const text = each.normalize();
     const index = text.search(pattern);
@@ -89,9 +119,9 @@ export async function searchMessages(
   return { rows: page.oldestFirst ? rows : rows.toReversed(), previews, stoppedAt };
 }
 
-/** Lists a page like `store.list`, but also accepts a search text. */
+/** Lists a page like `store.list`, but also accepts text filters. */
 export async function listPage(store: Store, page: Page): Promise<Searched["rows"]> {
-  if (page.selection.search === undefined) return store.list(page);
+  if (!hasTextFilter(page.selection)) return store.list(page);
   const { rows, stoppedAt: after } = await searchMessages(store, page);
   if (after === null) return rows;
   return [...rows, ...(await listPage(store, { ...page, after, limit: page.limit - rows.length }))];
@@ -134,16 +164,15 @@ export async function allMatches(
   return seqs.toReversed();
 }
 
-/** Begins a change like `store.changeMany`, but also accepts a search text. */
+/** Begins a change like `store.changeMany`, but also accepts text filters. */
 export async function beginChange(
   store: Store,
   change: ChangeManyOptions,
   control: ScanControl,
 ): Promise<BulkChange> {
-  const { search: text, ...selection } = change.selection;
-  if (text === undefined) return store.changeMany(change);
+  if (!hasTextFilter(change.selection)) return store.changeMany(change);
   const matches = await allMatches(store, targeted(change), control);
-  return store.changeMany({ ...change, selection, matches });
+  return store.changeMany({ ...change, matches });
 }
 
 /** Keeps the rows that match. Payloads can be large, so it reads one at a time. */

@@ -29,13 +29,25 @@ function mayHoldToken(digits: string, id?: string): boolean {
 }
 
 /** This is enough for a text of a message that has no token. */
-export function withoutPasswords(text: string): string {
+function withoutPasswords(text: string): string {
   return hidePasswords(text).replace(/(?<=PGPASSWORD=)[^\n\\]+/g, HIDDEN);
 }
 
 /** Hides the token of an envelope, and of any envelope that its body quotes. */
-export function withoutToken(payload: string): string {
+function withoutToken(payload: string): string {
   return payload.replace(/(ack_token\\*": ?\\*")[^"\\]+/g, `$1${HIDDEN}`);
+}
+
+/**
+ * Returns the function that hides secrets in the errors and output of a message. It looks for tokens
+ * only if the command was given one, its own or a quoted one, and so could print it.
+ */
+export function secretsHiderOf(
+  message: Pick<Dispatch, "id" | "kind" | "payload" | "ack_required">,
+): (text: string) => string {
+  const { id, kind, payload, ack_required } = message;
+  const knowsToken = ack_required !== 0 || kind === ALERT_KIND || withoutToken(payload) !== payload;
+  return knowsToken ? (text) => withoutSecrets(text, id) : withoutPasswords;
 }
 
 /** An alert quotes the last error of another message, so more is hidden in it. */

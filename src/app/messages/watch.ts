@@ -1,6 +1,7 @@
 /** Operations that wait for a database to change. They only read. */
 import type { Clock } from "../../core/clock.ts";
 import { OutboxError } from "../../core/errors.ts";
+import { hasTextFilter } from "../../core/filters.ts";
 import { isConnectionUrl } from "../../core/text.ts";
 import { watchDatabase } from "../../store/open.ts";
 import type { Store } from "../../store/store.ts";
@@ -91,7 +92,7 @@ export async function* watchMessages(
         const page = await tolerate(store, store.moved(search.selection, marks.get(store) ?? null));
         if (page === undefined) break;
         const { mark, more } = page;
-        const rows = filter.search
+        const rows = hasTextFilter(filter)
           ? await tolerate(store, keepMatches(store, search, page.rows))
           : page.rows.filter(({ seq }) => only?.includes(seq) ?? true);
         if (rows === undefined) break;

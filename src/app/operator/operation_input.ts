@@ -1,7 +1,7 @@
 /** Parses the parts of an operation from what a user typed. Fields are named like the flags. */
 import { gapOfRate, parseDuration } from "../../core/duration.ts";
 import { OutboxError } from "../../core/errors.ts";
-import { pendingFlagIn } from "../../core/filters.ts";
+import { pendingFlagIn, TEXT_FILTERS } from "../../core/filters.ts";
 import { CHANGEABLE, dueAtOf, storedStatus } from "../../store/operations.ts";
 import type { HoldScope } from "../../store/view.ts";
 import type { Filter } from "../messages/filters.ts";
@@ -68,11 +68,12 @@ export function checkSelection(
     throw seeHelp(command, `IDs cannot be combined with ${all ? "--all" : "a filter"}`);
   if (hasFilter && all)
     throw new OutboxError("usage", "--all cannot be combined with a filter", "remove one");
-  // Nearly every body has a space, so this is more likely an unset variable than a search.
-  if (filter.search?.trim() === "")
+  // Nearly every text has a space, so this is more likely an unset variable than a search.
+  const blank = TEXT_FILTERS.find(({ field }) => filter[field]?.toString().trim() === "");
+  if (blank !== undefined)
     throw new OutboxError(
       "usage",
-      "--search cannot be blank",
+      `--${blank.flag} cannot be blank`,
       "give the text to find, or use --all",
     );
   // Without a selection, `move` continues an interrupted move.

@@ -1,4 +1,5 @@
 /** Finds what an operation would do, so that a user can confirm it before it is applied. */
+import { hasTextFilter } from "../../core/filters.ts";
 import type { Missed } from "../../diagnostics/losses.ts";
 import type { ChangeManyOptions, OperatorOutcome, Resumed, Step } from "../../store/operations.ts";
 import type { Foreseen, ForeseeOptions } from "../../store/search/search.ts";
@@ -193,7 +194,7 @@ async function countMatches(
 ): Promise<Foreseen> {
   const { change, selection } = query;
   const isTimed = gapOf(change) > 0 || startOf(change, options.clock.now()) !== null;
-  if (!isTimed && selection.search === undefined) {
+  if (!isTimed && !hasTextFilter(selection)) {
     const searcher = await store.searcher();
     return whenUnlocked(options, () => searcher.foresee(query, () => pause(options)));
   }

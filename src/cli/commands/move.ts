@@ -21,6 +21,7 @@ import { SHORT_BUSY_MS } from "../../app/operator/operations.ts";
 import { allMatches } from "../../app/messages/search.ts";
 import { lenientSettings } from "../../app/database/settings.ts";
 import { OutboxError } from "../../core/errors.ts";
+import { hasTextFilter } from "../../core/filters.ts";
 import { count, jsonLine } from "../../core/format.ts";
 import { type Naming, refOf } from "../../core/ref.ts";
 import type { Moved, StaysBecause } from "../../store/move.ts";
@@ -105,9 +106,10 @@ async function run(given: Args, io: Io): Promise<number> {
     return open(database, async (from) => {
       const hasFilter = all || Object.keys(filter).length > 0;
       const selection = hasFilter ? selectionIn(filter, await clockAheadS(from, io)) : null;
-      const which = selection?.search
-        ? await allMatches(from, { status: ["pending", "delivering"], ...selection }, io)
-        : selection;
+      const which =
+        selection !== null && hasTextFilter(selection)
+          ? await allMatches(from, { status: ["pending", "delivering"], ...selection }, io)
+          : selection;
       return move({ parts: [{ from, naming, which }], missing: 0 });
     });
   });

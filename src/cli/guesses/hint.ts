@@ -75,9 +75,9 @@ function usageHint(
 ): string | null {
   const { command, args, flags, words } = reading;
   if (command.name === "help") return helpHint(reading, commands);
-  const [word] = freeWords(reading);
+  const [word, next] = freeWords(reading);
   // The word may be the name of a flag, as in `run once` and `retry failed`.
-  const named = word?.[1] === undefined ? undefined : flagMeant(command, word);
+  const named = word?.[1] === undefined ? undefined : flagMeant(command, word, next === undefined);
   const meanings = [...reading.meanings, ...(named === undefined ? [] : [named])];
   const isBare = args.length === 0 && meanings.every(({ isSame }) => isSame);
   const advice = isBare || (word !== undefined && !named) ? WITH_WORDS[command.name] : undefined;

@@ -99,10 +99,11 @@ function readArguments(reading: Reading, tokens: string[], commands: readonly Co
       args.push(meant?.line ?? token);
       words.push(meant?.line ?? token);
     } else {
-      const meant = flagMeant(command, name) ?? flagTypo(command, name, commands);
+      const hasNext = attached === "" && !couldBeFlag(tokens[0] ?? "--");
+      const isAlone = attached === "" && !hasNext;
+      const meant = flagMeant(command, name, isAlone) ?? flagTypo(command, name, commands);
       const right = meant?.isSame === true ? meant.line.slice(2) : "";
       const isSwitch = flagOf(command, right)?.type === "boolean";
-      const hasNext = attached === "" && !couldBeFlag(tokens[0] ?? "--");
       // The 5 of `--tail 5` is a value, and must not become the ID of a message.
       const isForeign = isSwitch && hasNext && right !== name && FLAGS.has(name);
       const value = hasNext && (!isSwitch || isForeign) ? tokens.splice(0, 1) : [];
@@ -114,16 +115,22 @@ function readArguments(reading: Reading, tokens: string[], commands: readonly Co
   }
 }
 
-/** Returns the flags of the command that a word means, without allowing for typos. */
-export function flagMeant(command: Command, word: string): Meaning | undefined {
+/**
+ * Returns the flags of the command that a word means, without allowing for typos.
+ * @param isAlone whether no value follows, so that a word such as `error` can only be a status
+ */
+export function flagMeant(command: Command, word: string, isAlone = false): Meaning | undefined {
   const name = word.length === 1 ? word : word.toLowerCase().replaceAll("_", "-");
-  if (flagOf(command, name) !== undefined) return { line: `--${name}`, isSame: true };
+  const status = "status" in command.flags ? filterMeant(name) : undefined;
+  const flag = flagOf(command, name);
+  if (status !== undefined && isAlone && flag?.type === "string") return status;
+  if (flag !== undefined) return { line: `--${name}`, isSame: true };
   for (const meaning of FLAGS.get(name) ?? []) {
     const own = meaning.line.split("|").filter((flag) => flagOf(command, flag.split(/--| /)[1]));
     if (own.length > 0 || meaning.line === "")
       return { ...meaning, line: own.slice(0, meaning.isSame ? 1 : undefined).join(" or ") };
   }
-  return "status" in command.flags ? filterMeant(name) : undefined;
+  return status;
 }
 
 function flagTypo(command: Command, name: string, all: readonly Command[]): Meaning | undefined {

@@ -181,6 +181,7 @@ const SAME_FLAGS: Rows = [
   ["newer-than newer", "--since"],
   ["state", "--status"],
   ["grep g query contains match", "--search"],
+  ["last-error", "--error"],
   ["reason comment why", "--note"],
   ["immediate immediately sync", "--now"],
   ["drain burst oneshot one-shot", "--once"],

@@ -83,9 +83,14 @@ export interface Searched {
 }
 
 export interface ScanOptions extends Omit<Page, "limit"> {
-  /** Runs of lowercase ASCII letters and digits that every match contains, in this order. */
-  readonly words: readonly string[];
+  readonly words: Words;
 }
+
+/**
+ * For each text filter, the runs of lowercase ASCII letters and digits that every match contains,
+ * in this order. Null if the filter is not set.
+ */
+export type Words = Readonly<Record<"search" | "error", readonly string[] | null>>;
 
 export interface ScanStep {
   /** Every match of this step, and possibly other messages. */
@@ -96,7 +101,15 @@ export interface ScanStep {
 
 export interface Content extends Pick<
   Listed,
-  "seq" | "id" | "kind" | "correlation_id" | "dedup_key" | "ordering_key" | "tenant_id"
+  | "seq"
+  | "id"
+  | "kind"
+  | "correlation_id"
+  | "dedup_key"
+  | "ordering_key"
+  | "tenant_id"
+  | "last_error"
+  | "ack_required"
 > {
   readonly payload: string;
 }

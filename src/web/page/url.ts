@@ -2,7 +2,7 @@
  * Reads and writes the URLs of the views. They differ only in the query, so a proxy may serve
  * the page under any path.
  */
-import { isPendingFilter, type Parameter, setsFilter } from "../../core/filters.ts";
+import { isPendingFilter, type Parameter, setsFilter, TEXT_FILTERS } from "../../core/filters.ts";
 import type { Range, Params } from "../shapes.ts";
 
 /** Flags of `ls` with their values. A flag may repeat. */
@@ -34,8 +34,9 @@ export function listUrl(filter: Filter): string {
   return `?${queryOf([["view", "messages"], ...filter])}`;
 }
 
+/** Whether the filter has a text, for which the server reads the messages step by step. */
 export function isSearch(filter: Filter): boolean {
-  return filter.some(([name]) => name === "search");
+  return filter.some(([name]) => TEXT_FILTERS.some(({ flag }) => flag === name));
 }
 
 /** Text that could be a message ID opens that message if it exists. */

@@ -5,15 +5,9 @@ import type { Source } from "../../app/database/databases.ts";
 import { envelopeLines, explainMessage, fieldsOf } from "../../app/messages/message_details.ts";
 import { copiesOf, currentCopy } from "../../app/messages/message_ids.ts";
 import type { OpenSource } from "../../app/database/open.ts";
-import {
-  redactedPayload,
-  withoutPasswords,
-  withoutSecrets,
-  withoutToken,
-} from "../../app/messages/secrets.ts";
+import { redactedPayload, secretsHiderOf, withoutSecrets } from "../../app/messages/secrets.ts";
 import { knownSources } from "../../app/status/status.ts";
 import { type Inspector, createInspector } from "../../app/status/surroundings.ts";
-import { ALERT_KIND } from "../../core/alert.ts";
 import { rawBody } from "../../core/envelope.ts";
 import { errorLine } from "../../core/error_line.ts";
 import { OutboxError } from "../../core/errors.ts";
@@ -75,8 +69,7 @@ async function messageOf(
   const row = { ...found.row, ack_token: null };
   const around = await explainMessage({ ...source, found: { ...found, row } }, inspector);
   const { explained } = around;
-  const hide = (text: string): string =>
-    knowsToken(found.row) ? withoutSecrets(text, row.id) : withoutPasswords(text);
+  const hide = secretsHiderOf(row);
   const shown = (text: string): string => escapeControls(hide(text));
   const shownLines = (text: string): string =>
     hide(text).split(/\r?\n/).map(escapeControls).join("\n");
@@ -121,11 +114,6 @@ async function messageOf(
       text: shown(auditText(each)),
     })),
   };
-}
-
-/** Whether its command was given a token, its own or a quoted one, and so could print it. */
-function knowsToken({ ack_token, kind, payload }: Found["row"]): boolean {
-  return ack_token !== null || kind === ALERT_KIND || withoutToken(payload) !== payload;
 }
 
 function fixesOf(

@@ -7,7 +7,12 @@ import { knownSources, wrongSettings } from "../../app/status/status.ts";
 import { type Inspector, createInspector, surroundingsOf } from "../../app/status/surroundings.ts";
 import type { Clock } from "../../core/clock.ts";
 import { OutboxError } from "../../core/errors.ts";
-import { pendingFlagIn, setsFilter } from "../../core/filters.ts";
+import {
+  hasTextFilter,
+  pendingFlagIn,
+  setsFilter,
+  withoutTextFilters,
+} from "../../core/filters.ts";
 import { shortened } from "../../core/format.ts";
 import { type Status, STATUSES } from "../../core/lifecycle.ts";
 import { isConnectionUrl } from "../../core/text.ts";
@@ -100,9 +105,9 @@ async function partOf(source: ViewedSource, asked: Asked, inspector: Inspector):
   const top = asked.upto.get(source) ?? (await searcher.top());
   const after = asked.after.get(source) ?? top + 1;
   const page = { selection, limit: PAGE_ROWS + 1, after, oldestFirst: false };
-  const { matches, ...numbers } = await (selection.search === undefined
-    ? byFilter(store, page, top)
-    : byContent(store, { ...page, top }, inspector.context.clock));
+  const { matches, ...numbers } = await (hasTextFilter(selection)
+    ? byContent(store, { ...page, top }, inspector.context.clock)
+    : byFilter(store, page, top));
   return {
     source,
     top,
@@ -119,9 +124,8 @@ async function partOf(source: ViewedSource, asked: Asked, inspector: Inspector):
 /** A search has no index, so it looks only as far as for a page. */
 async function hasFailingIn(store: Store, page: Page, clock: Clock): Promise<boolean> {
   const selection: Selection = { ...page.selection, failing: true };
-  const { search, ...others } = selection;
-  const { pending } = await (await store.searcher()).counts(others);
-  if (pending.count === 0 || search === undefined) return pending.count > 0;
+  const { pending } = await (await store.searcher()).counts(withoutTextFilters(selection));
+  if (pending.count === 0 || !hasTextFilter(selection)) return pending.count > 0;
   const untilMs = clock.monotonicMs() + SEARCH_MS;
   const isLate = (): boolean => clock.monotonicMs() >= untilMs;
   return (await searchMessages(store, { ...page, selection, limit: 1 }, isLate)).rows.length > 0;

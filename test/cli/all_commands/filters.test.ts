@@ -65,6 +65,17 @@ class Site {
     return (printed.match(/(?<="seq":)\d+/g) ?? []).map(Number);
   }
 
+  /** Enqueues a pending message for each error, and returns their numbers. */
+  async failWith(errors: readonly string[], message: object = {}): Promise<number[]> {
+    const seqs = await this.enqueue(...errors.map(() => message));
+    for (const [at, error] of errors.entries())
+      await this.sql(
+        `UPDATE outbox.dispatch_outbox SET last_error = '${error.replaceAll("'", "''")}'
+         WHERE seq = ${seqs[at]}`,
+      );
+    return seqs;
+  }
+
   async clear(): Promise<void> {
     await this.outbox.purge({ status: ["pending", "expired"] });
   }
@@ -200,6 +211,11 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
   since: around("later"),
   before: around("earlier"),
   search: differingIn((text) => ({ body: { text: `Re: ${text.toUpperCase()}!` } })),
+  async error(site) {
+    const [match = 0] = await site.failWith([`exit 1: ${WANTED.toUpperCase()}!`, OTHER]);
+    await site.enqueue({ body: { text: WANTED } });
+    return { value: WANTED, match };
+  },
 };
 
 function scenarioOf({ key }: FilterDefinition): Scenario {
@@ -333,6 +349,79 @@ describe.each(["SQLite", "PostgreSQL", "PostgreSQL at revision 1"])("%s", (engin
       }
   });
 
+  /** Checks what each interface lists for each error text, and what it would purge. */
+  async function expectByError(
+    expected: Readonly<Record<string, readonly (number | undefined)[]>>,
+    others: Given = {},
+  ): Promise<void> {
+    for (const [name, via] of Object.entries(interfacesOf(site)))
+      for (const [error, seqs] of Object.entries(expected)) {
+        const listed: unknown = await via.list({ ...others, error });
+        const count = await via.change("purge", { ...others, status: "pending", error }, true);
+        expect({ name, error, listed, count }).toEqual({
+          name,
+          error,
+          listed: seqs,
+          count: seqs.length,
+        });
+      }
+  }
+
+  test("the error filter is literal, ignores case and combines with a search", async () => {
+    await site.clear();
+    const [quotes, accents, plain] = await site.failWith([
+      `100% of it's "done" in C:\\new (.*)`,
+      "exit 1\nZürich ΟΔΟΣ cafe\u0301 😀",
+      "1000 a.b, request 4bf92f3577b34da6a3ce929d0e0e4736",
+    ]);
+    const [both] = await site.failWith(["100 times"], { body: { text: "needle" } });
+    await site.enqueue({ body: { text: "needle 100%" } });
+    await expectByError({
+      "%": [quotes],
+      "100": [both, plain, quotes],
+      [`'s "DONE"`]: [quotes],
+      "\\n": [quotes],
+      "(.*": [quotes],
+      "1_0": [],
+      "1\nZÜRICH οδοσ": [accents],
+      "CAFÉ 😀": [accents],
+      "4BF92F35": [plain],
+      needle: [],
+    });
+    await expectByError({ "100": [both], "%": [] }, { search: "needle" });
+    await site.host.runLine(`cancel ${site.flag} --error 100 --search needle`);
+    expect(await site.auditedFilter()).toEqual({ search: "[hidden]", error: "[hidden]" });
+  });
+
+  test("a secret in an error matches only as a whole", async () => {
+    await site.clear();
+    const token = "0123456789abcdef".repeat(2);
+    const [echo] = await site.failWith([`bad token ${token}!`], { ack_required: true });
+    const [url] = await site.failWith(["postgres://me:hunter2@db/app is down"]);
+    await expectByError({
+      "bad token": [echo],
+      [`token ${token}!`]: [echo],
+      "token 0": [],
+      [token.slice(0, 16)]: [],
+      [token.slice(1)]: [],
+      "postgres://me:hunter2@db/app": [url],
+      "postgres://me:h": [],
+      "2@db": [],
+    });
+  });
+
+  test("a blank or overlong error text is refused", async () => {
+    for (const [error, why] of [
+      [" ", /error (cannot|must not) be blank/],
+      ["x".repeat(1_001), /error text has 1001 characters; the limit is 1000/],
+    ] as const) {
+      const line = ["cancel", site.flag, `--error=${error}`];
+      await site.host.runInProcess(line, { code: 2, stderr: why });
+      expect(await site.web.status(`api/preview?verb=cancel&error=${encodeURI(error)}`)).toBe(400);
+      expect(await site.outbox.cancel({ error }).catch(String)).toMatch(why);
+    }
+  });
+
   test("a search that takes many steps changes every match, or nothing if interrupted", async () => {
     await site.clear();
     const seqs = await site.enqueue(
@@ -392,6 +481,19 @@ test("a change by search counts the other sources, and move takes the same filte
   expect(await host.runLine("cancel --search needle")).toMatch(/^1 message cancelled\n.*1 in shop/);
   expect(await host.runLine("move --search needle --into shop")).toContain("0 messages");
   expect(await host.listField("seq", "--status pending --source default")).toEqual([3]);
+});
+
+test("export and move select by the last error", async () => {
+  await using schema = await freshSchema();
+  using host = new Workstation().settings({
+    dispatch: { notify_template: ["sh", "-c", 'echo "no $0" >&2; exit 1', "{deliver_to}"] },
+    sources: { shop: schema.address },
+  });
+  for (const to of ["route", "disk"]) await host.runLine(`enqueue --kind k --to ${to}`);
+  await host.runLine("run --once");
+  await host.runInProcess(["ls", "--export", "--error=NO DISK"], { stdout: /^.*"disk".*\n$/ });
+  expect(await host.runLine("move --error disk --into shop")).toContain("1 message");
+  expect(await host.listField("deliver_to", "--source shop")).toEqual(["disk"]);
 });
 
 test("a secret that is purged by searching for it stays nowhere in the database", async () => {

@@ -270,6 +270,8 @@ const UNCERTAIN: readonly (readonly [command: string, says: RegExp, typed: reado
   ["show", /--wait\?/, ["tail 3"]],
   ["ls", /--json\?/, ["get messages -o json", "ls --format json"]],
   ["ls", /--failing or .*--status dead_letter\?/, ["failed", "failures", "ls --failed --to erp"]],
+  ["ls", /--failing or --status dead_letter\?/, ["ls --error", "ls error", "ls --error --to erp"]],
+  ["ls", /--error\?/, ["ls error refused"]],
   ["ls", /--status pending\?/, ["ls waiting", "ls --queued"]],
   ["ls", /--status\? However, invalid --status "waiting"/, ["ls --state waiting"]],
   ["ls", /--limit 0\?/, ["ls --all", "ls all"]],

@@ -53,7 +53,7 @@ export function StatusTabs({ filter, counts }: { filter: Filter; counts: Message
 interface Control {
   readonly name: string;
   readonly label: string;
-  /** Null if there are too many, so that the value must be typed. */
+  /** Null if the value must be typed, because it is free text or has too many choices. */
   readonly choices: readonly Choice[] | null;
 }
 
@@ -113,6 +113,7 @@ function controlsOf(
     { name: "kind", label: "Kind", choices: kinds },
     { name: "to", label: "Destination", choices: destinations },
     { name: "since", label: "Updated", choices: SPANS },
+    { name: "error", label: "Last error", choices: null },
   ];
   if (sources.length > 1) {
     const choices = sources.map((value) => ({ label: value, value }));

@@ -1,6 +1,6 @@
 /** Lists messages by the filters of `ls`. They stand in the URL, so a view can be sent. */
 import type { Messages } from "../../shapes.ts";
-import { type Filter, isSearch, listUrl, withValue } from "../url.ts";
+import { type Filter, isSearch, listUrl, onlyValue, withValue } from "../url.ts";
 import { Skip } from "../keys.tsx";
 import { focusContent, go, Link } from "../navigation.tsx";
 import { StepButtons } from "../parts/fixes.tsx";
@@ -32,7 +32,9 @@ export function MessagesView({ filter, after }: { filter: Filter; after: string 
           <StatusTabs filter={filter} counts={list.counts} />
           <Filters filter={filter} list={list} />
           <Problems of={[...list.troubles, ...list.blockers]} />
-          {isSearch(filter) && after === null && <SearchNotes suggestions={list.suggestions} />}
+          {onlyValue(filter, "search") !== "" && after === null && (
+            <SearchNotes suggestions={list.suggestions} />
+          )}
           <Results key={live.path} filter={filter} list={list} onNewer={showNewer} />
           {list.total.count === 0 && !list.total.isMore && list.troubles.length === 0 && (
             <NoMatch filter={filter} />
@@ -97,7 +99,7 @@ function Results({
 
 function NoMatch({ filter }: { filter: Filter }) {
   if (filter.length === 0) return <p class="no-match">No messages.</p>;
-  const isOnlySearch = isSearch(filter) && filter.length === 1;
+  const isOnlySearch = onlyValue(filter, "search") !== "" && filter.length === 1;
   return (
     <p class="no-match">
       No messages match {isOnlySearch ? "in their body or keys" : "these filters"}.{" "}

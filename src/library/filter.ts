@@ -7,6 +7,7 @@ import {
   type Filters,
   type FilterType,
   type FilterValues,
+  hasTextFilter,
   isRepeatable,
   pendingFlagIn,
 } from "../core/filters.ts";
@@ -123,9 +124,9 @@ function selectionOf({ due_before: due, ...rest }: Filter, now: number): Selecti
   );
 }
 
-/** @internal Lists a page in the caller's transaction, with or without a search text. */
+/** @internal Lists a page in the caller's transaction, with or without text filters. */
 export function listBy(db: Handle, page: Page): Listed[] {
-  if (page.selection.search === undefined) return list(db, page, hostClock.now());
+  if (!hasTextFilter(page.selection)) return list(db, page, hostClock.now());
   const search = splitSearch(page.selection);
   return listMatching(
     db,
@@ -150,12 +151,12 @@ export function changeBy(
   change: Change,
   options: ChangeOptions,
 ): Changed {
-  const { search: text, ...selection } = selectionToChange(filter, change.verb);
+  const selection = selectionToChange(filter, change.verb);
   const { actor = "library", dry_run: dryRun = false } = options;
   return withSchema(db, (db) => {
     let options: ChangeBatchOptions = { change, selection, actor, dryRun };
-    if (text !== undefined) {
-      const wanted = { ...targeted(options), search: text };
+    if (hasTextFilter(selection)) {
+      const wanted = targeted(options);
       const rows = listBy(db, { selection: wanted, limit: 0, oldestFirst: true, after: null });
       options = { ...options, matches: rows.map(({ seq }) => seq) };
     }

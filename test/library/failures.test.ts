@@ -13,6 +13,8 @@ import { latch, output, sleep } from "../fixtures/output.ts";
 
 const never = (): Promise<void> => new Promise(() => {});
 const fail = (thrown: unknown) => (): Promise<never> => Promise.reject(thrown);
+const fetchFailed = (cause: unknown): Error => new TypeError("fetch failed", { cause });
+const withCode = (code: string): Error => Object.assign(new Error("connect failed"), { code });
 
 describe.each([...ENGINES])("%s", (engine) => {
   test("without on_event, each failure is logged with its kind, ID, attempt and stack", async () => {
@@ -117,6 +119,63 @@ describe.each([...ENGINES])("%s", (engine) => {
       { head: expect.not.stringContaining("code:") },
     ]);
     expect((await app.cli("show", "1")).stdout).toMatch(/code: E_QUOTA[\s|]+status: 503/);
+  });
+
+  test("a failed fetch shows its cause in the last error, and the error filter finds it", async () => {
+    await using app = await application(engine);
+    const outbox = app.outbox({ k: { max_attempts: 1 } });
+    await outbox.enqueue(app.db, "k", {});
+    const k = fail(fetchFailed(withCode("ECONNREFUSED")));
+    await outbox.drain({ k }, { on_event() {} });
+    const error = "fetch failed (ECONNREFUSED)";
+    expect(await outbox.list({ error: "econnrefused" })).toMatchObject([{ last_error: error }]);
+    expect((await app.cli("ls")).stdout).toContain(error);
+    // The table of attempts shows this line.
+    expect((await app.cli("show", "1")).stdout).toContain(`TypeError: ${error}`);
+  });
+
+  test("only an error that names no reason is completed from its causes", async () => {
+    await using app = await application(engine);
+    const outbox = app.outbox();
+    const refused = fetchFailed(withCode("ECONNREFUSED"));
+    const codes = ["EADDRNOTAVAIL", "ECONNREFUSED", "ECONNREFUSED"];
+    const cycle = new Error("loop");
+    cycle.cause = fetchFailed(cycle);
+    const unreadable = Object.defineProperty(new TypeError("fetch failed"), "cause", {
+      get: () => JSON.parse(""),
+    });
+    const cases: (readonly [thrown: unknown, lastError: string])[] = [
+      [
+        fetchFailed(new AggregateError(codes.map(withCode))),
+        "fetch failed (EADDRNOTAVAIL, ECONNREFUSED)",
+      ],
+      [new AggregateError([withCode("ECONNREFUSED")]), "ECONNREFUSED"],
+      [fetchFailed(new Error("proxy", { cause: withCode("EPIPE") })), "fetch failed (EPIPE)"],
+      [new TypeError("terminated", { cause: withCode("ECONNRESET") }), "terminated (ECONNRESET)"],
+      [fetchFailed(new Error("bad port")), "fetch failed (bad port)"],
+      [fetchFailed("no route\nto host"), "fetch failed (no route …)"],
+      [fetchFailed({ code: "ENOTFOUND" }), "fetch failed (ENOTFOUND)"],
+      [fetchFailed({ authorization: "sesame" }), "fetch failed"],
+      [fetchFailed(new Error("GET /a?token=sesame")), "fetch failed (GET /a?token=…)"],
+      [fetchFailed(null), "fetch failed"],
+      [cycle.cause, "fetch failed (loop)"],
+      [unreadable, "fetch failed"],
+      [new Permanent("crm: fetch failed", { cause: refused }), "crm: fetch failed (ECONNREFUSED)"],
+      [new Error("fetch failed: ECONNREFUSED", { cause: refused }), "fetch failed: ECONNREFUSED"],
+      [new Error("crm is down", { cause: refused }), "crm is down"],
+      [new TypeError("bad body", { cause: withCode("E_SCHEMA") }), "bad body"],
+      [new Error(), "failed with no error message"],
+    ];
+    await outbox.enqueueMany(
+      app.db,
+      cases.map(() => ({ kind: "k", body: {} })),
+    );
+    await outbox.drain(
+      { k: ({ dispatch }) => fail(cases[dispatch.seq - 1]?.[0])() },
+      { circuit: { failures: cases.length + 1 }, on_event() {} },
+    );
+    const stored = await outbox.list({ oldest_first: true });
+    expect(stored.map(({ last_error }) => last_error)).toEqual(cases.map(([, text]) => text));
   });
 
   test("handlers that never return are reported, and stop can abandon them", async () => {

@@ -39,8 +39,8 @@ function withoutToken(payload: string): string {
 }
 
 /**
- * Returns the function that hides secrets in the errors and output of a message. It looks for tokens
- * only if the command was given one, its own or a quoted one, and so could print it.
+ * Returns the function that hides secrets in the errors and output of a message. It looks for
+ * tokens only if the command was given one, its own or a quoted one, and so could print it.
  */
 export function secretsHiderOf(
   message: Pick<Dispatch, "id" | "kind" | "payload" | "ack_required">,

@@ -16,24 +16,24 @@ export function Table({ rows: latest, now, selection }: Messages & { selection: 
   const isAlike = latest.every(({ tone }) => tone === "lost");
   const urls = shortUrls(rows.map(({ row }) => row.to));
   const longest = (textOf: (row: ListRow) => string) =>
-    `${Math.max(
-      ...rows.flatMap(({ row }) =>
-        textOf(row)
-          .split("\n")
-          .map(({ length }) => length),
-      ),
-    )}ch`;
+    Math.max(...rows.flatMap(({ row }) => textOf(row).split("\n")).map(({ length }) => length));
+  const [bodyLength, detailsLength] = [
+    longest((row) => row.preview),
+    longest((row) => row.undated),
+  ];
+  const isBodyWide = bodyLength > detailsLength && rows.every(({ row }) => row.said === null);
   const selectable = latest.filter((row) => row.mayChange);
   const canSelect = selectable.length > 0;
   const isAll = selection.rows.length === selectable.length;
   return (
     <table
-      class={`messages${isAlike ? " alike" : ""}${canSelect ? " selectable" : ""}`}
+      class={`messages${isAlike ? " alike" : ""}${canSelect ? " selectable" : ""}${isBodyWide ? " wide-body" : ""}`}
       style={{
-        "--ref-width": longest(({ ref }) => ref),
-        "--kind-width": longest(({ kind }) => kind),
-        "--to-width": longest(({ to }) => urls.get(to) ?? to),
-        "--preview-width": longest(({ preview }) => preview),
+        "--ref-width": `${longest(({ ref }) => ref)}ch`,
+        "--kind-width": `${longest(({ kind }) => kind)}ch`,
+        "--to-width": `${longest(({ to }) => urls.get(to) ?? to)}ch`,
+        "--preview-width": `${bodyLength}ch`,
+        "--brief-width": `${detailsLength}ch`,
       }}
       aria-labelledby="total"
     >
@@ -56,8 +56,8 @@ export function Table({ rows: latest, now, selection }: Messages & { selection: 
           <th class="status">Status</th>
           <th class="kind">Kind</th>
           <th class="to">Destination</th>
-          <th class="preview">Body</th>
           <th class="attempt numeric">Attempt</th>
+          <th class="preview">Body</th>
           <th class="brief">Details</th>
           <th class="age numeric">Updated</th>
         </tr>
@@ -90,6 +90,7 @@ function MessageRow({ row, isGone, now, isAiming, url, selection }: RowProps) {
   // An error has a line of its own, but a row must keep its height while somebody aims.
   const hasErrorLine = useRef(row.said !== null);
   if (!isAiming) hasErrorLine.current = row.said !== null;
+  const hasDetails = isGone || row.undated !== "" || hasErrorLine.current;
   const address = urlOf({ id: row.ref });
   const open = (event: MouseEvent) => {
     const isSelecting = getSelection()?.isCollapsed === false;
@@ -125,21 +126,23 @@ function MessageRow({ row, isGone, now, isAiming, url, selection }: RowProps) {
           <Text as="span" class="url" title={row.to} text={url} />
         )}
       </td>
-      <td class="preview">
-        {row.preview.split("\n").map((line, index) => (
-          <Clipped key={index} text={line} />
-        ))}
-      </td>
       <td class="attempt numeric">
         {row.attempt}
         <span class="soft">/{row.maxAttempts}</span>
       </td>
-      <td class="brief" title={`${row.brief}\n${row.said ?? ""}`.trim()}>
-        <Stored text={isGone ? "no longer in this list" : row.undated} />
-        {hasErrorLine.current && (
-          <Text as="span" class="output soft clipped" text={isGone ? "" : (row.said ?? "")} />
-        )}
+      <td class="preview" colSpan={hasDetails ? 1 : 2}>
+        {row.preview.split("\n").map((line, index) => (
+          <Clipped key={index} text={line} />
+        ))}
       </td>
+      {hasDetails && (
+        <td class="brief" title={`${row.brief}\n${row.said ?? ""}`.trim()}>
+          <Stored text={isGone ? "no longer in this list" : row.undated} />
+          {hasErrorLine.current && (
+            <Text as="span" class="output soft clipped" text={isGone ? "" : (row.said ?? "")} />
+          )}
+        </td>
+      )}
       <td class="age numeric">
         <Time at={row.updatedAt} text={age(now - row.updatedAt)} />
       </td>

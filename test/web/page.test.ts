@@ -63,6 +63,20 @@ describe("making changes", () => {
   });
 
   test.each([
+    ["search=a", "dead_letter", ["retry search=a&status=dead_letter", "purge search=a"]],
+    ["error=a&source=shop", "pending", ["cancel error=a&source=shop&status=pending"]],
+    ["to=a", "pending", ["hold to=a"]],
+    ["to=a&search=b", "acked", ["purge to=a&search=b"]],
+    ["search=a", "delivering", []],
+    ["source=shop", "dead_letter", []],
+    ["status=pending&status=acked&search=a", "pending", []],
+  ])("the list of %j with a %s message offers %j", (query, status, offered) => {
+    const counts = { expired: { count: 0, isMore: false }, [status]: { count: 1, isMore: false } };
+    const steps = stepsFor([...new URLSearchParams(query)], { counts });
+    expect(steps.map(({ verb, params }) => `${verb} ${queryOf(params)}`)).toEqual(offered);
+  });
+
+  test.each([
     ["Cancel", "Cancel message shop:7", "Cancel"],
     [
       "Any words",

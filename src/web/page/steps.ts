@@ -1,8 +1,8 @@
 /** The changes that the page proposes. The server decides what each of them would do. */
 import { narrowedTo } from "../../core/filters.ts";
 import type { Preview, Verb } from "../change_shapes.ts";
-import type { Fix, Problem, Row } from "../shapes.ts";
-import { type Filter, onlyValue, pendingFilterOf, statusOf } from "./url.ts";
+import type { Fix, Messages, Problem, Row } from "../shapes.ts";
+import { type Filter, isSearch, onlyValue, pendingFilterOf, statusOf } from "./url.ts";
 
 export interface Step {
   readonly label: string;
@@ -25,14 +25,17 @@ export function stepsOfFixes(fixes: readonly Fix[]): readonly Step[] {
 }
 
 /** Returns the buttons above a list. Each acts on the whole filter, not on the rows that show. */
-export function stepsFor(filter: Filter, hasFailing = false, isHeld = false): readonly Step[] {
+export function stepsFor(
+  filter: Filter,
+  { hasFailing = false, isHeld = false, counts = {} }: Partial<Messages> = {},
+): readonly Step[] {
   if (pendingFilterOf(filter) === "failing")
     return [retryFailing(filter), { label: "Cancel", verb: "cancel", params: filter }];
-  const steps = stepsByStatus(filter).filter(({ verb }) => !isHeld || verb !== "hold");
+  const steps = stepsByStatus(filter, counts).filter(({ verb }) => !isHeld || verb !== "hold");
   return [...(hasFailing ? [retryFailing(filter)] : []), ...steps];
 }
 
-function stepsByStatus(filter: Filter): readonly Step[] {
+function stepsByStatus(filter: Filter, counts: Messages["counts"]): readonly Step[] {
   const status = statusOf(filter);
   if (status === "pending")
     return [
@@ -40,13 +43,42 @@ function stepsByStatus(filter: Filter): readonly Step[] {
       ...holdOf(filter),
       { label: "Cancel", verb: "cancel", params: filter },
     ];
+  const onFilter = (steps: readonly Step[]): Step[] =>
+    steps.map(({ label, verb, params }) => ({ label, verb, params: [...filter, ...params] }));
   const steps = ROW_STEPS.filter(({ statuses }) => statuses.includes(status));
-  if (steps.length === 0 && filter.some(([name]) => HOLD_SCOPES.includes(name)))
-    return holdOf(filter);
-  return steps.map(({ label, verb, params }) => ({ label, verb, params: [...filter, ...params] }));
+  if (steps.length > 0) return onFilter(steps);
+  if (!isSearch(filter) || filter.some(([name]) => name === "status"))
+    return filter.some(([name]) => HOLD_SCOPES.includes(name)) ? holdOf(filter) : [];
+  const mayHave = (each: string) => counts[each]?.isMore === true || (counts[each]?.count ?? 0) > 0;
+  return onFilter(MIXED_STEPS.filter(({ statuses }) => statuses.some(mayHave)));
 }
 
-const ROW_STEPS: readonly (Step & { readonly statuses: readonly string[] })[] = [
+/** A step with the statuses that it applies to. */
+type StatusStep = Step & { readonly statuses: readonly string[] };
+
+/** No change applies to every status. So above a search of all, each button names its part. */
+const MIXED_STEPS: readonly StatusStep[] = [
+  {
+    label: "Retry dead letters",
+    verb: "retry",
+    params: [["status", "dead_letter"]],
+    statuses: ["dead_letter"],
+  },
+  {
+    label: "Cancel pending",
+    verb: "cancel",
+    params: [["status", "pending"]],
+    statuses: ["pending"],
+  },
+  {
+    label: "Purge finished",
+    verb: "purge",
+    params: [],
+    statuses: ["delivered", "acked", "dead_letter", "expired"],
+  },
+];
+
+const ROW_STEPS: readonly StatusStep[] = [
   { label: "Retry", verb: "retry", params: [], statuses: ["pending", "dead_letter", "cancelled"] },
   {
     label: "Retry with 1-day expiry",

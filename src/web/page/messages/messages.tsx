@@ -1,4 +1,5 @@
 /** Lists messages by the filters of `ls`. They stand in the URL, so a view can be sent. */
+import { useRef } from "preact/hooks";
 import type { Messages } from "../../shapes.ts";
 import { type Filter, isSearch, listUrl, onlyValue, withValue } from "../url.ts";
 import { Skip } from "../keys.tsx";
@@ -73,6 +74,9 @@ function Results({
   const { total, newer } = list;
   const selection = useRowSelection(list.rows);
   const selected = selection.rows.length;
+  // Rows must not move when the first one is checked, even if its buttons need fewer lines.
+  const actions = useRef<HTMLDivElement>(null);
+  const minHeight = selected > 0 ? actions.current?.offsetHeight : undefined;
   return (
     <>
       <div class={selected > 0 ? "title summary selecting" : "title summary"}>
@@ -85,10 +89,10 @@ function Results({
         <span id="selected" aria-live="polite">
           {selected > 0 && `${selected} selected`}
         </span>
-        <div class="actions">
+        <div class="actions" ref={actions} style={{ minHeight: minHeight && `${minHeight}px` }}>
           {selected > 0 && <StepButtons of={stepsForRows(selection.rows)} subject="selected" />}
           {selected === 0 && total.count > 0 && (
-            <StepButtons of={stepsFor(filter, list.hasFailing, list.isHeld)} subject="total" />
+            <StepButtons of={stepsFor(filter, list)} subject="total" />
           )}
         </div>
       </div>

@@ -2,14 +2,16 @@
 import { errorLine } from "../../core/error_line.ts";
 import { relative } from "../../core/format.ts";
 import { indentJson, parseOrText } from "../../core/json.ts";
-import { refOf } from "../../core/ref.ts";
+import { commandFor, refOf } from "../../core/ref.ts";
 import { occurrenceOf } from "../../core/stored_text.ts";
 import { escapeControls } from "../../core/text.ts";
 import { formatTime } from "../../core/time.ts";
 import type { View } from "../../diagnostics/causes.ts";
 import { explain, type Explained } from "../../diagnostics/explain.ts";
+import { inShell } from "../../diagnostics/fixes.ts";
 import type { Found, Hold } from "../../store/view.ts";
 import type { StoredMessage } from "./message_ids.ts";
+import { isSent, resendCommand } from "./resend.ts";
 import { type Inspector, surroundingsOf } from "../status/surroundings.ts";
 
 /** Returns why a message has its status, what happens next, and the commands that help. */
@@ -17,8 +19,13 @@ export async function explainMessage(
   { found, store, naming }: StoredMessage,
   inspector: Inspector,
 ): Promise<View & { readonly explained: Explained }> {
-  const around = await surroundingsOf([found.row], store, naming, inspector);
-  return { ...around, explained: explain(found.row, around) };
+  const { row } = found;
+  const around = await surroundingsOf([row], store, naming, inspector);
+  const explained = explain(row, around);
+  if (!isSent(row.status)) return { ...around, explained };
+  const list = commandFor("ls --export", row.seq, naming);
+  const resend = inShell("Send again", resendCommand(list, around, row.dedup_key !== null));
+  return { ...around, explained: { ...explained, fixes: [resend] } };
 }
 
 interface Field {

@@ -5,6 +5,7 @@ import { databaseOf, type Source, sourcesToLookAt } from "../../app/database/dat
 import { exactGuesses } from "../../app/messages/filter_guesses.ts";
 import { parseFilter } from "../../app/messages/filters.ts";
 import type { MessageId } from "../../app/messages/message_ids.ts";
+import { isSent, resendCommand } from "../../app/messages/resend.ts";
 import { blockerNotes } from "../../app/operator/blockers.ts";
 import { checkSelection, parseChange } from "../../app/operator/operation_input.ts";
 import {
@@ -35,7 +36,7 @@ import { count, jsonLine, shortened } from "../../core/format.ts";
 import { STATUSES } from "../../core/lifecycle.ts";
 import { commandFor, commandIn, type Naming, refOf } from "../../core/ref.ts";
 import { copyable } from "../../core/text.ts";
-import { runnerFlags, sourceFlags } from "../../diagnostics/fixes.ts";
+import { sourceFlags } from "../../diagnostics/fixes.ts";
 import type { Copied } from "../../store/fallbacks.ts";
 import { countRefused, type OperatorOutcome, type Step } from "../../store/operations.ts";
 import { type Args, withSource } from "../args/args.ts";
@@ -46,7 +47,6 @@ import { withMessageIds } from "../args/message_ids.ts";
 import { exitCode, interruptedCode, OK } from "../exit.ts";
 import type { Io } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";
-import { DESPITE_DEDUP } from "./export.ts";
 import { printNotes } from "./problem_text.ts";
 
 /** The flags with a value that only `retry` has. */
@@ -142,23 +142,14 @@ function retryInput(args: Args): Parameter[] {
   );
 }
 
-/** Only a copy can be sent after these. */
-function isSent(status: string): boolean {
-  return status === "delivered" || status === "acked";
-}
-
 /**
  * Returns the hint that sends copies of messages.
  * @param list the `ls --export` that selects them
  */
 function copyHint(call: Call, list: string, naming: Naming, hasKey: boolean): string {
   const { configFlag } = createInspector(call.context).view;
-  const enqueue = commandIn("enqueue --batch -", {
-    ...naming,
-    flags: runnerFlags({ naming, configFlag }),
-  });
   const times = retryInput(call.args).filter(([flag]) => flag !== "rate");
-  const command = `${list} | ${enqueue}${hasKey ? ` ${DESPITE_DEDUP}` : ""}${typed(times)}`;
+  const command = resendCommand(list, { naming, configFlag }, hasKey) + typed(times);
   return `to send again as a new message: ${copyable(command)}`;
 }
 

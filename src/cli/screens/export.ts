@@ -1,12 +1,10 @@
 /** Prints the lines of `ls --export`, and says on stderr what `enqueue` will do with them. */
 import type { Exported } from "../../app/messages/export.ts";
+import { DESPITE_DEDUP, isSent } from "../../app/messages/resend.ts";
 import { count, jsonText } from "../../core/format.ts";
 import { BATCH_LIMIT } from "../args/batch.ts";
 import type { Io } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";
-
-/** Makes `enqueue` store a copy despite its dedup key. Unlike `replace`, it withdraws nothing. */
-export const DESPITE_DEDUP = "--dedup-window 1ms";
 
 /** How many characters are collected for one write. */
 const WRITE_LENGTH = 65_536;
@@ -28,7 +26,7 @@ export async function printExport(messages: AsyncIterable<Exported>, io: Io): Pr
     total.messages += 1;
     if (row.expires_at !== null && request.expires_at === null) total.expired += 1;
     // `enqueue` reports the duplicates of other endings, but not these.
-    if (request.dedup_key !== null && ["delivered", "acked"].includes(row.status)) total.keyed += 1;
+    if (request.dedup_key !== null && isSent(row.status)) total.keyed += 1;
   }
   write();
   if (total.expired > 0)

@@ -187,6 +187,13 @@ export function narrowedTo(filter: PendingFilter, parameters: readonly Parameter
   return [[filter, ""], ...kept];
 }
 
+/** Returns parameters that look for the search text in the last errors; null if there are none. */
+export function searchInErrors(parameters: readonly Parameter[]): Parameter[] | null {
+  const names = parameters.map(([name]) => name);
+  if (!names.includes("search") || names.includes("error")) return null;
+  return parameters.map(([name, value]) => [name === "search" ? "error" : name, value]);
+}
+
 /** Whether a query parameter sets a filter. An empty form field does not, but a switch does. */
 export function setsFilter([name, value]: Parameter): boolean {
   return FILTER_LIST.some(({ flag, type }) => flag === name && (value !== "" || type === "switch"));

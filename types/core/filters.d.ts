@@ -96,6 +96,8 @@ export type Parameter = readonly [name: string, value: string];
 export declare function contradictionIn(fields: FilterFields): readonly [PendingFlag, Parameter] | null;
 /** Adds `failing` or `scheduled`, and removes the parameters that it implies or contradicts. */
 export declare function narrowedTo(filter: PendingFilter, parameters: readonly Parameter[]): Parameter[];
+/** Returns parameters that look for the search text in the last errors; null if there are none. */
+export declare function searchInErrors(parameters: readonly Parameter[]): Parameter[] | null;
 /** Whether a query parameter sets a filter. An empty form field does not, but a switch does. */
 export declare function setsFilter([name, value]: Parameter): boolean;
 export {};

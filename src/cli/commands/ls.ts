@@ -135,7 +135,7 @@ async function run(args: Args, io: Io): Promise<number> {
       if (table !== undefined && !isFiltered && stdout && stderr)
         printRest(await getBacklog(table, opened, inspector), opened, io);
     } else if (after !== null) printNotes([{ why: "No more messages.", fixes: [] }], io);
-    else if (isFiltered) await printNoMatch(selection, opened, io);
+    else if (isFiltered) await printNoMatch(selection, filterInput(args), opened, io);
     else printNoMessage(opened, io);
     return OK;
   });

@@ -47,6 +47,7 @@ import { withMessageIds } from "../args/message_ids.ts";
 import { exitCode, interruptedCode, OK } from "../exit.ts";
 import type { Io } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";
+import { errorSearchFix } from "./list_notes.ts";
 import { printNotes } from "./problem_text.ts";
 
 /** The flags with a value that only `retry` has. */
@@ -228,9 +229,11 @@ async function changeByFilter(call: Call, operation: ChangeByFilter): Promise<nu
   }
   if (names.size === 0)
     await reportOthers(sourcesToLookAt(context, settings).slice(1), operation, options);
-  if (operation.verb === "retry" && result.changed === 0 && operation.filter.failing !== true) {
+  if (result.changed === 0) {
     const sources = chosen.flatMap((source) => sourcesToLookAt({ ...context, source }, settings));
-    await suggestFailing({ ...call, context: options }, sources, operation);
+    if (operation.verb === "retry" && operation.filter.failing !== true)
+      await suggestFailing({ ...call, context: options }, sources, operation);
+    if (refused === 0) await suggestErrors({ ...call, context: options }, sources, operation);
   }
   return refused > 0 ? exitCode("no") : OK;
 }
@@ -248,6 +251,28 @@ async function suggestFailing(
     const failing = await countIn(source, { ...change, filter }, context);
     if (failing !== null && failing > 0)
       printNotes([failingNote(failing, commandIn(`retry${typed(input)}`, source.naming))], io);
+  }
+}
+
+/** Prints the command that lists errors with the text of `--search`, if the change would find any. */
+async function suggestErrors(
+  { args, io, context }: Call,
+  sources: readonly Source[],
+  { filter: { search, ...filter }, ...change }: ChangeByFilter,
+): Promise<void> {
+  if (search === undefined || filter.error !== undefined) return;
+  for (const source of sources) {
+    const found = await countIn(
+      source,
+      { ...change, filter: { ...filter, error: search } },
+      context,
+    );
+    const fixes = errorSearchFix(
+      filterInput(args),
+      sourceFlags(source.naming, !source.isOneOfSeveral),
+    );
+    if (found !== null && found > 0)
+      printNotes([{ why: `--error would match ${count(found, "message")}.`, fixes }], io);
   }
 }
 

@@ -4,10 +4,12 @@
  */
 import type { Backlog } from "../../app/messages/messages.ts";
 import type { OpenSource } from "../../app/database/open.ts";
-import { nearest } from "../../core/text.ts";
+import { type Parameter, searchInErrors } from "../../core/filters.ts";
+import { hidePasswords, nearest } from "../../core/text.ts";
 import { whenText } from "../../diagnostics/causes.ts";
 import { flagsOf, inShell, type Fix, sourceFlags } from "../../diagnostics/fixes.ts";
 import type { Selection } from "../../store/view.ts";
+import { typed } from "../args/filter_hints.ts";
 import type { Io } from "../terminal/io.ts";
 import { printNotes } from "./problem_text.ts";
 
@@ -39,33 +41,60 @@ function printBelow(why: string, fixes: readonly Fix[], io: Io): void {
   printNotes([{ why, fixes }], io);
 }
 
-/** Prints that no message matches, and suggests a similar name. */
+/**
+ * Returns the command that looks for the text of `--search` in the last errors. There is none
+ * without that flag, or if it would repeat a password.
+ * @param scope the flags that select the databases
+ */
+export function errorSearchFix(input: readonly Parameter[], scope: string): readonly Fix[] {
+  const flags = searchInErrors(input);
+  if (flags === null) return [];
+  const command = `outbox ls${typed(flags)}`;
+  return hidePasswords(command) === command
+    ? [inShell("Search the last errors", command + scope)]
+    : [];
+}
+
+/**
+ * Prints that no message matches, and suggests a similar name or another filter.
+ * @param input the flags of the selection
+ */
 export async function printNoMatch(
   selection: Selection,
+  input: readonly Parameter[],
   opened: readonly OpenSource[],
   io: Io,
 ): Promise<void> {
   const { to = [], kind = [], ...others } = selection;
+  const inErrors = errorSearchFix(input, scopeFlags(opened));
   if (others.dueBefore !== undefined) {
     const time = whenText(others.dueBefore, { zone: io.zone, now: io.clock.now() });
-    return printNotes([{ why: `No matching messages are due before ${time}.`, fixes: [] }], io);
+    return printNotes(
+      [{ why: `No matching messages are due before ${time}.`, fixes: inErrors }],
+      io,
+    );
   }
   const isByName = Object.keys(others).length === 0 && to.length + kind.length === 1;
   if (!isByName)
     return printNotes(
-      [{ why: "No messages match.", fixes: await failingFix(selection, opened) }],
+      [
+        {
+          why: "No messages match.",
+          fixes: [...inErrors, ...(await failingFix(selection, opened))],
+        },
+      ],
       io,
     );
-  const [flag, typed] = kind[0] === undefined ? ["to", to[0] ?? ""] : ["kind", kind[0]];
+  const [flag, name] = kind[0] === undefined ? ["to", to[0] ?? ""] : ["kind", kind[0]];
   const known: string[] = [];
   for (const { store } of opened)
     known.push(...(await store.names(flag === "to" ? "deliver_to" : "kind")));
-  const meant = nearest(typed, known);
+  const meant = nearest(name, known);
   const fixes =
     meant === null
       ? []
       : [inShell("Did you mean", `outbox ls${flagsOf({ [flag]: meant })}${scopeFlags(opened)}`)];
-  printNotes([{ why: `No messages match${flagsOf({ [flag]: typed })}.`, fixes }], io);
+  printNotes([{ why: `No messages match${flagsOf({ [flag]: name })}.`, fixes }], io);
 }
 
 /** During an outage there are no dead letters yet, so whoever looks for them wants these. */

@@ -34,7 +34,7 @@ export function MessagesView({ filter, after }: { filter: Filter; after: string 
           <Filters filter={filter} list={list} />
           <Problems of={[...list.troubles, ...list.blockers]} />
           {onlyValue(filter, "search") !== "" && after === null && (
-            <SearchNotes suggestions={list.suggestions} />
+            <SearchNotes filter={filter} suggestions={list.suggestions} />
           )}
           <Results key={live.path} filter={filter} list={list} onNewer={showNewer} />
           {list.total.count === 0 && !list.total.isMore && list.troubles.length === 0 && (

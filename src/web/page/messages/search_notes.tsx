@@ -1,8 +1,18 @@
 /** Says what a search covers, and offers what matches its text elsewhere. */
+import { searchInErrors } from "../../../core/filters.ts";
 import type { Suggestion } from "../../shapes.ts";
+import { type Filter, listUrl } from "../url.ts";
+import { Link } from "../navigation.tsx";
 import { Linked } from "../parts/text.tsx";
 
-export function SearchNotes({ suggestions }: { suggestions: readonly Suggestion[] }) {
+export function SearchNotes({
+  filter,
+  suggestions,
+}: {
+  filter: Filter;
+  suggestions: readonly Suggestion[];
+}) {
+  const inErrors = searchInErrors(filter);
   return (
     <div class="search-notes">
       {suggestions.length > 0 && (
@@ -16,9 +26,8 @@ export function SearchNotes({ suggestions }: { suggestions: readonly Suggestion[
       )}
       <p class="soft">
         The list below covers the body, correlation ID, tenant ID, dedup key and ordering key.
-        Matching destinations, kinds and recent errors appear as links, up to five of each. For more
-        errors, see the <Linked text="failing messages" look={{ failing: "" }} /> and the{" "}
-        <Linked text="dead letters" look={{ status: "dead_letter" }} />.
+        Matching destinations, kinds and recent errors appear as links, up to five of each.{" "}
+        {inErrors !== null && <Link to={listUrl(inErrors)}>Search the last errors instead</Link>}
       </p>
     </div>
   );

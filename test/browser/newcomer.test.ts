@@ -99,7 +99,9 @@ test("each problem shows one action, and unfolds the others", async () => {
 test("menus have only possible values", async () => {
   await using shown = await scene(browser, DEAD);
   const { tab } = shown;
-  expect(await tab.text(".filters label > span")).toBe("Kind\nDestination\nUpdated\nReason");
+  expect(await tab.text(".filters label > span")).toBe(
+    "Kind\nDestination\nUpdated\nLast error\nReason",
+  );
   expect(await tab.text("[name=reason] option")).toMatch(/^Any(\n[a-z ]+){4}$/);
 });
 

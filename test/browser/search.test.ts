@@ -49,6 +49,70 @@ test("a searched list has bulk buttons, and with checked rows changes only those
   expect(seqsIn(home, "pending")).toEqual([4, 5, 8]);
 });
 
+test("a search under All has a button for each status that it finds", async () => {
+  await using shown = await scene(browser);
+  const { tab, home, served } = shown;
+  await home.enqueue({ ...ORDER, max_attempts: 1 });
+  await home.runUnchecked(["run", "--once"]);
+  await home.enqueue(ORDER);
+  await tab.go(served.address(`${LIST}&search=order`));
+  await tab.ask(/^Cancel/);
+  await tab.confirm();
+  expect(seqsIn(home, "expired")).toEqual([7]);
+  await tab.shows(/^Retry dead letters…\sPurge finished…$/, ".summary [aria-haspopup]");
+  await tab.ask(/^Retry/);
+  await tab.confirm();
+  expect(seqsIn(home, "pending")).toEqual([4, 5, 6]);
+});
+
+test("on a phone, rows stay in place when fewer buttons replace those of the filter", async () => {
+  await using shown = await scene(browser);
+  const { tab, home, served } = shown;
+  await home.enqueue(ORDER);
+  await home.runUnchecked(["run", "--once"]);
+  await tab.go(served.address(`${LIST}&error=mailbox`));
+  await tab.resize(360);
+  await tab.shows(/Retry failing.*Purge finished/s);
+  const top = () => tab.page.$eval("table", (table) => table.offsetTop);
+  const before = await top();
+  await tab.page.click("[aria-label='Select message 2']");
+  await tab.shows("1 selected");
+  expect(await top()).toBe(before);
+});
+
+test("a search without matches leads to the error filter, which selects what to change", async () => {
+  await using shown = await scene(browser, `${LIST}&to=ann&search=MAILBOX`);
+  const { tab, home } = shown;
+  await tab.shows("No messages match");
+  await tab.click(/^Search the last errors/);
+  await tab.shows("2 messages", "#total");
+  expect(await tab.page.$eval("input[name=error]", ({ value }) => value)).toBe("MAILBOX");
+  expect([...(await flaws(tab)), ...(await barriers(tab))]).toEqual([]);
+  await tab.ask(/^Retry/);
+  await tab.confirm();
+  expect(seqsIn(home, "dead_letter")).toEqual([3]);
+  await tab.page.type("input[name=error]", "%\n");
+  await tab.shows("No messages match");
+});
+
+test.each([
+  ["no row has details", "&status=delivered"],
+  ["other rows have errors", ""],
+  ["its details are short", "&to=later"],
+])("a body uses the room that details leave when %s", async (_, query) => {
+  await using shown = await scene(browser);
+  const { tab, home, served } = shown;
+  const body = { text: "Order 305 has left the warehouse and will arrive on Friday" };
+  await home.enqueue({ deliver_to: "later", body, not_before: "in 1h" });
+  await home.settings({ dispatch: DISPATCH }).enqueue({ deliver_to: "me", body });
+  await home.runUnchecked(["run", "--once"]);
+  await tab.go(served.address(LIST + query));
+  await tab.resize(1440);
+  await tab.shows(body.text, "td.preview");
+  const isCut = await tab.page.$eval("td.preview > *", (it) => it.scrollWidth > it.clientWidth);
+  expect(isCut).toBe(false);
+});
+
 test("rows are checked by keyboard, and unchecked once they have changed", async () => {
   await using shown = await scene(browser, LIST);
   const { tab, home } = shown;

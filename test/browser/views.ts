@@ -33,6 +33,7 @@ export const VIEWS: Readonly<Record<State, readonly View[]>> = {
     { name: "pending", text: "38 messages", query: `${LIST}&status=pending` },
     { name: "search", text: "your turn", query: `${LIST}&search=TURN` },
     { name: "search-error", text: "Error of message", query: `${LIST}&search=pager` },
+    { name: "error", text: "Retry dead letters", query: `${LIST}&error=e` },
     { name: "held", text: "bank holiday", query: `${LIST}&to=bank.example.com` },
     { name: "hold", query: `${LIST}&to=seat-5`, button: /^Hold/ },
     { name: "no-match", text: "No messages match", query: `${LIST}&to=nobody` },

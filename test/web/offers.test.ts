@@ -1,11 +1,13 @@
 /** What the views offer: Resume, the values of menus, matches beside a search, and a range. */
 import { describe, expect, test } from "bun:test";
+import { dirname } from "node:path";
 import { cropped, ticksOf } from "../../src/web/page/overview/scale.ts";
 import { fixesOn } from "../../src/web/page/steps.ts";
 import { attemptsText } from "../../src/web/page/words.ts";
 import { DISPATCH, sh, Workstation } from "../support/workstation.ts";
 import { build, NOW, STATES } from "../cli/states.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
+import { BINARY } from "../support/home.ts";
 import { only } from "../support/world.ts";
 import { Looking, STOPPED } from "./looking.ts";
 
@@ -111,6 +113,62 @@ test.each(["SQLite", "PostgreSQL"])("a search in %s offers other matches", async
     expect(suggestions.map(({ look }) => look)).toEqual([...looks]);
   }
 });
+
+describe.each(["SQLite", "PostgreSQL"])("a pasted command on %s", (engine) => {
+  async function databaseIn(host: Workstation, opened: AsyncDisposableStack): Promise<string> {
+    const file = host.file("it's $(my) own.db");
+    return engine === "SQLite" ? file : opened.use(await freshSchema()).address;
+  }
+
+  test("sends a delivered message again, in spite of its dedup key", async () => {
+    await using opened = new AsyncDisposableStack();
+    const host = opened.use(new Workstation().settings({ dispatch: DISPATCH }));
+    const db = `--db=${await databaseIn(host, opened)}`;
+    const message = ["--kind=k", "--to=a'; $(b)", "--text=it's `c`", "--dedup-key=d"];
+    await host.runInProcess(["enqueue", db, ...message], { stdout: /./ });
+    const resendOf = async (id: string) =>
+      (await new Looking(host, {}, [db]).message(id)).remedies.find(
+        ({ label }) => label === "Send again",
+      );
+    expect(await resendOf("1")).toBeUndefined();
+    await host.runUnchecked(["run", "--once", db]);
+    const { command = "", verb } = (await resendOf("1")) ?? {};
+    expect(verb).toBeNull();
+    await host.runInProcess(["show", "1", db], { stdout: /Send again: +outbox ls --export 1 / });
+    await paste(host, command);
+    expect(await host.jsonInProcess(["ls", db, "--search=it's `c`"])).toMatchObject([
+      { status: "pending", deliver_to: "a'; $(b)" },
+      { status: "delivered" },
+    ]);
+  });
+
+  test.each(["ls", "retry", "purge"])("finds the errors that %s --search missed", async (verb) => {
+    await using opened = new AsyncDisposableStack();
+    const notify_template = sh(`echo "-can't \\$connect" >&2; exit 1`);
+    const host = opened.use(new Workstation().settings({ dispatch: { notify_template } }));
+    const db = `--db=${await databaseIn(host, opened)}`;
+    for (const to of ["ann", "bob"])
+      await host.runInProcess(["enqueue", db, "--kind=k", `--to=${to}`, "--max-attempts=1"], {
+        stdout: /./,
+      });
+    await host.runUnchecked(["run", "--once", db]);
+    const line = [verb, db, "--to=ann", "--search=-CAN'T $"];
+    const { stderr } = await host.runUnchecked(line);
+    expect(stderr).toContain("search the last errors: outbox ls");
+    const listed = await paste(host, stderr.replace(/^.*last errors: /, ""));
+    expect(listed).toMatch(/^ID.*\n +1 .*can't \$connect +ann .*\n$/);
+    await host.runInProcess([...line, "--error=connect"], {
+      stdout: /^/,
+      stderr: /^(outbox: no messages match\n)?$/,
+    });
+  });
+});
+
+/** Runs a command line in a shell, and returns its output. */
+async function paste(host: Workstation, command: string): Promise<string> {
+  const env = { ...host.env(), PATH: `${dirname(BINARY)}:${process.env["PATH"]}` };
+  return Bun.$`sh -c ${command}`.cwd(host.home).env(env).text();
+}
 
 describe("the chart", () => {
   test.each([

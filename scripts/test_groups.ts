@@ -62,6 +62,8 @@ export const SLOW: readonly string[] = [
   "cli/all_commands/screens.test.ts",
   "cli/status/all_is_well.test.ts",
   "cli/status/needs_attention.test.ts",
+  "cli/status/fortnight.test.ts",
+  "cli/status/many_destinations.test.ts",
   "cli/config/settings.test.ts",
   "cli/status/suggestions.test.ts",
   "cli/help/filter_hints.test.ts",

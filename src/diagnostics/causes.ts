@@ -5,7 +5,7 @@
  */
 import { circuitName } from "../core/circuit_key.ts";
 import type { Zone } from "../core/clock.ts";
-import type { Deliverer } from "./deliverer.ts";
+import { type Deliverer, usesCron } from "./deliverer.ts";
 import { shortDuration } from "../core/duration.ts";
 import { commandIn, type Naming, refOf } from "../core/ref.ts";
 import { byFilter, inShell, onMessage, type Fix, runnerFlags } from "./fixes.ts";
@@ -49,6 +49,8 @@ export interface Cause {
   readonly fixes: readonly Fix[];
   /** Whether the settings name no command yet. */
   readonly isUnset: boolean;
+  /** Set if `named` leaves out the destination, because the messages may have several. */
+  readonly isAnywhere?: boolean;
 }
 
 /** What the words depend on, besides the messages. */
@@ -251,18 +253,18 @@ export const CHECK_CRON = "Check your crontab or timer, and that the cron daemon
 export function noRunner(then: string, view: View & { readonly deliverer?: Deliverer }): Cause {
   const { deliverer } = view;
   const flags = runnerFlags(view);
-  const usedCron = deliverer?.is === "none" && deliverer.last?.how === "run --once";
   return cause({
     is: "no runner",
     tone: "blocked",
     why: "no runner is active",
     then,
-    fixes: usedCron
-      ? [runOnce(view), printCronLine(view)]
-      : [
-          inShell("Start a runner", `outbox run${flags}`, "runner"),
-          inShell("Set up a service", `outbox service ${view.service}${flags}`),
-        ],
+    fixes:
+      deliverer !== undefined && usesCron(deliverer)
+        ? [runOnce(view), printCronLine(view)]
+        : [
+            inShell("Start a runner", `outbox run${flags}`, "runner"),
+            inShell("Set up a service", `outbox service ${view.service}${flags}`),
+          ],
   });
 }
 

@@ -31,20 +31,48 @@ export interface KnownRunner extends Ranking {
 export interface RunnerReport extends Pick<KnownRunner, "version" | "path"> {
   readonly file: string | null;
   readonly has_schedules?: boolean | undefined;
-  /** A null route is the default. `is_unrouted`: the kind of a due message had no route. */
-  readonly faults: readonly { route: string | null; error: string; is_unrouted?: boolean }[];
+  readonly faults: readonly RouteFault[];
+  readonly limits?: SlotLimits;
+  /** For `run --once`: the proven interval, which outlasts the records of the runs that proved it. */
+  readonly gap_s?: number;
   /** Its latest sign of life, and how long its machine had slept by then. */
   readonly at?: number;
   readonly boot?: string;
   readonly slept_s?: number;
 }
 
+export interface RouteFault {
+  /** Null is the default route. */
+  readonly route: string | null;
+  readonly error: string;
+  /** Whether the kind of a due message had no route. */
+  readonly is_unrouted?: boolean;
+  /** Set if only the start of an attempt shows the fault, so that no check can tell when it ends. */
+  readonly is_at_start?: true;
+}
+
+/** How many attempts may run at once: in one runner, and for one destination. */
+export interface SlotLimits {
+  readonly concurrency: number;
+  readonly per_destination: number;
+  /** The kinds that have limits of their own. */
+  readonly kinds: readonly {
+    readonly kind: string;
+    readonly concurrency?: number | undefined;
+    readonly per_destination?: number | undefined;
+  }[];
+}
+
+type EndedRunner = KnownRunner & { readonly ended_at: number };
+
 /** The entries of the runners of a database. */
 export interface Runners {
   /** Each `run` that has not noted its end, oldest first. Killed runners are among them. */
   readonly running: readonly KnownRunner[];
   /** The `run` that ended last. */
-  readonly ended: (KnownRunner & { readonly ended_at: number }) | null;
+  readonly ended: EndedRunner | null;
+  /** Those that ended before it. Absent if there are none. */
+  readonly earlier?: readonly EndedRunner[];
   /** The latest `run --once`. `gap_s` is the proven time between two, at least 60 seconds. */
   readonly once: { readonly latest: KnownRunner; readonly gap_s: number | null } | null;
 }
@@ -96,12 +124,15 @@ export const MOST_SKEW_S = 60;
 /** Cron starts nothing more often than once a minute. */
 export const CRON_TICK_S = 60;
 
-/** @param now epoch seconds */
-export function delivererOf(
-  { running, ended, once }: Runners,
+/**
+ * Returns the runners that are active, or that cron starts on time.
+ * @param now epoch seconds
+ */
+export function activeRunners(
+  { running, once }: Runners,
   now: number,
   { standingOf, parseHolder, uptime }: Processes,
-): Deliverer {
+): Deliverer[] {
   const judge = (runner: KnownRunner, at: number, limitS: number): Evidence => {
     const { boot, slept_s = 0 } = runner.report ?? {};
     const sleptS = uptime && uptime.boot === boot ? Math.max(0, uptime.sleptS - slept_s) : 0;
@@ -129,11 +160,18 @@ export function delivererOf(
     else if (hasBooted && uptime.awakeS <= gapS + CRON_TICK_S && evidence.standing === "gone")
       found.push({ ...cron, evidence: { ...evidence, sleptS: now - since - uptime.awakeS } });
   }
+  return found;
+}
+
+/** @param now epoch seconds */
+export function delivererOf(runners: Runners, now: number, processes: Processes): Deliverer {
+  const { running, ended, once } = runners;
+  const found = activeRunners(runners, now, processes);
   const best = found.find(({ evidence: it }) => it?.isFresh && !it.report?.faults.length);
   if (found[0] !== undefined) return best ?? found[0];
   const known = [
-    ...runs.map(({ standing, since, path, seen, report }) =>
-      (seen?.isFresh ?? standing === "gone")
+    ...running.map(({ holder, since, path, seen, report }) =>
+      (seen?.isFresh ?? processes.standingOf(holder) === "gone")
         ? { how: "killed" as const, endedAt: since, path }
         : { how: "silent" as const, endedAt: seen?.at ?? report?.at ?? since, path },
     ),
@@ -144,6 +182,11 @@ export function delivererOf(
   ].toSorted((one, other) => other.endedAt - one.endedAt);
   const [last] = known;
   return { is: "none", last: last ?? null, path: last?.path ?? null };
+}
+
+/** Whether `run --once` is what delivers, or did so last. */
+export function usesCron(deliverer: Deliverer): boolean {
+  return deliverer.is === "none" ? deliverer.last?.how === "run --once" : deliverer.is === "cron";
 }
 
 /** Returns the host of each runner that gives signs of life. Only a server records those. */

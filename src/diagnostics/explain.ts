@@ -110,7 +110,10 @@ function withCancel(row: Explainable, { is, fixes }: Cause, { naming, now }: Vie
 
 function ended(row: Explainable, around: ExplainContext): Explained {
   const name = `Message ${refOf(row.seq, around.naming)}`;
-  const ago = `${lasting(row.updated_at, around)} ago`;
+  const reason = shortReason(row.reason_code);
+  // A runner may notice a deadline much later.
+  const endedAt = Math.min((reason === "deadline" && row.expires_at) || Infinity, row.updated_at);
+  const ago = `${lasting(endedAt, around)} ago`;
   const over = (what: string, ...then: string[]): Explained => ({
     is: null,
     tone: "over",
@@ -128,7 +131,6 @@ function ended(row: Explainable, around: ExplainContext): Explained {
     ...briefly(undated),
     fixes: [sendAgain(row, around)],
   });
-  const reason = shortReason(row.reason_code);
   if (row.status === "delivered")
     return over(`was delivered ${ago}`, `Attempt ${row.attempt} succeeded.`);
   if (row.status === "acked")

@@ -17,6 +17,8 @@ export interface Fix {
   readonly purpose?: "runner" | "list" | "seen" | undefined;
   /** The label that names its object, such as the message's ID, for a page with many buttons. */
   readonly namedLabel?: string;
+  /** For a retry of several messages by ID, which `verb` and `params` alone cannot express. */
+  readonly ids?: readonly string[];
 }
 
 /** A label, and its form that names the message: `Retry now` and `Retry message 417 now`. */
@@ -88,6 +90,11 @@ export function runnerFlags({
 export function sourceFlags({ source, flags }: Naming, isOnly: boolean): string {
   const name = source ?? (isOnly ? null : "default");
   return `${name === null ? "" : ` --source ${name}`}${flags}`;
+}
+
+/** @param isOnly whether there is no other source */
+export function markSeen(naming: Naming, isOnly: boolean): Fix {
+  return inShell("Mark as seen", `outbox status --seen${sourceFlags(naming, isOnly)}`, "seen");
 }
 
 /** `retry` refuses a message whose expiry has passed, unless it gets a new one. */

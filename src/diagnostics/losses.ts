@@ -3,9 +3,24 @@ import type { Dispatch } from "../core/dispatch.ts";
 import { deadLetterReason } from "../core/lifecycle.ts";
 import { refOf } from "../core/ref.ts";
 import { inLocalTime, lasting, type View } from "./causes.ts";
-import { byFilter, flagsOf, inShell, NEW_EXPIRY, onMessage, sourceFlags } from "./fixes.ts";
+import {
+  byFilter,
+  type Fix,
+  flagsOf,
+  inShell,
+  markSeen,
+  NEW_EXPIRY,
+  onMessage,
+  sourceFlags,
+} from "./fixes.ts";
 import { type Problem, problem } from "./problems.ts";
+import { retryNamed } from "./retries.ts";
+import { type Failed, type Share, shareOf, sumOf } from "./shares.ts";
+import { restOf, withFixesForAll } from "./summary.ts";
 import { type ExplainContext, type Explainable, lastErrorOf } from "./waiting_cause.ts";
+
+/** For so long a dead letter or an expiry needs attention, unless somebody has seen it. */
+export const NEW_DEAD_LETTER_S = 86_400;
 
 /** Dead letters with the same reason and destination. */
 export interface DeadLetterGroup {
@@ -21,14 +36,16 @@ export interface DeadLetterGroup {
  * The problem for the dead letters since `seenAt`, or in the last day.
  * @param seenAt when a person last ran `status --seen`, epoch seconds; null if not in the last day
  * @param isOnly whether there is no other source
+ * @param errors the last errors of these dead letters, or of the newest of them
  */
 export function deadLetterProblem(
   deadLetters: readonly DeadLetterGroup[],
   seenAt: number | null,
   isOnly: boolean,
   view: View,
+  errors: readonly Failed[] = [],
 ): Problem | null {
-  const count = deadLetters.reduce((sum, each) => sum + each.count, 0);
+  const count = sumOf(deadLetters);
   if (count === 0) return null;
   const since = seenAt === null ? "1d" : String(seenAt);
   const when =
@@ -40,16 +57,37 @@ export function deadLetterProblem(
   const which = sourceFlags(view.naming, isOnly);
   const look = `outbox ls${flagsOf(params)}${which}`;
   const noun = count === 1 ? "dead letter" : "dead letters";
+  const fixes = [
+    byFilter(count === 1 ? "Retry" : "Retry all", "retry", retry, view.naming, `Retry ${noun}`),
+    inShell("List", look, "list"),
+    markSeen(view.naming, isOnly),
+  ];
   return problem({
     weight: "lost",
     tone: "lost",
     why: `${count} ${noun} ${when}: ${reasonsOf(deadLetters, view)}`,
-    fixes: [
-      byFilter(count === 1 ? "Retry" : "Retry all", "retry", retry, view.naming, `Retry ${noun}`),
-      inShell("List", look, "list"),
-      inShell("Mark as seen", `outbox status --seen${which}`, "seen"),
-    ],
+    said: errors[0]?.last_error ?? null,
+    fixes,
     count,
+    sort: "dead",
+    shares: deadShares(deadLetters, errors, view),
+    fixesForAll: fixes,
+  });
+}
+
+/** Dead letters whose errors were not read are a share of their destination without an error. */
+function deadShares(
+  deadLetters: readonly DeadLetterGroup[],
+  errors: readonly Failed[],
+  view: View,
+): Share[] {
+  if (sumOf(errors) >= sumOf(deadLetters)) return errors.map((each) => shareOf(each, view));
+  const read = Map.groupBy(errors, ({ deliver_to }) => deliver_to);
+  return [...Map.groupBy(deadLetters, ({ deliver_to }) => deliver_to)].flatMap(([to, all]) => {
+    const known = read.get(to) ?? [];
+    const unread = { deliver_to: to, last_error: null, count: sumOf(all) - sumOf(known) };
+    if (unread.count <= 0) return known.map((each) => shareOf(each, view));
+    return [...known, unread].map((each) => shareOf(each, view, known.length > 0));
   });
 }
 
@@ -64,89 +102,147 @@ function reasonsOf(deadLetters: readonly DeadLetterGroup[], { shown }: View): st
     return first.reason === "ack_timeout" ? `${why} by ${to}` : `${why} (to ${to})`;
   }
   return [...reasons]
-    .map(([reason, alike]) => [
-      deadLetterReason(reason),
-      alike.reduce((sum, { count }) => sum + count, 0),
-    ])
-    .map(([why, count]) => `${why} (${count})`)
+    .map(([reason, alike]) => `${deadLetterReason(reason)} (${sumOf(alike)})`)
     .join(", ");
 }
 
 export interface Losses {
-  /** Those that need attention come first. */
+  /** Those that need attention come first, then the largest. */
   readonly groups: readonly Missed[];
+  /** All that was read, including what was made up for. A filter may select any of them. */
+  readonly read: readonly Lost[];
   /** Whether there were too many to check. */
   readonly isCapped: boolean;
 }
 
-/** Lost messages of one kind to one destination. The row fields are those of the newest. */
-export interface Missed extends Pick<Dispatch, "seq" | "kind" | "deliver_to"> {
+export interface Lost extends Pick<
+  Dispatch,
+  "seq" | "kind" | "deliver_to" | "last_error" | "expires_at"
+> {
   readonly status: "expired" | "dead_letter" | "pending";
+  /** When a runner ended it, or its deadline if none has yet. Epoch seconds. */
+  readonly at: number;
+}
+
+/** Lost messages of one kind to one destination. The row fields are those of the newest. */
+export interface Missed extends Pick<Lost, "seq" | "kind" | "deliver_to" | "status"> {
   /** Whether they need attention. */
   readonly isUrgent: boolean;
+  readonly messages: readonly Lost[];
+  /** Set for the groups that are listed one by one. */
   readonly newest?: Explainable | undefined;
   readonly count: number;
-  /** When the first and the last of them were lost, epoch seconds. */
-  readonly firstAt: number;
+  /** The latest `at` of its messages. */
   readonly lastAt: number;
 }
 
-/** Groups beyond this number are reported as one problem. */
+/** Groups of one sort beyond this number are reported together. */
 export const MAX_LISTED = 10;
 
+export function sortOfLoss({ isUrgent, status }: Missed): string {
+  return isUrgent ? "urgent" : status === "dead_letter" ? status : "expired";
+}
+
 /** @param isOnly whether there is no other source */
-export function lossProblems(
-  { groups, isCapped }: Losses,
-  isOnly: boolean,
-  view: ExplainContext,
-): Problem[] {
+export function lossProblems(losses: Losses, isOnly: boolean, view: ExplainContext): Problem[] {
   const source = sourceFlags(view.naming, isOnly);
-  const seen = inShell("Mark as seen", `outbox status --seen${source}`, "seen");
-  const problems = groups.slice(0, MAX_LISTED).map((group) => groupProblem(group, view));
-  const rest = groups.slice(MAX_LISTED);
-  const more = rest.reduce((sum, { count }) => sum + count, 0);
-  const fixes = [
-    inShell("List", `outbox ls --status dead_letter --status expired${source}`, "list"),
-  ];
-  const why = `${more} more ${more === 1 ? "message was" : "messages were"} lost`;
-  if (rest[0] !== undefined) problems.push(problem({ ...gravityOf(rest[0]), why, fixes }));
-  const unchecked = {
-    flaw: "unchecked",
-    why: "Too many messages ended undelivered to check them all",
-  } as const;
-  if (isCapped) problems.push(problem({ ...unchecked, weight: "kept", tone: "waits", fixes }));
-  return problems.map((each) => ({ ...each, fixes: [...each.fixes, seen] }));
+  const seen = markSeen(view.naming, isOnly);
+  const problems = [...Map.groupBy(losses.groups, sortOfLoss).values()].flatMap((alike) => {
+    const listed = alike.slice(0, MAX_LISTED).map((group) => ({
+      ...groupProblem(group, losses.isCapped, view),
+      fixes: [...retriesOf(group, losses, view), seen],
+    }));
+    const [first] = listed;
+    const others = alike.slice(MAX_LISTED);
+    const shares = others.flatMap((group) => sharesOf(group, view));
+    const rest = first && others[0] ? restOf([{ ...first, count: sumOf(others), shares }]) : [];
+    // One ping is enough to wake a seat.
+    const all = alike.flatMap(({ messages, seq }) =>
+      messages.filter((it) => it.kind !== "revival_ping" || it.seq === seq),
+    );
+    return withFixesForAll([...listed, ...rest], () => [retryLost(all, {}, losses, view), seen]);
+  });
+  if (!losses.isCapped) return problems;
+  const list = inShell("List", `outbox ls --status dead_letter --status expired${source}`, "list");
+  const why = "Too many messages ended undelivered to check them all";
+  const input = { weight: "kept", tone: "waits", flaw: "unchecked", why } as const;
+  return [...problems, problem({ ...input, fixes: [list, seen] })];
 }
 
-function gravityOf({ isUrgent }: Missed): Pick<Problem, "weight" | "tone" | "flaw"> {
-  return { weight: "lost", tone: isUrgent ? "lost" : "waits", flaw: "lost" };
-}
-
-function groupProblem(group: Missed, view: ExplainContext): Problem {
-  const { seq, kind, deliver_to: to, status, count, newest } = group;
+function groupProblem(group: Missed, isLowerBound: boolean, view: ExplainContext): Problem {
+  const { seq, kind, deliver_to: to, status, count, newest, isUrgent } = group;
   const isDead = status === "dead_letter";
   const how = isDead ? `${count === 1 ? "was" : "were"} dead-lettered` : "expired";
   const what = `(${kind} to ${view.shown(to)}) ${how}`;
-  const ago = `${lasting(group.lastAt, view)} ago`;
-  const since = String(Math.floor(group.firstAt));
-  const expiry = newest?.expires_at === null ? {} : NEW_EXPIRY;
-  const filter = { status, ...(!isDead && { reason: "deadline" }), kind, to, since, ...expiry };
-  // One ping is enough to wake a seat.
-  const offersAll = count > 1 && kind !== "revival_ping" && status !== "pending";
-  const all = isDead ? "Retry dead letters" : "Retry expired";
-  const retryNewest = ["Retry the newest", (message: string) => `Retry ${message}`] as const;
+  // A runner may notice a deadline much later.
+  const times = group.messages.map(({ at, expires_at }) => (isDead ? at : (expires_at ?? at)));
+  const ago = `${lasting(Math.max(...times), view)} ago`;
   return problem({
-    ...gravityOf(group),
+    weight: "lost",
+    tone: isUrgent ? "lost" : "waits",
+    flaw: "lost",
     why:
       count === 1
         ? `Message ${refOf(seq, view.naming)} ${what} ${ago}`
-        : `${count} messages ${what}, most recently ${ago}`,
+        : `${isLowerBound ? "At least " : ""}${count} messages ${what}, most recently ${ago}`,
     said: newest === undefined ? null : lastErrorOf(newest, view),
     then: newest?.open_until == null ? "" : "Its circuit breaker is still open.",
-    fixes: [
-      ...(offersAll ? [byFilter("Retry all", "retry", filter, view.naming, all)] : []),
-      onMessage(count === 1 ? "Retry" : retryNewest, "retry", seq, view.naming, expiry),
-    ],
     count,
+    isLowerBound,
+    sort: isDead ? "older dead" : "expired",
+    shares: sharesOf(group, view),
   });
+}
+
+/** A message without an error of its own has that of the circuit that kept it back. */
+function sharesOf({ messages, deliver_to, newest }: Missed, view: ExplainContext): Share[] {
+  const ofCircuit =
+    newest === undefined ? null : lastErrorOf({ ...newest, last_error: null }, view);
+  return Array.from(
+    Map.groupBy(messages, ({ last_error }) => last_error ?? ofCircuit),
+    ([last_error, { length: count }]) => shareOf({ deliver_to, last_error, count }, view),
+  );
+}
+
+function retriesOf(group: Missed, losses: Losses, view: View): Fix[] {
+  const { seq, kind, deliver_to: to, count, messages } = group;
+  const expiry = expiryFor(messages.filter((it) => it.seq === seq));
+  if (count === 1) return [onMessage("Retry", "retry", seq, view.naming, expiry)];
+  const labels = ["Retry the newest", (message: string) => `Retry ${message}`] as const;
+  const newest = onMessage(labels, "retry", seq, view.naming, expiry);
+  return kind === "revival_ping"
+    ? [newest]
+    : [retryLost(messages, { kind, to }, losses, view), newest];
+}
+
+function expiryFor(messages: readonly Lost[]): Fix["params"] {
+  return messages.some(({ expires_at }) => expires_at !== null) ? NEW_EXPIRY : {};
+}
+
+/** Uses a filter only if it is known to select no other message, such as one that was made up for. */
+function retryLost(
+  own: readonly Lost[],
+  scope: { readonly kind?: string; readonly to?: string },
+  { read }: Losses,
+  view: View,
+): Fix {
+  const status = own[0]?.status ?? "pending";
+  const times = own.map(({ at }) => at);
+  const [since, before] = [Math.floor(Math.min(...times)), Math.floor(Math.max(...times)) + 1];
+  const seqs = new Set(own.map(({ seq }) => seq));
+  const isSelected = (it: Lost): boolean =>
+    it.status === status &&
+    it.at >= since &&
+    it.at < before &&
+    (scope.to === undefined || (it.kind === scope.kind && it.deliver_to === scope.to));
+  const isExact =
+    status !== "pending" &&
+    own.every(isSelected) &&
+    read.every((it) => !isSelected(it) || seqs.has(it.seq));
+  if (!isExact) return retryNamed([...seqs], expiryFor(own), view);
+  const isDead = status === "dead_letter";
+  const span = { since: String(since), before: String(before) };
+  const filter = { status, ...(!isDead && { reason: "deadline" }), ...scope, ...span };
+  const named = isDead ? "Retry dead letters" : "Retry expired";
+  return byFilter("Retry all", "retry", { ...filter, ...expiryFor(own) }, view.naming, named);
 }

@@ -28,7 +28,10 @@ import {
   type Tone,
   type View,
 } from "./causes.ts";
+import { usesCron } from "./deliverer.ts";
 import { byFilter, inShell, onMessage, type Fix, runnerFlags } from "./fixes.ts";
+import type { Failure, Share, Tally } from "./shares.ts";
+import type { Sort } from "./summary.ts";
 
 /** What a problem affects, the most important first. */
 const WEIGHTS = ["stops", "all", "lost", "source", "messages", "kept"] as const;
@@ -54,7 +57,17 @@ export interface Problem {
   /** Whether it only says that no runner is sending, which another problem may explain. */
   readonly isSymptom?: boolean;
   /** Why all is not well, even if this needs no attention. */
-  readonly flaw?: "lost" | "late" | "unready" | "unchecked" | Delay | undefined;
+  readonly flaw?: "lost" | "late" | "unready" | "unserved" | "unchecked" | Delay | undefined;
+  /** Set if there can be many like it, which people then see as one. */
+  readonly sort?: Sort;
+  /** What its messages consist of. Every problem with a `sort` has some. */
+  readonly shares?: readonly Share[];
+  /** The fixes for all problems of its sort in its database. */
+  readonly fixesForAll?: readonly Fix[];
+  /** Set if it stands for those problems of its sort that are not listed. */
+  readonly isRest?: boolean;
+  /** For a summary: the listed problems that it stands for. */
+  readonly members?: readonly Problem[];
 }
 
 type Delay = "failing" | "delayed" | "rate limited" | "delegated" | "held";
@@ -73,6 +86,11 @@ export function problem(input: ProblemInput): Problem {
     first: null,
     ...input,
   };
+}
+
+/** Returns the only share of a problem that is not about a destination. */
+export function shareIn({ cause, why, said, count, isLowerBound = false }: Problem): Share {
+  return { to: null, source: null, name: cause?.named ?? why, said, count, isLowerBound };
 }
 
 /** Whether a person has to do something. */
@@ -101,39 +119,18 @@ export function waiting(count: number, isLowerBound = false): string {
 /** Messages that wait for the same reason. */
 export interface Group {
   readonly count: number;
+  /** How many of them are due. */
+  readonly due?: number;
   readonly isLowerBound?: boolean;
   /** The message that is due first. */
   readonly first: Explainable;
+  readonly failures?: readonly Failure[];
+  /** The groups of its sort that were only counted. */
+  readonly unread?: readonly Tally[];
 }
 
 /** After so many failures a message needs attention. */
 export const MANY_FAILURES = 4;
-
-/** Returns one problem for each reason why messages wait. */
-export function waitingProblems(
-  groups: readonly Group[],
-  around: ExplainContext,
-): readonly Problem[] {
-  const found = new Map<string, Problem>();
-  for (const group of groups) {
-    const own = problemOf(group, around);
-    if (own === null) continue;
-    const name = own.cause?.named ?? "";
-    const before = found.get(name);
-    const count = own.count + (before?.count ?? 0);
-    const oldest =
-      (before?.first?.next_attempt_at ?? Infinity) < group.first.next_attempt_at ? before : own;
-    const said = before?.said ?? own.said;
-    const { isLowerBound = false } = group;
-    const why = `${waiting(count, isLowerBound)}: ${name}`;
-    found.set(name, { ...own, ...oldest, said, count, isLowerBound, why });
-  }
-  // The problem of an ordering key includes its first message.
-  const heads = new Set([...found.values()].map(({ first }) => first?.waits_for));
-  const isReported = ({ cause, count, first }: Problem): boolean =>
-    cause?.is === "failing" && count === 1 && heads.has(first?.seq ?? null);
-  return [...found.values()].filter((each) => !isReported(each));
-}
 
 /** Returns null if there is nothing to say about these messages. */
 export function problemOf({ count, first }: Group, around: ExplainContext): Problem | null {
@@ -220,7 +217,7 @@ function retryInProgress(
     said: first.last_error,
     fixes: [showMessage(first, around)],
     count,
-    cause: { ...running, tone: "blocked", named },
+    cause: { ...running, tone: "blocked", named, isAnywhere: !isUrgent },
     first,
   });
 }
@@ -233,9 +230,7 @@ export function showMessage({ seq }: Pick<Explainable, "seq">, { naming }: View)
 function causeOfAll(cause: Cause, { count, first }: Group, around: ExplainContext): Cause {
   if (cause.is === "no runner") {
     const oldest = `The oldest has been due for ${lasting(first.next_attempt_at, around)}.`;
-    const { deliverer } = around;
-    const usedCron = deliverer.is === "none" && deliverer.last?.how === "run --once";
-    return { ...cause, then: usedCron ? `${oldest} ${CHECK_CRON}` : oldest };
+    return { ...cause, then: usesCron(around.deliverer) ? `${oldest} ${CHECK_CRON}` : oldest };
   }
   const to = around.shown(first.deliver_to);
   const isShared = count > 1 && cause.fixes.some(({ verb }) => verb !== null);
@@ -257,17 +252,13 @@ function causeOfAll(cause: Cause, { count, first }: Group, around: ExplainContex
   const edits = cause.fixes.filter(({ command }) => command === editSettings(around).command);
   const fixes = [...edits, retryAll, ...cause.fixes.filter((fix) => !edits.includes(fix))];
   if (cause.is === "destination") return { ...cause, fixes };
-  const named =
-    first.attempt >= MANY_FAILURES
-      ? `${MANY_FAILURES} or more attempts failed for ${to}`
-      : "the last attempt failed";
-  if (first.next_attempt_at <= around.now) return { ...cause, named, fixes };
-  return {
-    ...cause,
-    named,
-    fixes,
-    then: `The next retry is in ${ahead(first.next_attempt_at, around)}.`,
-  };
+  const isAnywhere = first.attempt < MANY_FAILURES;
+  const named = isAnywhere
+    ? "the last attempt failed"
+    : `${MANY_FAILURES} or more attempts failed for ${to}`;
+  const next = `The next retry is in ${ahead(first.next_attempt_at, around)}.`;
+  const isDue = first.next_attempt_at <= around.now;
+  return { ...cause, named, isAnywhere, fixes, then: isDue ? cause.then : next };
 }
 
 /** Names the destination only if the whole group has it, and if it is no secret URL. */
@@ -290,7 +281,9 @@ export function merged(problems: readonly Problem[]): readonly Problem[] {
     const isLowerBound = each.isLowerBound === true || before?.isLowerBound === true;
     const why = cause === null ? each.why : `${waiting(count, isLowerBound)}: ${cause.named}`;
     const flaw = before?.flaw ?? each.flaw;
-    found.set(name, { ...(before ?? each), count, isLowerBound, why, flaw });
+    const all = { ...(before ?? each), count, isLowerBound, why, flaw };
+    const shares = [...(before?.shares ?? []), ...(each.shares ?? [])];
+    found.set(name, before ? { ...all, shares: shares[0]?.to ? shares : [shareIn(all)] } : all);
   }
   return [...found.values()];
 }
@@ -335,7 +328,8 @@ export function settingsProblem(
 export function idleHold(hold: Held, view: View): Problem {
   const { why, said, then, fixes } = heldBy(hold, view);
   const input = { why: `New messages will wait: ${why}`, said, then, fixes };
-  return problem({ ...input, weight: "kept", tone: "waits" });
+  const idle = problem({ ...input, weight: "kept", tone: "waits", sort: "held" });
+  return { ...idle, shares: [shareIn({ ...idle, why })] };
 }
 
 /** The problem for a clock that was set back. Due times from before are too late now. */

@@ -2,10 +2,10 @@
 import { formatDuration } from "../core/duration.ts";
 import type { OutboxError } from "../core/errors.ts";
 import { relative } from "../core/format.ts";
-import { SKIP_AFTER_S } from "../core/schedule.ts";
-import { editSettings, noRunner, printCronLine, type View, whenText } from "./causes.ts";
-import type { Deliverer } from "./deliverer.ts";
-import { inShell, runnerFlags } from "./fixes.ts";
+import { REFRESH_S, type Served, SKIP_AFTER_S } from "../core/schedule.ts";
+import { editSettings, lasting, noRunner, printCronLine, type View, whenText } from "./causes.ts";
+import { CRON_TICK_S, type Deliverer, type KnownRunner, type Runners } from "./deliverer.ts";
+import { type Fix, inShell, runnerFlags } from "./fixes.ts";
 import { type Problem, problem } from "./problems.ts";
 
 /** `outbox schedules --json` prints these fields. Times are epoch seconds. */
@@ -114,6 +114,52 @@ export function scheduleProblems(
   return skipping.length > 0 ? [...problems, rare] : problems;
 }
 
+/** A schedule that is not in these settings, as its latest runner stored it. */
+export type Foreign = Served & { readonly name: string };
+
+/**
+ * Whether a later runner has run without this schedule, which was therefore removed. Only a worker
+ * can speak for the schedule of a worker.
+ */
+export function isRemoved(
+  { owner, at }: Foreign,
+  { running, ended, earlier = [], once }: Runners,
+  active: readonly Deliverer[],
+  now: number,
+): boolean {
+  const isThere = ({ holder }: KnownRunner): boolean =>
+    active.some(({ is, evidence }) => is === "running" && evidence?.holder === holder);
+  return [...running, ...earlier, ended, once?.latest].some((runner) => {
+    if (runner == null || runner.since <= at) return false;
+    if ((runner.kinds !== undefined) !== (owner === null)) return false;
+    const { since, seen, report, ended_at } = { ended_at: undefined, ...runner };
+    const until = isThere(runner) ? now : (ended_at ?? seen?.at ?? report?.at ?? since);
+    // A runner with the schedule would have recorded that by then.
+    return (report !== undefined && !report.has_schedules) || until > at + REFRESH_S + CRON_TICK_S;
+  });
+}
+
+/**
+ * Reports the schedules whose runner is gone, unless somebody has seen that.
+ * @param seenAt when somebody last ran `status --seen`, epoch seconds
+ */
+export function abandonedProblems(
+  unserved: readonly Foreign[],
+  seenAt: number,
+  markSeen: Fix,
+  view: View,
+): Problem[] {
+  const unseen = unserved.filter(({ at, next }) => seenAt <= Math.min(next, at + REFRESH_S));
+  if (unseen.length === 0) return [];
+  const ago = lasting(Math.max(...unseen.map(({ at }) => at)), view);
+  const why = `No runner has served ${named(unseen)} for ${ago}`;
+  const then =
+    "Start the application or runner that has it. This also ends when that runs without it.";
+  return [
+    problem({ weight: "kept", tone: "waits", flaw: "unserved", why, then, fixes: [markSeen] }),
+  ];
+}
+
 /** @param error the first mistake, with a hint that names the schedules */
 export function skippedProblem({ message, hint }: OutboxError, view: View): Problem {
   const then = `Deliveries continue, but ${hint}. An active runner keeps its previous settings.`;
@@ -121,6 +167,6 @@ export function skippedProblem({ message, hint }: OutboxError, view: View): Prob
   return problem({ weight: "messages", why: `Invalid schedule: ${message}`, then, fixes });
 }
 
-function named([first, ...rest]: readonly ScheduleState[]): string {
+function named([first, ...rest]: readonly { readonly name: string }[]): string {
   return `schedule ${first?.name}${rest.length === 0 ? "" : ` and ${rest.length} more`}`;
 }

@@ -11,9 +11,16 @@ import {
   unwritableProblem,
 } from "./database_problems.ts";
 import { type Deliverer, MOST_SKEW_S, type Runners } from "./deliverer.ts";
-import { type DeadLetterGroup, deadLetterProblem, type Losses, lossProblems } from "./losses.ts";
+import {
+  type DeadLetterGroup,
+  deadLetterProblem,
+  type Losses,
+  lossProblems,
+  NEW_DEAD_LETTER_S,
+} from "./losses.ts";
 import { type LateMessage, lateProblems, unreadyProblems } from "./verdict.ts";
-import { type ExplainContext, type Need } from "./waiting_cause.ts";
+import { markSeen } from "./fixes.ts";
+import type { Explainable, ExplainContext, Need } from "./waiting_cause.ts";
 import { overdueProblems } from "./overdue.ts";
 import { migrationProblem } from "./pending_migration.ts";
 import {
@@ -23,11 +30,19 @@ import {
   needsAttention,
   problem,
   type Problem,
-  waitingProblems,
 } from "./problems.ts";
-import { scheduleProblems, type ScheduleState } from "./schedules.ts";
+import {
+  abandonedProblems,
+  type Foreign,
+  isRemoved,
+  scheduleProblems,
+  type ScheduleState,
+} from "./schedules.ts";
+import type { Failed } from "./shares.ts";
+import { slotProblems } from "./slots.ts";
 import { taskProblems } from "./tasks.ts";
 import { unattendedProblems } from "./unattended.ts";
+import { waitingProblems } from "./waiting_problems.ts";
 
 export interface SourceFacts {
   readonly view: DatabaseView;
@@ -47,6 +62,9 @@ export interface DatabaseFacts {
   readonly groups: readonly Group[];
   readonly late: readonly LateMessage[];
   readonly runners: Runners;
+  readonly active: readonly Deliverer[];
+  /** What these runners are sending from other databases, if a message here is overdue. */
+  readonly elsewhere: readonly Explainable[];
   /** Whether a runner has settings that cannot be checked from here. */
   readonly isForeign: (runner: Deliverer) => boolean;
   /** Whether the runner has yet to read the latest change of the settings. */
@@ -55,14 +73,16 @@ export interface DatabaseFacts {
   readonly alerts: Pick<ScheduleState, "kind" | "deliver_to"> | null;
   readonly uptime: Uptime | null;
   readonly setBackS: number;
-  /** When somebody last ran `status --seen`; null if not in the last day. */
-  readonly seenAt: number | null;
+  /** When somebody last ran `status --seen`; 0 if never. */
+  readonly seenAt: number;
   readonly newDeadLetters: readonly DeadLetterGroup[];
+  readonly deadErrors: readonly Failed[];
   readonly losses: Losses;
   /** The notices of overdue handlers and of failing tasks, by topic. */
   readonly overdue: ReadonlyMap<string, string>;
   readonly tasks: ReadonlyMap<string, string>;
   readonly schedules: readonly ScheduleState[];
+  readonly foreign: readonly Foreign[];
   readonly health: ServerHealth | null;
 }
 
@@ -94,7 +114,10 @@ function readiness(facts: DatabaseFacts, others: readonly Problem[]): Problem[] 
   const isSaid = (it: Problem): boolean =>
     it.isSymptom === true || (it.cause?.is === "no command" && needsAttention(it));
   if (others.some(isSaid)) return [];
-  const schedules = facts.schedules.filter(({ paused }) => !paused);
+  const wanted = new Set(wantedIn(facts).map(({ name }) => name));
+  const schedules = facts.schedules.filter(
+    (it) => !it.paused && (it.in_settings || wanted.has(it.name)),
+  );
   const own = schedules.filter(({ in_settings }) => in_settings);
   for (const { name, kind, deliver_to } of alerts ? [...own, { ...alerts, name: null }] : own) {
     const fault = around.faultOf(kind, deliver_to);
@@ -102,7 +125,12 @@ function readiness(facts: DatabaseFacts, others: readonly Problem[]): Problem[] 
     const why = `${name ? `Schedule ${name}` : "Alerts"} cannot be delivered: ${fault.why}`;
     return [problem({ weight: "messages", why, then: fault.then, fixes: fault.fixes })];
   }
-  return unreadyProblems([...facts.kinds, ...schedules], facts.isForeign, around);
+  return unreadyProblems([...facts.kinds, ...schedules], facts.active, facts.isForeign, around);
+}
+
+/** Returns the schedules of other runners that are not known to have been removed. */
+function wantedIn({ foreign, runners, active, around }: DatabaseFacts): readonly Foreign[] {
+  return foreign.filter((each) => !isRemoved(each, runners, active, around.now));
 }
 
 function whyUnread(found: Unopened, isUnwritable: boolean, view: DatabaseView): Problem[] {
@@ -116,17 +144,25 @@ function whyUnread(found: Unopened, isUnwritable: boolean, view: DatabaseView): 
 function problemsIn(facts: DatabaseFacts, view: DatabaseView): Problem[] {
   const { around, groups, setBackS, health, losses } = facts;
   const isOnly = view.source === null;
-  const delays = waitingProblems(groups, around);
+  const delays = waitingProblems(groups, around, { others: idleHolds(groups, around) });
   const isNoticed = delays.some(({ cause }) => cause?.is === "no runner");
-  const dead = deadLetterProblem(facts.newDeadLetters, facts.seenAt, isOnly, around);
-  // These losses wait until the more urgent line about their sort is dealt with.
+  const { newDeadLetters, seenAt, deadErrors } = facts;
+  const since = seenAt > around.now - NEW_DEAD_LETTER_S ? seenAt : null;
+  const dead = deadLetterProblem(newDeadLetters, since, isOnly, around, deadErrors);
+  const served = new Set(facts.schedules.map(({ name }) => name));
+  const unserved = wantedIn(facts).filter(({ name }) => !served.has(name));
+  // The dashboard's button marks only messages.
+  const inShell = { ...markSeen(around.naming, isOnly), purpose: undefined };
+  const abandoned = abandonedProblems(unserved, seenAt, inShell, around);
+  // Another line may already name the unfinished messages that are past their deadline. But
+  // `--seen` marks every loss, so all are listed wherever it is offered.
   const isEnding = isNoticed || delays.some(({ cause }) => cause?.is === "ended");
-  const isCovered = { pending: isEnding, dead_letter: dead !== null, expired: false };
-  const lost = losses.groups.filter(({ status }) => !isCovered[status]);
-  const keeping = new Set(groups.map(({ first }) => first.held_by));
-  const idle = [...around.holds]
-    .filter(([id, { moving_to }]) => !keeping.has(id) && moving_to === null)
-    .filter(([, { ends_at }]) => ends_at === null || ends_at > around.now);
+  const isCovered =
+    isEnding &&
+    dead === null &&
+    abandoned.length === 0 &&
+    losses.groups.every((it) => it.status === "pending");
+  const lost = isCovered ? [] : losses.groups;
   const timeCommand = view.service === "launchd" ? "sudo sntp -sS time.apple.com" : "timedatectl";
   const migration = health?.pendingMigration;
   return [
@@ -137,10 +173,20 @@ function problemsIn(facts: DatabaseFacts, view: DatabaseView): Problem[] {
     ...overdueProblems(facts.overdue.values(), around),
     ...delays,
     ...lateProblems(facts.late, delays, around),
+    ...slotProblems(groups, facts.elsewhere, around),
     ...taskProblems(facts.tasks),
     ...scheduleProblems(facts.schedules, around, facts.hasNewSettings),
-    ...idle.map(([, hold]) => idleHold(hold, around)),
+    ...abandoned,
     ...(health === null ? [] : serverProblems(health, view)),
     ...(migration ? [migrationProblem(migration, view, view.source)] : []),
   ];
+}
+
+function idleHolds(groups: readonly Group[], around: ExplainContext): Problem[] {
+  const all = groups.flatMap(({ first, unread = [] }) => [first, ...unread]);
+  const keeping = new Set(all.map(({ held_by }) => held_by));
+  return [...around.holds]
+    .filter(([id, { moving_to }]) => !keeping.has(id) && moving_to === null)
+    .filter(([, { ends_at }]) => ends_at === null || ends_at > around.now)
+    .map(([, hold]) => idleHold(hold, around));
 }

@@ -25,6 +25,7 @@ const HEADLINES = {
   late: "Some messages are late.",
   held: "Some messages are on hold.",
   unready: "No runner is ready.",
+  unserved: "Some schedules have no runner.",
   unchecked: "Some messages may be lost.",
 } satisfies Record<NonNullable<Problem["flaw"]>, string>;
 
@@ -51,8 +52,8 @@ export function lateProblems(
   const isUnwell = (it: Problem | null): boolean =>
     it !== null && (needsAttention(it) || it.flaw !== undefined);
   const isReported = (row: Explainable): boolean =>
-    [row, around.firsts.get(row.waits_for ?? 0) ?? row].some((first) =>
-      isUnwell(problemOf({ count: 1, first }, around)),
+    [row, around.firsts.get(row.waits_for ?? 0)].some(
+      (first) => first !== undefined && isUnwell(problemOf({ count: 1, first }, around)),
     );
   const [first, ...rest] = others.some(isUnwell) ? late.filter((row) => !isReported(row)) : late;
   if (first === undefined) return [];
@@ -67,15 +68,32 @@ export function lateProblems(
 }
 
 /**
- * Returns the first reason why the runner for one of these is not ready.
+ * Returns the first reason why the runner for one of these is not ready. The fault of an active
+ * runner counts even if nothing needs that runner now.
  * @param isForeign whether a runner has settings that `status` cannot check for itself
  */
 export function unreadyProblems(
   needs: readonly Need[],
+  active: readonly Deliverer[],
   isForeign: (runner: Deliverer) => boolean,
   around: ExplainContext,
 ): Problem[] {
   const calm = { weight: "kept", tone: "waits", flaw: "unready" } as const;
+  const faultProblem = (runner: Deliverer): Problem[] => {
+    const { faults = [], file = null } = runner.evidence?.report ?? {};
+    const needed = faults.find(({ route }) =>
+      needs.some((it) => it.kind === (route ?? it.kind) && delivererFor(it, around) === runner),
+    );
+    const fault = needed ?? faults.find(({ is_unrouted }) => !is_unrouted);
+    if (fault === undefined) return [];
+    const route = fault.route === null ? "" : ` kind ${fault.route}`;
+    const why = `The runner cannot deliver${route}: ${fault.error}`;
+    const settings = file === null ? "found no settings file" : `read the settings ${file}`;
+    const then = `It ${settings}. This ends when it runs without the fault.`;
+    const tone = needed !== undefined && isForeign(runner) ? "blocked" : "waits";
+    const fix = runner.is === "cron" && isForeign(runner) ? printCronLine : editSettings;
+    return [problem({ ...calm, tone, why, then, fixes: [fix(around)] })];
+  };
   for (const need of needs) {
     const runner = delivererFor(need, around);
     const isHandled = around.workers?.has(need.kind) === true;
@@ -86,19 +104,8 @@ export function unreadyProblems(
       const why = `No runner for kind ${need.kind} has shown a recent sign of life`;
       return [problem({ ...calm, why, then, fixes })];
     }
-    const { faults = [], file = null } = runner.evidence.report ?? {};
-    const needed = faults.find(({ route }) =>
-      needs.some((it) => it.kind === (route ?? it.kind) && delivererFor(it, around) === runner),
-    );
-    const fault = needed ?? faults.find(({ is_unrouted }) => !is_unrouted);
-    if (fault === undefined) continue;
-    const route = fault.route === null ? "" : ` kind ${fault.route}`;
-    const why = `The runner cannot deliver${route}: ${fault.error}`;
-    const settings = file === null ? "found no settings file" : `read the settings ${file}`;
-    const then = `It ${settings}. This ends when it runs without the fault.`;
-    const tone = needed !== undefined && isForeign(runner) ? "blocked" : "waits";
-    const fix = runner.is === "cron" && isForeign(runner) ? printCronLine : editSettings;
-    return [problem({ ...calm, tone, why, then, fixes: [fix(around)] })];
+    const faulty = faultProblem(runner);
+    if (faulty.length > 0) return faulty;
   }
-  return [];
+  return active.flatMap(faultProblem).slice(0, 1);
 }

@@ -22,7 +22,7 @@ import {
   type View,
   whenText,
 } from "./causes.ts";
-import { CRON_TICK_S, type Deliverer, pickupTimeoutS } from "./deliverer.ts";
+import { CRON_TICK_S, type Deliverer, pickupTimeoutS, type RouteFault } from "./deliverer.ts";
 import { inShell, NEW_EXPIRY, onMessage, type Fix, sendAgain } from "./fixes.ts";
 import type { FieldWith } from "../core/fields.ts";
 import { count } from "../core/format.ts";
@@ -83,7 +83,10 @@ export interface ExplainContext extends View {
   readonly canSend: boolean;
   /** Whether commands are running. Then a due message only waits for its turn. */
   readonly isBusy: boolean;
-  /** The messages that are being sent, if kinds have priorities or are left to other runners. */
+  /**
+   * The messages that are being sent, if kinds have priorities or are left to other runners, or if
+   * a message is overdue.
+   */
   readonly claimed?: readonly Explainable[];
   /** The first message of each group of unfinished messages. */
   readonly waiting?: readonly Explainable[];
@@ -99,6 +102,8 @@ export interface ExplainContext extends View {
   readonly firsts: ReadonlyMap<number, Explainable>;
   /** By `seq`. */
   readonly apart?: ReadonlyMap<number, Apart>;
+  /** When a blocker of an overdue message may last have ended, by `seq`. */
+  readonly unblockedAt?: ReadonlyMap<number, number>;
   /** By `circuitKey`. */
   readonly destinations: ReadonlyMap<string, FailingDestination>;
 }
@@ -243,6 +248,27 @@ export function lastErrorOf(row: Explainable, around: ExplainContext): string | 
 /** For how many seconds after a pause that `dispatch.pace` asks for the next start counts as near. */
 export const PACED_S = 60;
 
+/** A message that is due for so long has waited for more than its turn. */
+export const OVERDUE_S = 60;
+
+/** Whether a message has been due for long, although it has no blocker now. */
+export function isOverdue(row: Explainable, now: number): boolean {
+  const isFree = (row.held_by ?? row.waits_for ?? row.open_until) === null;
+  const since = Math.max(row.next_attempt_at, row.paced_until ?? 0);
+  return row.status === "pending" && isFree && now - since >= OVERDUE_S;
+}
+
+/** Returns for how many seconds a runner could have claimed a message that has no blocker. */
+export function claimableS(row: Explainable, around: ExplainContext): number {
+  const runner = delivererFor(row, around);
+  // The last run found a fault that is gone now, and cron has had no turn since.
+  const isRepaired = ({ route, is_at_start }: RouteFault): boolean =>
+    runner.is === "cron" && (route ?? row.kind) === row.kind && !is_at_start;
+  if (runner.evidence?.report?.faults.some(isRepaired)) return 0;
+  const unblockedAt = around.unblockedAt?.get(row.seq) ?? 0;
+  return around.now - Math.max(row.next_attempt_at, row.paced_until ?? 0, unblockedAt);
+}
+
 /** For a due message without a blocker. */
 function due(row: Explainable, around: ExplainContext): Cause {
   const { isBusy, now } = around;
@@ -266,7 +292,8 @@ function due(row: Explainable, around: ExplainContext): Cause {
   if (isPaced(row, now)) return rateLimited(row, around);
   const lateS = now - row.next_attempt_at;
   const why = lateS < 1 ? "due now" : `due for ${lasting(row.next_attempt_at, around)}`;
-  if (isBusy || lateS <= pickupTimeoutS(deliverer)) return cause({ is: "due", tone: "waits", why });
+  if (isBusy || claimableS(row, around) <= pickupTimeoutS(deliverer))
+    return cause({ is: "due", tone: "waits", why });
   return cause({
     is: "due",
     tone: "blocked",
@@ -319,7 +346,7 @@ function dueElsewhere(row: Explainable, delegated: Cause, around: ExplainContext
   const { deliverer, now } = around;
   const graceS = deliverer.is === "none" ? 0 : Math.max(pickupTimeoutS(deliverer), 2 * CRON_TICK_S);
   const isTaken = hasClaim(row, around) || isPaced(row, now);
-  if (isTaken || now - row.next_attempt_at < graceS) return delegated;
+  if (isTaken || claimableS(row, around) < graceS) return delegated;
   return cause({
     is: "no command",
     tone: "blocked",

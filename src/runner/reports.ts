@@ -1,7 +1,7 @@
-/** Stores the evidence by which `status` judges a runner: its signs of life and its faults. */
+/** Stores the evidence by which `status` judges a runner: its signs of life, faults and limits. */
 import { uptimeOf } from "../core/clock.ts";
 import { isConnectionUrl } from "../core/text.ts";
-import type { RunnerReport } from "../diagnostics/deliverer.ts";
+import { CRON_TICK_S, type RunnerReport, type SlotLimits } from "../diagnostics/deliverer.ts";
 import { REPORT_TOPIC } from "../store/runners.ts";
 import type { Store } from "../store/store.ts";
 import type { SourceDeps } from "./deps.ts";
@@ -9,6 +9,10 @@ import { needsFix } from "./maintenance.ts";
 import { NO_ROUTE, type Plan } from "./plan.ts";
 
 const SIGN_EVERY_S = 60;
+/** A server forgets a notice that is not written for a week. */
+const REPEAT_S = 86_400;
+/** An interval is rounded to this, so that the jitter of cron is nothing new to write. */
+const GAP_STEP_S = 15;
 
 export class Reports {
   /** The latest report in the open database, without its times, and when it was stored. */
@@ -37,19 +41,23 @@ export class Reports {
     const hasRoutes = plan.defaultRoute !== null || plan.routes.size > 0;
     const faults = hasRoutes ? notices.routeFaults() : [{ route: null, error: NO_ROUTE }];
     const has_schedules = plan.schedules?.byPath.get(store.path)?.some(({ paused }) => !paused);
-    const facts = { ...program, file: plan.settingsFile ?? null, faults, has_schedules };
+    const file = plan.settingsFile ?? null;
+    const facts = { ...program, file, faults, has_schedules, limits: limitsOf(plan) };
     const text = JSON.stringify(facts);
     // A server notes the signs of life of a `run` by itself.
     const signs = isOnce || !isConnectionUrl(store.path);
-    const isNews = this.last === null ? signs || facts.file !== null : this.last.text !== text;
+    const isNews = this.last?.text !== text || (!signs && this.ageS() >= REPEAT_S);
     if (!isNews && this.ageS() < SIGN_EVERY_S) return;
     this.isIdle = !isNews && (signs ? !has_schedules && (await isEmpty(store)) : !faults.length);
     if (this.isIdle) return;
     // The registration dates a short `run --once`, so the next run has nothing new to write.
     const isDated = signs && (!isOnce || clock.monotonicMs() - drainSinceMs >= SIGN_EVERY_S * 500);
     const uptime = signs ? uptimeOf(clock) : null;
+    const provenS = isOnce ? (await store.runners()).once?.gap_s : null;
+    const gap_s = Math.round((provenS ?? 0) / GAP_STEP_S) * GAP_STEP_S;
     const report: RunnerReport = {
       ...facts,
+      ...(gap_s > CRON_TICK_S && { gap_s }),
       ...(isDated && { at: await store.now() }),
       ...(uptime && { boot: uptime.boot, slept_s: Math.round(uptime.sleptS / 5) * 5 }),
     };
@@ -64,6 +72,14 @@ export class Reports {
   private ageS(): number {
     return Math.abs(this.deps.clock.now() - (this.last?.at ?? 0));
   }
+}
+
+function limitsOf({ concurrency, perDestination, routes }: Plan): SlotLimits {
+  const kinds = [...routes].flatMap(([kind, route]) => {
+    const own = { kind, concurrency: route?.concurrency, per_destination: route?.perDestination };
+    return (own.concurrency ?? own.per_destination) === undefined ? [] : own;
+  });
+  return { concurrency, per_destination: perDestination, kinds };
 }
 
 async function isEmpty(store: Store): Promise<boolean> {

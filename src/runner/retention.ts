@@ -3,6 +3,7 @@ import type { OutboxError } from "../core/errors.ts";
 import { refOf } from "../core/ref.ts";
 import type { Swept } from "../store/delivery.ts";
 import type { Store } from "../store/store.ts";
+import { rememberMadeUp } from "../store/unseen.ts";
 import type { SourceDeps } from "./deps.ts";
 import {
   failure,
@@ -60,6 +61,10 @@ export class Retention implements Task {
       return swept;
     };
     const { clock } = this.deps;
+    // If this is refused, a loss may be reported again. That is no reason to keep old messages.
+    await rememberMadeUp(store, retention.deliveredS).catch((error: unknown) => {
+      if (!needsFix(error)) throw error;
+    });
     if (this.refused.length > 0 && clock.monotonicMs() >= this.endsAtMs) this.left = [];
     if (this.left !== null && this.left.length > 0) {
       const refused = await writeInParts(this.left.splice(0, NAMED_AT_ONCE), async (seqs) => {

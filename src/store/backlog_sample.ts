@@ -2,8 +2,9 @@
  * Selects the messages that represent a large backlog. Each reason for waiting is looked up in an
  * index of its own, so that healthy messages cannot crowd out a problem.
  */
-import { faultyTo, MOST_GROUPS, NOW } from "./blockers.ts";
+import { faultyTo, NOW } from "./blockers.ts";
 import type { Dialect, LaneIndex } from "./dialect.ts";
+import { MOST_GROUPS } from "./groups.ts";
 import type { Sql, Work } from "./sql.ts";
 
 const MANY = 1_000;

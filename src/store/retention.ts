@@ -1,5 +1,6 @@
-/** Selects the messages whose retention is over. Both engines share the condition. */
+/** What retention asks both engines: which messages are past it, and what to remember first. */
 import type { RetentionOptions } from "./delivery.ts";
+import type { Sql, Work } from "./sql.ts";
 
 export const PAST_RETENTION = `status NOT IN ('pending', 'delivering')
   AND status IN ('delivered', 'acked', 'dead_letter', 'expired')
@@ -11,4 +12,22 @@ export function pastParams(kept: RetentionOptions, now: number): Record<string, 
   const before = (keptS: number): number => (keptS === 0 ? -1 : now - keptS);
   const [delivered, dead] = [before(kept.deliveredS), before(kept.deadLetterS)];
   return { delivered, dead, latest: Math.max(delivered, dead) };
+}
+
+/** The topic of the notice that lists the losses that have been made up for. */
+export const MADE_UP_TOPIC = "made up";
+
+/** Whether messages have been lost, and that notice is missing or older than this. */
+export function* isMadeUpStale(db: Sql, withinS: number): Work<boolean> {
+  const found = yield* db.get(
+    `SELECT 1 AS one WHERE NOT EXISTS (
+       SELECT 1 FROM ${db.schema}.dispatch_told WHERE ${db.topic} = '${MADE_UP_TOPIC}'
+         AND abs(${db.clock} - told_at) < CAST($within AS float8))
+     AND coalesce(
+       (SELECT max(reason_code) FROM ${db.by("dispatch_dead")} WHERE status = 'dead_letter'),
+       (SELECT max(reason_code) FROM ${db.by("dispatch_expired")}
+        WHERE status = 'expired' AND reason_code = 'dispatch.expired.deadline')) IS NOT NULL`,
+    { within: withinS },
+  );
+  return found !== null;
 }

@@ -2,6 +2,7 @@
 import type { AdminEvent, Dispatch, Transition } from "../core/dispatch.ts";
 import type { FilterFields } from "../core/filters.ts";
 import type { FailingDestination } from "../diagnostics/causes.ts";
+import type { Failure, Tally } from "../diagnostics/shares.ts";
 import type { Apart, Explainable, Situation } from "../diagnostics/waiting_cause.ts";
 import type { Status } from "../core/lifecycle.ts";
 
@@ -85,6 +86,10 @@ export interface WaitingGroup {
   readonly isLowerBound?: boolean;
   /** The message that is due first; in a rate limit pause, the first that was refused. */
   readonly first: Explainable;
+  /** Those of its messages that have failed. */
+  readonly failures: readonly Failure[];
+  /** The groups of its sort that were only counted. */
+  readonly unread?: readonly Tally[];
 }
 
 /** Dead letters with the same reason. */

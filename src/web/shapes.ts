@@ -32,6 +32,8 @@ export interface Fix {
   /** Null if only a person at a shell can do it. */
   readonly verb: Verb | null;
   readonly terms: Params;
+  /** The messages that it acts on, if it names several. Each is a further parameter `id`. */
+  readonly ids?: readonly string[];
   /** The label that names what it acts on: `Retry message 417`, `End hold`. */
   readonly namedLabel: string;
   /** Set if this `resume` is meant for a circuit breaker. Any other is meant for a hold. */
@@ -53,6 +55,23 @@ export interface Problem {
   readonly remedies: readonly Fix[];
   /** Closes the circuit breaker that it reports. A hold has its fix in `remedies`. */
   readonly resume: Fix | null;
+  /** The largest parts of its messages, if there are several. They replace `said`. */
+  readonly groups?: readonly Group[];
+  /** `and 37 more with 111 messages`. Empty if `groups` has all. */
+  readonly more?: string;
+  /** For a summary: the largest of the problems that it stands for. */
+  readonly members?: readonly Problem[];
+}
+
+/** Messages of a problem that share their destination and error, or a hold. */
+export interface Group {
+  /** `12`, `at least 12`. Empty for a hold without messages. */
+  readonly count: string;
+  /** `to nas`. */
+  readonly name: string;
+  readonly said: string | null;
+  /** The messages of its destination, which may be more than `count`. */
+  readonly look: Params | null;
 }
 
 /** What every view has. */
@@ -75,7 +94,7 @@ export interface Overview extends Frame {
   readonly troubles: readonly Problem[];
   /** Null if no database could be read. */
   readonly figures: Metrics | null;
-  /** Those with the most waiting messages come first. */
+  /** Those that need attention come first, then the failing ones, then the busiest. */
   readonly destinations: readonly Destination[];
   readonly hasMoreDestinations: boolean;
   readonly dead: readonly Dead[];

@@ -1,5 +1,7 @@
 /** What somebody expects who opens the dashboard for the first time. */
 import { expect, test } from "bun:test";
+import { Workstation } from "../support/workstation.ts";
+import { customers } from "../fixtures/store/trouble.ts";
 import { homeIn } from "../fixtures/web/week.ts";
 import { barriers, flaws } from "./flaws.ts";
 import { browserOfFile, scene } from "./scene.ts";
@@ -84,11 +86,14 @@ test("each problem shows one action, and unfolds the others", async () => {
   expect(await actions()).toEqual([
     "Retry dead letters…",
     "Retry failing…",
+    "Retry dead letters…",
+    "Retry dead letters…",
     "Retry expired…",
+    "Retry dead letters…",
     "Retry message N now…",
     "End hold…",
     "Retry message N now…",
-    "Retry failing…",
+    "Retry N messages…",
   ]);
   expect(await tab.text(".destinations button + button")).toBe("");
   await tab.unfold();
@@ -165,4 +170,19 @@ test("a new outbox has wide bars, and a retry is reported in words", async () =>
   await tab.confirm();
   await tab.shows("Attempts 1 before a manual retry, 0 of 1 after it");
   expect(await tab.text(".log")).toMatch(/Retried the message[^{]*$/);
+});
+
+test("many open circuit breakers are one card, which expands", async () => {
+  const dispatch = { notify_template: ["false"], circuit: { failures: 1 } };
+  using home = new Workstation().settings({ dispatch });
+  await home.enqueue(...customers("customer-", 40));
+  await home.runUnchecked(["run", "--once"]);
+  await using served = await serve(home);
+  await using tab = await Tab.open(browser, served.address());
+  expect(await tab.text(".problems h2")).toEndWith("is open for 40 destinations");
+  await tab.unfold();
+  await tab.page.waitForSelector(".problems .problems");
+  expect(await tab.page.$$(".problems .problems > li")).toHaveLength(40);
+  await tab.resize(360);
+  expect([...(await flaws(tab)), ...(await barriers(tab))]).toEqual([]);
 });

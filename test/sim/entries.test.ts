@@ -44,7 +44,15 @@ describe("a continuous runner", () => {
     const runner = place.runner("forever");
     await pass(place, 100);
     const program = { version: "1.0.0", path: "/bin" };
-    const report = { ...program, at: T0, boot: "desk, boot 1", slept_s: 0, file: null, faults: [] };
+    const report = {
+      ...program,
+      at: T0,
+      boot: "desk, boot 1",
+      slept_s: 0,
+      file: null,
+      limits: { concurrency: 4, per_destination: 4, kinds: [] },
+      faults: [],
+    };
     const entry = { holder: runner.name, since: T0, ...program, report, owesSign: false };
     expect(await asked(place)).toEqual({ running: [entry], ended: null, once: null });
     runner.stop();

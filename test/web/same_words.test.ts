@@ -150,10 +150,13 @@ test("a destination shows its blockers", async () => {
     `UPDATE dispatch_destinations SET failures = 1, failing_since = ${NOW - 555}, failed_at = ${NOW}
      WHERE deliver_to LIKE '%orders'`,
   );
+  place.sql(
+    `UPDATE dispatch_destinations SET opened_at = ${NOW - 180} WHERE open_until IS NOT NULL`,
+  );
   const { destinations } = await new Looking(place, STOPPED).overview();
   expect(Object.fromEntries(destinations.map(({ to, state }) => [to, state]))).toMatchObject({
     "bank.example.com": "on hold",
-    "https://pager.example.com/v2/enqueue": "circuit breaker open 34m",
+    "https://pager.example.com/v2/enqueue": "circuit breaker open 3m",
     "https://erp.example.com/orders": "failing 9m",
     "seat-1": "awaiting ack",
     "seat-4": "",

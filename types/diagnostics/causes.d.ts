@@ -1,5 +1,5 @@
 import type { Zone } from "../core/clock.js";
-import type { Deliverer } from "./deliverer.js";
+import { type Deliverer } from "./deliverer.js";
 import { type Naming } from "../core/ref.js";
 import { type Fix } from "./fixes.js";
 /**
@@ -23,6 +23,8 @@ export interface Cause {
     readonly fixes: readonly Fix[];
     /** Whether the settings name no command yet. */
     readonly isUnset: boolean;
+    /** Set if `named` leaves out the destination, because the messages may have several. */
+    readonly isAnywhere?: boolean;
 }
 /** What the words depend on, besides the messages. */
 export interface View {

@@ -31,25 +31,46 @@ export interface KnownRunner extends Ranking {
 export interface RunnerReport extends Pick<KnownRunner, "version" | "path"> {
     readonly file: string | null;
     readonly has_schedules?: boolean | undefined;
-    /** A null route is the default. `is_unrouted`: the kind of a due message had no route. */
-    readonly faults: readonly {
-        route: string | null;
-        error: string;
-        is_unrouted?: boolean;
-    }[];
+    readonly faults: readonly RouteFault[];
+    readonly limits?: SlotLimits;
+    /** For `run --once`: the proven interval, which outlasts the records of the runs that proved it. */
+    readonly gap_s?: number;
     /** Its latest sign of life, and how long its machine had slept by then. */
     readonly at?: number;
     readonly boot?: string;
     readonly slept_s?: number;
 }
+export interface RouteFault {
+    /** Null is the default route. */
+    readonly route: string | null;
+    readonly error: string;
+    /** Whether the kind of a due message had no route. */
+    readonly is_unrouted?: boolean;
+    /** Set if only the start of an attempt shows the fault, so that no check can tell when it ends. */
+    readonly is_at_start?: true;
+}
+/** How many attempts may run at once: in one runner, and for one destination. */
+export interface SlotLimits {
+    readonly concurrency: number;
+    readonly per_destination: number;
+    /** The kinds that have limits of their own. */
+    readonly kinds: readonly {
+        readonly kind: string;
+        readonly concurrency?: number | undefined;
+        readonly per_destination?: number | undefined;
+    }[];
+}
+type EndedRunner = KnownRunner & {
+    readonly ended_at: number;
+};
 /** The entries of the runners of a database. */
 export interface Runners {
     /** Each `run` that has not noted its end, oldest first. Killed runners are among them. */
     readonly running: readonly KnownRunner[];
     /** The `run` that ended last. */
-    readonly ended: (KnownRunner & {
-        readonly ended_at: number;
-    }) | null;
+    readonly ended: EndedRunner | null;
+    /** Those that ended before it. Absent if there are none. */
+    readonly earlier?: readonly EndedRunner[];
     /** The latest `run --once`. `gap_s` is the proven time between two, at least 60 seconds. */
     readonly once: {
         readonly latest: KnownRunner;
@@ -103,8 +124,15 @@ export declare const LATE_S = 300;
 export declare const MOST_SKEW_S = 60;
 /** Cron starts nothing more often than once a minute. */
 export declare const CRON_TICK_S = 60;
+/**
+ * Returns the runners that are active, or that cron starts on time.
+ * @param now epoch seconds
+ */
+export declare function activeRunners({ running, once }: Runners, now: number, { standingOf, parseHolder, uptime }: Processes): Deliverer[];
 /** @param now epoch seconds */
-export declare function delivererOf({ running, ended, once }: Runners, now: number, { standingOf, parseHolder, uptime }: Processes): Deliverer;
+export declare function delivererOf(runners: Runners, now: number, processes: Processes): Deliverer;
+/** Whether `run --once` is what delivers, or did so last. */
+export declare function usesCron(deliverer: Deliverer): boolean;
 /** Returns the host of each runner that gives signs of life. Only a server records those. */
 export declare function hostsAtWork({ running }: Runners, { standingOf, parseHolder }: Processes): readonly string[];
 /** Returns how many seconds a message may be due: two looks of the runner, and its sleep. */

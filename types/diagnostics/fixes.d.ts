@@ -15,6 +15,8 @@ export interface Fix {
     readonly purpose?: "runner" | "list" | "seen" | undefined;
     /** The label that names its object, such as the message's ID, for a page with many buttons. */
     readonly namedLabel?: string;
+    /** For a retry of several messages by ID, which `verb` and `params` alone cannot express. */
+    readonly ids?: readonly string[];
 }
 /** A label, and its form that names the message: `Retry now` and `Retry message 417 now`. */
 type Labels = readonly [plain: string, named: (message: string) => string];
@@ -42,6 +44,8 @@ export declare function runnerFlags({ naming, configFlag, }: {
  * @param isOnly whether there is no other source
  */
 export declare function sourceFlags({ source, flags }: Naming, isOnly: boolean): string;
+/** @param isOnly whether there is no other source */
+export declare function markSeen(naming: Naming, isOnly: boolean): Fix;
 /** `retry` refuses a message whose expiry has passed, unless it gets a new one. */
 export declare const NEW_EXPIRY: {
     "expires-in": string;

@@ -45,7 +45,10 @@ export interface ExplainContext extends View {
     readonly canSend: boolean;
     /** Whether commands are running. Then a due message only waits for its turn. */
     readonly isBusy: boolean;
-    /** The messages that are being sent, if kinds have priorities or are left to other runners. */
+    /**
+     * The messages that are being sent, if kinds have priorities or are left to other runners, or if
+     * a message is overdue.
+     */
     readonly claimed?: readonly Explainable[];
     /** The first message of each group of unfinished messages. */
     readonly waiting?: readonly Explainable[];
@@ -61,6 +64,8 @@ export interface ExplainContext extends View {
     readonly firsts: ReadonlyMap<number, Explainable>;
     /** By `seq`. */
     readonly apart?: ReadonlyMap<number, Apart>;
+    /** When a blocker of an overdue message may last have ended, by `seq`. */
+    readonly unblockedAt?: ReadonlyMap<number, number>;
     /** By `circuitKey`. */
     readonly destinations: ReadonlyMap<string, FailingDestination>;
 }
@@ -75,5 +80,11 @@ export declare function circuitOf(row: Explainable, { destinations }: ExplainCon
 export declare function lastErrorOf(row: Explainable, around: ExplainContext): string | null;
 /** For how many seconds after a pause that `dispatch.pace` asks for the next start counts as near. */
 export declare const PACED_S = 60;
+/** A message that is due for so long has waited for more than its turn. */
+export declare const OVERDUE_S = 60;
+/** Whether a message has been due for long, although it has no blocker now. */
+export declare function isOverdue(row: Explainable, now: number): boolean;
+/** Returns for how many seconds a runner could have claimed a message that has no blocker. */
+export declare function claimableS(row: Explainable, around: ExplainContext): number;
 /** Whether a message of the same kind is being sent. */
 export declare function hasClaim({ kind }: Need, { claimed }: ExplainContext): boolean;

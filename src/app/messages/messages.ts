@@ -8,12 +8,8 @@ import { hasTextFilter } from "../../core/filters.ts";
 import type { Naming } from "../../core/ref.ts";
 import { summarize, type Summary } from "../../diagnostics/explain.ts";
 import type { ExplainContext } from "../../diagnostics/waiting_cause.ts";
-import {
-  merged,
-  needsAttention,
-  type Problem,
-  waitingProblems,
-} from "../../diagnostics/problems.ts";
+import { merged, needsAttention, type Problem } from "../../diagnostics/problems.ts";
+import { waitingProblems } from "../../diagnostics/waiting_problems.ts";
 import type { Store } from "../../store/store.ts";
 import type { Page } from "../../store/view.ts";
 import { previewOf } from "./content.ts";

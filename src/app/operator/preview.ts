@@ -1,9 +1,10 @@
 /** Finds what an operation would do, so that a user can confirm it before it is applied. */
 import { hasTextFilter } from "../../core/filters.ts";
-import type { Missed } from "../../diagnostics/losses.ts";
+import { type Missed, NEW_DEAD_LETTER_S } from "../../diagnostics/losses.ts";
 import type { ChangeManyOptions, OperatorOutcome, Resumed, Step } from "../../store/operations.ts";
 import type { Foreseen, ForeseeOptions } from "../../store/search/search.ts";
 import type { Store } from "../../store/store.ts";
+import { unseenLosses } from "../../store/unseen.ts";
 import type { HoldScope, Selection } from "../../store/view.ts";
 import { selectionIn } from "../messages/filters.ts";
 import { hasScope, plannedResume } from "./holds.ts";
@@ -21,7 +22,6 @@ import {
   whenUnlocked,
 } from "./operations.ts";
 import { beginChange, pause } from "../messages/search.ts";
-import { NEW_DEAD_LETTER_S, unseenLosses } from "../status/unseen.ts";
 
 export interface Effect {
   /** Makes the previewed change and no larger one, even if it is applied later. */

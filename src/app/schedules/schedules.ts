@@ -14,7 +14,7 @@ import {
 import { taskTopic } from "../../core/tasks.ts";
 import { fixedZone, namedZone } from "../../core/time_zones.ts";
 import { CRON_TICK_S } from "../../diagnostics/deliverer.ts";
-import type { ScheduleState } from "../../diagnostics/schedules.ts";
+import type { Foreign, ScheduleState } from "../../diagnostics/schedules.ts";
 import type { Settings } from "../../settings/settings.ts";
 import type { StoredSchedule } from "../../store/schedules.ts";
 import type { Store } from "../../store/store.ts";
@@ -103,6 +103,21 @@ export async function scheduleStates(
     };
   });
   return states.filter(({ in_settings, served }) => in_settings || served);
+}
+
+/** Returns the unpaused schedules that other runners have served, whether or not they still do. */
+export async function foreignSchedules(context: Context, store: Store): Promise<Foreign[]> {
+  const stored = [...((await store.schedules()) ?? [])];
+  const here = stored.length === 0 ? null : scheduleOwner(context).owner;
+  return stored.flatMap(
+    ([
+      name,
+      {
+        served: [latest],
+      },
+    ]) =>
+      latest === undefined || latest.paused || latest.owner === here ? [] : { ...latest, name },
+  );
 }
 
 /** Returns a runner's zone, or ours if it is unknown. A rule in `TZ` gives only an offset. */

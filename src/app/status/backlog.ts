@@ -1,15 +1,19 @@
 /** Summarizes the messages that are waiting in a runner's databases. */
 import { OutboxError } from "../../core/errors.ts";
 import type { Cause } from "../../diagnostics/causes.ts";
+import type { Deliverer } from "../../diagnostics/deliverer.ts";
 import { withClaimed } from "../../diagnostics/overview.ts";
-import { inOrder, merged, type Problem, waitingProblems } from "../../diagnostics/problems.ts";
+import { merged, type Problem } from "../../diagnostics/problems.ts";
+import { summarized } from "../../diagnostics/summary.ts";
+import type { Explainable } from "../../diagnostics/waiting_cause.ts";
+import { waitingProblems } from "../../diagnostics/waiting_problems.ts";
 import { standingOf } from "../../platform/host.ts";
 import type { Store } from "../../store/store.ts";
 import type { Context } from "../context.ts";
-import type { Source } from "../database/databases.ts";
+import { type Source, sourcesOf } from "../database/databases.ts";
 import { byOwnClock } from "../database/database_clock.ts";
 import { readOnlyOptions, withStore } from "../database/open.ts";
-import { inspectSource, createInspector } from "./surroundings.ts";
+import { inspectSource, createInspector, type Inspector, liveClaims } from "./surroundings.ts";
 
 export interface Backlog {
   waiting: number;
@@ -48,6 +52,21 @@ export async function readBacklog(
   return total;
 }
 
+/** Returns what a runner is sending from its other databases, which share its slots. */
+export async function claimsElsewhere(
+  { path }: Source,
+  { evidence }: Deliverer,
+  { context, reading }: Inspector,
+): Promise<readonly Explainable[]> {
+  const all = sourcesOf({ ...context, source: undefined }, (await reading()).settings);
+  const others = all.some((it) => it.path === path) ? all.filter((it) => it.path !== path) : [];
+  const claims: Explainable[] = [];
+  await readBacklog(context, others, async (store) => {
+    claims.push(...(await liveClaims(store, await store.now())));
+  });
+  return claims.filter(({ holder }) => holder === evidence?.holder);
+}
+
 /** The backlog after a drain. */
 export interface Remaining extends Backlog {
   /** Why due messages are still waiting. */
@@ -76,8 +95,9 @@ export async function readRemaining(
     const groups = await store.waitingGroups(found.faults.groups);
     // The claims of a killed runner are due soon, and nothing else reports them.
     const due = groups.filter(({ due: n, first }) => n > 0 || first.status === "delivering");
-    problems.push(...waitingProblems(due, await found.around(due.map(({ first }) => first))));
+    const around = await found.around(due.map(({ first }) => first));
+    problems.push(...waitingProblems(due, around, { all: groups }));
     faultOf = found.faults.faultOf;
   });
-  return { ...backlog, problems: inOrder(merged(problems)), faultOf };
+  return { ...backlog, problems: summarized(merged(problems)), faultOf };
 }

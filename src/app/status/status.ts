@@ -17,13 +17,13 @@ import {
 } from "../../diagnostics/deliverer.ts";
 import { inShell, type Fix, runnerFlags } from "../../diagnostics/fixes.ts";
 import {
-  inOrder,
   MAYBE_REFUSED,
   merged,
   type Problem,
   problem,
   settingsProblem,
 } from "../../diagnostics/problems.ts";
+import { NEW_DEAD_LETTER_S } from "../../diagnostics/losses.ts";
 import { OVERDUE_TOPIC } from "../../diagnostics/overdue.ts";
 import {
   delivererText,
@@ -34,26 +34,30 @@ import {
 } from "../../diagnostics/overview.ts";
 import { type ScheduleState, skippedProblem } from "../../diagnostics/schedules.ts";
 import { type DatabaseFacts, sourceProblems } from "../../diagnostics/status.ts";
+import { sumOf as countIn } from "../../diagnostics/shares.ts";
+import { summarized } from "../../diagnostics/summary.ts";
+import { isOverdue } from "../../diagnostics/waiting_cause.ts";
 import { SettingsFileError } from "../../settings/file_error.ts";
 import { SettingsError } from "../../settings/mistakes.ts";
 import { companionError } from "../../store/sqlite/errors.ts";
 import type { Store } from "../../store/store.ts";
+import { unseenTimes } from "../../store/unseen.ts";
 import type { DeadLetters, Metrics, Happened, Samples, WaitingGroup } from "../../store/view.ts";
 import type { Context } from "../context.ts";
 import { type Source, sourcesOf } from "../database/databases.ts";
 import { byOwnClock } from "../database/database_clock.ts";
+import { claimsElsewhere } from "./backlog.ts";
 import { diskProblemAt } from "./disk.ts";
 import { openOptions, withStore } from "../database/open.ts";
-import { scheduleStates } from "../schedules/schedules.ts";
+import { foreignSchedules, scheduleStates } from "../schedules/schedules.ts";
 import { isDatabaseKnown } from "../database/settings.ts";
 import { inspectSource, type Inspector, createInspector } from "./surroundings.ts";
-import { NEW_DEAD_LETTER_S, unseenLosses } from "./unseen.ts";
 import { deadLetterReason } from "../../core/lifecycle.ts";
 import { parseHolder, standingOf } from "../../platform/host.ts";
 
 export interface StatusReport {
   readonly view: View;
-  /** The most important first. */
+  /** As people see them: the most important first, and many of one sort as one. */
   readonly problems: readonly Problem[];
   /** The problems of the settings, which concern all sources. */
   readonly common: readonly Problem[];
@@ -135,7 +139,7 @@ export async function getStatus(context: Context, options: StatusOptions): Promi
   const found = isUnborn ? [] : sources.flatMap(({ problems }) => problems);
   return {
     view,
-    problems: inOrder(merged([...common, ...found])),
+    problems: summarized(merged([...common, ...found])),
     common,
     sources,
     isFresh,
@@ -233,21 +237,23 @@ export async function readDatabase(
 ): Promise<{ readonly content: Content; readonly facts: DatabaseFacts }> {
   const { context } = inspector;
   const surroundings = await inspectSource(store, source.naming, inspector);
-  const { runners, deliverer, faults } = surroundings;
+  const { runners, active, deliverer, faults } = surroundings;
   const groups = await store.waitingGroups(faults.groups);
   const metrics = await store.metrics();
   const newDeadLetters = await store.newDeadLetters(NEW_DEAD_LETTER_S);
-  const losses = await unseenLosses(store);
+  const [seen, recent] = await unseenTimes(store);
+  const searcher = await store.searcher();
+  const losses = await searcher.lost(seen, recent);
   const { configured: runner, handled } = surroundings;
   const limitS = Math.max(LATE_S, runner.is === "cron" ? 2 * runner.gapS : 0);
   const late = groups.length === 0 ? [] : await store.late(limitS, handled);
   const lost = losses.groups.flatMap(({ newest }) => newest ?? []);
-  const around = await surroundings.around(
-    [...groups.map(({ first }) => first), ...lost, ...late],
-    groups,
-  );
-  const { now } = around;
-  const seenAt = await store.seenAt();
+  const firsts = groups.map(({ first }) => first);
+  const here = await surroundings.around([...firsts, ...lost, ...late], groups);
+  const { now } = here;
+  const isKept = runner.is !== "none" && firsts.some((row) => isOverdue(row, now));
+  const elsewhere = isKept ? await claimsElsewhere(source, runner, inspector) : [];
+  const around = { ...here, isBusy: here.isBusy || elsewhere.length > 0 };
   const { settings, file } = await inspector.reading();
   const { to } = settings.alerts;
   const isChanged = hasChanged(
@@ -263,18 +269,22 @@ export async function readDatabase(
     late,
     kinds: groups.length === 0 ? [] : await store.waitingKinds(),
     runners,
+    active,
+    elsewhere,
     isForeign: (each: Deliverer) => !isOurs(each) && !isChanged,
     hasNewSettings: isChanged || (runner.is === "cron" && isOurs(runner)),
     alerts: to === undefined ? null : { kind: ALERT_KIND, deliver_to: to },
     // The runners of a server may be on other machines.
     uptime: isConnectionUrl(source.path) ? null : uptimeOf(context.clock),
     setBackS: groups.some(({ ahead }) => ahead > 0) ? await store.setBackS() : 0,
-    seenAt: seenAt !== null && seenAt > now - NEW_DEAD_LETTER_S ? seenAt : null,
+    seenAt: seen,
     newDeadLetters,
+    deadErrors: newDeadLetters.length === 0 ? [] : await searcher.deadErrors(recent),
     losses,
     overdue: await store.notices(OVERDUE_TOPIC),
     tasks: await store.notices(TASK_TOPIC),
     schedules: await scheduleStates(context, settings, source, store, runner.evidence?.sleptS),
+    foreign: await foreignSchedules(context, store),
     health: await store.health(),
   };
   const { series, ...happened } = await store.samples();
@@ -282,7 +292,7 @@ export async function readDatabase(
   const held = groups.filter(({ first }) => around.holds.has(first.held_by ?? 0));
   const totals = {
     ...coming,
-    held: held.reduce((sum, { count }) => sum + count, 0),
+    held: countIn(held.flatMap((group) => [group, ...(group.unread ?? [])])),
     isHeldLowerBound: held.some(({ isLowerBound }) => isLowerBound === true),
     dead: metrics.status.dead_letter,
     nextDueAt: coming.due === 0 ? await byOwnClock(coming.nextDueAt, store, context) : null,

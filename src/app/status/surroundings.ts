@@ -4,8 +4,17 @@ import { uptimeOf } from "../../core/clock.ts";
 import type { Naming } from "../../core/ref.ts";
 import { isConnectionUrl, quoted } from "../../core/text.ts";
 import type { View } from "../../diagnostics/causes.ts";
-import { type Deliverer, delivererOf, type Runners } from "../../diagnostics/deliverer.ts";
-import type { ExplainContext, Explainable } from "../../diagnostics/waiting_cause.ts";
+import {
+  activeRunners,
+  type Deliverer,
+  delivererOf,
+  type Runners,
+} from "../../diagnostics/deliverer.ts";
+import {
+  type ExplainContext,
+  type Explainable,
+  isOverdue,
+} from "../../diagnostics/waiting_cause.ts";
 import type { Group } from "../../diagnostics/problems.ts";
 import { users } from "../../platform/files.ts";
 import { parseHolder, standingOf } from "../../platform/host.ts";
@@ -56,6 +65,8 @@ export interface Surroundings {
   readonly view: View;
   readonly runners: Runners;
   readonly deliverer: Deliverer;
+  /** All runners that are active, or that cron starts on time. */
+  readonly active: readonly Deliverer[];
   /** Who delivers the kinds that are not `handled` by the library. */
   readonly configured: Deliverer;
   readonly handled: readonly string[];
@@ -81,8 +92,8 @@ export async function inspectSource(
   const view = { ...inspector.view, naming, now: await store.now() };
   const runners = await store.runners();
   const uptime = uptimeOf(context.clock);
-  const among = (some: Runners): Deliverer =>
-    delivererOf(some, view.now, { standingOf: inspector.standingOf, parseHolder, uptime });
+  const processes = { standingOf: inspector.standingOf, parseHolder, uptime };
+  const among = (some: Runners): Deliverer => delivererOf(some, view.now, processes);
   const configured = runnersFor(null, runners);
   const deliverer = known ?? among(configured);
   const reserved = await store.handlerKinds();
@@ -115,12 +126,17 @@ export async function inspectSource(
   };
   const around: Surroundings["around"] = async (rows, groups = []) => {
     const { holds, firsts, destinations, apart, isBusy } = await store.blockers(rows);
-    const isAsked = delegatedKinds.length > 0 || (isRanked && groups.length > 0);
+    const overdue = [...rows, ...firsts].filter((row) => isOverdue(row, view.now));
+    const isAsked =
+      delegatedKinds.length > 0 || (groups.length > 0 && (isRanked || overdue.length > 0));
     return {
       ...common,
       isBusy,
       claimed: isBusy && isAsked ? await liveClaims(store, view.now) : [],
       waiting: groups.map(({ first }) => first),
+      ...(overdue.length > 0 && {
+        unblockedAt: await store.unblockedAt(overdue.map(({ seq }) => seq)),
+      }),
       holds: new Map(holds.map((hold) => [hold.id, hold])),
       firsts: new Map(firsts.map((row) => [row.seq, row])),
       apart: new Map(apart.map((each) => [each.seq, each])),
@@ -130,7 +146,8 @@ export async function inspectSource(
     };
   };
   const who = { deliverer: known ?? among(runners), configured: deliverer, handled: reserved };
-  return { view, runners, ...who, faults, around };
+  const active = activeRunners(runners, view.now, processes);
+  return { view, runners, active, ...who, faults, around };
 }
 
 /** Removes the faults of the kinds that belong to handlers, because those need no command. */
@@ -145,7 +162,7 @@ function exceptKinds(kinds: readonly string[], { faultOf, groups }: CommandFault
   };
 }
 
-async function liveClaims(store: Store, now: number): Promise<Explainable[]> {
+export async function liveClaims(store: Store, now: number): Promise<Explainable[]> {
   const selection = { status: ["delivering"] } as const;
   const rows = await store.list({ selection, limit: 0, oldestFirst: false, after: null });
   return rows.filter((row) => row.next_attempt_at > now);

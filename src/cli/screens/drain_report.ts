@@ -72,7 +72,9 @@ export class DrainReport {
 
   /** Returns the faults for which no due message waits. The exit code depends on them too. */
   private faultNotes({ problems, faultOf }: Remaining): readonly Note[] {
-    const reported = new Set(problems.map(({ cause }) => cause?.why));
+    const reported = new Set(
+      problems.flatMap((it) => it.members ?? it).map(({ cause }) => cause?.why),
+    );
     return [...this.faults.values()].flatMap((fault) => {
       const { why, fixes } = faultOf(fault.route ?? "") ?? { why: fault.error, fixes: [] };
       const which = affected(fault);

@@ -8,6 +8,8 @@ import type { Tone } from "../../diagnostics/causes.ts";
 import type { Explained } from "../../diagnostics/explain.ts";
 import { type Note, noteLine, type Fix } from "../../diagnostics/fixes.ts";
 import type { Problem } from "../../diagnostics/problems.ts";
+import { sizeOf } from "../../diagnostics/shares.ts";
+import { breakdownIn } from "../../diagnostics/summary.ts";
 import type { Io } from "../terminal/io.ts";
 import { dim, red, warn, yellow } from "../terminal/output.ts";
 import { cut, type TableStyle } from "./text_table.ts";
@@ -16,30 +18,44 @@ import { cut, type TableStyle } from "./text_table.ts";
 export interface Parts {
   /** The last error, or the note of a hold. */
   readonly said: boolean;
-  /** What happens next, and all commands but the first. */
-  readonly rest: boolean;
+  /** How many problems are shown in full. The others have one line of errors and one command. */
+  readonly detailed: number;
 }
 
 export const INDENT = "    ";
-const WHOLE: Parts = { said: true, rest: true };
 
-/** @param style its width cuts only the last error */
+/** @param style its width cuts only the errors */
 export function problemLines(
-  problems: readonly Pick<Problem, "tone" | "why" | "said" | "then" | "fixes">[],
+  problems: readonly Problem[],
   style: TableStyle,
-  parts: Parts = WHOLE,
+  parts: Parts,
 ): readonly string[] {
-  const shown = problems.map((problem) => ({
-    ...problem,
-    fixes: parts.rest ? problem.fixes : problem.fixes.slice(0, 1),
-  }));
+  const shown = problems.map((problem, at) => {
+    const isWhole = at < parts.detailed;
+    return { problem, isWhole, fixes: problem.fixes.slice(0, isWhole ? undefined : 1) };
+  });
   const width = labelWidth(shown.flatMap(({ fixes }) => fixes));
-  return shown.flatMap(({ tone, why, said, then, fixes }) => [
-    toned(escapeControls(why), tone, style),
-    ...(parts.said && said !== null ? [saidLine(said, style)] : []),
-    ...(parts.rest && then !== "" ? [escapeControls(INDENT + then)] : []),
+  return shown.flatMap(({ problem, isWhole, fixes }) => [
+    toned(escapeControls(problem.why), problem.tone, style),
+    ...(parts.said ? errorLines(problem, isWhole, style) : []),
+    ...(isWhole && problem.then !== "" ? [escapeControls(INDENT + problem.then)] : []),
     ...fixLines(fixes, width),
   ]);
+}
+
+/** Returns the last error, or the largest shares with theirs. In brief, that is one line. */
+function errorLines(problem: Problem, isWhole: boolean, style: TableStyle): readonly string[] {
+  const breakdown = breakdownIn(problem);
+  if (breakdown === null) return problem.said === null ? [] : [saidLine(problem.said, style)];
+  const largest = breakdown.largest.slice(0, isWhole ? undefined : 1);
+  const width = Math.max(...largest.map((share) => sizeOf(share).length));
+  const lines = largest.map((share) => {
+    const size = isWhole ? sizeOf(share).padStart(width) : `Largest: ${sizeOf(share)}`.trim();
+    const said = share.said === null ? "" : `: ${errorLine(share.said)}`;
+    return `${size}${size === "" ? "" : " "}${share.name}${said}`;
+  });
+  const more = isWhole && breakdown.more !== "" ? [breakdown.more] : [];
+  return [...lines, ...more].map((line) => dimLine(line, style));
 }
 
 /** Returns the lines that explain a message. */
@@ -58,7 +74,11 @@ export function explanationLines(
 
 /** Returns the line that names an error, indented. */
 export function saidLine(said: string, style: TableStyle): string {
-  const whole = INDENT + escapeControls(errorLine(said));
+  return dimLine(errorLine(said), style);
+}
+
+function dimLine(text: string, style: TableStyle): string {
+  const whole = INDENT + escapeControls(text);
   const line = style.columns === null ? whole : cut(whole, style.columns);
   return style.color ? dim(line) : line;
 }

@@ -1,6 +1,6 @@
 /**
  * Draws the screen of `status`. On a terminal it leaves two rows free, for the command and the next
- * prompt. The last lines name what was left out.
+ * prompt, and elsewhere it has at most `MOST_LINES`. The last lines name what was left out.
  */
 import {
   type Content,
@@ -13,6 +13,7 @@ import {
 } from "../../app/status/status.ts";
 import { count } from "../../core/format.ts";
 import { needsAttention } from "../../diagnostics/problems.ts";
+import { breakdownIn } from "../../diagnostics/summary.ts";
 import type { Terminal } from "../terminal/io.ts";
 import { bold } from "../terminal/output.ts";
 import { type Column, tableLines } from "./text_table.ts";
@@ -26,26 +27,29 @@ interface Parts extends ProblemParts {
   readonly problems: number;
 }
 
-/** The parts in the order in which they are left out when there is no room. */
-const CUTS = ["said", "rest", "metrics", "dead"] as const;
+const MOST_LINES = 60;
 
-/** @param command this command, for the hint that shows everything */
+/** @param command the command that shows what is left out */
 export function statusScreen(facts: StatusReport, terminal: Terminal, command: string): string {
   const parts = {
     said: true,
-    rest: true,
     metrics: true,
     dead: true,
     problems: facts.problems.length,
+    detailed: facts.problems.length,
   };
-  const fits = (lines: readonly string[]): boolean =>
-    terminal.rows === null || heightOf(lines, terminal) <= terminal.rows - 2;
-  const draw = (): readonly string[] => screen(facts, parts, terminal, command);
-  for (const part of CUTS) if (!fits(draw())) parts[part] = false;
-  while (parts.problems > 1 && !fits(draw())) parts.problems -= 1;
-  return draw()
-    .map((line) => `${line}\n`)
-    .join("");
+  let lines = screen(facts, parts, terminal, command);
+  const cutIfLong = (less: Partial<Parts>): void => {
+    const fits = terminal.rows === null || heightOf(lines, terminal) <= terminal.rows - 2;
+    if (fits && lines.length <= MOST_LINES) return;
+    lines = screen(facts, Object.assign(parts, less), terminal, command);
+  };
+  // Who is failing and why matters most, so the errors go last.
+  for (let detailed = parts.problems - 1; detailed >= 1; detailed--) cutIfLong({ detailed });
+  for (const less of [{ metrics: false }, { dead: false }, { detailed: 0 }, { said: false }])
+    cutIfLong(less);
+  for (let problems = parts.problems - 1; problems >= 1; problems--) cutIfLong({ problems });
+  return lines.map((line) => `${line}\n`).join("");
 }
 
 /** Returns how many rows of the terminal the lines take. */
@@ -140,11 +144,8 @@ function leftOut(
     urgent < more.length && "notices",
     !parts.metrics && read.length > 0 && "metrics",
     !parts.dead && read.some(({ deadLetters }) => deadLetters.length > 0) && "dead letters",
-    !parts.said && problems.some(({ said }) => said !== null) && "errors",
+    !parts.said && problems.some((it) => it.said !== null || breakdownIn(it)) && "errors",
   ].filter((name) => name !== false);
   if (left.length === 0) return [];
-  return [
-    `Not shown: ${left.join(", ")}.`,
-    ...fixLines([{ label: "Show all", command: `${command} | less` }]),
-  ];
+  return [`Not shown: ${left.join(", ")}.`, ...fixLines([{ label: "Show all", command }])];
 }

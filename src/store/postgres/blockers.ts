@@ -3,25 +3,26 @@ import { PACED_S } from "../../diagnostics/waiting_cause.ts";
 import { MANY_FAILURES } from "../../diagnostics/problems.ts";
 import { sampleSql } from "../backlog_sample.ts";
 import {
+  BY_FAILURE,
   endedSince,
   ERRORS_READ,
   EXACT_BACKLOG,
-  type Group,
+  failureSql,
   type Grouped,
   reasonParams,
   reasonsSql,
   LAST_FAILED,
-  MOST_GROUPS,
   MOST_NAMES,
   THROTTLED,
 } from "../blockers.ts";
 import type { Lane } from "../delivery.ts";
+import { type Counted, SUBJECT } from "../groups.ts";
 import { withLists } from "../sql.ts";
 import { apartFrom } from "../suspects.ts";
 import type { GroupOptions, Blockers } from "../view.ts";
 import { jsonOf, type Queries } from "./queries.ts";
 import { circuitKeyOf } from "./circuits.ts";
-import { POSTGRES } from "./dialect.ts";
+import { POSTGRES, whereOf } from "./dialect.ts";
 import { hasRevision } from "./version.ts";
 
 /** Sampling needs the indexes of a migration. */
@@ -36,13 +37,14 @@ async function isLarge(db: Queries): Promise<boolean> {
  */
 const placed = (circuit: string, isApart: string): string => `SELECT ${circuit} AS circuit,
     ${isApart} AS is_apart,
-    seq, status, kind, to_key, ordering_key, holder, attempt, max_attempts,
+    seq, status, kind, to_key, deliver_to, ordering_key, holder, attempt, max_attempts, ack_required,
     next_attempt_at, expires_at, updated_at, reason_code, last_error,
-    coalesce(moving_hold, CASE WHEN EXISTS (SELECT FROM standing) THEN (
-      SELECT min(h.id) FROM standing h
-      WHERE (h.deliver_to IS NULL OR h.deliver_to = o.deliver_to)
-        AND (h.kind IS NULL OR h.kind = o.kind)
-        AND (h.ordering_key IS NULL OR h.ordering_key = o.ordering_key)) END) AS held_by,
+    coalesce(moving_hold, CASE WHEN EXISTS (SELECT FROM standing) THEN least(
+      ((SELECT jsonb_object_agg(deliver_to, id) FROM standing WHERE is_plain) -> deliver_to)::bigint,
+      (SELECT min(h.id) FROM scoped h
+       WHERE (h.deliver_to IS NULL OR h.deliver_to = o.deliver_to)
+         AND (h.kind IS NULL OR h.kind = o.kind)
+         AND (h.ordering_key IS NULL OR h.ordering_key = o.ordering_key))) END) AS held_by,
     ((
       SELECT jsonb_object_agg(to_key, open_until) FROM outbox.dispatch_destinations
       WHERE open_until IS NOT NULL) -> ${circuit})::float8 AS open_until,
@@ -51,31 +53,29 @@ const placed = (circuit: string, isApart: string): string => `SELECT ${circuit} 
   FROM outbox.dispatch_outbox o`;
 
 const { strong, weak } = reasonsSql(POSTGRES);
-const NAMED = `SELECT seq, ordering_key, next_attempt_at, updated_at, attempt,
-    ${THROTTLED} AS refused,
+const named = (failing: string): string => `SELECT seq, ordering_key, next_attempt_at, updated_at,
+    attempt, ${THROTTLED} AS refused, ${failureSql(failing)},
     status = 'pending' AND held_by IS NULL AS may_follow,
     (${strong}) COLLATE "C" AS strong, (${weak}) COLLATE "C" AS weak
   FROM placed`;
 
 /** Messages behind the first one of their key count with the reason of that one. */
-const SHARED = `SELECT seq, refused, next_attempt_at, updated_at, false AS follows, 0 AS first_attempt,
-    coalesce(strong, weak) AS name
+const SHARED = `SELECT *, false AS follows, 0 AS first_attempt, coalesce(strong, weak) AS name
   FROM named WHERE ordering_key IS NULL
   UNION ALL
-  SELECT seq, refused, next_attempt_at, updated_at, may_follow AND seq > first_value(seq) OVER line,
-    first_value(attempt) OVER line,
+  SELECT *, may_follow AND seq > first_value(seq) OVER line, first_value(attempt) OVER line,
     coalesce(strong, CASE
       WHEN seq = first_value(seq) OVER line THEN weak
       WHEN split_part(first_value(coalesce(strong, weak)) OVER line, ' ', 1)
         IN ('running', 'command', 'held', 'destination', 'paced', 'due')
         THEN first_value(coalesce(strong, weak)) OVER line
-      ELSE 'key ' || first_value(seq) OVER line END)
+      ELSE 'key ${SUBJECT}' || first_value(seq) OVER line END)
   FROM named WHERE ordering_key IS NOT NULL
   WINDOW line AS (PARTITION BY ordering_key ORDER BY seq ROWS UNBOUNDED PRECEDING)`;
 
 export async function groupsOf(db: Queries, options: GroupOptions): Promise<Grouped> {
   const isSampled = await isLarge(db);
-  const rows = isSampled
+  const read = isSampled
     ? `seq = ANY (ARRAY(${sampleSql(POSTGRES)}))`
     : `status IN ('pending', 'delivering')`;
   const recent = `> $now::float8 - ${PACED_S}`;
@@ -89,21 +89,27 @@ export async function groupsOf(db: Queries, options: GroupOptions): Promise<Grou
     ? `${apartFrom(POSTGRES, "$now::float8")} IS NOT NULL`
     : "false";
   const now = await db.now();
-  const groups = await db.all<Group>(
+  const { where, params } = (await whereOf(db))({ failing: true });
+  const isRefused = "refused AND name LIKE 'paced %'";
+  const first = `min(ARRAY[follows::integer - (${isRefused})::integer, next_attempt_at, seq])`;
+  const rows = await db.all<Counted>(
     `WITH standing AS MATERIALIZED (
-       SELECT * FROM outbox.dispatch_holds WHERE ends_at IS NULL OR ends_at > $now::float8
-     ), limited (name) AS (${limited}), placed AS (${placed(await circuitKeyOf(db), isApart)} WHERE ${rows} OFFSET 0), named AS (${NAMED}), shared AS (${SHARED})
-     SELECT count(*) AS count, count(*) FILTER (WHERE next_attempt_at <= $now::float8) AS due,
+       SELECT *, deliver_to IS NOT NULL AND kind IS NULL AND ordering_key IS NULL AS is_plain
+       FROM outbox.dispatch_holds WHERE ends_at IS NULL OR ends_at > $now::float8
+     ), scoped AS MATERIALIZED (SELECT * FROM standing WHERE NOT is_plain
+     ), limited (name) AS (${limited}), placed AS (${placed(await circuitKeyOf(db), isApart)} WHERE ${read} OFFSET 0), named AS (${named(where)}), shared AS (${SHARED})
+     SELECT name, count(*) AS count, count(*) FILTER (WHERE next_attempt_at <= $now::float8) AS due,
        count(*) FILTER (WHERE updated_at > $now::float8) AS ahead,
-       (min(ARRAY[follows::integer - (refused AND name LIKE 'paced %')::integer,
-         next_attempt_at, seq]))[3] AS seq
-     FROM shared GROUP BY name
-     ORDER BY name LIKE 'key %' AND max(first_attempt) >= ${MANY_FAILURES} DESC,
-       split_part(name, ' ', 1) IN ('key', 'paced'), count DESC, name
-     LIMIT ${MOST_GROUPS}`,
-    withLists(reasonParams(options, now), jsonOf),
+       (${first})[3] AS seq, (${first})[2] + 1e12 * (${first})[1] AS rank,
+       min(deliver_to) AS deliver_to, min(held_by) AS held_by,
+       failed_kind AS kind, min(last_error COLLATE "C") AS last_error,
+       bool_or(${isRefused} OR name LIKE 'key %' AND first_attempt >= ${MANY_FAILURES}
+         AND next_attempt_at <= $now::float8)::integer AS is_pressing,
+       string_agg(seq::text, ',') FILTER (WHERE is_pending AND failed_kind IS NOT NULL) AS seqs
+     FROM shared GROUP BY name, ${BY_FAILURE}`,
+    { ...params, ...withLists(reasonParams(options, now), jsonOf) },
   );
-  return { groups, isSampled };
+  return { rows, isSampled };
 }
 
 /** Reads the circuits of these lanes, each with its last error. */

@@ -5,6 +5,7 @@
  */
 import type { AdminEvent } from "../../core/dispatch.ts";
 import type { Losses } from "../../diagnostics/losses.ts";
+import type { Failed } from "../../diagnostics/shares.ts";
 import type { Situation } from "../../diagnostics/waiting_cause.ts";
 import type { Status } from "../../core/lifecycle.ts";
 import type { ChangeManyOptions, Tally } from "../operations.ts";
@@ -31,7 +32,7 @@ export interface Searcher {
   top(): Promise<number>;
   /** Counts the messages of a selection that have a higher `seq`. */
   newer(selection: Selection, than: number): Promise<Count>;
-  /** Returns the destinations with unfinished or recent messages, the most waiting first. */
+  /** Returns the destinations with unfinished or recent messages, in the order `worstFirst`. */
   destinations(options: {
     readonly withinS: number;
     readonly atMost: number;
@@ -51,6 +52,10 @@ export interface Searcher {
   shifts(): Promise<readonly Shift[]>;
   /** Returns what was lost after `seen`. Only a loss after `recent` can need attention. */
   lost(seen: number, recent: number): Promise<Losses>;
+  /** Returns the text of the notice by which `lost` remembers the losses that were made up for. */
+  madeUp(seen: number, recent: number): Promise<string>;
+  /** Counts the newest dead letters after this time by destination and last error. */
+  deadErrors(since: number): Promise<readonly Failed[]>;
   /** Counts the pending messages of a recent period by when they were enqueued, oldest first. */
   arrivals(period: {
     readonly spanS: number;
@@ -152,6 +157,8 @@ export interface Traffic {
   readonly waiting: number;
   /** Those of them that the filter `failing` selects. */
   readonly failing: number;
+  /** Unfinished messages that have been tried often, or whose circuit is open. */
+  readonly stuck: number;
   readonly running: number;
   readonly delivered: number;
   readonly dead: number;

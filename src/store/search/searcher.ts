@@ -1,6 +1,6 @@
 /** Builds a `Searcher` from its parts. */
 import { shortReason } from "../../core/lifecycle.ts";
-import { lostSince } from "./missed.ts";
+import { deadErrors, lostSince, madeUp } from "./missed.ts";
 import type { DeadExample, Searcher } from "./search.ts";
 import { foresee } from "./change.ts";
 import { audit, deletedId } from "./audit.ts";
@@ -34,6 +34,8 @@ export function searcherOver(read: WithTables): Searcher {
     foresee: (options, pause) => read((tables) => foresee(tables, options, pause)),
     deadExamples: () => read(deadExamples),
     lost: (seen, recent) => read((tables) => lostSince(tables, seen, recent)),
+    madeUp: (seen, recent) => read((tables) => madeUp(tables, seen, recent)),
+    deadErrors: (since) => read((tables) => deadErrors(tables, since)),
     shifts: () =>
       read((tables) =>
         tables.all(

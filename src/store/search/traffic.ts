@@ -1,5 +1,6 @@
 /** Adds up what waits and what was sent lately, by destination or by time. */
 import { STATUSES } from "../../core/lifecycle.ts";
+import { MANY_FAILURES } from "../../diagnostics/problems.ts";
 import type { Arrivals, Searcher, Traffic } from "./search.ts";
 import { byTime, type Tables } from "./tables.ts";
 
@@ -19,10 +20,14 @@ export async function destinations(
 ): Promise<Traffic[]> {
   const since = (await tables.now()) - withinS;
   const failing = tables.whereOf({ failing: true });
+  const isCutOff = `${await tables.circuitKey()} IN (
+    SELECT d.${tables.to} FROM ${tables.schema}.dispatch_destinations d WHERE open_until IS NOT NULL)`;
   const rows = await tables.all<Row>(
     `SELECT deliver_to, count(*) FILTER (WHERE status = 'pending') AS waiting,
        count(*) FILTER (WHERE status = 'delivering') AS running, sum(${FAILED}) AS failed,
-       count(*) FILTER (WHERE ${failing.where}) AS failing, 0 AS dead, 0 AS rejected, NULL AS delay_s
+       count(*) FILTER (WHERE ${failing.where}) AS failing,
+       count(*) FILTER (WHERE attempt >= ${MANY_FAILURES} OR ${isCutOff}) AS stuck,
+       0 AS dead, 0 AS rejected, NULL AS delay_s
      FROM ${tables.by("dispatch_due")} WHERE status IN ('pending', 'delivering')
      GROUP BY deliver_to`,
     { ...failing.params, since },
@@ -31,7 +36,7 @@ export async function destinations(
     if (status === "pending" || status === "delivering") continue;
     const { from, order, params } = byTime(tables, status, { since });
     const latest = await tables.all<Row>(
-      `SELECT deliver_to, 0 AS waiting, 0 AS failing, 0 AS running, ${FAILED} AS failed,
+      `SELECT deliver_to, 0 AS waiting, 0 AS failing, 0 AS stuck, 0 AS running, ${FAILED} AS failed,
          ${status === "dead_letter" ? 1 : 0} AS dead,
          CASE reason_code WHEN 'dispatch.dead_letter.rejected' THEN 1 ELSE 0 END AS rejected,
          CASE WHEN status IN ('delivered', 'acked') THEN updated_at - created_at END AS delay_s
@@ -44,7 +49,7 @@ export async function destinations(
     Map.groupBy(rows, ({ deliver_to }) => deliver_to),
     trafficOf,
   )
-    .toSorted(busiestFirst)
+    .toSorted(worstFirst)
     .slice(0, atMost);
 }
 
@@ -70,6 +75,7 @@ function trafficOf([deliver_to, rows]: readonly [string, readonly Row[]]): Traff
     deliver_to,
     waiting: sum("waiting"),
     failing: sum("failing"),
+    stuck: sum("stuck"),
     running: sum("running"),
     delivered: delays.length,
     dead: sum("dead"),
@@ -79,8 +85,11 @@ function trafficOf([deliver_to, rows]: readonly [string, readonly Row[]]): Traff
   };
 }
 
-function busiestFirst(one: Traffic, other: Traffic): number {
+/** What needs attention comes first, then what is failing, then what is busy. */
+export function worstFirst(one: Traffic, other: Traffic): number {
   return (
+    other.dead + other.stuck - one.dead - one.stuck ||
+    other.failing - one.failing ||
     other.waiting - one.waiting ||
     other.running - one.running ||
     other.delivered + other.failed - one.delivered - one.failed ||

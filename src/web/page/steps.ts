@@ -18,9 +18,10 @@ export function retryFailing(filter: Filter): Step {
 
 /** Returns a button for each fix that the page can apply. */
 export function stepsOfFixes(fixes: readonly Fix[]): readonly Step[] {
-  return fixes.flatMap(({ label, verb, terms, only = "hold" }) => {
+  return fixes.flatMap(({ label, verb, terms, ids = [], only = "hold" }) => {
     if (verb === null) return [];
-    return { label, verb, params: Object.entries(verb === "resume" ? { ...terms, only } : terms) };
+    const params = Object.entries(verb === "resume" ? { ...terms, only } : terms);
+    return { label, verb, params: [...ids.map((id) => ["id", id] as const), ...params] };
   });
 }
 

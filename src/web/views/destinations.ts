@@ -8,6 +8,7 @@ import { escapeControls } from "../../core/text.ts";
 import { heldBy } from "../../diagnostics/causes.ts";
 import { causeOf } from "../../diagnostics/waiting_cause.ts";
 import type { Traffic } from "../../store/search/search.ts";
+import { worstFirst } from "../../store/search/traffic.ts";
 import type { Store } from "../../store/store.ts";
 import { age, formatCount } from "../page/words.ts";
 import type { Destination, Overview } from "../shapes.ts";
@@ -17,12 +18,15 @@ import type { ViewedSource } from "./reader.ts";
 const MOST_DESTINATIONS = 20;
 const MOST_UNACKNOWLEDGED = 200;
 
+/** A row of the table, with the numbers that rank it. */
+export type Ranked = readonly [Traffic, Destination];
+
 export async function destinationsOf(
   source: ViewedSource,
   content: Content,
   withinS: number,
   inspector: Inspector,
-): Promise<readonly Destination[]> {
+): Promise<readonly Ranked[]> {
   const searcher = await source.store.searcher();
   const traffic = await searcher.destinations({ withinS, atMost: MOST_DESTINATIONS + 1 });
   const stateOf = await statesIn(source, content, inspector);
@@ -30,7 +34,7 @@ export async function destinationsOf(
   return traffic.map((row) => {
     const { deliver_to: to, waiting, failing, running, delivered, failed, delay_s } = row;
     const left = Math.min(running, abandoned.filter((each) => each === to).length);
-    return {
+    const shown = {
       to: escapeControls(to),
       source: source.isOneOfSeveral === true ? source.name : null,
       look: { to, ...scopeOf(source) },
@@ -45,19 +49,17 @@ export async function destinationsOf(
       resume: null,
       ...stateOf(row),
     };
+    return [row, shown];
   });
 }
 
 /** Chooses among the destinations of all sources. */
-export function busiest(
-  all: readonly Destination[],
+export function worst(
+  all: readonly Ranked[],
 ): Pick<Overview, "destinations" | "hasMoreDestinations"> {
-  const sorted = all.toSorted(
-    (one, other) =>
-      other.waiting - one.waiting || other.running - one.running || other.delivered - one.delivered,
-  );
+  const sorted = all.toSorted(([one], [other]) => worstFirst(one, other));
   return {
-    destinations: sorted.slice(0, MOST_DESTINATIONS),
+    destinations: sorted.slice(0, MOST_DESTINATIONS).map(([, shown]) => shown),
     hasMoreDestinations: all.length > MOST_DESTINATIONS,
   };
 }
@@ -96,7 +98,8 @@ async function statesIn(
       return { tone: "waits", state: unacknowledged.has(to) ? "awaiting ack" : "" };
     const how = circuit === undefined ? "failing" : "circuit breaker open";
     const resume = circuit === undefined ? null : resumeFix(to, source);
-    return { tone: "blocked", state: `${how} ${age(now - failure.failing_since)}`, resume };
+    const since = circuit?.opened_at ?? failure.failing_since;
+    return { tone: "blocked", state: `${how} ${age(now - since)}`, resume };
   };
 }
 

@@ -55,7 +55,7 @@ export async function exactLooks(
   let checks = Math.min(MOST_CHECKS, Math.ceil(MOST_ROWS / content.metrics.status.pending));
   const found = new Map<string, Params>();
   for (const problem of problems) {
-    const looks = looksOf(problem, source, content.groups);
+    const looks = problem.isRest ? [] : looksOf(problem, source, content.groups);
     // An ordering key leads to its first message, which is not among those that wait behind it.
     if (problem.cause?.is === "key") continue;
     for (const look of looks) {
@@ -63,7 +63,7 @@ export async function exactLooks(
       const isExact =
         "id" in look
           ? problem.count === 1
-          : (look["status"] === "dead_letter" && !("kind" in look)) ||
+          : problem.sort === "dead" ||
             (checks-- > 0 && (await selects(problem.count, look, source, reader)));
       if (!isExact) continue;
       found.set(problemKey(problem), look);
@@ -83,7 +83,8 @@ export function looksOf(
   const filter = Object.fromEntries(
     flags.filter(([flag]) => flag !== "all" && flag !== "expires-in"),
   );
-  if (first === null) return count === 0 ? [] : [filter];
+  // A retry that names several messages has no filter.
+  if (first === null) return count === 0 || fixes[0]?.ids ? [] : [filter];
   if (cause?.is === "key") return [{ id: refOf(first.waits_for ?? first.seq, naming) }];
   if (cause === null || count === 1) return [{ id: refOf(first.seq, naming) }];
   const { status, kind, deliver_to: to } = first;

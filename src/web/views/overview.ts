@@ -16,8 +16,8 @@ import { escapeControls } from "../../core/text.ts";
 import { needsAttention } from "../../diagnostics/problems.ts";
 import { scheduleWords } from "../../diagnostics/schedules.ts";
 import type { DeadExample } from "../../store/search/search.ts";
-import type { Dead, Destination, Overview, Params, Range } from "../shapes.ts";
-import { busiest, destinationsOf } from "./destinations.ts";
+import type { Dead, Overview, Params, Range } from "../shapes.ts";
+import { destinationsOf, type Ranked, worst } from "./destinations.ts";
 import { exactLooks, linkedTotals } from "./links.ts";
 import { looksIn, metricsOf, RANGES, type Timed, totalsIn } from "./metrics.ts";
 import type { Reader } from "./reader.ts";
@@ -25,7 +25,7 @@ import { shownFix, problemsOf } from "./problems.ts";
 
 /** What the page shows of a source, which is more than `status` has room for. */
 interface Detailed extends Timed {
-  readonly destinations: readonly Destination[];
+  readonly destinations: readonly Ranked[];
   readonly examples: readonly DeadExample[];
   readonly exact: ReadonlyMap<string, Params>;
 }
@@ -78,7 +78,7 @@ async function overviewOf(reader: Reader, range: Range): Promise<Overview> {
     firstSteps: facts.isFresh ? firstSteps(facts).map((step) => shownFix(step)) : [],
     troubles: problemsOf(facts, reader, (content) => details.get(content)?.exact),
     figures: read.length === 0 ? null : metricsOf(read, range, frame.now),
-    ...busiest(read.flatMap(({ destinations }) => destinations)),
+    ...worst(read.flatMap(({ destinations }) => destinations)),
     dead: deadOf(read),
     schedules: facts.sources.flatMap(({ schedules = [], content, source }) =>
       schedules.map((state) => {

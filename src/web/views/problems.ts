@@ -5,9 +5,14 @@ import type { Content, StatusReport } from "../../app/status/status.ts";
 import { copyable, escapeControls } from "../../core/text.ts";
 import { byFilter, type Fix } from "../../diagnostics/fixes.ts";
 import { type Problem, problemKey } from "../../diagnostics/problems.ts";
+import { sizeOf } from "../../diagnostics/shares.ts";
+import { breakdownIn } from "../../diagnostics/summary.ts";
 import type * as Shape from "../shapes.ts";
 import { looksOf } from "./links.ts";
 import type { Reader } from "./reader.ts";
+
+/** How many problems a summary expands to. */
+const MOST_MEMBERS = 50;
 
 /** @param exactIn returns what `exactLooks` found in a source */
 export function problemsOf(
@@ -17,25 +22,63 @@ export function problemsOf(
 ): readonly Shape.Problem[] {
   const groups = sources.flatMap(({ content }) => content?.groups ?? []);
   const keys = sources.map((each) => new Set(each.problems.map(problemKey)));
-  return problems.map((problem) => {
-    const [own, ...others] = sources.filter((_, at) => keys[at]?.has(problemKey(problem)) === true);
+  const single = (problem: Problem): Shape.Problem => {
+    const key = problemKey(problem);
+    const [own, ...others] = sources.filter((_, at) => keys[at]?.has(key) === true);
     if (own === undefined) return shownProblem(problem);
     const scope = others.length === 0 ? scopeOf(own.source) : {};
     // The sum of several sources has not been compared with any list.
-    const exact = others.length === 0 ? exactIn(own.content)?.get(problemKey(problem)) : undefined;
+    const exact = others.length === 0 ? exactIn(own.content)?.get(key) : undefined;
     const look = exact ?? looksOf(problem, own.source, groups)[0];
     const { cause, first } = problem;
     const isCircuit = cause?.is === "destination" && first !== null;
     const shown = {
       ...shownProblem(problem, scope),
+      ...groupsIn(problem, sources),
       look: look === undefined ? null : within(scope, look),
       lookLabel: look === undefined || look === exact ? null : labelOf(look),
       resume: isCircuit ? resumeFix(first.deliver_to, own.source) : null,
     };
     if (!reader.isDenied([own, ...others].map(({ source }) => source))) return shown;
-    const remedies = shown.remedies.map((fix) => ({ ...fix, verb: null, terms: {} }));
-    return { ...shown, remedies, resume: null };
+    return { ...shown, remedies: shown.remedies.map(inShellOnly), resume: null };
+  };
+  /** Each fix of a summary acts on one source. */
+  const ofSummary = (fix: Fix): Shape.Fix => {
+    const own = sources.find((each) => each.problems.some((it) => it.fixesForAll?.includes(fix)));
+    const shown = shownFix(fix, own && scopeOf(own.source));
+    if (own === undefined || reader.isDenied([own.source])) return inShellOnly(shown);
+    const where = own.source.isOneOfSeveral === true ? ` in ${own.source.name}` : "";
+    return { ...shown, namedLabel: shown.namedLabel + escapeControls(where) };
+  };
+  return problems.map((problem) => {
+    const { members, fixes } = problem;
+    if (members === undefined) return single(problem);
+    return {
+      ...shownProblem(problem),
+      ...groupsIn(problem, sources),
+      remedies: fixes.map(ofSummary),
+      members: members.slice(0, MOST_MEMBERS).map(single),
+    };
   });
+}
+
+function inShellOnly(fix: Shape.Fix): Shape.Fix {
+  return { ...fix, verb: null, terms: {} };
+}
+
+function groupsIn(
+  problem: Problem,
+  sources: StatusReport["sources"],
+): Pick<Shape.Problem, "groups" | "more"> {
+  const breakdown = breakdownIn(problem);
+  if (breakdown === null) return {};
+  const groups = breakdown.largest.map((share) => {
+    const own = sources.find(({ source }) => source.naming.source === share.source);
+    const look = share.to === null ? null : { to: share.to, ...(own && scopeOf(own.source)) };
+    const [name, said] = [escapeControls(share.name), shownError(share.said)];
+    return { count: sizeOf(share), name, said, look };
+  });
+  return { groups, more: breakdown.more };
 }
 
 function labelOf({ id }: Shape.Params): string {
@@ -69,17 +112,19 @@ export function shownFix(
     verb,
     params,
     purpose,
+    ids,
   }: Omit<Fix, "verb"> & Pick<Shape.Fix, "verb">,
   scope: Shape.Params = {},
 ): Shape.Fix {
   const shown = copyable(command);
-  const offered = purpose === "seen" ? "seen" : verb;
+  const offered = purpose === "seen" ? "seen" : ids ? "retry" : verb;
   return {
     label: escapeControls(label),
     command: shown,
     isCopyable: shown === command,
     verb: offered,
-    terms: offered === null ? {} : within(scope, params),
+    terms: offered === null ? {} : ids ? params : within(scope, params),
+    ...(ids && { ids }),
     namedLabel: escapeControls(namedLabel),
   };
 }

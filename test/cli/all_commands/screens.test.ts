@@ -71,7 +71,7 @@ test.each(["ls-mix", "show-dead"])("the colours of %s", async (name) => {
 /** Replaces what differs between calls: times, and the end of lines that were cut. */
 function plain(text: string): string {
   return withoutIds(text.replaceAll("\r", ""))
-    .replace(/\d{4}-\d\d-\d\d \d\d:\d\d|\d\d:\d\d:\d\d/g, "TIME")
+    .replace(/\d{4}-\d\d-\d\d \d\d:\d\d|\d\d:\d\d:\d\d|\b\d{10}\b/g, "TIME")
     .replace(/(?:\b\d+(?:\.\d+)?(?:ms|[smhd]))(?:\d+(?:ms|[smh]))?\b/g, "SPAN")
     .replace(/[^ \n]*…/g, "…")
     .replace(/ {2,}/g, "  ");

@@ -120,6 +120,9 @@ test("status reports a schedule that the active runner does not have", async () 
   await host.runLine("run --once");
   expect(await listed(host, " --config other.yaml")).toMatchObject([{ in_settings: false }]);
   host.aheadS = HOUR;
+  expect(await host.runLine("status --config other.yaml")).toContain("schedule standup");
+  // All runs are this process, and would share one registration.
+  host.sql("UPDATE dispatch_runners SET holder = holder || '0'");
   await host.runLine("run --once --config other.yaml");
   expect(await listed(host, " --config other.yaml")).toEqual([]);
   expect(await host.runLine("status --config other.yaml")).toContain("All is well");

@@ -222,7 +222,7 @@ forEachEngine((open) => {
   scenario("a runner with a fault in an unused route is not ready", async (desk, world) => {
     desk.configure({}, { other: { notify_template: ["/no/such"] } });
     await desk.cron(0);
-    expect(await desk.status(0)).toStartWith(WELL);
+    expect(await desk.status(0)).toStartWith(UNREADY);
     await world.enqueue(LATER);
     expect(await desk.everywhere(0)).toMatch(/^No runner is ready.*\/no\/such/s);
   });

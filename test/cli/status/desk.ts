@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import type { MachineTime } from "../../../src/core/clock.ts";
 import type { Outcome } from "../../../src/core/dispatch.ts";
 import { hostClock, ownHolder } from "../../../src/platform/host.ts";
+import type { Overview } from "../../../src/web/shapes.ts";
 import { OK, type World } from "../../support/world.ts";
 import { Looking } from "../../web/looking.ts";
 import { inProcess } from "../../support/in_process.ts";
@@ -18,10 +19,11 @@ export class Desk extends Workstation {
   /** How long the machine has been awake and asleep since it booted. */
   awakeS = 1e6;
   sleptS = 0;
+  boot = "desk";
   private readonly clock = {
     ...hostClock,
     now: (): number => this.world.now,
-    machine: (): MachineTime => ({ boot: "desk", s: this.awakeS }),
+    machine: (): MachineTime => ({ boot: this.boot, s: this.awakeS }),
     uptimeS: (): number => this.awakeS + this.sleptS,
   };
 
@@ -90,10 +92,14 @@ export class Desk extends Workstation {
     expect((await this.runLineUnchecked("status --prometheus")).stdout).toContain(
       `outbox_needs_attention{source="default"} ${code}`,
     );
-    const { state, headline } = await new Looking(this, { clock: this.clock }).overview();
+    const { state, headline } = await this.overview();
     expect(state === "well").toBe(code === 0);
     expect(screen).toStartWith(headline);
     return screen;
+  }
+
+  overview(): Promise<Overview> {
+    return new Looking(this, { clock: this.clock }).overview();
   }
 
   /** Runs the first command on a screen that has this verb. */

@@ -114,9 +114,14 @@ forEachEngine((open) => {
       );
       await desk.tick(60);
       const screen = await desk.status(1);
-      expect(screen.match(/outbox retry/g)).toHaveLength(10);
-      expect(screen).toContain("3 more");
-      await desk.paste(screen, "ls");
+      expect(screen).toMatch(
+        /13 messages expired for 13 destinations\n(.* to s.*\n){3} +and 10 more/,
+      );
+      const { troubles } = JSON.parse((await desk.runLineUnchecked("status --json")).stdout);
+      expect(troubles).toHaveLength(11);
+      expect(troubles[10].why).toContain("3 more");
+      await desk.paste(screen, "retry");
+      expect(await world.claim()).toHaveLength(13);
     },
   );
 

@@ -48,8 +48,8 @@ forEachEngine((open, engine) => {
     });
     await world.enqueueAll([{}, { deliver_to: "other" }]);
     expect(await world.store.waitingGroups(OPTIONS)).toMatchObject([
-      { count: 1, first: { paced_until: null } },
       { count: 2, first: { paced_until: T0 + 5 } },
+      { count: 1, first: { paced_until: null } },
     ]);
   });
 

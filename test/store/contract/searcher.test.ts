@@ -106,6 +106,7 @@ forEachEngine((open) => {
         deliver_to: "b",
         waiting: 2,
         failing: 0,
+        stuck: 0,
         running: 0,
         delivered: 0,
         dead: 1,
@@ -117,6 +118,7 @@ forEachEngine((open) => {
         deliver_to: "seat-1",
         waiting: 0,
         failing: 0,
+        stuck: 0,
         running: 1,
         delivered: 8,
         dead: 0,
@@ -126,8 +128,8 @@ forEachEngine((open) => {
       },
     ]);
     expect(await searcher.destinations({ withinS: 20, atMost: 2 })).toMatchObject([
-      {},
       { failed: 3 },
+      {},
     ]);
     expect(await searcher.deadExamples()).toEqual([
       { reason: "max_attempts", seq: 1, deliver_to: "seat-1", last_error: "exit 1" },

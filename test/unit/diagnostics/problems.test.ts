@@ -21,8 +21,8 @@ import {
   needsAttention,
   settingsProblem,
   type Problem,
-  waitingProblems,
 } from "../../../src/diagnostics/problems.ts";
+import { waitingProblems } from "../../../src/diagnostics/waiting_problems.ts";
 
 const NOW = 1_797_492_397;
 const [M, H] = [60, 3_600];

@@ -1,14 +1,14 @@
 /** Lists what is in the way, each with its reason, one main fix, and the others folded away. */
-import { useId } from "preact/hooks";
-import type { Problem } from "../../shapes.ts";
+import { useId, useState } from "preact/hooks";
+import type { Group, Problem } from "../../shapes.ts";
 import { fixesOn, stepsOfFixes } from "../steps.ts";
 import { FixCommands, StepButtons } from "./fixes.tsx";
 import { Linked, Source, Text } from "./text.tsx";
 
-export function Problems({ of }: { of: readonly Problem[] }) {
+export function Problems({ of, label = "Problems" }: { of: readonly Problem[]; label?: string }) {
   if (of.length === 0) return null;
   return (
-    <ul class="problems" aria-label="Problems">
+    <ul class="problems" aria-label={label}>
       {of.map((problem) => (
         <Item key={identityOf(problem)} problem={problem} />
       ))}
@@ -22,7 +22,7 @@ function identityOf({ look, why }: Problem): string {
 }
 
 function Item({ problem }: { problem: Problem }) {
-  const { tone, why, then, said, look, lookLabel } = problem;
+  const { tone, why, then, said, look, lookLabel, groups, more = "", members = [] } = problem;
   // Beside "6 messages wait", "Cancel it" would not say which one.
   const fixes = fixesOn(null, problem);
   const [main, others] = [fixes.slice(0, 1), fixes.slice(1)];
@@ -34,8 +34,11 @@ function Item({ problem }: { problem: Problem }) {
           <Source name={look?.["source"] ?? null} />
           <Linked text={why} look={lookLabel === null ? look : null} />
         </h2>
+        {groups !== undefined && <Groups of={groups} more={more} />}
         {then !== "" && <Text as="p" class="soft" text={then} />}
-        {said !== null && <Text as="p" class="output soft" title={said} text={said} />}
+        {said !== null && groups === undefined && (
+          <Text as="p" class="output soft" title={said} text={said} />
+        )}
         {lookLabel !== null && <Linked text={lookLabel} look={look} />}
         <FixCommands of={main} />
       </div>
@@ -47,6 +50,35 @@ function Item({ problem }: { problem: Problem }) {
           <StepButtons of={stepsOfFixes(others)} subject={id} />
         </details>
       )}
+      {members.length > 0 && <Members of={members} subject={id} />}
     </li>
+  );
+}
+
+function Groups({ of, more }: { of: readonly Group[]; more: string }) {
+  return (
+    <ul class="groups">
+      {of.map(({ count, name, said, look }) => (
+        <li key={`${name} ${said}`}>
+          <b class="numeric">{count}</b>
+          <div>
+            <Linked text={name} look={look} />{" "}
+            {said !== null && <Text as="span" class="output soft" title={said} text={said} />}
+          </div>
+        </li>
+      ))}
+      {more !== "" && <li class="more soft">{more}</li>}
+    </ul>
+  );
+}
+
+/** They are drawn only while they show, because a page may have hundreds. */
+function Members({ of, subject }: { of: readonly Problem[]; subject: string }) {
+  const [isOpen, setOpen] = useState(false);
+  return (
+    <details onToggle={(event) => setOpen(event.currentTarget.open)}>
+      <summary aria-describedby={subject}>Show {of.length} one by one</summary>
+      {isOpen && <Problems of={of} label="Problems of this sort" />}
+    </details>
   );
 }

@@ -111,7 +111,7 @@ function screenOf(
     isFresh: false,
     hasSettings: true,
   };
-  return statusScreen(facts, { ...TERMINAL, ...terminal }, "outbox status");
+  return statusScreen(facts, { ...TERMINAL, ...terminal }, "outbox status | less");
 }
 
 const FULL = diskProblem({ is: "full", mount: "/var" }, VIEW);

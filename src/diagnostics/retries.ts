@@ -1,0 +1,70 @@
+/** Suggests retries that reach exactly the messages that a problem shows. Pure. */
+import { refOf } from "../core/ref.ts";
+import type { View } from "./causes.ts";
+import { byFilter, type Fix, flagsOf, inShell } from "./fixes.ts";
+import { type Failure, sumOf } from "./shares.ts";
+
+/** The most messages that a command names one by one. */
+export const MOST_NAMED = 20;
+
+/** For messages that no filter selects. Of many, it names the newest. */
+export function retryNamed(seqs: readonly number[], flags: Fix["params"], { naming }: View): Fix {
+  const named = seqs.toSorted((one, other) => one - other).slice(-MOST_NAMED);
+  const label = named.length < seqs.length ? `Retry the newest ${named.length}` : "Retry all";
+  const ids = named.map((seq) => refOf(seq, naming));
+  const fix = inShell(label, `outbox retry ${ids.join(" ")}${naming.flags}${flagsOf(flags)}`);
+  return { ...fix, params: flags, ids, namedLabel: `Retry ${ids.length} messages` };
+}
+
+/** What the filter `failing` selects in a database. */
+export interface Failing {
+  readonly count: number;
+  readonly byDestination: ReadonlyMap<string, readonly Failure[]>;
+  /** Whether these are only the messages of a sample. */
+  readonly isSampled: boolean;
+}
+
+export interface FailingOptions {
+  /** The filters that all of the messages are known to match. */
+  readonly scope: Fix["params"];
+  /** Whether the retry has to reset circuit breakers, which only the filter does. */
+  readonly isBehindCircuit: boolean;
+}
+
+/**
+ * Narrows the filter `failing` until it selects only these messages, or else names them. If neither
+ * is possible, the label says how many the command reaches. Returns no fix for a single message
+ * that no filter selects, because that has a retry of its own.
+ */
+export function retryFailing(
+  failures: readonly Failure[],
+  { scope, isBehindCircuit }: FailingOptions,
+  failing: Failing,
+  view: View,
+): Fix[] {
+  const own = failures.filter(({ seqs }) => seqs !== null);
+  const count = sumOf(own);
+  const [first] = own;
+  const to = own.every((it) => it.deliver_to === first?.deliver_to) ? first?.deliver_to : undefined;
+  // Most of a URL may be secret.
+  const there = to !== undefined && view.shown(to) === to ? { ...scope, to } : scope;
+  const hasOneKind =
+    first !== undefined && "to" in there && own.every((it) => it.kind === first.kind);
+  const narrowest = hasOneKind ? { ...there, kind: first.kind } : there;
+  const retry = (label: string, params: Fix["params"]): Fix[] => [
+    byFilter(label, "retry", { failing: "", ...params }, view.naming),
+  ];
+  if (failing.isSampled) return retry("Retry all failing", scope);
+  const exact = [scope, there, narrowest].find((it) => reachOf(it, failing) === count);
+  if (exact !== undefined) return retry("Retry failing", exact);
+  if (!isBehindCircuit && count <= MOST_NAMED) {
+    const seqs = own.flatMap((each) => each.seqs?.split(",").map(Number) ?? []);
+    return count > 1 ? [retryNamed(seqs, {}, view)] : [];
+  }
+  return retry(`Retry all ${reachOf(there, failing)} failing`, there);
+}
+
+function reachOf({ to, kind }: Fix["params"], { count, byDestination }: Failing): number {
+  if (to === undefined) return count;
+  return sumOf((byDestination.get(to) ?? []).filter((it) => (kind ?? it.kind) === it.kind));
+}

@@ -1,0 +1,111 @@
+/** Shows many problems of one sort as one, so that `status` stays short at any scale. Pure. */
+import { count as counted } from "../core/format.ts";
+import type { Fix } from "./fixes.ts";
+import { inOrder, MANY_FAILURES, needsAttention, type Problem, waiting } from "./problems.ts";
+import { type Breakdown, breakdownOf, subjectsIn, sumOf } from "./shares.ts";
+
+/** Up to so many problems of one sort are shown one by one. */
+const MOST_APART = 3;
+
+const OFTEN = `${MANY_FAILURES} or more attempts`;
+
+/** What each sort has many of, and the sentence about them. `#` is their number with that noun. */
+const WORDS = {
+  circuit: ["destination", "circuit breaker is open for #"],
+  "failing often": ["destination", `${OFTEN} failed for #`],
+  failing: ["destination", "the last attempt failed for #"],
+  retrying: ["destination", "retrying # after failed attempts"],
+  unacknowledged: ["destination", "not acknowledged by #"],
+  ended: ["destination", "out of time or attempts for #"],
+  "rate limited": ["destination", "rate limited for #"],
+  held: ["hold", "#"],
+  key: ["ordering key", "behind earlier messages of #"],
+  slots: ["limit", "no free slot under #"],
+  other: ["similar reason", "#"],
+  expired: ["destination", "expired for #"],
+  dead: ["destination", "dead-lettered for #"],
+  "older dead": ["destination", "dead-lettered earlier for #"],
+  task: ["background task", "# are failing"],
+} as const;
+
+export type Sort = keyof typeof WORDS;
+
+export function isByDestination(sort: Sort): boolean {
+  return WORDS[sort][0] === "destination";
+}
+
+/** Problems with the same key are of one sort. Null if a problem is always shown on its own. */
+export function sortKey(problem: Problem): string | null {
+  const { sort, cause } = problem;
+  if (sort === undefined) return null;
+  return `${sort} ${sort === "other" ? cause?.is : ""} ${needsAttention(problem)}`;
+}
+
+/** Gives each problem of one database the fixes for all problems of its sort. */
+export function withFixesForAll(
+  problems: readonly Problem[],
+  fixesFor: (alike: readonly Problem[]) => readonly Fix[],
+): Problem[] {
+  const fixes = new Map(
+    Array.from(Map.groupBy(problems, sortKey), ([key, alike]) => [key, fixesFor(alike)]),
+  );
+  return problems.map((each) => {
+    const fixesForAll = fixes.get(sortKey(each)) ?? [];
+    return { ...each, fixesForAll, fixes: each.isRest ? fixesForAll : each.fixes };
+  });
+}
+
+/** Returns the problems as people see them, the most important first. */
+export function summarized(problems: readonly Problem[]): readonly Problem[] {
+  const sorts = Map.groupBy(inOrder(problems), (each) => sortKey(each) ?? each);
+  const isMany = (alike: readonly Problem[]): boolean =>
+    alike.length > MOST_APART || alike.some(({ isRest }) => isRest);
+  return inOrder(
+    [...sorts.values()].flatMap((alike) => (isMany(alike) ? summaryOf(alike) : alike)),
+  );
+}
+
+/** A screen is drawn several times until it fits, and a problem may have thousands of shares. */
+const breakdowns = new WeakMap<object, Breakdown>();
+
+/** Returns the largest shares of a problem; null if its sentence and its error say all. */
+export function breakdownIn({ shares = [], members, sort }: Problem): Breakdown | null {
+  const breakdown = breakdowns.get(shares) ?? breakdownOf(shares, MOST_APART, sort !== "circuit");
+  breakdowns.set(shares, breakdown);
+  return breakdown.largest.length > 1 || members !== undefined ? breakdown : null;
+}
+
+function summaryOf(alike: readonly Problem[]): Problem[] {
+  const members = alike.filter(({ isRest }) => !isRest);
+  const fixes = new Map(alike.flatMap((it) => it.fixesForAll ?? []).map((it) => [it.command, it]));
+  // The rest has no errors to show, so it loses every tie.
+  const all = [...members, ...alike.filter(({ isRest }) => isRest)];
+  return combined(all).map((one) => ({ ...one, fixes: [...fixes.values()], members }));
+}
+
+/** Returns the entry for those problems of one sort that are not listed one by one. */
+export function restOf(alike: readonly Problem[]): Problem[] {
+  return combined(alike, "more ").map((rest) => ({ ...rest, isRest: true }));
+}
+
+function combined(alike: readonly Problem[], more = ""): Problem[] {
+  const [first] = alike;
+  if (first?.sort === undefined) return [];
+  const [count, shares] = [sumOf(alike), alike.flatMap((each) => each.shares ?? [])];
+  const isLowerBound = alike.some((each) => each.isLowerBound === true);
+  const [noun, sentence] = WORDS[first.sort];
+  const number = `${isLowerBound ? "at least " : ""}${counted(subjectsIn(shares), more + noun)}`;
+  const named = sentence.replace("#", number);
+  const lost = `${isLowerBound ? "At least " : ""}${counted(count, "message")} ${named}`;
+  const idle = first.sort === "held" ? `New messages will wait: ${named}` : named;
+  const why =
+    first.weight === "lost"
+      ? lost
+      : count === 0
+        ? idle
+        : `${waiting(count, isLowerBound)}: ${named}`;
+  const flaw = alike.find((each) => each.flaw !== undefined)?.flaw;
+  const cause = first.cause && { ...first.cause, named };
+  const sums = { count, shares, isLowerBound, flaw };
+  return [{ ...first, ...sums, why, cause, first: null, said: null, then: "", fixes: [] }];
+}

@@ -1,0 +1,134 @@
+/** Turns the groups of waiting messages into one problem for each reason. Pure. */
+import { commandIn } from "../core/ref.ts";
+import type { Cause, View } from "./causes.ts";
+import { byFilter, type Fix, inShell } from "./fixes.ts";
+import {
+  type Group,
+  MANY_FAILURES,
+  type Problem,
+  problemOf,
+  shareIn,
+  waiting,
+} from "./problems.ts";
+import { type Failing, retryFailing } from "./retries.ts";
+import { type Failure, type Share, shareOf, sumOf, type Tally } from "./shares.ts";
+import { isByDestination, restOf, type Sort, withFixesForAll } from "./summary.ts";
+import type { ExplainContext } from "./waiting_cause.ts";
+
+/** A problem with the failed messages that it counts. */
+type Found = Problem & { readonly failures?: readonly Failure[] };
+
+/**
+ * @param others further problems that share their sort with these, such as holds without messages
+ * @param all every group of the database, if only some are to be reported
+ */
+export function waitingProblems(
+  groups: readonly Group[],
+  around: ExplainContext,
+  { others = [], all = groups }: { others?: readonly Problem[]; all?: readonly Group[] } = {},
+): readonly Problem[] {
+  const failing = failingIn(all);
+  const each = groups.flatMap((group) => problemsOf(group, around));
+  const byName = Map.groupBy(each, (it) => (it.isRest ? it : it.cause?.named));
+  const found = Array.from(byName.values(), (alike) => oneOf(alike, failing, around));
+  // The problem of an ordering key includes its first message.
+  const heads = new Set(found.map(({ first }) => first?.waits_for));
+  const isReported = ({ cause, count, first }: Problem): boolean =>
+    cause?.is === "failing" && count === 1 && first !== null && heads.has(first.seq);
+  return withFixesForAll([...found.filter((it) => !isReported(it)), ...others], (alike) =>
+    fixesForAll(alike, failing, around),
+  );
+}
+
+function failingIn(groups: readonly Group[]): Failing {
+  const all: Failure[] = [];
+  for (const group of groups)
+    for (const { failures = [] } of [group, ...(group.unread ?? [])])
+      for (const each of failures) if (each.seqs !== null) all.push(each);
+  const byDestination = Map.groupBy(all, ({ deliver_to }) => deliver_to);
+  return {
+    count: sumOf(all),
+    byDestination,
+    isSampled: groups.some(({ isLowerBound }) => isLowerBound),
+  };
+}
+
+/** Returns the problem of a group, and one for the unread groups of its sort. */
+function problemsOf(group: Group, around: ExplainContext): Found[] {
+  const own = problemOf(group, around);
+  if (own?.cause == null) return [];
+  const { first, failures = [], unread = [], isLowerBound = false } = group;
+  const sort = sortOf(own.cause, first.attempt);
+  // Nothing tells whether the unread groups have this very reason.
+  if (sort === "other") return [{ ...own, sort, isLowerBound: isLowerBound || unread.length > 0 }];
+  const [whole, isByError] = [shareIn(own), ["failing", "running"].includes(own.cause.is)];
+  const sharesOf = (it: Omit<Tally, "held_by">, said: string | null): Share[] => {
+    if (!isByDestination(sort)) return [{ ...whole, count: it.count, said, isLowerBound }];
+    const one = { deliver_to: it.deliver_to, count: it.count, last_error: said };
+    const parts = isByError && it.failures.length > 0 ? it.failures : [one];
+    return parts.map((part) => shareOf(part, around, isLowerBound));
+  };
+  const shares = sharesOf({ ...group, deliver_to: first.deliver_to, failures }, own.said);
+  const read = { ...own, sort, isLowerBound, shares, failures };
+  if (unread.length === 0) return [read];
+  const rest = {
+    ...read,
+    count: sumOf(unread),
+    shares: unread.flatMap((it) => sharesOf(it, null)),
+  };
+  const failed = unread.flatMap((it) => it.failures);
+  return [read, ...restOf([rest]).map((it) => ({ ...it, failures: failed }))];
+}
+
+function sortOf({ is, tone }: Cause, attempt: number): Sort {
+  if (is === "failing") return attempt >= MANY_FAILURES ? "failing often" : is;
+  if (is === "due") return tone === "waits" ? "rate limited" : "other";
+  if (is === "destination") return "circuit";
+  if (is === "running") return "retrying";
+  return is === "unacknowledged" || is === "ended" || is === "held" || is === "key" ? is : "other";
+}
+
+/** Joins problems with the same reason. The one that is due first speaks for all. */
+function oneOf(alike: readonly Found[], failing: Failing, view: View): Found {
+  const dueAt = ({ first }: Problem): number => first?.next_attempt_at ?? Infinity;
+  const oldest = alike.reduce((one, other) => (dueAt(one) < dueAt(other) ? one : other));
+  const { cause, sort } = oldest;
+  if (oldest.isRest || cause === null) return oldest;
+  const [count, isLowerBound] = [sumOf(alike), alike.some((each) => each.isLowerBound)];
+  const said = alike.find((each) => each.said !== null)?.said ?? null;
+  const failures = alike.flatMap((each) => each.failures ?? []);
+  const shares = alike.flatMap((each) => each.shares ?? []);
+  const isUnnamed = cause.isAnywhere === true && shares.every(({ to }) => to === shares[0]?.to);
+  const named = cause.named + (isUnnamed ? ` for ${view.shown(shares[0]?.to ?? "")}` : "");
+  const fixes = oldest.fixes.flatMap((fix) => {
+    const { failing: isFiltered, ...scope } = fix.params;
+    if (isFiltered === undefined) return fix;
+    return retryFailing(failures, { scope, isBehindCircuit: sort === "circuit" }, failing, view);
+  });
+  const why = `${waiting(count, isLowerBound)}: ${named}`;
+  const all = { ...oldest, count, isLowerBound, said, why, fixes, cause: { ...cause, named } };
+  const isDivided = sort !== undefined && isByDestination(sort);
+  return { ...all, failures, shares: isDivided ? shares : [shareIn(all)] };
+}
+
+function fixesForAll(alike: readonly Found[], failing: Failing, view: View): readonly Fix[] {
+  const { sort, first, fixes = [] } = alike[0] ?? {};
+  if (sort === "held")
+    return [byFilter("Resume all", "resume", { all: "" }, view.naming, "End all holds")];
+  if (sort === "circuit" || sort === "failing" || sort === "failing often") {
+    const own = alike.flatMap(({ failures = [] }) => failures);
+    const retry = retryFailing(
+      own,
+      { scope: {}, isBehindCircuit: sort === "circuit" },
+      failing,
+      view,
+    );
+    if (retry.length > 0) return retry;
+  }
+  const listed = alike.filter(({ isRest }) => !isRest);
+  const shared = fixes.filter(({ command }) =>
+    listed.every((each) => each.fixes.some((fix) => fix.command === command)),
+  );
+  const list = commandIn(`ls --status ${first?.status ?? "pending"}`, view.naming);
+  return shared.length > 0 ? shared : [inShell("List", list)];
+}

@@ -1,0 +1,89 @@
+/** Adds up the rows that an engine has counted, and chooses the groups that are read in full. */
+import type { Failure, Tally } from "../diagnostics/shares.ts";
+import type { WaitingGroup } from "./view.ts";
+
+/**
+ * A sort with up to so many groups has the first message of each read. Larger sorts share this
+ * number, down to the least for each. Their other groups are only counted.
+ */
+export const MOST_GROUPS = 50;
+const LEAST_GROUPS = 10;
+
+/** In the name of a group, separates its sort from its subject. JSON escapes this character. */
+export const SUBJECT = "\t";
+
+/** Messages with the same name. Failed ones also share their destination, kind and error. */
+export interface Counted extends Pick<WaitingGroup, "count" | "due" | "ahead"> {
+  readonly name: string;
+  /** The message that comes first, and its rank among those of other rows. */
+  readonly seq: number;
+  readonly rank: number;
+  readonly deliver_to: string;
+  readonly held_by: number | null;
+  /** 1 if its group is reported although others of its sort may not be. */
+  readonly is_pressing: number;
+  /** The kind, if these messages have failed. */
+  readonly kind: string | null;
+  readonly last_error: string | null;
+  readonly seqs: Failure["seqs"];
+}
+
+/** A group with only the `seq` of its first message. */
+export type Group = Omit<WaitingGroup, "first"> & { readonly seq: number };
+
+/** A group while its rows are added up. */
+interface Whole extends Pick<Tally, "deliver_to" | "held_by"> {
+  first: Counted;
+  count: number;
+  due: number;
+  ahead: number;
+  readonly failures: Failure[];
+}
+
+/**
+ * Returns the largest groups of each sort, so that no sort can crowd out another. The largest of a
+ * sort carries those that are left out.
+ */
+export function largestGroups(rows: readonly Counted[]): Group[] {
+  const byName = new Map<string, Whole>();
+  for (const row of rows) add(byName, row);
+  const sorts = [...Map.groupBy(byName.values(), ({ first }) => sortOf(first)).values()];
+  const large = sorts.filter(({ length }) => length > MOST_GROUPS).length;
+  const share = Math.max(LEAST_GROUPS, Math.floor(MOST_GROUPS / large));
+  const read = sorts.flatMap((unsorted) => {
+    const alike = unsorted.toSorted(largestFirst);
+    const unread = alike.length > MOST_GROUPS ? alike.splice(share) : [];
+    return alike.map((whole, place) => (place === 0 && unread[0] ? { ...whole, unread } : whole));
+  });
+  return read.toSorted(largestFirst).map(({ first, deliver_to: _, held_by: __, ...group }) => ({
+    ...group,
+    seq: first.seq,
+  }));
+}
+
+function add(byName: Map<string, Whole>, row: Counted): void {
+  const { name, deliver_to, held_by, kind, last_error, count, seqs } = row;
+  const whole = byName.get(name) ?? {
+    first: row,
+    deliver_to,
+    held_by,
+    count: 0,
+    due: 0,
+    ahead: 0,
+    failures: [],
+  };
+  byName.set(name, whole);
+  if ((row.rank - whole.first.rank || row.seq - whole.first.seq) < 0) whole.first = row;
+  whole.count += count;
+  whole.due += row.due;
+  whole.ahead += row.ahead;
+  if (kind !== null) whole.failures.push({ deliver_to, kind, last_error, count, seqs });
+}
+
+function sortOf({ name, is_pressing }: Counted): string {
+  return is_pressing + name.slice(0, name.indexOf(SUBJECT));
+}
+
+function largestFirst(one: Whole, other: Whole): number {
+  return other.count - one.count || (one.first.name < other.first.name ? -1 : 1);
+}

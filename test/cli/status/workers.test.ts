@@ -1,0 +1,57 @@
+/** `status` knows the limits and the schedules of real workers. */
+import { describe, expect, test } from "bun:test";
+import { application, ENGINES, until } from "../../fixtures/library.ts";
+
+describe.each([...ENGINES])("%s", (engine) => {
+  const inSchema = (app: { readonly schema: string | undefined }, table: string): string =>
+    engine === "sqlite" ? table : `${app.schema}.${table}`;
+
+  test("advice on slots names the option of the worker", async () => {
+    await using app = await application(engine);
+    const outbox = app.outbox({ mail: {} });
+    for (const to of ["a", "b", "c"]) await app.cli("enqueue", "--kind", "mail", "--to", to);
+    await app.sql(
+      `UPDATE ${inSchema(app, "dispatch_outbox")} SET next_attempt_at = next_attempt_at - 90`,
+    );
+    const gate = Promise.withResolvers<void>();
+    const worker = outbox.work({ mail: () => gate.promise }, { concurrency: 2 });
+    let screen = "";
+    await until(async () => (screen = (await app.cli("status")).stdout).includes("(now "));
+    gate.resolve();
+    await worker.stop();
+    expect(screen).toContain("1 message is waiting for a slot behind 2 running attempts");
+    expect(screen).toContain("raise the worker's concurrency option (now 2).");
+  });
+
+  test("a schedule is reported until a later worker runs without it", async () => {
+    await using app = await application(engine);
+    const outbox = app.outbox({ mail: {} });
+    const status = async (): Promise<string> => (await app.cli("status")).stdout;
+    const schedules = { digest: { cron: "0 0 29 2 *", kind: "mail" } };
+    const first = outbox.work({ mail: () => {} }, { schedules });
+    await until(async () => (await app.cli("schedules")).stdout.includes("digest"));
+    await first.stop();
+    const at = Date.now() / 1_000 - 840;
+    const served = [
+      {
+        owner: null,
+        timing: { every_ms: 1e10 },
+        kind: "mail",
+        deliver_to: "mail",
+        at,
+        next: at + 1e7,
+      },
+    ];
+    await app.sql(
+      `UPDATE ${inSchema(app, "dispatch_schedules")} SET served = '${JSON.stringify(served)}'`,
+    );
+    await app.sql(
+      `UPDATE ${inSchema(app, "dispatch_runners")} SET since = ${at - 1}, ended_at = ${at + 1}`,
+    );
+    expect(await status()).toStartWith("Some schedules have no runner.");
+    const second = outbox.work({ mail: () => {} });
+    await until(async () => (await status()).startsWith("All is well."));
+    await second.stop();
+    expect(await status()).toStartWith("All is well.");
+  });
+});

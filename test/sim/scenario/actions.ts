@@ -68,6 +68,8 @@ export type Action =
       readonly times: number;
       readonly everyMs: number;
     }
+  /** More destinations are on hold than `status` reads, beside a message that always fails. */
+  | { readonly do: "throng"; readonly holds: number }
   /** The receivers of these kinds fail, or hang, for a while. */
   | {
       readonly do: "down";

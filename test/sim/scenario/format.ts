@@ -20,6 +20,8 @@ function line(action: Action): string {
       return `enqueue ${letter(action.letter)}${action.mishap === "none" ? "" : `; its first transaction: ${action.mishap}`}`;
     case "repeat":
       return `enqueue ${action.times} times, every ${action.everyMs} ms, ${letter(action.letter)}`;
+    case "throng":
+      return `${action.holds} held destinations get two messages each, and a message to gate always fails`;
     case "down":
       return `the receiver of ${action.kinds.join(" and ")} to ${action.to} is down for ${action.ms} ms, and commands ${action.how}`;
     case "refuse":

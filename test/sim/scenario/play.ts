@@ -129,6 +129,19 @@ function perform(place: SimulatedHost, cast: Living[], action: Action): void {
           if (!checker.state.isCalm) send(action.letter, "none");
         });
       return;
+    case "throng":
+      send({ kind: "ping", to: "gate", max: 6, isBad: true }, "none");
+      return operate(async (store) => {
+        const names = Array.from({ length: action.holds }, (_, at) => `customer ${at}`);
+        for (const deliverTo of names)
+          await store.hold(
+            { ...scopeOf({}), deliverTo },
+            { actor: "anna", forS: null, note: null },
+          );
+        const request = (deliver_to: string) =>
+          place.production.checkRequest({ kind: "strict", deliver_to });
+        await store.enqueue([...names, ...names].map(request));
+      });
     case "down":
       for (const kind of action.kinds)
         takeDown(kind, action.to, { outcome: action.how }, action.ms);

@@ -3,6 +3,7 @@ import { attendedSinceMs } from "./attendance.ts";
 import type { Row } from "./journal.ts";
 import type { Process } from "./process.ts";
 import { HANDLED, REVIVAL } from "./rules.ts";
+import { RETENTION } from "./settings.ts";
 import { isLive, isOver, isScheduled, type State, type Transaction, withdrawnIn } from "./state.ts";
 
 const LATE_S = 300;
@@ -15,6 +16,12 @@ export class Rule {
   /** When each process last began a transaction. */
   private readonly heardAt = new Map<Process, number>();
 
+  /**
+   * The losses whose delivery has been deleted, by `nameOf`. True if `status` must remember it: a
+   * purge, or a loss that is newer than the runners' last look, may be forgotten.
+   */
+  private readonly madeUp = new Map<string, boolean>();
+
   constructor(state: State) {
     this.state = state;
   }
@@ -25,6 +32,7 @@ export class Rule {
 
   commit(transaction: Transaction): void {
     const { dueAt } = this;
+    this.remember(transaction);
     for (const row of transaction.entered) dueAt.set(row.seq, row.next_attempt_at);
     for (const { was, is } of withdrawnIn(transaction)) {
       const heir = transaction.entered.find(({ id }) => id === is.replaced_by);
@@ -41,12 +49,14 @@ export class Rule {
     }
   }
 
-  lost(): Row[] {
-    const all = [...this.state.rows.values()];
-    const arrived = all.filter(({ status }) => status === "delivered" || status === "acked");
-    return all
-      .filter((row) => /dead_letter|deadline/.test(row.reason_code) || this.isPastDeadline(row))
-      .filter((row) => !arrived.some((other) => this.makesUp(other, row)));
+  /** @param how whether `status` must report them, or may */
+  lost(how: "must" | "may"): Row[] {
+    const arrived = [...this.state.rows.values()].filter(hasArrived);
+    return this.undelivered()
+      .filter((row) => !arrived.some((other) => this.makesUp(other, row)))
+      .filter((row) =>
+        how === "must" ? !this.madeUp.has(nameOf(row)) : !this.madeUp.get(nameOf(row)),
+      );
   }
 
   /** No scenario's cron is slow enough to earn more than five minutes. */
@@ -74,7 +84,7 @@ export class Rule {
     );
   }
 
-  /** Whether all that waits has a runner without a fault, which has had time to say so. */
+  /** Whether no runner has had a fault, and all that waits has one that has had time to say so. */
   isServed(): boolean {
     const { state } = this;
     const kinds = [
@@ -82,9 +92,28 @@ export class Rule {
       ...(state.rules.schedule ? ["ping"] : []),
     ];
     const isSound = state.refusedAtMs < 0 && state.brokenUntilMs.size === 0;
-    return kinds.every(
-      (kind) => isSound && attendedSinceMs(state, kind) < state.clock.monotonicMs() - 1_500,
+    return (
+      isSound &&
+      kinds.every((kind) => attendedSinceMs(state, kind) < state.clock.monotonicMs() - 1_500)
     );
+  }
+
+  private undelivered(): Row[] {
+    return [...this.state.rows.values()].filter(
+      (row) => /dead_letter|deadline/.test(row.reason_code) || this.isPastDeadline(row),
+    );
+  }
+
+  private remember({ entries }: Transaction): void {
+    const isSweep = entries.some((it) => it.what === "audit" && it.is?.action === "dispatch.sweep");
+    const lookedAt = this.state.clock.now() - RETENTION.deliveredS / 2;
+    for (const { what, was, is } of entries) {
+      if (what !== "row" || was === null || is !== null || !hasArrived(was)) continue;
+      for (const row of this.undelivered().filter((each) => this.makesUp(was, each))) {
+        const isKnown = isSweep && isOver(row) && row.updated_at < lookedAt;
+        this.madeUp.set(nameOf(row), isKnown || this.madeUp.get(nameOf(row)) === true);
+      }
+    }
   }
 
   private waiting(): Row[] {
@@ -112,6 +141,14 @@ export class Rule {
       isSameNews && (other.seq > row.seq ? other.updated_at >= since : other.updated_at > lostAt)
     );
   }
+}
+
+function hasArrived({ status }: Row): boolean {
+  return status === "delivered" || status === "acked";
+}
+
+function nameOf({ seq, updated_at }: Row): string {
+  return `${seq} ${updated_at}`;
 }
 
 function isFirstAttempt({ status, attempt }: Row): boolean {

@@ -89,7 +89,7 @@ export function status(state: State, ask: (then: (verdict: Verdict) => void) => 
         (row) =>
           missed.get(receiverOf(rules, row)) === row.seq && row.reason_code.endsWith("deadline"),
       );
-      const [lost, late, isServed] = [rule.lost(), rule.late(), rule.isServed()];
+      const [lost, late, isServed] = [rule.lost("must"), rule.late(), rule.isServed()];
       const broken = Object.entries({ lost, late, "without a runner": rule.unserved() });
       const isCalm =
         late.length === 0 &&
@@ -99,13 +99,24 @@ export function status(state: State, ask: (then: (verdict: Verdict) => void) => 
         state.brokenUntilMs.size + state.holds.size === 0 &&
         [...state.failures.values()].every((count) => count === 0) &&
         all.every(isWell);
+      const mayBeLost = rule.lost("may").length > 0;
+      const worn = all.find(
+        (row) =>
+          row.attempt >= 4 && row.reason_code.endsWith("retry_backoff") && waitsForCircuit(row),
+      );
+      const held = all.filter(
+        (row) =>
+          row.reason_code === "dispatch.pending.enqueued" &&
+          row.expires_at === null &&
+          isHeld(state, row, clock.now() + 1),
+      );
       askedAtMs = clock.monotonicMs();
       ask(({ headline, problems }) => {
         const said = `status says "${[headline, ...problems.map(({ why }) => why)].join(" ")}"`;
         for (const [how, [first]] of broken)
           if (first !== undefined && headline === "All is well.")
             state.fail("false calm", `row ${first.seq} is ${how}, and ${said}`);
-        const holds = { lost: lost.length === 0, late: late.length === 0, unready: isServed };
+        const holds = { lost: !mayBeLost, late: late.length === 0, unready: isServed };
         for (const [flaw, isMet] of Object.entries(holds))
           if (isMet && problems.some((it) => it.flaw === flaw && it.tone !== "lost"))
             state.fail("false alarm", `nothing is ${flaw}, and ${said}`);
@@ -116,6 +127,14 @@ export function status(state: State, ask: (then: (verdict: Verdict) => void) => 
         const row = waiting ?? expired;
         if (row !== undefined && others.length === 0)
           state.fail("silent status", `the receiver of row ${row.seq} is down, and ${said}`);
+        if (worn !== undefined && others.length === 0)
+          state.fail("silent status", `row ${worn.seq} keeps failing, and ${said}`);
+        const counted = problems.reduce(
+          (sum, it) => sum + (it.cause?.is === "held" ? it.count : 0),
+          0,
+        );
+        if (counted < held.length)
+          state.fail("silent status", `${held.length} rows are on hold, and ${said}`);
         if (isCalm && headline !== "All is well.")
           state.fail("false alarm", `all is well, and ${said}`);
         if (

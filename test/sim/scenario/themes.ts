@@ -490,7 +490,10 @@ const SEATS: Theme = {
   },
 };
 
-/** Somebody keeps running `status`, while minutes pass, runners die and messages are lost. */
+/**
+ * Somebody keeps running `status`, while minutes pass, runners die, messages are lost, and
+ * retention deletes deliveries before the losses that they made up for.
+ */
 const WATCHED: Theme = {
   ...QUIET,
   acts: ["ok", "ok", "ok", "ok", "reject"],
@@ -498,9 +501,20 @@ const WATCHED: Theme = {
   replacing: 50,
   delayed: 30,
   delaysS: [8, 20],
-  clockS: [200, 295, 400, 100_000],
+  clockS: [65, 65, 200, 295, 400, 100_000],
+  pausesMs: [10_000, 10_000, 70_000],
   features: { ...FEATURES, fallback: 20, isWatched: 100, schedule: 10 },
-  actions: { enqueue: 6, repeat: 3, clock: 5, kill: 1, run: 1, cron: 1, retry: 1, ack: 1 },
+  actions: {
+    enqueue: 18,
+    repeat: 9,
+    clock: 15,
+    kill: 3,
+    run: 3,
+    cron: 3,
+    retry: 3,
+    ack: 3,
+    throng: 1,
+  },
 };
 
 export const THEMES = {

@@ -179,6 +179,20 @@ export function snapshotSection(): string {
   );
 }
 
+export function webhookSection(): string {
+  const rows = ["outbox", "graphile-worker"].map((queue) => {
+    const [early, healthy] = sides(postgres, `webhooks, ${queue}: outages begin`);
+    return [queue, healthy, early, sides(postgres, `webhooks, ${queue}: outages last`)[0]];
+  });
+  const [heap, firstHeap] = sides(postgres, "webhooks, heap");
+  const [rss, firstRss] = sides(postgres, "webhooks, RSS");
+  return [
+    table(["One run", "All are healthy", "The outages have begun", "They last"], rows),
+    `After 20,000 requests, outbox's worker had a heap of ${firstHeap} and an RSS of ${firstRss}. After\n` +
+      `100,000, it had ${heap} and ${rss}.`,
+  ].join("\n\n");
+}
+
 export function bookmarkCosts(): string {
   const healthy = worst(postgres, "no open transaction");
   const wait = worst(postgres, "longest enqueue during the migration");

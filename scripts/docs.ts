@@ -15,6 +15,7 @@ import {
   proofTable,
   snapshotSection,
   bookmarkCosts,
+  webhookSection,
   webTable,
   workerTable,
 } from "./docs-figures.ts";
@@ -54,6 +55,7 @@ const SECTIONS: Readonly<Record<string, Readonly<Record<string, () => string>>>>
     postgres: postgresTable,
     snapshot: snapshotSection,
     bookmark: bookmarkCosts,
+    webhooks: webhookSection,
     backlog: backlogTable,
     web: webTable,
   },

@@ -61,6 +61,8 @@ export interface SlotLimits {
     readonly concurrency?: number | undefined;
     readonly per_destination?: number | undefined;
   }[];
+  /** Beside a webhook, the other kinds of a worker share fewer slots. */
+  readonly pool?: { readonly kinds: readonly string[]; readonly most: number } | undefined;
 }
 
 type EndedRunner = KnownRunner & { readonly ended_at: number };

@@ -67,40 +67,43 @@ function limitsOn(
 ): Limit[] {
   const { kind } = row;
   const { kinds = [kind], report } = delivererFor(row, around).evidence ?? {};
-  const { concurrency, per_destination, kinds: limited = [] } = report?.limits ?? {};
+  const { concurrency, per_destination, kinds: limited = [], pool } = report?.limits ?? {};
   const isHandled = (it: Explainable): boolean => around.workers?.has(it.kind) === true;
   const rivals = isHandled(row)
     ? claims.filter((it) => kinds.includes(it.kind))
     : [...claims.filter((it) => !isHandled(it)), ...elsewhere];
-  const names = namesFor(kind, isHandled(row));
+  const names = namesFor(isHandled(row));
   // A kind with limits of its own is counted apart.
   const limitOf = (it: Explainable) => limited.find((each) => each.kind === it.kind);
   const own = limitOf(row);
   const alike = claims.filter((it) => limitOf(it) === own);
   const there = alike.filter(({ deliver_to }) => deliver_to === row.deliver_to);
+  const pooled = pool?.kinds.includes(kind)
+    ? rivals.filter((it) => pool.kinds.includes(it.kind))
+    : [];
+  // A kind's `concurrency` is also the default of its `per_destination`.
+  const ofKind = (isPerDestination: boolean): string => {
+    const key = isPerDestination ? "per_destination" : "concurrency";
+    return isHandled(row) ? `the ${key} option of kind ${kind}` : `dispatch.routes.${kind}.${key}`;
+  };
   return [
     {
-      name: own ? names.ofKind : names.perDestination,
+      name: own ? ofKind(own.per_destination !== own.concurrency) : names.perDestination,
       most: own?.per_destination ?? per_destination,
       claims: there,
     },
     ...(own?.concurrency
-      ? [{ name: names.ofKind, most: own.concurrency, claims: ofBusiest(alike) }]
+      ? [{ name: ofKind(false), most: own.concurrency, claims: ofBusiest(alike) }]
       : []),
+    { name: names.concurrency, most: pool?.most, claims: ofBusiest(pooled) },
     { name: names.concurrency, most: concurrency, claims: ofBusiest(rivals) },
   ].filter(({ claims: counted }) => counted.length > 0);
 }
 
-function namesFor(
-  kind: string,
-  isHandled: boolean,
-): Record<"concurrency" | "perDestination" | "ofKind", string> {
+function namesFor(isHandled: boolean): Record<"concurrency" | "perDestination", string> {
   const name = (key: string): string =>
     isHandled ? `the worker's ${key} option` : `dispatch.${key}`;
-  const ofKind = isHandled
-    ? `the concurrency option of kind ${kind}`
-    : name(`routes.${kind}.per_destination`);
-  return { concurrency: name("concurrency"), perDestination: name("per_destination"), ofKind };
+  return { concurrency: name("concurrency"), perDestination: name("per_destination") };
 }
 
 /** Returns the claims of the runner that has the most. */
@@ -133,7 +136,7 @@ function adviceOn(
   );
   const raise = named.join(limits.some(({ most }) => most === undefined) ? " or " : " and ");
   const isHandled = around.workers?.has(first?.kind ?? "") === true;
-  const names = namesFor("", isHandled);
+  const names = namesFor(isHandled);
   const isHogged =
     limits.every(({ name }) => name === names.concurrency) &&
     claims.length > 1 &&

@@ -74,12 +74,15 @@ export class Reports {
   }
 }
 
-function limitsOf({ concurrency, perDestination, routes }: Plan): SlotLimits {
+function limitsOf({ concurrency, perDestination, routes, runsHandlers }: Plan): SlotLimits {
   const kinds = [...routes].flatMap(([kind, route]) => {
     const own = { kind, concurrency: route?.concurrency, per_destination: route?.perDestination };
     return (own.concurrency ?? own.per_destination) === undefined ? [] : own;
   });
-  return { concurrency, per_destination: perDestination, kinds };
+  const pooled = [...routes].filter(([, route]) => runsHandlers && route?.transport.maxInFlight);
+  const most = pooled[0]?.[1]?.transport.maxInFlight;
+  const pool = most === undefined ? undefined : { kinds: pooled.map(([kind]) => kind), most };
+  return { concurrency, per_destination: perDestination, kinds, pool };
 }
 
 async function isEmpty(store: Store): Promise<boolean> {

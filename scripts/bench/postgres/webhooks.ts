@@ -11,19 +11,21 @@ const RUN_TIMEOUT_MS = 900_000;
 const BROKEN = 60;
 
 interface Run {
-  /** Deliveries a second: before any breaker of a hanging customer opens, and after all have. */
+  /** Deliveries a second: without outages, until their breakers open, and after all have opened. */
+  readonly healthy: number;
   readonly early: number;
   readonly late: number;
   readonly samples: readonly Record<"heapMiB" | "rssMiB", number>[];
 }
 
-async function run(name: string, hasOutages: boolean): Promise<Run> {
+async function run(name: string): Promise<Run> {
   await using lab = await startLab();
   using receiver = Bun.serve({
     hostname: "127.0.0.1",
     port: 0,
     idleTimeout: 0,
     async fetch(request) {
+      const hasOutages = request.url.includes("/outages/");
       const place = hasOutages ? Number(request.url.replace(/.*\//, "")) % 100 : 99;
       await request.text();
       if (place === 0)
@@ -33,7 +35,7 @@ async function run(name: string, hasOutages: boolean): Promise<Run> {
     },
   });
   const { node, script, library } = await peerCommand("webhooks.mjs", name);
-  const args = [name, await lab.database(), receiver.url.origin, String(hasOutages ? BROKEN : 0)];
+  const args = [name, await lab.database(), receiver.url.origin, String(BROKEN)];
   await using child = Bun.spawn([node, "--expose-gc", script, ...args, ...library], {
     env: { NODE_NO_WARNINGS: "1" },
     stderr: "inherit",
@@ -52,24 +54,18 @@ function compare(what: string, one: number, other: number, unit = "a second"): L
 export async function webhooks(): Promise<readonly Line[]> {
   const lines: Line[] = [];
   for (const name of ["outbox", "graphile-worker"]) {
-    const [healthy, outages] = [await run(name, false), await run(name, true)];
-    const usual = (healthy.early + healthy.late) / 2;
-    lines.push(compare(`${name}: outages begin`, outages.early, usual), {
-      ...compare(`${name}: outages last`, outages.late, usual),
+    const { healthy, early, late, samples } = await run(name);
+    lines.push(compare(`${name}: outages begin`, early, healthy), {
+      ...compare(`${name}: outages last`, late, healthy),
       ...(name === "outbox" && { atLeast: 0.8 }),
     });
-    for (const [when, { samples }] of Object.entries({ healthy, outages })) {
-      const [first, last] = samples;
-      if (first === undefined || last === undefined) continue;
-      for (const [what, key] of [
-        ["heap", "heapMiB"],
-        ["RSS", "rssMiB"],
-      ] as const)
-        lines.push({
-          ...compare(`${when}: ${what} after 100,000 and 20,000`, last[key], first[key], "MiB"),
-          atMost: 1.15,
-        });
-    }
+    const [first, last] = samples;
+    if (first === undefined || last === undefined) continue;
+    const memory = (what: string, key: keyof typeof first): Line => ({
+      ...compare(`${what} after 100,000 and 20,000`, last[key], first[key], "MiB"),
+      atMost: 1.15,
+    });
+    lines.push(memory("heap", "heapMiB"), memory("RSS", "rssMiB"));
   }
   return lines;
 }

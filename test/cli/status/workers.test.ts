@@ -1,5 +1,6 @@
 /** `status` knows the limits and the schedules of real workers. */
 import { describe, expect, test } from "bun:test";
+import { batch, customers, ignore } from "../../fixtures/customers.ts";
 import { application, ENGINES, until } from "../../fixtures/library.ts";
 
 describe.each([...ENGINES])("%s", (engine) => {
@@ -22,6 +23,30 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(screen).toContain("1 message is waiting for a slot behind 2 running attempts");
     expect(screen).toContain("raise the worker's concurrency option (now 2).");
   });
+
+  test.each([
+    ["event", 6, "the per_destination option of kind event (now 4)."],
+    ["mail", 10, "the worker's concurrency option (now 8)."],
+  ])(
+    "advice on slots knows the default limit of kind %s beside a webhook",
+    async (kind, n, name) => {
+      await using app = await application(engine);
+      using server = await customers(() => "hang");
+      const outbox = app.outbox({ event: { timeout: "1h" }, mail: {} });
+      await outbox.enqueueMany(app.db, batch(kind, n, "acme") as never);
+      await app.sql(
+        `UPDATE ${inSchema(app, "dispatch_outbox")} SET next_attempt_at = next_attempt_at - 90`,
+      );
+      const gate = Promise.withResolvers<void>();
+      const handlers = { event: server.hook(), mail: () => gate.promise };
+      const worker = outbox.work(handlers, { on_event: ignore });
+      let screen = "";
+      await until(async () => (screen = (await app.cli("status")).stdout).includes("(now "));
+      gate.resolve();
+      await worker.stop({ grace: "0" });
+      expect(screen).toContain(`raise ${name}`);
+    },
+  );
 
   test("a schedule is reported until a later worker runs without it", async () => {
     await using app = await application(engine);

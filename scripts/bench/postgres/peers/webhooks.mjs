@@ -1,7 +1,7 @@
 /**
  * Sends signed webhooks to 1,000 customers from a backlog: `node --expose-gc webhooks.mjs NAME
- * ADDRESS ORIGIN BROKEN [LIBRARY]`, where BROKEN is how many customers fail. Prints one `Run` of
- * ../webhooks.ts.
+ * ADDRESS ORIGIN BROKEN [LIBRARY]`. All are healthy at first, and then BROKEN of them have an
+ * outage. Prints one `Run` of ../webhooks.ts.
  */
 import { createHmac, randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -10,16 +10,18 @@ import pg from "pg";
 
 const [name, connectionString, origin, broken, library] = process.argv.slice(2);
 const CUSTOMERS = 1_000;
-const BACKLOG = 250_000;
+const BACKLOG = 500_000;
 const SLOTS = 64;
 const BODY = { text: "x".repeat(200) };
 const KEY = randomBytes(32);
-const WINDOW_MS = 20_000;
+const WINDOW_MS = 25_000;
 /** Memory is compared after these numbers of delivered requests. */
 const SAMPLED = [20_000, 100_000];
 
 const pool = new pg.Pool({ connectionString });
 let delivered = 0;
+/** The receiver reads from the URL whether the outages have begun. */
+let base = `${origin}/healthy`;
 
 async function ours() {
   const { createOutbox, webhook } = await import(library);
@@ -27,7 +29,7 @@ async function ours() {
   await outbox.install();
   const sign = `whsec_${KEY.toString("base64")}`;
   const event = webhook(({ dispatch }) => ({
-    url: `${origin}/${dispatch.deliver_to}`,
+    url: `${base}/${dispatch.deliver_to}`,
     sign,
     allow_private: true,
   }));
@@ -58,7 +60,7 @@ async function graphile() {
       "webhook-signature": `v1,${hmac.digest("base64")}`,
     };
     const signal = AbortSignal.timeout(10_000);
-    const response = await fetch(`${origin}/${customer}`, { method: "POST", headers, body, signal });
+    const response = await fetch(`${base}/${customer}`, { method: "POST", headers, body, signal });
     await response.text();
     if (!response.ok) throw new Error(`HTTP ${response.status}`);
     delivered += 1;
@@ -83,11 +85,18 @@ async function rate() {
 }
 
 async function rates() {
+  await sleep(10_000);
+  const before = await rate();
+  base = `${origin}/outages`;
   // Until the first timeouts, hanging requests are still taking slots.
-  await sleep(broken === "0" ? 3_000 : 11_000);
+  await sleep(11_000);
   const early = await rate();
   while (!(await queue.isSettled())) await sleep(1_000);
-  return { early, late: await rate() };
+  const late = await rate();
+  // A run becomes faster as it goes on, which must not hide the cost of the outages.
+  base = `${origin}/healthy`;
+  await sleep(11_000);
+  return { healthy: Math.max(before, await rate()), early, late };
 }
 
 async function memory() {

@@ -62,7 +62,9 @@ export function webhook<Body = unknown>(
     if (status === undefined) message.signal.throwIfAborted();
     // A fault would wait for new settings. Here, the next attempt may get a better key.
     if (outcome.kind === "fault") throw bad(outcome.error);
-    throw withOutcome(Object.assign(new Error(outcome.error), { status }), outcome);
+    // The frames would all be those of outbox, in the log of every failed request.
+    const stack = `Error: ${outcome.error}`;
+    throw withOutcome(Object.assign(new Error(outcome.error), { status, stack }), outcome);
   };
   return Object.defineProperty(handler, WEBHOOK, {});
 }

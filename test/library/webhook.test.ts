@@ -89,6 +89,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     const stored = await Promise.all(fates.map((_, n) => outbox.get(n + 1)));
     const all = JSON.stringify([stored, printed]);
     expect(all).toContain("[hidden]");
+    expect(printed.logs.join()).not.toContain("    at ");
     expect(all).not.toMatch(/qqqq|QUFB|bWU6|127\.0\.0\.1|success_statuses/i);
   });
 });

@@ -57,7 +57,7 @@ const INPUTS: readonly (readonly [what: string, input: (size: number) => Input])
     "Rate limit notice",
     (n) => ({ args: ["revive", "s", `--reset-epoch=${"resets 3pm".padStart(n, "x ")}`] }),
   ],
-  ["Search text", (n) => ({ args: ["ls", `--search=${x(n)}`] })],
+  ["Text of `--search` or `--error`", (n) => ({ args: ["ls", `--search=${x(n)}`] })],
   [
     "Size of the file",
     (n) => ({ settings: "dispatch: { notify_template: [/bin/sh] }\n".padEnd(n, "#") }),

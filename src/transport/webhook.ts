@@ -7,7 +7,7 @@ import { HttpTransport } from "./http/http.ts";
 import { nodeNetwork, runtimeProblem } from "./http/node_network.ts";
 
 /** @internal */
-export { runtimeProblem };
+export { runtimeProblem } from "./http/node_network.ts";
 
 /** Where a webhook goes. Every value is literal, and none is stored or logged. */
 export interface WebhookTarget {

@@ -1,6 +1,5 @@
 /** How a worker with a webhook shares its slots, and gets through the outage of a customer. */
 import { describe, expect, jest, test } from "bun:test";
-import type { Message } from "../../src/index.ts";
 import { type Answer, batch, customers, ignore } from "../fixtures/customers.ts";
 import { application, ENGINES, until } from "../fixtures/library.ts";
 import { latch, output, sleep } from "../fixtures/output.ts";
@@ -79,20 +78,22 @@ describe.each([...ENGINES])("%s", (engine) => {
     await stopped;
   });
 
-  test("a nearly full pool does not make the claims of webhooks small", async () => {
-    await using app = await shop(() => "hang", { event: { timeout: "1h" } });
-    const gate = latch();
-    await app.add("email", 7, "email");
-    const worker = app.outbox.work({ event: app.hook(), email: () => gate.opened }, QUIET);
-    await until(async () => (await app.count({ status: "delivering" })) === 7);
-    await app.add("event", 100, (n) => `c${n}`);
-    await until(() => app.requests.length === 57);
-    const claimed = await app.outbox.list({ kind: "event", status: "delivering", limit: 0 });
-    const stopped = worker.stop({ grace: "0" });
-    gate.open();
-    await stopped;
-    expect(new Set(claimed.map(({ updated_at }) => updated_at)).size).toBeLessThanOrEqual(3);
-  });
+  // Only a server gives all claims of one pass the same time.
+  if (engine === "postgres")
+    test("a nearly full pool does not make the claims of webhooks small", async () => {
+      await using app = await shop(() => "hang", { event: { timeout: "1h" } });
+      const gate = latch();
+      await app.add("email", 7, "email");
+      const worker = app.outbox.work({ event: app.hook(), email: () => gate.opened }, QUIET);
+      await until(async () => (await app.count({ status: "delivering" })) === 7);
+      await app.add("event", 100, (n) => `c${n}`);
+      await until(() => app.requests.length === 57);
+      const claimed = await app.outbox.list({ kind: "event", status: "delivering", limit: 0 });
+      const stopped = worker.stop({ grace: "0" });
+      gate.open();
+      await stopped;
+      expect(new Set(claimed.map(({ updated_at }) => updated_at)).size).toBeLessThanOrEqual(3);
+    });
 
   test("a breaker stops one webhook for one customer, and other kinds have none", async () => {
     await using app = await shop((it) => (it.url === "/down" ? 500 : 204));
@@ -131,11 +132,15 @@ describe.each([...ENGINES])("%s", (engine) => {
         await app.add("email", count * 3, (n) => `c${n % count}`);
         // A worker that obeys the breakers sets the blocked lanes aside.
         if (cooldown === "1h") await app.outbox.drain({ email: fail }, { circuit: { cooldown } });
-        const claims: Message["dispatch"][] = [];
-        const email = ({ dispatch }: Message) => claims.push(dispatch) && fail();
+        // The handlers wait for each other, so a limit of one probe would never let them end.
+        const together = latch();
+        let started = 0;
+        const email = () => {
+          if ((started += 1) === Math.min(8, count * 3)) together.open();
+          return together.opened.then(fail);
+        };
         await app.outbox.drain({ email, ...(hasWebhook && { event: app.hook() }) }, QUIET);
-        const first = claims.filter(({ updated_at }) => updated_at === claims[0]?.updated_at);
-        return [claims.length, first.length, (await app.circuits(open)).length];
+        return [started, (await app.circuits(open)).length];
       };
       expect(await claimsOf(true)).toEqual(await claimsOf(false));
     },

@@ -1,4 +1,3 @@
-import { runtimeProblem } from "./http/node_network.js";
 /** Where a webhook goes. Every value is literal, and none is stored or logged. */
 export interface WebhookTarget {
     readonly url: string;

@@ -17,12 +17,18 @@ export function pastParams(kept: RetentionOptions, now: number): Record<string, 
 /** The topic of the notice that lists the losses that have been made up for. */
 export const MADE_UP_TOPIC = "made up";
 
-/** Whether messages have been lost, and that notice is missing or older than this. */
+/**
+ * Whether messages have been lost, and that notice is missing or older than this. While no message
+ * ends, it lasts a day, so that an idle runner seldom writes.
+ */
 export function* isMadeUpStale(db: Sql, withinS: number): Work<boolean> {
   const found = yield* db.get(
     `SELECT 1 AS one WHERE NOT EXISTS (
        SELECT 1 FROM ${db.schema}.dispatch_told WHERE ${db.topic} = '${MADE_UP_TOPIC}'
-         AND abs(${db.clock} - told_at) < CAST($within AS float8))
+         AND (abs(${db.clock} - told_at) < CAST($within AS float8)
+           OR ${db.clock} - told_at BETWEEN 0 AND 86400 AND NOT EXISTS (
+             SELECT 1 FROM ${db.by("dispatch_finished")} WHERE status NOT IN ('pending', 'delivering')
+               AND status IN ('delivered', 'acked', 'dead_letter', 'expired') AND updated_at >= told_at)))
      AND coalesce(
        (SELECT max(reason_code) FROM ${db.by("dispatch_dead")} WHERE status = 'dead_letter'),
        (SELECT max(reason_code) FROM ${db.by("dispatch_expired")}

@@ -243,7 +243,7 @@ describe.each([...ENGINES])("%s", (engine) => {
       if ((running += 1) < 2) return;
       deadline.abort();
       // A blocked event loop must not use up the time in which a handler may react.
-      Bun.sleepSync(300);
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 300);
     };
     const counts = await outbox.drain(
       {

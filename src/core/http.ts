@@ -98,7 +98,7 @@ export function secretsOf({ url, headers, body, sign, tls }: Endpoint): Secret[]
 }
 
 /** Returns the placeholders that an endpoint sends. A body such as `text` counts as one. */
-export function placeholdersOf({ url, headers, body }: Endpoint): MessageField["placeholder"][] {
+export function fieldsOf({ url, headers, body }: Endpoint): MessageField[] {
   const values: (string | Value)[] = [
     url ?? { placeholder: "deliver_to" },
     ...headers.map(([, value]) => value),
@@ -108,7 +108,7 @@ export function placeholdersOf({ url, headers, body }: Endpoint): MessageField["
     .flatMap((value) =>
       typeof value === "string" ? [] : "name" in value ? (value.parts ?? []) : [value],
     )
-    .flatMap((part) => ("placeholder" in part ? part.placeholder : []));
+    .filter((part) => "placeholder" in part);
 }
 
 /** Whether the value comes from a file or the environment. */

@@ -1,6 +1,6 @@
 /** Calls the C library for what the runtime lacks, or offers only through a slow module. */
 import type { FFIFunction, Library } from "bun:ffi";
-import { cText, ffi, orNull } from "./system.ts";
+import { cText, ffi, nodeFs, orNull } from "./system.ts";
 import { loadedLibrary } from "./linux.ts";
 import { LIBSYSTEM } from "./macos.ts";
 
@@ -95,6 +95,18 @@ export function openPoll(): ((descriptor: number) => boolean) | null {
     asked[1] = POLLOUT;
     return c.poll(asked, 1, 0) !== 0;
   };
+}
+
+/** The request for the number of unread bytes, on Linux. */
+const FIONREAD = 0x541b;
+
+/** Whether a pipe, socket or file has unread bytes right now. It neither reads nor waits. */
+export function hasUnreadBytes(descriptor: number): boolean {
+  // macOS gives a pipe the size of its unread bytes, and passes ioctl's arguments in another way.
+  if (process.platform !== "linux") return nodeFs().fstatSync(descriptor).size > 0;
+  const c = fromLoaded({ ioctl: { args: ["i32", "usize", "ptr"], returns: "i32" } });
+  const bytes = new Int32Array(1);
+  return c?.ioctl(descriptor, FIONREAD, bytes) === 0 && bytes[0] !== 0;
 }
 
 /**

@@ -1,7 +1,7 @@
 /** Warns of settings that are allowed but probably not meant. */
 import { ALERT_KIND } from "../core/alert.ts";
-import { placeholdersOf, undeliverable } from "../core/http.ts";
-import { fieldOf } from "../core/http_text.ts";
+import { fieldsOf, undeliverable } from "../core/http.ts";
+import { fieldOf, isText } from "../core/http_text.ts";
 import { type Placeholder, placeholdersIn } from "../core/template.ts";
 import { nearest } from "../core/text.ts";
 import { readDocument } from "./document.ts";
@@ -181,7 +181,7 @@ function aboutTextLimits(loaded: Loaded, lineOf: LineOf): Advice[] {
         .find((each) => lineOf(each) !== null);
       if (path === undefined) continue;
       const message = `${settingName(path)} has no effect, because {text} is not sent; use body: text, or {text} in a value`;
-      if (placeholdersOf(endpoint).includes("text")) found.set(message, null);
+      if (fieldsOf(endpoint).some(isText)) found.set(message, null);
       else if (!found.has(message)) found.set(message, { line: lineOf(path), message });
     }
     return [...found.values()].filter((each) => each !== null);

@@ -27,6 +27,8 @@ export interface Io extends Host {
   stdin(): AsyncIterable<Uint8Array>;
   /** Whether stdin is a pipe or a file, rather than a terminal or /dev/null. */
   isStdinRedirected?(): boolean;
+  /** Whether stdin is a pipe or a file that has data right now. Never reads or waits. */
+  hasUnreadStdin?(): boolean;
   terminal(): Terminal;
   /**
    * Starts a progress line on stderr, which appears after a second. Writing to stdout removes it.

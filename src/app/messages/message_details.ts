@@ -103,8 +103,8 @@ function holdText(
   return `since ${at(created_at)}${end}, by ${actor}${note === null ? "" : `: ${note}`}`;
 }
 
-/** Returns the envelope, indented. `--json` has the exact text. */
-export function envelopeLines(payload: string): readonly string[] {
-  const text = typeof parseOrText(payload) === "string" ? payload : indentJson(payload);
+/** Returns a body or an envelope, indented. `--json` has the exact text. */
+export function jsonLines(json: string): readonly string[] {
+  const text = typeof parseOrText(json) === "string" ? json : indentJson(json);
   return text.split("\n").map(escapeControls);
 }

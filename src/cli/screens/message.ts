@@ -57,7 +57,6 @@ export function messageScreen(found: Found, view: PageView): string {
     `Not shown: ${[
       ...(hidden > 0 ? [count(hidden, "attempt")] : []),
       ...(left > 0 && end.length > 0 ? [`${count(left, "line")} of output`] : []),
-      "envelope",
       "history",
     ].join(", ")}.`,
     ...fixLines([
@@ -80,6 +79,7 @@ function fieldLines(found: Found, view: PageView): string[] {
     ["attempts", `${row.attempt}/${row.max_attempts}`],
     ...linksOf(found, view).map(({ label, value }) => [label, value] as const),
     ["id", row.id],
+    ["ack token", row.ack_token],
   ];
   return fields.flatMap(([name, value]) => {
     if (value === null) return [];

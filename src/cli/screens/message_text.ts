@@ -1,13 +1,14 @@
 /**
- * Formats everything about a message as text: its explanation, the row, the envelope, each attempt
+ * Formats everything about a message as text: its explanation, the row, the body, each attempt
  * with its output, the history and the audit. That includes the token, which belongs to the user
  * (docs/internals/decisions.md#acknowledgement). A terminal gets `message.ts` instead.
  */
-import { envelopeLines, fieldsOf } from "../../app/messages/message_details.ts";
+import { fieldsOf, jsonLines } from "../../app/messages/message_details.ts";
 import { personOf } from "../../app/status/surroundings.ts";
 import type { Zone } from "../../core/clock.ts";
 import type { AdminEvent, Transition } from "../../core/dispatch.ts";
 import { shortDuration } from "../../core/duration.ts";
+import { rawBody } from "../../core/envelope.ts";
 import { shortReason } from "../../core/lifecycle.ts";
 import { type Naming, refOf } from "../../core/ref.ts";
 import { shownSummary, vanishedAttemptIn } from "../../core/stored_text.ts";
@@ -40,7 +41,7 @@ export function messageText(found: Found, view: PageView): string {
   const blocks = [
     explanationLines(view.explained, view.terminal).join("\n"),
     [heading, ...rowLines(found, view)].join("\n"),
-    section("Envelope", envelopeLines(row.payload)),
+    section("Body", jsonLines(rawBody(row.payload) ?? row.payload)),
     section("Attempts", attempts),
     section("History", historyLines(history, view)),
     section("Audit", auditLines(audit, view)),

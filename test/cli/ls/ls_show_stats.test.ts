@@ -163,7 +163,7 @@ test("control characters of stored text are escaped everywhere", async () => {
   });
 });
 
-test("show prints row, envelope and history; several, and says which is missing", async () => {
+test("show prints row, body and history; several, and says which is missing", async () => {
   using place = new TestHome();
   const id = await place.runInProcess(
     ["enqueue", "--kind", "k", "--to", "d", "--text", "hello", "--dedup-key", "once"],
@@ -172,13 +172,9 @@ test("show prints row, envelope and history; several, and says which is missing"
   const text = await place.run(["show", "1"], { stdout: /./ });
   expect(text).toMatch(/^Message 1 .*no command.*\nNo attempts/);
   expect(text).toContain(`\n\n1  ${id}  pending\n  kind         k\n  to           d\n`);
-  for (const part of [
-    "\nEnvelope\n",
-    '\n      "text": "hello"\n',
-    "\nHistory\n",
-    "enqueued kind=k",
-  ])
-    expect(text).toContain(part);
+  expect(text).toContain('\n\nBody\n  {\n    "text": "hello"\n  }\n\nHistory\n');
+  expect(text).toContain("enqueued kind=k");
+  expect(text).not.toMatch(/dispatch_id|"attempt"|ack token/);
   const rows = await place.json(["show", "99", id, "nonsense"], {
     code: 1,
     stderr: /^.* 99 not found\n.* nonsense not found\n$/,
@@ -189,6 +185,18 @@ test("show prints row, envelope and history; several, and says which is missing"
     history: [{ previous_status: null, status: "pending", evidence_refs: [] }],
     audit: [],
   });
+});
+
+test.each([true, false])("show prints the ack token once (terminal: %p)", async (stdout) => {
+  using place = new TestHome();
+  await place.runInProcess(["enqueue", "--kind", "k", "--to", "d", "--ack"], { stdout: ID });
+  const [row] = await place.jsonInProcess(["show", "1"]);
+  const token = String(row?.["ack_token"]);
+  expect(JSON.stringify(row?.["payload"])).toContain(token);
+  const text = await place.runInProcess(["show", "1"], { stdout: /./ }, { terminal: { stdout } });
+  expect(text.split("\n").filter((line) => line.includes(token))).toEqual([
+    expect.stringMatching(/^ *ack token +\w+$/),
+  ]);
 });
 
 test("stats counts by status", async () => {

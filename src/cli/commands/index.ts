@@ -7,10 +7,10 @@ import enqueue from "./enqueue.ts";
 /** By the first word of the name, in the order of `outbox --help`. */
 const MODULES: Readonly<Record<string, () => Promise<{ default: CommandDef<Arguments> }>>> = {
   enqueue: async () => ({ default: enqueue }),
-  revive: () => import("./revive.ts"),
-  wake: () => import("./wake.ts"),
   run: () => import("./run.ts"),
   test: () => import("./test.ts"),
+  revive: () => import("./revive.ts"),
+  wake: () => import("./wake.ts"),
   status: () => import("./status.ts"),
   ls: () => import("./ls.ts"),
   show: () => import("./show.ts"),

@@ -1,5 +1,5 @@
 /**
- * `outbox test DEST`: runs the command once with a test message, and prints its input and its
+ * `outbox test [DEST]`: runs the command once with a test message, and prints its input and its
  * result.
  */
 import { defineCommand } from "citty";
@@ -23,7 +23,7 @@ export default defineCommand<Arguments>({
     name: "test",
     group: "Delivery",
     description: "Send a test message to check your settings",
-    usage: "test DEST [--kind KIND] [--text TEXT | --body JSON]",
+    usage: "test [DEST] [--kind KIND] [--text TEXT | --body JSON]",
     details: [
       "Makes one delivery attempt and shows its input and result. Exits 0 on success and 1 on failure.",
       "The message is not stored, so `outbox ack` and `outbox inbox run` cannot find it. The test uses your shell's environment, which may differ from the runner's under cron or systemd.",
@@ -43,7 +43,11 @@ export default defineCommand<Arguments>({
     exits: [1, 65, 77, 78, 130, 143],
   },
   args: {
-    DEST: { type: "positional", description: "Destination of the test message" },
+    DEST: {
+      type: "positional",
+      description: "Destination (default: defaults.to in the settings)",
+      required: false,
+    },
     kind: valueFlag("KIND", "Message type, which selects the route (default: test)"),
     text: { type: "string", valueHint: "TEXT", description: "Message text", allowEmpty: true },
     body: valueFlag("JSON", "Message body, as a JSON object"),
@@ -55,7 +59,13 @@ export default defineCommand<Arguments>({
 async function run(args: Args, io: Io): Promise<number> {
   const context = contextOf(args, io);
   const loaded = await strictSettings(context);
-  const [destination = ""] = args.words;
+  const [destination = loaded.settings.defaults.to] = args.words;
+  if (destination === undefined)
+    throw new OutboxError(
+      "usage",
+      "test requires DEST",
+      "use outbox test me, for example, or set defaults.to in the settings",
+    );
   if (destination.includes("\ufffd")) throw notUtf8("the destination", "convert it to UTF-8");
   if (args.text("body") === "-")
     throw new OutboxError("data", "--body - does not read stdin", 'use --body "$(cat)"');

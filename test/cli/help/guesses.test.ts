@@ -313,7 +313,7 @@ const UNCERTAIN: readonly (readonly [command: string, says: RegExp, typed: reado
   ["init", /did you mean init/, ["setup slack", "setup tmux"]],
   ["status", /--check \[limits\]/, ["health --max-dead 1"]],
   ["show", /--wait delivered/, ["inspect 1 --timeout 2h"]],
-  ["test", /test DEST/, ["test --to me hi"]],
+  ["test", /test \[DEST\]/, ["test --to me hi"]],
   ["revive", /example: .*--reset-in 5h/, ["wake work --in 5h", "revive work 5h"]],
 ];
 

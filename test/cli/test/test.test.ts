@@ -130,3 +130,12 @@ test.concurrent("the exit code is kept if only the first line is read", async ()
   const { stdout } = await place.sh("(outbox test me; echo $? >&2) 2> code | true; cat code");
   expect(stdout).toBe("1\n");
 });
+
+test("without a destination, the test goes to defaults.to", async () => {
+  const dispatch = { notify_template: ["echo", "sent to", "{deliver_to}", "{kind}"] };
+  using place = new Workstation().settings({ dispatch });
+  await place.runInProcess(["test"], { code: 2, stderr: /test requires DEST.*defaults\.to/ });
+  place.settings({ dispatch, defaults: { kind: "note", to: "ops" } });
+  expect(await place.runLine("test")).toContain("sent to ops test\n");
+  expect(await place.runLine("test me")).toContain("sent to me test\n");
+});

@@ -164,7 +164,7 @@ describe("parse() refuses", () => {
     [["enqueue", "--tetx", "a"], /--tetx .* --text\?/],
     [["enqueue", "--max_attempts=3"], /--max_attempts .* --max-attempts\?/],
     [["enqueue", "-kind", "a"], /"-kind" .* --kind\?/],
-    [["test", "-x"], /"-x" .* after --; usage: outbox test DEST/],
+    [["test", "-x"], /"-x" .* after --; usage: outbox test \[DEST\]/],
     [["--constructor", "ls"], /unknown flag --constructor.*outbox --help/],
     [["ls", "--__proto__=x"], /unknown flag --__proto__ /],
     [["ls", "--=x"], /unknown flag -- /],

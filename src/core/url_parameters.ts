@@ -25,7 +25,8 @@ const OTHERS_IGNORED = `connection_limit pool pool_size pool_timeout pool_mode p
   search_path schema_search_path current_schema timezone encoding charset server_version
   tcp_keep_alive rewrite_batched_inserts uselibpqcompat supa workaround x_migrations_table`;
 const UNSUPPORTED = `service servicefile sslpassword sslidentity sslkeylogfile scram_client_key
-  scram_server_key oauth_issuer oauth_client_id oauth_client_secret oauth_scope`;
+  scram_server_key oauth_issuer oauth_client_id oauth_client_secret oauth_scope unix_sock
+  unix_socket socket`;
 
 /**
  * @param mayBePassword whether an unknown name could be the rest of an unescaped password
@@ -143,6 +144,8 @@ function unknown(name: string, known: readonly string[]): OutboxError {
 function alternativeTo(name: string): string {
   if (name === "sslpassword") return "set PGSSLPASSWORD instead";
   if (name === "sslidentity") return "use sslcert and sslkey with PEM files";
+  if (name.includes("sock"))
+    return "use host= with the socket's directory, as in host=/run/postgresql";
   return name.startsWith("service") ? "copy the service's values into the URL" : "remove it";
 }
 

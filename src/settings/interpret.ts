@@ -6,7 +6,13 @@ import * as v from "valibot";
 import { attemptsFor, type Backoff, DEFAULT_MAX_ATTEMPTS } from "../core/backoff.ts";
 import { formatDuration } from "../core/duration.ts";
 import { OutboxError } from "../core/errors.ts";
-import { isConnectionUrl, splitPassword } from "../core/text.ts";
+import {
+  isConnectionUrl,
+  isPastedCommand,
+  PASTED_COMMAND_HINT,
+  splitPassword,
+} from "../core/text.ts";
+import { tryStats } from "../platform/files.ts";
 import { type Policies, withFallbacks } from "./fallback.ts";
 import { absolute, type Place } from "./file.ts";
 import { httpRouteOf } from "./http.ts";
@@ -74,7 +80,8 @@ function expandDatabases(
   const problems: Problem[] = [];
   const expand = (written: unknown, ...path: string[]): unknown => {
     if (typeof written !== "string") return written;
-    const { text, variables, problem } = expandDatabase(written, place.env);
+    const { text, variables, ...expansion } = expandDatabase(written, place.env);
+    const problem = expansion.problem ?? commandProblem(text, place);
     databases.push({
       path,
       variables,
@@ -93,6 +100,11 @@ function expandDatabases(
       )
     : raw["sources"];
   return { value: { ...raw, database, sources }, databases, problems };
+}
+
+function commandProblem(text: string, place: Place): string | null {
+  const isCommand = isPastedCommand(text) && tryStats(absolute(text, place)) === null;
+  return isCommand ? `looks like a shell command; ${PASTED_COMMAND_HINT}` : null;
 }
 
 function settingsOf(file: File, policies: Policies, place: Place): Omit<Settings, "schedules"> {

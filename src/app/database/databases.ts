@@ -10,7 +10,9 @@ import {
   hidePasswords,
   isConnectionUrl,
   isForeignAddress,
+  isPastedCommand,
   nearest,
+  PASTED_COMMAND_HINT,
   quoted,
   splitPassword,
 } from "../../core/text.ts";
@@ -182,12 +184,16 @@ function checkedPath(context: Context, { from, text }: GivenDatabase): string {
       : /^file:/i.test(text) || isForeignAddress(text)
         ? "a connection URL must start with postgres://"
         : null;
-  if (what === null) return pathOf(context, text);
-  throw new OutboxError(
-    "usage",
-    `${from} ${text} is invalid: ${what}`,
-    `for a file with that name, use ./${hidePasswords(text)}`,
-  );
+  if (what !== null)
+    throw new OutboxError(
+      "usage",
+      `${from} ${text} is invalid: ${what}`,
+      `for a file with that name, use ./${hidePasswords(text)}`,
+    );
+  const path = pathOf(context, text);
+  if (isPastedCommand(text) && tryStats(path) === null)
+    throw new OutboxError("usage", `${from} looks like a shell command`, PASTED_COMMAND_HINT);
+  return path;
 }
 
 function pathOf(context: Context, text: string): string {

@@ -110,6 +110,12 @@ test.each([
   );
 });
 
+test.each(["unix_sock", "unix_socket", "socket"])("%s gets the advice to use host", (name) => {
+  expect(() => parseConnectionUrl(`postgres:///d?${name}=/tmp/.s.PGSQL.5432`)).toThrow(
+    expect.objectContaining({ hint: expect.stringContaining("use host=") }),
+  );
+});
+
 test("a password is split off whole wherever it stands, even if nobody escaped it", () => {
   const address = "postgres://u@[::1]:7/d?schema=s";
   const signs = fc.string({ unit: fc.constantFrom(..."X@:/?#&=[ ü".split("")), minLength: 1 });

@@ -1,0 +1,64 @@
+/** Hosting providers offer a whole psql command to copy, which is not the name of a SQLite file. */
+import { expect, test } from "bun:test";
+import { readdirSync, renameSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { Workstation } from "../../support/workstation.ts";
+
+const ENQUEUE = ["enqueue", "--kind", "a", "--to", "me", "--quiet"];
+const DISPATCH = { notify_template: ["true"] };
+
+const PASTED = [
+  "psql 'postgresql://me:hunter2@db.example/app?sslmode=require'",
+  'psql "postgres://me:hunter2@db.example/app"',
+  "psql -h db.example -U me -d app",
+  "psql --host=db.example app",
+  "psql -h /run/postgresql app",
+  "psql app",
+  " $ psql app",
+  "PGPASSWORD=hunter2 psql -h db.example -U me app",
+  "PGHOST=db.example PGPASSWORD='hunter2' psql",
+  "sudo -u postgres psql -d app",
+  "pgsql/bin/psql -h db.example",
+  "psql.exe -h db.example",
+  "pgcli -h db.example",
+  "DATABASE_URL=postgres://me:hunter2@db.example/app",
+];
+
+test.each(PASTED)("%s is refused, and creates nothing", async (text) => {
+  using host = new Workstation().settings({ dispatch: DISPATCH });
+  const files = () => readdirSync(host.home, { recursive: true }).toSorted();
+  const before = files();
+  const errors = [
+    await host.runUnchecked([...ENQUEUE, "--db", text]),
+    await host.runUnchecked(ENQUEUE, { env: { OUTBOX_DB: text } }),
+  ];
+  host.settings({ sources: { team: text }, dispatch: DISPATCH });
+  errors.push(await host.runUnchecked([...ENQUEUE, "--source", "team"]));
+  host.settings({ database: "${URL}", dispatch: DISPATCH });
+  errors.push(await host.runUnchecked(ENQUEUE, { env: { URL: text } }));
+  expect(errors.map(({ code }) => code)).toEqual([2, 2, 78, 78]);
+  for (const { stderr } of errors) {
+    expect(stderr).toContain("postgres://");
+    expect(stderr).not.toContain("hunter2");
+  }
+  expect(files()).toEqual(before);
+});
+
+test.each(["psql", "psql.db", "my psql notes.db", "psql-h.db", "./psql -h db"])(
+  "%s is the name of a file",
+  async (name) => {
+    using host = new Workstation().settings({ dispatch: DISPATCH });
+    await host.runInProcess([...ENQUEUE, "--db", name]);
+    expect(readdirSync(host.home)).toContain(name.replace("./", ""));
+  },
+);
+
+test("an existing database with such a name still opens", async () => {
+  using host = new Workstation().settings({ dispatch: DISPATCH });
+  const name = "psql -h db";
+  await host.runInProcess([...ENQUEUE, "--db", `./${name}`]);
+  await host.runInProcess([...ENQUEUE, "--db", name]);
+  renameSync(host.file(name), join(dirname(host.settingsFile), name));
+  host.settings({ database: name, dispatch: DISPATCH });
+  expect(await host.jsonInProcess(["ls"])).toHaveLength(2);
+});

@@ -120,8 +120,9 @@ function flagNotes(reading: Reading, commands: readonly Command[]): readonly str
     return [`--${flag} is a flag of ${new Intl.ListFormat("en").format(owners)}`];
   if (meanings.length > 0) return [`there is no flag like "${shortened(flag)}"`];
   const place = command.words.find(({ name }) => /^(?:DEST|SEAT|FILE)$/.test(name));
-  const isMissing = place !== undefined && place.required !== false && words.length === 0;
-  return isMissing ? [`a ${place.name} that starts with - goes after --`] : [];
+  // A chat's ID may be negative, so a destination gets the note even where it is optional.
+  const isLikely = place !== undefined && (place.required !== false || place.name === "DEST");
+  return isLikely && words.length === 0 ? [`a ${place.name} that starts with - goes after --`] : [];
 }
 
 /** Names the help page for a word such as `webhook`, or for the `send` of `help send`. */

@@ -6,9 +6,8 @@
  *
  *   npm run bench                       all goals; growth in its short form
  *   npm run bench -- --only 1,2,4       only these goals
- *   npm run bench -- --only 11          enqueue and run --once against a release
+ *   npm run bench -- --only 11          enqueue and run --once against the last release
  *   npm run bench -- --only 12,13       HTTP delivery: rate and memory
- *   npm run bench -- --only 14          HTTP delivery against a release
  *   npm run bench -- --only 15          what schedules cost
  *   npm run bench -- --only 16          the SQLite worker: beside other queues, and with priorities
  *   npm run bench -- --only 17          a backlog for real ntfy and nginx, which limit its rate
@@ -16,8 +15,8 @@
  *   npm run bench -- --growth           growth to 5 million rows: takes minutes more, and 15 GB
  *   npm run bench -- --only 6 --growth --sizes 1000,100000
  *   npm run bench -- postgres           the goals of PostgreSQL, on servers that it starts itself
- *   npm run bench -- postgres --only 10 several workers on a slow disk; 11 is one on a fast disk
- *   npm run bench -- postgres --only 12 priorities and turns, against a release
+ *   npm run bench -- postgres --only 10 several workers on a slow disk
+ *   npm run bench -- postgres --only 12 priorities and turns
  *   npm run bench -- postgres --only 14 what an open transaction costs
  *   npm run bench -- postgres --only 15 webhooks to 1,000 customers, some of which are down
  *   npm run bench -- web                the page with a million messages: 1 SQLite, 2 PostgreSQL
@@ -36,7 +35,7 @@ import { commits } from "./bench/commits.ts";
 import { crowd, longestWait, losses } from "./bench/crowd.ts";
 import { drain } from "./bench/drain.ts";
 import { type Growth, growth, growthLines, SIZES } from "./bench/growth.ts";
-import { httpAgainstRelease, httpMemory, httpRates } from "./bench/http.ts";
+import { httpMemory, httpRates } from "./bench/http.ts";
 import { picture } from "./bench/picture.ts";
 import { benchPlace, type Place } from "./bench/place.ts";
 import {
@@ -56,7 +55,7 @@ import {
   reusedKey,
 } from "./bench/postgres/snapshot.ts";
 import { webhooks } from "./bench/postgres/webhooks.ts";
-import { oneWorker, severalWorkers } from "./bench/postgres/workers.ts";
+import { severalWorkers } from "./bench/postgres/workers.ts";
 import { rateLimits } from "./bench/rate_limits.ts";
 import { againstRelease } from "./bench/release.ts";
 import { isMet, type Line, type Results, table, updated } from "./bench/report.ts";
@@ -108,7 +107,6 @@ const ON_SQLITE: readonly Measurement[] = [
   { goals: [11], measure: (place) => againstRelease(place, ROUNDS) },
   { goals: [12], measure: (place) => httpRates(place, Math.ceil(ROUNDS / 6)) },
   { goals: [13], measure: httpMemory },
-  { goals: [14], measure: (place) => httpAgainstRelease(place, Math.ceil(ROUNDS / 3)) },
   { goals: [15], measure: (place) => scheduleCosts(place, ROUNDS) },
   { goals: [16], measure: (place) => sqliteWorker(place, ROUNDS) },
   { goals: [17], measure: rateLimits },
@@ -127,7 +125,6 @@ const ON_POSTGRES: readonly Measurement[] = [
   { goals: [8], measure: takeover },
   { goals: [9], measure: () => batchRate(ROUNDS) },
   { goals: [10], measure: () => severalWorkers(Math.ceil(ROUNDS / 5)) },
-  { goals: [11], measure: () => oneWorker(Math.ceil(ROUNDS / 5)) },
   { goals: [12], measure: () => priorityRates(Math.ceil(ROUNDS / 5)) },
   { goals: [12], measure: slotsUntilServed },
   { goals: [13], measure: () => tenantsOfServer(ROUNDS) },

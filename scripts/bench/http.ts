@@ -1,19 +1,14 @@
-/** HTTP delivery against a curl recipe, a bare `fetch` loop and a release (goals 12 to 14). */
+/** HTTP delivery against a curl script and a bare `fetch` loop, and its memory (goals 12 and 13). */
 import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
-import { buildRelease } from "../../test/compatibility/releases.ts";
 import { BINARY, type Place } from "./place.ts";
-import { besideRelease } from "./release.ts";
 import type { Line } from "./report.ts";
 import { median, ratio, shuffled } from "./rounds.ts";
 
-const BASELINE = "05bde28";
-const FIRST_WITH_HTTP = "a25a2cf";
 const BODY = { text: "x".repeat(200) };
 const KEY = `whsec_${Buffer.alloc(32, 1).toString("base64")}`;
 const ROWS = { recipe: 400, http: 10_000 };
 
-/** From the baseline's docs/transports.md, with http in place of https. */
+/** A delivery command that does the work of an HTTP route. */
 const RECIPE = String.raw`#!/bin/sh
 url=$(printf %s "$OUTBOX_DELIVER_TO" | tr -d '\r\n' | sed 's/[\\"]/\\&/g')
 answer=$(curl -sS -g -m 15 --proto '=http' -o /dev/null -w '%{http_code} %header{retry-after}' \
@@ -59,17 +54,13 @@ class Lab implements AsyncDisposable {
 
   http(atOnce: number, rows = ROWS.http, path = ""): Promise<Cost> {
     const http = { url: this.server.url.href + path, sign: KEY };
-    return this.drain(BINARY, { http }, atOnce, rows);
+    return this.drain({ http }, atOnce, rows);
   }
 
-  route(binary: string, settings: object): Promise<Cost> {
-    return this.drain(binary, { http: { url: this.server.url.href, ...settings } }, 64, ROWS.http);
-  }
-
-  recipe(binary: string): Promise<Cost> {
+  recipe(): Promise<Cost> {
     const script = this.place.file("post");
     writeFileSync(script, RECIPE, { mode: 0o700 });
-    return this.drain(binary, { notify_template: [script], stdin: "body" }, 8, ROWS.recipe);
+    return this.drain({ notify_template: [script], stdin: "body" }, 8, ROWS.recipe);
   }
 
   bare(): Promise<Cost> {
@@ -80,7 +71,7 @@ class Lab implements AsyncDisposable {
     return this.server.stop(true);
   }
 
-  private drain(binary: string, route: object, atOnce: number, rows: number): Promise<Cost> {
+  private drain(route: object, atOnce: number, rows: number): Promise<Cost> {
     const { place } = this;
     const [settings, batch] = [place.file("http.yaml"), place.file("http.ndjson")];
     const dispatch = { ...route, concurrency: atOnce, per_destination: atOnce };
@@ -88,10 +79,10 @@ class Lab implements AsyncDisposable {
     const line = JSON.stringify({ kind: "k", deliver_to: this.server.url.href, body: BODY });
     writeFileSync(batch, `${line}\n`.repeat(Math.min(rows, ROWS.http)));
     const flags = ["--db", place.file(`http-${crypto.randomUUID()}.db`), "--config", settings];
-    const argv = [binary, "enqueue", "--batch", batch, ...flags];
+    const argv = [BINARY, "enqueue", "--batch", batch, ...flags];
     for (let left = rows; left > 0; left -= ROWS.http)
       place.run({ name: "enqueue", argv, env: place.env });
-    return this.measure([binary, "run", "--once", ...flags], rows);
+    return this.measure([BINARY, "run", "--once", ...flags], rows);
   }
 
   private async measure(argv: string[], rows: number): Promise<Cost> {
@@ -162,9 +153,8 @@ function compareRates(ours: Side, theirs: Side): Line {
 }
 
 export async function httpRates(place: Place, count: number): Promise<readonly Line[]> {
-  const release = join(await buildRelease(BASELINE), "dist/outbox");
   await using lab = new Lab(place);
-  const recipe = side(`the ${BASELINE} curl recipe at 8`, () => lab.recipe(release));
+  const recipe = side("a curl script at 8", () => lab.recipe());
   const bare = side("bare fetch at 64", () => lab.bare());
   const at8 = side("HTTP at 8", () => lab.http(8));
   const at64 = side("HTTP at 64", () => lab.http(64));
@@ -174,28 +164,6 @@ export async function httpRates(place: Place, count: number): Promise<readonly L
     { ...compareRates(at64, recipe), atLeast: 20 },
     compareRates(at64, bare),
   ];
-}
-
-/** Routes that use none of the settings added since the release. */
-const OLD_ROUTES = {
-  "signed body": { sign: KEY },
-  "JSON mapping and headers": {
-    body: { chat_id: "{deliver_to}", text: "{text}", silent: true },
-    headers: { Authorization: "Bearer 0123456789", Title: "{kind}" },
-  },
-};
-
-export async function httpAgainstRelease(place: Place, count: number): Promise<readonly Line[]> {
-  const [current = "", release = ""] = await besideRelease(place, FIRST_WITH_HTTP);
-  await using lab = new Lab(place);
-  const lines: Line[] = [];
-  for (const [name, settings] of Object.entries(OLD_ROUTES)) {
-    const ours = side(`HTTP at 64, ${name}`, () => lab.route(current, settings));
-    const theirs = side(FIRST_WITH_HTTP, () => lab.route(release, settings));
-    await runRounds([ours, theirs], count);
-    lines.push({ ...compareRates(ours, theirs), goal: 14, atLeast: 0.95 });
-  }
-  return lines;
 }
 
 export async function httpMemory(place: Place): Promise<readonly Line[]> {

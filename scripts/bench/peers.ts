@@ -5,7 +5,6 @@
 import { cpSync, existsSync, mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { Priority } from "../../src/core/priority.ts";
-import { buildRelease } from "../../test/compatibility/releases.ts";
 import { buildLibrary } from "../library.ts";
 import type { Place } from "./place.ts";
 
@@ -15,8 +14,6 @@ const OLDEST_NODE = 22;
 export interface Run {
   readonly runtime: "Node" | "Bun";
   readonly queue: "outbox" | "plainjob" | "liteque" | "bunqueue";
-  /** Whether outbox is the library of the baseline commit. */
-  readonly isBaseline?: boolean;
   readonly load: "add" | "addMany" | "work" | "overtake";
   readonly count: number;
   readonly concurrency?: number;
@@ -31,22 +28,18 @@ export interface Run {
 
 export interface Result {
   readonly perS: number;
-  readonly cpuUs: number;
   /** For each case of `overtake`: the most messages that started before the urgent one. */
   readonly passed?: readonly number[];
 }
 
 /** @throws Error if Node or the packages cannot be had */
-export async function peers(place: Place, baseline: string): Promise<(run: Run) => Result> {
+export async function peers(place: Place): Promise<(run: Run) => Result> {
   cpSync(join(import.meta.dir, "peers"), HOME, { recursive: true });
   if (!existsSync(join(HOME, "node_modules", "liteque")))
     await Bun.$`npm ci --ignore-scripts --no-audit --no-fund --prefix ${HOME}`.quiet();
   const runtimes = { Node: await findNode(), Bun: process.execPath };
-  const ours = await buildLibrary(join(HOME, "outbox"));
-  const checkout = await buildRelease(baseline);
-  await Bun.$`${process.execPath} scripts/library.ts`.cwd(checkout).quiet();
+  const library = await buildLibrary(join(HOME, "outbox"));
   return (run) => {
-    const library = run.isBaseline === true ? join(checkout, "lib", "index.cjs") : ours;
     const directory = mkdtempSync(place.file("queue-"));
     const args = [join(directory, "queue.db"), JSON.stringify({ ...run, library })];
     const argv = [runtimes[run.runtime], join(HOME, "queue.mjs"), ...args];

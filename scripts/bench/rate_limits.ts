@@ -1,12 +1,9 @@
-/** A backlog for real servers that limit its rate without Retry-After, beside a release (goal 17). */
+/** A backlog for real servers that limit its rate without Retry-After (goal 17). */
 import { Database } from "bun:sqlite";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Place } from "./place.ts";
-import { besideRelease } from "./release.ts";
+import { BINARY, type Place } from "./place.ts";
 import type { Line } from "./report.ts";
-
-const BASELINE = "197ea76b";
 
 interface Receiver {
   readonly name: string;
@@ -51,32 +48,27 @@ const NGINX: Receiver = {
   },
 };
 
-/** The four runs are mostly waiting, so they take place together, each with its own server. */
+/** Both runs are mostly waiting, so they take place together. */
 export async function rateLimits(place: Place): Promise<readonly Line[]> {
-  const [current = "", release = ""] = await besideRelease(place, BASELINE);
-  const compare = async (receiver: Receiver): Promise<Line[]> => {
-    const [ours, theirs] = await Promise.all([
-      deliver(place, current, receiver),
-      deliver(place, release, receiver),
-    ]);
-    return (["seconds", "refusals"] as const).map((key) => ({
+  const measure = async (receiver: Receiver): Promise<Line[]> => {
+    const result = await deliver(place, receiver);
+    return Object.entries(receiver.goals).map(([key, atMost]) => ({
       goal: 17,
       what: `${receiver.messages} messages to ${receiver.name}: ${key}`,
-      value: ours[key],
+      value: result[key as keyof typeof result],
       unit: "",
-      ...(receiver.goals[key] !== undefined && { atMost: receiver.goals[key] }),
-      note: `${BASELINE}: ${theirs[key]}`,
+      atMost,
+      note: "one run",
     }));
   };
-  return (await Promise.all([NTFY, NGINX].map(compare))).flat();
+  return (await Promise.all([NTFY, NGINX].map(measure))).flat();
 }
 
 async function deliver(
   place: Place,
-  binary: string,
   { name, messages, command }: Receiver,
 ): Promise<Record<"seconds" | "refusals", number>> {
-  const directory = `${binary}-${name}`;
+  const directory = place.file(name);
   mkdirSync(directory);
   const file = (base: string): string => join(directory, base);
   const address = freeAddress();
@@ -90,7 +82,7 @@ async function deliver(
   const line = JSON.stringify({ kind: "k", deliver_to: "me", body: { text: "hello" } });
   writeFileSync(file("batch"), `${line}\n`.repeat(messages));
   const flags = ["--db", file("outbox.db"), "--config", file("settings.yaml")];
-  const argv = [binary, "enqueue", "--batch", file("batch"), ...flags];
+  const argv = [BINARY, "enqueue", "--batch", file("batch"), ...flags];
   place.run({ name: "enqueue", argv, env: place.env });
 
   using db = new Database(file("outbox.db"));
@@ -98,7 +90,7 @@ async function deliver(
   const count = (from: string): number =>
     db.query<{ n: number }, []>(`SELECT count(*) AS n FROM ${from}`).get()?.n ?? 0;
   const startMs = performance.now();
-  await using runner = start(place, [binary, "run", ...flags]);
+  await using runner = start(place, [BINARY, "run", ...flags]);
   while (count("dispatch_outbox WHERE status = 'delivered'") < messages) {
     if (runner.exitCode !== null || performance.now() - startMs > 600_000)
       throw new Error(`not all messages reached ${name}`);

@@ -72,7 +72,6 @@ function enqueueLines({ when, place, db, count, shells, missing }: Enqueues): re
   const lines = [
     against(1, `enqueue, ${when}: of ${bare.name}`, costs[0], costs[1]),
     against(1, "enqueue: of an empty program", costs[0], costs[2]),
-    against(1, `${bare.name}: of an empty program`, costs[1], costs[2]),
     ...shells.map(({ name }, at) => against(1, `enqueue: of ${name}`, costs[0], costs[at + 3])),
   ];
   if (missing !== null)

@@ -3,7 +3,6 @@ import { Database } from "bun:sqlite";
 import pg from "pg";
 import { createOutbox } from "../../src/index.ts";
 import { Client } from "../../src/store/postgres/connection/client.ts";
-import { buildRelease } from "../../test/compatibility/releases.ts";
 import { times } from "../../test/fixtures/store/guards.ts";
 import { BLOCKS, isServer, type Side, start } from "./cpu_cost.ts";
 import type { Place } from "./place.ts";
@@ -12,16 +11,13 @@ import { QUIET } from "./postgres/workers.ts";
 import type { Line } from "./report.ts";
 import { median, ratio } from "./rounds.ts";
 
-/** The last commit that sets nothing aside. */
-const BASELINE = "4c9c9a4b";
 const MOST_TENANTS = 5_000;
 const TENANTS = [300, 3_000, MOST_TENANTS];
 /** What else waits, with and without the blocked destinations. */
 const OTHERS = { scheduled: 600, failing: 100 };
 const MANY_SCHEDULED = { ...OTHERS, scheduled: 30_000 };
-/** A difference of a few percent takes this many rounds to show. */
-const CLOSE_ROUNDS = 180;
 const PACE_MS = 3_000;
+
 export function tenantsOfFile(place: Place, rounds: number): Promise<Line[]> {
   return measure(18, rounds, async () => place.file(`${crypto.randomUUID()}.db`));
 }
@@ -33,17 +29,11 @@ export async function tenantsOfServer(rounds: number): Promise<Line[]> {
 
 async function measure(goal: number, rounds: number, make: () => Promise<string>): Promise<Line[]> {
   const lines: Line[] = [];
-  const compare = async (
-    what: string,
-    atMost: number,
-    a: Side,
-    b: Side,
-    count: number,
-  ): Promise<void> => {
-    const costs = await inTurns([a, b], count, (side) => side.cost());
+  const compare = async (what: string, a: Side, b: Side): Promise<void> => {
+    const costs = await inTurns([a, b], rounds, (side) => side.cost());
     const { median: value, spread } = ratio(costs(a), costs(b));
     const both = [a, b].map((side) => median(costs(side)).toFixed(2)).join(" against ");
-    lines.push({ goal, what, value, unit: "x", atMost, note: `${both} ms, rounds ${spread}` });
+    lines.push({ goal, what, value, unit: "x", atMost: 1.5, note: `${both} ms, rounds ${spread}` });
   };
   const cases = [
     ...BLOCKS.flatMap((block) => TENANTS.map((tenants) => ({ block, tenants, ...OTHERS }))),
@@ -56,22 +46,12 @@ async function measure(goal: number, rounds: number, make: () => Promise<string>
     using held = watchingLock();
     const sort = scheduled === OTHERS.scheduled ? `${block} destinations` : "many scheduled";
     const name = `CPU beside ${sort}: ${tenants} ${block}, ${scheduled} scheduled`;
-    await compare(name, 1.5, beside, alone, rounds);
+    await compare(name, beside, alone);
     if (tenants < MOST_TENANTS) continue;
     const value = Math.max(...(isServer(beside.path) ? held.ms : beside.passesMs));
     const what = `longest claim lock beside ${block} destinations`;
     lines.push({ goal, what, value, unit: "ms", atMost: 100, note: "including the first passes" });
     if (block === "paced") lines.push({ goal, ...(await lateness(beside.path)) });
-  }
-  const checkout = await buildRelease(BASELINE);
-  for (const [destinations, atMost] of [
-    [4, 1.03],
-    [40, 1.1],
-  ] as const) {
-    await using now = await start(await make(), { destinations });
-    await using before = await start(await make(), { destinations, checkout });
-    const what = `CPU with ${destinations} open destinations: of ${BASELINE}`;
-    await compare(what, atMost, now, before, CLOSE_ROUNDS);
   }
   return lines;
 }

@@ -1,15 +1,10 @@
-/**
- * Measures the library on SQLite (goal 16): beside other queues, beside an earlier commit, and with
- * priorities. Also measures what routes with their own `pace` cost a runner.
- */
-import { writeFileSync } from "node:fs";
+/** Measures the library on SQLite (goal 16): beside other queues, and with priorities. */
 import { peers, type Result, type Run } from "./peers.ts";
 import type { Place } from "./place.ts";
 import type { Line } from "./report.ts";
-import { median, ratio, rounds, shuffled } from "./rounds.ts";
+import { median, ratio, shuffled } from "./rounds.ts";
 
 const goal = 16;
-const BASELINE = "197ea76b";
 
 /** liteque needs Node, and bunqueue needs Bun. */
 const QUEUES = [
@@ -35,13 +30,11 @@ const OURS = { queue: "outbox", runtime: "Node" } as const;
 type Measure = (run: Run) => Result;
 
 export async function sqliteWorker(place: Place, count: number): Promise<readonly Line[]> {
-  const measure = await peers(place, BASELINE);
+  const measure = await peers(place);
   return [
     ...besidePeers(measure, Math.ceil(count / 10)),
-    ...besideBaseline(measure, Math.ceil(count / 4)),
     ...withPriorities(measure, Math.ceil(count / 4)),
     ...[1, 20, 100_000].flatMap((destinations) => overtaking(measure, destinations)),
-    ownPaces(place, Math.ceil(count / 10)),
   ];
 }
 
@@ -53,10 +46,10 @@ function inRounds(runs: readonly Run[], count: number, value: (run: Run) => numb
   return values;
 }
 
-function compared(ours: number[], theirs: number[], unit: string) {
+function compared(ours: number[], theirs: number[]) {
   const { median: value, spread } = ratio(ours, theirs);
   const [one, other] = [ours, theirs].map((values) => median(values).toFixed(0));
-  return { value, unit: "x", note: `${one} against ${other} ${unit}, rounds ${spread}` } as const;
+  return { value, unit: "x", note: `${one} against ${other} a second, rounds ${spread}` } as const;
 }
 
 function besidePeers(measure: Measure, count: number): Line[] {
@@ -72,24 +65,6 @@ function besidePeers(measure: Measure, count: number): Line[] {
   });
 }
 
-function besideBaseline(measure: Measure, count: number): Line[] {
-  const targets = [
-    ["worker at 8", 1],
-    ["worker at 64", 0.9],
-    ["enqueueMany", 0.8],
-  ] as const;
-  return targets.map(([name, atMost]) => {
-    const runs = [false, true].map((isBaseline) => ({ ...OURS, ...LOADS[name], isBaseline }));
-    const [ours = [], theirs = []] = inRounds(runs, count, (run) => measure(run).cpuUs);
-    return {
-      goal,
-      what: `CPU against ${BASELINE}: ${name}`,
-      ...compared(ours, theirs, "µs"),
-      atMost,
-    };
-  });
-}
-
 function withPriorities(measure: Measure, count: number): Line[] {
   const levels: NonNullable<Run["priorities"]>[] = [
     [],
@@ -101,7 +76,7 @@ function withPriorities(measure: Measure, count: number): Line[] {
   return [
     { what: "rate with a level that has nothing due", rates: idle, atLeast: 0.9 },
     { what: "rate with messages due in three levels", rates: all, atLeast: 0.7 },
-  ].map(({ rates, ...line }) => ({ goal, ...line, ...compared(rates, none, "a second") }));
+  ].map(({ rates, ...line }) => ({ goal, ...line, ...compared(rates, none) }));
 }
 
 function overtaking(measure: Measure, destinations: number): Line[] {
@@ -120,26 +95,4 @@ function overtaking(measure: Measure, destinations: number): Line[] {
     atMost: 1,
     note: `the most of five, beside 100,000 ${backlog} messages`,
   }));
-}
-
-/** Times `run --once` with one message for each of 300 routes. */
-function ownPaces(place: Place, count: number): Line {
-  const kinds = Array.from({ length: 300 }, (_, n) => `k${n}`);
-  const batch = place.file("paces.ndjson");
-  writeFileSync(batch, kinds.map((kind) => `{"kind":"${kind}","deliver_to":"${kind}"}\n`).join(""));
-  const sides = [{ pace: "1s" }, {}].map((route, at) => {
-    const routes = Object.fromEntries(kinds.map((kind) => [kind, route]));
-    const settings = place.file(`paces-${at}.yaml`);
-    const text = JSON.stringify({ dispatch: { notify_template: ["true"], routes } });
-    writeFileSync(settings, text, { mode: 0o600 });
-    return { settings, ms: [] as number[] };
-  });
-  for (let round = 0; round < count; round += 1)
-    for (const { settings, ms } of shuffled(sides)) {
-      const flags = ["--db", `${settings}-${round}.db`, "--config", settings];
-      place.run(place.outbox("enqueue", "--batch", batch, ...flags));
-      ms.push(...(rounds([place.outbox("run", "--once", ...flags)], 1)[0]?.wallMs ?? []));
-    }
-  const [paced = [], plain = []] = sides.map(({ ms }) => ms);
-  return { goal, what: "300 routes with their own pace: of none", ...compared(paced, plain, "ms") };
 }

@@ -135,10 +135,9 @@ async function timed() {
     },
   };
   if (load === "work") await loads.addMany();
-  const [cpu, beganMs] = [process.cpuUsage(), performance.now()];
+  const beganMs = performance.now();
   await loads[load]();
-  const [ms, { user, system }] = [performance.now() - beganMs, process.cpuUsage(cpu)];
-  return { perS: (count * 1_000) / ms, cpuUs: (user + system) / count };
+  return { perS: (count * 1_000) / (performance.now() - beganMs) };
 }
 
 /** Counts the messages that start between the enqueue and the start of an urgent one. */

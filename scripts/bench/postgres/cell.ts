@@ -1,12 +1,12 @@
 /**
  * Measures one workload for tuning, and compares the first queue with each of the others:
  *
- *   bun scripts/bench/postgres/cell.ts outbox "outbox a25a2cf"
+ *   bun scripts/bench/postgres/cell.ts outbox "outbox 2ecf26b8"
  *   bun scripts/bench/postgres/cell.ts --workers 1 --sync-ms 0 --handler-ms 0 --turns 45 QUEUE...
  *
  * A queue is a name in peers/peer.mjs. "outbox" is the working tree, and "outbox COMMIT" is a hash
  * from the history; "with prefetch" may follow either. The defaults are goal 10 with eight workers.
- * With `--turns`, a round is so many short turns as in goal 11, and not a drain of `--count`.
+ * With `--turns`, a round is so many short turns as in goal 12, and not a drain of `--count`.
  */
 import { parseArgs } from "node:util";
 import { median } from "../rounds.ts";

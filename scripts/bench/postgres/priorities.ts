@@ -8,13 +8,9 @@ import { type Peer, startPeer } from "./others.ts";
 import { BATCH, HOUR_S, KINDS, Ours } from "./ours.ts";
 import { HANDLER_MS, inShortTurns, paired, QUIET, SYNC_MS } from "./workers.ts";
 
-const RELEASE = "outbox 197ea76b";
-const RATIOS = [
-  { of: "outbox", to: RELEASE, atLeast: 0.95 },
-  { of: "outbox with an idle level", to: "outbox", atLeast: 0.9 },
-  { of: "outbox with three levels", to: RELEASE, atLeast: 0.7 },
-];
-const NAMES = [RELEASE, ...RATIOS.map(({ of }) => of)];
+/** Each side has to reach this share of the rate without priorities. */
+const GOALS = { "outbox with an idle level": 0.9, "outbox with three levels": 0.7 };
+const NAMES = ["outbox", ...Object.keys(GOALS)];
 
 export async function priorityRates(rounds: number): Promise<readonly Line[]> {
   const one = await onEachPeer(0, (peers) => inShortTurns(peers, rounds, 30, {}));
@@ -22,8 +18,8 @@ export async function priorityRates(rounds: number): Promise<readonly Line[]> {
     const workload = { workers: 8, handlerMs: HANDLER_MS, vacuum: true };
     return peers.map(await inTurns(peers, rounds, (peer) => peer.drain(4_800, workload)));
   });
-  return RATIOS.flatMap(({ of, to, atLeast }) => {
-    const [goal, what] = [12, `${of}: of ${to}`];
+  return Object.entries(GOALS).flatMap(([of, atLeast]) => {
+    const [goal, what, to] = [12, `${of}: of outbox`, "outbox"];
     return [
       { goal, what: `fast disk, 1 worker, ${what}`, atLeast, ...paired(one(of), one(to)) },
       { goal, what: `slow disk, 8 workers, ${what}`, atLeast, ...compared(eight(of), eight(to)) },

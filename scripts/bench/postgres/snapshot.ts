@@ -4,6 +4,7 @@ import { migrationScript } from "../../../src/store/postgres/migration_script.ts
 import { buildRelease } from "../../../test/compatibility/releases.ts";
 import { connectTo } from "../../../test/fixtures/postgres/server.ts";
 import { start } from "../cpu_cost.ts";
+import { LAST_RELEASE } from "../release.ts";
 import type { Line } from "../report.ts";
 import { median, ratio } from "../rounds.ts";
 import { FINISHED } from "./flat.ts";
@@ -14,7 +15,6 @@ import { HANDLER_MS, QUIET } from "./workers.ts";
 
 const goal = 14;
 /** The last release without bookmarks. */
-const RELEASE = "2ecf26b8";
 const OLD_JOBS = 50_000;
 const OLD_USES_OF_KEY = 5_000;
 const LEASE_MS = 15_000;
@@ -92,7 +92,7 @@ export async function reusedKey(rounds: number): Promise<readonly Line[]> {
 /** What bookmarks cost a database that needs none. */
 export async function healthyDatabase(): Promise<readonly Line[]> {
   await using lab = await startLab(QUIET);
-  const checkout = await buildRelease(RELEASE);
+  const checkout = await buildRelease(LAST_RELEASE);
   await using now = await start(await lab.database(), { destinations: KINDS });
   await using before = await start(await lab.database(), { destinations: KINDS, checkout });
   const [ours, theirs]: [number[], number[]] = [[], []];
@@ -102,14 +102,14 @@ export async function healthyDatabase(): Promise<readonly Line[]> {
     ours.push(...costs(now));
     theirs.push(...costs(before));
   }
-  const what = `no open transaction, CPU of a job: of ${RELEASE}`;
+  const what = `no open transaction, CPU of a job: of ${LAST_RELEASE}`;
   return [{ ...cpuLine(what, ours, theirs), atMost: 1.05 }];
 }
 
 /** Enqueues without a pause while the release's schema is migrated. */
 export async function migrationWait(): Promise<readonly Line[]> {
   await using lab = await startLab(QUIET);
-  const released = join(await buildRelease(RELEASE), "src/store/postgres/schema.ts");
+  const released = join(await buildRelease(LAST_RELEASE), "src/store/postgres/schema.ts");
   const { SCHEMA, MIGRATIONS } = (await import(released)) as { SCHEMA: string; MIGRATIONS: [] };
   const address = await lab.database();
   await execute(address, `CREATE SCHEMA outbox; ${SCHEMA} ${FINISHED.sql}`);
@@ -123,6 +123,6 @@ export async function migrationWait(): Promise<readonly Line[]> {
     value = Math.max(value, performance.now() - beganMs);
   }
   await migration;
-  const what = `longest enqueue during the migration from ${RELEASE}`;
+  const what = `longest enqueue during the migration from ${LAST_RELEASE}`;
   return [{ goal, what, value, unit: "ms", note: `one run, beside ${FINISHED.what}` }];
 }

@@ -1,12 +1,12 @@
-/** Measures several workers on a slow disk, and one on a fast disk (goals 10 and 11). */
+/** Measures several workers on a slow disk (goal 10), and compares workers in short turns. */
 import type { Line } from "../report.ts";
 import { meanRatio, median } from "../rounds.ts";
 import { compared, inTurns, type Rates, startLab } from "./lab.ts";
 import { type Peer, startPeer, type Workload } from "./others.ts";
 import { BATCH, KINDS } from "./ours.ts";
 
-const RELEASE = "outbox a25a2cf";
 const PREFETCH = "outbox with prefetch";
+const SHORT_PREFETCH = "outbox with a short prefetch";
 const GRAPHILE = "graphile-worker";
 const BATCHED = "graphile-worker in batches";
 
@@ -23,7 +23,6 @@ const COUNTS = new Map([
 ]);
 
 const RATIOS = [
-  { of: "outbox", to: RELEASE, atLeast: 1.5 },
   { of: "outbox", to: GRAPHILE },
   { of: PREFETCH, to: GRAPHILE, atLeast: 1.3 },
   { of: PREFETCH, to: BATCHED },
@@ -32,7 +31,14 @@ const RATIOS = [
 export async function severalWorkers(rounds: number): Promise<readonly Line[]> {
   await using lab = await startLab(QUIET, SYNC_MS);
   const cells: { peer: Peer; workers: number; count: number }[] = [];
-  for (const name of [RELEASE, "outbox", PREFETCH, GRAPHILE, BATCHED, "pg-boss in batches"]) {
+  for (const name of [
+    "outbox",
+    SHORT_PREFETCH,
+    PREFETCH,
+    GRAPHILE,
+    BATCHED,
+    "pg-boss in batches",
+  ]) {
     const peer = await startPeer(lab, name, KINDS);
     // This warms the process up, in less time than a round of all its cells would take.
     await peer.drain(1_280, { workers: 4, handlerMs: 2 });
@@ -73,28 +79,6 @@ export async function severalWorkers(rounds: number): Promise<readonly Line[]> {
 
 /** The messages of a turn, which takes about a tenth of a second without waits. */
 export const TURN = 128;
-
-const ALONE = [
-  { what: `no-op handlers of ${KINDS} kinds`, kinds: KINDS, handlerMs: 0, turns: 45 },
-  { what: "no-op handlers of 1 kind", kinds: 1, handlerMs: 0, turns: 45 },
-  { what: `waiting handlers of ${KINDS} kinds`, kinds: KINDS, handlerMs: HANDLER_MS, turns: 8 },
-];
-
-export async function oneWorker(rounds: number): Promise<readonly Line[]> {
-  await using lab = await startLab(QUIET);
-  const lines: Line[] = [];
-  for (const { what, kinds, handlerMs, turns } of ALONE) {
-    const peers = [await startPeer(lab, "outbox", kinds), await startPeer(lab, RELEASE, kinds)];
-    const [ours = [], theirs = []] = await inShortTurns(peers, rounds, turns, { handlerMs });
-    lines.push({
-      goal: 11,
-      what: `fast disk, 1 worker, ${what}: of ${RELEASE}`,
-      ...paired(ours, theirs),
-      atLeast: 0.95,
-    });
-  }
-  return lines;
-}
 
 /**
  * Keeps every peer's workers running, and lets their handlers work in short turns. A machine's

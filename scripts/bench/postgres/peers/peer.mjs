@@ -110,6 +110,7 @@ const batches = (size) => ({ localQueue: { size }, completeJobBatchDelay: 0, fai
 
 const QUEUES = {
   outbox: () => ours({}),
+  "outbox with a short prefetch": () => ours({ prefetch: 8 }),
   "outbox with prefetch": () => ours({ prefetch: 24 }),
   "outbox with an idle level": () => ours({}, { idle: "high" }),
   // Most jobs are high, so that all three levels have jobs for most of a drain.

@@ -70,6 +70,8 @@ export const REQUIREMENTS: Readonly<Record<string, readonly Requirement[]>> = {
     program("setfacl", "acl"),
     program("promtool", "prometheus"),
     program("systemd-analyze", "systemd"),
+    program("openssl"),
+    debian("python3-aiosmtpd", () => succeeds("/usr/bin/python3 -c 'import aiosmtpd'")),
     PS,
     condaForge("actionlint", "1.7.12"),
     condaForge("ntfy", "2.21.0"),

@@ -7,14 +7,16 @@ import { recipeOf } from "./recipe.ts";
 
 setDefaultTimeout(60_000);
 
-/** test/system/apprise.test.ts runs this recipe with the real command. */
-const APPRISE = recipeOf("Apprise").yaml;
+/** apprise.test.ts and smtp.test.ts in test/system run these recipes with the real commands. */
+const COMMANDS = ["Apprise", "Email over SMTP"].map((heading) => recipeOf(heading));
 
 const RECIPES = ["chat", "push", "email", "webhooks"].flatMap((page) => {
-  const blocks = blocksOf(textOf(`docs/${page}.md`));
+  const blocks = blocksOf(textOf(`docs/${page}.md`)).filter(
+    ({ text }) => !COMMANDS.some(({ sh, yaml }) => text === sh || text === yaml),
+  );
   const secrets = blocks.filter(({ text }) => text.startsWith("umask")).map(({ text }) => text);
   return blocks
-    .filter(({ language, text }) => language === "yaml" && text !== APPRISE)
+    .filter(({ language, text }) => language === "yaml")
     .map(({ text }, at) => ({ page, number: at + 1, sh: secrets.join(""), yaml: text }));
 });
 

@@ -12,8 +12,8 @@ const SETTINGS = `dispatch:
   retry_for: 3d
   routes:
     alert:
-      notify_template: [sh, -c, "awk 1 | tee -a nas/alerts.txt"]   # runs in your home directory
-      stdin: text             # the command reads the text, and awk 1 ends it with a newline
+      notify_template: [tee, -a, nas/alerts.txt]   # runs in your home directory
+      stdin: text             # the command reads the message's text
       backoff: { base: 2s }   # wait about 4 s, 8 s, 16 s... for up to three days (retry_for)
 `;
 
@@ -41,8 +41,9 @@ async function demo(): Promise<void> {
 
   console.log("The drive is not mounted, so the first attempt fails and the message waits.\n");
   await show(
-    "outbox enqueue --quiet --kind alert --to ops --text 'disk is full' && outbox run --once",
+    "echo 'disk is full' | outbox enqueue --kind alert --to ops --text-file - --dedup-key disk",
   );
+  await show("outbox run --once");
   await show("outbox ls --failing");
   await expectStatus("pending");
 

@@ -67,7 +67,8 @@ export function headlineFigures(): string {
     `- From a shell, \`outbox enqueue\` takes about ${enqueue} ms on SQLite.`,
     `- On PostgreSQL, 8 workers with 8 handlers of about 20 ms each finish ${ours} messages a second, or`,
     `  ${prefetching} with \`prefetch\`. The best peer, graphile-worker, finishes ${peer}, or ${batched} with batching.`,
-    "- Peers can be several times faster if handlers do almost nothing, because they keep no history.",
+    "- Peers can be several times faster if handlers do almost nothing. graphile-worker, for example,",
+    "  keeps no history, and reuses a slot before the result is stored.",
   ].join("\n");
 }
 
@@ -124,6 +125,7 @@ export function workerTable(): string {
 function slowDiskTable(): string {
   const queues = {
     outbox: "outbox",
+    "outbox, `prefetch: 8`": "outbox with a short prefetch",
     "outbox, `prefetch: 24`": "outbox with prefetch",
     "graphile-worker": "graphile-worker",
     "graphile-worker, batched": "graphile-worker in batches",
@@ -197,8 +199,8 @@ export function bookmarkCosts(): string {
   const healthy = worst(postgres, "no open transaction");
   const wait = worst(postgres, "longest enqueue during the migration");
   return (
-    `Without an open transaction, a job takes ${healthy} the server's CPU time of release 0.5.0. Beside\n` +
-    `1,000,000 messages, the migration from that release made an enqueue wait for ${wait} (one run).`
+    `Without an open transaction, a job takes ${healthy} the server's CPU time of the last release.\n` +
+    `Beside 1,000,000 messages, its migration made an enqueue wait for ${wait} (one run).`
   );
 }
 

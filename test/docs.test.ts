@@ -272,13 +272,13 @@ test("the retry loop for a busy database repeats after exit 75 and after no othe
   }
 });
 
-test("a heartbeat has expired when that of the next hour comes, so that never two wait", () => {
-  const heartbeat = blockWith("docs/enqueue.md", "--kind heartbeat").text;
+test("a report has expired when that of the next hour comes, so that never two wait", () => {
+  const report = blockWith("docs/enqueue.md", "--kind hourly").text;
   using reader = new Reader();
   const nextHour = (Math.floor(hostClock.now() / 3_600) + 1) * 3_600;
   for (const now of [nextHour - 1, nextHour, nextHour + 3_599]) {
     reader.write("~/stand-ins/date", `#!/bin/sh\necho ${now}\n`);
-    expect(reader.sh(heartbeat).code).toBe(0);
+    expect(reader.sh(report).code).toBe(0);
   }
   const rows = reader.sh("outbox ls --oldest --json").text.trimEnd().split("\n");
   expect(rows.map((row) => (JSON.parse(row) as { expires_at: number }).expires_at)).toEqual([
@@ -550,8 +550,7 @@ test("npm start prints the README's outage, and ends with the recovery", () => {
   // Settings, commands and output are indented, and the narration is not.
   const shown = demo.text.replaceAll(/^(?! {2}).*\n/gm, "");
   const [, ...route] = blockWith("README.md", "alert:").text.split("\n");
-  // The demo leaves out the heartbeat that comes before.
-  const screen = blockWith("README.md", "outbox ls").text.replace(" 2  pending", " 1  pending");
+  const screen = blockWith("README.md", "outbox ls").text;
   const story = `dispatch:\n retry_for: 3d\n${route.join("\n")}${screen}`;
   const { documented, seen } = screens();
   expect(seen(shown)).toBe(documented(story));

@@ -63,7 +63,7 @@ export function blockWith(page: string, text: string): Block {
 export function readerOf(page: string, machine = false): Reader {
   const reader = new Reader(machine);
   if (page === "README.md") reader.hasTerminal = true;
-  if (["docs/install.md", "docs/reference/packages.md"].includes(page)) writeFirstRelease(reader);
+  if (page === "docs/reference/packages.md") writeFirstRelease(reader);
   if (SHOP_PAGES.includes(page)) writeShop(reader);
   // These pages import npm packages.
   if (["docs/library.md", "docs/reference/monitoring.md", ...SHOP_PAGES].includes(page))

@@ -3,7 +3,7 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { Webhook } from "standardwebhooks";
 import { firstWrong } from "./follow.ts";
-import { blocksOf } from "./markdown.ts";
+import { blocksOf, stepsOf } from "./markdown.ts";
 import { blockWith, readerOf, textOf } from "./pages.ts";
 import type { Reader } from "./reader.ts";
 
@@ -30,11 +30,11 @@ const parsed = (lines: string) =>
     .map((line) => JSON.parse(line));
 
 /** Follows a page, and returns the requests that its `.example` hosts got. */
-async function follow(reader: Reader, page: string, skipped = "") {
+async function follow(reader: Reader, page: string) {
   await using receiver = Bun.spawn([process.execPath, "-e", RECEIVER], { cwd: reader.home });
   const origin = new TextDecoder().decode((await receiver.stdout.getReader().read()).value).trim();
   const text = textOf(page)
-    .replace(skipped, "")
+    .replace(', sign: "whsec_', ", allow_private: true$&")
     .replaceAll(/https:\/\/\w+\.example/g, origin);
   expect(firstWrong(reader, blocksOf(text))).toBeNull();
   expect(reader.exposed()).toEqual([]);
@@ -46,44 +46,42 @@ function statuses(reader: Reader, flags = ""): string[] {
   return messages.map(({ kind, status }) => `${kind} ${status}`);
 }
 
+function runCronJob(reader: Reader) {
+  const [, job = ""] = /^(?:\* ){5}(.+)$/m.exec(read(reader, "~/crontab.txt")) ?? [];
+  return reader.cron(job, {});
+}
+
 test("each message of the README arrives once, where the README says", async () => {
   using reader = readerOf("README.md");
   const requests = await follow(reader, "README.md");
-  expect(statuses(reader)).toEqual([
-    "heartbeat delivered",
-    "alert delivered",
-    "revival_ping pending",
-    "chat delivered",
-    "bill acked",
-  ]);
-  expect(requests).toMatchObject([{ path: "/hook", body: '{"text":"[chat] v2 is live"}' }]);
+  expect(statuses(reader)).toEqual(["alert delivered", "revival_ping pending"]);
   expect(reader.sh("outbox status")).toMatchObject({ code: 0 });
 
   // The ping becomes due after all edits of the settings, and cron's own line sends it.
   expect(reader.sh("outbox retry --kind revival_ping --status pending").code).toBe(0);
-  const [, job = ""] = /^(?:\* ){5}(.+)$/m.exec(read(reader, "~/crontab.txt")) ?? [];
-  expect(reader.cron(job, {})).toEqual({ code: 0, text: "" });
-  const files = ["~/messages.txt", "~/typed.txt", "~/nas/alerts.txt", "~/bills.txt"];
-  expect(files.map((file) => read(reader, file))).toEqual([
-    "still here\n",
-    "go on\n",
-    "disk is full\n",
-    "paid\n",
-  ]);
+  expect(runCronJob(reader)).toEqual({ code: 0, text: "" });
+  expect(read(reader, "~/typed.txt")).toBe("go on\n");
+  expect(read(reader, "~/nas/alerts.txt")).toBe("disk is full\n");
 
   expect(statuses(reader, "--db ~/shop/shop.db")).toEqual(["order_paid delivered"]);
-  expect(reader.sh("cd ~/shop && node shop.mjs").text).toBe("invoice for order 7\n");
+  expect(requests).toMatchObject([{ path: "/hook" }]);
+  const [key = ""] = /whsec_\w+/.exec(textOf("README.md")) ?? [];
+  expect(new Webhook(key).verify(requests[0].body, requests[0].headers)).toEqual({ order: 7 });
 });
 
-test("the README works for a reader who skips the tmux step", async () => {
+test("cron alone takes the README's alert through the outage, and a repeat adds nothing", () => {
   using reader = readerOf("README.md");
-  await follow(reader, "README.md", blockWith("README.md", "init --tmux").text);
-  expect(statuses(reader)).toEqual([
-    "heartbeat delivered",
-    "alert delivered",
-    "chat delivered",
-    "bill acked",
-  ]);
+  const setUp = ["cron --install", "alert:"].map((text) => blockWith("README.md", text));
+  expect(firstWrong(reader, setUp)).toBeNull();
+  const [enqueue] = stepsOf(blockWith("README.md", "outbox ls").text);
+  expect(reader.sh(enqueue?.command ?? "false").code).toBe(0);
+  expect(runCronJob(reader).code).toBe(0);
+  expect(statuses(reader, "--failing")).toEqual(["alert pending"]);
+
+  expect(reader.sh(`mkdir ~/nas; sleep 5; ${enqueue?.command}`).code).toBe(0);
+  expect(runCronJob(reader).code).toBe(0);
+  expect(statuses(reader)).toEqual(["alert delivered"]);
+  expect(read(reader, "~/nas/alerts.txt")).toBe("disk is full\n");
 });
 
 test("each message of the webhook guide reaches its URL, with its token or signature", async () => {

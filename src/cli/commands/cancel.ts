@@ -19,7 +19,7 @@ export default defineCommand<Arguments>({
     examples: [
       { line: "outbox cancel 417", description: "Cancel one message" },
       {
-        line: "outbox cancel --kind heartbeat --dry-run",
+        line: "outbox cancel --kind revival_ping --dry-run",
         description: "Count the heartbeats that would be cancelled",
       },
     ],

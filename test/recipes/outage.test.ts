@@ -16,7 +16,7 @@ const RECIPES = ["chat", "push", "email", "webhooks"].flatMap((page) => {
   );
   const secrets = blocks.filter(({ text }) => text.startsWith("umask")).map(({ text }) => text);
   return blocks
-    .filter(({ language, text }) => language === "yaml")
+    .filter(({ language }) => language === "yaml")
     .map(({ text }, at) => ({ page, number: at + 1, sh: secrets.join(""), yaml: text }));
 });
 

@@ -26,7 +26,7 @@ const PASTED = [
 
 test.each(PASTED)("%s is refused, and creates nothing", async (text) => {
   using host = new Workstation().settings({ dispatch: DISPATCH });
-  const files = () => readdirSync(host.home, { recursive: true }).toSorted();
+  const files = () => new Set(readdirSync(host.home, { recursive: true }));
   const before = files();
   const errors = [
     await host.runUnchecked([...ENQUEUE, "--db", text]),

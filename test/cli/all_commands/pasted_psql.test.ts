@@ -44,14 +44,18 @@ test.each(PASTED)("%s is refused, and creates nothing", async (text) => {
   expect(files()).toEqual(before);
 });
 
-test.each(["psql", "psql.db", "my psql notes.db", "psql-h.db", "./psql -h db"])(
-  "%s is the name of a file",
-  async (name) => {
-    using host = new Workstation().settings({ dispatch: DISPATCH });
-    await host.runInProcess([...ENQUEUE, "--db", name]);
-    expect(readdirSync(host.home)).toContain(name.replace("./", ""));
-  },
-);
+test.each([
+  "psql",
+  "psql.db",
+  "my psql notes.db",
+  "psql-h.db",
+  "old psql - copy.db",
+  "./psql -h db",
+])("%s is the name of a file", async (name) => {
+  using host = new Workstation().settings({ dispatch: DISPATCH });
+  await host.runInProcess([...ENQUEUE, "--db", name]);
+  expect(readdirSync(host.home)).toContain(name.replace("./", ""));
+});
 
 test("an existing database with such a name still opens", async () => {
   using host = new Workstation().settings({ dispatch: DISPATCH });

@@ -41,7 +41,7 @@ async function demo(): Promise<void> {
 
   console.log("The drive is not mounted, so the first attempt fails and the message waits.\n");
   await show(
-    "echo 'disk is full' | outbox enqueue --kind alert --to ops --text-file - --dedup-key disk",
+    "echo 'disk is full' | outbox enqueue --kind alert --to ops --text-file - --dedup-key disk --dedup-window 1h",
   );
   await show("outbox run --once");
   await show("outbox ls --failing");

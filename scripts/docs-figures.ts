@@ -199,8 +199,8 @@ export function bookmarkCosts(): string {
   const healthy = worst(postgres, "no open transaction");
   const wait = worst(postgres, "longest enqueue during the migration");
   return (
-    `Without an open transaction, a job takes ${healthy} the server's CPU time of the last release.\n` +
-    `Beside 1,000,000 messages, its migration made an enqueue wait for ${wait} (one run).`
+    `Without an open transaction, a job takes ${healthy} the server's CPU time of the last release. Beside\n` +
+    `1,000,000 messages, the migration from that release made an enqueue wait for ${wait} (one run).`
   );
 }
 

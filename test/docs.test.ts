@@ -387,7 +387,7 @@ function asUser(text: string): string {
 }
 
 test("the uninstall steps in docs/install.md leave nothing behind", () => {
-  using reader = readerOf("docs/install.md");
+  using reader = readerOf("docs/reference/packages.md");
   const found = "find . -name '*outbox*' -not -path './src/*' -not -path './stand-ins/*'";
   expect(reader.sh("outbox init && outbox enqueue --kind a --to b").code).toBe(0);
   expect(reader.sh(`cd\n${found}`).text).toContain("./.config/outbox");

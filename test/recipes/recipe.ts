@@ -20,8 +20,9 @@ export function sectionOf(heading: string): string {
 }
 
 export function recipeOf(heading: string): Recipe {
-  const [sh, yaml] = blocksOf(sectionOf(heading));
-  if (sh?.language !== "sh" || yaml?.language !== "yaml")
+  const [sh, ...later] = blocksOf(sectionOf(heading));
+  const yaml = later.find(({ language }) => language === "yaml");
+  if (sh?.language !== "sh" || yaml === undefined)
     throw new Error(`the section ${heading} must have an sh block and then a yaml block`);
   return { sh: sh.text, yaml: yaml.text };
 }

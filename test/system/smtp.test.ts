@@ -125,3 +125,13 @@ test.each([
   expect(place.row(1).last_error).toContain(error);
   expect(mailOf(place)).toEqual([]);
 });
+
+test.each(["base64", "fold"])("if %s fails, no empty email is sent", async (program) => {
+  using place = await withCertificate();
+  await using server = await startServer(place, "starttls");
+  await follow(place, server.port);
+  writeFileSync(place.file(program), "#!/bin/sh\nexit 1\n", { mode: 0o700 });
+  await place.enqueue({ deliver_to: TO, body: { text: "hello" } });
+  expect(await deliver(place)).toEqual(["pending"]);
+  expect(mailOf(place)).toEqual([]);
+});

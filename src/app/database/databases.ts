@@ -178,22 +178,20 @@ function withAccess(
 
 /** @throws OutboxError `usage` for a text that names neither a file nor a PostgreSQL server */
 function checkedPath(context: Context, { from, text }: GivenDatabase): string {
+  if (isPastedCommand(text) && tryStats(pathOf(context, text)) === null)
+    throw new OutboxError("usage", `${from} looks like a shell command`, PASTED_COMMAND_HINT);
   const what =
     text === ":memory:"
       ? "in-memory databases are not supported"
       : /^file:/i.test(text) || isForeignAddress(text)
         ? "a connection URL must start with postgres://"
         : null;
-  if (what !== null)
-    throw new OutboxError(
-      "usage",
-      `${from} ${text} is invalid: ${what}`,
-      `for a file with that name, use ./${hidePasswords(text)}`,
-    );
-  const path = pathOf(context, text);
-  if (isPastedCommand(text) && tryStats(path) === null)
-    throw new OutboxError("usage", `${from} looks like a shell command`, PASTED_COMMAND_HINT);
-  return path;
+  if (what === null) return pathOf(context, text);
+  throw new OutboxError(
+    "usage",
+    `${from} ${text} is invalid: ${what}`,
+    `for a file with that name, use ./${hidePasswords(text)}`,
+  );
 }
 
 function pathOf(context: Context, text: string): string {

@@ -66,3 +66,19 @@ test("an existing database with such a name still opens", async () => {
   host.settings({ database: name, dispatch: DISPATCH });
   expect(await host.jsonInProcess(["ls"])).toHaveLength(2);
 });
+
+test("a psql command with keywords gets the advice for commands, not for files", async () => {
+  using host = new Workstation().settings({ dispatch: DISPATCH });
+  const args = [...ENQUEUE, "--db", 'psql "host=db dbname=app"'];
+  await host.runInProcess(args, { code: 2, stderr: /without psql or quotes/ });
+});
+
+test.each(["jdbc:postgresql://db/app", " postgres://db/app"])(
+  "%p is refused as a URL, not as a command",
+  async (text) => {
+    using host = new Workstation().settings({ dispatch: DISPATCH });
+    await host.runInProcess([...ENQUEUE, "--db", text], { code: 2, stderr: /must start with/ });
+    host.settings({ database: text, dispatch: DISPATCH });
+    await host.runInProcess(ENQUEUE, { code: 78, stderr: /must be a file path or/ });
+  },
+);

@@ -98,7 +98,7 @@ export function secretsOf({ url, headers, body, sign, tls }: Endpoint): Secret[]
 }
 
 /** Returns the placeholders that an endpoint sends. A body such as `text` counts as one. */
-export function fieldsOf({ url, headers, body }: Endpoint): MessageField[] {
+export function sentFields({ url, headers, body }: Endpoint): MessageField[] {
   const values: (string | Value)[] = [
     url ?? { placeholder: "deliver_to" },
     ...headers.map(([, value]) => value),

@@ -65,7 +65,7 @@ export function retry(
  *   filter: how many changed
  * @throws OutboxError as `retry`
  * @example cancel(db, id, { actor: "nightly cleanup" })
- * @example cancel(db, { kind: "heartbeat", before: yesterday })
+ * @example cancel(db, { kind: "report", before: yesterday })
  */
 export function cancel(db: Database, id: Id, options?: OperatorOptions): OperatorOutcome;
 export function cancel(db: Database, filter: ChangeFilter, options?: OperatorOptions): Changed;

@@ -1,6 +1,6 @@
 /** Warns of settings that are allowed but probably not meant. */
 import { ALERT_KIND } from "../core/alert.ts";
-import { fieldsOf, undeliverable } from "../core/http.ts";
+import { sentFields, undeliverable } from "../core/http.ts";
 import { fieldOf, isText } from "../core/http_text.ts";
 import { type Placeholder, placeholdersIn } from "../core/template.ts";
 import { nearest } from "../core/text.ts";
@@ -181,7 +181,7 @@ function aboutTextLimits(loaded: Loaded, lineOf: LineOf): Advice[] {
         .find((each) => lineOf(each) !== null);
       if (path === undefined) continue;
       const message = `${settingName(path)} has no effect, because {text} is not sent; use body: text, or {text} in a value`;
-      if (fieldsOf(endpoint).some(isText)) found.set(message, null);
+      if (sentFields(endpoint).some(isText)) found.set(message, null);
       else if (!found.has(message)) found.set(message, { line: lineOf(path), message });
     }
     return [...found.values()].filter((each) => each !== null);

@@ -1,5 +1,5 @@
 /** Gives each route its `fallback`, and refuses one that cannot reach the user another way. */
-import { type Endpoint, endpointFor, fieldsOf } from "../core/http.ts";
+import { type Endpoint, endpointFor, sentFields } from "../core/http.ts";
 import { nearest } from "../core/text.ts";
 import type { File, RouteSettings } from "./schema.ts";
 import { hasTransport, type ReportProblem, type RoutePolicy, type Settings } from "./settings.ts";
@@ -91,7 +91,7 @@ export function urlId({ url }: Endpoint): string {
 }
 
 function sendsDestination(endpoint: Endpoint): boolean {
-  return fieldsOf(endpoint).some(({ placeholder }) =>
+  return sentFields(endpoint).some(({ placeholder }) =>
     ["deliver_to", "payload"].includes(placeholder),
   );
 }

@@ -45,7 +45,7 @@ export declare function retry(db: Database, filter: ChangeFilter, options?: Retr
  *   filter: how many changed
  * @throws OutboxError as `retry`
  * @example cancel(db, id, { actor: "nightly cleanup" })
- * @example cancel(db, { kind: "heartbeat", before: yesterday })
+ * @example cancel(db, { kind: "report", before: yesterday })
  */
 export declare function cancel(db: Database, id: Id, options?: OperatorOptions): OperatorOutcome;
 export declare function cancel(db: Database, filter: ChangeFilter, options?: OperatorOptions): Changed;

@@ -104,7 +104,7 @@ function holdText(
 }
 
 /** Returns a body or an envelope, indented. `--json` has the exact text. */
-export function jsonLines(json: string): readonly string[] {
+export function indentedLines(json: string): readonly string[] {
   const text = typeof parseOrText(json) === "string" ? json : indentJson(json);
   return text.split("\n").map(escapeControls);
 }

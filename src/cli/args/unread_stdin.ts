@@ -1,5 +1,5 @@
 /** Warns if `enqueue` ignores input that was probably meant as the message. */
-import { endpointFor, fieldsOf } from "../../core/http.ts";
+import { endpointFor, sentFields } from "../../core/http.ts";
 import type { CheckedRequest } from "../../core/request.ts";
 import { placeholdersIn } from "../../core/template.ts";
 import { policyFor, type Settings } from "../../settings/settings.ts";
@@ -35,7 +35,7 @@ function sendsText(settings: Settings, { kind, deliver_to }: CheckedRequest): bo
   if (policy.http === undefined)
     return policy.stdin === "text" || placeholdersIn(policy.notify_template ?? []).includes("text");
   const endpoint = endpointFor(policy.http, deliver_to);
-  return (endpoint === undefined ? [] : fieldsOf(endpoint)).some(
+  return (endpoint === undefined ? [] : sentFields(endpoint)).some(
     ({ placeholder, keys }) => placeholder === "text" || keys?.[0] === "text",
   );
 }

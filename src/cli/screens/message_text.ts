@@ -3,7 +3,7 @@
  * with its output, the history and the audit. That includes the token, which belongs to the user
  * (docs/internals/decisions.md#acknowledgement). A terminal gets `message.ts` instead.
  */
-import { fieldsOf, jsonLines } from "../../app/messages/message_details.ts";
+import { fieldsOf, indentedLines } from "../../app/messages/message_details.ts";
 import { personOf } from "../../app/status/surroundings.ts";
 import type { Zone } from "../../core/clock.ts";
 import type { AdminEvent, Transition } from "../../core/dispatch.ts";
@@ -41,7 +41,7 @@ export function messageText(found: Found, view: PageView): string {
   const blocks = [
     explanationLines(view.explained, view.terminal).join("\n"),
     [heading, ...rowLines(found, view)].join("\n"),
-    section("Body", jsonLines(rawBody(row.payload) ?? row.payload)),
+    section("Body", indentedLines(rawBody(row.payload) ?? row.payload)),
     section("Attempts", attempts),
     section("History", historyLines(history, view)),
     section("Audit", auditLines(audit, view)),

@@ -28,6 +28,7 @@ export function* redacting(
   if (text === "") return;
   const spellings = secrets.flatMap((secret) => {
     if (secret.length < MIN_SECRET_LENGTH || secret === "true" || secret === "false") return [];
+    // Most secrets have only one spelling, and this runs for every response.
     if (!/[%\x80-\uffff]/.test(secret)) return [secret];
     const texts = [secret, percentDecoded(secret)];
     // Many servers read the UTF-8 of a header as Latin-1.

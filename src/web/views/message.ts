@@ -2,7 +2,7 @@
 import { shownSummary } from "../../core/stored_text.ts";
 import { multilineTexts } from "../../app/messages/content.ts";
 import type { Source } from "../../app/database/databases.ts";
-import { explainMessage, fieldsOf, jsonLines } from "../../app/messages/message_details.ts";
+import { explainMessage, fieldsOf, indentedLines } from "../../app/messages/message_details.ts";
 import { copiesOf, currentCopy } from "../../app/messages/message_ids.ts";
 import type { OpenSource } from "../../app/database/open.ts";
 import { redactedPayload, secretsHiderOf, withoutSecrets } from "../../app/messages/secrets.ts";
@@ -97,8 +97,8 @@ async function messageOf(
       tail: shownLines(attempt.tail),
     })),
     attemptsBeforeRetry: attemptsOf(found.history.slice(0, lastRetry + 1), false).length,
-    body: jsonLines(rawBody(payload) ?? "{}").join("\n"),
-    envelope: jsonLines(payload).join("\n"),
+    body: indentedLines(rawBody(payload) ?? "{}").join("\n"),
+    envelope: indentedLines(payload).join("\n"),
     texts: multilineTexts(row),
     history: found.history.map((each) => ({
       at: each.created_at - aheadS,

@@ -5,7 +5,8 @@ import { serverHealth } from "../../src/store/postgres/health.ts";
 import { TestHome } from "../support/home.ts";
 import { until } from "../support/workstation.ts";
 import { asUser, clientAt } from "../fixtures/postgres/connecting.ts";
-import { admin, freshDatabase, freshRole, freshSchema } from "../fixtures/postgres/database.ts";
+import { admin, freshRole, freshSchema, Session } from "../fixtures/postgres/database.ts";
+import { startServer } from "../fixtures/postgres/server.ts";
 
 /** Returns the statements that a text suggests for psql. */
 function statementsIn(text: string): string[] {
@@ -34,10 +35,13 @@ test("status names risky defaults and a read-only server", async () => {
 });
 
 test("an old snapshot is named with the way to end it", async () => {
-  await using database = await freshDatabase();
-  await using client = clientAt(database.address);
-  await database.db.run(`SET application_name = pg_dump`);
-  await database.db.run(`BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1`);
+  // A writer in any database counts, so the shared server would name and end that of another test.
+  await using server = await startServer({ settings: { autovacuum: "off" } });
+  const address = `${server.url}/postgres`;
+  await using client = clientAt(address);
+  await using dump = new Session(address);
+  await dump.run(`SET application_name = pg_dump`);
+  await dump.run(`BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1`);
   expect((await serverHealth(client)).oldSnapshot).toBeNull();
   const [old] = serverProblems(await serverHealth(client, 0), {
     path: client.address,

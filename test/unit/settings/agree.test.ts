@@ -81,7 +81,7 @@ describe("the two parsers", () => {
         expect(read).not.toBeNull();
         expect(careful(text).settings).toEqual(read as NonNullable<typeof read>);
       }),
-      { numRuns: 150, interruptAfterTimeLimit: 3_000 },
+      { numRuns: 150 },
     );
   });
 
@@ -120,7 +120,7 @@ describe("the two parsers", () => {
           if (read !== null && parsePlain(broken) !== null) expect(mistakes).toEqual([]);
         },
       ),
-      { numRuns: 150, interruptAfterTimeLimit: 3_000 },
+      { numRuns: 150 },
     );
   });
 });

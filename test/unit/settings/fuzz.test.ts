@@ -62,7 +62,7 @@ test("both parsers finish any file, and each error is one line with its position
       expect(await flaw(text, readSettings)).toBeNull();
       came[(await readSettings(choice)).wrong === null ? "right" : "wrong"] += 1;
     }),
-    { numRuns: 800, interruptAfterTimeLimit: 4_000 },
+    { numRuns: 800 },
   );
   // Files of both sorts were among them.
   expect(Math.min(came.right, came.wrong)).toBeGreaterThan(20);

@@ -172,7 +172,7 @@ describe("one mistake among valid settings loses no other setting", () => {
         expect(left).toEqual(careful(JSON.stringify(right)).settings);
         expect(knows).toMatchObject({ knowsDatabase: true, knowsSources: true });
       }),
-      { numRuns: 200, interruptAfterTimeLimit: 2_000 },
+      { numRuns: 200 },
     );
   });
 
@@ -200,7 +200,7 @@ describe("one mistake among valid settings loses no other setting", () => {
           knowsSources: path[0] !== "sources",
         });
       }),
-      { numRuns: 200, interruptAfterTimeLimit: 2_000 },
+      { numRuns: 200 },
     );
   });
 });

@@ -51,7 +51,7 @@ test("the parser accepts a command line or refuses it with a readable error", ()
         came.refused += 1;
       }
     }),
-    { numRuns: 3_000, interruptAfterTimeLimit: 5_000 },
+    { numRuns: 3_000 },
   );
   // Lines of both sorts were among them.
   expect(Math.min(came.taken, came.refused)).toBeGreaterThan(50);

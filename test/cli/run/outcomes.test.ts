@@ -1,5 +1,5 @@
 /**
- * Every way in which a command can end, with the built program. All commands are part of one run,
+ * Every way in which a command can end, with the built program. All cases are part of one run,
  * and each first prints the number of its process group.
  */
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
@@ -150,11 +150,15 @@ test.each(CASES)(
   },
 );
 
-test("commands run at the same time", () => {
-  const isClaim = place
-    .history()
-    .flatMap(({ previous_status: from }) => (from === null ? [] : [from === "pending"]));
-  expect(isClaim.indexOf(false)).toBeGreaterThanOrEqual(CASES.length);
+test("commands run at the same time", async () => {
+  const all = CASES.length;
+  // No command ends before all have started.
+  const meet = `echo >> started; until [ $(wc -l < started) -ge ${all} ]; do sleep 0.05; done`;
+  using home = new Workstation().settings({
+    dispatch: { notify_template: sh(meet), concurrency: all, timeout: "1m" },
+  });
+  await home.enqueue(...CASES.map(({ kind }) => ({ deliver_to: kind })));
+  expect(await home.json(["run", "--once"])).toMatchObject([{ attempted: all, delivered: all }]);
 });
 
 test("the head and tail of the output are kept, within the limit", () => {

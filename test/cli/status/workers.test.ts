@@ -3,9 +3,21 @@ import { describe, expect, test } from "bun:test";
 import { batch, customers, ignore } from "../../fixtures/customers.ts";
 import { application, ENGINES, until } from "../../fixtures/library.ts";
 
+type App = Awaited<ReturnType<typeof application>>;
+
 describe.each([...ENGINES])("%s", (engine) => {
   const inSchema = (app: { readonly schema: string | undefined }, table: string): string =>
     engine === "sqlite" ? table : `${app.schema}.${table}`;
+
+  /** Returns the advice for a worker whose slots are full. It may fill them in several claims. */
+  async function adviceWhenRunning(app: App, slots: number): Promise<string> {
+    const running = async (): Promise<string> =>
+      (await app.cli("ls", "--status", "delivering", "--json")).stdout;
+    await until(async () => (await running()).match(/\n/g)?.length === slots);
+    let screen = "";
+    await until(async () => (screen = (await app.cli("status")).stdout).includes("(now "));
+    return screen;
+  }
 
   test("advice on slots names the option of the worker", async () => {
     await using app = await application(engine);
@@ -16,8 +28,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     );
     const gate = Promise.withResolvers<void>();
     const worker = outbox.work({ mail: () => gate.promise }, { concurrency: 2 });
-    let screen = "";
-    await until(async () => (screen = (await app.cli("status")).stdout).includes("(now "));
+    const screen = await adviceWhenRunning(app, 2);
     gate.resolve();
     await worker.stop();
     expect(screen).toContain("1 message is waiting for a slot behind 2 running attempts");
@@ -25,11 +36,11 @@ describe.each([...ENGINES])("%s", (engine) => {
   });
 
   test.each([
-    ["event", 6, "the per_destination option of kind event (now 4)."],
-    ["mail", 10, "the worker's concurrency option (now 8)."],
+    ["event", 6, 4, "the per_destination option of kind event (now 4)."],
+    ["mail", 10, 8, "the worker's concurrency option (now 8)."],
   ])(
     "advice on slots knows the default limit of kind %s beside a webhook",
-    async (kind, n, name) => {
+    async (kind, n, slots, name) => {
       await using app = await application(engine);
       using server = await customers(() => "hang");
       const outbox = app.outbox({ event: { timeout: "1h" }, mail: {} });
@@ -40,8 +51,7 @@ describe.each([...ENGINES])("%s", (engine) => {
       const gate = Promise.withResolvers<void>();
       const handlers = { event: server.hook(), mail: () => gate.promise };
       const worker = outbox.work(handlers, { on_event: ignore });
-      let screen = "";
-      await until(async () => (screen = (await app.cli("status")).stdout).includes("(now "));
+      const screen = await adviceWhenRunning(app, slots);
       gate.resolve();
       await worker.stop({ grace: "0" });
       expect(screen).toContain(`raise ${name}`);

@@ -1,8 +1,12 @@
 /** Workers that claim ahead of their slots. test:integrations runs this on Node too. */
-import { describe, expect, setSystemTime, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, setSystemTime, test } from "bun:test";
 import type { Kinds, Message, WorkerEvent, WorkOptions } from "../../src/index.ts";
 import { application, ENGINES, until } from "../fixtures/library.ts";
-import { latch, sleep } from "../fixtures/output.ts";
+import { latch, makeTransactionsInstant, sleep } from "../fixtures/output.ts";
+
+let restoreClock: () => void;
+beforeAll(() => void (restoreClock = makeTransactionsInstant()));
+afterAll(() => restoreClock());
 
 function batch(length: number, more: (n: number) => object = () => ({})) {
   return Array.from({ length }, (_, n) => ({ kind: "k", body: {}, ...more(n) }));

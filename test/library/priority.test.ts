@@ -1,7 +1,12 @@
 /** Priorities beside prefetched claims. test:integrations runs this on Node too. */
-import { describe, expect, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import type { KindOptions, WorkOptions } from "../../src/index.ts";
 import { application, ENGINES, until } from "../fixtures/library.ts";
+import { makeTransactionsInstant } from "../fixtures/output.ts";
+
+let restoreClock: () => void;
+beforeAll(() => void (restoreClock = makeTransactionsInstant()));
+afterAll(() => restoreClock());
 
 function batch(kind: string, length: number) {
   return Array.from({ length }, () => ({ kind, body: {}, deliver_to: "mail" }));

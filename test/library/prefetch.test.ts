@@ -1,12 +1,11 @@
 /** Workers that claim ahead of their slots. test:integrations runs this on Node too. */
-import { afterAll, beforeAll, describe, expect, setSystemTime, test } from "bun:test";
+import { describe, expect, setSystemTime, test } from "bun:test";
 import type { Kinds, Message, WorkerEvent, WorkOptions } from "../../src/index.ts";
+import { makeClaimsInstant } from "../fixtures/instant_claims.ts";
 import { application, ENGINES, until } from "../fixtures/library.ts";
-import { latch, makeTransactionsInstant, sleep } from "../fixtures/output.ts";
+import { latch, sleep } from "../fixtures/output.ts";
 
-let restoreClock: () => void;
-beforeAll(() => void (restoreClock = makeTransactionsInstant()));
-afterAll(() => restoreClock());
+makeClaimsInstant();
 
 function batch(length: number, more: (n: number) => object = () => ({})) {
   return Array.from({ length }, (_, n) => ({ kind: "k", body: {}, ...more(n) }));

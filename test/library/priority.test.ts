@@ -1,12 +1,10 @@
 /** Priorities beside prefetched claims. test:integrations runs this on Node too. */
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { describe, expect, test } from "bun:test";
 import type { KindOptions, WorkOptions } from "../../src/index.ts";
+import { makeClaimsInstant } from "../fixtures/instant_claims.ts";
 import { application, ENGINES, until } from "../fixtures/library.ts";
-import { makeTransactionsInstant } from "../fixtures/output.ts";
 
-let restoreClock: () => void;
-beforeAll(() => void (restoreClock = makeTransactionsInstant()));
-afterAll(() => restoreClock());
+makeClaimsInstant();
 
 function batch(kind: string, length: number) {
   return Array.from({ length }, () => ({ kind, body: {}, deliver_to: "mail" }));

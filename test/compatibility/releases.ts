@@ -13,6 +13,7 @@ export const COMPATIBLE: readonly string[] = [
   "197ea76b",
   "d43e6a65",
   "2ecf26b8",
+  "1564268a",
 ];
 
 /** The commits that wrote SQLite schemas 5 and 6, and all later releases. */

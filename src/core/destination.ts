@@ -12,7 +12,7 @@ const BARE = /^(?:[\w-]+\.)+[a-z]{2,}(?::\d+)?(?=[/?#])/i;
  * @example shownDestination("tgram://123:secret/42") === "tgram://"
  */
 export function shownDestination(deliverTo: string): string {
-  const [, scheme, host = ""] = ADDRESS.exec(deliverTo) ?? [];
+  const [, scheme, host = ""] = ADDRESS.exec(deliverTo.trim()) ?? [];
   if (scheme === undefined) return BARE.exec(deliverTo)?.[0] ?? deliverTo;
   // Other services, such as `tgram://`, have a token in place of the host.
   const isHost = /^(?:https?|wss?)$/i.test(scheme) || /\.[a-z]{2,}(?::\d+)?$/i.test(host);

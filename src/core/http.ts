@@ -146,6 +146,7 @@ export function describeUrl({ url }: Endpoint): string {
 }
 
 /** Returns null for other schemes, and for text that the URL parser would silently repair. */
-export function parseHttpUrl(text: string): URL | null {
+export function parseHttpUrl(pasted: string): URL | null {
+  const text = pasted.trim();
   return /^https?:\/\/[^\s/\\]\P{Cc}*$/iu.test(text) && URL.canParse(text) ? new URL(text) : null;
 }

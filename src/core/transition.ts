@@ -66,8 +66,8 @@ export const LAST_ERROR_LIMIT = 2_000;
 /** Longest wait that a command may ask for with `retry-after`. */
 export const RETRY_AFTER_LIMIT_MS = 86_400_000;
 
-/** The first pause for a receiver that is rate limiting and does not say for how long. */
-const FIRST_PAUSE_MS = 1_000;
+/** The shortest pause that a receiver can ask for, and the first one if it names none. */
+const SHORTEST_PAUSE_MS = 1_000;
 
 /** A drain waits for a rate-limited destination whose pause ends within this many seconds. */
 export const SHORT_PAUSE_S = 10;
@@ -172,7 +172,7 @@ function afterFailure(failure: Failure, options: TransitionOptions): Move {
 function afterThrottle(failure: Failure, options: TransitionOptions): Move {
   const { claim, policy, random, lastPause } = options;
   const askedMs = Math.min(failure.retryAfterMs ?? 0, RETRY_AFTER_LIMIT_MS);
-  const retryAfterMs = askedMs > 0 ? askedMs : null;
+  const retryAfterMs = askedMs > 0 ? Math.max(askedMs, SHORTEST_PAUSE_MS) : null;
   const longestMs = backoffMs(claim.attempt, policy.backoff, random);
   const pauseMs = retryAfterMs ?? Math.min(nextPauseMs(lastPause), longestMs);
   const pauseS = pauseMs / 1_000;
@@ -195,7 +195,7 @@ function afterThrottle(failure: Failure, options: TransitionOptions): Move {
  */
 function nextPauseMs({ ms, accepted }: LastPause = { ms: 0, accepted: 0 }): number {
   const next = accepted === 0 ? 2 * ms : 0.8 * Math.min(ms, SHORT_PAUSE_S * 1_000);
-  return Math.max(FIRST_PAUSE_MS, next);
+  return Math.max(SHORTEST_PAUSE_MS, next);
 }
 
 /**

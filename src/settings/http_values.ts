@@ -100,7 +100,7 @@ export function urlOf(written: Written, path: readonly Key[], scope: Scope): Sec
   const misplaced = parts.length > 1 ? placementProblem(known) : null;
   if (unknown !== undefined) scope.report(path, is.unknownPlaceholder(unknown[0]));
   else if (misplaced !== null) scope.report(path, misplaced);
-  else if (!written.includes("${") && parseHttpUrl(written.trim()) === null)
+  else if (!written.includes("${") && parseHttpUrl(written) === null)
     scope.report(path, 'must be an http(s) URL, "${VARIABLE}", { file: PATH } or "{deliver_to}"');
   warnOfBraces(written, parts.length > 1, path, scope);
   return parts.length > 1 ? { ...url, parts } : url;

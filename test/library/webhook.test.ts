@@ -134,7 +134,7 @@ test.each([
   ["http://0x7f.1:PORT/", /is a private/],
   ["http://[::1]:PORT/", /is a private/],
   ["http://localhost:PORT/", /^the URL's host resolves to a private/],
-  ...["", "acme", "127.0.0.1:PORT", "ftp://127.0.0.1:PORT", "http://127.0.0.1:PORT/\n"].map(
+  ...["", "acme", "127.0.0.1:PORT", "ftp://127.0.0.1:PORT", "http://127.0.0.1:PORT/\na"].map(
     (url): [string, RegExp] => [url, /url is not an http/],
   ),
 ])("the URL %j is dead-lettered without a request", async (url, error) => {
@@ -142,6 +142,15 @@ test.each([
   const stored = await attempt(() => ({ url: url.replace("PORT", new URL(server.origin).port) }));
   expect(stored).toMatchObject({ status: "dead_letter", last_error: expect.stringMatching(error) });
   expect(server.requests).toEqual([]);
+});
+
+test.each([" URL", "URL\r\n", "\t\u00a0URL "])("the pasted URL %j is delivered", async (pasted) => {
+  using server = await customers();
+  const url = pasted.replace("URL", `${server.origin}/in`);
+  expect(await attempt(() => ({ url, allow_private: true }))).toMatchObject({
+    status: "delivered",
+  });
+  expect(server.requests).toMatchObject([{ url: "/in" }]);
 });
 
 test.each<[object, RegExp]>([

@@ -66,7 +66,7 @@ function loadUrl(secret: Secret, secrets: string[]): URL | Component[] {
   const { parts } = secret;
   const misplaced = parts && placementProblem(parts);
   if (misplaced) throw new SecretError(secret, misplaced);
-  const url = parseHttpUrl(parts === undefined ? text : literalsOf(parts).join("").trim());
+  const url = parseHttpUrl(parts === undefined ? text : literalsOf(parts).join(""));
   if (url === null) throw new SecretError(secret, "must be a single http:// or https:// URL");
   secrets.push(...urlSecrets(url, isExternal(secret)));
   return parts === undefined ? url : componentsOf(parts);

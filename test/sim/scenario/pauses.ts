@@ -54,7 +54,8 @@ export function pauses(state: State): Check {
     const probed =
       pause !== undefined && pause.until <= claim.updated_at + 1e-4 ? pause : undefined;
     if (command.isRateLimited) {
-      const lastsS = (command.retryAfterMs ?? 0) / 1_000 || ownPauseS(probed, claim.attempt);
+      const askedS = (command.retryAfterMs ?? 0) / 1_000;
+      const lastsS = askedS > 0 ? Math.max(askedS, FIRST_S) : ownPauseS(probed, claim.attempt);
       const until = Math.max(pause?.until ?? 0, at + lastsS);
       expected.set(receiver, { since: at, until, accepted: 0 });
     } else if (probed !== undefined) {

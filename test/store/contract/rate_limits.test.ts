@@ -71,6 +71,16 @@ forEachEngine((open) => {
     });
 
     test.each([
+      [1, 1_000],
+      [900, 1_000],
+      [1_100, 1_100],
+    ])("that asks for %d ms is paused for %d", async (askedMs, pauseMs) => {
+      await using world = await open();
+      await pause(world, askedMs);
+      expect(await drainWaitMs(world)).toBeCloseTo(pauseMs, -1);
+    });
+
+    test.each([
       ["", {}],
       [" within an ordering key", { ordering_key: "key" }],
     ])("starts from the pause that worked%s", async (_, fields) => {

@@ -9,6 +9,7 @@ test.each([
   ["https://hooks.example.com/T01/secret", "https://hooks.example.com"],
   ["https://hooks.example.com:8443?token=secret", "https://hooks.example.com:8443"],
   ["https://me:secret@example.com/", "https://example.com"],
+  [" https://hooks.example.com/secret\n", "https://hooks.example.com"],
   ["HTTP:/localhost\\secret", "HTTP://localhost"],
   ["hooks.example.com/T01/secret", "hooks.example.com"],
   ["http://[::1]:3000/secret", "http://[::1]:3000"],

@@ -17,6 +17,8 @@ export const DEFAULT_LEASE = "15s";
 const SLOTS = 8;
 /** With only `SLOTS`, two receivers that hang would stop the whole worker. */
 const WEBHOOK = { timeout: "10s", perDestination: 4, slots: 64 };
+/** How a worker with webhooks and other kinds divides those slots. */
+const POOLS = { webhooks: { slots: WEBHOOK.slots - SLOTS }, others: { slots: SLOTS } };
 
 export const WORK_OPTIONS: Readonly<Record<keyof WorkOptions, Check>> = {
   concurrency: countUpTo(10_000),
@@ -107,9 +109,12 @@ export function handlerPlan(
 ): Plan {
   const hasWebhooks = [...handled.values()].some((kind) => kind.isWebhook);
   const isWide = hasWebhooks && options.concurrency === undefined;
+  const isDivided = isWide && [...handled.values()].some((kind) => !kind.isWebhook);
   const transport = options.skip_waits ? withoutPauses(given) : given;
   const routeOf = (kind: HandledKind): Route => ({
-    transport: isWide && !kind.isWebhook ? { ...transport, maxInFlight: SLOTS } : transport,
+    transport: isDivided
+      ? { ...transport, pool: kind.isWebhook ? POOLS.webhooks : POOLS.others }
+      : transport,
     timeoutMs: parseDuration(kind.timeout ?? (kind.isWebhook ? WEBHOOK.timeout : "5m")),
     leaseS: seconds(options.lease ?? DEFAULT_LEASE),
     priority: kind.priority,
@@ -124,7 +129,8 @@ export function handlerPlan(
     defaultRoute: null,
     policy: { backoff: DEFAULT_BACKOFF, onConfigError: "wait" },
     concurrency: options.concurrency ?? (isWide ? WEBHOOK.slots : SLOTS),
-    prefetch: options.prefetch,
+    // A prefetched claim takes the next free slot, whichever pool owns it.
+    prefetch: isDivided ? 0 : options.prefetch,
     perDestination: options.per_destination ?? UNLIMITED,
     paceS: 0,
     circuit: circuitOf([...handled.values()], options),

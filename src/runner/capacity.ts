@@ -7,6 +7,7 @@
 import { OutboxError } from "../core/errors.ts";
 import type { Outcome } from "../core/dispatch.ts";
 import type { Clock } from "../core/clock.ts";
+import type { Pool } from "../transport/transport.ts";
 import type { Notices } from "./notices.ts";
 import type { Route } from "./plan.ts";
 
@@ -58,8 +59,8 @@ export class Capacity {
   private shortage: Shortage | null = null;
   private hasRun = false;
   private pass = 0;
-  /** Running attempts whose transports have a `maxInFlight`. */
-  private pooled = 0;
+  /** The running attempts of each pool. */
+  private readonly pooled = new Map<Pool, number>();
   /** The running attempts of each route that has its own `concurrency`. */
   private readonly limited = new Map<Route, number>();
   /** Routes of which a claim has brought more messages than their `concurrency` allows. */
@@ -85,7 +86,7 @@ export class Capacity {
   }
 
   get hasPooledAttempts(): boolean {
-    return this.pooled > 0;
+    return [...this.pooled.values()].some((running) => running > 0);
   }
 
   /** How many more attempts this route and its transport can take. */
@@ -171,11 +172,13 @@ export class Capacity {
   }
 
   private poolRoom(route: Route | null): number {
-    return Math.max(0, (route?.transport.maxInFlight ?? Infinity) - this.pooled);
+    const pool = route?.transport.pool;
+    return pool === undefined ? Infinity : Math.max(0, pool.slots - (this.pooled.get(pool) ?? 0));
   }
 
   private count(route: Route | null, change: 1 | -1): void {
-    if (route?.transport.maxInFlight !== undefined) this.pooled += change;
+    const pool = route?.transport.pool;
+    if (pool !== undefined) this.pooled.set(pool, (this.pooled.get(pool) ?? 0) + change);
     if (route?.concurrency !== undefined)
       this.limited.set(route, (this.limited.get(route) ?? 0) + change);
   }

@@ -79,8 +79,9 @@ function limitsOf({ concurrency, perDestination, routes, runsHandlers }: Plan): 
     const own = { kind, concurrency: route?.concurrency, per_destination: route?.perDestination };
     return (own.concurrency ?? own.per_destination) === undefined ? [] : own;
   });
-  const pooled = [...routes].filter(([, route]) => runsHandlers && route?.transport.maxInFlight);
-  const most = pooled[0]?.[1]?.transport.maxInFlight;
+  // The report has room for one pool: that of the kinds beside a worker's webhooks.
+  const pooled = [...routes].filter(([, route]) => runsHandlers && !route?.hasCircuit);
+  const most = pooled[0]?.[1]?.transport.pool?.slots;
   const pool = most === undefined ? undefined : { kinds: pooled.map(([kind]) => kind), most };
   return { concurrency, per_destination: perDestination, kinds, pool };
 }

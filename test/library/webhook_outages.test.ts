@@ -78,6 +78,47 @@ describe.each([...ENGINES])("%s", (engine) => {
     await stopped;
   });
 
+  test.each([{}, { prefetch: 100 }])(
+    "with %j, one of two webhooks can take 56 slots, and neither takes the other 8",
+    async (options) => {
+      const patient = { timeout: "1h" };
+      await using app = await shop(() => "hang", { event: patient, other: patient });
+      const gate = latch();
+      const email = jest.fn(() => gate.opened);
+      await app.add("event", 100, (n) => `c${n}`);
+      const handlers = { event: app.hook(), other: app.hook(), email };
+      const worker = app.outbox.work(handlers, { ...options, ...QUIET });
+      await until(() => app.requests.length >= 56);
+      await app.add("other", 10, (n) => `d${n}`);
+      await app.add("email", 30, "email");
+      await until(() => email.mock.calls.length >= 8);
+      expect([app.requests.length, await app.count({ status: "delivering" })]).toEqual([56, 64]);
+      const stopped = worker.stop({ grace: "0" });
+      gate.open();
+      await stopped;
+    },
+  );
+
+  test("webhooks alone have all 64 slots", async () => {
+    await using app = await shop(() => "hang", { event: { timeout: "1h" } });
+    await app.add("event", 100, (n) => `c${n}`);
+    const worker = app.outbox.work({ event: app.hook() }, QUIET);
+    await until(() => app.requests.length >= 64);
+    expect(await app.count({ status: "delivering" })).toBe(64);
+    await worker.stop({ grace: "0" });
+  });
+
+  test.each(["normal", "high"])("emails pass a backlog of %s webhooks", async (priority) => {
+    await using app = await shop(() => 204, { event: { priority, timeout: "1h" } });
+    await app.add("event", 1_000, (n) => `c${n % 250}`);
+    await app.add("email", 24, "email");
+    let sentBefore = Infinity;
+    const email = () => (sentBefore = app.requests.length);
+    const { delivered } = await app.outbox.drain({ event: app.hook(), email }, QUIET);
+    expect(delivered).toBe(1_024);
+    expect(sentBefore).toBeLessThan(500);
+  });
+
   // Only a server gives all claims of one pass the same time.
   if (engine === "postgres")
     test("a nearly full pool does not make the claims of webhooks small", async () => {
@@ -87,7 +128,7 @@ describe.each([...ENGINES])("%s", (engine) => {
       const worker = app.outbox.work({ event: app.hook(), email: () => gate.opened }, QUIET);
       await until(async () => (await app.count({ status: "delivering" })) === 7);
       await app.add("event", 100, (n) => `c${n}`);
-      await until(() => app.requests.length === 57);
+      await until(() => app.requests.length === 56);
       const claimed = await app.outbox.list({ kind: "event", status: "delivering", limit: 0 });
       const stopped = worker.stop({ grace: "0" });
       gate.open();

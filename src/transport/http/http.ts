@@ -13,20 +13,11 @@ import {
   secretsOf,
 } from "../../core/http.ts";
 import type { CommandFields } from "../../core/template.ts";
-import type { SendOptions, Transport } from "../transport.ts";
+import type { Pool, SendOptions, Transport } from "../transport.ts";
+import { postDirectly, PrivateAddressError } from "./direct.ts";
 import { type LoadedEndpoint, loadEndpoint } from "./endpoint.ts";
-import {
-  describeFailure,
-  errorCode,
-  hostNetwork,
-  hostOf,
-  type Network,
-  post,
-  postToPublic,
-  PrivateAddressError,
-  proxyFor,
-  type Reply,
-} from "./network.ts";
+import { describeFailure, errorCode } from "./failures.ts";
+import { hostNetwork, hostOf, type Network, post, proxyFor, type Reply } from "./network.ts";
 import { redactor } from "./redact.ts";
 import { buildContent, renderBody, targetOf } from "./request.ts";
 import { outcomeOf, readBody, storedText } from "./response.ts";
@@ -56,12 +47,14 @@ interface CacheEntry {
   readonly loaded: LoadedEndpoint;
 }
 
-/** A first reset is usually a stale kept-alive connection, so its retry skips the backoff. */
+/** A first reset is usually a server that restarts, so its retry skips the backoff. */
 const RESET_RETRY_MS = 1_000;
 
+/** Bun queues further requests, which would time out without being sent. */
+const REQUESTS: Pool = { slots: 256 };
+
 export class HttpTransport implements Transport {
-  /** Bun queues further requests, which would time out without being sent. */
-  readonly maxInFlight = 256;
+  readonly pool: Pool = REQUESTS;
 
   private readonly options: HttpOptions;
   private readonly clock: Clock;
@@ -139,9 +132,9 @@ export class HttpTransport implements Transport {
     const report = (): Report => plainReport(Math.round(clock.monotonicMs() - startMs));
     let response: Reply;
     try {
-      response = await (isTrusted
-        ? post(network, request, proxy)
-        : postToPublic(network, request, message.attempt));
+      response = await (proxy === false
+        ? postDirectly(network, request, { attempt: message.attempt, isGuarded: !isTrusted })
+        : post(network, request, proxy));
     } catch (error) {
       if (error instanceof PrivateAddressError)
         return rejected(`${options.isWebhook ? "the URL's host" : hostOf(url)} ${error.message}`);

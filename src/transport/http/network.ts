@@ -1,6 +1,8 @@
-/** Sends a request: through the environment's proxy, or directly to an address that was checked. */
+/** What the HTTP transport needs of a network, and that of the executable: Bun's `fetch`. */
 import type { Endpoint } from "../../core/http.ts";
-import { ipVersion, isPublicAddress } from "./address.ts";
+import { hostClock } from "../../platform/host.ts";
+import { CLOSED, errorCode } from "./failures.ts";
+import { resolveName } from "./lookup.ts";
 import type { Content } from "./request.ts";
 import type { TlsFiles } from "./tls.ts";
 
@@ -15,39 +17,108 @@ export interface Reply extends Pick<Response, "ok" | "status"> {
 }
 
 export interface Network {
-  readonly resolve: (hostname: string) => Promise<readonly string[]>;
+  readonly resolve: (hostname: string, signal: AbortSignal) => Promise<readonly string[]>;
   readonly fetch: (url: string, init: BunFetchRequestInit) => Promise<Reply>;
+  /** Whether `fetch` could delay other lookups if it were given this host. */
+  readonly needsAddress?: (host: string) => boolean;
+  /** Whether `fetch` connects only to the `addresses` of a request, and tries them in turn. */
+  readonly takesAddresses?: () => boolean;
+  /** Of URLs that differ in their IP address, returns one that accepts connections, or null. */
+  readonly reachable?: (
+    urls: readonly URL[],
+    signal: AbortSignal,
+    isRetry: boolean,
+  ) => Promise<URL | null>;
 }
 
+/** Bun's timer is so coarse that it closes an idle connection after up to 12 seconds. */
+const IDLE = { askedS: 1, longestMs: 13_000 };
+/** The head start of each address over the next one, as in RFC 8305. */
+const HEAD_START_MS = 250;
+
 let session: Bun.FetchSession | undefined;
+/** Until when a connection to each origin may be idle, oldest first. `fetch` does not say. */
+const idleUntilMs = new Map<string, number>();
 
 export const hostNetwork: Network = {
-  async resolve(hostname) {
-    const found = await Bun.dns.lookup(hostname, { backend: "system", socketType: "tcp" });
-    return found.map(({ address }) => address);
-  },
-  fetch(url, init) {
-    // A POST fails if the server closes an idle connection just as it is reused.
-    session ??= new Bun.FetchSession({ keepAlive: { idleTimeout: 1 } });
-    return session.fetch(url, init);
+  resolve: resolveName,
+  needsAddress: (host) => !/^[\d.]+$|:|(?:^|\.)localhost\.?$/.test(host),
+  // A retry does not return to an address only because that has responded.
+  reachable: async (urls, signal, isRetry) =>
+    urls.slice(0, isRetry ? 1 : undefined).find(({ origin }) => mayBeConnected(origin)) ??
+    firstToConnect(urls, signal),
+  async fetch(url, init) {
+    const { fetch } = (session ??= new Bun.FetchSession({
+      keepAlive: { idleTimeout: IDLE.askedS },
+    }));
+    const { origin } = new URL(url);
+    const mayReuse = mayBeConnected(origin);
+    const reply = await fetch(url, init).catch((error: unknown) => {
+      // The server may have closed an idle connection just as it was reused.
+      if (!mayReuse || !CLOSED.test(errorCode(error))) throw error;
+      return fetch(url, { ...init, keepalive: false });
+    });
+    noteResponse(origin);
+    return reply;
   },
 };
+
+function mayBeConnected(origin: string): boolean {
+  return (idleUntilMs.get(origin) ?? 0) > hostClock.monotonicMs();
+}
+
+function noteResponse(origin: string): void {
+  idleUntilMs.delete(origin);
+  idleUntilMs.set(origin, hostClock.monotonicMs() + IDLE.longestMs);
+  for (const oldest of idleUntilMs.keys()) {
+    if (mayBeConnected(oldest)) break;
+    idleUntilMs.delete(oldest);
+  }
+}
+
+/** `fetch` does not say whether it has connected, so this tries connections of its own. */
+async function firstToConnect(urls: readonly URL[], signal: AbortSignal): Promise<URL | null> {
+  const { connect } = process.getBuiltinModule("node:net");
+  const sockets: ReturnType<typeof connect>[] = [];
+  const closed: Promise<unknown>[] = [];
+  const winner = Promise.withResolvers<URL | null>();
+  const decided = new AbortController();
+  const decide = (url: URL | null): void => {
+    winner.resolve(url);
+    decided.abort();
+    for (const socket of sockets) socket.destroy();
+  };
+  signal.addEventListener("abort", () => decide(null));
+  for (const url of urls) {
+    if (decided.signal.aborted || signal.aborted) break;
+    const port = Number(url.port || (url.protocol === "https:" ? 443 : 80));
+    const socket = connect(port, hostOf(url), () => decide(url));
+    sockets.push(socket);
+    closed.push(new Promise((done) => socket.on("error", done).on("close", done)));
+    await Promise.race([closed.at(-1), hostClock.sleep(HEAD_START_MS, decided.signal)]);
+  }
+  void Promise.all(closed).then(() => decide(null));
+  return winner.promise;
+}
 
 export interface Post extends Pick<Content, "headers" | "body"> {
   readonly url: URL;
   readonly method: Endpoint["method"];
   readonly tls: TlsFiles & { readonly serverName?: string };
   readonly signal: AbortSignal;
+  /** The checked addresses of the URL's host, for a network that `takesAddresses`. */
+  readonly addresses?: readonly string[];
 }
 
 export function post(network: Network, request: Post, proxy: string | false): Promise<Reply> {
-  const { url, method, headers, body, tls, signal } = request;
+  const { url, method, headers, body, tls, signal, addresses } = request;
   return network.fetch(url.href, {
     method,
     headers,
     body,
     signal,
     proxy,
+    ...(addresses && { addresses }),
     redirect: "manual",
     decompress: false,
     // The route's timeout may be longer than Bun's own.
@@ -73,81 +144,7 @@ export function proxyFor(
   return proxy.includes("://") ? proxy : `http://${proxy}`;
 }
 
-/** Its message continues the name of the host. */
-export class PrivateAddressError extends Error {}
-
 /** Returns the host of a URL, without the brackets of an IPv6 address. */
 export function hostOf(url: URL): string {
   return url.hostname.replace(/^\[|\]$/g, "");
-}
-
-/** After these errors nothing has been sent, so another address can be tried. */
-const NOT_CONNECTED = /^(?:ECONNREFUSED|E(?:HOST|NET)UNREACH|EADDRNOTAVAIL|FailedToOpenSocket)$/;
-
-/**
- * Connects by IP address and without a proxy, so that no second lookup can return another address.
- * @param attempt rotates the addresses, so that one that never responds cannot use up all attempts
- * @throws PrivateAddressError unless every address of the host is public
- */
-export async function postToPublic(
-  network: Network,
-  request: Post,
-  attempt: number,
-): Promise<Reply> {
-  const host = hostOf(request.url);
-  const isName = ipVersion(host) === 0;
-  const addresses = isName ? await resolve(network, host, request.signal) : [host];
-  if (!addresses.every(isPublicAddress))
-    throw new PrivateAddressError(
-      `${isName ? "resolves to" : "is"} a private or reserved address; set allow_private: true to deliver there`,
-    );
-  const headers = { ...request.headers, host: request.url.host };
-  const tls = isName ? { ...request.tls, serverName: host.replace(/\.$/, "") } : request.tls;
-  const first = (attempt - 1) % addresses.length;
-  let failure: unknown = { code: "ENOTFOUND" };
-  for (const address of [...addresses.slice(first), ...addresses.slice(0, first)]) {
-    const url = new URL(request.url);
-    url.hostname = address.includes(":") ? `[${address}]` : address;
-    try {
-      return await post(network, { ...request, url, headers, tls }, false);
-    } catch (error) {
-      if (!NOT_CONNECTED.test(errorCode(error))) throw error;
-      failure = error;
-    }
-  }
-  throw failure;
-}
-
-/** A lookup cannot be cancelled, so an aborted one is left behind. */
-function resolve(network: Network, host: string, signal: AbortSignal): Promise<readonly string[]> {
-  return new Promise((succeed, fail) => {
-    signal.addEventListener("abort", fail, { once: true });
-    network.resolve(host).then(succeed, fail);
-  });
-}
-
-export function errorCode(error: unknown): string {
-  const code = typeof error === "object" && error !== null && "code" in error ? error.code : null;
-  return typeof code === "string" ? code : "";
-}
-
-const FAILURES: readonly (readonly [code: RegExp, text: string])[] = [
-  [/ECONNREFUSED/, "connection refused"],
-  [/ECONNRESET|EPIPE/, "connection closed before a response arrived"],
-  [/ENOTFOUND|EAI_|^DNS/, "cannot resolve the host name"],
-  [NOT_CONNECTED, "cannot connect"],
-  [/ALTNAME/, "the server's certificate is for another host name"],
-  [/CERT_HAS_EXPIRED/, "the server's certificate has expired"],
-  [
-    /VERIFY|SELF_SIGNED|ISSUER/,
-    "the server's certificate is not trusted; for a private CA, set NODE_EXTRA_CA_CERTS or a route's tls.ca",
-  ],
-  [/EPROTO|SSL|TLS/, "TLS handshake failed; check the URL's scheme and the client certificate"],
-  [/PROXY/, "the proxy refused the request"],
-];
-
-/** Uses only the code, because an error's message and other properties may contain the URL. */
-export function describeFailure(code: string): string {
-  const text = FAILURES.find(([pattern]) => pattern.test(code))?.[1] ?? "request failed";
-  return code === "" ? text : `${text} (${code})`;
 }

@@ -2,68 +2,139 @@
  * The network of the library, on Node and Bun. Node's `fetch` cannot connect to a checked address
  * under the host's name, and older versions of Bun have no `FetchSession`. It never uses a proxy.
  */
-import type { Agent, IncomingMessage } from "node:http";
+import type { Agent, ClientRequest } from "node:http";
+import type { LookupFunction } from "node:net";
 import { percentDecoded } from "../../core/text.ts";
+import { real } from "../../platform/timers.ts";
+import { ipVersion } from "./address.ts";
+import { AGENT_REPLACED, CLOSED, errorCode } from "./failures.ts";
+import { resolveName } from "./lookup.ts";
 import type { Network, Post, Reply } from "./network.ts";
+import { checkAgent, type ClientName, isAgentForced, keepAliveAgent } from "./node_agent.ts";
+import { malformedReply, replyOf } from "./node_reply.ts";
 
 /** Node's own limit of 16 KiB would fail a response that a route accepts. */
 const MAX_HEADER_BYTES = 262_144;
-
-/** The application may have given the global agents a proxy. */
-const agents: Record<string, Agent> = {};
-
-export const nodeNetwork: Network = {
-  async resolve(hostname) {
-    const { lookup } = process.getBuiltinModule("node:dns").promises;
-    return (await lookup(hostname, { all: true })).map(({ address }) => address);
-  },
-  fetch: (href, init) =>
-    new Promise((succeed, fail) => {
-      const { method, headers, body, signal, tls } = init as unknown as Post;
-      const { serverName: servername, ...files } = tls;
-      const url = new URL(href);
-      // Node would throw for a `%` that begins no escape.
-      const login = percentDecoded(`${url.username}:${url.password}`);
-      url.username = url.password = "";
-      const name = url.protocol === "https:" ? "node:https" : "node:http";
-      const client = process.getBuiltinModule(name);
-      const request = client.request(url.href, {
-        method,
-        headers: { accept: "*/*", ...headers, "content-length": body.length },
-        ...(login !== ":" && { auth: login }),
-        // A POST fails if the server closes an idle connection just as it is reused.
-        agent: (agents[name] ??= new client.Agent({ keepAlive: true, timeout: 1_000 })),
-        maxHeaderSize: MAX_HEADER_BYTES,
-        servername,
-        ...files,
-      });
-      const end = (reason: unknown): void => {
-        fail(reason);
-        request.destroy();
-      };
-      signal.addEventListener("abort", () => end(signal.reason));
-      request.on("response", (response) => succeed(replyOf(response))).on("error", fail);
-      request.on("upgrade", () => end({ code: "UnrequestedUpgrade" }));
-      request.end(body);
-    }),
-};
-
-function replyOf(response: IncomingMessage): Reply {
-  const { statusCode: status = 0, headers } = response;
-  const chunks: AsyncIterator<Uint8Array, undefined> = response[Symbol.asyncIterator]();
-  // A connection is reused only after its response was read, even if that has no body.
-  const first = [chunks.next()];
-  first[0]?.catch(() => {});
-  return {
-    ok: status >= 200 && status < 300,
-    status,
-    headers: { get: (name) => headers[name]?.toString() ?? null },
-    body: { getReader: () => ({ read: () => first.pop() ?? chunks.next() }) },
-  };
-}
+/** Node gives up on an address when it tries the next, so this allows for one lost packet. */
+const NEXT_ADDRESS_MS = 1_500;
+/** How long an upload may stand still once its response has arrived. */
+const UNREAD_MS = 3_000;
 
 /** Before 1.4, Bun's `node:http` is built on its `fetch`, and ignores the agent. */
 const IS_OLD_BUN = /^1\.[0-3]\./.test(process.versions["bun"] ?? "");
+
+export const nodeNetwork: Network = {
+  resolve: resolveName,
+  takesAddresses: () => !IS_OLD_BUN && !isAgentForced(),
+  fetch(href, init) {
+    const post = { ...(init as unknown as Post), url: new URL(href) };
+    return send(post, keepAliveAgent(clientOf(post)));
+  },
+};
+
+function clientOf({ url }: Post): ClientName {
+  return url.protocol === "https:" ? "node:https" : "node:http";
+}
+
+function ignore(): void {}
+
+async function send(post: Post, agent: Agent): Promise<Reply> {
+  post.signal.throwIfAborted();
+  const request = newRequest(post, agent).on("error", ignore);
+  if (post.addresses !== undefined && !checkAgent(request, agent)) {
+    request.destroy();
+    throw Object.assign(new Error("another agent was forced"), { code: AGENT_REPLACED });
+  }
+  const reply = await exchange(request, post);
+  if (reply !== "stale") return reply;
+  return send(post, new (process.getBuiltinModule(clientOf(post)).Agent)());
+}
+
+function newRequest(post: Post, agent: Agent): ClientRequest {
+  const { method, headers, body, tls, addresses } = post;
+  const { serverName: servername, ...files } = tls;
+  const url = new URL(post.url);
+  // Node would throw for a `%` that begins no escape.
+  const login = percentDecoded(`${url.username}:${url.password}`);
+  url.username = url.password = "";
+  return process.getBuiltinModule(clientOf(post)).request(url.href, {
+    method,
+    headers: { accept: "*/*", ...headers, "content-length": body.length },
+    ...(login !== ":" && { auth: login }),
+    agent,
+    ...(!IS_OLD_BUN && {
+      addresses,
+      lookup: lookupFor(post),
+      autoSelectFamily: true,
+      autoSelectFamilyAttemptTimeout: NEXT_ADDRESS_MS,
+    }),
+    maxHeaderSize: MAX_HEADER_BYTES,
+    servername,
+    ...files,
+  });
+}
+
+function lookupFor({ addresses, signal }: Post): LookupFunction {
+  return (hostname, _, done) => {
+    // A connection can fail at once, which must not happen before the request has its socket.
+    const answer = (error: Error | null, found: readonly string[] = []): void => {
+      const all = found.map((address) => ({ address, family: ipVersion(address) }));
+      real.setImmediate(() => done(error, all));
+    };
+    if (addresses !== undefined) answer(null, addresses);
+    else resolveName(hostname, signal).then((found) => answer(null, found), answer);
+  };
+}
+
+/**
+ * Sends the body, and waits for the response and for the end of the upload. So no connection is
+ * busy after its attempt, and a receiver that answers first can still read the whole body.
+ * @returns `stale` if a reused connection was no longer usable
+ */
+function exchange(request: ClientRequest, { body, signal }: Post): Promise<Reply | "stale"> {
+  return new Promise((succeed, fail) => {
+    let reply: Reply | null = null;
+    let received = "";
+    const record = (chunk: Buffer): void => {
+      received += chunk.toString("latin1", 0, MAX_HEADER_BYTES - received.length);
+    };
+    const end = (reason?: unknown): void => {
+      if (reply === null) fail(reason);
+      else succeed(reply);
+      request.destroy();
+    };
+    signal.addEventListener("abort", () => end(signal.reason));
+    request.on("socket", (socket) => {
+      // Node removes its listener after an early response, although the write can still fail.
+      socket.off("error", ignore).on("error", ignore).prependListener("data", record);
+    });
+    request.on("response", (response) => {
+      const socket = request.socket?.off("data", record);
+      const answer = (reply = replyOf(response));
+      if (!socket?.writableLength) return succeed(answer);
+      const uploaded = (): void => {
+        socket.off("timeout", end);
+        succeed(answer);
+      };
+      socket.setTimeout(UNREAD_MS).on("timeout", end);
+      request.on("finish", uploaded).on("close", uploaded);
+    });
+    request.on("error", (error) => {
+      const code = errorCode(error);
+      const isMalformed = code.startsWith("HPE_");
+      if (isMalformed) reply ??= malformedReply(received);
+      // Bytes that are no response at all may be left over from the previous one.
+      const isStale = (isMalformed || CLOSED.test(code)) && !received.startsWith("HTTP/");
+      if (reply === null && isStale && request.reusedSocket) succeed("stale");
+      end(error);
+    });
+    request.on("upgrade", (_, socket) => {
+      socket.destroy();
+      end({ code: "UnrequestedUpgrade" });
+    });
+    request.end(body);
+  });
+}
 
 function proxyVariable(): string | undefined {
   return Object.keys(process.env).find((it) => /^https?_proxy$/i.test(it) && process.env[it]);

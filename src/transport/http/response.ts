@@ -27,7 +27,7 @@ export async function readBody(
   request: AbortController,
   isNeeded: boolean,
 ): Promise<Head> {
-  if (response.status === 204 || response.headers.get("content-length") === "0") return EMPTY;
+  if (isEmpty(response)) return EMPTY;
   const encoding = response.headers.get("content-encoding")?.toLowerCase() ?? "";
   const isCompressed = COMPRESSED.test(encoding);
   const size = isNeeded ? Math.max(limit, EXPECT_LIMIT) : limit;
@@ -35,6 +35,12 @@ export async function readBody(
   const head = await readHead(response, size + (isCompressed ? COMPRESSION_OVERHEAD : 0), request);
   clearTimeout(timer);
   return isCompressed ? decompress(head, encoding, size) : head;
+}
+
+/** An older Node waits for any body that the headers announce, even after a 204. */
+function isEmpty({ status, headers }: Reply): boolean {
+  const length = headers.get("content-length") ?? (status === 204 ? "0" : null);
+  return length === "0" && headers.get("transfer-encoding") === null;
 }
 
 /** Returns at most `limit` bytes as text, without secrets. */

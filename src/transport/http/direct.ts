@@ -1,0 +1,70 @@
+/** Chooses the address for a request without a proxy, and keeps a guarded one to public ones. */
+import { ipVersion, isPublicAddress } from "./address.ts";
+import { AGENT_REPLACED, errorCode, NOT_CONNECTED } from "./failures.ts";
+import { hostOf, type Network, type Post, post, type Reply } from "./network.ts";
+
+/** Its message continues the name of the host. */
+export class PrivateAddressError extends Error {}
+
+/**
+ * @param attempt rotates the addresses, so that one that never responds cannot use up all attempts
+ * @throws PrivateAddressError if the request is guarded, unless every address of the host is public
+ */
+export async function postDirectly(
+  network: Network,
+  request: Post,
+  { attempt, isGuarded }: { readonly attempt: number; readonly isGuarded: boolean },
+): Promise<Reply> {
+  const host = hostOf(request.url);
+  if (!isGuarded && !network.needsAddress?.(host)) return post(network, request, false);
+  const isName = ipVersion(host) === 0;
+  const found = isName ? await resolve(network, host, request.signal) : [host];
+  if (isGuarded && !found.every(isPublicAddress))
+    throw new PrivateAddressError(
+      `${isName ? "resolves to" : "is"} a private or reserved address; set allow_private: true to deliver there`,
+    );
+  if (!isName) return post(network, request, false);
+  const first = (attempt - 1) % found.length;
+  const addresses = [...found.slice(first), ...found.slice(0, first)];
+  const named = { ...request, tls: { ...request.tls, serverName: host.replace(/\.$/, "") } };
+  if (addresses.length > 0 && network.takesAddresses?.())
+    try {
+      return await post(network, { ...named, addresses }, false);
+    } catch (error) {
+      if (errorCode(error) !== AGENT_REPLACED) throw error;
+    }
+  return postByAddress(network, named, addresses, attempt > 1);
+}
+
+/** Puts the address into the URL, so that no second lookup can return another one. */
+async function postByAddress(
+  network: Network,
+  request: Post,
+  addresses: readonly string[],
+  isRetry: boolean,
+): Promise<Reply> {
+  const headers = { ...request.headers, host: request.url.host };
+  const urls = addresses.map((address) =>
+    Object.assign(new URL(request.url), {
+      hostname: address.includes(":") ? `[${address}]` : address,
+    }),
+  );
+  const best = urls.length > 1 && (await network.reachable?.(urls, request.signal, isRetry));
+  let failure: unknown = { code: "ENOTFOUND" };
+  for (const url of best ? new Set([best, ...urls]) : urls)
+    try {
+      return await post(network, { ...request, url, headers }, false);
+    } catch (error) {
+      if (!NOT_CONNECTED.test(errorCode(error))) throw error;
+      failure = error;
+    }
+  throw failure;
+}
+
+/** A lookup that has begun cannot be cancelled, so an aborted one is left behind. */
+function resolve(network: Network, host: string, signal: AbortSignal): Promise<readonly string[]> {
+  return new Promise((succeed, fail) => {
+    signal.addEventListener("abort", fail, { once: true });
+    network.resolve(host, signal).then(succeed, fail);
+  });
+}

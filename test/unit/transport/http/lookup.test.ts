@@ -1,0 +1,129 @@
+/** The clock, the name servers and the system's resolver are fakes. */
+import { expect, test } from "bun:test";
+import { setImmediate } from "node:timers/promises";
+import { hostClock } from "../../../../src/platform/host.ts";
+import { NameLookups } from "../../../../src/transport/http/lookup.ts";
+
+/** @param respond the delay of a query in milliseconds, or its error */
+function world(respond: (name: string, family: number) => number | string = () => 0) {
+  let nowMs = 0;
+  const timers: { atMs: number; wake: () => void }[] = [];
+  const sleep = (ms: number) =>
+    new Promise<void>((wake) => (ms === 0 ? wake() : timers.push({ atMs: nowMs + ms, wake })));
+  const asked: string[] = [];
+  const queried: string[] = [];
+  const query = (family: number) => async (name: string) => {
+    queried.push(name);
+    const response = name.startsWith("dead") ? Infinity : respond(name, family);
+    if (typeof response === "string") throw Object.assign(new Error(name), { code: response });
+    await sleep(response);
+  };
+  const system = {
+    threads: 2,
+    isInHostsFile: (name: string) => name === "listed.example",
+    newResolver: () => ({ resolve4: query(4), resolve6: query(6), cancel() {} }) as never,
+    async lookup(name: string, family: number) {
+      asked.push(family === 0 ? name : `${name} ${family}`);
+      if (!name.startsWith("dead")) return [name];
+      await sleep(10_000);
+      throw new Error("no answer");
+    },
+  };
+  const lookups = new NameLookups(system, { ...hostClock, monotonicMs: () => nowMs, sleep });
+  return {
+    asked,
+    queried,
+    resolve: (name: string, { signal } = new AbortController()) =>
+      lookups.resolve(name, signal).catch(String),
+    async advance(ms: number) {
+      await setImmediate();
+      for (let passed = 0; passed < ms; passed += 100) {
+        nowMs += 100;
+        for (const { atMs, wake } of timers) if (atMs === nowMs) wake();
+        await setImmediate();
+      }
+    },
+  };
+}
+
+test("silent names take one thread, one after the other", async () => {
+  const it = world();
+  const dead = ["dead1.example", "dead1.example", "dead2.example"].map((name) => it.resolve(name));
+  await it.advance(10_900);
+  expect(await it.resolve("ok.example")).toEqual(["ok.example"]);
+  expect(it.asked).toEqual(["dead1.example", "ok.example"]);
+  await it.advance(10_100);
+  expect(await Promise.all(dead)).toEqual(dead.map(() => "Error: no answer"));
+});
+
+test.each([
+  [900, true],
+  [1_100, false],
+  ["ENOTFOUND", true],
+  ["ECONNREFUSED", true],
+  ["ESERVFAIL", false],
+  [Infinity, false],
+])("after the response %p, a name passes a silent one: %p", async (response, passes) => {
+  const it = world(() => response);
+  void it.resolve("dead.example");
+  await it.advance(1_000);
+  const found = it.resolve("a.example");
+  await it.advance(5_000);
+  expect(it.asked.includes("a.example")).toBe(passes);
+  await it.advance(5_000);
+  expect(await found).toEqual(["a.example"]);
+});
+
+test("a late name goes before silent ones, and passes them once it is answered in time", async () => {
+  let delayMs = Infinity;
+  const it = world((name) => (name === "late.example" ? 1_500 : delayMs));
+  for (const name of ["dead1", "dead2", "late", "lost"]) void it.resolve(`${name}.example`);
+  await it.advance(500);
+  delayMs = 0;
+  await it.advance(11_000);
+  expect(it.asked).toEqual(["dead1", "lost", "late", "dead2"].map((name) => `${name}.example`));
+});
+
+test("a server that ignores one IP version is asked only for the other", async () => {
+  const it = world((_, family) => (family === 4 ? 0 : Infinity));
+  void it.resolve("a.example");
+  await it.advance(1_000);
+  expect(it.asked).toEqual(["a.example 4"]);
+});
+
+test("names of the hosts file, and names without a dot, need no query", async () => {
+  const it = world();
+  for (const name of ["listed.example", "billing"]) expect(await it.resolve(name)).toEqual([name]);
+  expect(it.queried).toEqual([]);
+});
+
+test("a name leaves the queue with its last request", async () => {
+  const it = world();
+  const leaving = new AbortController();
+  for (const name of ["dead1", "dead2", "dead3"]) void it.resolve(`${name}.example`, leaving);
+  void it.resolve("dead3.example");
+  await it.advance(2_000);
+  leaving.abort();
+  it.queried.length = 0;
+  await it.advance(30_000);
+  expect(it.asked).toEqual(["dead1.example", "dead3.example"]);
+  expect(it.queried).not.toContain("dead2.example");
+});
+
+test("an answer is kept for 30 seconds", async () => {
+  const it = world();
+  const counts = [];
+  for (const ms of [0, 29_900, 100]) {
+    await it.advance(ms);
+    await it.resolve("a.example");
+    counts.push(it.asked.length);
+  }
+  expect(counts).toEqual([1, 1, 2]);
+});
+
+test("the cache keeps the latest 10,000 names", async () => {
+  const it = world();
+  for (let at = 0; at <= 10_000; at++) await it.resolve(`n${at}`);
+  for (const name of ["n1", "n0"]) await it.resolve(name);
+  expect(it.asked.slice(10_001)).toEqual(["n0"]);
+});

@@ -54,7 +54,7 @@ import {
   migrationWait,
   reusedKey,
 } from "./bench/postgres/snapshot.ts";
-import { webhooks } from "./bench/postgres/webhooks.ts";
+import { webhooks, webhooksAgainstRelease } from "./bench/postgres/webhooks.ts";
 import { severalWorkers } from "./bench/postgres/workers.ts";
 import { rateLimits } from "./bench/rate_limits.ts";
 import { againstRelease } from "./bench/release.ts";
@@ -133,6 +133,7 @@ const ON_POSTGRES: readonly Measurement[] = [
   { goals: [14], measure: healthyDatabase },
   { goals: [14], measure: migrationWait },
   { goals: [15], measure: webhooks },
+  { goals: [15], measure: () => webhooksAgainstRelease(ROUNDS) },
   { goals: [20], measure: (place) => statusOfServer(place, 20) },
 ];
 

@@ -184,12 +184,16 @@ export function snapshotSection(): string {
 export function webhookSection(): string {
   const rows = ["outbox", "graphile-worker"].map((queue) => {
     const [early, healthy] = sides(postgres, `webhooks, ${queue}: outages begin`);
-    return [queue, healthy, early, sides(postgres, `webhooks, ${queue}: outages last`)[0]];
+    const [late] = sides(postgres, `webhooks, ${queue}: outages last`);
+    return [queue, healthy, early, late, worst(postgres, `webhooks, ${queue}: wait of an email`)];
   });
   const [heap, firstHeap] = sides(postgres, "webhooks, heap");
   const [rss, firstRss] = sides(postgres, "webhooks, RSS");
   return [
-    table(["One run", "All are healthy", "The outages have begun", "They last"], rows),
+    table(
+      ["One run", "All are healthy", "The outages have begun", "They last", "Wait of an email"],
+      rows,
+    ),
     `After 20,000 requests, outbox's worker had a heap of ${firstHeap} and an RSS of ${firstRss}. After\n` +
       `100,000, it had ${heap} and ${rss}.`,
   ].join("\n\n");

@@ -1,6 +1,9 @@
 /** Measures webhooks to many customers, with and without outages among them (goal 15). */
+import { createInterface } from "node:readline";
+import { Readable } from "node:stream";
+import { LAST_RELEASE } from "../release.ts";
 import type { Line } from "../report.ts";
-import { startLab } from "./lab.ts";
+import { compared, inTurns, type Lab, startLab } from "./lab.ts";
 import { peerCommand } from "./others.ts";
 
 const goal = 15;
@@ -18,9 +21,11 @@ interface Run {
   readonly samples: readonly Record<"heapMiB" | "rssMiB", number>[];
 }
 
-async function run(name: string): Promise<Run> {
-  await using lab = await startLab();
-  using receiver = Bun.serve({
+/** Runs a measurement of peers/webhooks.mjs. */
+type Sender = <Result = number>(measurement: string) => Promise<Result>;
+
+function startReceiver(): Bun.Server<undefined> {
+  return Bun.serve({
     hostname: "127.0.0.1",
     port: 0,
     idleTimeout: 0,
@@ -34,16 +39,53 @@ async function run(name: string): Promise<Run> {
       return new Response("ok", { status: place <= 5 ? 500 : 200 });
     },
   });
-  const { node, script, library } = await peerCommand("webhooks.mjs", name);
-  const args = [name, await lab.database(), receiver.url.origin, String(BROKEN)];
-  await using child = Bun.spawn([node, "--expose-gc", script, ...args, ...library], {
-    env: { NODE_NO_WARNINGS: "1" },
-    stderr: "inherit",
-    timeout: RUN_TIMEOUT_MS,
-  });
-  const output = await child.stdout.text();
-  if ((await child.exited) !== 0) throw new Error(`${name} did not finish`);
-  return JSON.parse(output) as Run;
+}
+
+async function startSender(lab: Lab, name: string, origin: string): Promise<Sender> {
+  const { node, script, queue, library } = await peerCommand("webhooks.mjs", name);
+  const args = [queue, await lab.database(), origin, String(BROKEN)];
+  const child = lab.keep(
+    Bun.spawn([node, "--expose-gc", script, ...args, ...library], {
+      env: { NODE_NO_WARNINGS: "1" },
+      stdio: ["pipe", "pipe", "inherit"],
+      timeout: RUN_TIMEOUT_MS,
+    }),
+  );
+  const answers = createInterface({ input: Readable.from(child.stdout) })[Symbol.asyncIterator]();
+  await answers.next();
+  return async (measurement) => {
+    await child.stdin.write(`${measurement}\n`);
+    await child.stdin.flush();
+    const { done, value } = await answers.next();
+    if (done) throw new Error(`${name} did not finish`);
+    return JSON.parse(value);
+  };
+}
+
+async function emailWait(name: string, sender: Sender): Promise<Line> {
+  const value = await sender("email wait");
+  const line: Line = {
+    goal,
+    what: `webhooks, ${name}: wait of an email`,
+    value,
+    unit: "ms",
+    note: "one run",
+  };
+  return { ...line, ...(name === "outbox" && { atMost: 1_000 }) };
+}
+
+export async function webhooksAgainstRelease(rounds: number): Promise<readonly Line[]> {
+  await using lab = await startLab();
+  using receiver = startReceiver();
+  const now = await startSender(lab, "outbox", receiver.url.origin);
+  const before = await startSender(lab, `outbox ${LAST_RELEASE}`, receiver.url.origin);
+  const lines: Line[] = [];
+  for (const worker of ["alone", "beside emails"]) {
+    const rates = await inTurns([now, before], rounds, (sender) => sender(worker));
+    const what = `webhooks ${worker}, all healthy: of ${LAST_RELEASE}`;
+    lines.push({ goal, what, ...compared(rates(now), rates(before)), atLeast: 0.95 });
+  }
+  return [...lines, await emailWait(LAST_RELEASE, before)];
 }
 
 function compare(what: string, one: number, other: number, unit = "a second"): Line {
@@ -54,11 +96,15 @@ function compare(what: string, one: number, other: number, unit = "a second"): L
 export async function webhooks(): Promise<readonly Line[]> {
   const lines: Line[] = [];
   for (const name of ["outbox", "graphile-worker"]) {
-    const { healthy, early, late, samples } = await run(name);
+    await using lab = await startLab();
+    using receiver = startReceiver();
+    const sender = await startSender(lab, name, receiver.url.origin);
+    const { healthy, early, late, samples } = await sender<Run>("outages");
     lines.push(compare(`${name}: outages begin`, early, healthy), {
       ...compare(`${name}: outages last`, late, healthy),
       ...(name === "outbox" && { atLeast: 0.8 }),
     });
+    lines.push(await emailWait(name, sender));
     const [first, last] = samples;
     if (first === undefined || last === undefined) continue;
     const memory = (what: string, key: keyof typeof first): Line => ({

@@ -36,6 +36,17 @@ const FAKETIME: Requirement = {
 
 const PS = program("ps", "procps");
 
+/** For test/fixtures/receivers. */
+const RECEIVERS: readonly Requirement[] = [
+  program("node", "nodejs"),
+  program("ip", "iproute2"),
+  debian("python3", () => existsSync("/usr/bin/python3")),
+  {
+    isMet: () => succeeds("unshare --map-root-user --net --mount true"),
+    fix: "run it on Linux, with the right to create user and network namespaces",
+  },
+];
+
 export const REQUIREMENTS: Readonly<Record<string, readonly Requirement[]>> = {
   "test:slow": [],
   "test:first-use": [program("tmux"), PS],
@@ -60,10 +71,11 @@ export const REQUIREMENTS: Readonly<Record<string, readonly Requirement[]>> = {
   "test:system": [
     ROOT_USER,
     FAKETIME,
-    ..."apprise autossh cron curl fish python3 shellcheck sqlite3 sshpass strace tmux vim zsh"
+    ..."apprise autossh cron curl fish shellcheck sqlite3 sshpass strace tmux vim zsh"
       .split(" ")
       .map((name) => program(name)),
     program("busybox", "busybox-static"),
+    ...RECEIVERS,
     program("nvim", "neovim"),
     program("ssh", "openssh-client"),
     program("sshd", "openssh-server"),
@@ -83,8 +95,8 @@ export const REQUIREMENTS: Readonly<Record<string, readonly Requirement[]>> = {
   ],
   torture: [ROOT_USER, FAKETIME, program("strace")],
   "test:integrations": [
-    program("node", "nodejs"),
-    ..."curl g++ make npm python3".split(" ").map((name) => program(name)),
+    ...RECEIVERS,
+    ..."curl g++ make npm".split(" ").map((name) => program(name)),
     {
       isMet: () => isInstalled(process.env["TEST_NATS_SERVER"] ?? "nats-server"),
       fix: "install the Debian package nats-server, or set TEST_NATS_SERVER",

@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import dns from "node:dns";
 import http from "node:http";
 import https from "node:https";
+import type { LookupFunction } from "node:net";
 import { createOutbox, webhook, type WebhookTarget } from "outbox";
 import pg from "pg";
 
@@ -15,15 +16,30 @@ const targets = JSON.parse(json) as WebhookTarget[];
 
 const lookup = async (name: string) =>
   [PUBLIC, ...(name === "mixed.example" ? ["127.0.0.1"] : [])].map((address) => ({ address }));
-Object.assign(dns.promises, { lookup });
+class Resolver {
+  resolve4 = lookup;
+  resolve6 = lookup;
+  cancel() {}
+}
+Object.assign(dns.promises, { lookup, Resolver });
 for (const client of [http, https]) {
   const original = client.request.bind(client);
-  const request = (href: string, options: object) => {
+  const request = (href: string, options: http.RequestOptions) => {
     const url = new URL(href);
-    assert.ok([PUBLIC, "127.0.0.1"].includes(url.hostname));
-    url.hostname = "127.0.0.1";
+    if (url.hostname === PUBLIC) url.hostname = "127.0.0.1";
+    assert.ok(url.hostname === "127.0.0.1" || options.lookup);
+    const headers = { host: url.host, ...Object(options.headers) };
     url.port ||= process.env["HTTPS_PORT"] ?? assert.fail("no port");
-    return original(url.href, options);
+    const toLoopback: LookupFunction = (name, hints, done) =>
+      options.lookup?.(name, hints, (_, found) => {
+        assert.deepEqual(found, [{ address: PUBLIC, family: 4 }]);
+        done(null, [{ address: "127.0.0.1", family: 4 }]);
+      });
+    return original(url.href, {
+      ...options,
+      headers,
+      ...(options.lookup && { lookup: toLoopback }),
+    });
   };
   Object.assign(client, { request });
 }

@@ -1,0 +1,43 @@
+/** Webhooks with broken receivers on other runtimes, and beside packages that patch `node:http`. */
+import { describe, expect, test } from "bun:test";
+import { join } from "node:path";
+import { startNetwork } from "../fixtures/receivers/network.ts";
+import { expectNoRebinding, receiverScenarios } from "../fixtures/receivers/scenarios.ts";
+import { BUN_VERSIONS, bunPath, MODULES, NODE_VERSIONS, nodePath } from "./project.ts";
+
+const library = join(MODULES, "outbox/lib/index.cjs");
+
+describe.each([
+  ...NODE_VERSIONS.map((version) => [`Node ${version}`, nodePath(version)]),
+  // The oldest has no `node:http` of its own, which the reference says.
+  ...BUN_VERSIONS.slice(1).map((version) => [`Bun ${version}`, bunPath(version)]),
+])("%s", (_, binary) => receiverScenarios({ runtime: [binary], library }));
+
+describe("beside another package", () => {
+  const runtime = [nodePath("26"), "--require", join(import.meta.dir, "interceptor.cjs")];
+  const sender = { runtime, library };
+  const MOCKS = ["nock", "nock13", "nock14", "msw"];
+
+  test.each(MOCKS)("%s sees a webhook under its name", async (INTERCEPTOR) => {
+    await using network = await startNetwork(sender, { INTERCEPTOR });
+    const url = "https://hook.example";
+    for (const kind of ["guarded", "trusted", "guarded"] as const)
+      expect(await network.send({ url, kind })).toEqual(["HTTP 418: mocked"]);
+    expect(network.received()).toEqual([]);
+  });
+
+  test.each([...MOCKS, "global-agent", "a forced agent"])(
+    "a guarded request keeps to its checked address through %s",
+    (INTERCEPTOR) => expectNoRebinding(sender, { INTERCEPTOR }),
+  );
+
+  test("the proxy of global-agent gets the address, and never the name", async () => {
+    const env = { INTERCEPTOR: "global-agent", GLOBAL_AGENT_HTTP_PROXY: "http://127.0.0.1:8080" };
+    await using network = await startNetwork(sender, env);
+    await network.enqueue([{ url: "https://hook.example/in" }]);
+    await network.until(() => network.received().length > 0);
+    expect(await network.send({ url: "http://hook.example/in" })).toEqual(["delivered"]);
+    const targets = network.received().map(({ path }) => path);
+    expect(targets).toEqual(["11.0.0.1:443", "http://11.0.0.1/in"]);
+  });
+});

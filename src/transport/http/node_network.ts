@@ -75,11 +75,12 @@ function newRequest(post: Post, agent: Agent): ClientRequest {
 }
 
 function lookupFor({ addresses, signal }: Post): LookupFunction {
-  return (hostname, _, done) => {
+  return (hostname, options, done) => {
     // A connection can fail at once, which must not happen before the request has its socket.
     const answer = (error: Error | null, found: readonly string[] = []): void => {
       const all = found.map((address) => ({ address, family: ipVersion(address) }));
-      real.setImmediate(() => done(error, all));
+      // An agent that another package has forced may ask for one address.
+      real.setImmediate(() => done(error, options.all ? all : (found[0] ?? ""), all[0]?.family));
     };
     if (addresses !== undefined) answer(null, addresses);
     else resolveName(hostname, signal).then((found) => answer(null, found), answer);

@@ -62,7 +62,10 @@ export interface SourceSpec {
   readonly open: () => Promise<Store>;
 }
 
-type PassedOn = Pick<RunnerDeps, "clock" | "onEvent" | "isAlive" | "dueBy" | "refreshPlan">;
+type PassedOn = Pick<
+  RunnerDeps,
+  "clock" | "plan" | "onEvent" | "isAlive" | "dueBy" | "refreshPlan"
+>;
 
 /** What all sources of a runner share. */
 export interface SourceDeps extends RegistrationDeps, PassedOn {

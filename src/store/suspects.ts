@@ -1,31 +1,38 @@
 /**
  * A message may be what kills its runner, and must not take others with it. A suspect is a message
- * that lost its previous attempt in a crash. Suspects run together until their attempts run short.
- * A process then runs such a suspect beside no other one.
+ * that lost its previous attempt in a crash. Suspects run together until their attempts run short,
+ * or until they have lost many in a row. A process then runs such a suspect beside no other one.
  */
 import type { Dialect } from "./dialect.ts";
+
+/** A suspect shares no more crashes in a row than it would with the default of eight attempts. */
+const MOST_SHARED_CRASHES = 6;
 
 /**
  * SQL: whether a suspect makes this attempt apart from the others. That is its last attempt, and
  * the one before, so that it can still survive a failure or a crash that another message causes.
  * The second attempt is never that spare one, because most crashes do not recur.
  * `kept_apart` in postgres/schema/claim.sql has the same condition.
+ * @param countsCrashes whether the schema has `settled_attempt`. Where that column is null, every
+ * earlier attempt may have been lost.
  */
-export function runsAlone(attempt: string): string {
-  return `(${attempt} >= max_attempts - CASE WHEN ${attempt} > 2 THEN 1 ELSE 0 END)`;
+export function runsAlone(attempt: string, countsCrashes: boolean = true): string {
+  const isShort = `${attempt} >= max_attempts - CASE WHEN ${attempt} > 2 THEN 1 ELSE 0 END`;
+  const keepsCrashing = `${attempt} - coalesce(settled_attempt, 0) > ${MOST_SHARED_CRASHES}`;
+  return countsCrashes ? `(${isShort} OR ${keepsCrashing})` : `(${isShort})`;
 }
 
 /**
  * SQL for the `seq` of a running suspect that keeps message `o` waiting; null if there is none. The
  * latest claim is the most likely one to have a live runner.
  */
-export function apartFrom({ by }: Dialect, now: string): string {
+export function apartFrom({ by }: Dialect, now: string, countsCrashes: boolean = true): string {
   const running = (condition: string): string => `(SELECT seq FROM ${by("dispatch_flight")}
     WHERE status = 'delivering' AND next_attempt_at > ${now} AND lost_attempt = attempt - 1
       AND ${condition} ORDER BY updated_at DESC, seq LIMIT 1)`;
   return `CASE WHEN (o.status = 'delivering' OR o.status = 'pending' AND o.lost_attempt = o.attempt)
       AND o.next_attempt_at <= ${now} AND o.attempt < o.max_attempts
       AND coalesce(o.expires_at > ${now}, TRUE)
-    THEN CASE WHEN ${runsAlone("o.attempt + 1")} THEN ${running("TRUE")}
-      ELSE ${running(runsAlone("attempt"))} END END`;
+    THEN CASE WHEN ${runsAlone("o.attempt + 1", countsCrashes)} THEN ${running("TRUE")}
+      ELSE ${running(runsAlone("attempt", countsCrashes))} END END`;
 }

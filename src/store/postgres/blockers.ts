@@ -86,7 +86,7 @@ export async function groupsOf(db: Queries, options: GroupOptions): Promise<Grou
        SELECT kind || ' ' || to_key FROM outbox.dispatch_lanes WHERE paced_until ${recent}`
     : paced;
   const isApart = (await hasRevision(db, "suspects"))
-    ? `${apartFrom(POSTGRES, "$now::float8")} IS NOT NULL`
+    ? `${apartFrom(POSTGRES, "$now::float8", await hasRevision(db, "crashCounts"))} IS NOT NULL`
     : "false";
   const now = await db.now();
   const { where, params } = (await whereOf(db))({ failing: true });

@@ -24,6 +24,8 @@ const REVISIONS = {
   turns: 15,
   suspects: 16,
   webhooks: 17,
+  horizon: 18,
+  crashCounts: 18,
 } as const;
 type Migration = keyof typeof REVISIONS;
 

@@ -172,7 +172,7 @@ export const FEATURE_FAULTS: readonly Fault[] = [
   },
   {
     name: "a released claim loses its place",
-    text: "greatest(o.created_at, outbox.old_place(o.to_key))",
+    text: "greatest(o.created_at, (places ->> o.to_key)::float8)",
     becomes: "t.now",
     foundBy: scenario(1),
   },

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import type { Dispatch } from "../../../src/core/dispatch.ts";
 import { forEachEngine } from "../../support/engines.ts";
 import { times } from "../../fixtures/store/guards.ts";
-import { type Claim, only, settlement, type World } from "../../support/world.ts";
+import { type Claim, FAILED, only, settlement, type World } from "../../support/world.ts";
 
 const RELEASED = { kind: "released", error: "", exhausted: false } as const;
 
@@ -28,6 +28,12 @@ async function crash(world: World): Promise<number> {
   const taken = await world.claim({}, { holder: `gone ${world.now} 1` });
   await world.advanceClock(15);
   return taken.length;
+}
+
+async function failAll(world: World): Promise<void> {
+  const settle = (await world.claim()).map((claim) => settlement(claim, FAILED));
+  await world.claim({ atMost: 0 }, { settle, circuit: { failures: 0, cooldownS: 0 } });
+  await world.advanceClock(86_400);
 }
 
 /** Returns each message that is said to be kept apart, with the running one that it waits for. */
@@ -76,11 +82,47 @@ forEachEngine((open) => {
     [3, 2],
     [4, 2],
     [5, 3],
+    [7, 5],
     [8, 6],
+    [9, 6],
+    [149, 6],
   ])("with %d attempts, interrupted messages run together for %d", async (max_attempts, count) => {
     await using world = await open();
     await world.enqueueAll(times(24, () => ({ max_attempts })));
     for (let n = 0; n < count; n += 1) expect(await crash(world)).toBe(24);
+    expect(await world.claimSeqs()).toEqual([1]);
+  });
+
+  test.each<Partial<Claim>>([{}, { freeSlots: 2 }])(
+    "with many attempts, the neighbours of a crashing message start at most eight times: %j",
+    async (limits) => {
+      await using world = await open();
+      await world.enqueueAll(times(8, (n) => ({ max_attempts: n === 1 ? 20 : 149 })));
+      expect(await play(world, [2], limits)).toEqual([2]);
+      const often = await world.sql(`SELECT seq FROM dispatch_outbox WHERE attempt > 8`);
+      expect(often).toEqual([{ seq: 2 }]);
+    },
+  );
+
+  test("only crashes in a row count, and an attempt that was given back does not end the row", async () => {
+    await using world = await open();
+    await world.enqueueAll(times(3, () => ({ max_attempts: 149 })));
+    for (let n = 0; n < 5; n += 1) await crash(world);
+    for (let n = 0; n < 3; n += 1) await failAll(world);
+    for (let n = 0; n < 5; n += 1) expect(await crash(world)).toBe(3);
+    const sixth = only(await world.claim({ atMost: 1 }));
+    expect(await apart(world)).toEqual([]);
+    for (const claim of [sixth, ...(await world.claim())]) await world.settle(claim, RELEASED);
+    expect(await crash(world)).toBe(3);
+    expect(await world.claimSeqs()).toEqual([1]);
+    expect(await apart(world)).toEqual([2, 3].map((seq) => [seq, 1]));
+  });
+
+  test("if an older release has not counted the crashes, every attempt may have been one", async () => {
+    await using world = await open();
+    await world.enqueueAll(times(2, () => ({ max_attempts: 149 })));
+    for (let n = 0; n < 6; n += 1) await crash(world);
+    await world.sql(`UPDATE dispatch_outbox SET settled_attempt = NULL`);
     expect(await world.claimSeqs()).toEqual([1]);
   });
 

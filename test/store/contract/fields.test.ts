@@ -17,6 +17,7 @@ const INTERNAL = {
     "lost_attempt",
     "ready",
     "replaced_by",
+    "settled_attempt",
   ],
   postgres: [
     "backoff_until",
@@ -31,6 +32,7 @@ const INTERNAL = {
     "moving_token",
     "ready",
     "replaced_by",
+    "settled_attempt",
     "settled_token",
     "to_key",
   ],

@@ -20,6 +20,15 @@ forEachEngine((open) => {
     expect(await store.nextInMs()).toBeNull();
   });
 
+  test("a wake-up is found up to the end of the longest sleep", async () => {
+    await using world = await open();
+    await world.enqueueAll([{ not_before: T0 + 5 }, { expires_at: T0 + 10 }]);
+    expect(await world.store.nextInMs(5_000)).toBe(5_000);
+    expect((await world.store.nextInMs(4_999)) ?? 5_000).toBe(5_000);
+    await world.advanceClock(5);
+    expect(await world.store.nextInMs(5_000)).toBe(5_000);
+  });
+
   test.each(GUARDS)("a due message that is blocked lets a runner sleep: %s", async (_, guard) => {
     await using world = await open();
     await guard(world);

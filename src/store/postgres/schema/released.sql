@@ -25,6 +25,12 @@ LANGUAGE sql AS $$ SELECT outbox.count_failure(t, destination, NULL) $$;
 CREATE FUNCTION outbox.note_success(destination text) RETURNS text
 LANGUAGE sql AS $$ SELECT outbox.count_success(destination, NULL) $$;
 
+CREATE FUNCTION outbox.old_place(key text) RETURNS float8
+LANGUAGE sql STABLE AS $$ SELECT (outbox.old_places(ARRAY[key]) ->> key)::float8 $$;
+
+CREATE FUNCTION outbox.next_in_s(since float8) RETURNS float8
+LANGUAGE sql AS $$ SELECT outbox.next_within_s(since, 'infinity') $$;
+
 CREATE FUNCTION outbox.insert_request(r outbox.request, due_by float8)
 RETURNS outbox.answer LANGUAGE sql AS $$ SELECT outbox.insert_or_find(r, due_by, NULL) $$;
 

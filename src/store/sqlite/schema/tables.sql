@@ -46,6 +46,7 @@ CREATE TABLE main.dispatch_edges (
 --   backoff_until     when it would have been due without a catch-up; an attempt that fails before
 --                     this time is not counted
 --   lost_attempt      the attempt before the latest claim, if its runner vanished
+--   settled_attempt   the last attempt before the latest claim that was not lost; null if unknown
 --   first_due_at      when it, or a message that it replaced, was first due; null while that is
 --                     `next_attempt_at`
 --
@@ -85,7 +86,7 @@ CREATE TABLE main.dispatch_outbox (
   correlation_id TEXT,
   last_error TEXT,
   metadata TEXT NOT NULL DEFAULT '{}',
-  payload TEXT NOT NULL, dedup_released INTEGER NOT NULL DEFAULT 0, replaced_by TEXT, traceparent TEXT, backoff_until REAL, first_due_at REAL, lost_attempt INTEGER,
+  payload TEXT NOT NULL, dedup_released INTEGER NOT NULL DEFAULT 0, replaced_by TEXT, traceparent TEXT, backoff_until REAL, first_due_at REAL, lost_attempt INTEGER, settled_attempt INTEGER,
 
   CONSTRAINT seq_is_positive CHECK (seq > 0),
   CONSTRAINT id_is_32_hex_digits

@@ -14,7 +14,6 @@ import { KINDS } from "./ours.ts";
 import { HANDLER_MS, QUIET } from "./workers.ts";
 
 const goal = 14;
-/** The last release without bookmarks. */
 const OLD_JOBS = 50_000;
 const OLD_USES_OF_KEY = 5_000;
 const LEASE_MS = 15_000;
@@ -49,20 +48,30 @@ async function compareCpu(
   return cpuLine(`open transaction, ${what}`, costs(held), costs(free));
 }
 
+/** Each queue, the jobs that it has done since the transaction began, and its goal if it has one. */
+const AGED: readonly (readonly [name: string, oldJobs: number, atMost?: number])[] = [
+  ["outbox", OLD_JOBS, 1.5],
+  ["outbox with expiries", OLD_JOBS, 1.5],
+  ["outbox with a pace", 10_000],
+  ["outbox with held keys", 10_000],
+  ["graphile-worker", OLD_JOBS],
+  ["pg-boss in batches", OLD_JOBS],
+];
+
 export async function jobsBesideSnapshot(rounds: number): Promise<readonly Line[]> {
   const lines: Line[] = [];
-  for (const name of ["outbox", "graphile-worker", "pg-boss in batches"]) {
+  for (const [name, oldJobs, atMost] of AGED) {
     await using lab = await startLab(QUIET);
     const pair = await startPair(lab, name);
-    for (let done = 0; done < OLD_JOBS; done += 10_000)
+    for (let done = 0; done < oldJobs; done += 10_000)
       await pair.held.drain(8_000, { concurrency: 500, isBulk: true });
-    const what = `${name}: CPU of a job after ${OLD_JOBS}`;
+    const what = `${name}: CPU of a job after ${oldJobs}`;
     const line = await compareCpu(what, pair, rounds, async (peer) => {
       // The leases end first, as they would if the jobs had come over an hour.
-      if (name === "outbox" && peer === pair.held) await Bun.sleep(LEASE_MS);
+      if (name.startsWith("outbox") && peer === pair.held) await Bun.sleep(LEASE_MS);
       return peer.jobCpuMs(800, { vacuum: true });
     });
-    lines.push({ ...line, ...(name === "outbox" && { atMost: 1.5 }) });
+    lines.push({ ...line, ...(atMost !== undefined && { atMost }) });
     if (name === "outbox") lines.push(await busyWorkers(pair));
   }
   return lines;
@@ -89,7 +98,7 @@ export async function reusedKey(rounds: number): Promise<readonly Line[]> {
   return [enqueue, job];
 }
 
-/** What bookmarks cost a database that needs none. */
+/** Compares a database whose vacuum is free with the last release. */
 export async function healthyDatabase(): Promise<readonly Line[]> {
   await using lab = await startLab(QUIET);
   const checkout = await buildRelease(LAST_RELEASE);
@@ -103,7 +112,7 @@ export async function healthyDatabase(): Promise<readonly Line[]> {
     theirs.push(...costs(before));
   }
   const what = `no open transaction, CPU of a job: of ${LAST_RELEASE}`;
-  return [{ ...cpuLine(what, ours, theirs), atMost: 1.05 }];
+  return [{ ...cpuLine(what, ours, theirs), atMost: 1.02 }];
 }
 
 /** Enqueues without a pause while the release's schema is migrated. */

@@ -19,10 +19,13 @@ const pool = new pg.Pool({ connectionString, idleTimeoutMillis: 0 });
 
 const forEachKind = (value) => Object.fromEntries(KINDS.map((kind) => [kind, value]));
 
-/** @param priorities by kind. A kind that is not in `KINDS` has a handler, but gets no jobs. */
-async function ours(options, priorities = {}) {
+/**
+ * @param priorities by kind. A kind that is not in `KINDS` has a handler, but gets no jobs.
+ * @param jobs the `pace` of every kind, and the `expiresInS` of the jobs of `addMany`
+ */
+async function ours(options, priorities = {}, { pace, expiresInS } = {}) {
   const { createOutbox } = await import(library);
-  const kinds = forEachKind({});
+  const kinds = forEachKind(pace ? { pace } : {});
   for (const [kind, priority] of Object.entries(priorities)) kinds[kind] = { priority };
   const outbox = createOutbox(pool, { kinds });
   await outbox.install();
@@ -31,9 +34,10 @@ async function ours(options, priorities = {}) {
     add: (key) => outbox.enqueue(pool, KIND, BODY, key && { ordering_key: key }),
     addMany: (keys) =>
       pool.query(
-        `SELECT count(outbox.enqueue('k' || n % $3, 'k' || n % $3, $1::text, ordering_key => key))
+        `SELECT count(outbox.enqueue('k' || n % $3, 'k' || n % $3, $1::text, ordering_key => key,
+          expires_at => $4::float8))
         FROM unnest($2::text[]) WITH ORDINALITY keys (key, n)`,
-        [JSON.stringify(BODY), keys, KINDS.length],
+        [JSON.stringify(BODY), keys, KINDS.length, expiresInS && Date.now() / 1_000 + expiresInS],
       ),
     work: (onJob, concurrency) => {
       const handle = ({ id }) => onJob(id);
@@ -43,6 +47,14 @@ async function ours(options, priorities = {}) {
     },
     outbox,
   };
+}
+
+/** The oldest job of each kind has an ordering key that is on hold. */
+async function oursWithHeldKeys() {
+  const queue = await ours({});
+  for (const key of KINDS) await queue.outbox.hold({ ordering_key: key });
+  await queue.addMany(KINDS);
+  return { ...queue, unfinished: () => `${queue.unfinished()} AND ordering_key IS NULL` };
 }
 
 async function pgBoss(policy, optionsFor) {
@@ -115,6 +127,9 @@ const QUEUES = {
   "outbox with an idle level": () => ours({}, { idle: "high" }),
   // Most jobs are high, so that all three levels have jobs for most of a drain.
   "outbox with three levels": () => ours({}, { k0: "high", k1: "high", k2: "high", k4: "low" }),
+  "outbox with expiries": () => ours({}, {}, { expiresInS: 86_400 }),
+  "outbox with a pace": () => ours({}, {}, { pace: "1ms" }),
+  "outbox with held keys": oursWithHeldKeys,
   "pg-boss": () => pgBoss("standard", (localConcurrency) => ({ localConcurrency })),
   "pg-boss in batches": () => pgBoss("standard", bursts),
   "pg-boss with keys": () => pgBoss("key_strict_fifo", bursts),

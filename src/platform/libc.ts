@@ -5,7 +5,7 @@ import { loadedLibrary } from "./linux.ts";
 import { LIBSYSTEM } from "./macos.ts";
 
 export interface Libc {
-  /** Whether the file has an access control list, which may allow more than the mode shows. */
+  /** Whether the file may have an access control list, which can allow more than the mode shows. */
   hasAcl(path: string): boolean;
   isTerminal(descriptor: number): boolean;
   /**
@@ -37,7 +37,7 @@ function load(): Libc | null {
     localtime_r: { args: ["ptr", "ptr"], returns: "ptr" },
   }).symbols;
   return {
-    hasAcl: (path) => c.getxattr(cText(path), cText(ACL), null, 0) > 0,
+    hasAcl: (path) => aclCall(() => c.getxattr(cText(path), cText(ACL), null, 0)) !== 0,
     isTerminal: (descriptor) => c.isatty(descriptor) === 1,
     utcOffsetS(epochS) {
       const tm = new Uint8Array(TM_BYTES);
@@ -45,6 +45,30 @@ function load(): Libc | null {
       return filled === null ? null : new DataView(tm.buffer).getInt32(TM_GMTOFF, true);
     },
   };
+}
+
+/** ENOENT, ENODATA and EOPNOTSUPP on Linux: the file, its list or the support for lists is absent. */
+const NO_ACL: ReadonlySet<number | null> = new Set([2, 61, 95]);
+
+/**
+ * Makes a call about an access control list. Returns 0 if there is no list, and -1 after any other
+ * error. It tries again, because a signal may interrupt the call, and the runtime may change errno.
+ */
+function aclCall(call: () => number): number {
+  errno ??= openErrno();
+  for (let tries = 0; tries < 3; tries += 1) {
+    const result = call();
+    if (result >= 0) return result;
+    if (NO_ACL.has(errno())) return 0;
+  }
+  return -1;
+}
+let errno: (() => number | null) | undefined;
+
+function openErrno(): () => number | null {
+  const c = fromLoaded({ __errno_location: { args: [], returns: "ptr" } });
+  const address = c?.["__errno_location"]() ?? null;
+  return () => (address === null ? null : ffi().read.i32(address));
 }
 
 // struct tm with 64-bit longs: nine ints, then tm_gmtoff, of which 32 bits are enough.
@@ -93,7 +117,8 @@ export function openPoll(): ((descriptor: number) => boolean) | null {
   return (descriptor) => {
     asked[0] = descriptor;
     asked[1] = POLLOUT;
-    return c.poll(asked, 1, 0) !== 0;
+    // A signal makes the call fail even though it does not wait.
+    return c.poll(asked, 1, 0) > 0;
   };
 }
 
@@ -123,9 +148,9 @@ export function copyAcl(from: string, descriptor: number): boolean {
   if (c === null) return false;
   const [name, list] = [cText(ACL), new Uint8Array(65_536)];
   // A new file inherits the default list of its directory.
-  c.fremovexattr(descriptor, name);
-  const length = c.getxattr(cText(from), name, list, list.length);
-  return length <= 0 || c.fsetxattr(descriptor, name, list, length, 0) === 0;
+  if (aclCall(() => c.fremovexattr(descriptor, name)) < 0) return false;
+  const length = aclCall(() => c.getxattr(cText(from), name, list, list.length));
+  return length === 0 || (length > 0 && c.fsetxattr(descriptor, name, list, length, 0) === 0);
 }
 
 const SIGHUP = 1;
@@ -142,13 +167,13 @@ export function isHangupIgnored(): boolean {
   return c !== null && c.sigaction(SIGHUP, null, answer) === 0 && answer[0] === SIG_IGN;
 }
 
-/** Writes a line to stderr and ends the process at once, whatever its other threads do. */
+/** Ends the process at once, whatever its other threads do. Writes a line if stderr has room. */
 export function endProcess(line: string, code: number): void {
   const bytes = new TextEncoder().encode(`${line}\n`);
   const c = ffi().dlopen(libraryInUse(), {
     write: { args: ["i32", "ptr", "usize"], returns: "i32" },
     _exit: { args: ["i32"], returns: "void" },
   }).symbols;
-  c.write(2, bytes, bytes.length);
+  if (openPoll()?.(2) !== false) c.write(2, bytes, bytes.length);
   c._exit(code);
 }

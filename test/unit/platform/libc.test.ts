@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
-import { closeSync, constants, openSync, writeSync } from "node:fs";
-import { libc, openPoll } from "../../../src/platform/libc.ts";
+import { closeSync, constants, openSync, symlinkSync, writeSync } from "node:fs";
+import { copyAcl, libc, openPoll } from "../../../src/platform/libc.ts";
 import { scratch } from "../../support/basics.ts";
 
 const c = libc();
@@ -38,4 +38,49 @@ test("openPoll() distinguishes a writable pipe from a full one", () => {
   closeSync(pipe);
   // A writer learns at once that it is closed.
   expect(hasRoom?.(pipe)).toBeTrue();
+});
+
+test("a failed search for an access control list does not mean that there is none", () => {
+  using dir = scratch();
+  const descriptor = openSync(dir.file("plain"), "w");
+  symlinkSync("loop", dir.file("loop"));
+  const paths = [dir.file("plain"), dir.file("gone"), "/proc/version", dir.file("loop")];
+  expect(paths.map((path) => c?.hasAcl(path))).toEqual([false, false, false, true]);
+  expect(paths.map((path) => copyAcl(path, descriptor))).toEqual([true, true, true, false]);
+  closeSync(descriptor);
+  expect(copyAcl(dir.file("plain"), -1)).toBeFalse();
+});
+
+describe("in a process whose stderr is a full pipe", () => {
+  async function run(script: string): Promise<[number, string]> {
+    using dir = scratch();
+    Bun.spawnSync(["mkfifo", dir.file("pipe")]);
+    const stderr = openSync(dir.file("pipe"), constants.O_RDWR);
+    const filler = openSync(dir.file("pipe"), constants.O_RDWR | constants.O_NONBLOCK);
+    expect(() => {
+      for (;;) writeSync(filler, Buffer.alloc(4_096));
+    }).toThrow("EAGAIN");
+    const source = JSON.stringify(import.meta.resolve("../../../src/platform/libc.ts"));
+    const program = `import { endProcess, fromLoaded, openPoll } from ${source}; ${script}`;
+    const child = Bun.spawn([process.execPath, "-e", program], { stderr, timeout: 30_000 });
+    for (const descriptor of [stderr, filler]) closeSync(descriptor);
+    return [await child.exited, await child.stdout.text()];
+  }
+
+  test("a poll that a signal interrupts reports no room", async () => {
+    const result = await run(`
+      process.on("SIGALRM", () => {});
+      const { ualarm } = fromLoaded({ ualarm: { args: ["u32", "u32"], returns: "u32" } });
+      const hasRoom = openPoll();
+      let rooms = 0;
+      ualarm(200, 200);
+      for (let n = 0; n < 200_000; n += 1) rooms += Number(hasRoom(2));
+      ualarm(0, 0);
+      console.log(String(rooms));`);
+    expect(result).toEqual([0, "0\n"]);
+  });
+
+  test("endProcess() does not wait for a reader", async () => {
+    expect(await run(`endProcess("stuck", 74)`)).toEqual([74, ""]);
+  });
 });

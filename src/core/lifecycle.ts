@@ -78,3 +78,6 @@ const DEAD_LETTER_REASONS: Readonly<Record<string, string>> = {
 export function deadLetterReason(reason: string): string {
   return DEAD_LETTER_REASONS[reason] ?? reason;
 }
+
+/** The `reason_summary` of an acknowledged message. */
+export const ACKNOWLEDGED: string = "acknowledged by the consumer";

@@ -213,8 +213,15 @@ function usesAttempt(waitMs: number, { claim, policy, now }: TransitionOptions):
 }
 
 /** The move to report for a message that was replaced during its attempt, and is not sent again. */
-export function asReplaced(move: Move): Move {
-  return { ...move, to: "expired", reason: "dispatch.expired.replaced", summary: "replaced" };
+export function asReplaced(move: Move, successor: string, now: number): Move {
+  const summary = `replaced by ${successor}`;
+  return {
+    ...move,
+    to: "expired",
+    reason: "dispatch.expired.replaced",
+    summary,
+    nextAttemptAt: now,
+  };
 }
 
 function dead(

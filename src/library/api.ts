@@ -135,6 +135,7 @@ export type WorkerEvent =
   | {
       /** `lost`: the outcome could not be recorded, so the message may be handled again. */
       readonly type: "delivered" | "retried" | "dead_letter" | "expired" | "lost";
+      /** Has the committed status, reason, error and next attempt, unless the outcome was lost. */
       readonly dispatch: Dispatch;
       /** What the handler threw, if anything. */
       readonly error?: unknown;

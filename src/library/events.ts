@@ -3,11 +3,14 @@ import { shownDestination } from "../core/destination.ts";
 import type { Dispatch } from "../core/dispatch.ts";
 import { shortDuration } from "../core/duration.ts";
 import { errorLine } from "../core/error_line.ts";
+import { ACKNOWLEDGED } from "../core/lifecycle.ts";
+import { hostClock } from "../platform/host.ts";
 import type { Event } from "../runner/events.ts";
 import type { WorkerEvent, WorkOptions } from "./api.ts";
 import { areWarningsShown, log, messageName, warn, withHint, withLibraryHint } from "./log.ts";
 
 type MessageEvent = Exclude<WorkerEvent["type"], "error">;
+type SettledEvent = Extract<Event, { kind: "settled" }>;
 
 const MAY_REPEAT = "so the message may be handled again";
 
@@ -37,10 +40,12 @@ export class Reporter {
       return this.about(dispatch, "lost", `the result of ${attempt} was not stored, ${MAY_REPEAT}`);
     const { outcome, move, result } = event;
     if (outcome.kind === "released" || outcome.kind === "snoozed") return;
-    if (outcome.kind === "ok" || result === "acked") return this.about(dispatch, "delivered", "");
+    if (outcome.kind === "ok" || result === "acked")
+      return this.about(dispatch, "delivered", "", event);
     const type = move.to === "dead_letter" || move.to === "expired" ? move.to : "retried";
     const hasNumber = type === "retried" || move.reason === "dispatch.dead_letter.max_attempts";
-    this.about(dispatch, type, hasNumber ? move.summary : `${attempt} failed (${move.summary})`);
+    const what = hasNumber ? move.summary : `${attempt} failed (${move.summary})`;
+    this.about(dispatch, type, what, event);
   }
 
   abandoned(dispatch: Dispatch): void {
@@ -60,10 +65,16 @@ export class Reporter {
     if (!areWarningsShown()) log(error.message);
   }
 
-  private about(dispatch: Dispatch, type: MessageEvent, what: string): void {
+  private about(
+    dispatch: Dispatch,
+    type: MessageEvent,
+    what: string,
+    settled?: SettledEvent,
+  ): void {
     const error = this.thrown.get(dispatch);
-    this.emit({ type, dispatch, error });
-    if (this.listener !== undefined || type === "delivered") return;
+    if (this.listener !== undefined)
+      return this.emit({ type, dispatch: settled ? withOutcome(settled) : dispatch, error });
+    if (type === "delivered") return;
     const ending = {
       dead_letter: " was dead-lettered",
       expired: " expired",
@@ -78,6 +89,27 @@ export class Reporter {
     const { listener } = this;
     if (listener !== undefined) (async () => listener(event))().catch(warn);
   }
+}
+
+/** The claimed row with what was committed. Its other fields still describe the attempt. */
+function withOutcome({ dispatch, move, result, at }: SettledEvent): Dispatch {
+  if (result === "acked")
+    return {
+      ...dispatch,
+      status: "acked",
+      reason_code: "dispatch.acked.consumer",
+      reason_summary: ACKNOWLEDGED,
+      last_error: null,
+      next_attempt_at: at ?? hostClock.now(),
+    };
+  return {
+    ...dispatch,
+    status: move.to,
+    reason_code: move.reason,
+    reason_summary: move.summary,
+    last_error: move.lastError,
+    next_attempt_at: move.nextAttemptAt,
+  };
 }
 
 function circuitText(event: Extract<Event, { kind: "circuit open" | "circuit closed" }>): string {

@@ -70,6 +70,46 @@ describe.each([...ENGINES])("%s", (engine) => {
     ]);
   });
 
+  test.each([0, 8])("events have the committed outcome, with prefetch: %d", async (prefetch) => {
+    await using app = await application(engine);
+    const backoff = { base: "1h", max: "1h" };
+    const outbox = app.outbox({ k: { retry_for: "3d", backoff } });
+    const down = fail(new Error("down"));
+    const succeed = async (): Promise<void> => {};
+    const ack = ({ id, dispatch }: Message) => outbox.ack(id, dispatch.ack_token ?? "");
+    const successor = { dedup_key: "a", on_duplicate: "replace", delay: "1h" } as const;
+    const replace = () => outbox.enqueue(app.db, "k", {}, successor);
+    const cases: [string, object, (message: Message) => Promise<unknown>][] = [
+      ["delivered delivered", {}, succeed],
+      ["delivered pending", { ack_required: true }, succeed],
+      ["delivered acked", { ack_required: true }, ack],
+      ["delivered acked", { ack_required: true }, (message) => ack(message).then(down)],
+      ["retried pending", {}, down],
+      ["retried pending", { expires_in: "10m" }, down],
+      ["dead_letter dead_letter", { max_attempts: 1 }, down],
+      ["dead_letter dead_letter", {}, fail(new Permanent("declined"))],
+      ["expired expired", { expires_at: new Date(1.5e12) }, succeed],
+      ["expired expired", { dedup_key: "a" }, () => replace().then(down)],
+    ];
+    for (const [, options] of cases) await outbox.enqueue(app.db, "k", {}, options);
+    const events: Exclude<WorkerEvent, { type: "error" }>[] = [];
+    const worker = outbox.work(
+      { k: async (message) => void (await cases[message.dispatch.seq - 1]?.[2](message)) },
+      { prefetch, on_event: (event) => event.type !== "error" && events.push(event) },
+    );
+    await until(() => events.length === cases.length);
+    await worker.stop();
+    for (const { type, dispatch } of events) {
+      const { seq, status, reason_code, reason_summary, last_error, next_attempt_at } = dispatch;
+      expect(`${type} ${status}`).toBe(cases[seq - 1]?.[0] ?? "");
+      const row = await outbox.get(seq);
+      expect(row).toMatchObject({ status, reason_code, reason_summary, last_error });
+      // The worker does not learn when the consumer acknowledged.
+      const slackS = status === "acked" ? 600 : 0.001;
+      expect(Math.abs(next_attempt_at - (row?.next_attempt_at ?? 0))).toBeLessThan(slackS);
+    }
+  });
+
   test("a drain logs the end of a circuit that an earlier drain opened", async () => {
     await using app = await application(engine);
     using seen = output();

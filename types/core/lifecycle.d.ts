@@ -140,3 +140,5 @@ export declare function shortReason(reason: string): string;
  * @param reason the last word of its reason code
  */
 export declare function deadLetterReason(reason: string): string;
+/** The `reason_summary` of an acknowledged message. */
+export declare const ACKNOWLEDGED: string;

@@ -51,14 +51,14 @@ export async function withFinalMoves(
     .filter(({ claim }) => claim.dedup_key !== null || claim.kind === "revival_ping")
     .map(({ claim }) => claim.seq);
   if (seqs.length === 0) return settled;
-  const replaced = await db.value<number[]>(
-    `SELECT coalesce(json_agg(seq), '[]') FROM outbox.dispatch_outbox
+  // Read as JSON, because revisions before 3 lack the column `replaced_by`.
+  const replaced = await db.all<{ seq: number; successor: string; updated_at: number }>(
+    `SELECT seq, to_jsonb(o) ->> 'replaced_by' AS successor, updated_at FROM outbox.dispatch_outbox o
      WHERE seq = ANY ($seqs::bigint[]) AND reason_code = 'dispatch.expired.replaced'`,
     { seqs },
   );
-  return settled.map((each, at) =>
-    replaced.includes(settlements[at]?.claim.seq ?? 0)
-      ? { ...each, move: asReplaced(each.move) }
-      : each,
-  );
+  return settled.map((each, at) => {
+    const row = replaced.find(({ seq }) => seq === settlements[at]?.claim.seq);
+    return row ? { ...each, move: asReplaced(each.move, row.successor, row.updated_at) } : each;
+  });
 }

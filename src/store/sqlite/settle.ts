@@ -34,8 +34,9 @@ export function settle(db: Handle, claim: Held, move: Move, now: number, holder:
 }
 
 /** The move that `settle` made in the end. It differs if the message was replaced meanwhile. */
-export function finalMove(db: Handle, seq: number, move: Move): Move {
-  return move.to === "delivered" || replacedBy(db, seq) === null ? move : asReplaced(move);
+export function finalMove(db: Handle, seq: number, move: Move, now: number): Move {
+  const successor = move.to === "delivered" ? null : replacedBy(db, seq);
+  return successor === null ? move : asReplaced(move, successor, now);
 }
 
 const PARKED = `FROM main.dispatch_outbox INDEXED BY dispatch_parked

@@ -131,7 +131,7 @@ function settleOne(
   if (outcome.kind === "ok" && result !== "lost") circuit = noteSuccess(db, deliver_to, at.route);
   if (outcome.kind === "failed" && outcome.throttled !== true && result === "applied")
     circuit = noteFailure(db, deliver_to, optionsAt(options.circuit, at.route), now, at.route);
-  return { result, move: finalMove(db, claim.seq, move), circuit };
+  return { result, move: finalMove(db, claim.seq, move, now), circuit };
 }
 
 /**

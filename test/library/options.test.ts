@@ -106,6 +106,22 @@ describe.each([...ENGINES])("%s", (engine) => {
     ]);
     expect(await outbox.drain({ aborted() {}, asks() {} })).toMatchObject({ delivered: 1 });
   });
+
+  test("a second stop without refund does not withdraw the refund of the first", async () => {
+    await using app = await application(engine);
+    const outbox = app.outbox({ k: { max_attempts: 1 } });
+    await outbox.enqueue(app.db, "k", {});
+    const started = latch();
+    const k = async ({ signal }: Message): Promise<void> => {
+      started.open();
+      await until(() => signal.aborted);
+      throw new Error("aborted");
+    };
+    const worker = outbox.work({ k }, { on_event: ignore });
+    await started.opened;
+    await Promise.all([worker.stop({ grace: "1h", refund: true }), worker.stop({ grace: "0" })]);
+    expect(await outbox.get(1)).toMatchObject({ status: "pending", attempt: 0 });
+  });
 });
 
 test.each([

@@ -57,6 +57,21 @@ describe.each([...ENGINES])("%s", (engine) => {
     await worker.stop({ grace: "0" });
   });
 
+  test("a webhook's concurrency below per_destination limits a customer across workers", async () => {
+    await using app = await shop((it) => (it.customer === "hangs" ? "hang" : 204), {
+      event: { timeout: "1h", concurrency: 2 },
+    });
+    await app.add("event", 6, "hangs");
+    const first = app.outbox.work({ event: app.hook() }, QUIET);
+    await until(() => app.to("hangs").length >= 2);
+    await app.add("event", 1, "fine");
+    const second = app.outbox.work({ event: app.hook() }, QUIET);
+    await until(async () => (await app.count({ status: "delivered" })) === 1);
+    const running = await app.count({ status: "delivering" });
+    await Promise.all([first, second].map((worker) => worker.stop({ grace: "0" })));
+    expect(running).toBe(2);
+  });
+
   test.each([
     [{}, 8, 56],
     [{ prefetch: 100 }, 8, 56],

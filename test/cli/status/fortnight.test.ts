@@ -8,6 +8,7 @@ import { many, TOUCHY } from "../../fixtures/store/reading.ts";
 import { customers, fail, failOften } from "../../fixtures/store/trouble.ts";
 import { T0 } from "../../support/basics.ts";
 import { forEachEngine } from "../../support/engines.ts";
+import { DISPATCH } from "../../support/workstation.ts";
 import { FAILED, type World } from "../../support/world.ts";
 import { ONCE, scenariosIn } from "./desk.ts";
 
@@ -219,6 +220,15 @@ forEachEngine((open) => {
     const [, two = ""] = (await desk.status(1)).split("\n2 messages are waiting");
     await desk.paste(two, "retry");
     expect(await retried(world)).toEqual([2, 3]);
+  });
+
+  scenario("a retry that names its messages keeps the --db of the status", async (desk, world) => {
+    await failOften(world, [{}], "down");
+    await fail(world, [{}, {}], "down");
+    await desk.register();
+    desk.settings({ dispatch: DISPATCH });
+    const { stdout } = await desk.runLineUnchecked(`status --db ${world.path}`);
+    expect(stdout).toContain("outbox retry 2 3 --db ");
   });
 
   scenario("a retry that has to reach further says how far", async (desk, world) => {

@@ -17,6 +17,8 @@ export class Link {
   gatherMs = 0;
   /** The names of all calls. */
   readonly calls: string[] = [];
+  /** The arguments of the latest call of each name. */
+  readonly lastArguments = new Map<string, unknown[]>();
 
   private readonly clock: Clock;
 
@@ -40,8 +42,10 @@ export class Link {
       get: (_, name: string) => {
         const member: unknown = Reflect.get(store, name);
         if (typeof member !== "function" || name === "isOverwritten") return member;
-        return (...options: unknown[]) =>
-          this.call(name, () => Reflect.apply(member, store, options) as Promise<unknown>);
+        return (...options: unknown[]) => {
+          this.lastArguments.set(name, options);
+          return this.call(name, () => Reflect.apply(member, store, options) as Promise<unknown>);
+        };
       },
     });
   }

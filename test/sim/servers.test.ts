@@ -28,6 +28,13 @@ function mixed(linkMs: number, commandMs: number) {
   };
 }
 
+test("a runner asks for its next wake-up only as far ahead as it would sleep", async () => {
+  const { link, ...place } = mixed(2, 50);
+  place.runner("forever", { intervalMs: 7_000 }, { links: [link] });
+  await place.advanceClock(1);
+  expect(link.lastArguments.get("nextInMs")).toEqual([7_000]);
+});
+
 const CALLS = ["open", "runners", "settleAndClaim", "changed", "nextInMs", "sweep", "notices"];
 
 describe("a server that falls silent", () => {

@@ -31,6 +31,8 @@ export interface Letter {
   readonly replaces?: boolean;
   /** Whether all of its commands fail. */
   readonly isBad?: boolean;
+  /** Whether its commands kill their runner, which a supervisor then starts again. */
+  readonly isFatal?: boolean;
   readonly ack?: boolean;
   readonly delayS?: number;
   /** Seconds from the due time to the expiry. With 0 or less, the message has expired already. */
@@ -68,6 +70,8 @@ export type Action =
       readonly times: number;
       readonly everyMs: number;
     }
+  /** Enqueues a letter that kills its runners, unless there is one already. */
+  | { readonly do: "fatal"; readonly letter: Letter }
   /** More destinations are on hold than `status` reads, beside a message that always fails. */
   | { readonly do: "throng"; readonly holds: number }
   /** The receivers of these kinds fail, or hang, for a while. */

@@ -7,7 +7,7 @@ import type { CheckedRequest } from "../../../src/core/request.ts";
 import { routeLimitsOf } from "../../../src/runner/plan.ts";
 import type { Store } from "../../../src/store/store.ts";
 import { T0 } from "../../support/basics.ts";
-import { BAD, newCommand, nextAct } from "./commands.ts";
+import { BAD, FATAL, newCommand, nextAct } from "./commands.ts";
 import type { Process } from "./process.ts";
 import { workerPath } from "../../../src/store/runners.ts";
 import { HANDLED } from "./rules.ts";
@@ -109,7 +109,7 @@ export function requestOf(host: SimulatedHost, letter: Letter): CheckedRequest {
     kind,
     // Tells the simulated transport what the commands of this message do.
     body: { acts: letter.acts ?? [] },
-    correlation_id: isBad === true ? BAD : undefined,
+    correlation_id: letter.isFatal === true ? FATAL : isBad === true ? BAD : undefined,
     deliver_to: to,
     max_attempts: max,
     ordering_key: key,

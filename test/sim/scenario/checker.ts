@@ -31,6 +31,7 @@ import { arrival } from "./arrival.ts";
 import { catchUp } from "./catch_up.ts";
 import { wrongCircuits } from "./circuits.ts";
 import { copies } from "./copies.ts";
+import { neighbours } from "./neighbours.ts";
 import { occurrences } from "./occurrences.ts";
 import { order } from "./order.ts";
 import { pace } from "./pace.ts";
@@ -82,7 +83,7 @@ export function createChecker(
   const features = [pauses, arrival, order, prefetch, occurrences, revivals, catchUp, copies].map(
     (of) => of(state),
   );
-  features.push(status(state, askStatus), pace(state));
+  features.push(neighbours(state), status(state, askStatus), pace(state));
   const verdict = Promise.withResolvers<never>();
   verdict.promise.catch(() => {});
   let found: string | null = null;

@@ -50,11 +50,15 @@ export interface Stage {
 
 const QUICK: Act = { outcome: "ok", ms: 5 };
 const REFUSED: Act = { outcome: "reject", ms: 5 };
+/** Ends its runner before even a quick command has finished. */
+const KILLS: Act = { outcome: "fail", ms: 2 };
 /** How long a command goes on if nobody ends it. */
 const ORPHAN_MS = 40_000;
 
 /** The correlation ID of a message that its receiver never accepts. */
 export const BAD = "bad";
+/** The correlation ID of a message that kills its runner. */
+export const FATAL = "fatal";
 
 /** Returns how the receiver of this row fails; null if it is up. */
 export function outageOf({ outages, rules, clock }: State, row: Lane): Act | null {
@@ -67,6 +71,7 @@ export function nextAct({ acts, state }: Stage, row: Dispatch): Act {
   const { seq, kind, payload } = row;
   const outage = outageOf(state, row);
   if (state.isCalm) return QUICK;
+  if (row.correlation_id === FATAL) return KILLS;
   if (outage !== null) return outage;
   // A copy has the body of its original, but another receiver.
   if (kind === COPY) return QUICK;
@@ -117,6 +122,7 @@ export function senderOf(stage: Stage, process: Process): Transport["send"] {
     // ends them, and they go on.
     if (hangs || kill.aborted)
       await (process.isAlive() ? clock.sleep(2_000, now) : clock.sleep(ORPHAN_MS));
+    if (act === KILLS && !stage.state.isCalm) process.kill();
     if (act.acks === true) acknowledge(seq);
     const outcome = kill.aborted
       ? failed("stopped by the runner")

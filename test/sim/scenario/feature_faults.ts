@@ -474,4 +474,11 @@ export const FEATURE_FAULTS: readonly Fault[] = [
     check: "arrival",
     scenario: "17",
   },
+  {
+    name: "interrupted messages run together for as long as they have attempts",
+    edits: [["store/suspects.ts", "MOST_SHARED_CRASHES = 6", "MOST_SHARED_CRASHES = 1000"]],
+    theme: "init",
+    check: "neighbours",
+    scenario: "0",
+  },
 ];

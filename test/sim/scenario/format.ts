@@ -20,6 +20,8 @@ function line(action: Action): string {
       return `enqueue ${letter(action.letter)}${action.mishap === "none" ? "" : `; its first transaction: ${action.mishap}`}`;
     case "repeat":
       return `enqueue ${action.times} times, every ${action.everyMs} ms, ${letter(action.letter)}`;
+    case "fatal":
+      return `enqueue ${letter(action.letter)}; the first such message kills each of its runners`;
     case "throng":
       return `${action.holds} held destinations get two messages each, and a message to gate always fails`;
     case "down":

@@ -18,6 +18,7 @@ import {
 import type { Row } from "./journal.ts";
 import type { Process } from "./process.ts";
 import { COPY, HANDLED, houseOf, PLAIN, receiverOf } from "./rules.ts";
+import { LEASE_S } from "./settings.ts";
 import { type CheckName, isOver } from "./state.ts";
 import { type SimulatedHost, host } from "./host.ts";
 import type { Act, Action, Letter, Mishap, Scope, Scenario } from "./actions.ts";
@@ -129,6 +130,11 @@ function perform(place: SimulatedHost, cast: Living[], action: Action): void {
           if (!checker.state.isCalm) send(action.letter, "none");
         });
       return;
+    case "fatal":
+      if (supervised.has(cast)) return;
+      supervised.add(cast);
+      for (const { process } of alive) void supervise(place, cast, process);
+      return send({ ...action.letter, isFatal: true }, "none");
     case "throng":
       send({ kind: "ping", to: "gate", max: 6, isBad: true }, "none");
       return operate(async (store) => {
@@ -265,6 +271,19 @@ function perform(place: SimulatedHost, cast: Living[], action: Action): void {
     default:
       action satisfies never;
   }
+}
+
+/** The casts of the scenarios that have their fatal letter. */
+const supervised = new WeakSet<Living[]>();
+
+/** Starts a runner again whenever it is killed. By then, the leases of its claims are over. */
+async function supervise(place: SimulatedHost, cast: Living[], process: Process): Promise<void> {
+  await process.killed;
+  await place.clock.sleep(LEASE_S * 1_000);
+  if (place.checker.state.isCalm) return;
+  const next = runner(place, "forever", process.house);
+  cast.push(next);
+  return supervise(place, cast, next.process);
 }
 
 function scopeOf({ to, kind, key }: Scope) {

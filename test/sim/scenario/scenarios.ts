@@ -49,6 +49,7 @@ const ACTIONS = (
       replaces: among([true, true, false]),
       ping: letter.map(({ max, ack, acts }) => given({ max, ack, acts })),
     }),
+    fatal: fc.record({ do: is("fatal"), letter }),
     throng: fc.record({ do: is("throng"), holds: among([50, 52]) }),
     cron: fc.record({ do: is("cron"), everyMs: among([3_000, 7_000]) }),
     work: fc.record({ do: is("work") }),
@@ -244,6 +245,7 @@ function scenarioOf(theme: Theme): fc.Arbitrary<Scenario> {
     refuse: 0,
     revive: 0,
     throng: 0,
+    fatal: 0,
     ...theme.actions,
   };
   const actions = Object.entries(ACTIONS(theme)).map(([name, arbitrary]) => ({

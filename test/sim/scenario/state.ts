@@ -10,6 +10,7 @@ import { PLAIN, type Rules } from "./rules.ts";
 /** The checks of features. A run can use a single one, so that no fault hides another. */
 export const CHECKS = [
   "arrival",
+  "neighbours",
   "probes",
   "good message",
   "missing copy",

@@ -1,4 +1,7 @@
 /** The themes of random scenarios. Each makes related actions and features meet more often. */
+import { attemptsFor, DEFAULT_BACKOFF } from "../../../src/core/backoff.ts";
+import { parseDuration } from "../../../src/core/duration.ts";
+import { skeleton } from "../../../src/settings/skeleton.ts";
 import type { Act, Action, HttpStatus, Letter } from "./actions.ts";
 
 /** A list of choices. A value that is there twice is twice as likely. */
@@ -517,6 +520,23 @@ const WATCHED: Theme = {
   },
 };
 
+const { dispatch: OF_INIT } = Bun.YAML.parse(skeleton()) as {
+  dispatch: { retry_for: string; catch_up: boolean };
+};
+
+/** The attempts and the catch-up that `outbox init` sets, and a message that kills its runners. */
+const INIT: Theme = {
+  ...CROWD,
+  max: [attemptsFor(parseDuration(OF_INIT.retry_for), DEFAULT_BACKOFF)],
+  kinds: ["ping"],
+  guests: [null, "job"],
+  steps: 8,
+  runners: [1, 1, 2],
+  pausesMs: [90_000],
+  features: { ...FEATURES, catchUp: OF_INIT.catch_up ? 100 : 0, schedule: 0 },
+  actions: { fatal: 5, repeat: 4, enqueue: 4, down: 1, kill: 1 },
+};
+
 export const THEMES = {
   mixed: MIXED,
   outage: OUTAGE,
@@ -538,6 +558,7 @@ export const THEMES = {
   recovery: RECOVERY,
   seats: SEATS,
   watched: WATCHED,
+  init: INIT,
 } as const;
 
 export type ThemeName = keyof typeof THEMES;

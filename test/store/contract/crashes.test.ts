@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import type { Dispatch } from "../../../src/core/dispatch.ts";
 import { forEachEngine } from "../../support/engines.ts";
+import { PostgresWorld } from "../../support/postgres_world.ts";
 import { times } from "../../fixtures/store/guards.ts";
 import { type Claim, FAILED, only, settlement, type World } from "../../support/world.ts";
 
@@ -37,12 +38,12 @@ async function failAll(world: World): Promise<void> {
 }
 
 /** Returns each message that is said to be kept apart, with the running one that it waits for. */
-async function apart({ store }: World): Promise<number[][]> {
+async function apart({ store }: Pick<World, "store">): Promise<number[][]> {
   const rows = await store.list({ selection: {}, limit: 0, oldestFirst: true, after: null });
   return (await store.blockers(rows)).apart.map(({ seq, running }) => [seq, running]);
 }
 
-async function groupSizes({ store }: World): Promise<Record<number, number>> {
+async function groupSizes({ store }: Pick<World, "store">): Promise<Record<number, number>> {
   const sound = { faultyKinds: [], soundKinds: [], isDefaultRouteFaulty: false };
   const groups = await store.waitingGroups(sound);
   return Object.fromEntries(groups.map(({ first, count }) => [first.seq, count]));
@@ -197,4 +198,16 @@ forEachEngine((open) => {
     expect(await world.claimSeqs()).toEqual([1]);
     expect(await world.claimSeqs()).toEqual([]);
   });
+});
+
+test("before PostgreSQL counts crashes, only messages with few attempts are reported as kept apart", async () => {
+  await using world = await PostgresWorld.open(undefined, { isShared: false });
+  await world.enqueueAll([149, 149, 8].map((max_attempts) => ({ max_attempts })));
+  for (let n = 0; n < 6; n += 1) await crash(world);
+  expect(await world.claimSeqs()).toEqual([1]);
+  await world.db.run(`ALTER TABLE outbox.dispatch_outbox DROP settled_attempt;
+    UPDATE outbox.dispatch_schema SET revision = 17`);
+  const store = await world.connect();
+  expect(await apart({ store })).toEqual([[3, 1]]);
+  expect(await groupSizes({ store })).toEqual({ 1: 1, 2: 1, 3: 1 });
 });

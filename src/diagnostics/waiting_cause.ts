@@ -366,7 +366,7 @@ function keptApart(row: Explainable, around: ExplainContext): Cause | null {
     tone: row.status === "delivering" ? "blocked" : "waits",
     brief: `kept apart from message ${other} after a crash`,
     why: "kept apart from other interrupted messages after a crash",
-    then: `Message ${other} is running. An interrupted message with few attempts left runs beside no other interrupted one, in case one of them causes the crashes.`,
+    then: `Message ${other} is running. An interrupted message with few attempts left, or with many crashes in a row, runs beside no other interrupted one, in case one of them causes the crashes.`,
   });
 }
 

@@ -23,7 +23,7 @@ const interceptors = {
   "a forced agent"() {
     const { request } = http;
     const agent = new http.Agent({ lookup: require("node:dns").lookup });
-    http.request = (url, options) => request(url, { ...options, agent });
+    http.request = (url, options) => request(url, { ...Object(options), agent });
   },
 };
 interceptors[process.env.INTERCEPTOR](process.env.INTERCEPTOR);

@@ -233,7 +233,7 @@ test("the service of the library guide enqueues, handles and stops, on PostgreSQ
 });
 
 test("the webhook guide rotates a key, lists, resends and deletes, as it says", async () => {
-  const files = ["events", "send", "receiver", "try", "manage"].map((name) => [
+  const files = ["events", "send", "receiver", "try", "manage", "webhook-worker"].map((name) => [
     `${name}.ts`,
     blockWith("docs/customer-webhooks.md", `// ~/shop/${name}.ts`).text,
   ]);
@@ -262,6 +262,7 @@ test("the webhook guide rotates a key, lists, resends and deletes, as it says", 
       for (const id of ["ep_1", "ep_2"]) rotateKey(id, next);
       for (const { id } of [failed, sent]) await resend("acme", id);
       assert.equal(await send(), 2);
+      await (await import("./webhook-worker.ts")).worker.stop();
       pay("acme", 9);
       await deleteEndpoint("ep_2");
       assert.equal(await send(), 1);

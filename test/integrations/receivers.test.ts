@@ -18,8 +18,14 @@ describe("beside another package", () => {
   const sender = { runtime, library };
   const MOCKS = ["nock", "nock13", "nock14", "msw"];
 
-  test.each(MOCKS)("%s sees a webhook under its name", async (INTERCEPTOR) => {
-    await using network = await startNetwork(sender, { INTERCEPTOR });
+  test.each([
+    ...MOCKS.map((mock) => [mock, "Node", nodePath("26")]),
+    ["msw", "Bun", process.execPath],
+  ])("%s sees a webhook under its name on %s", async (INTERCEPTOR, _, binary) => {
+    await using network = await startNetwork(
+      { runtime: runtime.with(0, binary), library },
+      { INTERCEPTOR },
+    );
     const url = "https://hook.example";
     for (const kind of ["guarded", "trusted", "guarded"] as const)
       expect(await network.send({ url, kind })).toEqual(["HTTP 418: mocked"]);

@@ -14,9 +14,10 @@ import { errorCode } from "./failures.ts";
 /** The limits are in docs/reference/limits.md#delivery. */
 const CACHE_MS = 30_000;
 const CACHED_NAMES = 10_000;
-/** A name is slow if its name server takes longer than this. */
+/** A name counts as silent if its name server takes longer than this, until it does answer. */
 const PROMPT_MS = 1_000;
-const QUERY_TIMEOUT_MS = 5_000;
+/** A query goes on to the next name server early, so that a silent first one delays no name. */
+const QUERY = { timeout: 500, tries: 4 };
 /** A resolver reports SERVFAIL for a name whose own servers have left it waiting. */
 const UNANSWERED = /ETIMEOUT|ESERVFAIL|ECANCELLED/;
 
@@ -91,21 +92,24 @@ export class NameLookups {
     const { signal } = lookup.dequeued;
     const resolver = this.system.newResolver();
     signal.addEventListener("abort", () => resolver.cancel());
-    let hasAnswered = false;
     while (!signal.aborted) {
       const answers: { family: Family; hasAddresses: boolean }[] = [];
       const query = async (family: 4 | 6): Promise<void> => {
         const code = await resolver[`resolve${family}`](lookup.name).then(() => null, errorCode);
         if (!UNANSWERED.test(code ?? "")) answers.push({ family, hasAddresses: code === null });
-        hasAnswered ||= code === null;
       };
       const deadline = this.clock.sleep(PROMPT_MS, signal);
-      await Promise.race([Promise.all([query(4), query(6)]), deadline]);
+      const both = Promise.all([query(4), query(6)]);
+      await Promise.race([both, deadline]);
       // Some servers ignore the queries for one IP version.
       const family = answers.length === 2 ? 0 : answers.find((it) => it.hasAddresses)?.family;
       lookup.family = family ?? 0;
       if (family !== undefined) return this.classify(lookup, "prompt");
-      this.classify(lookup, hasAnswered ? "late" : "silent");
+      this.classify(lookup, lookup.server ?? "silent");
+      void both.then(() => {
+        const isLate = answers.length === 2 && lookup.server === "silent";
+        return isLate && this.classify(lookup, "late");
+      });
       await deadline;
     }
   }
@@ -119,9 +123,9 @@ export class NameLookups {
     if (this.running.size >= this.system.threads) return;
     const first = (server: Lookup["server"]): Lookup | undefined =>
       [...this.queued.values()].find((each) => each.server === server);
-    // Any running lookup may turn out to be slow, so a slow one never starts beside another.
-    const slow = this.running.size === 0 ? (first("late") ?? first("silent")) : undefined;
-    const next = slow ?? first("prompt");
+    // Any running lookup may turn out to block, so a silent name never starts beside another.
+    const silent = this.running.size === 0 ? first("silent") : undefined;
+    const next = first("prompt") ?? first("late") ?? silent;
     if (next === undefined) return;
     this.run(next).then(next.resolve, next.reject);
     this.startNext();
@@ -178,7 +182,7 @@ const lookups = new NameLookups(
     },
     newResolver() {
       const { Resolver } = process.getBuiltinModule("node:dns").promises;
-      return new Resolver({ timeout: QUERY_TIMEOUT_MS, tries: 1 });
+      return new Resolver(QUERY);
     },
     isInHostsFile,
     // Node gives lookups half of its pool. Bun has a thread for each core, and at least two.

@@ -32,27 +32,27 @@ export interface Network {
 }
 
 /** Bun's timer is so coarse that it closes an idle connection after up to 12 seconds. */
-const IDLE = { askedS: 1, longestMs: 13_000 };
+const IDLE = { askedMs: 1_000, longestMs: 13_000 };
 /** The head start of each address over the next one, as in RFC 8305. */
 const HEAD_START_MS = 250;
 
 let session: Bun.FetchSession | undefined;
-/** Until when a connection to each origin may be idle, oldest first. `fetch` does not say. */
-const idleUntilMs = new Map<string, number>();
+/** When each origin last responded, oldest first. `fetch` does not show its pool. */
+const respondedAtMs = new Map<string, number>();
 
 export const hostNetwork: Network = {
   resolve: resolveName,
   needsAddress: (host) => !/^[\d.]+$|:|(?:^|\.)localhost\.?$/.test(host),
-  // A retry does not return to an address only because that has responded.
+  // A response of the last second is evidence enough, but must not undo a retry's rotation.
   reachable: async (urls, signal, isRetry) =>
-    urls.slice(0, isRetry ? 1 : undefined).find(({ origin }) => mayBeConnected(origin)) ??
+    urls.slice(0, isRetry ? 1 : undefined).find(({ origin }) => idleMs(origin) < IDLE.askedMs) ??
     firstToConnect(urls, signal),
   async fetch(url, init) {
     const { fetch } = (session ??= new Bun.FetchSession({
-      keepAlive: { idleTimeout: IDLE.askedS },
+      keepAlive: { idleTimeout: IDLE.askedMs / 1_000 },
     }));
     const { origin } = new URL(url);
-    const mayReuse = mayBeConnected(origin);
+    const mayReuse = idleMs(origin) < IDLE.longestMs;
     const reply = await fetch(url, init).catch((error: unknown) => {
       // The server may have closed an idle connection just as it was reused.
       if (!mayReuse || !CLOSED.test(errorCode(error))) throw error;
@@ -63,16 +63,16 @@ export const hostNetwork: Network = {
   },
 };
 
-function mayBeConnected(origin: string): boolean {
-  return (idleUntilMs.get(origin) ?? 0) > hostClock.monotonicMs();
+function idleMs(origin: string): number {
+  return hostClock.monotonicMs() - (respondedAtMs.get(origin) ?? -Infinity);
 }
 
 function noteResponse(origin: string): void {
-  idleUntilMs.delete(origin);
-  idleUntilMs.set(origin, hostClock.monotonicMs() + IDLE.longestMs);
-  for (const oldest of idleUntilMs.keys()) {
-    if (mayBeConnected(oldest)) break;
-    idleUntilMs.delete(oldest);
+  respondedAtMs.delete(origin);
+  respondedAtMs.set(origin, hostClock.monotonicMs());
+  for (const oldest of respondedAtMs.keys()) {
+    if (idleMs(oldest) < IDLE.longestMs) break;
+    respondedAtMs.delete(oldest);
   }
 }
 

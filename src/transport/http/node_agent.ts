@@ -50,7 +50,12 @@ export function isAgentForced(): boolean {
 /** Whether a new request has kept its agent. The mocks of nock and msw have none, or wrap it. */
 export function checkAgent(request: ClientRequest, given: Agent): boolean {
   const { agent = given } = request as { agent?: Agent };
-  const isKept = agent === given || Reflect.get(Object(agent), "customAgent") === given;
+  const isKept = innermost(agent) === given;
   wasReplaced ||= !isKept;
   return isKept;
+}
+
+/** On Bun, a mock wraps the agent of an HTTPS request twice. */
+function innermost(agent: (Agent & { customAgent?: Agent }) | null): Agent | null {
+  return agent?.customAgent ? innermost(agent.customAgent) : agent;
 }

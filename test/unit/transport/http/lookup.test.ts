@@ -58,7 +58,7 @@ test("silent names take one thread, one after the other", async () => {
 
 test.each([
   [900, true],
-  [1_100, false],
+  [1_100, true],
   ["ENOTFOUND", true],
   ["ECONNREFUSED", true],
   ["ESERVFAIL", false],
@@ -74,7 +74,7 @@ test.each([
   expect(await found).toEqual(["a.example"]);
 });
 
-test("a late name goes before silent ones, and passes them once it is answered in time", async () => {
+test("a name passes silent ones after a late answer, or after a lost query", async () => {
   let delayMs = Infinity;
   const it = world((name) => (name === "late.example" ? 1_500 : delayMs));
   for (const name of ["dead1", "dead2", "late", "lost"]) void it.resolve(`${name}.example`);

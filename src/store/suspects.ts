@@ -2,11 +2,13 @@
  * A message may be what kills its runner, and must not take others with it. A suspect is a message
  * that lost its previous attempt in a crash. Suspects run together until their attempts run short,
  * or until they have lost many in a row. A process then runs such a suspect beside no other one.
+ * One that loses even more waits while a suspect with fewer crashes can start, whatever its
+ * priority or turn.
  */
 import type { Dialect } from "./dialect.ts";
 
 /** A suspect shares no more crashes in a row than it would with the default of eight attempts. */
-const MOST_SHARED_CRASHES = 6;
+export const MOST_SHARED_CRASHES = 6;
 
 /**
  * SQL: whether a suspect makes this attempt apart from the others. That is its last attempt, and

@@ -105,6 +105,35 @@ forEachEngine((open) => {
     },
   );
 
+  test.each<[string, Partial<Claim>]>([
+    ["a higher priority", { priorities: new Map([["fatal", "high"]]) }],
+    ["turns of its own", { takesTurns: true }],
+  ])("a crashing message with %s lets its neighbours go first", async (_, limits) => {
+    await using world = await open();
+    const fatal = { kind: "fatal", deliver_to: "fatal", max_attempts: 20 };
+    await world.enqueueAll([fatal, ...times(7, () => ({ max_attempts: 149 }))]);
+    const began = world.now;
+    expect(await play(world, [1], limits)).toEqual([1]);
+    const ended = await world.sql<Dispatch>(`SELECT updated_at FROM dispatch_outbox WHERE seq > 1`);
+    const crashes = ended.map(({ updated_at }) => (updated_at - began) / 15);
+    expect(Math.max(...crashes)).toBeLessThanOrEqual(7);
+  });
+
+  test.each<Partial<Claim>>([
+    { kinds: new Map([["other", null]]) },
+    { skip: [{ kind: "other", deliverTo: "other" }] },
+    { inFlight: [2] },
+  ])("a crashing message does not wait for a neighbour that cannot start: %#", async (limits) => {
+    await using world = await open();
+    const other = { kind: "other", deliver_to: "other", max_attempts: 149 };
+    await world.enqueueAll([{ max_attempts: 149 }, other]);
+    for (let n = 0; n < 6; n += 1) await crash(world);
+    for (let n = 0; n < 3; n += 1) {
+      expect(await world.claimSeqs(limits)).toEqual([1]);
+      await world.advanceClock(15);
+    }
+  });
+
   test("only crashes in a row count, and an attempt that was given back does not end the row", async () => {
     await using world = await open();
     await world.enqueueAll(times(3, () => ({ max_attempts: 149 })));

@@ -19,6 +19,9 @@ LANGUAGE sql STABLE AS $$ SELECT walked_to, chosen FROM outbox.walk_lanes(t, NUL
 CREATE FUNCTION outbox.choose_quickly(t outbox.claim_terms, INOUT walked_to text, OUT chosen bigint[])
 LANGUAGE sql STABLE AS $$ SELECT walked_to, chosen FROM outbox.search_lanes(t, NULL, $2) $$;
 
+CREATE FUNCTION outbox.choose_and_lock(t outbox.claim_terms, INOUT walked_to text, OUT chosen bigint[])
+LANGUAGE sql AS $$ SELECT walked_to, chosen FROM outbox.choose_and_lock_level(t, t, $2) $$;
+
 CREATE FUNCTION outbox.note_failure(t outbox.claim_terms, destination text) RETURNS text
 LANGUAGE sql AS $$ SELECT outbox.count_failure(t, destination, NULL) $$;
 

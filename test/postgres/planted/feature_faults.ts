@@ -42,7 +42,7 @@ export const FEATURE_FAULTS: readonly Fault[] = [
     name: "a reset that moves back leaves its seat without a ping",
     text: "older <> '{}' AND status",
     becomes: "false AND status",
-    foundBy: scenario(3),
+    foundBy: scenario(9),
   },
   {
     name: "a message that is replaced during its attempt keeps its expiry",
@@ -180,13 +180,13 @@ export const FEATURE_FAULTS: readonly Fault[] = [
     name: "a probe takes an untried message that may not start",
     text: " AND outbox.obstacle(t, o) IS NULL",
     becomes: "",
-    foundBy: scenario(3),
+    foundBy: scenario(9),
   },
   {
     name: "a short pause cuts a longer one short",
     text: "greatest(d.throttled_until, excluded.throttled_until)",
     becomes: "excluded.throttled_until",
-    foundBy: scenario(9),
+    foundBy: scenario(21),
   },
   {
     name: "an attempt that began before a pause ends it",

@@ -102,7 +102,7 @@ function exchange(request: ClientRequest, { body, signal }: Post): Promise<Reply
     const end = (reason?: unknown): void => {
       if (reply === null) fail(reason);
       else succeed(reply);
-      request.destroy();
+      destroy(request);
     };
     signal.addEventListener("abort", () => end(signal.reason));
     request.on("socket", (socket) => {
@@ -135,6 +135,13 @@ function exchange(request: ClientRequest, { body, signal }: Post): Promise<Reply
     });
     request.end(body);
   });
+}
+
+/** Bun 1.4.3 keeps a destroyed TLS connection open for as long as it has unsent data. */
+function destroy(request: ClientRequest): void {
+  const { socket, destroyed } = request;
+  if (!destroyed && socket?.writableLength) Reflect.get(socket, "_handle")?.terminate?.();
+  request.destroy();
 }
 
 function proxyVariable(): string | undefined {

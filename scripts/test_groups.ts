@@ -22,6 +22,8 @@ export const SLOW: readonly string[] = [
   "store/batch_claim.test.ts",
   "unit/runner/prefetched.test.ts",
   "library/batch.test.ts",
+  "store/contract/tenant_index.test.ts",
+  "postgres/tenant_cost.test.ts",
   "library/webhook_outages.test.ts",
   "store/contract/fallback.test.ts",
   "unit/settings/fuzz.test.ts",

@@ -117,6 +117,8 @@ export interface Report {
   readonly signal: string | null;
   /** The status of the HTTP response, if there was one. */
   readonly status?: number;
+  /** Set if an HTTP request was tried, but got no response. */
+  readonly isUnanswered?: true;
   /** The `code` and `status` of the error that a handler threw. */
   readonly thrown?: Partial<Record<"code" | "status", string | number | undefined>>;
   /** How long it ran, in milliseconds. */

@@ -71,6 +71,7 @@ export const FILTERS = {
   before: row("before", "time", "TIME", "Updated before this time"),
   correlation_id: row("correlation-id", "column", "ID", "Filter by correlation ID"),
   tenant_id: row("tenant-id", "column", "ID", "Filter by tenant ID"),
+  user_id: row("user-id", "column", "ID", "Filter by user ID"),
   /** Literal text in the body, correlation ID, tenant ID or a key. Case is ignored. */
   search: row("search", "text", "TEXT", "Filter by text in the body or keys"),
   /** Literal text in the last error. Case is ignored. */

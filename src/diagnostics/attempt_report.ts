@@ -27,6 +27,8 @@ export interface Attempt {
   /** The beginning of its output, and the end. `tail` is empty if `head` has all of it. */
   readonly head: string;
   readonly tail: string;
+  /** All that was stored about its end. Secrets are not hidden in it. */
+  readonly report: AttemptMetadata;
 }
 
 /** Each claim begins an attempt, and the next transition has its result. */
@@ -35,14 +37,15 @@ export function attemptsOf(history: readonly Transition[], isRunning: boolean): 
     if (shortReason(claim.reason_code) !== "attempt") return [];
     const { attempt } = reportOf(claim);
     const end = history[at + 1];
+    const report = end === undefined ? {} : reportOf(end);
     const begun = {
+      report,
       number: typeof attempt === "number" ? String(attempt) : "?",
       startedAt: claim.created_at,
       head: "",
       tail: "",
     };
     if (end === undefined) return { ...begun, tookMs: null, result: isRunning ? RUNNING : UNKNOWN };
-    const report = reportOf(end);
     if (typeof report.duration_ms !== "number")
       // A claim that was given back without a report never started.
       return ["released", "config_fault"].includes(shortReason(end.reason_code))
@@ -60,7 +63,16 @@ export function attemptsOf(history: readonly Transition[], isRunning: boolean): 
 
 /** The metadata of a transition. Other programs may write there too, so every type is checked. */
 export type AttemptMetadata = Readonly<Partial<Record<ReportKey, unknown>>>;
-type ReportKey = "attempt" | "status" | "exit" | "signal" | "duration_ms" | "head" | "tail";
+type ReportKey =
+  | "attempt"
+  | "status"
+  | "exit"
+  | "signal"
+  | "duration_ms"
+  | "head"
+  | "tail"
+  | "error"
+  | "unanswered";
 
 export function reportOf({ metadata }: Transition): AttemptMetadata {
   const report = parseOrText(metadata);

@@ -21,22 +21,23 @@ import {
 } from "./arguments.ts";
 import { type Backend, onDemand, type Use } from "./backend.ts";
 import { isFilter, OPERATOR_OPTIONS, type RetryOptions } from "./change.ts";
+import { READ_CIRCUITS, type ReadsCircuits } from "./circuits.ts";
 import { type Changed, changedOf, pageOf, selectionToChange } from "./filter.ts";
 import { HERE } from "./handle.ts";
 import { checkKindName } from "./kinds.ts";
 import { duration, seconds, withoutDates } from "./options.ts";
-import { warnOf1970 } from "./mistakes.ts";
+import { warnOf1970, warnOfUndefined } from "./mistakes.ts";
 import { checkDelays } from "./request.ts";
 
 const ACTOR = "library";
 
-export function createAdmin(backend: Backend): Admin {
+export function createAdmin(backend: Backend): Admin & ReadsCircuits {
   const useStore = onDemand(() => backend.open("admin"), backend.idleMs);
   const use: Use<Store> = (work) =>
     isConnectionUrl(backend.path) ? useStore(work) : whenUnlocked(HERE, () => useStore(work));
   const changer = (verb: MessageChange["verb"]): ChangeMessages =>
     ((which: Id | MessageFilter, options: RetryOptions = {}) =>
-      use((store) => change(store, verb, which, withoutDates(options)))) as ChangeMessages;
+      use((store) => change(backend, store, verb, which, withoutDates(options)))) as ChangeMessages;
   return {
     async get(id) {
       const ref = refOf(id);
@@ -77,6 +78,7 @@ export function createAdmin(backend: Backend): Admin {
         throw bad("for cannot be combined with until", "remove one");
       const forS = options.for === undefined ? null : seconds(options.for);
       const scope = scopeOf(filter);
+      warnOfUndefined(backend, "hold", filter);
       return use(async (store) => {
         await requireFuture(store, until, "until", "data");
         return apply(store, { verb: "hold", scope, forS, until, note }, { ...HERE, actor });
@@ -85,9 +87,11 @@ export function createAdmin(backend: Backend): Admin {
     async resume(filter, options = {}) {
       checkOptions("resume() options", options, { actor: text });
       const scope = scopeOf(filter);
+      warnOfUndefined(backend, "resume", filter);
       const which = isEverything(scope) ? "all" : scope;
       return use((store) => store.resume(which, { actor: options.actor ?? ACTOR }));
     },
+    [READ_CIRCUITS]: () => use((store) => store.circuits()),
     holds: () => use(currentHolds),
     async release(kind) {
       checkKindName(kind);
@@ -108,6 +112,7 @@ async function withBodies(
 }
 
 async function change(
+  backend: Backend,
   store: Store,
   verb: MessageChange["verb"],
   given: Id | MessageFilter,
@@ -131,6 +136,7 @@ async function change(
   const which = typeof given === "object" ? withoutDates(given) : given;
   if (isFilter(which)) {
     const filter = selectionToChange(which, verb, await store.now());
+    warnOfUndefined(backend, verb, which);
     return changedOf(await apply(store, { ...operation, filter }, context));
   }
   const ref = refOf(which);

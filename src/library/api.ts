@@ -44,6 +44,8 @@ export interface KindOptions {
   readonly max_attempts?: number | undefined;
   /** Keeps retrying for about this long. It becomes the message's `max_attempts` at enqueue. */
   readonly retry_for?: Duration | undefined;
+  /** For messages without an expiry of their own. It counts from when the message is first due. */
+  readonly expires_in?: Duration | undefined;
   /** When the handler's signal aborts; 5 minutes by default, or 10 seconds for a webhook. */
   readonly timeout?: Duration | undefined;
   /** The delay after attempt n is `base * 2^n`, up to `max`. The defaults are 30s, 30m and 0.2. */

@@ -7,7 +7,7 @@ function byName(hints: Readonly<Record<string, string>>): ReadonlyMap<string, st
 }
 
 const ANYWHERE = {
-  "max_attempts retry_for timeout backoff priority pace":
+  "max_attempts retry_for expires_in timeout backoff priority pace":
     "set it for a kind, in createOutbox(db, { kinds })",
   "concurrency per_destination": "set it for a kind, or in the options of work()",
   "circuit catch_up schedules retention": "set it in the options of work()",

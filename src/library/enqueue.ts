@@ -9,7 +9,7 @@ import type { Joined } from "./backend.ts";
 import { attemptsOf, kindOf, validateBody } from "./kinds.ts";
 import { warnOfMistakes } from "./mistakes.ts";
 import { object, withoutDates } from "./options.ts";
-import { requestOf } from "./request.ts";
+import { requestOf, withDefaultExpiry } from "./request.ts";
 
 type Given = EnqueueOptions & { readonly kind: string; readonly body: object };
 
@@ -74,12 +74,13 @@ function check(
   const { kind, body } = message;
   const declared = kindOf(kinds, kind);
   const schema = declared.body;
-  const request = requestOf({
+  const given = requestOf({
     ...withoutDates(message),
     body,
     deliver_to: message.deliver_to ?? kind,
     max_attempts: message.max_attempts ?? attemptsOf(kind, declared),
   });
+  const request = withDefaultExpiry(given, declared.expires_in);
   onRequest?.(request);
   // The stored JSON is checked, because that is what the handler's check will see.
   const checked = schema && validateBody(kind, schema, JSON.parse(request.body), bad);

@@ -13,7 +13,7 @@ import {
 } from "../core/filters.ts";
 import { REASONS, shortReason, STATUSES } from "../core/lifecycle.ts";
 import { hostClock } from "../platform/host.ts";
-import { type ChangeBatchOptions, targeted } from "../store/batches.ts";
+import { type ChangeBatchOptions, toSearch } from "../store/batches.ts";
 import {
   type Change,
   CHANGEABLE,
@@ -29,6 +29,7 @@ import { listMatching } from "../store/sqlite/text_search.ts";
 import type { Listed, Page, Selection } from "../store/view.ts";
 import { bad, boolean, type Check, checkOptions, number, texts, wholeNumber } from "./arguments.ts";
 import { withSchema } from "./handle.ts";
+import { warnOfUndefined } from "./mistakes.ts";
 import { duration, seconds } from "./options.ts";
 
 type OneOrMany<T> = T extends readonly (infer Each)[] ? Each | T : T;
@@ -54,11 +55,18 @@ export interface Changed {
   readonly refused: number;
   /** How many scheduled messages a retry has made due before their time. Absent if none. */
   readonly sent_early?: number;
+  /** How many unfinished messages a purge by tenant or user has left. Absent if none. */
+  readonly unfinished?: number;
 }
 
 /** @internal */
-export function changedOf({ changed, refused, early }: Tally): Changed {
-  return { changed, refused: countRefused(refused), ...(early > 0 && { sent_early: early }) };
+export function changedOf({ changed, refused, early, unfinished = 0 }: Tally): Changed {
+  return {
+    changed,
+    refused: countRefused(refused),
+    ...(early > 0 && { sent_early: early }),
+    ...(unfinished > 0 && { unfinished }),
+  };
 }
 
 const CHECK_BY_TYPE: Readonly<Record<FilterType, Check>> = {
@@ -154,9 +162,10 @@ export function changeBy(
   const selection = selectionToChange(filter, change.verb);
   const { actor = "library", dry_run: dryRun = false } = options;
   return withSchema(db, (db) => {
+    warnOfUndefined(db, change.verb, filter);
     let options: ChangeBatchOptions = { change, selection, actor, dryRun };
     if (hasTextFilter(selection)) {
-      const wanted = targeted(options);
+      const wanted = toSearch(options);
       const rows = listBy(db, { selection: wanted, limit: 0, oldestFirst: true, after: null });
       options = { ...options, matches: rows.map(({ seq }) => seq) };
     }

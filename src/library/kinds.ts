@@ -3,6 +3,7 @@ import { attemptsFor, type Backoff, DEFAULT_BACKOFF, MAX_ATTEMPTS_LIMIT } from "
 import { parseDuration } from "../core/duration.ts";
 import { OutboxError } from "../core/errors.ts";
 import { PRIORITIES } from "../core/priority.ts";
+import { EVERY_MS } from "../core/schedule.ts";
 import { nameProblem } from "../core/text.ts";
 import type { BodySchema, KindOptions, Kinds, Validation } from "./api.ts";
 import { bad, boolean, type Check, checkOptions } from "./arguments.ts";
@@ -16,6 +17,7 @@ const KIND_OPTIONS: Readonly<Record<keyof KindOptions, Check>> = {
       : "must be a Standard Schema, such as one from Zod, Valibot or ArkType",
   max_attempts: countUpTo(MAX_ATTEMPTS_LIMIT),
   retry_for: duration(1),
+  expires_in: duration(1, 10 * EVERY_MS.max),
   timeout: duration(1),
   backoff: nested("backoff", {
     base: duration(),

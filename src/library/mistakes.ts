@@ -45,3 +45,22 @@ export function warnOf1970(all: readonly Times[]): void {
       );
   }
 }
+
+/** The filter keys whose value is `undefined`, which is usually a value that was not found. */
+export function undefinedKeys(filter: object): string[] {
+  return Object.entries(filter).flatMap(([key, value]) => (value === undefined ? key : []));
+}
+
+/** The warnings that were given for each outbox or database. */
+const given = new WeakMap<object, Set<string>>();
+
+/** Warns once for each call and key that a change reaches more than its filter seems to say. */
+export function warnOfUndefined(owner: object, call: string, filter: object): void {
+  for (const key of undefinedKeys(filter).filter((each) => each !== "all")) {
+    const fix = key === "tenant_id" ? "use forTenant(outbox, id)" : "pass a value";
+    const text = `${call}() ignores the filter ${key}, because it is undefined; ${fix}, or omit the key`;
+    const warned = given.get(owner) ?? new Set();
+    if (!warned.has(text)) warn(text);
+    given.set(owner, warned.add(text));
+  }
+}

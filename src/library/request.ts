@@ -2,9 +2,10 @@
 import { parseDuration } from "../core/duration.ts";
 import { inheritedOrigin, ORIGIN_FIELDS } from "../core/origin.ts";
 import { type CheckedRequest, checkRequest, type EnqueueRequest } from "../core/request.ts";
+import { MAX_TIME } from "../core/time.ts";
 import { validTraceparent } from "../core/traceparent.ts";
 import { hostClock } from "../platform/host.ts";
-import type { Delays } from "./api.ts";
+import type { Delays, Duration } from "./api.ts";
 import { bad, checkOptions } from "./arguments.ts";
 import { withLibraryHint } from "./log.ts";
 import { duration, object, seconds } from "./options.ts";
@@ -24,6 +25,19 @@ export function requestOf(request: EnqueueRequest & Delays): CheckedRequest {
   if (ORIGIN_FIELDS.some((field) => checked[field] !== null)) return checked;
   const origin = inheritedOrigin(process.env);
   return { ...checked, ...origin, asked: new Set([...checked.asked, ...Object.keys(origin)]) };
+}
+
+/** Lets a request without an expiry expire this long after it is first due. */
+export function withDefaultExpiry(request: CheckedRequest, after?: Duration): CheckedRequest {
+  if (after === undefined || request.expires_at !== null) return request;
+  const now = hostClock.now();
+  const dueAt = Math.max(request.not_before ?? now, now);
+  const hasFixedTime = request.delay_s === undefined && dueAt > now;
+  return {
+    ...request,
+    expires_at: Math.min(dueAt + seconds(after), MAX_TIME),
+    expires_in_s: hasFixedTime ? undefined : (request.delay_s ?? 0) + seconds(after),
+  };
 }
 
 /** The duration that can replace each time. */

@@ -80,9 +80,11 @@ function fieldsOf(
   const conflict = conflictIn(fields);
   if (conflict !== null) throw bad(`it ${conflict}`);
   const body = text === undefined ? options.body : { ...options.body, text };
-  const max_attempts = attemptsOf(kind, kindOf(kinds, kind));
+  const declared = kindOf(kinds, kind);
+  const max_attempts = attemptsOf(kind, declared);
   return {
     ...fields,
+    expires_in: fields.expires_in ?? msOf(declared.expires_in),
     request: checkRequest({ kind, body, deliver_to, ordering_key, max_attempts }),
   };
 }

@@ -1,18 +1,25 @@
 /** A handler that sends its message as an HTTP request. */
 import { VERSION } from "../app/version.ts";
 import type { Dispatch } from "../core/dispatch.ts";
+import { withBody } from "../core/envelope.ts";
 import { OutboxError } from "../core/errors.ts";
 import { HEADER_NAME, RESERVED_HEADER } from "../core/http.ts";
-import { withOutcome } from "../transport/handler.ts";
+import { firstLine } from "../core/text.ts";
+import { throwAbortedRequest, withOutcome } from "../transport/handler.ts";
 import { runtimeProblem, sendWebhook, type WebhookTarget } from "../transport/webhook.ts";
 import type { Message } from "./api.ts";
 import { bad, boolean, type Check, checkOptions, content, nameOf, texts } from "./arguments.ts";
 import { callback, countUpTo, object } from "./options.ts";
 import { TARGET_COUNTERPARTS } from "./counterparts.ts";
+import type { HandledKind } from "./handler_plan.ts";
 import { warn } from "./log.ts";
+import { strippedFields } from "./stripped_fields.ts";
 
-/** Marks the handler, and each message that it has been called for. */
+/** Marks the handler, and each message that it has been called for, with the body that it got. */
 const WEBHOOK = Symbol.for("outbox.webhook");
+
+/** The keys of a body may be data, of which there is no end. */
+const MAX_FIELD_WARNINGS = 100;
 
 /** No problem quotes a value, because the error is stored. */
 const TARGET: Readonly<Record<keyof WebhookTarget, Check>> = {
@@ -54,11 +61,13 @@ export function webhook<Body = unknown>(
   const problem = runtimeProblem();
   if (problem !== null) throw bad(problem);
   const handler: ReturnType<typeof webhook<Body>> = async (message) => {
-    Reflect.defineProperty(message.dispatch, WEBHOOK, {});
+    Reflect.defineProperty(message.dispatch, WEBHOOK, { value: message.body });
     const target = checkedTarget(await lookup(message));
     const outcome = await sendWebhook(target, message, `outbox/${VERSION}`);
-    const status = "report" in outcome ? outcome.report?.status : undefined;
+    const report = "report" in outcome ? outcome.report : null;
+    const status = report?.status;
     if (outcome.kind === "ok") return withOutcome({ status }, outcome);
+    if (report?.isUnanswered && message.signal.aborted) throwAbortedRequest(message.signal);
     if (status === undefined) message.signal.throwIfAborted();
     // A fault would wait for new settings. Here, the next attempt may get a better key.
     if (outcome.kind === "fault") throw bad(outcome.error);
@@ -104,7 +113,7 @@ export function isWebhook(handler: object): boolean {
 /** @internal Call this after a handler has ended. */
 export function warnOfWebhook(
   dispatch: Dispatch,
-  { isWebhook, warned }: { readonly isWebhook: boolean; readonly warned: Set<string> },
+  { isWebhook, warned, body: schema }: HandledKind,
 ): void {
   if (!(WEBHOOK in dispatch)) return;
   const once = (problem: string): void => {
@@ -123,4 +132,11 @@ export function warnOfWebhook(
       "has a message without deliver_to, so its receivers share one circuit breaker and one " +
         "limit; enqueue with deliver_to set to the ID of the customer or endpoint",
     );
+  if (schema === undefined) return;
+  for (const name of strippedFields(withBody(dispatch).body, dispatch[WEBHOOK]))
+    if (warned.size < MAX_FIELD_WARNINGS)
+      once(
+        `sends the stored body with the field "${firstLine(name)}", which the kind's schema ` +
+          "strips; do not enqueue that field, or use a strict schema, which refuses it",
+      );
 }

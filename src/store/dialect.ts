@@ -53,6 +53,10 @@ export interface Dialect {
   // Conditions on a message. They name its columns without a table, and put an OR in parentheses.
   /** Its `seq` is in the list `$seqs`. */
   readonly inSeqs: string;
+  /** Its tenant is in the list `$tenants`. */
+  readonly inTenants: string;
+  /** It is among the first messages of those tenants that meet a condition. */
+  readonly ofTenants: (where: string, direction?: "ASC" | "DESC", limit?: string) => string;
   /** It was not replaced while running, which its reason would not show yet. */
   readonly notReplaced: string;
   readonly hasStatus: (statuses: readonly (Status | Withdrawn)[], bind: Bind) => string;

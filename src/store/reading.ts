@@ -1,4 +1,5 @@
 /** Reads single messages with their history, and what waits. Both engines understand this SQL. */
+import { ROUTE_MARK } from "../core/circuit_key.ts";
 import type { AdminEvent, Dispatch, MessageRef, Transition } from "../core/dispatch.ts";
 import { shortReason } from "../core/lifecycle.ts";
 import { dueCount, EXACT_BACKLOG } from "./blockers.ts";
@@ -75,9 +76,12 @@ export function* setBackS(db: Sql): Work<number> {
   return Math.max(0, latest?.ahead ?? 0);
 }
 
+/** Takes the kind from the key, because an older schema has no column for it. */
 export function openCircuits(db: Sql, atMost = Number.MAX_SAFE_INTEGER): Work<Circuit[]> {
+  const kindStart = `length(${db.keyOf(db.destination)}) + ${ROUTE_MARK.length + 1}`;
   return db.all(
-    `SELECT ${db.destination} AS deliver_to, failures,
+    `SELECT nullif(substr(d.${db.to}, ${kindStart}), '') AS kind,
+       ${db.destination} AS deliver_to, failures,
        coalesce(failing_since, opened_at) AS failing_since, failed_at, opened_at, open_until
      FROM ${db.by("dispatch_opened", "dispatch_destinations d")} WHERE open_until IS NOT NULL
      ORDER BY opened_at, d.deliver_to LIMIT CAST($at_most AS bigint)`,

@@ -30,6 +30,11 @@ const HAS_FAILED = `reason_code IN ('dispatch.pending.retry_backoff', 'dispatch.
 /** True if the producer or an operator has set the due time, and not an attempt. */
 export const UNTRIED: string = `reason_code IN ('${reasonCodes(PENDING_FILTERS.scheduled).join("', '")}')`;
 
+/** Returns the parameter `$tenants` of a dialect; null if no tenant is selected. */
+export function tenantsIn({ tenantId = [] }: Selection): string | null {
+  return tenantId.length === 0 ? null : JSON.stringify(tenantId);
+}
+
 /**
  * The names of the parameters begin with `filter`.
  * @param circuit SQL for the key of a message's circuit

@@ -135,6 +135,8 @@ export interface Link {
 
 /** A circuit that is open. */
 export interface Circuit {
+  /** Null for the circuit that the kinds without one of their own share. */
+  readonly kind: string | null;
   readonly deliver_to: string;
   /** How many attempts have failed in a row. */
   readonly failures: number;

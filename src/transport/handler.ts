@@ -36,6 +36,14 @@ export function withOutcome<T extends object>(carrier: T, outcome: Outcome): T {
   return Object.defineProperty(carrier, OUTCOME, { value: outcome });
 }
 
+const REQUEST = Symbol.for("outbox.request");
+
+/** Records that this signal of an attempt has aborted an HTTP request, and throws its reason. */
+export function throwAbortedRequest(signal: AbortSignal): never {
+  Reflect.defineProperty(signal, REQUEST, {});
+  throw signal.reason;
+}
+
 function outcomeIn(carrier: unknown): Outcome | undefined {
   return Object.getOwnPropertyDescriptor(Object(carrier), OUTCOME)?.value as Outcome | undefined;
 }
@@ -102,7 +110,12 @@ export function handlerTransport(
         onError?.(thrown, dispatch);
         if (isA(thrown, "Snooze"))
           return { kind: "snoozed", error: messageOf(thrown), waitMs: thrown.delay_ms };
-        const details = { head: traceOf(thrown), thrown: codesOf(thrown) };
+        const isUnanswered = REQUEST in controller.signal && thrown === controller.signal.reason;
+        const details = {
+          head: traceOf(thrown),
+          thrown: codesOf(thrown),
+          ...(isUnanswered && { isUnanswered }),
+        };
         const failure = failureOf(thrown, { ...report(), ...details }, timeout);
         const isRefunded = attempt.isStopped === true && refunds?.() === true;
         return outcomeIn(thrown) ?? (isRefunded ? refunded(failure) : failure);

@@ -20,6 +20,9 @@ test.each([
   "priority",
   "webhook",
   "webhook_outages",
+  "tenant",
+  "attempts",
+  "kind_expiry",
 ])("test/library/%s.test.ts passes under Vitest", async (name) => {
   await using db = await freshDatabase();
   const env = ["env", "NO_COLOR=1", `DATABASE_URL=${db.address}`, `OUTBOX_BIN=${OUTBOX_BIN}`];

@@ -51,6 +51,7 @@ export declare const FILTERS: {
     before: Row<"before", "time">;
     correlation_id: Row<"correlation-id", "column">;
     tenant_id: Row<"tenant-id", "column">;
+    user_id: Row<"user-id", "column">;
     /** Literal text in the body, correlation ID, tenant ID or a key. Case is ignored. */
     search: Row<"search", "text">;
     /** Literal text in the last error. Case is ignored. */

@@ -72,7 +72,7 @@ export function fieldsOf(
       ? text("schedule run", row.schedule_run_id)
       : [...text("schedule", occurrence.schedule), ...time("scheduled", occurrence.scheduled_at)],
     text("tenant", row.tenant_id, "tenant-id"),
-    text("user", row.user_id),
+    text("user", row.user_id, "user-id"),
     text("roles", row.user_roles),
     text("correlation", row.correlation_id, "correlation-id"),
     text("traceparent", row.traceparent ?? null),

@@ -7,7 +7,7 @@ import type { Clock } from "../../core/clock.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { hasTextFilter } from "../../core/filters.ts";
 import { escapeControls } from "../../core/text.ts";
-import { targeted } from "../../store/batches.ts";
+import { toSearch } from "../../store/batches.ts";
 import type { BulkChange, ChangeManyOptions } from "../../store/operations.ts";
 import type { Content, ScanOptions, Searched, Words } from "../../store/search/search.ts";
 import type { Store } from "../../store/store.ts";
@@ -171,7 +171,7 @@ export async function beginChange(
   control: ScanControl,
 ): Promise<BulkChange> {
   if (!hasTextFilter(change.selection)) return store.changeMany(change);
-  const matches = await allMatches(store, targeted(change), control);
+  const matches = await allMatches(store, toSearch(change), control);
   return store.changeMany({ ...change, matches });
 }
 

@@ -24,7 +24,7 @@ export const INTERRUPTED = "interrupted; run the same command again to continue"
 
 type TextOptions = Pick<Context, "clock" | "zone"> & { readonly dryRun?: boolean };
 
-export type Totals = Pick<Step, "changed" | "statuses" | "early" | "lastDueAt">;
+export type Totals = Pick<Step, "changed" | "statuses" | "early" | "unfinished" | "lastDueAt">;
 
 /** Adds up the outcomes of a change by IDs that has just ended. */
 export function totalsOf(

@@ -24,7 +24,7 @@ export interface SourceMetrics {
 }
 
 /** The open circuits of all destinations with the same shown text. */
-export interface ShownCircuit extends Circuit {
+export interface ShownCircuit extends Omit<Circuit, "kind"> {
   /** How many destinations these are. Each other metric is the worst of them. */
   readonly destinations: number;
 }

@@ -194,9 +194,16 @@ async function printResult(
     refused,
     statuses,
     sent_early: totals.early || undefined,
+    unfinished: totals.unfinished || undefined,
     fallback_copies: ids.length > 0 ? ids : undefined,
   };
   await io.outAsync(args.on("json") ? jsonLine(json) : `${changedText(totals, change, context)}\n`);
+  if (totals.unfinished)
+    warn(
+      io,
+      `${count(totals.unfinished, "unfinished message")} ${context.dryRun ? "would be " : ""}left unchanged; ` +
+        "to purge unfinished messages, repeat with --status pending --status delivering",
+    );
   for (const [naming, copies] of left.filter(([, each]) => each.length > 0)) {
     const refs = copies.map(({ seq }) => refOf(seq, naming)).join(" ");
     const what = copies.length > 1 ? `${copies.length} fallback copies` : `fallback copy ${refs}`;
@@ -287,6 +294,7 @@ function sum(one: Step, other: Step): Step {
     statuses: add(one.statuses, other.statuses),
     refused: add(one.refused, other.refused),
     early: one.early + other.early,
+    unfinished: (one.unfinished ?? 0) + (other.unfinished ?? 0),
     done: other.done,
     lastDueAt: times.length === 0 ? null : Math.max(...times),
   };

@@ -43,6 +43,17 @@ export const POSTGRES: Dialect = {
     { index: "dispatch_parked", kind: "kind", where: IS_PARKED },
   ],
   inSeqs: `seq = ANY (ARRAY(SELECT json_array_elements_text($seqs::json)::bigint))`,
+  inTenants: `tenant_id = ANY (ARRAY(SELECT json_array_elements_text($tenants::json)))
+    AND tenant_id IS NOT NULL`,
+  // With `=` in place of ANY, the primary key would have this order too, and might be walked.
+  ofTenants: (where, direction = "ASC", limit = "ALL") =>
+    `seq = ANY (ARRAY(
+      SELECT seq FROM (SELECT DISTINCT json_array_elements_text($tenants::json)) given (tenant),
+        LATERAL (
+          SELECT seq FROM outbox.dispatch_outbox
+          WHERE tenant_id = ANY (ARRAY[given.tenant]) AND tenant_id IS NOT NULL AND ${where}
+          ORDER BY tenant_id ${direction}, seq ${direction} LIMIT ${limit}) first
+      ORDER BY seq ${direction} LIMIT ${limit}))`,
   // Reading the row as JSON also works before the migration that adds the column.
   notReplaced: `seq NOT IN (SELECT seq FROM outbox.dispatch_outbox running
     WHERE status = 'delivering' AND to_json(running) ->> 'replaced_by' IS NOT NULL)`,

@@ -9,6 +9,7 @@ import type { Client } from "./connection/client.ts";
 import type { Queries } from "./queries.ts";
 import { situated } from "./read.ts";
 import { POSTGRES, whereOf } from "./dialect.ts";
+import { hasRevision } from "./version.ts";
 
 export function searcher(read: Client["read"], reach = REACH): Searcher {
   return searcherOver((body) => read(async (db) => body(await tablesOf(db, reach))));
@@ -21,6 +22,7 @@ async function tablesOf(db: Queries, reach: Reach): Promise<Tables> {
     reach,
     circuitKey: () => circuitKeyOf(db, "dispatch_outbox."),
     payloadBytes: async () => "octet_length(payload)",
+    hasTenantIndex: () => hasRevision(db, "tenantIndex"),
     whereOf: await whereOf(db),
     all: (sql, params) => db.all(sql, params),
     listed: async (sql, params) => situated(db, await db.all<Listed>(sql, params)),

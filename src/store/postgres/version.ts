@@ -26,6 +26,7 @@ const REVISIONS = {
   webhooks: 17,
   horizon: 18,
   crashCounts: 18,
+  tenantIndex: 19,
 } as const;
 type Migration = keyof typeof REVISIONS;
 

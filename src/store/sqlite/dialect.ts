@@ -40,6 +40,11 @@ export const SQLITE: Dialect = {
     { index: "dispatch_parked", kind: "kind", where: `status = 'pending' AND ready = 0` },
   ],
   inSeqs: `seq IN (SELECT value FROM json_each($seqs))`,
+  inTenants: `tenant_id IN (SELECT value FROM json_each($tenants))`,
+  ofTenants: (where, direction = "ASC", limit = "-1") =>
+    `seq IN (SELECT seq FROM main.dispatch_outbox INDEXED BY dispatch_tenant
+      WHERE ${SQLITE.inTenants} AND ${where}
+      ORDER BY seq ${direction} LIMIT ${limit})`,
   notReplaced: "replaced_by IS NULL",
   hasStatus(statuses, bind) {
     const stored = SQLITE.anyOf("status", statuses, bind);

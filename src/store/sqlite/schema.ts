@@ -65,6 +65,7 @@ export const MIGRATIONS: readonly string[] = [
   migration18,
   migration19,
   migration20,
+  "",
 ];
 
 /** Every upgrade writes the allowed transitions again. A new message has the previous status ''. */

@@ -138,9 +138,10 @@ export class HttpTransport implements Transport {
     } catch (error) {
       if (error instanceof PrivateAddressError)
         return rejected(`${options.isWebhook ? "the URL's host" : hostOf(url)} ${error.message}`);
+      const tried: Report = { ...report(), isUnanswered: true };
       return signal.aborted
-        ? { kind: "failed", report: report(), error: String(signal.reason), retryAfterMs: null }
-        : failure(error, report(), message.attempt, proxy !== false);
+        ? { kind: "failed", report: tried, error: String(signal.reason), retryAfterMs: null }
+        : failure(error, tried, message.attempt, proxy !== false);
     }
     const secrets = [...endpoint.secrets, ...target.secrets, ...content.secrets];
     if (options.isWebhook) secrets.push(hostOf(url), ...urlSecrets(url, true));
@@ -181,6 +182,6 @@ function failure(thrown: unknown, report: Report, attempt: number, hasProxy: boo
   }
   const error = describeFailure(code) + (hasProxy ? "; a proxy is set in the environment" : "");
   const retryAfterMs = code === "ECONNRESET" && attempt === 1 ? RESET_RETRY_MS : null;
-  // The history keeps each attempt's output, but only the latest error.
+  // `show` and the dashboard print each attempt's output, but only the latest error.
   return { kind: "failed", report: { ...report, head: error }, error, retryAfterMs };
 }

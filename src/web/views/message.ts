@@ -89,7 +89,8 @@ async function messageOf(
     dueAt: row.status === "pending" ? row.next_attempt_at - aheadS : null,
     expiresAt: row.expires_at === null ? null : row.expires_at - aheadS,
     attempts: attemptsOf(found.history, explained.is === "running").map((attempt) => ({
-      ...attempt,
+      number: attempt.number,
+      tookMs: attempt.tookMs,
       startedAt: attempt.startedAt - aheadS,
       tone: toneOf(attempt.result),
       result: shown(attempt.result.text),

@@ -276,3 +276,28 @@ describe("beside an active runner", () => {
     await soundAfter(place);
   });
 });
+
+test.each(["--tenant-id", "--user-id"])(
+  "purge %s reports the unfinished messages, and how to purge them",
+  async (flag) => {
+    using place = new Workstation();
+    for (const id of ["acme", "acme", "other"])
+      await place.runLine(`enqueue --kind k --to me ${flag} ${id}`);
+    await place.runLine("cancel 1");
+    const purge = ["purge", flag, "acme"];
+    await place.runInProcess([...purge, "--dry-run", "--json"], {
+      stdout: /"changed":1,.*"unfinished":1\}/,
+      stderr: /1 unfinished message would be left/,
+    });
+    await place.runInProcess(purge, {
+      stdout: "1 message purged: 1 expired\n",
+      stderr: /1 unfinished message left unchanged.* --status pending --status delivering\n$/,
+    });
+    const advised = ["--status", "pending", "--status", "delivering"];
+    await place.runInProcess([...purge, ...advised], { stdout: "1 message purged: 1 pending\n" });
+    expect(await place.jsonInProcess(purge)).toEqual([
+      { changed: 0, refused: 0, statuses: NONE_PURGED },
+    ]);
+    expect(place.rows().map(({ seq }) => seq)).toEqual([3]);
+  },
+);

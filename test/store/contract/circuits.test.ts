@@ -14,6 +14,7 @@ forEachEngine((open) => {
       expect(await attempts(FAILED, 3)).toEqual([null, null, "opened"]);
       expect(await store.circuits()).toEqual([
         {
+          kind: null,
           deliver_to: "seat-1",
           failures: 3,
           failing_since: T0,

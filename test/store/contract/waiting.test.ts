@@ -145,7 +145,7 @@ forEachEngine((open) => {
     expect(await world.store.circuits()).toHaveLength(2);
     const times = { failing_since: T0 + 1, failed_at: T0 + 1, opened_at: T0 + 1 };
     expect(await world.store.circuits(1)).toEqual([
-      { deliver_to: "b", failures: 1, ...times, open_until: T0 + 61 },
+      { kind: null, deliver_to: "b", failures: 1, ...times, open_until: T0 + 61 },
     ]);
   });
 });

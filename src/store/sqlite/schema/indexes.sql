@@ -107,3 +107,6 @@ CREATE INDEX main.dispatch_lane_ends_by_kind ON dispatch_lanes (kind, paced_unti
 CREATE INDEX main.dispatch_throttled_since ON dispatch_destinations (throttled_at) WHERE throttled_at IS NOT NULL;
 CREATE INDEX main.dispatch_asleep ON dispatch_aside_lanes (kind, terms, wakes_at, deliver_to);
 CREATE INDEX main.dispatch_aside_to ON dispatch_aside_lanes (deliver_to);
+
+-- This finds the messages of a tenant, in their order.
+CREATE INDEX main.dispatch_tenant ON dispatch_outbox (tenant_id, seq) WHERE tenant_id IS NOT NULL;

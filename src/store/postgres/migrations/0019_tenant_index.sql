@@ -1,0 +1,1 @@
+CREATE INDEX dispatch_tenant ON outbox.dispatch_outbox (tenant_id, seq) WHERE tenant_id IS NOT NULL;

@@ -1,0 +1,135 @@
+/** What `attempts` and `circuits` report. This runs on Node too. */
+import { describe, expect, test } from "bun:test";
+import { attempts, circuits, Snooze, webhook } from "../../src/index.ts";
+import { customers, ignore } from "../fixtures/customers.ts";
+import { application, ENGINES, errorOf, until } from "../fixtures/library.ts";
+import { output } from "../fixtures/output.ts";
+
+const QUIET = { on_event: ignore };
+const noResponse = (error) => ({ error, http: { status: null, body: null, error } });
+
+describe.each([...ENGINES])("%s", (engine) => {
+  test("each attempt keeps its error, and only a request has http", async () => {
+    await using app = await application(engine);
+    using server = await customers(({ customer, response }) => {
+      if (customer !== "reset") return [Number(customer), { "retry-after": "3600" }, "my reply"];
+      response.destroy();
+      return "hang";
+    });
+    const outbox = app.outbox();
+    await outbox.enqueue(app.db, "event", {}, { deliver_to: "acme" });
+    expect(attempts(await outbox.get(1))).toEqual([]);
+    const disguised = Object.assign(new Error("HTTP 500: SELECT\nkey"), { status: 500 });
+    const to = (path) => () => ({ url: `${server.origin}/${path}`, allow_private: true });
+    const lookups = [
+      () => Promise.reject(disguised),
+      () => Promise.reject(new Snooze("1h")),
+      to("reset"),
+      to(500),
+      to(429),
+      () => ({ url: server.origin }),
+      to(200),
+    ];
+    for (const lookup of lookups) {
+      await outbox.drain({ event: webhook(lookup) }, QUIET);
+      await outbox.retry(1);
+      await outbox.resume({ deliver_to: "acme" });
+    }
+    const all = attempts(await outbox.get(1));
+    const response = (status, error) => ({ error, http: { status, body: "my reply", error } });
+    expect(all).toMatchObject([
+      { error: "HTTP 500: SELECT\nkey", http: null, duration_ms: expect.any(Number) },
+      noResponse("connection closed before a response arrived (ECONNRESET)"),
+      response(500, "HTTP 500: my reply"),
+      response(429, "HTTP 429: my reply"),
+      { error: expect.stringContaining("private"), http: null, duration_ms: null },
+      response(200, null),
+    ]);
+    const starts = all.map(({ started_at }) => started_at);
+    expect(starts).toEqual(starts.toSorted((a, b) => a - b));
+  });
+
+  test("a timeout belongs to the receiver only if the request had begun", async () => {
+    await using app = await application(engine);
+    using server = await customers(() => "hang");
+    const outbox = app.outbox({ event: { timeout: "50ms" } });
+    await outbox.enqueue(app.db, "event", {}, { deliver_to: "acme" });
+    const slowLookup = webhook(async ({ signal }) => {
+      await until(() => signal.aborted);
+      return { url: server.origin, allow_private: true };
+    });
+    for (const event of [server.hook(), slowLookup]) {
+      await outbox.drain({ event }, QUIET);
+      await outbox.retry(1);
+    }
+    const error = "timed out after 50ms";
+    expect(attempts(await outbox.get(1))).toMatchObject([noResponse(error), { error, http: null }]);
+  });
+
+  test("an attempt without a result is no success", async () => {
+    await using app = await application(engine);
+    const outbox = app.outbox();
+    await outbox.enqueue(app.db, "job", {});
+    let running;
+    async function job() {
+      running = attempts(await outbox.get(1));
+      await outbox.cancel(1, { force: true });
+    }
+    await outbox.drain({ job }, QUIET);
+    expect(running).toMatchObject([{ duration_ms: null, error: null, http: null }]);
+    expect(attempts(await outbox.get(1))[0]?.error).toContain("not recorded");
+  });
+
+  test("circuits lists the open breakers with their kinds, until they close", async () => {
+    await using app = await application(engine);
+    using _ = output();
+    using server = await customers(() => 500);
+    const outbox = app.outbox();
+    const deliver_to = "é😀".repeat(200);
+    const handlers = { event: server.hook(), job: () => Promise.reject(new Error("down")) };
+    const fail = async (kind) => {
+      await outbox.enqueue(app.db, kind, {}, { deliver_to });
+      await outbox.drain(handlers, { ...QUIET, circuit: { failures: 2, cooldown: "1h" } });
+    };
+    await fail("event");
+    expect(await circuits(outbox)).toEqual([]);
+    for (const kind of ["event", "job", "job"]) await fail(kind);
+    const [first, second] = await outbox.list({ oldest_first: true });
+    expect(await circuits(outbox)).toEqual([
+      {
+        kind: "event",
+        deliver_to,
+        failures: 2,
+        failing_since: expect.closeTo(first.updated_at),
+        open_until: expect.closeTo(second.updated_at + 3_600),
+      },
+      expect.objectContaining({ kind: null, deliver_to }),
+    ]);
+    await outbox.resume({ deliver_to });
+    expect(await circuits(outbox)).toEqual([]);
+  });
+});
+
+test.each([
+  [{ status: 500, head: "down" }, "HTTP 500", { status: 500, body: "down", error: "HTTP 500" }],
+  [{ error_status: 500, head: "Error: SELECT" }, "Error: SELECT", null],
+  [{ exit: 3, head: "output" }, "exit 3", null],
+])("an attempt without a stored error is read from %j", (report, error, http) => {
+  const history = [
+    { reason_code: "dispatch.delivering.attempt", created_at: 7, metadata: "{}" },
+    {
+      reason_code: "dispatch.pending.retry_backoff",
+      reason_summary: "attempt 1 of 8 failed",
+      metadata: JSON.stringify({ ...report, duration_ms: 5 }),
+    },
+  ];
+  expect(attempts({ history })).toEqual([{ started_at: 7, duration_ms: 5, error, http }]);
+});
+
+test("a wrong argument is refused with the right one", async () => {
+  expect(attempts(null)).toEqual([]);
+  for (const wrong of [undefined, { seq: 1 }, Promise.resolve()]) {
+    expect(() => attempts(wrong)).toThrow("with its history");
+    expect(await errorOf(() => circuits(wrong))).toContain("createOutbox()");
+  }
+});

@@ -1,0 +1,155 @@
+/** One tenant's messages, and filter values that are missing. This runs on Node too. */
+import { describe, expect, test } from "bun:test";
+import { cancel, forTenant, purge, retry } from "../../src/index.ts";
+import { application, ENGINES, errorOf, until } from "../fixtures/library.ts";
+import { latch, output } from "../fixtures/output.ts";
+
+const VERBS = ["retry", "cancel", "purge"] as const;
+const NOTHING = { changed: 0, refused: 0 };
+const seqsOf = (rows) => rows.map(({ seq }) => seq);
+
+/** Messages 1 to 3 are delivered, and 4 to 6 are waiting: for acme, for other, and for no tenant. */
+async function shop(engine) {
+  const app = await application(engine);
+  const outbox = app.outbox();
+  const messages = ["acme", "other", null].map((tenant_id) => ({
+    kind: "event",
+    body: { text: "paid" },
+    tenant_id,
+    user_id: `${tenant_id}'s user`,
+  }));
+  await outbox.enqueueMany(app.db, messages);
+  await outbox.drain({ event() {} });
+  await outbox.enqueueMany(app.db, messages);
+  const others = () => Promise.all([2, 3, 5, 6].map((seq) => outbox.get(seq)));
+  return { ...app, outbox, others, acme: forTenant(outbox, "acme") };
+}
+
+describe.each([...ENGINES])("%s", (engine) => {
+  test("a tenant lists, pages and changes its own messages, and no others", async () => {
+    await using app = await shop(engine);
+    const { acme } = app;
+    const before = await app.others();
+    for (const filter of [
+      undefined,
+      { search: "PAID" },
+      { tenant_id: undefined },
+      { since: new Date(0) },
+    ])
+      expect(seqsOf(await acme.list(filter))).toEqual([4, 1]);
+    expect(await acme.list({ after: 4 }, { bodies: true })).toMatchObject([
+      { seq: 1, body: { text: "paid" } },
+    ]);
+    expect(await acme.get(1)).toEqual(await app.outbox.get(1));
+    expect(await acme.cancel({ kind: "event" })).toEqual({ changed: 1, refused: 0 });
+    expect(await acme.retry(4, { expires_in: "1h" })).toMatchObject({ outcome: "changed" });
+    expect(await acme.purge({ all: true })).toEqual({ changed: 1, refused: 0, unfinished: 1 });
+    expect(await acme.purge("4")).toMatchObject({ outcome: "changed" });
+    expect(await acme.list()).toEqual([]);
+    expect(await app.others()).toEqual(before);
+  });
+
+  test("the message or the name of another tenant behaves like an unknown one", async () => {
+    await using app = await shop(engine);
+    const { acme } = app;
+    const before = await app.others();
+    for (const id of [...before.flatMap((it) => [it.seq, it.id]), 99, "no ID"]) {
+      expect(await acme.get(id)).toBeNull();
+      for (const verb of VERBS)
+        expect(await acme[verb](id, { force: true })).toEqual({ outcome: "not_found" });
+    }
+    for (const id of [4, 5, 99])
+      expect(await errorOf(() => acme.purge(id, { forse: true }))).toContain("unknown key");
+    for (const verb of VERBS) expect(await acme[verb]({ tenant_id: "other" })).toEqual(NOTHING);
+    expect(await acme.list({ tenant_id: "other" })).toEqual([]);
+    expect(await forTenant(acme, "other").list()).toEqual([]);
+    expect(seqsOf(await acme.list({ tenant_id: ["other", "acme"] }))).toEqual([4, 1]);
+    expect(await acme.cancel({ tenant_id: ["other", "acme"] })).toMatchObject({ changed: 1 });
+    expect(await app.others()).toEqual(before);
+  });
+
+  test("a purge by tenant or user counts the unfinished matches that it leaves", async () => {
+    await using app = await shop(engine);
+    const { outbox } = app;
+    const dry = (filter) => outbox.purge(filter, { dry_run: true });
+    const done = latch();
+    const worker = outbox.work({ event: () => done.opened }, { concurrency: 1 });
+    try {
+      await until(async () => (await outbox.get(4))?.status === "delivering");
+      for (const filter of [
+        { tenant_id: "acme" },
+        { tenant_id: "other", search: "paid" },
+        { user_id: "acme's user" },
+      ])
+        expect(await dry(filter)).toEqual({ changed: 1, refused: 0, unfinished: 1 });
+      expect(await dry({ all: true })).toStrictEqual({ changed: 3, refused: 0 });
+      expect(await dry({ tenant_id: "acme", search: "refund" })).toStrictEqual(NOTHING);
+      expect(await dry({ tenant_id: "acme", status: "delivered" })).toStrictEqual({
+        changed: 1,
+        refused: 0,
+      });
+      expect(await outbox.purge({ tenant_id: ["acme", "other"], search: "paid" })).toMatchObject({
+        changed: 2,
+        unfinished: 2,
+      });
+      expect(seqsOf(await outbox.list())).toEqual([6, 5, 4, 3]);
+    } finally {
+      done.open();
+      await worker.stop();
+    }
+  });
+
+  test("other changes ignore an undefined filter, and warn once", async () => {
+    await using app = await shop(engine);
+    using printed = output();
+    const { outbox } = app;
+    const filter = { kind: "event", tenant_id: undefined };
+    await outbox.list(filter);
+    await outbox.retry({ kind: "event", all: undefined });
+    expect(await outbox.purge(filter)).toMatchObject({ changed: 3 });
+    for (const verb of [...VERBS, ...VERBS]) await outbox[verb](filter);
+    for (const verb of ["hold", "resume", "hold"])
+      await outbox[verb]({ kind: "event", deliver_to: undefined });
+    expect(printed.warnings.map((text) => text.split(",")[0])).toEqual([
+      "purge() ignores the filter tenant_id",
+      "retry() ignores the filter tenant_id",
+      "cancel() ignores the filter tenant_id",
+      "hold() ignores the filter deliver_to",
+      "resume() ignores the filter deliver_to",
+    ]);
+  });
+});
+
+test("the synchronous functions warn and count in the same way", async () => {
+  await using app = await shop("sqlite");
+  using printed = output();
+  const filter = { tenant_id: "acme", search: "paid", kind: undefined };
+  expect(purge(app.db, filter)).toEqual({ changed: 1, refused: 0, unfinished: 1 });
+  for (const change of [purge, retry, cancel]) change(app.db, filter);
+  expect(printed.warnings).toEqual(Array(3).fill(expect.stringContaining("the filter kind")));
+});
+
+test("a missing tenant or filter value is refused, and changes nothing", async () => {
+  await using app = await shop("memory");
+  const before = await app.outbox.list();
+  for (const id of [undefined, null, "", 7, ["acme"], {}, "acme\0", "\ud800"])
+    expect(() => forTenant(app.outbox, id)).toThrow("the tenant ID of forTenant()");
+  expect(() => forTenant(app.db, "acme")).toThrow("createOutbox()");
+  const mistakes = [
+    [{ kind: "event", deliver_to: undefined }, "the filter deliver_to"],
+    [{ all: true, kind: undefined }, "the filter kind"],
+    [{ kind: [undefined] }, "kind must be"],
+    [{ all: true, kind: "event" }, "cannot be combined"],
+    [{}, "the filter is empty"],
+    [{ all: false }, "the filter is empty"],
+    [Promise.resolve(4), "the filter is empty"],
+    [undefined, "id must be"],
+    [null, "id must be"],
+    [[4], "id must be"],
+  ];
+  for (const verb of VERBS)
+    for (const [which, error] of mistakes)
+      expect(await errorOf(() => app.acme[verb](which))).toContain(error);
+  expect(await errorOf(() => app.acme.list(null))).toContain("must be an object");
+  expect(await app.outbox.list()).toEqual(before);
+});

@@ -1,0 +1,29 @@
+/** Reads the attempts of a message from its history, for a program. */
+import type { Transition } from "../core/dispatch.js";
+/** What the receiver did with a request. It never holds an error of the application. */
+export interface HttpAttempt {
+    /** Null if no response arrived. */
+    readonly status: number | null;
+    /** The start of the response, with secrets hidden. Null if no response arrived. */
+    readonly body: string | null;
+    /** Why the request failed, such as a timeout or its status. Null if it succeeded. */
+    readonly error: string | null;
+}
+export interface Attempt {
+    /** Epoch seconds. */
+    readonly started_at: number;
+    /** Null while the attempt is running, and if its duration was not recorded. */
+    readonly duration_ms: number | null;
+    /** Null if the attempt succeeded or is running. It can be whatever your own code has thrown. */
+    readonly error: string | null;
+    /** Null unless outbox has recorded an HTTP request of its own. */
+    readonly http: HttpAttempt | null;
+}
+/**
+ * Returns the attempts of a message, oldest first, including those from before a retry.
+ * @param message the result of `get`; an unknown message has no attempts
+ * @example attempts(await outbox.get(id)).at(-1)?.http?.status
+ */
+export declare function attempts(message: {
+    readonly history: readonly Transition[];
+} | null): Attempt[];

@@ -1,0 +1,18 @@
+import type { Admin } from "./api.js";
+/** An open circuit breaker. Times are epoch seconds. */
+export interface OpenCircuit {
+    /** Null for the breaker that a destination's kinds share. A webhook has its own. */
+    readonly kind: string | null;
+    readonly deliver_to: string;
+    /** How many attempts have failed in a row. */
+    readonly failures: number;
+    /** When the first attempt since the last success failed. */
+    readonly failing_since: number;
+    /** When the next probe may start. The breaker stays open until a probe succeeds. */
+    readonly open_until: number;
+}
+/**
+ * Returns the open circuit breakers, in the order in which they opened.
+ * @example (await circuits(outbox)).filter(({ kind }) => kind === "event")
+ */
+export declare function circuits(outbox: Admin): Promise<readonly OpenCircuit[]>;

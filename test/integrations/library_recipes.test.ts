@@ -12,8 +12,8 @@ type App = Awaited<ReturnType<typeof application>>;
 
 const KINDS = { order_paid: { backoff: { base: "10ms" } } };
 
-function fromWorkersPage(name: string): string {
-  const { text } = blockWith("docs/workers.md", `// ~/shop/${name}.ts`);
+function fromPage(page: string, name: string): string {
+  const { text } = blockWith(page, `// ~/shop/${name}.ts`);
   return new Bun.Transpiler({ loader: "ts" }).transformSync(text.replaceAll('.ts";', '.js";'));
 }
 
@@ -88,8 +88,11 @@ describe.each([...ENGINES])("%s", (engine) => {
     });
     using project = shop({
       "kinds.js": kindsModule(app),
-      "batch.js": fromWorkersPage("batch"),
-      "bulk.js": fromWorkersPage("bulk").replace("https://billing.example", billing.url.origin),
+      "batch.js": fromPage("docs/reference/library.md", "batch"),
+      "bulk.js": fromPage("docs/reference/library.md", "bulk").replace(
+        "https://billing.example",
+        billing.url.origin,
+      ),
     });
     const isDone = async () => (await outbox.stats()).depth === 0;
 
@@ -118,7 +121,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     const outbox = app.outbox(KINDS);
     using project = shop({
       "kinds.js": kindsModule(app),
-      "deploy.js": fromWorkersPage("deploy").replace("refund: true", option),
+      "deploy.js": fromPage("docs/workers.md", "deploy").replace("refund: true", option),
       "main.js": `import { setTimeout } from "node:timers/promises";
         import { workUntilSigterm } from "./deploy.js";
         import { pool } from "./kinds.js";
@@ -232,8 +235,8 @@ test("the service of the library guide enqueues, handles and stops, on PostgreSQ
   expect(invoices).toEqual(["/invoices/7"]);
 });
 
-test("the webhook guide rotates a key, lists, resends and deletes, as it says", async () => {
-  const files = ["events", "send", "receiver", "try", "manage", "webhook-worker"].map((name) => [
+test("the webhook guide sends, rotates a key and refuses a stray field, as it says", async () => {
+  const files = ["events", "send", "receiver", "try", "webhook-worker"].map((name) => [
     `${name}.ts`,
     blockWith("docs/customer-webhooks.md", `// ~/shop/${name}.ts`).text,
   ]);
@@ -242,7 +245,6 @@ test("the webhook guide rotates a key, lists, resends and deletes, as it says", 
     "main.js": `import assert from "node:assert/strict";
       import { once } from "node:events";
       import { db, outbox, pay } from "./events.ts";
-      import { deleteEndpoint, deliveryLog, resend, rotateKey } from "./manage.ts";
       import { receiver } from "./receiver.ts";
       import { event } from "./send.ts";
       const [old, next] = [1, 2].map((byte) => "whsec_" + Buffer.alloc(32, byte).toString("base64"));
@@ -255,18 +257,19 @@ test("the webhook guide rotates a key, lists, resends and deletes, as it says", 
       const send = async () => (await outbox.drain({ event }, { on_event() {} })).delivered;
       pay("acme", 8);
       assert.equal(await send(), 1);
-      const [failed, sent] = await deliveryLog("acme");
-      assert.deepEqual([failed.last_error, sent.body.data], ["HTTP 401: bad signature", { order: 8 }]);
-      assert.deepEqual(await deliveryLog("other"), []);
-      await assert.rejects(resend("other", sent.id), /not found/);
-      for (const id of ["ep_1", "ep_2"]) rotateKey(id, next);
-      for (const { id } of [failed, sent]) await resend("acme", id);
+      const [failed] = await outbox.list();
+      assert.equal(failed.last_error, "HTTP 401: bad signature");
+      assert.equal(Math.round((failed.expires_at - failed.created_at) / 86_400), 3);
+      db.prepare("UPDATE endpoints SET old_key = key, key = ?").run(next);
+      pay("acme", 8);
       assert.equal(await send(), 2);
       await (await import("./webhook-worker.ts")).worker.stop();
+      const leaking = { type: "order.paid", data: { order: 9, password_hash: "x" } };
+      assert.throws(() => outbox.enqueue(db, "event", leaking), /password_hash/);
       pay("acme", 9);
-      await deleteEndpoint("ep_2");
+      db.exec("DELETE FROM endpoints WHERE id = 'ep_2'");
       assert.equal(await send(), 1);
-      assert.equal((await outbox.stats()).status.dead_letter, 0);`,
+      assert.equal((await outbox.list())[0].last_error, "the endpoint was deleted");`,
   });
   const received = (...orders: number[]): string =>
     orders.map((order) => `received {"type":"order.paid","data":{"order":${order}}}\n`).join("");

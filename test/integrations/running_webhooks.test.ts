@@ -1,0 +1,161 @@
+/** Runs docs/running-webhooks.md as it is printed, in Node, while the server's clock skips ahead. */
+import { expect, test } from "bun:test";
+import { symlinkSync } from "node:fs";
+import { blockWith } from "../docs/pages.ts";
+import { freshDatabase } from "../fixtures/postgres/database.ts";
+import { findPrograms } from "../fixtures/postgres/programs.ts";
+import { Project } from "./packed.ts";
+import { MODULES, nodePath } from "./project.ts";
+
+const GUIDE = ["hooks", "portal", "review", "erase"].map((name) => [
+  `${name}.ts`,
+  blockWith("docs/running-webhooks.md", `// ~/shop/${name}.ts`).text,
+]);
+
+/** A receiver answers with the status in its path, and echoes the request. */
+const SET_UP = `import assert from "node:assert/strict";
+  import { execFileSync } from "node:child_process";
+  import { once } from "node:events";
+  import { createServer } from "node:http";
+  import { erase } from "./erase.ts";
+  import { event, outbox, publish } from "./hooks.ts";
+  import { pool } from "./kinds.ts";
+  import { correctUrl, deliveryLog, resend } from "./portal.ts";
+  import { review, start } from "./review.ts";
+  console.error = () => {};
+  await pool.query(\`CREATE OR REPLACE FUNCTION outbox.clock() RETURNS float8 LANGUAGE sql
+    AS 'SELECT round(extract(epoch FROM public.now()), 3)::float8'\`);
+  const server = createServer((request, response) => {
+    const status = Number(request.url.slice(1));
+    if (status) request.pipe(response.writeHead(status, status === 429 ? { "retry-after": 3600 } : {}));
+  }).listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const urlOf = (status) => "http://127.0.0.1:" + server.address().port + "/" + status;
+  const key = "whsec_" + Buffer.alloc(32).toString("base64");
+  const register = (id, status, customer = id) =>
+    pool.query("INSERT INTO endpoints VALUES ($1, $2, $3, $4)", [id, customer, urlOf(status), key]);
+  const send = () => outbox.drain({ event }, { catch_up: true });
+  const skip = (hours) => pool.query("UPDATE skipped SET hours = hours + $1", [hours]);
+  const notified = async () => (await outbox.list({ kind: "email" })).map((it) => it.tenant_id).sort();
+  async function pass(hours, hoursBetweenEvents) {
+    for (let hour = 0; hour < hours; hour += 2) {
+      for (const { customer } of (await pool.query("SELECT customer FROM endpoints")).rows)
+        if (hour % hoursBetweenEvents === 0) await publish(pool, customer, { hour });
+      await send();
+      await review();
+      await skip(2);
+    }
+  }`;
+
+async function follow(story: string): Promise<void> {
+  await using database = await freshDatabase();
+  await database.db.run(
+    `CREATE TABLE skipped AS SELECT 0 AS hours;
+     CREATE FUNCTION public.now() RETURNS timestamptz LANGUAGE sql
+       AS 'SELECT clock_timestamp() + make_interval(hours => hours) FROM public.skipped';
+     ALTER DATABASE ${database.name} SET search_path = public, pg_catalog`,
+  );
+  using project = new Project({
+    ...Object.fromEntries(GUIDE),
+    "kinds.ts": blockWith("docs/library.md", "// ~/shop/kinds.ts").text,
+    "main.js": `${SET_UP}\n${story}\nconsole.log("passed");\nprocess.exit();`,
+  });
+  symlinkSync(MODULES, project.file("node_modules"));
+  const env = ["ALLOW_PRIVATE=1", `DATABASE_URL=${database.address}`];
+  expect(await project.run("env", ...env, nodePath("26"), "main.js")).toBe("passed\n");
+}
+
+test("the log has pages, and shows neither other customers nor our own errors", () =>
+  follow(`await register("acme", 200);
+    await publish(pool, "acme", { n: 0 });
+    await pool.query("ALTER TABLE endpoints RENAME TO gone");
+    assert.equal((await send()).retried, 1);
+    await pool.query("ALTER TABLE gone RENAME TO endpoints");
+    for (let n = 1; n < 25; n++) await publish(pool, "acme", { n });
+    await send();
+    const first = await deliveryLog("acme");
+    const second = await deliveryLog("acme", first.after);
+    assert.deepEqual(first.deliveries[0].requests, [{ status: 200, body: '{"n":24}', error: null }]);
+    assert.deepEqual(second.deliveries.map(({ body }) => body.n), [4, 3, 2, 1, 0]);
+    assert.match((await outbox.get(1)).last_error, /endpoints/);
+    assert.doesNotMatch(JSON.stringify(second), /endpoints/);
+    assert.deepEqual((await deliveryLog("other")).deliveries, []);
+    await assert.rejects(deliveryLog(undefined), /tenant ID/);
+    await assert.rejects(resend("other", "1"), /not found/);
+    await assert.rejects(correctUrl("other", "acme", urlOf(500)), /not found/);`));
+
+test.each([429, 500])("after a %i, a resend and a corrected URL do not wait", (status) =>
+  follow(`async function block() {
+      await pool.query("UPDATE endpoints SET url = $1", [urlOf(${status})]);
+      for (let n = 0; n < 12; n++) await publish(pool, "acme", { n });
+      await send();
+      assert.equal((await send()).attempted, 0);
+    }
+    await register("acme", 200);
+    await publish(pool, "acme", {});
+    await skip(73);
+    assert.equal((await send()).expired, 1);
+    await block();
+    await correctUrl("acme", "acme", urlOf(200));
+    assert.equal((await send()).delivered, 12);
+    for (const wasDelivered of [false, true]) {
+      await block();
+      await pool.query("UPDATE endpoints SET url = $1", [urlOf(200)]);
+      await resend("acme", "1");
+      await send();
+      const resent = wasDelivered ? (await outbox.list())[0] : await outbox.get(1);
+      assert.equal(resent.status, "delivered");
+    }`),
+);
+
+test.each([2, 24, 120])("with an event every %i hours, only dead endpoints are disabled", (gap) =>
+  follow(`for (const [id, status] of Object.entries({ well: 200, down: 500, gone: 410, ours: 200 }))
+      await register(id, status);
+    await pool.query("UPDATE endpoints SET key = '' WHERE id = 'ours'");
+    await pass(48, ${gap});
+    assert.deepEqual(await notified(), ["gone"]);
+    await pass(4, ${gap});
+    assert.deepEqual(await notified(), ["down", "gone"]);
+    await correctUrl("down", "down", urlOf(502));
+    await pass(48, ${gap});
+    assert.deepEqual(await notified(), ["down", "gone"]);
+    await pass(4, ${gap});
+    assert.deepEqual(await notified(), ["down", "down", "gone"]);`),
+);
+
+test("the schedule disables an endpoint, and its old 410 does not count after a correction", () =>
+  follow(`await register("acme", 410);
+    await publish(pool, "acme", {});
+    const worker = start();
+    while ((await outbox.get(1)).status !== "dead_letter");
+    await worker.stop();
+    await skip(2);
+    const next = start();
+    while ((await notified()).length === 0);
+    await next.stop();
+    await correctUrl("acme", "acme", urlOf(200));
+    await review();
+    assert.deepEqual(await notified(), ["acme"]);`));
+
+test("after an erasure, a dump has the data of other customers only", async () => {
+  const { bin } = await findPrograms();
+  await follow(`const dump = () => String(execFileSync("${bin}/pg_dump", [process.env.DATABASE_URL]));
+    for (const status of [200, 410, 429, 500]) await register("ep_" + status, status, "acme");
+    await register("other", 500);
+    for (let n = 0; n < 7; n++)
+      for (const customer of ["acme", "other"]) await publish(pool, customer, { email: "ann@" + customer });
+    await send();
+    await review();
+    for (const { id } of (await deliveryLog("acme")).deliveries) await resend("acme", id);
+    await send();
+    await correctUrl("acme", "ep_200", urlOf("hang"));
+    await outbox.enqueue(pool, "event", { email: "ann@acme" }, { deliver_to: "ep_200", tenant_id: "acme" });
+    const running = send();
+    const [, response] = await once(server, "request");
+    assert.match(dump(), /ann@acme/);
+    await erase("acme");
+    response.writeHead(500).end("ann@acme");
+    await running;
+    assert.deepEqual(dump().match(/.*ann@acme.*/g), null);
+    assert.match(dump(), /ann@other/);`);
+});

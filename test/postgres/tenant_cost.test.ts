@@ -60,7 +60,9 @@ test("with stale statistics and with fresh ones, a tenant costs only its own row
     ...Object.keys(READS).flatMap((read) =>
       filters.map((filter) => [read, { ...filter, tenantId: ["small", "unknown"] }, 500]),
     ),
-    ["list", { tenantId: ["old"] }, 8_100],
+    ["list", { tenantId: ["old"] }, 500],
+    ["list", { tenantId: ["huge"], since: 1 }, 500],
+    ["list", { tenantId: ["old"], kind: ["none"] }, 16_500],
     // Another index is better for a tenant that fills the table.
     ["purge", { tenantId: ["huge"], status: ["pending"] }, 14_000],
   ];

@@ -137,6 +137,6 @@ export function warnOfWebhook(
     if (warned.size < MAX_FIELD_WARNINGS)
       once(
         `sends the stored body with the field "${firstLine(name)}", which the kind's schema ` +
-          "strips; do not enqueue that field, or use a strict schema, which refuses it",
+          "strips or renames; enqueue only what you want to send, and use a strict schema",
       );
 }

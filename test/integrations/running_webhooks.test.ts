@@ -38,12 +38,12 @@ const SET_UP = `import assert from "node:assert/strict";
   const skip = (hours) => pool.query("UPDATE skipped SET hours = hours + $1", [hours]);
   const notified = async () => (await outbox.list({ kind: "email" })).map((it) => it.tenant_id).sort();
   async function pass(hours, hoursBetweenEvents) {
-    for (let hour = 0; hour < hours; hour += 2) {
+    for (let hour = 0; hour < hours; hour++) {
       for (const { customer } of (await pool.query("SELECT customer FROM endpoints")).rows)
         if (hour % hoursBetweenEvents === 0) await publish(pool, customer, { hour });
       await send();
       await review();
-      await skip(2);
+      await skip(1);
     }
   }`;
 
@@ -97,31 +97,48 @@ test.each([429, 500])("after a %i, a resend and a corrected URL do not wait", (s
     assert.equal((await send()).expired, 1);
     await block();
     await correctUrl("acme", "acme", urlOf(200));
-    assert.equal((await send()).delivered, 12);
+    assert.equal((await send()).delivered, 13);
+    await publish(pool, "acme", {});
+    const [{ id }] = await outbox.list();
+    await skip(73);
     for (const wasDelivered of [false, true]) {
       await block();
       await pool.query("UPDATE endpoints SET url = $1", [urlOf(200)]);
-      await resend("acme", "1");
+      await resend("acme", id);
       await send();
-      const resent = wasDelivered ? (await outbox.list())[0] : await outbox.get(1);
+      const resent = wasDelivered ? (await outbox.list())[0] : await outbox.get(id);
       assert.equal(resent.status, "delivered");
     }`),
 );
 
-test.each([2, 24, 120])("with an event every %i hours, only dead endpoints are disabled", (gap) =>
+test.each([3, 24, 120])("with an event every %i hours, only dead endpoints are disabled", (gap) =>
   follow(`for (const [id, status] of Object.entries({ well: 200, down: 500, gone: 410, ours: 200 }))
       await register(id, status);
     await pool.query("UPDATE endpoints SET key = '' WHERE id = 'ours'");
-    await pass(48, ${gap});
+    await pass(47, ${gap});
     assert.deepEqual(await notified(), ["gone"]);
-    await pass(4, ${gap});
+    await pass(7, ${gap});
     assert.deepEqual(await notified(), ["down", "gone"]);
     await correctUrl("down", "down", urlOf(502));
-    await pass(48, ${gap});
+    await pass(47, ${gap});
     assert.deepEqual(await notified(), ["down", "gone"]);
-    await pass(4, ${gap});
+    await pass(7, ${gap});
     assert.deepEqual(await notified(), ["down", "down", "gone"]);`),
 );
+
+test("a burst counts, but not the hours of our own faults, rate limits or rejections", () =>
+  follow(`const point = (id, status, sign = key) =>
+      pool.query("UPDATE endpoints SET url = $2, key = $3 WHERE id = $1", [id, urlOf(status), sign]);
+    for (const id of ["burst", "ours", "limited", "rejecting"]) {
+      await register(id, 500);
+      for (let n = 0; n < (id === "burst" ? 100 : 6); n++) await publish(pool, id, { n });
+    }
+    await send();
+    await Promise.all([point("ours", 500, ""), point("limited", 429), point("rejecting", 400)]);
+    await pass(50, 120);
+    await Promise.all([point("ours", 500), point("rejecting", 500)]);
+    await pass(2, 120);
+    assert.deepEqual(await notified(), ["burst"]);`));
 
 test("the schedule disables an endpoint, and its old 410 does not count after a correction", () =>
   follow(`await register("acme", 410);
@@ -133,9 +150,11 @@ test("the schedule disables an endpoint, and its old 410 does not count after a 
     const next = start();
     while ((await notified()).length === 0);
     await next.stop();
-    await correctUrl("acme", "acme", urlOf(200));
+    await pool.query("UPDATE endpoints SET enabled_at = now()");
     await review();
-    assert.deepEqual(await notified(), ["acme"]);`));
+    assert.deepEqual(await notified(), ["acme"]);
+    await correctUrl("acme", "acme", urlOf(200));
+    assert.equal((await send()).delivered, 1);`));
 
 test("after an erasure, a dump has the data of other customers only", async () => {
   const { bin } = await findPrograms();

@@ -15,6 +15,7 @@ const PING = { kind: "k", deliver_to: "d" };
 const CALLS: readonly (readonly [string, (db: Database) => unknown, unknown])[] = [
   ["get", (db) => library.get(db, 11)?.status, "delivering"],
   ["list", (db) => new Set(library.list(db).map(({ status }) => status)).size, 6],
+  ["list by tenant", (db) => library.list(db, { tenant_id: "unknown" }), []],
   ["countPending", (db) => library.countPending(db), 6],
   ["enqueue", (db) => library.enqueue(db, { ...PING, dedup_key: "once" }).seq, 1],
   ["claim", (db) => library.enqueue(db, PING, { claim: true }).claim?.dispatch.seq, 12],
@@ -67,7 +68,7 @@ describe.each([...RELEASES])("release %s", (release) => {
   test("the library reads from a read-only handle", () => {
     using place = workstation();
     using db = new Database(place.database, { readonly: true });
-    for (const [, call, expected] of CALLS.slice(0, 3)) expect(call(db)).toEqual(expected);
+    for (const [, call, expected] of CALLS.slice(0, 4)) expect(call(db)).toEqual(expected);
   });
 
   test("a migration that the application rolls back is repeated by the next call", () => {

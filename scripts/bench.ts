@@ -20,16 +20,21 @@
  *   npm run bench -- postgres --only 14 what an open transaction costs
  *   npm run bench -- postgres --only 15 webhooks to 1,000 customers, some of which are down
  *   npm run bench -- web                the page with a million messages: 1 SQLite, 2 PostgreSQL
+ *   npm run bench -- tenants            1 a tenant's page and the migration, 2 the cost of a job
+ *   npm run bench -- tenants --only 1 --sizes 50000
  *
- * Other options: --rounds N (30; 15 for postgres, 7 for web), --json, --save FILE (the output of
- * --json; with --only, the other goals in FILE stay), --svg FILE (dist/growth.svg). To tune one
- * workload on PostgreSQL, use bench/postgres/cell.ts.
+ * Other options: --rounds N (30; 15 for postgres, 7 for web, 24 for tenants), --json, --save FILE
+ * (the output of --json; with --only, the other goals in FILE stay), --svg FILE (dist/growth.svg).
+ * To tune one workload on PostgreSQL, use bench/postgres/cell.ts.
  */
 import { existsSync, writeFileSync } from "node:fs";
 import { arch, cpus, loadavg, totalmem } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { findPrograms } from "../test/fixtures/postgres/programs.ts";
+import { ENGINES } from "./bench/by_tenant/application.ts";
+import { jobCosts } from "./bench/by_tenant/jobs.ts";
+import { tenantPages } from "./bench/by_tenant/pages.ts";
 import { blocked } from "./bench/claim.ts";
 import { commits } from "./bench/commits.ts";
 import { crowd, longestWait, losses } from "./bench/crowd.ts";
@@ -48,12 +53,7 @@ import {
 import { priorityRates, slotsUntilServed } from "./bench/postgres/priorities.ts";
 import { batchRate, drainRates, enqueueRates } from "./bench/postgres/rates.ts";
 import { idleToStart, takeover } from "./bench/postgres/runners.ts";
-import {
-  healthyDatabase,
-  jobsBesideSnapshot,
-  migrationWait,
-  reusedKey,
-} from "./bench/postgres/snapshot.ts";
+import { healthyDatabase, jobsBesideSnapshot, reusedKey } from "./bench/postgres/snapshot.ts";
 import { webhooks, webhooksAgainstRelease } from "./bench/postgres/webhooks.ts";
 import { severalWorkers } from "./bench/postgres/workers.ts";
 import { rateLimits } from "./bench/rate_limits.ts";
@@ -80,13 +80,7 @@ const { values, positionals } = parseArgs({
     json: { type: "boolean", default: false },
   },
 });
-const isPostgres = positionals.join(" ") === "postgres";
-const isWeb = positionals.join(" ") === "web";
-if (positionals.length > 0 && !isPostgres && !isWeb) {
-  report(`there is no benchmark "${positionals.join(" ")}"; say "postgres", "web", or nothing`);
-  process.exit(64);
-}
-const ROUNDS = Number(values.rounds ?? (isPostgres ? 15 : isWeb ? 7 : 30));
+const givenSizes = values.sizes?.split(",").map(Number);
 
 interface Measurement {
   readonly goals: readonly number[];
@@ -131,7 +125,6 @@ const ON_POSTGRES: readonly Measurement[] = [
   { goals: [14], measure: () => jobsBesideSnapshot(Math.ceil(ROUNDS / 5)) },
   { goals: [14], measure: () => reusedKey(Math.ceil(ROUNDS / 3)) },
   { goals: [14], measure: healthyDatabase },
-  { goals: [14], measure: migrationWait },
   { goals: [15], measure: webhooks },
   { goals: [15], measure: () => webhooksAgainstRelease(ROUNDS) },
   { goals: [20], measure: (place) => statusOfServer(place, 20) },
@@ -142,7 +135,24 @@ const OF_THE_PAGE: readonly Measurement[] = [
   { goals: [2], measure: (place) => viewsOfServer(place, ROUNDS) },
 ];
 
-const MEASUREMENTS = isPostgres ? ON_POSTGRES : isWeb ? OF_THE_PAGE : ON_SQLITE;
+const BY_TENANT = ENGINES.flatMap((engine): Measurement[] => [
+  { goals: [2], measure: (place) => jobCosts(engine, place, Math.ceil(ROUNDS / 2)) },
+  { goals: [1], measure: (place) => tenantPages(engine, place, ROUNDS, givenSizes?.at(-1)) },
+]);
+
+const name = positionals.join(" ");
+const benchmark = new Map([
+  ["", { measurements: ON_SQLITE, rounds: 30 }],
+  ["postgres", { measurements: ON_POSTGRES, rounds: 15 }],
+  ["web", { measurements: OF_THE_PAGE, rounds: 7 }],
+  ["tenants", { measurements: BY_TENANT, rounds: 24 }],
+]).get(name);
+if (benchmark === undefined) {
+  report(`there is no benchmark "${name}"; say "postgres", "web", "tenants", or nothing`);
+  process.exit(64);
+}
+const MEASUREMENTS = benchmark.measurements;
+const ROUNDS: number = Number(values.rounds ?? benchmark.rounds);
 
 let curves: Growth | null = null;
 const asked = values.only?.split(",").map(Number) ?? MEASUREMENTS.flatMap(({ goals }) => goals);
@@ -163,7 +173,7 @@ for (const { goals, measure } of MEASUREMENTS) {
 lines.sort((one, other) => one.goal - other.goal);
 const results: Results = {
   ...where(),
-  ...((isPostgres || isWeb) && { server: (await findPrograms()).description, load: loadavg()[1] }),
+  ...(name !== "" && { server: (await findPrograms()).description, load: loadavg()[1] }),
   rounds: ROUNDS,
   lines: lines.map((line) => ({ ...line, met: isMet(line) })),
   ...(curves === null ? {} : { growth: curves }),
@@ -204,7 +214,7 @@ async function tried(
 }
 
 function grow(here: Place): readonly Line[] {
-  const sizes = values.sizes?.split(",").map(Number) ?? (values.growth ? SIZES : [1_000, 100_000]);
+  const sizes = givenSizes ?? (values.growth ? SIZES : [1_000, 100_000]);
   const grown = growth(here, sizes, report);
   curves = grown;
   if (values.growth) {

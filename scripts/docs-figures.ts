@@ -204,11 +204,7 @@ export function webhookSection(): string {
 
 export function bookmarkCosts(): string {
   const healthy = worst(postgres, "no open transaction");
-  const wait = worst(postgres, "longest enqueue during the migration");
-  return (
-    `Without an open transaction, a job takes ${healthy} the server's CPU time of the last release. Beside\n` +
-    `1,000,000 messages, the migration from that release made an enqueue wait for ${wait} (one run).`
-  );
+  return `Without an open transaction, a job takes ${healthy} the server's CPU time of the last release.`;
 }
 
 export function backlogTable(): string {

@@ -91,7 +91,7 @@ export function isServer(path: string): boolean {
 }
 
 /** The CPU time of outbox's sessions on the server, or else of this process. */
-async function cpuMs(server: Bun.SQL | null): Promise<number> {
+export async function cpuMs(server: Bun.SQL | null): Promise<number> {
   const { user, system } = process.cpuUsage();
   if (server === null) return (user + system) / 1_000;
   const sessions: { pid: number }[] = await server`SELECT pid FROM pg_stat_activity

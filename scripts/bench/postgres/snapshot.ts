@@ -1,13 +1,10 @@
 /** Measures what an open transaction costs by holding vacuum back (goal 14). */
-import { join } from "node:path";
-import { migrationScript } from "../../../src/store/postgres/migration_script.ts";
 import { buildRelease } from "../../../test/compatibility/releases.ts";
 import { connectTo } from "../../../test/fixtures/postgres/server.ts";
 import { start } from "../cpu_cost.ts";
 import { LAST_RELEASE } from "../release.ts";
 import type { Line } from "../report.ts";
 import { median, ratio } from "../rounds.ts";
-import { FINISHED } from "./flat.ts";
 import { compared, execute, inTurns, type Lab, startLab } from "./lab.ts";
 import { type Peer, startPeer } from "./others.ts";
 import { KINDS } from "./ours.ts";
@@ -113,25 +110,4 @@ export async function healthyDatabase(): Promise<readonly Line[]> {
   }
   const what = `no open transaction, CPU of a job: of ${LAST_RELEASE}`;
   return [{ ...cpuLine(what, ours, theirs), atMost: 1.02 }];
-}
-
-/** Enqueues without a pause while the release's schema is migrated. */
-export async function migrationWait(): Promise<readonly Line[]> {
-  await using lab = await startLab(QUIET);
-  const released = join(await buildRelease(LAST_RELEASE), "src/store/postgres/schema.ts");
-  const { SCHEMA, MIGRATIONS } = (await import(released)) as { SCHEMA: string; MIGRATIONS: [] };
-  const address = await lab.database();
-  await execute(address, `CREATE SCHEMA outbox; ${SCHEMA} ${FINISHED.sql}`);
-  await execute(address, "VACUUM ANALYZE");
-  await using producer = connectTo(address);
-  const migration = execute(address, migrationScript("outbox", MIGRATIONS.length));
-  let value = 0;
-  while (Bun.peek.status(migration) === "pending") {
-    const beganMs = performance.now();
-    await producer`SELECT outbox.enqueue('k', 'd')`;
-    value = Math.max(value, performance.now() - beganMs);
-  }
-  await migration;
-  const what = `longest enqueue during the migration from ${LAST_RELEASE}`;
-  return [{ goal, what, value, unit: "ms", note: `one run, beside ${FINISHED.what}` }];
 }

@@ -36,15 +36,14 @@ function rows(table: string, id: string, isFinished: boolean): string {
     SELECT ${Object.values(columns).join()} FROM g`;
 }
 
-function countDead(schema: string): string {
+export function countDead(schema: string): string {
   return `INSERT INTO ${schema}.dispatch_counters (name, kind, reason, n)
     SELECT 'dead', '', reason_code, count(*) FROM ${schema}.dispatch_outbox
     WHERE status = 'dead_letter' GROUP BY reason_code`;
 }
 
-export function fillFile(path: string): void {
-  using db = new Database(path);
-  const id = "printf('%032x', n)";
+/** Also leaves the connection without a journal, syncs and checks. */
+export function withoutTriggers(db: Database, statements: readonly string[]): void {
   const triggers = db
     .query<{ name: string; sql: string }, []>(`SELECT * FROM sqlite_schema WHERE type = 'trigger'`)
     .all();
@@ -52,10 +51,18 @@ export function fillFile(path: string): void {
     "PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; PRAGMA ignore_check_constraints = ON",
   );
   for (const { name } of triggers) db.run(`DROP TRIGGER ${name}`);
-  db.run(rows("dispatch_outbox", id, true));
-  db.run(countDead("main"));
-  db.run(`UPDATE dispatch_figures SET delivered = 1000000, dead_letter = 100000`);
+  for (const statement of statements) db.run(statement);
   for (const { sql } of triggers) db.run(sql);
+}
+
+export function fillFile(path: string): void {
+  using db = new Database(path);
+  const id = "printf('%032x', n)";
+  withoutTriggers(db, [
+    rows("dispatch_outbox", id, true),
+    countDead("main"),
+    `UPDATE dispatch_figures SET delivered = 1000000, dead_letter = 100000`,
+  ]);
   db.run(rows("dispatch_outbox", id, false));
   db.run("PRAGMA journal_mode = WAL");
 }

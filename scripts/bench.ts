@@ -23,7 +23,7 @@
  *   npm run bench -- tenants            1 a tenant's page and the migration, 2 the cost of a job
  *   npm run bench -- tenants --only 1 --sizes 50000
  *
- * Other options: --rounds N (30; 15 for postgres, 7 for web, 24 for tenants), --json, --save FILE
+ * Other options: --rounds N (30; 15 for postgres, 7 for web, 36 for tenants), --json, --save FILE
  * (the output of --json; with --only, the other goals in FILE stay), --svg FILE (dist/growth.svg).
  * To tune one workload on PostgreSQL, use bench/postgres/cell.ts.
  */
@@ -145,7 +145,7 @@ const benchmark = new Map([
   ["", { measurements: ON_SQLITE, rounds: 30 }],
   ["postgres", { measurements: ON_POSTGRES, rounds: 15 }],
   ["web", { measurements: OF_THE_PAGE, rounds: 7 }],
-  ["tenants", { measurements: BY_TENANT, rounds: 24 }],
+  ["tenants", { measurements: BY_TENANT, rounds: 36 }],
 ]).get(name);
 if (benchmark === undefined) {
   report(`there is no benchmark "${name}"; say "postgres", "web", "tenants", or nothing`);

@@ -38,18 +38,22 @@ async function startSide(path: string, { checkout, hasTenants, dropsIndex }: Set
     },
   );
   stack.defer(async () => void (await worker.stop()));
+  /** The jobs share a commit, so that syncs do not dilute the ratio. */
+  const runJobs = async (): Promise<void> => {
+    turn = Promise.withResolvers();
+    await sql(server === null ? "BEGIN IMMEDIATE" : "BEGIN");
+    for (let n = 0; n < JOBS; n += 1, enqueued += 1) {
+      const tenant = hasTenants && { tenant_id: `tenant-${enqueued % TENANTS}` };
+      await outbox.enqueue(db, "event", BODY, { deliver_to: `to-${n % 4}`, ...tenant });
+    }
+    await sql("COMMIT");
+    await turn.promise;
+  };
+  await runJobs(); // opens the sessions whose CPU time is read
   return {
-    /** The jobs share a commit, so that syncs do not dilute the ratio. */
     async cost(): Promise<number> {
-      turn = Promise.withResolvers();
       const before = await cpuMs(server);
-      await sql(server === null ? "BEGIN IMMEDIATE" : "BEGIN");
-      for (let n = 0; n < JOBS; n += 1, enqueued += 1) {
-        const tenant = hasTenants && { tenant_id: `tenant-${enqueued % TENANTS}` };
-        await outbox.enqueue(db, "event", BODY, { deliver_to: `to-${n % 4}`, ...tenant });
-      }
-      await sql("COMMIT");
-      await turn.promise;
+      await runJobs();
       return ((await cpuMs(server)) - before) / JOBS;
     },
     [Symbol.asyncDispose]: () => stack.disposeAsync(),

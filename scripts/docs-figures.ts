@@ -3,6 +3,7 @@ import { figure, type Line, type Results, sharedConditions } from "./bench/repor
 import { table } from "./docs-sections.ts";
 import postgres from "../test/fixtures/bench/postgres.json" with { type: "json" };
 import sqlite from "../test/fixtures/bench/results.json" with { type: "json" };
+import tenants from "../test/fixtures/bench/tenants.json" with { type: "json" };
 import web from "../test/fixtures/bench/web.json" with { type: "json" };
 import torture from "../test/fixtures/torture/results.json" with { type: "json" };
 
@@ -75,7 +76,7 @@ export function headlineFigures(): string {
 export function machineSection(): string {
   const { date, machine, bun, server } = sharedConditions([sqlite, postgres, web]);
   return (
-    `All figures were measured on ${date}, on one idle machine:\n` +
+    `Except under [Tenants](#tenants), all figures were measured on ${date}, on one idle machine:\n` +
     `${machine}, with Bun ${bun} and ${server}.`
   );
 }
@@ -240,6 +241,40 @@ export function backlogTable(): string {
       worst(postgres, onServer),
     ]),
   );
+}
+
+/** This benchmark compares nothing with the others, so it has its own date and machine. */
+export function tenantSection(): string {
+  const { date, machine, bun, server } = sharedConditions([tenants]);
+  const beside = (engine: string, what: string): string => `${engine} with 1000000: ${what}`;
+  const time = (what: string) => (engine: string) => sides(tenants, beside(engine, what))[0];
+  const highest = (what: string) => (engine: string) => worst(tenants, beside(engine, what));
+  const job = (what: string) => (engine: string) => {
+    const line = result(tenants, `${engine}: CPU of a job ${what}`);
+    return `${line.value?.toFixed(3)}x (${line.note.split("interval ")[1]})`;
+  };
+  const rows = {
+    "A tenant's first page": time("page, plain"),
+    "A page, against 10,000 messages (worst variant)": highest("page"),
+    "A dry run of `purge`, against 10,000 messages": highest("purge"),
+    "A filter that matches none of a tenant's 100,000 messages": time("no match"),
+    "Longest `enqueue` during the migration from the last release (one run)": highest("longest"),
+  };
+  const jobs = {
+    "Without a tenant": job("without a tenant"),
+    "With a tenant": job("with a tenant"),
+  };
+  const engines = ["SQLite", "PostgreSQL"];
+  const byEngine = (title: string, cells: Record<string, (engine: string) => string>): string =>
+    table(
+      [title, ...engines],
+      Object.entries(cells).map(([label, cell]) => [label, ...engines.map(cell)]),
+    );
+  return [
+    `These figures were measured on ${date}, on one idle machine:\n${machine}, with Bun ${bun} and ${server}.`,
+    byEngine("Beside 1,000,000 messages", rows),
+    byEngine("CPU per job, against the last release", jobs),
+  ].join("\n\n");
 }
 
 export function webTable(): string {

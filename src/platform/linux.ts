@@ -72,10 +72,15 @@ export interface Process {
   readonly isForeground: boolean;
   /** Whether it has opened the terminal for more than output; undefined if that is unknown. */
   readonly hasInput?: boolean | undefined;
+  /** Of a shell: whether it is known to be running a command, and so is not at its prompt. */
+  readonly isRunningCommand?: boolean;
 }
 
 /** The device number of /dev/pts. */
 const PTS_MAJOR = 136;
+
+/** The kernel's PF_FORKNOEXEC. */
+const FORKED_WITHOUT_EXEC = 0x40;
 
 const PTS = /^\/dev\/pts\/\d+$/;
 
@@ -84,7 +89,7 @@ export function terminalProcesses(): Process[] {
   const names = hasOwnProc() ? nodeFs().readdirSync("/proc") : [];
   return names.flatMap((pid) => {
     const stat = /^\d+$/.test(pid) ? statOf(pid) : null;
-    const [state = "Z", parent = "", group = "", session = "", tty, front] = stat ?? [];
+    const [state = "Z", parent = "", group = "", session = "", tty, front, flags] = stat ?? [];
     if (/[ZT]/.test(state)) return [];
     const [device, stdin] = [Number(tty), linkIn(`/proc/${pid}/fd/0`)];
     const minor = (device & 0xff) | ((device >> 12) & 0xfff00);
@@ -99,8 +104,16 @@ export function terminalProcesses(): Process[] {
     const isForeground = group === front || path !== controlling;
     const isForeign = path !== "" && hasForeignTerminal(path === stdin ? pid : session);
     const terminal = isForeign ? `/proc/${session}/root${path}` : path;
-    return { pid, parent, group, name, args, terminal, isForeground, hasInput };
+    const isSubshell = (Number(flags) & FORKED_WITHOUT_EXEC) !== 0;
+    const isRunningCommand = path !== "" && (isSubshell || waitsForChild(pid, name));
+    return { pid, parent, group, name, args, terminal, isForeground, hasInput, isRunningCommand };
   });
+}
+
+/** Whether a shell sleeps until a child ends or prints. Some kernels do not say where it sleeps. */
+function waitsForChild(pid: string, name: string): boolean {
+  const waits = name === "fish" ? /futex|pipe_read/ : /do_wait|wait4|sigsuspend|pipe_read/;
+  return waits.test(readText(`/proc/${pid}/wchan`) ?? "");
 }
 
 /**

@@ -67,6 +67,23 @@ ${CHAT}`),
     expect(desk.read("heard")).toBe("go on\n");
   });
 
+  test.each([
+    ["bash", ".bashrc", "exec 7< <(JOB); PS1='ready> '"],
+    ["bash", ".bashrc", "JOB <&0 & PS1='ready> '"],
+    ["zsh", ".zshrc", "exec 7< <(JOB < /dev/tty); PS1='ready> '"],
+    ["zsh", ".zshrc", "set +m; JOB < /dev/tty & PS1='ready> '"],
+    ["fish", ".config/fish/config.fish", "JOB &\nfunction fish_prompt; echo 'ready> '; end"],
+    ["dash", ".shrc", "set +m; JOB < /dev/tty & PS1='ready> '"],
+  ])("%s gets no key beside a helper from %s: %j", async (shell, file, text) => {
+    using desk = new Desk(source);
+    desk.write(`~/${file}`, text.replace("JOB", python("open('helps', 'w'); time.sleep(300)")));
+    await desk.open("seat-1", `cd; ENV=~/.shrc exec ${shell}`);
+    await desk.shows("ready>");
+    await until(() => existsSync(desk.path("~/helps")));
+    expect(desk.attempt()).toContain("only a shell");
+    expect(screenOf(desk)).not.toContain("go on");
+  });
+
   test("a server beside a shell gets nothing, and loses against a known agent", async () => {
     using desk = new Desk(source);
     await desk.open("seat-1", "exec sh");
@@ -157,4 +174,19 @@ ${CHAT}`),
     });
     expect(existsSync(desk.path("~/executed"))).toBe(false);
   });
+});
+
+// Only /proc tells such a program from a helper.
+test.each([
+  ["bash", ".bashrc", "CHAT"],
+  ["bash", ".bashrc", "(CHAT; :)"],
+  ["zsh", ".zshrc", "set +m; CHAT"],
+  ["fish", ".config/fish/config.fish", "CHAT"],
+  ["dash", ".shrc", "set +m; CHAT"],
+])("a program for which %s waits in %s is woken: %s", async (shell, file, text) => {
+  using desk = new Desk();
+  desk.write(`~/${file}`, text.replace("CHAT", python(CHAT)));
+  await desk.open("seat-1", `cd; ENV=~/.shrc exec ${shell}`);
+  await desk.shows("Your message");
+  expect([desk.attempt(), desk.read("heard")]).toEqual(["", "go on\n"]);
 });

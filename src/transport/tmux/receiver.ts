@@ -113,10 +113,12 @@ export function receiverOf(
 function isAtPrompt(shell: Process, { processes, programs, known, showsAgent }: Front): boolean {
   // If its input is unknown, it has the terminal, unless a program keeps it as a helper.
   const hasInput = shell.hasInput ?? !programs.some(hasPid(shell.parent));
-  // A leftover job is its child too, so only an agent that the screen shows is taken for a reader.
+  // A leftover job or a helper from a startup file is its child too, and may share its input.
   const isReader = (child: Process): boolean =>
     child.parent === shell.pid &&
-    (child.hasInput ?? (showsAgent === true && known.includes(child)));
+    child.hasInput !== false &&
+    ((child.hasInput === true && shell.isRunningCommand === true) ||
+      (showsAgent === true && known.includes(child)));
   return SHELL.test(shell.name) && takesCommands(shell) && hasInput && !processes.some(isReader);
 }
 

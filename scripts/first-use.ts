@@ -1,6 +1,6 @@
 /**
  * `npm run test:first-use`: what a new user does to wake an agent, on Linux or macOS. It runs
- * `init --tmux`, `revive` and the line of `service cron`, and a stand-in agent must receive the
+ * `init --agents`, `revive` and the line of `service cron`, and a stand-in agent must receive the
  * text. It has its own home directory and tmux server, and leaves the user's crontab alone.
  */
 import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync } from "node:fs";
@@ -38,7 +38,7 @@ try {
 }
 
 async function firstUse(): Promise<void> {
-  sh("outbox init --tmux");
+  sh("outbox init --agents --agent agent.ts");
   const entry = /^\* \* \* \* \* (.+)$/m.exec(sh("outbox service cron"))?.[1];
   if (entry === undefined) throw new Error("outbox service cron printed no crontab entry");
 

@@ -302,7 +302,7 @@ test("the dead man's switch fires only when its last delay is over, and can be r
 test("the hook for Claude Code turns a limit notice into a prompt, even in a deleted directory", () => {
   const page = "docs/heartbeats.md";
   using reader = readerOf(page);
-  const blocks = ["init --tmux", "mkdir", "TMUX_PANE"].map((text) => blockWith(page, text));
+  const blocks = ["init --agents", "mkdir", "TMUX_PANE"].map((text) => blockWith(page, text));
   expect(firstWrong(reader, blocks)).toBeNull();
   const [{ matcher, hooks }] = JSON.parse(blockWith(page, "StopFailure").text).hooks.StopFailure;
   const pingFor = (notice: string): number => {

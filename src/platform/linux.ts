@@ -67,6 +67,8 @@ export interface Process {
   readonly group: string;
   readonly name: string;
   readonly args: string;
+  /** The words of `args`, if it is known where each one ends. */
+  readonly argv?: readonly string[];
   /** The path by which outbox reaches its terminal; empty if it has none. */
   readonly terminal: string;
   readonly isForeground: boolean;
@@ -95,9 +97,10 @@ export function terminalProcesses(): Process[] {
     const minor = (device & 0xff) | ((device >> 12) & 0xfff00);
     const controlling = ((device >> 8) & 0xfff) === PTS_MAJOR ? `/dev/pts/${minor}` : "";
     const path = stdin?.match(PTS)?.[0] ?? controlling;
-    const [name = "", args = ""] = (path === "" ? [] : ["comm", "cmdline"]).map((file) =>
-      readText(`/proc/${pid}/${file}`)?.replaceAll("\0", " ").trim(),
+    const [name = "", line = ""] = (path === "" ? [] : ["comm", "cmdline"]).map((file) =>
+      readText(`/proc/${pid}/${file}`)?.trim(),
     );
+    const [args, argv] = [line.replaceAll("\0", " ").trim(), line.split("\0").filter(Boolean)];
     // A pager reads a pipe, and opens the terminal next.
     const inputs = [stdin, linkIn(`/proc/${pid}/fd/3`)];
     const hasInput = stdin ? inputs.includes(path) || inputs.includes("/dev/tty") : undefined;
@@ -106,7 +109,18 @@ export function terminalProcesses(): Process[] {
     const terminal = isForeign ? `/proc/${session}/root${path}` : path;
     const isSubshell = (Number(flags) & FORKED_WITHOUT_EXEC) !== 0;
     const isRunningCommand = path !== "" && (isSubshell || waitsForChild(pid, name));
-    return { pid, parent, group, name, args, terminal, isForeground, hasInput, isRunningCommand };
+    return {
+      pid,
+      parent,
+      group,
+      name,
+      args,
+      argv,
+      terminal,
+      isForeground,
+      hasInput,
+      isRunningCommand,
+    };
   });
 }
 

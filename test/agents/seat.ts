@@ -49,7 +49,7 @@ export class Seat implements AsyncDisposable {
   async start(isTinted = false): Promise<this> {
     const { name, flags = "", host = String, ready } = this.#program;
     this.write("tmux.conf", isTinted ? "set -g window-style fg=#000000,bg=#ffffff\n" : "");
-    await this.run("outbox", "init", "--tmux");
+    await this.run("outbox", "init", "--agents");
     const command = `exec env ${isTinted ? "COLORTERM=truecolor" : ""} ${host(`${name} ${flags}`)}`;
     const session = [
       "new",

@@ -5,8 +5,11 @@ import { inheritedOrigin } from "../../core/origin.ts";
 import { checkRequest } from "../../core/request.ts";
 import { withBody } from "../../core/envelope.ts";
 import { DEFAULT_REVIVAL_TTL_S, REVIVAL_KIND, revivalRequests } from "../../core/revival.ts";
+import { quoted } from "../../core/text.ts";
 import type { Reset } from "../../core/time.ts";
+import { userFile } from "../../settings/file.ts";
 import { limitsFor, policyFor, type Settings } from "../../settings/settings.ts";
+import type { AgentsOnly } from "../../transport/tmux/agents_only.ts";
 import {
   latestNotice,
   newNotice,
@@ -14,6 +17,7 @@ import {
   standingNotice,
 } from "../../transport/tmux/notices.ts";
 import { Pane, unlessRefused } from "../../transport/tmux/pane.ts";
+import { checkAgentName } from "../../transport/tmux/program_names.ts";
 import { Typist } from "../../transport/tmux/typist.ts";
 import type { Context } from "../context.ts";
 import { databaseOf } from "../database/databases.ts";
@@ -44,11 +48,17 @@ interface Ping {
 
 /**
  * Returns null if the agent took the ping and is not limited.
+ * @param agents the values of --agent; null without --agents-only
  * @throws OutboxError `no`
  */
-export async function wake(context: Context, seat: string, text: string): Promise<Limited | null> {
+export async function wake(
+  context: Context,
+  seat: string,
+  text: string,
+  agents: readonly string[] | null,
+): Promise<Limited | null> {
   const { env, clock } = context;
-  const pane = new Pane(seat, env);
+  const pane = new Pane(seat, env, agents && agentsOnly(context, seat, agents));
   const { isTaken, screen } = await new Typist(pane, text, clock).submit(env["OUTBOX_ID"] ?? "");
   if (isTaken) await clock.sleep(WATCH_MS);
   const notice = unlessRefused(() =>
@@ -69,6 +79,16 @@ export async function wake(context: Context, seat: string, text: string): Promis
   );
   remember(pane, notice, reset);
   return { isTaken, until: dueAt(reset) };
+}
+
+/** Under a runner, the names are in the script that `init` wrote. */
+function agentsOnly({ env }: Context, seat: string, names: readonly string[]): AgentsOnly {
+  names.forEach(checkAgentName);
+  if (env["OUTBOX_DELIVER_TO"] === undefined)
+    return { names, command: `outbox wake ${quoted(seat)} --agents-only` };
+  const config = env["OUTBOX_CONFIG"];
+  const file = config && config !== userFile(env) ? ` ${quoted(config)}` : "";
+  return { names, command: `outbox init${file} --agents --add` };
 }
 
 /** Schedules a ping like the current one, unless that was not taken and can wait for the reset. */

@@ -1,10 +1,9 @@
 /** Checks that the commands in the settings exist, and that no other user can change them. */
 import { ALERT_KIND } from "../../core/alert.ts";
 import { undeliverable } from "../../core/http.ts";
+import { REVIVAL_KIND } from "../../core/revival.ts";
 import { isConnectionUrl, quoted } from "../../core/text.ts";
-import { filesBy, tryStats } from "../../platform/files.ts";
-import { sha256 } from "../../platform/hash.ts";
-import { readText } from "../../platform/system.ts";
+import { filesBy } from "../../platform/files.ts";
 import { exposureOf, follow } from "../../platform/trust.ts";
 import type { Advice } from "../../settings/advice.ts";
 import { homeOf, isVisible } from "../../settings/file.ts";
@@ -21,6 +20,13 @@ import { settingName } from "../../settings/validators.ts";
 import { readableByOthers } from "../../store/sqlite/file/site.ts";
 import { lookUp } from "../../transport/command/look_up.ts";
 import { checkEndpoints } from "./configured_endpoints.ts";
+import {
+  agentsOnlyAdvice,
+  isOldWakeScript,
+  isUnedited,
+  readScript,
+  runsPlainWake,
+} from "./wake_script.ts";
 import type { Host } from "../context.ts";
 
 export interface CommandAdvice {
@@ -88,8 +94,11 @@ export function checkCommands(explained: Explained, host: Host & Choice): Comman
     }
     for (const file of [found.path, ...scriptsOf(notify_template ?? [])]) {
       for (const text of fileWarnings(file, true, host)) add(warnings, text);
-      if (isOldWakeScript(file)) add(warnings, oldWakeScriptText(file, host));
+      const isOfRoute = file === program && path.at(-1) === REVIVAL_KIND;
+      for (const text of wakeScriptWarnings(file, isOfRoute, host)) add(warnings, text);
     }
+    if (runsPlainWake(notify_template?.join(" ") ?? ""))
+      add(warnings, agentsOnlyAdvice("the command", false));
   }
   const http = checkEndpoints(explained, (file, isPublic) => fileWarnings(file, isPublic, host));
   const alerts = alertsProblem(settings);
@@ -103,15 +112,23 @@ export function checkCommands(explained: Explained, host: Host & Choice): Comman
   };
 }
 
-/** Recognises the script that `init --tmux` of 0.3.0 wrote, unless the user has changed it. */
-function isOldWakeScript(path: string): boolean {
-  const sum = "a8f4c7d4f07bfdfef1eca8b14252189215c9f0b6aa61f199ce29f8cf832707e5";
-  return (tryStats(path)?.size ?? Infinity) < 65_536 && sha256(readText(path) ?? "") === sum;
-}
-
-function oldWakeScriptText(path: string, { config }: Choice): string {
-  const init = `outbox init --tmux${config === undefined ? "" : ` ${quoted(config)}`}`;
-  return `${path} is the script of 0.3.0, which can type into a draft and miss a failed ping; replace it with: rm ${quoted(path)} && ${init}`;
+/** @param isOfRoute whether the route of the pings runs the file directly, as `init` arranges it */
+function wakeScriptWarnings(
+  path: string,
+  isOfRoute: boolean,
+  { config }: Choice,
+): readonly string[] {
+  const text = readScript(path);
+  if (isOldWakeScript(text)) {
+    const init = `outbox init --agents${config === undefined ? "" : ` ${quoted(config)}`}`;
+    return [
+      `${path} is the script of 0.3.0, which can type into a draft and miss a failed ping; replace it with: rm ${quoted(path)} && ${init}`,
+    ];
+  }
+  if (!runsPlainWake(text)) return [];
+  return [
+    agentsOnlyAdvice(path, isOfRoute && path.endsWith("/wake-tmux") && isUnedited(text), config),
+  ];
 }
 
 function fileWarnings(file: string, isPublic: boolean, { uid }: Host): readonly string[] {

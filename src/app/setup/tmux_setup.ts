@@ -1,11 +1,10 @@
 /** Sets up waking agents in tmux: the wake script, and the settings that route pings to it. */
-import { chmodSync, readFileSync, statSync } from "node:fs";
+import { chmodSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { OutboxError } from "../../core/errors.ts";
 import { quoted } from "../../core/text.ts";
 import { filesBy } from "../../platform/files.ts";
-import { readText } from "../../platform/system.ts";
 import { exposureOf, follow } from "../../platform/trust.ts";
 import { replaceFile, writeNewFile } from "../../platform/write_file.ts";
 import { decode } from "../../settings/contents.ts";
@@ -16,10 +15,22 @@ import { explain, loadSettings } from "../../settings/mistakes.ts";
 import { excerpt, skeleton } from "../../settings/skeleton.ts";
 import { trustedFile } from "../../settings/trust.ts";
 import { lookUp } from "../../transport/command/look_up.ts";
+import { checkAgentName } from "../../transport/tmux/program_names.ts";
 import { type Context, pathFrom } from "../context.ts";
 import { programPath } from "./service.ts";
 import { warnOfInvalidSettings } from "../database/settings.ts";
 import { prepareSettingsPath, writeSettings } from "./settings_file.ts";
+import {
+  agentsOnlyAdvice,
+  isOldWakeScript,
+  isUnedited,
+  parseScript,
+  readScript,
+  runsPlainWake,
+  scriptText,
+  wakeFlags,
+  type WakeScript,
+} from "./wake_script.ts";
 
 export interface TmuxSetup {
   readonly file: string;
@@ -30,14 +41,21 @@ export interface TmuxSetup {
   readonly add: string;
   /** Set if the route was added to an existing settings file. */
   readonly added?: true;
+  /** Set if an existing script was given --agents-only or further names. */
+  readonly updated?: true;
 }
 
-/** Changes an existing settings file only if `mayAdd` is set, and an existing script never. */
+/**
+ * Changes existing files only if `mayAdd` is set.
+ * @param agents the values of --agent; null for --tmux, which never changes a script
+ */
 export async function setUpTmux(
   context: Context,
   path: string | undefined,
   mayAdd: boolean,
+  agents: WakeScript["agents"],
 ): Promise<TmuxSetup> {
+  agents?.forEach(checkAgentName);
   const wanted = prepareSettingsPath(context, path);
   // A new user file would hide the system's settings.
   const isDefault = path === undefined && namedFile(context) === null;
@@ -48,9 +66,11 @@ export async function setUpTmux(
   if (isShared) context = { ...context, env: { ...context.env, TMUX_TMPDIR: "" } };
   if (isVisible(script)) checkScript(script, isShared, context);
   else {
-    writeNewFile(script, scriptText(context), 0o700);
+    writeNewFile(script, scriptText(newScript(context, agents)), 0o700);
     if (isShared) chmodSync(script, 0o755);
   }
+  if (agents === null) describeScript(context, script, path ?? context.config);
+  const update = agents && updatedScript(context, script, agents, mayAdd);
   for (const program of process.platform === "linux" ? ["tmux"] : ["tmux", "ps"])
     if (lookUp(program, context.env).kind !== "found")
       context.warn(`${program} is not in your PATH; install it, because outbox wake needs it`);
@@ -59,8 +79,16 @@ export async function setUpTmux(
   if (created) await writeSettings(context, file, skeleton(values));
   const existing = { ...context, config: file };
   const added = !created && mayAdd && addRoute(existing, script);
+  if (update !== null) replaceFile(realpathSync(script), update, context.entropy.id());
   const add = created ? "" : excerpt(await missingFrom(existing, values, script));
-  return { file, script, created, add, ...(added && { added }) };
+  return {
+    file,
+    script,
+    created,
+    add,
+    ...(added && { added }),
+    ...(update !== null && { updated: true }),
+  };
 }
 
 /** Returns false if the file has the route already. Alerts and `catch_up` affect other kinds too. */
@@ -91,17 +119,53 @@ function addRoute(context: Context & { readonly config: string }, script: string
   return true;
 }
 
-/** Cron's PATH may lack both programs, and an upgrade may move outbox. */
-function scriptText(context: Context): string {
+function newScript(context: Context, agents: WakeScript["agents"]): WakeScript {
   const tmux = lookUp("tmux", context.env);
-  const tmuxHome = tmux.kind === "found" ? `:${quoted(dirname(tmux.path))}` : "";
-  return `#!/bin/sh
-# Types a revival ping (stdin) into the agent in the seat's tmux pane. See: outbox wake --help
-PATH=$PATH${tmuxHome}:$HOME/.local/bin:/usr/local/bin
-outbox=${quoted(programPath(context))}
-[ -x "$outbox" ] || outbox=outbox
-exec "$outbox" wake -- "$OUTBOX_DELIVER_TO"
-`;
+  const tmuxDirectory = tmux.kind === "found" ? dirname(tmux.path) : undefined;
+  return { outbox: programPath(context), tmuxDirectory, agents: agents && [...new Set(agents)] };
+}
+
+/**
+ * Returns the text that gives a script the rule and these further names, or null to keep it.
+ * @throws OutboxError `no` if --add would have to change an edited script
+ */
+function updatedScript(
+  context: Context,
+  path: string,
+  agents: readonly string[],
+  mayAdd: boolean,
+): string | null {
+  const text = readScript(path);
+  const old = parseScript(text);
+  if (old.agents !== null && agents.every((name) => old.agents?.includes(name))) return null;
+  // The outbox that the script names may be an older one, which lacks the flags.
+  const wanted = newScript(context, [...(old.agents ?? []), ...agents]);
+  if (mayAdd && isUnedited(text))
+    return scriptText({ ...wanted, tmuxDirectory: old.tmuxDirectory ?? wanted.tmuxDirectory });
+  const wake = `outbox wake ${wakeFlags(wanted.agents).join(" ")}`;
+  const byHand = `make it run ${wake} -- "$OUTBOX_DELIVER_TO", or remove it and repeat this command`;
+  if (mayAdd)
+    throw new OutboxError("no", `${path} has been edited, so nothing was changed`, byHand);
+  context.warn(
+    isUnedited(text)
+      ? `kept ${path}, which does not run ${wake}; repeat this command with --add to update it`
+      : `kept ${path}, which has been edited; ${byHand}`,
+  );
+  return null;
+}
+
+/** Says what the script of `init --tmux` does, since an existing one is kept whatever it holds. */
+function describeScript(context: Context, path: string, config: string | undefined): void {
+  const text = readScript(path);
+  const script = parseScript(text);
+  // The paths in a script depend on the shell from which it was written.
+  const withoutPaths = (whole: string): string => whole.replace(/^(?:PATH|outbox)=.*/gm, "");
+  const fix = `to replace it, run rm ${quoted(path)} and repeat this command`;
+  if (script.agents !== null) context.warn(`kept ${path}, which types only into agents; ${fix}`);
+  else if (withoutPaths(text) !== withoutPaths(scriptText(script)))
+    context.warn(`kept ${path}, which differs from the script of this version; ${fix}`);
+  if (runsPlainWake(text) || isOldWakeScript(text))
+    context.warn(agentsOnlyAdvice(path, isUnedited(text), config));
 }
 
 /** Every user may run outbox with a settings file of root that they can read. */
@@ -124,17 +188,6 @@ function checkScript(path: string, isShared: boolean, context: Context): void {
   if (way.file?.kind !== "file") throw refusal("it is not a regular file");
   if (isShared && !(isReadByOthers(way.real) && isReadByOthers(way.real, 0o011)))
     throw refusal("other users share these settings, but only root can run it");
-  if (!hasText(path, scriptText(context)))
-    context.warn(
-      `kept ${path}, which differs from the script of this version; ` +
-        `to replace it, run rm ${quoted(path)} and repeat this command`,
-    );
-}
-
-/** The paths in a script depend on the shell from which it was written. */
-function hasText(path: string, text: string): boolean {
-  const withoutPaths = (script: string): string => script.replace(/^(?:PATH|outbox)=.*/gm, "");
-  return withoutPaths(readText(path) ?? "") === withoutPaths(text);
 }
 
 function routeLines(script: string, context: Context): readonly string[] {

@@ -17,14 +17,15 @@ export default defineCommand<Arguments>({
     name: "init",
     group: "Setup",
     description: "Create a settings file",
-    usage: "init [FILE] [--tmux [--add]]",
+    usage: "init [FILE] [--agents [--add] [--agent NAME]...]",
     details: [
       "The new file works immediately: it appends each message to ~/messages.txt until you set your own command. All other settings are listed as comments. An existing file is never overwritten. Without FILE, the default location is used.",
-      "--tmux also writes wake-tmux next to the settings. This script passes the pings of `outbox revive` to `outbox wake`, which types them into an agent's tmux pane. If the settings exist, the lines that they lack are printed, and --add inserts the route. An existing script is kept.",
+      "--agents also writes wake-tmux next to the settings. This script passes the pings of `outbox revive` to `outbox wake --agents-only`, which types them into an agent's tmux pane. If the settings exist, the lines that they lack are printed, and --add inserts the route. --add also updates an existing script, unless you have edited it.",
+      "--tmux sets up the same route without --agents-only, and never changes an existing script.",
     ],
     examples: [
       { line: "outbox init", description: "Create ~/.config/outbox/settings.yaml" },
-      { line: "outbox init --tmux", description: "Set up waking agents that run in tmux" },
+      { line: "outbox init --agents", description: "Set up waking agents that run in tmux" },
     ],
     exits: [1, 65, 74, 77, 78],
   },
@@ -34,8 +35,15 @@ export default defineCommand<Arguments>({
       description: "Path of the new file (- for stdout)",
       required: false,
     },
-    tmux: { type: "boolean", description: "Route revival pings to agents in tmux" },
-    add: { type: "boolean", description: "With --tmux, add the route to existing settings" },
+    agents: { type: "boolean", description: "Route revival pings to agents in tmux" },
+    agent: {
+      type: "string",
+      valueHint: "NAME",
+      multiple: true,
+      description: "Also recognize this program or script",
+    },
+    tmux: { type: "boolean", description: "Route revival pings to any program in tmux" },
+    add: { type: "boolean", description: "Add the route to existing settings" },
     ...JSON_FLAG,
   },
   run: handler(run),
@@ -43,13 +51,20 @@ export default defineCommand<Arguments>({
 
 async function run(args: Args, io: Io): Promise<number> {
   const [word] = args.words;
-  if (args.on("add") && !args.on("tmux"))
-    throw new OutboxError("usage", "--add requires --tmux", "use outbox init --tmux --add");
+  const wakeFlag = ["agents", "tmux"].find((flag) => args.on(flag));
+  if (args.list("agent").length > 0 && !args.on("agents"))
+    throw new OutboxError(
+      "usage",
+      "--agent requires --agents",
+      "use outbox init --agents --agent NAME",
+    );
+  if (args.on("add") && wakeFlag === undefined)
+    throw new OutboxError("usage", "--add requires --agents", "use outbox init --agents --add");
   if (word === "-") {
-    if (args.on("tmux"))
+    if (wakeFlag !== undefined)
       throw new OutboxError(
         "usage",
-        "--tmux writes two files, so it cannot print to stdout",
+        `--${wakeFlag} writes two files, so it cannot print to stdout`,
         "pass a path, or omit it for the default location",
       );
     io.out(skeleton());
@@ -61,7 +76,7 @@ async function run(args: Args, io: Io): Promise<number> {
       "init requires a file name",
       "pass a path, or omit it for the default location",
     );
-  if (args.on("tmux")) return initTmux(args, io);
+  if (wakeFlag !== undefined) return initTmux(args, io);
   const file = await createSettings(contextOf(args, io), word);
   io.out(args.on("json") ? jsonLine({ file }) : `${escapeControls(file)}\n`);
   if (io.terminal().stderr)
@@ -71,7 +86,8 @@ async function run(args: Args, io: Io): Promise<number> {
 
 async function initTmux(args: Args, io: Io): Promise<number> {
   const { setUpTmux } = await import("../../app/setup/tmux_setup.ts");
-  const setup = await setUpTmux(contextOf(args, io), args.words[0], args.on("add"));
+  const agents = args.on("agents") ? args.list("agent") : null;
+  const setup = await setUpTmux(contextOf(args, io), args.words[0], args.on("add"), agents);
   const [file, script] = [escapeControls(setup.file), escapeControls(setup.script)];
   if (args.on("json")) io.out(jsonLine(setup));
   else if (setup.created) io.out(`${file}\n${script}\n`);
@@ -82,6 +98,7 @@ async function initTmux(args: Args, io: Io): Promise<number> {
   else {
     const state = setup.added ? `Added a route to ${file} that` : `${file} already`;
     io.out(`${state} sends revival pings to ${script}\n`);
+    if (setup.updated) io.out(`Updated ${script}, which types only into agents\n`);
     if (setup.add !== "") io.out(`These settings are recommended too:\n${setup.add}`);
   }
   if (setup.created && io.terminal().stderr) {

@@ -19,22 +19,38 @@ export default defineCommand<Arguments>({
     name: "wake",
     group: "Delivery",
     description: "Type a ping into the agent in a tmux pane",
-    usage: "wake PANE",
+    usage: "wake PANE [--agents-only [--agent NAME]...]",
     details: [
       "wake reads the text from stdin, or uses `go on` if there is none. It types only into an empty prompt, and otherwise exits 1 with the reason. If the agent answers with a rate limit notice, wake schedules another ping for the time in the notice.",
-      "The route that `outbox init --tmux` sets up runs this command for each ping. To schedule a ping, use `outbox revive`.",
+      "With --agents-only, wake types only into Claude Code, Codex, Gemini CLI, opencode, pi, Qwen Code and the programs that you name with --agent. Without it, any program that shows a prompt can get the text.",
+      "The route that `outbox init --agents` sets up runs this command for each ping. To schedule a ping, use `outbox revive`.",
     ],
     examples: [
-      { line: "outbox wake work:0", description: "Wake the agent in window 0 of the session work" },
+      {
+        line: "outbox wake work:0 --agents-only",
+        description: "Wake the agent in window 0 of the session work",
+      },
     ],
     exits: [1, 65],
   },
-  args: { PANE: { type: "positional", description: "A tmux session, window or pane" } },
+  args: {
+    PANE: { type: "positional", description: "A tmux session, window or pane" },
+    "agents-only": { type: "boolean", description: "Type only into a recognized agent" },
+    agent: {
+      type: "string",
+      valueHint: "NAME",
+      multiple: true,
+      description: "Also recognize this program or script",
+    },
+  },
   run: handler(run),
 });
 
 async function run(args: Args, io: Io): Promise<number> {
   const [target = ""] = args.words;
+  const agents = args.on("agents-only") ? args.list("agent") : null;
+  if (agents === null && args.list("agent").length > 0)
+    throw new OutboxError("usage", "--agent requires --agents-only", "add --agents-only");
   const input =
     io.isStdinRedirected?.() === false ? "" : await readFreeText(io, "-", MAX_TEXT_BYTES);
   // Without --text, a ping's text is its body.
@@ -49,14 +65,15 @@ async function run(args: Args, io: Io): Promise<number> {
   if (/(?![\t\n])\p{Cc}/u.test(text))
     return fail("data", `tmux ${target}: the text has control characters, which would act as keys`);
   try {
-    const limited = await wake(contextOf(args, io), target, text);
+    const limited = await wake(contextOf(args, io), target, text, agents);
     if (limited === null) return OK;
     const note = `limited again; the next ping is due at ${formatTime(limited.until, io.zone)}`;
     const waitS = Math.ceil(limited.until - io.clock.now());
     io.out(limited.isTaken ? `The agent is ${note}\n` : `retry-after: ${waitS}\n`);
     return limited.isTaken ? OK : fail("no", `tmux ${target}: ${note}`);
   } catch (error) {
-    if (error instanceof OutboxError) return fail(error.kind, error.message);
+    if (error instanceof OutboxError && error.kind !== "usage")
+      return fail(error.kind, error.message);
     throw error;
   }
 }

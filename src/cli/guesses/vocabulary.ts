@@ -103,7 +103,7 @@ export const COMMANDS = table(SAME_COMMANDS, [
   ["acknowledge complete confirm", "ack"],
   ["snapshot save db+backup", "backup"],
   ["setup configure config+init config+create", "init"],
-  ["tmux setup+tmux add+tmux", "init --tmux", "with --add, it changes existing settings"],
+  ["tmux setup+tmux add+tmux", "init --agents", "with --add, it changes existing settings"],
   ["config+set", "config edit"],
   ["install service+install service+enable", "service cron --install"],
   ["enable", "service cron --install", UNPAUSE],

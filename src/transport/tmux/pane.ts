@@ -5,6 +5,7 @@ import { type Process, terminalProcesses } from "../../platform/linux.ts";
 import { terminalState } from "../../platform/terminal.ts";
 import { find } from "../command/look_up.ts";
 import { recognise } from "./agents.ts";
+import { type AgentCheck, type AgentsOnly, checkAgent } from "./agents_only.ts";
 import { hasFramedInput, readAnyProgram } from "./any_program.ts";
 import { ONLY_A_SHELL, parseProcesses, PS, type Receiver, receiverOf } from "./receiver.ts";
 import { HEADER, parseScreen, type Screen } from "./screen.ts";
@@ -14,6 +15,8 @@ type Env = Readonly<Record<string, string | undefined>>;
 /** A pane at one moment. */
 export interface Sight extends Receiver {
   readonly screen: Screen;
+  /** Null without --agents-only. */
+  readonly agentCheck: AgentCheck | null;
   /** Whether the cursor is in an input box. */
   readonly isBoxed: boolean;
   /** Whether input is waiting in a terminal; undefined if that cannot be examined. */
@@ -25,11 +28,13 @@ export interface Sight extends Receiver {
 export class Pane {
   private readonly target: string;
   private readonly env: Env;
+  private readonly agentsOnly: AgentsOnly | null;
   private readonly id: string;
 
-  constructor(target: string, env: Env) {
+  constructor(target: string, env: Env, agentsOnly: AgentsOnly | null = null) {
     this.target = target;
     this.env = env;
+    this.agentsOnly = agentsOnly;
     const format = "#D\t#P\t#{window_id}\t#I\t#{session_id}\t#{automatic-rename}\t#S\t#W";
     const listed = this.run(["tmux", "-u", "list-panes", "-a", "-F", format]);
     const panes = matchingPanes(listed.stdout.toString(), target);
@@ -45,8 +50,15 @@ export class Pane {
   private choose(panes: ReadonlyMap<string, string>): string {
     const running = [...panes]
       .map(([id, name]) => ({ id, name, ...this.sight(id) }))
-      .filter(({ hasProgram }) => hasProgram);
-    const known = running.filter(({ isKnown, screen }) => isKnown || recognise(screen) !== null);
+      .filter(({ hasProgram, agentCheck }) => hasProgram || agentCheck?.hasAgent);
+    const known = running.filter(
+      ({ agentCheck, isKnown, screen }) =>
+        agentCheck?.hasAgent ?? (isKnown || recognise(screen) !== null),
+    );
+    if (this.agentsOnly !== null && known.length === 0) {
+      const found = running.map(({ name, refusal }) => `in ${name}, ${refusal}`);
+      throw this.failure(found.join("; ") || ONLY_A_SHELL);
+    }
     const agents = known.length > 0 ? known : running;
     const [[only], names] = [agents, agents.map(({ name }) => name).join(" ")];
     if (agents.length > 1) throw this.failure(`several agents match; name one: ${names}`);
@@ -124,16 +136,27 @@ export class Pane {
     const inProc = terminalProcesses();
     const hasProc = inProc.some(({ terminal }) => terminal === tty);
     const processes = hasProc || tty === "/dev/null" ? inProc : this.listedByPs();
-    const receiver = receiverOf(processes, tty, mayRelay, {
+    const signs = {
       isBoxed,
       showsAgent: isBoxed || profile !== null,
       isInTerminalMode: screen.rows.at(-1)?.startsWith("-- TERMINAL --") === true,
-    });
+    };
+    const receiver = receiverOf(processes, tty, mayRelay, signs);
+    const agentCheck = this.agentsOnly && checkAgent(processes, tty, this.agentsOnly, signs);
+    const refusal = receiver.refusal ?? agentCheck?.refusal ?? null;
     const states = receiver.terminals.map(terminalState);
     const state = states.at(receiver.isKnown ? 0 : -1);
     const [isLineMode, hasReader] = [state?.isLineMode, hasProc ? state?.hasReader : undefined];
     const hasUnread = states.some((each) => each?.hasUnread) || states[0]?.hasUnread;
-    return { ...receiver, screen: { ...screen, isLineMode }, isBoxed, hasUnread, hasReader };
+    return {
+      ...receiver,
+      refusal,
+      agentCheck,
+      screen: { ...screen, isLineMode },
+      isBoxed,
+      hasUnread,
+      hasReader,
+    };
   }
 
   private listedByPs(): readonly Process[] {

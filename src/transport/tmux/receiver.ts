@@ -1,7 +1,8 @@
 /** Finds out from the processes of a pane who would receive its keys. */
 import type { Process } from "../../platform/linux.ts";
 
-const SHELL = /^(?:r?(?:a|ba|da|k|mk|o|z|c|tc|fi|ya|pw|xon|elvi)?sh[\d.]*|nu|busybox|login)$/;
+export const SHELL =
+  /^(?:r?(?:a|ba|da|k|mk|o|z|c|tc|fi|ya|pw|xon|elvi)?sh[\d.]*|nu|busybox|login)$/;
 const EDITOR =
   /^(?:[gnr]?vi(?:m|ew|mdiff|s)?|e[dx]|editor|r?nano|pico|emacs(?:client)?|hx|helix|micro|kak|joe|jed|mg|ne|zile|mcedit|less|more|most|pager)(?:\.(?:basic|tiny|nox|gtk3)|-(?:nox|gtk|[\d.]+))?$/i;
 /** These pass keys on to a program that cannot be seen from here. */
@@ -141,7 +142,7 @@ function editorRefusal(name: string, inner: readonly Receiver[], signs: Signs): 
   );
 }
 
-function descendants(all: readonly Process[], parents: readonly Process[]): Process[] {
+export function descendants(all: readonly Process[], parents: readonly Process[]): Process[] {
   const tree = new Set(parents);
   // A set visits what is added while it is walked.
   for (const { pid } of tree) for (const each of all) if (each.parent === pid) tree.add(each);

@@ -1,4 +1,4 @@
-/** `outbox init --tmux`. test/system/tmux.test.ts runs the script that it writes. */
+/** `outbox init --tmux` and `--agents`. test/system/tmux.test.ts runs the script. */
 import { expect, test } from "bun:test";
 import {
   appendFileSync,
@@ -17,6 +17,8 @@ import { ODD } from "../odd.ts";
 import { BINARY } from "../../support/home.ts";
 import { Workstation } from "../../support/workstation.ts";
 
+const ADVICE = /^.* can type into other programs .* outbox init --agents --add.*\n$/;
+
 class Desk extends Workstation {
   readonly script = this.file(".config/outbox/wake-tmux");
 
@@ -34,10 +36,13 @@ class Desk extends Workstation {
 
 test("the executable writes the script, and settings that retry a ping and alert", async () => {
   using desk = new Desk();
-  await desk.run(["init", "--tmux"], { stdout: `${desk.settingsFile}\n${desk.script}\n` });
+  await desk.run(["init", "--tmux"], {
+    stdout: `${desk.settingsFile}\n${desk.script}\n`,
+    stderr: ADVICE,
+  });
   expect(readFileSync(desk.script, "utf8").split("\n").length).toBeLessThan(10);
   expect(statSync(desk.script).mode & 0o777).toBe(0o700);
-  await desk.runInProcess(["config", "check"], { stdout: /: ok\n$/ });
+  await desk.runInProcess(["config", "check"], { stdout: /: ok\n$/, stderr: ADVICE });
   const shown = await desk.jsonInProcess(["config", "show"]);
   expect(Object.fromEntries(shown.map(({ name, value }) => [name, value]))).toMatchObject({
     "dispatch.catch_up": true,
@@ -50,7 +55,10 @@ test("the executable writes the script, and settings that retry a ping and alert
   expect(ping?.last_error).toStartWith("tmux seat-1: not found");
   // Three days at five minutes each.
   expect(ping?.max_attempts).toBeGreaterThan(800);
-  await desk.runInProcess(["init", "--tmux"], { stdout: /already sends revival pings/ });
+  await desk.runInProcess(["init", "--tmux"], {
+    stdout: /already sends revival pings/,
+    stderr: ADVICE,
+  });
 });
 
 test("the script goes next to a named file, and cron gets TMUX_TMPDIR", async () => {
@@ -59,7 +67,7 @@ test("the script goes next to a named file, and cron gets TMUX_TMPDIR", async ()
   mkdirSync(directory, { mode: 0o700 });
   const [config, script] = [`${directory}/s.yaml`, `${directory}/wake-tmux`];
   const env = { TMUX_TMPDIR: directory };
-  expect(await desk.json(["init", config, "--tmux"], {}, { env })).toEqual([
+  expect(await desk.json(["init", config, "--tmux"], { stderr: ADVICE }, { env })).toEqual([
     { file: config, script, created: true, add: "" },
   ]);
   const { settings } = await readSettings({ config, env: desk.env(), uid: statSync(config).uid });
@@ -73,11 +81,17 @@ test("existing settings are kept, and the printed lines complete them", async ()
   using desk = new Desk();
   const before = "alerts: { to: ops, on: [expired] }\n";
   desk.settingsText(before);
-  const lines = await desk.runInProcess(["init", "--tmux"], { stdout: /left unchanged.*--add/s });
+  const lines = await desk.runInProcess(["init", "--tmux"], {
+    stdout: /left unchanged.*--add/s,
+    stderr: ADVICE,
+  });
   expect(readFileSync(desk.settingsFile, "utf8")).toBe(before);
   expect(lines).not.toContain("alerts:");
   appendFileSync(desk.settingsFile, lines);
-  await desk.runInProcess(["init", "--tmux"], { stdout: /already sends revival pings/ });
+  await desk.runInProcess(["init", "--tmux"], {
+    stdout: /already sends revival pings/,
+    stderr: ADVICE,
+  });
 });
 
 test("invalid settings and a changed script are kept and reported", async () => {
@@ -109,7 +123,7 @@ test("the script finds outbox and tmux under cron's PATH, also after outbox has 
   symlinkSync(BINARY, `${old}/outbox`);
   writeFileSync(desk.file("bin/tmux"), "#!/bin/sh\necho private tmux >&2; exit 1\n");
   const env = { PATH: `${old}:${desk.file("bin")}` };
-  await desk.run(["init", "--tmux"], { stdout: /./ }, { env });
+  await desk.run(["init", "--tmux"], { stdout: /./, stderr: ADVICE }, { env });
   const cron = { HOME: desk.home, PATH: "/nowhere", OUTBOX_DELIVER_TO: "-seat" };
   const error = (): string => Bun.spawnSync([desk.script], { env: cron }).stderr.toString();
   expect(error()).toMatch(/^tmux -seat: not found.*private tmux/);
@@ -119,7 +133,7 @@ test("the script finds outbox and tmux under cron's PATH, also after outbox has 
 
 test("config check names the script of 0.3.0 and a command that replaces it", async () => {
   using desk = new Desk();
-  await desk.run(["init", "--tmux"], { stdout: /./ });
+  await desk.run(["init", "--tmux"], { stdout: /./, stderr: ADVICE });
   const old = readFileSync(fixtureOf("197ea76b", "wake-tmux"), "utf8");
   writeFileSync(desk.script, `${old}# mine\n`);
   await desk.runInProcess(["config", "check"], { stdout: /: ok\n$/ });
@@ -128,7 +142,7 @@ test("config check names the script of 0.3.0 and a command that replaces it", as
   const fix = /script of 0\.3\.0.*replace it with: (.*)/.exec(String(warnings))?.[1] ?? "false";
   symlinkSync(BINARY, desk.file("bin/outbox"));
   expect(Bun.spawnSync(["sh", "-c", fix], { env: desk.env() }).exitCode).toBe(0);
-  expect(readFileSync(desk.script, "utf8")).toContain(" wake -- ");
+  expect(readFileSync(desk.script, "utf8")).toContain(" wake --agents-only -- ");
   await desk.runInProcess(["config", "check"], { stdout: /: ok\n$/ });
 });
 
@@ -152,7 +166,7 @@ test.each([
   desk.settingsText(before);
   const read = () => readSettings({ env: desk.env(), uid: statSync(desk.home).uid });
   const { settings } = await read();
-  await desk.runInProcess(["init", "--tmux", "--add"], { stdout: /^(?:# )?Added/ });
+  await desk.runInProcess(["init", "--tmux", "--add"], { stdout: /^(?:# )?Added/, stderr: ADVICE });
   const after = readFileSync(desk.settingsFile, "utf8");
   const now = await read();
   const routes = new Map(now.settings.dispatch.routes);
@@ -172,7 +186,10 @@ test.each([
   ]);
   if (before.includes("\r")) expect(after).not.toMatch(/[^\r]\n/);
   if (before.startsWith("{")) expect(JSON.parse(after)).toHaveProperty("dispatch.routes.a");
-  await desk.runInProcess(["init", "--tmux", "--add"], { stdout: /already sends revival pings/ });
+  await desk.runInProcess(["init", "--tmux", "--add"], {
+    stdout: /already sends revival pings/,
+    stderr: ADVICE,
+  });
   expect(readFileSync(desk.settingsFile, "utf8")).toBe(after);
 });
 
@@ -182,13 +199,17 @@ test("--add creates missing settings, and keeps a symlink and the mode of its ta
   await desk.runInProcess(["init", real], { stdout: /./ });
   chmodSync(real, 0o640);
   symlinkSync(real, desk.file("link.yaml"));
-  const [setup] = await desk.jsonInProcess(["init", "link.yaml", "--tmux", "--add"]);
+  const [setup] = await desk.jsonInProcess(["init", "link.yaml", "--tmux", "--add"], {
+    stderr: ADVICE,
+  });
   expect(setup).toMatchObject({ created: false, added: true });
   expect(lstatSync(desk.file("link.yaml")).isSymbolicLink()).toBe(true);
   expect(statSync(real).mode & 0o777).toBe(0o640);
   expect(readFileSync(real, "utf8")).toContain("  routes:\n    revival_ping:\n      notify_");
-  expect(await desk.jsonInProcess(["init", "--tmux", "--add"])).toMatchObject([{ created: true }]);
-  await desk.runInProcess(["init", "--add"], { code: 2, stderr: /--add requires --tmux/ });
+  expect(await desk.jsonInProcess(["init", "--tmux", "--add"], { stderr: ADVICE })).toMatchObject([
+    { created: true },
+  ]);
+  await desk.runInProcess(["init", "--add"], { code: 2, stderr: /--add requires --agents/ });
 });
 
 test.each([
@@ -205,4 +226,86 @@ test.each([
   desk.settingsText(before);
   await desk.runInProcess(["init", "--tmux", "--add"], { code, stderr });
   expect(readFileSync(desk.settingsFile, "utf8")).toBe(before);
+});
+
+/** What `init --tmux` of 0.4.0, 0.5.0 and 0.6.0 wrote. */
+const RELEASED = `#!/bin/sh
+# Types a revival ping (stdin) into the agent in the seat's tmux pane. See: outbox wake --help
+PATH=$PATH:'/opt/mira'\\''s tools':$HOME/.local/bin:/usr/local/bin
+outbox=/old/outbox
+[ -x "$outbox" ] || outbox=outbox
+exec "$outbox" wake -- "$OUTBOX_DELIVER_TO"
+`;
+const UPGRADE = ["init", "--agents", "--add"];
+
+test.each([
+  ["0.3.0", readFileSync(fixtureOf("197ea76b", "wake-tmux"), "utf8")],
+  ["later releases", RELEASED],
+  ["a machine without tmux", RELEASED.replace(/:'.*'/, "")],
+])("only --agents --add upgrades the script of %s, and --tmux keeps the rule", async (_, old) => {
+  using desk = new Desk();
+  await desk.runInProcess(["init", "--agents"], { stdout: /./ });
+  writeFileSync(desk.script, old);
+  await desk.runInProcess(["init", "--agents"], { stdout: /./, stderr: /with --add to update/ });
+  expect(readFileSync(desk.script, "utf8")).toBe(old);
+  expect(await desk.jsonInProcess(UPGRADE)).toMatchObject([{ updated: true }]);
+  await desk.runInProcess(["init", "--tmux", "--add"], {
+    stdout: /./,
+    stderr: /only into agents; .* rm /,
+  });
+  expect(readFileSync(desk.script, "utf8")).toMatch(
+    /^outbox=(?!\/old)[^]* wake --agents-only -- /m,
+  );
+  expect(statSync(desk.script).mode & 0o777).toBe(0o700);
+  await desk.runInProcess(["config", "check"], { stdout: /: ok\n$/ });
+});
+
+test.each([
+  `${RELEASED}# wake --agents-only\n`,
+  RELEASED.replace("/old/outbox", "$HOME/outbox"),
+  RELEASED.replace("/usr/local/bin", "/usr/local/bin:/mine"),
+])("an edited script is left alone until the user has changed it (%#)", async (edited) => {
+  using desk = new Desk();
+  await desk.runInProcess(["init", "--agents"], { stdout: /./ });
+  writeFileSync(desk.script, edited);
+  const stderr = /make it run outbox wake .*--agents-only/;
+  await desk.runInProcess(UPGRADE, { code: 1, stderr });
+  await desk.runInProcess(["config", "check"], { stdout: /: ok\n$/, stderr });
+  expect(readFileSync(desk.script, "utf8")).toBe(edited);
+  writeFileSync(desk.script, edited.replace("wake -- ", "wake --agents-only -- "));
+  await desk.runInProcess(UPGRADE, { stdout: /already/ });
+});
+
+test("names are added to the earlier ones, and reach wake as text", async () => {
+  using desk = new Desk();
+  const flags = ["aider", `it's "my" $(bot) #1`, "-x", "\\'", "é"].map((name) => `--agent=${name}`);
+  for (const flag of [...flags, ...flags])
+    await desk.runInProcess([...UPGRADE, flag], { stdout: /./ });
+  const script = readFileSync(desk.script, "utf8").replace('exec "$outbox"', "printf '%s\\n'");
+  const words = Bun.spawnSync(["sh", "-c", script]).stdout.toString().trim().split("\n");
+  expect(words).toEqual(["wake", "--agents-only", ...flags, "--"]);
+});
+
+test.each([
+  ["", /cannot be empty/],
+  ["/opt/bot", /without a directory/],
+  ["bot --yes", /or arguments/],
+  ["a\nb", /not the name of a program/],
+  ...["bash", "node", "python3.12", "npx"].map((name): [string, RegExp] => [
+    name,
+    /anything that it runs/,
+  ]),
+])("--agent %j is refused before anything is written", async (name, stderr) => {
+  using desk = new Desk();
+  await desk.runInProcess([...UPGRADE, "--agent", name], { code: 2, stderr });
+  await desk.runInProcess(["wake", "a", "--agents-only", "--agent", name], { code: 2, stderr });
+  expect(statSync(desk.script, { throwIfNoEntry: false })).toBeUndefined();
+});
+
+test.each(["init --tmux", "wake a"])("%s refuses --agent without the rule", async (line) => {
+  using desk = new Desk();
+  await desk.runInProcess([...line.split(" "), "--agent=bot"], {
+    code: 2,
+    stderr: /requires --agents/,
+  });
 });

@@ -299,7 +299,7 @@ describe("revive --from-pane", () => {
 test.each([
   [
     { http: { url: "https://chat.example/secret" } },
-    /default route: https:..chat.example.…\n.*init --tmux --add/,
+    /default route: https:..chat.example.…\n.*init --agents --add/,
   ],
   [{ notify_template: ["mail", "me"] }, /no route of its own.*: mail me\n/],
   [{ routes: { revival_ping: { notify_template: ["true"] } } }, /^(?![^]*default route)/],

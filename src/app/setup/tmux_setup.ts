@@ -79,7 +79,7 @@ export async function setUpTmux(
   if (created) await writeSettings(context, file, skeleton(values));
   const existing = { ...context, config: file };
   const added = !created && mayAdd && addRoute(existing, script);
-  if (update !== null) replaceFile(realpathSync(script), update, context.entropy.id());
+  if (update !== null) replaceScript(context, script, update);
   const add = created ? "" : excerpt(await missingFrom(existing, values, script));
   return {
     file,
@@ -152,6 +152,13 @@ function updatedScript(
       : `kept ${path}, which has been edited; ${byHand}`,
   );
   return null;
+}
+
+/** A path that the user has put into the script looks like one that `init` wrote. */
+function replaceScript(context: Context, path: string, text: string): void {
+  const [before, after] = [readScript(path), text].map((each) => parseScript(each).outbox);
+  replaceFile(realpathSync(path), text, context.entropy.id());
+  if (before && before !== after) context.warn(`${path} now runs ${after} instead of ${before}`);
 }
 
 /** Says what the script of `init --tmux` does, since an existing one is kept whatever it holds. */

@@ -60,7 +60,10 @@ export function isOldWakeScript(text: string): boolean {
 }
 
 export function runsPlainWake(text: string): boolean {
-  return /^[^#\n]*outbox["']? wake /m.test(text) && parseScript(text).agents === null;
+  return (
+    /^[^#\n]*outbox["']?(?: --(?:db|config)[= ]\S+){0,2} wake /m.test(text) &&
+    parseScript(text).agents === null
+  );
 }
 
 /** Says in one line how a script that runs plain `wake` gets the rule of --agents-only. */

@@ -64,10 +64,10 @@ export function runsAnything(name: string): boolean {
 export function checkAgentName(name: string): void {
   const refusal = (why: string, fix: string): OutboxError =>
     new OutboxError("usage", `--agent ${quoted(name)} ${why}`, fix);
-  if (/[/\p{Cc}]|^\s|\s$|\s-/u.test(name))
+  if (/[/,\p{Cc}]|^\s|\s$|\s-/u.test(name))
     throw refusal(
       "is not the name of a program",
-      "pass its file name without a directory or arguments, as in --agent aider",
+      "pass one file name without a directory or arguments, as in --agent aider",
     );
   if (runsAnything(name))
     throw refusal("would allow anything that it runs", "name the agent's own program or script");
@@ -85,7 +85,9 @@ function nameOf(path: string): string {
   // A title such as "npm exec @openai/codex" is no path.
   if (path.startsWith("npm ")) return "npm";
   const agent = [...AGENTS].find(([, files]) => files.test(path));
-  return agent?.[0] ?? basename(path).replace(/^-|\.exe$/g, "");
+  // Nix renames a program to ".claude-wrapped", and puts a script in its place.
+  const file = basename(path).replace(/^\.(.+)-(?:un)?wrapped$/, "$1");
+  return agent?.[0] ?? file.replace(/^-|\.exe$/g, "");
 }
 
 /** `ps` does not show where a word ends, so an absolute path extends to the longest existing file. */

@@ -248,7 +248,8 @@ test.each([
   writeFileSync(desk.script, old);
   await desk.runInProcess(["init", "--agents"], { stdout: /./, stderr: /with --add to update/ });
   expect(readFileSync(desk.script, "utf8")).toBe(old);
-  expect(await desk.jsonInProcess(UPGRADE)).toMatchObject([{ updated: true }]);
+  const stderr = old.includes("/old/outbox") ? /instead of \/old\/outbox/ : "";
+  expect(await desk.jsonInProcess(UPGRADE, { stderr })).toMatchObject([{ updated: true }]);
   await desk.runInProcess(["init", "--tmux", "--add"], {
     stdout: /./,
     stderr: /only into agents; .* rm /,
@@ -262,6 +263,7 @@ test.each([
 
 test.each([
   `${RELEASED}# wake --agents-only\n`,
+  RELEASED.replace('" wake', '" --db x.db wake'),
   RELEASED.replace("/old/outbox", "$HOME/outbox"),
   RELEASED.replace("/usr/local/bin", "/usr/local/bin:/mine"),
 ])("an edited script is left alone until the user has changed it (%#)", async (edited) => {
@@ -288,6 +290,7 @@ test("names are added to the earlier ones, and reach wake as text", async () => 
 
 test.each([
   ["", /cannot be empty/],
+  ["a,b", /not the name of a program/],
   ["/opt/bot", /without a directory/],
   ["bot --yes", /or arguments/],
   ["a\nb", /not the name of a program/],

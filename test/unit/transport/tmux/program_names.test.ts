@@ -6,6 +6,8 @@ test.each([
   ["/home/mira/.local/share/claude/versions/2.1.358 --resume", "claude"],
   ["/n/@anthropic-ai/claude-code/bin/claude.exe", "claude"],
   ["node --no-warnings --enable-source-maps /n/@anthropic-ai/claude-code/cli.js", "claude"],
+  ["/nix/store/x/bin/.claude-unwrapped", "claude"],
+  ["python3 /nix/store/x/bin/.aider-wrapped", "aider"],
   ["./codex-aarch64-apple-darwin", "codex"],
   ["node /n/@openai/codex/bin/codex.js", "codex"],
   ["node --max-old-space-size=12051 /n/@google/gemini-cli/bundle/gemini.js", "gemini"],

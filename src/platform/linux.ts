@@ -74,8 +74,10 @@ export interface Process {
   readonly isForeground: boolean;
   /** Whether it has opened the terminal for more than output; undefined if that is unknown. */
   readonly hasInput?: boolean | undefined;
-  /** Of a shell: whether it is known to be running a command, and so is not at its prompt. */
-  readonly isRunningCommand?: boolean;
+  /** Whether it is a copy of its parent, as a subshell is. */
+  readonly isFork?: boolean;
+  /** Whether it is known to be waiting for a child, and so is not at a prompt. */
+  readonly isWaiting?: boolean;
 }
 
 /** The device number of /dev/pts. */
@@ -107,8 +109,8 @@ export function terminalProcesses(): Process[] {
     const isForeground = group === front || path !== controlling;
     const isForeign = path !== "" && hasForeignTerminal(path === stdin ? pid : session);
     const terminal = isForeign ? `/proc/${session}/root${path}` : path;
-    const isSubshell = (Number(flags) & FORKED_WITHOUT_EXEC) !== 0;
-    const isRunningCommand = path !== "" && (isSubshell || waitsForChild(pid, name));
+    const isFork = (Number(flags) & FORKED_WITHOUT_EXEC) !== 0;
+    const isWaiting = path !== "" && waitsForChild(pid, name);
     return {
       pid,
       parent,
@@ -119,12 +121,13 @@ export function terminalProcesses(): Process[] {
       terminal,
       isForeground,
       hasInput,
-      isRunningCommand,
+      isFork,
+      isWaiting,
     };
   });
 }
 
-/** Whether a shell sleeps until a child ends or prints. Some kernels do not say where it sleeps. */
+/** Whether a process sleeps until a child ends or prints. Some kernels do not tell. */
 function waitsForChild(pid: string, name: string): boolean {
   const waits = name === "fish" ? /futex|pipe_read/ : /do_wait|wait4|sigsuspend|pipe_read/;
   return waits.test(readText(`/proc/${pid}/wchan`) ?? "");

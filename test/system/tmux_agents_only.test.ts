@@ -1,9 +1,11 @@
 /** After `outbox init --agents`, a ping reaches an agent and no other program. */
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { existsSync } from "node:fs";
 import { quoted } from "../../src/core/text.ts";
 import { ROOT } from "../docs/reader.ts";
 import { Desk, SOURCES, submitted } from "../fixtures/tmux/desk.ts";
 import { claude } from "../fixtures/tmux/screens.ts";
+import { until } from "../support/workstation.ts";
 
 setDefaultTimeout(180_000);
 
@@ -56,6 +58,7 @@ describe.each([...SOURCES])("through %s", (source) => {
     ["cp relay.py bot.py; python3 bot.py python3 deploy.py", "deploy.py is not"],
     ["python3 batch.py", "codex"],
     ["python3 piped.py", "piped.py is not"],
+    ["stty -isig; python3 batch.py", "batch.py is not"],
     ["codex", "only a shell"],
   ])("%s gets no key", async (command, error) => {
     using desk = await open(command, "ready>");
@@ -119,4 +122,17 @@ describe.each([...SOURCES])("through %s", (source) => {
       ),
     });
   });
+});
+
+// Only /proc tells whether a parent is waiting for its child.
+test.each([
+  ["bash -c 'python3 bot.py <&0 & read -p name: a'", "bash is not"],
+  ["bash -c '(python3 bot.py <&0 & read -p name: a); :'", "bash is not"],
+  ["bash -c 'python3 bot.py & read -p name: a'", "bot.py is not reading the terminal"],
+])("%s gets no key", async (command, error) => {
+  using desk = new Desk("/proc", "--agents --agent bot");
+  desk.write("~/bot.py", "import time; open('started', 'w'); time.sleep(300)");
+  await desk.open("seat-1", `cd; ${command}`);
+  await until(() => existsSync(desk.path("~/started")));
+  expect(desk.attempt()).toContain(error);
 });

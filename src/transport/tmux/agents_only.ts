@@ -59,7 +59,7 @@ export function checkAgent(
     rival && `${name} may not get the keys: ${unknownText(rival, rule)}`,
     !isRaw &&
       named.length === 0 &&
-      `${name} is not showing an agent's prompt; if it is an agent of your own, ${allowText(name, rule)}`,
+      `${name} is not showing an agent's prompt; start it interactively`,
     // An agent may pass the keys on to a tool. `receiverOf` decides about a shell there.
     ...(signs.showsAgent ? [] : innerRefusals.filter((refusal) => refusal !== ONLY_A_SHELL)),
   ];
@@ -77,8 +77,14 @@ function mayRead(
   all: readonly Process[],
   { showsAgent }: Signs,
 ): boolean {
-  const started = descendants(all, [other]).find((each) => agents.includes(each));
-  if (started && (started.hasInput === true || isLauncher(programName(other)))) return false;
+  if (descendants(all, [other]).some((each) => agents.includes(each))) {
+    // A parent may have left the agent in the background, and be showing a prompt of its own.
+    const name = programName(other);
+    const waits = SHELL.test(name)
+      ? other.isWaiting !== false
+      : other.isWaiting || isLauncher(name);
+    return !waits && !showsAgent;
+  }
   // Without /proc, only the screen tells a helper such as an MCP server from a reader.
   return other.hasInput ?? !showsAgent;
 }
@@ -92,6 +98,7 @@ function innermostProgram(processes: readonly Process[]): Process | undefined {
 
 function unknownText(stranger: Process, rule: AgentsOnly): string {
   const name = programName(stranger);
+  if (AGENTS.has(name) || isNamed(name, rule)) return `${name} is not reading the terminal`;
   const fix = runsAnything(name)
     ? `if it runs one, start that by its file name and ${allowText("NAME", rule)}`
     : `if it is one, ${allowText(name, rule)}`;

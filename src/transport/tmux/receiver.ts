@@ -118,7 +118,7 @@ function isAtPrompt(shell: Process, { processes, programs, known, showsAgent }: 
   const isReader = (child: Process): boolean =>
     child.parent === shell.pid &&
     child.hasInput !== false &&
-    ((child.hasInput === true && shell.isRunningCommand === true) ||
+    ((child.hasInput === true && (shell.isFork === true || shell.isWaiting === true)) ||
       (showsAgent === true && known.includes(child)));
   return SHELL.test(shell.name) && takesCommands(shell) && hasInput && !processes.some(isReader);
 }

@@ -20,7 +20,7 @@ const FILES = {
   "bot.py": CHAT,
   "deploy.py": CHAT,
   "pi.py": CHAT,
-  "maths/pi": CHAT,
+  "plain/qwen": CHAT,
   "claude/deploy.py": CHAT,
   "claude notes/deploy.py": CHAT,
   "tools/bot.py": "import subprocess, sys; subprocess.run(sys.argv[1:])",
@@ -49,7 +49,7 @@ describe.each([...SOURCES])("through %s", (source) => {
     ["python3 -X bot deploy.py", "deploy.py is not"],
     ["python3 -c 'import deploy' bot", "python3 is not"],
     ["python3 pi.py", "pi.py is not"],
-    ["python3 maths/pi", "pi is not showing"],
+    ["printf 'ready> '; python3 idle/codex", "codex is not waiting for input"],
     ["stty -icanon -isig; cat box; exec cat", "cat is not"],
     ["python3 idle/codex & python3 deploy.py", "deploy.py is not"],
     ["python3 tools/bot.py python3 deploy.py", "deploy.py is not"],
@@ -84,6 +84,11 @@ describe.each([...SOURCES])("through %s", (source) => {
       expect([desk.attempt(), desk.read("heard")]).toEqual(["", "go on\n"]);
     },
   );
+
+  test("one of the six is recognized by its name, whatever its prompt looks like", async () => {
+    using desk = await open("python3 plain/qwen", "ready>");
+    expect([desk.attempt(), desk.read("heard")]).toEqual(["", "go on\n"]);
+  });
 
   test("an agent's box is not enough, until the command in the refusal is run", async () => {
     using desk = await open("lookalike seat-1", "shortcuts");

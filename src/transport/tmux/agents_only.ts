@@ -31,8 +31,11 @@ export function checkAgent(
   const readers = front.filter(({ name, hasInput }) => hasInput !== false && name !== "sleep");
   const named = readers.filter((each) => isNamed(programName(each), rule));
   const agents = readers.filter((each) => named.includes(each) || AGENTS.has(programName(each)));
-  // The six agents take Ctrl+C as a key while they show a prompt, and so does a relay.
-  const isRaw = terminalState(terminal)?.hasSignals !== true;
+  const state = terminalState(terminal);
+  // A relay takes Ctrl+C as a key.
+  const isRaw = state?.hasSignals !== true;
+  // Such as `codex exec`. The user's own agents may wait for a line in a way that cannot be seen.
+  const isBatchJob = named.length === 0 && state?.isLineMode === true && !state.hasReader;
   const others = all.filter((each) => each.terminal !== terminal);
   const inner = [...new Set(descendants(all, front).map((each) => each.terminal))]
     .filter((other) => isRaw && other !== terminal && other !== "")
@@ -57,9 +60,7 @@ export function checkAgent(
   const name = programName(agent);
   const refusals = [
     rival && `${name} may not get the keys: ${unknownText(rival, rule)}`,
-    !isRaw &&
-      named.length === 0 &&
-      `${name} is not showing an agent's prompt; start it interactively`,
+    isBatchJob && `${name} is not waiting for input; start it interactively`,
     // An agent may pass the keys on to a tool. `receiverOf` decides about a shell there.
     ...(signs.showsAgent ? [] : innerRefusals.filter((refusal) => refusal !== ONLY_A_SHELL)),
   ];

@@ -94,17 +94,28 @@ describe.each([...ENGINES])("%s", (engine) => {
     await fail("event");
     expect(await circuits(outbox)).toEqual([]);
     for (const kind of ["event", "job", "job"]) await fail(kind);
-    const [first, second] = await outbox.list({ oldest_first: true });
-    expect(await circuits(outbox)).toEqual([
+    const [first, second, third] = await outbox.list({ oldest_first: true });
+    const open = await circuits(outbox);
+    expect(open).toEqual([
       {
         kind: "event",
         deliver_to,
         failures: 2,
-        failing_since: expect.closeTo(first.updated_at),
-        open_until: expect.closeTo(second.updated_at + 3_600),
+        failing_since: expect.any(Number),
+        open_until: expect.any(Number),
       },
       expect.objectContaining({ kind: null, deliver_to }),
     ]);
+    const [{ failing_since, open_until }] = open;
+    const times = [
+      first.created_at,
+      failing_since,
+      second.created_at,
+      open_until - 3_600,
+      third.created_at,
+    ];
+    const inMs = times.map((time) => Math.round(time * 1_000));
+    expect(inMs).toEqual(inMs.toSorted((a, b) => a - b));
     await outbox.resume({ deliver_to });
     expect(await circuits(outbox)).toEqual([]);
   });

@@ -1,5 +1,5 @@
 /** Decides which move follows from the outcome of an attempt. */
-import { type Backoff, backoffMs } from "./backoff.ts";
+import { type Backoff, backoffMs, DEFAULT_MAX_ATTEMPTS } from "./backoff.ts";
 import type { Outcome, Report } from "./dispatch.ts";
 import { formatDuration, shortDuration } from "./duration.ts";
 import type { Reason, Status } from "./lifecycle.ts";
@@ -14,7 +14,7 @@ export interface Claim {
   readonly created_at?: number;
   readonly expires_at: number | null;
   readonly unresolved: number;
-  /** Has `early_ms` if a catch-up brought the attempt forward, by so many milliseconds. */
+  /** Has `early_ms` if the attempt began so many milliseconds before the end of its backoff. */
   readonly metadata?: string;
 }
 
@@ -22,6 +22,8 @@ export interface Policy {
   readonly backoff: Backoff;
   /** What a fault costs. `wait`: nothing. `fail`: a failed attempt. */
   readonly onConfigError: "wait" | "fail";
+  /** The attempts that `retry_for` gives a new message. Unset if the kind has no `retry_for`. */
+  readonly retryForAttempts?: number | undefined;
 }
 
 /** The new values of a row that is settled. Times are epoch seconds. */
@@ -38,6 +40,8 @@ export interface Move {
   readonly pauseS?: number;
   /** The `Retry-After` of a failure, which a catch-up has to respect. */
   readonly askedMs?: number;
+  /** Set if the message is due before its backoff ends: how long that lasts from now. */
+  readonly backoffS?: number;
 }
 
 /** The values that decide a move, besides the outcome. */
@@ -69,6 +73,9 @@ export const RETRY_AFTER_LIMIT_MS = 86_400_000;
 /** The shortest pause that a receiver can ask for, and the first one if it names none. */
 const SHORTEST_PAUSE_MS = 1_000;
 
+/** Bounds the history that requested waits of under a second add during one backoff. */
+const MOST_WAITS_IN_BACKOFF = 1_800;
+
 /** A drain waits for a rate-limited destination whose pause ends within this many seconds. */
 export const SHORT_PAUSE_S = 10;
 
@@ -80,7 +87,8 @@ export function moveAfter(outcome: Outcome, options: TransitionOptions): Move {
     case "ok":
       return afterSuccess(outcome.report, options);
     case "failed":
-      return (outcome.throttled === true ? afterThrottle : afterFailure)(outcome, options);
+      if (outcome.throttled === true) return afterThrottle(outcome, options);
+      return (keepsBackoff(outcome, options) ? afterRequestedWait : afterFailure)(outcome, options);
     case "rejected":
       return dead("dispatch.dead_letter.rejected", "permanently rejected", outcome, options);
     case "fault":
@@ -127,17 +135,22 @@ interface Failure {
 }
 
 /**
- * An attempt that a catch-up brought forward is not counted if it fails, and the message returns to
- * its place in the backoff. So a flapping receiver cannot use up its attempts.
+ * An attempt that began before the end of its backoff is not counted if it fails, and the message
+ * returns to its place there. So a flapping receiver cannot use up its attempts.
+ * @param earlyMs how long the message waits if the attempt is not counted; 0 counts it
  */
-function afterFailure(failure: Failure, options: TransitionOptions): Move {
+function afterFailure(
+  failure: Failure,
+  options: TransitionOptions,
+  earlyMs: number = earlyMsOf(options.claim),
+): Move {
   const { claim, policy, now, random } = options;
   const { error, report, retryAfterMs, atLeastMs = 0 } = failure;
-  const earlyMs = Number(/"early_ms":(\d+)/.exec(claim.metadata ?? "")?.[1] ?? 0);
   const result = isTimeout(error)
     ? timeoutSummary(claim.attempt, claim.max_attempts)
     : `attempt ${claim.attempt} of ${claim.max_attempts} failed`;
-  const failed = earlyMs > 0 ? `${result} while catching up, and is not counted` : result;
+  const failed =
+    earlyMs > 0 ? `${result} before the end of its backoff, and is not counted` : result;
   const attempt = claim.attempt - (earlyMs > 0 ? 1 : 0);
   if (attempt >= claim.max_attempts)
     return dead("dispatch.dead_letter.max_attempts", failed, failure, options);
@@ -163,6 +176,44 @@ function afterFailure(failure: Failure, options: TransitionOptions): Move {
     report,
     ...(askedMs > 0 && !isAsked && { askedMs: Math.ceil(askedMs) }),
   };
+}
+
+function earlyMsOf({ metadata = "" }: Claim): number {
+  return Number(/"early_ms":(\d+)/.exec(metadata)?.[1] ?? 0);
+}
+
+/**
+ * Whether the receiver asked for a wait, and the message is to be retried for a time. A row stores
+ * only a number of attempts, which may come from an earlier `retry_for` or from SQL. So only a
+ * number below both the kind's and the default is taken for a limit that the producer has set.
+ */
+function keepsBackoff(
+  { retryAfterMs, report }: Failure,
+  { claim, policy }: TransitionOptions,
+): boolean {
+  const isRequested = (retryAfterMs ?? 0) > 0 && report?.isUnanswered !== true;
+  if (!isRequested || policy.retryForAttempts === undefined) return false;
+  return claim.max_attempts >= Math.min(policy.retryForAttempts, DEFAULT_MAX_ATTEMPTS);
+}
+
+/**
+ * The message is due after the wait, while its backoff runs on. The attempt whose wait reaches the
+ * end of that backoff is counted, and the next backoff follows. So the message lasts as long as
+ * with ordinary failures, however seldom a runner comes.
+ */
+function afterRequestedWait(failure: Failure, options: TransitionOptions): Move {
+  const { claim, policy } = options;
+  const periodMs = backoffMs(claim.attempt, { ...policy.backoff, jitter: 0 }, 0);
+  const shortestMs = Math.min(Math.ceil(periodMs / MOST_WAITS_IN_BACKOFF), SHORTEST_PAUSE_MS);
+  const waitMs = Math.min(Math.max(failure.retryAfterMs ?? 0, shortestMs), RETRY_AFTER_LIMIT_MS);
+  const asked = { ...failure, retryAfterMs: waitMs };
+  const earlyMs = earlyMsOf(claim);
+  // The last attempt has no wait, so it counts only when the backoff is over.
+  const isCounted = earlyMs <= (claim.attempt < claim.max_attempts ? waitMs : 0);
+  if (!isCounted) return afterFailure(asked, options, waitMs);
+  const move = afterFailure(asked, options, 0);
+  const restMs = earlyMs + periodMs;
+  return move.to === "pending" && restMs > waitMs ? { ...move, backoffS: restMs / 1_000 } : move;
 }
 
 /**

@@ -8,7 +8,7 @@ import { Permanent } from "../transport/handler_errors.ts";
 import type { Transport } from "../transport/transport.ts";
 import type { DrainOptions, KindOptions, Kinds, Message, WorkOptions } from "./api.ts";
 import { bad, boolean, type Check, nameOf, wholeNumber } from "./arguments.ts";
-import { backoffOf, kindOf, validateBody } from "./kinds.ts";
+import { attemptsOf, backoffOf, kindOf, validateBody } from "./kinds.ts";
 import { callback, countUpTo, duration, nested, object, seconds, UNLIMITED } from "./options.ts";
 import { isWebhook } from "./webhook.ts";
 
@@ -111,7 +111,7 @@ export function handlerPlan(
   const isWide = hasWebhooks && options.concurrency === undefined;
   const isDivided = isWide && [...handled.values()].some((kind) => !kind.isWebhook);
   const transport = options.skip_waits ? withoutPauses(given) : given;
-  const routeOf = (kind: HandledKind): Route => ({
+  const routeOf = (name: string, kind: HandledKind): Route => ({
     transport: isDivided
       ? { ...transport, pool: kind.isWebhook ? POOLS.webhooks : POOLS.others }
       : transport,
@@ -122,10 +122,14 @@ export function handlerPlan(
     concurrency: kind.concurrency,
     perDestination: kind.per_destination ?? perDestinationOf(kind, options),
     paceS: kind.pace === undefined ? undefined : seconds(kind.pace),
-    policy: { backoff: backoffOf(kind), onConfigError: "wait" },
+    policy: {
+      backoff: backoffOf(kind),
+      onConfigError: "wait",
+      retryForAttempts: kind.retry_for === undefined ? undefined : attemptsOf(name, kind),
+    },
   });
   return {
-    routes: new Map([...handled].map(([name, kind]) => [name, routeOf(kind)])),
+    routes: new Map([...handled].map(([name, kind]) => [name, routeOf(name, kind)])),
     defaultRoute: null,
     policy: { backoff: DEFAULT_BACKOFF, onConfigError: "wait" },
     concurrency: options.concurrency ?? (isWide ? WEBHOOK.slots : SLOTS),

@@ -162,7 +162,7 @@ function policyOf(
   const isOwn = route !== null && hasOwnTransport({ own });
   const { notify_template, stdin, http } = isOwn ? route : dispatch;
   const inherited: Inherited = partOf(dispatch, isInherited);
-  const { retry_for: _, ...written } = Object.assign(inherited, route);
+  const { retry_for: retryForMs, ...written } = Object.assign(inherited, route);
   return {
     ...written,
     notify_template: notify_template && commandIn(notify_template, scope.place),
@@ -171,6 +171,7 @@ function policyOf(
     own,
     fallback: undefined, // `withFallbacks` adds it once all routes are known
     max_attempts: typeof attempts === "number" ? attempts : DEFAULT_MAX_ATTEMPTS,
+    ...(retryForMs !== undefined && route?.max_attempts === undefined && { hasRetryFor: true }),
     backoff,
     // Without a prototype, a look-up by any name is safe.
     env: Object.assign(Object.create(null) as RoutePolicy["env"], dispatch.env, route?.env),

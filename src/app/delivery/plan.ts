@@ -108,8 +108,12 @@ function fallbackOf({ fallback }: RoutePolicy, { settings }: Loaded): Fallback |
   return { ...rest, afterS: after / 1_000, maxAttempts };
 }
 
-function policyOf({ backoff }: RoutePolicy, { settings }: Loaded): Policy {
-  return { backoff: backoffOf(backoff), onConfigError: settings.dispatch.on_config_error };
+function policyOf(policy: RoutePolicy, { settings }: Loaded): Policy {
+  return {
+    backoff: backoffOf(policy.backoff),
+    onConfigError: settings.dispatch.on_config_error,
+    retryForAttempts: policy.hasRetryFor ? policy.max_attempts : undefined,
+  };
 }
 
 /** Creates the transport that the settings choose for a route. */

@@ -20,6 +20,7 @@ import {
   staysDue,
 } from "../delivery.ts";
 import { missingVersion } from "../schema_errors.ts";
+import { storeBackoffs } from "./backoffs.ts";
 import { claimOptions, dispatchesOf, newTokenPrefix, type Taken } from "./claim.ts";
 import { withFinalMoves } from "./dedup.ts";
 import { prepareRequest } from "./enqueue.ts";
@@ -161,6 +162,7 @@ export class Claimant {
         isSupported && options.dueBy !== null && isThrottled(each) && staysDue(each.outcome, move);
       return { ...each, move, waitsInPause };
     });
+    const keepsBackoffs = await storeBackoffs(this.db, decided);
     const { alerts } = options;
     const dead = decided
       .flatMap(deadLetterOf)
@@ -192,6 +194,7 @@ export class Claimant {
       outdated: last.is_outdated === true,
       ...(this.gatherMs >= 1 && { gatherMs: this.gatherMs }),
       ...(ignoresPriorities && { unsupported: "priority" }),
+      ...(!keepsBackoffs && { unsupported: "retry_for with a requested wait" }),
       ...(!isSupported && { unsupported: feature }),
     };
   }

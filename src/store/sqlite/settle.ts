@@ -70,6 +70,7 @@ function write(db: Handle, claim: Held, move: Move, now: number, holder: string)
          WHEN $status = 'pending' AND expires_at < $next THEN expires_at
          ELSE $next
        END,
+       backoff_until = coalesce($now + $backoff, backoff_until),
        last_error = $error, unresolved = $unresolved, lock_token = NULL, holder = NULL,
        updated_at = $now, source = 'scheduler', actor = $holder, metadata = $metadata
      WHERE seq = $seq AND status = 'delivering' AND lock_token = $token`,
@@ -81,6 +82,7 @@ function write(db: Handle, claim: Held, move: Move, now: number, holder: string)
     summary: move.summary,
     attempt: move.attempt,
     next: dueAt(db, claim.seq, move, now),
+    backoff: move.backoffS ?? null,
     error: move.lastError,
     unresolved: move.unresolved,
     now,

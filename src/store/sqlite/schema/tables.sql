@@ -43,8 +43,8 @@ CREATE TABLE main.dispatch_edges (
 --                     after that, its own `seq`
 --   replaced_by       the ID of the message that replaced it
 --   traceparent       the W3C trace context of the producer
---   backoff_until     when it would have been due without a catch-up; an attempt that fails before
---                     this time is not counted
+--   backoff_until     when it would have been due without a catch-up or a requested wait; an
+--                     attempt that fails before this time is not counted
 --   lost_attempt      the attempt before the latest claim, if its runner vanished
 --   settled_attempt   the last attempt before the latest claim that was not lost; null if unknown
 --   first_due_at      when it, or a message that it replaced, was first due; null while that is

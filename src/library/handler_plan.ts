@@ -4,6 +4,7 @@ import { parseDuration } from "../core/duration.ts";
 import { occurrenceOf } from "../core/stored_text.ts";
 import type { CircuitOptions } from "../store/delivery.ts";
 import type { Plan, Route } from "../runner/plan.ts";
+import { retentionOf } from "../runner/retention_settings.ts";
 import { Permanent } from "../transport/handler_errors.ts";
 import type { Transport } from "../transport/transport.ts";
 import type { DrainOptions, KindOptions, Kinds, Message, WorkOptions } from "./api.ts";
@@ -142,11 +143,9 @@ export function handlerPlan(
     publishesRoutes: hasWebhooks,
     runsHandlers: true,
     alerts: null,
-    retention: {
-      deliveredS: seconds(retention?.delivered ?? "7d"),
-      deadLetterS: seconds(retention?.dead_letter ?? "30d"),
-      inboxS: seconds(retention?.inbox ?? "30d"),
-    },
+    ...retentionOf((name) =>
+      retention?.[name] === undefined ? undefined : seconds(retention[name]),
+    ),
     intervalMs: 5_000,
     shutdownGraceMs: 0,
   };

@@ -15,6 +15,7 @@ import {
   writeInParts,
 } from "./maintenance.ts";
 import type { Plan } from "./plan.ts";
+import { shareRetention } from "./retention_settings.ts";
 
 /** How long after a sweep the next one begins. */
 const AGAIN_MS = 60_000;
@@ -54,7 +55,8 @@ export class Retention implements Task {
     this.refused = [];
   }
 
-  async run(store: Store, { retention }: Plan, { source }: Turn): Promise<Progress> {
+  async run(store: Store, plan: Plan, { source }: Turn): Promise<Progress> {
+    const retention = await shareRetention(store, plan);
     const sweep = async (only?: readonly number[]): Promise<Swept> => {
       const swept = await store.sweep(retention, this.deps.isAlive, only);
       this.deadLetters += swept.deadLetters;

@@ -61,7 +61,14 @@ export function interpret(raw: unknown, place: Place): Interpreted {
   const settings = settingsOf(result.output, policies, place);
   const schedules = schedulesOf(result.output.schedules, settings, report);
   if (problems.length > 0) return { databases, problems };
-  return { settings: { ...settings, schedules }, databases };
+  return { settings: { ...settings, schedules, ...explicitRetentionIn(value) }, databases };
+}
+
+/** The schema fills in defaults, which a runner must tell from the same values in the file. */
+function explicitRetentionIn(file: unknown): Pick<Settings, "explicitRetention"> {
+  const section = isMapping(file) && isMapping(file["retention"]) ? file["retention"] : {};
+  const explicitRetention = Object.keys(section).filter((name) => section[name] != null);
+  return explicitRetention.length === 0 ? {} : { explicitRetention };
 }
 
 function problemOf(issue: v.BaseIssue<unknown>): Problem {

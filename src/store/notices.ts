@@ -10,13 +10,18 @@ import type { Sql, Work } from "./sql.ts";
  * Notes that a problem exists, and returns whether to log it now.
  * @param topic identifies the problem: `source /srv/shop.db`
  */
-export function* beginNotice(db: Sql, topic: string, text: string): Work<"report" | "quiet"> {
+export function* beginNotice(
+  db: Sql,
+  topic: string,
+  text: string,
+  toldAt?: number,
+): Work<"report" | "quiet"> {
   const [column, value] =
     db.topic === "topic" ? ["", ""] : [`${db.topic},`, `${db.keyOf("$topic")},`];
   // abs(): after the clock was set back, `told_at` may lie in the future. Then it is logged again.
   const changed = yield* db.run(
     `INSERT INTO ${db.schema}.dispatch_told AS told (${column} topic, text, since, told_at)
-     VALUES (${value} $topic, $text, ${db.clock}, ${db.clock})
+     VALUES (${value} $topic, $text, ${db.clock}, ${toldAt ?? db.clock})
      ON CONFLICT (${db.topic}) DO UPDATE SET text = excluded.text, told_at = excluded.told_at
      WHERE told.text <> excluded.text OR abs(excluded.told_at - told.told_at) >= ${NOTICE_AGAIN_S}`,
     { topic, text },

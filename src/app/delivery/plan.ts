@@ -8,6 +8,7 @@ import { tryStats } from "../../platform/files.ts";
 import { hostName } from "../../platform/host.ts";
 import { localZoneName } from "../../platform/zone.ts";
 import type { Plan, Route } from "../../runner/plan.ts";
+import { retentionOf } from "../../runner/retention_settings.ts";
 import { homeOf, namedFile, userFile } from "../../settings/file.ts";
 import {
   backoffOf,
@@ -33,7 +34,7 @@ export const RUNNER_BUSY_MS = 100;
 
 export function runnerPlan(loaded: Loaded, host: Host, spawn = createSpawn(host.clock)): Plan {
   const { settings } = loaded;
-  const { dispatch, run, retention } = settings;
+  const { dispatch, run, retention, explicitRetention = [] } = settings;
   const route = (policy: RoutePolicy | null): Route | null =>
     policy === null
       ? null
@@ -70,11 +71,9 @@ export function runnerPlan(loaded: Loaded, host: Host, spawn = createSpawn(host.
             on: settings.alerts.on,
             maxAttempts: limitsFor(settings, ALERT_KIND).maxAttempts,
           },
-    retention: {
-      deliveredS: retention.delivered / 1_000,
-      deadLetterS: retention.dead_letter / 1_000,
-      inboxS: retention.inbox / 1_000,
-    },
+    ...retentionOf((name) =>
+      explicitRetention.includes(name) ? retention[name] / 1_000 : undefined,
+    ),
     intervalMs: run.interval,
     shutdownGraceMs: run.shutdown_grace,
   };

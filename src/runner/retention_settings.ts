@@ -1,0 +1,94 @@
+/** Shares retention between runners: a default never deletes what an explicit setting keeps. */
+import type { Clock } from "../core/clock.ts";
+import type { RetentionOptions } from "../store/delivery.ts";
+import {
+  DEFAULT_RETENTION,
+  RETENTION_NAMES,
+  RETENTION_PERIODS,
+  type RetentionPeriod,
+} from "../store/retention_settings.ts";
+import type { Store } from "../store/store.ts";
+import type { Progress, Stage, Task } from "./maintenance.ts";
+import type { Plan } from "./plan.ts";
+
+const AGAIN_MS = 60_000;
+const RETRY_MS = 2_000;
+
+/** @param given returns the seconds that the user has set for a period, if any */
+export function retentionOf(
+  given: (name: (typeof RETENTION_NAMES)[RetentionPeriod]) => number | undefined,
+): Pick<Plan, "retention" | "explicitRetention"> {
+  const entries = RETENTION_PERIODS.map(
+    (period) => [period, given(RETENTION_NAMES[period])] as const,
+  ).filter(([, keptS]) => keptS !== undefined);
+  return {
+    retention: { ...DEFAULT_RETENTION, ...Object.fromEntries(entries) },
+    explicitRetention: entries.map(([period]) => period),
+  };
+}
+
+/** Stores a runner's settings before its first claim, because a busy runner may never sweep. */
+export class PublishedRetention implements Task {
+  readonly name = "retention";
+
+  private readonly clock: Clock;
+  /** The settings of the latest try. */
+  private tried: RetentionOptions | null = null;
+  /** On the monotonic clock. */
+  private dueAtMs = 0;
+
+  constructor(clock: Clock) {
+    this.clock = clock;
+  }
+
+  isDue({ retention, explicitRetention = [] }: Plan, stage: Stage): boolean {
+    if (stage !== "before claim" || explicitRetention.length === 0) return false;
+    return this.tried !== retention || this.clock.monotonicMs() >= this.dueAtMs;
+  }
+
+  dueInMs(): number {
+    return Infinity;
+  }
+
+  rest({ retention }: Plan, forMs: number = RETRY_MS): void {
+    this.tried = retention;
+    this.dueAtMs = this.clock.monotonicMs() + forMs;
+  }
+
+  async run(store: Store, plan: Plan): Promise<Progress> {
+    await shareRetention(store, plan);
+    this.rest(plan, AGAIN_MS);
+    return { hasMore: false };
+  }
+}
+
+/**
+ * Stores the plan's explicit periods, and returns the periods to apply. The database remembers a
+ * long period until somebody sets the value of the default.
+ */
+export async function shareRetention(
+  store: Store,
+  { retention, explicitRetention = [] }: Plan,
+): Promise<RetentionOptions> {
+  const stored = await store.retentionSettings();
+  const added = explicitRetention
+    .map((period) => ({ period, keptS: retention[period] }))
+    .filter(({ period, keptS }) => isLonger(keptS, DEFAULT_RETENTION[period]))
+    .filter(
+      ({ period, keptS }) => !stored.some((it) => it.period === period && it.keptS === keptS),
+    );
+  const removed = stored.filter(
+    ({ period }) =>
+      explicitRetention.includes(period) && retention[period] === DEFAULT_RETENTION[period],
+  );
+  if (added.length + removed.length > 0) await store.changeRetentionSettings(added, removed);
+  const applied = { ...retention };
+  for (const { period, keptS } of stored)
+    if (!explicitRetention.includes(period) && isLonger(keptS, applied[period]))
+      applied[period] = keptS;
+  return applied;
+}
+
+function isLonger(keptS: number, thanS: number): boolean {
+  return (keptS || Infinity) > (thanS || Infinity);
+}

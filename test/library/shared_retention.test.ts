@@ -1,0 +1,87 @@
+/** Workers and runners with different retention on one database. */
+import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { application, ENGINES } from "../fixtures/library.ts";
+import { Permanent } from "../../src/index.ts";
+
+setDefaultTimeout(60_000);
+
+const LONG = { delivered: "90d" };
+
+/** Has one delivered message and one dead letter. */
+async function shop(engine) {
+  const app = await application(engine);
+  const outbox = app.outbox();
+  const table = (name) => (app.schema ? `${app.schema}.${name}` : name);
+  const bad = () => Promise.reject(new Permanent("no"));
+  for (const kind of ["good", "bad"]) await outbox.enqueue(app.db, kind, {});
+  await outbox.drain({ good() {}, bad }, { on_event() {} });
+  const left = async () => (await outbox.list({ oldest_first: true })).map(({ kind }) => kind);
+  return {
+    ...app,
+    outbox,
+    async age(days) {
+      const seconds = days * 86_400;
+      await app.sql(`UPDATE ${table("dispatch_outbox")} SET updated_at = updated_at - ${seconds}`);
+      await app.sql(`UPDATE ${table("dispatch_told")} SET told_at = told_at - ${seconds}`);
+    },
+    /** These two sweep, and return the kinds that are left. */
+    worker: (retention = {}) => outbox.drain({ other() {} }, { retention }).then(left),
+    async runner(retention = {}) {
+      const settings = { dispatch: { notify_template: ["true"] }, retention };
+      const config = app.write("outbox.yaml", JSON.stringify(settings));
+      expect(await app.cli("run", "--once", "--config", config)).toMatchObject({ code: 0 });
+      return left();
+    },
+  };
+}
+
+describe.each([...ENGINES])("%s", (engine) => {
+  test.each([
+    ["worker", "worker"],
+    ["worker", "runner"],
+    ["runner", "worker"],
+  ])("the setting of a stopped %s holds for a %s without it", async (setter, other) => {
+    await using app = await shop(engine);
+    await app[setter](LONG);
+    await app.age(29.9);
+    expect(await app[other]()).toEqual(["good", "bad"]);
+    await app.age(0.2);
+    expect(await app[other]({ inbox: "1d" })).toEqual(["good"]);
+    await app.age(59.8);
+    expect(await app[other]()).toEqual(["good"]);
+    await app.age(0.2);
+    expect(await app[other]()).toEqual([]);
+  });
+
+  test("a shorter setting wins while it runs, and changes no default", async () => {
+    await using app = await shop(engine);
+    await app.worker({ dead_letter: "0" });
+    await app.worker({ dead_letter: "40d", delivered: "1d" });
+    await app.age(6.9);
+    expect(await app.worker()).toEqual(["good", "bad"]);
+    await app.age(1_000);
+    expect(await app.worker()).toEqual(["bad"]);
+    expect(await app.worker({ dead_letter: "40d" })).toEqual([]);
+  });
+
+  test.each(["worker", "runner"])("a %s returns one period to its default", async (setter) => {
+    await using app = await shop(engine);
+    await app.worker({ delivered: "90d", dead_letter: "90d" });
+    await app.worker({ delivered: "60d" });
+    await app[setter]({ delivered: "168h" });
+    await app.age(7.1);
+    expect(await app.worker()).toEqual(["bad"]);
+    await app.age(30);
+    expect(await app.worker()).toEqual(["bad"]);
+  });
+
+  test("a setting counts although its worker was never idle", async () => {
+    await using app = await shop(engine);
+    await app.outbox.enqueue(app.db, "busy", {});
+    const worker = app.outbox.work({ busy: () => void worker.stop() }, { retention: LONG });
+    await worker.done;
+    await app.age(8);
+    await app.outbox.drain({ busy() {} });
+    expect(await app.outbox.list()).toHaveLength(3);
+  });
+});

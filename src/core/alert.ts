@@ -9,6 +9,12 @@ import { firstLine } from "./text.ts";
 /** The kind of these messages. It selects their route. */
 export const ALERT_KIND = "dead_letter";
 
+/**
+ * The correlation ID of an alert that has a tenant or user. Unlike the kind, it passes to a fallback
+ * copy, so `forTenant` can hide both.
+ */
+export const ALERT_CORRELATION_ID = "outbox:alert";
+
 /** The final statuses that can cause an alert. */
 export const ALERT_EVENTS = ["dead_letter", "expired"] as const;
 export type AlertEvent = (typeof ALERT_EVENTS)[number];
@@ -27,7 +33,8 @@ export interface AlertOptions {
 export type Dead = Pick<
   Dispatch,
   "seq" | "id" | "kind" | "deliver_to" | "attempt" | "reason_code" | "last_error"
->;
+> &
+  Partial<Pick<Dispatch, "tenant_id" | "user_id">>;
 
 const HOUR_S = 3_600;
 
@@ -64,8 +71,9 @@ export function alertsOf(
   const hour = Math.floor(now / HOUR_S) * HOUR_S;
   const ref = refOf(dead.seq, naming);
   const reason = shortReason(dead.reason_code);
-  const request = (text: string, key: string, notBefore: number | null): CheckedRequest =>
-    checkRequest({
+  const { tenant_id = null, user_id = null } = dead;
+  const request = (text: string, key: string, notBefore: number | null): CheckedRequest => ({
+    ...checkRequest({
       kind: ALERT_KIND,
       deliver_to: to,
       body: {
@@ -81,7 +89,12 @@ export function alertsOf(
       dedup_key: key,
       max_attempts: maxAttempts,
       not_before: notBefore,
-    });
+    }),
+    // The body quotes the message, so a purge of its owner must find the alert too.
+    tenant_id,
+    user_id,
+    correlation_id: (tenant_id ?? user_id) === null ? null : ALERT_CORRELATION_ID,
+  });
   const who = `Message ${ref} to ${firstLine(shownDestination(dead.deliver_to))}`;
   if (alertEventOf(dead) === "expired") {
     const key = `${ALERT_KIND}:expired:${hour}`;

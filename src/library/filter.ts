@@ -1,6 +1,7 @@
 /** Filters as programs write them: named like the columns, each with one value or several. */
 import type { Database } from "./database.ts";
 import { matchOf, searchProblem, splitSearch } from "../app/messages/search.ts";
+import { ALERT_CORRELATION_ID } from "../core/alert.ts";
 import {
   contradictionIn,
   FILTER_LIST,
@@ -69,6 +70,9 @@ export function changedOf({ changed, refused, early, unfinished = 0 }: Tally): C
   };
 }
 
+/** @internal A key of a filter that leaves out the alerts about a tenant's messages. */
+export const WITHOUT_ALERTS: unique symbol = Symbol.for("outbox.withoutAlerts");
+
 const CHECK_BY_TYPE: Readonly<Record<FilterType, Check>> = {
   column: texts,
   strings: texts,
@@ -124,7 +128,10 @@ function selectionOf({ due_before: due, ...rest }: Filter, now: number): Selecti
     if (!words.includes(given))
       throw bad(`invalid reason "${given}"`, `valid reasons: ${words.join(", ")}`);
   const contradiction = contradictionIn(selection);
-  if (contradiction === null) return selection;
+  if (contradiction === null)
+    return WITHOUT_ALERTS in filter
+      ? { ...selection, exceptCorrelationId: ALERT_CORRELATION_ID }
+      : selection;
   const [name, other] = contradiction;
   throw bad(
     `${name.replace("-", "_")} cannot be combined with ${other.join(" ").trim()}: no message can match both`,

@@ -51,5 +51,5 @@ export function withoutDates<T extends object>(options: T): WithoutDates<T> {
     name,
     isDate(value) ? value.getTime() / 1_000 : value,
   ]);
-  return Object.fromEntries(entries) as WithoutDates<T>;
+  return { ...options, ...Object.fromEntries(entries) } as WithoutDates<T>;
 }

@@ -1,9 +1,17 @@
 /** Limits the operator's calls to the messages of one tenant. */
+import { ALERT_CORRELATION_ID } from "../core/alert.ts";
+import { STATUSES } from "../core/lifecycle.ts";
 import { textProblem } from "../core/text.ts";
 import type { Admin, ChangeMessages, MessageFilter } from "./api.ts";
 import { bad, hasMethods, type Id, nameOf } from "./arguments.ts";
 import { isFilter, type OperatorOptions } from "./change.ts";
-import { type ChangeFilter, type Filter, pageOf, selectionToChange } from "./filter.ts";
+import {
+  type ChangeFilter,
+  type Filter,
+  pageOf,
+  selectionToChange,
+  WITHOUT_ALERTS,
+} from "./filter.ts";
 import { undefinedKeys } from "./mistakes.ts";
 import { withoutDates } from "./options.ts";
 
@@ -18,7 +26,8 @@ const UNKNOWN_ID = "";
 
 /**
  * Returns calls that reach only the messages with this `tenant_id`. Their changes throw for a
- * filter value that is `undefined`, and `{ all: true }` selects all of the tenant's messages.
+ * filter value that is `undefined`, and `{ all: true }` selects all of the tenant's messages. Alerts
+ * about them are hidden, and only `purge({ all: true })` reaches those.
  * @throws OutboxError `data` unless `id` is a non-empty string
  * @example await forTenant(outbox, customer.id).list({ kind: "event", limit: 20 })
  */
@@ -34,12 +43,15 @@ export function forTenant(outbox: TenantMessages, id: string): TenantMessages {
       "pass the tenant_id that you enqueue with",
     );
 
+  const scope = { tenant_id: id, [WITHOUT_ALERTS]: true };
   const admitsTenant = ({ tenant_id = id }: Pick<Filter, "tenant_id">): boolean =>
     [tenant_id].flat().includes(id);
 
   const get: Admin["get"] = async (which) => {
     const message = await outbox.get(which);
-    return message?.tenant_id === id ? message : null;
+    return message?.tenant_id === id && message.correlation_id !== ALERT_CORRELATION_ID
+      ? message
+      : null;
   };
 
   const list = async (
@@ -47,7 +59,7 @@ export function forTenant(outbox: TenantMessages, id: string): TenantMessages {
     options: { readonly bodies?: boolean | undefined } = {},
   ): ReturnType<Admin["list"]> => {
     pageOf(withoutDates(filter));
-    return admitsTenant(filter) ? outbox.list({ ...filter, tenant_id: id }, options) : [];
+    return admitsTenant(filter) ? outbox.list({ ...filter, ...scope }, options) : [];
   };
 
   const changer = (verb: "retry" | "cancel" | "purge"): ChangeMessages =>
@@ -63,9 +75,14 @@ export function forTenant(outbox: TenantMessages, id: string): TenantMessages {
         );
       // With the tenant added, an empty filter would be accepted.
       selectionToChange(which, verb);
-      const { all: _, ...filter }: Filter & { readonly all?: true | undefined } = which;
+      const { all, ...filter }: Filter & { readonly all?: true | undefined } = which;
       if (!admitsTenant(filter)) return { changed: 0, refused: 0 };
-      return outbox[verb]({ ...filter, tenant_id: id }, options);
+      const result = await outbox[verb]({ ...filter, ...scope }, options);
+      if (verb !== "purge" || all !== true) return result;
+      // The tenant cannot cancel alerts first, so this deletes the unfinished ones too.
+      const alerts = { tenant_id: id, correlation_id: ALERT_CORRELATION_ID, status: STATUSES };
+      const { refused } = await outbox.purge(alerts, options);
+      return { ...result, refused: result.refused + refused };
     }) as ChangeMessages;
 
   return { list, get, retry: changer("retry"), cancel: changer("cancel"), purge: changer("purge") };

@@ -76,7 +76,9 @@ export function whereIn(
     if (type === "column") return anyOf(key, selection[field] as readonly string[], bind);
     return conditions[field as keyof Conditions](selection[field] as never);
   });
-  const { status = [], exceptReason = [] } = selection;
+  const { status = [], exceptReason = [], exceptCorrelationId } = selection;
+  if (exceptCorrelationId !== undefined)
+    parts.push(`coalesce(correlation_id, '') <> ${bind(exceptCorrelationId)}`);
   if (exceptReason.length > 0)
     parts.push(anyOf("reason_code NOT", reasonCodes(exceptReason), bind));
   // Other statuses skip the check, which would keep SQLite from using a covering index.

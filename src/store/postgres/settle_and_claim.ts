@@ -172,7 +172,7 @@ export class Claimant {
     for (let calls = 1; calls < CALLS && last.has_more && last.taken.length === 0; calls += 1)
       last = await this.call(
         { ...options, renew: [] },
-        { tokenPrefix, turns, decided: [], dead: last.dying ?? [] },
+        { tokenPrefix, turns, decided: [], dead: await this.withOwners(last.dying ?? []) },
       );
     const nextInS = last.has_more && options.dueBy !== null ? 0 : last.next_in_pace_s;
     const taken = await dispatchesOf(this.db, last, { tokenPrefix, holder: options.holder });
@@ -290,6 +290,16 @@ export class Claimant {
       { seqs },
     );
     return new Map(rows.map((row) => [row.seq, row]));
+  }
+
+  /** Adds the tenant and user, which `outbox.unannounced` does not return. */
+  private async withOwners(dying: readonly Dead[]): Promise<readonly Dead[]> {
+    if (dying.length === 0) return dying;
+    const owners = await this.db.all<Pick<Dead, "seq" | "tenant_id" | "user_id">>(
+      `SELECT seq, tenant_id, user_id FROM outbox.dispatch_outbox WHERE seq = ANY ($seqs::bigint[])`,
+      { seqs: dying.map(({ seq }) => seq) },
+    );
+    return dying.map((each) => ({ ...each, ...owners.find(({ seq }) => seq === each.seq) }));
   }
 
   private async alertsFor(dead: readonly Dead[], options: AlertOptions): Promise<object> {

@@ -1,6 +1,7 @@
 /**
  * Lets destinations take turns. A runner has its turns in memory, and stores them now and then, so
- * that the next runner of the same kinds continues them.
+ * that the next runner of the same kinds continues them. It stores a message's `seq` in place of its
+ * destination, so that it cannot write back a destination that was purged meanwhile.
  */
 import type { Dispatch } from "../../core/dispatch.ts";
 import { PRIORITIES, rankOf } from "../../core/priority.ts";
@@ -14,8 +15,16 @@ const STARTS_KEPT = 32;
 /** A runner may be killed, so it also stores after its first outcomes, and after each so many. */
 const STORE_EVERY = 256;
 
-type Start = readonly [toKey: string, at: number];
-type Stored = { readonly walked_to: string; readonly starts: string };
+/** Begins the `search` of these rows. Those of runners before 0.7.0 hold destinations. */
+const BY_SEQ = "seq ";
+
+interface Start {
+  readonly seq: number;
+  readonly at: number;
+}
+type RankedStart = Start & { readonly rank: number; readonly to_key: string };
+/** The search of a priority continues after its latest start that `is_position`. */
+type StoredStart = RankedStart & { readonly is_position: boolean };
 
 export class Turns {
   /** Where the next claim begins to look, as `outbox.claim_level` describes it. */
@@ -23,29 +32,31 @@ export class Turns {
   /** For each priority, the latest claims by `to_key`, oldest first. */
   readonly starts: readonly Map<string, number>[];
   /** The same for attempts that have ended. A claim that was given back has not used its turn. */
-  private readonly served: readonly Map<string, number>[];
-  private readonly running = new WeakMap<Dispatch, readonly [rank: number, Start]>();
+  private readonly served: readonly Map<string, Start>[];
+  private readonly running = new WeakMap<Dispatch, RankedStart>();
   private readonly search: string;
   private latest: number;
   private outcomes = 0;
   private stored = 0;
 
-  constructor(search = "", stored: Stored | null = null) {
-    const starts = JSON.parse(stored?.starts ?? "[]") as Start[][];
+  /** @param stored oldest first */
+  constructor(search = "", stored: readonly StoredStart[] = []) {
+    const levels = PRIORITIES.map((_, rank) => stored.filter((start) => start.rank === rank));
+    const positions = levels.map((starts) => starts.findLast((it) => it.is_position)?.to_key ?? "");
     this.search = search;
-    this.walkedTo = stored?.walked_to ?? "";
-    this.starts = PRIORITIES.map((_, rank) => new Map(starts[rank]));
-    this.served = structuredClone(this.starts);
-    this.latest = Math.max(0, ...starts.flat().map(([, at]) => at));
+    this.walkedTo = positions.some(Boolean) ? positions.join("\x1f") : "";
+    this.starts = levels.map((starts) => new Map(starts.map((it) => [it.to_key, it.at])));
+    this.served = levels.map((starts) => new Map(starts.map((it) => [it.to_key, it])));
+    this.latest = stored.at(-1)?.at ?? 0;
   }
 
   static async load(db: Queries, kinds: string): Promise<Turns> {
-    const search = sha256(kinds);
-    const sql = `SELECT walked_to, starts FROM outbox.dispatch_turns WHERE search = $search`;
-    return new Turns(
-      search,
-      (await hasRevision(db, "turns")) ? await db.get(sql, { search }) : null,
-    );
+    const search = BY_SEQ + sha256(kinds);
+    const sql = `SELECT s.*, o.to_key FROM outbox.dispatch_turns t,
+        json_to_recordset(t.starts::json) s (seq bigint, at float8, rank integer, is_position boolean),
+        LATERAL (SELECT to_key FROM outbox.dispatch_outbox WHERE seq = s.seq LIMIT 1) o
+      WHERE search = $search ORDER BY s.at`;
+    return new Turns(search, (await hasRevision(db, "turns")) ? await db.all(sql, { search }) : []);
   }
 
   noteStarts(taken: readonly Dispatch[], { priorities }: ClaimLimits): void {
@@ -53,9 +64,9 @@ export class Turns {
       // The starts of one claim have the same time, but must keep their order.
       this.latest = Math.max(claim.updated_at, this.latest) + 1e-6;
       const rank = rankOf(priorities, claim.kind);
-      const start = [shortKey(claim.deliver_to), this.latest] as const;
-      remember(this.starts[rank], start);
-      this.running.set(claim, [rank, start]);
+      const to_key = shortKey(claim.deliver_to);
+      remember(this.starts[rank], to_key, this.latest);
+      this.running.set(claim, { rank, to_key, seq: claim.seq, at: this.latest });
     }
   }
 
@@ -63,27 +74,45 @@ export class Turns {
     for (const { claim, outcome } of settle) {
       const found = this.running.get(claim);
       if (found === undefined || outcome.kind === "released") continue;
-      remember(this.served[found[0]], found[1]);
+      remember(this.served[found.rank], found.to_key, found);
       this.outcomes += 1;
     }
     if (this.outcomes - this.stored <= (isEnding ? 0 : Math.min(this.stored, STORE_EVERY))) return;
     this.stored = this.outcomes;
     if (!(await hasRevision(db, "turns"))) return;
-    const starts = this.served.map((each) => [...each].toSorted((a, b) => a[1] - b[1]));
-    const positions = this.walkedTo
-      .split("\x1f")
-      .map((at, rank) => at && starts[rank]?.at(-1)?.[0]);
+    const positions = this.walkedTo.split("\x1f");
+    const starts = this.served.flatMap((level, rank) =>
+      Array.from(level.values(), ({ seq, at }) => ({
+        seq,
+        at,
+        rank,
+        is_position: Boolean(positions[rank]),
+      })),
+    );
     await db.run(
-      `INSERT INTO outbox.dispatch_turns VALUES ($search, outbox.clock(), $walkedTo, $starts)
-       ON CONFLICT (search) DO UPDATE SET at = excluded.at, walked_to = $walkedTo, starts = $starts`,
-      { search: this.search, walkedTo: positions.join("\x1f"), starts: jsonOf(starts) },
+      `INSERT INTO outbox.dispatch_turns VALUES ($search, outbox.clock(), '', $starts)
+       ON CONFLICT (search) DO UPDATE SET at = excluded.at, starts = $starts`,
+      { search: this.search, starts: jsonOf(starts) },
     );
   }
 }
 
-function remember(starts: Map<string, number> | undefined, [key, at]: Start): void {
+/** Deletes the rows of older runners, and of `outbox.review_lanes`, that name these destinations. */
+export async function forgetTurns(db: Queries, destinations: readonly string[]): Promise<void> {
+  if (!(await hasRevision(db, "turns"))) return;
+  await db.run(
+    `DELETE FROM outbox.dispatch_turns WHERE search = ANY (ARRAY(
+       SELECT search FROM outbox.dispatch_turns
+       WHERE search NOT LIKE '${BY_SEQ}%' AND (walked_to = ANY ($keys::text[])
+         OR jsonb_path_query_array(starts::jsonb, '$[*][*][0]') ?| $keys::text[])
+       FOR UPDATE SKIP LOCKED))`,
+    { keys: destinations.map(shortKey) },
+  );
+}
+
+function remember<T>(starts: Map<string, T> | undefined, key: string, start: T): void {
   starts?.delete(key);
-  starts?.set(key, at);
+  starts?.set(key, start);
   if (starts && starts.size > STARTS_KEPT) starts.delete(starts.keys().next().value ?? key);
 }
 

@@ -1,0 +1,98 @@
+/** Alerts about a tenant's messages are erased with the tenant, and are never shown to it. */
+import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { forTenant } from "../../src/index.ts";
+import { application, ENGINES } from "../fixtures/library.ts";
+
+setDefaultTimeout(60_000);
+
+const OWNER = { tenant_id: "acme", user_id: "ann" };
+const SETTINGS = `alerts: { to: ops, on: [dead_letter, expired] }
+dispatch:
+  notify_template: ["false"]
+  max_attempts: 1
+  circuit: { failures: 0 }
+  routes:
+    dead_letter: { fallback: { kind: sms } }
+    sms: { notify_template: ["false", sms], max_attempts: 9 }`;
+
+/** Messages 1 and 2 are dead, and 3 has expired. Their alerts fail, and have waiting copies. */
+async function shop(engine) {
+  const app = await application(engine);
+  const outbox = app.outbox();
+  const fields = { ...OWNER, deliver_to: "acme-hook", max_attempts: 1 };
+  for (let n = 0; n < 2; n++) await outbox.enqueue(app.db, "event", {}, fields);
+  await outbox.enqueue(app.db, "revival_ping", {}, { ...fields, expires_in: "1h" });
+  await app.sql(`UPDATE ${app.schema ?? "main"}.dispatch_outbox
+    SET expires_at = next_attempt_at WHERE seq = 3`);
+  const config = app.write("outbox.yaml", SETTINGS);
+  for (let n = 0; n < 2; n++)
+    expect(await app.cli("run", "--once", "--config", config)).toMatchObject({ code: 0 });
+  const alerts = () => outbox.list({ deliver_to: "ops" });
+  return { ...app, outbox, alerts, acme: forTenant(outbox, "acme") };
+}
+
+describe.each([...ENGINES])("%s", (engine) => {
+  test("a tenant neither sees nor changes alerts and their copies", async () => {
+    await using app = await shop(engine);
+    const { acme } = app;
+    const alerts = await app.alerts();
+    expect(alerts.filter(({ kind }) => kind === "dead_letter")).toHaveLength(3);
+    expect(alerts.map(({ kind }) => kind)).toContain("sms");
+    for (const alert of alerts) {
+      expect(alert).toMatchObject(OWNER);
+      expect(await acme.get(alert.id)).toBeNull();
+      expect(await acme.purge(alert.seq)).toEqual({ outcome: "not_found" });
+    }
+    expect(await acme.list({ limit: 2, since: new Date(0) })).toMatchObject([
+      { seq: 3 },
+      { seq: 2 },
+    ]);
+    for (const filter of [{ deliver_to: "ops" }, { search: "dead-lettered" }]) {
+      expect(await acme.list(filter)).toEqual([]);
+      for (const verb of ["retry", "cancel", "purge"])
+        expect(await acme[verb](filter)).toEqual({ changed: 0, refused: 0 });
+    }
+    expect(await acme.cancel({ all: true })).toEqual({ changed: 0, refused: 0 });
+    await acme.purge({ all: true }, { dry_run: true });
+    expect(await app.alerts()).toEqual(alerts);
+  });
+
+  test("a tenant's purge of everything deletes its alerts, without counting them", async () => {
+    await using app = await shop(engine);
+    await forTenant(app.outbox, "other").purge({ all: true });
+    expect(await app.alerts()).not.toEqual([]);
+    expect(await app.acme.purge({ all: true })).toEqual({ changed: 3, refused: 0 });
+    expect(await app.outbox.list()).toEqual([]);
+  });
+
+  test("an operator's purge by user deletes them too", async () => {
+    await using app = await shop(engine);
+    await app.outbox.cancel({ user_id: "ann" });
+    await app.outbox.purge({ user_id: "ann" });
+    expect(await app.outbox.list()).toEqual([]);
+  });
+});
+
+test("no stored turn names a purged destination, even after the worker stores its own", async () => {
+  await using app = await application("postgres");
+  const outbox = app.outbox();
+  const delivered = Promise.withResolvers();
+  const handlers = { event() {}, last: () => void worker.stop() };
+  const worker = outbox.work(handlers, { on_event: delivered.resolve });
+  const deliver_to = 'acme "hook"';
+  await outbox.enqueue(app.db, "event", {}, { ...OWNER, deliver_to });
+  await delivered.promise;
+  const table = `${app.schema}.dispatch_turns`;
+  const rowOf060 = (to) =>
+    app.db.query(`INSERT INTO ${table} VALUES (md5($1), 1e11, '', $1)`, [
+      JSON.stringify([[], [[to, 1]], []]),
+    ]);
+  await rowOf060(deliver_to);
+  await rowOf060("other");
+  await forTenant(outbox, "acme").purge({ all: true });
+  await outbox.enqueue(app.db, "last", {});
+  await worker.done;
+  const stored = JSON.stringify((await app.db.query(`TABLE ${table}`)).rows);
+  expect(stored).not.toContain("acme");
+  expect(stored).toContain("other");
+});

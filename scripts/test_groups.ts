@@ -92,6 +92,8 @@ export const SLOW: readonly string[] = [
   "store/contract/maintenance.test.ts",
   "store/contract/runner_keys.test.ts",
   "store/contract/outage.test.ts",
+  "store/contract/requested_waits.test.ts",
+  "library/shared_retention.test.ts",
   "postgres/tasks.test.ts",
   "postgres/out_of_reach.test.ts",
   "postgres/confirmation.test.ts",

@@ -14,6 +14,7 @@ export interface Claim {
   readonly created_at?: number;
   readonly expires_at: number | null;
   readonly unresolved: number;
+  readonly last_error?: string | null;
   /** Has `early_ms` if the attempt began so many milliseconds before the end of its backoff. */
   readonly metadata?: string;
 }
@@ -62,6 +63,8 @@ export interface LastPause {
   readonly ms: number;
   /** How many messages the receiver has accepted since. */
   readonly accepted: number;
+  /** How long after its end the attempt began. */
+  readonly lateMs?: number;
 }
 
 /** Longest error that a row keeps, in characters (docs/reference/limits.md#delivery). */
@@ -230,7 +233,7 @@ function afterThrottle(failure: Failure, options: TransitionOptions): Move {
   const isCounted =
     retryAfterMs === null
       ? pauseMs === longestMs || (lastPause?.accepted === 0 && usesAttempt(pauseMs, options))
-      : usesAttempt(pauseMs, options);
+      : usesAttempt(pauseMs, options, sincePauseMs(failure, options));
   if (isCounted) return { ...afterFailure({ ...failure, retryAfterMs }, options), pauseS };
   const summary = withNextStep(
     `attempt ${claim.attempt} was rate limited and is not counted`,
@@ -252,15 +255,27 @@ function nextPauseMs({ ms, accepted }: LastPause = { ms: 0, accepted: 0 }): numb
 /**
  * Short waits use one attempt per backoff period, and never sooner than ordinary failures would.
  * So they do not shorten `retry_for`, yet a receiver that never relents still ends the message.
+ * @param sinceMs the time since the previous wait, in which a period may have ended too
  */
-function usesAttempt(waitMs: number, { claim, policy, now }: TransitionOptions): boolean {
+function usesAttempt(
+  waitMs: number,
+  { claim, policy, now }: TransitionOptions,
+  sinceMs = 0,
+): boolean {
   const backoff = { ...policy.backoff, jitter: 0 };
   const periodMs = backoffMs(claim.attempt, backoff, 0);
   if (waitMs >= periodMs) return true;
   let lateMs = (now - (claim.created_at ?? now)) * 1_000;
   for (let attempt = 1; attempt < claim.attempt; attempt++)
     lateMs -= backoffMs(attempt, backoff, 0);
-  return lateMs >= 0 && (lateMs % periodMs) + waitMs >= periodMs;
+  const periodAt = (ms: number): number => Math.floor(Math.max(0, ms) / periodMs);
+  return periodAt(lateMs - sinceMs) < periodAt(lateMs + waitMs);
+}
+
+/** Under cron, most of a period passes between a pause and the next refusal. */
+function sincePauseMs({ report }: Failure, { claim, lastPause }: TransitionOptions): number {
+  const isRepeated = lastPause?.accepted === 0 && claim.last_error != null;
+  return isRepeated ? (lastPause.lateMs ?? 0) + (report?.durationMs ?? 0) : 0;
 }
 
 /** The move to report for a message that was replaced during its attempt, and is not sent again. */

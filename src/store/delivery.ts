@@ -257,8 +257,12 @@ export function claimGapS(paceS: number): number {
   return paceS + Math.min(paceS * MARGIN.share, MARGIN.atMostS);
 }
 
+export function isRateLimited(outcome: Outcome): boolean {
+  return outcome.kind === "failed" && outcome.throttled === true;
+}
+
 /** Whether the receiver is rate limiting and has not said for how long. */
-export function needsOwnPause(outcome: Outcome): boolean {
+function needsOwnPause(outcome: Outcome): boolean {
   return outcome.kind === "failed" && outcome.throttled === true && !outcome.retryAfterMs;
 }
 

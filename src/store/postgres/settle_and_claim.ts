@@ -10,7 +10,7 @@ import {
   type CatchUp,
   type CircuitChange,
   type ClaimLimits,
-  needsOwnPause,
+  isRateLimited,
   optionsAt,
   type Registration,
   type SettleAndClaimOptions,
@@ -159,7 +159,10 @@ export class Claimant {
     const decided = options.settle.map((each) => {
       const move = moveOf(each, this.entropy.random(), isSupported, pauses?.get(each.claim.seq));
       const waitsInPause =
-        isSupported && options.dueBy !== null && isThrottled(each) && staysDue(each.outcome, move);
+        isSupported &&
+        options.dueBy !== null &&
+        isRateLimited(each.outcome) &&
+        staysDue(each.outcome, move);
       return { ...each, move, waitsInPause };
     });
     const keepsBackoffs = await storeBackoffs(this.db, decided);
@@ -276,14 +279,15 @@ export class Claimant {
    * record it, so there every pause is as long as the backoff.
    */
   private async lastPauses(all: readonly Settlement[]): Promise<Map<number, LastPause> | null> {
-    const seqs = all.filter(({ outcome }) => needsOwnPause(outcome)).map(({ claim }) => claim.seq);
+    const seqs = all.filter(({ outcome }) => isRateLimited(outcome)).map(({ claim }) => claim.seq);
     if (seqs.length === 0) return null;
     if (!(await hasRevision(this.db, "routes")))
       return new Map(seqs.map((seq) => [seq, { ms: Infinity, accepted: 0 }]));
     // Read as JSON, because revisions before 13 lack the column `accepted`.
     const rows = await this.db.all<LastPause & { seq: number }>(
       `SELECT seq, round((throttled_until - throttled_at) * 1000) AS ms,
-         coalesce((to_jsonb(d) ->> 'accepted')::integer, 0) AS accepted
+         coalesce((to_jsonb(d) ->> 'accepted')::integer, 0) AS accepted,
+         round((o.updated_at - throttled_until) * 1000) AS "lateMs"
        FROM outbox.dispatch_outbox o JOIN outbox.dispatch_destinations d
          ON d.to_key = outbox.circuit_key(o.to_key, o.kind) AND throttled_until <= o.updated_at
        WHERE seq = ANY ($seqs::bigint[]) AND throttled_at IS NOT NULL`,
@@ -324,17 +328,15 @@ export class Claimant {
 function featureNeedingMigration({ alerts, claim, settle }: SettleAndClaimOptions): string | null {
   if (alerts?.on?.includes("expired")) return "alerts.on: expired";
   if (claim?.routeLimits?.size) return "pace or per_destination in a route";
-  return settle.some(isThrottled) ? "pausing a rate-limited destination" : null;
+  return settle.some(({ outcome }) => isRateLimited(outcome))
+    ? "pausing a rate-limited destination"
+    : null;
 }
 
 /** Names a feature of a library worker that needs the revision for webhooks; null if there is none. */
 function workerFeatureIn({ circuit, catchUp }: SettleAndClaimOptions): string | null {
   if (circuit.ownOnly === true) return "a circuit breaker for a webhook beside other handlers";
   return catchUp?.onlyKinds === undefined ? null : "catch_up";
-}
-
-function isThrottled({ outcome }: Pick<Settlement, "outcome">): boolean {
-  return outcome.kind === "failed" && outcome.throttled === true;
 }
 
 /** Without pauses, a rate-limited attempt counts like any failure, and only its message waits. */
@@ -370,7 +372,7 @@ function deadLetterOf({ claim, move }: Decided): readonly Dead[] {
 /** Returns an `outbox.settlement`, with the fields that `outbox.note_pauses` reads. */
 function toSettle({ claim, outcome, move, waitsInPause }: Decided): object {
   const countsForCircuit =
-    outcome.kind === "ok" || (outcome.kind === "failed" && !isThrottled({ outcome }));
+    outcome.kind === "ok" || (outcome.kind === "failed" && !isRateLimited(outcome));
   return {
     seq: claim.seq,
     lock_token: claim.lock_token ?? "",

@@ -13,7 +13,7 @@ import {
   type SettleAndClaimOptions,
   type Settlement,
   isDelivered,
-  needsOwnPause,
+  isRateLimited,
   optionsAt,
   staysDue,
 } from "../delivery.ts";
@@ -111,7 +111,7 @@ function settleOne(
   const now = clock.now();
   const { deliver_to, updated_at } = claim;
   const at = { deliver_to, updated_at, route: routeOf(db, claim.kind) };
-  const paused = needsOwnPause(outcome) && { lastPause: lastPause(db, at) };
+  const paused = isRateLimited(outcome) && { lastPause: lastPause(db, at) };
   const next = moveAfter(outcome, { claim, policy, now, random: entropy.random(), ...paused });
   const nextAttemptAt = (
     options.dueBy === null ? outcome.kind === "released" : staysDue(outcome, next)

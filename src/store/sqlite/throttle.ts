@@ -48,7 +48,8 @@ export function unthrottle(db: Handle, at: AtCircuit, isSuccess: boolean, now: n
 export function lastPause(db: Handle, at: AtCircuit): LastPause | undefined {
   const pause = statement<LastPause>(
     db,
-    `SELECT round((throttled_until - throttled_at) * 1000) AS ms, coalesce(accepted, 0) AS accepted
+    `SELECT round((throttled_until - throttled_at) * 1000) AS ms, coalesce(accepted, 0) AS accepted,
+       round(($updated_at - throttled_until) * 1000) AS lateMs
      FROM main.dispatch_destinations WHERE ${AFTER_PAUSE}`,
   ).get({ key: circuitKey(at.deliver_to, at.route), updated_at: at.updated_at });
   return pause ?? undefined;

@@ -92,6 +92,19 @@ forEachEngine((open) => {
     expect(row.next_attempt_at - row.updated_at).toBe(1);
   });
 
+  test.each([0, 25, 86_425])(
+    "HTTP pauses under cron end a message that is %d s old",
+    async (ageS) => {
+      const backoff = { base: "1m", max: "4m" };
+      await using it = await failing({ backoff }, { ...asking(20), throttled: true }, 3);
+      await it.world.advanceClock(ageS);
+      await it.cron.minutes(6);
+      expect((await it.row()).status).toBe("pending");
+      await it.cron.minutes(5);
+      expect((await it.row()).status).toBe("dead_letter");
+    },
+  );
+
   test("the quick retry after a connection reset is not a requested wait", async () => {
     const reset = { ...asking(1), report: { ...FAILED.report, isUnanswered: true as const } };
     await using it = await failing(TIMED, ({ attempt }) => (attempt === 1 ? reset : FAILED));

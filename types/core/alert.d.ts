@@ -3,6 +3,11 @@ import { type Naming } from "./ref.js";
 import { type CheckedRequest } from "./request.js";
 /** The kind of these messages. It selects their route. */
 export declare const ALERT_KIND = "dead_letter";
+/**
+ * The correlation ID of an alert that has a tenant or user. Unlike the kind, it passes to a fallback
+ * copy, so `forTenant` can hide both.
+ */
+export declare const ALERT_CORRELATION_ID = "outbox:alert";
 /** The final statuses that can cause an alert. */
 export declare const ALERT_EVENTS: readonly ["dead_letter", "expired"];
 export type AlertEvent = (typeof ALERT_EVENTS)[number];
@@ -16,7 +21,7 @@ export interface AlertOptions {
     readonly naming: Naming;
 }
 /** What an alert needs to know of the message that was dead-lettered or expired. */
-export type Dead = Pick<Dispatch, "seq" | "id" | "kind" | "deliver_to" | "attempt" | "reason_code" | "last_error">;
+export type Dead = Pick<Dispatch, "seq" | "id" | "kind" | "deliver_to" | "attempt" | "reason_code" | "last_error"> & Partial<Pick<Dispatch, "tenant_id" | "user_id">>;
 /** Returns null for other endings, such as a cancelled or replaced message. */
 export declare function alertEventOf({ reason_code: reason }: Dead): AlertEvent | null;
 /** Whether the expiry of this message needs attention: it is a revival ping, or it was tried. */

@@ -10,13 +10,16 @@ export interface Claim {
     readonly created_at?: number;
     readonly expires_at: number | null;
     readonly unresolved: number;
-    /** Has `early_ms` if a catch-up brought the attempt forward, by so many milliseconds. */
+    readonly last_error?: string | null;
+    /** Has `early_ms` if the attempt began so many milliseconds before the end of its backoff. */
     readonly metadata?: string;
 }
 export interface Policy {
     readonly backoff: Backoff;
     /** What a fault costs. `wait`: nothing. `fail`: a failed attempt. */
     readonly onConfigError: "wait" | "fail";
+    /** The attempts that `retry_for` gives a new message. Unset if the kind has no `retry_for`. */
+    readonly retryForAttempts?: number | undefined;
 }
 /** The new values of a row that is settled. Times are epoch seconds. */
 export interface Move {
@@ -32,6 +35,8 @@ export interface Move {
     readonly pauseS?: number;
     /** The `Retry-After` of a failure, which a catch-up has to respect. */
     readonly askedMs?: number;
+    /** Set if the message is due before its backoff ends: how long that lasts from now. */
+    readonly backoffS?: number;
 }
 /** The values that decide a move, besides the outcome. */
 export interface TransitionOptions {
@@ -50,6 +55,8 @@ export interface LastPause {
     readonly ms: number;
     /** How many messages the receiver has accepted since. */
     readonly accepted: number;
+    /** How long after its end the attempt began. */
+    readonly lateMs?: number;
 }
 /** Longest error that a row keeps, in characters (docs/reference/limits.md#delivery). */
 export declare const LAST_ERROR_LIMIT = 2000;

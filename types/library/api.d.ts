@@ -194,6 +194,7 @@ export interface WorkOptions {
     readonly lease?: Duration | undefined;
     /**
      * How long finished messages of any kind are kept: 7d, 30d and 30d by default; "0" is forever.
+     * A default yields to a longer period that any worker or runner has set on this database.
      * If this is unset and `outbox run` also uses the database, the worker deletes nothing.
      */
     readonly retention?: {

@@ -207,8 +207,7 @@ export declare function circuitTopic(path: string, key: string): string;
 export declare const NOTICE_AGAIN_S = 3600;
 /** The least time between two claims for one destination, in seconds. */
 export declare function claimGapS(paceS: number): number;
-/** Whether the receiver is rate limiting and has not said for how long. */
-export declare function needsOwnPause(outcome: Outcome): boolean;
+export declare function isRateLimited(outcome: Outcome): boolean;
 /**
  * Whether the message stays due after this outcome, so that the same drain claims it again.
  * @param move the move that followed; without it, returns whether the message may stay due

@@ -13,6 +13,8 @@ export type Listed = Omit<Dispatch, "payload" | "ack_token" | "lock_token" | "tr
 export interface Selection extends FilterFields {
     /** Leaves out messages whose latest reason ends in one of these words. */
     readonly exceptReason?: readonly string[];
+    /** Leaves out messages with this correlation ID. */
+    readonly exceptCorrelationId?: string;
 }
 /** One page of a list. Messages are in the order in which they were committed. */
 export interface Page {

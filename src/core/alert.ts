@@ -10,8 +10,8 @@ import { firstLine } from "./text.ts";
 export const ALERT_KIND = "dead_letter";
 
 /**
- * The correlation ID of an alert that has a tenant or user. Unlike the kind, it passes to a fallback
- * copy, so `forTenant` can hide both.
+ * The correlation ID of an alert that has a tenant or user. Unlike the kind, it passes to a
+ * fallback copy, so `forTenant` can hide both.
  */
 export const ALERT_CORRELATION_ID = "outbox:alert";
 

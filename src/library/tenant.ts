@@ -26,8 +26,8 @@ const UNKNOWN_ID = "";
 
 /**
  * Returns calls that reach only the messages with this `tenant_id`. Their changes throw for a
- * filter value that is `undefined`, and `{ all: true }` selects all of the tenant's messages. Alerts
- * about them are hidden, and only `purge({ all: true })` reaches those.
+ * filter value that is `undefined`, and `{ all: true }` selects all of the tenant's messages.
+ * Alerts about them are hidden, and only `purge({ all: true })` reaches those.
  * @throws OutboxError `data` unless `id` is a non-empty string
  * @example await forTenant(outbox, customer.id).list({ kind: "event", limit: 20 })
  */

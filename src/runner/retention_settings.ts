@@ -1,8 +1,9 @@
 /** Shares retention between runners: a default never deletes what an explicit setting keeps. */
 import type { Clock } from "../core/clock.ts";
+import { parseDuration } from "../core/duration.ts";
+import { DEFAULT_RETENTION } from "../core/retention.ts";
 import type { RetentionOptions } from "../store/delivery.ts";
 import {
-  DEFAULT_RETENTION,
   RETENTION_NAMES,
   RETENTION_PERIODS,
   type RetentionPeriod,
@@ -18,13 +19,20 @@ const RETRY_MS = 2_000;
 export function retentionOf(
   given: (name: (typeof RETENTION_NAMES)[RetentionPeriod]) => number | undefined,
 ): Pick<Plan, "retention" | "explicitRetention"> {
-  const entries = RETENTION_PERIODS.map(
-    (period) => [period, given(RETENTION_NAMES[period])] as const,
-  ).filter(([, keptS]) => keptS !== undefined);
+  const own = (period: RetentionPeriod): number | undefined => given(RETENTION_NAMES[period]);
+  const keptS = (period: RetentionPeriod): number => own(period) ?? defaultS(period);
   return {
-    retention: { ...DEFAULT_RETENTION, ...Object.fromEntries(entries) },
-    explicitRetention: entries.map(([period]) => period),
+    retention: {
+      deliveredS: keptS("deliveredS"),
+      deadLetterS: keptS("deadLetterS"),
+      inboxS: keptS("inboxS"),
+    },
+    explicitRetention: RETENTION_PERIODS.filter((period) => own(period) !== undefined),
   };
+}
+
+function defaultS(period: RetentionPeriod): number {
+  return parseDuration(DEFAULT_RETENTION[RETENTION_NAMES[period]]) / 1_000;
 }
 
 /** Stores a runner's settings before its first claim, because a busy runner may never sweep. */
@@ -73,13 +81,12 @@ export async function shareRetention(
   const stored = await store.retentionSettings();
   const added = explicitRetention
     .map((period) => ({ period, keptS: retention[period] }))
-    .filter(({ period, keptS }) => isLonger(keptS, DEFAULT_RETENTION[period]))
+    .filter(({ period, keptS }) => isLonger(keptS, defaultS(period)))
     .filter(
       ({ period, keptS }) => !stored.some((it) => it.period === period && it.keptS === keptS),
     );
   const removed = stored.filter(
-    ({ period }) =>
-      explicitRetention.includes(period) && retention[period] === DEFAULT_RETENTION[period],
+    ({ period }) => explicitRetention.includes(period) && retention[period] === defaultS(period),
   );
   if (added.length + removed.length > 0) await store.changeRetentionSettings(added, removed);
   const applied = { ...retention };

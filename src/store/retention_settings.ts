@@ -8,13 +8,6 @@ import type { Sql, Work } from "./sql.ts";
 
 export type RetentionPeriod = keyof RetentionOptions;
 
-const DAY_S = 86_400;
-export const DEFAULT_RETENTION: RetentionOptions = {
-  deliveredS: 7 * DAY_S,
-  deadLetterS: 30 * DAY_S,
-  inboxS: 30 * DAY_S,
-};
-
 /** The name of each period in the settings and in the options of a worker. */
 export const RETENTION_NAMES = {
   deliveredS: "delivered",

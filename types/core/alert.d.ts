@@ -4,8 +4,8 @@ import { type CheckedRequest } from "./request.js";
 /** The kind of these messages. It selects their route. */
 export declare const ALERT_KIND = "dead_letter";
 /**
- * The correlation ID of an alert that has a tenant or user. Unlike the kind, it passes to a fallback
- * copy, so `forTenant` can hide both.
+ * The correlation ID of an alert that has a tenant or user. Unlike the kind, it passes to a
+ * fallback copy, so `forTenant` can hide both.
  */
 export declare const ALERT_CORRELATION_ID = "outbox:alert";
 /** The final statuses that can cause an alert. */

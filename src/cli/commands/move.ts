@@ -122,7 +122,8 @@ const WHY: Readonly<Record<StaysBecause, string>> = {
   behind: "an earlier message with the same ordering key is not being moved",
   moving: "already being moved to another source; see outbox hold",
   refused: "rejected by a trigger or constraint in the target",
-  taken: "its ID or dedup key already exists in the target; deliver it from here, cancel it, or purge the other message and move it again",
+  taken:
+    "its ID or dedup key already exists in the target; deliver it from here, cancel it, or purge the other message and move it again",
 };
 
 interface Selected {

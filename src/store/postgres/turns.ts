@@ -1,7 +1,7 @@
 /**
  * Lets destinations take turns. A runner has its turns in memory, and stores them now and then, so
- * that the next runner of the same kinds continues them. It stores a message's `seq` in place of its
- * destination, so that it cannot write back a destination that was purged meanwhile.
+ * that the next runner of the same kinds continues them. It stores a message's `seq` in place of
+ * its destination, so that it cannot write back a destination that was purged meanwhile.
  */
 import type { Dispatch } from "../../core/dispatch.ts";
 import { PRIORITIES, rankOf } from "../../core/priority.ts";

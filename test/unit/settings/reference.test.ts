@@ -48,7 +48,10 @@ describe("the file that init writes", () => {
       "catch_up: false",
     );
     expect(text).toContain("\n  timeout: 10s\n");
-    expect(careful(text).settings).toEqual(careful("").settings);
+    expect(careful(text).settings).toEqual({
+      ...careful("").settings,
+      explicitRetention: ["delivered", "dead_letter", "inbox"],
+    });
   });
 
   test("shows valid examples, which need only a template", () => {

@@ -3,7 +3,14 @@ import { OutboxError } from "../../core/errors.ts";
 import type { DriverOption } from "./driver.ts";
 import { isSound, plainSize, siteOf } from "./file/site.ts";
 import type { OpenOptions } from "./open.ts";
-import { driverOf, type Handle, inWriteTransaction, openAside, sqliteCode } from "./sqlite.ts";
+import {
+  driverOf,
+  extendedCode,
+  type Handle,
+  inWriteTransaction,
+  openAside,
+  sqliteCode,
+} from "./sqlite.ts";
 
 /** Opens or creates a file, whatever its tables are, and sets the pragmas. @throws OutboxError */
 export async function openAny(options: OpenOptions): Promise<Handle> {
@@ -107,6 +114,7 @@ async function openAs(options: OpenOptions): Promise<Handle | null> {
   }
 }
 const [READONLY, CANTOPEN] = [8, 14];
+const READONLY_ROLLBACK = READONLY | (3 << 8);
 
 /**
  * Opens a database for reading. SQLite needs the `-wal` and `-shm` files of a WAL database even
@@ -120,15 +128,24 @@ export async function openReadOnly(
 ): Promise<Handle | null> {
   const open = (mode: "readonly" | "immutable" = "readonly"): Handle =>
     firstRead(driverOf(source).open(path, mode), lockTimeoutMs);
-  const plain = await attempt(path, source, open);
+  const openAfterWriter = (): Handle => {
+    using writer = openAside(source, path, lockTimeoutMs);
+    firstRead(writer, lockTimeoutMs);
+    return open();
+  };
+  const plain = await attempt(path, source, () => {
+    try {
+      return open();
+    } catch (error) {
+      // Only a writable handle can roll back what a killed process left unfinished.
+      if (extendedCode(error) === READONLY_ROLLBACK) return openAfterWriter();
+      throw error;
+    }
+  });
   if (plain !== "no companions") return plain;
   // Apple's SQLite does not create the two files for a read-only handle, even where it could. A
   // writer may start there at any time, so a writable handle creates them and the reader has locks.
-  const locking = await attempt(path, source, () => {
-    using creator = openAside(source, path, lockTimeoutMs);
-    firstRead(creator, lockTimeoutMs);
-    return open();
-  });
+  const locking = await attempt(path, source, openAfterWriter);
   if (locking !== "no companions") return locking;
   const alone = await attempt(path, source, () => open("immutable"));
   return alone === "no companions" ? null : alone;

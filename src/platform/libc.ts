@@ -153,6 +153,19 @@ export function copyAcl(from: string, descriptor: number): boolean {
   return length === 0 || (length > 0 && c.fsetxattr(descriptor, name, list, length, 0) === 0);
 }
 
+const F_TLOCK = 2;
+
+/**
+ * Locks all of a newly opened file, unless another process has locked a part of it. These are the
+ * POSIX locks that SQLite takes with `fcntl`, whose arguments macOS passes in another way.
+ */
+export function tryLock(descriptor: number): boolean {
+  const c = ffi().dlopen(libraryInUse(), {
+    lockf: { args: ["i32", "i32", "i64"], returns: "i32" },
+  }).symbols;
+  return c.lockf(descriptor, F_TLOCK, 0) === 0;
+}
+
 const SIGHUP = 1;
 const SIG_IGN = 1n;
 

@@ -1,6 +1,6 @@
 /** The errors for a database whose schema is not the one of this program. */
 import { OutboxError } from "../core/errors.ts";
-import { quoted } from "../core/text.ts";
+import { isConnectionUrl, quoted } from "../core/text.ts";
 
 export function needsMigration(path: string, feature: string): OutboxError {
   return new OutboxError(
@@ -30,12 +30,19 @@ export function newerSchema(path: string, version: number, known: number): Outbo
   );
 }
 
+/** The fix for a damaged database. Without `--db`, the command might replace another one. */
+export function restoreHint(path: string): string {
+  return isConnectionUrl(path)
+    ? "restore the database from a backup"
+    : `restore a backup with \`outbox restore FILE --db ${quoted(path)}\``;
+}
+
 /** The error for an outbox database in which a part is missing or replaced. */
 export function invalidSchema(path: string, why: string, cause?: unknown): OutboxError {
   return new OutboxError(
     "io",
     `database ${path} has an invalid outbox schema: ${why}`,
-    "restore the database from a backup",
+    restoreHint(path),
     { cause },
   );
 }

@@ -1,6 +1,4 @@
-/** Migrates and backs up a database, on either engine. */
-import { realpathSync } from "node:fs";
-import { basename, dirname } from "node:path";
+/** Migrates, backs up and restores a database, on either engine. */
 import { parseConnectionUrl, withoutSchema } from "../../core/connection_url.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { commandIn } from "../../core/ref.ts";
@@ -9,14 +7,13 @@ import { isConnectionUrl, quoted } from "../../core/text.ts";
 import { postgresClient } from "../../store/open.ts";
 import type { Right } from "../../store/postgres/grants.ts";
 import { backUp } from "../../store/sqlite/file/backup_file.ts";
-import { companionsOf } from "../../store/sqlite/file/site.ts";
 import { type FileState, fileState } from "../../store/sqlite/file/state.ts";
 import { installInto, migrate } from "../../store/sqlite/prepare.ts";
 import { SCHEMA_REVISION, SCHEMA_VERSION } from "../../store/sqlite/version.ts";
 import type { OpenOptions } from "../../store/options.ts";
 import { type Context, pathFrom } from "../context.ts";
 import { databaseOf } from "./databases.ts";
-import { openOptions } from "./open.ts";
+import { createOptions, openOptions } from "./open.ts";
 import { lenientSettings } from "./settings.ts";
 
 export interface Granted {
@@ -150,11 +147,11 @@ export async function pendingSql(context: Context, from?: number): Promise<strin
   }
 }
 
-/** Copies a SQLite database that may be in use. `restore` has the commands that put it back. */
+/** Copies a SQLite database that may be in use. `restore` is the command that puts it back. */
 export async function backUpDatabase(
   context: Context,
   target: string,
-): Promise<{ file: string; bytes: number; database: string; restore: readonly string[] }> {
+): Promise<{ file: string; bytes: number; database: string; restore: string }> {
   const { settings } = await lenientSettings(context);
   const database = databaseOf(context, settings);
   const { path } = database;
@@ -165,23 +162,25 @@ export async function backUpDatabase(
     throw new OutboxError("usage", "backup supports only SQLite", `use pg_dump ${flags}`);
   }
   const bytes = await backUp(openOptions(database, context), file);
-  const verify = commandIn("migrate", database.naming);
-  return { file, bytes, database: path, restore: restoring(path, file, verify) };
+  const restore = commandIn(`restore ${quoted(file)}`, database.naming);
+  return { file, bytes, database: path, restore };
 }
 
-/**
- * Returns the commands that restore a copy. They remove the files that SQLite keeps beside the old
- * database, since these do not fit the copy. `-p` keeps the copy closed to other users.
- * @param migrate the command that checks the copy and turns on its write-ahead log
- */
-function restoring(path: string, copy: string, migrate: string): readonly string[] {
-  const real = realpathSync(path);
-  const name = quoted(basename(real));
-  const companions = companionsOf(basename(real)).map(quoted).join(" ");
-  return [
-    `cd ${quoted(dirname(real))}`,
-    `rm -f ${companions}`,
-    `cp -p ${quoted(copy)} ${name}`,
-    migrate,
-  ];
+/** Replaces a SQLite database with a backup. `kept` is the copy of the old one, if there was one. */
+export async function restoreDatabase(
+  context: Context,
+  backup: string,
+): Promise<{ file: string; database: string; kept: string | null }> {
+  const { settings } = await lenientSettings(context);
+  const database = databaseOf(context, settings);
+  if (isConnectionUrl(database.path))
+    throw new OutboxError(
+      "usage",
+      "restore supports only SQLite",
+      "load the dump with psql, as docs/backup.md describes",
+    );
+  const { restore } = await import("../../store/sqlite/file/restore.ts");
+  const file = pathFrom(context, backup);
+  const kept = await restore(createOptions(database, context), file, context);
+  return { file, database: database.path, kept };
 }

@@ -18,7 +18,7 @@ export default defineCommand<Arguments>({
     description: "Back up a SQLite database while it is in use",
     usage: "backup FILE",
     details: [
-      "Writes a consistent copy that only you can read, and prints the commands to restore it. An existing backup is replaced atomically; other files are never overwritten.",
+      "Writes a consistent copy that only you can read, and prints the command to restore it. An existing backup is replaced atomically; other files are never overwritten.",
       "For PostgreSQL, prints the pg_dump command to use instead.",
     ],
     excludes: [["quiet", "json"]],
@@ -48,8 +48,8 @@ async function run(args: Args, io: Io): Promise<number> {
   else if (!args.on("quiet")) {
     const lines = [
       `Backed up to ${file}`,
-      "To restore, stop all runners and run:",
-      ...restore.map((line) => `    ${line}`),
+      "To restore, stop all runners and applications, then run:",
+      `    ${restore}`,
     ];
     io.out(lines.map((line) => `${escapeControls(line)}\n`).join(""));
   }

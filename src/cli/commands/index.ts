@@ -29,6 +29,7 @@ const MODULES: Readonly<Record<string, () => Promise<{ default: CommandDef<Argum
   config: () => import("./config.ts"),
   service: () => import("./service.ts"),
   backup: () => import("./backup.ts"),
+  restore: () => import("./restore.ts"),
   migrate: () => import("./migrate.ts"),
   completion: () => import("./completion.ts"),
   version: () => import("./version.ts"),

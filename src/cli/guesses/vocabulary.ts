@@ -118,7 +118,7 @@ export const COMMANDS = table(SAME_COMMANDS, [
   ["limit rate ratelimit rate-limit throttle pace", "help settings", PACE],
   ["retries attempts backoff", "help settings", RETRIES],
   ["default defaults", "help settings", "defaults in the settings has the kind and to for enqueue"],
-  ["restore", "help backup"],
+  ["db+restore", "help restore"],
   ["duration durations times date", "help time"],
   // A flag whose work is done elsewhere counts wherever it stands. `--d` is also `-d`.
   ["run+--d run+--daemon run+--detach run+--background", "help service", DAEMON],

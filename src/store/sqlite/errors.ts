@@ -10,7 +10,7 @@ import { irregular, NAME_A_FILE } from "./file/file.ts";
 import { DEFINITIONS, SCHEMA } from "./schema.ts";
 import { repairable } from "./repair.ts";
 import { RAISED } from "../raised_errors.ts";
-import { invalidSchema } from "../schema_errors.ts";
+import { invalidSchema, restoreHint } from "../schema_errors.ts";
 import { companionsOf } from "./file/site.ts";
 import { extendedCode, sqliteCode } from "./sqlite.ts";
 import { orNull } from "../../platform/system.ts";
@@ -37,7 +37,7 @@ export function asOutboxError(error: unknown, path: string): unknown {
   if (found !== null) return errorOf(found, path, options);
   const [kind, what, hint] = isOfTheProgram(error, code)
     ? OF_THE_PROGRAM
-    : (SITUATIONS[code] ?? BUG);
+    : (situations(path)[code] ?? BUG);
   // For `busy`, SQLite's message adds nothing. Otherwise it may name the table or rule that
   // matters.
   const words = kind === "busy" ? "" : ` (${error.message})`;
@@ -61,21 +61,25 @@ const [ERROR, PERM, READONLY, IOERR, CANTOPEN, CONSTRAINT, AUTH, NOTADB] = [
 
 const CHECK_PERMISSIONS = "check the owner and permissions of the file and its directory";
 
-const SITUATIONS: Readonly<Record<number, readonly [ErrorKind, string, string]>> = {
+const situations = (path: string): Record<number, readonly [ErrorKind, string, string]> => ({
   3: ["permission", "permission denied", CHECK_PERMISSIONS],
   5: ["busy", "another process holds the write lock", "try again"],
   6: ["busy", "a table is locked", "try again"],
   7: ["busy", "out of memory", "try again"],
   8: ["permission", "the file is not writable", CHECK_PERMISSIONS],
   10: ["io", "I/O error", "check the disk, then run `PRAGMA integrity_check`"],
-  11: ["io", "the file is corrupt", "restore the database from a backup"],
+  11: ["io", "the file is corrupt", restoreHint(path)],
   13: ["io", "the disk is full", "free up disk space"],
   14: ["io", "the file cannot be opened", "check that the path exists and is readable"],
   15: ["io", "file locking failed", "try again"],
   18: ["data", "a value is too large", "reduce the size of the message"],
   23: ["permission", "permission denied", CHECK_PERMISSIONS],
-  26: ["io", "not a SQLite database", "choose another path, or move the existing file"],
-};
+  26: [
+    "io",
+    "not a SQLite database",
+    `choose another path, move the existing file, or ${restoreHint(path)}`,
+  ],
+});
 
 const BUG = ["bug", "a statement failed", "please report this bug"] as const;
 const OF_THE_PROGRAM = [

@@ -1,6 +1,6 @@
 /** Restores the parts of the schema that a tool such as drizzle-kit or Prisma has dropped. */
 import { OutboxError } from "../../core/errors.ts";
-import { invalidSchema } from "../schema_errors.ts";
+import { invalidSchema, restoreHint } from "../schema_errors.ts";
 import { installCommand } from "./file/ownership.ts";
 import { install, namesIn, replaceDefinitions } from "./migrate.ts";
 import { entriesAt, storedParts } from "./revisions.ts";
@@ -43,20 +43,26 @@ export function repair(db: Handle): string | null {
   }
 
   const revision = readSchemaState(db)?.revision;
-  const lost = entriesAt(revision || BASELINE_REVISION)
-    .filter(({ type, name }) => type === "table" && !found.has(name))
-    .map(({ name }) => name);
+  const lost = lostTables(db, revision || BASELINE_REVISION);
   if (lost.length > 0)
     throw new OutboxError(
       "io",
       `database ${db.filename} has lost outbox tables: ${lost.join(", ")}`,
-      "restore a backup, or remove the other tables (docs/reference/sqlite.md) and install again",
+      `${restoreHint(db.filename)}, or remove the other tables (docs/reference/sqlite.md) and install again`,
     );
   const missing = toReplace(({ name }) => !found.has(name));
   // Without its triggers, this list has missed changes.
   const changes = missing.length > 0 ? ["DELETE FROM main.dispatch_aside_lanes"] : [];
   if (revision === SCHEMA_REVISION) replaceDefinitions(db, missing, changes);
   return null;
+}
+
+/** The tables of this revision that the database lacks. */
+export function lostTables(db: Handle, revision: number): string[] {
+  const found = storedNames(db);
+  return entriesAt(revision)
+    .filter(({ type, name }) => type === "table" && !found.has(name))
+    .map(({ name }) => name);
 }
 
 /** The error for a schema that `repair` can restore. */

@@ -5,6 +5,7 @@
 import { checkSite, missing, openAny } from "./connection.ts";
 import { copyName, copyTo } from "./file/backup.ts";
 import { sizeOf } from "./file/foreign_code.ts";
+import { withoutLog } from "./file/header.ts";
 import { closeToOthers } from "./file/make_file.ts";
 import { upgradeSchema, install } from "./migrate.ts";
 import type { OpenOptions } from "./open.ts";
@@ -54,8 +55,7 @@ const LARGEST_SNAPSHOT = 64 * 2 ** 20;
 const READONLY = 8;
 
 function migratedSnapshot(db: Handle, { migrations }: OpenOptions): Handle {
-  // Bytes 18 and 19 of the header select WAL mode, which a database in memory cannot have.
-  const snapshot = driverOf(db).deserialize(db.serialize().fill(1, 18, 20));
+  const snapshot = driverOf(db).deserialize(withoutLog(db.serialize()));
   try {
     snapshot.run("PRAGMA trusted_schema = OFF");
     inWriteTransaction(snapshot, () => upgradeSchema(snapshot, migrations));

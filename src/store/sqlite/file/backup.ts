@@ -6,6 +6,7 @@
 import { OutboxError, refusedCode } from "../../../core/errors.ts";
 import { asOutboxError } from "../errors.ts";
 import { look } from "./file.ts";
+import { markAsCopy, withoutLog } from "./header.ts";
 import { sync } from "./make_file.ts";
 import {
   driverOf,
@@ -25,14 +26,14 @@ import {
   ftruncateSync,
   lstatSync,
   openSync,
-  readSync,
+  readdirSync,
   realpathSync,
   renameSync,
   rmSync,
   writeFileSync,
   writeSync,
 } from "node:fs";
-import { dirname } from "node:path";
+import { basename, dirname } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 
 export interface CopyOptions {
@@ -109,42 +110,10 @@ function write(db: Handle, { target, isShared, partial, edit }: CopyOptions): vo
   }
 }
 
-/**
- * Offsets in the header of a database file (sqlite.org/fileformat2.html): two format versions, the
- * change counter, and its value when SQLite last wrote its own version.
- */
-const [WRITE_VERSION, READ_VERSION, CHANGES, VALID_FOR] = [18, 19, 24, 92];
-const HEADER_BYTES = 100;
-
-/**
- * Writes the header that `VACUUM INTO` gives to copies: no write-ahead log, and a change counter of
- * 1. A database with messages has a write-ahead log or a higher counter.
- */
-function markAsCopy(file: number): void {
-  const header = headerOf(file);
-  for (const at of [WRITE_VERSION, READ_VERSION]) header.setUint8(at, 1);
-  for (const at of [CHANGES, VALID_FOR]) header.setUint32(at, 1);
-  writeSync(file, header, 0, HEADER_BYTES, 0);
-}
-
-/** Whether this file is a copy to which nobody has written since it was made. */
-export function isMarkedAsCopy(file: number): boolean {
-  const header = headerOf(file);
-  return header.getUint8(WRITE_VERSION) === 1 && header.getUint32(CHANGES) === 1;
-}
-
-function headerOf(file: number): DataView {
-  const header = new DataView(new ArrayBuffer(HEADER_BYTES));
-  readSync(file, header, 0, HEADER_BYTES, 0);
-  return header;
-}
-
 function bytesOf(db: Handle, edit: CopyOptions["edit"]): Uint8Array {
   const bytes = db.serialize();
   if (edit === undefined) return bytes;
-  // A database in memory can have no write-ahead log.
-  bytes.fill(1, WRITE_VERSION, READ_VERSION + 1);
-  using copy = driverOf(db).deserialize(bytes);
+  using copy = driverOf(db).deserialize(withoutLog(bytes));
   edit(copy);
   return copy.serialize();
 }
@@ -186,9 +155,31 @@ export function copyName(path: string, version: number): string {
   return `${realpathSync(path)}.schema-${version}.backup`;
 }
 
+/** What follows the database's name in the copy that a restore keeps, and in its scratch files. */
+const REPLACED = /^\.replaced-(\d+)\.backup(?:-wal|-shm|-journal)?$/;
+const SCRATCH = /^\.restore-[a-z]+\.\d+\.partial(?:-wal|-shm|-journal)?$/;
+
+/** Returns an unused path for the copy that a restore keeps. The caller has locked the database. */
+export function nextReplacedName(real: string): string {
+  const numbers = endingsBeside(real, REPLACED).map((ending) => Number(REPLACED.exec(ending)?.[1]));
+  return `${real}.replaced-${Math.max(0, ...numbers) + 1}.backup`;
+}
+
+function endingsBeside(real: string, pattern: RegExp): string[] {
+  const name = basename(real);
+  try {
+    return readdirSync(dirname(real))
+      .flatMap((each) => (each.startsWith(name) ? [each.slice(name.length)] : []))
+      .filter((ending) => pattern.test(ending))
+      .toSorted();
+  } catch (error) {
+    throw fileError(`cannot look for copies of ${real}`, error, "make its directory readable");
+  }
+}
+
 /**
- * Overwrites and removes the copies from before schema changes, because they may hold deleted
- * messages.
+ * Overwrites and removes the copies from before schema changes and restores, because they may hold
+ * deleted messages.
  * @param before removes only copies that were made before this time, epoch seconds
  * @returns the paths of the removed copies
  */
@@ -209,20 +200,24 @@ export function removeCopiesSync(path: string): readonly string[] {
 /** Yields after each piece that it overwrites, and adds each removed copy to `removed`. */
 function* removalSteps(path: string, before: number, removed: string[]): Generator<void> {
   if (look(path, lstatSync) === null) return; // a database in memory
-  for (let version = 1; version < SCHEMA_REVISION; version++) {
-    const copy = copyName(path, version);
+  const real = realpathSync(path);
+  const upgraded = Array.from({ length: SCHEMA_REVISION - 1 }, (_, n) => copyName(real, n + 1));
+  const replaced = endingsBeside(real, REPLACED).map((ending) => real + ending);
+  const scratch = endingsBeside(real, SCRATCH).map((ending) => real + ending);
+  for (const copy of [...upgraded, ...replaced, ...scratch]) {
     const stats = look(copy, lstatSync);
     if (stats === null || !stats.isFile() || stats.mtimeMs / 1_000 > before) continue;
     try {
-      yield* overwrite(copy);
-      rmSync(copy);
+      // A restore that is still running would write the zeros into the database.
+      if (!scratch.includes(copy)) yield* overwrite(copy);
+      rmSync(copy, { force: true });
     } catch (error) {
       const hint = "remove the file manually; it still contains the deleted messages";
-      throw fileError(`cannot remove pre-upgrade backup ${copy}`, error, hint);
+      throw fileError(`cannot remove automatic backup ${copy}`, error, hint);
     }
     removed.push(copy);
   }
-  if (removed.length > 0) sync(dirname(realpathSync(path)));
+  if (removed.length > 0) sync(dirname(real));
 }
 
 /**

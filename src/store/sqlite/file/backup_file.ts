@@ -1,7 +1,8 @@
 /** Makes the backup that a person asks for. Checks where it may lie and what it may replace. */
 import { OutboxError } from "../../../core/errors.ts";
-import { copyTo, isMarkedAsCopy } from "./backup.ts";
+import { copyTo } from "./backup.ts";
 import { checkPlace, look } from "./file.ts";
+import { isMarkedAsCopy } from "./header.ts";
 import { checkLength } from "./make_file.ts";
 import { missing, openAny, errorOf } from "../connection.ts";
 import type { OpenOptions } from "../open.ts";
@@ -88,13 +89,13 @@ async function isBackup(path: string, options: OpenOptions): Promise<boolean> {
   }
 }
 
-/** Removes the partial files that killed backups to this file left behind. */
-function removeInterrupted(target: string): void {
+/** Removes the partial files that killed processes were writing for this target. */
+export function removeInterrupted(target: string): void {
   const begin = `${basename(target)}.`;
   // If the directory cannot be read, writing to it will report why.
   for (const name of orNull(() => readdirSync(dirname(target))) ?? []) {
     const pid = name.startsWith(begin)
-      ? /^(\d+)\.partial(?:-journal)?$/.exec(name.slice(begin.length))?.[1]
+      ? /^(\d+)\.partial(?:-wal|-shm|-journal)?$/.exec(name.slice(begin.length))?.[1]
       : undefined;
     if (pid !== undefined && signalRefusal(pid) === "ESRCH")
       rmSync(`${dirname(target)}/${name}`, { force: true });
@@ -105,7 +106,7 @@ function removeInterrupted(target: string): void {
  * Deletes the registered runners from the copy. On another machine nobody could see that they do
  * not run there.
  */
-function forgetRunners(copy: Handle): void {
+export function forgetRunners(copy: Handle): void {
   const known = `SELECT 1 FROM main.sqlite_schema WHERE name = 'dispatch_runners'`;
   if (statement(copy, known).get({}) !== null) copy.run(`DELETE FROM main.dispatch_runners`);
 }

@@ -4,9 +4,10 @@
  */
 import { OutboxError } from "../../../core/errors.ts";
 import { firstLine } from "../../../core/text.ts";
+import { restoreHint } from "../../schema_errors.ts";
 import { changedPart, foreignPart, sizeOf } from "./foreign_code.ts";
 import type { DriverOption } from "../driver.ts";
-import { isOurOwn } from "./ownership.ts";
+import { isOurOwn, tablesOf } from "./ownership.ts";
 import { column, type Handle, openAside, sqliteCode } from "../sqlite.ts";
 import { readSchemaState, SCHEMA_REVISION, TABLES } from "../version.ts";
 
@@ -15,6 +16,11 @@ const LARGEST = 268_435_456;
 const BUSY_MS = 1_000;
 /** SQLite's codes for a file that it cannot read: ERROR, CORRUPT and NOTADB. */
 const UNREADABLE = [1, 11, 26];
+const ERROR = 1;
+
+export function isUnreadable(error: unknown): error is Error {
+  return UNREADABLE.includes(sqliteCode(error) ?? 0);
+}
 
 /**
  * Looks in the database file for the cause of an unexpected error.
@@ -41,8 +47,7 @@ export function faultOfFile(
     const what = `database ${path}: a statement failed because ${foreign} was added or modified outside outbox (${error.message})`;
     return new OutboxError("io", what, "fix or drop that object", { cause: error });
   } catch (failure) {
-    const isUnreadable = failure instanceof Error && UNREADABLE.includes(sqliteCode(failure) ?? 0);
-    return isUnreadable ? damaged(path, failure.message, error) : null;
+    return isUnreadable(failure) ? damaged(path, failure.message, error) : null;
   }
 }
 
@@ -58,9 +63,30 @@ export function verifyIntegrity(db: Handle): void {
   }
 }
 
+/**
+ * Returns the first damage in a database of any schema, or null. An application's tables are
+ * checked as far as that works without its own functions and collations.
+ */
+export function damageInAnyTable(db: Handle): string | null {
+  try {
+    return firstFinding(db, "integrity_check(1)");
+  } catch (error) {
+    if (sqliteCode(error) !== ERROR) throw error;
+  }
+  for (const table of tablesOf(db)) {
+    try {
+      const damage = firstFinding(db, `integrity_check('${table.replaceAll("'", "''")}')`);
+      if (damage !== null) return damage;
+    } catch (error) {
+      if (sqliteCode(error) !== ERROR || TABLES.includes(table)) throw error;
+    }
+  }
+  return null;
+}
+
 function damaged(path: string, damage: string, cause?: unknown): OutboxError {
   const what = `database ${path} is corrupt: ${damage}`;
-  return new OutboxError("io", what, "restore the database from a backup", { cause });
+  return new OutboxError("io", what, restoreHint(path), { cause });
 }
 
 function firstFinding(db: Handle, check: string): string | null {

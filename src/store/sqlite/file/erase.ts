@@ -8,7 +8,7 @@ import { emptyLog } from "./write_ahead_log.ts";
 const LOCKED = 6;
 
 /**
- * Erases purged messages from pre-upgrade copies and from the write-ahead log. Does nothing inside
+ * Erases purged messages from automatic backups and from the write-ahead log. Does nothing inside
  * a transaction, which may still roll back.
  */
 export function erasePurged(db: Handle, now: number): void {

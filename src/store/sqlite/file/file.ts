@@ -100,7 +100,7 @@ function badLink(path: string, link: NonNullable<Site["link"]>): OutboxError {
  * Checks the files that SQLite keeps beside the database. If one were a link, SQLite would write
  * elsewhere. If one were a pipe, SQLite would wait for ever.
  */
-function checkCompanions({ companions }: Site, { uid, allowSharedDir }: PlaceOptions): void {
+export function checkCompanions({ companions }: Site, { uid, allowSharedDir }: PlaceOptions): void {
   for (const { path, facts } of companions) {
     if (facts.kind !== "file")
       throw new OutboxError(

@@ -80,7 +80,7 @@ function makePrivate(path: string): void {
 }
 
 /** Creates the missing directories with mode 0700, and syncs the parent of each. */
-function makeDirectory(directory: string): void {
+export function makeDirectory(directory: string): void {
   const missing: string[] = [];
   for (let at = directory; look(at, lstatSync) === null; at = dirname(at)) missing.push(at);
   for (const at of missing.toReversed()) {

@@ -2,7 +2,7 @@
 import { OutboxError } from "../../../core/errors.ts";
 import { quoted } from "../../../core/text.ts";
 import { newerSchema, invalidSchema } from "../../schema_errors.ts";
-import { type Handle, statement } from "../sqlite.ts";
+import { column, type Handle, statement } from "../sqlite.ts";
 import { readSchemaState, SCHEMA_VERSION, type SchemaState, TABLES } from "../version.ts";
 import { isShared } from "./site.ts";
 
@@ -45,6 +45,15 @@ export function isOurOwn(db: Handle): boolean {
        AND name NOT IN (SELECT value FROM json_each($tables))`,
   ).get({ tables: JSON.stringify(TABLES) });
   return others?.n === 0;
+}
+
+/** The names of the tables that store rows, without SQLite's own. */
+export function tablesOf(db: Handle): string[] {
+  return column(
+    db,
+    `SELECT name FROM main.sqlite_schema
+     WHERE type = 'table' AND rootpage > 0 AND name NOT LIKE 'sqlite^_%' ESCAPE '^'`,
+  );
 }
 
 /** Returns the command that adds or repairs the schema of a database that is already in use. */

@@ -1,0 +1,58 @@
+/** `outbox restore FILE`: replaces a database with a backup, and says where the old one is kept. */
+import { defineCommand } from "citty";
+import { restoreDatabase } from "../../app/database/maintenance.ts";
+import { OutboxError } from "../../core/errors.ts";
+import { jsonLine } from "../../core/format.ts";
+import { escapeControls } from "../../core/text.ts";
+import type { Args } from "../args/args.ts";
+import { type Arguments, handler } from "../args/command.ts";
+import { contextOf } from "../args/context.ts";
+import { JSON_FLAG, NETWORK_FS } from "../args/flags.ts";
+import { OK } from "../exit.ts";
+import type { Io } from "../terminal/io.ts";
+
+export default defineCommand<Arguments>({
+  meta: {
+    name: "restore",
+    group: "Setup",
+    description: "Replace a SQLite database with a backup",
+    usage: "restore FILE",
+    details: [
+      "Checks the backup, then replaces the whole database, even a missing or corrupt one. Stop runners and applications first: if the database is in use, nothing changes and the command exits 75.",
+      "Messages enqueued since the backup are lost, and those delivered since then are sent again. A copy of the replaced database is kept until the retention period ends or you purge. Restore that copy to undo.",
+      "For PostgreSQL, see docs/backup.md. To resend a dead letter, use outbox retry.",
+    ],
+    examples: [
+      { line: "outbox restore ~/outbox.backup", description: "Restore the default database" },
+      {
+        line: "outbox restore --source shop /mnt/disk/shop.backup",
+        description: "Restore the source named shop",
+      },
+    ],
+    exits: [1, 65, 74, 75, 77, 78],
+  },
+  args: {
+    FILE: { type: "positional", description: "Path of the backup" },
+    ...JSON_FLAG,
+    ...NETWORK_FS,
+  },
+  run: handler(run),
+});
+
+async function run(args: Args, io: Io): Promise<number> {
+  const [word = ""] = args.words;
+  if (word === "" || word === "-")
+    throw new OutboxError("usage", "restore requires a file name", "use outbox restore FILE");
+  const { file, database, kept } = await restoreDatabase(contextOf(args, io), word);
+  if (args.on("json")) io.out(jsonLine({ file, database, kept }));
+  else {
+    const lines = [`Restored ${database} from ${file}`];
+    if (kept !== null)
+      lines.push(
+        `The replaced database is kept at ${kept}`,
+        "That copy is deleted after the retention period or on the next purge.",
+      );
+    io.out(lines.map((line) => `${escapeControls(line)}\n`).join(""));
+  }
+  return OK;
+}

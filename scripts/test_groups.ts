@@ -81,6 +81,7 @@ export const SLOW: readonly string[] = [
   "cli/all_commands/progress.test.ts",
   // Runners and locks in real time
   "cli/backup/backup.test.ts",
+  "cli/backup/restore.test.ts",
   "cli/enqueue/now.test.ts",
   "cli/inbox/inbox.test.ts",
   "cli/hold/resume_wording.test.ts",

@@ -44,7 +44,7 @@ const damaged = (
   args,
   before,
   code: 74,
-  said: /^outbox: database \S+ is corrupt: [^\n]+; restore .*backup\n$/,
+  said: /^outbox: database \S+ is corrupt: [^\n]+; restore a backup with `outbox restore FILE --db \S+`\n$/,
 });
 
 describe("a damaged database is reported as one", () => {

@@ -97,6 +97,7 @@ const LINES = [
   "test me",
   "migrate",
   "backup copy",
+  "restore copy",
   "config check",
   "config show",
   "service cron",

@@ -49,6 +49,7 @@ const OPENERS: readonly (readonly string[])[] = [
   ["hold"],
   ["resume", "--all"],
   ["backup", "copy"],
+  ["restore", "copy"],
   ["migrate"],
 ];
 

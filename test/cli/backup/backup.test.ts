@@ -53,21 +53,17 @@ describe("a backup", () => {
     }
   });
 
-  test("can be restored while a runner is still active, which continues with it", async () => {
+  test("can be copied over the database while a runner is still active, which continues with it", async () => {
     using place = new Workstation();
     place.settings({ dispatch: { notify_template: sh("exit 0") } });
     await place.runInProcess(["enqueue", "--kind", "k", "--to", "d", "--delay", "1h"], {
       stdout: ID,
     });
-    const { stdout } = await place.sh(`exec outbox backup ${backup(place)}`);
+    await place.run(["backup", "--quiet", backup(place)]);
     const runner = place.background("run");
     await place.enqueue(...Array.from({ length: 50 }, () => ({})));
     await until(() => place.rows().filter(({ status }) => status === "delivered").length === 50);
-    const restore = stdout
-      .split("\n")
-      .slice(2)
-      .join("\n")
-      .replace(/outbox migrate.*/, "");
+    const restore = `rm -f ${place.database}-*; cp -p ${backup(place)} ${place.database}`;
     expect((await place.sh(restore)).code).toBe(0);
     await until(() => runner.readStderr().includes("was replaced"));
     expect(idsIn(place.database)).toHaveLength(1);
@@ -78,7 +74,7 @@ describe("a backup", () => {
     expect(idsIn(place.database)).toHaveLength(2);
   });
 
-  test("is restored by the commands that it prints, and only its owner can read it", async () => {
+  test("is restored by the command that it prints, and only its owner can read it", async () => {
     using place = new TestHome();
     const odd = join(place.home, "it's my $disk");
     mkdirSync(odd);
@@ -89,7 +85,7 @@ describe("a backup", () => {
     );
     expect(code).toBe(0);
     expect(stdout).toContain(`${copy}\n`);
-    expect(stdout).toMatch(/stop.*runner.*\n {4}cd /);
+    expect(stdout).toMatch(/stop.*runner.*\n {4}outbox restore /);
     expect(statSync(copy).mode & 0o777).toBe(0o600);
     // The newest message is only in the log, as after a crash.
     const later = new Database(db);
@@ -101,7 +97,7 @@ describe("a backup", () => {
     const restored = await place.sh(stdout.split("\n").slice(2).join("\n"));
     expect(restored).toEqual({
       code: 0,
-      stdout: expect.stringContaining(`${db} is at schema 7, `),
+      stdout: expect.stringContaining(`Restored ${db} from ${copy}\n`),
       stderr: "",
     });
     expect((await place.jsonInProcess(["ls", "--db", db])).map((row) => row["id"])).toEqual([id]);

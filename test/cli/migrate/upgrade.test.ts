@@ -66,6 +66,7 @@ const OPENS: Readonly<Record<string, readonly (readonly string[])[] | null>> = {
   config: null,
   service: null,
   backup: null,
+  restore: null, // it replaces a database of any schema
   completion: null,
   version: null,
   help: null,

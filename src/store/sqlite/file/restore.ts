@@ -43,8 +43,8 @@ export async function restore(
   path: string,
   { clock, entropy }: Pick<StoreDeps, "clock" | "entropy">,
 ): Promise<string | null> {
-  const backup = findBackup(path, options);
   await checkSite({ ...options, checkFileSystem: true });
+  const backup = findBackup(path, options);
   if (options.createDirectory) makeDirectory(dirname(options.path));
   const { real } = siteOf(options.path, options.uid);
   try {

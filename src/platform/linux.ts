@@ -168,6 +168,30 @@ export function loadedLibrary(): string | null {
   return / (\/\S*\/(?:libc\.so(?:\.6)?|ld-musl-\w+\.so\.1))$/m.exec(maps)?.[1] ?? null;
 }
 
+/**
+ * Returns the names of the processes that have a file open, by their IDs. Those of other users are
+ * visible only to root.
+ * @param real a path without links
+ */
+export function processesWithFile(real: string): Map<number, string> | null {
+  if (!hasOwnProc()) return null;
+  const { readdirSync, statSync } = nodeFs();
+  const file = orNull(() => statSync(real));
+  const name = real.slice(real.lastIndexOf("/"));
+  const isOfFile = (descriptor: string): boolean => {
+    const target = linkIn(descriptor) ?? "";
+    if (target === `${real} (deleted)`) return true;
+    // A container has the file in another directory. Other files may be on a disk that hangs.
+    const open = target.endsWith(name) ? orNull(() => statSync(descriptor)) : null;
+    return open !== null && open.ino === file?.ino && open.dev === file.dev;
+  };
+  const pids = readdirSync("/proc").filter((pid) => {
+    const descriptors = /^\d+$/.test(pid) ? orNull(() => readdirSync(`/proc/${pid}/fd`)) : null;
+    return (descriptors ?? []).some((each) => isOfFile(`/proc/${pid}/fd/${each}`));
+  });
+  return new Map(pids.map((pid) => [Number(pid), readText(`/proc/${pid}/comm`)?.trim() ?? ""]));
+}
+
 /** This directory has one entry for each open descriptor of this process. */
 export const DESCRIPTORS = "/proc/self/fd";
 

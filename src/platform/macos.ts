@@ -52,6 +52,30 @@ export function networkNameIn(statfs: Uint8Array): string | null {
   return (flags & MNT_LOCAL) === 0 ? textIn(statfs, TYPE_NAME) : null;
 }
 
+// From sys/proc_info.h and libproc.h. The flag leaves out processes that only watch the file.
+const [PROC_ALL_PIDS, EXCLUDE_EVTONLY] = [1, 2];
+
+/** Returns the names of the processes that have a file open, by their IDs. */
+export function processesWithPath(path: string): Map<number, string> | null {
+  try {
+    const c = ffi().dlopen(LIBSYSTEM, {
+      proc_listpidspath: { args: ["u32", "u32", "ptr", "u32", "ptr", "i32"], returns: "i32" },
+      proc_name: { args: ["i32", "ptr", "u32"], returns: "i32" },
+    }).symbols;
+    const [file, pids] = [cText(path), new Int32Array(1_024)];
+    if (c.proc_listpidspath(PROC_ALL_PIDS, 0, file, EXCLUDE_EVTONLY, pids, pids.byteLength) < 0)
+      return null;
+    const nameOf = (pid: number): string => {
+      const name = new Uint8Array(256);
+      c.proc_name(pid, name, name.length);
+      return textIn(name, 0);
+    };
+    return new Map([...pids].filter((pid) => pid > 0).map((pid) => [pid, nameOf(pid)]));
+  } catch {
+    return null;
+  }
+}
+
 function textIn(bytes: Uint8Array, from: number): string {
   return new TextDecoder().decode(bytes.subarray(from, bytes.indexOf(0, from)));
 }

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { cpSync, existsSync, readFileSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
-import { processesUsing } from "../../src/platform/open_files.ts";
+import { processesWithFile } from "../../src/platform/linux.ts";
 import {
   backedUp,
   copiesBeside,
@@ -153,7 +153,9 @@ test.each(["WAL", "DELETE", "missing"])(
       place.background("enqueue", "--kind", "new", "--to", "me"),
     );
     await until(() =>
-      producers.every((it) => it.hasExited() || processesUsing(place.database).has(String(it.pid))),
+      producers.every(
+        (it) => it.hasExited() || processesWithFile(place.database)?.has(it.pid) === true,
+      ),
     );
     expect(await Promise.all([finish(), ...producers.map((it) => it.exited)])).toEqual([
       0, 0, 0, 0,

@@ -123,6 +123,13 @@ describe("the replaced database", () => {
     await place.run([...RESTORE, "--db", "disk/a.db"], { code: 74, stderr: /mount .*disk\n/ });
   });
 
+  test("may have a newer schema", async () => {
+    using place = await backedUp();
+    place.sql("UPDATE dispatch_schema SET version = 99");
+    await place.run(RESTORE, RESTORED);
+    expect(await place.listField("kind")).toEqual(["saved"]);
+  });
+
   test("is never an unrelated database", async () => {
     using place = await backedUp();
     runSql(place.file("shop.db"), ORDERS);

@@ -66,7 +66,7 @@ const OPENS: Readonly<Record<string, readonly (readonly string[])[] | null>> = {
   config: null,
   service: null,
   backup: null,
-  restore: null, // it replaces a database of any schema
+  restore: [], // it replaces a database of any schema, as its own tests show
   completion: null,
   version: null,
   help: null,

@@ -3,7 +3,8 @@ import { closeSync, constants, openSync } from "node:fs";
 import type { Clock } from "../../../core/clock.ts";
 import { OutboxError, refusedCode } from "../../../core/errors.ts";
 import { tryLock } from "../../../platform/libc.ts";
-import { processesUsing } from "../../../platform/open_files.ts";
+import { processesWithFile } from "../../../platform/linux.ts";
+import { processesWithPath } from "../../../platform/macos.ts";
 import { makeFile } from "./make_file.ts";
 
 /** Long enough for an `enqueue` to finish. A runner or an application would never leave. */
@@ -31,6 +32,15 @@ export async function openExclusively(real: string, clock: Clock): Promise<numbe
     const using = processesUsing(real);
     staying = staying.filter((pid) => using.has(pid));
   }
+}
+
+/** One that the system hides is still safe, because it must take a lock for each transaction. */
+function processesUsing(real: string): Map<number, string> {
+  const found = new Map(
+    (process.platform === "darwin" ? processesWithPath : processesWithFile)(real),
+  );
+  found.delete(process.pid);
+  return found;
 }
 
 /** The users of a write-ahead log lock its index, which outlasts a deleted database file. */

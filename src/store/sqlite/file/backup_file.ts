@@ -1,6 +1,7 @@
 /** Makes the backup that a person asks for. Checks where it may lie and what it may replace. */
 import { OutboxError } from "../../../core/errors.ts";
 import { copyTo } from "./backup.ts";
+import { damaged, damageInCopy } from "./damage.ts";
 import { checkPlace, look } from "./file.ts";
 import { isMarkedAsCopy } from "./header.ts";
 import { checkLength } from "./make_file.ts";
@@ -33,7 +34,13 @@ export async function backUp(options: OpenOptions, target: string): Promise<numb
     const partial = `${real}.${process.pid}.partial`;
     checkLength(partial);
     removeInterrupted(real);
-    copyTo(db, { target: real, isShared: options.allowSharedDir, partial, edit: forgetRunners });
+    const edit = (copy: Handle): void => {
+      // A copy that cannot be restored must not replace one that can.
+      const damage = damageInCopy(copy);
+      if (damage !== null) throw damaged(options.path, damage);
+      forgetRunners(copy);
+    };
+    copyTo(db, { target: real, isShared: options.allowSharedDir, partial, edit });
     return statSync(real).size;
   } catch (error) {
     throw await errorOf(error, options.path, options);

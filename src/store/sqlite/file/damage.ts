@@ -64,27 +64,27 @@ export function verifyIntegrity(db: Handle): void {
 }
 
 /**
- * Returns the first damage in a database of any schema, or null. An application's tables are
- * checked as far as that works without its own functions and collations.
+ * Returns the first damage in a copy of any schema, or null. Of an application's tables, only the
+ * structure is checked, because their indexes and CHECKs may depend on its own functions.
  */
-export function damageInAnyTable(db: Handle): string | null {
-  try {
-    return firstFinding(db, "integrity_check(1)");
-  } catch (error) {
-    if (sqliteCode(error) !== ERROR) throw error;
-  }
+export function damageInCopy(db: Handle): string | null {
+  if (isOurOwn(db)) return firstFinding(db, "integrity_check(1)");
   for (const table of tablesOf(db)) {
+    const isOurs = TABLES.includes(table);
+    const check = isOurs ? "integrity_check" : "quick_check";
+    db.run(`PRAGMA ignore_check_constraints = ${!isOurs}`);
     try {
-      const damage = firstFinding(db, `integrity_check('${table.replaceAll("'", "''")}')`);
+      const damage = firstFinding(db, `${check}('${table.replaceAll("'", "''")}')`);
       if (damage !== null) return damage;
     } catch (error) {
-      if (sqliteCode(error) !== ERROR || TABLES.includes(table)) throw error;
+      // SQLite cannot open a table without the collations of its indexes.
+      if (isOurs || sqliteCode(error) !== ERROR) throw error;
     }
   }
-  return null;
+  return firstFinding(db, "quick_check(sqlite_schema)"); // this includes the list of free pages
 }
 
-function damaged(path: string, damage: string, cause?: unknown): OutboxError {
+export function damaged(path: string, damage: string, cause?: unknown): OutboxError {
   const what = `database ${path} is corrupt: ${damage}`;
   return new OutboxError("io", what, restoreHint(path), { cause });
 }

@@ -8,7 +8,7 @@ import { lostTables } from "../repair.ts";
 import { column, type Handle, openAside } from "../sqlite.ts";
 import { readSchemaState } from "../version.ts";
 import { forgetRunners } from "./backup_file.ts";
-import { damageInAnyTable, isUnreadable } from "./damage.ts";
+import { damageInCopy, isUnreadable } from "./damage.ts";
 import { checkCompanions, irregular } from "./file.ts";
 import { pageSizeOf } from "./header.ts";
 import { isOurOwn, refuseNewer, tablesOf } from "./ownership.ts";
@@ -85,7 +85,7 @@ function verify(db: Handle, file: number, backup: string): void {
   refuseNewer(state.version, backup);
   const lost = lostTables(db, state.revision);
   if (lost.length > 0) throw unusable(backup, `it has lost outbox tables (${lost.join(", ")})`);
-  const damage = damageInAnyTable(db);
+  const damage = damageInCopy(db);
   if (damage !== null) throw unusable(backup, `it is damaged (${damage})`);
 }
 

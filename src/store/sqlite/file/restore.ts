@@ -56,8 +56,10 @@ export async function restore(
     const database = lock.adopt(await openExclusively(real, clock), closeSync);
     using old = new Scratch(real, "old");
     old.copy(database, real);
-    refuseUnrelated(applyLogs(old), contents, real);
-    markAsRestored(restored.file, contents.isOurOwn || isInWalMode(old.file), entropy.random());
+    const tables = applyLogs(old);
+    refuseUnrelated(tables, contents, real);
+    const isWal = isInWalMode(old.file) || (tables.length === 0 && contents.isOurOwn);
+    markAsRestored(restored.file, isWal, entropy.random());
     using journal = new Scratch(real, "undo");
     shareLike(database, journal.file);
     writeJournal(old.file, journal.file);

@@ -153,7 +153,9 @@ export async function backUpDatabase(
   target: string,
 ): Promise<{ file: string; bytes: number; database: string; restore: string }> {
   const { settings } = await lenientSettings(context);
-  const database = databaseOf(context, settings);
+  // In a shell without this variable, the command would replace another database.
+  const config = context.config ?? (context.env["OUTBOX_CONFIG"] || undefined);
+  const database = databaseOf({ ...context, config }, settings);
   const { path } = database;
   const file = pathFrom(context, target);
   if (isConnectionUrl(path)) {

@@ -70,9 +70,11 @@ test.each([
         "-e",
         `inject=${call}:${fault}:when=${when}`,
       );
+      const isUncommitted = existsSync(`${place.database}-journal`);
       await place.runLine("backup next"); // it opens the database read-only
       const kinds = kindsIn(place.database);
       expect(code === 0 ? ["saved"] : ["saved", OLD]).toContain(kinds);
+      if (isUncommitted) expect(kinds).toBe(OLD);
       if (kinds !== OLD) expect(kindsIn(keptCopy(place))).toBe(OLD);
       await place.runLine("cancel 1");
       await place.runLine("purge 1");

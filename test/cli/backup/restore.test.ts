@@ -123,6 +123,13 @@ describe("the replaced database", () => {
     await place.run([...RESTORE, "--db", "disk/a.db"], { code: 74, stderr: /mount .*disk\n/ });
   });
 
+  test("has its journal mode again after the wrong backup was restored and undone", async () => {
+    using place = await backedUp();
+    runSql(place.database, ORDERS, ROLLBACK_MODE);
+    for (const file of ["copy", keptCopy(place)]) await place.run(["restore", file], RESTORED);
+    expect(place.sql("PRAGMA journal_mode")).toEqual([{ journal_mode: "delete" }]);
+  });
+
   test("may have a newer schema", async () => {
     using place = await backedUp();
     place.sql("UPDATE dispatch_schema SET version = 99");
@@ -202,6 +209,29 @@ describe("the backup", () => {
     await place.runInProcess(RESTORE, { code: 65, stderr: /damaged/ });
   });
 
+  test("may have application rows that break the application's own CHECK", async () => {
+    using place = await backedUp(
+      "CREATE TABLE stock (n CHECK (n > 0))",
+      "PRAGMA ignore_check_constraints = ON",
+      "INSERT INTO stock VALUES (0)",
+    );
+    await place.run(RESTORE, RESTORED);
+  });
+
+  test("is not replaced by a copy of a damaged database", async () => {
+    using place = await backedUp();
+    replaceText(place.database, "saved", "sayed");
+    await place.run(["backup", "copy"], { code: 74, stderr: /outbox\.db is corrupt/ });
+    expect(kindsIn(place.file("copy"))).toBe("saved");
+  });
+
+  test("comes with a command that works without OUTBOX_CONFIG", async () => {
+    using place = await backedUp();
+    writeFileSync(place.file("other.yaml"), "database: ~/copy", { mode: 0o600 });
+    const { stdout } = await place.sh("OUTBOX_CONFIG=other.yaml outbox backup b | tail -n 1 | sh");
+    expect(stdout).toStartWith(`Restored ${place.file("copy")} `);
+  });
+
   test("is read with its own log, and is not modified", async () => {
     using place = await backedUp();
     crashAfter(place.file("copy"), `PRAGMA journal_mode = WAL; ${insert("logged")}`);
@@ -274,6 +304,7 @@ describe("a database in use", () => {
       // Both files get the same counters in their headers, but differ in schema and rows.
       copyFileSync(place.file("copy"), place.database);
       runSql(place.database, "ALTER TABLE orders RENAME name TO old", "VACUUM");
+      place.sql("DELETE FROM dispatch_runners"); // as the restore does in the backup
       runSql(
         place.file("copy"),
         "ALTER TABLE orders RENAME name TO new",

@@ -19,7 +19,7 @@ export default defineCommand<Arguments>({
     usage: "restore FILE",
     details: [
       "Checks the backup, then replaces the whole database, even a missing or corrupt one. Stop runners and applications first: if the database is in use, nothing changes and the command exits 75.",
-      "Messages enqueued since the backup are lost, and those delivered since then are sent again. A copy of the replaced database is kept until the retention period ends or you purge. Restore that copy to undo.",
+      "Messages enqueued since the backup are lost, and those delivered since then are sent again. A copy of the replaced database is kept for the shortest message retention, or until you purge a message. Restore that copy to undo.",
       "For PostgreSQL, see docs/backup.md. To resend a dead letter, use outbox retry.",
     ],
     examples: [
@@ -50,7 +50,7 @@ async function run(args: Args, io: Io): Promise<number> {
     if (kept !== null)
       lines.push(
         `The replaced database is kept at ${kept}`,
-        "That copy is deleted after the retention period or on the next purge.",
+        "That copy is deleted after the shortest message retention, or when you purge a message.",
       );
     io.out(lines.map((line) => `${escapeControls(line)}\n`).join(""));
   }

@@ -88,7 +88,7 @@ export interface PurgeOptions extends OperatorOptions {
  * that match; without a status in the filter, only those that are delivered, acked, dead or
  * expired. Writes an audit entry.
  *
- * The payload is erased from the file, the write-ahead log and pre-upgrade copies. Inside your own
+ * The payload is erased from the file, the write-ahead log and automatic backups. Inside your own
  * transaction the copies stay, and you run `PRAGMA wal_checkpoint(TRUNCATE)` after the commit.
  * @returns for an id: `changed` with the row as it was before, or why nothing changed; for a
  *   filter: how many changed

@@ -81,8 +81,12 @@ export function forTenant(outbox: TenantMessages, id: string): TenantMessages {
       if (verb !== "purge" || all !== true) return result;
       // The tenant cannot cancel alerts first, so this deletes the unfinished ones too.
       const alerts = { tenant_id: id, correlation_id: ALERT_CORRELATION_ID, status: STATUSES };
-      const { refused } = await outbox.purge(alerts, options);
-      return { ...result, refused: result.refused + refused };
+      for (;;) {
+        // A runner may make the fallback copy of an alert meanwhile.
+        const { changed, refused } = await outbox.purge(alerts, options);
+        if (changed === 0 || options?.dry_run === true)
+          return { ...result, refused: result.refused + refused };
+      }
     }) as ChangeMessages;
 
   return { list, get, retry: changer("retry"), cancel: changer("cancel"), purge: changer("purge") };

@@ -1,6 +1,7 @@
 /** Changes by an operator, as plain data, and `apply`, which makes them in an open store. */
 import type { MessageRef } from "../../core/dispatch.ts";
 import { OutboxError } from "../../core/errors.ts";
+import { leftUnfinished } from "../../store/batches.ts";
 import {
   type ChangeManyOptions,
   dueAtOf,
@@ -209,6 +210,16 @@ async function applyToFilter(
     }
   } catch (error) {
     if (signal?.aborted !== true || !isBusy(error)) throw error;
+  }
+  if (!dryRun && step.done && step.changed > 0 && leftUnfinished(request) !== null) {
+    // A runner may have added fallback copies or alerts since the purge chose its messages.
+    const left = await applyToFilter(
+      store,
+      { ...change, filter },
+      { ...options, dryRun: true, onProgress() {} },
+    );
+    const unfinished = left.changed + (left.unfinished ?? 0);
+    step = { ...step, done: left.done, ...(unfinished > 0 && { unfinished }) };
   }
   return { ...step, lastDueAt: step.lastDueAt === null ? null : step.lastDueAt - aheadS };
 }

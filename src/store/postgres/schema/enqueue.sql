@@ -323,16 +323,25 @@ BEGIN
 END $$;
 
 -- Does what `enter` does for each request, in one INSERT, whose setup costs more than a row. Returns
--- null and inserts nothing if a request has a dedup key or an ID that exists.
+-- null and inserts nothing if a request replaces, has a window, or repeats a dedup key or an ID.
+-- It declines all dedup keys under SERIALIZABLE, where looking them up would cause conflicts.
 CREATE FUNCTION outbox.enter_at_once(requests jsonb) RETURNS json LANGUAGE plpgsql AS $$
 DECLARE
   now constant float8 := round(outbox.clock() * 1000) / 1000;
   is_limited constant boolean := NOT outbox.caller_may('INSERT', NULL);
-  answers json;
+  answers outbox.answer[];
+  created integer;
 BEGIN
   IF EXISTS (
-    SELECT FROM jsonb_array_elements(requests) j
-    WHERE coalesce(j ->> 'dedup_key', j ->> 'replaces', j ->> 'dedup_window_seconds') IS NOT NULL)
+    SELECT FROM jsonb_array_elements(requests) j, LATERAL (SELECT j ->> 'dedup_key') k (key)
+    WHERE coalesce(key, j ->> 'replaces', j ->> 'dedup_window_seconds') IS NOT NULL
+    GROUP BY key
+    HAVING CASE
+      WHEN count(*) > 1 OR count(coalesce(j ->> 'replaces', j ->> 'dedup_window_seconds')) > 0
+        OR current_setting('transaction_isolation') = 'serializable' THEN true
+      ELSE (
+        SELECT true FROM outbox.dispatch_outbox WHERE dedup_key = key AND dedup_released <= 0
+        ORDER BY dedup_released LIMIT 1) END)
   THEN
     RETURN NULL;
   END IF;
@@ -347,19 +356,33 @@ BEGIN
     INSERT INTO outbox.dispatch_outbox (
       id, kind, deliver_to, payload, ordering_key, max_attempts, next_attempt_at, ack_required,
       ack_token, session_id, schedule_run_id, tenant_id, user_id, user_roles, correlation_id,
-      created_at, updated_at, expires_at, reason_summary, ready, is_later, enqueued_by, traceparent)
+      created_at, updated_at, expires_at, reason_summary, ready, is_later, enqueued_by, traceparent,
+      dedup_key)
     SELECT (r).id, (r).kind, (r).deliver_to, outbox.envelope(r, now), (r).ordering_key,
       (r).max_attempts, due_at, ((r).ack_token IS NOT NULL)::integer, (r).ack_token, (r).session_id,
       (r).schedule_run_id, (r).tenant_id, (r).user_id, (r).user_roles, (r).correlation_id, now, now,
       (r).expires_at, 'enqueued kind=' || (r).kind, (r).ordering_key IS NULL, due_at > now,
-      outbox.caller(), traceparent
+      outbox.caller(), traceparent, (r).dedup_key
     FROM checked, LATERAL (SELECT least(greatest((r).not_before, now), (r).expires_at)) due (due_at)
     ORDER BY at
+    ON CONFLICT (dedup_key, dedup_released) WHERE dedup_key IS NOT NULL DO NOTHING
     RETURNING seq, (
       id, seq, 'created', status, attempt, next_attempt_at, expires_at, ack_token, '{}'
     )::outbox.answer AS answer)
-  SELECT to_json(array_agg(answer ORDER BY seq)) INTO answers FROM inserted;
-  RETURN answers;
+  SELECT array_agg(answer ORDER BY seq), count(*) INTO answers, created FROM inserted;
+  -- A single enqueue has won a key meanwhile. Starting again would hand the other keys to the
+  -- transactions that wait for them, and could deadlock with those.
+  IF created < jsonb_array_length(requests) THEN
+    answers := ARRAY(
+      SELECT CASE WHEN a.id IS NULL THEN outbox.enter(j, NULL) ELSE a END
+      FROM jsonb_array_elements(requests) WITH ORDINALITY AS given (j, at)
+      LEFT JOIN unnest(answers) a ON a.id = j ->> 'id' ORDER BY at);
+    -- If the winner is already deleted, only starting again keeps the order of the list.
+    IF created < (SELECT count(*) FROM unnest(answers) WHERE outcome = 'created') THEN
+      RAISE unique_violation;
+    END IF;
+  END IF;
+  RETURN to_json(answers);
 EXCEPTION WHEN unique_violation THEN
   RETURN NULL;
 END $$;

@@ -13,7 +13,7 @@ import { buildRelease, COMPATIBLE, RELEASES, type Run, runWith, succeed } from "
 import { requestsOf } from "./requests.ts";
 import { ackToken, commandLines, fill, SETTINGS } from "./scenario.ts";
 import { schedulesBesideOldRunner } from "./schedules.ts";
-import { webhooksOn } from "./webhooks.ts";
+import { webhooksOn, workersDuringMigration } from "./webhooks.ts";
 
 const ENQUEUE = "enqueue --kind k --to d";
 const PING = { kind: "k", deliver_to: "d" };
@@ -114,6 +114,7 @@ describe.each(["05bde28", "a25a2cf"])(
 describe.each(["SQLite", "PostgreSQL"])("the pauses and circuits of a25a2cf on %s", pausesOn);
 describe.each(["SQLite", "PostgreSQL"])("lanes that are set aside on %s", asideOn);
 describe.each(["SQLite", "PostgreSQL"])("a webhook beside 0.5.0 on %s", webhooksOn);
+test("workers and batches of 0.6.0 keep running during a migration", workersDuringMigration);
 
 const PAIRS = COMPATIBLE.flatMap((release) => [
   [release, "SQLite"],

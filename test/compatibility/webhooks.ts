@@ -1,12 +1,16 @@
-/** Part of `npm run test:upgrade`: a webhook on a database that release 0.5.0 also uses. */
+/** Part of `npm run test:upgrade`: a webhook on a database that an earlier release also uses. */
 import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import pg from "pg";
+import type * as library from "../../src/index.ts";
 import { createOutbox, type WorkerEvent } from "../../src/index.ts";
+import { MIGRATIONS } from "../../src/store/postgres/schema.ts";
+import { readSchemaState } from "../../src/store/postgres/version.ts";
 import { batch, customers, ignore } from "../fixtures/customers.ts";
 import { output } from "../fixtures/output.ts";
 import { freshSchema, SERVER_URL } from "../fixtures/postgres/database.ts";
+import { times } from "../fixtures/store/guards.ts";
 import { sh, until, Workstation } from "../support/workstation.ts";
 import { buildRelease, runWith, succeed } from "./releases.ts";
 
@@ -92,4 +96,44 @@ export function webhooksOn(engine: string): void {
     expect(app.server.requests).toHaveLength(requests);
     expect(errors).toEqual(error === null ? [] : [expect.stringMatching(error)]);
   });
+}
+
+export async function workersDuringMigration(): Promise<void> {
+  const old = (await import(
+    join(await buildRelease("1564268a"), "src/index.ts")
+  )) as typeof library;
+  await using schema = await freshSchema("");
+  using server = await customers();
+  await using stack = new AsyncDisposableStack();
+  const db = new pg.Pool({ connectionString: `${SERVER_URL}/postgres` });
+  stack.defer(() => db.end());
+  const before = old.createOutbox(db, { schema: schema.name });
+  const current = createOutbox(db, { schema: schema.name });
+  await before.install();
+
+  const events: WorkerEvent[] = [];
+  const event = old.webhook(() => ({ url: server.origin, allow_private: true }));
+  const options = { concurrency: 8, on_event: (it: WorkerEvent) => void events.push(it) };
+  for (const worker of times(2, () => before.work({ event }, options)))
+    stack.defer(async () => void (await worker.stop()));
+  const ids: string[] = [];
+  const broadcast = async (outbox: typeof current): Promise<void> => {
+    const all = batch("event", 100, String).map((it) => ({
+      ...it,
+      dedup_key: crypto.randomUUID(),
+    }));
+    const created = (await outbox.enqueueMany(db, all)).map(({ id }) => id);
+    const duplicates = created.map((id) => ({ id, outcome: "duplicate" }));
+    expect(await outbox.enqueueMany(db, all)).toMatchObject(duplicates);
+    ids.push(...created);
+  };
+
+  await Promise.all([broadcast(before), broadcast(current)]);
+  await until(() => server.requests.length > 0);
+  await Promise.all([broadcast(before), current.install(), broadcast(before)]);
+  expect(await readSchemaState(schema.db)).toMatchObject({ revision: MIGRATIONS.length });
+  await Promise.all([broadcast(before), broadcast(current)]);
+  await until(async () => (await current.stats()).status.delivered === ids.length);
+  expect(events.filter(({ type }) => type === "error")).toEqual([]);
+  expect(server.requests).toHaveLength(ids.length);
 }

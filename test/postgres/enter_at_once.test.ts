@@ -1,4 +1,4 @@
-/** A batch without dedup keys takes its own path, which must store what single requests store. */
+/** A batch takes its own path, which must store what single requests store. */
 import { expect, test } from "bun:test";
 import type { Answer } from "../../src/core/dispatch.ts";
 import { checkRequest } from "../../src/core/request.ts";

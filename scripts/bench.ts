@@ -22,9 +22,11 @@
  *   npm run bench -- web                the page with a million messages: 1 SQLite, 2 PostgreSQL
  *   npm run bench -- tenants            1 a tenant's page and the migration, 2 the cost of a job
  *   npm run bench -- tenants --only 1 --sizes 50000
+ *   npm run bench -- broadcast          an event for 1,000 customers: 1 enqueueing, 2 delivering
  *
- * Other options: --rounds N (30; 15 for postgres, 7 for web, 36 for tenants), --json, --save FILE
- * (the output of --json; with --only, the other goals in FILE stay), --svg FILE (dist/growth.svg).
+ * Other options: --rounds N (30; 15 for postgres, 7 for web, 36 for tenants, 9 for broadcast),
+ * --json, --save FILE (the output of --json; with --only, the other goals in FILE stay), --svg FILE
+ * (dist/growth.svg).
  * To tune one workload on PostgreSQL, use bench/postgres/cell.ts.
  */
 import { existsSync, writeFileSync } from "node:fs";
@@ -43,6 +45,7 @@ import { type Growth, growth, growthLines, SIZES } from "./bench/growth.ts";
 import { httpMemory, httpRates } from "./bench/http.ts";
 import { picture } from "./bench/picture.ts";
 import { benchPlace, type Place } from "./bench/place.ts";
+import { broadcastBatches, broadcastDeliveries } from "./bench/postgres/broadcast.ts";
 import {
   DESTINATIONS,
   FINISHED,
@@ -140,15 +143,23 @@ const BY_TENANT = ENGINES.flatMap((engine): Measurement[] => [
   { goals: [1], measure: (place) => tenantPages(engine, place, ROUNDS, givenSizes?.at(-1)) },
 ]);
 
+const BROADCAST: readonly Measurement[] = [
+  { goals: [1], measure: () => broadcastBatches(ROUNDS * 3) },
+  { goals: [2], measure: () => broadcastDeliveries(ROUNDS) },
+];
+
 const name = positionals.join(" ");
 const benchmark = new Map([
   ["", { measurements: ON_SQLITE, rounds: 30 }],
   ["postgres", { measurements: ON_POSTGRES, rounds: 15 }],
   ["web", { measurements: OF_THE_PAGE, rounds: 7 }],
   ["tenants", { measurements: BY_TENANT, rounds: 36 }],
+  ["broadcast", { measurements: BROADCAST, rounds: 9 }],
 ]).get(name);
 if (benchmark === undefined) {
-  report(`there is no benchmark "${name}"; say "postgres", "web", "tenants", or nothing`);
+  report(
+    `there is no benchmark "${name}"; say "postgres", "web", "tenants", "broadcast", or nothing`,
+  );
   process.exit(64);
 }
 const MEASUREMENTS = benchmark.measurements;

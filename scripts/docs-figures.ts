@@ -1,6 +1,7 @@
 /** Generates the manual's figures from stored results of `npm run bench` and `npm run torture`. */
 import { figure, type Line, type Results, sharedConditions } from "./bench/report.ts";
 import { table } from "./docs-sections.ts";
+import broadcast from "../test/fixtures/bench/broadcast.json" with { type: "json" };
 import postgres from "../test/fixtures/bench/postgres.json" with { type: "json" };
 import sqlite from "../test/fixtures/bench/results.json" with { type: "json" };
 import tenants from "../test/fixtures/bench/tenants.json" with { type: "json" };
@@ -76,7 +77,7 @@ export function headlineFigures(): string {
 export function machineSection(): string {
   const { date, machine, bun, server } = sharedConditions([sqlite, postgres, web]);
   return (
-    `Except under [Tenants](#tenants), all figures were measured on ${date}, on one idle machine:\n` +
+    `Unless a section has its own date, its figures were measured on ${date}, on one idle machine:\n` +
     `${machine}, with Bun ${bun} and ${server}.`
   );
 }
@@ -243,9 +244,26 @@ export function backlogTable(): string {
   );
 }
 
-/** This benchmark compares nothing with the others, so it has its own date and machine. */
+/** A benchmark that compares nothing with the others has its own date and machine. */
+function ownConditions(benchmark: Benchmark): string {
+  const { date, machine, bun, server } = sharedConditions([benchmark]);
+  return `These figures were measured on ${date}, on one idle machine:\n${machine}, with Bun ${bun} and ${server}.`;
+}
+
+export function broadcastSection(): string {
+  const rows = Object.entries({
+    "Enqueue without dedup keys": "1,000 without keys",
+    "Enqueue with new keys": "1,000 new keys",
+    "Enqueue the same batch again": "1,000 old keys",
+    "Enqueue with new keys, and a known one at the end": "one old key at the end",
+    "Deliver with 1 worker": "1 worker, 1,000 destinations",
+    "Deliver with 4 workers": "4 workers, 1,000 destinations",
+  }).map(([label, name]) => [label, ...sides(broadcast, `${name}: of graphile-worker`)]);
+  const rates = table(["Messages on PostgreSQL", "outbox", "graphile-worker"], rows);
+  return `${ownConditions(broadcast)}\n\n${rates}`;
+}
+
 export function tenantSection(): string {
-  const { date, machine, bun, server } = sharedConditions([tenants]);
   const beside = (engine: string, what: string): string => `${engine} with 1000000: ${what}`;
   const time = (what: string) => (engine: string) => sides(tenants, beside(engine, what))[0];
   const highest = (what: string) => (engine: string) => worst(tenants, beside(engine, what));
@@ -271,7 +289,7 @@ export function tenantSection(): string {
       Object.entries(cells).map(([label, cell]) => [label, ...engines.map(cell)]),
     );
   return [
-    `These figures were measured on ${date}, on one idle machine:\n${machine}, with Bun ${bun} and ${server}.`,
+    ownConditions(tenants),
     byEngine("Beside 1,000,000 messages", rows),
     byEngine("CPU per job, against the last release", jobs),
   ].join("\n\n");

@@ -21,10 +21,10 @@ interface Run {
   readonly samples: readonly Record<"heapMiB" | "rssMiB", number>[];
 }
 
-/** Runs a measurement of peers/webhooks.mjs. */
-type Sender = <Result = number>(measurement: string) => Promise<Result>;
+/** Runs a measurement of a script in peers/. */
+export type Sender = <Result = number>(measurement: string) => Promise<Result>;
 
-function startReceiver(): Bun.Server<undefined> {
+export function startReceiver(): Bun.Server<undefined> {
   return Bun.serve({
     hostname: "127.0.0.1",
     port: 0,
@@ -41,8 +41,13 @@ function startReceiver(): Bun.Server<undefined> {
   });
 }
 
-async function startSender(lab: Lab, name: string, origin: string): Promise<Sender> {
-  const { node, script, queue, library } = await peerCommand("webhooks.mjs", name);
+export async function startSender(
+  lab: Lab,
+  name: string,
+  origin: string,
+  file = "webhooks.mjs",
+): Promise<Sender> {
+  const { node, script, queue, library } = await peerCommand(file, name);
   const args = [queue, await lab.database(), origin, String(BROKEN)];
   const child = lab.keep(
     Bun.spawn([node, "--expose-gc", script, ...args, ...library], {

@@ -102,6 +102,15 @@ test.each([true, false])("a search stops at a last attempt (turns: %p)", async (
   expect(await pass({ freeSlots: 1 })).toEqual(all.slice(2, 6));
 });
 
+test("a message whose runner vanished waits for a free slot", async () => {
+  await using world = await PostgresWorld.open();
+  await world.enqueue({ max_attempts: 8 });
+  await world.claim();
+  await world.advanceClock(3_600);
+  expect(await world.claimSeqs({ freeSlots: 0 })).toEqual([]);
+  expect(await world.claimSeqs({ freeSlots: 1 })).toEqual([1]);
+});
+
 test("the claims of different priorities have different lock tokens", async () => {
   await using world = await PostgresWorld.open();
   await world.enqueueAll([{ kind: "bulk" }, {}, { kind: "urgent" }]);

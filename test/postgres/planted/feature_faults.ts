@@ -168,7 +168,7 @@ export const FEATURE_FAULTS: readonly Fault[] = [
     name: "a message whose runner vanished is claimed ahead",
     text: "max_attempts OR status = 'delivering')",
     becomes: "max_attempts)",
-    foundBy: scenario(21),
+    foundBy: ["postgres/turns.test.ts", "whose runner vanished waits for a free slot"],
   },
   {
     name: "a released claim loses its place",

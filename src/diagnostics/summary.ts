@@ -20,7 +20,7 @@ const WORDS = {
   "rate limited": ["destination", "rate limited for #"],
   held: ["hold", "#"],
   key: ["ordering key", "behind earlier messages of #"],
-  slots: ["limit", "no free slot under #"],
+  slots: ["queue", "no free slot for #"],
   other: ["similar reason", "#"],
   expired: ["destination", "expired for #"],
   dead: ["destination", "dead-lettered for #"],

@@ -1,7 +1,7 @@
-/** Stores the evidence by which `status` judges a runner: its signs of life, faults and limits. */
+/** Stores the evidence by which `status` judges a runner: its signs of life and its faults. */
 import { uptimeOf } from "../core/clock.ts";
 import { isConnectionUrl } from "../core/text.ts";
-import { CRON_TICK_S, type RunnerReport, type SlotLimits } from "../diagnostics/deliverer.ts";
+import { CRON_TICK_S, type RunnerReport } from "../diagnostics/deliverer.ts";
 import { REPORT_TOPIC } from "../store/runners.ts";
 import type { Store } from "../store/store.ts";
 import type { SourceDeps } from "./deps.ts";
@@ -42,7 +42,7 @@ export class Reports {
     const faults = hasRoutes ? notices.routeFaults() : [{ route: null, error: NO_ROUTE }];
     const has_schedules = plan.schedules?.byPath.get(store.path)?.some(({ paused }) => !paused);
     const file = plan.settingsFile ?? null;
-    const facts = { ...program, file, faults, has_schedules, limits: limitsOf(plan) };
+    const facts = { ...program, file, faults, has_schedules };
     const text = JSON.stringify(facts);
     // A server notes the signs of life of a `run` by itself.
     const signs = isOnce || !isConnectionUrl(store.path);
@@ -72,18 +72,6 @@ export class Reports {
   private ageS(): number {
     return Math.abs(this.deps.clock.now() - (this.last?.at ?? 0));
   }
-}
-
-function limitsOf({ concurrency, perDestination, routes, runsHandlers }: Plan): SlotLimits {
-  const kinds = [...routes].flatMap(([kind, route]) => {
-    const own = { kind, concurrency: route?.concurrency, per_destination: route?.perDestination };
-    return (own.concurrency ?? own.per_destination) === undefined ? [] : own;
-  });
-  // The report has room for one pool: that of the kinds beside a worker's webhooks.
-  const pooled = [...routes].filter(([, route]) => runsHandlers && !route?.hasCircuit);
-  const most = pooled[0]?.[1]?.transport.pool?.slots;
-  const pool = most === undefined ? undefined : { kinds: pooled.map(([kind]) => kind), most };
-  return { concurrency, per_destination: perDestination, kinds, pool };
 }
 
 async function isEmpty(store: Store): Promise<boolean> {

@@ -50,7 +50,6 @@ describe("a continuous runner", () => {
       boot: "desk, boot 1",
       slept_s: 0,
       file: null,
-      limits: { concurrency: 4, per_destination: 4, kinds: [] },
       faults: [],
     };
     const entry = { holder: runner.name, since: T0, ...program, report, owesSign: false };

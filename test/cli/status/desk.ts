@@ -61,8 +61,8 @@ export class Desk extends Workstation {
     await this.world.claim({ atMost: 0 }, { holder: `${ownHolder()}${++this.runs}`, enter: ONCE });
   }
 
-  runLineUnchecked(line: string): Promise<Result> {
-    return inProcess(line.split(" "), { cwd: this.home, env: this.env(), clock: this.clock });
+  runLineUnchecked(line: string, env: Record<string, string> = {}): Promise<Result> {
+    return inProcess(line.split(" "), { cwd: this.home, env: this.env(env), clock: this.clock });
   }
 
   /** Acts as one `run --once` that has ended. With a null outcome it is killed after its claim. */

@@ -1,4 +1,4 @@
-/** `status` knows the limits and the schedules of real workers. */
+/** `status` knows the slots and the schedules of real workers. */
 import { describe, expect, test } from "bun:test";
 import { batch, customers, ignore } from "../../fixtures/customers.ts";
 import { application, ENGINES, until } from "../../fixtures/library.ts";
@@ -15,11 +15,11 @@ describe.each([...ENGINES])("%s", (engine) => {
       (await app.cli("ls", "--status", "delivering", "--json")).stdout;
     await until(async () => (await running()).match(/\n/g)?.length === slots);
     let screen = "";
-    await until(async () => (screen = (await app.cli("status")).stdout).includes("(now "));
+    await until(async () => (screen = (await app.cli("status")).stdout).includes("for a slot"));
     return screen;
   }
 
-  test("advice on slots names the option of the worker", async () => {
+  test("the attempts that fill a worker's slots are counted", async () => {
     await using app = await application(engine);
     const outbox = app.outbox({ mail: {} });
     for (const to of ["a", "b", "c"]) await app.cli("enqueue", "--kind", "mail", "--to", to);
@@ -32,31 +32,28 @@ describe.each([...ENGINES])("%s", (engine) => {
     gate.resolve();
     await worker.stop();
     expect(screen).toContain("1 message is waiting for a slot behind 2 running attempts");
-    expect(screen).toContain("raise the worker's concurrency option (now 2).");
   });
 
   test.each([
-    ["event", 6, 4, "the per_destination option of kind event (now 4)."],
-    ["mail", 10, 8, "the worker's concurrency option (now 8)."],
-  ])(
-    "advice on slots knows the default limit of kind %s beside a webhook",
-    async (kind, n, slots, name) => {
-      await using app = await application(engine);
-      using server = await customers(() => "hang");
-      const outbox = app.outbox({ event: { timeout: "1h" }, mail: {} });
-      await outbox.enqueueMany(app.db, batch(kind, n, "acme") as never);
-      await app.sql(
-        `UPDATE ${inSchema(app, "dispatch_outbox")} SET next_attempt_at = next_attempt_at - 90`,
-      );
-      const gate = Promise.withResolvers<void>();
-      const handlers = { event: server.hook(), mail: () => gate.promise };
-      const worker = outbox.work(handlers, { on_event: ignore });
-      const screen = await adviceWhenRunning(app, slots);
-      gate.resolve();
-      await worker.stop({ grace: "0" });
-      expect(screen).toContain(`raise ${name}`);
-    },
-  );
+    ["event", 6, 4],
+    ["mail", 10, 8],
+  ])("kind %s beside a webhook gets no advice to raise a limit", async (kind, n, slots) => {
+    await using app = await application(engine);
+    using server = await customers(() => "hang");
+    const outbox = app.outbox({ event: { timeout: "1h" }, mail: {} });
+    await outbox.enqueueMany(app.db, batch(kind, n, "acme") as never);
+    await app.sql(
+      `UPDATE ${inSchema(app, "dispatch_outbox")} SET next_attempt_at = next_attempt_at - 90`,
+    );
+    const gate = Promise.withResolvers<void>();
+    const handlers = { event: server.hook(), mail: () => gate.promise };
+    const worker = outbox.work(handlers, { on_event: ignore });
+    const screen = await adviceWhenRunning(app, slots);
+    gate.resolve();
+    await worker.stop({ grace: "0" });
+    expect(screen).toContain(`behind ${slots} running attempts to acme`);
+    expect(screen).not.toMatch(/concurrency|per_destination/);
+  });
 
   test("a schedule is reported until a later worker runs without it", async () => {
     await using app = await application(engine);

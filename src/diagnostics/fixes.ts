@@ -1,4 +1,5 @@
 /** Commands that help: as text to copy, and in parts for programs without a shell. */
+import type { Dispatch } from "../core/dispatch.ts";
 import { commandFor, commandIn, type Naming, refOf } from "../core/ref.ts";
 import { copyable, quoted } from "../core/text.ts";
 
@@ -19,6 +20,8 @@ export interface Fix {
   readonly namedLabel?: string;
   /** For a retry of several messages by ID, which `verb` and `params` alone cannot express. */
   readonly ids?: readonly string[];
+  /** For a list of exactly the messages of its problem: its filters. */
+  readonly filter?: Fix["params"];
 }
 
 /** A label, and its form that names the message: `Retry now` and `Retry message 417 now`. */
@@ -97,16 +100,24 @@ export function markSeen(naming: Naming, isOnly: boolean): Fix {
   return inShell("Mark as seen", `outbox status --seen${sourceFlags(naming, isOnly)}`, "seen");
 }
 
-/** `retry` refuses a message whose expiry has passed, unless it gets a new one. */
-export const NEW_EXPIRY = { "expires-in": "1d" };
+export type Retryable = Pick<Dispatch, "seq" | "expires_at">;
 
-/** Returns the command that sends an ended message again. An expired one also gets a new expiry. */
+export function hasExpired({ expires_at }: Retryable, now: number): boolean {
+  return expires_at !== null && expires_at <= now;
+}
+
+/** `retry` refuses an expired message without a new expiry, which could cut another one short. */
+export function expiryFor(messages: readonly Retryable[], now: number): Fix["params"] {
+  const isNeeded = messages.length > 0 && messages.every((it) => hasExpired(it, now));
+  return isNeeded ? { "expires-in": "1d" } : {};
+}
+
+/** Returns the command that sends an ended message again. */
 export function sendAgain(
-  { seq, expires_at }: { readonly seq: number; readonly expires_at: number | null },
+  row: Retryable,
   { now, naming }: { readonly now: number; readonly naming: Naming },
 ): Fix {
-  const isExpired = expires_at !== null && expires_at <= now;
-  return onMessage("Retry", "retry", seq, naming, isExpired ? NEW_EXPIRY : {});
+  return onMessage("Retry", "retry", row.seq, naming, expiryFor([row], now));
 }
 
 /** A hint beside the output of a command. */

@@ -4,17 +4,17 @@ import { deadLetterReason } from "../core/lifecycle.ts";
 import { refOf } from "../core/ref.ts";
 import { inLocalTime, lasting, type View } from "./causes.ts";
 import {
-  byFilter,
+  expiryFor,
   type Fix,
   flagsOf,
+  hasExpired,
   inShell,
   markSeen,
-  NEW_EXPIRY,
   onMessage,
   sourceFlags,
 } from "./fixes.ts";
 import { type Problem, problem } from "./problems.ts";
-import { retryNamed } from "./retries.ts";
+import { retryEnded } from "./retries.ts";
 import { type Failed, type Share, shareOf, sumOf } from "./shares.ts";
 import { restOf, withFixesForAll } from "./summary.ts";
 import { type ExplainContext, type Explainable, lastErrorOf } from "./waiting_cause.ts";
@@ -37,6 +37,7 @@ export interface DeadLetterGroup {
  * @param seenAt when a person last ran `status --seen`, epoch seconds; null if not in the last day
  * @param isOnly whether there is no other source
  * @param errors the last errors of these dead letters, or of the newest of them
+ * @param newest if any has expired: the newest that have, and the newest that have not
  */
 export function deadLetterProblem(
   deadLetters: readonly DeadLetterGroup[],
@@ -44,6 +45,7 @@ export function deadLetterProblem(
   isOnly: boolean,
   view: View,
   errors: readonly Failed[] = [],
+  newest: readonly Lost[] = [],
 ): Problem | null {
   const count = sumOf(deadLetters);
   if (count === 0) return null;
@@ -51,15 +53,15 @@ export function deadLetterProblem(
   const when =
     seenAt === null ? "in the last day" : `since ${inLocalTime(Math.ceil(seenAt), view)}`;
   const params = { status: "dead_letter", since };
-  const retry = deadLetters.some(({ expired = 0 }) => expired > 0)
-    ? { ...params, ...NEW_EXPIRY }
-    : params;
+  // A new expiry must not reach a message that is dead-lettered after this.
+  const retry = newest.length === 0 ? params : { ...params, before: justAfter(newest) };
   const which = sourceFlags(view.naming, isOnly);
   const look = `outbox ls${flagsOf(params)}${which}`;
   const noun = count === 1 ? "dead letter" : "dead letters";
+  const [label, namedLabel] = [count === 1 ? "Retry" : "Retry all", `Retry ${noun}`];
   const fixes = [
-    byFilter(count === 1 ? "Retry" : "Retry all", "retry", retry, view.naming, `Retry ${noun}`),
-    inShell("List", look, "list"),
+    ...retryEnded(newest, { label, namedLabel, params: retry }, view),
+    { ...inShell("List", look, "list"), filter: params },
     markSeen(view.naming, isOnly),
   ];
   return problem({
@@ -73,6 +75,11 @@ export function deadLetterProblem(
     shares: deadShares(deadLetters, errors, view),
     fixesForAll: fixes,
   });
+}
+
+/** Returns the `--before` that still selects all of these. Times are parsed to the millisecond. */
+function justAfter(messages: readonly Lost[]): string {
+  return (Math.max(...messages.map(({ at }) => at)) + 0.002).toFixed(3);
 }
 
 /** Dead letters whose errors were not read are a share of their destination without an error. */
@@ -160,7 +167,7 @@ export function lossProblems(losses: Losses, isOnly: boolean, view: ExplainConte
     const all = alike.flatMap(({ messages, seq }) =>
       messages.filter((it) => it.kind !== "revival_ping" || it.seq === seq),
     );
-    return withFixesForAll([...listed, ...rest], () => [retryLost(all, {}, losses, view), seen]);
+    return withFixesForAll([...listed, ...rest], () => [...retryLost(all, {}, losses, view), seen]);
   });
   if (!losses.isCapped) return problems;
   const list = inShell("List", `outbox ls --status dead_letter --status expired${source}`, "list");
@@ -206,26 +213,25 @@ function sharesOf({ messages, deliver_to, newest }: Missed, view: ExplainContext
 
 function retriesOf(group: Missed, losses: Losses, view: View): Fix[] {
   const { seq, kind, deliver_to: to, count, messages } = group;
-  const expiry = expiryFor(messages.filter((it) => it.seq === seq));
+  const expiry = expiryFor(
+    messages.filter((it) => it.seq === seq),
+    view.now,
+  );
   if (count === 1) return [onMessage("Retry", "retry", seq, view.naming, expiry)];
   const labels = ["Retry the newest", (message: string) => `Retry ${message}`] as const;
   const newest = onMessage(labels, "retry", seq, view.naming, expiry);
   return kind === "revival_ping"
     ? [newest]
-    : [retryLost(messages, { kind, to }, losses, view), newest];
-}
-
-function expiryFor(messages: readonly Lost[]): Fix["params"] {
-  return messages.some(({ expires_at }) => expires_at !== null) ? NEW_EXPIRY : {};
+    : [...retryLost(messages, { kind, to }, losses, view), newest];
 }
 
 /** Uses a filter only if it is known to select no other message, such as one that was made up for. */
 function retryLost(
   own: readonly Lost[],
   scope: { readonly kind?: string; readonly to?: string },
-  { read }: Losses,
+  { read, isCapped }: Losses,
   view: View,
-): Fix {
+): Fix[] {
   const status = own[0]?.status ?? "pending";
   const times = own.map(({ at }) => at);
   const [since, before] = [Math.floor(Math.min(...times)), Math.floor(Math.max(...times)) + 1];
@@ -235,14 +241,16 @@ function retryLost(
     it.at >= since &&
     it.at < before &&
     (scope.to === undefined || (it.kind === scope.kind && it.deliver_to === scope.to));
+  const isDead = status === "dead_letter";
+  // A dead letter that was not read may have time left.
+  const mayShorten = isCapped && isDead && own.every((it) => hasExpired(it, view.now));
   const isExact =
     status !== "pending" &&
+    !mayShorten &&
     own.every(isSelected) &&
     read.every((it) => !isSelected(it) || seqs.has(it.seq));
-  if (!isExact) return retryNamed([...seqs], expiryFor(own), view);
-  const isDead = status === "dead_letter";
   const span = { since: String(since), before: String(before) };
-  const filter = { status, ...(!isDead && { reason: "deadline" }), ...scope, ...span };
-  const named = isDead ? "Retry dead letters" : "Retry expired";
-  return byFilter("Retry all", "retry", { ...filter, ...expiryFor(own) }, view.naming, named);
+  const params = { status, ...(!isDead && { reason: "deadline" }), ...scope, ...span };
+  const namedLabel = isDead ? "Retry dead letters" : "Retry expired";
+  return retryEnded(own, isExact ? { label: "Retry all", namedLabel, params } : null, view);
 }

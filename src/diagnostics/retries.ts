@@ -1,19 +1,68 @@
 /** Suggests retries that reach exactly the messages that a problem shows. Pure. */
+import { count as counted } from "../core/format.ts";
 import { refOf } from "../core/ref.ts";
 import type { View } from "./causes.ts";
-import { byFilter, type Fix, flagsOf, inShell } from "./fixes.ts";
+import {
+  byFilter,
+  expiryFor,
+  type Fix,
+  flagsOf,
+  hasExpired,
+  inShell,
+  type Retryable,
+} from "./fixes.ts";
 import { type Failure, sumOf } from "./shares.ts";
 
 /** The most messages that a command names one by one. */
 export const MOST_NAMED = 20;
 
-/** For messages that no filter selects. Of many, it names the newest. */
-export function retryNamed(seqs: readonly number[], flags: Fix["params"], { naming }: View): Fix {
+/**
+ * For messages that no filter selects. Of many, it names the newest.
+ * @param which an adjective with a leading blank, if these are not all messages of their problem
+ */
+function retryNamed(
+  seqs: readonly number[],
+  flags: Fix["params"],
+  { naming }: View,
+  which = "",
+): Fix {
   const named = seqs.toSorted((one, other) => one - other).slice(-MOST_NAMED);
-  const label = named.length < seqs.length ? `Retry the newest ${named.length}` : "Retry all";
+  const label = `Retry ${named.length < seqs.length ? `the newest ${named.length}` : "all"}${which}`;
   const ids = named.map((seq) => refOf(seq, naming));
   const fix = inShell(label, `outbox retry ${ids.join(" ")}${naming.flags}${flagsOf(flags)}`);
-  return { ...fix, params: flags, ids, namedLabel: `Retry ${ids.length} messages` };
+  const namedLabel = `Retry ${counted(ids.length, `${which} message`.trim())}`;
+  return { ...fix, params: flags, ids, namedLabel };
+}
+
+/**
+ * No filter tells expired messages from the others, so a mix gets a command for each sort.
+ * @param all the retry whose filter selects exactly these messages; null if there is none
+ */
+export function retryEnded(
+  messages: readonly Retryable[],
+  all: Pick<Fix, "label" | "namedLabel" | "params"> | null,
+  view: View,
+): Fix[] {
+  const { now, naming } = view;
+  const byId = (some: readonly Retryable[], which?: string): Fix =>
+    retryNamed(
+      some.map(({ seq }) => seq),
+      expiryFor(some, now),
+      view,
+      which,
+    );
+  const { expired, live } = Object.groupBy(messages, (it) =>
+    hasExpired(it, now) ? "expired" : "live",
+  );
+  if (expired === undefined || live === undefined) {
+    const params = { ...all?.params, ...expiryFor(messages, now) };
+    return [all ? byFilter(all.label, "retry", params, naming, all.namedLabel) : byId(messages)];
+  }
+  const unexpired =
+    all && live.length > MOST_NAMED
+      ? byFilter("Retry all unexpired", "retry", all.params, naming)
+      : byId(live, " unexpired");
+  return [unexpired, byId(expired, " expired")];
 }
 
 /** What the filter `failing` selects in a database. */

@@ -16,6 +16,7 @@ import {
   deadLetterProblem,
   type Losses,
   lossProblems,
+  type Lost,
   NEW_DEAD_LETTER_S,
 } from "./losses.ts";
 import { type LateMessage, lateProblems, unreadyProblems } from "./verdict.ts";
@@ -77,6 +78,7 @@ export interface DatabaseFacts {
   readonly seenAt: number;
   readonly newDeadLetters: readonly DeadLetterGroup[];
   readonly deadErrors: readonly Failed[];
+  readonly newestDead: readonly Lost[];
   readonly losses: Losses;
   /** The notices of overdue handlers and of failing tasks, by topic. */
   readonly overdue: ReadonlyMap<string, string>;
@@ -146,9 +148,9 @@ function problemsIn(facts: DatabaseFacts, view: DatabaseView): Problem[] {
   const isOnly = view.source === null;
   const delays = waitingProblems(groups, around, { others: idleHolds(groups, around) });
   const isNoticed = delays.some(({ cause }) => cause?.is === "no runner");
-  const { newDeadLetters, seenAt, deadErrors } = facts;
+  const { newDeadLetters, seenAt, deadErrors, newestDead } = facts;
   const since = seenAt > around.now - NEW_DEAD_LETTER_S ? seenAt : null;
-  const dead = deadLetterProblem(newDeadLetters, since, isOnly, around, deadErrors);
+  const dead = deadLetterProblem(newDeadLetters, since, isOnly, around, deadErrors, newestDead);
   const served = new Set(facts.schedules.map(({ name }) => name));
   const unserved = wantedIn(facts).filter(({ name }) => !served.has(name));
   // The dashboard's button marks only messages.

@@ -23,7 +23,7 @@ import {
   whenText,
 } from "./causes.ts";
 import { CRON_TICK_S, type Deliverer, pickupTimeoutS, type RouteFault } from "./deliverer.ts";
-import { inShell, NEW_EXPIRY, onMessage, type Fix, sendAgain } from "./fixes.ts";
+import { expiryFor, hasExpired, inShell, onMessage, type Fix, sendAgain } from "./fixes.ts";
 import type { FieldWith } from "../core/fields.ts";
 import { count } from "../core/format.ts";
 import { isTimeout } from "../core/stored_text.ts";
@@ -124,8 +124,7 @@ export function delivererFor({ kind }: Need, { workers, deliverer }: ExplainCont
 function findCause(row: Explainable, around: ExplainContext): Cause {
   if (row.status === "delivering") return keptApart(row, around) ?? underWay(row, around);
   const { now, naming } = around;
-  if (row.expires_at !== null && row.expires_at <= now)
-    return ending(row, "not delivered in time", around);
+  if (hasExpired(row, now)) return ending(row, "not delivered in time", around);
   // Blockers only delay attempts. A message without an attempt left ends in spite of them.
   if (row.attempt >= row.max_attempts) return lastSent(row, around);
   const block = blocked(row, around) ?? keptApart(row, around);
@@ -378,13 +377,13 @@ function underWay(row: Explainable, around: ExplainContext): Cause {
       tone: "waits",
       why: `running for ${lasting(row.updated_at, around)}`,
     });
-  const isLate = row.expires_at !== null && row.expires_at <= around.now;
+  const isLate = hasExpired(row, around.now);
   const isNobodyThere = delivererFor(row, around).is === "none";
   const isAhead = row.next_attempt_at > around.now;
   const leaseEnd = `lease ends in ${ahead(row.next_attempt_at, around)}`;
   const lease = isAhead ? `Its ${leaseEnd}, at ${whenText(row.next_attempt_at, around)}. ` : "";
   const when = isAhead ? " then" : "";
-  const retryFlags = { ...(isAhead && FORCE), ...(isLate && NEW_EXPIRY) };
+  const retryFlags = { ...(isAhead && FORCE), ...expiryFor([row], around.now) };
   const retry = onMessage("Retry", "retry", row.seq, around.naming, retryFlags);
   const cancel = onMessage("Cancel", "cancel", row.seq, around.naming, FORCE);
   const afterLease = isLate || row.attempt >= row.max_attempts ? [retry] : runUnlessRunning(around);

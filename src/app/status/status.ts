@@ -280,6 +280,7 @@ export async function readDatabase(
     seenAt: seen,
     newDeadLetters,
     deadErrors: newDeadLetters.length === 0 ? [] : await searcher.deadErrors(recent),
+    newestDead: newDeadLetters.some((it) => it.expired) ? await searcher.newestDead(recent) : [],
     losses,
     overdue: await store.notices(OVERDUE_TOPIC),
     tasks: await store.notices(TASK_TOPIC),

@@ -4,7 +4,7 @@
  * read a limited number of rows, and say when they stopped early.
  */
 import type { AdminEvent } from "../../core/dispatch.ts";
-import type { Losses } from "../../diagnostics/losses.ts";
+import type { Losses, Lost } from "../../diagnostics/losses.ts";
 import type { Failed } from "../../diagnostics/shares.ts";
 import type { Situation } from "../../diagnostics/waiting_cause.ts";
 import type { Status } from "../../core/lifecycle.ts";
@@ -56,6 +56,8 @@ export interface Searcher {
   madeUp(seen: number, recent: number): Promise<string>;
   /** Counts the newest dead letters after this time by destination and last error. */
   deadErrors(since: number): Promise<readonly Failed[]>;
+  /** Returns the newest dead letters after this time that have expired, and that have not. */
+  newestDead(since: number): Promise<readonly Lost[]>;
   /** Counts the pending messages of a recent period by when they were enqueued, oldest first. */
   arrivals(period: {
     readonly spanS: number;

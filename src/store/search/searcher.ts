@@ -1,6 +1,6 @@
 /** Builds a `Searcher` from its parts. */
 import { shortReason } from "../../core/lifecycle.ts";
-import { deadErrors, lostSince, madeUp } from "./missed.ts";
+import { deadErrors, lostSince, madeUp, newestDead } from "./missed.ts";
 import type { DeadExample, Searcher } from "./search.ts";
 import { foresee } from "./change.ts";
 import { audit, deletedId } from "./audit.ts";
@@ -36,6 +36,7 @@ export function searcherOver(read: WithTables): Searcher {
     lost: (seen, recent) => read((tables) => lostSince(tables, seen, recent)),
     madeUp: (seen, recent) => read((tables) => madeUp(tables, seen, recent)),
     deadErrors: (since) => read((tables) => deadErrors(tables, since)),
+    newestDead: (since) => read((tables) => newestDead(tables, since)),
     shifts: () =>
       read((tables) =>
         tables.all(

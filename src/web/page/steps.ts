@@ -46,7 +46,12 @@ function stepsByStatus(filter: Filter, counts: Messages["counts"]): readonly Ste
     ];
   const onFilter = (steps: readonly Step[]): Step[] =>
     steps.map(({ label, verb, params }) => ({ label, verb, params: [...filter, ...params] }));
-  const steps = ROW_STEPS.filter(({ statuses }) => statuses.includes(status));
+  // Cancelled and replaced messages are stored as expired, but may have time left.
+  const withdrawn = filter.find(
+    ([name, value]) => name === "reason" && ["cancelled", "replaced"].includes(value),
+  );
+  const shown = status === "expired" ? (withdrawn?.[1] ?? status) : status;
+  const steps = ROW_STEPS.filter(({ statuses }) => statuses.includes(shown));
   if (steps.length > 0) return onFilter(steps);
   if (!isSearch(filter) || filter.some(([name]) => name === "status"))
     return filter.some(([name]) => HOLD_SCOPES.includes(name)) ? holdOf(filter) : [];

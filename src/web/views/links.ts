@@ -79,6 +79,8 @@ export function looksOf(
   { naming }: Source,
   groups: Content["groups"],
 ): readonly Params[] {
+  const listed = fixes.find((it) => it.filter)?.filter;
+  if (listed !== undefined) return [listed];
   const flags = Object.entries(fixes[0]?.params ?? {});
   const filter = Object.fromEntries(
     flags.filter(([flag]) => flag !== "all" && flag !== "expires-in"),

@@ -92,6 +92,9 @@ function outlook(row: Explainable, { is }: Cause, around: ExplainContext): strin
     : `It will be dead-lettered after ${count(left, "more failure")}.`;
   const expires = row.expires_at !== null && row.expires_at > around.now && is !== "running";
   return [
+    row.status === "delivering" && !["running", "vanished"].includes(is)
+      ? "Its last attempt was interrupted, so it may have been delivered."
+      : "",
     isFree ? "No attempts are used while it waits." : "",
     is === "failing" ? ending : "",
     expires ? `It expires in ${ahead(row.expires_at, around)}.` : "",

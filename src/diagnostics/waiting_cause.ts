@@ -122,7 +122,8 @@ export function delivererFor({ kind }: Need, { workers, deliverer }: ExplainCont
 }
 
 function findCause(row: Explainable, around: ExplainContext): Cause {
-  if (row.status === "delivering") return keptApart(row, around) ?? underWay(row, around);
+  if (row.status === "delivering" && !waitsLikePending(row, around))
+    return keptApart(row, around) ?? underWay(row, around);
   const { now, naming } = around;
   if (hasExpired(row, now)) return ending(row, "not delivered in time", around);
   // Blockers only delay attempts. A message without an attempt left ends in spite of them.
@@ -181,6 +182,14 @@ function findCause(row: Explainable, around: ExplainContext): Cause {
     then: `${expiresFirst(row) ? "It expires" : "Retrying"} ${when}.`,
     fixes: [...changeCommand(row, around), ...send],
   });
+}
+
+/** Whether a claim has lapsed, and a blocker keeps every runner from taking the message over. */
+function waitsLikePending(row: Explainable, around: ExplainContext): boolean {
+  const { now } = around;
+  if (row.next_attempt_at > now || hasExpired(row, now) || row.attempt >= row.max_attempts)
+    return false;
+  return isPaced(row, now) || blocked({ ...row, waits_for: null }, around) !== null;
 }
 
 function runUnlessRunning(around: ExplainContext): readonly Fix[] {

@@ -92,6 +92,8 @@ export type CommandFault =
       readonly is: "missing";
       readonly reason: string;
       readonly looked: { readonly by: "The runner" | "This shell"; readonly path: string } | null;
+      /** Whether this shell finds the command, and cron does not. */
+      readonly isOnlyUnderCron?: boolean;
     }
   /** `file`: the command, whose mode forbids to execute it. */
   | { readonly is: "locked"; readonly reason: string; readonly file: string }
@@ -111,7 +113,11 @@ export function noCommand(fault: CommandFault, view: View): Cause {
     case "missing": {
       const { reason: why, looked } = fault;
       const then = looked === null ? "" : `${looked.by}'s PATH is ${looked.path}.`;
-      return cause({ ...input, why, then, fixes: correct });
+      const install = inShell(
+        "Give cron this shell's PATH",
+        `outbox service cron --install${runnerFlags(view)}`,
+      );
+      return cause({ ...input, why, then, fixes: fault.isOnlyUnderCron ? [install] : correct });
     }
     case "locked": {
       const fixes = [inShell("Make it executable", `chmod +x ${quoted(fault.file)}`)];

@@ -30,6 +30,8 @@ export interface KnownRunner extends Ranking {
 /** What a runner stores about itself. This is JSON, so its keys must stay. */
 export interface RunnerReport extends Pick<KnownRunner, "version" | "path"> {
   readonly file: string | null;
+  /** What stands for its settings in the topics of its notices. */
+  readonly settings?: string | undefined;
   readonly has_schedules?: boolean | undefined;
   readonly faults: readonly RouteFault[];
   /** For `run --once`: the proven interval, which outlasts the records of the runs that proved it. */

@@ -10,7 +10,7 @@ import {
   unopenedProblem,
   unwritableProblem,
 } from "./database_problems.ts";
-import { type Deliverer, MOST_SKEW_S, type Runners } from "./deliverer.ts";
+import { MOST_SKEW_S, type Runners } from "./deliverer.ts";
 import {
   type DeadLetterGroup,
   deadLetterProblem,
@@ -19,7 +19,7 @@ import {
   type Lost,
   NEW_DEAD_LETTER_S,
 } from "./losses.ts";
-import { type LateMessage, lateProblems, unreadyProblems } from "./verdict.ts";
+import { type LateMessage, lateProblems, type RunnerFacts, unreadyProblems } from "./verdict.ts";
 import { markSeen } from "./fixes.ts";
 import type { Explainable, ExplainContext, Need } from "./waiting_cause.ts";
 import { overdueProblems } from "./overdue.ts";
@@ -58,16 +58,12 @@ interface Unopened extends Pick<DatabaseFacts, "schedules"> {
   readonly error: OutboxError;
 }
 
-export interface DatabaseFacts {
-  readonly around: ExplainContext;
+export interface DatabaseFacts extends RunnerFacts {
   readonly groups: readonly Group[];
   readonly late: readonly LateMessage[];
   readonly runners: Runners;
-  readonly active: readonly Deliverer[];
   /** What these runners are sending from other databases, if a message here is overdue. */
   readonly elsewhere: readonly Explainable[];
-  /** Whether a runner has settings that cannot be checked from here. */
-  readonly isForeign: (runner: Deliverer) => boolean;
   /** Whether the runner has yet to read the latest change of the settings. */
   readonly hasNewSettings: boolean;
   readonly kinds: readonly Need[];
@@ -127,7 +123,7 @@ function readiness(facts: DatabaseFacts, others: readonly Problem[]): Problem[] 
     const why = `${name ? `Schedule ${name}` : "Alerts"} cannot be delivered: ${fault.why}`;
     return [problem({ weight: "messages", why, then: fault.then, fixes: fault.fixes })];
   }
-  return unreadyProblems([...facts.kinds, ...schedules], facts.active, facts.isForeign, around);
+  return unreadyProblems([...facts.kinds, ...schedules], facts);
 }
 
 /** Returns the schedules of other runners that are not known to have been removed. */

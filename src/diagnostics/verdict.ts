@@ -4,8 +4,15 @@
  */
 import { refOf } from "../core/ref.ts";
 import { editSettings, lasting, noRunner, noWorker, printCronLine } from "./causes.ts";
-import type { Deliverer } from "./deliverer.ts";
-import { needsAttention, type Problem, problem, problemOf, showMessage } from "./problems.ts";
+import type { Deliverer, RouteFault } from "./deliverer.ts";
+import {
+  inOrder,
+  needsAttention,
+  type Problem,
+  problem,
+  problemOf,
+  showMessage,
+} from "./problems.ts";
 import {
   type ExplainContext,
   causeOf,
@@ -67,45 +74,58 @@ export function lateProblems(
   return [problem({ weight: "kept", tone: "waits", flaw: "late", why, then, fixes, first })];
 }
 
+export interface KindFault extends RouteFault {
+  /** Whether the settings or the kind's command have changed since the runner found the fault. */
+  readonly isRepaired: boolean;
+}
+
+export interface RunnerFacts {
+  readonly around: ExplainContext;
+  readonly active: readonly Deliverer[];
+  /** Whether a runner has settings that cannot be checked from here. */
+  readonly isForeign: (runner: Deliverer) => boolean;
+  readonly faultsOf: (runner: Deliverer, kind: string) => readonly KindFault[];
+}
+
 /**
- * Returns the first reason why the runner for one of these is not ready. The fault of an active
+ * Returns the gravest reason why the runner for one of these is not ready. The fault of an active
  * runner counts even if nothing needs that runner now.
- * @param isForeign whether a runner has settings that `status` cannot check for itself
  */
 export function unreadyProblems(
   needs: readonly Need[],
-  active: readonly Deliverer[],
-  isForeign: (runner: Deliverer) => boolean,
-  around: ExplainContext,
+  { around, active, isForeign, faultsOf }: RunnerFacts,
 ): Problem[] {
   const calm = { weight: "kept", tone: "waits", flaw: "unready" } as const;
-  const faultProblem = (runner: Deliverer): Problem[] => {
-    const { faults = [], file = null } = runner.evidence?.report ?? {};
-    const needed = faults.find(({ route }) =>
-      needs.some((it) => it.kind === (route ?? it.kind) && delivererFor(it, around) === runner),
-    );
-    const fault = needed ?? faults.find(({ is_unrouted }) => !is_unrouted);
-    if (fault === undefined) return [];
+  const faultProblem = (runner: Deliverer, fault: RouteFault, isUrgent: boolean): Problem => {
+    const { file = null } = runner.evidence?.report ?? {};
     const route = fault.route === null ? "" : ` kind ${fault.route}`;
     const why = `The runner cannot deliver${route}: ${fault.error}`;
     const settings = file === null ? "found no settings file" : `read the settings ${file}`;
     const then = `It ${settings}. This ends when it runs without the fault.`;
-    const tone = needed !== undefined && isForeign(runner) ? "blocked" : "waits";
     const fix = runner.is === "cron" && isForeign(runner) ? printCronLine : editSettings;
-    return [problem({ ...calm, tone, why, then, fixes: [fix(around)] })];
+    return problem({
+      ...calm,
+      tone: isUrgent ? "blocked" : "waits",
+      why,
+      then,
+      fixes: [fix(around)],
+    });
   };
-  for (const need of needs) {
+  const needed = needs.flatMap((need) => {
     const runner = delivererFor(need, around);
     const isHandled = around.workers?.has(need.kind) === true;
     // A drain of the library does not register itself, but its claims are signs of life.
-    if (isHandled && hasClaim(need, around)) continue;
-    if (runner.evidence?.isFresh !== true) {
-      const { then, fixes } = isHandled ? noWorker(need.kind) : noRunner("", around);
-      const why = `No runner for kind ${need.kind} has shown a recent sign of life`;
-      return [problem({ ...calm, why, then, fixes })];
-    }
-    const faulty = faultProblem(runner);
-    if (faulty.length > 0) return faulty;
-  }
-  return active.flatMap(faultProblem).slice(0, 1);
+    if (isHandled && hasClaim(need, around)) return [];
+    if (runner.evidence?.isFresh === true)
+      return faultsOf(runner, need.kind).map((it) => faultProblem(runner, it, !it.isRepaired));
+    const { then, fixes } = isHandled ? noWorker(need.kind) : noRunner("", around);
+    const why = `No runner for kind ${need.kind} has shown a recent sign of life`;
+    return problem({ ...calm, why, then, fixes });
+  });
+  const idle = active.flatMap((runner) =>
+    (runner.evidence?.report?.faults ?? []).flatMap((it) =>
+      it.is_unrouted ? [] : faultProblem(runner, it, false),
+    ),
+  );
+  return inOrder([...needed, ...idle]).slice(0, 1);
 }

@@ -22,7 +22,7 @@ import {
   type View,
   whenText,
 } from "./causes.ts";
-import { CRON_TICK_S, type Deliverer, pickupTimeoutS, type RouteFault } from "./deliverer.ts";
+import { CRON_TICK_S, type Deliverer, pickupTimeoutS } from "./deliverer.ts";
 import { expiryFor, hasExpired, inShell, onMessage, type Fix, sendAgain } from "./fixes.ts";
 import type { FieldWith } from "../core/fields.ts";
 import { count } from "../core/format.ts";
@@ -269,10 +269,10 @@ export function isOverdue(row: Explainable, now: number): boolean {
 /** Returns for how many seconds a runner could have claimed a message that has no blocker. */
 export function claimableS(row: Explainable, around: ExplainContext): number {
   const runner = delivererFor(row, around);
-  // The last run found a fault that is gone now, and cron has had no turn since.
-  const isRepaired = ({ route, is_at_start }: RouteFault): boolean =>
-    runner.is === "cron" && (route ?? row.kind) === row.kind && !is_at_start;
-  if (runner.evidence?.report?.faults.some(isRepaired)) return 0;
+  // The last run could not have claimed it. `unreadyProblems` judges whether that is repaired.
+  const { faults = [] } = runner.evidence?.report ?? {};
+  if (runner.is === "cron" && faults.some(({ route }) => (route ?? row.kind) === row.kind))
+    return 0;
   const unblockedAt = around.unblockedAt?.get(row.seq) ?? 0;
   return around.now - Math.max(row.next_attempt_at, row.paced_until ?? 0, unblockedAt);
 }

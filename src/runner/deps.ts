@@ -79,6 +79,7 @@ export interface SourceDeps extends RegistrationDeps, PassedOn {
   /** When a run that drains began, on the monotonic clock; null if the runner does not drain. */
   readonly drainSinceMs: number | null;
   readonly isWatched?: RunnerDeps["isWatched"];
+  readonly settings?: RunnerDeps["settings"];
   /** Watches the file of a database; null if the runner does not wait for new messages. */
   readonly watch: ((path: string) => Watcher) | null;
 }

@@ -35,14 +35,14 @@ export class Reports {
 
   /** Writes if the report has changed, and once a minute while a message or schedule waits. */
   async update(store: Store, plan: Plan): Promise<void> {
-    const { clock, program, holder, notices, drainSinceMs } = this.deps;
+    const { clock, program, holder, notices, drainSinceMs, settings } = this.deps;
     if (program === null) return;
     const isOnce = drainSinceMs !== null;
     const hasRoutes = plan.defaultRoute !== null || plan.routes.size > 0;
     const faults = hasRoutes ? notices.routeFaults() : [{ route: null, error: NO_ROUTE }];
     const has_schedules = plan.schedules?.byPath.get(store.path)?.some(({ paused }) => !paused);
     const file = plan.settingsFile ?? null;
-    const facts = { ...program, file, faults, has_schedules };
+    const facts = { ...program, file, settings, faults, has_schedules };
     const text = JSON.stringify(facts);
     // A server notes the signs of life of a `run` by itself.
     const signs = isOnce || !isConnectionUrl(store.path);

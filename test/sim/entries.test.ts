@@ -50,6 +50,7 @@ describe("a continuous runner", () => {
       boot: "desk, boot 1",
       slept_s: 0,
       file: null,
+      settings: expect.any(String),
       faults: [],
     };
     const entry = { holder: runner.name, since: T0, ...program, report, owesSign: false };

@@ -3,6 +3,7 @@
  * current settings. Starts nothing.
  */
 import { type Cause, type CommandFault, noCommand, type View } from "../../diagnostics/causes.ts";
+import { type Deliverer, usesCron } from "../../diagnostics/deliverer.ts";
 import { laneKey } from "../../runner/plan.ts";
 import { namedFile, userFile } from "../../settings/file.ts";
 import { endpointsOf, policyFor, type Reading } from "../../settings/settings.ts";
@@ -32,20 +33,22 @@ type ReportedFaults = Readonly<Record<"routes" | "lanes", ReadonlyMap<string, st
 const NONE_REPORTED: ReportedFaults = { routes: new Map(), lanes: new Map() };
 
 /**
- * Returns the faults that the runner with this PATH has reported. Only the runner can check the
+ * Returns the faults that this runner has reported. Only the runner can check the
  * secrets of an HTTP route, because it has its own variables and file permissions.
  */
 export async function reportedFaults(
   store: Store,
   { settings }: Reading,
-  path: string | null,
+  { path, evidence }: Deliverer,
   context: Context,
 ): Promise<ReportedFaults> {
   if (path === null || endpointsOf(settings).length === 0) return NONE_REPORTED;
   const file = namedFile(context)?.path ?? userFile(context.env);
+  // The runner may know the same file by another name, as through a symlink.
+  const name = evidence?.report?.settings ?? JSON.stringify([file, path]);
   const read = async (type: string): Promise<ReadonlyMap<string, string>> => {
     // A topic is `TYPE [FILE,PATH] NAME`. On a shared database, the list also has a host name.
-    const prefix = `${type} ${JSON.stringify([file, path]).slice(0, -1)}`;
+    const prefix = `${type} ${name.slice(0, -1)}`;
     const notices = [...(await store.notices(prefix))];
     return new Map(
       notices.map(([topic, text]) => [topic.slice(topic.indexOf("] ", prefix.length) + 2), text]),
@@ -54,13 +57,10 @@ export async function reportedFaults(
   return { routes: await read("route"), lanes: await read("lane") };
 }
 
-/**
- * @param path the PATH of the last runner. Null if there never was a runner; then the PATH of this
- * shell counts
- */
+/** @param runner whose PATH counts. If there never was a runner, that of this shell does */
 export function commandFaults(
   reading: Reading,
-  path: string | null,
+  runner: Deliverer | null,
   { env }: Pick<Context, "env">,
   view: View,
   reported: ReportedFaults = NONE_REPORTED,
@@ -77,7 +77,7 @@ export function commandFaults(
     if (known !== undefined) return known;
     const fault =
       policyFor(reading.settings, kind)?.http === undefined
-        ? faultIn(reading, kind, path, env)
+        ? faultIn(reading, kind, runner, env)
         : httpFault(reported.routes.get(routes.has(kind) ? kind : ANY_OTHER));
     const cause = fault === null ? null : noCommand(fault, view);
     found.set(kind, cause);
@@ -105,7 +105,7 @@ function httpFault(error: string | undefined): CommandFault | null {
 function faultIn(
   { settings, file }: Reading,
   kind: string,
-  path: string | null,
+  runner: Deliverer | null,
   env: Context["env"],
 ): CommandFault | null {
   const { routes } = settings.dispatch;
@@ -114,6 +114,7 @@ function faultIn(
   const [program] = policy?.notify_template ?? [];
   if (program === undefined)
     return { is: "unset", kind: routes.size === 0 ? null : kind, hasFile: file !== null };
+  const path = runner?.path ?? null;
   const where = { ...env, ...(path === null ? {} : { PATH: path }), ...policy?.env };
   const found = find(program, where);
   if (found.kind === "found") return null;
@@ -121,5 +122,9 @@ function faultIn(
   if (locked !== null) return { is: "locked", reason, file: locked };
   if (program.includes("/")) return { is: "missing", reason, looked: null };
   const by = path === null ? "This shell" : "The runner";
-  return { is: "missing", reason, looked: { by, path: where["PATH"] ?? "" } };
+  const isOnlyUnderCron =
+    runner !== null &&
+    usesCron(runner) &&
+    find(program, { ...env, ...policy?.env }).kind === "found";
+  return { is: "missing", reason, looked: { by, path: where["PATH"] ?? "" }, isOnlyUnderCron };
 }

@@ -1,5 +1,5 @@
 /** Collects what `status` shows about all sources: problems, who delivers, what happened. */
-import { existsSync, statSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import { ALERT_KIND } from "../../core/alert.ts";
 import { uptimeOf } from "../../core/clock.ts";
@@ -51,6 +51,7 @@ import { diskProblemAt } from "./disk.ts";
 import { openOptions, withStore } from "../database/open.ts";
 import { foreignSchedules, scheduleStates } from "../schedules/schedules.ts";
 import { isDatabaseKnown } from "../database/settings.ts";
+import { faultsOfKind, hasChanged, usesSettings } from "./runner_faults.ts";
 import { inspectSource, type Inspector, createInspector } from "./surroundings.ts";
 import { deadLetterReason } from "../../core/lifecycle.ts";
 import { parseHolder, standingOf } from "../../platform/host.ts";
@@ -254,15 +255,11 @@ export async function readDatabase(
   const isKept = runner.is !== "none" && firsts.some((row) => isOverdue(row, now));
   const elsewhere = isKept ? await claimsElsewhere(source, runner, inspector) : [];
   const around = { ...here, isBusy: here.isBusy || elsewhere.length > 0 };
-  const { settings, file } = await inspector.reading();
+  const reading = await inspector.reading();
+  const { settings, file } = reading;
   const { to } = settings.alerts;
-  const isChanged = hasChanged(
-    file,
-    runner.is === "cron" ? now - runner.since : CRON_TICK_S,
-    context,
-  );
-  const isOurs = ({ evidence: it }: Deliverer): boolean =>
-    it?.report?.file === file && it.standing !== "unknown";
+  const sinceReadS = runner.is === "cron" ? now - runner.since : CRON_TICK_S;
+  const isChanged = hasChanged(file, sinceReadS, context.clock);
   const facts = {
     around,
     groups,
@@ -271,8 +268,10 @@ export async function readDatabase(
     runners,
     active,
     elsewhere,
-    isForeign: (each: Deliverer) => !isOurs(each) && !isChanged,
-    hasNewSettings: isChanged || (runner.is === "cron" && isOurs(runner)),
+    isForeign: (each: Deliverer) => !usesSettings(each, file) && !isChanged,
+    faultsOf: (each: Deliverer, kind: string) =>
+      faultsOfKind(each, kind, reading, now, context.clock),
+    hasNewSettings: isChanged || (runner.is === "cron" && usesSettings(runner, file)),
     alerts: to === undefined ? null : { kind: ALERT_KIND, deliver_to: to },
     // The runners of a server may be on other machines.
     uptime: isConnectionUrl(source.path) ? null : uptimeOf(context.clock),
@@ -303,12 +302,6 @@ export async function readDatabase(
     content: { metrics, happened, series, groups, deadLetters, runners, deliverer, now, totals },
     facts,
   };
-}
-
-/** Whether the settings file was written within this time. */
-function hasChanged(file: string | null, withinS: number, { clock }: Context): boolean {
-  const stat = file === null ? undefined : statSync(file, { throwIfNoEntry: false });
-  return Math.abs(clock.now() - (stat?.mtimeMs ?? 0) / 1_000) < withinS;
 }
 
 /** Adds up what happened in all sources. */

@@ -108,8 +108,8 @@ export async function inspectSource(
   const { settings } = reading;
   let found = NO_FAULTS;
   if (!isElsewhere) {
-    const reported = await reportedFaults(store, reading, deliverer.path, context);
-    found = commandFaults(reading, deliverer.path, context, view, reported);
+    const reported = await reportedFaults(store, reading, deliverer, context);
+    found = commandFaults(reading, deliverer, context, view, reported);
   }
   const { faultOf, groups: grouping } = exceptKinds(reserved, found);
   const faults: CommandFaults = { faultOf, groups: { ...grouping, isRanked } };

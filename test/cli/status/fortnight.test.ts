@@ -1,6 +1,6 @@
 /** What happens to an outbox on a laptop over some weeks causes no false alarm and no false calm. */
 import { expect, setDefaultTimeout } from "bun:test";
-import { writeFileSync } from "node:fs";
+import { utimesSync, writeFileSync } from "node:fs";
 import { ownHolder } from "../../../src/platform/host.ts";
 import { workerPath } from "../../../src/store/runners.ts";
 import { stepsOfFixes } from "../../../src/web/page/steps.ts";
@@ -112,6 +112,8 @@ forEachEngine((open) => {
     expect(await desk.cron(0, 300, 300, 300)).toBe(78);
     await desk.status(1);
     writeFileSync(command, "#!/bin/sh\n", { mode: 0o700 });
+    await world.advanceClock(20);
+    utimesSync(command, world.now, world.now);
     expect(await desk.everywhere(0)).not.toStartWith(WELL);
     await desk.cron(300);
     expect(await desk.status(0)).toStartWith(WELL);

@@ -74,12 +74,13 @@ export function headlineFigures(): string {
   ].join("\n");
 }
 
+function setup({ machine, bun, server }: ReturnType<typeof sharedConditions>): string {
+  return `on one idle machine:\n${machine}, with Bun ${bun} and ${server}`;
+}
+
 export function machineSection(): string {
-  const { date, machine, bun, server } = sharedConditions([sqlite, postgres, web]);
-  return (
-    `Unless a section has its own date, its figures were measured on ${date}, on one idle machine:\n` +
-    `${machine}, with Bun ${bun} and ${server}.`
-  );
+  const page = sharedConditions([sqlite, postgres, web]);
+  return `Unless a section says otherwise, its figures were measured on ${page.date}, ${setup(page)}.`;
 }
 
 export function commandLineTable(): string {
@@ -204,11 +205,6 @@ export function webhookSection(): string {
   ].join("\n\n");
 }
 
-export function bookmarkCosts(): string {
-  const healthy = worst(postgres, "no open transaction");
-  return `Without an open transaction, a job takes ${healthy} the server's CPU time of the last release.`;
-}
-
 export function backlogTable(): string {
   const beside = "cost of a claim beside";
   /** The prefix of each row's results on SQLite, and on PostgreSQL if it differs. */
@@ -244,10 +240,13 @@ export function backlogTable(): string {
   );
 }
 
-/** A benchmark that compares nothing with the others has its own date and machine. */
-function ownConditions(benchmark: Benchmark): string {
-  const { date, machine, bun, server } = sharedConditions([benchmark]);
-  return `These figures were measured on ${date}, on one idle machine:\n${machine}, with Bun ${bun} and ${server}.`;
+/** Puts a benchmark's date and machine above its figures, where they differ from the page's. */
+function withConditions(benchmark: Benchmark, figures: string): string {
+  const own = sharedConditions([benchmark]);
+  const page = sharedConditions([sqlite, postgres, web]);
+  const measured = `These figures were measured on ${own.date}`;
+  if (setup(own) !== setup(page)) return `${measured}, ${setup(own)}.\n\n${figures}`;
+  return own.date === page.date ? figures : `${measured}.\n\n${figures}`;
 }
 
 export function broadcastSection(): string {
@@ -260,39 +259,26 @@ export function broadcastSection(): string {
     "Deliver with 4 workers": "4 workers, 1,000 destinations",
   }).map(([label, name]) => [label, ...sides(broadcast, `${name}: of graphile-worker`)]);
   const rates = table(["Messages on PostgreSQL", "outbox", "graphile-worker"], rows);
-  return `${ownConditions(broadcast)}\n\n${rates}`;
+  return withConditions(broadcast, rates);
 }
 
 export function tenantSection(): string {
   const beside = (engine: string, what: string): string => `${engine} with 1000000: ${what}`;
   const time = (what: string) => (engine: string) => sides(tenants, beside(engine, what))[0];
   const highest = (what: string) => (engine: string) => worst(tenants, beside(engine, what));
-  const job = (what: string) => (engine: string) => {
-    const line = result(tenants, `${engine}: CPU of a job ${what}`);
-    return `${line.value?.toFixed(3)}x (${line.note.split("interval ")[1]})`;
-  };
   const rows = {
     "A tenant's first page": time("page, plain"),
     "A page, against 10,000 messages (worst variant)": highest("page"),
     "A dry run of `purge`, against 10,000 messages": highest("purge"),
     "A filter that matches none of a tenant's 100,000 messages": time("no match"),
-    "Longest `enqueue` during the migration from the last release (one run)": highest("longest"),
-  };
-  const jobs = {
-    "Without a tenant": job("without a tenant"),
-    "With a tenant": job("with a tenant"),
+    "Longest `enqueue` while a migration indexes the tenants (one run)": highest("longest"),
   };
   const engines = ["SQLite", "PostgreSQL"];
-  const byEngine = (title: string, cells: Record<string, (engine: string) => string>): string =>
-    table(
-      [title, ...engines],
-      Object.entries(cells).map(([label, cell]) => [label, ...engines.map(cell)]),
-    );
-  return [
-    ownConditions(tenants),
-    byEngine("Beside 1,000,000 messages", rows),
-    byEngine("CPU per job, against the last release", jobs),
-  ].join("\n\n");
+  const costs = table(
+    ["Beside 1,000,000 messages", ...engines],
+    Object.entries(rows).map(([label, cell]) => [label, ...engines.map(cell)]),
+  );
+  return withConditions(tenants, costs);
 }
 
 export function webTable(): string {

@@ -1,6 +1,6 @@
 /**
  * A request to deliver something, and its checks. Library, flags and lines of `--batch` use the
- * same names (docs/internals/decisions.md#enqueue). There is no schema library here, because every
+ * same names (docs/reference/enqueue.md#fields). There is no schema library here, because every
  * enqueue loads this file.
  */
 import { DEFAULT_MAX_ATTEMPTS, MAX_ATTEMPTS_LIMIT } from "./backoff.ts";

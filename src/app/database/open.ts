@@ -31,7 +31,7 @@ export async function withStore<T>(
   }
 }
 
-/** How long a command waits for a lock (docs/internals/decisions.md#locks). */
+/** How long a command waits for a lock (docs/reference/limits.md#databases). */
 const BUSY_MS = 30_000;
 /** How long a silent server may keep a command from showing the other sources. */
 const BRIEF_CONNECT_MS = 3_000;

@@ -19,6 +19,7 @@
  *   npm run bench -- postgres --only 12 priorities and turns
  *   npm run bench -- postgres --only 14 what an open transaction costs
  *   npm run bench -- postgres --only 15 webhooks to 1,000 customers, some of which are down
+ *   npm run bench -- postgres --only 16 the disk space of a message
  *   npm run bench -- web                the page with a million messages: 1 SQLite, 2 PostgreSQL
  *   npm run bench -- tenants            1 a tenant's page and the migration, 2 the cost of a job
  *   npm run bench -- tenants --only 1 --sizes 50000
@@ -46,6 +47,7 @@ import { httpMemory, httpRates } from "./bench/http.ts";
 import { picture } from "./bench/picture.ts";
 import { benchPlace, type Place } from "./bench/place.ts";
 import { broadcastBatches, broadcastDeliveries } from "./bench/postgres/broadcast.ts";
+import { diskSpace } from "./bench/postgres/disk_space.ts";
 import {
   DESTINATIONS,
   FINISHED,
@@ -130,6 +132,7 @@ const ON_POSTGRES: readonly Measurement[] = [
   { goals: [14], measure: healthyDatabase },
   { goals: [15], measure: webhooks },
   { goals: [15], measure: () => webhooksAgainstRelease(ROUNDS) },
+  { goals: [16], measure: diskSpace },
   { goals: [20], measure: (place) => statusOfServer(place, 20) },
 ];
 

@@ -2,15 +2,11 @@
  * The sections that `docs.ts` writes. Each is a pure function of data that the program itself uses.
  */
 import { Database } from "bun:sqlite";
-import { loadCommands } from "../src/cli/commands/index.ts";
 import { GIVEN } from "../src/cli/screens/placeholders.ts";
-import { EXIT_CODES } from "../src/cli/exit.ts";
 import { crontab, type Service, systemdUnit } from "../src/cli/screens/service_units.ts";
 import { EDGES, shortReason } from "../src/core/lifecycle.ts";
 import { install } from "../src/index.ts";
 import { SETTINGS } from "../src/settings/reference.ts";
-
-const GROUPS = [...Map.groupBy(await loadCommands(), ({ group }) => group)];
 
 /** The lifecycle as a Mermaid diagram, with one arrow for each pair of statuses. */
 export function lifecycleDiagram(): string {
@@ -62,18 +58,6 @@ export function lifecycleTable(): string {
   return table(["Reason", "From", "To", "Actor", "Meaning"], rows);
 }
 
-/** All commands in the order of `outbox --help`, by group. */
-export function commandTable(): string {
-  const rows = GROUPS.flatMap(([group, commands]) =>
-    commands.map(({ usage, description }, at) => [
-      at === 0 ? group : "",
-      `\`${usage}\``,
-      description,
-    ]),
-  );
-  return table(["", "Command", "Description"], rows);
-}
-
 /** The placeholders and variables that a command gets. */
 export function givenTable(): string {
   const code = (text: string | null): string => (text === null ? "" : `\`${text}\``);
@@ -84,13 +68,6 @@ export function givenTable(): string {
       code(variable),
       about,
     ]),
-  );
-}
-
-export function exitCodeTable(): string {
-  return table(
-    ["Code", "Meaning"],
-    EXIT_CODES.map(({ code, sentence }) => [String(code), sentence]),
   );
 }
 

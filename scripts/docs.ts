@@ -1,6 +1,6 @@
 /**
  * Writes tables and diagrams from the code into the documents, between markers. Run `npm run docs`
- * after a change of the lifecycle, the commands, the settings or the exit codes. With `--check`, it
+ * after a change of the lifecycle, the settings or the benchmark results. With `--check`, it
  * writes nothing and fails if a document is stale.
  */
 import { readFileSync, writeFileSync } from "node:fs";
@@ -21,10 +21,8 @@ import {
   workerTable,
 } from "./docs-figures.ts";
 import {
-  commandTable,
   cronSection,
   dropStatements,
-  exitCodeTable,
   givenTable,
   lifecycleDiagram,
   lifecycleTable,
@@ -47,7 +45,6 @@ const SECTIONS: Readonly<Record<string, Readonly<Record<string, () => string>>>>
   "ARCHITECTURE.md": { "lifecycle-diagram": lifecycleDiagram },
   "docs/cron.md": { crontab: cronSection, ping: pingSection },
   "docs/internals/testing.md": { proof: proofTable },
-  "docs/reference/commands.md": { commands: commandTable, "exit-codes": exitCodeTable },
   "docs/reference/guarantees.md": { "lifecycle-table": lifecycleTable },
   "docs/reference/performance.md": {
     machine: machineSection,

@@ -30,7 +30,7 @@ import {
 } from "./causes.ts";
 import { usesCron } from "./deliverer.ts";
 import { byFilter, inShell, onMessage, type Fix, runnerFlags } from "./fixes.ts";
-import type { Failure, Share, Tally } from "./shares.ts";
+import type { Failure, Share, UnreadGroup } from "./shares.ts";
 import type { Sort } from "./summary.ts";
 
 /** What a problem affects, the most important first. */
@@ -126,7 +126,7 @@ export interface Group {
   readonly first: Explainable;
   readonly failures?: readonly Failure[];
   /** The groups of its sort that were only counted. */
-  readonly unread?: readonly Tally[];
+  readonly unread?: readonly UnreadGroup[];
 }
 
 /** After so many failures a message needs attention. */

@@ -11,7 +11,7 @@ import {
   waiting,
 } from "./problems.ts";
 import { type Failing, retryFailing } from "./retries.ts";
-import { type Failure, type Share, shareOf, sumOf, type Tally } from "./shares.ts";
+import { type Failure, type Share, shareOf, sumOf, type UnreadGroup } from "./shares.ts";
 import { isByDestination, restOf, type Sort, withFixesForAll } from "./summary.ts";
 import type { ExplainContext } from "./waiting_cause.ts";
 
@@ -62,7 +62,7 @@ function problemsOf(group: Group, around: ExplainContext): Found[] {
   // Nothing tells whether the unread groups have this very reason.
   if (sort === "other") return [{ ...own, sort, isLowerBound: isLowerBound || unread.length > 0 }];
   const [whole, isByError] = [shareIn(own), ["failing", "running"].includes(own.cause.is)];
-  const sharesOf = (it: Omit<Tally, "held_by">, said: string | null): Share[] => {
+  const sharesOf = (it: Omit<UnreadGroup, "held_by">, said: string | null): Share[] => {
     if (!isByDestination(sort)) return [{ ...whole, count: it.count, said, isLowerBound }];
     const one = { deliver_to: it.deliver_to, count: it.count, last_error: said };
     const parts = isByError && it.failures.length > 0 ? it.failures : [one];

@@ -1,5 +1,5 @@
 /** Adds up the rows that an engine has counted, and chooses the groups that are read in full. */
-import type { Failure, Tally } from "../diagnostics/shares.ts";
+import type { Failure, UnreadGroup } from "../diagnostics/shares.ts";
 import type { WaitingGroup } from "./view.ts";
 
 /**
@@ -13,7 +13,7 @@ const LEAST_GROUPS = 10;
 export const SUBJECT = "\t";
 
 /** Messages with the same name. Failed ones also share their destination, kind and error. */
-export interface Counted extends Pick<WaitingGroup, "count" | "due" | "ahead"> {
+export interface GroupCountRow extends Pick<WaitingGroup, "count" | "due" | "ahead"> {
   readonly name: string;
   /** The message that comes first, and its rank among those of other rows. */
   readonly seq: number;
@@ -32,8 +32,8 @@ export interface Counted extends Pick<WaitingGroup, "count" | "due" | "ahead"> {
 export type Group = Omit<WaitingGroup, "first"> & { readonly seq: number };
 
 /** A group while its rows are added up. */
-interface Whole extends Pick<Tally, "deliver_to" | "held_by"> {
-  first: Counted;
+interface GroupTotals extends Pick<UnreadGroup, "deliver_to" | "held_by"> {
+  first: GroupCountRow;
   count: number;
   due: number;
   ahead: number;
@@ -44,8 +44,8 @@ interface Whole extends Pick<Tally, "deliver_to" | "held_by"> {
  * Returns the largest groups of each sort, so that no sort can crowd out another. The largest of a
  * sort carries those that are left out.
  */
-export function largestGroups(rows: readonly Counted[]): Group[] {
-  const byName = new Map<string, Whole>();
+export function largestGroups(rows: readonly GroupCountRow[]): Group[] {
+  const byName = new Map<string, GroupTotals>();
   for (const row of rows) add(byName, row);
   const sorts = [...Map.groupBy(byName.values(), ({ first }) => sortOf(first)).values()];
   const large = sorts.filter(({ length }) => length > MOST_GROUPS).length;
@@ -53,7 +53,9 @@ export function largestGroups(rows: readonly Counted[]): Group[] {
   const read = sorts.flatMap((unsorted) => {
     const alike = unsorted.toSorted(largestFirst);
     const unread = alike.length > MOST_GROUPS ? alike.splice(share) : [];
-    return alike.map((whole, place) => (place === 0 && unread[0] ? { ...whole, unread } : whole));
+    return alike.map((totals, place) =>
+      place === 0 && unread[0] ? { ...totals, unread } : totals,
+    );
   });
   return read.toSorted(largestFirst).map(({ first, deliver_to: _, held_by: __, ...group }) => ({
     ...group,
@@ -61,9 +63,9 @@ export function largestGroups(rows: readonly Counted[]): Group[] {
   }));
 }
 
-function add(byName: Map<string, Whole>, row: Counted): void {
+function add(byName: Map<string, GroupTotals>, row: GroupCountRow): void {
   const { name, deliver_to, held_by, kind, last_error, count, seqs } = row;
-  const whole = byName.get(name) ?? {
+  const totals = byName.get(name) ?? {
     first: row,
     deliver_to,
     held_by,
@@ -72,18 +74,18 @@ function add(byName: Map<string, Whole>, row: Counted): void {
     ahead: 0,
     failures: [],
   };
-  byName.set(name, whole);
-  if ((row.rank - whole.first.rank || row.seq - whole.first.seq) < 0) whole.first = row;
-  whole.count += count;
-  whole.due += row.due;
-  whole.ahead += row.ahead;
-  if (kind !== null) whole.failures.push({ deliver_to, kind, last_error, count, seqs });
+  byName.set(name, totals);
+  if ((row.rank - totals.first.rank || row.seq - totals.first.seq) < 0) totals.first = row;
+  totals.count += count;
+  totals.due += row.due;
+  totals.ahead += row.ahead;
+  if (kind !== null) totals.failures.push({ deliver_to, kind, last_error, count, seqs });
 }
 
-function sortOf({ name, is_pressing }: Counted): string {
+function sortOf({ name, is_pressing }: GroupCountRow): string {
   return is_pressing + name.slice(0, name.indexOf(SUBJECT));
 }
 
-function largestFirst(one: Whole, other: Whole): number {
+function largestFirst(one: GroupTotals, other: GroupTotals): number {
   return other.count - one.count || (one.first.name < other.first.name ? -1 : 1);
 }

@@ -2,7 +2,7 @@
 import type { AdminEvent, Dispatch, Transition } from "../core/dispatch.ts";
 import type { FilterFields } from "../core/filters.ts";
 import type { FailingDestination } from "../diagnostics/causes.ts";
-import type { Failure, Tally } from "../diagnostics/shares.ts";
+import type { Failure, UnreadGroup } from "../diagnostics/shares.ts";
 import type { Apart, Explainable, Situation } from "../diagnostics/waiting_cause.ts";
 import type { Status } from "../core/lifecycle.ts";
 
@@ -91,7 +91,7 @@ export interface WaitingGroup {
   /** Those of its messages that have failed. */
   readonly failures: readonly Failure[];
   /** The groups of its sort that were only counted. */
-  readonly unread?: readonly Tally[];
+  readonly unread?: readonly UnreadGroup[];
 }
 
 /** Dead letters with the same reason. */

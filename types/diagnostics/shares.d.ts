@@ -11,7 +11,7 @@ export interface Failure extends Failed, Pick<Dispatch, "kind"> {
     readonly seqs: string | null;
 }
 /** A group of waiting messages that was counted, but not read. */
-export interface Tally extends Pick<Dispatch, "deliver_to"> {
+export interface UnreadGroup extends Pick<Dispatch, "deliver_to"> {
     readonly count: number;
     readonly held_by: number | null;
     readonly failures: readonly Failure[];

@@ -2,7 +2,7 @@
 import type { AdminEvent, Dispatch, Transition } from "../core/dispatch.js";
 import type { FilterFields } from "../core/filters.js";
 import type { FailingDestination } from "../diagnostics/causes.js";
-import type { Failure, Tally } from "../diagnostics/shares.js";
+import type { Failure, UnreadGroup } from "../diagnostics/shares.js";
 import type { Apart, Explainable, Situation } from "../diagnostics/waiting_cause.js";
 import type { Status } from "../core/lifecycle.js";
 /** A message as lists show it: without payload and tokens. */
@@ -82,7 +82,7 @@ export interface WaitingGroup {
     /** Those of its messages that have failed. */
     readonly failures: readonly Failure[];
     /** The groups of its sort that were only counted. */
-    readonly unread?: readonly Tally[];
+    readonly unread?: readonly UnreadGroup[];
 }
 /** Dead letters with the same reason. */
 export interface DeadLetters {

@@ -8,7 +8,7 @@ import {
   ERRORS_READ,
   EXACT_BACKLOG,
   failureSql,
-  type Grouped,
+  type GroupCounts,
   reasonParams,
   reasonsSql,
   LAST_FAILED,
@@ -16,7 +16,7 @@ import {
   THROTTLED,
 } from "../blockers.ts";
 import type { Lane } from "../delivery.ts";
-import { type Counted, SUBJECT } from "../groups.ts";
+import { type GroupCountRow, SUBJECT } from "../groups.ts";
 import { withLists } from "../sql.ts";
 import { apartFrom } from "../suspects.ts";
 import type { GroupOptions, Blockers } from "../view.ts";
@@ -73,7 +73,7 @@ const SHARED = `SELECT *, false AS follows, 0 AS first_attempt, coalesce(strong,
   FROM named WHERE ordering_key IS NOT NULL
   WINDOW line AS (PARTITION BY ordering_key ORDER BY seq ROWS UNBOUNDED PRECEDING)`;
 
-export async function groupsOf(db: Queries, options: GroupOptions): Promise<Grouped> {
+export async function groupsOf(db: Queries, options: GroupOptions): Promise<GroupCounts> {
   const isSampled = await isLarge(db);
   const read = isSampled
     ? `seq = ANY (ARRAY(${sampleSql(POSTGRES)}))`
@@ -92,7 +92,7 @@ export async function groupsOf(db: Queries, options: GroupOptions): Promise<Grou
   const { where, params } = (await whereOf(db))({ failing: true });
   const isRefused = "refused AND name LIKE 'paced %'";
   const first = `min(ARRAY[follows::integer - (${isRefused})::integer, next_attempt_at, seq])`;
-  const rows = await db.all<Counted>(
+  const rows = await db.all<GroupCountRow>(
     `WITH standing AS MATERIALIZED (
        SELECT *, deliver_to IS NOT NULL AND kind IS NULL AND ordering_key IS NULL AS is_plain
        FROM outbox.dispatch_holds WHERE ends_at IS NULL OR ends_at > $now::float8

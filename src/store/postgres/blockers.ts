@@ -3,6 +3,8 @@ import { PACED_S } from "../../diagnostics/waiting_cause.ts";
 import { MANY_FAILURES } from "../../diagnostics/problems.ts";
 import { sampleSql } from "../backlog_sample.ts";
 import {
+  attemptLevels,
+  BACKING_OFF,
   BY_FAILURE,
   endedSince,
   ERRORS_READ,
@@ -22,7 +24,7 @@ import { apartFrom } from "../suspects.ts";
 import type { GroupOptions, Blockers } from "../view.ts";
 import { jsonOf, type Queries } from "./queries.ts";
 import { circuitKeyOf } from "./circuits.ts";
-import { POSTGRES, whereOf } from "./dialect.ts";
+import { IN_LANE, IS_PARKED, POSTGRES, whereOf } from "./dialect.ts";
 import { hasRevision } from "./version.ts";
 
 /** Sampling needs the indexes of a migration. */
@@ -112,32 +114,53 @@ export async function groupsOf(db: Queries, options: GroupOptions): Promise<Grou
   return { rows, isSampled };
 }
 
+/**
+ * Selects the messages of the `lanes` that may have failed last: those that are running, backing
+ * off, or at either end of their queue. With `=` for BETWEEN, another index might be walked.
+ */
+function likelyFailed(columns: string): string {
+  const select = `SELECT ${columns} FROM outbox.dispatch_outbox`;
+  const ends = (where: string, first: string, second: string): string[] =>
+    ["ASC", "DESC"].map(
+      (order) => `${select}
+        WHERE ${where} AND ${first} = l.${first} AND ${second} BETWEEN l.${second} AND l.${second}
+        ORDER BY ${second} ${order}, next_attempt_at ${order}`,
+    );
+  const backingOff = `SELECT o.* FROM levels, LATERAL (${select}
+    WHERE ${BACKING_OFF} AND attempt = tries AND to_key BETWEEN l.to_key AND l.to_key
+    ORDER BY to_key LIMIT $most::bigint) o`;
+  const parts = [
+    backingOff,
+    ...ends(IN_LANE, "to_key", "kind"),
+    ...ends(IS_PARKED, "kind", "to_key"),
+  ];
+  const ofLane = parts.map((part) => `(${part} LIMIT $most::bigint)`).join(" UNION ALL ");
+  return `WITH RECURSIVE ${attemptLevels(POSTGRES)}
+    ${select} WHERE status = 'delivering' UNION ALL SELECT o.* FROM lanes l, LATERAL (${ofLane}) o`;
+}
+
 /** Reads the circuits of these lanes, each with its last error. */
 export async function failing(
   db: Queries,
   lanes: readonly Lane[],
 ): Promise<Blockers["destinations"]> {
-  const rows = (await isLarge(db))
-    ? `(SELECT * FROM outbox.dispatch_outbox
-        WHERE status = 'pending' AND reason_code = 'dispatch.pending.retry_backoff'
-        ORDER BY attempt DESC, to_key DESC LIMIT ${ERRORS_READ})`
-    : "outbox.dispatch_outbox";
   const circuit = await circuitKeyOf(db, "o.");
   const columns = "kind, to_key, last_error, updated_at";
+  const unfinished = (await isLarge(db))
+    ? likelyFailed(columns)
+    : `SELECT ${columns} FROM outbox.dispatch_outbox
+       WHERE status IN ('pending', 'delivering') AND to_key = ANY (ARRAY(SELECT to_key FROM lanes))`;
   const ended = endedSince("outbox.dispatch_outbox", columns, "d.failed_at", "$most::bigint");
   return db.all(
-    `WITH asked AS (
-       SELECT ${circuit} AS circuit, min(o.to_key) AS key, min(place) AS place
-       FROM (
-         SELECT outbox.short_key(whole) COLLATE "C" AS to_key, kind COLLATE "C" AS kind, place
-         FROM unnest($destinations::text[], $kinds::text[]) WITH ORDINALITY AS given (whole, kind, place)
-       ) o GROUP BY 1
+    `WITH lanes AS (
+       SELECT outbox.short_key(whole) COLLATE "C" AS to_key, kind COLLATE "C" AS kind, place
+       FROM unnest($destinations::text[], $kinds::text[]) WITH ORDINALITY AS given (whole, kind, place)
+     ), asked AS (
+       SELECT ${circuit} AS circuit, min(place) AS place FROM lanes o GROUP BY 1
      ), circuits AS (
        SELECT d.*, place FROM asked JOIN outbox.dispatch_destinations d ON to_key = circuit
      ), tried AS (
-       SELECT ${columns} FROM ${rows} o
-       WHERE status IN ('pending', 'delivering') AND to_key = ANY (ARRAY(SELECT key FROM asked))
-       UNION ALL SELECT o.* FROM circuits d, LATERAL (${ended}) o
+       (${unfinished}) UNION ALL SELECT o.* FROM circuits d, LATERAL (${ended}) o
      ), errors AS MATERIALIZED (
        SELECT DISTINCT ON (d.to_key) d.to_key, last_error
        FROM tried o JOIN circuits d ON d.to_key = ${circuit} WHERE last_error IS NOT NULL

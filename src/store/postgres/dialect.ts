@@ -10,8 +10,8 @@ import { circuitKeyOf } from "./circuits.ts";
 import type { Queries } from "./queries.ts";
 import { WHOLE } from "./whole.ts";
 
-const IN_LANE = `status IN ('pending', 'delivering') AND ready AND NOT is_later AND moving_hold IS NULL`;
-const IS_PARKED = `status = 'pending' AND (is_later OR NOT ready)`;
+export const IN_LANE = `status IN ('pending', 'delivering') AND ready AND NOT is_later AND moving_hold IS NULL`;
+export const IS_PARKED = `status = 'pending' AND (is_later OR NOT ready)`;
 
 export const POSTGRES: Dialect = {
   schema: "outbox",

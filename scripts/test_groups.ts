@@ -67,6 +67,7 @@ export const SLOW: readonly string[] = [
   "cli/status/needs_attention.test.ts",
   "cli/status/fortnight.test.ts",
   "cli/status/many_destinations.test.ts",
+  "cli/status/sampled_backlog.test.ts",
   "cli/config/settings.test.ts",
   "cli/status/suggestions.test.ts",
   "cli/help/filter_hints.test.ts",

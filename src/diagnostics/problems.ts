@@ -51,6 +51,8 @@ export interface Problem {
   /** How many messages it affects. */
   readonly count: number;
   readonly isLowerBound?: boolean;
+  /** Whether it was found in a sample, which cannot tell the largest shares. */
+  readonly isSampled?: boolean;
   /** Why these messages wait, and the first of them. Null if no waiting messages are meant. */
   readonly cause: Cause | null;
   readonly first: Explainable | null;
@@ -281,7 +283,8 @@ export function merged(problems: readonly Problem[]): readonly Problem[] {
     const isLowerBound = each.isLowerBound === true || before?.isLowerBound === true;
     const why = cause === null ? each.why : `${waiting(count, isLowerBound)}: ${cause.named}`;
     const flaw = before?.flaw ?? each.flaw;
-    const all = { ...(before ?? each), count, isLowerBound, why, flaw };
+    const isSampled = each.isSampled === true || before?.isSampled === true;
+    const all = { ...(before ?? each), count, isLowerBound, isSampled, why, flaw };
     const shares = [...(before?.shares ?? []), ...(each.shares ?? [])];
     found.set(name, before ? { ...all, shares: shares[0]?.to ? shares : [shareIn(all)] } : all);
   }

@@ -50,17 +50,11 @@ export function sumOf(all: readonly { readonly count: number }[]): number {
 
 /** Counts the destinations, and each share that has none. */
 export function subjectsIn(shares: readonly Share[]): number {
-  const subjects = new Set<unknown>();
-  for (const share of shares) subjects.add(subjectOf(share));
-  return subjects.size;
+  return new Set(shares.map(subjectOf)).size;
 }
 
 function subjectOf(share: Share): string | Share {
-  return share.to === null
-    ? share
-    : share.source === null
-      ? share.to
-      : `${share.source}\n${share.to}`;
+  return share.to === null ? share : `${share.source ?? ""}\n${share.to}`;
 }
 
 /** The largest shares of a problem. */

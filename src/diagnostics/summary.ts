@@ -56,31 +56,35 @@ export function withFixesForAll(
 }
 
 /** Returns the problems as people see them, the most important first. */
-export function summarized(problems: readonly Problem[]): readonly Problem[] {
+export function summarized(problems: readonly Problem[], openCircuits: number): readonly Problem[] {
   const sorts = Map.groupBy(inOrder(problems), (each) => sortKey(each) ?? each);
-  const isMany = (alike: readonly Problem[]): boolean =>
-    alike.length > MOST_APART || alike.some(({ isRest }) => isRest);
-  return inOrder(
-    [...sorts.values()].flatMap((alike) => (isMany(alike) ? summaryOf(alike) : alike)),
-  );
+  const shown = [...sorts.values()].flatMap((alike) => {
+    if (openCircuits > MOST_APART && alike.some((it) => it.sort === "circuit" && it.isSampled))
+      return summaryOf(alike, `${openCircuits} circuit breakers are open`);
+    return alike.length > MOST_APART || alike.some((it) => it.isRest) ? summaryOf(alike) : alike;
+  });
+  return inOrder(shown);
 }
 
 /** A screen is drawn several times until it fits, and a problem may have thousands of shares. */
 const breakdowns = new WeakMap<object, Breakdown>();
 
-/** Returns the largest shares of a problem; null if its sentence and its error say all. */
-export function breakdownIn({ shares = [], members, sort }: Problem): Breakdown | null {
+/** Returns the largest shares of a problem, or examples; null if its sentence and its error say all. */
+export function breakdownIn({ shares = [], members, sort, isSampled }: Problem): Breakdown | null {
   const breakdown = breakdowns.get(shares) ?? breakdownOf(shares, MOST_APART, sort !== "circuit");
   breakdowns.set(shares, breakdown);
-  return breakdown.largest.length > 1 || members !== undefined ? breakdown : null;
+  if (breakdown.largest.length <= 1 && members === undefined) return null;
+  if (!isSampled) return breakdown;
+  const examples = breakdown.largest.map((share) => ({ ...share, count: 0 }));
+  return { largest: examples, more: "These are examples, not necessarily the largest." };
 }
 
-function summaryOf(alike: readonly Problem[]): Problem[] {
+function summaryOf(alike: readonly Problem[], reason?: string): Problem[] {
   const members = alike.filter(({ isRest }) => !isRest);
   const fixes = new Map(alike.flatMap((it) => it.fixesForAll ?? []).map((it) => [it.command, it]));
   // The rest has no errors to show, so it loses every tie.
   const all = [...members, ...alike.filter(({ isRest }) => isRest)];
-  return combined(all).map((one) => ({ ...one, fixes: [...fixes.values()], members }));
+  return combined(all, "", reason).map((one) => ({ ...one, fixes: [...fixes.values()], members }));
 }
 
 /** Returns the entry for those problems of one sort that are not listed one by one. */
@@ -88,24 +92,20 @@ export function restOf(alike: readonly Problem[]): Problem[] {
   return combined(alike, "more ").map((rest) => ({ ...rest, isRest: true }));
 }
 
-function combined(alike: readonly Problem[], more = ""): Problem[] {
+function combined(alike: readonly Problem[], more = "", reason?: string): Problem[] {
   const [first] = alike;
   if (first?.sort === undefined) return [];
   const [count, shares] = [sumOf(alike), alike.flatMap((each) => each.shares ?? [])];
   const isLowerBound = alike.some((each) => each.isLowerBound === true);
   const [noun, sentence] = WORDS[first.sort];
   const number = `${isLowerBound ? "at least " : ""}${counted(subjectsIn(shares), more + noun)}`;
-  const named = sentence.replace("#", number);
+  const named = reason ?? sentence.replace("#", number);
   const lost = `${isLowerBound ? "At least " : ""}${counted(count, "message")} ${named}`;
   const idle = first.sort === "held" ? `New messages will wait: ${named}` : named;
-  const why =
-    first.weight === "lost"
-      ? lost
-      : count === 0
-        ? idle
-        : `${waiting(count, isLowerBound)}: ${named}`;
+  const kept = count === 0 ? idle : `${waiting(count, isLowerBound)}: ${named}`;
+  const why = first.weight === "lost" ? lost : kept;
   const flaw = alike.find((each) => each.flaw !== undefined)?.flaw;
   const cause = first.cause && { ...first.cause, named };
-  const sums = { count, shares, isLowerBound, flaw };
+  const sums = { count, shares, isLowerBound, isSampled: alike.some((it) => it.isSampled), flaw };
   return [{ ...first, ...sums, why, cause, first: null, said: null, then: "", fixes: [] }];
 }

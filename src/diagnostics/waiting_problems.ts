@@ -46,11 +46,7 @@ function failingIn(groups: readonly Group[]): Failing {
     for (const { failures = [] } of [group, ...(group.unread ?? [])])
       for (const each of failures) if (each.seqs !== null) all.push(each);
   const byDestination = Map.groupBy(all, ({ deliver_to }) => deliver_to);
-  return {
-    count: sumOf(all),
-    byDestination,
-    isSampled: groups.some(({ isLowerBound }) => isLowerBound),
-  };
+  return { count: sumOf(all), byDestination, isSampled: groups.some((it) => it.isLowerBound) };
 }
 
 /** Returns the problem of a group, and one for the unread groups of its sort. */
@@ -59,17 +55,18 @@ function problemsOf(group: Group, around: ExplainContext): Found[] {
   if (own?.cause == null) return [];
   const { first, failures = [], unread = [], isLowerBound = false } = group;
   const sort = sortOf(own.cause, first.attempt);
+  const found = { ...own, sort, isLowerBound, isSampled: isLowerBound };
   // Nothing tells whether the unread groups have this very reason.
-  if (sort === "other") return [{ ...own, sort, isLowerBound: isLowerBound || unread.length > 0 }];
+  if (sort === "other") return [{ ...found, isLowerBound: isLowerBound || unread.length > 0 }];
   const [whole, isByError] = [shareIn(own), ["failing", "running"].includes(own.cause.is)];
   const sharesOf = (it: Omit<UnreadGroup, "held_by">, said: string | null): Share[] => {
-    if (!isByDestination(sort)) return [{ ...whole, count: it.count, said, isLowerBound }];
+    if (!isByDestination(sort)) return [{ ...whole, count: it.count, said }];
     const one = { deliver_to: it.deliver_to, count: it.count, last_error: said };
     const parts = isByError && it.failures.length > 0 ? it.failures : [one];
-    return parts.map((part) => shareOf(part, around, isLowerBound));
+    return parts.map((part) => shareOf(part, around));
   };
   const shares = sharesOf({ ...group, deliver_to: first.deliver_to, failures }, own.said);
-  const read = { ...own, sort, isLowerBound, shares, failures };
+  const read = { ...found, shares, failures };
   if (unread.length === 0) return [read];
   const rest = {
     ...read,

@@ -57,7 +57,7 @@ export interface Problem {
   readonly resume: Fix | null;
   /** The largest parts of its messages, if there are several. They replace `said`. */
   readonly groups?: readonly Group[];
-  /** `and 37 more with 111 messages`. Empty if `groups` has all. */
+  /** `and 37 more with 111 messages`, or that they are examples. Empty if `groups` has all. */
   readonly more?: string;
   /** For a summary: the largest of the problems that it stands for. */
   readonly members?: readonly Problem[];
@@ -65,7 +65,7 @@ export interface Problem {
 
 /** Messages of a problem that share their destination and error, or a hold. */
 export interface Group {
-  /** `12`, `at least 12`. Empty for a hold without messages. */
+  /** `12`, `at least 12`. Empty for an example from a sample, or a hold without messages. */
   readonly count: string;
   /** `to nas`. */
   readonly name: string;

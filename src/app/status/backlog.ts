@@ -86,6 +86,7 @@ export async function readRemaining(
   const cron = { is: "cron", gapS: NEXT_RUN_S, path: context.env["PATH"] ?? "" } as const;
   const inspector = createInspector(context);
   const problems: Problem[] = [];
+  let openCircuits = 0;
   let faultOf: Remaining["faultOf"] = () => null;
   const backlog = await readBacklog(context, sources, async (store, { naming }) => {
     const found = await inspectSource(store, naming, inspector, {
@@ -97,7 +98,9 @@ export async function readRemaining(
     const due = groups.filter(({ due: n, first }) => n > 0 || first.status === "delivering");
     const around = await found.around(due.map(({ first }) => first));
     problems.push(...waitingProblems(due, around, { all: groups }));
+    const { open_circuits } = await store.metrics();
+    openCircuits += open_circuits;
     faultOf = found.faults.faultOf;
   });
-  return { ...backlog, problems: summarized(merged(problems)), faultOf };
+  return { ...backlog, problems: summarized(merged(problems), openCircuits), faultOf };
 }

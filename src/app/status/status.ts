@@ -138,9 +138,10 @@ export async function getStatus(context: Context, options: StatusOptions): Promi
   const isFresh = common.length === 0 && isUnborn;
   // The first message makes a missing file.
   const found = isUnborn ? [] : sources.flatMap(({ problems }) => problems);
+  const circuits = sources.reduce((sum, it) => sum + (it.content?.metrics.open_circuits ?? 0), 0);
   return {
     view,
-    problems: summarized(merged([...common, ...found])),
+    problems: summarized(merged([...common, ...found]), circuits),
     common,
     sources,
     isFresh,

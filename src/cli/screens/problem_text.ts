@@ -49,8 +49,9 @@ function errorLines(problem: Problem, isWhole: boolean, style: TableStyle): read
   if (breakdown === null) return problem.said === null ? [] : [saidLine(problem.said, style)];
   const largest = breakdown.largest.slice(0, isWhole ? undefined : 1);
   const width = Math.max(...largest.map((share) => sizeOf(share).length));
+  const label = problem.isSampled ? "Example" : "Largest";
   const lines = largest.map((share) => {
-    const size = isWhole ? sizeOf(share).padStart(width) : `Largest: ${sizeOf(share)}`.trim();
+    const size = isWhole ? sizeOf(share).padStart(width) : `${label}: ${sizeOf(share)}`.trim();
     const said = share.said === null ? "" : `: ${errorLine(share.said)}`;
     return `${size}${size === "" ? "" : " "}${share.name}${said}`;
   });

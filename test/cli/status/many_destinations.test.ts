@@ -172,7 +172,11 @@ forEachEngine((open) => {
         const screen = await desk.everywhere(1);
         expect(screen.trimEnd().split("\n").length).toBeLessThanOrEqual(60);
         const atLeast = each === 15 ? "at least \\d+" : "500";
-        expect(screen).toMatch(new RegExp(`circuit breaker is open for ${atLeast} destinations`));
+        expect(screen).toContain(
+          each === 15
+            ? "500 circuit breakers are open"
+            : "circuit breaker is open for 500 destinations",
+        );
         expect(screen).toMatch(new RegExp(`4 or more attempts failed for ${atLeast} destinations`));
         for (const text of ["dead letters in", "expired", "holds", "rate limited", "HTTP 502"])
           expect(screen).toContain(text);

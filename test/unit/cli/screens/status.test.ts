@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import type { Content, StatusReport, SourceStatus } from "../../../../src/app/status/status.ts";
 import type { Terminal } from "../../../../src/cli/terminal/io.ts";
+import { problemLines } from "../../../../src/cli/screens/problem_text.ts";
 import { statusScreen } from "../../../../src/cli/screens/status.ts";
 import {
   cutOff,
@@ -22,6 +23,7 @@ import {
   settingsProblem,
   type Problem,
   problem,
+  shareIn,
   waiting,
 } from "../../../../src/diagnostics/problems.ts";
 import type { Happened } from "../../../../src/store/view.ts";
@@ -234,4 +236,13 @@ test("stored text cannot move the cursor", () => {
   const text = screenOf(problems, [source(evil, null), source("b", null)]);
   expect(text).toContain("\\x1b[2J");
   expect(text).not.toMatch(/[\u0000-\u0009\u000b-\u001f\u202e]/);
+});
+
+test.each([
+  [false, "    Largest: 9 to a"],
+  [true, "    Example: to a"],
+])("a brief problem ranks its shares unless it is sampled (%p)", (isSampled, line) => {
+  const one = problem({ weight: "messages", why: "to a", count: 9, isSampled });
+  const all = { ...one, shares: [shareIn(one), shareIn(one)] };
+  expect(problemLines([all], TERMINAL, { said: true, detailed: 0 })[1]).toBe(line);
 });

@@ -196,6 +196,7 @@ function groupProblem(group: Missed, isLowerBound: boolean, view: ExplainContext
     then: newest?.open_until == null ? "" : "Its circuit breaker is still open.",
     count,
     isLowerBound,
+    isSampled: isLowerBound,
     sort: isDead ? "older dead" : "expired",
     shares: sharesOf(group, view),
   });

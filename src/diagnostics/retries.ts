@@ -104,7 +104,6 @@ export function retryFailing(
     byFilter(label, "retry", { failing: "", ...params }, view.naming),
   ];
   if (failing.isSampled) return retry("Retry all failing", scope);
-  if (count === 0) return [];
   const exact = [scope, there, narrowest].find((it) => reachOf(it, failing) === count);
   if (exact !== undefined) return retry("Retry failing", exact);
   if (!isBehindCircuit && count <= MOST_NAMED) {

@@ -65,13 +65,14 @@ function slotProblem(
 ): Problem {
   const first = groups[0]?.first ?? null;
   const due = groups.reduce((sum, each) => sum + (each.due ?? each.count), 0);
-  const isLowerBound = groups.some((each) => each.isLowerBound || each.unread);
+  const isSampled = groups.some((each) => each.isLowerBound);
+  const isLowerBound = isSampled || groups.some((each) => each.unread);
   const longest = lasting(Math.min(...claims.map(({ updated_at }) => updated_at)), view);
   const behind = `behind ${count(claims.length, "running attempt")} ${destinationsOf(claims, view)}`;
   const why = `${waiting(due, isLowerBound)} for a slot ${behind}, the longest for ${longest}`;
   const fixes = [inShell("List running", commandIn("ls --status delivering", view.naming))];
   const input = { weight: "kept", tone: "waits", sort: "slots", count: due, isLowerBound } as const;
-  const found = problem({ ...input, why, fixes, first });
+  const found = problem({ ...input, why, fixes, first, isSampled });
   return { ...found, shares: [shareIn({ ...found, why: behind })], fixesForAll: fixes };
 }
 

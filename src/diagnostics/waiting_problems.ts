@@ -100,12 +100,20 @@ function oneOf(alike: readonly Found[], failing: Failing, view: View): Found {
   const fixes = oldest.fixes.flatMap((fix) => {
     const { failing: isFiltered, ...scope } = fix.params;
     if (isFiltered === undefined) return fix;
+    if (!hasPending(alike)) return [];
     return retryFailing(failures, { scope, isBehindCircuit: sort === "circuit" }, failing, view);
   });
   const why = `${waiting(count, isLowerBound)}: ${named}`;
   const all = { ...oldest, count, isLowerBound, said, why, fixes, cause: { ...cause, named } };
   const isDivided = sort !== undefined && isByDestination(sort);
   return { ...all, failures, shares: isDivided ? shares : [shareIn(all)] };
+}
+
+/** The filter `failing` selects no message that is running or was interrupted. */
+function hasPending(alike: readonly Found[]): boolean {
+  return alike.some(
+    (it) => it.first?.status === "pending" || it.failures?.some(({ seqs }) => seqs),
+  );
 }
 
 function fixesForAll(alike: readonly Found[], failing: Failing, view: View): readonly Fix[] {
@@ -120,7 +128,7 @@ function fixesForAll(alike: readonly Found[], failing: Failing, view: View): rea
       failing,
       view,
     );
-    if (retry.length > 0) return retry;
+    if (retry.length > 0 && hasPending(alike)) return retry;
   }
   const listed = alike.filter(({ isRest }) => !isRest);
   const shared = fixes.filter(({ command }) =>

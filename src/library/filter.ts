@@ -20,7 +20,7 @@ import {
   CHANGEABLE,
   countRefused,
   storedStatus,
-  type Tally,
+  type ChangeCounts,
 } from "../store/operations.ts";
 import { changeAll } from "../store/sqlite/change.ts";
 import { list } from "../store/sqlite/read.ts";
@@ -61,7 +61,7 @@ export interface Changed {
 }
 
 /** @internal */
-export function changedOf({ changed, refused, early, unfinished = 0 }: Tally): Changed {
+export function changedOf({ changed, refused, early, unfinished = 0 }: ChangeCounts): Changed {
   return {
     changed,
     refused: countRefused(refused),

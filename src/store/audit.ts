@@ -3,7 +3,7 @@ import { shownDestination } from "../core/destination.ts";
 import type { Dispatch } from "../core/dispatch.ts";
 import { filtersIn } from "../core/filters.ts";
 import type { ChangeBatchOptions } from "./batches.ts";
-import { type Change, countRefused, type Resumed, type Tally } from "./operations.ts";
+import { type Change, countRefused, type Resumed, type ChangeCounts } from "./operations.ts";
 import type { Hold, HoldScope, Selection } from "./view.ts";
 
 /** A row of `admin_events`, without its time and its actor. */
@@ -76,7 +76,7 @@ function namesOf(scope: HoldScope | "all"): object {
 /** The one entry of a change by filter, with the totals so far. */
 export function manyEntry(
   { change, selection }: ChangeBatchOptions,
-  { changed, refused }: Tally,
+  { changed, refused }: ChangeCounts,
   now: number,
 ): AuditEntry {
   const totals = { changed, refused: countRefused(refused), ended_at: now };

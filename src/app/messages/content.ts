@@ -2,7 +2,7 @@
 import { rawBody, textOf } from "../../core/envelope.ts";
 import { parseOrText } from "../../core/json.ts";
 import { escapeControls } from "../../core/text.ts";
-import type { Content } from "../../store/search/search.ts";
+import type { SearchableMessage } from "../../store/search/search.ts";
 import { redactedPayload } from "./secrets.ts";
 
 const PREVIEW_LENGTH = 200;
@@ -11,7 +11,7 @@ const PREVIEW_LINES = 3;
 const LEAD_LENGTH = 16;
 
 /** Also accepts a payload that was cut off within its body. */
-function bodyOf(content: Content): string {
+function bodyOf(content: SearchableMessage): string {
   const payload = redactedPayload(content);
   return rawBody(payload) ?? /"body":(.*)/s.exec(payload)?.[1] ?? "{}";
 }
@@ -28,7 +28,7 @@ function decoded(json: string, gap: string): string {
 }
 
 /** Yields the body as text, and as JSON with and without spaces, so that either can be pasted. */
-export function* bodyTexts(content: Content): Generator<string, undefined> {
+export function* bodyTexts(content: SearchableMessage): Generator<string, undefined> {
   const body = bodyOf(content);
   const text = textOf(body);
   if (text !== body) yield text;
@@ -39,7 +39,7 @@ export function* bodyTexts(content: Content): Generator<string, undefined> {
   yield decoded(body, "");
 }
 
-export function previewOf(content: Content): string {
+export function previewOf(content: SearchableMessage): string {
   // A body that was cut off within its text is no JSON.
   const [, cutOff] = /^\{"text": ?"((?:[^"\\]|\\.)*)\\?$/.exec(bodyOf(content)) ?? [];
   const text =
@@ -62,7 +62,7 @@ function printableLines(text: string): string[] {
 }
 
 /** Returns the strings of a body that have line breaks, each with its path. */
-export function multilineTexts(content: Content): { path: string; text: string }[] {
+export function multilineTexts(content: SearchableMessage): { path: string; text: string }[] {
   const visit = (value: unknown, path: string): { path: string; text: string }[] => {
     if (typeof value === "string" && value.trim().includes("\n"))
       return [{ path: escapeControls(path.slice(1)), text: printableLines(value).join("\n") }];

@@ -9,7 +9,7 @@ import { hasTextFilter } from "../../core/filters.ts";
 import { escapeControls } from "../../core/text.ts";
 import { toSearch } from "../../store/batches.ts";
 import type { BulkChange, ChangeManyOptions } from "../../store/operations.ts";
-import type { Content, ScanOptions, Searched, Words } from "../../store/search/search.ts";
+import type { SearchableMessage, ScanOptions, Searched, Words } from "../../store/search/search.ts";
 import type { Store } from "../../store/store.ts";
 import type { Listed, Page, Selection } from "../../store/view.ts";
 import { bodyTexts, excerpt, previewOf } from "./content.ts";
@@ -48,7 +48,10 @@ function patternOf(text: string | undefined): RegExp | null {
 }
 
 /** Returns a preview, which shows what `search` has found, or null if the message does not match. */
-export function matchOf(content: Content, { patterns: { search, error } }: Search): string | null {
+export function matchOf(
+  content: SearchableMessage,
+  { patterns: { search, error } }: Search,
+): string | null {
   if (error !== null && !hasInError(content, error)) return null;
   return search === null ? previewOf(content) : matchInContent(content, search);
 }
@@ -57,7 +60,7 @@ export function matchOf(content: Content, { patterns: { search, error } }: Searc
  * A secret that the dashboard hides matches only as a whole. So a pasted error is found, but nobody
  * can guess a secret character by character.
  */
-function hasInError(content: Content, pattern: RegExp): boolean {
+function hasInError(content: SearchableMessage, pattern: RegExp): boolean {
   const error = content.last_error?.normalize() ?? "";
   if (!pattern.test(error)) return false;
   const hide = secretsHiderOf(content);
@@ -65,7 +68,7 @@ function hasInError(content: Content, pattern: RegExp): boolean {
   return pattern.test(shown) || error.split(pattern).map(hide).join("") === shown;
 }
 
-function matchInContent(content: Content, pattern: RegExp): string | null {
+function matchInContent(content: SearchableMessage, pattern: RegExp): string | null {
   for (const each of bodyTexts(content)) {
     const text = each.normalize();
     const index = text.search(pattern);

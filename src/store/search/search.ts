@@ -8,7 +8,7 @@ import type { Losses, Lost } from "../../diagnostics/losses.ts";
 import type { Failed } from "../../diagnostics/shares.ts";
 import type { Situation } from "../../diagnostics/waiting_cause.ts";
 import type { Status } from "../../core/lifecycle.ts";
-import type { ChangeManyOptions, Tally } from "../operations.ts";
+import type { ChangeManyOptions, ChangeCounts } from "../operations.ts";
 import type { Listed, Page, Selection } from "../view.ts";
 
 export interface Searcher {
@@ -17,7 +17,10 @@ export interface Searcher {
   /** Reads one step of a content search. */
   scan(options: ScanOptions): Promise<ScanStep>;
   /** With `head`, long payloads are cut off. */
-  contents(seqs: readonly number[], extent: "head" | "whole"): Promise<readonly Content[]>;
+  contents(
+    seqs: readonly number[],
+    extent: "head" | "whole",
+  ): Promise<readonly SearchableMessage[]>;
   /** Yields these messages, oldest first. Only a few payloads are in memory at a time. */
   originals(seqs: readonly number[]): AsyncIterable<Original>;
   /** Returns entries of the audit log, newest first. */
@@ -101,12 +104,12 @@ export type Words = Readonly<Record<"search" | "error", readonly string[] | null
 
 export interface ScanStep {
   /** Every match of this step, and possibly other messages. */
-  readonly candidates: readonly Content[];
+  readonly candidates: readonly SearchableMessage[];
   /** The `after` of the next step; null at the end of the table. */
   readonly next: number | null;
 }
 
-export interface Content extends Pick<
+export interface SearchableMessage extends Pick<
   Listed,
   | "seq"
   | "id"
@@ -177,7 +180,7 @@ export interface ForeseeOptions extends Pick<ChangeManyOptions, "selection" | "c
   readonly maySample?: boolean;
 }
 
-export interface Foreseen extends Pick<Tally, "refused" | "early"> {
+export interface Foreseen extends Pick<ChangeCounts, "refused" | "early"> {
   /** How many messages would change, by destination. */
   readonly changed: ReadonlyMap<string, number>;
   /** How many more would change, whose destinations were not read. */

@@ -1,6 +1,6 @@
 /** Searches text synchronously, because the library may be in the caller's transaction. */
 import { mayContain } from "../search/content.ts";
-import type { Content, ScanOptions } from "../search/search.ts";
+import type { SearchableMessage, ScanOptions } from "../search/search.ts";
 import type { Listed, Page } from "../view.ts";
 import { byRef, listWhere } from "./read.ts";
 import { whereOf } from "./dialect.ts";
@@ -13,7 +13,7 @@ export function listMatching(
   db: Handle,
   page: Page & ScanOptions,
   now: number,
-  isMatch: (content: Content) => boolean,
+  isMatch: (content: SearchableMessage) => boolean,
 ): Listed[] {
   const filter = whereOf(page.selection, now);
   // The caller's connection may have made LIKE case-sensitive.

@@ -7,7 +7,7 @@ const RETRY_MS = 2_000;
 /** The server speaks every five seconds. A tunnel that has died just stays silent. */
 const SILENCE_MS = 30_000;
 
-/** Messages `state` when a public field changes, and `news` when the views should ask again. */
+/** Dispatches `state` when a public field changes, and `news` when the views should ask again. */
 class Connection extends EventTarget {
   /** `refused`: the token is wrong or missing. */
   state: "open" | "stopped" | "refused" = "open";

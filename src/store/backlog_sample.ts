@@ -86,8 +86,13 @@ function mostTried({ to, by, each }: Dialect): string {
       FROM walk x WHERE name IS NOT NULL)
     ${each(
       `(SELECT * FROM walk WHERE name IS NOT NULL LIMIT ${2 * FEW}) x`,
-      `SELECT seq ${alike} AND ${to} = x.name LIMIT 10`,
+      firstToDestination(alike, to),
     )}`;
+}
+
+/** With `=` and no order, PostgreSQL may walk another index through the whole backlog. */
+function firstToDestination(from: string, to: string): string {
+  return `SELECT seq ${from} AND ${to} >= x.name AND ${to} <= x.name ORDER BY ${to} LIMIT 10`;
 }
 
 /** Jumps through an index from one kind to the next. */
@@ -120,6 +125,6 @@ function ofEachKind({ to, by, each }: Dialect, { index, where, kind }: LaneIndex
       FROM walk x WHERE name IS NOT NULL AND step * (SELECT count(*) FROM kinds) < ${FEW})
     ${each(
       `(SELECT of_kind, name FROM walk UNION SELECT of_kind, name FROM kinds, stopped) x`,
-      `SELECT seq ${alike} AND ${to} = x.name LIMIT 10`,
+      firstToDestination(alike, to),
     )}`;
 }

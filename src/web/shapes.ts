@@ -136,7 +136,7 @@ export interface Metrics {
   readonly stepS: number;
   /** Null is a gap: nothing was recorded, and no runner is known to have been active. */
   readonly buckets: readonly (Bucket | null)[];
-  /** In a gap that lasts until now: how many of the waiting messages were there. Else null. */
+  /** In a gap that lasts until now: how many of the waiting messages were there, if known. */
   readonly backlog: readonly (number | null)[];
   /** What `status` prints for this range, and how many wait now. */
   readonly totals: Bucket & { readonly waiting: number };
@@ -144,7 +144,7 @@ export interface Metrics {
   readonly looks: Readonly<Record<keyof Bucket, Params>>;
   /** The totals whose filter selects exactly what they count. */
   readonly linked: readonly (keyof Bucket)[];
-  /** The first bucket with any history. It is 0 unless the outbox is younger than the range. */
+  /** The first bucket with any history. It is 0 unless the outbox is known to be younger. */
   readonly firstBucket: number;
 }
 
@@ -155,6 +155,8 @@ export interface Destination {
   readonly look: Params;
   /** Whether `waiting` includes messages of a vanished runner, whose status is `delivering`. */
   readonly hasAbandoned: boolean;
+  /** Set if its source has a large backlog: `waiting`, `failing` and `failed` are lower bounds. */
+  readonly isSampled?: true;
   readonly waiting: number;
   /** How many of the waiting messages the filter `failing` selects. */
   readonly failing: number;

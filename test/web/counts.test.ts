@@ -1,4 +1,5 @@
 /** Every count that is a link leads to a list with exactly that many messages. */
+import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
 import type { Params } from "../../src/web/shapes.ts";
 import { withStatus } from "../../src/web/page/url.ts";
@@ -117,4 +118,21 @@ test("a problem that counts only a part of a list has a separate link", async ()
   expect((await new Looking(host).overview()).troubles).toMatchObject([
     { why: expect.stringMatching(/^2 messages/), lookLabel: "Show related messages" },
   ]);
+});
+
+test("a large backlog has an exact total, marked destinations and no invented history", async () => {
+  using host = new Workstation();
+  const database = host.file("own.db");
+  host.settings({ database });
+  await host.runLine("enqueue --kind k --to ann");
+  using db = new Database(database);
+  db.run(`INSERT INTO dispatch_outbox
+      (id, kind, deliver_to, payload, next_attempt_at, created_at, updated_at)
+    WITH RECURSIVE g (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM g WHERE n < 10000)
+    SELECT printf('%032x', n), kind, deliver_to, payload, next_attempt_at, created_at, updated_at
+    FROM g, dispatch_outbox`);
+  const { figures, destinations } = await new Looking(host).overview("auto");
+  expect(destinations).toMatchObject([{ to: "ann", isSampled: true }]);
+  expect(figures).toMatchObject({ range: "day", firstBucket: 0, totals: { waiting: 10_001 } });
+  expect(figures?.backlog.filter((count) => count !== null)).toEqual([10_001]);
 });

@@ -23,6 +23,7 @@ async function tablesOf(db: Queries, reach: Reach): Promise<Tables> {
     circuitKey: () => circuitKeyOf(db, "dispatch_outbox."),
     payloadBytes: async () => "octet_length(payload)",
     hasTenantIndex: () => hasRevision(db, "tenantIndex"),
+    hasSampleIndexes: () => hasRevision(db, "delivery"),
     whereOf: await whereOf(db),
     all: (sql, params) => db.all(sql, params),
     listed: async (sql, params) => situated(db, await db.all<Listed>(sql, params)),

@@ -61,11 +61,14 @@ export interface Searcher {
   deadErrors(since: number): Promise<readonly Failed[]>;
   /** Returns the newest dead letters after this time that have expired, and that have not. */
   newestDead(since: number): Promise<readonly Lost[]>;
-  /** Counts the pending messages of a recent period by when they were enqueued, oldest first. */
+  /**
+   * Counts the pending messages of a recent period by when they were enqueued, oldest first.
+   * Returns null if too many are pending, because no index has that time.
+   */
   arrivals(period: {
     readonly spanS: number;
     readonly stepS: number;
-  }): Promise<readonly Arrivals[]>;
+  }): Promise<readonly Arrivals[] | null>;
 }
 
 /** The messages that were enqueued in one step of time and are pending now. */
@@ -158,6 +161,11 @@ export interface Count {
 /** What goes to one destination. Of finished messages, the latest 2,000 of each status count. */
 export interface Traffic {
   readonly deliver_to: string;
+  /**
+   * Set if too many messages are pending to read them all. Then `waiting`, `failing`, `stuck` and
+   * `failed` are lower bounds, and other destinations may be missing.
+   */
+  readonly isSampled?: true;
   /** Pending messages. */
   readonly waiting: number;
   /** Those of them that the filter `failing` selects. */

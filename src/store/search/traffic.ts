@@ -1,8 +1,9 @@
 /** Adds up what waits and what was sent lately, by destination or by time. */
 import { STATUSES } from "../../core/lifecycle.ts";
 import { MANY_FAILURES } from "../../diagnostics/problems.ts";
+import { sampleSql } from "../backlog_sample.ts";
 import type { Arrivals, Searcher, Traffic } from "./search.ts";
-import { byTime, type Tables } from "./tables.ts";
+import { byTime, type Part, type Tables } from "./tables.ts";
 
 /** SQL for the failed attempts of a row. The last attempt may have succeeded, or still run. */
 const FAILED = `CASE
@@ -12,7 +13,39 @@ const FAILED = `CASE
   ELSE attempt END`;
 
 /** A finished message, or the unfinished ones of a destination. */
-type Row = Omit<Traffic, "delivered">;
+type Row = Omit<Traffic, "delivered" | "isSampled">;
+
+async function hasLargeBacklog(tables: Tables): Promise<boolean> {
+  return (await tables.totals()).pending > tables.reach.lookedUp;
+}
+
+function allUnfinished(tables: Tables): Pick<Part, "from" | "params"> {
+  const from = `${tables.by("dispatch_due")} WHERE status IN ('pending', 'delivering')`;
+  return { from, params: {} };
+}
+
+/**
+ * The pending messages that a list counts, and the sample of `status`. That sample has every
+ * running message, and looks up failing and blocked ones, so healthy ones cannot crowd them out.
+ */
+async function sampleOfUnfinished(tables: Tables): Promise<Pick<Part, "from" | "params">> {
+  const pending = byTime(tables, "pending", {});
+  const [notable, params] = (await tables.hasSampleIndexes())
+    ? [sampleSql(tables), { now: await tables.now(), faulty_to: "[]" }]
+    : [`SELECT seq FROM ${byTime(tables, "delivering", {}).from}`, {}];
+  const rows = await tables.all<{ seq: number }>(
+    `SELECT seq FROM (${notable}) notable
+     UNION ALL SELECT seq FROM (
+       SELECT seq FROM ${pending.from}
+       ORDER BY ${pending.order} LIMIT ${tables.reach.lookedUp}) latest`,
+    params,
+  );
+  return {
+    from: `${tables.by(null)}
+      WHERE ${tables.inSeqs} AND (status IN ('pending', 'delivering')) IS TRUE`,
+    params: { seqs: JSON.stringify(rows.map(({ seq }) => seq)) },
+  };
+}
 
 export async function destinations(
   tables: Tables,
@@ -22,15 +55,16 @@ export async function destinations(
   const failing = tables.whereOf({ failing: true });
   const isCutOff = `${await tables.circuitKey()} IN (
     SELECT d.${tables.to} FROM ${tables.schema}.dispatch_destinations d WHERE open_until IS NOT NULL)`;
+  const isSampled = await hasLargeBacklog(tables);
+  const unfinished = isSampled ? await sampleOfUnfinished(tables) : allUnfinished(tables);
   const rows = await tables.all<Row>(
     `SELECT deliver_to, count(*) FILTER (WHERE status = 'pending') AS waiting,
        count(*) FILTER (WHERE status = 'delivering') AS running, sum(${FAILED}) AS failed,
        count(*) FILTER (WHERE ${failing.where}) AS failing,
        count(*) FILTER (WHERE attempt >= ${MANY_FAILURES} OR ${isCutOff}) AS stuck,
        0 AS dead, 0 AS rejected, NULL AS delay_s
-     FROM ${tables.by("dispatch_due")} WHERE status IN ('pending', 'delivering')
-     GROUP BY deliver_to`,
-    { ...failing.params, since },
+     FROM ${unfinished.from} GROUP BY deliver_to`,
+    { ...failing.params, ...unfinished.params, since },
   );
   for (const status of STATUSES) {
     if (status === "pending" || status === "delivering") continue;
@@ -47,7 +81,7 @@ export async function destinations(
   }
   return Array.from(
     Map.groupBy(rows, ({ deliver_to }) => deliver_to),
-    trafficOf,
+    (group) => ({ ...trafficOf(group), ...(isSampled && { isSampled }) }),
   )
     .toSorted(worstFirst)
     .slice(0, atMost);
@@ -56,7 +90,8 @@ export async function destinations(
 export async function arrivals(
   tables: Tables,
   { spanS, stepS }: Parameters<Searcher["arrivals"]>[0],
-): Promise<Arrivals[]> {
+): Promise<Arrivals[] | null> {
+  if (await hasLargeBacklog(tables)) return null;
   const { from } = byTime(tables, "pending", {});
   // Not every SQLite has `floor`, and the engines round an exact half differently.
   return tables.all(
@@ -85,11 +120,15 @@ function trafficOf([deliver_to, rows]: readonly [string, readonly Row[]]): Traff
   };
 }
 
-/** What needs attention comes first, then what is failing, then what is busy. */
+/**
+ * What needs attention comes first, then what is failing, then what is busy. In a sample, the exact
+ * count of running messages goes before the partial count of pending ones.
+ */
 export function worstFirst(one: Traffic, other: Traffic): number {
   return (
     other.dead + other.stuck - one.dead - one.stuck ||
     other.failing - one.failing ||
+    (other.isSampled ? other.running : 0) - (one.isSampled ? one.running : 0) ||
     other.waiting - one.waiting ||
     other.running - one.running ||
     other.delivered + other.failed - one.delivered - one.failed ||

@@ -39,6 +39,7 @@ export async function destinationsOf(
       source: source.isOneOfSeveral === true ? source.name : null,
       look: { to, ...scopeOf(source) },
       hasAbandoned: left > 0,
+      ...(row.isSampled && { isSampled: row.isSampled }),
       waiting: waiting + left,
       failing,
       mayChange: source.mayChange,

@@ -15,8 +15,8 @@ export interface Timed extends Content {
   /** By how many seconds the clock of its database is ahead. */
   readonly aheadS: number;
   readonly shifts: readonly Shift[];
-  /** Empty while a runner is active, which records what waits. */
-  readonly arrivals: readonly Arrivals[];
+  /** Empty while a runner is active, which records what waits. Null if they are unknown. */
+  readonly arrivals: readonly Arrivals[] | null;
   readonly linked: Metrics["linked"];
 }
 
@@ -50,8 +50,11 @@ export function metricsOf(read: readonly Timed[], range: Range, now: number): Me
   );
   const lastRecorded = buckets.findLastIndex((bucket) => bucket !== null);
   const totals = totalsIn(read, range);
+  const hasArrivals = read.every(({ arrivals }) => arrivals !== null);
   const backlog = buckets.map((_, at) =>
-    at > lastRecorded ? Math.max(0, totals.waiting - arrivedAfter(at, read, axis)) : null,
+    at > lastRecorded && (hasArrivals || at === length - 1)
+      ? Math.max(0, totals.waiting - arrivedAfter(at, read, axis))
+      : null,
   );
   const isOlder = read.some(
     ({ series, shifts, aheadS }) =>
@@ -69,7 +72,7 @@ export function metricsOf(read: readonly Timed[], range: Range, now: number): Me
     linked: (read[0]?.linked ?? []).filter(
       (name) => totals[name] > 0 && read.every(({ linked }) => linked.includes(name)),
     ),
-    firstBucket: isOlder ? 0 : Math.max(0, first),
+    firstBucket: isOlder || !hasArrivals ? 0 : Math.max(0, first),
   };
 }
 
@@ -77,7 +80,7 @@ export function metricsOf(read: readonly Timed[], range: Range, now: number): Me
 function arrivedAfter(place: number, read: readonly Timed[], { from, stepS }: Axis): number {
   const end = from + (place + 1) * stepS;
   return read
-    .flatMap(({ arrivals, aheadS }) => arrivals.filter(({ at }) => at - aheadS >= end))
+    .flatMap(({ arrivals, aheadS }) => arrivals?.filter(({ at }) => at - aheadS >= end) ?? [])
     .reduce((sum, { count }) => sum + count, 0);
 }
 

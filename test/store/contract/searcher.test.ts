@@ -137,6 +137,43 @@ forEachEngine((open) => {
     ]);
   });
 
+  test("a backlog is counted up to the row limit, and sampled beyond it", async () => {
+    await using world = await open();
+    const searcher = await world.store.searcher(SHORT);
+    const read = async () => ({
+      isSampled: (await searcher.destinations({ withinS: 60, atMost: 9 }))[0]?.isSampled,
+      arrivals: await searcher.arrivals({ spanS: 300, stepS: 60 }),
+    });
+    await world.enqueueAll(many(SHORT.lookedUp));
+    expect(await read()).toEqual({ isSampled: undefined, arrivals: [{ at: T0, count: 3 }] });
+    await world.enqueue();
+    expect(await read()).toEqual({ isSampled: true, arrivals: null });
+  });
+
+  test("a large healthy backlog hides no destination that needs attention", async () => {
+    await using world = await open();
+    await attempt(world, [{ deliver_to: "rejects" }], REJECTED);
+    const circuit = { failures: 1, cooldownS: 60 };
+    await attempt(world, [{ deliver_to: "open" }], FAILED, { circuit });
+    await attempt(world, [{ deliver_to: "retries" }], FAILED);
+    await world.enqueue({ deliver_to: "runs" });
+    await world.claim();
+    // The messages above are at neither end of the backlog, by due time or by name.
+    await world.enqueueAll(many(1_400, (at) => ({ deliver_to: at < 110 ? `a-${at}` : "bulk" })));
+    await world.advanceClock(3_600);
+    await world.enqueueAll(many(5, () => ({ deliver_to: "bulk" })));
+    const searcher = await world.store.searcher(SHORT);
+    const found = await searcher.destinations({ withinS: DAY_S, atMost: 5 });
+    expect(found).toMatchObject([
+      { deliver_to: "open", stuck: 1 },
+      { deliver_to: "rejects", dead: 1 },
+      { deliver_to: "retries", failing: 1 },
+      { deliver_to: "runs", running: 1 },
+      { deliver_to: "bulk", isSampled: true },
+    ]);
+    expect(found[4]?.waiting).toBeLessThan(1_295);
+  });
+
   test("the preview of a change has the same counts as its dry run", async () => {
     await using world = await open();
     await fill(world);

@@ -7,7 +7,7 @@ import { Linked, Source, Stored, Text } from "../parts/text.tsx";
 import { Section } from "../parts/view.tsx";
 import { shortUrls } from "../short_urls.ts";
 import { retryFailing, stepsOfFixes } from "../steps.ts";
-import { formatCount } from "../words.ts";
+import { cappedCount, counted, formatCount } from "../words.ts";
 
 const keyOf = ({ source, to }: Destination) => `${source}:${to}`;
 
@@ -20,8 +20,10 @@ export function Destinations({ of, hasMore }: { of: readonly Destination[]; hasM
         <p class="soft">No activity in this period.</p>
       </Section>
     );
+  const isSampled = of.some((row) => row.isSampled);
+  const aside = isSampled ? counted(of.length, "example") : `${hasMore ? "top " : ""}${of.length}`;
   return (
-    <Section title="Destinations" aside={`${hasMore ? "top " : ""}${of.length}`}>
+    <Section title="Destinations" aside={aside}>
       <table class="destinations">
         <thead>
           <tr>
@@ -42,6 +44,7 @@ export function Destinations({ of, hasMore }: { of: readonly Destination[]; hasM
       </table>
       <p class="note">
         Delivered, failed attempts and latency cover each destination's recent messages.
+        {isSampled && " The backlog is too large to count, so destinations may be missing."}
       </p>
     </Section>
   );
@@ -52,6 +55,11 @@ function DestinationRow({ row, url }: { row: Destination; url: string | undefine
   const dash = <span class="soft">–</span>;
   const cell = (count: number, look: Params | null = null) =>
     count === 0 ? dash : <Linked text={formatCount(count)} look={look} />;
+  const sampledCell = (count: number, look: Params | null = null) => {
+    if (!row.isSampled) return cell(count, look);
+    if (count === 0) return <span class="soft">?</span>;
+    return <Linked text={cappedCount({ count, isMore: true })} look={look} />;
+  };
   const lookOf = (status: string) => (row.hasAbandoned ? null : { ...row.look, status });
   const retry = row.failing > 0 ? [retryFailing(Object.entries(row.look))] : [];
   const steps =
@@ -65,10 +73,10 @@ function DestinationRow({ row, url }: { row: Destination; url: string | undefine
         <Source name={row.source} />
         <Linked text={url ?? row.to} look={row.look} />
       </th>
-      <td class="numeric">{cell(row.waiting, lookOf("pending"))}</td>
+      <td class="numeric">{sampledCell(row.waiting, lookOf("pending"))}</td>
       <td class="numeric running">{cell(row.running, lookOf("delivering"))}</td>
       <td class="numeric">{cell(row.delivered)}</td>
-      <td class="numeric">{cell(row.failed)}</td>
+      <td class="numeric">{sampledCell(row.failed)}</td>
       <td class="numeric wide">{row.delay ?? dash}</td>
       <td class={`state ${row.tone}`}>
         <Stored text={row.state} />

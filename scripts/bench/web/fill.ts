@@ -1,15 +1,28 @@
 /**
  * Fills an outbox with a bad day: 1,000,000 delivered messages, 100,000 dead ones scattered
  * among them, and 1,000 that wait. The triggers are off meanwhile, so only those have a history.
+ * A second outbox gets a backlog of 1,000,000 pending messages.
  */
 import { Database } from "bun:sqlite";
 import { execute } from "../postgres/lab.ts";
 
 const FINISHED = 1_100_000;
+const BACKLOG = 1_000_000;
 
-/** Returns an INSERT for both engines. `id` is SQL that turns the number `n` into an ID. */
-function rows(table: string, id: string, isFinished: boolean): string {
-  const [first, last] = isFinished ? [1, FINISHED] : [FINISHED + 1, FINISHED + 1_000];
+/** The first and the last number of each set of messages. */
+const NUMBERS = {
+  finished: [1, FINISHED],
+  waiting: [FINISHED + 1, FINISHED + 1_000],
+  backlog: [1, BACKLOG],
+} as const;
+
+/** `id` is SQL that turns the number `n` into an ID. */
+const IN_FILE = { table: "dispatch_outbox", id: "printf('%032x', n)" };
+const IN_SERVER = { table: "outbox.dispatch_outbox", id: "lpad(to_hex(n), 32, '0')" };
+
+/** Returns an INSERT for both engines. */
+function rows({ table, id }: typeof IN_FILE, set: keyof typeof NUMBERS): string {
+  const [first, last] = NUMBERS[set];
   const at = `${Math.floor(Date.now() / 1_000)} - (${last} - n) * 0.07`;
   const ifDead = (dead: string, otherwise: string): string =>
     `CASE WHEN n % 11 = 0 THEN ${dead} ELSE ${otherwise} END`;
@@ -24,7 +37,9 @@ function rows(table: string, id: string, isFinished: boolean): string {
     next_attempt_at: at,
     created_at: at,
     updated_at: at,
-    ...(isFinished && {
+    // Only the first message of an ordering key is ready, as the triggers would have it.
+    ...(set === "backlog" && { ready: "n % 10 <> 0 OR n % 100 = 0 OR n = 10" }),
+    ...(set === "finished" && {
       status: ifDead("'dead_letter'", "'delivered'"),
       reason_code: ifDead(deadLetterReason, "'dispatch.delivered.transport_ok'"),
       attempt: ifDead("8", "1"),
@@ -57,28 +72,47 @@ export function withoutTriggers(db: Database, statements: readonly string[]): vo
 
 export function fillFile(path: string): void {
   using db = new Database(path);
-  const id = "printf('%032x', n)";
   withoutTriggers(db, [
-    rows("dispatch_outbox", id, true),
+    rows(IN_FILE, "finished"),
     countDead("main"),
     `UPDATE dispatch_figures SET delivered = 1000000, dead_letter = 100000`,
   ]);
-  db.run(rows("dispatch_outbox", id, false));
+  db.run(rows(IN_FILE, "waiting"));
   db.run("PRAGMA journal_mode = WAL");
 }
 
 export async function fillServer(address: string): Promise<void> {
-  const id = "lpad(to_hex(n), 32, '0')";
   await execute(
     address,
     `SET session_replication_role = replica;
-     ${rows("outbox.dispatch_outbox", id, true)};
+     ${rows(IN_SERVER, "finished")};
      ${countDead("outbox")};
      INSERT INTO outbox.dispatch_counters (name, kind, reason, n)
      VALUES ('status', '', 'delivered', 1000000), ('status', '', 'dead_letter', 100000);
      RESET session_replication_role;
-     ${rows("outbox.dispatch_outbox", id, false)};
+     ${rows(IN_SERVER, "waiting")};
      SELECT outbox.count_moves()`,
+  );
+  await execute(address, "VACUUM ANALYZE");
+}
+
+export function fillFileWithBacklog(path: string): void {
+  using db = new Database(path);
+  db.run("PRAGMA cache_size = -200000");
+  withoutTriggers(db, [
+    rows(IN_FILE, "backlog"),
+    `UPDATE dispatch_figures SET pending = pending + ${BACKLOG}`,
+  ]);
+  db.run("PRAGMA journal_mode = WAL");
+}
+
+export async function fillServerWithBacklog(address: string): Promise<void> {
+  await execute(
+    address,
+    `SET session_replication_role = replica;
+     ${rows(IN_SERVER, "backlog")};
+     INSERT INTO outbox.dispatch_counters (name, kind, reason, n)
+     VALUES ('status', '', 'pending', ${BACKLOG})`,
   );
   await execute(address, "VACUUM ANALYZE");
 }

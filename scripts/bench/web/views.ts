@@ -1,12 +1,13 @@
-/** Measures how long `outbox web` takes to answer, with a million finished messages. */
+/** Measures how long `outbox web` takes to answer, with a million finished or pending messages. */
 import type { Place } from "../place.ts";
 import { startLab } from "../postgres/lab.ts";
 import type { Line } from "../report.ts";
-import { median, shuffled, type Side } from "../rounds.ts";
-import { fillFile, fillServer } from "./fill.ts";
+import { median, shuffled } from "../rounds.ts";
+import { fillFile, fillFileWithBacklog, fillServer, fillServerWithBacklog } from "./fill.ts";
 
 const TO = "to=https://example.com/hooks/7";
 const DEAD = "status=dead_letter";
+const OVERVIEWS = ["overview?range=hour", "overview?range=week"];
 const RARE = [
   "kind=rare",
   "to=nobody",
@@ -26,7 +27,7 @@ const lists = (filters: readonly string[]): string[] => filters.map((each) => `m
 
 /** The requests of each line. The slowest of them counts. */
 const VIEWS: Readonly<Record<string, readonly string[]>> = {
-  overview: ["overview?range=hour", "overview?range=week"],
+  overview: OVERVIEWS,
   "list, by status": lists(["", DEAD, "status=pending", "status=delivered", "status=cancelled"]),
   "list, many match": lists(COMMON),
   "list, few or none match": lists(RARE),
@@ -61,50 +62,71 @@ const VIEWS: Readonly<Record<string, readonly string[]>> = {
 };
 
 export function viewsOfFile(place: Place, rounds: number): Promise<Line[]> {
-  const path = place.file("web.db");
-  place.run(place.enqueue(path));
-  fillFile(path);
-  return views(place.outbox("web", "--db", path), { goal: 1, engine: "SQLite", rounds });
+  const [finished, pending] = [place.file("web.db"), place.file("web-backlog.db")];
+  for (const path of [finished, pending]) place.run(place.enqueue(path));
+  fillFile(finished);
+  fillFileWithBacklog(pending);
+  return views(place, { finished, pending }, { goal: 1, engine: "SQLite", rounds });
 }
 
 export async function viewsOfServer(place: Place, rounds: number): Promise<Line[]> {
   await using lab = await startLab({ max_wal_size: "4GB", shared_buffers: "128MB" });
-  const address = await lab.database();
-  place.run(place.outbox("migrate", "--install", "--db", address));
-  await fillServer(address);
-  return await views(place.outbox("web", "--db", address), {
-    goal: 2,
-    engine: "PostgreSQL",
-    rounds,
-  });
+  const [finished, pending] = [await lab.database(), await lab.database()];
+  for (const address of [finished, pending])
+    place.run(place.outbox("migrate", "--install", "--db", address));
+  await Promise.all([fillServer(finished), fillServerWithBacklog(pending)]);
+  return await views(place, { finished, pending }, { goal: 2, engine: "PostgreSQL", rounds });
+}
+
+interface TimedRequest {
+  readonly page: URL;
+  readonly path: string;
+  readonly timesMs: number[];
 }
 
 async function views(
-  { argv, env }: Side,
+  place: Place,
+  databases: Readonly<Record<"finished" | "pending", string>>,
   { goal, engine, rounds }: { goal: number; engine: string; rounds: number },
 ): Promise<Line[]> {
-  await using server = Bun.spawn([...argv], { env, stderr: "ignore" });
-  const printed = await server.stdout.getReader().read();
-  const page = new URL(new TextDecoder().decode(printed.value).trim());
-  const times = new Map(
-    Object.values(VIEWS)
-      .flat()
-      .map((path) => [path, [] as number[]]),
-  );
+  await using servers = new AsyncDisposableStack();
+  const serve = async (database: string, paths: readonly string[]): Promise<TimedRequest[]> => {
+    const { argv, env } = place.outbox("web", "--db", database);
+    const server = servers.use(Bun.spawn([...argv], { env, stderr: "ignore" }));
+    const printed = await server.stdout.getReader().read();
+    const page = new URL(new TextDecoder().decode(printed.value).trim());
+    return paths.map((path) => ({ page, path, timesMs: [] }));
+  };
+  const finished = await serve(databases.finished, Object.values(VIEWS).flat());
+  const pending = await serve(databases.pending, OVERVIEWS);
   for (let round = 0; round < rounds; round += 1)
-    for (const [path, own] of shuffled([...times])) own.push(await tookMs(page, path));
-  const usual = (path: string): number => median(times.get(path) ?? []);
-  return Object.entries(VIEWS).map(([what, paths]) => {
-    const [slowest = ""] = paths.toSorted((one, other) => usual(other) - usual(one));
-    return {
+    for (const { page, path, timesMs } of shuffled([...finished, ...pending]))
+      timesMs.push(await tookMs(page, path));
+  const [pendingMs, finishedMs] = [slowest(pending, OVERVIEWS).ms, slowest(finished, OVERVIEWS).ms];
+  return [
+    ...Object.entries(VIEWS).map(([what, paths]): Line => {
+      const { ms, path } = slowest(finished, paths);
+      return { goal, what: `${engine}: ${what}`, value: ms, unit: "ms", atMost: 200, note: path };
+    }),
+    {
       goal,
-      what: `${engine}: ${what}`,
-      value: usual(slowest),
-      unit: "ms",
-      atMost: 200,
-      note: slowest,
-    };
-  });
+      what: `${engine}: overview, 1,000,000 pending / finished`,
+      value: pendingMs / finishedMs,
+      unit: "x",
+      atMost: 2,
+      note: `${pendingMs.toFixed(0)} ms / ${finishedMs.toFixed(0)} ms`,
+    },
+  ];
+}
+
+function slowest(
+  requests: readonly TimedRequest[],
+  paths: readonly string[],
+): { path: string; ms: number } {
+  return requests
+    .filter(({ path }) => paths.includes(path))
+    .map(({ path, timesMs }) => ({ path, ms: median(timesMs) }))
+    .reduce((one, other) => (other.ms > one.ms ? other : one));
 }
 
 async function tookMs({ origin, hash }: URL, path: string): Promise<number> {

@@ -1,5 +1,4 @@
 /** Suggests retries that reach exactly the messages that a problem shows. Pure. */
-import { count as counted } from "../core/format.ts";
 import { refOf } from "../core/ref.ts";
 import type { View } from "./causes.ts";
 import {
@@ -16,22 +15,13 @@ import { type Failure, sumOf } from "./shares.ts";
 /** The most messages that a command names one by one. */
 export const MOST_NAMED = 20;
 
-/**
- * For messages that no filter selects. Of many, it names the newest.
- * @param which an adjective with a leading blank, if these are not all messages of their problem
- */
-function retryNamed(
-  seqs: readonly number[],
-  flags: Fix["params"],
-  { naming }: View,
-  which = "",
-): Fix {
+/** For messages that no filter selects. Of many, it names the newest. */
+function retryNamed(seqs: readonly number[], flags: Fix["params"], { naming }: View): Fix {
   const named = seqs.toSorted((one, other) => one - other).slice(-MOST_NAMED);
-  const label = `Retry ${named.length < seqs.length ? `the newest ${named.length}` : "all"}${which}`;
+  const label = named.length < seqs.length ? `Retry the newest ${named.length}` : "Retry all";
   const ids = named.map((seq) => refOf(seq, naming));
   const fix = inShell(label, `outbox retry ${ids.join(" ")}${naming.flags}${flagsOf(flags)}`);
-  const namedLabel = `Retry ${counted(ids.length, `${which} message`.trim())}`;
-  return { ...fix, params: flags, ids, namedLabel };
+  return { ...fix, params: flags, ids, namedLabel: `Retry ${ids.length} messages` };
 }
 
 /**
@@ -43,26 +33,19 @@ export function retryEnded(
   all: Pick<Fix, "label" | "namedLabel" | "params"> | null,
   view: View,
 ): Fix[] {
-  const { now, naming } = view;
-  const byId = (some: readonly Retryable[], which?: string): Fix =>
-    retryNamed(
-      some.map(({ seq }) => seq),
-      expiryFor(some, now),
-      view,
-      which,
-    );
-  const { expired, live } = Object.groupBy(messages, (it) =>
-    hasExpired(it, now) ? "expired" : "live",
-  );
-  if (expired === undefined || live === undefined) {
-    const params = { ...all?.params, ...expiryFor(messages, now) };
-    return [all ? byFilter(all.label, "retry", params, naming, all.namedLabel) : byId(messages)];
-  }
-  const unexpired =
-    all && live.length > MOST_NAMED
-      ? byFilter("Retry all unexpired", "retry", all.params, naming)
-      : byId(live, " unexpired");
-  return [unexpired, byId(expired, " expired")];
+  const sorts = Map.groupBy(messages, (it) => (hasExpired(it, view.now) ? "expired" : "unexpired"));
+  const retry = (some: readonly Retryable[], isByFilter: boolean): Fix => {
+    const [seqs, expiry] = [some.map(({ seq }) => seq), expiryFor(some, view.now)];
+    if (all === null || !isByFilter) return retryNamed(seqs, expiry, view);
+    return byFilter(all.label, "retry", { ...all.params, ...expiry }, view.naming, all.namedLabel);
+  };
+  if (sorts.size < 2) return [retry(messages, true)];
+  return (["unexpired", "expired"] as const).map((sort) => {
+    const some = sorts.get(sort) ?? [];
+    // Without a new expiry, the filter leaves the expired ones as they are.
+    const fix = retry(some, sort === "unexpired" && some.length > MOST_NAMED);
+    return { ...fix, label: `${fix.label} ${sort}`, namedLabel: `${fix.label} ${sort}` };
+  });
 }
 
 /** What the filter `failing` selects in a database. */

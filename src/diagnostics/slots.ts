@@ -8,7 +8,6 @@ import { breakdownOf, shareOf } from "./shares.ts";
 import {
   causeOf,
   claimableS,
-  delivererFor,
   type Explainable,
   type ExplainContext,
   isOverdue,
@@ -30,32 +29,21 @@ export function slotProblems(
   const claims = (around.claimed ?? []).filter(
     (it) => around.standingOf(it.holder ?? "") !== "gone",
   );
-  if (claims.length + elsewhere.length === 0) return [];
   const kept = groups
     .filter(({ first }) => isOverdue(first, around.now) && claimableS(first, around) >= OVERDUE_S)
     .filter(({ first }) => READY.has(causeOf(first, around).is))
     .toSorted((one, other) => one.first.next_attempt_at - other.first.next_attempt_at);
-  const workerOf = ({ first }: Group) => around.workers?.get(first.kind)?.evidence?.holder;
-  return [...Map.groupBy(kept, workerOf).values()].flatMap((alike) => {
-    const holders = alike.map(({ first }) => rivalsOf(first, claims, elsewhere, around));
-    const behind = alike.filter((_, at) => holders[at]?.length !== 0);
-    return behind.length === 0 ? [] : slotProblem(behind, [...new Set(holders.flat())], around);
+  // A drain of the library does not register itself, so its kind stands for it.
+  const workerOf = ({ kind }: Explainable): string | undefined =>
+    around.workers?.has(kind) ? (around.workers.get(kind)?.evidence?.holder ?? kind) : undefined;
+  return [...Map.groupBy(kept, ({ first }) => workerOf(first))].flatMap(([worker, alike]) => {
+    const destinations = new Set(alike.map(({ first }) => first.deliver_to));
+    const here = claims.filter(
+      (it) => workerOf(it) === worker || it.holder === worker || destinations.has(it.deliver_to),
+    );
+    const rivals = worker === undefined ? [...here, ...elsewhere] : here;
+    return rivals.length === 0 ? [] : slotProblem(alike, rivals, around);
   });
-}
-
-/** Returns the running attempts that share a runner or a destination with this message. */
-function rivalsOf(
-  row: Explainable,
-  claims: readonly Explainable[],
-  elsewhere: readonly Explainable[],
-  around: ExplainContext,
-): Explainable[] {
-  const isHandled = (it: Explainable): boolean => around.workers?.has(it.kind) === true;
-  const { kinds = [row.kind] } = delivererFor(row, around).evidence ?? {};
-  const sharesRunner = (it: Explainable): boolean =>
-    isHandled(row) ? kinds.includes(it.kind) : !isHandled(it);
-  const here = claims.filter((it) => sharesRunner(it) || it.deliver_to === row.deliver_to);
-  return isHandled(row) ? here : [...here, ...elsewhere];
 }
 
 function slotProblem(

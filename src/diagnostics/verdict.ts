@@ -3,7 +3,7 @@
  * attention. Each condition is checked on its own facts, whatever explains its failure. Pure.
  */
 import { refOf } from "../core/ref.ts";
-import { editSettings, lasting, noRunner, noWorker, printCronLine } from "./causes.ts";
+import { editSettings, lasting, noRunner, noWorker, printCronLine, type Tone } from "./causes.ts";
 import type { Deliverer, RouteFault } from "./deliverer.ts";
 import {
   inOrder,
@@ -96,20 +96,14 @@ export function unreadyProblems(
   { around, active, isForeign, faultsOf }: RunnerFacts,
 ): Problem[] {
   const calm = { weight: "kept", tone: "waits", flaw: "unready" } as const;
-  const faultProblem = (runner: Deliverer, fault: RouteFault, isUrgent: boolean): Problem => {
+  const faultProblem = (runner: Deliverer, fault: RouteFault, tone: Tone): Problem => {
     const { file = null } = runner.evidence?.report ?? {};
     const route = fault.route === null ? "" : ` kind ${fault.route}`;
     const why = `The runner cannot deliver${route}: ${fault.error}`;
     const settings = file === null ? "found no settings file" : `read the settings ${file}`;
     const then = `It ${settings}. This ends when it runs without the fault.`;
     const fix = runner.is === "cron" && isForeign(runner) ? printCronLine : editSettings;
-    return problem({
-      ...calm,
-      tone: isUrgent ? "blocked" : "waits",
-      why,
-      then,
-      fixes: [fix(around)],
-    });
+    return problem({ ...calm, tone, why, then, fixes: [fix(around)] });
   };
   const needed = needs.flatMap((need) => {
     const runner = delivererFor(need, around);
@@ -117,14 +111,16 @@ export function unreadyProblems(
     // A drain of the library does not register itself, but its claims are signs of life.
     if (isHandled && hasClaim(need, around)) return [];
     if (runner.evidence?.isFresh === true)
-      return faultsOf(runner, need.kind).map((it) => faultProblem(runner, it, !it.isRepaired));
+      return faultsOf(runner, need.kind).map((it) =>
+        faultProblem(runner, it, it.isRepaired ? "waits" : "blocked"),
+      );
     const { then, fixes } = isHandled ? noWorker(need.kind) : noRunner("", around);
     const why = `No runner for kind ${need.kind} has shown a recent sign of life`;
     return problem({ ...calm, why, then, fixes });
   });
   const idle = active.flatMap((runner) =>
     (runner.evidence?.report?.faults ?? []).flatMap((it) =>
-      it.is_unrouted ? [] : faultProblem(runner, it, false),
+      it.is_unrouted ? [] : faultProblem(runner, it, "waits"),
     ),
   );
   return inOrder([...needed, ...idle]).slice(0, 1);

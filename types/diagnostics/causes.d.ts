@@ -58,6 +58,8 @@ export type CommandFault = {
         readonly by: "The runner" | "This shell";
         readonly path: string;
     } | null;
+    /** Whether this shell finds the command, and cron does not. */
+    readonly isOnlyUnderCron?: boolean;
 }
 /** `file`: the command, whose mode forbids to execute it. */
  | {

@@ -30,9 +30,10 @@ export interface KnownRunner extends Ranking {
 /** What a runner stores about itself. This is JSON, so its keys must stay. */
 export interface RunnerReport extends Pick<KnownRunner, "version" | "path"> {
     readonly file: string | null;
+    /** What stands for its settings in the topics of its notices. */
+    readonly settings?: string | undefined;
     readonly has_schedules?: boolean | undefined;
     readonly faults: readonly RouteFault[];
-    readonly limits?: SlotLimits;
     /** For `run --once`: the proven interval, which outlasts the records of the runs that proved it. */
     readonly gap_s?: number;
     /** Its latest sign of life, and how long its machine had slept by then. */
@@ -48,22 +49,6 @@ export interface RouteFault {
     readonly is_unrouted?: boolean;
     /** Set if only the start of an attempt shows the fault, so that no check can tell when it ends. */
     readonly is_at_start?: true;
-}
-/** How many attempts may run at once: in one runner, and for one destination. */
-export interface SlotLimits {
-    readonly concurrency: number;
-    readonly per_destination: number;
-    /** The kinds that have limits of their own. */
-    readonly kinds: readonly {
-        readonly kind: string;
-        readonly concurrency?: number | undefined;
-        readonly per_destination?: number | undefined;
-    }[];
-    /** Beside a webhook, the other kinds of a worker share fewer slots. */
-    readonly pool?: {
-        readonly kinds: readonly string[];
-        readonly most: number;
-    } | undefined;
 }
 type EndedRunner = KnownRunner & {
     readonly ended_at: number;

@@ -1,4 +1,5 @@
 /** Commands that help: as text to copy, and in parts for programs without a shell. */
+import type { Dispatch } from "../core/dispatch.js";
 import { type Naming } from "../core/ref.js";
 export interface Fix {
     /** What the command does, in the imperative. On a page it is the text of the button. */
@@ -17,6 +18,8 @@ export interface Fix {
     readonly namedLabel?: string;
     /** For a retry of several messages by ID, which `verb` and `params` alone cannot express. */
     readonly ids?: readonly string[];
+    /** For a list of exactly the messages of its problem: its filters. */
+    readonly filter?: Fix["params"];
 }
 /** A label, and its form that names the message: `Retry now` and `Retry message 417 now`. */
 type Labels = readonly [plain: string, named: (message: string) => string];
@@ -46,15 +49,12 @@ export declare function runnerFlags({ naming, configFlag, }: {
 export declare function sourceFlags({ source, flags }: Naming, isOnly: boolean): string;
 /** @param isOnly whether there is no other source */
 export declare function markSeen(naming: Naming, isOnly: boolean): Fix;
-/** `retry` refuses a message whose expiry has passed, unless it gets a new one. */
-export declare const NEW_EXPIRY: {
-    "expires-in": string;
-};
-/** Returns the command that sends an ended message again. An expired one also gets a new expiry. */
-export declare function sendAgain({ seq, expires_at }: {
-    readonly seq: number;
-    readonly expires_at: number | null;
-}, { now, naming }: {
+export type Retryable = Pick<Dispatch, "seq" | "expires_at">;
+export declare function hasExpired({ expires_at }: Retryable, now: number): boolean;
+/** `retry` refuses an expired message without a new expiry, which could cut another one short. */
+export declare function expiryFor(messages: readonly Retryable[], now: number): Fix["params"];
+/** Returns the command that sends an ended message again. */
+export declare function sendAgain(row: Retryable, { now, naming }: {
     readonly now: number;
     readonly naming: Naming;
 }): Fix;

@@ -71,7 +71,7 @@ export interface StatusReport {
 export interface SourceStatus {
   readonly source: Source;
   /** Null if the database could not be read. */
-  readonly content: Content | null;
+  readonly content: DatabaseState | null;
   /** Why the database could not be read; null if it could. */
   readonly error: OutboxError | null;
   /** The problems of this source alone. */
@@ -79,7 +79,7 @@ export interface SourceStatus {
   readonly schedules?: readonly ScheduleState[];
 }
 
-export interface Content {
+export interface DatabaseState {
   readonly metrics: Metrics;
   readonly happened: Pick<Samples, "hour" | "day" | "week">;
   readonly series: Samples["series"];
@@ -104,7 +104,7 @@ export interface StatusOptions {
 
 /** The status of a database that answers. */
 interface Read {
-  readonly content: Content;
+  readonly content: DatabaseState;
   readonly problems: readonly Problem[];
   readonly schedules: readonly ScheduleState[];
 }
@@ -236,7 +236,7 @@ export async function readDatabase(
   store: Store,
   source: Source,
   inspector: Inspector,
-): Promise<{ readonly content: Content; readonly facts: DatabaseFacts }> {
+): Promise<{ readonly content: DatabaseState; readonly facts: DatabaseFacts }> {
   const { context } = inspector;
   const surroundings = await inspectSource(store, source.naming, inspector);
   const { runners, active, deliverer, faults } = surroundings;
@@ -333,7 +333,7 @@ export function firstSteps({ hasSettings, view }: StatusReport): readonly Fix[] 
   ];
 }
 
-export function totalsOf(read: readonly Content[]): Totals {
+export function totalsOf(read: readonly DatabaseState[]): Totals {
   const all = read.map(({ totals }) => totals);
   const nextDueAt = all.filter(({ waiting }) => waiting > 0).map((totals) => totals.nextDueAt);
   const isLater = nextDueAt.length > 0 && nextDueAt.every((at) => at !== null);
@@ -346,7 +346,7 @@ export function totalsOf(read: readonly Content[]): Totals {
 }
 
 /** Says who delivers. One runner serves all sources, so one source is enough. */
-export function whoDelivers(read: readonly Content[]): readonly string[] {
+export function whoDelivers(read: readonly DatabaseState[]): readonly string[] {
   const team = read
     .map(({ runners }) => hostsAtWork(runners, { standingOf, parseHolder }))
     .find((hosts) => hosts.length > 1);
@@ -371,7 +371,7 @@ interface DeadOfReason {
 }
 
 /** Counts the dead letters by reason, the most frequent first. */
-export function deadByReason(read: readonly Content[]): readonly DeadOfReason[] {
+export function deadByReason(read: readonly DatabaseState[]): readonly DeadOfReason[] {
   const all = read.flatMap(({ deadLetters, now }) =>
     deadLetters.map(({ reason, count, newest }) => ({ reason, count, ageS: now - newest })),
   );

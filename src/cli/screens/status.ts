@@ -3,7 +3,7 @@
  * prompt, and elsewhere it has at most `MOST_LINES`. The last lines name what was left out.
  */
 import {
-  type Content,
+  type DatabaseState,
   deadByReason,
   type StatusReport,
   firstSteps,
@@ -120,7 +120,7 @@ function countColumns(titles: readonly string[]): readonly Column[] {
   return titles.map((title, at) => (at === 0 ? { title, elastic: true } : { title, right: true }));
 }
 
-function deadLines(read: readonly Content[], terminal: Terminal): readonly string[] {
+function deadLines(read: readonly DatabaseState[], terminal: Terminal): readonly string[] {
   const rows = deadByReason(read).map(({ count, why, newest }) => [String(count), why, newest]);
   const columns: readonly Column[] = [
     { title: "DEAD LETTERS", right: true },
@@ -132,7 +132,7 @@ function deadLines(read: readonly Content[], terminal: Terminal): readonly strin
 
 function leftOut(
   { problems }: StatusReport,
-  read: readonly Content[],
+  read: readonly DatabaseState[],
   parts: Parts,
   command: string,
 ): readonly string[] {

@@ -1,6 +1,6 @@
 /** The table of destinations: what waits for each, and whether anything gets through. */
 import type { OpenSource } from "../../app/database/open.ts";
-import type { Content } from "../../app/status/status.ts";
+import type { DatabaseState } from "../../app/status/status.ts";
 import { type Inspector, surroundingsOf } from "../../app/status/surroundings.ts";
 import { shortDuration } from "../../core/duration.ts";
 import { shortReason } from "../../core/lifecycle.ts";
@@ -23,7 +23,7 @@ export type Ranked = readonly [Traffic, Destination];
 
 export async function destinationsOf(
   source: ViewedSource,
-  content: Content,
+  content: DatabaseState,
   withinS: number,
   inspector: Inspector,
 ): Promise<readonly Ranked[]> {
@@ -69,7 +69,7 @@ type State = Pick<Destination, "tone" | "state"> & Partial<Pick<Destination, "re
 
 async function statesIn(
   source: OpenSource,
-  { now, groups }: Content,
+  { now, groups }: DatabaseState,
   { view }: Inspector,
 ): Promise<(traffic: Traffic) => State> {
   const { store, naming } = source;
@@ -105,7 +105,10 @@ async function statesIn(
 }
 
 /** Returns who owes an acknowledgement. That is no problem yet, so nothing else points to it. */
-async function unacknowledgedIn(store: Store, groups: Content["groups"]): Promise<Set<string>> {
+async function unacknowledgedIn(
+  store: Store,
+  groups: DatabaseState["groups"],
+): Promise<Set<string>> {
   const reason = "transport_ok";
   if (!groups.some(({ first }) => shortReason(first.reason_code) === reason)) return new Set();
   const searcher = await store.searcher();
@@ -117,7 +120,7 @@ async function unacknowledgedIn(store: Store, groups: Content["groups"]): Promis
 /** Returns the destination of each message whose runner vanished. `status` counts it as waiting. */
 async function abandonedIn(
   { store, naming }: OpenSource,
-  { metrics, totals }: Content,
+  { metrics, totals }: DatabaseState,
   inspector: Inspector,
 ): Promise<readonly string[]> {
   if (metrics.status.delivering <= totals.sending) return [];

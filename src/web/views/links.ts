@@ -2,7 +2,7 @@
 import type { Source } from "../../app/database/databases.ts";
 import { parseFilter, selectionIn } from "../../app/messages/filters.ts";
 import type { OpenSource } from "../../app/database/open.ts";
-import type { Content } from "../../app/status/status.ts";
+import type { DatabaseState } from "../../app/status/status.ts";
 import type { TimeReader } from "../../app/values.ts";
 import { refOf } from "../../core/ref.ts";
 import { MANY_FAILURES, type Problem, problemKey } from "../../diagnostics/problems.ts";
@@ -48,7 +48,7 @@ export async function linkedTotals(
 /** Returns the filter for exactly the messages of each problem that has one, by `problemKey`. */
 export async function exactLooks(
   problems: readonly Problem[],
-  content: Content,
+  content: DatabaseState,
   source: OpenSource,
   reader: TimeReader,
 ): Promise<ReadonlyMap<string, Params>> {
@@ -77,7 +77,7 @@ export async function exactLooks(
 export function looksOf(
   { cause, first, count, fixes }: Problem,
   { naming }: Source,
-  groups: Content["groups"],
+  groups: DatabaseState["groups"],
 ): readonly Params[] {
   const listed = fixes.find((it) => it.filter)?.filter;
   if (listed !== undefined) return [listed];

@@ -1,5 +1,5 @@
 /** Lays what happened in all sources on one time axis. */
-import { type Content, sumOf, totalsOf } from "../../app/status/status.ts";
+import { type DatabaseState, sumOf, totalsOf } from "../../app/status/status.ts";
 import { COARSE_S, MINUTE_S, samplesOf } from "../../store/samples.ts";
 import type { Arrivals, Shift } from "../../store/search/search.ts";
 import type { Bucket, Metrics, Range } from "../shapes.ts";
@@ -11,7 +11,7 @@ export const RANGES = {
   week: { spanS: 604_800, stepS: 7_200, sampleS: COARSE_S },
 } as const;
 
-export interface Timed extends Content {
+export interface Timed extends DatabaseState {
   /** By how many seconds the clock of its database is ahead. */
   readonly aheadS: number;
   readonly shifts: readonly Shift[];
@@ -22,7 +22,7 @@ export interface Timed extends Content {
 
 type Axis = Pick<Metrics, "range" | "from" | "stepS"> & { readonly length: number };
 
-export function totalsIn(read: readonly Content[], range: Range): Metrics["totals"] {
+export function totalsIn(read: readonly DatabaseState[], range: Range): Metrics["totals"] {
   return { waiting: totalsOf(read).waiting, ...sumOf(read.map(({ happened }) => happened[range])) };
 }
 

@@ -1,7 +1,7 @@
 /** The first view: what `status` prints, with metrics by time and by destination. */
 import { shownError } from "../../app/messages/secrets.ts";
 import {
-  type Content,
+  type DatabaseState,
   deadByReason,
   type StatusReport,
   firstSteps,
@@ -47,7 +47,7 @@ async function overviewOf(reader: Reader, range: Range): Promise<Overview> {
   const { context } = reader;
   const looks = looksIn(range, context.clock.now());
   const inspector = createInspector(context);
-  const details = new Map<Content | null, Detailed>();
+  const details = new Map<DatabaseState | null, Detailed>();
   const facts = await getStatus(context, {
     read: (source, work) =>
       reader.read(source, async (open) => {

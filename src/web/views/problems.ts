@@ -1,7 +1,7 @@
 /** Gives the problems of `status` what a page has and a terminal lacks: links and buttons. */
 import type { Source } from "../../app/database/databases.ts";
 import { shownError } from "../../app/messages/secrets.ts";
-import type { Content, StatusReport } from "../../app/status/status.ts";
+import type { DatabaseState, StatusReport } from "../../app/status/status.ts";
 import { copyable, escapeControls } from "../../core/text.ts";
 import { byFilter, type Fix } from "../../diagnostics/fixes.ts";
 import { type Problem, problemKey } from "../../diagnostics/problems.ts";
@@ -18,7 +18,7 @@ const MOST_MEMBERS = 50;
 export function problemsOf(
   { problems, sources }: StatusReport,
   reader: Reader,
-  exactIn: (content: Content | null) => ReadonlyMap<string, Shape.Params> | undefined,
+  exactIn: (content: DatabaseState | null) => ReadonlyMap<string, Shape.Params> | undefined,
 ): readonly Shape.Problem[] {
   const groups = sources.flatMap(({ content }) => content?.groups ?? []);
   const keys = sources.map((each) => new Set(each.problems.map(problemKey)));

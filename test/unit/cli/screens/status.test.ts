@@ -1,6 +1,10 @@
 /** The screens of `status` that would take a full disk, another user or a server to be seen. */
 import { expect, test } from "bun:test";
-import type { Content, StatusReport, SourceStatus } from "../../../../src/app/status/status.ts";
+import type {
+  DatabaseState,
+  StatusReport,
+  SourceStatus,
+} from "../../../../src/app/status/status.ts";
 import type { Terminal } from "../../../../src/cli/terminal/io.ts";
 import { problemLines } from "../../../../src/cli/screens/problem_text.ts";
 import { statusScreen } from "../../../../src/cli/screens/status.ts";
@@ -60,7 +64,7 @@ const happened = (delivered: number, failed: number): Happened => ({
   expired: 0,
 });
 
-function source(name: string, content: Partial<Content> | null): SourceStatus {
+function source(name: string, content: Partial<DatabaseState> | null): SourceStatus {
   return {
     source: {
       name,
@@ -96,7 +100,7 @@ function source(name: string, content: Partial<Content> | null): SourceStatus {
   };
 }
 
-function totals(count: number, nextDueAt: number | null = null): Content["totals"] {
+function totals(count: number, nextDueAt: number | null = null): DatabaseState["totals"] {
   return { waiting: count, due: 0, held: 0, dead: 0, nextDueAt, sending: 0 };
 }
 
@@ -139,7 +143,7 @@ test("the database of another user", () => {
 
 test("an unreachable source beside two others", () => {
   const [next, later] = [NOW + 5 * M, NOW + 7 * M];
-  const day = (delivered: number, failed: number): Content["happened"] => ({
+  const day = (delivered: number, failed: number): DatabaseState["happened"] => ({
     hour: happened(0, 0),
     day: happened(delivered, failed),
     week: happened(0, 0),

@@ -114,7 +114,7 @@ async function views(
       value: pendingMs / finishedMs,
       unit: "x",
       atMost: 2,
-      note: `${pendingMs.toFixed(0)} ms / ${finishedMs.toFixed(0)} ms`,
+      note: `${pendingMs.toFixed(0)} against ${finishedMs.toFixed(0)} ms`,
     },
   ];
 }

@@ -1,6 +1,5 @@
 /** Tells which of a runner's reported faults concern a kind, and whether they may have ended. */
 import { lstatSync, statSync } from "node:fs";
-import type { Clock } from "../../core/clock.ts";
 import { CRON_TICK_S, type Deliverer } from "../../diagnostics/deliverer.ts";
 import type { KindFault } from "../../diagnostics/verdict.ts";
 import { policyFor, type Reading } from "../../settings/settings.ts";
@@ -11,13 +10,13 @@ export function usesSettings({ evidence }: Deliverer, file: string | null): bool
   return evidence?.report?.file === file && evidence.standing !== "unknown";
 }
 
-/** @param now the time of the database, epoch seconds */
+/** @param localNow the same moment as the database's `now`, by the clock that dates the files */
 export function faultsOfKind(
   runner: Deliverer,
   kind: string,
   { file, settings }: Reading,
   now: number,
-  clock: Clock,
+  localNow: number,
 ): KindFault[] {
   const { report, since = now, standing } = runner.evidence ?? {};
   if (report === undefined) return [];
@@ -29,18 +28,18 @@ export function faultsOfKind(
     const files = [report.file ?? file, command.kind === "found" ? command.path : null];
     // A runner that keeps running repeats its checks, but a start only when a message is due.
     const ageS = runner.is === "cron" || fault.is_at_start ? now - since : CRON_TICK_S;
-    const isRepaired = standing !== "unknown" && files.some((it) => hasChanged(it, ageS, clock));
+    const isRepaired = standing !== "unknown" && files.some((it) => hasChanged(it, ageS, localNow));
     return { ...fault, isRepaired };
   });
 }
 
 /** Whether a file was written, moved, linked or given another mode within this time. */
-export function hasChanged(file: string | null, withinS: number, clock: Clock): boolean {
+export function hasChanged(file: string | null, withinS: number, localNow: number): boolean {
   if (file === null) return false;
   try {
     return [statSync(file), lstatSync(file)]
       .flatMap(({ mtimeMs, ctimeMs }) => [mtimeMs, ctimeMs])
-      .map((atMs) => clock.now() - atMs / 1_000)
+      .map((atMs) => localNow - atMs / 1_000)
       .some((ageS) => ageS > -1 && ageS < withinS);
   } catch {
     // A file that this user cannot see proves nothing.

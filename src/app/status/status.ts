@@ -238,6 +238,7 @@ export async function readDatabase(
   inspector: Inspector,
 ): Promise<{ readonly content: DatabaseState; readonly facts: DatabaseFacts }> {
   const { context } = inspector;
+  const localNow = context.clock.now();
   const surroundings = await inspectSource(store, source.naming, inspector);
   const { runners, active, deliverer, faults } = surroundings;
   const groups = await store.waitingGroups(faults.groups);
@@ -260,7 +261,7 @@ export async function readDatabase(
   const { settings, file } = reading;
   const { to } = settings.alerts;
   const sinceReadS = runner.is === "cron" ? now - runner.since : CRON_TICK_S;
-  const isChanged = hasChanged(file, sinceReadS, context.clock);
+  const isChanged = hasChanged(file, sinceReadS, localNow);
   const facts = {
     around,
     groups,
@@ -270,8 +271,7 @@ export async function readDatabase(
     active,
     elsewhere,
     isForeign: (each: Deliverer) => !usesSettings(each, file) && !isChanged,
-    faultsOf: (each: Deliverer, kind: string) =>
-      faultsOfKind(each, kind, reading, now, context.clock),
+    faultsOf: (each: Deliverer, kind: string) => faultsOfKind(each, kind, reading, now, localNow),
     hasNewSettings: isChanged || (runner.is === "cron" && usesSettings(runner, file)),
     alerts: to === undefined ? null : { kind: ALERT_KIND, deliver_to: to },
     // The runners of a server may be on other machines.

@@ -103,6 +103,7 @@ export function openMachineClock(): (() => number) | null {
   return () => (c.clock_gettime(id, answer), Number(answer[0]) + Number(answer[1]) / 1e9);
 }
 
+export const POLLIN = 0x1;
 const POLLOUT = 0x4;
 
 /**
@@ -125,11 +126,16 @@ export function openPoll(): ((descriptor: number) => boolean) | null {
 /** The request for the number of unread bytes, on Linux. */
 const FIONREAD = 0x541b;
 
-/** Whether a pipe, socket or file has unread bytes right now. It neither reads nor waits. */
-export function hasUnreadBytes(descriptor: number): boolean {
+/** Whether a descriptor has unread bytes, or a writer that may send some. Never reads or waits. */
+export function mayHaveInput(descriptor: number): boolean {
+  const c = fromLoaded({
+    poll: { args: ["ptr", "usize", "i32"], returns: "i32" },
+    ioctl: { args: ["i32", "usize", "ptr"], returns: "i32" },
+  });
+  // No event means neither data nor its end. Asked second, this would miss a write in between.
+  if (c?.poll(Int32Array.of(descriptor, POLLIN), 1, 0) === 0) return true;
   // macOS gives a pipe the size of its unread bytes, and passes ioctl's arguments in another way.
   if (process.platform !== "linux") return nodeFs().fstatSync(descriptor).size > 0;
-  const c = fromLoaded({ ioctl: { args: ["i32", "usize", "ptr"], returns: "i32" } });
   const bytes = new Int32Array(1);
   return c?.ioctl(descriptor, FIONREAD, bytes) === 0 && bytes[0] !== 0;
 }

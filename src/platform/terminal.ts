@@ -1,6 +1,6 @@
 /** Examines the input queue and the modes of another program's terminal. */
 import { closeSync, constants, openSync } from "node:fs";
-import { fromLoaded } from "./libc.ts";
+import { fromLoaded, POLLIN } from "./libc.ts";
 
 export interface TerminalState {
   /** Whether input is waiting that a program could read. */
@@ -18,7 +18,6 @@ const TERMIOS =
   process.platform === "darwin"
     ? { lflag: 6, ISIG: 0x80, ICANON: 0x100, TCIFLUSH: 1 }
     : { lflag: 3, ISIG: 0x1, ICANON: 0x2, TCIFLUSH: 0 };
-const POLLIN = 0x1;
 
 const c = fromLoaded({
   poll: { args: ["ptr", "usize", "i32"], returns: "i32" },

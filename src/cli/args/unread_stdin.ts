@@ -18,7 +18,7 @@ export function warnOfUnreadStdin(
   settings: Settings,
 ): void {
   if (BODY_FLAGS.some((flag) => args.text(flag) !== undefined)) return;
-  // Cron gives every job an empty pipe and mails each warning, so a script needs more evidence.
+  // Cron gives every job a closed pipe and mails each warning, so a script needs more evidence.
   const isMistake =
     isPipedByPerson(io) ||
     (requests.some((request) => sendsText(settings, request)) && io.hasUnreadStdin?.() === true);

@@ -27,7 +27,7 @@ export interface Io extends Host {
   stdin(): AsyncIterable<Uint8Array>;
   /** Whether stdin is a pipe or a file, rather than a terminal or /dev/null. */
   isStdinRedirected?(): boolean;
-  /** Whether stdin is a pipe or a file that has data right now. Never reads or waits. */
+  /** Whether stdin is a pipe or a file with data or an open writer. Never reads or waits. */
   hasUnreadStdin?(): boolean;
   terminal(): Terminal;
   /**

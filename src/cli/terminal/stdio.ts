@@ -1,7 +1,7 @@
 /** Connects a command to this process: its streams, terminal, signals and clock. */
 import { OutboxError, refusedCode, refusedWords } from "../../core/errors.ts";
 import { hostClock, hostEntropy, hostZone } from "../../platform/host.ts";
-import { hasUnreadBytes, libc } from "../../platform/libc.ts";
+import { libc, mayHaveInput } from "../../platform/libc.ts";
 import { isTerminal, nonblocking, writeAll } from "./descriptor.ts";
 import { type Interrupts, type Io, type Progress, StdoutClosed, type Terminal } from "./io.ts";
 import type { ProgressLine } from "./progress.ts";
@@ -96,7 +96,7 @@ export class Stdio implements Io {
   }
 
   hasUnreadStdin(): boolean {
-    return hasUnreadBytes(0) && this.isStdinRedirected();
+    return mayHaveInput(0) && this.isStdinRedirected();
   }
 
   terminal(): Terminal {

@@ -25,8 +25,8 @@ function station() {
   });
 }
 
-/** A FIFO that the shell holds open has its data before outbox starts, however slow the shell is. */
-const FILLED_PIPE = "mkfifo fifo; exec 3<>fifo; echo failed >&3;";
+/** With a FIFO that the shell holds open, the script decides when the data arrives. */
+const OPEN_PIPE = "mkfifo fifo && exec 3<>fifo && rm fifo";
 
 test.each([
   ["--kind any --to me", WARNING],
@@ -42,12 +42,14 @@ test.each([
   ["--kind hook --to me", /^$/],
   ["--kind any --to me --text ''", /^$/],
   ["--kind any --to me --body {}", /^$/],
-])("enqueue %s, with data in a pipe, prints %p", async (flags, expected) => {
+])("enqueue %s, with data in a pipe now or later, prints %p", async (flags, expected) => {
   using host = station();
-  const script = `${FILLED_PIPE} outbox enqueue --quiet ${flags} <&3 && head -n 1 <&3`;
-  const { stdout, stderr } = await host.sh(script);
-  expect(stderr).toMatch(expected);
-  expect(stdout).toBe("failed\n");
+  const steps = ["echo failed >&3", `outbox enqueue --quiet ${flags} <&3`];
+  for (const order of [steps, steps.toReversed()]) {
+    const { stdout, stderr } = await host.sh([OPEN_PIPE, ...order, "head -n 1 <&3"].join(" && "));
+    expect(stderr).toMatch(expected);
+    expect(stdout).toBe("failed\n");
+  }
 });
 
 const ENQUEUE = "outbox enqueue --quiet --kind any --to me";
@@ -56,8 +58,10 @@ test.each([
   ["a file with data", `echo failed > in; ${ENQUEUE} < in`, WARNING],
   ["an empty file", `: > in; ${ENQUEUE} < in`, /^$/],
   ["a file that was read to its end", `echo a > in; { read -r _; ${ENQUEUE}; } < in`, /^$/],
-  ["a closed, empty pipe, as under cron", `true | ${ENQUEUE}`, /^$/],
-  ["a pipe that stays open and empty", `mkfifo fifo; ${ENQUEUE} <> fifo`, /^$/],
+  ["a closed, empty pipe, as under cron", `true | { cat; ${ENQUEUE}; }`, /^$/],
+  ["a closed pipe with data", `mkfifo fifo; echo a > fifo & { wait; ${ENQUEUE}; } < fifo`, WARNING],
+  ["a pipe that stays open and empty", `mkfifo fifo; ${ENQUEUE} <> fifo`, WARNING],
+  ["the pipe of a slow command", `mkfifo fifo; cat fifo | { ${ENQUEUE}; : > fifo; }`, WARNING],
   ["/dev/null", `${ENQUEUE} < /dev/null`, /^$/],
   ["/dev/zero", `${ENQUEUE} < /dev/zero`, /^$/],
   ["a closed descriptor", `${ENQUEUE} <&-`, /^$/],

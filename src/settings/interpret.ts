@@ -6,12 +6,7 @@ import * as v from "valibot";
 import { attemptsFor, type Backoff, DEFAULT_MAX_ATTEMPTS } from "../core/backoff.ts";
 import { formatDuration } from "../core/duration.ts";
 import { OutboxError } from "../core/errors.ts";
-import {
-  isConnectionUrl,
-  isPastedCommand,
-  PASTED_COMMAND_HINT,
-  splitPassword,
-} from "../core/text.ts";
+import { isConnectionUrl, pastedProblem, splitPassword } from "../core/text.ts";
 import { tryStats } from "../platform/files.ts";
 import { type Policies, withFallbacks } from "./fallback.ts";
 import { absolute, type Place } from "./file.ts";
@@ -88,7 +83,7 @@ function expandDatabases(
   const expand = (written: unknown, ...path: string[]): unknown => {
     if (typeof written !== "string") return written;
     const { text, variables, ...expansion } = expandDatabase(written, place.env);
-    const problem = expansion.problem ?? commandProblem(text, place);
+    const problem = expansion.problem ?? nameProblem(text, place);
     databases.push({
       path,
       variables,
@@ -109,9 +104,10 @@ function expandDatabases(
   return { value: { ...raw, database, sources }, databases, problems };
 }
 
-function commandProblem(text: string, place: Place): string | null {
-  const isCommand = isPastedCommand(text) && tryStats(absolute(text, place)) === null;
-  return isCommand ? `looks like a shell command; ${PASTED_COMMAND_HINT}` : null;
+function nameProblem(text: string, place: Place): string | null {
+  const pasted = pastedProblem(text);
+  if (pasted === null || tryStats(absolute(text, place)) !== null) return null;
+  return `${pasted.message}; ${pasted.hint}`;
 }
 
 function settingsOf(file: File, policies: Policies, place: Place): Omit<Settings, "schedules"> {

@@ -10,9 +10,8 @@ import {
   hidePasswords,
   isConnectionUrl,
   isForeignAddress,
-  isPastedCommand,
   nearest,
-  PASTED_COMMAND_HINT,
+  pastedProblem,
   quoted,
   splitPassword,
 } from "../../core/text.ts";
@@ -178,8 +177,9 @@ function withAccess(
 
 /** @throws OutboxError `usage` for a text that names neither a file nor a PostgreSQL server */
 function checkedPath(context: Context, { from, text }: GivenDatabase): string {
-  if (isPastedCommand(text) && tryStats(pathOf(context, text)) === null)
-    throw new OutboxError("usage", `${from} looks like a shell command`, PASTED_COMMAND_HINT);
+  const pasted = pastedProblem(text);
+  if (pasted !== null && tryStats(pathOf(context, text)) === null)
+    throw new OutboxError("usage", `${from} ${pasted.message}`, pasted.hint);
   const what =
     text === ":memory:"
       ? "in-memory databases are not supported"

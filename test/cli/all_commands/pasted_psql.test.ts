@@ -1,4 +1,4 @@
-/** Hosting providers offer a whole psql command to copy, which is not the name of a SQLite file. */
+/** Hosting providers offer psql commands and connection strings, which name no SQLite file. */
 import { expect, test } from "bun:test";
 import { readdirSync, renameSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -22,6 +22,23 @@ const PASTED = [
   "psql.exe -h db.example",
   "pgcli -h db.example",
   "DATABASE_URL=postgres://me:hunter2@db.example/app",
+  "Server=db;Database=app;User Id=app;",
+  " user id = app ; DATABASE = app ; server = db",
+  '"Host=db;Username=app"',
+  "Pooling=true;SSL Mode=Require;Host=db.example",
+  "Server=db;",
+  "Host=/run/postgresql;Password=hunter2",
+  "Server=db;Password=my hunter2;",
+  "Pwd =  hunter2;Server=db",
+  "Server=tcp:db,1433;Initial Catalog=app",
+  "Driver={PostgreSQL Unicode};Server=db;Uid=app;Pwd={a; hunter2}",
+  "Driver=SQLite3;Database=app.db",
+  "DSN=app",
+  "Data Source=data/app.db",
+  "pgsql:host=db",
+  "pgsql:host=/run/postgresql;dbname=app",
+  "ConnectionStrings__Default=Host=db;Database=app",
+  "user=app host=db",
 ];
 
 test.each(PASTED)("%s is refused, and creates nothing", async (text) => {
@@ -51,15 +68,22 @@ test.each([
   "psql-h.db",
   "old psql - copy.db",
   "./psql -h db",
+  "a=b",
+  "a;b.db",
+  "env=prod;shard=2",
+  "user=42",
+  "host=web1.db",
+  "host=web1;shard=2.sqlite3",
+  "ghost=a;report=b",
+  "./Server=db;Database=app",
 ])("%s is the name of a file", async (name) => {
   using host = new Workstation().settings({ dispatch: DISPATCH });
   await host.runInProcess([...ENQUEUE, "--db", name]);
   expect(readdirSync(host.home)).toContain(name.replace("./", ""));
 });
 
-test("an existing database with such a name still opens", async () => {
+test.each(["psql -h db", "Server=db;User Id=app;"])("an existing %p still opens", async (name) => {
   using host = new Workstation().settings({ dispatch: DISPATCH });
-  const name = "psql -h db";
   await host.runInProcess([...ENQUEUE, "--db", `./${name}`]);
   await host.runInProcess([...ENQUEUE, "--db", name]);
   renameSync(host.file(name), join(dirname(host.settingsFile), name));

@@ -13,6 +13,17 @@ describe.each([
   ...BUN_VERSIONS.slice(1).map((version) => [`Bun ${version}`, bunPath(version)]),
 ])("%s", (_, binary) => receiverScenarios({ runtime: [binary], library }));
 
+test("Bun 1.4.3 closes a timed-out connection whose body almost fits the buffers", async () => {
+  await using network = await startNetwork({ runtime: [bunPath("1.4.3")], library });
+  const requests = Array.from({ length: 250 }, (_, at) => ({
+    url: `https://hook.example/stalls-after//${at}`,
+    kind: "hasty" as const,
+    bytes: at * 4_096,
+  }));
+  await network.send(...requests);
+  expect(await network.finish()).toBe(0);
+});
+
 describe("beside another package", () => {
   const runtime = [nodePath("26"), "--require", join(import.meta.dir, "interceptor.cjs")];
   const sender = { runtime, library };

@@ -3,7 +3,7 @@
  * under the host's name, and older versions of Bun have no `FetchSession`. It never uses a proxy.
  */
 import type { Agent, ClientRequest } from "node:http";
-import type { LookupFunction } from "node:net";
+import type { LookupFunction, Socket } from "node:net";
 import { percentDecoded } from "../../core/text.ts";
 import { real } from "../../platform/timers.ts";
 import { ipVersion } from "./address.ts";
@@ -20,6 +20,7 @@ const NEXT_ADDRESS_MS = 1_500;
 /** How long an upload may stand still once its response has arrived. */
 const UNREAD_MS = 3_000;
 
+const IS_BUN = "bun" in process.versions;
 /** Before 1.4, Bun's `node:http` is built on its `fetch`, and ignores the agent. */
 const IS_OLD_BUN = /^1\.[0-3]\./.test(process.versions["bun"] ?? "");
 
@@ -102,10 +103,13 @@ function exchange(request: ClientRequest, { body, signal }: Post): Promise<Reply
     const end = (reason?: unknown): void => {
       if (reply === null) fail(reason);
       else succeed(reply);
-      destroy(request);
+      // Bun counts the last TLS record as written while it is still unsent.
+      if (IS_BUN && reply === null && !request.destroyed) reset(request.socket);
+      request.destroy();
     };
     signal.addEventListener("abort", () => end(signal.reason));
     request.on("socket", (socket) => {
+      if (IS_BUN && !request.reusedSocket) dropUnsentOnDestroy(socket);
       // Node removes its listener after an early response, although the write can still fail.
       socket.off("error", ignore).on("error", ignore).prependListener("data", record);
     });
@@ -137,11 +141,20 @@ function exchange(request: ClientRequest, { body, signal }: Post): Promise<Reply
   });
 }
 
-/** Bun 1.4.3 keeps a destroyed TLS connection open for as long as it has unsent data. */
-function destroy(request: ClientRequest): void {
-  const { socket, destroyed } = request;
-  if (!destroyed && socket?.writableLength) Reflect.get(socket, "_handle")?.terminate?.();
-  request.destroy();
+/**
+ * Bun 1.4.3 keeps a destroyed TLS connection open for as long as it has unsent data. `node:http`
+ * also destroys sockets itself, as for a malformed response, and reports that only afterwards.
+ */
+function dropUnsentOnDestroy(socket: Socket): void {
+  const destroy = socket["_destroy"].bind(socket);
+  socket["_destroy"] = (error, done) => {
+    if (socket.writableLength > 0) reset(socket);
+    destroy(error, done);
+  };
+}
+
+function reset(socket: Socket | null): void {
+  if (socket) Reflect.get(socket, "_handle")?.terminate?.();
 }
 
 function proxyVariable(): string | undefined {

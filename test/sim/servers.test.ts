@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { enqueueOne, T0 } from "../support/basics.ts";
 import { Link } from "./link.ts";
-import { world } from "./world.ts";
+import { route, world } from "./world.ts";
 
 const SERVER = 0;
 const OTHER = 1;
@@ -33,6 +33,20 @@ test("a runner asks for its next wake-up only as far ahead as it would sleep", a
   place.runner("forever", { intervalMs: 7_000 }, { links: [link] });
   await place.advanceClock(1);
   expect(link.lastArguments.get("nextInMs")).toEqual([7_000]);
+});
+
+test.each([2, 150])("cron logs a fault once, if its server answers in %d ms", async (linkMs) => {
+  const place = world();
+  const broken = { defaultRoute: route({ fault: () => "no secret" }) };
+  const logged = [];
+  for (let run = 0; run < 3; run += 1) {
+    const { ran, events } = place.runner("once", broken, {
+      links: [new Link(place.clock, linkMs)],
+    });
+    await place.clock.until(ran);
+    logged.push(events.map(({ kind }) => kind));
+  }
+  expect(logged).toEqual([["fault"], [], []]);
 });
 
 const CALLS = ["open", "runners", "settleAndClaim", "changed", "nextInMs", "sweep", "notices"];

@@ -113,11 +113,11 @@ export function noCommand(fault: CommandFault, view: View): Cause {
     case "missing": {
       const { reason: why, looked } = fault;
       const then = looked === null ? "" : `${looked.by}'s PATH is ${looked.path}.`;
-      const install = inShell(
-        "Give cron this shell's PATH",
-        `outbox service cron --install${runnerFlags(view)}`,
-      );
-      return cause({ ...input, why, then, fixes: fault.isOnlyUnderCron ? [install] : correct });
+      if (!fault.isOnlyUnderCron) return cause({ ...input, why, then, fixes: correct });
+      const install = `outbox service cron --install${runnerFlags(view)}`;
+      const byHand = "If its crontab entry has a ping or your own edits, change PATH there.";
+      const fixes = [inShell("Give cron this shell's PATH", install)];
+      return cause({ ...input, why, then: `${then} ${byHand}`, fixes });
     }
     case "locked": {
       const fixes = [inShell("Make it executable", `chmod +x ${quoted(fault.file)}`)];

@@ -56,9 +56,11 @@ function slotProblem(
   const isSampled = groups.some((each) => each.isLowerBound);
   const isLowerBound = isSampled || groups.some((each) => each.unread);
   const longest = lasting(Math.min(...claims.map(({ updated_at }) => updated_at)), view);
-  const behind = `behind ${count(claims.length, "running attempt")} ${destinationsOf(claims, view)}`;
+  // The attempts may be those of any source.
+  const anywhere = { ...view, naming: { ...view.naming, source: null } };
+  const behind = `behind ${count(claims.length, "running attempt")} ${destinationsOf(claims, anywhere)}`;
   const why = `${waiting(due, isLowerBound)} for a slot ${behind}, the longest for ${longest}`;
-  const fixes = [inShell("List running", commandIn("ls --status delivering", view.naming))];
+  const fixes = [inShell("List running", commandIn("ls --status delivering", anywhere.naming))];
   const input = { weight: "kept", tone: "waits", sort: "slots", count: due, isLowerBound } as const;
   const found = problem({ ...input, why, fixes, first, isSampled });
   return { ...found, shares: [shareIn({ ...found, why: behind })], fixesForAll: fixes };
@@ -66,9 +68,8 @@ function slotProblem(
 
 /** @example "(5 to nas, 2 to erp, and 1 more with 1 message)" */
 function destinationsOf(claims: readonly Explainable[], view: View): string {
-  const here = { ...view, naming: { ...view.naming, source: null } };
   const shares = claims.map(({ deliver_to }) =>
-    shareOf({ deliver_to, last_error: null, count: 1 }, here),
+    shareOf({ deliver_to, last_error: null, count: 1 }, view),
   );
   const { largest, more } = breakdownOf(shares, 2);
   const parts = [...largest.map((each) => `${each.count} ${each.name}`), ...(more ? [more] : [])];

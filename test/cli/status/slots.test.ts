@@ -72,7 +72,7 @@ test("the databases of a runner share its slots", async () => {
   home.aheadS = 70;
   for (const line of ["status", "status --source shop"])
     expect(await home.runLine(line)).toMatch(
-      /1 message is waiting for a slot behind 1 running attempt to slow/,
+      /1 message is waiting for a slot behind 1 running attempt to slow.*\n.*--status delivering\n/,
     );
   home.release();
 });

@@ -283,7 +283,7 @@ export function tenantSection(): string {
 
 export function webTable(): string {
   const requests = {
-    Overview: /overview/,
+    Overview: /overview$/,
     "List or search": /: list/,
     "Preview of a bulk change": /: preview/,
   };
@@ -297,7 +297,26 @@ export function webTable(): string {
       return figure(slowest as Line);
     }),
   ]);
+  const backlog = engines.map((engine) => sides(web, `${engine}: overview, 1,000,000 pending`)[0]);
+  rows.push(["Overview with 1,000,000 pending messages instead", ...backlog]);
   return table(["Request", ...engines], rows);
+}
+
+export function diskSpaceSection(): string {
+  const bytes = (stage: string, part: string): number =>
+    result(postgres, `disk space after ${stage}: ${part}`).value ?? 0;
+  const inKb = (size: number): string => `${(size / 1_000).toFixed(1)} KB`;
+  const rows = Object.entries({
+    "After the enqueue": "enqueue",
+    "After the delivery": "delivery",
+    "After `VACUUM`": "VACUUM",
+    "After `VACUUM FULL`": "VACUUM FULL",
+  }).map(([label, stage]) => [label, inKb(bytes(stage, "tables")), inKb(bytes(stage, "WAL"))]);
+  const deletion = inKb(bytes("purge", "WAL") - bytes("VACUUM FULL", "WAL"));
+  return [
+    table(["Total per message", "Tables and indexes", "Write-ahead log (WAL)"], rows),
+    `Retries and larger bodies take more, and purging a message then writes another ${deletion} of WAL.`,
+  ].join("\n\n");
 }
 
 const COUNTED: Readonly<Record<string, string>> = {

@@ -9,6 +9,7 @@ import { parseArgs } from "node:util";
 import {
   backlogTable,
   commandLineTable,
+  diskSpaceSection,
   headlineFigures,
   machineSection,
   postgresTable,
@@ -58,6 +59,7 @@ const SECTIONS: Readonly<Record<string, Readonly<Record<string, () => string>>>>
     tenants: tenantSection,
     web: webTable,
   },
+  "docs/reference/postgres.md": { "disk-space": diskSpaceSection },
   "docs/reference/runner.md": { given: givenTable, unit: unitSection },
   "docs/reference/settings.md": { settings: settingsTable },
   "docs/reference/sqlite.md": { "drop-tables": dropStatements },

@@ -14,6 +14,7 @@ export const COMPATIBLE: readonly string[] = [
   "d43e6a65",
   "2ecf26b8",
   "1564268a",
+  "1ac61d77",
 ];
 
 /** The commits that wrote SQLite schemas 5 and 6, and all later releases. */

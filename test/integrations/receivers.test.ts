@@ -1,6 +1,7 @@
 /** Webhooks with broken receivers on other runtimes, and beside packages that patch `node:http`. */
 import { describe, expect, test } from "bun:test";
 import { join } from "node:path";
+import { lookupScenarios } from "../fixtures/receivers/lookup_scenarios.ts";
 import { startNetwork } from "../fixtures/receivers/network.ts";
 import { expectNoRebinding, receiverScenarios } from "../fixtures/receivers/scenarios.ts";
 import { BUN_VERSIONS, bunPath, MODULES, NODE_VERSIONS, nodePath } from "./project.ts";
@@ -11,7 +12,10 @@ describe.each([
   ...NODE_VERSIONS.map((version) => [`Node ${version}`, nodePath(version)]),
   // The oldest has no `node:http` of its own, which the reference says.
   ...BUN_VERSIONS.slice(1).map((version) => [`Bun ${version}`, bunPath(version)]),
-])("%s", (_, binary) => receiverScenarios({ runtime: [binary], library }));
+])("%s", (_, binary) => {
+  receiverScenarios({ runtime: [binary], library });
+  describe("name lookups", () => lookupScenarios({ runtime: [binary], library }));
+});
 
 test("Bun 1.4.3 closes a timed-out connection whose body almost fits the buffers", async () => {
   await using network = await startNetwork({ runtime: [bunPath("1.4.3")], library });

@@ -1,6 +1,8 @@
 /** Broken receivers and name servers, for each way to send. `scripts/system.ts` runs this. */
 import { afterAll, describe } from "bun:test";
 import { buildLibrary } from "../../scripts/library.ts";
+import { lookupScenarios } from "../fixtures/receivers/lookup_scenarios.ts";
+import type { Sender } from "../fixtures/receivers/network.ts";
 import { receiverScenarios } from "../fixtures/receivers/scenarios.ts";
 import { scratch } from "../support/basics.ts";
 
@@ -8,6 +10,11 @@ const directory = scratch();
 const library = await buildLibrary(directory.file("lib"));
 afterAll(() => directory[Symbol.dispose]());
 
-describe("the library on Node", () => receiverScenarios({ runtime: ["node"], library }));
-describe("the library on Bun", () => receiverScenarios({ runtime: [process.execPath], library }));
-describe("the executable", () => receiverScenarios("executable"));
+describe.each<[string, Sender]>([
+  ["the library on Node", { runtime: ["node"], library }],
+  ["the library on Bun", { runtime: [process.execPath], library }],
+  ["the executable", "executable"],
+])("%s", (_, sender) => {
+  receiverScenarios(sender);
+  describe("name lookups", () => lookupScenarios(sender));
+});

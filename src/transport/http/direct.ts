@@ -6,14 +6,40 @@ import { hostOf, type Network, type Post, post, type Reply } from "./network.ts"
 /** Its message continues the name of the host. */
 export class PrivateAddressError extends Error {}
 
+interface DirectOptions {
+  /** Rotates the addresses, so that one that never responds cannot use up all attempts. */
+  readonly attempt: number;
+  readonly isGuarded: boolean;
+}
+
 /**
- * @param attempt rotates the addresses, so that one that never responds cannot use up all attempts
+ * A receiver may have moved, so cached addresses are dropped when a request to them fails. If
+ * they accept no connection, the same attempt looks the name up again.
  * @throws PrivateAddressError if the request is guarded, unless every address of the host is public
  */
 export async function postDirectly(
   network: Network,
   request: Post,
-  { attempt, isGuarded }: { readonly attempt: number; readonly isGuarded: boolean },
+  options: DirectOptions,
+): Promise<Reply> {
+  const host = hostOf(request.url);
+  const { names } = network;
+  if (names?.cached(host) === undefined) return postToHost(network, request, options);
+  try {
+    const reply = await postToHost(network, request, options);
+    if (!reply.ok) names.forget(host);
+    return reply;
+  } catch (error) {
+    names.forget(host);
+    if (!NOT_CONNECTED.test(errorCode(error))) throw error;
+    return postToHost(network, request, options);
+  }
+}
+
+async function postToHost(
+  network: Network,
+  request: Post,
+  { attempt, isGuarded }: DirectOptions,
 ): Promise<Reply> {
   const host = hostOf(request.url);
   if (!isGuarded && !network.needsAddress?.(host)) return post(network, request, false);

@@ -1,46 +1,32 @@
 /**
- * Looks up host names, so that a silent name server delays no other name.
+ * Orders the lookups of host names, so that a silent name server delays no other name.
  *
  * Every answer comes from the system's resolver, which alone knows the hosts file, search domains
  * and VPNs. But it cannot be cancelled, and it blocks one of a few threads that the application
- * needs too. So DNS queries, which need no thread, first show whether a name would block it. Such
- * names share one thread.
+ * needs too. So all threads but one take names as they come. The last one is reserved for names
+ * whose server has answered a probe, which is a DNS query that needs no thread.
  */
-import type { Resolver } from "node:dns/promises";
 import type { Clock } from "../../core/clock.ts";
 import { hostClock } from "../../platform/host.ts";
-import { errorCode } from "./failures.ts";
+import { type Family, hostNameSystem, type NameSystem } from "./name_system.ts";
+import { probe } from "./probe.ts";
 
 /** The limits are in docs/reference/limits.md#delivery. */
 const CACHE_MS = 30_000;
 const CACHED_NAMES = 10_000;
-/** A name counts as silent if its name server takes longer than this, until it does answer. */
-const PROMPT_MS = 1_000;
-/** A query goes on to the next name server early, so that a silent first one delays no name. */
-const QUERY = { timeout: 500, tries: 4 };
-/** A resolver reports SERVFAIL for a name whose own servers have left it waiting. */
-const UNANSWERED = /ETIMEOUT|ESERVFAIL|ECANCELLED/;
-
-/** An IP version; 0 is both. */
-type Family = 0 | 4 | 6;
-
-export interface NameSystem {
-  readonly lookup: (name: string, family: Family) => Promise<readonly string[]>;
-  readonly newResolver: () => Pick<Resolver, "resolve4" | "resolve6" | "cancel">;
-  readonly isInHostsFile: (name: string) => boolean;
-  /** How many calls of `lookup` can run at once. */
-  readonly threads: number;
-}
+/** A lookup that has a thread is probed only if it takes longer than this. */
+const USUAL_MS = 250;
 
 interface Lookup extends PromiseWithResolvers<readonly string[]> {
   readonly name: string;
-  /** How its name server has answered. Unset during the first query. */
-  server?: "prompt" | "late" | "silent";
-  family: Family;
+  /** The ways in which the system has been asked. */
+  readonly asked: Set<Family>;
+  /** What its name server has answered, and after how many whole seconds. */
+  answered?: { readonly family: Family; readonly afterS: number };
   /** How many requests wait for it. */
   requests: number;
-  /** Ends its queries. */
-  readonly dequeued: AbortController;
+  /** Ends its probe. */
+  readonly ended: AbortController;
 }
 
 export class NameLookups {
@@ -48,9 +34,9 @@ export class NameLookups {
   private readonly clock: Clock;
   /** Oldest first. */
   private readonly cache = new Map<string, { addresses: readonly string[]; untilMs: number }>();
-  /** A name leaves with its last request, so the queue is no longer than the runner has slots. */
-  private readonly queued = new Map<string, Lookup>();
-  private readonly running = new Map<string, Lookup>();
+  /** Oldest first. A waiting name leaves with its last request, so the runner's slots bound them. */
+  private readonly unfinished = new Map<string, Lookup>();
+  private readonly busyThreads = { ordinary: 0, reserved: 0 };
 
   constructor(system: NameSystem, clock: Clock) {
     this.system = system;
@@ -60,93 +46,91 @@ export class NameLookups {
   /** If the signal aborts, the promise may never settle. */
   async resolve(name: string, signal: AbortSignal): Promise<readonly string[]> {
     signal.throwIfAborted();
-    const cached = this.cache.get(name);
-    if (cached !== undefined && cached.untilMs > this.clock.monotonicMs()) return cached.addresses;
-    const lookup = this.running.get(name) ?? this.queued.get(name) ?? this.enqueue(name);
+    const cached = this.cached(name);
+    if (cached !== undefined) return cached;
+    const lookup = this.unfinished.get(name) ?? this.begin(name);
     const leave = (): void => {
       lookup.requests -= 1;
-      if (lookup.requests === 0) this.dequeue(lookup);
+      if (lookup.requests === 0 && !lookup.asked.has(0)) this.end(lookup);
     };
     lookup.requests += 1;
     signal.addEventListener("abort", leave);
     return lookup.promise.finally(() => signal.removeEventListener("abort", leave));
   }
 
-  private enqueue(name: string): Lookup {
-    const dequeued = new AbortController();
-    const lookup: Lookup = { name, family: 0, requests: 0, dequeued, ...Promise.withResolvers() };
-    this.queued.set(name, lookup);
-    // Only a search domain completes a name without a dot, so no customer's server is asked.
-    if (!name.includes(".") || this.system.isInHostsFile(name)) this.classify(lookup, "prompt");
-    else this.queryWhileQueued(lookup).catch(() => this.classify(lookup, "silent"));
+  cached(name: string): readonly string[] | undefined {
+    const entry = this.cache.get(name);
+    return entry && entry.untilMs > this.clock.monotonicMs() ? entry.addresses : undefined;
+  }
+
+  forget(name: string): void {
+    this.cache.delete(name);
+  }
+
+  private begin(name: string): Lookup {
+    const { system, clock } = this;
+    const [asked, ended] = [new Set<Family>(), new AbortController()];
+    const lookup: Lookup = { name, asked, ended, requests: 0, ...Promise.withResolvers() };
+    this.unfinished.set(name, lookup);
+    this.startNext();
+    const startMs = clock.monotonicMs();
+    const onAnswer = (family: Family): void => {
+      if (lookup.answered?.family === 0) return;
+      lookup.answered = { family, afterS: Math.floor((clock.monotonicMs() - startMs) / 1_000) };
+      this.startNext();
+    };
+    clock
+      .sleep(asked.has(0) ? USUAL_MS : 0, ended.signal)
+      .then(() => probe(name, { system, clock, signal: ended.signal, onAnswer }))
+      .catch(() => {}); // without a probe, the name waits for an ordinary thread
     return lookup;
   }
 
-  private dequeue(lookup: Lookup): void {
-    if (this.queued.get(lookup.name) === lookup) this.queued.delete(lookup.name);
-    lookup.dequeued.abort();
-  }
-
-  /** A query is repeated, because a packet may be lost, and a resolver caches a late answer. */
-  private async queryWhileQueued(lookup: Lookup): Promise<void> {
-    const { signal } = lookup.dequeued;
-    const resolver = this.system.newResolver();
-    signal.addEventListener("abort", () => resolver.cancel());
-    while (!signal.aborted) {
-      const answers: { family: Family; hasAddresses: boolean }[] = [];
-      const query = async (family: 4 | 6): Promise<void> => {
-        const code = await resolver[`resolve${family}`](lookup.name).then(() => null, errorCode);
-        if (!UNANSWERED.test(code ?? "")) answers.push({ family, hasAddresses: code === null });
-      };
-      const deadline = this.clock.sleep(PROMPT_MS, signal);
-      const both = Promise.all([query(4), query(6)]);
-      await Promise.race([both, deadline]);
-      // Some servers ignore the queries for one IP version.
-      const family = answers.length === 2 ? 0 : answers.find((it) => it.hasAddresses)?.family;
-      lookup.family = family ?? 0;
-      if (family !== undefined) return this.classify(lookup, "prompt");
-      this.classify(lookup, lookup.server ?? "silent");
-      void both.then(() => {
-        const isLate = answers.length === 2 && lookup.server === "silent";
-        return isLate && this.classify(lookup, "late");
-      });
-      await deadline;
-    }
-  }
-
-  private classify(lookup: Lookup, server: NonNullable<Lookup["server"]>): void {
-    lookup.server = server;
-    this.startNext();
+  private end(lookup: Lookup): void {
+    if (this.unfinished.get(lookup.name) === lookup) this.unfinished.delete(lookup.name);
+    lookup.ended.abort("ended");
   }
 
   private startNext(): void {
-    if (this.running.size >= this.system.threads) return;
-    const first = (server: Lookup["server"]): Lookup | undefined =>
-      [...this.queued.values()].find((each) => each.server === server);
-    // Any running lookup may turn out to block, so a silent name never starts beside another.
-    const silent = this.running.size === 0 ? first("silent") : undefined;
-    const next = first("prompt") ?? first("late") ?? silent;
-    if (next === undefined) return;
-    this.run(next).then(next.resolve, next.reject);
-    this.startNext();
+    const ordinary = Math.max(1, this.system.threads() - 1);
+    let fastest: Lookup | undefined;
+    for (const lookup of this.unfinished.values()) {
+      const { asked, answered } = lookup;
+      if (this.busyThreads.ordinary < ordinary && !asked.has(0))
+        void this.ask(lookup, 0, "ordinary");
+      if (answered === undefined || asked.has(answered.family)) continue;
+      if (answered.afterS < (fastest?.answered?.afterS ?? Infinity)) fastest = lookup;
+    }
+    if (this.busyThreads.reserved === 0 && fastest?.answered !== undefined)
+      void this.ask(fastest, fastest.answered.family, "reserved");
   }
 
-  private async run(lookup: Lookup): Promise<readonly string[]> {
-    const { name, family } = lookup;
-    this.dequeue(lookup);
-    this.running.set(name, lookup);
+  private async ask(
+    lookup: Lookup,
+    family: Family,
+    thread: "ordinary" | "reserved",
+  ): Promise<void> {
+    lookup.asked.add(family);
+    this.busyThreads[thread] += 1;
     try {
-      const addresses = await this.system.lookup(name, family);
-      this.remember(name, addresses);
-      return addresses;
+      const addresses = await this.system.lookup(lookup.name, family);
+      if (family === 0 || !lookup.ended.signal.aborted) this.remember(lookup.name, addresses);
+      lookup.resolve(addresses);
+      this.end(lookup);
+    } catch (error) {
+      // It was the probe that chose IPv4 alone, so only a whole lookup may fail.
+      if (family !== 0) return;
+      lookup.reject(error);
+      this.end(lookup);
     } finally {
-      this.running.delete(name);
+      this.busyThreads[thread] -= 1;
       this.startNext();
     }
   }
 
   private remember(name: string, addresses: readonly string[]): void {
     const nowMs = this.clock.monotonicMs();
+    this.cache.delete(name);
     for (const [oldest, { untilMs }] of this.cache) {
       if (untilMs > nowMs && this.cache.size < CACHED_NAMES) break;
       this.cache.delete(oldest);
@@ -155,42 +139,8 @@ export class NameLookups {
   }
 }
 
-/** A hosts file that blocks advertisements has many megabytes, so it is not read for each name. */
-let hosts = { text: "", untilMs: -Infinity };
-
-function isInHostsFile(name: string): boolean {
-  const nowMs = hostClock.monotonicMs();
-  if (nowMs >= hosts.untilMs) hosts = { text: readHostsFile(), untilMs: nowMs + CACHE_MS };
-  return hosts.text.includes(` ${name} `);
-}
-
-/** Returns its words, each between spaces. */
-function readHostsFile(): string {
-  try {
-    const text = process.getBuiltinModule("node:fs").readFileSync("/etc/hosts", "latin1");
-    return `${text.toLowerCase().replace(/#.*|[\t\r\n]/g, " ")} `;
-  } catch {
-    return "";
-  }
-}
-
-const lookups = new NameLookups(
-  {
-    async lookup(name, family) {
-      const { lookup } = process.getBuiltinModule("node:dns").promises;
-      return (await lookup(name, { all: true, family })).map(({ address }) => address);
-    },
-    newResolver() {
-      const { Resolver } = process.getBuiltinModule("node:dns").promises;
-      return new Resolver(QUERY);
-    },
-    isInHostsFile,
-    // Node gives lookups half of its pool. Bun has a thread for each core, and at least two.
-    threads: Math.max(2, Number(process.env["UV_THREADPOOL_SIZE"]) / 2 || 0),
-  },
-  hostClock,
-);
+export const hostLookups: NameLookups = new NameLookups(hostNameSystem, hostClock);
 
 export function resolveName(name: string, signal: AbortSignal): Promise<readonly string[]> {
-  return lookups.resolve(name, signal);
+  return hostLookups.resolve(name, signal);
 }

@@ -2,7 +2,7 @@
 import type { Endpoint } from "../../core/http.ts";
 import { hostClock } from "../../platform/host.ts";
 import { CLOSED, errorCode } from "./failures.ts";
-import { resolveName } from "./lookup.ts";
+import { hostLookups, type NameLookups, resolveName } from "./lookup.ts";
 import type { Content } from "./request.ts";
 import type { TlsFiles } from "./tls.ts";
 
@@ -18,6 +18,8 @@ export interface Reply extends Pick<Response, "ok" | "status"> {
 
 export interface Network {
   readonly resolve: (hostname: string, signal: AbortSignal) => Promise<readonly string[]>;
+  /** The answers that `resolve` keeps. */
+  readonly names?: Pick<NameLookups, "cached" | "forget">;
   readonly fetch: (url: string, init: BunFetchRequestInit) => Promise<Reply>;
   /** Whether `fetch` could delay other lookups if it were given this host. */
   readonly needsAddress?: (host: string) => boolean;
@@ -35,6 +37,8 @@ export interface Network {
 const IDLE = { askedMs: 1_000, longestMs: 13_000 };
 /** The head start of each address over the next one, as in RFC 8305. */
 const HEAD_START_MS = 250;
+/** The head start of the preferred IP version, which may be broken as a whole. */
+const VERSION_HEAD_START_MS = 20;
 
 let session: Bun.FetchSession | undefined;
 /** When each origin last responded, oldest first. `fetch` does not show its pool. */
@@ -42,11 +46,12 @@ const respondedAtMs = new Map<string, number>();
 
 export const hostNetwork: Network = {
   resolve: resolveName,
+  names: hostLookups,
   needsAddress: (host) => !/^[\d.]+$|:|(?:^|\.)localhost\.?$/.test(host),
   // A response of the last second is evidence enough, but must not undo a retry's rotation.
   reachable: async (urls, signal, isRetry) =>
     urls.slice(0, isRetry ? 1 : undefined).find(({ origin }) => idleMs(origin) < IDLE.askedMs) ??
-    firstToConnect(urls, signal),
+    firstToConnect(urls, signal, isRetry ? HEAD_START_MS : VERSION_HEAD_START_MS),
   async fetch(url, init) {
     const { fetch } = (session ??= new Bun.FetchSession({
       keepAlive: { idleTimeout: IDLE.askedMs / 1_000 },
@@ -76,8 +81,16 @@ function noteResponse(origin: string): void {
   }
 }
 
-/** `fetch` does not say whether it has connected, so this tries connections of its own. */
-async function firstToConnect(urls: readonly URL[], signal: AbortSignal): Promise<URL | null> {
+/**
+ * `fetch` does not say whether it has connected, so this tries connections of its own. The two IP
+ * versions go through their addresses side by side.
+ * @param headStartMs of the first address over the other version
+ */
+async function firstToConnect(
+  urls: readonly URL[],
+  signal: AbortSignal,
+  headStartMs: number,
+): Promise<URL | null> {
   const { connect } = process.getBuiltinModule("node:net");
   const sockets: ReturnType<typeof connect>[] = [];
   const closed: Promise<unknown>[] = [];
@@ -89,14 +102,19 @@ async function firstToConnect(urls: readonly URL[], signal: AbortSignal): Promis
     for (const socket of sockets) socket.destroy();
   };
   signal.addEventListener("abort", () => decide(null));
-  for (const url of urls) {
-    if (decided.signal.aborted || signal.aborted) break;
-    const port = Number(url.port || (url.protocol === "https:" ? 443 : 80));
-    const socket = connect(port, hostOf(url), () => decide(url));
-    sockets.push(socket);
-    closed.push(new Promise((done) => socket.on("error", done).on("close", done)));
-    await Promise.race([closed.at(-1), hostClock.sleep(HEAD_START_MS, decided.signal)]);
-  }
+  const tryInTurn = async (ofVersion: readonly URL[], rank: number): Promise<void> => {
+    if (rank > 0) await Promise.race([closed[0], hostClock.sleep(headStartMs, decided.signal)]);
+    for (const url of ofVersion) {
+      if (decided.signal.aborted || signal.aborted) break;
+      const port = Number(url.port || (url.protocol === "https:" ? 443 : 80));
+      const socket = connect(port, hostOf(url), () => decide(url));
+      sockets.push(socket);
+      closed.push(new Promise((done) => socket.on("error", done).on("close", done)));
+      await Promise.race([closed.at(-1), hostClock.sleep(HEAD_START_MS, decided.signal)]);
+    }
+  };
+  const byVersion = Map.groupBy(urls, ({ host }) => host.startsWith("["));
+  await Promise.all([...byVersion.values()].map(tryInTurn));
   void Promise.all(closed).then(() => decide(null));
   return winner.promise;
 }

@@ -8,7 +8,7 @@ import { percentDecoded } from "../../core/text.ts";
 import { real } from "../../platform/timers.ts";
 import { ipVersion } from "./address.ts";
 import { AGENT_REPLACED, CLOSED, errorCode } from "./failures.ts";
-import { resolveName } from "./lookup.ts";
+import { hostLookups, resolveName } from "./lookup.ts";
 import type { Network, Post, Reply } from "./network.ts";
 import { checkAgent, type ClientName, isAgentForced, keepAliveAgent } from "./node_agent.ts";
 import { malformedReply, replyOf } from "./node_reply.ts";
@@ -26,6 +26,7 @@ const IS_OLD_BUN = /^1\.[0-3]\./.test(process.versions["bun"] ?? "");
 
 export const nodeNetwork: Network = {
   resolve: resolveName,
+  names: hostLookups,
   takesAddresses: () => !IS_OLD_BUN && !isAgentForced(),
   fetch(href, init) {
     const post = { ...(init as unknown as Post), url: new URL(href) };

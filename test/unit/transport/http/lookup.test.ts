@@ -3,27 +3,31 @@ import { expect, test } from "bun:test";
 import { setImmediate } from "node:timers/promises";
 import { hostClock } from "../../../../src/platform/host.ts";
 import { NameLookups } from "../../../../src/transport/http/lookup.ts";
+import { searchIn } from "../../../../src/transport/http/name_system.ts";
 
 /** @param respond the delay of a query in milliseconds, or its error */
-function world(respond: (name: string, family: number) => number | string = () => 0) {
+function world(respond: (name: string, family: number) => number | string = () => 0, threads = 2) {
   let nowMs = 0;
   const timers: { atMs: number; wake: () => void }[] = [];
   const sleep = (ms: number) =>
     new Promise<void>((wake) => (ms === 0 ? wake() : timers.push({ atMs: nowMs + ms, wake })));
   const asked: string[] = [];
   const queried: string[] = [];
-  const query = (family: number) => async (name: string) => {
+  const query = async (name: string, family: number) => {
     queried.push(name);
     const response = name.startsWith("dead") ? Infinity : respond(name, family);
     if (typeof response === "string") throw Object.assign(new Error(name), { code: response });
     await sleep(response);
   };
   const system = {
-    threads: 2,
-    isInHostsFile: (name: string) => name === "listed.example",
-    newResolver: () => ({ resolve4: query(4), resolve6: query(6), cancel() {} }) as never,
+    threads: () => threads,
+    isOnHost: (name: string) => name === "listed.example",
+    searchedFirst: (name: string) => (name.endsWith(".prod") ? [`${name}.svc`] : []),
+    openQueries: () => query,
     async lookup(name: string, family: number) {
       asked.push(family === 0 ? name : `${name} ${family}`);
+      if (name.startsWith("slow") && family === 0) await sleep(5_000);
+      if (name.includes("six") && family === 4) throw new Error("the host has no IPv4");
       if (!name.startsWith("dead")) return [name];
       await sleep(10_000);
       throw new Error("no answer");
@@ -39,7 +43,7 @@ function world(respond: (name: string, family: number) => number | string = () =
       await setImmediate();
       for (let passed = 0; passed < ms; passed += 100) {
         nowMs += 100;
-        for (const { atMs, wake } of timers) if (atMs === nowMs) wake();
+        for (const { atMs, wake } of timers) if (atMs <= nowMs) wake();
         await setImmediate();
       }
     },
@@ -49,7 +53,7 @@ function world(respond: (name: string, family: number) => number | string = () =
 test("silent names take one thread, one after the other", async () => {
   const it = world();
   const dead = ["dead1.example", "dead1.example", "dead2.example"].map((name) => it.resolve(name));
-  await it.advance(10_900);
+  await it.advance(9_900);
   expect(await it.resolve("ok.example")).toEqual(["ok.example"]);
   expect(it.asked).toEqual(["dead1.example", "ok.example"]);
   await it.advance(10_100);
@@ -78,22 +82,79 @@ test("a name passes silent ones after a late answer, or after a lost query", asy
   let delayMs = Infinity;
   const it = world((name) => (name === "late.example" ? 1_500 : delayMs));
   for (const name of ["dead1", "dead2", "late", "lost"]) void it.resolve(`${name}.example`);
-  await it.advance(500);
+  await it.advance(400);
   delayMs = 0;
   await it.advance(11_000);
   expect(it.asked).toEqual(["dead1", "lost", "late", "dead2"].map((name) => `${name}.example`));
 });
 
-test("a server that ignores one IP version is asked only for the other", async () => {
-  const it = world((_, family) => (family === 4 ? 0 : Infinity));
-  void it.resolve("a.example");
-  await it.advance(1_000);
-  expect(it.asked).toEqual(["a.example 4"]);
+test.each([1, 2, 8])("of %d threads, all but one take names without a probe", (threads) => {
+  const it = world(() => Infinity, threads);
+  for (let at = 0; at < 10; at++) void it.resolve(`slow${at}.example`);
+  expect(it.asked).toHaveLength(Math.max(1, threads - 1));
 });
 
-test("names of the hosts file, and names without a dot, need no query", async () => {
+test("a lookup that the system answers at once sends no query", async () => {
   const it = world();
-  for (const name of ["listed.example", "billing"]) expect(await it.resolve(name)).toEqual([name]);
+  await it.resolve("a.example");
+  await it.advance(1_000);
+  expect(it.queried).toEqual([]);
+});
+
+test("a name without an answer to its probe keeps its turn among names that have one", async () => {
+  const it = world((name) => (name === "vpn.example" ? Infinity : 0));
+  for (const name of ["slow1", "slow2", "vpn", "slow3", "slow4"])
+    void it.resolve(`${name}.example`);
+  await it.advance(5_000);
+  expect(it.asked).toContain("vpn.example");
+});
+
+test.each([
+  [0, Infinity, ["slow.example", "slow.example 4"]],
+  [0, 2_100, ["slow.example", "slow.example 4"]],
+  [0, 1_900, ["slow.example"]],
+  [3_000, 3_100, ["slow.example"]],
+  [Infinity, 0, ["slow.example"]],
+])("if IPv4 takes %p ms and IPv6 %p, the system is asked for %p", async (ipv4, ipv6, asked) => {
+  const it = world((_, family) => (family === 4 ? ipv4 : ipv6));
+  void it.resolve("slow.example");
+  await it.advance(4_000);
+  expect(it.asked).toEqual(asked);
+});
+
+test("the failure of a lookup for IPv4 alone does not count", async () => {
+  const it = world((_, family) => (family === 4 ? 0 : Infinity));
+  const [, found] = [it.resolve("dead.example"), it.resolve("six.example")];
+  await it.advance(10_000);
+  expect(await found).toEqual(["six.example"]);
+  expect(it.asked).toEqual(["dead.example", "six.example 4", "six.example"]);
+});
+
+test.each([
+  [0, true],
+  ["ENOTFOUND", false],
+])("after the response %p in a search domain, a name passes: %p", async (response, passes) => {
+  const it = world((name) => (name === "api.prod.svc" ? response : Infinity));
+  for (const name of ["dead.example", "api.prod"]) void it.resolve(name);
+  await it.advance(1_000);
+  expect(it.asked.includes("api.prod")).toBe(passes);
+});
+
+test.each([
+  ["", {}, [], 1],
+  ["search a b.\n# search c\noptions edns0 ndots:5", {}, ["a", "b."], 5],
+  ["search a\ndomain b\noptions ndots:5 ndots:2", {}, ["b"], 2],
+  ["search .\noptions ndots:0", {}, [], 0],
+  ["search a\noptions ndots:5", { LOCALDOMAIN: "b c", RES_OPTIONS: "ndots:3" }, ["b", "c"], 3],
+])("resolv.conf with %p and the variables %j", (text, env, domains, ndots) => {
+  expect(searchIn(text, env)).toEqual({ domains, ndots });
+});
+
+test("names of the hosts file or the local network pass a silent one without a query", async () => {
+  const it = world();
+  void it.resolve("dead.example");
+  for (const name of ["listed.example", "billing", "ha.local"])
+    expect(await it.resolve(name)).toEqual([name]);
   expect(it.queried).toEqual([]);
 });
 

@@ -3,7 +3,7 @@ import { shownDestination } from "./destination.ts";
 import type { Dispatch } from "./dispatch.ts";
 import { deadLetterReason, shortReason } from "./lifecycle.ts";
 import { commandFor, commandIn, type Naming, refOf } from "./ref.ts";
-import { type CheckedRequest, checkRequest } from "./request.ts";
+import { type AttemptLimit, type CheckedRequest, checkRequest } from "./request.ts";
 import { firstLine } from "./text.ts";
 
 /** The kind of these messages. It selects their route. */
@@ -19,12 +19,11 @@ export const ALERT_CORRELATION_ID = "outbox:alert";
 export const ALERT_EVENTS = ["dead_letter", "expired"] as const;
 export type AlertEvent = (typeof ALERT_EVENTS)[number];
 
-export interface AlertOptions {
+export interface AlertOptions extends AttemptLimit {
   /** The destination of alerts. */
   readonly to: string;
   /** Only dead letters by default. */
   readonly on?: readonly AlertEvent[];
-  readonly maxAttempts: number;
   /** How to name the messages of this database to people. */
   readonly naming: Naming;
 }
@@ -66,7 +65,7 @@ export function needsAlert(ended: Dead, { on = ["dead_letter"] }: AlertOptions):
 export function alertsOf(
   dead: Dead,
   now: number,
-  { to, maxAttempts, naming }: AlertOptions,
+  { to, maxAttempts, retryLimit, naming }: AlertOptions,
 ): { readonly first: CheckedRequest; readonly more: CheckedRequest } {
   const hour = Math.floor(now / HOUR_S) * HOUR_S;
   const ref = refOf(dead.seq, naming);
@@ -88,6 +87,7 @@ export function alertsOf(
       },
       dedup_key: key,
       max_attempts: maxAttempts,
+      retry_limit: retryLimit,
       not_before: notBefore,
     }),
     // The body quotes the message, so a purge of its owner must find the alert too.

@@ -1,16 +1,15 @@
 /** Makes the copy that reaches the user another way when a message is late or dead-lettered. */
 import type { Dispatch } from "./dispatch.ts";
 import { rawBody } from "./envelope.ts";
-import { type CheckedRequest, checkRequest } from "./request.ts";
+import { type AttemptLimit, type CheckedRequest, checkRequest } from "./request.ts";
 import { COPY_KEY_LENGTH, FALLBACK_OF, occurrenceOf } from "./stored_text.ts";
 
-export interface Fallback {
+export interface Fallback extends AttemptLimit {
   /** The kind of the copy, which selects its route. */
   readonly kind: string;
   /** Null keeps the destination of the original. */
   readonly to: string | null;
   readonly afterS: number;
-  readonly maxAttempts: number;
   /** Whether both kinds use the same command or URL, so that only `to` tells receivers apart. */
   readonly sharesTransport: boolean;
 }
@@ -31,6 +30,7 @@ export function copyOf(original: Dispatch, fallback: Fallback): CheckedRequest |
       deliver_to: fallback.to ?? fallback.kind,
       dedup_key: FALLBACK_OF + original.id,
       max_attempts: fallback.maxAttempts,
+      retry_limit: fallback.retryLimit,
     }),
     // Stored values are not checked again: an earlier release may have had other limits.
     deliver_to: to,

@@ -46,6 +46,7 @@ const FIELDS = {
   actor: ["explained"],
   metadata: [],
   traceparent: ["given", "unlisted", "added"],
+  retry_limit: ["given", "unlisted", "added"],
 } as const satisfies Record<keyof Dispatch, readonly Trait[]>;
 
 type Field = keyof Dispatch;

@@ -30,6 +30,11 @@ export interface EnqueueRequest {
   readonly ordering_key?: string | null | undefined;
   readonly ack_required?: boolean | null | undefined;
   readonly max_attempts?: number | null | undefined;
+  /**
+   * What the `max_attempts` of this request stands for; `count` by default. `ls --export` writes
+   * `time` for a message with `retry_for`, and `unknown` for one that does not record it.
+   */
+  readonly retry_limit?: "count" | "time" | "unknown" | null | undefined;
   /** Epoch seconds. */
   readonly expires_at?: number | null | undefined;
   /** Epoch seconds. */
@@ -66,6 +71,7 @@ export interface CheckedRequest extends Origin {
   readonly ordering_key: string | null;
   readonly ack_required: boolean;
   readonly max_attempts: number;
+  readonly retry_limit: "count" | "time" | null;
   readonly expires_at: number | null;
   readonly not_before: number | null;
   /**
@@ -82,12 +88,17 @@ export interface CheckedRequest extends Origin {
   readonly asked: ReadonlySet<string>;
 }
 
+/** The limit that a route gives its new messages. */
+export interface AttemptLimit {
+  readonly maxAttempts: number;
+  /** What that number stands for; `count` by default. */
+  readonly retryLimit?: "count" | "time" | undefined;
+}
+
 /** Limits of a request. The settings may change them; the library uses the defaults. */
-export interface RequestLimits {
+export interface RequestLimits extends AttemptLimit {
   /** Largest body, in bytes of UTF-8. */
   readonly payloadBytes: number;
-  /** Attempts of a request that names no number. */
-  readonly maxAttempts: number;
 }
 export const DEFAULT_LIMITS: RequestLimits = {
   payloadBytes: 1_048_576,
@@ -112,7 +123,7 @@ type TextField = keyof typeof TEXT_LIMITS;
 /** The fields that name something, and so must not be blank. */
 const NAMES: readonly TextField[] = ["kind", "deliver_to", "dedup_key", "ordering_key"];
 
-/** The fields of an `EnqueueRequest`. The views for enqueuing in SQL have them as columns. */
+/** The fields of an `EnqueueRequest`. SQLite's view `dispatch_request` has them as columns. */
 export const REQUEST_FIELDS: readonly string[] = [
   ...Object.keys(TEXT_LIMITS),
   ...ORIGIN_FIELDS,
@@ -124,6 +135,7 @@ export const REQUEST_FIELDS: readonly string[] = [
   "on_duplicate",
   "dedup_window_seconds",
   "traceparent",
+  "retry_limit",
 ];
 
 /**
@@ -169,6 +181,7 @@ export function checkRequest(
     ordering_key: optionalText(request.ordering_key, "ordering_key"),
     ack_required: ackRequired,
     max_attempts: attemptsField(request.max_attempts ?? limits.maxAttempts),
+    retry_limit: retryLimitField(request, limits),
     expires_at: expiresAt,
     not_before: notBefore,
     session_id: optionalText(request.session_id, "session_id"),
@@ -271,6 +284,17 @@ function attemptsField(value: unknown): number {
   )
     throw bad(`max_attempts must be an integer from 1 to ${MAX_ATTEMPTS_LIMIT}`);
   return value;
+}
+
+function retryLimitField(request: EnqueueRequest, limits: AttemptLimit): "count" | "time" | null {
+  const given: unknown = request.retry_limit ?? "count";
+  if (given !== "count" && given !== "time" && given !== "unknown")
+    throw bad(
+      "retry_limit must be count, time or unknown",
+      "the number of attempts is max_attempts",
+    );
+  if (request.max_attempts == null) return limits.retryLimit ?? "count";
+  return given === "unknown" ? null : given;
 }
 
 function timeField(value: unknown, field: string): number | null {

@@ -1,13 +1,14 @@
 /** Decides which move follows from the outcome of an attempt. */
-import { type Backoff, backoffMs, DEFAULT_MAX_ATTEMPTS } from "./backoff.ts";
-import type { Outcome, Report } from "./dispatch.ts";
+import { type Backoff, backoffMs } from "./backoff.ts";
+import { earlyMsOf, periodMsOf, retriesForTime, usesAttempt } from "./counted_attempts.ts";
+import type { Dispatch, Outcome, Report } from "./dispatch.ts";
 import { formatDuration, shortDuration } from "./duration.ts";
 import type { Reason, Status } from "./lifecycle.ts";
 import { isTimeout, RETRY_AFTER, timeoutSummary, withNextStep } from "./stored_text.ts";
 import { prefix } from "./text.ts";
 
 /** The fields of a claimed row that decide the move. Times are epoch seconds. */
-export interface Claim {
+export interface Claim extends Pick<Dispatch, "retry_limit"> {
   readonly attempt: number;
   readonly max_attempts: number;
   readonly ack_required: number;
@@ -23,7 +24,7 @@ export interface Policy {
   readonly backoff: Backoff;
   /** What a fault costs. `wait`: nothing. `fail`: a failed attempt. */
   readonly onConfigError: "wait" | "fail";
-  /** The attempts that `retry_for` gives a new message. Unset if the kind has no `retry_for`. */
+  /** The attempts of the kind's `retry_for`, if it has one. Only for rows without `retry_limit`. */
   readonly retryForAttempts?: number | undefined;
 }
 
@@ -181,41 +182,26 @@ function afterFailure(
   };
 }
 
-function earlyMsOf({ metadata = "" }: Claim): number {
-  return Number(/"early_ms":(\d+)/.exec(metadata)?.[1] ?? 0);
+/** Whether the receiver asked for a wait, and the message is to be retried for a time. */
+function keepsBackoff({ retryAfterMs, report }: Failure, options: TransitionOptions): boolean {
+  return (retryAfterMs ?? 0) > 0 && report?.isUnanswered !== true && retriesForTime(options);
 }
 
 /**
- * Whether the receiver asked for a wait, and the message is to be retried for a time. A row stores
- * only a number of attempts, which may come from an earlier `retry_for` or from SQL. So only a
- * number below both the kind's and the default is taken for a limit that the producer has set.
- */
-function keepsBackoff(
-  { retryAfterMs, report }: Failure,
-  { claim, policy }: TransitionOptions,
-): boolean {
-  const isRequested = (retryAfterMs ?? 0) > 0 && report?.isUnanswered !== true;
-  if (!isRequested || policy.retryForAttempts === undefined) return false;
-  return claim.max_attempts >= Math.min(policy.retryForAttempts, DEFAULT_MAX_ATTEMPTS);
-}
-
-/**
- * The message is due after the wait, while its backoff runs on. The attempt whose wait reaches the
- * end of that backoff is counted, and the next backoff follows. So the message lasts as long as
- * with ordinary failures, however seldom a runner comes.
+ * The message is due after the wait, while its backoff runs on. The next backoff follows that one,
+ * so the message lasts as long as with ordinary failures, however seldom a runner comes.
  */
 function afterRequestedWait(failure: Failure, options: TransitionOptions): Move {
   const { claim, policy } = options;
-  const periodMs = backoffMs(claim.attempt, { ...policy.backoff, jitter: 0 }, 0);
+  const periodMs = periodMsOf(claim.attempt, policy.backoff);
   const shortestMs = Math.min(Math.ceil(periodMs / MOST_WAITS_IN_BACKOFF), SHORTEST_PAUSE_MS);
   const waitMs = Math.min(Math.max(failure.retryAfterMs ?? 0, shortestMs), RETRY_AFTER_LIMIT_MS);
   const asked = { ...failure, retryAfterMs: waitMs };
-  const earlyMs = earlyMsOf(claim);
   // The last attempt has no wait, so it counts only when the backoff is over.
-  const isCounted = earlyMs <= (claim.attempt < claim.max_attempts ? waitMs : 0);
+  const isCounted = usesAttempt(options, { ms: claim.attempt < claim.max_attempts ? waitMs : 0 });
   if (!isCounted) return afterFailure(asked, options, waitMs);
   const move = afterFailure(asked, options, 0);
-  const restMs = earlyMs + periodMs;
+  const restMs = earlyMsOf(claim) + periodMs;
   return move.to === "pending" && restMs > waitMs ? { ...move, backoffS: restMs / 1_000 } : move;
 }
 
@@ -232,8 +218,9 @@ function afterThrottle(failure: Failure, options: TransitionOptions): Move {
   const pauseS = pauseMs / 1_000;
   const isCounted =
     retryAfterMs === null
-      ? pauseMs === longestMs || (lastPause?.accepted === 0 && usesAttempt(pauseMs, options))
-      : usesAttempt(pauseMs, options, sincePauseMs(failure, options));
+      ? pauseMs === longestMs ||
+        (lastPause?.accepted === 0 && usesAttempt(options, { ms: pauseMs, sincePauseMs: 0 }))
+      : usesAttempt(options, { ms: pauseMs, sincePauseMs: sincePauseMs(failure, options) });
   if (isCounted) return { ...afterFailure({ ...failure, retryAfterMs }, options), pauseS };
   const summary = withNextStep(
     `attempt ${claim.attempt} was rate limited and is not counted`,
@@ -250,26 +237,6 @@ function afterThrottle(failure: Failure, options: TransitionOptions): Move {
 function nextPauseMs({ ms, accepted }: LastPause = { ms: 0, accepted: 0 }): number {
   const next = accepted === 0 ? 2 * ms : 0.8 * Math.min(ms, SHORT_PAUSE_S * 1_000);
   return Math.max(SHORTEST_PAUSE_MS, next);
-}
-
-/**
- * Short waits use one attempt per backoff period, and never sooner than ordinary failures would.
- * So they do not shorten `retry_for`, yet a receiver that never relents still ends the message.
- * @param sinceMs the time since the previous wait, in which a period may have ended too
- */
-function usesAttempt(
-  waitMs: number,
-  { claim, policy, now }: TransitionOptions,
-  sinceMs = 0,
-): boolean {
-  const backoff = { ...policy.backoff, jitter: 0 };
-  const periodMs = backoffMs(claim.attempt, backoff, 0);
-  if (waitMs >= periodMs) return true;
-  let lateMs = (now - (claim.created_at ?? now)) * 1_000;
-  for (let attempt = 1; attempt < claim.attempt; attempt++)
-    lateMs -= backoffMs(attempt, backoff, 0);
-  const periodAt = (ms: number): number => Math.floor(Math.max(0, ms) / periodMs);
-  return periodAt(lateMs - sinceMs) < periodAt(lateMs + waitMs);
 }
 
 /** Under cron, most of a period passes between a pause and the next refusal. */

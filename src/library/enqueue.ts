@@ -6,7 +6,7 @@ import { bytesOf } from "../core/text.ts";
 import type { EnqueueOptions, Kinds } from "./api.ts";
 import { bad, nameOf } from "./arguments.ts";
 import type { Joined } from "./backend.ts";
-import { attemptsOf, kindOf, validateBody } from "./kinds.ts";
+import { kindOf, limitOf, validateBody } from "./kinds.ts";
 import { warnOfMistakes } from "./mistakes.ts";
 import { object, withoutDates } from "./options.ts";
 import { requestOf, withDefaultExpiry } from "./request.ts";
@@ -78,7 +78,7 @@ function check(
     ...withoutDates(message),
     body,
     deliver_to: message.deliver_to ?? kind,
-    max_attempts: message.max_attempts ?? attemptsOf(kind, declared),
+    ...(message.max_attempts == null && limitOf(kind, declared)),
   });
   const request = withDefaultExpiry(given, declared.expires_in);
   onRequest?.(request);

@@ -3,6 +3,7 @@ import { attemptsFor, type Backoff, DEFAULT_BACKOFF, MAX_ATTEMPTS_LIMIT } from "
 import { parseDuration } from "../core/duration.ts";
 import { OutboxError } from "../core/errors.ts";
 import { PRIORITIES } from "../core/priority.ts";
+import type { EnqueueRequest } from "../core/request.ts";
 import { EVERY_MS } from "../core/schedule.ts";
 import { nameProblem } from "../core/text.ts";
 import type { BodySchema, KindOptions, Kinds, Validation } from "./api.ts";
@@ -77,6 +78,16 @@ export function attemptsOf(name: string, kind: KindOptions): number | undefined 
   } catch (error) {
     throw error instanceof OutboxError ? bad(error.message, error.hint) : error;
   }
+}
+
+/** Returns the fields that give a new message the limit of its kind. */
+export function limitOf(
+  name: string,
+  kind: KindOptions,
+): Pick<EnqueueRequest, "max_attempts" | "retry_limit"> {
+  const max_attempts = attemptsOf(name, kind);
+  if (max_attempts === undefined) return {};
+  return { max_attempts, retry_limit: kind.retry_for === undefined ? "count" : "time" };
 }
 
 export function backoffOf({ backoff = {} }: KindOptions): Backoff {

@@ -10,7 +10,7 @@ import { localZoneName } from "../platform/zone.ts";
 import type { Plan } from "../runner/plan.ts";
 import type { Kinds, ScheduleOptions, WorkOptions } from "./api.ts";
 import { bad, boolean, type Check, checkOptions } from "./arguments.ts";
-import { attemptsOf, kindOf, validateBody } from "./kinds.ts";
+import { kindOf, limitOf, validateBody } from "./kinds.ts";
 import { duration, object } from "./options.ts";
 
 const string =
@@ -81,10 +81,9 @@ function fieldsOf(
   if (conflict !== null) throw bad(`it ${conflict}`);
   const body = text === undefined ? options.body : { ...options.body, text };
   const declared = kindOf(kinds, kind);
-  const max_attempts = attemptsOf(kind, declared);
   return {
     ...fields,
     expires_in: fields.expires_in ?? msOf(declared.expires_in),
-    request: checkRequest({ kind, body, deliver_to, ordering_key, max_attempts }),
+    request: checkRequest({ kind, body, deliver_to, ordering_key, ...limitOf(kind, declared) }),
   };
 }

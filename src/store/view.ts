@@ -7,7 +7,10 @@ import type { Apart, Explainable, Situation } from "../diagnostics/waiting_cause
 import type { Status } from "../core/lifecycle.ts";
 
 /** A message as lists show it: without payload and tokens. */
-export type Listed = Omit<Dispatch, "payload" | "ack_token" | "lock_token" | "traceparent">;
+export type Listed = Omit<
+  Dispatch,
+  "payload" | "ack_token" | "lock_token" | "traceparent" | "retry_limit"
+>;
 
 /**
  * A filter. A store refuses `search` and `error`, which `app/messages/search.ts` matches.

@@ -1,6 +1,6 @@
 import type { Dispatch } from "./dispatch.js";
 import { type Naming } from "./ref.js";
-import { type CheckedRequest } from "./request.js";
+import { type AttemptLimit, type CheckedRequest } from "./request.js";
 /** The kind of these messages. It selects their route. */
 export declare const ALERT_KIND = "dead_letter";
 /**
@@ -11,12 +11,11 @@ export declare const ALERT_CORRELATION_ID = "outbox:alert";
 /** The final statuses that can cause an alert. */
 export declare const ALERT_EVENTS: readonly ["dead_letter", "expired"];
 export type AlertEvent = (typeof ALERT_EVENTS)[number];
-export interface AlertOptions {
+export interface AlertOptions extends AttemptLimit {
     /** The destination of alerts. */
     readonly to: string;
     /** Only dead letters by default. */
     readonly on?: readonly AlertEvent[];
-    readonly maxAttempts: number;
     /** How to name the messages of this database to people. */
     readonly naming: Naming;
 }
@@ -35,7 +34,7 @@ export declare function needsAlert(ended: Dead, { on }: AlertOptions): boolean;
  * alerts at most. Expiries have their own two, so that they cannot hide a dead letter.
  * @param now epoch seconds
  */
-export declare function alertsOf(dead: Dead, now: number, { to, maxAttempts, naming }: AlertOptions): {
+export declare function alertsOf(dead: Dead, now: number, { to, maxAttempts, retryLimit, naming }: AlertOptions): {
     readonly first: CheckedRequest;
     readonly more: CheckedRequest;
 };

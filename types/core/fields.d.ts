@@ -44,6 +44,7 @@ declare const FIELDS: {
     readonly actor: readonly ["explained"];
     readonly metadata: readonly [];
     readonly traceparent: readonly ["given", "unlisted", "added"];
+    readonly retry_limit: readonly ["given", "unlisted", "added"];
 };
 type Field = keyof Dispatch;
 /** The names of the fields that have a trait. */

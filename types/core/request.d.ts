@@ -17,6 +17,11 @@ export interface EnqueueRequest {
     readonly ordering_key?: string | null | undefined;
     readonly ack_required?: boolean | null | undefined;
     readonly max_attempts?: number | null | undefined;
+    /**
+     * What the `max_attempts` of this request stands for; `count` by default. `ls --export` writes
+     * `time` for a message with `retry_for`, and `unknown` for one that does not record it.
+     */
+    readonly retry_limit?: "count" | "time" | "unknown" | null | undefined;
     /** Epoch seconds. */
     readonly expires_at?: number | null | undefined;
     /** Epoch seconds. */
@@ -52,6 +57,7 @@ export interface CheckedRequest extends Origin {
     readonly ordering_key: string | null;
     readonly ack_required: boolean;
     readonly max_attempts: number;
+    readonly retry_limit: "count" | "time" | null;
     readonly expires_at: number | null;
     readonly not_before: number | null;
     /**
@@ -67,15 +73,19 @@ export interface CheckedRequest extends Origin {
     /** The fields that the caller set. A duplicate is compared by these. */
     readonly asked: ReadonlySet<string>;
 }
+/** The limit that a route gives its new messages. */
+export interface AttemptLimit {
+    readonly maxAttempts: number;
+    /** What that number stands for; `count` by default. */
+    readonly retryLimit?: "count" | "time" | undefined;
+}
 /** Limits of a request. The settings may change them; the library uses the defaults. */
-export interface RequestLimits {
+export interface RequestLimits extends AttemptLimit {
     /** Largest body, in bytes of UTF-8. */
     readonly payloadBytes: number;
-    /** Attempts of a request that names no number. */
-    readonly maxAttempts: number;
 }
 export declare const DEFAULT_LIMITS: RequestLimits;
-/** The fields of an `EnqueueRequest`. The views for enqueuing in SQL have them as columns. */
+/** The fields of an `EnqueueRequest`. SQLite's view `dispatch_request` has them as columns. */
 export declare const REQUEST_FIELDS: readonly string[];
 /**
  * Checks a request. A body that is already JSON text comes as `bodyJson`.

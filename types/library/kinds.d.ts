@@ -1,5 +1,6 @@
 /** The kinds that an application declares, and the validation of their bodies. */
 import { type Backoff } from "../core/backoff.js";
+import type { EnqueueRequest } from "../core/request.js";
 import type { BodySchema, KindOptions, Kinds } from "./api.js";
 /**
  * Declares the type of a body without checking it at run time.
@@ -12,6 +13,8 @@ export declare function checkKindName(name: unknown): void;
 export declare function kindOf(kinds: Kinds | undefined, name: string): KindOptions;
 /** Returns the `max_attempts` of a kind's new messages, if the kind sets any. */
 export declare function attemptsOf(name: string, kind: KindOptions): number | undefined;
+/** Returns the fields that give a new message the limit of its kind. */
+export declare function limitOf(name: string, kind: KindOptions): Pick<EnqueueRequest, "max_attempts" | "retry_limit">;
 export declare function backoffOf({ backoff }: KindOptions): Backoff;
 /**
  * Returns the schema's output for a parsed JSON body, or a promise if the schema is asynchronous.

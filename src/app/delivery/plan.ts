@@ -13,7 +13,7 @@ import { homeOf, namedFile, userFile } from "../../settings/file.ts";
 import {
   backoffOf,
   hasOwnTransport,
-  limitsFor,
+  attemptLimitFor,
   type Loaded,
   policyFor,
   type RoutePolicy,
@@ -69,7 +69,7 @@ export function runnerPlan(loaded: Loaded, host: Host, spawn = createSpawn(host.
         : {
             to: settings.alerts.to,
             on: settings.alerts.on,
-            maxAttempts: limitsFor(settings, ALERT_KIND).maxAttempts,
+            ...attemptLimitFor(settings, ALERT_KIND),
           },
     ...retentionOf((name) =>
       explicitRetention.includes(name) ? retention[name] / 1_000 : undefined,
@@ -103,8 +103,7 @@ export function scheduleOwner(context: Context): ScheduleOwner {
 function fallbackOf({ fallback }: RoutePolicy, { settings }: Loaded): Fallback | undefined {
   if (fallback === undefined) return undefined;
   const { after, ...rest } = fallback;
-  const { maxAttempts } = limitsFor(settings, fallback.kind);
-  return { ...rest, afterS: after / 1_000, maxAttempts };
+  return { ...rest, afterS: after / 1_000, ...attemptLimitFor(settings, fallback.kind) };
 }
 
 function policyOf(policy: RoutePolicy, { settings }: Loaded): Policy {

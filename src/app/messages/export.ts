@@ -96,6 +96,7 @@ function requestOf(row: Listing["row"], original: Original, now: number): Enqueu
     ordering_key: row.ordering_key,
     ack_required: row.ack_required === 0 ? null : true,
     max_attempts: row.max_attempts,
+    retry_limit: original.retry_limit === "count" ? null : (original.retry_limit ?? "unknown"),
     not_before: isScheduled ? ifAhead(row.next_attempt_at) : null,
     expires_at: ifAhead(row.expires_at),
     session_id: row.session_id,

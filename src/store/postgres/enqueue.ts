@@ -10,6 +10,7 @@ export interface PreparedRequest extends Omit<CheckedRequest, "asked"> {
   readonly id: string;
   readonly ack_token: string | null;
   readonly signal_id: string;
+  /** Also carries the value that `outbox.retry_limit_in` reads. */
   readonly asked: readonly string[];
 }
 
@@ -20,7 +21,7 @@ export function prepareRequest(request: CheckedRequest, entropy: Entropy): Prepa
     id: entropy.id(),
     ack_token: request.ack_required ? entropy.token() : null,
     signal_id: entropy.signalId(),
-    asked: [...request.asked],
+    asked: [...request.asked, `retry_limit=${request.retry_limit}`],
   };
 }
 

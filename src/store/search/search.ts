@@ -132,6 +132,7 @@ export interface Original {
   readonly seq: number;
   readonly payload: string;
   readonly traceparent: string | null;
+  readonly retry_limit: "count" | "time" | null;
   /** Positive if a newer message has taken its dedup key. */
   readonly dedup_released: number;
 }

@@ -10,8 +10,17 @@ type Query = (sql: string, values: (string | null)[]) => Promise<{ readonly rows
 const FIELDS = ["id", ...REQUEST_FIELDS];
 
 // Both directions use JSON, because ORMs convert numbers and date-like strings in their own ways.
-const INSERT = `INSERT INTO main.dispatch_enqueue_dedup (${FIELDS.join()})
-  SELECT ${FIELDS.map((field) => `value ->> '${field}'`).join()} FROM json_each(?) ORDER BY key`;
+function insertInto(view: string, fields: readonly string[]): string {
+  return `INSERT INTO main.${view} (${fields.join()})
+  SELECT ${fields.map((field) => `value ->> '${field}'`).join()} FROM json_each(?) ORDER BY key`;
+}
+
+const INSERT = insertInto("dispatch_request", FIELDS);
+/** Such a client cannot migrate the file, so it may still be that of an earlier release. */
+const INSERT_UNMIGRATED = insertInto(
+  "dispatch_enqueue_dedup",
+  FIELDS.filter((field) => field !== "retry_limit"),
+);
 
 const PAIRS = EXISTING_FIELDS.map((field) => `'${field}', o.${field}`);
 /** Finds each new message, or the one that holds its dedup key. */
@@ -31,7 +40,14 @@ export async function enqueueThroughView(
     id: hostEntropy.id(),
     on_duplicate: request.replaces === "key" ? "replace" : null,
   }));
-  await query(INSERT, [JSON.stringify(given)]);
+  const values = [JSON.stringify(given)];
+  try {
+    await query(INSERT, values);
+  } catch (error) {
+    const cause = error instanceof OutboxError ? error.cause : error;
+    if (!String(cause).includes("no such table: main.dispatch_request")) throw error;
+    await query(INSERT_UNMIGRATED, values);
+  }
   const keys = given.map(({ id, dedup_key }) => [id, dedup_key]);
   const { rows } = await query(SELECT, [JSON.stringify(keys)]);
   if (rows.length < given.length)

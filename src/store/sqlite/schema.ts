@@ -16,6 +16,7 @@ import migration17 from "./migrations/0017_priorities_and_copies.sql" with { typ
 import migration18 from "./migrations/0018_first_due.sql" with { type: "text" };
 import migration19 from "./migrations/0019_tenants.sql" with { type: "text" };
 import migration20 from "./migrations/0020_crashes.sql" with { type: "text" };
+import migration22 from "./migrations/0022_retry_limit.sql" with { type: "text" };
 import aside from "./schema/aside.sql" with { type: "text" };
 import counters from "./schema/counters.sql" with { type: "text" };
 import dedup from "./schema/dedup.sql" with { type: "text" };
@@ -66,6 +67,7 @@ export const MIGRATIONS: readonly string[] = [
   migration19,
   migration20,
   "",
+  migration22,
 ];
 
 /** Every upgrade writes the allowed transitions again. A new message has the previous status ''. */

@@ -2,7 +2,7 @@
  * Prepares statements, runs transactions, and reads the codes of SQLite's errors. Each SQL text
  * stands beside the function that runs it.
  */
-import { fieldsWithout, MESSAGE_FIELDS } from "../../core/fields.ts";
+import { MESSAGE_FIELDS } from "../../core/fields.ts";
 import type { Driver, DriverOption, Handle, Params, Statement } from "./driver.ts";
 import { asInNewerBun, bunDriver, IS_OLDER_BUN } from "./drivers/bun.ts";
 
@@ -97,9 +97,6 @@ export function extendedCode(error: unknown): number | null {
   const { errno } = error as Error & { errno?: unknown };
   return typeof errno === "number" ? errno : null;
 }
-
-/** The columns of a message that every released schema has. */
-export const BASELINE_COLUMNS: string = fieldsWithout("added").join(", ");
 
 /**
  * The columns of a message that code outside of this directory gets. `ready` is not among them: it

@@ -1,5 +1,6 @@
 /** A command or handler asks for its own wait, under `retry_for` and under `max_attempts`. */
 import { expect, test } from "bun:test";
+import type { EnqueueRequest } from "../../../src/core/request.ts";
 import { Cron } from "../../fixtures/store/cron.ts";
 import { RETRY } from "../../fixtures/store/reading.ts";
 import { forEachEngine } from "../../support/engines.ts";
@@ -15,11 +16,16 @@ const BASE = {
 const asking = (seconds: number) => ({ ...FAILED, retryAfterMs: seconds * 1_000 });
 
 forEachEngine((open) => {
-  async function failing(settings: object, answer: Cron["answers"][string], max_attempts = 6) {
+  async function failing(
+    settings: object,
+    answer: Cron["answers"][string],
+    max_attempts = 6,
+    retry_limit: EnqueueRequest["retry_limit"] = "time",
+  ) {
     const world = await open();
     const cron = new Cron(world, { ...BASE, ...settings });
     cron.answers["k"] = answer;
-    await world.enqueue({ kind: "k", max_attempts });
+    await world.enqueue({ kind: "k", max_attempts, retry_limit });
     const row = () => world.row(1);
     /** Returns after how many seconds the message has ended. */
     const lifetime = async (everyS = 1) => {
@@ -77,10 +83,30 @@ forEachEngine((open) => {
     ["a producer's lower limit", TIMED, 5, 4],
     ["a limit below the default", { retry_for: "1h" }, 7, 6],
     ["a retry_for that was raised since", { retry_for: "1h" }, 8, 46],
-  ])("waits of a second with %s", async (_, settings, attempts, lastsS) => {
-    await using it = await failing(settings, asking(1), attempts);
-    expect(await it.lifetime()).toBe(lastsS);
+  ])(
+    "without a stored type of limit, waits of a second with %s",
+    async (_, settings, attempts, lastsS) => {
+      await using it = await failing(settings, asking(1), attempts, "unknown");
+      expect(await it.lifetime()).toBe(lastsS);
+    },
+  );
+
+  test.each([1, 7, 8, 9, 20])("a count of %d bounds the runs under retry_for", async (attempts) => {
+    await using it = await failing({ retry_for: "1m" }, asking(1), attempts, "count");
+    await it.lifetime();
+    expect(it.cron.sent).toHaveLength(attempts);
+    await it.world.store.retry({ seq: 1 }, RETRY);
+    await it.lifetime();
+    expect(it.cron.sent).toHaveLength(2 * attempts);
   });
+
+  test.each([{}, { max_attempts: 3 }, { retry_for: "3d" }])(
+    "a time holds under %j",
+    async (settings) => {
+      await using it = await failing(settings, asking(1));
+      expect(await it.lifetime()).toBe(30);
+    },
+  );
 
   test("an uncounted attempt is still a failure, and has a shortest wait", async () => {
     const backoff = { base: "1h", max: "1h" };

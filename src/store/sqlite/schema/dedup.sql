@@ -83,3 +83,18 @@ BEGIN
     AND o.seq = (SELECT max(dedup_released) FROM dispatch_outbox WHERE dedup_key = NEW.dedup_key AND dedup_released < 1e15)
     AND o.status NOT IN ('pending', 'delivering') AND o.replaced_by IS NULL;
 END;
+
+-- The library passes a new ID, so the UPDATE finds no row for a duplicate.
+CREATE TRIGGER main.dispatch_request_enters INSTEAD OF INSERT ON dispatch_request
+BEGIN
+  INSERT INTO dispatch_enqueue_dedup (
+    id, kind, deliver_to, body, dedup_key, ack_required, max_attempts, expires_at, not_before,
+    ordering_key, session_id, schedule_run_id, emitter_role, tenant_id, user_id, user_roles,
+    correlation_id, on_duplicate, dedup_window_seconds, traceparent)
+  VALUES (
+    NEW.id, NEW.kind, NEW.deliver_to, NEW.body, NEW.dedup_key, NEW.ack_required, NEW.max_attempts,
+    NEW.expires_at, NEW.not_before, NEW.ordering_key, NEW.session_id, NEW.schedule_run_id,
+    NEW.emitter_role, NEW.tenant_id, NEW.user_id, NEW.user_roles, NEW.correlation_id,
+    NEW.on_duplicate, NEW.dedup_window_seconds, NEW.traceparent);
+  UPDATE dispatch_outbox SET retry_limit = NEW.retry_limit WHERE id = NEW.id;
+END;

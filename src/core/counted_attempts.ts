@@ -1,0 +1,55 @@
+/** Decides which failed attempts count towards the limit of a message. */
+import { type Backoff, backoffMs, DEFAULT_MAX_ATTEMPTS } from "./backoff.ts";
+import { parseOrText } from "./json.ts";
+import type { Claim, TransitionOptions } from "./transition.ts";
+
+/** Whether the `max_attempts` of a message stands for a time. */
+export function retriesForTime({ claim, policy }: TransitionOptions): boolean {
+  if (claim.retry_limit != null) return claim.retry_limit === "time";
+  // SQL and earlier releases store only the number. One that is below both the kind's and the
+  // default is taken for a count.
+  const { retryForAttempts: ofKind } = policy;
+  return ofKind !== undefined && claim.max_attempts >= Math.min(ofKind, DEFAULT_MAX_ATTEMPTS);
+}
+
+/** A wait that a receiver has set in place of the backoff. */
+interface Wait {
+  readonly ms: number;
+  /** Set for a rate limit pause: the time since the previous one, in which a backoff may have ended. */
+  readonly sincePauseMs?: number;
+}
+
+/**
+ * Each backoff uses one attempt: the one whose wait reaches its end. So short waits do not
+ * shorten `retry_for`, yet a receiver that never relents still ends the message.
+ */
+export function usesAttempt(options: TransitionOptions, { ms, sincePauseMs }: Wait): boolean {
+  const restMs =
+    sincePauseMs === undefined ? earlyMsOf(options.claim) : restByAgeMs(options, sincePauseMs);
+  return ms >= restMs;
+}
+
+/** Returns how long before the stored end of its backoff an attempt began. */
+export function earlyMsOf({ metadata = "{}" }: Claim): number {
+  const { early_ms: earlyMs }: { early_ms?: unknown } = Object(parseOrText(metadata));
+  return typeof earlyMs === "number" ? earlyMs : 0;
+}
+
+/** Returns the backoff after an attempt, without jitter. */
+export function periodMsOf(attempt: number, backoff: Backoff): number {
+  return backoffMs(attempt, { ...backoff, jitter: 0 }, 0);
+}
+
+/**
+ * A pause belongs to the destination, and starts no backoff for the message. So its backoffs are
+ * those that ordinary failures since the enqueue would have had.
+ */
+function restByAgeMs({ claim, policy, now }: TransitionOptions, sincePauseMs: number): number {
+  const periodMs = periodMsOf(claim.attempt, policy.backoff);
+  if (periodMs === 0) return 0;
+  let elapsedMs = (now - (claim.created_at ?? now)) * 1_000;
+  for (let attempt = 1; attempt < claim.attempt; attempt++)
+    elapsedMs -= periodMsOf(attempt, policy.backoff);
+  const ended = Math.floor(Math.max(0, elapsedMs - sincePauseMs) / periodMs);
+  return Math.min((ended + 1) * periodMs - elapsedMs, periodMs);
+}

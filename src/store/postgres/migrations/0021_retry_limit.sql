@@ -1,0 +1,1 @@
+ALTER TABLE outbox.dispatch_outbox ADD retry_limit text;

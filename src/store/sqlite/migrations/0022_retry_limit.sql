@@ -1,0 +1,1 @@
+ALTER TABLE main.dispatch_outbox ADD COLUMN retry_limit TEXT;

@@ -77,6 +77,7 @@ export const SLOW: readonly string[] = [
   "cli/help/guesses.test.ts",
   "cli/help/topics.test.ts",
   "cli/ls/export.test.ts",
+  "cli/enqueue/retry_limit.test.ts",
   "cli/ls/text.test.ts",
   "cli/status/pasted_fixes.test.ts",
   "web/offers.test.ts",

@@ -11,7 +11,7 @@ export const ALERT_KIND = "dead_letter";
 
 /**
  * The correlation ID of an alert that has a tenant or user. Unlike the kind, it passes to a
- * fallback copy, so `forTenant` can hide both.
+ * fallback copy. A producer may use it too, so it does not identify an alert by itself.
  */
 export const ALERT_CORRELATION_ID = "outbox:alert";
 
@@ -60,6 +60,9 @@ export function needsAlert(ended: Dead, { on = ["dead_letter"] }: AlertOptions):
  * message. `more` is due when the hour is over and says that others followed. The caller enqueues
  * `more` only if `first` exists already. Both have dedup keys of the hour, so an hour has two
  * alerts at most. Expiries have their own two, so that they cannot hide a dead letter.
+ *
+ * `first` quotes the message and has its owner, so that an erasure finds it. `more` stands for the
+ * messages of every owner, so it has none, and quotes nothing that an erasure would have to delete.
  * @param now epoch seconds
  */
 export function alertsOf(
@@ -71,8 +74,17 @@ export function alertsOf(
   const ref = refOf(dead.seq, naming);
   const reason = shortReason(dead.reason_code);
   const { tenant_id = null, user_id = null } = dead;
-  const request = (text: string, key: string, notBefore: number | null): CheckedRequest => ({
-    ...checkRequest({
+  const isOwned = (tenant_id ?? user_id) !== null;
+  const quoted = {
+    deliver_to: dead.deliver_to.toWellFormed(),
+    error: dead.last_error?.toWellFormed() ?? null,
+  };
+  const request = (
+    text: string,
+    key: string,
+    { deliver_to, error }: typeof quoted,
+  ): CheckedRequest =>
+    checkRequest({
       kind: ALERT_KIND,
       deliver_to: to,
       body: {
@@ -80,46 +92,39 @@ export function alertsOf(
         ref,
         id: dead.id,
         kind: dead.kind.toWellFormed(),
-        deliver_to: dead.deliver_to.toWellFormed(),
+        deliver_to,
         reason,
-        error: dead.last_error?.toWellFormed() ?? null,
+        error,
         attempts: dead.attempt,
       },
       dedup_key: key,
       max_attempts: maxAttempts,
       retry_limit: retryLimit,
-      not_before: notBefore,
-    }),
-    // The body quotes the message, so a purge of its owner must find the alert too.
-    tenant_id,
-    user_id,
-    correlation_id: (tenant_id ?? user_id) === null ? null : ALERT_CORRELATION_ID,
+    });
+  const both = (key: string, first: string, more: string): ReturnType<typeof alertsOf> => ({
+    first: {
+      ...request(first, key, quoted),
+      ...(isOwned && { tenant_id, user_id, correlation_id: ALERT_CORRELATION_ID }),
+    },
+    more: {
+      ...request(more, `${key}:more`, isOwned ? { deliver_to: "", error: null } : quoted),
+      not_before: hour + HOUR_S,
+    },
   });
   const who = `Message ${ref} to ${firstLine(shownDestination(dead.deliver_to))}`;
   if (alertEventOf(dead) === "expired") {
-    const key = `${ALERT_KIND}:expired:${hour}`;
     const retry = `${commandFor("retry", dead.seq, naming)} --expires-in 1h`;
     const list = commandIn("ls --status expired --since 1d", naming);
-    return {
-      first: request(`${who} expired (${dead.kind}). Retry: ${retry}`, key, null),
-      more: request(
-        `More messages expired in the last hour. List them: ${list}`,
-        `${key}:more`,
-        hour + HOUR_S,
-      ),
-    };
+    return both(
+      `${ALERT_KIND}:expired:${hour}`,
+      `${who} expired (${dead.kind}). Retry: ${retry}`,
+      `More messages expired in the last hour. List them: ${list}`,
+    );
   }
   const all = commandIn("ls --status dead_letter --since 1d", naming);
-  return {
-    first: request(
-      `${who} was dead-lettered: ${deadLetterReason(reason)}. Details: ${commandFor("show", dead.seq, naming)}`,
-      `${ALERT_KIND}:${hour}`,
-      null,
-    ),
-    more: request(
-      `More messages were dead-lettered in the last hour. List them: ${all}`,
-      `${ALERT_KIND}:${hour}:more`,
-      hour + HOUR_S,
-    ),
-  };
+  return both(
+    `${ALERT_KIND}:${hour}`,
+    `${who} was dead-lettered: ${deadLetterReason(reason)}. Details: ${commandFor("show", dead.seq, naming)}`,
+    `More messages were dead-lettered in the last hour. List them: ${all}`,
+  );
 }

@@ -1,7 +1,6 @@
 /** Filters as programs write them: named like the columns, each with one value or several. */
 import type { Database } from "./database.ts";
 import { matchOf, searchProblem, splitSearch } from "../app/messages/search.ts";
-import { ALERT_CORRELATION_ID } from "../core/alert.ts";
 import {
   contradictionIn,
   FILTER_LIST,
@@ -70,7 +69,7 @@ export function changedOf({ changed, refused, early, unfinished = 0 }: ChangeCou
   };
 }
 
-/** @internal A key of a filter that leaves out the alerts about a tenant's messages. */
+/** @internal A key of a filter: true leaves out a tenant's alerts, and false selects only those. */
 export const WITHOUT_ALERTS: unique symbol = Symbol.for("outbox.withoutAlerts");
 
 const CHECK_BY_TYPE: Readonly<Record<FilterType, Check>> = {
@@ -130,7 +129,7 @@ function selectionOf({ due_before: due, ...rest }: Filter, now: number): Selecti
   const contradiction = contradictionIn(selection);
   if (contradiction === null)
     return WITHOUT_ALERTS in filter
-      ? { ...selection, exceptCorrelationId: ALERT_CORRELATION_ID }
+      ? { ...selection, isOwnedAlert: !filter[WITHOUT_ALERTS] }
       : selection;
   const [name, other] = contradiction;
   throw bad(

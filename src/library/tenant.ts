@@ -44,14 +44,22 @@ export function forTenant(outbox: TenantMessages, id: string): TenantMessages {
     );
 
   const scope = { tenant_id: id, [WITHOUT_ALERTS]: true };
+  const alerts = {
+    tenant_id: id,
+    correlation_id: ALERT_CORRELATION_ID,
+    status: STATUSES,
+    [WITHOUT_ALERTS]: false,
+  };
   const admitsTenant = ({ tenant_id = id }: Pick<Filter, "tenant_id">): boolean =>
     [tenant_id].flat().includes(id);
 
   const get: Admin["get"] = async (which) => {
     const message = await outbox.get(which);
-    return message?.tenant_id === id && message.correlation_id !== ALERT_CORRELATION_ID
-      ? message
-      : null;
+    if (message?.tenant_id !== id) return null;
+    const { correlation_id, dedup_key } = message;
+    if (correlation_id !== ALERT_CORRELATION_ID || dedup_key === null) return message;
+    const hidden = await outbox.list({ ...alerts, dedup_key });
+    return hidden.some((each) => each.id === message.id) ? null : message;
   };
 
   const list = async (
@@ -80,7 +88,6 @@ export function forTenant(outbox: TenantMessages, id: string): TenantMessages {
       const result = await outbox[verb]({ ...filter, ...scope }, options);
       if (verb !== "purge" || all !== true) return result;
       // The tenant cannot cancel alerts first, so this deletes the unfinished ones too.
-      const alerts = { tenant_id: id, correlation_id: ALERT_CORRELATION_ID, status: STATUSES };
       for (;;) {
         // A runner may make the fallback copy of an alert meanwhile.
         const { changed, refused } = await outbox.purge(alerts, options);

@@ -1,6 +1,8 @@
 /** Turns a selection into SQL. Each engine supplies the forms that select its indexes. */
+import { ALERT_CORRELATION_ID, ALERT_KIND } from "../core/alert.ts";
 import { invariant } from "../core/errors.ts";
 import { type FieldOf, type Filters, filtersIn, PENDING_FILTERS } from "../core/filters.ts";
+import { FALLBACK_OF } from "../core/stored_text.ts";
 import { reasonCodes } from "./columns.ts";
 import type { Bind, Dialect } from "./dialect.ts";
 import type { Selection } from "./view.ts";
@@ -29,6 +31,19 @@ const HAS_FAILED = `reason_code IN ('dispatch.pending.retry_backoff', 'dispatch.
 
 /** True if the producer or an operator has set the due time, and not an attempt. */
 export const UNTRIED: string = `reason_code IN ('${reasonCodes(PENDING_FILTERS.scheduled).join("', '")}')`;
+
+/**
+ * An alert has a kind and a dedup key of its own, and a fallback copy is what its original is. If
+ * that has been deleted, a copy with this correlation ID stays hidden from its tenant.
+ */
+function ownedAlert({ schema }: Dialect): string {
+  const isAlert = `kind = '${ALERT_KIND}' AND coalesce(dedup_key, '') LIKE '${ALERT_KIND}:%'`;
+  return `CASE WHEN coalesce(correlation_id, '') <> '${ALERT_CORRELATION_ID}' THEN FALSE
+    WHEN dedup_key LIKE '${FALLBACK_OF}%' THEN coalesce((
+      SELECT is_alert FROM (SELECT id, ${isAlert} AS is_alert FROM ${schema}.dispatch_outbox) original
+      WHERE original.id = substr(dedup_key, ${FALLBACK_OF.length + 1})), TRUE)
+    ELSE ${isAlert} END`;
+}
 
 /** Returns the parameter `$tenants` of a dialect; null if no tenant is selected. */
 export function tenantsIn({ tenantId = [] }: Selection): string | null {
@@ -76,9 +91,8 @@ export function whereIn(
     if (type === "column") return anyOf(key, selection[field] as readonly string[], bind);
     return conditions[field as keyof Conditions](selection[field] as never);
   });
-  const { status = [], exceptReason = [], exceptCorrelationId } = selection;
-  if (exceptCorrelationId !== undefined)
-    parts.push(`coalesce(correlation_id, '') <> ${bind(exceptCorrelationId)}`);
+  const { status = [], exceptReason = [], isOwnedAlert } = selection;
+  if (isOwnedAlert !== undefined) parts.push(`${ownedAlert(dialect)} = ${isOwnedAlert}`);
   if (exceptReason.length > 0)
     parts.push(anyOf("reason_code NOT", reasonCodes(exceptReason), bind));
   // Other statuses skip the check, which would keep SQLite from using a covering index.

@@ -6,6 +6,7 @@ import { application, ENGINES } from "../fixtures/library.ts";
 setDefaultTimeout(60_000);
 
 const OWNER = { tenant_id: "acme", user_id: "ann" };
+const SUMMARY = { kind: "dead_letter", status: "pending", tenant_id: null, user_id: null };
 const SETTINGS = `alerts: { to: ops, on: [dead_letter, expired] }
 dispatch:
   notify_template: ["false"]
@@ -13,6 +14,7 @@ dispatch:
   circuit: { failures: 0 }
   routes:
     dead_letter: { fallback: { kind: sms } }
+    own: { fallback: { kind: sms } }
     sms: { notify_template: ["false", sms], max_attempts: 9 }`;
 
 /** Messages 1 and 2 are dead, and 3 has expired. Their alerts fail, and have waiting copies. */
@@ -25,10 +27,20 @@ async function shop(engine) {
   await app.sql(`UPDATE ${app.schema ?? "main"}.dispatch_outbox
     SET expires_at = next_attempt_at WHERE seq = 3`);
   const config = app.write("outbox.yaml", SETTINGS);
-  for (let n = 0; n < 2; n++)
-    expect(await app.cli("run", "--once", "--config", config)).toMatchObject({ code: 0 });
+  const run = async () => {
+    for (let n = 0; n < 2; n++)
+      expect(await app.cli("run", "--once", "--config", config)).toMatchObject({ code: 0 });
+  };
+  await run();
   const alerts = () => outbox.list({ deliver_to: "ops" });
-  return { ...app, outbox, alerts, acme: forTenant(outbox, "acme") };
+  return { ...app, outbox, alerts, run, acme: forTenant(outbox, "acme") };
+}
+
+/** The summary of the hour stands for every tenant, and quotes neither destination nor error. */
+async function expectOnlySummary({ outbox }) {
+  const left = await outbox.list({}, { bodies: true });
+  expect(left).toMatchObject([{ ...SUMMARY, body: { deliver_to: "", error: null } }]);
+  expect(JSON.stringify(await outbox.get(left[0].id))).not.toMatch(/acme|"ann/);
 }
 
 describe.each([...ENGINES])("%s", (engine) => {
@@ -39,7 +51,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(alerts.filter(({ kind }) => kind === "dead_letter")).toHaveLength(3);
     expect(alerts.map(({ kind }) => kind)).toContain("sms");
     for (const alert of alerts) {
-      expect(alert).toMatchObject(OWNER);
+      expect(alert).toMatchObject(alert.dedup_key?.endsWith(":more") ? SUMMARY : OWNER);
       expect(await acme.get(alert.id)).toBeNull();
       expect(await acme.purge(alert.seq)).toEqual({ outcome: "not_found" });
     }
@@ -62,14 +74,43 @@ describe.each([...ENGINES])("%s", (engine) => {
     await forTenant(app.outbox, "other").purge({ all: true });
     expect(await app.alerts()).not.toEqual([]);
     expect(await app.acme.purge({ all: true })).toEqual({ changed: 3, refused: 0 });
-    expect(await app.outbox.list()).toEqual([]);
+    await expectOnlySummary(app);
   });
 
   test("an operator's purge by user deletes them too", async () => {
     await using app = await shop(engine);
     await app.outbox.cancel({ user_id: "ann" });
     await app.outbox.purge({ user_id: "ann" });
-    expect(await app.outbox.list()).toEqual([]);
+    await expectOnlySummary(app);
+  });
+
+  test("cancelling a tenant's messages leaves the summary, which reports other tenants", async () => {
+    await using app = await shop(engine);
+    expect(await app.cli("cancel", "--tenant-id", "acme")).toMatchObject({ code: 0 });
+    expect(await app.outbox.list({ status: "pending" })).toMatchObject([SUMMARY]);
+  });
+
+  test("a producer's message with the correlation ID of alerts is the tenant's, as is its copy", async () => {
+    await using app = await shop(engine);
+    const { acme, outbox } = app;
+    const correlation_id = "outbox:alert";
+    const fields = { ...OWNER, correlation_id, max_attempts: 1 };
+    await outbox.enqueue(app.db, "own", {}, { ...fields, dedup_key: "dead_letter:1" });
+    await outbox.enqueue(app.db, "dead_letter", {}, { ...fields, delay: "1h" });
+    await app.run();
+    const own = await acme.list({ correlation_id });
+    expect(own.map(({ kind }) => kind)).toEqual(["sms", "dead_letter", "own"]);
+    for (const { id } of own) expect(await acme.get(id)).toMatchObject({ id });
+    expect(await acme.cancel({ kind: "sms" })).toMatchObject({ changed: 1 });
+    expect(await acme.purge({ all: true })).toEqual({ changed: 5, refused: 0, unfinished: 1 });
+    expect(await acme.list()).toMatchObject([{ kind: "dead_letter", status: "pending" }]);
+  });
+
+  test("the copy of an alert stays hidden after the alert is deleted", async () => {
+    await using app = await shop(engine);
+    await app.outbox.purge({ kind: "dead_letter" });
+    expect(await app.outbox.list({ kind: "sms" })).toHaveLength(2);
+    expect(await app.acme.list({ kind: "sms" })).toEqual([]);
   });
 });
 

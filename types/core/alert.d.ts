@@ -5,7 +5,7 @@ import { type AttemptLimit, type CheckedRequest } from "./request.js";
 export declare const ALERT_KIND = "dead_letter";
 /**
  * The correlation ID of an alert that has a tenant or user. Unlike the kind, it passes to a
- * fallback copy, so `forTenant` can hide both.
+ * fallback copy. A producer may use it too, so it does not identify an alert by itself.
  */
 export declare const ALERT_CORRELATION_ID = "outbox:alert";
 /** The final statuses that can cause an alert. */
@@ -32,6 +32,9 @@ export declare function needsAlert(ended: Dead, { on }: AlertOptions): boolean;
  * message. `more` is due when the hour is over and says that others followed. The caller enqueues
  * `more` only if `first` exists already. Both have dedup keys of the hour, so an hour has two
  * alerts at most. Expiries have their own two, so that they cannot hide a dead letter.
+ *
+ * `first` quotes the message and has its owner, so that an erasure finds it. `more` stands for the
+ * messages of every owner, so it has none, and quotes nothing that an erasure would have to delete.
  * @param now epoch seconds
  */
 export declare function alertsOf(dead: Dead, now: number, { to, maxAttempts, retryLimit, naming }: AlertOptions): {

@@ -13,8 +13,8 @@ export type Listed = Omit<Dispatch, "payload" | "ack_token" | "lock_token" | "tr
 export interface Selection extends FilterFields {
     /** Leaves out messages whose latest reason ends in one of these words. */
     readonly exceptReason?: readonly string[];
-    /** Leaves out messages with this correlation ID. */
-    readonly exceptCorrelationId?: string;
+    /** Selects the alerts that have a tenant or user and their fallback copies, or all the rest. */
+    readonly isOwnedAlert?: boolean;
 }
 /** One page of a list. Messages are in the order in which they were committed. */
 export interface Page {

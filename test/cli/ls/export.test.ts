@@ -17,6 +17,7 @@ const FIELDS = {
   ordering_key: "order",
   ack_required: true,
   max_attempts: 3,
+  retry_limit: "time",
   not_before: 4_000_000_000,
   expires_at: 4_000_000_100.5,
   session_id: "s",

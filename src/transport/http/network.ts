@@ -125,7 +125,7 @@ export interface Post extends Pick<Content, "headers" | "body"> {
   readonly tls: TlsFiles & { readonly serverName?: string };
   readonly signal: AbortSignal;
   /** The checked addresses of the URL's host, for a network that `takesAddresses`. */
-  readonly addresses?: readonly string[];
+  readonly addresses?: readonly string[] | undefined;
 }
 
 export function post(network: Network, request: Post, proxy: string | false): Promise<Reply> {
@@ -136,7 +136,6 @@ export function post(network: Network, request: Post, proxy: string | false): Pr
     body,
     signal,
     proxy,
-    ...(addresses && { addresses }),
     redirect: "manual",
     decompress: false,
     // The route's timeout may be longer than Bun's own.
@@ -144,6 +143,7 @@ export function post(network: Network, request: Post, proxy: string | false): Pr
     // Environment variables could otherwise print the URL and disable certificate checks.
     verbose: false,
     tls: { ...tls, rejectUnauthorized: true },
+    ...(addresses && { addresses }),
   });
 }
 

@@ -29,7 +29,9 @@ export const nodeNetwork: Network = {
   names: hostLookups,
   takesAddresses: () => !IS_OLD_BUN && !isAgentForced(),
   fetch(href, init) {
-    const post = { ...(init as unknown as Post), url: new URL(href) };
+    // On Node, properties that follow a spread are slow, so this object is written out.
+    const { method, headers, body, tls, signal, addresses } = init as unknown as Post;
+    const post = { url: new URL(href), method, headers, body, tls, signal, addresses };
     return send(post, keepAliveAgent(clientOf(post)));
   },
 };
@@ -53,27 +55,30 @@ async function send(post: Post, agent: Agent): Promise<Reply> {
 }
 
 function newRequest(post: Post, agent: Agent): ClientRequest {
-  const { method, headers, body, tls, addresses } = post;
+  const { url, method, headers, body, tls, addresses } = post;
   const { serverName: servername, ...files } = tls;
-  const url = new URL(post.url);
-  // Node would throw for a `%` that begins no escape.
-  const login = percentDecoded(`${url.username}:${url.password}`);
-  url.username = url.password = "";
-  return process.getBuiltinModule(clientOf(post)).request(url.href, {
+  const options = {
     method,
     headers: { accept: "*/*", ...headers, "content-length": body.length },
-    ...(login !== ":" && { auth: login }),
     agent,
-    ...(!IS_OLD_BUN && {
+    maxHeaderSize: MAX_HEADER_BYTES,
+    servername,
+    ...files,
+  };
+  // `node:http` copies its options several times, so an address gets none that only a name needs.
+  if (!IS_OLD_BUN && !/^[\d.]+$|:/.test(url.hostname))
+    Object.assign(options, {
       addresses,
       lookup: lookupFor(post),
       autoSelectFamily: true,
       autoSelectFamilyAttemptTimeout: NEXT_ADDRESS_MS,
-    }),
-    maxHeaderSize: MAX_HEADER_BYTES,
-    servername,
-    ...files,
-  });
+    });
+  const client = process.getBuiltinModule(clientOf(post));
+  if (url.username === "" && url.password === "") return client.request(url.href, options);
+  // Node would throw for a `%` that begins no escape.
+  const auth = percentDecoded(`${url.username}:${url.password}`);
+  const { href } = Object.assign(new URL(url), { username: "", password: "" });
+  return client.request(href, { ...options, auth });
 }
 
 function lookupFor({ addresses, signal }: Post): LookupFunction {

@@ -7,7 +7,8 @@ import { application, ENGINES } from "../../fixtures/library.ts";
 
 setDefaultTimeout(60_000);
 
-const SETTINGS = `sources: { other: other.db }
+const SETTINGS = `database: $OUTBOX_DB
+sources: { other: other.db }
 alerts: { to: ops }
 schedules: { daily: { kind: timed, to: me, every: 1d } }
 dispatch:
@@ -106,7 +107,8 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(await app.limits()).toEqual(limits);
     const exported = await app.run("ls --export");
     app.write("batch", exported);
-    await app.run("migrate --source other");
+    await app.run("enqueue --source other --kind k --to d");
+    await app.run("purge --source other --status pending");
     await app.run("move --all --into other");
     expect(await app.run("ls --export --source other")).toBe(exported);
     await app.run("purge --all");

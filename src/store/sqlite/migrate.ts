@@ -152,8 +152,8 @@ export function parts(db: Handle): string[] {
     `SELECT name AS part FROM main.sqlite_schema WHERE name NOT LIKE 'sqlite^_%' ESCAPE '^'
      UNION ALL
      SELECT owner.name || '.' || member.name
-     FROM main.sqlite_schema AS owner JOIN pragma_table_info(owner.name, 'main') AS member
-     WHERE owner.type = 'table'
+     FROM main.sqlite_schema AS owner JOIN pragma_table_xinfo(owner.name, 'main') AS member
+     WHERE owner.type = 'table' AND owner.rootpage > 0
      ORDER BY part`,
   );
 }

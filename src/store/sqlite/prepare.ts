@@ -3,7 +3,8 @@ import { OutboxError } from "../../core/errors.ts";
 import { invalidSchema } from "../schema_errors.ts";
 import { openAny } from "./connection.ts";
 import { asOutboxError } from "./errors.ts";
-import { verifyIntegrity } from "./file/damage.ts";
+import { damaged } from "./file/damage.ts";
+import { damageInOurTables } from "./file/integrity.ts";
 import { refuseImpostor } from "./file/ownership.ts";
 import { keepLog } from "./file/write_ahead_log.ts";
 import { install, isInstalled, parts } from "./migrate.ts";
@@ -63,7 +64,8 @@ export async function migrate(options: OpenOptions): Promise<"kept" | "in use"> 
         options.path,
         `${lost.join(" and ")} ${lost.length === 1 ? "is" : "are"} missing`,
       );
-    verifyIntegrity(db);
+    const damage = damageInOurTables(db);
+    if (damage !== null) throw damaged(options.path, damage);
     return keepLog(db);
   } catch (error) {
     throw asOutboxError(error, options.path);

@@ -98,6 +98,19 @@ export function extendedCode(error: unknown): number | null {
   return typeof errno === "number" ? errno : null;
 }
 
+/** SQLite's codes for SQL that it cannot evaluate: ERROR, TOOBIG and CONSTRAINT. */
+const SQL_FAILURES = [1, 18, 19];
+
+/** Returns undefined if the body fails because of its SQL, and not because of the file. */
+export function unlessSqlFails<T>(body: () => T): T | undefined {
+  try {
+    return body();
+  } catch (error) {
+    if (SQL_FAILURES.includes(sqliteCode(error) ?? 0)) return undefined;
+    throw error;
+  }
+}
+
 /**
  * The columns of a message that code outside of this directory gets. `ready` is not among them: it
  * is a cache for claims.

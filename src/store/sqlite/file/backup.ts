@@ -15,6 +15,7 @@ import {
   openAside,
   sqliteCode,
   statement,
+  unlessSqlFails,
 } from "../sqlite.ts";
 import { SCHEMA_REVISION } from "../version.ts";
 import { fileError } from "../../../platform/files.ts";
@@ -129,15 +130,9 @@ function editFile(db: Handle, path: string, edit: (copy: Handle) => void): void 
  *   collation or a virtual table
  */
 function vacuumInto(db: Handle, partial: string): boolean {
-  try {
-    statement(db, `VACUUM main INTO $partial`).run({ partial });
-    return true;
-  } catch (error) {
-    if (sqliteCode(error) === ERROR) return false;
-    throw error;
-  }
+  const sql = `VACUUM main INTO $partial`;
+  return unlessSqlFails(() => statement(db, sql).run({ partial })) !== undefined;
 }
-const ERROR = 1;
 
 function exchanged(target: string): OutboxError {
   return new OutboxError(

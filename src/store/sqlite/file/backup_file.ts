@@ -1,15 +1,16 @@
 /** Makes the backup that a person asks for. Checks where it may lie and what it may replace. */
 import { OutboxError } from "../../../core/errors.ts";
 import { copyTo } from "./backup.ts";
-import { damaged, damageInCopy } from "./damage.ts";
+import { damaged } from "./damage.ts";
 import { checkPlace, look } from "./file.ts";
 import { isMarkedAsCopy } from "./header.ts";
+import { damageInFile } from "./integrity.ts";
 import { checkLength } from "./make_file.ts";
 import { missing, openAny, errorOf } from "../connection.ts";
 import type { OpenOptions } from "../open.ts";
 import { foreign, ownership, refuseImpostor } from "./ownership.ts";
 import { siteOf } from "./site.ts";
-import { type Handle, statement } from "../sqlite.ts";
+import { type Handle, unlessSqlFails } from "../sqlite.ts";
 import { orNull } from "../../../platform/system.ts";
 import { signalRefusal } from "../../../platform/host.ts";
 import { closeSync, constants, openSync, readdirSync, rmSync, statSync } from "node:fs";
@@ -36,7 +37,7 @@ export async function backUp(options: OpenOptions, target: string): Promise<numb
     removeInterrupted(real);
     const edit = (copy: Handle): void => {
       // A copy that cannot be restored must not replace one that can.
-      const damage = damageInCopy(copy);
+      const damage = damageInFile(copy);
       if (damage !== null) throw damaged(options.path, damage);
       forgetRunners(copy);
     };
@@ -114,6 +115,6 @@ export function removeInterrupted(target: string): void {
  * not run there.
  */
 export function forgetRunners(copy: Handle): void {
-  const known = `SELECT 1 FROM main.sqlite_schema WHERE name = 'dispatch_runners'`;
-  if (statement(copy, known).get({}) !== null) copy.run(`DELETE FROM main.dispatch_runners`);
+  // An old schema lacks the table, and an application's trigger may refuse the change.
+  unlessSqlFails(() => copy.run(`DELETE FROM main.dispatch_runners`));
 }

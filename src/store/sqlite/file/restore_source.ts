@@ -8,9 +8,10 @@ import { lostTables } from "../repair.ts";
 import { column, type Handle, openAside } from "../sqlite.ts";
 import { readSchemaState } from "../version.ts";
 import { forgetRunners } from "./backup_file.ts";
-import { damageInCopy, isUnreadable } from "./damage.ts";
+import { isUnreadable } from "./damage.ts";
 import { checkCompanions, irregular } from "./file.ts";
 import { pageSizeOf } from "./header.ts";
+import { damageInFile } from "./integrity.ts";
 import { isOurOwn, refuseNewer, tablesOf } from "./ownership.ts";
 import { LOGS, openToRead, type Scratch } from "./scratch.ts";
 import { siteOf } from "./site.ts";
@@ -85,7 +86,7 @@ function verify(db: Handle, file: number, backup: string): void {
   refuseNewer(state.version, backup);
   const lost = lostTables(db, state.revision);
   if (lost.length > 0) throw unusable(backup, `it has lost outbox tables (${lost.join(", ")})`);
-  const damage = damageInCopy(db);
+  const damage = damageInFile(db);
   if (damage !== null) throw unusable(backup, `it is damaged (${damage})`);
 }
 

@@ -2,7 +2,7 @@
 import { OutboxError } from "../../../core/errors.ts";
 import { copyTo } from "./backup.ts";
 import { damaged } from "./damage.ts";
-import { checkPlace, look } from "./file.ts";
+import { checkPlace, irregular, look } from "./file.ts";
 import { isMarkedAsCopy } from "./header.ts";
 import { damageInFile } from "./integrity.ts";
 import { checkLength } from "./make_file.ts";
@@ -55,6 +55,8 @@ export async function backUp(options: OpenOptions, target: string): Promise<numb
  * @throws OutboxError if others could change the copy there, or if it would destroy something
  */
 async function placeFor(target: string, options: OpenOptions): Promise<string> {
+  const what = irregular(look(target, statSync));
+  if (what !== null) throw new OutboxError("io", `${target} ${what}`, "back up to a file instead");
   const site = siteOf(target, options.uid);
   const { real, companions } = site;
   checkPlace(site, { ...options, path: target, missing: "make", createDirectory: false });
@@ -73,7 +75,7 @@ async function placeFor(target: string, options: OpenOptions): Promise<string> {
     throw new OutboxError(
       "no",
       `refusing to overwrite ${target}: the file is not a backup, or has been modified`,
-      "choose another path, or move the existing file",
+      "choose another path",
     );
   return real;
 }

@@ -31,9 +31,11 @@ interface PlaceOptions {
 export function checkPlace(site: Site, options: PlaceOptions): void {
   const { file, open, foreign, link } = site;
   const { path, uid, allowSharedDir, missing } = options;
-  if (link !== null) throw badLink(path, link);
+  if (link !== null && link.is !== "dangling") throw badLink(path, link);
+  // A link to a pipe, such as /dev/stdout, looks broken because its target has no path.
   const what = irregular(look(path, statSync));
   if (what !== null) throw new OutboxError("io", `database ${path} ${what}`, NAME_A_FILE);
+  if (link !== null) throw badLink(path, link);
   if (missing === "make" && (file === null || file.size === 0)) checkName(site.real, path);
   if (file === null && missing === "refuse") return;
   if (file !== null && file.uid !== uid) throw ofAnotherUser(site, options, file.uid);
@@ -86,7 +88,7 @@ function badLink(path: string, link: NonNullable<Site["link"]>): OutboxError {
     return new OutboxError(
       "permission",
       `database ${path} is a broken symlink`,
-      "remove the symlink, or use the real path",
+      "check where it points, or use the real path",
     );
   const where = link.path === path ? "is" : `is reached through ${link.path},`;
   return new OutboxError(

@@ -5,7 +5,7 @@ import { fileError, tryStats } from "../../../platform/files.ts";
 import { isInstalled } from "../migrate.ts";
 import type { OpenOptions } from "../open.ts";
 import { lostTables } from "../repair.ts";
-import { column, type Handle, openAside } from "../sqlite.ts";
+import { column, type Handle, openAside, sqliteCode } from "../sqlite.ts";
 import { readSchemaState } from "../version.ts";
 import { forgetRunners } from "./backup_file.ts";
 import { isUnreadable } from "./damage.ts";
@@ -13,8 +13,11 @@ import { checkCompanions, irregular } from "./file.ts";
 import { pageSizeOf } from "./header.ts";
 import { damageInFile } from "./integrity.ts";
 import { isOurOwn, refuseNewer, tablesOf } from "./ownership.ts";
+import { packingOf } from "./packed.ts";
 import { LOGS, openToRead, type Scratch } from "./scratch.ts";
 import { siteOf } from "./site.ts";
+
+const NOTADB = 26;
 
 export interface Contents {
   readonly tables: readonly string[];
@@ -30,7 +33,8 @@ export function findBackup(path: string, options: OpenOptions): string {
   try {
     const [backup, database] = [statSync(path), tryStats(options.path)];
     const what = irregular(backup);
-    if (what !== null) throw unusable(path, `it ${what}`);
+    const fix = backup.isDirectory() ? "specify a file in it" : "save the backup to a file first";
+    if (what !== null) throw unusable(path, `it ${what}`, fix);
     if (backup.ino === database?.ino && backup.dev === database.dev)
       throw new OutboxError("no", `${path} is the database itself`, "specify the path of a backup");
     const real = realpathSync(path);
@@ -66,6 +70,7 @@ export function loadBackup(backup: string, copy: Scratch): Contents {
     forgetRunners(db);
     return { tables: tablesOf(db), isOurOwn: isOurOwn(db) };
   } catch (error) {
+    if (sqliteCode(error) === NOTADB) throw noDatabase(backup, copy.file);
     throw isUnreadable(error) ? unusable(backup, `it is damaged (${error.message})`) : error;
   }
 }
@@ -90,7 +95,13 @@ function verify(db: Handle, file: number, backup: string): void {
   if (damage !== null) throw unusable(backup, `it is damaged (${damage})`);
 }
 
-function unusable(backup: string, why: string): OutboxError {
-  const hint = "choose another backup; the database was not modified";
+function noDatabase(backup: string, file: number): OutboxError {
+  const packing = packingOf(file);
+  const what = packing?.what ?? "not a database (it may be compressed, encrypted or damaged)";
+  return unusable(backup, `it is ${what}`, packing?.fix);
+}
+
+function unusable(backup: string, why: string, fix: string = "choose another backup"): OutboxError {
+  const hint = `${fix}; the database was not modified`;
   return new OutboxError("data", `cannot restore ${backup}: ${why}`, hint);
 }

@@ -7,6 +7,7 @@ import { isConnectionUrl, quoted } from "../../core/text.ts";
 import { postgresClient } from "../../store/open.ts";
 import type { Right } from "../../store/postgres/grants.ts";
 import { backUp } from "../../store/sqlite/file/backup_file.ts";
+import type { Restored } from "../../store/sqlite/file/restore.ts";
 import { type FileState, fileState } from "../../store/sqlite/file/state.ts";
 import { installInto, migrate } from "../../store/sqlite/prepare.ts";
 import { SCHEMA_REVISION, SCHEMA_VERSION } from "../../store/sqlite/version.ts";
@@ -15,6 +16,8 @@ import { type Context, pathFrom } from "../context.ts";
 import { databaseOf } from "./databases.ts";
 import { createOptions, openOptions } from "./open.ts";
 import { lenientSettings } from "./settings.ts";
+
+export type { Restored };
 
 export interface Granted {
   readonly role: string;
@@ -168,11 +171,11 @@ export async function backUpDatabase(
   return { file, bytes, database: path, restore };
 }
 
-/** Replaces a SQLite database with a backup. `kept` is the copy of the old one, if there was one. */
+/** Replaces a SQLite database with a backup. */
 export async function restoreDatabase(
   context: Context,
   backup: string,
-): Promise<{ file: string; database: string; kept: string | null }> {
+): Promise<Restored & { file: string; database: string }> {
   const { settings } = await lenientSettings(context);
   const database = databaseOf(context, settings);
   if (isConnectionUrl(database.path))
@@ -183,6 +186,6 @@ export async function restoreDatabase(
     );
   const { restore } = await import("../../store/sqlite/file/restore.ts");
   const file = pathFrom(context, backup);
-  const kept = await restore(createOptions(database, context), file, context);
-  return { file, database: database.path, kept };
+  const restored = await restore(createOptions(database, context), file, context);
+  return { file, database: database.path, ...restored };
 }

@@ -1,8 +1,8 @@
 /** `outbox restore FILE`: replaces a database with a backup, and says where the old one is kept. */
 import { defineCommand } from "citty";
-import { restoreDatabase } from "../../app/database/maintenance.ts";
+import { type Restored, restoreDatabase } from "../../app/database/maintenance.ts";
 import { OutboxError } from "../../core/errors.ts";
-import { jsonLine } from "../../core/format.ts";
+import { count, jsonLine } from "../../core/format.ts";
 import { escapeControls } from "../../core/text.ts";
 import type { Args } from "../args/args.ts";
 import { type Arguments, handler } from "../args/command.ts";
@@ -20,6 +20,7 @@ export default defineCommand<Arguments>({
     details: [
       "Checks the backup, then replaces the whole database, even a missing or corrupt one. Stop runners and applications first: if the database is in use, nothing changes and the command exits 75.",
       "Messages enqueued since the backup are lost, and those delivered since then are sent again. A copy of the replaced database is kept for the shortest message retention, or until you purge a message. Restore that copy to undo.",
+      "The command names the tables and counts the unfinished messages that only the kept copy has. If your application has tables in the database and the backup has none of them, nothing changes and the command exits 1.",
       "For PostgreSQL, see docs/backup.md. To resend a dead letter, use outbox retry.",
     ],
     examples: [
@@ -43,16 +44,32 @@ async function run(args: Args, io: Io): Promise<number> {
   const [word = ""] = args.words;
   if (word === "" || word === "-")
     throw new OutboxError("usage", "restore requires a file name", "use outbox restore FILE");
-  const { file, database, kept } = await restoreDatabase(contextOf(args, io), word);
-  if (args.on("json")) io.out(jsonLine({ file, database, kept }));
+  const { file, database, kept, losses } = await restoreDatabase(contextOf(args, io), word);
+  const missing = { missing_tables: losses.tables, missing_unfinished: losses.unfinished };
+  if (args.on("json")) io.out(jsonLine({ file, database, kept, ...missing }));
   else {
     const lines = [`Restored ${database} from ${file}`];
     if (kept !== null)
       lines.push(
         `The replaced database is kept at ${kept}`,
         "That copy is deleted after the shortest message retention, or when you purge a message.",
+        ...lossLines(losses),
       );
     io.out(lines.map((line) => `${escapeControls(line)}\n`).join(""));
   }
   return OK;
+}
+
+function lossLines({ tables, unfinished }: Restored["losses"]): string[] {
+  const lines: string[] = [];
+  if (tables !== null && tables.length > 0)
+    lines.push(
+      `That copy has ${count(tables.length, "table")} that the backup lacks: ${tables.join(", ")}`,
+    );
+  if (unfinished === null) {
+    const what = `${tables === null ? "tables and " : ""}unfinished messages`;
+    lines.push(`That copy could not be read in full, and may have ${what} that the backup lacks.`);
+  } else if (unfinished > 0)
+    lines.push(`That copy has ${count(unfinished, "unfinished message")} that the backup lacks.`);
+  return lines;
 }

@@ -55,7 +55,13 @@ describe("the replaced database", () => {
     expect(copiesBeside(place)).toEqual(["outbox.db.replaced-1.backup"]);
     expect(kindsIn(place.database)).toBe("saved");
     expect(await place.json(["restore", keptCopy(place)])).toEqual([
-      { file: keptCopy(place), database: place.database, kept: keptCopy(place, 2) },
+      {
+        file: keptCopy(place),
+        database: place.database,
+        kept: keptCopy(place, 2),
+        missing_tables: [],
+        missing_unfinished: 0,
+      },
     ]);
     expect([place.database, keptCopy(place), keptCopy(place, 2)].map(kindsIn)).toEqual([
       "saved later logged",
@@ -125,8 +131,9 @@ describe("the replaced database", () => {
 
   test("has its journal mode again after the wrong backup was restored and undone", async () => {
     using place = await backedUp();
+    await place.run(RESTORE, RESTORED); // only a kept copy may lack all of the application's tables
     runSql(place.database, ORDERS, ROLLBACK_MODE);
-    for (const file of ["copy", keptCopy(place)]) await place.run(["restore", file], RESTORED);
+    for (const number of [1, 2]) await place.run(["restore", keptCopy(place, number)], RESTORED);
     expect(place.sql("PRAGMA journal_mode")).toEqual([{ journal_mode: "delete" }]);
   });
 

@@ -160,6 +160,11 @@ export function nextReplacedName(real: string): string {
   return `${real}.replaced-${Math.max(0, ...numbers) + 1}.backup`;
 }
 
+/** Whether a restore of this database has kept the file. Both paths are without links. */
+export function isKeptCopy(file: string, real: string): boolean {
+  return file.startsWith(real) && REPLACED.test(file.slice(real.length));
+}
+
 function endingsBeside(real: string, pattern: RegExp): string[] {
   const name = basename(real);
   try {

@@ -13,7 +13,7 @@ import {
   rmSync,
 } from "node:fs";
 import { dirname } from "node:path";
-import { isDenied, OutboxError, refusedCode } from "../../../core/errors.ts";
+import { isDenied, refusedCode } from "../../../core/errors.ts";
 import { fileError, tryStats } from "../../../platform/files.ts";
 import { orNull } from "../../../platform/system.ts";
 import type { StoreDeps } from "../../entry.ts";
@@ -28,21 +28,34 @@ import { HEADER_BYTES, isInWalMode, markAsRestored } from "./header.ts";
 import { writeJournal } from "./journal.ts";
 import { makeDirectory, sync } from "./make_file.ts";
 import { tablesOf } from "./ownership.ts";
-import { type Contents, findBackup, loadBackup } from "./restore_source.ts";
+import {
+  type Contents,
+  contentsOf,
+  type Losses,
+  missingTables,
+  missingUnfinished,
+  refuseUnrelated,
+} from "./restore_losses.ts";
+import { findBackup, loadBackup } from "./restore_source.ts";
 import { copyBytes, LOGS, Scratch } from "./scratch.ts";
 import { siteOf } from "./site.ts";
 import { emptyLog } from "./write_ahead_log.ts";
 
+export interface Restored {
+  /** The path of the copy of the replaced database; null if there was nothing to keep. */
+  readonly kept: string | null;
+  readonly losses: Losses;
+}
+
 /**
  * @param path the absolute path of the backup
- * @returns the path of the copy of the replaced database; null if there was nothing to keep
  * @throws OutboxError
  */
 export async function restore(
   options: OpenOptions,
   path: string,
   { clock, entropy }: Pick<StoreDeps, "clock" | "entropy">,
-): Promise<string | null> {
+): Promise<Restored> {
   await checkSite({ ...options, checkFileSystem: true });
   const backup = findBackup(path, options);
   if (options.createDirectory) makeDirectory(dirname(options.path));
@@ -50,15 +63,18 @@ export async function restore(
   try {
     using restored = new Scratch(real, "new");
     const contents = loadBackup(backup, restored);
-    restored.unlink();
 
     using lock = new DisposableStack();
     const database = lock.adopt(await openExclusively(real, clock), closeSync);
     using old = new Scratch(real, "old");
     old.copy(database, real);
-    const tables = applyLogs(old);
-    refuseUnrelated(tables, contents, real);
-    const isWal = isInWalMode(old.file) || (tables.length === 0 && contents.isOurOwn);
+    const before = applyLogs(old);
+    if (before !== null) refuseUnrelated(before, contents, real, backup);
+    const tables = before && missingTables(before, contents);
+    const unfinished = before && missingUnfinished(old.path, restored.path);
+    restored.unlink();
+    const isBlank = before === null || before.tables.length === 0;
+    const isWal = isInWalMode(old.file) || (isBlank && contents.applicationTables.length === 0);
     markAsRestored(restored.file, isWal, entropy.random());
     using journal = new Scratch(real, "undo");
     shareLike(database, journal.file);
@@ -71,7 +87,7 @@ export async function restore(
       orNull(() => rollBack(real)); // if this fails too, the next connection does it
       throw error;
     }
-    return kept;
+    return { kept, losses: kept === null ? { tables: [], unfinished: 0 } : { tables, unfinished } };
   } catch (error) {
     if (sqliteCode(error) !== null || refusedCode(error) === "") throw asOutboxError(error, real);
     throw fileError(`cannot restore database ${real}`, error, hintFor(error, dirname(real)));
@@ -99,29 +115,19 @@ function rollBack(real: string): void {
 /**
  * Lets SQLite move the logs of the old database into its copy. If the file is too damaged for that,
  * they stay beside the copy.
- * @returns its tables; none if it is destroyed
+ * @returns null if it is destroyed
  */
-function applyLogs(old: Scratch): readonly string[] {
+function applyLogs(old: Scratch): Contents | null {
   // SQLite would delete the logs of an empty file.
-  if (fstatSync(old.file).size < HEADER_BYTES) return [];
+  if (fstatSync(old.file).size < HEADER_BYTES) return null;
   try {
     using db = openAside({}, old.path);
     emptyLog(db);
-    return tablesOf(db);
+    return contentsOf(db);
   } catch (error) {
-    if (isUnreadable(error)) return [];
+    if (isUnreadable(error)) return null;
     throw error;
   }
-}
-
-/** A restore over the wrong file could not be undone, because its copy is no outbox database. */
-function refuseUnrelated(tables: readonly string[], backup: Contents, real: string): void {
-  if (tables.length === 0 || tables.some((name) => backup.tables.includes(name))) return;
-  throw new OutboxError(
-    "no",
-    `database ${real} belongs to another application and has none of the backup's tables`,
-    "choose another database with --db, or move the existing file",
-  );
 }
 
 /** Whoever may write to the database must be able to roll it back. */

@@ -12,18 +12,13 @@ import { isUnreadable } from "./damage.ts";
 import { checkCompanions, irregular } from "./file.ts";
 import { pageSizeOf } from "./header.ts";
 import { damageInFile } from "./integrity.ts";
-import { isOurOwn, refuseNewer, tablesOf } from "./ownership.ts";
+import { refuseNewer, tablesOf } from "./ownership.ts";
 import { packingOf } from "./packed.ts";
+import { type Contents, contentsOf } from "./restore_losses.ts";
 import { LOGS, openToRead, type Scratch } from "./scratch.ts";
 import { siteOf } from "./site.ts";
 
 const NOTADB = 26;
-
-export interface Contents {
-  readonly tables: readonly string[];
-  /** Whether it has no tables of an application. */
-  readonly isOurOwn: boolean;
-}
 
 /**
  * Returns the path of a backup without links.
@@ -68,7 +63,7 @@ export function loadBackup(backup: string, copy: Scratch): Contents {
     column(db, "PRAGMA journal_mode = MEMORY");
     verify(db, copy.file, backup);
     forgetRunners(db);
-    return { tables: tablesOf(db), isOurOwn: isOurOwn(db) };
+    return contentsOf(db);
   } catch (error) {
     if (sqliteCode(error) === NOTADB) throw noDatabase(backup, copy.file);
     throw isUnreadable(error) ? unusable(backup, `it is damaged (${error.message})`) : error;

@@ -1,6 +1,7 @@
 /** Puts into words what a change would do in all its sources. */
 import {
   earlyText,
+  keptCopyText,
   refusalLines,
   refusalOf,
   resumedParts,
@@ -115,7 +116,10 @@ function refusedCount({ refused, outcomes = [] }: Effect): number {
  */
 export function notesOf(effect: Effect, ids: readonly string[], now: number): readonly string[] {
   const { operation, counts, unread = 0, refused, outcomes = [], resumed, early = 0 } = effect;
-  const warnings = early === 0 ? [] : [earlyText(early, false)];
+  const warnings = [
+    ...(early === 0 ? [] : [earlyText(early, false)]),
+    ...(effect.kept ?? []).map((file) => keptCopyText(file, true)),
+  ];
   if ("refs" in operation) {
     const notes = outcomes.flatMap((result, at) =>
       result.outcome === "changed"

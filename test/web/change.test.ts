@@ -117,6 +117,17 @@ test.each(["--db", "--source", "OUTBOX_DB"])("%s names the database that changes
   expect([host.rows().length, shop.rows().length]).toEqual([5, 3]);
 });
 
+test("the preview of a purge names the copy that a restore has kept", async () => {
+  using host = prepared();
+  await host.runLine("backup copy");
+  await host.runLine("restore copy");
+  await using web = await Serving.start(host);
+  expect((await web.preview("verb=cancel&id=5")).notes).toEqual([]);
+  expect((await web.preview("verb=purge&id=5")).notes).toEqual([
+    expect.stringMatching(/would also delete \S+replaced-1\.backup/),
+  ]);
+});
+
 test("refusals are reported before and after", async () => {
   using host = prepared();
   host.sql("UPDATE dispatch_outbox SET expires_at = updated_at WHERE seq = 1");

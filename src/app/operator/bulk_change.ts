@@ -4,7 +4,7 @@ import type { Step } from "../../store/operations.ts";
 import type { Context } from "../context.ts";
 import type { Database } from "../database/databases.ts";
 import { openOptions, withStore } from "../database/open.ts";
-import { partlyChangedText } from "./operation_text.ts";
+import { keptCopyText, partlyChangedText } from "./operation_text.ts";
 import {
   apply,
   type ApplyOptions,
@@ -24,8 +24,9 @@ export async function changeDatabase(
   operation: ChangeByFilter,
   context: Context & ApplyOptions,
   earlier = 0,
-): Promise<Step & { readonly copies?: readonly Copied[] }> {
+): Promise<Step & { readonly copies?: readonly Copied[]; readonly kept?: readonly string[] }> {
   let changed = earlier;
+  let kept: readonly string[] = [];
   const onProgress = (here: number): void => {
     changed = earlier + here;
     context.onProgress?.(changed);
@@ -34,11 +35,15 @@ export async function changeDatabase(
   try {
     return await withStore(options, context, async (store) => {
       const since = operation.verb === "cancel" ? await store.now() : null;
+      if (operation.verb === "purge") kept = await store.keptCopies();
       const step = await apply(store, operation, { ...context, onProgress });
-      return since === null ? step : { ...step, copies: await store.leftCopies(since) };
+      const copies = since === null ? [] : await store.leftCopies(since);
+      return { ...step, copies, kept: step.changed > 0 ? kept : [] };
     });
   } catch (error) {
     if (context.signal?.aborted === true && isBusy(error)) return NO_CHANGES;
+    if (changed > earlier && context.dryRun !== true)
+      for (const file of kept) context.warn(keptCopyText(file, false));
     if (changed > 0 && context.dryRun !== true) context.warn(partlyChangedText(changed, operation));
     throw error;
   }

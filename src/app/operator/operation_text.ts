@@ -78,6 +78,11 @@ export function partlyChangedText(changed: number, { verb }: MessageChange): str
   return `${count(changed, "message")} ${PARTICIPLE[verb]} before this error:`;
 }
 
+export function keptCopyText(file: string, dryRun: boolean): string {
+  const deletes = dryRun ? "would also delete" : "also deletes";
+  return `this purge ${deletes} ${file}, the copy that a restore had kept`;
+}
+
 /** Returns a line for each reason. */
 export function refusalLines(
   refused: Step["refused"],

@@ -38,6 +38,8 @@ export interface Effect {
   readonly early?: number;
   /** For IDs: the outcome for each message. */
   readonly outcomes?: readonly OperatorOutcome[];
+  /** The copies from restores that a purge would delete. */
+  readonly kept?: readonly string[];
   readonly resumed?: Resumed;
   /** Whether a destination has a hold and an open circuit, and one of the two would stay. */
   readonly leavesOther?: boolean;
@@ -45,11 +47,17 @@ export interface Effect {
   readonly isCurrent?: (store: Store, options: ApplyOptions) => Promise<boolean>;
 }
 
-export function preview(
+export async function preview(
   store: Store,
   operation: Operation,
   options: ApplyOptions,
 ): Promise<Effect> {
+  const effect = await effectOf(store, operation, options);
+  const isPurging = operation.verb === "purge" && effect.changes;
+  return isPurging ? { ...effect, kept: await store.keptCopies() } : effect;
+}
+
+function effectOf(store: Store, operation: Operation, options: ApplyOptions): Promise<Effect> {
   if ("refs" in operation) return previewIds(store, operation, options);
   if ("filter" in operation) return previewFilter(store, operation, options);
   return operation.verb === "seen" ? previewSeen(store) : previewScope(store, operation, options);

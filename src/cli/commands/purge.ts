@@ -12,7 +12,7 @@ export default defineCommand<Arguments>({
     usage: "purge ID... | filters | --all [flags]",
     details: [
       "An ID deletes the message whatever its status. Filters select only finished messages, unless --status is given; --failing, --scheduled and --due-before require --status pending. Deleting a message during delivery requires --force. outbox audit lists who purged what.",
-      "The automatic backups from upgrades and restores are deleted too, because they may contain the same messages. Holds are not removed.",
+      "The automatic backups from upgrades and restores are deleted too, because they may contain the same messages. The command and --dry-run name each copy that a restore had kept, in --json as deleted_copies. Holds are not removed.",
       ...FILTER_HELP,
     ],
     examples: [

@@ -12,6 +12,7 @@ import {
   changedText,
   failingNote,
   INTERRUPTED,
+  keptCopyText,
   leaseText,
   refusalLines,
   refusalOf,
@@ -131,7 +132,13 @@ async function changeByIds(
   const left: Left[] = [];
   for (const [{ store, naming }, since] of starts)
     left.push([naming, await store.leftCopies(since)]);
-  await printResult(call, change, totalsOf(outcomes, change, io.clock.now()), refused, left);
+  const kept: string[] = [];
+  for (const store of new Set(verb === "purge" ? changed.map((id) => id.store) : []))
+    kept.push(...warnOfKept(call, await store.keptCopies()));
+  await printResult(call, change, totalsOf(outcomes, change, io.clock.now()), refused, {
+    left,
+    kept,
+  });
   if (isRetryNow(change, io.clock.now()) && !context.dryRun)
     printNotes(await blockerNotes(changed, context, io.terminal().stderr), io);
   return refused > 0 ? exitCode("no") : OK;
@@ -176,6 +183,11 @@ async function refuseSent(call: Call): Promise<void> {
   );
 }
 
+function warnOfKept({ io, context }: Call, files: readonly string[]): readonly string[] {
+  for (const file of files) warn(io, keptCopyText(file, context.dryRun));
+  return files;
+}
+
 /** The fallback copies that a cancel has left in one database. */
 type Left = readonly [Naming, readonly Copied[]];
 
@@ -184,7 +196,7 @@ async function printResult(
   change: MessageChange,
   totals: Totals,
   refused: number,
-  left: readonly Left[],
+  { left, kept }: { readonly left: readonly Left[]; readonly kept: readonly string[] },
 ): Promise<void> {
   const ids = left.flatMap(([, copies]) => copies.map(({ id }) => id));
   const counts = STATUSES.map((status) => [status, totals.statuses[status] ?? 0] as const);
@@ -196,6 +208,7 @@ async function printResult(
     sent_early: totals.early || undefined,
     unfinished: totals.unfinished || undefined,
     fallback_copies: ids.length > 0 ? ids : undefined,
+    deleted_copies: kept.length > 0 ? kept : undefined,
   };
   await io.outAsync(args.on("json") ? jsonLine(json) : `${changedText(totals, change, context)}\n`);
   if (totals.unfinished)
@@ -220,16 +233,18 @@ async function changeByFilter(call: Call, operation: ChangeByFilter): Promise<nu
   const chosen = names.size === 0 ? [undefined] : [...names];
   let result = NO_CHANGES;
   const left: Left[] = [];
+  const kept: string[] = [];
   for (const source of chosen) {
     const database = databaseOf({ ...context, source }, settings);
     const step = await changeDatabase(database, operation, reporting, result.changed);
     left.push([database.naming, step.copies ?? []]);
+    kept.push(...warnOfKept(call, step.kept ?? []));
     result = sum(result, step);
     if (!result.done) break;
   }
   for (const line of refusalLines(result.refused, operation, context.dryRun)) warn(io, line);
   const refused = countRefused(result.refused);
-  await printResult(call, operation, result, refused, left);
+  await printResult(call, operation, result, refused, { left, kept });
   if (!result.done) {
     warn(io, INTERRUPTED);
     return interruptedCode(options.signal);

@@ -56,6 +56,7 @@ export function lineFor(event: Event, sources: Sources): Line {
     case "outage":
     case "outage over":
     case "swept":
+    case "copy deleted":
       return databaseLine(event, sources);
     case "task failed":
     case "task recovered":
@@ -161,7 +162,10 @@ function exhaustedLine(event: EventOf<"exhausted" | "exhausted over">): Line {
   return { level: "warn", text, fields: {} };
 }
 
-function databaseLine(event: EventOf<"outage" | "outage over" | "swept">, sources: Sources): Line {
+function databaseLine(
+  event: EventOf<"outage" | "outage over" | "swept" | "copy deleted">,
+  sources: Sources,
+): Line {
   const { source } = event;
   const fields = { source };
   const subject = sourcePrefix(source, sources);
@@ -171,6 +175,10 @@ function databaseLine(event: EventOf<"outage" | "outage over" | "swept">, source
     const { message, hint } = event.error;
     const text = [shortened(message), hint].filter(Boolean).join("; ");
     return { level: "error", text: subject + text, fields };
+  }
+  if (event.kind === "copy deleted") {
+    const text = `${subject}retention deleted ${event.file}, the copy that a restore had kept`;
+    return { level: "warn", text, fields };
   }
   const { deadLetters } = event;
   return {

@@ -158,7 +158,10 @@ describe("the replaced database", () => {
     await place.run(RESTORE, RESTORED);
     for (const days of [6.9, 7.1]) {
       utimesSync(keptCopy(place), 0, hostClock.now() - days * 86_400);
-      await place.drain();
+      await place.run(["run", "--once", "--json"], {
+        stdout: /^\{/,
+        stderr: days < 7 ? "" : /retention deleted/,
+      });
       expect(existsSync(keptCopy(place))).toBe(days < 7);
     }
   });

@@ -165,6 +165,18 @@ export function isKeptCopy(file: string, real: string): boolean {
   return file.startsWith(real) && REPLACED.test(file.slice(real.length));
 }
 
+/** Lists the files that restores have kept, if `removeCopies` would remove them. */
+export function keptCopies(path: string, before: number): string[] {
+  const real = realpathSync(path);
+  const copies = endingsBeside(real, REPLACED).map((ending) => real + ending);
+  return copies.filter((copy) => isMadeBefore(copy, before));
+}
+
+function isMadeBefore(copy: string, before: number): boolean {
+  const stats = look(copy, lstatSync);
+  return stats !== null && stats.isFile() && stats.mtimeMs / 1_000 <= before;
+}
+
 function endingsBeside(real: string, pattern: RegExp): string[] {
   const name = basename(real);
   try {
@@ -202,11 +214,9 @@ function* removalSteps(path: string, before: number, removed: string[]): Generat
   if (look(path, lstatSync) === null) return; // a database in memory
   const real = realpathSync(path);
   const upgraded = Array.from({ length: SCHEMA_REVISION - 1 }, (_, n) => copyName(real, n + 1));
-  const replaced = endingsBeside(real, REPLACED).map((ending) => real + ending);
   const scratch = endingsBeside(real, SCRATCH).map((ending) => real + ending);
-  for (const copy of [...upgraded, ...replaced, ...scratch]) {
-    const stats = look(copy, lstatSync);
-    if (stats === null || !stats.isFile() || stats.mtimeMs / 1_000 > before) continue;
+  for (const copy of [...upgraded, ...keptCopies(real, before), ...scratch]) {
+    if (!isMadeBefore(copy, before)) continue;
     try {
       // A restore that is still running would write the zeros into the database.
       if (!scratch.includes(copy)) yield* overwrite(copy);

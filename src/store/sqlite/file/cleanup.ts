@@ -1,4 +1,5 @@
 /** Removes deleted messages from the write-ahead log and from old copies of the database too. */
+import { orNull } from "../../../platform/system.ts";
 import type { RetentionOptions, Swept } from "../../delivery.ts";
 import type { StoreDeps } from "../../entry.ts";
 import { holdersOf } from "../inbox.ts";
@@ -61,10 +62,20 @@ export class Cleanup {
     const { progress: reached, ...batch } = await transactions.write(() => sweep(db, options));
     this.progress = batch.more || isPart ? reached : null;
     this.hasDeleted ||= batch.removed > 0;
+    if (batch.more || isPart) return batch;
+    const before = clock.now() - shortest(retention);
+    const kept = await this.keptCopies(before);
     // A copy that cannot be removed is no reason to keep messages waiting.
-    if (!batch.more && !isPart)
-      await this.removeCopies(clock.now() - shortest(retention)).catch(() => undefined);
-    return batch;
+    await this.removeCopies(before).catch(() => undefined);
+    if (kept.length === 0) return batch;
+    const left = await this.keptCopies(before);
+    return { ...batch, deletedCopies: kept.filter((copy) => !left.includes(copy)) };
+  }
+
+  /** @see ForOperators.keptCopies */
+  async keptCopies(before: number = this.clock.now()): Promise<readonly string[]> {
+    const { keptCopies } = await import("./backup.ts");
+    return orNull(() => keptCopies(this.path, before)) ?? [];
   }
 
   /**

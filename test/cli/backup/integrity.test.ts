@@ -16,8 +16,8 @@ const orders = (definition: string): string =>
 const PLAIN = orders("(name TEXT)");
 
 /**
- * `{a|b}` runs as `a`, and is then changed to `b` in the file. The result looks as if an application
- * had written it with its own functions, collations or modules.
+ * `{a|b}` runs as `a`, and is then changed to `b` in the file. The result looks as if an
+ * application had written it with its own functions, collations or modules.
  */
 const APPLICATIONS: Readonly<Record<string, string>> = {
   "a generated value of the wrong type": orders("(name TEXT, n {ANY|INT} AS (9.5)) STRICT"),
@@ -51,6 +51,7 @@ const ON_OUR_TABLES: Readonly<Record<string, string>> = {
     "CREATE INDEX i ON dispatch_outbox (id COLLATE NOCASE {DESC|})",
   "a partial index": "CREATE INDEX i ON dispatch_outbox (kind) WHERE {lower|upper}(kind) = 'K'",
   "a generated column": `ALTER TABLE dispatch_outbox ADD total {ANY|INT} AS (9.5);
+    CREATE TABLE names (a); CREATE INDEX j ON names (trim(a) COLLATE {NOCASE|own});
     CREATE INDEX i ON dispatch_outbox (total); CREATE VIEW v AS SELECT total FROM dispatch_outbox`,
   "a column whose CHECK has its own function":
     "ALTER TABLE dispatch_outbox ADD note TEXT CHECK ({length|own}(note))",

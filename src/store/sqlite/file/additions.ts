@@ -27,10 +27,12 @@ export function dropsOfAdditions(db: Handle): string[] {
      WHERE c.key AND (i.partial OR c.coll <> 'BINARY' OR ${isAdded})`,
     params,
   );
-  // A column cannot be dropped while a view or trigger uses it.
+  // To drop a column, SQLite must be able to compile every view, trigger and index in the file.
   const others = storedParts(db)
     .filter(({ type, name }) => type !== "table" && !ours.includes(name))
-    .filter(({ type, name }) => (type === "index" ? indexes.includes(name) : columns.length > 0))
+    .filter(({ type, name, owner }) =>
+      type === "index" && TABLES.includes(owner) ? indexes.includes(name) : columns.length > 0,
+    )
     .map(dropSql);
   return [...others, ...columns];
 }

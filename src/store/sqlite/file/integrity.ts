@@ -19,7 +19,7 @@ const HEADING = "*** in database main ***\n";
  * @throws a SQLite error, which is how SQLite reports some damage
  */
 export function damageInFile(db: Handle, check: Check = "integrity_check"): string | null {
-  return (isOurOwn(db) ? null : damageInStorage(db)) ?? damageInOurTables(db, check);
+  return (isOurOwn(db) ? null : damageInStorage(db, TABLES)) ?? damageInOurTables(db, check);
 }
 
 /** Like `damageInFile`, but need not read an application's tables. */
@@ -46,10 +46,10 @@ function findAfter(db: Handle, changes: string[], find: () => string | null): st
   }
 }
 
-function damageInStorage(db: Handle): string | null {
+function damageInStorage(db: Handle, except: readonly string[] = []): string | null {
   const sql = `SELECT name FROM main.sqlite_schema WHERE type = 'table' AND rootpage > 0`;
   // The check of sqlite_schema includes the list of free pages.
-  const tables = ["sqlite_schema", ...column<string>(db, sql)];
+  const tables = ["sqlite_schema", ...column<string>(db, sql).filter((it) => !except.includes(it))];
   return firstOf(tables, (table) => damageInTable(db, table)) ?? damageInPages(db);
 }
 

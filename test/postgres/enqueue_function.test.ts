@@ -67,7 +67,7 @@ test("it makes the same row as the command, with every text at its limit", async
     expires_at: T0 + 9,
   };
   await callEnqueue(world.db, fields);
-  await other.enqueue(fields);
+  await other.enqueue({ ...fields, retry_limit: "unknown" });
   const random = /[0-9a-f-]{32,36}|signal-\d+/g;
   const [row, wanted] = [await world.row(1), await other.row(1)];
   expect(JSON.stringify(row).replace(random, "")).toBe(JSON.stringify(wanted).replace(random, ""));

@@ -45,6 +45,7 @@ forEachEngine((open) => {
       ack_token: undefined,
       lock_token: undefined,
       traceparent: undefined,
+      retry_limit: undefined,
     };
     const listed: unknown = await world.store.list(ALL);
     expect(listed).toEqual([{ ...row, ...hidden, ...FREE }]);

@@ -32,6 +32,7 @@ function refusal(
 describe("checkRequest()", () => {
   test("fills in defaults for omitted fields", () => {
     expect(checkRequest(LEAST)).toEqual({
+      retry_limit: "count",
       kind: "ping",
       deliver_to: "seat-1",
       body: "{}",
@@ -72,6 +73,7 @@ describe("checkRequest()", () => {
       correlation_id: "c",
     };
     expect(checkRequest(request)).toEqual({
+      retry_limit: "count",
       ...request,
       body: '{"a":1}',
       asked: new Set(Object.keys(request)),
@@ -108,7 +110,7 @@ describe("checkRequest()", () => {
   );
 
   const FIELDS =
-    "kind, deliver_to, dedup_key, ordering_key, session_id, schedule_run_id, emitter_role, tenant_id, user_id, user_roles, correlation_id, body, ack_required, max_attempts, expires_at, not_before, on_duplicate, dedup_window_seconds, traceparent";
+    "kind, deliver_to, dedup_key, ordering_key, session_id, schedule_run_id, emitter_role, tenant_id, user_id, user_roles, correlation_id, body, ack_required, max_attempts, expires_at, not_before, on_duplicate, dedup_window_seconds, traceparent, retry_limit";
   test.each(["knid", "ordering", "id", "payload", "toString"])(
     "refuses the unknown field %p, but not its absence",
     (name) => {

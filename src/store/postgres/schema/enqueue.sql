@@ -240,6 +240,8 @@ BEGIN
     END IF;
     EXIT WHEN answer.outcome = 'created';
   END LOOP;
+  -- A ping that has been sent cannot take the place of others, such as its own follow-up.
+  IF replaces = 'seat' AND answer.status <> 'pending' THEN RETURN answer; END IF;
   IF replaces = 'key' THEN
     older := older || ARRAY(
       SELECT seq FROM outbox.dispatch_outbox

@@ -2,8 +2,10 @@
 import { shownDestination } from "./destination.ts";
 import type { Dispatch } from "./dispatch.ts";
 import { deadLetterReason, shortReason } from "./lifecycle.ts";
+import type { Origin } from "./origin.ts";
 import { commandFor, commandIn, type Naming, refOf } from "./ref.ts";
 import { type AttemptLimit, type CheckedRequest, checkRequest } from "./request.ts";
+import { stillLimitedText } from "./revival.ts";
 import { firstLine } from "./text.ts";
 
 /** The kind of these messages. It selects their route. */
@@ -55,6 +57,30 @@ export function needsAlert(ended: Dead, { on = ["dead_letter"] }: AlertOptions):
   return event === "dead_letter" || isMissed(ended);
 }
 
+/** Makes the alert for a limit that does not lift, with the fields of every other alert. */
+export function limitAlertOf(ping: Dead, refusals: number, options: AlertOptions): CheckedRequest {
+  const { seq, id, kind, deliver_to } = ping;
+  const { to, maxAttempts, retryLimit, naming } = options;
+  const text = `${stillLimitedText(deliver_to, refusals)}. Details: ${commandIn("status", naming)}`;
+  const about = { ref: refOf(seq, naming), id, kind, deliver_to };
+  return checkRequest({
+    kind: ALERT_KIND,
+    deliver_to: to,
+    body: { text, ...about, reason: "still_limited", error: null, attempts: refusals },
+    dedup_key: `${ALERT_KIND}:limit:${id}`,
+    max_attempts: maxAttempts,
+    retry_limit: retryLimit,
+    ...ownerOf(ping),
+  });
+}
+
+/** Returns the origin of an alert that quotes this message; null if that has no tenant or user. */
+function ownerOf({ tenant_id = null, user_id = null }: Dead): Partial<Origin> | null {
+  return (tenant_id ?? user_id) === null
+    ? null
+    : { tenant_id, user_id, correlation_id: ALERT_CORRELATION_ID };
+}
+
 /**
  * Makes both alerts of the hour in which a message ended. `first` is due at once and reports this
  * message. `more` is due when the hour is over and says that others followed. The caller enqueues
@@ -73,8 +99,7 @@ export function alertsOf(
   const hour = Math.floor(now / HOUR_S) * HOUR_S;
   const ref = refOf(dead.seq, naming);
   const reason = shortReason(dead.reason_code);
-  const { tenant_id = null, user_id = null } = dead;
-  const isOwned = (tenant_id ?? user_id) !== null;
+  const owner = ownerOf(dead);
   const quoted = {
     deliver_to: dead.deliver_to.toWellFormed(),
     error: dead.last_error?.toWellFormed() ?? null,
@@ -104,10 +129,10 @@ export function alertsOf(
   const both = (key: string, first: string, more: string): ReturnType<typeof alertsOf> => ({
     first: {
       ...request(first, key, quoted),
-      ...(isOwned && { tenant_id, user_id, correlation_id: ALERT_CORRELATION_ID }),
+      ...owner,
     },
     more: {
-      ...request(more, `${key}:more`, isOwned ? { deliver_to: "", error: null } : quoted),
+      ...request(more, `${key}:more`, owner ? { deliver_to: "", error: null } : quoted),
       not_before: hour + HOUR_S,
     },
   });

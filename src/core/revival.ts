@@ -15,6 +15,36 @@ export const DEFAULT_REVIVAL_TTL_S = 3_600;
 
 export const REVIVAL_KIND = "revival_ping";
 
+/** The actor that cancels a ping which is no longer needed. */
+export const WAKE_ACTOR = "outbox wake";
+
+/** After so many pings that have not helped, a limit needs attention. */
+export const REFUSALS_TO_REPORT = 3;
+/** Begins the topic of the notice for such a limit. Its text is the ID of the latest ping. */
+export const LIMIT_TOPIC = "agent limit ";
+
+/** The field `limit` in the body of a ping that belongs to one limit of one process. */
+export interface Limit {
+  /** The ID of the tmux pane. */
+  readonly pane: string;
+  /** In the form of a holder. */
+  readonly process: string;
+  /** The reset in the words of the notice and in epoch seconds, and how much later it may be. */
+  readonly time: string | null;
+  readonly reset: number;
+  readonly slack: number;
+  /** Checksums of the notice, of the conversation before it, and of the last answer. */
+  readonly notice: string;
+  readonly said: string;
+  readonly answered: string;
+  /** How many earlier pings for this limit have not helped. */
+  readonly refusals: number;
+}
+
+export function stillLimitedText(seat: string, refusals: number): string {
+  return `The agent in ${seat} is still at its limit after ${refusals} pings`;
+}
+
 export interface RevivalRequestOptions {
   /**
    * When the seats may work again, in epoch seconds. 0: nobody knows, so the heartbeats never

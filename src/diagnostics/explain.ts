@@ -7,6 +7,7 @@ import { errorLine } from "../core/error_line.ts";
 import { PENDING_FILTERS } from "../core/filters.ts";
 import { deadLetterReason, shortReason } from "../core/lifecycle.ts";
 import { refOf } from "../core/ref.ts";
+import { WAKE_ACTOR } from "../core/revival.ts";
 import { ahead, type Cause, lasting, type Tone, type View, whenText } from "./causes.ts";
 import { onMessage, type Fix, sendAgain } from "./fixes.ts";
 import { count } from "../core/format.ts";
@@ -146,6 +147,10 @@ function ended(row: Explainable, around: ExplainContext): Explained {
   if (reason === "replaced") {
     const by = briefly("by a newer message");
     return { ...over(`was replaced ${by.brief}`), ...by, status: "replaced" };
+  }
+  if (reason === "cancelled" && row.actor === WAKE_ACTOR) {
+    const why = row.reason_summary ?? "it was not needed";
+    return { ...over(`was cancelled ${ago}: ${why}`), ...briefly(why), status: "cancelled" };
   }
   if (reason === "cancelled") {
     const by = `by ${around.personOf(row.actor)}`;

@@ -20,6 +20,8 @@ import {
   NEW_DEAD_LETTER_S,
 } from "./losses.ts";
 import { type LateMessage, lateProblems, type RunnerFacts, unreadyProblems } from "./verdict.ts";
+import { lastingLimitProblems } from "./agents.ts";
+import type { Dispatch } from "../core/dispatch.ts";
 import { markSeen } from "./fixes.ts";
 import type { Explainable, ExplainContext, Need } from "./waiting_cause.ts";
 import { overdueProblems } from "./overdue.ts";
@@ -67,6 +69,10 @@ export interface DatabaseFacts extends RunnerFacts {
   /** Whether the runner has yet to read the latest change of the settings. */
   readonly hasNewSettings: boolean;
   readonly kinds: readonly Need[];
+  /** The kind of pings, if agents are watched. That needs a runner even while nothing waits. */
+  readonly watched?: readonly Need[];
+  /** The latest pings of the limits that have not lifted. */
+  readonly limitedPings?: readonly Dispatch[];
   readonly alerts: Pick<ScheduleState, "kind" | "deliver_to"> | null;
   readonly uptime: Uptime | null;
   readonly setBackS: number;
@@ -123,7 +129,7 @@ function readiness(facts: DatabaseFacts, others: readonly Problem[]): Problem[] 
     const why = `${name ? `Schedule ${name}` : "Alerts"} cannot be delivered: ${fault.why}`;
     return [problem({ weight: "messages", why, then: fault.then, fixes: fault.fixes })];
   }
-  return unreadyProblems([...facts.kinds, ...schedules], facts);
+  return unreadyProblems([...facts.kinds, ...(facts.watched ?? []), ...schedules], facts);
 }
 
 /** Returns the schedules of other runners that are not known to have been removed. */
@@ -173,6 +179,7 @@ function problemsIn(facts: DatabaseFacts, view: DatabaseView): Problem[] {
     ...lateProblems(facts.late, delays, around),
     ...slotProblems(groups, facts.elsewhere, around),
     ...taskProblems(facts.tasks),
+    ...lastingLimitProblems(facts.limitedPings ?? [], facts.around),
     ...scheduleProblems(facts.schedules, around, facts.hasNewSettings),
     ...abandoned,
     ...(health === null ? [] : serverProblems(health, view)),

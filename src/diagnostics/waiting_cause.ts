@@ -60,7 +60,7 @@ export const FREE: Situation = {
 export type Explainable = Situation &
   Pick<Dispatch, FieldWith<"explained">> &
   // Not every list selects these.
-  Partial<Pick<Dispatch, "ack_token" | "unresolved">>;
+  Partial<Pick<Dispatch, "ack_token" | "unresolved" | "reason_summary">>;
 
 /** A message that waits until another one, which was interrupted too, is no longer running. */
 export interface Apart {

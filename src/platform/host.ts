@@ -80,7 +80,12 @@ export interface Holder {
  */
 export function ownHolder(): string {
   const start = startOf("self") ?? String(Math.floor(performance.timeOrigin / 1_000));
-  return [hostName(), ownNamespace(), process.pid, start].filter((part) => part !== null).join(" ");
+  return holderOf(String(process.pid), start);
+}
+
+/** Names a process of this host in the same way. Without /proc, its start is unknown. */
+export function holderOf(pid: string, start: string = startOf(pid) ?? "0"): string {
+  return [hostName(), ownNamespace(), pid, start].filter((part) => part !== null).join(" ");
 }
 
 /**

@@ -33,6 +33,12 @@ export function startOf(pid: string): string | null {
   return fields === null || fields[0] === "Z" ? null : (fields[19] ?? null);
 }
 
+/** Returns the variables with which a process was started, each as `NAME=value`. */
+export function environmentOf(pid: string): readonly string[] | null {
+  const text = hasOwnProc() ? readText(`/proc/${pid}/environ`) : null;
+  return text ? text.split("\0") : null;
+}
+
 /**
  * Whether all processes of a group have ended, and only wait for their parent to notice. In a
  * container, process 1 may notice late or never.

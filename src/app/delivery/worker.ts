@@ -14,6 +14,7 @@ import type { Store } from "../../store/store.ts";
 import { createSpawn } from "../../transport/command/spawn.ts";
 import type { Context } from "../context.ts";
 import { type Source, sourcesOf } from "../database/databases.ts";
+import { whileWatching } from "./agent_watcher.ts";
 import { type Health, HealthMonitor } from "./health.ts";
 import { createOptions } from "../database/open.ts";
 import { RUNNER_BUSY_MS, runnerPlan, scheduleOwner, schedulesIn } from "./plan.ts";
@@ -60,6 +61,7 @@ export function createWorker(context: Context, loaded: Loaded, options: WorkerOp
     return [{ ...runnerPlan(read, context, spawn), schedules }, all];
   };
   let [plan, sources] = configured(loaded);
+  let { settings } = loaded;
   let onPlanChange: (() => void) | undefined;
   const reloader = new SettingsReloader(loaded, {
     clock,
@@ -70,10 +72,12 @@ export function createWorker(context: Context, loaded: Loaded, options: WorkerOp
     onChange(fresh) {
       // One assignment, so that neither changes if the other throws.
       [plan, sources] = configured(fresh);
+      settings = fresh.settings;
       options.onSettingsChange(fresh.settings);
       onPlanChange?.();
     },
   });
+  const warn = (text: string): void => options.log("warn", text);
   const monitor = new HealthMonitor(clock);
   const run = async (): Promise<RunResult> => {
     const holders = await hostHolders();
@@ -104,7 +108,7 @@ export function createWorker(context: Context, loaded: Loaded, options: WorkerOp
     sources: () => sources,
     reload: () => reloader.reload(),
     health: () => monitor.check(),
-    run,
+    run: () => whileWatching(context, { ...options, settings: () => settings, warn }, run),
   };
 }
 

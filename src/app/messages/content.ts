@@ -1,7 +1,10 @@
 /** Turns a payload into the text that people search and preview. Secrets are hidden first. */
 import { rawBody, textOf } from "../../core/envelope.ts";
 import { parseOrText } from "../../core/json.ts";
+import { REVIVAL_KIND } from "../../core/revival.ts";
 import { escapeControls } from "../../core/text.ts";
+import { formatTime } from "../../core/time.ts";
+import { hostZone } from "../../platform/host.ts";
 import type { SearchableMessage } from "../../store/search/search.ts";
 import { redactedPayload } from "./secrets.ts";
 
@@ -40,11 +43,23 @@ export function* bodyTexts(content: SearchableMessage): Generator<string, undefi
 }
 
 export function previewOf(content: SearchableMessage): string {
+  const ping = content.kind === REVIVAL_KIND ? pingText(bodyOf(content)) : null;
+  if (ping !== null) return excerpt(ping, 0);
   // A body that was cut off within its text is no JSON.
   const [, cutOff] = /^\{"text": ?"((?:[^"\\]|\\.)*)\\?$/.exec(bodyOf(content)) ?? [];
   const text =
     cutOff === undefined ? bodyTexts(content).next().value : decoded(`"${cutOff}`, "").slice(1);
   return excerpt(text ?? "", 0);
+}
+
+/** Returns the text of a ping, or else its time. Its body may be cut off. */
+function pingText(body: string): string | null {
+  const [, reset, text] =
+    /^\{"reset_epoch":(\d{1,11})(?:\.\d+)?(?:,"text":("(?:[^"\\]|\\.)*)|,"limit"|\})/.exec(body) ??
+    [];
+  if (reset === undefined) return null;
+  if (text !== undefined && text.length > 1) return decoded(text, "").slice(1);
+  return reset === "0" ? "reset time unknown" : `reset at ${formatTime(Number(reset), hostZone)}`;
 }
 
 /** Returns a few printable lines that start shortly before `index`. */

@@ -26,7 +26,7 @@ import {
   isUnedited,
   readScript,
   runsPlainWake,
-} from "./wake_script.ts";
+} from "../agents/wake_script.ts";
 import type { Host } from "../context.ts";
 
 export interface CommandAdvice {

@@ -12,10 +12,12 @@ import { isVisible, locate, namedFile, openSource, SYSTEM_FILE } from "../../set
 import { withSetting } from "../../settings/insert.ts";
 import { readSettings } from "../../settings/load.ts";
 import { explain, loadSettings } from "../../settings/mistakes.ts";
+import type { Settings } from "../../settings/settings.ts";
 import { excerpt, skeleton } from "../../settings/skeleton.ts";
 import { trustedFile } from "../../settings/trust.ts";
 import { lookUp } from "../../transport/command/look_up.ts";
 import { checkAgentName } from "../../transport/tmux/program_names.ts";
+import { type AgentState, agentStates } from "../agents/agent_states.ts";
 import { type Context, pathFrom } from "../context.ts";
 import { programPath } from "./service.ts";
 import { warnOfInvalidSettings } from "../database/settings.ts";
@@ -30,7 +32,7 @@ import {
   scriptText,
   wakeFlags,
   type WakeScript,
-} from "./wake_script.ts";
+} from "../agents/wake_script.ts";
 
 export interface TmuxSetup {
   readonly file: string;
@@ -43,17 +45,22 @@ export interface TmuxSetup {
   readonly added?: true;
   /** Set if an existing script was given --agents-only or further names. */
   readonly updated?: true;
+  /** Set if watching was asked for, and is on. */
+  readonly agents?: readonly AgentState[];
 }
 
-/**
- * Changes existing files only if `mayAdd` is set.
- * @param agents the values of --agent; null for --tmux, which never changes a script
- */
+interface TmuxOptions {
+  /** Whether existing files may be changed. */
+  readonly mayAdd: boolean;
+  /** The values of --agent; null for --tmux, which never changes a script. */
+  readonly agents: WakeScript["agents"];
+  readonly watches: boolean;
+}
+
 export async function setUpTmux(
   context: Context,
   path: string | undefined,
-  mayAdd: boolean,
-  agents: WakeScript["agents"],
+  { mayAdd, agents, watches }: TmuxOptions,
 ): Promise<TmuxSetup> {
   agents?.forEach(checkAgentName);
   const wanted = prepareSettingsPath(context, path);
@@ -75,10 +82,12 @@ export async function setUpTmux(
     if (lookUp(program, context.env).kind !== "found")
       context.warn(`${program} is not in your PATH; install it, because outbox wake needs it`);
   const values = tmuxSettings(script, context);
+  if (watches) values.set("run.watch_agents", "true");
   const created = !isVisible(file);
   if (created) await writeSettings(context, file, skeleton(values));
   const existing = { ...context, config: file };
   const added = !created && mayAdd && addRoute(existing, script);
+  if (!created && mayAdd && watches) addWatching(existing);
   if (update !== null) replaceScript(context, script, update);
   const add = created ? "" : excerpt(await missingFrom(existing, values, script));
   return {
@@ -88,33 +97,73 @@ export async function setUpTmux(
     add,
     ...(added && { added }),
     ...(update !== null && { updated: true }),
+    ...(watches && (await watchedAgents(existing))),
   };
 }
 
+async function watchedAgents(context: Context): Promise<Pick<TmuxSetup, "agents">> {
+  const { settings, wrong } = await readSettings(context);
+  if (wrong !== null || !settings.run.watch_agents) return {};
+  const agents = await agentStates(context, settings);
+  if (typeof agents !== "string") return { agents };
+  context.warn(`cannot watch the agents: ${agents}`);
+  return {};
+}
+
+type WithFile = Context & { readonly config: string };
+
+const BY_HAND = "without --add, this command prints the lines to merge";
+
 /** Returns false if the file has the route already. Alerts and `catch_up` affect other kinds too. */
-function addRoute(context: Context & { readonly config: string }, script: string): boolean {
-  const before = loadSettings(context).settings;
-  const { routes } = before.dispatch;
+function addRoute(context: WithFile, script: string): boolean {
+  const { routes } = loadSettings(context).settings.dispatch;
   if (routes.get("revival_ping")?.notify_template?.[0] === script) return false;
   const file = trustedFile(context.config, context.uid);
-  const byHand = "nothing was changed; without --add, this command prints the lines to merge";
+  const byHand = `nothing was changed; ${BY_HAND}`;
   if (routes.has("revival_ping"))
     throw new OutboxError("no", `${file} already has a route for revival_ping`, byHand);
   const path = ["dispatch", "routes", "revival_ping"];
-  const text = withSetting(
-    readFileSync(file, "utf8"),
-    path,
-    routeLines(script, context).join("\n"),
-  );
+  const isAdded = addSetting(context, path, routeLines(script, context).join("\n"), (settings) => {
+    const others = new Map(settings.dispatch.routes);
+    return (
+      others.delete("revival_ping") && {
+        ...settings,
+        dispatch: { ...settings.dispatch, routes: others },
+      }
+    );
+  });
+  if (isAdded) return true;
+  throw new OutboxError("no", `cannot add the route without other changes to ${file}`, byHand);
+}
+
+function addWatching(context: WithFile): void {
+  if (loadSettings(context).settings.run.watch_agents) return;
+  const without = ({ run, ...rest }: Settings): Settings | false =>
+    run.watch_agents && { ...rest, run: { ...run, watch_agents: false } };
+  if (addSetting(context, ["run", "watch_agents"], "true", without)) return;
+  const what = `cannot set run.watch_agents without other changes to ${context.config}`;
+  throw new OutboxError("no", what, BY_HAND);
+}
+
+/**
+ * Returns false, and writes nothing, if another setting would change too. A new key hides that of a
+ * merge, and an anchor carries a value to other places.
+ * @param without takes the new value out of the settings again; false if they lack it
+ */
+function addSetting(
+  context: WithFile,
+  path: readonly string[],
+  value: string,
+  without: (settings: Settings) => Settings | false,
+): boolean {
+  const before = loadSettings(context).settings;
+  const file = trustedFile(context.config, context.uid);
+  const text = withSetting(readFileSync(file, "utf8"), path, value);
   const { wrong, settings } = explain({
     ...openSource(context),
     text: decode(Buffer.from(text), file),
   });
-  // A new key hides that of a merge, and an anchor carries the route to other places.
-  const others = new Map(settings.dispatch.routes);
-  const rest = { ...settings, dispatch: { ...settings.dispatch, routes: others } };
-  if (wrong !== null || !others.delete("revival_ping") || !isDeepStrictEqual(rest, before))
-    throw new OutboxError("no", `cannot add the route without other changes to ${file}`, byHand);
+  if (wrong !== null || !isDeepStrictEqual(without(settings), before)) return false;
   replaceFile(file, text, context.entropy.id());
   return true;
 }
@@ -215,7 +264,7 @@ function routeLines(script: string, context: Context): readonly string[] {
   ];
 }
 
-function tmuxSettings(script: string, context: Context): ReadonlyMap<string, string> {
+function tmuxSettings(script: string, context: Context): Map<string, string> {
   return new Map([
     ["dispatch.catch_up", "true"],
     ["dispatch.routes", ["\nrevival_ping:", ...routeLines(script, context)].join("\n  ")],
@@ -239,6 +288,7 @@ async function missingFrom(
   const isSet: Readonly<Record<string, boolean>> = {
     "dispatch.catch_up": dispatch.catch_up,
     "dispatch.routes": dispatch.routes.get("revival_ping")?.notify_template?.[0] === script,
+    "run.watch_agents": settings.run.watch_agents,
     "alerts.to": alerts.to !== undefined,
     "alerts.on": alerts.on.includes("expired"),
   };

@@ -4,8 +4,10 @@ import { dirname } from "node:path";
 import { ALERT_KIND } from "../../core/alert.ts";
 import { uptimeOf } from "../../core/clock.ts";
 import { OutboxError } from "../../core/errors.ts";
+import { LIMIT_TOPIC, REVIVAL_KIND } from "../../core/revival.ts";
 import { TASK_TOPIC } from "../../core/tasks.ts";
 import { escapeControls, isConnectionUrl } from "../../core/text.ts";
+import { unwatchedProblem } from "../../diagnostics/agents.ts";
 import { lasting, type View } from "../../diagnostics/causes.ts";
 import { hintOf } from "../../diagnostics/database_problems.ts";
 import {
@@ -39,12 +41,14 @@ import { summarized } from "../../diagnostics/summary.ts";
 import { isOverdue } from "../../diagnostics/waiting_cause.ts";
 import { SettingsFileError } from "../../settings/file_error.ts";
 import { SettingsError } from "../../settings/mistakes.ts";
+import { watchesAgents } from "../../settings/settings.ts";
 import { companionError } from "../../store/sqlite/errors.ts";
 import type { Store } from "../../store/store.ts";
 import { unseenTimes } from "../../store/unseen.ts";
 import type { DeadLetters, Metrics, Happened, Samples, WaitingGroup } from "../../store/view.ts";
+import type { AgentState } from "../agents/agent_states.ts";
 import type { Context } from "../context.ts";
-import { type Source, sourcesOf } from "../database/databases.ts";
+import { databaseOf, type Source, sourcesOf } from "../database/databases.ts";
 import { byOwnClock } from "../database/database_clock.ts";
 import { claimsElsewhere } from "./backlog.ts";
 import { diskProblemAt } from "./disk.ts";
@@ -66,6 +70,8 @@ export interface StatusReport {
   /** Whether there is no database yet, because nothing was ever enqueued. */
   readonly isFresh: boolean;
   readonly hasSettings: boolean;
+  /** Set if agents are watched. */
+  readonly agents?: readonly AgentState[];
 }
 
 export interface SourceStatus {
@@ -134,6 +140,11 @@ export async function getStatus(context: Context, options: StatusOptions): Promi
   const runner = !isKnown ? "unknown" : hasRunner ? "at work" : "none";
   const common = reading.wrong === null ? [] : [wrongSettings(reading.wrong, runner, view)];
   if (reading.skipped) common.push(skippedProblem(reading.skipped.error, view));
+  const agents =
+    isKnown && watchesAgents(reading.settings, context.source)
+      ? await (await import("../agents/agent_states.ts")).agentStates(context, reading.settings)
+      : undefined;
+  if (typeof agents === "string") common.push(unwatchedProblem(agents));
   const isUnborn = sources.length > 0 && sources.every(isMissing);
   const isFresh = common.length === 0 && isUnborn;
   // The first message makes a missing file.
@@ -146,6 +157,7 @@ export async function getStatus(context: Context, options: StatusOptions): Promi
     sources,
     isFresh,
     hasSettings: reading.file !== null,
+    ...(typeof agents === "object" && { agents }),
   };
 }
 
@@ -262,11 +274,18 @@ export async function readDatabase(
   const { to } = settings.alerts;
   const sinceReadS = runner.is === "cron" ? now - runner.since : CRON_TICK_S;
   const isChanged = hasChanged(file, sinceReadS, localNow);
+  const limitedPings = [];
+  for (const id of (await store.notices(LIMIT_TOPIC)).values())
+    limitedPings.push(await store.find({ id }));
+  const isWatching =
+    watchesAgents(settings, context.source) && source.path === databaseOf(context, settings).path;
   const facts = {
     around,
     groups,
     late,
     kinds: groups.length === 0 ? [] : await store.waitingKinds(),
+    watched: isWatching ? [{ kind: REVIVAL_KIND }] : [],
+    limitedPings: limitedPings.flatMap((found) => found?.row ?? []),
     runners,
     active,
     elsewhere,
@@ -324,8 +343,10 @@ export function headlineOf(facts: StatusReport): readonly [first: string, rest: 
 }
 
 /** Returns the commands that lead to a first delivery. For an outbox without any message. */
-export function firstSteps({ hasSettings, view }: StatusReport): readonly Fix[] {
+export function firstSteps({ hasSettings, view, agents }: StatusReport): readonly Fix[] {
   const { configFlag, naming } = view;
+  if (agents)
+    return [inShell("Start watching", `outbox service cron --install${runnerFlags(view)}`)];
   return [
     ...(hasSettings ? [] : [inShell("Create settings", `outbox init${configFlag}`)]),
     inShell("Enqueue a message", `outbox enqueue --kind test --to me --text hello${naming.flags}`),

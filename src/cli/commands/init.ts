@@ -17,15 +17,19 @@ export default defineCommand<Arguments>({
     name: "init",
     group: "Setup",
     description: "Create a settings file",
-    usage: "init [FILE] [--agents [--add] [--agent NAME]...]",
+    usage: "init [FILE] [--agents [--watch] [--add] [--agent NAME]...]",
     details: [
       "The new file works immediately: it appends each message to ~/messages.txt until you set your own command. All other settings are listed as comments. An existing file is never overwritten. Without FILE, the default location is used.",
       "--agents also writes wake-tmux next to the settings. This script passes the pings of `outbox revive` to `outbox wake --agents-only`, which types them into an agent's tmux pane. If the settings exist, the lines that they lack are printed, and --add inserts the route. --add also updates an existing script, unless you have edited it.",
+      "--watch sets run.watch_agents, so that a runner wakes every Claude Code, Codex and Gemini CLI in tmux when its limit resets. The agents then continue unattended; see `outbox help agents`.",
       "--tmux sets up the same route without --agents-only, and never changes an existing script.",
     ],
     examples: [
       { line: "outbox init", description: "Create ~/.config/outbox/settings.yaml" },
-      { line: "outbox init --agents", description: "Set up waking agents that run in tmux" },
+      {
+        line: "outbox init --agents --watch",
+        description: "Wake the agents in tmux when their limits reset",
+      },
     ],
     exits: [1, 65, 74, 77, 78],
   },
@@ -36,6 +40,7 @@ export default defineCommand<Arguments>({
       required: false,
     },
     agents: { type: "boolean", description: "Route revival pings to agents in tmux" },
+    watch: { type: "boolean", description: "Notice rate limits, and schedule the pings" },
     agent: {
       type: "string",
       valueHint: "NAME",
@@ -58,6 +63,8 @@ async function run(args: Args, io: Io): Promise<number> {
       "--agent requires --agents",
       "use outbox init --agents --agent NAME",
     );
+  if (args.on("watch") && !args.on("agents"))
+    throw new OutboxError("usage", "--watch requires --agents", "use outbox init --agents --watch");
   if (args.on("add") && wakeFlag === undefined)
     throw new OutboxError("usage", "--add requires --agents", "use outbox init --agents --add");
   if (word === "-") {
@@ -87,19 +94,30 @@ async function run(args: Args, io: Io): Promise<number> {
 async function initTmux(args: Args, io: Io): Promise<number> {
   const { setUpTmux } = await import("../../app/setup/tmux_setup.ts");
   const agents = args.on("agents") ? args.list("agent") : null;
-  const setup = await setUpTmux(contextOf(args, io), args.words[0], args.on("add"), agents);
+  const setup = await setUpTmux(contextOf(args, io), args.words[0], {
+    mayAdd: args.on("add"),
+    agents,
+    watches: args.on("watch"),
+  });
   const [file, script] = [escapeControls(setup.file), escapeControls(setup.script)];
   if (args.on("json")) io.out(jsonLine(setup));
   else if (setup.created) io.out(`${file}\n${script}\n`);
-  else if (/^ +routes:/m.test(setup.add))
+  else if (/^ +(?:routes|watch_agents):/m.test(setup.add))
     io.out(
-      `# ${file} was left unchanged.\n# Repeat this command with --add to insert the route, or merge these lines with outbox config edit:\n${setup.add}`,
+      `# ${file} was left unchanged.\n# Repeat this command with --add to insert ${args.on("watch") ? "the route and watch_agents" : "the route"}, or merge these lines with outbox config edit:\n${setup.add}`,
     );
   else {
     const state = setup.added ? `Added a route to ${file} that` : `${file} already`;
     io.out(`${state} sends revival pings to ${script}\n`);
     if (setup.updated) io.out(`Updated ${script}, which types only into agents\n`);
     if (setup.add !== "") io.out(`These settings are recommended too:\n${setup.add}`);
+  }
+  if (setup.agents !== undefined && !args.on("json")) {
+    const { agentLines } = await import("../screens/agents.ts");
+    const lines = agentLines(setup.agents, { now: io.clock.now(), zone: io.zone }, io.terminal());
+    io.out(
+      `\nAgents in tmux will continue unattended when their limits reset.\n${lines.join("\n")}\n`,
+    );
   }
   if (setup.created && io.terminal().stderr) {
     const flag = args.words[0] ?? args.text("config");

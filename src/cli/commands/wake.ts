@@ -1,6 +1,6 @@
 /** `outbox wake PANE`: types the text on stdin into the agent in a tmux pane, and submits it. */
 import { defineCommand } from "citty";
-import { wake } from "../../app/receive/wake.ts";
+import { wake } from "../../app/agents/wake.ts";
 import { type ErrorKind, OutboxError } from "../../core/errors.ts";
 import { escapeControls } from "../../core/text.ts";
 import { formatTime } from "../../core/time.ts";
@@ -22,6 +22,7 @@ export default defineCommand<Arguments>({
     usage: "wake PANE [--agents-only [--agent NAME]...]",
     details: [
       "wake reads the text from stdin, or uses `go on` if there is none. It types only into an empty prompt, and otherwise exits 1 with the reason. If the agent answers with a rate limit notice, wake schedules another ping for the time in the notice.",
+      "A ping from the watcher or from revive --from-pane is typed only while its agent is still at that limit. If the agent has answered, is working or has been replaced, wake cancels the ping and exits 0.",
       "With --agents-only, wake types only into Claude Code, Codex, Gemini CLI, opencode, pi, Qwen Code and the programs that you name with --agent. Without it, any program that shows a prompt can get the text.",
       "The route that `outbox init --agents` sets up runs this command for each ping. To schedule a ping, use `outbox revive`.",
     ],
@@ -65,12 +66,14 @@ async function run(args: Args, io: Io): Promise<number> {
   if (/(?![\t\n])\p{Cc}/u.test(text))
     return fail("data", `tmux ${target}: the text has control characters, which would act as keys`);
   try {
-    const limited = await wake(contextOf(args, io), target, text, agents);
-    if (limited === null) return OK;
-    const note = `limited again; the next ping is due at ${formatTime(limited.until, io.zone)}`;
-    const waitS = Math.ceil(limited.until - io.clock.now());
-    io.out(limited.isTaken ? `The agent is ${note}\n` : `retry-after: ${waitS}\n`);
-    return limited.isTaken ? OK : fail("no", `tmux ${target}: ${note}`);
+    const ping = { seat: target, text, hasLimit: isMissing && input.includes('"limit":{') };
+    const woken = await wake(contextOf(args, io), ping, agents);
+    if (woken.is === "unneeded") io.out(`Nothing was typed, because ${woken.why}\n`);
+    if (!("until" in woken)) return OK;
+    const note = `limited again; the next ping is due at ${formatTime(woken.until, io.zone)}`;
+    const waitS = Math.ceil(woken.until - io.clock.now());
+    io.out(woken.is === "limited" ? `The agent is ${note}\n` : `retry-after: ${waitS}\n`);
+    return woken.is === "limited" ? OK : fail("no", `tmux ${target}: ${note}`);
   } catch (error) {
     if (error instanceof OutboxError && error.kind !== "usage")
       return fail(error.kind, error.message);

@@ -28,6 +28,7 @@ const TOPICS: readonly Line[] = [
   ["outbox help transport", "How to write a delivery command"],
   ["outbox help webhooks", "How to send messages to a URL"],
   ["outbox help schedules", "How to send recurring messages"],
+  ["outbox help agents", "How to wake agents when their limits reset"],
   ["outbox help settings", "All settings and their defaults"],
   ["outbox help time", "Accepted time and duration formats"],
 ];

@@ -3,6 +3,7 @@ import { nearest } from "../../core/text.ts";
 import { type Setting, SETTINGS } from "../../settings/reference.ts";
 import { MESSAGES } from "../../settings/skeleton.ts";
 import { type Line, Page } from "./help_page.ts";
+import { agents } from "./help_agents.ts";
 import { schedules } from "./help_schedules.ts";
 import { webhooks } from "./help_webhooks.ts";
 import type { Terminal } from "../terminal/io.ts";
@@ -15,12 +16,14 @@ export const TOPICS: ReadonlyMap<string, (terminal: Style) => string> = new Map(
   ["transport", transport],
   ["webhooks", webhooks],
   ["schedules", schedules],
+  ["agents", agents],
   ["settings", settings],
   ["time", time],
 ]);
 
 /** Other words that lead to a topic. */
 const NEAR_NAMES: Readonly<Record<string, string>> = {
+  agents: "agent claude codex gemini",
   transport: "transports command delivery placeholders notify_template stdin",
   webhooks: "webhook hook hooks http https url slack discord sign signing route routes routing",
   schedules: "schedule scheduling cron crontab recurring every daily jobs timer",

@@ -11,6 +11,7 @@ import { shortDuration } from "../../core/duration.ts";
 import { rawBody } from "../../core/envelope.ts";
 import { shortReason } from "../../core/lifecycle.ts";
 import { type Naming, refOf } from "../../core/ref.ts";
+import { WAKE_ACTOR } from "../../core/revival.ts";
 import { shownSummary, vanishedAttemptIn } from "../../core/stored_text.ts";
 import { escapeControls } from "../../core/text.ts";
 import { formatTime } from "../../core/time.ts";
@@ -83,10 +84,10 @@ function attemptLines(transition: Transition, view: PageView): readonly string[]
 
 /** Returns the attempt whose runner had vanished before this transition; null if there was none. */
 function vanishedAttempt(
-  { previous_status, reason_summary, reason_code }: Transition,
+  { previous_status, reason_summary, reason_code, actor }: Transition,
   report: AttemptMetadata,
 ): string | null {
-  if (previous_status !== "delivering") return null;
+  if (previous_status !== "delivering" || actor === WAKE_ACTOR) return null;
   const attempt = vanishedAttemptIn(reason_summary);
   if (attempt !== null) return attempt;
   // A message that was `delivering` can only be cancelled if its runner had vanished.

@@ -16,6 +16,7 @@ import { needsAttention } from "../../diagnostics/problems.ts";
 import { breakdownIn } from "../../diagnostics/summary.ts";
 import type { Terminal } from "../terminal/io.ts";
 import { bold } from "../terminal/output.ts";
+import { agentLines } from "./agents.ts";
 import { type Column, tableLines } from "./text_table.ts";
 import { fixLines, type Parts as ProblemParts, problemLines } from "./problem_text.ts";
 
@@ -23,6 +24,7 @@ import { fixLines, type Parts as ProblemParts, problemLines } from "./problem_te
 interface Parts extends ProblemParts {
   readonly metrics: boolean;
   readonly dead: boolean;
+  readonly agents: boolean;
   /** How many problems are shown. */
   readonly problems: number;
 }
@@ -35,6 +37,7 @@ export function statusScreen(facts: StatusReport, terminal: Terminal, command: s
     said: true,
     metrics: true,
     dead: true,
+    agents: true,
     problems: facts.problems.length,
     detailed: facts.problems.length,
   };
@@ -46,7 +49,13 @@ export function statusScreen(facts: StatusReport, terminal: Terminal, command: s
   };
   // Who is failing and why matters most, so the errors go last.
   for (let detailed = parts.problems - 1; detailed >= 1; detailed--) cutIfLong({ detailed });
-  for (const less of [{ metrics: false }, { dead: false }, { detailed: 0 }, { said: false }])
+  for (const less of [
+    { metrics: false },
+    { dead: false },
+    { detailed: 0 },
+    { agents: false },
+    { said: false },
+  ])
     cutIfLong(less);
   for (let problems = parts.problems - 1; problems >= 1; problems--) cutIfLong({ problems });
   return lines.map((line) => `${line}\n`).join("");
@@ -66,7 +75,11 @@ function screen(
   terminal: Terminal,
   command: string,
 ): readonly string[] {
-  if (facts.isFresh) return [headlineOf(facts).join(" "), "", ...fixLines(firstSteps(facts))];
+  const agents = facts.agents ? agentLines(facts.agents, facts.view, terminal) : [];
+  if (facts.isFresh) {
+    const steps = [headlineOf(facts).join(" "), "", ...fixLines(firstSteps(facts))];
+    return facts.agents ? [...steps, "", ...agents] : steps;
+  }
   const { problems } = facts;
   const read = facts.sources.flatMap(({ content }) => content ?? []);
   const [first, rest] = headlineOf(facts);
@@ -76,6 +89,7 @@ function screen(
       ...whoDelivers(read),
     ],
     problemLines(problems.slice(0, parts.problems), terminal, parts),
+    parts.agents ? agents : [],
     parts.metrics ? metricLines(facts.sources, terminal) : [],
     parts.dead ? deadLines(read, terminal) : [],
     leftOut(facts, read, parts, command),
@@ -131,7 +145,7 @@ function deadLines(read: readonly DatabaseState[], terminal: Terminal): readonly
 }
 
 function leftOut(
-  { problems }: StatusReport,
+  { problems, agents }: StatusReport,
   read: readonly DatabaseState[],
   parts: Parts,
   command: string,
@@ -142,6 +156,7 @@ function leftOut(
   const left = [
     urgent > 0 && count(urgent, "more problem"),
     urgent < more.length && "notices",
+    !parts.agents && agents !== undefined && "agents",
     !parts.metrics && read.length > 0 && "metrics",
     !parts.dead && read.some(({ deadLetters }) => deadLetters.length > 0) && "dead letters",
     !parts.said && problems.some((it) => it.said !== null || breakdownIn(it)) && "errors",

@@ -29,6 +29,13 @@ const MODEL = /^(?:[●⏺•✦]|claude:|Model: ) (?!API Error)/;
 /** How many rows a notice can have in a narrow pane. */
 const ROWS = 8;
 
+/** How long an agent has to answer a ping with a limit notice. */
+export const REFUSAL_MS = 5_000;
+
+export function timeOf(phrase: string | undefined): Notice["time"] {
+  return phrase?.replace(/^(?!@)/, "resets ") ?? null;
+}
+
 /** Returns the latest notice that begins in these rows. */
 export function latestNotice(screen: Screen, from = 0, to = screen.rows.length): Notice | null {
   const [{ rows }, footer] = [screen, historyEnd(screen)];
@@ -47,7 +54,7 @@ export function latestNotice(screen: Screen, from = 0, to = screen.rows.length):
     // Claude Code adds a line about its own plan to continue.
     if (phrase === undefined && (!isUsedUp || /automatically/.test(paragraph))) continue;
     if (!FAILURE.test(near(y)) && !/^ *[⎿■]/.test(rows[y] ?? "")) continue;
-    const time = phrase?.replace(/^(?!@)/, "resets ") ?? null;
+    const time = timeOf(phrase);
     const before = flat.slice(0, y).join("").slice(-12);
     return { y, time, mark: sha256(`${before} ${time}`).slice(0, 16) };
   }
@@ -75,16 +82,19 @@ export function newNotice(before: Screen, after: Screen, text: string): Notice |
   return isMoved || !before.rows.some(isCopy) ? notice : null;
 }
 
-/** Returns the latest notice, unless the agent has answered a later message of the user. */
-export function standingNotice(screen: Screen): Notice | null {
-  const notice = latestNotice(screen);
-  if (notice === null || readAnyProgram(screen, "\0", "").state === "limit") return notice;
+/** Whether a program without known turns has answered since its latest notice, if it shows one. */
+export function isAnswered(screen: Screen, notice: Notice | null): boolean {
+  if (readAnyProgram(screen, "\0", "").state === "limit") return false;
   const { rows, cursor } = screen;
   // If the cursor is hidden below the input box, the last row with a prompt is that box.
   const isParked = cursor.x === 0 && !cursor.isVisible;
   const end = isParked
     ? rows.findLastIndex((row) => USER.test(row.replace("│", "")))
     : historyEnd(screen);
+  if (notice === null) {
+    const asked = rows.slice(0, end).findLastIndex((row) => /^ {2}┃ +\S/.test(row));
+    return rows.some((_, y) => y > asked && isSigned(rows, y));
+  }
   const later = rows.slice(notice.y + 1, end).filter((row) => squash(row) !== "");
   const label = /^[\p{L}\p{N} ]*[^\p{L}\p{N}\s│┃]+/u.exec(rows[end] ?? "")?.[0];
   const turn = later.findIndex((row) => {
@@ -92,11 +102,11 @@ export function standingNotice(screen: Screen): Notice | null {
     // A command such as /usage is answered without the model.
     return /^\s*[^\s/!]/.test(row.slice(prompt.length));
   });
-  const isAnswered = turn !== -1 && turn < later.length - 1;
-  return isAnswered || later.some((_, y) => isSigned(later, y)) ? null : notice;
+  const hasReply = turn !== -1 && turn < later.length - 1;
+  return hasReply || later.some((row, y) => MODEL.test(row) || isSigned(later, y));
 }
 
-function historyEnd(screen: Screen): number {
+export function historyEnd(screen: Screen): number {
   const { rows, cursor } = screen;
   const isAtPrompt = cursor.x > 0 && readAnyProgram(screen, "\0", "").state !== "limit";
   return recognise(screen)?.findBox(screen)?.top ?? (isAtPrompt ? cursor.y : rows.length);

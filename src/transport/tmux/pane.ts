@@ -4,17 +4,21 @@ import { signalRefusal } from "../../platform/host.ts";
 import { type Process, terminalProcesses } from "../../platform/linux.ts";
 import { terminalState } from "../../platform/terminal.ts";
 import { find } from "../command/look_up.ts";
+import { agentIn, type AgentProcess, processOf } from "./agent_process.ts";
 import { recognise } from "./agents.ts";
 import { type AgentCheck, type AgentsOnly, checkAgent } from "./agents_only.ts";
 import { hasFramedInput, readAnyProgram } from "./any_program.ts";
-import { ONLY_A_SHELL, parseProcesses, PS, type Receiver, receiverOf } from "./receiver.ts";
-import { HEADER, parseScreen, type Screen } from "./screen.ts";
+import { type Conversation, conversationOn } from "./conversation.ts";
+import { ONLY_A_SHELL, parseProcesses, PS, type Receiver, receiverOf, SHELL } from "./receiver.ts";
+import { captureWords, parseScreen, type Screen } from "./screen.ts";
 
 type Env = Readonly<Record<string, string | undefined>>;
 
 /** A pane at one moment. */
 export interface Sight extends Receiver {
   readonly screen: Screen;
+  /** A known agent, or else the program in the foreground. */
+  readonly agent: AgentProcess | null;
   /** Null without --agents-only. */
   readonly agentCheck: AgentCheck | null;
   /** Whether the cursor is in an input box. */
@@ -81,10 +85,16 @@ export class Pane {
     return sight;
   }
 
-  /** One call gets the cursor and the rows, so that both belong to the same picture. */
   capture(id = this.id): Screen {
-    const header = ["display-message", "-p", "-t", id, HEADER];
-    return parseScreen(this.tmux([...header, ";", "capture-pane", "-pe", "-t", id]));
+    return parseScreen(this.tmux(captureWords(id)));
+  }
+
+  /** Returns the program in the pane with its conversation; null if there is none. */
+  see(): { pane: string; agent: AgentProcess; conversation: Conversation; screen: Screen } | null {
+    const { agent, screen } = this.sight(this.id);
+    return (
+      agent && { pane: this.id, agent, screen, conversation: conversationOn(screen, agent.program) }
+    );
   }
 
   format(format: string, id = this.id): string {
@@ -148,8 +158,11 @@ export class Pane {
     const state = states.at(receiver.isKnown ? 0 : -1);
     const [isLineMode, hasReader] = [state?.isLineMode, hasProc ? state?.hasReader : undefined];
     const hasUnread = states.some((each) => each?.hasUnread) || states[0]?.hasUnread;
+    const front = processes.filter((it) => it.terminal === tty && it.isForeground);
+    const program = front.find(({ name }) => !SHELL.test(name) && name !== "sleep") ?? front[0];
     return {
       ...receiver,
+      agent: agentIn(processes, tty) ?? (program ? processOf(program) : null),
       refusal,
       agentCheck,
       screen: { ...screen, isLineMode },

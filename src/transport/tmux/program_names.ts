@@ -16,6 +16,13 @@ export const AGENTS: ReadonlyMap<string, RegExp> = new Map([
   ["qwen", /\/(?:@qwen-code\/qwen-code|qwen-code\/lib)\/cli(?:-entry)?\.js$/],
 ]);
 
+/** The agents whose conversations can be read, with the names of their profiles. */
+export const WATCHED: ReadonlyMap<string, string> = new Map([
+  ["claude", "Claude Code"],
+  ["codex", "Codex"],
+  ["gemini", "Gemini CLI"],
+]);
+
 /** The words that may precede a script. Any other option may bring code or a value of its own. */
 interface Interpreter {
   readonly name: RegExp;

@@ -19,6 +19,8 @@ export interface Screen {
   /** Whether the terminal collects and echoes each line, and not the program. */
   readonly isLineMode?: boolean | undefined;
   readonly rows: readonly string[];
+  /** The rows that have scrolled off its top. */
+  readonly history: readonly string[];
   readonly cells: readonly (readonly Cell[])[];
 }
 
@@ -44,28 +46,50 @@ const GREY = /^(?:90|38;5;(?:8|24\d)|38;2;(9\d|1[0-7]\d);\1;\1)$/;
 const ZERO_WIDTH = /(?![\u200d\u00ad])\p{Cf}/gu;
 
 /** The format of the line before the rows that `parseScreen` reads. */
-export const HEADER = "#{pane_width} #{cursor_x} #{cursor_y} #{cursor_flag}";
+const HEADER =
+  "#{pane_width} #{cursor_x} #{cursor_y} #{cursor_flag} #{pane_height} #{alternate_on}";
+/** The limit is in docs/reference/limits.md#agents. */
+const HISTORY_ROWS = 300;
+const CONTROL = /\p{Cc}(?:\[[\d;:]*m|\]8;\P{Cc}*\p{Cc}\\?)?/gu;
+
+/** One call of tmux gets the cursor and the rows, so that both belong to the same picture. */
+export function captureWords(pane: string): string[] {
+  const capture = ["capture-pane", "-pe", "-S", `-${HISTORY_ROWS}`, "-t", pane];
+  return ["display-message", "-p", "-t", pane, HEADER, ";", ...capture];
+}
 
 /** @param captured a header, and the output of `capture-pane -e`, whose styles outlast a row */
 export function parseScreen(captured: string): Screen {
   const [header = "", ...lines] = captured.replace(ZERO_WIDTH, "").split("\n");
-  const [width = 0, x = 0, y = 0, flag] = header.split(" ").map(Number);
+  const [width = 0, x = 0, y = 0, flag, height, isAlternate] = header.split(" ").map(Number);
+  const above = lines.splice(0, lines.length - (height ?? Infinity));
+  // Behind a full-screen program, the scrollback is that of the shell.
+  const history = isAlternate === 1 ? [] : above.map((line) => line.replace(CONTROL, ""));
+  // A style may have begun above the first row.
+  const inherited =
+    above
+      .join("")
+      .match(/\p{Cc}\[[\d;:]*m/gu)
+      ?.slice(-20)
+      .join("") ?? "";
   let [isDim, isBold, isInverse, color] = [false, false, false, "0"];
   const carets: { x: number; y: number }[] = [];
   const cells = lines.map((line, y) => {
-    const row = [...line.matchAll(TOKEN)].flatMap(([, styles, text]): Cell[] => {
-      for (const code of styles === undefined ? [] : (styles.match(STYLE) ?? ["0"])) {
-        if (code === "0" || code === "22") isDim = isBold = false;
-        if (/^(?:0|[39]\d)(?:;|$)/.test(code)) color = code;
-        isBold ||= code === "1";
-        isDim ||= code === "2";
-        if (/^(?:0|2?7)$/.test(code)) isInverse = code === "7";
-      }
-      if (text === undefined) return [];
-      const hasColor = color !== "0" && color !== "39";
-      const cell = { text, isFaint: isDim || GREY.test(color), hasColor, isBold, isInverse };
-      return Bun.stringWidth(text) > 1 ? [cell, { ...cell, text: "" }] : [cell];
-    });
+    const row = [...(y === 0 ? inherited + line : line).matchAll(TOKEN)].flatMap(
+      ([, styles, text]): Cell[] => {
+        for (const code of styles === undefined ? [] : (styles.match(STYLE) ?? ["0"])) {
+          if (code === "0" || code === "22") isDim = isBold = false;
+          if (/^(?:0|[39]\d)(?:;|$)/.test(code)) color = code;
+          isBold ||= code === "1";
+          isDim ||= code === "2";
+          if (/^(?:0|2?7)$/.test(code)) isInverse = code === "7";
+        }
+        if (text === undefined) return [];
+        const hasColor = color !== "0" && color !== "39";
+        const cell = { text, isFaint: isDim || GREY.test(color), hasColor, isBold, isInverse };
+        return Bun.stringWidth(text) > 1 ? [cell, { ...cell, text: "" }] : [cell];
+      },
+    );
     const [first, second] = row.filter((cell) => cell.isInverse && cell.text !== "");
     // tmux drops the spaces at the end of a row, but not their style.
     const isAtEnd = /\p{Cc}\[(?:\d;)*7m(?:\p{Cc}\[[\d;]*m)*$/u.test(line);
@@ -74,7 +98,7 @@ export function parseScreen(captured: string): Screen {
     return row;
   });
   const cursor = { x, y, isVisible: flag === 1 };
-  return { width, cursor, carets, cells, rows: cells.map(textOf) };
+  return { width, cursor, carets, cells, history, rows: cells.map(textOf) };
 }
 
 export function textOf(cells: readonly Cell[]): string {

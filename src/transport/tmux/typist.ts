@@ -33,12 +33,27 @@ interface Paste {
 
 type View = Reading & Sight;
 
+/** For a ping that is sent only while it is needed. */
+interface Condition<Objection> {
+  readonly objection: () => Objection | null;
+  /** Without a text of its own, a ping is complete once a menu has resumed the work. */
+  readonly hasOwnText: boolean;
+}
+
+interface Submitted<Objection> {
+  readonly isTaken: boolean;
+  readonly screen: Screen;
+  readonly objection?: Objection;
+}
+
 export class Typist {
   private readonly pane: Pane;
   private readonly text: string;
   private readonly clock: Clock;
   private profile: Profile | null = null;
   private hasSeenBox = false;
+  /** Whether a menu was told to try again. */
+  private hasResumed = false;
   private paste: Paste = { before: "", unread: "", shown: "" };
 
   constructor(pane: Pane, text: string, clock: Clock) {
@@ -51,7 +66,10 @@ export class Typist {
    * @param id the message, so that its retry does not paste a second time
    * @throws OutboxError `no`
    */
-  async submit(id: string): Promise<{ readonly isTaken: boolean; readonly screen: Screen }> {
+  async submit<Objection>(
+    id: string,
+    condition?: Condition<Objection>,
+  ): Promise<Submitted<Objection>> {
     using _ = this.pane.lock();
     const [sum, before = "", unread = "", shown = ""] = this.pane.format(`#{${PASTE}}`).split(" ");
     // A collapsed paste that no attempt has seen is the user's, unless the ping could be collapsed.
@@ -62,23 +80,48 @@ export class Typist {
     if (!isEntered) {
       view = await this.until(({ hasUnread }) => !hasUnread, 0);
       if (view.hasUnread) throw this.pane.failure(NOT_READING);
-      if (view.state === "limit") view = await this.leaveMenu(view);
+      if (view.state === "limit")
+        view = await this.leaveMenu(view, condition?.hasOwnText === false);
       if (view.state === "limit") return { isTaken: false, screen: view.screen };
+      if (this.hasResumed && condition?.hasOwnText === false)
+        return { isTaken: true, screen: view.screen };
+      const stopped = this.stopIfUnneeded(view, condition);
+      if (stopped !== null) return stopped;
       if (view.state !== "typed") this.pasteText(view, id);
     }
     const typed = isEntered ? view : await this.awaitText(id);
+    const stopped = isEntered ? null : this.stopIfUnneeded(typed, condition);
+    if (stopped !== null) return stopped;
     if (!isEntered) this.pane.press("Enter");
     await this.awaitTaken(typed, id);
     this.pane.set(PASTE, null);
     return { isTaken: true, screen: view.screen };
   }
 
+  /** Erases the ping if it has been pasted, which then stands alone at the prompt. */
+  private stopIfUnneeded<T>(
+    { state, screen }: View,
+    condition?: Condition<T>,
+  ): Submitted<T> | null {
+    const objection = this.hasResumed ? null : condition?.objection();
+    if (objection == null) return null;
+    if (state === "typed" && this.paste.before !== "")
+      this.pane.press(`-N ${this.text.length + 1} BSpace`);
+    this.pane.set(PASTE, null);
+    return { isTaken: false, screen, objection };
+  }
+
   /** Escape is pressed only once, because a second one opens the history in some agents. */
-  private async leaveMenu({ screen: { rows }, isKnown }: View): Promise<View> {
+  private async leaveMenu({ screen: { rows }, isKnown }: View, mayEndHere: boolean): Promise<View> {
     const dialog = rows.join("\n").split("\n╭").at(-1) ?? "";
     const retry = isKnown ? RETRY_OPTION.exec(dialog)?.groups : undefined;
     this.pane.press(retry?.["selected"] ? "Enter" : (retry?.["key"] ?? "Escape"));
+    this.hasResumed = retry !== undefined;
     // The menu comes back if a retry meets the limit again, so the first looks prove nothing.
+    if (this.hasResumed && mayEndHere) {
+      await this.clock.sleep(5 * PATIENCE.pauseMs);
+      return this.look();
+    }
     const view = await this.until(({ state }, looks) => state !== "limit" && (!retry || looks > 4));
     if (view.state === "limit" && retry === undefined)
       throw this.pane.failure(`Escape did not close the limit menu: ${view.quote}`);

@@ -1,0 +1,68 @@
+/** Lists the watched agents with their next pings, and changes nothing. */
+import type { Dispatch } from "../../core/dispatch.ts";
+import { OutboxError } from "../../core/errors.ts";
+import { errorText } from "../../core/format.ts";
+import type { Settings } from "../../settings/settings.ts";
+import { WATCHED } from "../../transport/tmux/program_names.ts";
+import { Server } from "../../transport/tmux/server.ts";
+import type { Context } from "../context.ts";
+import { databaseOf } from "../database/databases.ts";
+import { openOptions, withStore } from "../database/open.ts";
+import { checksumOf } from "./pings.ts";
+import { asUnderCron, routeEnv } from "./route.ts";
+import { stepFor, type Watched, watchedPanes } from "./watch.ts";
+
+export interface AgentState {
+  /** Such as `work:0.1`. */
+  readonly pane: string;
+  readonly agent: string;
+  /** `cancelled`: it is limited, but the user has cancelled its ping. */
+  readonly state: "no_limit" | "limited" | "cancelled";
+  /** Epoch seconds. The next run may still have to enqueue that ping. */
+  readonly next_ping_at: number | null;
+}
+
+/** Returns the reason instead if the panes cannot be read. */
+export async function agentStates(
+  context: Context,
+  settings: Settings,
+): Promise<AgentState[] | string> {
+  const server = new Server(routeEnv(asUnderCron(context).env, settings));
+  const panes = await watchedPanes(server, settings).catch(errorText);
+  if (typeof panes === "string") return panes;
+  const database = databaseOf(context, settings);
+  const ids = panes.flatMap(({ latest }) => latest?.id ?? []);
+  const rows = new Map<string | undefined, Dispatch | undefined>();
+  if (ids.length > 0)
+    await withStore(
+      { ...openOptions(database, context), readOnly: true },
+      context,
+      async (store) => {
+        for (const id of ids) rows.set(id, (await store.find({ id }))?.row);
+      },
+    ).catch((error: unknown) => {
+      if (!(error instanceof OutboxError)) throw error; // `status` reports the database itself
+    });
+  return panes
+    .filter(({ agent }) => agent !== null)
+    .map((pane) => stateOf(context, pane, rows.get(pane.latest?.id), checksumOf(database)));
+}
+
+function stateOf(
+  context: Context,
+  pane: Watched,
+  row: Dispatch | undefined,
+  database: string,
+): AgentState {
+  const { withdraws, ends, ping } = stepFor(context, pane, row, database);
+  const isPending = row?.status === "pending" && withdraws === undefined;
+  const runningAt = row?.status === "delivering" ? row.updated_at : null;
+  const next_ping_at = ping?.dueAt ?? (isPending ? row.next_attempt_at : runningAt);
+  const isLimited = next_ping_at !== null || pane.seen?.conversation.notice !== undefined;
+  return {
+    pane: pane.name,
+    agent: WATCHED.get(pane.agent?.program ?? "") ?? "",
+    state: ends === "cancelled" ? ends : isLimited ? "limited" : "no_limit",
+    next_ping_at,
+  };
+}

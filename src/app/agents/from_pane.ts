@@ -1,0 +1,68 @@
+/** Reads the limit in a seat's pane, for `revive --from-pane`. */
+import type { Answer } from "../../core/dispatch.ts";
+import { OutboxError } from "../../core/errors.ts";
+import { type Limit, REVIVAL_KIND } from "../../core/revival.ts";
+import { policyFor, type Settings } from "../../settings/settings.ts";
+import { Pane } from "../../transport/tmux/pane.ts";
+import { ONLY_A_SHELL } from "../../transport/tmux/receiver.ts";
+import type { Context } from "../context.ts";
+import { databaseOf } from "../database/databases.ts";
+import {
+  LATEST,
+  type Latest,
+  limitOf,
+  namesSameTime,
+  parseLatest,
+  progressSince,
+  resetOf,
+  STALE_S,
+} from "./limits.ts";
+import { checksumOf, keyAfter } from "./pings.ts";
+
+export interface LimitInPane {
+  readonly limit: Limit;
+  /** How long ago its reset was, if that still means now. */
+  readonly lateS: number;
+  /** Set if the usual dedup key, of the seat and the reset, would be wrong. */
+  readonly key: string | undefined;
+  /** Lets later calls and the watcher find the ping. */
+  readonly remember: (ping: Answer, key: string) => void;
+}
+
+/**
+ * Returns the same limit at every call, for as long as the agent stands there.
+ * @throws OutboxError `no`, `usage`
+ */
+export function limitInPane(context: Context, settings: Settings, seat: string): LimitInPane {
+  const pane = new Pane(seat, { ...context.env, ...policyFor(settings, REVIVAL_KIND)?.env });
+  const refusal = (why: string): OutboxError =>
+    new OutboxError("no", `tmux ${seat}: ${why}`, "use --reset-in or --reset-epoch");
+  const [seen, now] = [pane.see(), context.clock.now()];
+  if (seen === null) throw refusal(ONLY_A_SHELL);
+  const latest = parseLatest(pane.format(`#{${LATEST}}`));
+  const progress = latest && latest.ended !== "over" && progressSince(latest.limit, seen, now);
+  const { notice } = seen.conversation;
+  if (latest && progress === "answered")
+    pane.set(LATEST, JSON.stringify({ ...latest, ended: "over" }));
+  if (notice === undefined)
+    throw refusal("the pane shows no rate limit notice after its last answer");
+  const lateS = ({ reset }: Limit): number => (now - reset <= STALE_S ? now - reset : 0);
+  if (latest && progress === "waiting") {
+    const { limit, key } = latest;
+    const isCurrent = namesSameTime(limit, seen.conversation) && now - limit.reset <= STALE_S;
+    if (isCurrent || limit.notice === notice.mark)
+      return { limit, lateS: lateS(limit), key, remember() {} };
+  }
+  const reset = resetOf(context, notice.time, seen.agent, STALE_S);
+  if (reset === null) throw refusal("the pane has a rate limit notice without a time");
+  const limit = limitOf(seen, reset);
+  const database = checksumOf(databaseOf(context, settings));
+  return {
+    limit,
+    lateS: lateS(limit),
+    // The ping of an earlier process may have the key of this reset.
+    key: latest?.limit.reset === limit.reset ? keyAfter(latest.id, limit) : undefined,
+    remember: ({ id, next_attempt_at: dueAt }, key) =>
+      pane.set(LATEST, JSON.stringify({ id, key, database, dueAt, limit } satisfies Latest)),
+  };
+}

@@ -1,0 +1,113 @@
+/** Enqueues and withdraws the pings that belong to a limit. */
+import { ALERT_KIND, limitAlertOf } from "../../core/alert.ts";
+import type { Dispatch } from "../../core/dispatch.ts";
+import { withBody } from "../../core/envelope.ts";
+import { invariant } from "../../core/errors.ts";
+import { ORIGIN_FIELDS } from "../../core/origin.ts";
+import { checkRequest } from "../../core/request.ts";
+import {
+  DEFAULT_REVIVAL_TTL_S,
+  type Limit,
+  LIMIT_TOPIC,
+  REFUSALS_TO_REPORT,
+  REVIVAL_KIND,
+  WAKE_ACTOR,
+} from "../../core/revival.ts";
+import { sha256 } from "../../platform/hash.ts";
+import { hostName } from "../../platform/host.ts";
+import { attemptLimitFor, limitsFor, type Settings } from "../../settings/settings.ts";
+import type { Store } from "../../store/store.ts";
+import type { NamedDatabase } from "../database/databases.ts";
+import type { Latest } from "./limits.ts";
+
+/** Such a ping does no harm if it is late, so it outlasts a night's sleep. */
+const TTL_S = 24 * 3_600;
+
+const UNNEEDED = {
+  answered: "the agent has answered since its limit",
+  working: "the agent is working again",
+  replaced: "the agent has ended or been replaced",
+  renewed: "the agent is still at its limit, and gets a newer ping",
+};
+export type Unneeded = keyof typeof UNNEEDED;
+
+/** An open database for pings. */
+export interface Pings {
+  readonly store: Store;
+  readonly database: NamedDatabase;
+  readonly settings: Settings;
+}
+
+interface Body {
+  readonly reset_epoch?: number;
+  readonly text?: string;
+  readonly limit?: Limit;
+}
+
+export function bodyOf(row: Dispatch | undefined): Body {
+  const body: Body = Object(row && withBody(row).body);
+  // A producer's own message may have a field of this name.
+  const { limit, ...rest } = body;
+  return typeof limit?.process === "string" ? body : rest;
+}
+
+/** Returns for how long after its reset a ping was to be sent, for its follow-up. */
+export function ttlOf(row: Dispatch | undefined): number {
+  const { reset_epoch: reset } = bodyOf(row);
+  return Math.max(DEFAULT_REVIVAL_TTL_S, row?.expires_at && reset ? row.expires_at - reset : 0);
+}
+
+export function checksumOf({ path }: Pick<NamedDatabase, "path">): string {
+  return sha256(path).slice(0, 12);
+}
+
+/** Whoever enqueues the successor of a ping derives the same key, so there is only one. */
+export function keyAfter(previousId: string | undefined, { process }: Limit): string {
+  return `revival:${sha256(`${process} ${previousId}`).slice(0, 24)}`;
+}
+
+/**
+ * Enqueues a ping, and reports a limit that does not lift.
+ * @param previous the last ping for the same limit, whose text and origin stay
+ */
+export async function enqueuePing(
+  { store, database, settings }: Pings,
+  { seat, key, limit, dueAt }: Pick<Latest, "key" | "limit" | "dueAt"> & { readonly seat: string },
+  previous: Dispatch | undefined,
+): Promise<Latest> {
+  const ping = {
+    ...Object.fromEntries(ORIGIN_FIELDS.map((field) => [field, previous?.[field]])),
+    kind: REVIVAL_KIND,
+    deliver_to: seat,
+    body: { reset_epoch: dueAt - limit.slack, text: bodyOf(previous).text, limit },
+    dedup_key: key,
+    not_before: dueAt,
+    expires_at: dueAt + (previous === undefined ? TTL_S : ttlOf(previous)),
+  };
+  const requests = [checkRequest(ping, limitsFor(settings, REVIVAL_KIND))];
+  const { to } = settings.alerts;
+  const isLasting = limit.refusals >= REFUSALS_TO_REPORT;
+  const isNews = isLasting && (bodyOf(previous).limit?.refusals ?? 0) < REFUSALS_TO_REPORT;
+  if (isNews && previous !== undefined && to !== undefined) {
+    const options = { to, naming: database.naming, ...attemptLimitFor(settings, ALERT_KIND) };
+    requests.push(limitAlertOf(previous, limit.refusals, options));
+  }
+  const [answer] = await store.enqueue(requests);
+  invariant(answer !== undefined, "each request has an answer");
+  if (isLasting) await store.beginNotice(`${LIMIT_TOPIC}${hostName()} ${limit.pane}`, answer.id);
+  return { id: answer.id, key, database: checksumOf(database), dueAt, limit };
+}
+
+/**
+ * Ends a ping as cancelled, which raises no alert. Returns why, or null if it could not be ended.
+ * @param isOwn whether the caller is the running attempt of this ping
+ */
+export async function withdraw(
+  store: Store,
+  id: string,
+  why: Unneeded,
+  isOwn = false,
+): Promise<string | null> {
+  const options = { actor: WAKE_ACTOR, summary: UNNEEDED[why], force: isOwn, dryRun: false };
+  return (await store.cancel({ id }, options)).outcome === "changed" ? UNNEEDED[why] : null;
+}

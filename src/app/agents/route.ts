@@ -1,0 +1,57 @@
+/** Finds the tmux server that the route for pings reaches. */
+import { OutboxError } from "../../core/errors.ts";
+import { REVIVAL_KIND } from "../../core/revival.ts";
+import { policyFor, type Settings } from "../../settings/settings.ts";
+import { Pane } from "../../transport/tmux/pane.ts";
+import { Server } from "../../transport/tmux/server.ts";
+import type { Context } from "../context.ts";
+import { LATEST } from "./limits.ts";
+import { parseScript, readScript, runsPlainWake } from "./wake_script.ts";
+
+type Env = Context["env"];
+
+function scriptOf(settings: Settings): string {
+  const command = policyFor(settings, REVIVAL_KIND)?.notify_template ?? [];
+  return command.length === 1 ? readScript(command.join()) : `${command.join(" ")} `;
+}
+
+/** Returns the environment that `wake` gets from a runner with this one. */
+export function routeEnv(runnerEnv: Env, settings: Settings): Env {
+  const env = { ...runnerEnv, ...policyFor(settings, REVIVAL_KIND)?.env };
+  const { tmuxDirectory } = parseScript(scriptOf(settings));
+  const more = [tmuxDirectory, `${env["HOME"]}/.local/bin`, "/usr/local/bin"];
+  return { ...env, PATH: [env["PATH"] || "/usr/bin:/bin", ...more].filter(Boolean).join(":") };
+}
+
+/** Cron and services do not run inside the tmux server of the user's shell. */
+export function asUnderCron(context: Context): Context {
+  return { ...context, env: { ...context.env, TMUX: undefined } };
+}
+
+/** Says why `wake` would not find each of these seats now. Another route has no such problems. */
+export async function seatProblems(
+  context: Context,
+  settings: Settings,
+  seats: readonly string[],
+): Promise<string[]> {
+  const script = scriptOf(settings);
+  const { agents } = parseScript(script);
+  if ((agents === null && !runsPlainWake(script)) || /^[^#\n]*\bssh /m.test(script)) return [];
+  const env = routeEnv(asUnderCron(context).env, settings);
+  const rule = agents && { names: agents, command: "outbox init --agents --add" };
+  // `Pane` would wait for a hung server.
+  const ofServer = await problemOf(() => new Server(env).panes(LATEST, []));
+  if (ofServer.length > 0) return ofServer;
+  const all = seats.map((seat) => problemOf(() => new Pane(seat, env, rule).requireAgent()));
+  return (await Promise.all(all)).flat();
+}
+
+async function problemOf(check: () => unknown): Promise<string[]> {
+  try {
+    await check();
+    return [];
+  } catch (error) {
+    if (error instanceof OutboxError) return [error.message];
+    throw error;
+  }
+}

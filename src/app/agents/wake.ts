@@ -1,0 +1,154 @@
+/** Wakes the agent in a tmux pane, and schedules the next ping if the agent is limited again. */
+import type { Dispatch } from "../../core/dispatch.ts";
+import { OutboxError } from "../../core/errors.ts";
+import { errorText } from "../../core/format.ts";
+import { inheritedOrigin } from "../../core/origin.ts";
+import { checkRequest } from "../../core/request.ts";
+import { REVIVAL_KIND, revivalRequests } from "../../core/revival.ts";
+import { quoted } from "../../core/text.ts";
+import type { Reset } from "../../core/time.ts";
+import { userFile } from "../../settings/file.ts";
+import { limitsFor } from "../../settings/settings.ts";
+import type { AgentsOnly } from "../../transport/tmux/agents_only.ts";
+import { latestNotice, newNotice, REFUSAL_MS } from "../../transport/tmux/notices.ts";
+import { Pane, unlessRefused } from "../../transport/tmux/pane.ts";
+import { checkAgentName } from "../../transport/tmux/program_names.ts";
+import { Typist } from "../../transport/tmux/typist.ts";
+import type { Context } from "../context.ts";
+import { databaseOf } from "../database/databases.ts";
+import { createOptions, openOptions, withStore } from "../database/open.ts";
+import { enqueueSettings } from "../database/settings.ts";
+import { AGAIN_S, dueAtOf, LATEST, type Latest, limitOf, parseLatest, resetOf } from "./limits.ts";
+import { bodyOf, checksumOf, type Pings, ttlOf, withdraw } from "./pings.ts";
+import { wakeAtLimit, type Woken } from "./wake_at_limit.ts";
+
+interface Ping {
+  readonly seat: string;
+  readonly text: string;
+  /** Whether the input was the body of a ping that belongs to a limit. */
+  readonly hasLimit: boolean;
+}
+
+/**
+ * @param agents the values of --agent; null without --agents-only
+ * @throws OutboxError `no`
+ */
+export async function wake(
+  context: Context,
+  ping: Ping,
+  agents: readonly string[] | null,
+): Promise<Woken> {
+  const { env } = context;
+  const rule = agents && agentsOnly(context, ping.seat, agents);
+  const id = env["OUTBOX_ID"];
+  const found = id === undefined ? "OUTBOX_ID is not set" : await findPing(context, id);
+  const row = typeof found === "string" ? undefined : found;
+  const { limit } = bodyOf(row);
+  if (row !== undefined && limit !== undefined) {
+    // The ID of a pane outlasts the name of its session.
+    const attempt = { ...ping, row, limit, findPane: () => new Pane(limit.pane, env, rule) };
+    return withPings(context, openOptions, (pings) => wakeAtLimit(context, pings, attempt));
+  }
+  const pane = new Pane(ping.seat, env, rule);
+  // Only a ping by hand can do without its row.
+  if (
+    typeof found === "string" &&
+    (ping.hasLimit || pane.format(`#{${LATEST}}`).includes(`"id":"${id}"`))
+  )
+    throw pane.failure(`cannot read the ping, so nothing was typed: ${found}`);
+  return wakeAnyway(context, pane, ping, row);
+}
+
+/** Returns the reason instead if it cannot be read. */
+async function findPing(context: Context, id: string): Promise<Dispatch | string> {
+  try {
+    const quiet = { ...context, warn() {} };
+    const found = await withPings(quiet, openOptions, ({ store }) => store.find({ id }));
+    return found?.row ?? "it is not in the database";
+  } catch (error) {
+    if (error instanceof OutboxError) return error.message;
+    throw error;
+  }
+}
+
+async function withPings<T>(
+  context: Context,
+  open: typeof openOptions,
+  work: (pings: Pings) => Promise<T>,
+): Promise<T> {
+  const { settings } = await enqueueSettings({ ...context, skipsSchedules: true });
+  const database = databaseOf(context, settings);
+  // The runner has accepted the place of its database.
+  const allowSharedDir = context.allowSharedDir || context.env["OUTBOX_DELIVER_TO"] !== undefined;
+  const options = { ...open(database, context), allowNetworkFs: true, allowSharedDir };
+  return withStore(options, context, (store) => work({ store, database, settings }));
+}
+
+async function wakeAnyway(
+  context: Context,
+  pane: Pane,
+  ping: Ping,
+  row?: Dispatch,
+): Promise<Woken> {
+  const { env, clock } = context;
+  const { text } = ping;
+  const { isTaken, screen } = await new Typist(pane, text, clock).submit(env["OUTBOX_ID"] ?? "");
+  if (isTaken) await clock.sleep(REFUSAL_MS);
+  const seen = unlessRefused(() => pane.see());
+  const notice = isTaken ? seen && newNotice(screen, seen.screen, text) : latestNotice(screen);
+  // A tool's output may look like a notice.
+  const hasGoneOn = /^(?:answered|working)$/.test(seen?.conversation.state ?? "");
+  if (isTaken && (notice === null || hasGoneOn)) return { is: "taken" };
+  const named = unlessRefused(() => resetOf(context, notice?.time, seen?.agent ?? null));
+  const ahead = named !== null && dueAtOf(named) > clock.now() ? named : null;
+  // Without a later time, the retries of a ping that was not taken serve better than another ping.
+  if (!isTaken && !ahead) throw pane.failure("the agent is still at its limit");
+  const waitS = named === null ? AGAIN_S.unknown : AGAIN_S.passed;
+  const reset = ahead ?? { epochS: Math.ceil(clock.now() + waitS), slackS: 0 };
+  const is = isTaken ? "limited" : "retry";
+  if (!isTaken && (row?.expires_at ?? Infinity) > dueAtOf(reset))
+    return { is, until: dueAtOf(reset) };
+  const latest = unlessRefused(() => parseLatest(pane.format(`#{${LATEST}}`)));
+  const next = await pingAgain(context, ping, row, reset, latest?.id).catch((error: unknown) => {
+    throw pane.failure(`limited again, and no ping could be scheduled: ${errorText(error)}`);
+  });
+  if (seen !== null) pane.set(LATEST, JSON.stringify({ ...next, limit: limitOf(seen, reset) }));
+  return { is, until: next.dueAt };
+}
+
+/** Under a runner, the names are in the script that `init` wrote. */
+function agentsOnly({ env }: Context, seat: string, names: readonly string[]): AgentsOnly {
+  names.forEach(checkAgentName);
+  if (env["OUTBOX_DELIVER_TO"] === undefined)
+    return { names, command: `outbox wake ${quoted(seat)} --agents-only` };
+  const config = env["OUTBOX_CONFIG"];
+  const file = config && config !== userFile(env) ? ` ${quoted(config)}` : "";
+  return { names, command: `outbox init${file} --agents --add` };
+}
+
+/** Schedules a ping like the current one, in place of one that waits for the same limit. */
+function pingAgain(
+  context: Context,
+  ping: Ping,
+  row: Dispatch | undefined,
+  reset: Reset,
+  latestId: string | undefined,
+): Promise<Omit<Latest, "limit">> {
+  return withPings(context, createOptions, async ({ store, database, settings }) => {
+    const kind = row?.kind ?? REVIVAL_KIND;
+    const limits = limitsFor(settings, kind);
+    // A script may have scheduled this time already, but a ping that is over must not suppress ours.
+    for (let resetEpoch = reset.epochS; ; resetEpoch++) {
+      const how = { resetEpoch, marginS: reset.slackS, ttlS: ttlOf(row), text: ping.text };
+      const requests = revivalRequests([row?.deliver_to ?? ping.seat], how).map((request) =>
+        checkRequest({ ...request, ...inheritedOrigin(context.env), kind }, limits),
+      );
+      const [answer] = await store.enqueue(requests);
+      const [key, dueAt] = [requests[0]?.dedup_key ?? "", resetEpoch + reset.slackS];
+      if (answer?.status !== "pending") continue;
+      const old = latestId && latestId !== answer.id && (await store.find({ id: latestId }));
+      if (old && bodyOf(old.row).limit) await withdraw(store, old.row.id, "renewed");
+      return { id: answer.id, key, database: checksumOf(database), dueAt };
+    }
+  });
+}

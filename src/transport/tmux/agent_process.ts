@@ -1,0 +1,49 @@
+/** Finds the process of the agent in a pane, and what its environment says. */
+import type { Zone } from "../../core/clock.ts";
+import { fixedZone, namedZone } from "../../core/time_zones.ts";
+import { holderOf } from "../../platform/host.ts";
+import { environmentOf, type Process } from "../../platform/linux.ts";
+import { orNull } from "../../platform/system.ts";
+import { AGENTS, programName } from "./program_names.ts";
+import { descendants } from "./receiver.ts";
+
+export interface AgentProcess {
+  readonly pid: string;
+  readonly program: string;
+  /** Tells it from every other process, also from a later one with its ID. */
+  readonly holder: string;
+}
+
+/** Returns the outermost known agent in the foreground of a terminal, or of one within it. */
+export function agentIn(all: readonly Process[], terminal: string): AgentProcess | null {
+  const front = all.filter((each) => each.terminal === terminal && each.isForeground);
+  const inner = descendants(all, front).filter((it) => it.terminal !== "" && it.isForeground);
+  const agents = [...front, ...inner].filter((each) => AGENTS.has(programName(each)));
+  const started = agents.flatMap((each) => descendants(all, [each]));
+  const agent = agents.find((each) => !started.includes(each));
+  return agent === undefined ? null : processOf(agent);
+}
+
+export function processOf(found: Process): AgentProcess {
+  return { pid: found.pid, program: programName(found), holder: holderOf(found.pid) };
+}
+
+/** Returns the zone in which a process prints times, with its `TZ`; null if it is ours or unknown. */
+export function zoneOf(
+  { pid }: AgentProcess,
+  ours: string | undefined,
+): { readonly zone: Zone; readonly TZ: string | undefined } | null {
+  const variables = environmentOf(pid);
+  const TZ = variables?.find((each) => each.startsWith("TZ="))?.slice(3);
+  if (variables === null || TZ === ours) return null;
+  const zone = (TZ && namedZone(TZ.replace(/^:?(?:\/.*zoneinfo\/)?/, ""))) || currentOffsetIn(TZ);
+  return zone && { zone, TZ };
+}
+
+/** Only the C library reads rules such as `JST-9`, or the system's zone under another `TZ`. */
+function currentOffsetIn(TZ: string | undefined): Zone | null {
+  const printed = orNull(() => Bun.spawnSync(["/bin/date", "+%z"], { env: { TZ } }).stdout);
+  const [, sign, hours, minutes] = /^([+-])(\d\d)(\d\d)/.exec(String(printed)) ?? [];
+  if (sign === undefined) return null;
+  return fixedZone(Number(sign + hours) * 3_600 + Number(sign + minutes) * 60);
+}

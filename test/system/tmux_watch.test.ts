@@ -1,0 +1,168 @@
+/** A runner watches stand-in agents in a real tmux. `npm run test:agents` has the real agents. */
+import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { freshSchema } from "../fixtures/postgres/database.ts";
+import { SOURCES } from "../fixtures/tmux/desk.ts";
+import { inHours, notice, QUESTION, WatchedDesk } from "../fixtures/tmux/watched_desk.ts";
+import { BINARY } from "../support/home.ts";
+import { until } from "../support/workstation.ts";
+
+setDefaultTimeout(180_000);
+
+describe.each(["sqlite", "postgres"])("on %s", (engine) => {
+  async function deskOn(stack: AsyncDisposableStack): Promise<WatchedDesk> {
+    const desk = stack.use(new WatchedDesk());
+    if (engine === "postgres")
+      desk.edit("# database: ", `database: ${stack.use(await freshSchema()).address} # `);
+    return desk;
+  }
+
+  test("a limit has one ping, also with several runners and grouped or renamed sessions", async () => {
+    await using stack = new AsyncDisposableStack();
+    const desk = await deskOn(stack);
+    await desk.start("❯ work\n  ⎿  Usage limit reached. Try again in 2h.");
+    desk.run("tmux new -d -t work -s view");
+    expect(desk.run("for n in 1 2 3 4; do outbox run --once & done; wait")).toBe("");
+    desk.run("tmux rename -t work a; tmux rename -t view b; outbox revive a --from-pane");
+    expect(desk.run("outbox run --once --db ~/other.db; outbox ls --db ~/other.db")).not.toContain(
+      "ping",
+    );
+    desk.tick();
+    expect(desk.pings()).toHaveLength(1);
+    desk.write("~/work.reply", QUESTION);
+    desk.sendNow();
+    desk.tick();
+    expect([desk.read("work"), desk.pings()]).toMatchObject(["go on\r", [{ status: "delivered" }]]);
+  });
+
+  test("a limit that does not lift is tried ever more rarely, and reported once", async () => {
+    await using stack = new AsyncDisposableStack();
+    const desk = await deskOn(stack);
+    const passed = notice(inHours(-1));
+    desk.write("~/work.reply", passed);
+    await desk.start(`❯ work\n${passed}`);
+    desk.run("outbox hold --all; outbox run --once; outbox resume --all");
+    for (const minutes of [5, 10, 20, 40]) {
+      desk.sendNow();
+      desk.tick();
+      const waits = desk.pings("--status pending").map((it) => it.next_attempt_at - it.created_at);
+      expect(waits.map((waitS) => Math.round(waitS / 60))).toEqual([minutes]);
+      expect(/still at its limit/.test(desk.run("outbox status --check"))).toBe(minutes >= 20);
+    }
+    expect(desk.read("messages.txt")).toMatch(/^The agent in work:.%0 .* after 3 pings.*\n$/);
+    await desk.say(desk.read("work.said") + QUESTION);
+    desk.tick();
+    expect([desk.dueTimes(), desk.run("outbox status --check")]).toEqual([[], ""]);
+  });
+});
+
+test.each([...SOURCES])("with %s, only an agent at its limit gets a ping", async (source) => {
+  using desk = new WatchedDesk(undefined, source);
+  await desk.start(desk.limited + "\n  ◻ A task".repeat(90));
+  await desk.start(desk.limited + QUESTION, "resumed");
+  await desk.open("pager", "tail -n 200 -f ~/work.said");
+  desk.tick();
+  const [next_attempt_at, expires_at] = [desk.reset + 60, desk.reset + 60 + 86_400];
+  expect(desk.pings()).toMatchObject([{ deliver_to: "work:.%0", next_attempt_at, expires_at }]);
+  const listed = /Claude Code +resumed:0.0 +none.*\nClaude Code +work:0.0 +at .*\(in \dh/;
+  expect(desk.run("outbox status")).toMatch(listed);
+  expect(JSON.parse(desk.run("outbox status --json")).agents).toMatchObject([
+    { pane: "resumed:0.0", agent: "Claude Code", state: "no_limit", next_ping_at: null },
+    { pane: "work:0.0", state: "limited", next_ping_at: next_attempt_at },
+  ]);
+});
+
+test("nothing is watched until init adds the setting, and then only the named sessions", async () => {
+  using desk = new WatchedDesk("--agents");
+  for (const name of ["work", "work2"]) await desk.start(desk.limited, name);
+  expect(desk.run("outbox init --agents --watch")).toMatch(/left unchanged[^]*watch_agents: true/);
+  desk.tick();
+  expect(desk.pings()).toEqual([]);
+  expect(desk.run("outbox init --agents --watch --add")).toMatch(/unattended[^]*work2:0.0 +at /);
+  desk.edit("# watch_sessions", "watch_sessions");
+  desk.tick();
+  expect(desk.pings()).toMatchObject([{ deliver_to: "work:.%0" }]);
+});
+
+test("a slow refusal gets another ping", async () => {
+  using desk = new WatchedDesk();
+  await desk.start();
+  desk.write("~/work.reply", "\n✽ Thinking…");
+  desk.tick();
+  desk.sendNow();
+  desk.tick();
+  expect(desk.pings()).toMatchObject([{ status: "delivered" }]);
+  await desk.say(`${desk.limited}\n\n❯ go on\n${notice(desk.reset)}`);
+  desk.tick();
+  expect(desk.dueTimes()).toEqual([desk.reset + 60]);
+});
+
+test("the ping follows a reset that moves, and gives way to the follow-up of a ping by hand", async () => {
+  using desk = new WatchedDesk();
+  await desk.start();
+  desk.tick();
+  await desk.say(`${desk.limited}\n\n❯ please\n${notice(desk.reset + 3_600)}`);
+  desk.tick();
+  expect(desk.dueTimes()).toEqual([desk.reset + 3_660]);
+  desk.write("~/work.reply", notice(desk.reset));
+  desk.run("outbox revive work --reset-in 0; outbox run --once");
+  desk.tick();
+  expect(desk.dueTimes()).toEqual([desk.reset + 60]);
+});
+
+test("a cancelled ping stays cancelled until the next limit, also after a purge", async () => {
+  using desk = new WatchedDesk();
+  await desk.start();
+  for (const line of ["true", "outbox cancel 1", "outbox purge 1"])
+    desk.run(`${line}; outbox run --once`);
+  await desk.say(`${desk.limited}\n\n❯ please\n${notice(desk.reset)}`);
+  desk.tick();
+  expect(desk.pings()).toEqual([]);
+  expect(desk.run("outbox status")).toMatch(/work:0.0 +cancelled/);
+  await desk.say(`${desk.limited}${QUESTION}\n\n❯ no\n${notice(desk.reset + 3_600)}`);
+  desk.tick();
+  expect(desk.dueTimes()).toEqual([desk.reset + 3_660]);
+});
+
+test.each([14, 70])("after %d hours of sleep, a ping is due without an alert", async (hours) => {
+  using desk = new WatchedDesk();
+  await desk.start();
+  desk.run("outbox run --once; outbox hold --kind revival_ping");
+  await desk.tickAfter(hours * 3_600);
+  expect(desk.dueTimes().map((at) => at <= inHours(hours) + 60)).toEqual([true]);
+  expect(desk.run("outbox ls")).not.toContain("dead_letter");
+});
+
+test.each([
+  ["Asia/Tokyo", 9],
+  [":/usr/share/zoneinfo/Pacific/Honolulu", -10],
+  ["IST-5:30", 5.5],
+])("a time without a zone is in the agent's TZ %s", async (TZ, hours) => {
+  using desk = new WatchedDesk();
+  for (const name of ["work", "polled"])
+    await desk.start(`❯ work\n${notice(desk.reset + hours * 3_600, "")}`, name, `TZ=${TZ}`);
+  desk.run("export TZ=America/Bogota; outbox revive polled --from-pane; outbox run --once");
+  expect(desk.dueTimes()).toEqual([desk.reset + 60, desk.reset + 60]);
+});
+
+test("without a server a run is silent, and beside a hung one it delivers", async () => {
+  using desk = new WatchedDesk();
+  desk.tick();
+  await desk.start();
+  const server = Number(desk.run("tmux display -p '#{pid}'"));
+  process.kill(server, "SIGSTOP");
+  using _ = { [Symbol.dispose]: () => void process.kill(server, "SIGCONT") };
+  expect(desk.run("outbox enqueue --quiet --text hi; outbox run --once")).toContain("not answer");
+  expect(desk.read("messages.txt")).toBe("hi\n");
+  desk.tick();
+  expect(desk.run("outbox status --check")).toContain("Cannot watch the agents");
+});
+
+test("a service keeps looking", async () => {
+  using desk = new WatchedDesk();
+  await desk.start();
+  await using _ = Bun.spawn([BINARY, "run"], { env: desk.env, stderr: "ignore" });
+  await until(() => desk.pings().length === 1);
+  await desk.start(desk.limited, "later");
+  while (desk.pings().length < 2) await Bun.sleep(1_000);
+  expect(desk.dueTimes()).toEqual([desk.reset + 60, desk.reset + 60]);
+});

@@ -31,7 +31,13 @@ const installed = Bun.spawnSync(install, { cwd: suite });
 if (!installed.success) fail(installed.stderr.toString());
 
 const scratch = mkdtempSync(join(tmpdir(), "ob-"));
-const tests = [process.execPath, "test", "--timeout=300000", "./test/agents/agents.test.ts"];
+const tests = [
+  process.execPath,
+  "test",
+  "--timeout=300000",
+  "./test/agents/agents.test.ts",
+  "./test/agents/night.test.ts",
+];
 process.exitCode = await Bun.spawn(
   [...ISOLATED, "sh", "-ec", 'ip link set lo up; "$@"', "sh", ...tests, ...process.argv.slice(2)],
   {

@@ -8,7 +8,6 @@ import { dependencies } from "./package.json" with { type: "json" };
 import { CLAUDE, CODEX, GEMINI, LAYOUTS, OPENCODE, PI, QWEN } from "./programs.ts";
 import { Seat } from "./seat.ts";
 
-const PAGE = "docs/heartbeats.md";
 const REFERENCE = "docs/reference/agents.md";
 const DRAFT = "delete the old backups in";
 const DELIVERED = { status: "delivered" };
@@ -199,8 +198,6 @@ describe.each([CLAUDE, CODEX, GEMINI])("$name at its limit", (program) => {
     seat.api.resetsAt += 3 * 3_600;
     await seat.retry();
     await expectPingAtReset(seat, "go on");
-    // Gemini CLI never took the first ping, which would have expired by now.
-    await seat.run("outbox", "cancel", "--failing", "--yes");
     seat.api.mode = "ok";
     await seat.retry();
     await seat.shows("All done");
@@ -230,22 +227,6 @@ test("Claude Code's list of sessions gets no new conversation", async () => {
 });
 
 describe("the guide's recipe", () => {
-  test("for Claude Code's hook schedules one ping, also beside the ping of wake", async () => {
-    await using seat = new Seat(CLAUDE);
-    seat.write("bin/on-limit", blockWith(PAGE, "# ~/bin/on-limit").text);
-    seat.write(".claude/settings.json", blockWith(PAGE, '"StopFailure"').text);
-    await seat.start();
-    seat.api.mode = "limit";
-    await seat.say("first task", "limit");
-    await seat.until(async () => (await seat.pending()).length > 0);
-    seat.api.resetsAt += 3_600;
-    await seat.retry();
-    expect(await seat.heard("go on")).toEqual(["go on"]);
-    const [ping, ...others] = await seat.pending();
-    expect(others).toEqual([]);
-    expect((ping?.next_attempt_at ?? 0) - seat.api.resetsAt).toBeWithin(0, 91);
-  });
-
   test("for codex queue wakes an open and a closed session, and leaves a draft alone", async () => {
     await using seat = await new Seat(CODEX).start();
     seat.write(".config/outbox/settings.yaml", blockWith(REFERENCE, "codex queue").text);

@@ -26,7 +26,12 @@ export const COMMAND = "touch approved.txt";
 
 export class MockApi implements Disposable {
   mode: Mode = "ok";
+  /** The mode after the next answer. */
+  next: Mode = "ok";
   reply = "All done.";
+  command = COMMAND;
+  /** How long a refusal takes. */
+  refusalMs = 0;
   /** When the limit ends, in epoch seconds. It is in the middle of a minute. */
   resetsAt = Math.floor(Date.now() / 60_000) * 60 + 7_230;
   /** What the user has said, according to each request for a turn of the conversation. */
@@ -60,12 +65,14 @@ export class MockApi implements Disposable {
     const isTurn = this.#api === "responses" ? !body.text?.format : (body.tools?.length ?? 0) > 0;
     const mode = isTurn ? this.mode : "ok";
     if (isTurn) this.requests.push(userTexts(body));
-    if (mode === "limit") return refusal(this.#api, this.resetsAt);
-    if (isTurn) this.mode = "ok";
+    if (mode === "limit")
+      return Bun.sleep(this.refusalMs).then(() => refusal(this.#api, this.resetsAt));
+    if (isTurn) [this.mode, this.next] = [this.next, "ok"];
     if (this.#api === "gemini" && !request.url.includes("stream"))
       return Response.json(candidate({ text: "{}" }, "STOP"));
     const events = STREAMS[this.#api](
       mode === "tool" ? null : words(isTurn ? this.reply : "{}", mode),
+      this.command,
     );
     return new Response(ReadableStream.from(serverSent(events)), {
       headers: { "content-type": "text/event-stream" },
@@ -106,8 +113,8 @@ function candidate(part: object, finishReason?: string): object {
 }
 
 /** Streams a reply, or a call of the shell tool if there are no words. */
-const STREAMS: Readonly<Record<Api, (reply: Words | null) => Events>> = {
-  async *responses(reply) {
+const STREAMS: Readonly<Record<Api, (reply: Words | null, command: string) => Events>> = {
+  async *responses(reply, command) {
     const id = crypto.randomUUID();
     yield { type: "response.created", response: { id } };
     const message = { type: "message", role: "assistant", id, content: [] };
@@ -118,7 +125,7 @@ const STREAMS: Readonly<Record<Api, (reply: Words | null) => Events>> = {
       yield { type: "response.output_text.delta", delta };
     }
     const call = {
-      cmd: COMMAND,
+      cmd: command,
       sandbox_permissions: "require_escalated",
       justification: "May I?",
     };
@@ -134,12 +141,12 @@ const STREAMS: Readonly<Record<Api, (reply: Words | null) => Events>> = {
     yield { type: "response.output_item.done", item };
     yield { type: "response.completed", response: { id } };
   },
-  async *gemini(reply) {
+  async *gemini(reply, command) {
     for await (const text of reply ?? []) yield candidate({ text });
-    const functionCall = { name: "run_shell_command", args: { command: COMMAND } };
+    const functionCall = { name: "run_shell_command", args: { command } };
     yield candidate(reply === null ? { functionCall } : { text: " " }, "STOP");
   },
-  async *messages(reply) {
+  async *messages(reply, command) {
     const [id, usage] = [crypto.randomUUID(), { input_tokens: 1, output_tokens: 1 }];
     const message = { id, type: "message", role: "assistant", model: "mock", content: [], usage };
     const delta = (more: object): object => ({
@@ -155,12 +162,12 @@ const STREAMS: Readonly<Record<Api, (reply: Words | null) => Events>> = {
     yield { type: "content_block_start", index: 0, content_block: block };
     for await (const text of reply ?? []) yield delta({ type: "text_delta", text });
     if (reply === null)
-      yield delta({ type: "input_json_delta", partial_json: JSON.stringify({ command: COMMAND }) });
+      yield delta({ type: "input_json_delta", partial_json: JSON.stringify({ command }) });
     yield { type: "content_block_stop", index: 0 };
     yield { type: "message_delta", delta: { stop_reason: reply ? "end_turn" : "tool_use" }, usage };
     yield { type: "message_stop" };
   },
-  async *chat(reply) {
+  async *chat(reply, command) {
     const chunk = (delta: object, finish_reason: string | null = null): object => ({
       id: "mock",
       choices: [{ index: 0, delta, finish_reason }],
@@ -168,7 +175,7 @@ const STREAMS: Readonly<Record<Api, (reply: Words | null) => Events>> = {
     for await (const content of reply ?? []) yield chunk({ content });
     const call = {
       name: "bash",
-      arguments: JSON.stringify({ command: COMMAND, description: "Touch" }),
+      arguments: JSON.stringify({ command, description: "Touch" }),
     };
     if (reply === null)
       yield chunk({

@@ -46,10 +46,10 @@ export class Seat implements AsyncDisposable {
   }
 
   /** @param isTinted whether the terminal has true colour and tells its background, as most do */
-  async start(isTinted = false): Promise<this> {
+  async start(isTinted = false, setUp = "outbox init --agents"): Promise<this> {
     const { name, flags = "", host = String, ready } = this.#program;
     this.write("tmux.conf", isTinted ? "set -g window-style fg=#000000,bg=#ffffff\n" : "");
-    await this.run("outbox", "init", "--agents");
+    await this.run("sh", "-ec", setUp);
     const command = `exec env ${isTinted ? "COLORTERM=truecolor" : ""} ${host(`${name} ${flags}`)}`;
     const session = [
       "new",

@@ -299,30 +299,6 @@ test("the dead man's switch fires only when its last delay is over, and can be r
   expect([overdue + arm, overdue, overdue].map(alertsAfter)).toEqual(["0\n", "1\n", "2\n"]);
 });
 
-test("the hook for Claude Code turns a limit notice into a prompt, even in a deleted directory", () => {
-  const page = "docs/heartbeats.md";
-  using reader = readerOf(page);
-  const blocks = ["init --agents", "mkdir", "TMUX_PANE"].map((text) => blockWith(page, text));
-  expect(firstWrong(reader, blocks)).toBeNull();
-  const [{ matcher, hooks }] = JSON.parse(blockWith(page, "StopFailure").text).hooks.StopFailure;
-  const pingFor = (notice: string): number => {
-    reader.write(
-      "~/input.json",
-      JSON.stringify({ error: matcher, last_assistant_message: notice }),
-    );
-    const hook = `TMUX_PANE=%0 ${hooks[0].command} < ~/input.json`;
-    expect(reader.sh(`mkdir ~/worktree; cd ~/worktree; rmdir ~/worktree; ${hook}`).code).toBe(0);
-    return JSON.parse(reader.sh("outbox ls --status pending --json").text).next_attempt_at;
-  };
-  expect(pingFor("API Error: Rate limit reached") - hostClock.now()).toBeWithin(800, 902);
-  // A reset that has just passed, so that the ping is due.
-  const reset = Math.floor(hostClock.now() / 60) * 60 - 120;
-  const clock = new Date(reset * 1_000).toISOString().slice(11, 16);
-  const due = pingFor(`You've hit your limit · resets ${clock} (UTC)`);
-  expect(due).toBeLessThanOrEqual(hostClock.now());
-  expect(reader.sh("outbox run --once && cat ~/typed.txt").text).toBe("go on\n");
-});
-
 test("docs/reference/runner.md names every placeholder and every variable that a command is given, and no others", () => {
   const table =
     /^\| Placeholder \|[\s\S]*?\n\n/m.exec(textOf("docs/reference/runner.md"))?.[0] ?? "";

@@ -48,12 +48,14 @@ else db.run(text);
 /** Has the session `work`, whose window 0 runs an agent that shows what is pasted. */
 const TMUX = `#!/bin/sh
 case $* in
+  *session_group*) printf '%%0\\twork\\t\\t0.0\\t/dev/staged\\t%s\\n' "$(cat "$HOME/option.txt" 2> /dev/null)" ;;
+  set-option*@outbox-ping*) echo "$6" > "$HOME/option.txt" ;;
   *list-panes*) printf '%%0\\t0\\t@0\\t0\\t$0\\t0\\twork\\tagent\\n' ;;
   *pane_tty*) echo /dev/staged ;;
   *pane_input_off*) echo 00 ;;
-  *'#S:.#D') echo work:.%0 ;;
   *capture-pane*) row="> $(cat "$HOME/input.txt" 2> /dev/null)"
-    echo 80 \${#row} 1 1; echo 'Usage limit reached. Try again in 2h.'; echo "$row" ;;
+    echo 80 \${#row} 2 1; echo 'Usage limit reached. Try again in 2h.'
+    if grep -qs 'go on' "$HOME/typed.txt"; then echo '● Done.'; else echo; fi; echo "$row" ;;
   *load-buffer*) cat > "$HOME/input.txt" ;;
   *' Enter '*) awk 1 "$HOME/input.txt" >> "$HOME/typed.txt"; rm "$HOME/input.txt" ;;
 esac

@@ -54,7 +54,7 @@ function runCronJob(reader: Reader) {
 test("each message of the README arrives once, where the README says", async () => {
   using reader = readerOf("README.md");
   const requests = await follow(reader, "README.md");
-  expect(statuses(reader)).toEqual(["alert delivered", "revival_ping pending"]);
+  expect(statuses(reader)).toEqual(["revival_ping pending", "alert delivered"]);
   expect(reader.sh("outbox status")).toMatchObject({ code: 0 });
 
   // The ping becomes due after all edits of the settings, and cron's own line sends it.

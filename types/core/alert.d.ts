@@ -27,6 +27,8 @@ export declare function alertEventOf({ reason_code: reason }: Dead): AlertEvent 
 export declare function isMissed(row: Pick<Dispatch, "kind" | "attempt" | "last_error">): boolean;
 /** An expiry counts only for a revival ping or after an attempt. Alerts never cause alerts. */
 export declare function needsAlert(ended: Dead, { on }: AlertOptions): boolean;
+/** Makes the alert for a limit that does not lift, with the fields of every other alert. */
+export declare function limitAlertOf(ping: Dead, refusals: number, options: AlertOptions): CheckedRequest;
 /**
  * Makes both alerts of the hour in which a message ended. `first` is due at once and reports this
  * message. `more` is due when the hour is over and says that others followed. The caller enqueues

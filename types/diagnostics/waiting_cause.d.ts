@@ -25,7 +25,7 @@ export interface Situation {
 }
 /** No blocker. */
 export declare const FREE: Situation;
-export type Explainable = Situation & Pick<Dispatch, FieldWith<"explained">> & Partial<Pick<Dispatch, "ack_token" | "unresolved">>;
+export type Explainable = Situation & Pick<Dispatch, FieldWith<"explained">> & Partial<Pick<Dispatch, "ack_token" | "unresolved" | "reason_summary">>;
 /** A message that waits until another one, which was interrupted too, is no longer running. */
 export interface Apart {
     readonly seq: number;

@@ -13,8 +13,8 @@ interface DirectOptions {
 }
 
 /**
- * A receiver may have moved, so cached addresses are dropped when a request to them fails. If
- * they accept no connection, the same attempt looks the name up again.
+ * A receiver may have moved, so its name is looked up again after a request has failed. If cached
+ * addresses accept no connection, that happens in the same attempt.
  * @throws PrivateAddressError if the request is guarded, unless every address of the host is public
  */
 export async function postDirectly(
@@ -24,14 +24,14 @@ export async function postDirectly(
 ): Promise<Reply> {
   const host = hostOf(request.url);
   const { names } = network;
-  if (names?.cached(host) === undefined) return postToHost(network, request, options);
+  const wasCached = names?.isCached(host);
   try {
     const reply = await postToHost(network, request, options);
-    if (!reply.ok) names.forget(host);
+    if (!reply.ok) names?.doubt(host);
     return reply;
   } catch (error) {
-    names.forget(host);
-    if (!NOT_CONNECTED.test(errorCode(error))) throw error;
+    names?.doubt(host);
+    if (!wasCached || !NOT_CONNECTED.test(errorCode(error))) throw error;
     return postToHost(network, request, options);
   }
 }

@@ -14,6 +14,7 @@ import { probe } from "./probe.ts";
 /** The limits are in docs/reference/limits.md#delivery. */
 const CACHE_MS = 30_000;
 const CACHED_NAMES = 10_000;
+const RECHECK_MS = 1_000;
 /** A lookup that has a thread is probed only if it takes longer than this. */
 const USUAL_MS = 250;
 
@@ -29,11 +30,17 @@ interface Lookup extends PromiseWithResolvers<readonly string[]> {
   readonly ended: AbortController;
 }
 
+interface Answer {
+  readonly addresses: readonly string[];
+  readonly untilMs: number;
+  isDoubted: boolean;
+}
+
 export class NameLookups {
   private readonly system: NameSystem;
   private readonly clock: Clock;
   /** Oldest first. */
-  private readonly cache = new Map<string, { addresses: readonly string[]; untilMs: number }>();
+  private readonly cache = new Map<string, Answer>();
   /** Oldest first. A waiting name leaves with its last request, so the runner's slots bound them. */
   private readonly unfinished = new Map<string, Lookup>();
   private readonly busyThreads = { ordinary: 0, reserved: 0 };
@@ -47,7 +54,31 @@ export class NameLookups {
   async resolve(name: string, signal: AbortSignal): Promise<readonly string[]> {
     signal.throwIfAborted();
     const cached = this.cached(name);
-    if (cached !== undefined) return cached;
+    if (cached === undefined) return this.join(name, signal);
+    if (!cached.isDoubted) return cached.addresses;
+    // The name server may be in the same trouble as the receiver.
+    const waiting = new AbortController();
+    const found = await Promise.race([
+      this.join(name, waiting.signal).catch(() => {}),
+      this.clock.sleep(RECHECK_MS, waiting.signal),
+    ]);
+    waiting.abort("ended");
+    cached.isDoubted = false;
+    return found ?? cached.addresses;
+  }
+
+  /** Whether `resolve` would return an answer without a lookup. */
+  isCached(name: string): boolean {
+    return this.cached(name)?.isDoubted === false;
+  }
+
+  /** Makes the next request look the name up again. */
+  doubt(name: string): void {
+    const cached = this.cache.get(name);
+    if (cached !== undefined) cached.isDoubted = true;
+  }
+
+  private join(name: string, signal: AbortSignal): Promise<readonly string[]> {
     const lookup = this.unfinished.get(name) ?? this.begin(name);
     const leave = (): void => {
       lookup.requests -= 1;
@@ -58,13 +89,9 @@ export class NameLookups {
     return lookup.promise.finally(() => signal.removeEventListener("abort", leave));
   }
 
-  cached(name: string): readonly string[] | undefined {
-    const entry = this.cache.get(name);
-    return entry && entry.untilMs > this.clock.monotonicMs() ? entry.addresses : undefined;
-  }
-
-  forget(name: string): void {
-    this.cache.delete(name);
+  private cached(name: string): Answer | undefined {
+    const answer = this.cache.get(name);
+    return answer && answer.untilMs > this.clock.monotonicMs() ? answer : undefined;
   }
 
   private begin(name: string): Lookup {
@@ -75,7 +102,7 @@ export class NameLookups {
     this.startNext();
     const startMs = clock.monotonicMs();
     const onAnswer = (family: Family): void => {
-      if (lookup.answered?.family === 0) return;
+      if (lookup.answered?.family === 0 && !asked.has(0)) return;
       lookup.answered = { family, afterS: Math.floor((clock.monotonicMs() - startMs) / 1_000) };
       this.startNext();
     };
@@ -135,7 +162,7 @@ export class NameLookups {
       if (untilMs > nowMs && this.cache.size < CACHED_NAMES) break;
       this.cache.delete(oldest);
     }
-    this.cache.set(name, { addresses, untilMs: nowMs + CACHE_MS });
+    this.cache.set(name, { addresses, untilMs: nowMs + CACHE_MS, isDoubted: false });
   }
 }
 

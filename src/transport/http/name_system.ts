@@ -1,12 +1,15 @@
 /** The system's resolver, its settings, and DNS queries to its name servers. */
+import type { Resolver } from "node:dns/promises";
 import { hostClock } from "../../platform/host.ts";
+import { orNull } from "../../platform/system.ts";
+import { errorCode } from "./failures.ts";
 
 /** What the system is asked for: 0 is every IP version that the host has, and 4 is IPv4 alone. */
 export type Family = 0 | 4;
 
 /**
- * Rejects unless the name has such addresses. A patient query waits for a late answer, and any
- * other soon goes on to the next name server. c-ares cannot do both at once.
+ * Asks one name server, and rejects unless the name has such addresses. Only a patient query waits
+ * for a late answer. It needs its own resolver, because quick answers shorten c-ares's timeout.
  */
 type Query = (name: string, version: 4 | 6, isPatient: boolean) => Promise<unknown>;
 
@@ -16,10 +19,10 @@ export interface NameSystem {
   readonly threads: () => number;
   /** Whether `lookup` needs no name server for this name. */
   readonly isOnHost: (name: string) => boolean;
-  /** The names that `lookup` tries before this one. */
-  readonly searchedFirst: (name: string) => readonly string[];
-  /** The signal says when the queries are no longer needed. */
-  readonly openQueries: (signal: AbortSignal) => Query;
+  /** The names that `lookup` tries before this one, or after it has failed. */
+  readonly searched: (name: string, hasFailed: boolean) => readonly string[];
+  /** Returns one for each name server. The signal says when they are no longer needed. */
+  readonly openQueries: (signal: AbortSignal) => readonly Query[];
 }
 
 const REREAD_MS = 30_000;
@@ -34,36 +37,56 @@ const search = renewed(() => searchIn(readLowerCase("/etc/resolv.conf"), process
  * collected. A resolver reads its settings only once.
  */
 const resolvers = renewed(() => {
-  const { Resolver } = process.getBuiltinModule("node:dns").promises;
-  const hasty = new Resolver({ timeout: 500, tries: 1 });
-  return { hasty, patient: new Resolver({ timeout: 5_000, tries: 1 }), probes: 0 };
+  const dns = process.getBuiltinModule("node:dns").promises;
+  const addresses = new dns.Resolver().getServers();
+  const create = (address: string, timeout: number): Resolver => {
+    const resolver = new dns.Resolver({ timeout, tries: 1 });
+    // A resolver with several servers reports only the last error. A sole server is left as it
+    // is, because `getServers` drops the zone of a link-local address.
+    if (addresses.length > 1) orNull(() => resolver.setServers([address]));
+    return resolver;
+  };
+  const servers = addresses.map((it) => ({ hasty: create(it, 500), patient: create(it, 5_000) }));
+  return { servers, probes: 0 };
 });
 
 export const hostNameSystem: NameSystem = {
   async lookup(name, family) {
     const { promises, ADDRCONFIG } = process.getBuiltinModule("node:dns");
-    // The hint spares the queries for an IP version that the host lacks, but would hide its ::1.
+    // The hint spares the queries for an IP version that the host has only on loopback, but it
+    // also hides the names of that loopback address.
     const hints = isOnHost(name) ? 0 : ADDRCONFIG;
-    const found = await promises.lookup(name, { all: true, family, hints });
+    const found = await promises
+      .lookup(name, { all: true, family, hints })
+      .catch((error: unknown) => {
+        if (!name.includes(".") || !errorCode(error).includes("ENOTFOUND")) throw error;
+        return promises.lookup(name, { all: true, family });
+      });
     return found.map(({ address }) => address);
   },
   threads: lookupThreads,
   isOnHost,
-  searchedFirst(name) {
+  searched(name, hasFailed) {
     const { domains, ndots } = search();
-    const isAbsolute = name.endsWith(".") || name.split(".").length > ndots;
+    const isAbsolute = name.endsWith(".") || (name.split(".").length > ndots && !hasFailed);
     return isAbsolute ? [] : domains.map((domain) => `${name}.${domain}`);
   },
   openQueries(signal) {
     const shared = resolvers();
-    const { hasty, patient } = shared;
     shared.probes += 1;
     signal.addEventListener("abort", () => {
       shared.probes -= 1;
-      if (shared.probes === 0) for (const resolver of [hasty, patient]) resolver.cancel();
+      if (shared.probes > 0) return;
+      for (const { hasty, patient } of shared.servers) {
+        hasty.cancel();
+        patient.cancel();
+      }
     });
-    return async (name, version, isPatient) =>
-      (isPatient ? patient : hasty)[`resolve${version}`](name);
+    return shared.servers.map(
+      ({ hasty, patient }) =>
+        async (name, version, isPatient) =>
+          (isPatient ? patient : hasty)[`resolve${version}`](name),
+    );
   },
 };
 

@@ -19,7 +19,7 @@ export interface Reply extends Pick<Response, "ok" | "status"> {
 export interface Network {
   readonly resolve: (hostname: string, signal: AbortSignal) => Promise<readonly string[]>;
   /** The answers that `resolve` keeps. */
-  readonly names?: Pick<NameLookups, "cached" | "forget">;
+  readonly names?: Pick<NameLookups, "isCached" | "doubt">;
   readonly fetch: (url: string, init: BunFetchRequestInit) => Promise<Reply>;
   /** Whether `fetch` could delay other lookups if it were given this host. */
   readonly needsAddress?: (host: string) => boolean;

@@ -7,10 +7,15 @@ import type { Family, NameSystem } from "./name_system.ts";
 const REPEAT_MS = 500;
 /** A server counts as one that ignores IPv6 if that answer is so much later than the other. */
 const IGNORED_MS = 2_000;
-/** A resolver reports SERVFAIL for a name whose own servers have left it waiting. */
-const UNANSWERED = /ETIMEOUT|ESERVFAIL|ECANCELLED/;
 /** Only a search domain or the local network knows these, so no customer's server is asked. */
-const LOCAL = /^[^.]*$|\.local\.?$/;
+const LOCAL = /^[^.]*(?:\.local\.?)?$/;
+
+/**
+ * The replies of several name servers amount to the first of these among them. A resolver has
+ * `failed` if the name's own servers have left it waiting, so it may be slow the next time too.
+ */
+const REPLIES = ["addresses", "none", "silent", "failed", "refused"] as const;
+type Reply = (typeof REPLIES)[number];
 
 interface ProbeOptions {
   readonly system: NameSystem;
@@ -23,34 +28,58 @@ interface ProbeOptions {
 
 export async function probe(name: string, options: ProbeOptions): Promise<void> {
   const { system, clock, signal, onAnswer } = options;
-  if (signal.aborted) return;
-  if (LOCAL.test(name) || system.isOnHost(name)) return onAnswer(0);
-  const send = system.openQueries(signal);
-  const replies = new Map<string, { hasAddresses: boolean; atMs: number }>();
-  const candidates = [name];
+  if (!signal.aborted && (LOCAL.test(name) || system.isOnHost(name))) {
+    onAnswer(0);
+    await clock.sleep(REPEAT_MS, signal);
+  }
+  if (signal.aborted || system.isOnHost(name)) return;
+  const servers = system.openQueries(signal);
+  const replies = new Map<string, { byServer: Reply[]; atMs: number }>();
 
-  /** The system stops at the first search domain that has the name, and tries the name itself last. */
+  const replyTo = (candidate: string, version: 4 | 6): Reply =>
+    REPLIES.find((it) => replies.get(`${candidate} ${version}`)?.byServer.includes(it)) ?? "silent";
+  const isSettled = (candidate: string, version: 4 | 6): boolean =>
+    !["silent", "failed"].includes(replyTo(candidate, version));
+
+  /** The system stops at the first search domain that has the name. */
   const report = (candidate: string): void => {
-    const [ipv4, ipv6] = [replies.get(`${candidate} 4`), replies.get(`${candidate} 6`)];
-    if (ipv4 && ipv6 && (candidate === name || ipv4.hasAddresses || ipv6.hasAddresses)) onAnswer(0);
-    else if (ipv4?.hasAddresses && clock.monotonicMs() - ipv4.atMs >= IGNORED_MS) onAnswer(4);
+    const both = [replyTo(candidate, 4), replyTo(candidate, 6)];
+    const isFound = both.includes("addresses") && !both.includes("silent");
+    const sinceIpv4Ms = clock.monotonicMs() - (replies.get(`${candidate} 4`)?.atMs ?? 0);
+    if (isFound || (isSettled(name, 4) && isSettled(name, 6))) onAnswer(0);
+    else if (both[0] === "addresses" && sinceIpv4Ms >= IGNORED_MS) onAnswer(4);
   };
 
-  const query = async (candidate: string, version: 4 | 6, isPatient: boolean): Promise<void> => {
+  /** Like the system, it tells the name to further servers only if the first has not helped. */
+  const query = (candidate: string, version: 4 | 6, round: number): void => {
     const key = `${candidate} ${version}`;
-    if (replies.has(key)) return;
-    const code = await send(candidate, version, isPatient).then(() => null, errorCode);
-    if (UNANSWERED.test(code ?? "") || replies.has(key)) return;
-    replies.set(key, { hasAddresses: code === null, atMs: clock.monotonicMs() });
-    report(candidate);
+    const record = (server: number, reply: Reply): void => {
+      if (isSettled(candidate, version)) return;
+      const before = replies.get(key)?.byServer ?? servers.map((): Reply => "silent");
+      replies.set(key, { byServer: before.with(server, reply), atMs: clock.monotonicMs() });
+      report(candidate);
+    };
+    if (isSettled(candidate, version)) return;
+    for (const [server, send] of servers.slice(0, round === 0 ? 1 : undefined).entries())
+      send(candidate, version, round % 2 === 1).then(
+        () => record(server, "addresses"),
+        (error: unknown) => record(server, replyOf(errorCode(error))),
+      );
   };
 
   for (let round = 0; !signal.aborted; round++) {
-    if (round === 1 && replies.size < 2) candidates.push(...system.searchedFirst(name));
-    for (const candidate of candidates) {
+    const isOpen = round > 0 && !(isSettled(name, 4) && isSettled(name, 6));
+    const searched = isOpen ? system.searched(name, replyTo(name, 4) === "failed") : [];
+    for (const candidate of [name, ...searched]) {
       report(candidate);
-      for (const version of [4, 6] as const) void query(candidate, version, round % 2 === 1);
+      for (const version of [4, 6] as const) query(candidate, version, round);
     }
     await clock.sleep(REPEAT_MS, signal);
   }
+}
+
+function replyOf(code: string): Reply {
+  if (/ENOTFOUND|ENODATA/.test(code)) return "none";
+  if (/ETIMEOUT|ECANCELLED/.test(code)) return "silent";
+  return code.includes("ESERVFAIL") ? "failed" : "refused";
 }

@@ -6,24 +6,29 @@ import { NameLookups } from "../../../../src/transport/http/lookup.ts";
 import { searchIn } from "../../../../src/transport/http/name_system.ts";
 
 /** @param respond the delay of a query in milliseconds, or its error */
-function world(respond: (name: string, family: number) => number | string = () => 0, threads = 2) {
+function world(
+  respond: (name: string, family: number, server: number) => number | string = () => 0,
+  threads = 2,
+) {
   let nowMs = 0;
   const timers: { atMs: number; wake: () => void }[] = [];
   const sleep = (ms: number) =>
     new Promise<void>((wake) => (ms === 0 ? wake() : timers.push({ atMs: nowMs + ms, wake })));
   const asked: string[] = [];
   const queried: string[] = [];
-  const query = async (name: string, family: number) => {
+  const query = async (name: string, family: number, server: number) => {
     queried.push(name);
-    const response = name.startsWith("dead") ? Infinity : respond(name, family);
+    const response = name.startsWith("dead") ? Infinity : respond(name, family, server);
     if (typeof response === "string") throw Object.assign(new Error(name), { code: response });
     await sleep(response);
   };
   const system = {
     threads: () => threads,
     isOnHost: (name: string) => name === "listed.example",
-    searchedFirst: (name: string) => (name.endsWith(".prod") ? [`${name}.svc`] : []),
-    openQueries: () => query,
+    searched: (name: string, hasFailed: boolean) =>
+      hasFailed || name.endsWith(".prod") ? [`${name}.svc`] : [],
+    openQueries: () =>
+      [0, 1].map((server) => (name: string, family: number) => query(name, family, server)),
     async lookup(name: string, family: number) {
       asked.push(family === 0 ? name : `${name} ${family}`);
       if (name.startsWith("slow") && family === 0) await sleep(5_000);
@@ -35,6 +40,8 @@ function world(respond: (name: string, family: number) => number | string = () =
   };
   const lookups = new NameLookups(system, { ...hostClock, monotonicMs: () => nowMs, sleep });
   return {
+    lookups,
+    system,
     asked,
     queried,
     resolve: (name: string, { signal } = new AbortController()) =>
@@ -76,6 +83,58 @@ test.each([
   expect(it.asked.includes("a.example")).toBe(passes);
   await it.advance(5_000);
   expect(await found).toEqual(["a.example"]);
+});
+
+test.each([
+  [Infinity, "ECONNREFUSED", false],
+  ["ECONNREFUSED", Infinity, false],
+  ["EREFUSED", "ESERVFAIL", false],
+  ["ESERVFAIL", 0, true],
+  ["EREFUSED", "ENOTFOUND", true],
+  [Infinity, 0, true],
+])("if two servers respond with %p and %p, a name passes: %p", async (first, second, passes) => {
+  const it = world((_name, _family, server) => (server === 0 ? first : second));
+  for (const name of ["dead.example", "a.example"]) void it.resolve(name);
+  await it.advance(5_000);
+  expect(it.asked.includes("a.example")).toBe(passes);
+});
+
+test.each<[string, (name: string, family: number) => boolean]>([
+  ["its IPv6 query", (_, family) => family === 6],
+  ["the query without a search domain", (name) => name === "a.example"],
+])("a name passes a silent one if only %s fails", async (_, fails) => {
+  const it = world((name, family) => (fails(name, family) ? "ESERVFAIL" : 0));
+  for (const name of ["dead.example", "a.example"]) void it.resolve(name);
+  await it.advance(5_000);
+  expect(it.asked).toContain("a.example");
+});
+
+test("a company's names under .local need a probe", async () => {
+  const it = world();
+  for (const name of ["dead1.corp.local", "dead2.corp.local", "a.example"]) void it.resolve(name);
+  await it.advance(1_000);
+  expect(it.asked).toEqual(["dead1.corp.local", "a.example"]);
+});
+
+test("a local name does not wait for a server that ignores IPv6", async () => {
+  const it = world((_, family) => (family === 4 ? 0 : Infinity));
+  void it.resolve("slow");
+  await it.advance(4_000);
+  expect(it.asked).toEqual(["slow", "slow 4"]);
+});
+
+test.each<[string, () => Promise<string[]>, string]>([
+  ["answers", () => Promise.resolve(["moved"]), "moved"],
+  ["fails", () => Promise.reject(new Error("no answer")), "a.example"],
+  ["hangs", () => new Promise(() => {}), "a.example"],
+])("a doubted name has an address if its next lookup %s", async (_, lookup, address) => {
+  const it = world();
+  await it.resolve("a.example");
+  it.lookups.doubt("a.example");
+  it.system.lookup = lookup;
+  const found = it.resolve("a.example");
+  await it.advance(1_000);
+  expect([await found, await it.resolve("a.example")]).toEqual([[address], [address]]);
 });
 
 test("a name passes silent ones after a late answer, or after a lost query", async () => {

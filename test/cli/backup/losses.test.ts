@@ -27,6 +27,16 @@ describe("a backup without any of the application's tables", () => {
     expect(kindsIn(place.database)).toBe("saved");
   });
 
+  test.each(["_litestream_seq", "_prisma_migrations"])("does not count %s", async (name) => {
+    using shared = await backedUp(`CREATE TABLE ${name} (a)`);
+    shared.sql("CREATE TABLE orders (a)");
+    await shared.run(RESTORE, { code: 1, stderr: /orders/ });
+
+    using added = await backedUp();
+    added.sql(`CREATE TABLE ${name} (a)`);
+    expect(await added.json(RESTORE)).toMatchObject([{ missing_tables: [name] }]);
+  });
+
   test("is accepted if it undoes a restore", async () => {
     using place = await backedUp();
     runSql(place.file("copy"), "CREATE TABLE orders (a)");

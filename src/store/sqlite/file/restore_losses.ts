@@ -8,6 +8,10 @@ import { isKeptCopy } from "./backup.ts";
 import { damageInTable } from "./integrity.ts";
 import { tablesOf } from "./ownership.ts";
 
+/** The tables of replication and migration tools have the same names in every application. */
+const OF_TOOLS =
+  /^_litestream_|(?:^|_)migrations?(?:_lock)?$|^(?:alembic_version|ar_internal_metadata|flyway_schema_history|goose_db_version|SequelizeMeta)$/i;
+
 /** What only the replaced database has. A member is null if that could not be read. */
 export interface Losses {
   /** The names of an application's tables. */
@@ -50,8 +54,9 @@ export function refuseUnrelated(old: Contents, backup: Contents, real: string, f
       "choose another database with --db, or move the existing file",
     );
   // Every source has outbox's tables, so only the application's can tell two sources apart.
-  const missing = missingTables(old, backup);
-  const lacksAll = missing.length > 0 && missing.length === old.applicationTables.length;
+  const own = old.applicationTables.filter((name) => !OF_TOOLS.test(name));
+  const missing = missingTables(old, backup).filter((name) => own.includes(name));
+  const lacksAll = missing.length > 0 && missing.length === own.length;
   if (lacksAll && !isKeptCopy(file, real))
     throw new OutboxError(
       "no",

@@ -28,6 +28,7 @@ export function revivals(state: State): Check {
       // A ping that never arrived cannot take the place of those that are withdrawn.
       const isLost = holder?.status === "expired" || holder?.status === "dead_letter";
       if (holder === undefined || (isLost && others.length > 0)) effect.pinged.push(seat);
+      else if (holder.status !== "pending") continue;
       effect.withdrawn.push(...others.map(({ seq }) => seq));
     }
     return effect;

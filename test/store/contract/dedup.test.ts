@@ -145,6 +145,17 @@ forEachEngine((open, engine) => {
     expect(await reasons(world)).toBe("enqueued replaced replaced transport_ok");
   });
 
+  test("repeating the reset of a ping that has been sent keeps its follow-up", async () => {
+    await using world = await open();
+    await revive(world, "a", 0);
+    const sent = only(await world.claim());
+    await world.enqueue({ kind: "revival_ping", deliver_to: "a" });
+    await revive(world, "a", 0);
+    await world.settle(sent);
+    await revive(world, "a", 0);
+    expect(await reasons(world)).toBe("transport_ok enqueued");
+  });
+
   test("a cancelled ping is enqueued again only if the reset moves back to it", async () => {
     await using world = await open();
     await world.store.cancel(await revive(world, "a", 10), BY);

@@ -85,7 +85,6 @@ test("the manual has examples in every expected language, and every page with ex
     "crontab",
     "ini",
     "js",
-    "json",
     "nginx",
     "python",
     "sh",
@@ -527,7 +526,7 @@ test("npm start prints the README's outage, and ends with the recovery", () => {
   const shown = demo.text.replaceAll(/^(?! {2}).*\n/gm, "");
   const [, ...route] = blockWith("README.md", "alert:").text.split("\n");
   const screen = blockWith("README.md", "outbox ls").text;
-  const story = `dispatch:\n retry_for: 3d\n${route.join("\n")}${screen}`;
+  const story = `dispatch:\n retry_for: 3d\nroutes:\n${route.join("\n")}${screen}`;
   const { documented, seen } = screens();
   expect(seen(shown)).toBe(documented(story));
   expect(demo.text).toMatch(/disk is full\n\n.*arrived.*\n$/);

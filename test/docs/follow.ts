@@ -102,9 +102,6 @@ export function follower(reader: Reader): Follow {
         return crontab(reader, text, variables);
       case "ini":
         return unit(text);
-      case "json":
-        JSON.parse(text);
-        return null;
       case "mermaid":
       case "text":
         return null;

@@ -55,7 +55,8 @@ case $* in
   *pane_input_off*) echo 00 ;;
   *capture-pane*) row="> $(cat "$HOME/input.txt" 2> /dev/null)"
     echo 80 \${#row} 2 1; echo 'Usage limit reached. Try again in 2h.'
-    if grep -qs 'go on' "$HOME/typed.txt"; then echo '● Done.'; else echo; fi; echo "$row" ;;
+    if [ -e "$HOME/answered" ] || grep -qs 'go on' "$HOME/typed.txt"; then printf '● Done.'; fi
+    echo; echo "$row" ;;
   *load-buffer*) cat > "$HOME/input.txt" ;;
   *' Enter '*) awk 1 "$HOME/input.txt" >> "$HOME/typed.txt"; rm "$HOME/input.txt" ;;
 esac

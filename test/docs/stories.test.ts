@@ -53,8 +53,11 @@ function runCronJob(reader: Reader) {
 
 test("each message of the README arrives once, where the README says", async () => {
   using reader = readerOf("README.md");
+  reader.write("~/answered", "");
   const requests = await follow(reader, "README.md");
-  expect(statuses(reader)).toEqual(["revival_ping pending", "alert delivered"]);
+  reader.sh("rm ~/answered"); // the agent reaches its limit
+  expect(runCronJob(reader)).toEqual({ code: 0, text: "" });
+  expect(statuses(reader)).toEqual(["alert delivered", "revival_ping pending"]);
   expect(reader.sh("outbox status")).toMatchObject({ code: 0 });
 
   // The ping becomes due after all edits of the settings, and cron's own line sends it.
@@ -71,6 +74,7 @@ test("each message of the README arrives once, where the README says", async () 
 
 test("cron alone takes the README's alert through the outage, and a repeat adds nothing", () => {
   using reader = readerOf("README.md");
+  reader.write("~/answered", "");
   const setUp = ["cron --install", "alert:"].map((text) => blockWith("README.md", text));
   expect(firstWrong(reader, setUp)).toBeNull();
   const [enqueue] = stepsOf(blockWith("README.md", "outbox ls").text);

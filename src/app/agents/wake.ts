@@ -137,7 +137,7 @@ function pingAgain(
   return withPings(context, createOptions, async ({ store, database, settings }) => {
     const kind = row?.kind ?? REVIVAL_KIND;
     const limits = limitsFor(settings, kind);
-    // A script may have scheduled this time already, but a ping that is over must not suppress ours.
+    // A script may have scheduled this time, but a ping that is over must not suppress ours.
     for (let resetEpoch = reset.epochS; ; resetEpoch++) {
       const how = { resetEpoch, marginS: reset.slackS, ttlS: ttlOf(row), text: ping.text };
       const requests = revivalRequests([row?.deliver_to ?? ping.seat], how).map((request) =>

@@ -173,7 +173,7 @@ describe("without a settings file", () => {
           circuit: { failures: 5, cooldown: 60_000 },
           catch_up: false,
         },
-        run: { interval: 30_000, shutdown_grace: 10_000 },
+        run: { interval: 30_000, shutdown_grace: 10_000, watch_agents: false },
         alerts: { on: ["dead_letter"] },
         retention: {
           delivered: 604_800_000,

@@ -37,6 +37,8 @@ export interface Limit {
   readonly notice: string;
   readonly said: string;
   readonly answered: string;
+  /** A checksum of the end of the output, for a program that marks no turns. */
+  readonly printed?: string;
   /** How many earlier pings for this limit have not helped. */
   readonly refusals: number;
 }

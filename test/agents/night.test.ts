@@ -109,3 +109,15 @@ test("Claude Code that has resumed by itself gets no answer to its question", as
   expect(await seat.screen()).not.toContain("go on");
   expect(await endings()).toEqual(["expired.cancelled"]);
 });
+
+test("Gemini CLI gets the text if Escape has cancelled the request behind its menu", async () => {
+  await using seat = new Seat(GEMINI);
+  const { untilWaiting, limit } = await night(seat);
+  await limit("first task", 7_200);
+  await untilWaiting("1");
+  await seat.keys("Escape");
+  await seat.shows("Request cancelled");
+  seat.api.mode = "ok";
+  await seat.retry();
+  expect(await seat.heard("go on")).toEqual(["go on"]);
+});

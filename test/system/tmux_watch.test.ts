@@ -83,6 +83,35 @@ test("nothing is watched until init adds the setting, and then only the named se
   expect(desk.pings()).toMatchObject([{ deliver_to: "work:.%0" }]);
 });
 
+test("init --watch --add replaces another outbox in the script, which may not look again", () => {
+  using desk = new WatchedDesk("--agents");
+  const script = ".config/outbox/wake-tmux";
+  const original = desk.read(script);
+  desk.run(`sed -i 's|^outbox=.*|outbox=/bin/true|' ~/${script}`);
+  expect(desk.run("outbox init --agents --watch")).toContain("runs /bin/true");
+  expect(desk.run("outbox init --agents --watch --add")).toContain("instead of /bin/true");
+  expect(desk.read(script)).toBe(original);
+});
+
+test("a ping in another database stands for its own limit only", async () => {
+  using desk = new WatchedDesk();
+  await desk.start();
+  desk.run("outbox run --once --db ~/other.db; outbox run --once");
+  const [{ next_ping_at }] = JSON.parse(desk.run("outbox status --json")).agents;
+  expect([next_ping_at, desk.dueTimes()]).toEqual([desk.reset + 60, []]);
+  await desk.say(`${desk.limited}${QUESTION}\n\n❯ no\n${notice(desk.reset + 3_600)}`);
+  desk.tick();
+  expect(desk.dueTimes()).toEqual([desk.reset + 3_660]);
+});
+
+test("a poll from cron is silent beside the watcher", async () => {
+  using desk = new WatchedDesk();
+  await desk.start();
+  desk.tick();
+  expect(desk.run("outbox revive work --from-pane --replace --quiet")).toBe("");
+  expect(desk.pings()).toHaveLength(1);
+});
+
 test("a slow refusal gets another ping", async () => {
   using desk = new WatchedDesk();
   await desk.start();

@@ -54,10 +54,10 @@ function stateOf(
   row: Dispatch | undefined,
   database: string,
 ): AgentState {
-  const { withdraws, ends, ping } = stepFor(context, pane, row, database);
+  const { withdraws, ends, ping, elsewhereAt } = stepFor(context, pane, row, database);
   const isPending = row?.status === "pending" && withdraws === undefined;
   const runningAt = row?.status === "delivering" ? row.updated_at : null;
-  const next_ping_at = ping?.dueAt ?? (isPending ? row.next_attempt_at : runningAt);
+  const next_ping_at = ping?.dueAt ?? elsewhereAt ?? (isPending ? row.next_attempt_at : runningAt);
   const isLimited = next_ping_at !== null || pane.seen?.conversation.notice !== undefined;
   return {
     pane: pane.name,

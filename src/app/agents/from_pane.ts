@@ -47,7 +47,7 @@ export function limitInPane(context: Context, settings: Settings, seat: string):
   if (notice === undefined)
     throw refusal("the pane shows no rate limit notice after its last answer");
   const lateS = ({ reset }: Limit): number => (now - reset <= STALE_S ? now - reset : 0);
-  if (latest && progress === "waiting") {
+  if (latest && (progress === "waiting" || progress === "unclear")) {
     const { limit, key } = latest;
     const isCurrent = namesSameTime(limit, seen.conversation) && now - limit.reset <= STALE_S;
     if (isCurrent || limit.notice === notice.mark)

@@ -46,9 +46,10 @@ export function parseLatest(option: string): Latest | null {
 export type Progress = "waiting" | "unclear" | "answered" | "working" | "replaced";
 
 export function progressSince(limit: Limit, { agent, conversation }: Seen, now: number): Progress {
-  const { state, said, answered } = conversation;
+  const { state, said, answered, printed = "" } = conversation;
   if (agent.holder !== limit.process) return "replaced";
   if (state === "unclear" || state === "working") return state;
+  if (endsAt(printed, limit.printed ?? "") === false) return "unclear";
   const hasNewAnswer = endsAt(answered, limit.answered) === false;
   if (state === "limited") {
     const isSame = namesSameTime(limit, conversation) && now < limit.reset + SAME_TIME_S;
@@ -75,6 +76,7 @@ export function limitOf({ pane, agent, conversation }: Seen, reset: Reset, refus
     notice: conversation.notice?.mark ?? "",
     said: markOf(conversation.said),
     answered: markOf(conversation.answered),
+    ...(conversation.printed && { printed: markOf(conversation.printed, 24) }),
     refusals,
   };
 }

@@ -66,7 +66,7 @@ export async function wakeAtLimit(
   const seen = unlessRefused(() => pane.see());
   const isRefused =
     seen?.conversation.notice !== undefined &&
-    progressSince(limit, seen, clock.now()) === "waiting" &&
+    ["waiting", "unclear"].includes(progressSince(limit, seen, clock.now())) &&
     // Another program may not have answered yet, and still show the old notice.
     (seen.conversation.said !== "" ||
       !typed.isTaken ||

@@ -51,6 +51,8 @@ export interface Step {
   readonly ping?: Pick<Latest, "limit" | "dueAt">;
   /** Whether that ping is for the same limit as the last one. */
   readonly isFollowUp?: boolean;
+  /** When the ping is due that another database has for this limit. */
+  readonly elsewhereAt?: number;
 }
 
 /** @throws OutboxError `no` */
@@ -88,14 +90,14 @@ export function stepFor(
   const notice = seen?.conversation.notice;
   const first = (): Step => (seen && notice ? { ping: nextPing(context, seen, null, 0) } : {});
   if (!isOpen(latest)) return first();
-  const isElsewhere = row === undefined && latest.database !== database;
-  if (isElsewhere && now < latest.dueAt + OTHER_DATABASE_S) return {};
   if (row?.status === "delivering") return {};
   const { limit } = latest;
   const isGone = seen === null && standingOf(limit.process) === "gone";
   const progress = seen ? progressSince(limit, seen, now) : isGone ? "replaced" : "unclear";
   if (progress === "answered" || progress === "replaced")
     return { withdraws: progress, ends: "over", ...first() };
+  const isElsewhere = row === undefined && latest.database !== database;
+  if (isElsewhere && now < latest.dueAt + OTHER_DATABASE_S) return { elsewhereAt: latest.dueAt };
 
   const hasMoved = seen && notice?.time != null && !namesSameTime(limit, seen.conversation);
   const isByUser = row && isWithdrawn(shortReason(row.reason_code)) && row.actor !== WAKE_ACTOR;

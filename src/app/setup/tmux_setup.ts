@@ -43,7 +43,7 @@ export interface TmuxSetup {
   readonly add: string;
   /** Set if the route was added to an existing settings file. */
   readonly added?: true;
-  /** Set if an existing script was given --agents-only or further names. */
+  /** Set if an existing script was given --agents-only, further names or this outbox. */
   readonly updated?: true;
   /** Set if watching was asked for, and is on. */
   readonly agents?: readonly AgentState[];
@@ -77,7 +77,9 @@ export async function setUpTmux(
     if (isShared) chmodSync(script, 0o755);
   }
   if (agents === null) describeScript(context, script, path ?? context.config);
-  const update = agents && updatedScript(context, script, agents, mayAdd);
+  const update =
+    (agents && updatedScript(context, script, agents, mayAdd)) ??
+    (watches ? scriptWithThisOutbox(context, script, mayAdd) : null);
   for (const program of process.platform === "linux" ? ["tmux"] : ["tmux", "ps"])
     if (lookUp(program, context.env).kind !== "found")
       context.warn(`${program} is not in your PATH; install it, because outbox wake needs it`);
@@ -200,6 +202,16 @@ function updatedScript(
       ? `kept ${path}, which does not run ${wake}; repeat this command with --add to update it`
       : `kept ${path}, which has been edited; ${byHand}`,
   );
+  return null;
+}
+
+/** An older outbox would type the watcher's pings without looking again. Null keeps the script. */
+function scriptWithThisOutbox(context: Context, path: string, mayAdd: boolean): string | null {
+  const text = readScript(path);
+  const [old, outbox] = [parseScript(text), programPath(context)];
+  if (old.outbox === "" || old.outbox === outbox) return null;
+  if (mayAdd && isUnedited(text)) return scriptText({ ...old, outbox });
+  context.warn(`kept ${path}, which runs ${old.outbox}; if that is older, make it run ${outbox}`);
   return null;
 }
 

@@ -3,10 +3,17 @@ import { resetPhrases } from "../../core/reset_phrases.ts";
 import { sha256 } from "../../platform/hash.ts";
 import { recognise } from "./agents.ts";
 import { readAnyProgram } from "./any_program.ts";
-import { historyEnd, isAnswered, latestNotice, type Notice, timeOf } from "./notices.ts";
+import {
+  historyEnd,
+  isAnswered,
+  latestNotice,
+  type Notice,
+  promptLabel,
+  timeOf,
+} from "./notices.ts";
 import { WATCHED } from "./program_names.ts";
 import type { Screen } from "./screen.ts";
-import { type Turn, turnsIn } from "./turns.ts";
+import { mayBeReport, type Turn, turnsIn } from "./turns.ts";
 
 export interface Conversation {
   /**
@@ -19,6 +26,8 @@ export interface Conversation {
   /** The letters of what the user and the model have said, and of that up to the last answer. */
   readonly said: string;
   readonly answered: string;
+  /** For a limited program that marks no turns: the letters of all its output. */
+  readonly printed?: string;
 }
 
 const SCROLLED = /(?:to bottom|new messages?) .{0,20}↓|↓ .{0,20}to bottom/i;
@@ -65,7 +74,8 @@ export function conversationOn(screen: Screen, program: string): Conversation {
   const below = (view === "limit" ? rest : footer).filter((row) => RESET_BELOW.test(row));
   if (below.length > 0 && last?.is !== "model")
     return limited(below.join("\n").replace("automatically at", "resets"));
-  if (!isAtPrompt || last === undefined) return without("unclear");
+  const lastCertain = turns.findLast((turn) => turn.is === "notice" || !mayBeReport(turn));
+  if (!isAtPrompt || last === undefined || lastCertain?.is === "notice") return without("unclear");
   return { ...words, state: last.is === "model" ? "answered" : "unanswered" };
 }
 
@@ -76,7 +86,14 @@ function without(state: Conversation["state"]): Conversation {
 function ofAnyProgram(screen: Screen): Conversation {
   const notice = latestNotice(screen);
   if (isAnswered(screen, notice)) return without("answered");
-  return notice === null ? without("unclear") : { ...without("limited"), notice };
+  if (notice === null) return without("unclear");
+  const end = historyEnd(screen);
+  const marksTurns = recognise(screen) !== null || promptLabel(screen.rows[end]) !== undefined;
+  if (marksTurns) return { ...without("limited"), notice };
+  // An input box and a footer may follow, and a countdown changes its numbers.
+  const box = screen.rows.findIndex((row, y) => y > notice.y && /^[─╭]{8}/.test(row));
+  const output = screen.rows.slice(0, box === -1 ? end : box).join("");
+  return { ...without("limited"), notice, printed: output.replace(/\d[hms]|\P{L}/gu, "") };
 }
 
 /** Leaves out what a redraw changes: the wrapping, and the hints that come and go. */

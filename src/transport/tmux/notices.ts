@@ -96,7 +96,7 @@ export function isAnswered(screen: Screen, notice: Notice | null): boolean {
     return rows.some((_, y) => y > asked && isSigned(rows, y));
   }
   const later = rows.slice(notice.y + 1, end).filter((row) => squash(row) !== "");
-  const label = /^[\p{L}\p{N} ]*[^\p{L}\p{N}\s│┃]+/u.exec(rows[end] ?? "")?.[0];
+  const label = promptLabel(rows[end]);
   const turn = later.findIndex((row) => {
     const prompt = USER.exec(row)?.[0] ?? (label && row.startsWith(label) ? label : row);
     // A command such as /usage is answered without the model.
@@ -104,6 +104,11 @@ export function isAnswered(screen: Screen, notice: Notice | null): boolean {
   });
   const hasReply = turn !== -1 && turn < later.length - 1;
   return hasReply || later.some((row, y) => MODEL.test(row) || isSigned(later, y));
+}
+
+/** Returns the beginning of a prompt, such as `agent>`. */
+export function promptLabel(row = ""): string | undefined {
+  return /^[\p{L}\p{N} ]*[^\p{L}\p{N}\s│┃]+/u.exec(row)?.[0];
 }
 
 export function historyEnd(screen: Screen): number {

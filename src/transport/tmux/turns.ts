@@ -23,14 +23,21 @@ export interface Layout {
 /** What is above this belongs to the shell or to an earlier process. */
 const BANNER = /^(?:[ ▐▛█▜▌▝▄]{8,12}|╭─+ )(?:Claude Code|Gemini CLI) v\d|^[│ ] >_ OpenAI Codex /;
 const DONE = /^(?:✻ \S+| {2}Worked|─ Worked) for [\d<]/;
+/** These commands ask the model, but a refusal interrupts no work. */
+const ASIDE = /^(?: ?[❯›>]|you:)\s+\/(?:recap|btw|compact)(?: |$)/;
 const OPTION = /^ ?[❯›>] \d+\. /;
 const TOOL_CALL = /^[●⏺] [\w:.-]+(?: [\w-]+){0,3} ?\(/;
 
 /** The first one that matches a row applies. */
 const BEGINNINGS: readonly (readonly [Turn["is"], RegExp])[] = [
   ["shell", /^(?:!\s| \$ |• You ran |│ \S {2}Shell Command |(?: ?[❯›>]|you:|User:)\s+!)/],
-  ["other", /^(?: ?[❯›>]|you:|User:)\s+(?:\/|$)|^[●⏺] How is Claude doing/],
-  ["other", /^• (?:Model changed|Permissions updated|Copied|(?:Thread|Session) renamed) /],
+  [
+    "other",
+    /^(?: ?[❯›>]|you:|User:)\s+(?:\/|$)|^[●⏺] (?:How is Claude doing|Background command ")/,
+  ],
+  ["other", /^• (?:Model changed|Permissions? (?:updated|selection)|(?:Thread|Session) renamed) /],
+  ["other", /^• (?:Copied|Service tier set|Stopping all background|Current working directory:) /],
+  ["other", /^• (?:Usage: |Unrecognized command ')\//],
   ["other", /^ {2}(?:⎿ | {2})?\s?[◼◻✔☐☒□■] |^ {2}\d+ tasks? \(|^ {2,5}… \+\d/],
   ["user", /^(?: ?[❯›>]|you:|User:)\s|^ {2}⎿\s+Interrupted|^■ Conversation interrupted/],
   ["model", /^(?:[●⏺•✦]|claude:|Model:|tool(?: error)?:| {4}▸|│ [✓✗x?⊶⊷]) /],
@@ -64,6 +71,15 @@ export function turnsIn(all: readonly string[], layout: Layout): Turn[] {
   return [...turns, turn];
 }
 
+/**
+ * Codex does not echo a slash command, and reports its result with the bullet of an answer. So a
+ * line that no user has asked for, that asks nothing and that ends no turn may be either.
+ */
+export function mayBeReport({ is, rows }: Turn): boolean {
+  if (is === "model") return /^• [^?\n]*$/.test(rows.join("\n").trimEnd());
+  return is !== "user" && !DONE.test(rows[0] ?? "");
+}
+
 function beginningOf(row: string, { hasMenu }: Layout): Turn["is"] | undefined {
   if (row === "") return undefined;
   return hasMenu && OPTION.test(row) ? "other" : BEGINNINGS.find(([, it]) => it.test(row))?.[0];
@@ -83,7 +99,7 @@ function isNotice(rows: readonly string[], y: number, within: Turn, layout: Layo
   const words = text.replace(/^[⎿■✕●⏺]/, "").toLowerCase();
   const isError = /[■✕]/.test(glyph) || words.startsWith("apierror");
   const isLimit = isError ? LIMIT_ERROR.test(words) : OWN_WORDS.some((it) => it.test(words));
-  if (!isLimit || squash(rows[y] ?? "") === "") return false;
+  if (!isLimit || squash(rows[y] ?? "") === "" || ASIDE.test(within.rows[0] ?? "")) return false;
   if (glyph === "") return layout.isPlain && within.is !== "shell" && within.is !== "notice";
   if (glyph !== "⎿") return isError || glyph === "│";
   // A model that quotes a notice sets it apart, and has plain spaces behind the glyph.

@@ -18,8 +18,10 @@ const PATIENCE = { looks: 8, pauseMs: 500 };
 /** After such a last word, Enter would pick a completion or add a line, unless a space follows. */
 const COMPLETED = /^[/$#:]|@|\\$/;
 
-/** The option that resumes the work in Gemini CLI's limit menu, which ignores Escape. */
+/** The option that resumes the work in Gemini CLI's limit menu, which Escape does not close. */
 const RETRY_OPTION = /^(?:│ )?(?<selected>●|\(checked\))? *(?<key>\d)\. Keep trying *(?:│|$)/m;
+/** That Escape has cancelled the request, so the option only closes the menu. */
+const CANCELLED = /Requestcancelled\.Usagelimit/;
 const NOT_READING = "the program is not reading its input";
 
 interface Paste {
@@ -116,7 +118,7 @@ export class Typist {
     const dialog = rows.join("\n").split("\n╭").at(-1) ?? "";
     const retry = isKnown ? RETRY_OPTION.exec(dialog)?.groups : undefined;
     this.pane.press(retry?.["selected"] ? "Enter" : (retry?.["key"] ?? "Escape"));
-    this.hasResumed = retry !== undefined;
+    this.hasResumed = retry !== undefined && !CANCELLED.test(squash(rows.join("")));
     // The menu comes back if a retry meets the limit again, so the first looks prove nothing.
     if (this.hasResumed && mayEndHere) {
       await this.clock.sleep(5 * PATIENCE.pauseMs);

@@ -1,8 +1,9 @@
 /** How a conversation ends, on recorded screens and on screens that were made up in their style. */
 import { expect, test } from "bun:test";
+import { limitOf, progressSince } from "../../../../src/app/agents/limits.ts";
 import { conversationOn, endsAt, markOf } from "../../../../src/transport/tmux/conversation.ts";
 import { parseScreen } from "../../../../src/transport/tmux/screen.ts";
-import { drawn, recorded } from "../../../fixtures/tmux/screens.ts";
+import { codex, drawn, recorded } from "../../../fixtures/tmux/screens.ts";
 
 const NOTICE = "  ⎿  You've hit your 5-hour limit · resets 10:04pm (UTC)";
 const ERROR = "429 rate limit exceeded, try again in 5 minutes";
@@ -18,10 +19,11 @@ const STATES = {
   limited: `claude-limit claude-limit-again claude-auto-wait claude-limit-after-tool
     claude-limit-model-changed claude-reader-limit claude-reader-limit-closed codex-limit
     codex-limit-after-tool codex-limit-model-changed gemini-limit gemini-daily
-    gemini-limit-after-tool gemini-limit-closed opencode-limit`,
+    gemini-limit-after-tool gemini-limit-closed opencode-limit codex-limit-commands
+    gemini-limit-escaped pi-limit`,
   answered: `claude-auto-resumed claude-long-answer claude-permission claude-shell-output
     claude-reader-limit-answered codex-near codex-long-answer codex-permission codex-shell-output
-    gemini-resumed gemini-permission gemini-tool-output opencode-idle`,
+    gemini-resumed gemini-permission gemini-tool-output opencode-idle claude-recap-refused`,
   working: "claude-working claude-queued codex-working gemini-retrying",
   unclear: `claude-cleared claude-scrolled claude-session-list claude-help codex-scrolled
     codex-agents gemini-shell-output`,
@@ -50,6 +52,7 @@ test.each([
   [`❯ /review\n${NOTICE}\n\n● How is Claude doing this session? (optional)`, "limited"],
   ["❯ work\n  ⎿  You're out of extra usage · resets 3pm", "limited"],
   ["❯ work\n  ⎿  You've hit your\n     weekly limit", "limited"],
+  [`❯ work\n${NOTICE}\n\n● Background command "make" completed (exit code 0)`, "limited"],
   ["❯ work\n\n● API Error: Rate limit reached", "limited"],
 ])("%j is %s", (conversation, state) => {
   expect(claude(conversation).state).toBe(state);
@@ -61,6 +64,28 @@ test("behind a full-screen agent the scrollback does not count, but its own foot
   expect(claude(pushedOff, { isAlternate: 1 }).state).toBe("unclear");
   const footer = "  ⚠ Usage limit reached · limit resets 8:53pm";
   expect(claude(pushedOff, { isAlternate: 1, footer }).notice?.time).toBe("resets 8:53pm");
+});
+
+test.each([
+  ["• Permission selection requested: Approve for me", "limited"],
+  ["• Theme set to dark", "unclear"],
+  ["• Theme set to dark\n\n  Worked for 3s", "answered"],
+  ["• Shall I force-push?", "answered"],
+  ["• Ran make\n  └ ok", "answered"],
+  ["› again\n\n• Done.", "answered"],
+])("Codex with %j below its notice is %s", (later, state) => {
+  const screen = drawn(`› work\n\n■ You've hit your usage limit.\n\n${later}\n${codex("█")}`);
+  expect(conversationOn(parseScreen(screen), "codex").state).toBe(state);
+});
+
+test("a program that does not mark its turns is waiting only until it prints more", () => {
+  const [before, after] = ["pi-limit", "pi-answered"].map((name) => ({
+    pane: "%0",
+    agent: { pid: "1", program: "pi", holder: "1" },
+    conversation: conversationOn(parseScreen(recorded(name)), "pi"),
+  }));
+  const limit = limitOf(before, { epochS: 0, slackS: 0 });
+  expect([before, after].map((it) => progressSince(limit, it, 0))).toEqual(["waiting", "unclear"]);
 });
 
 test("in any other program, a later row of the model is an answer", () => {

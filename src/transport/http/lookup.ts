@@ -56,7 +56,7 @@ export class NameLookups {
     const cached = this.cached(name);
     if (cached === undefined) return this.join(name, signal);
     if (!cached.isDoubted) return cached.addresses;
-    // The name server may be in the same trouble as the receiver.
+    // The outage of the receiver may affect its name server too.
     const waiting = new AbortController();
     const found = await Promise.race([
       this.join(name, waiting.signal).catch(() => {}),

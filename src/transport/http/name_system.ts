@@ -59,8 +59,9 @@ export const hostNameSystem: NameSystem = {
     const found = await promises
       .lookup(name, { all: true, family, hints })
       .catch((error: unknown) => {
-        if (!name.includes(".") || !errorCode(error).includes("ENOTFOUND")) throw error;
-        return promises.lookup(name, { all: true, family });
+        if (family !== 0 || !name.includes(".") || !errorCode(error).includes("ENOTFOUND"))
+          throw error;
+        return promises.lookup(name, { all: true });
       });
     return found.map(({ address }) => address);
   },

@@ -11,9 +11,11 @@ import { conclude, runLongStep, testFiles } from "./steps.ts";
 ensureRequirements("test:system");
 // On Linux, a child's peak memory starts at that of its parent. The hostile tests limit it, so each
 // of their files gets a test process that no other file has grown.
-const byStep = Map.groupBy(testFiles("test/system/**/*.test.ts"), (file) =>
-  file.includes("/hostile/") ? `system-${basename(file, ".test.ts")}` : "system",
-);
+// The tmux tests take as long as all others, so they get a time limit of their own.
+const byStep = Map.groupBy(testFiles("test/system/**/*.test.ts"), (file) => {
+  if (file.includes("/hostile/")) return `system-${basename(file, ".test.ts")}`;
+  return basename(file).startsWith("tmux") ? "system-tmux" : "system";
+});
 const env = { LIBFAKETIME: faketime() ?? "" };
 const results = [];
 for (const [name, tests] of byStep)

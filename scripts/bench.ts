@@ -24,6 +24,7 @@
  *   npm run bench -- tenants            1 a tenant's page and the migration, 2 the cost of a job
  *   npm run bench -- tenants --only 1 --sizes 50000
  *   npm run bench -- broadcast          an event for 1,000 customers: 1 enqueueing, 2 delivering
+ *   npm run bench -- agents             what watching agents adds to an idle run --once
  *
  * Other options: --rounds N (30; 15 for postgres, 7 for web, 36 for tenants, 9 for broadcast),
  * --json, --save FILE (the output of --json; with --only, the other goals in FILE stay), --svg FILE
@@ -35,6 +36,7 @@ import { arch, cpus, loadavg, totalmem } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { findPrograms } from "../test/fixtures/postgres/programs.ts";
+import { watchingCosts } from "./bench/agents.ts";
 import { ENGINES } from "./bench/by_tenant/application.ts";
 import { jobCosts } from "./bench/by_tenant/jobs.ts";
 import { tenantPages } from "./bench/by_tenant/pages.ts";
@@ -151,6 +153,10 @@ const BROADCAST: readonly Measurement[] = [
   { goals: [2], measure: () => broadcastDeliveries(ROUNDS) },
 ];
 
+const AGENTS: readonly Measurement[] = [
+  { goals: [1], measure: (place) => watchingCosts(place, ROUNDS) },
+];
+
 const name = positionals.join(" ");
 const benchmark = new Map([
   ["", { measurements: ON_SQLITE, rounds: 30 }],
@@ -158,10 +164,11 @@ const benchmark = new Map([
   ["web", { measurements: OF_THE_PAGE, rounds: 7 }],
   ["tenants", { measurements: BY_TENANT, rounds: 36 }],
   ["broadcast", { measurements: BROADCAST, rounds: 9 }],
+  ["agents", { measurements: AGENTS, rounds: 30 }],
 ]).get(name);
 if (benchmark === undefined) {
   report(
-    `there is no benchmark "${name}"; say "postgres", "web", "tenants", "broadcast", or nothing`,
+    `there is no benchmark "${name}"; say "postgres", "web", "tenants", "broadcast", "agents", or nothing`,
   );
   process.exit(64);
 }

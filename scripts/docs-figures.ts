@@ -1,6 +1,7 @@
 /** Generates the manual's figures from stored results of `npm run bench` and `npm run torture`. */
 import { figure, type Line, type Results, sharedConditions } from "./bench/report.ts";
 import { table } from "./docs-sections.ts";
+import agents from "../test/fixtures/bench/agents.json" with { type: "json" };
 import broadcast from "../test/fixtures/bench/broadcast.json" with { type: "json" };
 import postgres from "../test/fixtures/bench/postgres.json" with { type: "json" };
 import sqlite from "../test/fixtures/bench/results.json" with { type: "json" };
@@ -247,6 +248,15 @@ function withConditions(benchmark: Benchmark, figures: string): string {
   const measured = `These figures were measured on ${own.date}`;
   if (setup(own) !== setup(page)) return `${measured}, ${setup(own)}.\n\n${figures}`;
   return own.date === page.date ? figures : `${measured}.\n\n${figures}`;
+}
+
+export function agentSection(): string {
+  const rows = [
+    "Without the setting",
+    "With 20 panes, five of them idle agents",
+    "With 20 panes, five of them limited agents",
+  ].map((name) => [name, ...sides(agents, name), figure(result(agents, name))]);
+  return withConditions(agents, table(["An idle `run --once`", "outbox", "0.7.0", "Ratio"], rows));
 }
 
 export function broadcastSection(): string {

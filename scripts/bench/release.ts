@@ -15,7 +15,7 @@ const ENQUEUE = ["enqueue", "--kind", "k", "--to", "t", "--text", "hello"];
  * Returns fresh copies of this build and of the release. How a file entered the page cache changes
  * its start by up to 15%.
  */
-async function besideRelease(place: Place): Promise<string[]> {
+export async function besideRelease(place: Place): Promise<string[]> {
   return [BINARY, join(await buildRelease(LAST_RELEASE), "dist/outbox")].map((path, at) => {
     const copy = place.file(`outbox-${at}`);
     writeFileSync(copy, readFileSync(path), { mode: 0o700, flush: true });

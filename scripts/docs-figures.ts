@@ -76,7 +76,7 @@ export function headlineFigures(): string {
 }
 
 function setup({ machine, bun, server }: ReturnType<typeof sharedConditions>): string {
-  return `on one idle machine:\n${machine}, with Bun ${bun} and ${server}`;
+  return `on one idle machine:\n${machine},\nwith Bun ${bun} and ${server}`;
 }
 
 export function machineSection(): string {

@@ -44,7 +44,8 @@ export function remainingError(reading: Reading, io: Io): OutboxError | null {
   const { command, args, flags, words } = reading;
   return errorOf(() => {
     parse([...command.name.split(" "), ...args], [command]);
-    if (has(reading, "watch") && !has(reading, "json") && !io.terminal().stdout)
+    const isLive = command.name === "ls" && has(reading, "watch");
+    if (isLive && !has(reading, "json") && !io.terminal().stdout)
       refuse("--watch requires a terminal or --json");
     if (!("status" in command.flags)) return;
     const filter = parseFilter(flags, { ...io, warn: () => undefined });

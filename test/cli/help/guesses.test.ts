@@ -539,3 +539,13 @@ test("guessing never throws, and a suggested line keeps every argument in its pl
   );
   expect(suggested).toBeGreaterThan(100);
 });
+
+test.each([
+  ["ls --wacth", true],
+  ["init --agents --wacth", false],
+])("the hint for %s asks for a terminal: %p", async (line, asks) => {
+  using place = new Workstation();
+  const { stderr } = await place.runUnchecked(line.split(" "));
+  expect(stderr).toContain("--watch");
+  expect(stderr.includes("requires a terminal")).toBe(asks);
+});

@@ -8,12 +8,14 @@ import { conclude, type Result, runLongStep, testFiles } from "./steps.ts";
 
 ensureRequirements("test:postgres");
 
-// The tests on several hosts mostly wait for leases, so the others run beside them.
-const onHosts = testFiles("test/cluster/{storm,failover}.test.ts");
-const others = ["store/contract", "postgres", "cluster"]
-  .flatMap((directory) => testFiles(`test/${directory}/**/*.test.ts`))
-  .filter((file) => !onHosts.includes(file));
-conclude(await Promise.all([runTests("hosts", onHosts), runTests("postgres", others)]));
+// The tests of clusters mostly wait for leases and timeouts. No two steps share a server.
+conclude(
+  await Promise.all([
+    runTests("cluster", testFiles("test/cluster/**/*.test.ts")),
+    runTests("contract", testFiles("test/store/contract/**/*.test.ts")),
+    runTests("postgres", testFiles("test/postgres/**/*.test.ts")),
+  ]),
+);
 
 function runTests(name: string, tests: readonly string[]): Promise<Result> {
   const env = { TEST_POSTGRES_BIN: BIN, TEST_POSTGRES_URL: undefined };

@@ -6,18 +6,33 @@
 import { basename } from "node:path";
 import { faketime } from "./faketime.ts";
 import { ensureRequirements } from "./requirements.ts";
-import { conclude, runLongStep, testFiles } from "./steps.ts";
+import { conclude, type Result, runLongStep, testFiles } from "./steps.ts";
 
 ensureRequirements("test:system");
+
+const files = testFiles("test/system/**/*.test.ts");
+const tmux = testFiles("test/system/tmux*.test.ts");
+const receivers = ["test/system/receivers.test.ts"];
+const hostile = testFiles("test/system/hostile/*.test.ts");
+const others = files.filter((file) => ![...tmux, ...receivers, ...hostile].includes(file));
+
+// The tests of tmux and of receivers mostly wait, so the others run beside them.
+const results = await Promise.all([
+  runTests("system-tmux", tmux, ["--parallel=2", "--no-isolate"]),
+  runTests("system-receivers", receivers),
+  runTests("system", others),
+]);
 // On Linux, a child's peak memory starts at that of its parent. The hostile tests limit it, so each
 // of their files gets a test process that no other file has grown.
-// The tmux tests take as long as all others, so they get a time limit of their own.
-const byStep = Map.groupBy(testFiles("test/system/**/*.test.ts"), (file) => {
-  if (file.includes("/hostile/")) return `system-${basename(file, ".test.ts")}`;
-  return basename(file).startsWith("tmux") ? "system-tmux" : "system";
-});
-const env = { LIBFAKETIME: faketime() ?? "" };
-const results = [];
-for (const [name, tests] of byStep)
-  results.push(await runLongStep({ name, args: ["--timeout=60000"], tests }, env));
+for (const file of hostile)
+  results.push(await runTests(`system-${basename(file, ".test.ts")}`, [file]));
 conclude(results);
+
+function runTests(
+  name: string,
+  tests: readonly string[],
+  flags: readonly string[] = [],
+): Promise<Result> {
+  const env = { LIBFAKETIME: faketime() ?? "" };
+  return runLongStep({ name, args: [...flags, "--timeout=60000"], tests }, env);
+}

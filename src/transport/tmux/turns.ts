@@ -37,6 +37,8 @@ const BEGINNINGS: readonly (readonly [Turn["is"], RegExp])[] = [
   ],
   ["other", /^• (?:Model changed|Permissions? (?:updated|selection)|(?:Thread|Session) renamed) /],
   ["other", /^• (?:Copied|Service tier set|Stopping all background|Current working directory:) /],
+  ["other", /^• (?:Context compacted|Thread forked from|Fork created|Review was interrupted)\b/],
+  ["user", /^>> Code review started/],
   ["other", /^• (?:Usage: |Unrecognized command ')\//],
   ["other", /^ {2}(?:⎿ | {2})?\s?[◼◻✔☐☒□■] |^ {2}\d+ tasks? \(|^ {2,5}… \+\d/],
   ["user", /^(?: ?[❯›>]|you:|User:)\s|^ {2}⎿\s+Interrupted|^■ Conversation interrupted/],

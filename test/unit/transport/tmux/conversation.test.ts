@@ -20,10 +20,11 @@ const STATES = {
     claude-limit-model-changed claude-reader-limit claude-reader-limit-closed codex-limit
     codex-limit-after-tool codex-limit-model-changed gemini-limit gemini-daily
     gemini-limit-after-tool gemini-limit-closed opencode-limit codex-limit-commands
-    gemini-limit-escaped pi-limit`,
+    gemini-limit-escaped pi-limit codex-limit-review codex-limit-forked codex-limit-compacted`,
   answered: `claude-auto-resumed claude-long-answer claude-permission claude-shell-output
     claude-reader-limit-answered codex-near codex-long-answer codex-permission codex-shell-output
-    gemini-resumed gemini-permission gemini-tool-output opencode-idle claude-recap-refused`,
+    gemini-resumed gemini-permission gemini-tool-output opencode-idle claude-recap-refused
+    codex-reviewed`,
   working: "claude-working claude-queued codex-working gemini-retrying",
   unclear: `claude-cleared claude-scrolled claude-session-list claude-help codex-scrolled
     codex-agents gemini-shell-output`,
@@ -68,6 +69,8 @@ test("behind a full-screen agent the scrollback does not count, but its own foot
 
 test.each([
   ["• Permission selection requested: Approve for me", "limited"],
+  [">> Code review started: bugs <<\n\n• Review was interrupted. Please re-run", "unanswered"],
+  ["• Context compacted\n\n• Done.\n\n  Worked for 3s", "answered"],
   ["• Theme set to dark", "unclear"],
   ["• Theme set to dark\n\n  Worked for 3s", "answered"],
   ["• Shall I force-push?", "answered"],

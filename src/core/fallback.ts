@@ -1,7 +1,9 @@
 /** Makes the copy that reaches the user another way when a message is late or dead-lettered. */
 import type { Dispatch } from "./dispatch.ts";
 import { rawBody } from "./envelope.ts";
+import { parseOrText } from "./json.ts";
 import { type AttemptLimit, type CheckedRequest, checkRequest } from "./request.ts";
+import { isLimit, REVIVAL_KIND } from "./revival.ts";
 import { COPY_KEY_LENGTH, FALLBACK_OF, occurrenceOf } from "./stored_text.ts";
 
 export interface Fallback extends AttemptLimit {
@@ -23,7 +25,6 @@ export function copyOf(original: Dispatch, fallback: Fallback): CheckedRequest |
   const to = fallback.to ?? original.deliver_to;
   if (fallback.sharesTransport && to === original.deliver_to) return null;
   const { expires_at, correlation_id, tenant_id, user_id, user_roles, traceparent } = original;
-  const body = rawBody(original.payload);
   return {
     ...checkRequest({
       kind: fallback.kind,
@@ -34,7 +35,7 @@ export function copyOf(original: Dispatch, fallback: Fallback): CheckedRequest |
     }),
     // Stored values are not checked again: an earlier release may have had other limits.
     deliver_to: to,
-    body: body?.startsWith("{") === true ? body : "{}",
+    body: bodyFor(to, original),
     expires_at,
     correlation_id,
     tenant_id,
@@ -43,6 +44,15 @@ export function copyOf(original: Dispatch, fallback: Fallback): CheckedRequest |
     ...(occurrenceOf(original) !== null && { schedule_run_id: original.schedule_run_id }),
     ...(traceparent != null && { traceparent }),
   };
+}
+
+/** The limit of a ping is that of its own seat, so a copy for another destination has none. */
+function bodyFor(to: string, original: Dispatch): string {
+  const body = rawBody(original.payload);
+  if (body?.startsWith("{") !== true) return "{}";
+  if (original.kind !== REVIVAL_KIND || to === original.deliver_to) return body;
+  const { limit, ...rest }: { limit?: unknown } = Object(parseOrText(body));
+  return isLimit(limit) ? JSON.stringify(rest) : body;
 }
 
 /** Returns the ID of the message that this one is the fallback copy of; null if it is no copy. */

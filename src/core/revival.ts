@@ -15,6 +15,9 @@ export const DEFAULT_REVIVAL_TTL_S = 3_600;
 
 export const REVIVAL_KIND = "revival_ping";
 
+/** What `wake` types for a ping without a text. */
+export const DEFAULT_PING_TEXT = "go on";
+
 /** The actor that cancels a ping which is no longer needed. */
 export const WAKE_ACTOR = "outbox wake";
 
@@ -41,6 +44,11 @@ export interface Limit {
   readonly printed?: string;
   /** How many earlier pings for this limit have not helped. */
   readonly refusals: number;
+}
+
+/** A producer's own message may have a field `limit` too. */
+export function isLimit(field: unknown): field is Limit {
+  return typeof (field as Partial<Limit> | null | undefined)?.process === "string";
 }
 
 export function stillLimitedText(seat: string, refusals: number): string {

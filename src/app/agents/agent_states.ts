@@ -10,7 +10,7 @@ import { databaseOf } from "../database/databases.ts";
 import { openOptions, withStore } from "../database/open.ts";
 import { checksumOf } from "./pings.ts";
 import { asUnderCron, routeEnv } from "./route.ts";
-import { stepFor, type Watched, watchedPanes } from "./watch.ts";
+import { inEachDatabase, stepFor, type Watched, watchedPanes } from "./watch.ts";
 
 export interface AgentState {
   /** Such as `work:0.1`. */
@@ -30,22 +30,21 @@ export async function agentStates(
   const server = new Server(routeEnv(asUnderCron(context).env, settings));
   const panes = await watchedPanes(server, settings).catch(errorText);
   if (typeof panes === "string") return panes;
-  const database = databaseOf(context, settings);
-  const ids = panes.flatMap(({ latest }) => latest?.id ?? []);
-  const rows = new Map<string | undefined, Dispatch | undefined>();
-  if (ids.length > 0)
-    await withStore(
-      { ...openOptions(database, context), readOnly: true },
-      context,
-      async (store) => {
-        for (const id of ids) rows.set(id, (await store.find({ id }))?.row);
-      },
-    ).catch((error: unknown) => {
-      if (!(error instanceof OutboxError)) throw error; // `status` reports the database itself
-    });
-  return panes
-    .filter(({ agent }) => agent !== null)
-    .map((pane) => stateOf(context, pane, rows.get(pane.latest?.id), checksumOf(database)));
+  const agents = panes.filter(({ agent }) => agent !== null);
+  const pinged = agents.filter(({ latest }) => latest !== null);
+  const states = new Map<Watched, AgentState>();
+  await inEachDatabase(context, settings, pinged, (database, group) =>
+    withStore({ ...openOptions(database, context), readOnly: true }, context, async (store) => {
+      for (const pane of group) {
+        const found = pane.latest && (await store.find({ id: pane.latest.id }));
+        states.set(pane, stateOf(context, pane, found?.row, checksumOf(database)));
+      }
+    }),
+  ).catch((error: unknown) => {
+    if (!(error instanceof OutboxError)) throw error; // `status` reports the database itself
+  });
+  const main = checksumOf(databaseOf(context, settings));
+  return agents.map((pane) => states.get(pane) ?? stateOf(context, pane, undefined, main));
 }
 
 function stateOf(

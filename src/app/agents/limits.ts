@@ -42,6 +42,10 @@ export function parseLatest(option: string): Latest | null {
   return latest.id === undefined || latest.limit === undefined ? null : (latest as Latest);
 }
 
+export function isOpen(latest: Latest | null): latest is Latest {
+  return latest !== null && latest.ended !== "over";
+}
+
 /** What has become of an agent since its limit. */
 export type Progress = "waiting" | "unclear" | "answered" | "working" | "replaced";
 

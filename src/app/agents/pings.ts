@@ -3,10 +3,11 @@ import { ALERT_KIND, limitAlertOf } from "../../core/alert.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
 import { withBody } from "../../core/envelope.ts";
 import { invariant } from "../../core/errors.ts";
-import { ORIGIN_FIELDS } from "../../core/origin.ts";
+import { type Origin, ORIGIN_FIELDS } from "../../core/origin.ts";
 import { checkRequest } from "../../core/request.ts";
 import {
   DEFAULT_REVIVAL_TTL_S,
+  isLimit,
   type Limit,
   LIMIT_TOPIC,
   REFUSALS_TO_REPORT,
@@ -46,15 +47,15 @@ interface Body {
 
 export function bodyOf(row: Dispatch | undefined): Body {
   const body: Body = Object(row && withBody(row).body);
-  // A producer's own message may have a field of this name.
   const { limit, ...rest } = body;
-  return typeof limit?.process === "string" ? body : rest;
+  return isLimit(limit) ? body : rest;
 }
 
 /** Returns for how long after its reset a ping was to be sent, for its follow-up. */
 export function ttlOf(row: Dispatch | undefined): number {
-  const { reset_epoch: reset } = bodyOf(row);
-  return Math.max(DEFAULT_REVIVAL_TTL_S, row?.expires_at && reset ? row.expires_at - reset : 0);
+  const { reset_epoch: reset, limit } = bodyOf(row);
+  const ttlS = row?.expires_at && reset ? row.expires_at - reset - (limit?.slack ?? 0) : 0;
+  return Math.max(DEFAULT_REVIVAL_TTL_S, ttlS);
 }
 
 export function checksumOf({ path }: Pick<NamedDatabase, "path">): string {
@@ -66,20 +67,26 @@ export function keyAfter(previousId: string | undefined, { process }: Limit): st
   return `revival:${sha256(`${process} ${previousId}`).slice(0, 24)}`;
 }
 
+interface Content {
+  readonly text: string | undefined;
+  readonly origin: Partial<Origin> | undefined;
+}
+
 /**
  * Enqueues a ping, and reports a limit that does not lift.
- * @param previous the last ping for the same limit, whose text and origin stay
+ * @param previous the last ping for the same limit, whose text and origin stay by default
  */
 export async function enqueuePing(
   { store, database, settings }: Pings,
   { seat, key, limit, dueAt }: Pick<Latest, "key" | "limit" | "dueAt"> & { readonly seat: string },
   previous: Dispatch | undefined,
+  { text, origin }: Content = { text: bodyOf(previous).text, origin: previous },
 ): Promise<Latest> {
   const ping = {
-    ...Object.fromEntries(ORIGIN_FIELDS.map((field) => [field, previous?.[field]])),
+    ...Object.fromEntries(ORIGIN_FIELDS.map((field) => [field, origin?.[field]])),
     kind: REVIVAL_KIND,
     deliver_to: seat,
-    body: { reset_epoch: dueAt - limit.slack, text: bodyOf(previous).text, limit },
+    body: { reset_epoch: dueAt - limit.slack, text, limit },
     dedup_key: key,
     not_before: dueAt,
     expires_at: dueAt + (previous === undefined ? TTL_S : ttlOf(previous)),

@@ -18,8 +18,9 @@ import type { Context } from "../context.ts";
 import { databaseOf } from "../database/databases.ts";
 import { createOptions, openOptions, withStore } from "../database/open.ts";
 import { enqueueSettings } from "../database/settings.ts";
-import { AGAIN_S, dueAtOf, LATEST, type Latest, limitOf, parseLatest, resetOf } from "./limits.ts";
-import { bodyOf, checksumOf, type Pings, ttlOf, withdraw } from "./pings.ts";
+import { handOver } from "./hand_over.ts";
+import { AGAIN_S, dueAtOf, LATEST, resetOf } from "./limits.ts";
+import { bodyOf, type Pings, ttlOf } from "./pings.ts";
 import { wakeAtLimit, type Woken } from "./wake_at_limit.ts";
 
 interface Ping {
@@ -108,12 +109,15 @@ async function wakeAnyway(
   const is = isTaken ? "limited" : "retry";
   if (!isTaken && (row?.expires_at ?? Infinity) > dueAtOf(reset))
     return { is, until: dueAtOf(reset) };
-  const latest = unlessRefused(() => parseLatest(pane.format(`#{${LATEST}}`)));
-  const next = await pingAgain(context, ping, row, reset, latest?.id).catch((error: unknown) => {
+  const until = await withPings(context, createOptions, async (pings) => {
+    // A conditional ping may be dropped, so it gets only a text that is in the conversation.
+    const refused = isTaken && seen !== null ? { ...ping, row, pane, seen } : null;
+    const dueAt = refused && (await handOver(context, pings, refused));
+    return dueAt ?? pingAgain(context, pings, { ...ping, row }, reset);
+  }).catch((error: unknown) => {
     throw pane.failure(`limited again, and no ping could be scheduled: ${errorText(error)}`);
   });
-  if (seen !== null) pane.set(LATEST, JSON.stringify({ ...next, limit: limitOf(seen, reset) }));
-  return { is, until: next.dueAt };
+  return { is, until };
 }
 
 /** Under a runner, the names are in the script that `init` wrote. */
@@ -126,29 +130,22 @@ function agentsOnly({ env }: Context, seat: string, names: readonly string[]): A
   return { names, command: `outbox init${file} --agents --add` };
 }
 
-/** Schedules a ping like the current one, in place of one that waits for the same limit. */
-function pingAgain(
+/** Schedules a ping like the current one, and returns when it is due. */
+async function pingAgain(
   context: Context,
-  ping: Ping,
-  row: Dispatch | undefined,
+  { store, settings }: Pings,
+  { seat, text, row }: Ping & { readonly row: Dispatch | undefined },
   reset: Reset,
-  latestId: string | undefined,
-): Promise<Omit<Latest, "limit">> {
-  return withPings(context, createOptions, async ({ store, database, settings }) => {
-    const kind = row?.kind ?? REVIVAL_KIND;
-    const limits = limitsFor(settings, kind);
-    // A script may have scheduled this time, but a ping that is over must not suppress ours.
-    for (let resetEpoch = reset.epochS; ; resetEpoch++) {
-      const how = { resetEpoch, marginS: reset.slackS, ttlS: ttlOf(row), text: ping.text };
-      const requests = revivalRequests([row?.deliver_to ?? ping.seat], how).map((request) =>
-        checkRequest({ ...request, ...inheritedOrigin(context.env), kind }, limits),
-      );
-      const [answer] = await store.enqueue(requests);
-      const [key, dueAt] = [requests[0]?.dedup_key ?? "", resetEpoch + reset.slackS];
-      if (answer?.status !== "pending") continue;
-      const old = latestId && latestId !== answer.id && (await store.find({ id: latestId }));
-      if (old && bodyOf(old.row).limit) await withdraw(store, old.row.id, "renewed");
-      return { id: answer.id, key, database: checksumOf(database), dueAt };
-    }
-  });
+): Promise<number> {
+  const kind = row?.kind ?? REVIVAL_KIND;
+  const limits = limitsFor(settings, kind);
+  // A script may have scheduled this time, but a ping that is over must not suppress ours.
+  for (let resetEpoch = reset.epochS; ; resetEpoch++) {
+    const how = { resetEpoch, marginS: reset.slackS, ttlS: ttlOf(row), text };
+    const requests = revivalRequests([row?.deliver_to ?? seat], how).map((request) =>
+      checkRequest({ ...request, ...inheritedOrigin(context.env), kind }, limits),
+    );
+    const [answer] = await store.enqueue(requests);
+    if (answer?.status === "pending") return resetEpoch + reset.slackS;
+  }
 }

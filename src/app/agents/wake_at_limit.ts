@@ -1,5 +1,6 @@
 /** Sends a ping that belongs to a limit, but only if its agent is still waiting there. */
 import type { Dispatch } from "../../core/dispatch.ts";
+import { originalOf } from "../../core/fallback.ts";
 import type { Limit } from "../../core/revival.ts";
 import { standingOf } from "../../platform/host.ts";
 import { newNotice, REFUSAL_MS } from "../../transport/tmux/notices.ts";
@@ -45,7 +46,8 @@ export async function wakeAtLimit(
     throw pane.failure("cannot tell whether the agent is still at its limit, so nothing was typed");
   if (progress !== "waiting") return end(progress);
   // `revive --from-pane` and the watcher may have found the same limit at once.
-  const other = latest && latest.id !== row.id && (await pings.store.find({ id: latest.id }));
+  const isOther = latest && latest.id !== row.id && latest.id !== originalOf(row);
+  const other = isOther && (await pings.store.find({ id: latest.id }));
   if (
     other &&
     ["pending", "delivering"].includes(other.row.status) &&

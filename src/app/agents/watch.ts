@@ -11,9 +11,10 @@ import { conversationOn } from "../../transport/tmux/conversation.ts";
 import { WATCHED } from "../../transport/tmux/program_names.ts";
 import { type ListedPane, Server } from "../../transport/tmux/server.ts";
 import type { Context } from "../context.ts";
-import { databaseOf } from "../database/databases.ts";
-import { createOptions, withStore } from "../database/open.ts";
+import { databaseOf, type NamedDatabase, sourcesOf } from "../database/databases.ts";
+import { createOptions, openOptions, withStore } from "../database/open.ts";
 import {
+  isOpen,
   LATEST,
   type Latest,
   namesSameTime,
@@ -72,8 +73,25 @@ export async function watchedPanes(server: Server, { run }: Settings): Promise<W
   return Promise.all(all);
 }
 
-function isOpen(latest: Latest | null): latest is Latest {
-  return latest !== null && latest.ended !== "over";
+/**
+ * Passes each pane to `work` with the source that has its latest ping. The main database gets the
+ * other panes, and those of a source that fails.
+ */
+export async function inEachDatabase(
+  context: Context,
+  settings: Settings,
+  panes: readonly Watched[],
+  work: (database: NamedDatabase, panes: readonly Watched[], isMain: boolean) => Promise<void>,
+): Promise<void> {
+  if (panes.length === 0) return;
+  const [main, others] = [databaseOf(context, settings), sourcesOf(context, settings).slice(1)];
+  const groups = Map.groupBy(panes, ({ latest }) =>
+    others.find((source) => isOpen(latest) && latest.database === checksumOf(source)),
+  );
+  for (const [source, group] of groups) {
+    const inMain = (): Promise<void> => work(main, group, true);
+    await (source === undefined ? inMain() : work(source, group, false).catch(inMain));
+  }
 }
 
 /**
@@ -122,19 +140,20 @@ export function stepFor(
  */
 export async function watchAgents(context: Context, settings: Settings): Promise<string | null> {
   const server = new Server(routeEnv(context.env, settings));
-  const database = databaseOf(context, settings);
-  const options = { ...createOptions(database, context), checkFileSystem: true };
+  const main = databaseOf(context, settings);
+  const options = { ...createOptions(main, context), checkFileSystem: true };
   try {
     const panes = (await watchedPanes(server, settings)).filter(
       ({ latest, seen }) => isOpen(latest) || seen?.conversation.notice !== undefined,
     );
-    if (panes.length > 0)
-      await withStore(options, context, async (store) => {
-        for (const pane of panes) {
+    await inEachDatabase(context, settings, panes, (database, group, isMain) =>
+      withStore(isMain ? options : openOptions(database, context), context, async (store) => {
+        for (const pane of group) {
           const latest = await takeStep(context, { store, database, settings }, pane);
           if (latest !== null) await server.set(pane.id, LATEST, JSON.stringify(latest));
         }
-      });
+      }),
+    );
     return null;
   } catch (error) {
     if (error instanceof OutboxError && error.kind === "busy") return null;
@@ -150,7 +169,7 @@ async function takeStep(context: Context, pings: Pings, pane: Watched): Promise<
   const { latest } = pane;
   const row = latest === null ? undefined : (await store.find({ id: latest.id }))?.row;
   const { withdraws, ends, ping, isFollowUp } = stepFor(context, pane, row, checksumOf(database));
-  // The follow-up of a ping by hand is unconditional, like that ping.
+  // `--from-pane` may have found a ping by hand for the same reset, which stays unconditional.
   const own = bodyOf(row).limit && row;
   if (withdraws && own?.status === "pending" && !(await withdraw(store, own.id, withdraws)))
     return null;

@@ -2,6 +2,7 @@
 import { defineCommand } from "citty";
 import { wake } from "../../app/agents/wake.ts";
 import { type ErrorKind, OutboxError } from "../../core/errors.ts";
+import { DEFAULT_PING_TEXT } from "../../core/revival.ts";
 import { escapeControls } from "../../core/text.ts";
 import { formatTime } from "../../core/time.ts";
 import type { Args } from "../args/args.ts";
@@ -56,7 +57,7 @@ async function run(args: Args, io: Io): Promise<number> {
     io.isStdinRedirected?.() === false ? "" : await readFreeText(io, "-", MAX_TEXT_BYTES);
   // Without --text, a ping's text is its body.
   const isMissing = input.trim() === "" || input.startsWith('{"reset_epoch":');
-  const text = isMissing ? "go on" : input.replace(/(?<!\n)\n+$/, "");
+  const text = isMissing ? DEFAULT_PING_TEXT : input.replace(/(?<!\n)\n+$/, "");
   // Under a runner, this line becomes the message's error, which needs no program name.
   const prefix = io.env["OUTBOX_DELIVER_TO"] === undefined ? "outbox: " : "";
   const fail = (kind: ErrorKind, error: string): number => {

@@ -10,6 +10,7 @@ const SEPARATE = /^test\/(?:system|release|cluster|browser|integrations|agents)\
 export const SLOW: readonly string[] = [
   // Planted faults, and long random runs
   "sim/worlds.test.ts",
+  "turns/",
   "sim/guards.test.ts",
   "sim/outage.test.ts",
   "sim/prefetch.test.ts",

@@ -38,6 +38,8 @@ export interface Release {
   readonly reason: string;
   /** Whether the runner or the database was only briefly too busy, so the attempt may start again. */
   readonly busy: boolean;
+  /** As in `Outcome`. */
+  readonly usesTurn?: boolean;
 }
 
 export const STOPPED: Release = { reason: "the runner was stopped", busy: false };
@@ -106,9 +108,9 @@ export class InFlight {
   }
 
   /** Gives a claimed message back without starting its attempt. */
-  release(dispatch: Dispatch, plan: Routing, { reason, busy }: Release): void {
+  release(dispatch: Dispatch, plan: Routing, { reason, ...why }: Release): void {
     const error = `${reason} before delivery started`;
-    this.finish(dispatch, plan, { kind: "released", error, exhausted: false, busy });
+    this.finish(dispatch, plan, { kind: "released", error, exhausted: false, ...why });
   }
 
   /** Returns the renewals that are due. After a jump of the wall clock, all of them are. */

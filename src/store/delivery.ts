@@ -2,6 +2,7 @@
  * What a runner passes to a store, and what the store returns: claims, leases, outcomes, retention.
  */
 import type { AlertOptions } from "../core/alert.ts";
+import type { Backoff } from "../core/backoff.ts";
 import type { Answer, Dispatch, Outcome } from "../core/dispatch.ts";
 import type { Priorities, Priority } from "../core/priority.ts";
 import { type Move, type Policy, SHORT_PAUSE_S } from "../core/transition.ts";
@@ -101,8 +102,15 @@ export interface ClaimLimits {
   readonly kinds: ReadonlyMap<string, number | null>;
   /** The lease for all other kinds. Null means that they are not claimed. */
   readonly defaultLeaseS: number | null;
+  /** How long a message waits that keeps crashing its runners. Without this, it does not wait. */
+  readonly backoffs?: Backoffs | undefined;
   /** `seq` of messages to leave out: this runner is sending them, or has sent them already. */
   readonly inFlight: readonly number[];
+}
+
+export interface Backoffs {
+  readonly byKind: ReadonlyMap<string, Backoff>;
+  readonly otherwise: Backoff;
 }
 
 export interface SettledAndClaimed {
@@ -150,6 +158,18 @@ export function isDelivered({ claim, outcome }: Settlement): boolean {
   return outcome.kind === "ok" && claim.ack_required === 0;
 }
 
+/** Whether the claim was given back without having used the turn of its destination. */
+export function keepsTurn(outcome: Outcome): boolean {
+  return outcome.kind === "released" && outcome.usesTurn !== true;
+}
+
+/**
+ * A destination's load is its live claims with the kind of its next message. All of them count once
+ * the runner has this many other kinds running there, or a destination that hangs would get a slot
+ * for each kind. Kinds with their own `per_destination` are not among those.
+ */
+export const MOST_KINDS_APART = 2;
+
 /** A claim whose lease is to be renewed. */
 export interface Renewal {
   readonly seq: number;
@@ -179,7 +199,8 @@ export function optionsAt(circuit: CircuitOptions, route: string | null): Circui
   return route === null && circuit.ownOnly === true ? { ...circuit, failures: 0 } : circuit;
 }
 
-export type CircuitChange = "opened" | "closed" | "still open" | null;
+/** `probing` means that the circuit is open, but that the next probe follows at once. */
+export type CircuitChange = "opened" | "closed" | "still open" | "probing" | null;
 
 /** How many seconds to keep things after they ended. 0 means for ever. */
 export interface RetentionOptions {

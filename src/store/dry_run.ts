@@ -5,7 +5,13 @@ import type { Operable } from "./operations.ts";
 
 export interface DryRunOptions extends Pick<
   ClaimLimits,
-  "kinds" | "defaultLeaseS" | "perDestination" | "routeLimits" | "priorities" | "takesTurns"
+  | "kinds"
+  | "defaultLeaseS"
+  | "perDestination"
+  | "routeLimits"
+  | "priorities"
+  | "takesTurns"
+  | "backoffs"
 > {
   readonly circuit: CircuitOptions;
   readonly catchUp?: CatchUp | undefined;

@@ -2,13 +2,27 @@
  * A message may be what kills its runner, and must not take others with it. A suspect is a message
  * that lost its previous attempt in a crash. Suspects run together until their attempts run short,
  * or until they have lost many in a row. A process then runs such a suspect beside no other one.
- * One that loses even more waits while a suspect with fewer crashes can start, whatever its
- * priority or turn.
+ * One that goes on crashing then waits for its backoff after each crash.
  */
 import type { Dialect } from "./dialect.ts";
 
 /** A suspect shares no more crashes in a row than it would with the default of eight attempts. */
-export const MOST_SHARED_CRASHES = 6;
+const MOST_SHARED_CRASHES = 6;
+
+/**
+ * After this many crashes in a row, a suspect waits for its backoff. The first one that it does not
+ * share may still be an ordinary kill.
+ */
+export const CRASHES_BEFORE_BACKOFF: number = MOST_SHARED_CRASHES + 2;
+
+/**
+ * SQL: whether a message waits for its backoff because it keeps crashing.
+ * @param row the prefix of its columns, such as `o.`
+ */
+export function waitsAfterCrash(row: string = ""): string {
+  return `(${row}status = 'pending' AND ${row}lost_attempt = ${row}attempt
+    AND ${row}attempt - coalesce(${row}settled_attempt, 0) >= ${CRASHES_BEFORE_BACKOFF}) IS TRUE`;
+}
 
 /**
  * SQL: whether a suspect makes this attempt apart from the others. That is its last attempt, and

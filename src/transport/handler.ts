@@ -139,6 +139,6 @@ function refunded(failure: Outcome): Outcome {
   if (failure.kind !== "failed") return failure;
   const error = "the worker was stopped, so the attempt is not counted";
   return failure.retryAfterMs === null
-    ? { kind: "released", error, exhausted: false }
+    ? { kind: "released", error, exhausted: false, usesTurn: true }
     : { kind: "snoozed", error, waitMs: Math.min(failure.retryAfterMs, RETRY_AFTER_LIMIT_MS) };
 }

@@ -8,6 +8,7 @@ import type { Store } from "../../store/store.ts";
 import type { DryMove, DryRun, DryRunOptions } from "../../store/dry_run.ts";
 import type { Settlement } from "../../store/delivery.ts";
 import {
+  backoffsOf,
   catchUpOf,
   lacksRoute,
   NO_ROUTE,
@@ -165,6 +166,7 @@ export function dryRunOf(plan: Plan): {
     circuit,
     perDestination,
     catchUp: catchUpOf(plan),
+    backoffs: backoffsOf(plan),
     routeLimits: routeLimitsOf(plan),
     priorities: prioritiesOf(plan),
     takesTurns: plan.concurrency > 1,

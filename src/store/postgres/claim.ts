@@ -37,7 +37,9 @@ export function claimOptions(
       for_handlers: claim.forHandlers === true,
       free_slots: claim.freeSlots,
       ranks: byKind([...(claim.priorities ?? [])], (priority) => PRIORITIES.indexOf(priority)),
-      starts: claim.takesTurns ? turns?.starts.map((each) => Object.fromEntries(each)) : null,
+      ...(claim.takesTurns && turns?.toTerms()),
+      backoffs: byKind([...(claim.backoffs?.byKind ?? [])], (backoff) => backoff),
+      default_backoff: claim.backoffs?.otherwise,
       ...laneOptions(claim),
     }),
   };

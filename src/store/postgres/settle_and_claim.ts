@@ -155,6 +155,7 @@ export class Claimant {
     const turns = options.claim === null ? new Turns() : await this.turnsOf(options.claim);
     for (const each of this.db instanceof Client ? this.turns.values() : [])
       await each.noteOutcomes(this.db, options.settle, options.claim === null);
+    await turns.skipNewcomers(this.db, () => claimOptions(options, tokenPrefix));
     const pauses = await this.lastPauses(options.settle);
     const decided = options.settle.map((each) => {
       const move = moveOf(each, this.entropy.random(), isSupported, pauses?.get(each.claim.seq));
@@ -247,7 +248,7 @@ export class Claimant {
       // This call has had the lock of all claims, so the earlier ones have ended.
       for (const tokenPrefix of call.unanswered) this.unanswered.delete(tokenPrefix);
       this.claimedAt = reply.claimed_at;
-      work.turns.walkedTo = reply.walked_to;
+      work.turns.moveTo(reply.walked_to, reply.claimed_at);
       this.hasMore = reply.has_more;
     }
     return reply;

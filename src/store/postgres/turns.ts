@@ -6,88 +6,99 @@
 import type { Dispatch } from "../../core/dispatch.ts";
 import { PRIORITIES, rankOf } from "../../core/priority.ts";
 import { sha256 } from "../../platform/hash.ts";
-import type { ClaimLimits, Settlement } from "../delivery.ts";
+import { type ClaimLimits, keepsTurn, type Settlement } from "../delivery.ts";
 import { jsonOf, type Queries } from "./queries.ts";
+import { Rotation, type Start, type StoredStart } from "./rotation.ts";
 import { hasRevision } from "./version.ts";
 
-/** Twice the number of destinations among which `outbox.walk_lanes` goes by their last starts. */
-const STARTS_KEPT = 32;
 /** A runner may be killed, so it also stores after its first outcomes, and after each so many. */
 const STORE_EVERY = 256;
 
 /** Begins the `search` of these rows. Those of runners before 0.7.0 hold destinations. */
 const BY_SEQ = "seq ";
 
-interface Start {
-  readonly seq: number;
-  readonly at: number;
-}
-type RankedStart = Start & { readonly rank: number; readonly to_key: string };
-/** The search of a priority continues after its latest start that `is_position`. */
-type StoredStart = RankedStart & { readonly is_position: boolean };
-
 export class Turns {
-  /** Where the next claim begins to look, as `outbox.claim_level` describes it. */
-  walkedTo: string;
-  /** For each priority, the latest claims by `to_key`, oldest first. */
-  readonly starts: readonly Map<string, number>[];
-  /** The same for attempts that have ended. A claim that was given back has not used its turn. */
-  private readonly served: readonly Map<string, Start>[];
-  private readonly running = new WeakMap<Dispatch, RankedStart>();
+  /** One for each priority. */
+  private readonly rotations: readonly Rotation[];
+  private readonly running = new WeakMap<Dispatch, readonly [Rotation, Start]>();
   private readonly search: string;
-  private latest: number;
   private outcomes = 0;
   private stored = 0;
 
   /** @param stored oldest first */
-  constructor(search = "", stored: readonly StoredStart[] = []) {
-    const levels = PRIORITIES.map((_, rank) => stored.filter((start) => start.rank === rank));
-    const positions = levels.map((starts) => starts.findLast((it) => it.is_position)?.to_key ?? "");
+  constructor(search = "", stored: readonly (StoredStart & { readonly rank: number })[] = []) {
     this.search = search;
-    this.walkedTo = positions.some(Boolean) ? positions.join("\x1f") : "";
-    this.starts = levels.map((starts) => new Map(starts.map((it) => [it.to_key, it.at])));
-    this.served = levels.map((starts) => new Map(starts.map((it) => [it.to_key, it])));
-    this.latest = stored.at(-1)?.at ?? 0;
+    this.rotations = PRIORITIES.map(
+      (_, n) => new Rotation(stored.filter(({ rank }) => rank === n)),
+    );
   }
 
   static async load(db: Queries, kinds: string): Promise<Turns> {
     const search = BY_SEQ + sha256(kinds);
-    const sql = `SELECT s.*, o.to_key FROM outbox.dispatch_turns t,
-        json_to_recordset(t.starts::json) s (seq bigint, at float8, rank integer, is_position boolean),
+    const sql = `SELECT s.*, o.to_key FROM outbox.dispatch_turns t, json_to_recordset(t.starts::json)
+          s (seq bigint, at float8, rank integer, is_position boolean, is_given_back boolean, round json),
         LATERAL (SELECT to_key FROM outbox.dispatch_outbox WHERE seq = s.seq LIMIT 1) o
       WHERE search = $search ORDER BY s.at`;
     return new Turns(search, (await hasRevision(db, "turns")) ? await db.all(sql, { search }) : []);
   }
 
+  /** Where the next claim begins to look, as `outbox.claim_level` describes it. */
+  get walkedTo(): string {
+    const positions = this.rotations.map(({ position }) => position);
+    return positions.slice(0, positions.findLastIndex(Boolean) + 1).join("\x1f");
+  }
+
+  moveTo(walkedTo: string, now: number): void {
+    const positions = walkedTo.split("\x1f");
+    for (const [rank, each] of this.rotations.entries()) each.moveTo(positions[rank] ?? "", now);
+  }
+
+  /** Returns its part of `outbox.claim_terms`. */
+  toTerms(): object {
+    const givenBack = this.rotations.flatMap((each) => [...each.givenBack.keys()]);
+    return {
+      starts: this.rotations.map(({ starts }) => Object.fromEntries(starts)),
+      ...(givenBack.length > 0 && { given_back: givenBack }),
+    };
+  }
+
+  /** Without this, ever later names such as order numbers keep the search from coming round. */
+  async skipNewcomers(db: Queries, terms: () => object): Promise<void> {
+    for (const [rank, rotation] of this.rotations.entries()) {
+      const { position, skipsSince: since } = rotation;
+      if (since === null || !(await hasRevision(db, "rounds"))) continue;
+      const found = await db.get<{ next_key: string | null; skipped: number; now: number }>(
+        `SELECT *, outbox.clock() AS now
+         FROM outbox.skip_newcomers($terms::jsonb, $rank::integer, $position, $since::float8)`,
+        { terms: jsonOf(terms()), rank, position, since },
+      );
+      if (found !== null) rotation.skip(found.skipped, found.next_key, found.now);
+    }
+  }
+
   noteStarts(taken: readonly Dispatch[], { priorities }: ClaimLimits): void {
-    for (const claim of taken.filter(({ status }) => status === "delivering")) {
-      // The starts of one claim have the same time, but must keep their order.
-      this.latest = Math.max(claim.updated_at, this.latest) + 1e-6;
-      const rank = rankOf(priorities, claim.kind);
-      const to_key = shortKey(claim.deliver_to);
-      remember(this.starts[rank], to_key, this.latest);
-      this.running.set(claim, { rank, to_key, seq: claim.seq, at: this.latest });
+    for (const claim of taken) {
+      const rotation = this.rotations[rankOf(priorities, claim.kind)];
+      if (claim.status !== "delivering" || rotation === undefined) continue;
+      const start = rotation.noteStart(claim.seq, shortKey(claim.deliver_to), claim.updated_at);
+      this.running.set(claim, [rotation, start]);
     }
   }
 
   async noteOutcomes(db: Queries, settle: readonly Settlement[], isEnding: boolean): Promise<void> {
     for (const { claim, outcome } of settle) {
       const found = this.running.get(claim);
-      if (found === undefined || outcome.kind === "released") continue;
-      remember(this.served[found.rank], found.to_key, found);
+      if (found === undefined) continue;
+      const [rotation, start] = found;
+      if (keepsTurn(outcome)) rotation.giveBack(start);
+      else rotation.noteEnd(start);
       this.outcomes += 1;
     }
     if (this.outcomes - this.stored <= (isEnding ? 0 : Math.min(this.stored, STORE_EVERY))) return;
     this.stored = this.outcomes;
     if (!(await hasRevision(db, "turns"))) return;
-    const positions = this.walkedTo.split("\x1f");
-    const starts = this.served.flatMap((level, rank) =>
-      Array.from(level.values(), ({ seq, at }) => ({
-        seq,
-        at,
-        rank,
-        is_position: Boolean(positions[rank]),
-      })),
+    const starts = this.rotations.flatMap((rotation, rank) =>
+      rotation.toStored().map((start) => ({ ...start, rank })),
     );
     await db.run(
       `INSERT INTO outbox.dispatch_turns VALUES ($search, outbox.clock(), '', $starts)
@@ -108,12 +119,6 @@ export async function forgetTurns(db: Queries, destinations: readonly string[]):
        FOR UPDATE SKIP LOCKED))`,
     { keys: destinations.map(shortKey) },
   );
-}
-
-function remember<T>(starts: Map<string, T> | undefined, key: string, start: T): void {
-  starts?.delete(key);
-  starts?.set(key, start);
-  if (starts && starts.size > STARTS_KEPT) starts.delete(starts.keys().next().value ?? key);
 }
 
 /** Returns what `outbox.short_key` does. */

@@ -27,6 +27,7 @@ const REVISIONS = {
   horizon: 18,
   crashCounts: 18,
   tenantIndex: 19,
+  rounds: 22,
 } as const;
 type Migration = keyof typeof REVISIONS;
 

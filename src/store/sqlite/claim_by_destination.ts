@@ -10,7 +10,6 @@ import {
   CHOICE,
   type Choice,
   claimParams,
-  type ClaimNextOptions,
   DUE_ROWS,
   FIRST,
   HEALTHY,
@@ -21,8 +20,10 @@ import {
   type Search,
   unpaused,
 } from "./claim.ts";
+import type { Level } from "./levels.ts";
 import { IN_PACE } from "./pace.ts";
 import { type Handle, statement } from "./sqlite.ts";
+import { keptTurn, loadOf, WITH_KEPT_TURNS } from "./turns.ts";
 
 /** The distinct values of `flight`, in order. */
 const FLIGHTS = `WITH RECURSIVE level (n) AS (
@@ -33,27 +34,43 @@ const FLIGHTS = `WITH RECURSIVE level (n) AS (
     WHERE d.flight > n)
   FROM level WHERE n IS NOT NULL)`;
 
-const offers = (index: string, isDue: string): string => `${FLIGHTS}
-  SELECT d.deliver_to, d.flight, max(d.next_at, o.next_attempt_at) AS due_at, ${CHOICE},
-    d.open_until IS NOT NULL AS is_probe,
-    iif(${HEALTHY} AND $pace = 0 AND $own_pace IS NULL, $per_destination - ${LIVE}, NULL) AS room
-  FROM level
-  CROSS JOIN main.dispatch_destinations d INDEXED BY ${index}
-  CROSS JOIN main.dispatch_outbox o
-  WHERE d.flight = level.n AND ${isDue} AND ${unpaused("d")} AND ${ROOM}
-    AND o.seq = ${FIRST} AND ${LASTS}
-  LIMIT $count + 0`;
+const select = (load: string, turn: string): string =>
+  `SELECT d.flight, ${load} AS load, ${turn} AS turn, ${CHOICE}, d.open_until IS NOT NULL AS is_probe,
+    iif(${HEALTHY} AND $pace = 0 AND $own_pace IS NULL, $per_destination - ${LIVE}, NULL) AS room`;
+const HAS_OFFER = `${unpaused("d")} AND ${ROOM} AND o.seq = ${FIRST} AND ${LASTS}`;
 
-const orders = (isDue: string): Record<"byTurn" | "byDueTime", string> => ({
-  byTurn: offers(
-    "dispatch_turns",
-    `max(d.next_at, coalesce(d.started_at, 0)) <= $now AND ${isDue}`,
-  ),
-  byDueTime: offers("dispatch_wake", isDue),
+interface Order {
+  /** The first offers in the index. */
+  readonly first: string;
+  /** Those with a turn up to `$before` whose load is less than their `flight`. */
+  readonly lessLoaded: string;
+}
+
+/** @param key the second column of the index */
+function order(index: string, key: string, turn: string, isDue: string): Order {
+  const from = (isLevel: string): string => `FROM level
+    CROSS JOIN main.dispatch_destinations d INDEXED BY ${index} CROSS JOIN main.dispatch_outbox o
+    WHERE d.flight = level.n AND ${isLevel} AND ${isDue} AND ${HAS_OFFER}`;
+  const load = loadOf("o.kind");
+  return {
+    first: `${FLIGHTS} ${select("d.flight", turn)} ${from(`${key} <= $before`)} LIMIT $count + 0`,
+    lessLoaded: `${FLIGHTS} ${select(load, turn)} ${from(`level.n > 0 AND ${key} <= $before`)}
+      AND ${load} < d.flight`,
+  };
+}
+
+const TURN = `max(d.next_at, coalesce(d.started_at, 0))`;
+const orders = (isDue: string): { byTurn: Order; byDueTime: Order; withKeptTurns: string } => ({
+  byTurn: order("dispatch_turns", TURN, TURN, isDue),
+  byDueTime: order("dispatch_wake", "d.next_at", "max(d.next_at, o.next_attempt_at)", isDue),
+  withKeptTurns: `${select(`iif(d.flight, ${loadOf("o.kind")}, 0)`, keptTurn("o.kind"))}
+    FROM ${WITH_KEPT_TURNS} CROSS JOIN main.dispatch_outbox o
+    WHERE d.kept_turns IS NOT NULL AND d.due_at <= $now AND ${isDue} AND ${HAS_OFFER}
+      AND ${keptTurn("o.kind")} IS NOT NULL`,
 });
-const UNPACED = orders(`d.next_at <= $due_by`);
+const UNPACED = orders(`+d.next_at <= $due_by`);
 /** A run that drains claims what was due at its start, but not before the pace allows it. */
-const PACED = orders(`d.next_at <= $now AND d.wake_at <= $due_by AND ${IN_PACE}`);
+const PACED = orders(`+d.next_at <= $now AND d.wake_at <= $due_by AND ${IN_PACE}`);
 
 const ROWS = `SELECT ${CHOICE} FROM main.dispatch_outbox o
   WHERE o.seq IN (
@@ -64,34 +81,54 @@ const ROWS = `SELECT ${CHOICE} FROM main.dispatch_outbox o
 /** The messages of one batch share a due time, and the index has their destinations by name. */
 const MOST_TIES = 100;
 
-type Found = Offer & Choice & { readonly due_at: number };
+type Found = Offer & Choice & { readonly flight: number };
 
-export function searchByDestination(db: Handle, options: ClaimNextOptions): Search<Found> {
+export function searchByDestination(db: Handle, { options, turns }: Level): Search<Found> {
   const params = claimParams(options);
-  const { byTurn, byDueTime } = options.paceS > 0 ? PACED : UNPACED;
-  const find = (sql: string, count: number, dueBy = Infinity): Found[] =>
-    statement<Found>(db, sql).all({
-      ...params,
-      count,
-      due_by: Math.min(dueBy, options.dueBy, options.now),
-    });
+  const { now, paceS, takesTurns } = options;
+  const { byTurn, byDueTime, withKeptTurns } = paceS > 0 ? PACED : UNPACED;
+  const find = (sql: string, count: number, before = now): Found[] =>
+    statement<Found>(db, sql).all({ ...params, count, before });
+  /** For each destination that this search has served, how many of its claims do not count. */
+  const uncounted = new Map<string, number>();
+
+  /** Adds the destinations that come earlier than the index says. */
+  const corrected = (found: Found[], { lessLoaded }: Order, count: number): Found[] => {
+    const last = found[count - 1];
+    const earlier = [
+      ...(turns.is_mixed ? find(lessLoaded, count, last?.load === 0 ? last.turn : now) : []),
+      ...(turns.kept > 0 && takesTurns ? find(withKeptTurns, count) : []),
+    ];
+    if (earlier.length === 0) return found;
+    return [...new Map([...found, ...earlier].map((each) => [each.deliver_to, each])).values()]
+      .map((it) => ({
+        ...it,
+        load: it.flight - (uncounted.get(it.deliver_to) ?? it.flight - it.load),
+      }))
+      .toSorted((a, b) => a.load - b.load || a.turn - b.turn)
+      .slice(0, count);
+  };
+  const longestDue = (count: number): Found[] => {
+    const dueBy = paceS > 0 ? now : Math.min(options.dueBy, now);
+    const found = find(byDueTime.first, count, dueBy);
+    const [first] = found;
+    if (first === undefined) return [];
+    const isTie = ({ load, turn }: Found): boolean => load === first.load && turn === first.turn;
+    const ties = find(byDueTime.first, MOST_TIES, first.turn).filter(isTie);
+    ties.sort((a, b) => a.seq - b.seq);
+    const all = [...ties, ...found.filter((each) => !isTie(each))];
+    return corrected(all.slice(0, count), byDueTime, count);
+  };
   return {
     offers(count) {
-      const inTurn = options.takesTurns === true ? find(byTurn, count) : [];
-      if (inTurn.length > 0) return inTurn;
+      const inTurn = takesTurns === true ? find(byTurn.first, count) : [];
       // After the clock was set back, the last start of a due destination may be in the future.
-      const found = find(byDueTime, count);
-      const [first] = found;
-      if (first === undefined) return [];
-      const isTie = ({ flight, due_at }: Found): boolean =>
-        flight === first.flight && due_at === first.due_at;
-      const ties = find(byDueTime, MOST_TIES, first.due_at).filter(isTie);
-      ties.sort((a, b) => a.seq - b.seq);
-      return [...ties, ...found.filter((each) => !isTie(each))].slice(0, count);
+      return inTurn.length > 0 ? corrected(inTurn, byTurn, count) : longestDue(count);
     },
-    rowsOf: (first, count) =>
-      count === 1
-        ? [first]
-        : statement<Choice>(db, ROWS).all({ ...params, to: first.deliver_to, count }),
+    rowsOf(first, count) {
+      const { deliver_to: to, flight, load } = first;
+      uncounted.set(to, flight - load);
+      return count === 1 ? [first] : statement<Choice>(db, ROWS).all({ ...params, to, count });
+    },
   };
 }

@@ -23,13 +23,14 @@ import {
 import { exceeds, READY_BY_KIND } from "./kinds.ts";
 import type { Level } from "./levels.ts";
 import { column, type Handle, type Params, statement } from "./sqlite.ts";
+import { keptTurn, loadOf, turnOf } from "./turns.ts";
 
 /** For each connection and kind, the destination after which the next search starts. */
 const cursors = new WeakMap<Handle, ReadonlyMap<string, string>>();
 
 interface Candidate extends Offer, Pick<Dispatch, "next_attempt_at" | "seq"> {
-  /** The lowest goes first. */
-  turn: number;
+  /** All live claims of the destination. */
+  readonly flight: number;
 }
 
 const SPARE_DESTINATIONS = 8;
@@ -57,31 +58,38 @@ const LANES = `WITH RECURSIVE walk (deliver_to) AS (
     UNION ALL
     SELECT ${destinationAfter("walk.deliver_to")} FROM walk WHERE deliver_to IS NOT NULL)
   SELECT walk.deliver_to, d.flight, o.next_attempt_at, o.seq,
-    max(o.next_attempt_at, iif($turns AND d.started_at <= $now, d.started_at, 0)) AS turn,
+    iif($is_mixed AND d.flight AND o.seq, ${loadOf("k.value")}, d.flight) AS load,
+    iif($turns, ${turnOf("k.value", "o.next_attempt_at")}, o.next_attempt_at) AS turn,
     iif($is_plain AND ${HEALTHY} AND NOT ${HAS_BLOCKED_ROUTE}, $per_destination - ${LIVE}, NULL) AS room
   FROM walk CROSS JOIN (SELECT +$kind AS value) k
   LEFT JOIN main.dispatch_destinations d ON d.deliver_to = walk.deliver_to ${CIRCUIT}
   LEFT JOIN main.dispatch_outbox o ON o.seq = iif(${LANE_MAY_START}, ${FIRST_OF_KIND}, NULL) AND ${LASTS}
   WHERE walk.deliver_to IS NOT NULL LIMIT $count + 0`;
 
-const ROWS = `SELECT ${CHOICE}, c.open_until IS NOT NULL AS is_probe
-  FROM main.dispatch_destinations d
+const NEXT_ROWS = `FROM main.dispatch_destinations d
   CROSS JOIN json_each($routed) k ${CIRCUIT} CROSS JOIN main.dispatch_outbox o
   WHERE d.deliver_to = +$to AND ${LANE_MAY_START}
     AND o.seq IN (${ROWS_OF_KIND} LIMIT $count + 0) AND ${LASTS}
   ORDER BY o.next_attempt_at, o.seq LIMIT $count + 0`;
+const ROWS = `SELECT ${CHOICE}, c.open_until IS NOT NULL AS is_probe ${NEXT_ROWS}`;
+const LOAD = `SELECT ${loadOf("o.kind")} AS load ${NEXT_ROWS}`;
 
 /** A new runner continues after this destination, or short runs would never reach the last names. */
 const LAST_STARTED = `SELECT d.deliver_to FROM (SELECT DISTINCT o.deliver_to ${READY_BY_KIND} AND o.kind = +$kind) waiting
   CROSS JOIN main.dispatch_destinations d ON d.deliver_to = waiting.deliver_to
-  WHERE started_at IS NOT NULL ORDER BY started_at DESC, d.deliver_to DESC LIMIT 1`;
+  WHERE started_at IS NOT NULL ORDER BY coalesce(${keptTurn("$kind")}, started_at) DESC, d.deliver_to DESC LIMIT 1`;
 
 /** Returns a search that serves `wanted` claims in this transaction. */
 export function searchByKind(db: Handle, level: Level, wanted: number): Search<Candidate> {
   const { options, kinds, isLimited } = level;
   const turns = Number(options.takesTurns === true);
   const isPlain = Number(!(isLimited && options.routeLimits?.size) && options.paceS === 0);
-  const params = { ...claimParams(options), turns, is_plain: isPlain };
+  const params = {
+    ...claimParams(options),
+    turns,
+    is_plain: isPlain,
+    is_mixed: level.turns.is_mixed,
+  };
   const routed = JSON.stringify(kinds);
   const enough = wanted + SPARE_DESTINATIONS;
   // Live claims raise the limit, so that busy destinations cannot crowd out idle ones.
@@ -99,7 +107,7 @@ export function searchByKind(db: Handle, level: Level, wanted: number): Search<C
     let after = before.get(kind) ?? "";
     let found = search(after);
     if (found.length >= enough && !before.has(kind)) {
-      after = statement<Offer>(db, LAST_STARTED).get({ kind })?.deliver_to ?? "";
+      after = statement<Offer>(db, LAST_STARTED).get(own)?.deliver_to ?? "";
       found = search(after);
     }
     next.set(kind, found.length < enough ? "" : (found.at(-1)?.deliver_to ?? ""));
@@ -112,15 +120,25 @@ export function searchByKind(db: Handle, level: Level, wanted: number): Search<C
   cursors.set(db, next);
   all.sort((a, b) => a.turn - b.turn || a.next_attempt_at - b.next_attempt_at || a.seq - b.seq);
   const open = new Map<string, Candidate>();
-  for (const each of all) if (!open.has(each.deliver_to)) open.set(each.deliver_to, each);
+  /** The next message of a destination may be in another lane, which this pass has not visited. */
+  const loadAt = ({ deliver_to: to, load, flight }: Candidate): number =>
+    kinds.length > 1
+      ? (statement<Offer>(db, LOAD).get({ ...params, to, routed, count: 1 })?.load ?? flight)
+      : load;
+  const mayBeLess = new Set(all.flatMap((it) => (it.load < it.flight ? it.deliver_to : [])));
+  for (const each of all) {
+    const { deliver_to: to } = each;
+    if (!open.has(to)) open.set(to, mayBeLess.has(to) ? { ...each, load: loadAt(each) } : each);
+  }
   return {
-    offers: (count) => [...open.values()].toSorted((a, b) => a.flight - b.flight).slice(0, count),
+    offers: (count) => [...open.values()].toSorted((a, b) => a.load - b.load).slice(0, count),
     rowsOf(offer, count) {
-      const { deliver_to: to, flight, room } = offer;
+      const { deliver_to: to, load, room } = offer;
       const rows = statement<Choice>(db, ROWS).all({ ...params, to, routed, count });
       const isOpen = rows.length === count && room !== count;
       if (turns || !isOpen) open.delete(to);
-      if (isOpen) open.set(to, { ...offer, flight: flight + count, room: room && room - count });
+      const rest = { load: load + count, turn: options.now, room: room && room - count };
+      if (isOpen) open.set(to, { ...offer, ...rest });
       return rows;
     },
     rewind: () => void cursors.set(db, before),

@@ -1,5 +1,5 @@
 /**
- * Fills the slots of a pass: by priority, then by the live claims and the turns of destinations.
+ * Fills the slots of a pass: by priority, then by the loads and the turns of destinations.
  * Most of the cost of a claim is per statement, so it chooses many rows and claims them together.
  */
 import type { Entropy } from "../../core/clock.ts";
@@ -18,9 +18,10 @@ import { searchByKind } from "./claim_by_kind.ts";
 import { momentOf } from "./lease_clock.ts";
 import { type Level, levelsToSearch } from "./levels.ts";
 import { isPaced, noteStart } from "./pace.ts";
-import { probeFor } from "./probes.ts";
+import { countProbes, probeFor } from "./probes.ts";
 import { COLUMNS, type Handle, statement } from "./sqlite.ts";
 import { keptApart } from "./suspects.ts";
+import { keepTurns, noteTurns } from "./turns.ts";
 
 /**
  * A transaction stops claiming after this many milliseconds. If claims are slow, other processes
@@ -55,9 +56,10 @@ export function claimDue(
   const beganMs = clock.monotonicMs();
   let size = Math.min(atMost, LARGEST_BATCH, atFirst);
   for (const level of levels) {
+    const before = claimed.length;
     const search: Search<Offer> = level.isByKind
       ? searchByKind(db, level, atMost - claimed.length)
-      : searchByDestination(db, level.options);
+      : searchByDestination(db, level);
     for (let offers = search.offers(size); offers.length > 0; offers = search.offers(size)) {
       const chosen = choose(search, offers, size, options).map((row) => probeFor(db, row, options));
       const apart = keptApart(db, chosen, options);
@@ -68,11 +70,17 @@ export function claimDue(
         return [...claimed, ...claimDue(db, without, rest, { clock, entropy })];
       }
       const cut = chosen.findIndex((row, at) => row.is_fragile && claimed.length + at >= freeSlots);
-      const rows = claimAll(db, cut < 0 ? chosen : chosen.slice(0, cut), options, entropy);
+      const starting = cut < 0 ? chosen : chosen.slice(0, cut);
+      if (level.leftOut.length + level.turns.kept > 0)
+        keepTurns(db, starting, level.leftOut, options.now);
+      const rows = claimAll(db, starting, options, entropy);
+      countProbes(db, starting);
+      if (options.takesTurns) noteTurns(rows, offers);
       if (isPaced(options))
         for (const row of rows) noteStart(db, row, { ...options, ...momentOf(clock) });
       claimed.push(...rows);
-      if (rows.length < chosen.length) search.rewind?.();
+      // A message that waits for a free slot is next, unless this search has had that slot.
+      if (rows.length < chosen.length && claimed.length === before) search.rewind?.();
       // A batch cannot be interrupted, so it must fit in the time limit at the speed so far.
       const fit = Math.floor((claimed.length * LONGEST_CLAIM_MS) / (clock.monotonicMs() - beganMs));
       if (rows.length > 0) size = Math.min(Math.min(atMost, fit) - claimed.length, LARGEST_BATCH);
@@ -82,24 +90,20 @@ export function claimDue(
   return claimed;
 }
 
-/** Gives each slot to the offer with the fewest claims, which then goes behind its equals. */
+/** Gives each slot to the offer with the least load, which then goes behind its equals. */
 function choose(
   search: Search<Offer>,
   offers: readonly Offer[],
   slots: number,
   { takesTurns }: ClaimNextOptions,
 ): Choice[] {
-  // Unless the order of second claims is certain, only those with the fewest claims get one each.
+  // Unless the order of second claims is certain, only those with the least load get one each.
   if (offers.some(({ room }) => room === null) || (takesTurns !== true && offers.length > 1))
-    return offers.flatMap((each) =>
-      each.flight === offers[0]?.flight ? search.rowsOf(each, 1) : [],
-    );
+    return offers.flatMap((each) => (each.load === offers[0]?.load ? search.rowsOf(each, 1) : []));
   const line = offers.map((offer) => ({ offer, share: 0, rows: null as Choice[] | null }));
   const turns: typeof line = [];
   while (turns.length < slots && line.length > 0) {
-    const best = line.reduce((a, b) =>
-      b.offer.flight + b.share < a.offer.flight + a.share ? b : a,
-    );
+    const best = line.reduce((a, b) => (b.offer.load + b.share < a.offer.load + a.share ? b : a));
     line.splice(line.indexOf(best), 1);
     best.share += 1;
     if (best.share !== best.offer.room) line.push(best);

@@ -13,6 +13,7 @@ import { alignLeases } from "./lease_clock.ts";
 import { applyPace, noteStart } from "./pace.ts";
 import { byRef } from "./read.ts";
 import type { Handle } from "./sqlite.ts";
+import { outOfTurn } from "./turns.ts";
 
 /**
  * Enqueues one message and claims it if possible, in the caller's transaction. The claim has the
@@ -38,7 +39,7 @@ export function enqueueClaimed(
   // The due time is the creation time, rounded to milliseconds. It may lie a little after `now`.
   const now = Math.max(options.now, Math.round(options.now * 1_000) / 1_000);
   const all = { ...options, now, dueBy: now, inFlight: [] };
-  const claim = claimThis(db, answer.seq, all, entropy.token());
+  const claim = outOfTurn(db, answer.seq, () => claimThis(db, answer.seq, all, entropy.token()));
   if (claim === null) return { answer, claim, refusal: refusalOf(db, answer.seq, all) };
   // A program that uses the library knows no pace. Runners that have one must still see this start.
   noteStart(db, claim, all);

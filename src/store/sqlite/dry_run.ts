@@ -8,6 +8,7 @@ import { settleAndClaim, type SettleAndClaimDeps } from "./settle_and_claim.ts";
 import { SHORT_PAUSE_S } from "../../core/transition.ts";
 import type { Settlement } from "../delivery.ts";
 import { BESIDE } from "./ordering.ts";
+import { waitsAfterCrash } from "../suspects.ts";
 import { MAY_CATCH_UP } from "./catch_up.ts";
 import { DESTINATION } from "./circuits.ts";
 import { DUE, BLOCKER, blockerParams, OURS, WITH_CIRCUIT } from "./claim.ts";
@@ -50,7 +51,7 @@ export async function dryRun(
 
 const ROW = `seq, id, kind, deliver_to, ordering_key, status, attempt, max_attempts,
   next_attempt_at, ack_required, ack_token, lock_token, unresolved, created_at, updated_at,
-  expires_at, ready, lease_boot, lease_ends_s`;
+  expires_at, ready, lease_boot, lease_ends_s, lost_attempt, settled_attempt`;
 /**
  * The other tables that a claim reads, with their columns. All rows are copied. The columns for the
  * pace are missing: a run that drains waits for the pace, so it stops nothing.
@@ -62,7 +63,8 @@ const WHOLE = [
   ["dispatch_handler_kinds", `kind`],
   [
     "dispatch_destinations",
-    `deliver_to, route, due_at, flight, failures, failing_since, failed_at, open_until, opened_at, throttled_until`,
+    `deliver_to, route, due_at, flight, failures, failing_since, failed_at, open_until, opened_at, throttled_until,
+     owes_catch_up`,
   ],
 ] as const;
 
@@ -71,7 +73,7 @@ const WHOLE = [
  * if the destination is the same.
  */
 const APART = `SELECT ${DESTINATION} FROM main.dispatch_destinations
-  WHERE coalesce(open_until, opened_at, throttled_until) IS NOT NULL
+  WHERE coalesce(open_until, opened_at, throttled_until) IS NOT NULL OR owes_catch_up
   UNION ALL SELECT deliver_to FROM main.dispatch_holds WHERE deliver_to IS NOT NULL
   UNION ALL SELECT deliver_to FROM main.dispatch_outbox WHERE status = 'delivering'`;
 /**
@@ -149,7 +151,8 @@ function fill(copy: Handle): void {
 }
 
 function play(copy: Handle, options: DryRunOptions, dueBy: number, deps: SettleAndClaimDeps): void {
-  const { circuit, catchUp, settlementOf, kinds, defaultLeaseS, perDestination } = options;
+  const { circuit, catchUp, settlementOf, kinds, defaultLeaseS, perDestination, backoffs } =
+    options;
   // A drain waits for paces and short pauses.
   const routeLimits = new Map(
     [...(options.routeLimits ?? [])].map(([kind, limits]) => [kind, { ...limits, paceS: 0 }]),
@@ -158,7 +161,15 @@ function play(copy: Handle, options: DryRunOptions, dueBy: number, deps: SettleA
     copy,
     `UPDATE main.dispatch_destinations SET throttled_until = NULL WHERE throttled_until <= $soon`,
   ).run({ soon: dueBy + SHORT_PAUSE_S });
-  const claim = { routeLimits, kinds, defaultLeaseS, perDestination, atMost: 1_000, inFlight: [] };
+  const claim = {
+    routeLimits,
+    kinds,
+    defaultLeaseS,
+    perDestination,
+    backoffs,
+    atMost: 1_000,
+    inFlight: [],
+  };
   let settle: readonly Settlement[] = [];
   for (;;) {
     const pass = { holder: HOLDER, circuit, catchUp, dueBy, settle, renew: [], claim };
@@ -176,7 +187,7 @@ function moves(copy: Handle): readonly DryMove[] {
        iif(o.attempt > f.attempt, o.last_error, NULL) AS error
      FROM main.found f
      CROSS JOIN main.dispatch_outbox o ON o.seq = f.played_as
-     WHERE o.actor = '${HOLDER}'
+     WHERE o.actor = '${HOLDER}' AND NOT ${waitsAfterCrash("o.")}
        AND (f.ordering_key IS NULL OR f.seq = o.seq OR o.status NOT IN ('pending', 'delivering'))
      ORDER BY f.next_attempt_at, f.seq`,
   ).all({});

@@ -4,12 +4,16 @@ import { kindsApart } from "./circuits.ts";
 import type { ClaimNextOptions } from "./claim.ts";
 import { AMONG, exceeds, READY_BY_KIND, waitingKinds } from "./kinds.ts";
 import type { Handle } from "./sqlite.ts";
+import { FEW_KEPT, type TurnState, turnState } from "./turns.ts";
 
 export interface Level {
   /** The options of the claim, without the kinds of lower priorities. */
   readonly options: ClaimNextOptions;
   /** Its due kinds, and those of higher priorities. Empty if they make no difference. */
   readonly kinds: readonly string[];
+  /** The due kinds that it does not claim. */
+  readonly leftOut: readonly string[];
+  readonly turns: TurnState;
   readonly isByKind: boolean;
   /** Whether a kind with its own limits or circuit is among them, or may be running. */
   readonly isLimited: boolean;
@@ -50,11 +54,15 @@ export function levelsToSearch(db: Handle, options: ClaimNextOptions): Level[] {
     // The search by destination finds no destination that is waiting for the general pace.
     (isPaced && (options.paceS > 0 || exceeds(db, PACED, { now })));
   const isLimited = needsKinds || isPaced;
-  const arePaused = exceeds(db, PAUSED, { now }, FEW_PAUSES);
-  const differ = isLimited || arePaused || anyOf([...(priorities?.keys() ?? [])]);
+  const turns = turnState(db, now);
+  const prefersKinds =
+    exceeds(db, PAUSED, { now }, FEW_PAUSES) ||
+    (options.takesTurns === true && turns.kept > FEW_KEPT);
+  const differ = isLimited || prefersKinds || anyOf([...(priorities?.keys() ?? [])]);
   const hasUnrouted = [options.defaultLeaseS, ...options.kinds.values()].includes(null);
   const waiting = differ || hasUnrouted ? waitingKinds(db, options, differ) : null;
-  if (waiting === null) return [{ options, kinds: [], isByKind: false, isLimited }];
+  if (waiting === null)
+    return [{ options, kinds: [], leftOut: [], turns, isByKind: false, isLimited }];
   const { due, asleep } = waiting;
   const levelOf = (kind: string): number =>
     asleep.includes(kind) ? PRIORITIES.length : rankOf(priorities, kind);
@@ -63,13 +71,16 @@ export function levelsToSearch(db: Handle, options: ClaimNextOptions): Level[] {
   return levels.map((level) => {
     const kinds = routed.filter((kind) => levelOf(kind) <= level);
     const leases = new Map(kinds.map((kind) => [kind, leaseOf(options, kind)]));
-    const steppedOver = [...due.filter((kind) => !leases.has(kind)), ...paced];
+    const leftOut = due.filter((kind) => !leases.has(kind));
     const few = FEW_ROWS + kinds.length * ROWS_PER_KIND;
     return {
       options:
         level === levels.at(-1) ? options : { ...options, kinds: leases, defaultLeaseS: null },
       kinds,
-      isByKind: needsKinds || arePaused || anyOf(steppedOver, READY_BY_KIND, few),
+      leftOut,
+      // The higher priorities start messages of other kinds, and keep turns for this one.
+      turns: level === levels[0] ? turns : { is_mixed: 1, kept: turns.kept + 1 },
+      isByKind: needsKinds || prefersKinds || anyOf([...leftOut, ...paced], READY_BY_KIND, few),
       isLimited,
     };
   });

@@ -1,6 +1,7 @@
 /**
  * Messages that always fail must not take every probe of a circuit. So after each probe by the next
- * due message, the newest untried message gets one.
+ * due message, the newest untried message gets one. It also takes the place of the first untried
+ * probe, if it has arrived since the last failure.
  */
 import { keyOf } from "./circuits.ts";
 import {
@@ -16,25 +17,37 @@ import {
 } from "./claim.ts";
 import { type Handle, statement } from "./sqlite.ts";
 
+/** Each failed probe adds one to `failures`. */
+const IS_SECOND = `(probed.failures - $failures) % 2`;
+
 /**
- * Each failed probe adds one to `failures`. A `per_destination` of 1 asks for the usual order, and
- * an operator who retries a message wants that one tried.
+ * A `per_destination` of 1 asks for the usual order, and an operator who retries a message wants
+ * that one tried.
  */
 const UNTRIED = `SELECT ${CHOICE} FROM main.dispatch_outbox o WHERE o.seq = (
   SELECT (
     SELECT o.seq FROM main.dispatch_outbox o INDEXED BY dispatch_ready ${WITH_CIRCUIT}
     WHERE o.deliver_to = due.deliver_to AND o.ready = 1 AND o.attempt = 0
       AND c.deliver_to = probed.deliver_to AND ${perDestination("o.kind")} > 1
+      AND o.next_attempt_at > iif(${IS_SECOND}, -1e999, probed.failed_at)
       AND ${MAY_BE_CLAIMED} AND ${notSkipped("o.kind")}
     ORDER BY o.next_attempt_at DESC, o.seq DESC LIMIT 1)
   FROM main.dispatch_outbox due CROSS JOIN main.dispatch_destinations probed
   WHERE due.seq = +$seq AND probed.deliver_to = ${keyOf("due.kind", "due.deliver_to")}
-    AND NOT ${ignored("probed")} AND (probed.failures - $failures) % 2
+    AND NOT ${ignored("probed")}
+    AND (${IS_SECOND} OR due.attempt = 0 AND probed.probes = 0)
     AND due.reason_code <> 'dispatch.pending.operator_retry')`;
 
 /** Returns the row to claim in place of the next due one, which as a rule is that row itself. */
 export function probeFor(db: Handle, due: Choice, options: ClaimNextOptions): Choice {
   if (!due.is_probe) return due;
   const params = { ...claimParams(options), seq: due.seq, failures: options.failures };
-  return statement<Choice>(db, UNTRIED).get(params) ?? due;
+  return { ...due, ...statement<Choice>(db, UNTRIED).get(params) };
+}
+
+const COUNT = `UPDATE main.dispatch_destinations SET probes = probes + 1 WHERE deliver_to = (
+  SELECT ${keyOf("o.kind", "o.deliver_to")} FROM main.dispatch_outbox o WHERE o.seq = $seq AND o.attempt = 1)`;
+
+export function countProbes(db: Handle, claimed: readonly Choice[]): void {
+  for (const { seq, is_probe } of claimed) if (is_probe) statement(db, COUNT).run({ seq });
 }

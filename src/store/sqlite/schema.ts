@@ -17,6 +17,7 @@ import migration18 from "./migrations/0018_first_due.sql" with { type: "text" };
 import migration19 from "./migrations/0019_tenants.sql" with { type: "text" };
 import migration20 from "./migrations/0020_crashes.sql" with { type: "text" };
 import migration22 from "./migrations/0022_retry_limit.sql" with { type: "text" };
+import migration23 from "./migrations/0023_turns.sql" with { type: "text" };
 import aside from "./schema/aside.sql" with { type: "text" };
 import counters from "./schema/counters.sql" with { type: "text" };
 import dedup from "./schema/dedup.sql" with { type: "text" };
@@ -68,6 +69,7 @@ export const MIGRATIONS: readonly string[] = [
   migration20,
   "",
   migration22,
+  migration23,
 ];
 
 /** Every upgrade writes the allowed transitions again. A new message has the previous status ''. */

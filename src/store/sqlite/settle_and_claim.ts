@@ -14,6 +14,7 @@ import {
   type Settlement,
   isDelivered,
   isRateLimited,
+  keepsTurn,
   optionsAt,
   staysDue,
 } from "../delivery.ts";
@@ -24,6 +25,7 @@ import { catchUp } from "./catch_up.ts";
 import { applyCircuitOptions, noteFailure, noteSuccess, routeOf } from "./circuits.ts";
 import { countExpired, countLive, endNext, nextInPaceMs } from "./claim.ts";
 import { claimDue } from "./claim_due.ts";
+import { waiveCooldown } from "./doubts.ts";
 import { endHolds } from "./holds.ts";
 import { levelsToSearch } from "./levels.ts";
 import { alignLeases, momentOf } from "./lease_clock.ts";
@@ -32,6 +34,7 @@ import { applyPace, isPaced } from "./pace.ts";
 import { register } from "./runners.ts";
 import { finalMove, renew, settle, settleDelivered } from "./settle.ts";
 import type { Handle } from "./sqlite.ts";
+import { returnTurn } from "./turns.ts";
 import { SCHEMA_VERSION } from "./version.ts";
 
 export interface SettleAndClaimDeps {
@@ -54,9 +57,10 @@ export function settleAndClaim(
   const settled =
     settleSuccesses(db, options, deps) ??
     options.settle.map((settlement) => settleOne(db, settlement, options, deps));
-  for (const [at, { claim }] of options.settle.entries())
-    if (options.catchUp !== undefined && settled[at]?.circuit === "closed")
-      catchUp(db, { kind: claim.kind, deliverTo: claim.deliver_to }, options.catchUp, {
+  for (const [at, { claim, outcome }] of options.settle.entries())
+    if (options.catchUp !== undefined && outcome.kind === "ok" && settled[at]?.result !== "lost")
+      catchUp(db, claim, options.catchUp, {
+        hasClosed: settled[at]?.circuit === "closed",
         now: deps.clock.now(),
         dueBy: options.dueBy,
       });
@@ -96,7 +100,7 @@ function settleSuccesses(
     const route = routes.get(claim.kind) ?? null;
     if (isThrottled) unthrottle(db, { ...claim, route }, true, now);
     const key = circuitKey(claim.deliver_to, route);
-    const circuit = noted.has(key) ? null : noteSuccess(db, claim.deliver_to, route);
+    const circuit = noted.has(key) ? null : noteSuccess(db, claim.deliver_to, route, now);
     noted.add(key);
     return { result, move, circuit };
   });
@@ -121,6 +125,7 @@ function settleOne(
   const move = { ...next, nextAttemptAt };
   const held = { seq: claim.seq, attempt: claim.attempt, lockToken: claim.lock_token ?? "" };
   const result = settle(db, held, move, now, options.holder);
+  if (result === "applied" && keepsTurn(outcome)) returnTurn(db, claim, now);
   if (result !== "lost" && move.report !== null) {
     if (move.pauseS !== undefined) throttle(db, at, move.pauseS, now);
     else if (hasThrottled(db)) unthrottle(db, at, outcome.kind === "ok", now);
@@ -128,10 +133,25 @@ function settleOne(
   // A success also counts for the circuit if the consumer acknowledged the message first. A failure
   // counts only if the claim was still ours.
   let circuit: CircuitChange = null;
-  if (outcome.kind === "ok" && result !== "lost") circuit = noteSuccess(db, deliver_to, at.route);
+  if (outcome.kind === "ok" && result !== "lost")
+    circuit = noteSuccess(db, deliver_to, at.route, now);
   if (outcome.kind === "failed" && outcome.throttled !== true && result === "applied")
-    circuit = noteFailure(db, deliver_to, optionsAt(options.circuit, at.route), now, at.route);
+    circuit = countFailure(db, claim, at.route, options, now);
   return { result, move: finalMove(db, claim.seq, move, now), circuit };
+}
+
+function countFailure(
+  db: Handle,
+  claim: Dispatch,
+  route: string | null,
+  options: SettleAndClaimOptions,
+  now: number,
+): CircuitChange {
+  const circuit = optionsAt(options.circuit, route);
+  const change = noteFailure(db, claim.deliver_to, circuit, now, route);
+  const dueBy = Math.min(options.dueBy ?? now, now);
+  const failure = { ...circuit, route, dueBy, hasOpened: change === "opened" };
+  return circuit.failures > 0 && waiveCooldown(db, claim, failure) ? "probing" : change;
 }
 
 /**

@@ -1,15 +1,11 @@
 /** Applies the rule of ../suspects.ts to a claim. */
-import { WORKER_NUMBER } from "../../core/stored_text.ts";
-import { MOST_SHARED_CRASHES, runsAlone } from "../suspects.ts";
-import {
-  type Choice,
-  type ClaimNextOptions,
-  claimParams,
-  MAY_BE_CLAIMED,
-  notSkipped,
-  WITH_CIRCUIT,
-} from "./claim.ts";
-import { type Handle, type Params, statement } from "./sqlite.ts";
+import { periodMsOf } from "../../core/counted_attempts.ts";
+import type { Dispatch } from "../../core/dispatch.ts";
+import { vanishedSummary, WORKER_NUMBER } from "../../core/stored_text.ts";
+import { CRASHES_BEFORE_BACKOFF, runsAlone } from "../suspects.ts";
+import type { Choice, ClaimNextOptions } from "./claim.ts";
+import { leaseOf } from "./levels.ts";
+import { column, type Handle, statement } from "./sqlite.ts";
 
 const processOf = (holder: string): string =>
   `substr(${holder}, 1, instr(${holder} || '${WORKER_NUMBER}', '${WORKER_NUMBER}') - 1)`;
@@ -28,23 +24,43 @@ const KEPT_APART = `WITH crashed AS (
   SELECT c.seq FROM crashed c, first
   WHERE c.seq <> first.seq AND NOT c.is_running AND (c.is_alone OR first.is_alone)`;
 
-const LAPSED = `o.status = 'delivering' AND o.next_attempt_at <= $now`;
-const CRASHES = `o.attempt - coalesce(o.settled_attempt, 0)`;
+const KEEP_CRASHING = `SELECT seq, kind, attempt, max_attempts
+  FROM main.dispatch_outbox INDEXED BY dispatch_flight
+  WHERE status = 'delivering' AND next_attempt_at <= $now AND lost_attempt = attempt - 1
+    AND attempt - coalesce(settled_attempt, 0) >= ${CRASHES_BEFORE_BACKOFF}
+    AND seq IN (SELECT value FROM json_each($chosen))`;
 
-/** `yielding` in ../postgres/schema/claim.sql has the same condition. */
-const YIELDING = `SELECT o.seq FROM main.dispatch_outbox o INDEXED BY dispatch_flight
-  WHERE ${LAPSED} AND ${CRASHES} > ${MOST_SHARED_CRASHES} AND ${CRASHES} > (
-    SELECT min(${CRASHES}) FROM main.dispatch_outbox o INDEXED BY dispatch_flight ${WITH_CIRCUIT}
-    WHERE ${LAPSED} AND ${MAY_BE_CLAIMED} AND ${notSkipped("o.kind")})`;
+const BACK_OFF = `UPDATE main.dispatch_outbox
+  SET status = 'pending', reason_code = 'dispatch.pending.retry_backoff', reason_summary = $summary,
+    next_attempt_at = min($next, coalesce(expires_at, $next)), lost_attempt = attempt,
+    last_error = 'the runner vanished during attempt ' || attempt, lock_token = NULL, holder = NULL,
+    updated_at = $now, source = 'scheduler', actor = $holder, metadata = json_object('attempt', attempt)
+  WHERE seq = $seq`;
+
+/**
+ * Starts the backoff of the chosen messages that keep crashing, and returns them. It lasts at least
+ * a lease, by when the other interrupted messages are due.
+ */
+function backOff(db: Handle, chosen: string, options: ClaimNextOptions): number[] {
+  const { now, holder, backoffs } = options;
+  if (backoffs === undefined) return [];
+  const rows = statement<Dispatch>(db, KEEP_CRASHING).all({ now, chosen });
+  for (const { seq, kind, attempt, max_attempts } of rows) {
+    const waitMs = periodMsOf(attempt, backoffs.byKind.get(kind) ?? backoffs.otherwise);
+    const next = now + Math.max(waitMs / 1_000, leaseOf(options, kind) ?? 0);
+    const summary = vanishedSummary(String(attempt), String(max_attempts));
+    statement(db, BACK_OFF).run({ seq, summary, next, now, holder });
+  }
+  return rows.map(({ seq }) => seq);
+}
 
 /** Returns the messages to leave out, if some of the chosen ones are among them. */
 export function keptApart(db: Handle, chosen: Choice[], options: ClaimNextOptions): number[] {
   if (!chosen.some(({ has_crashed }) => has_crashed)) return [];
   const seqs = chosen.map(({ seq }) => seq);
-  const ifChosen = (sql: string, params: Params): number[] | null => {
-    const rows = statement<{ seq: number }>(db, sql).all(params);
-    return rows.some(({ seq }) => seqs.includes(seq)) ? rows.map(({ seq }) => seq) : null;
-  };
   const params = { now: options.now, holder: options.holder, chosen: JSON.stringify(seqs) };
-  return ifChosen(YIELDING, claimParams(options)) ?? ifChosen(KEPT_APART, params) ?? [];
+  const waiting = backOff(db, params.chosen, options);
+  if (waiting.length > 0) return waiting;
+  const apart = column<number>(db, KEPT_APART, params);
+  return apart.some((seq) => seqs.includes(seq)) ? apart : [];
 }

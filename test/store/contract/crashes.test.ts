@@ -1,5 +1,6 @@
 /** A message that kills its runner takes no other with it. */
 import { expect, test } from "bun:test";
+import { DEFAULT_BACKOFF } from "../../../src/core/backoff.ts";
 import type { Dispatch } from "../../../src/core/dispatch.ts";
 import { forEachEngine } from "../../support/engines.ts";
 import { PostgresWorld } from "../../support/postgres_world.ts";
@@ -7,6 +8,8 @@ import { times } from "../../fixtures/store/guards.ts";
 import { type Claim, FAILED, only, settlement, type World } from "../../support/world.ts";
 
 const RELEASED = { kind: "released", error: "", exhausted: false } as const;
+/** Without a backoff, a message that keeps crashing waits for one lease. */
+const BACKOFFS = { byKind: new Map(), otherwise: { ...DEFAULT_BACKOFF, baseMs: 0 } };
 
 /** Runners die whenever they hold a guilty message. Returns the dead letters. */
 async function play(world: World, guilty: number[], limits: Partial<Claim>): Promise<number[]> {
@@ -14,9 +17,10 @@ async function play(world: World, guilty: number[], limits: Partial<Claim>): Pro
   for (let pid = 1, passes = 0; (await world.store.metrics()).depth > 0; passes += 1) {
     expect(passes).toBeLessThan(80);
     const settle = running.splice(0, 1).map((claim) => settlement(claim));
-    const claim = { atMost: 8 - running.length, ...limits };
+    const claim = { atMost: 8 - running.length, backoffs: BACKOFFS, ...limits };
     const taken = await world.claim(claim, { settle, holder: `desk ${pid} 1` });
     running.push(...taken.filter(({ status }) => status === "delivering"));
+    if (running.length === 0) await world.advanceClock(15);
     if (!running.some(({ seq }) => guilty.includes(seq))) continue;
     [running, pid] = [[], pid + 1];
     await world.advanceClock(15);
@@ -105,6 +109,61 @@ forEachEngine((open) => {
     },
   );
 
+  test("a message that goes on crashing waits for its backoff, also in a catch-up", async () => {
+    await using world = await open();
+    await world.enqueue({ max_attempts: 149 });
+    const limits = { backoffs: { ...BACKOFFS, byKind: new Map([["ping", DEFAULT_BACKOFF]]) } };
+    const starts: number[] = [];
+    const began = world.now;
+    for (; world.now - began <= 4_200; await world.advanceClock(300))
+      if ((await world.claim(limits)).length > 0) starts.push((world.now - began) / 300);
+    expect(starts).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 14]);
+
+    const options = {
+      circuit: { failures: 1, cooldownS: 1 },
+      catchUp: { exceptKinds: [], atMost: 9 },
+    };
+    await world.enqueue();
+    await world.settle(only(await world.claim(limits)), FAILED, options);
+    await world.advanceClock(300);
+    const probe = only(await world.claim(limits, options));
+    expect(await world.settle(probe, undefined, options)).toMatchObject({ circuit: "closed" });
+    expect(await world.row(1)).toMatchObject({
+      status: "pending",
+      attempt: 9,
+      next_attempt_at: world.now + 1_500,
+      last_error: "the runner vanished during attempt 9",
+    });
+    const { attempts } = await world.store.metrics();
+    expect(attempts).toContainEqual({ kind: "ping", result: "lost", count: 9 });
+  });
+
+  test("a second worker of the process gets its interrupted message through", async () => {
+    await using world = await open();
+    await world.enqueueAll(["fatal", "hook"].map((kind) => ({ kind, max_attempts: 149 })));
+    const worker = (kind: string, holder: string) =>
+      world.claimSeqs(
+        { kinds: new Map([[kind, 15]]), defaultLeaseS: null, backoffs: BACKOFFS },
+        { holder },
+      );
+    for (let pid = 1; pid <= 8; pid += 1) {
+      expect(await worker("fatal", `desk ${pid} 1`)).toEqual([1]);
+      await worker("hook", `desk ${pid} 1 #2`);
+      await world.advanceClock(15);
+    }
+    expect(await worker("fatal", "desk 9 1")).toEqual([]);
+    expect(await worker("hook", "desk 9 1 #2")).toEqual([2]);
+  });
+
+  test("a kill after many ordinary failures costs only the lease", async () => {
+    await using world = await open();
+    await world.enqueue({ max_attempts: 149 });
+    for (let n = 0; n < 9; n += 1) await failAll(world);
+    await crash(world);
+    await world.sql(`UPDATE dispatch_outbox SET settled_attempt = NULL`);
+    expect(await world.claimSeqs({ backoffs: BACKOFFS })).toEqual([1]);
+  });
+
   test.each<[string, Partial<Claim>]>([
     ["a higher priority", { priorities: new Map([["fatal", "high"]]) }],
     ["turns of its own", { takesTurns: true }],
@@ -116,7 +175,7 @@ forEachEngine((open) => {
     expect(await play(world, [1], limits)).toEqual([1]);
     const ended = await world.sql<Dispatch>(`SELECT updated_at FROM dispatch_outbox WHERE seq > 1`);
     const crashes = ended.map(({ updated_at }) => (updated_at - began) / 15);
-    expect(Math.max(...crashes)).toBeLessThanOrEqual(7);
+    expect(Math.max(...crashes)).toBeLessThanOrEqual(8);
   });
 
   test.each<Partial<Claim>>([

@@ -44,6 +44,44 @@ BEGIN
   RETURN CASE WHEN d.open_until IS NULL THEN 'opened' ELSE 'still open' END;
 END $$;
 
+-- Follows `count_failure`, and ends the cooldown that it began if old messages make the outage
+-- doubtful. ../../sqlite/doubts.ts has the rule and its numbers.
+CREATE FUNCTION outbox.waive_cooldown(t outbox.claim_terms, s outbox.settlement, INOUT change text)
+LANGUAGE plpgsql AS $$
+DECLARE
+  t outbox.claim_terms := (SELECT waive_cooldown.t);
+  -- `s.attempt` is less if the attempt was not counted.
+  is_retry constant boolean := substring(s.metadata FROM '^[{]"attempt":([0-9]+)')::integer > 1;
+  failed record;
+  d outbox.dispatch_destinations;
+  is_old boolean;
+BEGIN
+  IF t.failures = 0 THEN RETURN; END IF;
+  SELECT to_key, created_at, outbox.circuit_key(to_key, kind) AS circuit INTO failed
+  FROM outbox.dispatch_outbox WHERE seq = s.seq;
+  SELECT * INTO d FROM outbox.dispatch_destinations WHERE to_key = failed.circuit;
+  IF outbox.has_circuit(t, d.route) IS NOT TRUE THEN RETURN; END IF;
+  is_old := (failed.created_at < CASE WHEN is_retry THEN d.succeeded_at ELSE d.closed_at END) IS TRUE;
+  d.is_doubted := is_old OR d.failures > 1 AND d.is_doubted;
+  IF change = 'opened' THEN d.probes := 0; END IF;
+  IF d.is_doubted AND d.open_until >= t.now + t.cooldown_s
+    AND d.failures < 100 AND (is_retry OR d.probes < 6 OR d.probes % 3 > 0)
+  THEN
+    PERFORM FROM outbox.lanes_of(failed.to_key, '', NULL) l, LATERAL (
+      SELECT FROM outbox.dispatch_in_lane o
+      WHERE o.to_key = failed.to_key AND o.kind = l.kind AND o.next_attempt_at <= t.due_by AND o.attempt = 0
+      ORDER BY o.next_attempt_at DESC LIMIT 1) untried
+    WHERE outbox.route_of(l.kind) IS NOT DISTINCT FROM d.route
+      AND outbox.hold_on(s.deliver_to, l.kind, NULL, t.now) IS NULL LIMIT 1;
+    IF FOUND THEN
+      d.open_until := t.due_by;
+      change := 'probing';
+    END IF;
+  END IF;
+  UPDATE outbox.dispatch_destinations SET is_doubted = d.is_doubted, probes = d.probes, open_until = d.open_until
+  WHERE to_key = d.to_key AND (is_doubted, probes, open_until) IS DISTINCT FROM (d.is_doubted, d.probes, d.open_until);
+END $$;
+
 -- Records a success, which closes the circuit, also after a reset. Returns a `CircuitChange`.
 CREATE FUNCTION outbox.count_success(destination text, kind text) RETURNS text
 LANGUAGE plpgsql AS $$
@@ -54,7 +92,8 @@ BEGIN
   SELECT * INTO d FROM outbox.dispatch_destinations WHERE to_key = key;
   IF d.failing_since IS NULL AND d.open_until IS NULL THEN RETURN NULL; END IF;
   UPDATE outbox.dispatch_destinations
-  SET failures = 0, failing_since = NULL, failed_at = NULL, opened_at = NULL, open_until = NULL
+  SET failures = 0, failing_since = NULL, failed_at = NULL, opened_at = NULL, open_until = NULL,
+    succeeded_at = outbox.clock(), closed_at = CASE WHEN opened_at IS NULL THEN closed_at ELSE outbox.clock() END
   WHERE to_key = key;
   RETURN CASE WHEN coalesce(d.open_until, d.opened_at) IS NOT NULL THEN 'closed' END;
 END $$;
@@ -106,7 +145,7 @@ BEGIN
   END LOOP;
 END $$;
 
--- Makes the messages due that failed at the circuit that this message has closed, by the rules of
+-- Makes the messages due that failed at the circuit of this delivered message, by the rules of
 -- ../../sqlite/catch_up.ts. `options` is a `CatchUp` of src/store/delivery.ts, with `dueBy`. The
 -- metadata is cut and not parsed, because PostgreSQL cannot read every escape of JSON.
 CREATE FUNCTION outbox.catch_up(at float8, closed_by bigint, options jsonb) RETURNS void
@@ -114,26 +153,44 @@ LANGUAGE plpgsql AS $$
 DECLARE
   closed record;
   failed bigint[];
+  scout bigint;
+  is_doubted boolean;
 BEGIN
-  SELECT to_key, outbox.route_of(kind) AS route INTO closed
+  SELECT to_key, outbox.route_of(kind) AS route, outbox.circuit_key(to_key, kind) AS circuit,
+    attempt > 1 AS is_retry INTO closed
   FROM outbox.dispatch_outbox WHERE seq = closed_by;
-  failed := ARRAY(
-    SELECT seq FROM outbox.dispatch_outbox o
+  SELECT d.is_doubted AND d.probes <= 6 INTO is_doubted FROM outbox.dispatch_destinations d WHERE to_key = closed.circuit;
+  SELECT array_agg(seq) FILTER (WHERE NOT stays),
+    max(seq) FILTER (WHERE stays AND next_attempt_at > at)
+  INTO failed, scout FROM (
+    SELECT seq, next_attempt_at, (is_doubted OR backoff_until > updated_at) IS TRUE AND NOT closed.is_retry AS stays
+    FROM outbox.dispatch_outbox o
     WHERE status = 'pending' AND reason_code <> 'dispatch.pending.enqueued'
       AND reason_code = 'dispatch.pending.retry_backoff' AND to_key = closed.to_key
       AND next_attempt_at > created_at AND outbox.route_of(kind) IS NOT DISTINCT FROM closed.route
+      AND (lost_attempt = attempt AND attempt - coalesce(settled_attempt, 0) >= 8) IS NOT TRUE
       AND NOT options -> 'exceptKinds' ? kind
       AND coalesce(options -> 'onlyKinds' ? kind,
         NOT EXISTS (SELECT FROM outbox.dispatch_handler_kinds h WHERE h.kind = o.kind))
       AND (next_attempt_at <= at OR (reason_summary NOT LIKE '% (retry-after)' AND updated_at
         + coalesce(substring(metadata FROM '^[{]"attempt":[0-9]+,"retry_after_ms":([0-9]+)')::float8, 0)
         / 1000 <= at))
-    ORDER BY seq LIMIT (options ->> 'atMost')::integer FOR UPDATE SKIP LOCKED);
+    ORDER BY stays, seq LIMIT (options ->> 'atMost')::integer FOR UPDATE SKIP LOCKED) waiting;
+  UPDATE outbox.dispatch_destinations SET owes_catch_up = scout IS NOT NULL WHERE to_key = closed.circuit;
   UPDATE outbox.dispatch_outbox
   SET backoff_until = greatest(backoff_until, next_attempt_at),
-    -- A message whose early attempt has failed may be bad itself, so it goes behind the others.
     next_attempt_at = CASE WHEN backoff_until > updated_at
       THEN least(next_attempt_at, at, (options ->> 'dueBy')::float8) ELSE least(created_at, at) END,
     is_later = false
-  WHERE seq = ANY (failed);
+  WHERE seq = ANY (failed || scout);
+END $$;
+
+-- Whether this message was delivered early, and the last catch-up at its circuit has left others.
+CREATE FUNCTION outbox.owes_catch_up(of_seq bigint, began_at float8) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+BEGIN
+  RETURN (
+    SELECT d.owes_catch_up AND d.open_until IS NULL FROM outbox.dispatch_destinations d
+    WHERE d.to_key = (
+      SELECT outbox.circuit_key(o.to_key, o.kind) FROM outbox.dispatch_outbox o
+      WHERE o.seq = of_seq AND o.backoff_until > began_at));
 END $$;

@@ -82,6 +82,7 @@ RETURNS integer LANGUAGE plpgsql STABLE AS $$
 DECLARE
   key constant text := outbox.short_key(destination);
 BEGIN
+  IF scopes IS NULL THEN scopes := outbox.live_scopes(t); END IF;
   RETURN least(greatest(0, outbox.free_slots(t, key, kind, scopes)), outbox.probe_room(t, key, kind), CASE
     WHEN t.skip -> kind ? destination THEN 0
     WHEN t.look_ahead_s IS NOT NULL THEN 1

@@ -22,6 +22,22 @@ LANGUAGE sql STABLE AS $$ SELECT walked_to, chosen FROM outbox.search_lanes(t, N
 CREATE FUNCTION outbox.choose_and_lock(t outbox.claim_terms, INOUT walked_to text, OUT chosen bigint[])
 LANGUAGE sql AS $$ SELECT walked_to, chosen FROM outbox.choose_and_lock_level(t, t, $2) $$;
 
+-- The messages that have crashed even while they were kept apart, and more often than another
+-- interrupted message that the caller can claim. Their runners pass no backoff.
+CREATE FUNCTION outbox.yielding(t outbox.claim_terms) RETURNS bigint[]
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+  RETURN ARRAY(
+    WITH lapsed AS MATERIALIZED (
+      SELECT seq, attempt - coalesce(settled_attempt, 0) AS crashes
+      FROM outbox.dispatch_outbox WHERE status = 'delivering' AND next_attempt_at <= t.now)
+    SELECT seq FROM lapsed WHERE CASE WHEN crashes > 6 THEN crashes > (
+      SELECT min(crashes) FROM lapsed other WHERE (
+        SELECT outbox.obstacle(t, o) IS NULL AND o.seq <> ALL (t.in_hand)
+          AND (t.skip -> o.kind ? o.deliver_to) IS NOT TRUE
+        FROM outbox.dispatch_outbox o WHERE o.seq = other.seq)) END);
+END $$;
+
 CREATE FUNCTION outbox.note_failure(t outbox.claim_terms, destination text) RETURNS text
 LANGUAGE sql AS $$ SELECT outbox.count_failure(t, destination, NULL) $$;
 

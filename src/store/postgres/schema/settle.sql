@@ -123,7 +123,8 @@ BEGIN
     circuits := array_append(circuits, CASE
       WHEN s.is_success AND (is_written OR result = 'acked')
         THEN outbox.count_success(s.deliver_to, of_kind)
-      WHEN NOT s.is_success AND is_written THEN outbox.count_failure(t, s.deliver_to, of_kind) END);
+      WHEN NOT s.is_success AND is_written
+        THEN outbox.waive_cooldown(t, s, outbox.count_failure(t, s.deliver_to, of_kind)) END);
   END LOOP;
 END $$;
 

@@ -40,7 +40,7 @@ END;
 CREATE TRIGGER main.dispatch_counts_end AFTER UPDATE OF status, attempt ON dispatch_outbox WHEN OLD.status = 'delivering' BEGIN
   INSERT INTO dispatch_counters (kind, name, reason, n)
   VALUES (NEW.kind, 'attempts', CASE
-    WHEN NEW.status IN ('delivering', 'expired') OR (NEW.reason_code = 'dispatch.dead_letter.max_attempts' AND NEW.actor <> OLD.actor) THEN 'lost'
+    WHEN NEW.status IN ('delivering', 'expired') OR NEW.lost_attempt = OLD.attempt OR (NEW.reason_code = 'dispatch.dead_letter.max_attempts' AND NEW.actor <> OLD.actor) THEN 'lost'
     ELSE NEW.reason_code END, 1)
   ON CONFLICT (kind, name, reason) DO UPDATE SET n = n + 1;
 END;

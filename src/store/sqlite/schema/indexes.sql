@@ -48,6 +48,7 @@ CREATE INDEX main.dispatch_flight ON dispatch_outbox (deliver_to, next_attempt_a
 CREATE INDEX main.dispatch_wake ON dispatch_destinations (flight, next_at);
 CREATE INDEX main.dispatch_turns
   ON dispatch_destinations (flight, max(next_at, coalesce(started_at, 0)), next_at);
+CREATE INDEX main.dispatch_kept_turns ON dispatch_destinations (due_at) WHERE kept_turns IS NOT NULL;
 
 -- These find open circuits by their end, by their beginning, and by the length of their cooldown.
 -- The last one finds cooldowns that are longer than the settings now allow.

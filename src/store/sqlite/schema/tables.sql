@@ -46,7 +46,7 @@ CREATE TABLE main.dispatch_edges (
 --   retry_limit       'count', or 'time' if `max_attempts` stands for `retry_for`; null if unknown
 --   backoff_until     when it would have been due without a catch-up or a requested wait; an
 --                     attempt that fails before this time is not counted
---   lost_attempt      the attempt before the latest claim, if its runner vanished
+--   lost_attempt      the attempt before the latest claim or backoff, if its runner vanished
 --   settled_attempt   the last attempt before the latest claim that was not lost; null if unknown
 --   first_due_at      when it, or a message that it replaced, was first due; null while that is
 --                     `next_attempt_at`
@@ -213,6 +213,12 @@ CREATE TABLE main.dispatch_moving (
 --   route          the kind, if the row is the circuit of a route
 --   started_at     when a message was last claimed, which decides whose turn it is
 --   accepted       how many messages the receiver has accepted since `throttled_until`
+--   kept_turns     by kind, as JSON: the turns that are earlier than its own (../turns.ts)
+--   succeeded_at   when a success last ended its failures
+--   closed_at      when a success last closed its circuit
+--   is_doubted     whether `failures` includes an old message (../doubts.ts)
+--   probes         how many untried messages were claimed since the circuit last opened
+--   owes_catch_up  whether the last catch-up may have left messages in their backoff
 CREATE TABLE main.dispatch_destinations (
   deliver_to TEXT NOT NULL PRIMARY KEY,
   due_at REAL,
@@ -227,7 +233,7 @@ CREATE TABLE main.dispatch_destinations (
   paced_boot TEXT,
   paced_s REAL,
   next_at REAL AS (max(wake_at, coalesce(paced_until, wake_at))), throttled_at REAL, throttled_until REAL, route TEXT,
-  started_at REAL, accepted INTEGER,
+  started_at REAL, accepted INTEGER, kept_turns TEXT, succeeded_at REAL, closed_at REAL, is_doubted INTEGER, probes INTEGER, owes_catch_up INTEGER,
 
   CONSTRAINT failures_is_not_negative CHECK (failures >= 0)
 ) STRICT, WITHOUT ROWID;

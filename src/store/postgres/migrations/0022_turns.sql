@@ -1,0 +1,5 @@
+ALTER TABLE outbox.dispatch_destinations
+  ADD succeeded_at float8, ADD closed_at float8, ADD is_doubted boolean, ADD probes integer, ADD owes_catch_up boolean;
+ALTER TYPE outbox.claim_terms
+  ADD ATTRIBUTE given_back text[], ADD ATTRIBUTE one_each boolean, ADD ATTRIBUTE backoffs jsonb,
+  ADD ATTRIBUTE default_backoff jsonb;

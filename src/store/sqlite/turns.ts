@@ -1,0 +1,110 @@
+/**
+ * Keeps the turns of lanes that have not used them. A destination's turn is the later of its due
+ * time and its last start, whatever the kind. A lane in `kept_turns` has an earlier one: it was left
+ * out of the claim that made that start, or its own claim was given back.
+ */
+import type { Dispatch } from "../../core/dispatch.ts";
+import { MOST_KINDS_APART } from "../delivery.ts";
+import type { Choice, Offer } from "./claim.ts";
+import { READY_BY_KIND } from "./kinds.ts";
+import { type Handle, statement } from "./sqlite.ts";
+
+/** The turn that each claim of this process has used. */
+const turnsUsed = new WeakMap<Dispatch, number>();
+
+export const WITH_KEPT_TURNS = `main.dispatch_destinations d INDEXED BY dispatch_kept_turns`;
+
+/** SQL for the turn that a kind has kept at destination `d`; null if it has none. */
+export const keptTurn = (kind: string): string => `iif(d.kept_turns IS NULL, NULL,
+  (SELECT min(t.value, $now) FROM json_each(d.kept_turns) t WHERE t.key = ${kind}))`;
+
+/** SQL for the turn of a kind at destination `d`. The clock may have been set back since a start. */
+export const turnOf = (kind: string, dueAt: string): string =>
+  `coalesce(${keptTurn(kind)}, max(${dueAt}, iif(d.started_at <= $now, d.started_at, 0)))`;
+
+/**
+ * SQL: how many live claims count against destination `d` if its next message has this kind.
+ * `load_of` in ../postgres/schema/turns.sql has the same rule.
+ */
+export const loadOf = (kind: string): string => `(SELECT iif(
+    count(DISTINCT f.kind) FILTER (WHERE f.kind <> ${kind} AND f.holder = $holder
+      AND f.kind NOT IN (SELECT j.key FROM json_each($own_room) j)) < ${MOST_KINDS_APART},
+    count(*) FILTER (WHERE f.kind = ${kind}), count(*))
+  FROM main.dispatch_outbox f INDEXED BY dispatch_flight
+  WHERE f.status = 'delivering' AND f.deliver_to = d.deliver_to AND f.next_attempt_at > $now)`;
+
+/** Where the order of the index `dispatch_turns` may be wrong. */
+export interface TurnState {
+  /** Whether a running message may have another kind than a waiting one. */
+  readonly is_mixed: number;
+  /** How many due destinations have kept turns, up to one more than `FEW_KEPT`. */
+  readonly kept: number;
+}
+
+/** The search by destination reads each destination with kept turns, up to this many. */
+export const FEW_KEPT = 64;
+
+/** A running message that was put on hold is no longer ready. */
+const STATE = `SELECT iif((SELECT delivering FROM main.dispatch_figures),
+    (SELECT min(o.kind) ${READY_BY_KIND}) IS NOT (SELECT max(o.kind) ${READY_BY_KIND})
+      OR EXISTS (SELECT 1 FROM main.dispatch_holds), 0) AS is_mixed,
+  (SELECT count(*) FROM (SELECT 1 FROM ${WITH_KEPT_TURNS}
+    WHERE d.kept_turns IS NOT NULL AND d.due_at <= $now LIMIT ${FEW_KEPT + 1})) AS kept`;
+
+export function turnState(db: Handle, now: number): TurnState {
+  return statement<TurnState>(db, STATE).get({ now }) ?? { is_mixed: 0, kept: 0 };
+}
+
+const KEPT = `(SELECT nullif(json_group_object(kind, ${turnOf("lane.kind", "lane.first_at")}), '{}')
+  FROM (SELECT k.value AS kind, (SELECT min(o.next_attempt_at) ${READY_BY_KIND}
+      AND o.kind = k.value AND o.deliver_to = d.deliver_to) AS first_at FROM json_each($kinds) k) lane
+  WHERE first_at <= $now)`;
+const KEEP = `UPDATE main.dispatch_destinations AS d SET kept_turns = ${KEPT}
+  WHERE deliver_to IN (SELECT value FROM json_each($destinations)) AND kept_turns IS NOT ${KEPT}`;
+
+/** Call it before a claim of these rows. Only the kinds that it leaves out keep a turn. */
+export function keepTurns(
+  db: Handle,
+  rows: readonly Choice[],
+  leftOut: readonly string[],
+  now: number,
+): void {
+  const destinations = JSON.stringify(rows.map(({ deliver_to }) => deliver_to));
+  statement(db, KEEP).run({ destinations, kinds: JSON.stringify(leftOut), now });
+}
+
+/** Remembers that the first claim at each destination has used the turn of its offer. */
+export function noteTurns(claims: readonly Dispatch[], offers: readonly Offer[]): void {
+  for (const { deliver_to: to, turn } of offers) {
+    const first = claims.find(({ deliver_to }) => deliver_to === to);
+    if (first !== undefined) turnsUsed.set(first, turn);
+  }
+}
+
+const RETURN = `UPDATE main.dispatch_destinations AS d
+  SET kept_turns = json_patch(coalesce(kept_turns, '{}'), json_object($kind, $turn))
+  WHERE deliver_to = $to AND coalesce(${keptTurn("$kind")} > $turn, TRUE)`;
+
+/** Returns its turn to the lane of a claim that was given back. */
+export function returnTurn(db: Handle, claim: Dispatch, now: number): void {
+  const turn = turnsUsed.get(claim);
+  if (turn !== undefined)
+    statement(db, RETURN).run({ to: claim.deliver_to, kind: claim.kind, turn, now });
+}
+
+/** Makes a claim of this message that leaves the turn of its destination to those that wait there. */
+export function outOfTurn(db: Handle, seq: number, claim: () => Dispatch | null): Dispatch | null {
+  const before = statement<{ deliver_to: string; started_at: number | null }>(
+    db,
+    `SELECT d.deliver_to, d.started_at FROM main.dispatch_outbox o
+     CROSS JOIN main.dispatch_destinations d ON d.deliver_to = o.deliver_to
+     WHERE o.seq = $seq AND d.due_at < o.next_attempt_at`,
+  ).get({ seq });
+  const claimed = claim();
+  if (before !== null && claimed !== null)
+    statement(
+      db,
+      `UPDATE main.dispatch_destinations SET started_at = $started_at WHERE deliver_to = $deliver_to`,
+    ).run(before);
+  return claimed;
+}

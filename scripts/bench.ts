@@ -70,6 +70,7 @@ import { scheduleCosts } from "./bench/schedules.ts";
 import { starts } from "./bench/start.ts";
 import { statusOfFile, statusOfServer } from "./bench/status.ts";
 import { tenantsOfFile, tenantsOfServer } from "./bench/tenants.ts";
+import { turnCosts } from "./bench/turns.ts";
 import { unrouted } from "./bench/unrouted.ts";
 import { waking } from "./bench/wake.ts";
 import { viewsOfFile, viewsOfServer } from "./bench/web/views.ts";
@@ -157,6 +158,11 @@ const AGENTS: readonly Measurement[] = [
   { goals: [1], measure: (place) => watchingCosts(place, ROUNDS) },
 ];
 
+const TURNS = ENGINES.map((engine, at): Measurement => ({
+  goals: [at + 1],
+  measure: (place) => turnCosts(engine, place, ROUNDS),
+}));
+
 const name = positionals.join(" ");
 const benchmark = new Map([
   ["", { measurements: ON_SQLITE, rounds: 30 }],
@@ -165,10 +171,11 @@ const benchmark = new Map([
   ["tenants", { measurements: BY_TENANT, rounds: 36 }],
   ["broadcast", { measurements: BROADCAST, rounds: 9 }],
   ["agents", { measurements: AGENTS, rounds: 30 }],
+  ["turns", { measurements: TURNS, rounds: 8 }],
 ]).get(name);
 if (benchmark === undefined) {
   report(
-    `there is no benchmark "${name}"; say "postgres", "web", "tenants", "broadcast", "agents", or nothing`,
+    `there is no benchmark "${name}"; say "postgres", "web", "tenants", "broadcast", "agents", "turns", or nothing`,
   );
   process.exit(64);
 }

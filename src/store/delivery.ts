@@ -163,13 +163,6 @@ export function keepsTurn(outcome: Outcome): boolean {
   return outcome.kind === "released" && outcome.usesTurn !== true;
 }
 
-/**
- * A destination's load is its live claims with the kind of its next message. All of them count once
- * the runner has this many other kinds running there, or a destination that hangs would get a slot
- * for each kind. Kinds with their own `per_destination` are not among those.
- */
-export const MOST_KINDS_APART = 2;
-
 /** A claim whose lease is to be renewed. */
 export interface Renewal {
   readonly seq: number;

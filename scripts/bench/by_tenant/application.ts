@@ -28,7 +28,7 @@ export async function application(path: string, checkout = join(import.meta.dir,
     ? new pg.Pool({ connectionString: path, ...session })
     : new Database(path);
   if (db instanceof Database) db.run("PRAGMA journal_mode = WAL; PRAGMA busy_timeout = 600000");
-  const outbox = createOutbox(db, { kinds: { event: {} } });
+  const outbox = createOutbox(db, { kinds: { event: {}, email: {} } });
   await outbox.install();
   return {
     outbox,

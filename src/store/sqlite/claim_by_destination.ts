@@ -95,8 +95,11 @@ export function searchByDestination(db: Handle, { options, turns }: Level): Sear
   /** Adds the destinations that come earlier than the index says. */
   const corrected = (found: Found[], { lessLoaded }: Order, count: number): Found[] => {
     const last = found[count - 1];
+    const hasRivals = found.length > 1 || last !== undefined;
     const earlier = [
-      ...(turns.is_mixed ? find(lessLoaded, count, last?.load === 0 ? last.turn : now) : []),
+      ...(turns.is_mixed && hasRivals
+        ? find(lessLoaded, count, last?.load === 0 ? last.turn : now)
+        : []),
       ...(turns.kept > 0 && takesTurns ? find(withKeptTurns, count) : []),
     ];
     if (earlier.length === 0) return found;

@@ -4,7 +4,6 @@
  * out of the claim that made that start, or its own claim was given back.
  */
 import type { Dispatch } from "../../core/dispatch.ts";
-import { MOST_KINDS_APART } from "../delivery.ts";
 import type { Choice, Offer } from "./claim.ts";
 import { READY_BY_KIND } from "./kinds.ts";
 import { type Handle, statement } from "./sqlite.ts";
@@ -22,13 +21,17 @@ export const keptTurn = (kind: string): string => `iif(d.kept_turns IS NULL, NUL
 export const turnOf = (kind: string, dueAt: string): string =>
   `coalesce(${keptTurn(kind)}, max(${dueAt}, iif(d.started_at <= $now, d.started_at, 0)))`;
 
+/** Live claim `f` is this runner's, and has another kind that shares the destination's limit. */
+const isOther = (kind: string): string => `FILTER (WHERE f.kind <> ${kind} AND f.holder = $holder
+  AND ($own_room IS NULL OR f.kind NOT IN (SELECT j.key FROM json_each($own_room) j)))`;
+
 /**
- * SQL: how many live claims count against destination `d` if its next message has this kind.
- * `load_of` in ../postgres/schema/turns.sql has the same rule.
+ * SQL for the load of destination `d`: its live claims with the kind of its next message. All of
+ * them count once this runner has two other kinds running there, or a destination that hangs would
+ * get a slot for each kind. `load_of` in ../postgres/schema/turns.sql has the same rule.
  */
 export const loadOf = (kind: string): string => `(SELECT iif(
-    count(DISTINCT f.kind) FILTER (WHERE f.kind <> ${kind} AND f.holder = $holder
-      AND f.kind NOT IN (SELECT j.key FROM json_each($own_room) j)) < ${MOST_KINDS_APART},
+    min(f.kind) ${isOther(kind)} IS max(f.kind) ${isOther(kind)},
     count(*) FILTER (WHERE f.kind = ${kind}), count(*))
   FROM main.dispatch_outbox f INDEXED BY dispatch_flight
   WHERE f.status = 'delivering' AND f.deliver_to = d.deliver_to AND f.next_attempt_at > $now)`;

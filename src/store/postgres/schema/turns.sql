@@ -16,7 +16,7 @@ BEGIN
 END $$;
 
 -- How many of the claims in `live_lanes` count against a destination whose next message has this
--- kind. The rule is that of MOST_KINDS_APART in ../../delivery.ts.
+-- kind. The rule is that of `loadOf` in ../../sqlite/turns.ts.
 CREATE FUNCTION outbox.load_of(key text, next_kind text, live record)
 RETURNS integer LANGUAGE plpgsql IMMUTABLE AS $$
 DECLARE

@@ -16,7 +16,7 @@ import type { Context } from "../context.ts";
 import { type Filter, selectionIn } from "../messages/filters.ts";
 import { type PlannedHold, plannedHold, plannedResume } from "./holds.ts";
 import { clockAheadS } from "../database/database_clock.ts";
-import type { MessageId } from "../messages/message_ids.ts";
+import { inChangeOrder, type Target } from "./id_order.ts";
 import { beginChange } from "../messages/search.ts";
 
 export type MessageChange = ChangeManyOptions["change"];
@@ -98,10 +98,10 @@ export async function apply(
   if ("filter" in operation) return applyToFilter(store, operation, options);
   if ("refs" in operation) {
     const targets = operation.refs.map((ref) => ({ store, ref }));
-    const outcomes: OperatorOutcome[] = [];
-    for await (const [, outcome] of applyToEach(targets, operation, options))
-      outcomes.push(outcome);
-    return outcomes;
+    const outcomes = new Map<Target, OperatorOutcome>();
+    for await (const [target, outcome] of applyToEach(targets, operation, options))
+      outcomes.set(target, outcome);
+    return targets.flatMap((target) => outcomes.get(target) ?? []);
   }
   if (operation.verb === "hold") {
     const { scope, forS, until, note } = operation;
@@ -138,8 +138,6 @@ export function isRetryNow(change: MessageChange, now: number): boolean {
   return change.verb === "retry" && change.gapS === 0 && startOf(change, now) === null;
 }
 
-type Target = Pick<MessageId, "store" | "ref">;
-
 /** Changes messages one by one, in any number of stores. A message named twice is changed once. */
 export async function* applyToEach<T extends Target>(
   targets: readonly T[],
@@ -149,7 +147,7 @@ export async function* applyToEach<T extends Target>(
   const options = { actor, dryRun, force: change.force === true };
   const done = new Set<string>();
   let changed = 0;
-  for (const target of gapOf(change) === 0 ? targets : await oldestFirst(targets)) {
+  for (const target of await inChangeOrder(targets, change, options)) {
     const { store, ref } = target;
     const keyOf = (id: string | number): string => `${id} ${store.path}`;
     if (ref === null) yield [target, { outcome: "not_found" }];
@@ -167,18 +165,6 @@ export async function* applyToEach<T extends Target>(
       yield [target, result];
     }
   }
-}
-
-/** Sorts by store, then by age. */
-async function oldestFirst<T extends Target>(targets: readonly T[]): Promise<T[]> {
-  const aged: (T & { readonly seq: number })[] = [];
-  for (const target of targets) {
-    const found = target.ref && (await target.store.find(target.ref));
-    aged.push({ ...target, seq: found?.row.seq ?? 0 });
-  }
-  return [...Map.groupBy(aged, ({ store }) => store).values()].flatMap((group) =>
-    group.toSorted((one, other) => one.seq - other.seq),
-  );
 }
 
 /** A leased message is sent with or without a retry, so that is no refusal unless it should wait. */

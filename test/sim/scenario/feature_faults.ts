@@ -455,6 +455,23 @@ export const FEATURE_FAULTS: readonly Fault[] = [
     scenario: "12",
   },
   {
+    name: "a cancel by filter goes oldest first",
+    edits: [["store/change_order.ts", "oldestFirst.toReversed()", "oldestFirst"]],
+    check: "withdrawal",
+    scenario: {
+      runners: 1,
+      steps: [
+        ...[60, 0, 0].map((delayS) => {
+          const letter = { kind: "ping", to: "seat", max: 1, key: "k", delayS } as const;
+          return { afterMs: 5, action: { do: "enqueue", letter, mishap: "none" } } as const;
+        }),
+        { afterMs: 500, action: { do: "change many", verb: "cancel", to: null } },
+      ],
+      pauseMs: 1_000,
+      ending: "once",
+    },
+  },
+  {
     name: "a runner does not count its retries",
     edits: [["runner/events.ts", "counters.retried += 1;", "counters.retried += 0;"]],
     theme: "mixed",

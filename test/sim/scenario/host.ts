@@ -164,9 +164,7 @@ function crossing(store: Store, process: Process, { checker, clock }: SimulatedH
   return new Proxy(store, {
     get(target, name) {
       const method: unknown = Reflect.get(target, name);
-      // `changeMany` returns at once, not with a promise. The invariant checker still checks its
-      // transactions.
-      if (typeof method !== "function" || name === "changeMany") return method;
+      if (typeof method !== "function") return method;
       return async (...given: unknown[]): Promise<unknown> => {
         await process.cross(undefined);
         if (name === "advanceSchedules" || name === "fallBack") await process.clock.sleep(WRITE_MS);

@@ -15,6 +15,7 @@ import {
   revive,
   runner,
 } from "./cast.ts";
+import { changeMany } from "./bulk_changes.ts";
 import type { Row } from "./journal.ts";
 import type { Process } from "./process.ts";
 import { COPY, HANDLED, houseOf, PLAIN, receiverOf } from "./rules.ts";
@@ -223,23 +224,10 @@ function perform(place: SimulatedHost, cast: Living[], action: Action): void {
           { ...by, force: action.force },
         ),
       );
-    case "change many": {
-      const { verb, to, failing } = action;
-      const change =
-        verb === "retry"
-          ? ({ verb, gapS: 0, expiresInS: null } as const)
-          : verb === "purge"
-            ? ({ verb, force: false } as const)
-            : ({ verb } as const);
-      return operate(async (store) => {
-        const many = store.changeMany({
-          selection: { ...(to !== null && { to: [to] }), ...(failing === true && { failing }) },
-          change,
-          ...by,
-        });
-        while (!(await many.next()).done);
-      });
-    }
+    case "change many":
+      return void changeMany(place, action).catch((error: unknown) =>
+        checker.accuse(String(error)),
+      );
     case "handle": {
       const id = checker.state.rows.get(ref(action.row, () => true).seq)?.id;
       if (id !== undefined) cast.push(consumer(place, id, action));

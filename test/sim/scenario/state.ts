@@ -37,6 +37,7 @@ export const CHECKS = [
   "behind prefetch",
   "place",
   "counters",
+  "withdrawal",
 ] as const;
 
 export type CheckName = (typeof CHECKS)[number];

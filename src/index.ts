@@ -41,6 +41,7 @@ export type * from "./library/api.ts";
 export { type AsyncTransaction, SQLITE_TABLES, type SyncTransaction } from "./library/database.ts";
 export { createOutbox } from "./library/outbox.ts";
 export { type Attempt, attempts, type HttpAttempt } from "./library/attempts.ts";
+export { cancelByKey } from "./library/cancel_by_key.ts";
 export { circuits, type OpenCircuit } from "./library/circuits.ts";
 export { forTenant, type TenantMessages } from "./library/tenant.ts";
 export { installSql, type InstallSqlOptions } from "./store/install_sql.ts";

@@ -19,6 +19,7 @@ export type * from "./library/api.js";
 export { type AsyncTransaction, SQLITE_TABLES, type SyncTransaction } from "./library/database.js";
 export { createOutbox } from "./library/outbox.js";
 export { type Attempt, attempts, type HttpAttempt } from "./library/attempts.js";
+export { cancelByKey } from "./library/cancel_by_key.js";
 export { circuits, type OpenCircuit } from "./library/circuits.js";
 export { forTenant, type TenantMessages } from "./library/tenant.js";
 export { installSql, type InstallSqlOptions } from "./store/install_sql.js";

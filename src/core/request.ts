@@ -258,7 +258,8 @@ function requiredText(value: unknown, field: TextField): string {
   return text;
 }
 
-function optionalText(value: unknown, field: TextField): string | null {
+/** @internal */
+export function optionalText(value: unknown, field: TextField): string | null {
   if (value === undefined || value === null) return null;
   if (typeof value !== "string") throw bad(`${field} must be a string`);
   const problem = (NAMES.includes(field) ? nameProblem : textProblem)(value, TEXT_LIMITS[field]);

@@ -67,6 +67,12 @@ export const COPY_KEY_LENGTH: number = FALLBACK_OF.length + 32;
  */
 export const RUNNER_KEY = 1e15;
 
+/**
+ * The `replaced_by` of a message that `cancelByKey` has withdrawn. No message has this ID. Runners
+ * of every release read that column, so none of them repeats an attempt that was running.
+ */
+export const NO_SUCCESSOR = "cancellation";
+
 /** Ends the `reason_summary` of the transition that follows an attempt whose runner vanished. */
 export function vanishedSummary(attempt: string, maxAttempts?: string): string {
   const limit = maxAttempts === undefined ? "" : ` of ${maxAttempts}`;

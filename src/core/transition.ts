@@ -4,7 +4,13 @@ import { earlyMsOf, periodMsOf, retriesForTime, usesAttempt } from "./counted_at
 import type { Dispatch, Outcome, Report } from "./dispatch.ts";
 import { formatDuration, shortDuration } from "./duration.ts";
 import type { Reason, Status } from "./lifecycle.ts";
-import { isTimeout, RETRY_AFTER, timeoutSummary, withNextStep } from "./stored_text.ts";
+import {
+  isTimeout,
+  NO_SUCCESSOR,
+  RETRY_AFTER,
+  timeoutSummary,
+  withNextStep,
+} from "./stored_text.ts";
 import { prefix } from "./text.ts";
 
 /** The fields of a claimed row that decide the move. Times are epoch seconds. */
@@ -245,16 +251,12 @@ function sincePauseMs({ report }: Failure, { claim, lastPause }: TransitionOptio
   return isRepeated ? (lastPause.lateMs ?? 0) + (report?.durationMs ?? 0) : 0;
 }
 
-/** The move to report for a message that was replaced during its attempt, and is not sent again. */
+/** The move to report for a message that was replaced or cancelled by key during its attempt. */
 export function asReplaced(move: Move, successor: string, now: number): Move {
-  const summary = `replaced by ${successor}`;
-  return {
-    ...move,
-    to: "expired",
-    reason: "dispatch.expired.replaced",
-    summary,
-    nextAttemptAt: now,
-  };
+  const ended = { ...move, to: "expired", nextAttemptAt: now } as const;
+  return successor === NO_SUCCESSOR
+    ? { ...ended, reason: "dispatch.expired.cancelled", summary: "cancelled by the application" }
+    : { ...ended, reason: "dispatch.expired.replaced", summary: `replaced by ${successor}` };
 }
 
 function dead(

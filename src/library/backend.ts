@@ -4,6 +4,7 @@ import type { Answer } from "../core/dispatch.ts";
 import { OutboxError } from "../core/errors.ts";
 import type { CheckedRequest } from "../core/request.ts";
 import { real } from "../platform/timers.ts";
+import type { CancelledByKey } from "../store/operations.ts";
 import type { Store } from "../store/store.ts";
 import type { Watcher } from "../store/watcher.ts";
 import type { OutboxInbox } from "./api.ts";
@@ -41,9 +42,15 @@ export interface Joined {
     requests: readonly CheckedRequest[],
     reserve: readonly string[],
   ): Answer[] | Promise<Answer[]>;
+  cancelByKey(key: string): CancelledByKey | Promise<CancelledByKey>;
   record(consumer: string, id: string): boolean | Promise<boolean>;
   /** Returns a `Joined` that refuses to enqueue after the end of the transaction that is open now. */
   pinned?(): Promise<Joined>;
+}
+
+/** A synchronous transaction rolls back only on a throw. Any other expects a rejection. */
+export function within<T>(tx: Joined, call: (tx: Joined) => T | Promise<T>): T | Promise<T> {
+  return tx.isSync ? call(tx) : (async () => call(tx))();
 }
 
 /** The application has already opened this database, so its location is not checked again. */

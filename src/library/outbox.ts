@@ -3,7 +3,8 @@ import { ownConnections } from "../store/postgres/drivers/application.ts";
 import { createAdmin } from "./admin.ts";
 import type { EnqueueOptions, Kinds, Outbox, OutboxInbox, OutboxOptions } from "./api.ts";
 import { bad, type Check, checkClaim, checkOptions, inboxRef } from "./arguments.ts";
-import type { Backend, Joined } from "./backend.ts";
+import { type Backend, within } from "./backend.ts";
+import { JOIN, type JoinsTransactions } from "./cancel_by_key.ts";
 import { COUNTERPARTS } from "./counterparts.ts";
 import { enqueueMany, enqueueOne } from "./enqueue.ts";
 import { sqliteHandle } from "./handle.ts";
@@ -46,9 +47,11 @@ export function createOutbox<K extends Kinds = Kinds>(
     within(backend.join(tx), (joined) => enqueueMany(joined, kinds, messages));
   const warned = new Set<string>();
   const handled = (handlers: object): Handled => handledKinds(kinds, handlers, warned);
+  const joins: JoinsTransactions = { [JOIN]: (tx) => backend.join(tx) };
 
   return {
     ...createAdmin(backend),
+    ...joins,
     kinds: declared,
     inbox: createInbox(backend),
     install: () => backend.install(reserved),
@@ -70,11 +73,6 @@ function backendOf(db: unknown, schema: string | undefined): Backend {
     );
   if (schema !== undefined) throw bad("the schema option applies only to PostgreSQL");
   return sqliteBackend(handle);
-}
-
-/** A synchronous transaction rolls back only on a throw. Any other expects a rejection. */
-function within<T>(tx: Joined, call: (tx: Joined) => T | Promise<T>): T | Promise<T> {
-  return tx.isSync ? call(tx) : (async () => call(tx))();
 }
 
 function createInbox(backend: Backend): OutboxInbox {

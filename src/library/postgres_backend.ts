@@ -7,6 +7,7 @@ import type { ServerOptions } from "../store/options.ts";
 import { ServerError } from "../store/postgres/driver.ts";
 import { prepareRequest } from "../store/postgres/enqueue.ts";
 import {
+  cancelKey,
   enqueueReserving,
   forHandlers,
   markTransaction,
@@ -68,6 +69,7 @@ export function postgresBackend(
             reserve,
             mark,
           ),
+        cancelByKey: (key) => cancelKey(db, key),
         record: (consumer, id) => recordHandled(db, consumer, id),
         pinned: () => markTransaction(db).then(joined),
       });

@@ -1,6 +1,7 @@
 /** Connects `createOutbox` to the application's SQLite database. */
 import { OutboxError } from "../core/errors.ts";
 import { openStore, watchDatabase } from "../store/open.ts";
+import { cancelKey, cancelKeyThrough } from "../store/sqlite/cancel_by_key.ts";
 import { databaseFile } from "../store/sqlite/drivers/node.ts";
 import { createStore } from "../store/sqlite/engine.ts";
 import { enqueueAll } from "../store/sqlite/enqueue.ts";
@@ -96,6 +97,7 @@ function join(tx: ReturnType<typeof adapt>): Joined {
         for (const kind of reserve) await reserveKindThrough(tx.query, kind);
         return enqueueThroughView(tx.query, requests);
       },
+      cancelByKey: (key) => cancelKeyThrough(tx.query, key, HERE.clock.now()),
       record: (consumer, id) => recordThrough(tx.query, consumer, id),
     };
   return {
@@ -105,6 +107,7 @@ function join(tx: ReturnType<typeof adapt>): Joined {
         for (const kind of reserve) reserveKind(db, kind);
         return enqueueAll(db, requests, HERE);
       }),
+    cancelByKey: (key) => withSchema(tx.handle, (db) => cancelKey(db, key, HERE.clock.now())),
     record: (consumer, id) =>
       withSchema(tx.handle, (db) => {
         const begun = inbox.begin(db, consumer, id);

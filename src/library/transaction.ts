@@ -77,7 +77,7 @@ function senderOf(client: unknown): Send {
     "expected a connection or transaction of pg, Bun.SQL, postgres.js, bun:sqlite, node:sqlite, " +
       "better-sqlite3, Drizzle (on one of those), Kysely, Knex, Prisma, TypeORM or Sequelize, " +
       `but got ${nameOf(client)}`,
-    "pass it as the first argument; with other clients, enqueue in SQL (docs/orms.md)",
+    "pass it as the argument tx; with other clients, enqueue in SQL (docs/orms.md)",
   );
 }
 

@@ -50,6 +50,21 @@ test("a duplicate reveals its ack token only to its own role and to readers", as
     expect(await enter(role, { dedup_key })).toMatchObject({ ack_token });
 });
 
+test("a role cancels by key what it may replace", async () => {
+  const cancel = async (role: string, key: string): Promise<unknown> => {
+    await using db = new Session(asUser(role, schema.address));
+    return await db.value(`SELECT outbox.cancel_by_key($key)`, { key }).catch(String);
+  };
+  for (const role of [shop, sender]) {
+    const dedup_key = hex();
+    const message = await enter(shop, { dedup_key });
+    expect(await cancel(blog, dedup_key)).toContain("permission denied to cancel");
+    expect(await cancel(role, dedup_key)).toEqual({ changed: 1, refused: 0 });
+    expect(await statusOf(message)).toBe("expired");
+  }
+  expect(await cancel(await roleWith("look"), hex())).toContain("permission denied for function");
+});
+
 test("an enqueue role replaces only its own messages by key", async () => {
   const replace = { dedup_key: hex(), replaces: "key" };
   const [first, second] = [await enter(shop, replace), await enter(shop, replace)];

@@ -67,7 +67,7 @@ export declare const SHORT_PAUSE_S = 10;
 /** After a pause, messages are sent one at a time until the receiver has accepted this many. */
 export declare const ACCEPTED_TO_RESUME = 8;
 export declare function moveAfter(outcome: Outcome, options: TransitionOptions): Move;
-/** The move to report for a message that was replaced during its attempt, and is not sent again. */
+/** The move to report for a message that was replaced or cancelled by key during its attempt. */
 export declare function asReplaced(move: Move, successor: string, now: number): Move;
 /** Cuts an error to LAST_ERROR_LIMIT characters, but never within a surrogate pair. */
 export declare function cutError(error: string): string;

@@ -25,8 +25,8 @@ export interface DeliverOptions {
     readonly signal?: AbortSignal | undefined;
 }
 /**
- * What became of the delivery. `replaced` overrides `status`: a newer message replaced this one
- * while the handler ran, so it has ended and is not sent again.
+ * What became of the delivery. `replaced` overrides `status`: a newer message or `cancelByKey`
+ * withdrew this one while the handler ran, so it has ended and is not sent again.
  */
 export type Delivery = 
 /**

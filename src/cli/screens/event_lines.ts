@@ -94,10 +94,10 @@ function settledLine(event: EventOf<"settled">, sources: Sources): Line {
   if (result === "acked") return line("info", `was acknowledged during delivery (${came})`);
   if (result === "lost")
     return line("info", `attempt ${dispatch.attempt} (${came}) was ignored: the lease was lost`);
-  if (move.reason === "dispatch.expired.replaced")
+  if (move.to === "expired")
     return line(
       "info",
-      `was replaced during attempt ${dispatch.attempt} (${came}) and will not be retried`,
+      `was ${shortReason(move.reason)} during attempt ${dispatch.attempt} (${came}) and will not be retried`,
     );
   if (move.to === "dead_letter")
     return line("error", `was dead-lettered (${shortReason(move.reason)}): ${error}; see ${show}`);
@@ -117,7 +117,7 @@ function settledLine(event: EventOf<"settled">, sources: Sources): Line {
 function endedLine(event: EventOf<"ended">, sources: Sources): Line {
   const { name, show, fields } = subjectOf(event, sources);
   const { status, reason_summary: why, reason_code: reason } = event.dispatch;
-  if (reason === "dispatch.expired.replaced")
+  if (reason === "dispatch.expired.replaced" || reason === "dispatch.expired.cancelled")
     return { level: "info", text: `${name} was ${why}`, fields };
   return status === "dead_letter"
     ? { level: "error", text: `${name} was dead-lettered: ${why}; see ${show}`, fields }

@@ -54,7 +54,9 @@ export async function withFinalMoves(
   // Read as JSON, because revisions before 3 lack the column `replaced_by`.
   const replaced = await db.all<{ seq: number; successor: string; updated_at: number }>(
     `SELECT seq, to_jsonb(o) ->> 'replaced_by' AS successor, updated_at FROM outbox.dispatch_outbox o
-     WHERE seq = ANY ($seqs::bigint[]) AND reason_code = 'dispatch.expired.replaced'`,
+     WHERE seq = ANY ($seqs::bigint[]) AND CASE
+       WHEN reason_code IN ('dispatch.expired.replaced', 'dispatch.expired.cancelled')
+       THEN to_jsonb(o) ->> 'replaced_by' IS NOT NULL END`,
     { seqs },
   );
   return settled.map((each, at) => {

@@ -5,6 +5,7 @@ import { setTimeout } from "node:timers/promises";
 import {
   type Answer,
   type AsyncTransaction,
+  cancelByKey,
   createOutbox,
   type EnqueueOptions,
   type Outbox,
@@ -74,6 +75,7 @@ export async function check(db: object, place: Place, readOrders: () => unknown)
   // The same transactions carry a batch, if `enqueue` is replaced.
   let answers: Answer[] = [];
   let isSync = false;
+  const enqueueOne = outbox.enqueue.bind(outbox);
   const last = (all: Answer[]) => (answers = all)[2];
   const batch = ["a", "b", "a"].map((dedup_key) => ({ kind: "paid", body: {}, dedup_key }));
   const enqueue = (tx: AsyncTransaction) => {
@@ -87,6 +89,17 @@ export async function check(db: object, place: Place, readOrders: () => unknown)
   assert.equal(answers.map(({ outcome }) => outcome).join(), "created,created,duplicate");
   assert.equal(answers[2].id, answers[0].id);
   assert.equal((await outbox.stats()).depth, 2);
+
+  // They also carry a cancel.
+  const reminder = { dedup_key: `'"\\ $1 ? $key é`, delay: "1d" };
+  Object.assign(outbox, { enqueue: enqueueOne });
+  const { id: reminderId } = await order(20, reminder);
+  const cancel = (tx: AsyncTransaction) => cancelByKey(outbox, tx, reminder.dedup_key);
+  Object.assign(outbox, { enqueue: cancel });
+  await assert.rejects(order(21, {}, new Error("roll back")), /roll back/);
+  assert.deepEqual(await order(22), { changed: 1, refused: 0 });
+  assert.deepEqual(await order(23), { changed: 0, refused: 0 });
+  assert.equal((await outbox.get(reminderId))?.reason_code, "dispatch.expired.cancelled");
   if (isSync) return;
 
   // An asynchronous validator works in a transaction, and stores nothing after its end.

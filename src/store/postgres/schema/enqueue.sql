@@ -256,6 +256,47 @@ BEGIN
   RETURN answer;
 END $$;
 
+-- Ends the messages that a replacement with this key would end, under the same lock and with the
+-- same rights. Returns a `CancelledByKey` of src/store/operations.ts. A message that is being moved
+-- may already be in the other database, so it is refused.
+CREATE FUNCTION outbox.cancel_by_key(key text) RETURNS json LANGUAGE plpgsql
+SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET jit = off AS $$
+DECLARE
+  no_successor outbox.answer;
+  o record;
+  changed integer := 0;
+  refused integer := 0;
+BEGIN
+  no_successor.id := 'cancellation';
+  PERFORM outbox.lock_key('dedup ' || key);
+  FOR o IN
+    SELECT seq, enqueued_by, moving_hold FROM outbox.dispatch_outbox
+    WHERE (status IN ('pending', 'delivering')) IS TRUE AND seq = ANY (ARRAY(
+      (SELECT seq FROM outbox.dispatch_outbox
+        WHERE dedup_key = key AND dedup_released <= 0 ORDER BY dedup_released LIMIT 1)
+      UNION ALL
+      (SELECT seq FROM outbox.dispatch_outbox
+        WHERE dedup_key = key
+          AND (dedup_released > 0 AND status IN ('pending', 'delivering')) IS TRUE
+          AND dedup_released = seq AND replaced_by IS NULL
+          AND outbox.caller_may('UPDATE', enqueued_by)
+        ORDER BY created_at)))
+    ORDER BY seq FOR NO KEY UPDATE
+  LOOP
+    IF NOT outbox.caller_may('UPDATE', o.enqueued_by) THEN
+      RAISE insufficient_privilege USING
+        MESSAGE = 'dispatch: permission denied to cancel a message that another role enqueued',
+        HINT = 'Use the role that enqueued it, or a role with run access.';
+    ELSIF o.moving_hold IS NULL THEN
+      PERFORM outbox.replace_message(o.seq, no_successor, outbox.clock());
+      changed := changed + 1;
+    ELSE
+      refused := refused + 1;
+    END IF;
+  END LOOP;
+  RETURN json_build_object('changed', changed, 'refused', refused);
+END $$;
+
 -- The commit gives a dedup key to its last provisional holder. The trigger has the name of the one
 -- that deletes key locks, so that a long batch runs both early with one SET CONSTRAINTS.
 CREATE FUNCTION outbox.dispatch_holds_key() RETURNS trigger LANGUAGE plpgsql

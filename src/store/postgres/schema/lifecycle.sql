@@ -99,9 +99,9 @@ DECLARE
 BEGIN
   IF wrong IS NOT NULL THEN PERFORM outbox.refuse(wrong); END IF;
   -- `claim` and `settle` record their transitions in batches, and say so in this setting. Any role
-  -- can set it, so it does not cover the one transition that an enqueue causes.
+  -- can set it, so it does not cover the transitions that a producer causes.
   IF current_setting('outbox_history.batch_depth', true) IS DISTINCT FROM pg_trigger_depth()::text
-    OR NEW.reason_code = 'dispatch.expired.replaced'
+    OR NEW.reason_code IN ('dispatch.expired.replaced', 'dispatch.expired.cancelled')
   THEN
     INSERT INTO outbox.status_transitions (
       entity_id, previous_status, status, reason_code, reason_summary, source, actor, created_at,
@@ -156,13 +156,19 @@ CREATE TRIGGER dispatch_replaced_moves BEFORE UPDATE OF status ON outbox.dispatc
 FOR EACH ROW WHEN (OLD.replaced_by IS NOT NULL) EXECUTE FUNCTION outbox.dispatch_replaced_moves();
 
 -- Ends a replaced message as soon as it is pending. Triggers fire in name order, so dispatch_moves
--- has recorded the previous transition.
+-- has recorded the previous transition. 'cancellation' is `NO_SUCCESSOR` of src/core/stored_text.ts.
 CREATE FUNCTION outbox.dispatch_replaced_ends() RETURNS trigger LANGUAGE plpgsql AS $$
+DECLARE
+  is_cancelled constant boolean := NEW.replaced_by = 'cancellation';
 BEGIN
   UPDATE outbox.dispatch_outbox
-  SET status = 'expired', reason_code = 'dispatch.expired.replaced',
-    reason_summary = 'replaced by ' || replaced_by, next_attempt_at = updated_at,
-    source = 'system', actor = 'enqueue_dispatch', metadata = '{"attempt":' || attempt || '}'
+  SET status = 'expired', next_attempt_at = updated_at,
+    reason_code = 'dispatch.expired.' || CASE WHEN is_cancelled THEN 'cancelled' ELSE 'replaced' END,
+    reason_summary = CASE
+      WHEN is_cancelled THEN 'cancelled by the application' ELSE 'replaced by ' || replaced_by END,
+    source = CASE WHEN is_cancelled THEN 'operator' ELSE 'system' END,
+    actor = CASE WHEN is_cancelled THEN 'library' ELSE 'enqueue_dispatch' END,
+    metadata = '{"attempt":' || attempt || '}'
   WHERE seq = NEW.seq;
   RETURN NULL;
 END $$;

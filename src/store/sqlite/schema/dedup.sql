@@ -3,6 +3,7 @@
 -- Replaces message `seq`. A pending message ends at once. A running attempt may finish, but its
 -- message expires now, so that no runner of any release starts another attempt. The heir inherits
 -- the first due time, unless the message was not due yet or its first attempt may still finish it.
+-- 'cancellation' is `NO_SUCCESSOR` of src/core/stored_text.ts.
 CREATE TRIGGER main.dispatch_replace_ends INSTEAD OF INSERT ON dispatch_replace
 BEGIN
   UPDATE dispatch_outbox SET first_due_at = min(coalesce(first_due_at, since), since)
@@ -16,9 +17,12 @@ BEGIN
   WHERE seq = NEW.seq AND status = 'delivering';
   UPDATE dispatch_outbox
   SET replaced_by = NEW.replaced_by, dedup_released = seq, status = 'expired',
-    reason_code = 'dispatch.expired.replaced', reason_summary = 'replaced by ' || NEW.replaced_by,
-    next_attempt_at = NEW.at, updated_at = NEW.at, source = 'system', actor = 'enqueue_dispatch',
-    metadata = json_object('attempt', attempt)
+    reason_code = 'dispatch.expired.' || iif(NEW.replaced_by = 'cancellation', 'cancelled', 'replaced'),
+    reason_summary = iif(NEW.replaced_by = 'cancellation',
+      'cancelled by the application', 'replaced by ' || NEW.replaced_by),
+    source = iif(NEW.replaced_by = 'cancellation', 'operator', 'system'),
+    actor = iif(NEW.replaced_by = 'cancellation', 'library', 'enqueue_dispatch'),
+    next_attempt_at = NEW.at, updated_at = NEW.at, metadata = json_object('attempt', attempt)
   WHERE seq = NEW.seq AND status = 'pending';
 END;
 

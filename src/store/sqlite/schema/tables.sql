@@ -41,7 +41,7 @@ CREATE TABLE main.dispatch_edges (
 --                     trigger copies them into the history
 --   dedup_released    0 while the message holds its dedup key, or `RUNNER_KEY` if a runner made it;
 --                     after that, its own `seq`
---   replaced_by       the ID of the message that replaced it
+--   replaced_by       the ID of the message that replaced it, or `NO_SUCCESSOR`
 --   traceparent       the W3C trace context of the producer
 --   retry_limit       'count', or 'time' if `max_attempts` stands for `retry_for`; null if unknown
 --   backoff_until     when it would have been due without a catch-up or a requested wait; an

@@ -28,6 +28,7 @@ export const SLOW: readonly string[] = [
   "postgres/webhook_turns.test.ts",
   "library/webhook_outages.test.ts",
   "store/contract/fallback.test.ts",
+  "store/contract/beside_runner.test.ts",
   "unit/settings/fuzz.test.ts",
   "sim/planted.test.ts",
   "postgres/planted/found.test.ts",

@@ -14,7 +14,7 @@ import {
   sourceFlags,
 } from "./fixes.ts";
 import { type Problem, problem } from "./problems.ts";
-import { retryEnded } from "./retries.ts";
+import { MOST_NAMED, retryEnded } from "./retries.ts";
 import { type Failed, type Share, shareOf, sumOf } from "./shares.ts";
 import { restOf, withFixesForAll } from "./summary.ts";
 import { type ExplainContext, type Explainable, lastErrorOf } from "./waiting_cause.ts";
@@ -37,7 +37,8 @@ export interface DeadLetterGroup {
  * @param seenAt when a person last ran `status --seen`, epoch seconds; null if not in the last day
  * @param isOnly whether there is no other source
  * @param errors the last errors of these dead letters, or of the newest of them
- * @param newest if any has expired: the newest that have, and the newest that have not
+ * @param newest all that were read, if any is superseded. Otherwise, if any has expired, the newest
+ *   that have and the newest that have not.
  */
 export function deadLetterProblem(
   deadLetters: readonly DeadLetterGroup[],
@@ -60,7 +61,9 @@ export function deadLetterProblem(
   const noun = count === 1 ? "dead letter" : "dead letters";
   const [label, namedLabel] = [count === 1 ? "Retry" : "Retry all", `Retry ${noun}`];
   const fixes = [
-    ...retryEnded(newest, { label, namedLabel, params: retry }, view),
+    ...(newest.every(isCurrent)
+      ? retryEnded(newest, { label, namedLabel, params: retry }, view)
+      : retryCurrent(newest, retry, count, view)),
     { ...inShell("List", look, "list"), filter: params },
     markSeen(view.naming, isOnly),
   ];
@@ -69,12 +72,50 @@ export function deadLetterProblem(
     tone: "lost",
     why: `${count} ${noun} ${when}: ${reasonsOf(deadLetters, view)}`,
     said: errors[0]?.last_error ?? null,
+    then: supersededNote(newest),
     fixes,
     count,
     sort: "dead",
     shares: deadShares(deadLetters, errors, view),
     fixesForAll: fixes,
   });
+}
+
+function isCurrent({ is_superseded }: Lost): boolean {
+  return is_superseded !== 1;
+}
+
+function supersededNote(messages: readonly Lost[]): string {
+  const { length } = messages.filter((it) => !isCurrent(it));
+  if (length === 0) return "";
+  return length === 1
+    ? "1 message was superseded by a newer one, and needs no retry."
+    : `${length} messages were superseded by newer ones, and need no retry.`;
+}
+
+/**
+ * No filter omits superseded messages. So the largest kind that has none keeps the filter, and the
+ * other messages are named.
+ * @param count how many messages the filter selects, which may be more than were read
+ */
+function retryCurrent(
+  read: readonly Lost[],
+  filter: Fix["params"],
+  count: number,
+  view: View,
+): Fix[] {
+  const [kind, alike = []] =
+    [...Map.groupBy(read, (it) => it.kind)]
+      .filter(([, all]) => read.length >= count && all.length > MOST_NAMED && all.every(isCurrent))
+      .toSorted(([, one], [, other]) => other.length - one.length)[0] ?? [];
+  const rest = read.filter((it) => it.kind !== kind && isCurrent(it));
+  const label = `Retry ${alike.length} of one kind`;
+  return [
+    ...(kind === undefined
+      ? []
+      : retryEnded(alike, { label, namedLabel: label, params: { ...filter, kind } }, view)),
+    ...retryEnded(rest, null, view, "Retry the remaining"),
+  ];
 }
 
 /** Returns the `--before` that still selects all of these. Times are parsed to the millisecond. */
@@ -129,6 +170,8 @@ export interface Lost extends Pick<
   readonly status: "expired" | "dead_letter" | "pending";
   /** When a runner ended it, or its deadline if none has yet. Epoch seconds. */
   readonly at: number;
+  /** 1 if a newer message has taken its dedup key. */
+  readonly is_superseded?: number;
 }
 
 /** Lost messages of one kind to one destination. The row fields are those of the newest. */
@@ -165,7 +208,7 @@ export function lossProblems(losses: Losses, isOnly: boolean, view: ExplainConte
     const rest = first && others[0] ? restOf([{ ...first, count: sumOf(others), shares }]) : [];
     // One ping is enough to wake a seat.
     const all = alike.flatMap(({ messages, seq }) =>
-      messages.filter((it) => it.kind !== "revival_ping" || it.seq === seq),
+      messages.filter((it) => isCurrent(it) && (it.kind !== "revival_ping" || it.seq === seq)),
     );
     return withFixesForAll([...listed, ...rest], () => [...retryLost(all, {}, losses, view), seen]);
   });
@@ -181,6 +224,7 @@ function groupProblem(group: Missed, isLowerBound: boolean, view: ExplainContext
   const isDead = status === "dead_letter";
   const how = isDead ? `${count === 1 ? "was" : "were"} dead-lettered` : "expired";
   const what = `(${kind} to ${view.shown(to)}) ${how}`;
+  const circuit = newest?.open_until == null ? "" : "Its circuit breaker is still open.";
   // A runner may notice a deadline much later.
   const times = group.messages.map(({ at, expires_at }) => (isDead ? at : (expires_at ?? at)));
   const ago = `${lasting(Math.max(...times), view)} ago`;
@@ -193,7 +237,7 @@ function groupProblem(group: Missed, isLowerBound: boolean, view: ExplainContext
         ? `Message ${refOf(seq, view.naming)} ${what} ${ago}`
         : `${isLowerBound ? "At least " : ""}${count} messages ${what}, most recently ${ago}`,
     said: newest === undefined ? null : lastErrorOf(newest, view),
-    then: newest?.open_until == null ? "" : "Its circuit breaker is still open.",
+    then: `${supersededNote(group.messages)} ${circuit}`.trim(),
     count,
     isLowerBound,
     isSampled: isLowerBound,
@@ -213,12 +257,15 @@ function sharesOf({ messages, deliver_to, newest }: Missed, view: ExplainContext
 }
 
 function retriesOf(group: Missed, losses: Losses, view: View): Fix[] {
-  const { seq, kind, deliver_to: to, count, messages } = group;
+  const { kind, deliver_to: to } = group;
+  const messages = group.messages.filter(isCurrent);
+  if (messages.length === 0) return [];
+  const seq = Math.max(...messages.map((it) => it.seq));
   const expiry = expiryFor(
     messages.filter((it) => it.seq === seq),
     view.now,
   );
-  if (count === 1) return [onMessage("Retry", "retry", seq, view.naming, expiry)];
+  if (messages.length === 1) return [onMessage("Retry", "retry", seq, view.naming, expiry)];
   const labels = ["Retry the newest", (message: string) => `Retry ${message}`] as const;
   const newest = onMessage(labels, "retry", seq, view.naming, expiry);
   return kind === "revival_ping"

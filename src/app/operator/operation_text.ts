@@ -24,7 +24,10 @@ export const INTERRUPTED = "interrupted; run the same command again to continue"
 
 type TextOptions = Pick<Context, "clock" | "zone"> & { readonly dryRun?: boolean };
 
-export type Totals = Pick<Step, "changed" | "statuses" | "early" | "unfinished" | "lastDueAt">;
+export type Totals = Pick<
+  Step,
+  "changed" | "statuses" | "early" | "unfinished" | "superseded" | "lastDueAt"
+>;
 
 /** Adds up the outcomes of a change by IDs that has just ended. */
 export function totalsOf(
@@ -65,6 +68,12 @@ export function changedText(
 
 export function earlyText(early: number, dryRun: boolean): string {
   return `${count(early, "scheduled message")} ${dryRun ? "would" : "will"} be sent early`;
+}
+
+export function supersededText(superseded: number, dryRun: boolean): string {
+  const subject = `${count(superseded, "message")} ${superseded === 1 ? "was" : "were"}`;
+  const effect = `${dryRun ? "could" : "may now"} arrive after it`;
+  return `${subject} superseded by a newer message with the same dedup key, and ${effect}`;
 }
 
 /** Explains why a retry has selected nothing. `command` retries the failing messages. */

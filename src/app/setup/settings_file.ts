@@ -135,10 +135,11 @@ function symlinkWarnings({ file, databases, lineOf }: Explained, located?: strin
 export function listSettings(context: Context): {
   file: string | null;
   settings: readonly EffectiveSetting[];
+  values: Explained["settings"];
 } {
   const explained = loadSettings(context);
   const settings = effectiveSettings(explained, databaseOverride(context, explained));
-  return { file: explained.file, settings };
+  return { file: explained.file, settings, values: explained.settings };
 }
 
 /**

@@ -259,6 +259,8 @@ export async function readDatabase(
   const [seen, recent] = await unseenTimes(store);
   const searcher = await store.searcher();
   const losses = await searcher.lost(seen, recent);
+  const dead = newDeadLetters.length === 0 ? [] : await searcher.deadIfSuperseded(recent);
+  const needsExpiry = dead.length === 0 && newDeadLetters.some((it) => it.expired);
   const { configured: runner, handled } = surroundings;
   const limitS = Math.max(LATE_S, runner.is === "cron" ? 2 * runner.gapS : 0);
   const late = groups.length === 0 ? [] : await store.late(limitS, handled);
@@ -299,7 +301,7 @@ export async function readDatabase(
     seenAt: seen,
     newDeadLetters,
     deadErrors: newDeadLetters.length === 0 ? [] : await searcher.deadErrors(recent),
-    newestDead: newDeadLetters.some((it) => it.expired) ? await searcher.newestDead(recent) : [],
+    newestDead: needsExpiry ? await searcher.newestDead(recent) : dead,
     losses,
     overdue: await store.notices(OVERDUE_TOPIC),
     tasks: await store.notices(TASK_TOPIC),

@@ -11,7 +11,7 @@ export default defineCommand<Arguments>({
     description: "Cancel pending messages",
     usage: "cancel ID... | filters | --all [flags]",
     details: [
-      "Cancelled messages are stored as expired. To undo, retry them by ID or with --status cancelled.",
+      "Cancelled messages are stored as expired. Retrying them, by ID or with --status cancelled, sends them at once, even if they were scheduled for later. To schedule them again, give retry the time with --not-before.",
       "A fallback copy that was already made is not cancelled with its original. The command names such copies, in --json as fallback_copies.",
       LEASE_HELP,
       ...FILTER_HELP,

@@ -3,6 +3,7 @@ import { defineCommand } from "citty";
 import { basename } from "node:path";
 import { editSettings } from "../../app/setup/edit_settings.ts";
 import { warnOfInvalidSettings, warnOfIgnoredFiles } from "../../app/database/settings.ts";
+import { rememberedRetention } from "../../app/setup/remembered_retention.ts";
 import { checkSettings, listSettings } from "../../app/setup/settings_file.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { jsonLine } from "../../core/format.ts";
@@ -30,7 +31,7 @@ export default defineCommand<Arguments>({
     usage: "config check|show|edit|path|schema",
     details: [
       "check reports errors with line numbers, missing commands or secret files (exit 1) and likely mistakes.",
-      "show prints the effective value of each setting and where it comes from.",
+      "show prints the effective value of each setting and where it comes from. On stderr, it names any longer retention that a database remembers.",
       "edit opens $VISUAL or $EDITOR at the first error, and saves the file only if it is valid.",
       "path prints the location of the settings file.",
       "schema prints a JSON Schema for editors.",
@@ -86,12 +87,21 @@ async function check(args: Args, io: Io): Promise<number> {
   return ok ? OK : exitCode(isValid ? "no" : "settings");
 }
 
-function show(args: Args, io: Io): number {
-  const { file, settings } = listSettings(contextOf(args, io));
-  if (args.on("json")) {
-    io.out(settings.map((setting) => jsonLine(setting)).join(""));
-    return OK;
-  }
+async function show(args: Args, io: Io): Promise<number> {
+  const context = contextOf(args, io);
+  const { file, settings, values } = listSettings(context);
+  if (args.on("json")) io.out(settings.map((setting) => jsonLine(setting)).join(""));
+  else printSettings(file, settings, args, io);
+  for (const line of await rememberedRetention(context, values)) warn(io, line);
+  return OK;
+}
+
+function printSettings(
+  file: string | null,
+  settings: readonly EffectiveSetting[],
+  args: Args,
+  io: Io,
+): void {
   const columns = [
     { title: "SETTING" },
     { title: "VALUE", elastic: true },
@@ -111,7 +121,6 @@ function show(args: Args, io: Io): number {
     io.err("");
     printNotes([{ why: "Long values are truncated.", fixes: [whole] }], io);
   }
-  return OK;
 }
 
 function valueText(value: EffectiveSetting["value"]): string {

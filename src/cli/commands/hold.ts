@@ -105,13 +105,17 @@ function run(args: Args, io: Io): Promise<number> {
     // Cron repeats a hold with an end, as for quiet hours, and would mail the warning every time.
     const isRoutine = hasEnd && !io.terminal().stderr && notes[0]?.fixes.length === 0;
     if (!isRoutine) printNotes(notes, io);
-    await reportOtherSources(context, io, ({ name, naming }, holds) =>
-      isCovered(scope, holds)
-        ? null
-        : {
-            why: `Source ${name} has no hold on ${scopeText(scope)}`,
-            fixes: [{ label: "Add a hold", command: scopeCommand("hold", scope, naming, more) }],
-          },
+    await reportOtherSources(
+      context,
+      io,
+      ({ name, naming }, holds) =>
+        isCovered(scope, holds)
+          ? null
+          : {
+              why: `Source ${name} has no hold on ${scopeText(scope)}`,
+              fixes: [{ label: "Add a hold", command: scopeCommand("hold", scope, naming, more) }],
+            },
+      args.on("all"),
     );
     return OK;
   });

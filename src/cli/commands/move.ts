@@ -49,6 +49,8 @@ export default defineCommand<Arguments>({
     details: [
       "An interrupted move never loses or duplicates a message. To finish one, run move again with only --into.",
       "Messages keep their content, ack token, expiry and order. Attempt counts are reset, and holds do not carry over. A message cannot be moved while it is being delivered, awaiting acknowledgement, or queued behind a message with the same ordering key that is not being moved.",
+      "A moved message queues behind the target's messages with the same ordering key. Later messages of that key that are not moved no longer wait for it.",
+      "Inbox records are not moved, so a step that inbox run has already finished for a message runs again in the target.",
       "Switch producers to the new source first: messages enqueued during the move stay behind.",
     ],
     examples: [

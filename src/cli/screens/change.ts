@@ -16,6 +16,7 @@ import {
   leaseText,
   refusalLines,
   refusalOf,
+  supersededText,
   type Totals,
   totalsOf,
   WRONG_STATUS,
@@ -40,6 +41,8 @@ import { copyable } from "../../core/text.ts";
 import { sourceFlags } from "../../diagnostics/fixes.ts";
 import type { Copied } from "../../store/fallbacks.ts";
 import { countRefused, type OperatorOutcome, type Step } from "../../store/operations.ts";
+import type { Store } from "../../store/store.ts";
+import { isLostWithKey } from "../../store/superseded.ts";
 import { type Args, withSource } from "../args/args.ts";
 import { contextOf } from "../args/context.ts";
 import { filterHandler, typed } from "../args/filter_hints.ts";
@@ -106,6 +109,7 @@ async function changeByIds(
   const { verb } = change;
   const outcomes: OperatorOutcome[] = [];
   const changed: MessageId[] = [];
+  const lost: (readonly [Store, number])[] = [];
   const distinct = [...new Map(ids.map((id) => [id.text, id])).values()];
   const onProgress = await showProgress(call, change);
   const perStore = new Map(verb === "cancel" ? ids.map((id) => [id.store, id]) : []).values();
@@ -113,6 +117,8 @@ async function changeByIds(
   for await (const [id, result] of applyToEach(distinct, change, context)) {
     outcomes.push(result);
     onProgress(outcomes.length);
+    if (verb === "retry" && result.outcome === "changed" && isLostWithKey(result.row))
+      lost.push([id.store, result.row.seq]);
     const cannot = `cannot ${verb} ${shortened(id.text)}:`;
     if (result.outcome === "changed") changed.push(id);
     else if (result.outcome === "live") {
@@ -135,10 +141,11 @@ async function changeByIds(
   const kept: string[] = [];
   for (const store of new Set(verb === "purge" ? changed.map((id) => id.store) : []))
     kept.push(...warnOfKept(call, await store.keptCopies()));
-  await printResult(call, change, totalsOf(outcomes, change, io.clock.now()), refused, {
-    left,
-    kept,
-  });
+  let superseded = 0;
+  for (const [store, own] of Map.groupBy(lost, ([each]) => each))
+    superseded += (await (await store.searcher()).superseded(own.map(([, seq]) => seq))).size;
+  const totals = { ...totalsOf(outcomes, change, io.clock.now()), superseded };
+  await printResult(call, change, totals, refused, { left, kept });
   if (isRetryNow(change, io.clock.now()) && !context.dryRun)
     printNotes(await blockerNotes(changed, context, io.terminal().stderr), io);
   return refused > 0 ? exitCode("no") : OK;
@@ -211,6 +218,7 @@ async function printResult(
     deleted_copies: kept.length > 0 ? kept : undefined,
   };
   await io.outAsync(args.on("json") ? jsonLine(json) : `${changedText(totals, change, context)}\n`);
+  if (totals.superseded) warn(io, supersededText(totals.superseded, context.dryRun));
   if (totals.unfinished)
     warn(
       io,
@@ -271,8 +279,11 @@ async function suggestFailing(
   const filter = parseFilter(input, { ...context, warn: () => undefined });
   for (const source of sources) {
     const failing = await countIn(source, { ...change, filter }, context);
-    if (failing !== null && failing > 0)
-      printNotes([failingNote(failing, commandIn(`retry${typed(input)}`, source.naming))], io);
+    if (failing !== null && failing.matching > 0)
+      printNotes(
+        [failingNote(failing.matching, commandIn(`retry${typed(input)}`, source.naming))],
+        io,
+      );
   }
 }
 
@@ -293,8 +304,8 @@ async function suggestErrors(
       filterInput(args),
       sourceFlags(source.naming, !source.isOneOfSeveral),
     );
-    if (found !== null && found > 0)
-      printNotes([{ why: `--error would match ${count(found, "message")}.`, fixes }], io);
+    if (found !== null && found.matching > 0)
+      printNotes([{ why: `--error would match ${count(found.matching, "message")}.`, fixes }], io);
   }
 }
 
@@ -310,27 +321,31 @@ function sum(one: Step, other: Step): Step {
     refused: add(one.refused, other.refused),
     early: one.early + other.early,
     unfinished: (one.unfinished ?? 0) + (other.unfinished ?? 0),
+    superseded: (one.superseded ?? 0) + (other.superseded ?? 0),
     done: other.done,
     lastDueAt: times.length === 0 ? null : Math.max(...times),
   };
 }
 
-/** Counts the messages that match. Returns null if the source is unavailable. */
+/**
+ * Counts the messages that match, and those that a purge would leave because they are unfinished.
+ * Returns null if the source is unavailable.
+ */
 async function countIn(
   source: Source,
   operation: ChangeByFilter,
   context: Context & ApplyOptions,
-): Promise<number | null> {
+): Promise<{ readonly matching: number; readonly unfinished: number } | null> {
   try {
-    const { changed, refused } = await changeDatabase(source, operation, {
-      ...context,
-      dryRun: true,
-    });
-    return changed + countRefused(refused);
+    const step = await changeDatabase(source, operation, { ...context, dryRun: true });
+    return {
+      matching: step.changed + countRefused(step.refused),
+      unfinished: step.unfinished ?? 0,
+    };
   } catch (error) {
     if (!(error instanceof OutboxError)) throw error;
     // A missing database has no messages.
-    return error.kind === "no" ? 0 : null;
+    return error.kind === "no" ? { matching: 0, unfinished: 0 } : null;
   }
 }
 
@@ -343,10 +358,12 @@ async function reportOthers(
   const matches: string[] = [];
   let all = 0;
   for (const source of others) {
-    const number = await countIn(source, operation, context);
-    all += number ?? 0;
-    if (number === null) matches.push(`unknown in ${source.name} (unavailable)`);
-    else if (number > 0) matches.push(`${number} in ${source.name}`);
+    const found = await countIn(source, operation, context);
+    const number = found === null ? 0 : found.matching + found.unfinished;
+    const waiting = found?.unfinished ? ` (${found.unfinished} unfinished)` : "";
+    all += number;
+    if (found === null) matches.push(`unknown in ${source.name} (unavailable)`);
+    else if (number > 0) matches.push(`${number} in ${source.name}${waiting}`);
   }
   if (matches.length > 0)
     context.warn(

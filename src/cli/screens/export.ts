@@ -2,6 +2,8 @@
 import type { Exported } from "../../app/messages/export.ts";
 import { DESPITE_DEDUP, isSent } from "../../app/messages/resend.ts";
 import { count, jsonText } from "../../core/format.ts";
+import { shortReason } from "../../core/lifecycle.ts";
+import { isWithdrawn } from "../../store/operations.ts";
 import { BATCH_LIMIT } from "../args/batch.ts";
 import type { Io } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";
@@ -11,7 +13,8 @@ const WRITE_LENGTH = 65_536;
 
 /** Returns the number of printed messages. */
 export async function printExport(messages: AsyncIterable<Exported>, io: Io): Promise<number> {
-  const total = { messages: 0, bytes: 0, expired: 0, keyed: 0 };
+  const total = { messages: 0, bytes: 0, expired: 0, keyed: 0, withdrawn: 0 };
+  const others = { status: new Set<string>(), reason: new Set<string>() };
   const isShown = io.terminal().stdout;
   let unwritten = "";
   const write = (): void => {
@@ -24,11 +27,23 @@ export async function printExport(messages: AsyncIterable<Exported>, io: Io): Pr
     unwritten += `${isShown ? jsonText(line) : line}\n`;
     if (unwritten.length >= WRITE_LENGTH) write();
     total.messages += 1;
+    const reason = shortReason(row.reason_code);
+    if (isWithdrawn(reason)) total.withdrawn += 1;
+    else {
+      others.status.add(row.status);
+      others.reason.add(reason);
+    }
     if (row.expires_at !== null && request.expires_at === null) total.expired += 1;
     // `enqueue` reports the duplicates of other endings, but not these.
     if (request.dedup_key !== null && isSent(row.status)) total.keyed += 1;
   }
   write();
+  if (total.withdrawn > 0)
+    warn(
+      io,
+      `exported ${count(total.withdrawn, "cancelled or replaced message")}, which enqueue would ` +
+        `send; to omit such messages, select only ${filterFor(others)}`,
+    );
   if (total.expired > 0)
     warn(io, `left out the past expiry of ${count(total.expired, "message")}, so copies are sent`);
   if (total.keyed > 0)
@@ -47,4 +62,10 @@ export async function printExport(messages: AsyncIterable<Exported>, io: Io): Pr
     );
   }
   return total.messages;
+}
+
+/** Withdrawn messages are stored as expired, so only a reason tells them from other expired ones. */
+function filterFor(wanted: Readonly<Record<"status" | "reason", ReadonlySet<string>>>): string {
+  const flag = wanted.status.has("expired") ? "reason" : "status";
+  return Array.from(wanted[flag], (value) => `--${flag} ${value}`).join(" ") || "--status pending";
 }

@@ -39,13 +39,16 @@ export function scopeCommand(
 /**
  * Tells a person at a terminal about the sources that the command left alone.
  * @param noteOf returns the note for a source with these holds; null if it needs none
+ * @param claimsAll whether the result speaks of all messages. A script is then told too, and a
+ *   source that cannot be read is named.
  */
 export async function reportOtherSources(
   context: Context,
   io: Io,
   noteOf: (source: Source, holds: readonly Hold[]) => Note | null,
+  claimsAll = false,
 ): Promise<void> {
-  if (!io.terminal().stderr) return;
+  if (!claimsAll && !io.terminal().stderr) return;
   const { settings } = await readSettings(context);
   const notes: Note[] = [];
   for (const source of sourcesToLookAt(context, settings).slice(1)) {
@@ -54,8 +57,10 @@ export async function reportOtherSources(
       const holds = await withStore(options, context, currentHolds);
       notes.push(...[noteOf(source, holds)].filter((note) => note !== null));
     } catch (error) {
-      // Without a database it has no messages. Other errors are the business of `status`.
       if (!(error instanceof OutboxError)) throw error;
+      // Without a database it has no messages.
+      if (claimsAll && error.kind !== "no")
+        notes.push({ why: `Source ${source.name} is unavailable, and was not changed`, fixes: [] });
     }
   }
   printNotes(notes, io);

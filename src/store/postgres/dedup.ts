@@ -2,6 +2,8 @@
 import { asReplaced } from "../../core/transition.ts";
 import type { CheckedRequest } from "../../core/request.ts";
 import type { SettledAndClaimed, Settlement } from "../delivery.ts";
+import { supersededSql } from "../superseded.ts";
+import { POSTGRES } from "./dialect.ts";
 import type { Queries } from "./queries.ts";
 import type { Client } from "./connection/client.ts";
 import { hasRevision, requireRevision } from "./version.ts";
@@ -9,6 +11,11 @@ import { hasRevision, requireRevision } from "./version.ts";
 /** Returns the SQL condition that a row holds its dedup key, by default among users' messages. */
 export async function holdsKey(db: Queries, heldAs: readonly number[] = [0]): Promise<string> {
   return (await hasRevision(db, "dedup")) ? `dedup_released IN (${heldAs.join()})` : "true";
+}
+
+/** Returns `supersededSql`. Before revision 3, no message could take the key of another. */
+export async function supersededIn(db: Queries): Promise<string> {
+  return (await hasRevision(db, "dedup")) ? supersededSql(POSTGRES) : "0";
 }
 
 /** @throws OutboxError `settings` if the schema is too old, and would ignore a dedup option */

@@ -8,6 +8,7 @@ import { circuitKeyOf } from "./circuits.ts";
 import type { Client } from "./connection/client.ts";
 import type { Queries } from "./queries.ts";
 import { situated } from "./read.ts";
+import { supersededIn } from "./dedup.ts";
 import { POSTGRES, whereOf } from "./dialect.ts";
 import { hasRevision } from "./version.ts";
 
@@ -22,6 +23,7 @@ async function tablesOf(db: Queries, reach: Reach): Promise<Tables> {
     reach,
     circuitKey: () => circuitKeyOf(db, "dispatch_outbox."),
     payloadBytes: async () => "octet_length(payload)",
+    supersededSql: () => supersededIn(db),
     hasTenantIndex: () => hasRevision(db, "tenantIndex"),
     hasSampleIndexes: () => hasRevision(db, "delivery"),
     whereOf: await whereOf(db),

@@ -61,6 +61,10 @@ export interface Searcher {
   deadErrors(since: number): Promise<readonly Failed[]>;
   /** Returns the newest dead letters after this time that have expired, and that have not. */
   newestDead(since: number): Promise<readonly Lost[]>;
+  /** Returns the newest dead letters after this time if any of them is superseded, or else none. */
+  deadIfSuperseded(since: number): Promise<readonly Lost[]>;
+  /** Returns those of these messages whose dedup key a newer message has taken. */
+  superseded(seqs: readonly number[]): Promise<ReadonlySet<number>>;
   /**
    * Counts the pending messages of a recent period by when they were enqueued, oldest first.
    * Returns null if too many are pending, because no index has that time.

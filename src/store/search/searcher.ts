@@ -1,6 +1,13 @@
 /** Builds a `Searcher` from its parts. */
 import { shortReason } from "../../core/lifecycle.ts";
-import { deadErrors, lostSince, madeUp, newestDead } from "./missed.ts";
+import {
+  deadErrors,
+  deadIfSuperseded,
+  lostSince,
+  madeUp,
+  newestDead,
+  superseded,
+} from "./missed.ts";
 import type { DeadExample, Searcher } from "./search.ts";
 import { foresee } from "./change.ts";
 import { audit, deletedId } from "./audit.ts";
@@ -37,6 +44,8 @@ export function searcherOver(read: WithTables): Searcher {
     madeUp: (seen, recent) => read((tables) => madeUp(tables, seen, recent)),
     deadErrors: (since) => read((tables) => deadErrors(tables, since)),
     newestDead: (since) => read((tables) => newestDead(tables, since)),
+    deadIfSuperseded: (since) => read((tables) => deadIfSuperseded(tables, since)),
+    superseded: (seqs) => read((tables) => superseded(tables, seqs)),
     shifts: () =>
       read((tables) =>
         tables.all(

@@ -47,7 +47,8 @@ test.each(["${URL}", "postgres://me:${PASSWORD}@127.0.0.1/app"])(
   "config show expands %s and hides the password",
   async (value) => {
     using place = new TestHome();
-    write(place, `database: ${value}\n`);
+    // With every period set, the command connects to no server.
+    write(place, `database: ${value}\nretention: { delivered: 1d, dead_letter: 1d, inbox: 1d }\n`);
     const env = { URL: "postgres://me:secret@127.0.0.1/app", PASSWORD: "secret@/?" };
     const stdout = /postgres:\/\/me@127\.0\.0\.1\/app/;
     expect(await place.runInProcess(["config", "show"], { stdout }, { env })).not.toContain(

@@ -1,0 +1,98 @@
+/** Commands say on stderr what their result on stdout does not show. */
+import { describe, expect, test } from "bun:test";
+import { Permanent } from "../../../src/index.ts";
+import { application, ENGINES } from "../../fixtures/library.ts";
+import { DISPATCH, Workstation } from "../../support/workstation.ts";
+
+const LATEST = { dedup_key: "state", on_duplicate: "replace" } as const;
+const QUIET = { on_event() {} };
+
+function reject(): never {
+  throw new Permanent("no");
+}
+
+describe.each([...ENGINES])("%s", (engine) => {
+  test("retry says that a dead letter was superseded, and status does not suggest it", async () => {
+    await using app = await application(engine);
+    const outbox = app.outbox();
+    const status = async () => (await app.cli("status")).stdout;
+    const retries = async () => (await status()).match(/outbox retry .*/g) ?? [];
+    await outbox.enqueue(app.db, "state", {}, LATEST);
+    await outbox.drain({ state: reject }, QUIET);
+    expect(await retries()).toHaveLength(1);
+    expect((await app.cli("retry", "1", "--dry-run")).stderr).toBe("");
+
+    await outbox.enqueue(app.db, "state", {}, LATEST);
+    await outbox.drain({ state() {} });
+    expect(await retries()).toEqual([]);
+    expect(await status()).toContain("superseded");
+
+    await outbox.enqueue(app.db, "state", {}, { dedup_key: "other" });
+    await outbox.enqueueMany(
+      app.db,
+      Array.from({ length: 21 }, () => ({ kind: "bill", body: {} })),
+    );
+    await outbox.drain({ state: reject, bill: reject }, QUIET);
+    expect(await retries()).toEqual([
+      expect.stringContaining("--kind bill"),
+      expect.stringContaining("retry 3 --db"),
+    ]);
+    for (const words of ["1 3 --dry-run", "--search state --dry-run", "--since 1d"])
+      expect(await app.cli("retry", ...words.split(" "))).toMatchObject({
+        code: 0,
+        stderr: expect.stringMatching(/^outbox: 1 message was superseded.*\n$/),
+      });
+  });
+
+  test("config show names the longer retention that the database remembers", async () => {
+    await using app = await application(engine);
+    const before = await app.cli("config", "show");
+    expect(before.stderr).toBe("");
+    await app.outbox().drain({ any() {} }, { retention: { delivered: "90d", inbox: "0" } });
+    expect(await app.cli("config", "show")).toMatchObject({
+      stdout: before.stdout,
+      stderr: expect.stringMatching(/retention.delivered is 90d, retention.inbox is forever\n$/),
+    });
+    const file = app.write("own.yaml", "retention: { delivered: 10d }");
+    expect((await app.cli("config", "show", "--config", file)).stderr).not.toContain("delivered");
+  });
+});
+
+test("status suggests no retry of an older dead letter whose successor still waits", async () => {
+  using home = new Workstation().settings({ dispatch: DISPATCH });
+  await home.enqueue({ ...LATEST, deliver_to: "bad" });
+  await home.runUnchecked(["run", "--once"]);
+  await home.runLine(
+    "enqueue --kind a --to me --dedup-key state --on-duplicate replace --delay 9d",
+  );
+  home.sql("UPDATE dispatch_outbox SET updated_at = updated_at - 2 * 86400 WHERE seq = 1");
+  const { stdout } = await home.runUnchecked(["status"]);
+  expect(stdout).toContain("superseded");
+  expect(stdout).not.toContain("outbox retry 1");
+});
+
+test("an export counts its withdrawn messages, and names a filter that omits only those", async () => {
+  using home = new Workstation().settings({ dispatch: DISPATCH });
+  await home.enqueue(LATEST, LATEST, LATEST, {});
+  await home.runLine("cancel 4");
+  const rest = async () => {
+    const note = /exported 3 cancelled or replaced messages.*? (--.*)/;
+    return home.listField("seq", note.exec(await home.runLine("ls --export"))?.[1]);
+  };
+  expect(await rest()).toEqual([3]);
+  expect(await home.runLine("ls --export --status pending")).not.toContain("outbox:");
+  await home.enqueue({});
+  home.sql("UPDATE dispatch_outbox SET expires_at = created_at WHERE seq = 5");
+  await home.runUnchecked(["run", "--once"]);
+  expect(await rest()).toEqual([3, 5]);
+});
+
+test("hold --all and a purge by tenant name the other sources, also in a script", async () => {
+  using home = new Workstation().settings({ sources: { shop: "~/shop.db" }, dispatch: DISPATCH });
+  await home.enqueue({});
+  await home.runLine("enqueue --source shop --kind a --to me --tenant-id acme");
+  expect(await home.runLine("purge --tenant-id acme")).toContain("1 in shop (1 unfinished)");
+  expect(await home.runLine("hold --all")).toContain("outbox hold --all --source shop");
+  await home.runLine("hold --all --source shop");
+  expect(await home.runLine("hold --all")).not.toContain("shop");
+});

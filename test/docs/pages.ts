@@ -34,7 +34,6 @@ const SHOP_PAGES = [
   "docs/customer-webhooks.md",
   "docs/library-tests.md",
   "docs/reference/library.md",
-  "docs/reminders.md",
   "docs/running-webhooks.md",
   "docs/schedules.md",
   "docs/workers.md",

@@ -89,6 +89,7 @@ describe.each(ENGINES)("%s", (engine) => {
     expect((await shop.runLine("ls --export")).split("\n")).toEqual([
       `${line}"max_attempts":8,"body":{"n":0}}`,
       `${line}"dedup_key":"key","max_attempts":8,"body":{"n":1}}`,
+      expect.stringContaining("exported 1 cancelled or replaced message"),
     ]);
   });
 
@@ -152,7 +153,11 @@ test.each([
   [257, 2 ** 20 - 1, true],
 ])("an export of %d lines of %d bytes exceeds a batch: %p", async (lines, bytes, isOver) => {
   const written = { stdout: "", stderr: "" };
-  const message = { row: { expires_at: null }, request: {}, line: "x".repeat(bytes) } as Exported;
+  const message = {
+    row: { expires_at: null, reason_code: "dispatch.pending.enqueued" },
+    request: {},
+    line: "x".repeat(bytes),
+  } as Exported;
   async function* messages(): AsyncGenerator<Exported> {
     for (let n = 0; n < lines; n++) yield message;
   }

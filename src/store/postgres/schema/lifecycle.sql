@@ -156,7 +156,8 @@ CREATE TRIGGER dispatch_replaced_moves BEFORE UPDATE OF status ON outbox.dispatc
 FOR EACH ROW WHEN (OLD.replaced_by IS NOT NULL) EXECUTE FUNCTION outbox.dispatch_replaced_moves();
 
 -- Ends a replaced message as soon as it is pending. Triggers fire in name order, so dispatch_moves
--- has recorded the previous transition. 'cancellation' is `NO_SUCCESSOR` of src/core/stored_text.ts.
+-- has recorded the previous transition.
+-- 'cancellation' is `NO_SUCCESSOR` of src/core/stored_text.ts.
 CREATE FUNCTION outbox.dispatch_replaced_ends() RETURNS trigger LANGUAGE plpgsql AS $$
 DECLARE
   is_cancelled constant boolean := NEW.replaced_by = 'cancellation';

@@ -3,7 +3,7 @@ import type { Dispatch } from "../core/dispatch.ts";
 import { RUNNER_KEY } from "../core/stored_text.ts";
 import type { Dialect } from "./dialect.ts";
 
-/** Whether a message may be superseded. Whoever retries a withdrawn one has asked for it by name. */
+/** Whether a message may be superseded. Whoever retries a withdrawn one has asked for it. */
 export function isLostWithKey(
   row: Pick<Dispatch, "status" | "reason_code" | "dedup_key">,
 ): boolean {

@@ -97,7 +97,8 @@ function settledLine(event: EventOf<"settled">, sources: Sources): Line {
   if (move.to === "expired")
     return line(
       "info",
-      `was ${shortReason(move.reason)} during attempt ${dispatch.attempt} (${came}) and will not be retried`,
+      `was ${shortReason(move.reason)} during attempt ${dispatch.attempt} (${came}) ` +
+        "and will not be retried",
     );
   if (move.to === "dead_letter")
     return line("error", `was dead-lettered (${shortReason(move.reason)}): ${error}; see ${show}`);

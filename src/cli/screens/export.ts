@@ -64,7 +64,7 @@ export async function printExport(messages: AsyncIterable<Exported>, io: Io): Pr
   return total.messages;
 }
 
-/** Withdrawn messages are stored as expired, so only a reason tells them from other expired ones. */
+/** Withdrawn messages are stored as expired, so only a reason tells them from the others. */
 function filterFor(wanted: Readonly<Record<"status" | "reason", ReadonlySet<string>>>): string {
   const flag = wanted.status.has("expired") ? "reason" : "status";
   return Array.from(wanted[flag], (value) => `--${flag} ${value}`).join(" ") || "--status pending";

@@ -71,7 +71,7 @@ test("status suggests no retry of an older dead letter whose successor still wai
   expect(stdout).not.toContain("outbox retry 1");
 });
 
-test("an export counts its withdrawn messages, and names a filter that omits only those", async () => {
+test("an export counts its withdrawn messages, and names a filter for the rest", async () => {
   using home = new Workstation().settings({ dispatch: DISPATCH });
   await home.enqueue(LATEST, LATEST, LATEST, {});
   await home.runLine("cancel 4");

@@ -164,7 +164,8 @@ DECLARE
 BEGIN
   UPDATE outbox.dispatch_outbox
   SET status = 'expired', next_attempt_at = updated_at,
-    reason_code = 'dispatch.expired.' || CASE WHEN is_cancelled THEN 'cancelled' ELSE 'replaced' END,
+    reason_code = 'dispatch.expired.'
+      || CASE WHEN is_cancelled THEN 'cancelled' ELSE 'replaced' END,
     reason_summary = CASE
       WHEN is_cancelled THEN 'cancelled by the application' ELSE 'replaced by ' || replaced_by END,
     source = CASE WHEN is_cancelled THEN 'operator' ELSE 'system' END,

@@ -17,7 +17,8 @@ BEGIN
   WHERE seq = NEW.seq AND status = 'delivering';
   UPDATE dispatch_outbox
   SET replaced_by = NEW.replaced_by, dedup_released = seq, status = 'expired',
-    reason_code = 'dispatch.expired.' || iif(NEW.replaced_by = 'cancellation', 'cancelled', 'replaced'),
+    reason_code = 'dispatch.expired.'
+      || iif(NEW.replaced_by = 'cancellation', 'cancelled', 'replaced'),
     reason_summary = iif(NEW.replaced_by = 'cancellation',
       'cancelled by the application', 'replaced by ' || NEW.replaced_by),
     source = iif(NEW.replaced_by = 'cancellation', 'operator', 'system'),

@@ -184,4 +184,6 @@ export type Outcome =
     readonly exhausted: boolean;
     /** The runner or the database was briefly too busy to start the attempt. */
     readonly busy?: boolean;
+    /** The attempt had begun, or its message is the reason, so other destinations go first. */
+    readonly usesTurn?: boolean;
 };

@@ -2,6 +2,7 @@
  * What a runner passes to a store, and what the store returns: claims, leases, outcomes, retention.
  */
 import type { AlertOptions } from "../core/alert.js";
+import type { Backoff } from "../core/backoff.js";
 import type { Answer, Dispatch, Outcome } from "../core/dispatch.js";
 import type { Priorities, Priority } from "../core/priority.js";
 import { type Move, type Policy } from "../core/transition.js";
@@ -95,8 +96,14 @@ export interface ClaimLimits {
     readonly kinds: ReadonlyMap<string, number | null>;
     /** The lease for all other kinds. Null means that they are not claimed. */
     readonly defaultLeaseS: number | null;
+    /** How long a message waits that keeps crashing its runners. Without this, it does not wait. */
+    readonly backoffs?: Backoffs | undefined;
     /** `seq` of messages to leave out: this runner is sending them, or has sent them already. */
     readonly inFlight: readonly number[];
+}
+export interface Backoffs {
+    readonly byKind: ReadonlyMap<string, Backoff>;
+    readonly otherwise: Backoff;
 }
 export interface SettledAndClaimed {
     /** One result for each settlement, in the same order. */
@@ -138,6 +145,8 @@ export interface Settlement {
 }
 /** Whether the attempt succeeded, and the message needs no acknowledgement. */
 export declare function isDelivered({ claim, outcome }: Settlement): boolean;
+/** Whether the claim was given back without having used the turn of its destination. */
+export declare function keepsTurn(outcome: Outcome): boolean;
 /** A claim whose lease is to be renewed. */
 export interface Renewal {
     readonly seq: number;
@@ -161,7 +170,8 @@ export interface CircuitOptions {
 }
 /** Returns the options of one circuit. @param route as in `circuitKey` */
 export declare function optionsAt(circuit: CircuitOptions, route: string | null): CircuitOptions;
-export type CircuitChange = "opened" | "closed" | "still open" | null;
+/** `probing` means that the circuit is open, but that the next probe follows at once. */
+export type CircuitChange = "opened" | "closed" | "still open" | "probing" | null;
 /** How many seconds to keep things after they ended. 0 means for ever. */
 export interface RetentionOptions {
     /** For messages that are `delivered` or `acked`. */

@@ -54,6 +54,7 @@ forEachEngine((open) => {
     await cancel(world);
     await world.advanceClock(60);
     expect(await world.claim()).toMatchObject([{ status: "expired", attempt: 1 }]);
+    expect((await world.row(1)).reason_code).toBe("dispatch.expired.cancelled");
   });
 });
 

@@ -37,32 +37,6 @@ BEGIN
   RETURN in_lane;
 END $$;
 
--- The same for a destination whose next message has yet to be found.
-CREATE FUNCTION outbox.load_at(t outbox.claim_terms, destination text, is_mixed boolean, live record)
-RETURNS integer LANGUAGE plpgsql STABLE AS $$
-DECLARE
-  key constant text := outbox.short_key(destination);
-  flight constant integer := cardinality(array_positions(live.to_keys, key));
-  lane record;
-  load integer;
-BEGIN
-  IF NOT is_mixed THEN RETURN flight; END IF;
-  FOR lane IN
-    SELECT l.kind, count(*) OVER () = 1 AS is_only FROM (
-      SELECT *, NULL::bigint AS seq FROM outbox.lanes_of(key, '', NULL) WHERE t.lanes IS NULL AND kind <> ''
-      UNION ALL SELECT kind, due_at, seq FROM unnest(t.lanes) WHERE to_key = key) l,
-      outbox.due_in_lane(t, key, l.kind, l.due_at, live.ordering_keys, true, 1, l.seq) o
-    WHERE outbox.lease_of(t, l.kind) IS NOT NULL AND outbox.hold_on(destination, l.kind, NULL, t.now) IS NULL
-    ORDER BY o.next_attempt_at, o.seq
-  LOOP
-    load := outbox.load_of(key, lane.kind, live);
-    IF lane.is_only OR outbox.lane_room(t, destination, lane.kind, NULL) > 0 THEN
-      RETURN load;
-    END IF;
-  END LOOP;
-  RETURN flight;
-END $$;
-
 -- The turn of a destination among few; the earliest goes first. A claim that was given back has
 -- lost its due time.
 CREATE FUNCTION outbox.turn_of(t outbox.claim_terms, key text, due_at float8) RETURNS float8

@@ -29,7 +29,7 @@ const SCENARIO = fc.record({
   ),
 });
 
-test("each slot goes to the next destination with the fewest attempts, within its limit", async () => {
+test("each slot goes to the next destination with the fewest of its kind, within its limit", async () => {
   const seen = { besideLong: 0, afterLong: 0, allFull: 0 };
   const property = fc.asyncProperty(SCENARIO, async ({ limit, long, passes, ...size }) => {
     await using world = await PostgresWorld.open();
@@ -50,8 +50,10 @@ test("each slot goes to the next destination with the fewest attempts, within it
     const inTurn = (last: string): string[] =>
       [...names.filter((name) => name > last), ...names.filter((name) => name <= last)]
         .flatMap((name) => {
-          const attempts = [...running].filter(({ deliver_to }) => deliver_to === name);
-          const room = limit - attempts.filter(({ kind }) => kind === "hook").length;
+          const attempts = [...running].filter(
+            (it) => it.deliver_to === name && it.kind === "hook",
+          );
+          const room = limit - attempts.length;
           return times(room, (n) => ({ name, attempts: attempts.length + n }));
         })
         .toSorted((a, b) => a.attempts - b.attempts)

@@ -150,7 +150,7 @@ function reported(db: Handle): Counter[] {
     statement<{ counter: string; n: number }>(
       db,
       `SELECT concat_ws(' ', 'attempts', CASE
-           WHEN t.status IN ('delivering', 'expired') OR (t.reason_code = 'dispatch.dead_letter.max_attempts' AND t.actor <> (
+           WHEN t.status IN ('delivering', 'expired') OR (t.status = 'pending' AND t.reason_summary LIKE 'the runner % vanished') OR (t.reason_code = 'dispatch.dead_letter.max_attempts' AND t.actor <> (
              SELECT c.actor FROM main.status_transitions c WHERE c.entity_id = t.entity_id AND c.id < t.id ORDER BY c.id DESC LIMIT 1)) THEN 'lost'
            ELSE t.reason_code END, k.kind) AS counter, count(*) AS n
        FROM main.status_transitions t JOIN main.dispatch_outbox o ON o.id = t.entity_id LEFT JOIN main.dispatch_kinds k ON k.kind = o.kind

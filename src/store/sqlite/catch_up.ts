@@ -75,7 +75,7 @@ export function catchUp(
     only: options.onlyKinds === undefined ? null : JSON.stringify(options.onlyKinds),
     at_most: options.atMost,
   };
-  statement(db, OLDEST).run(params);
-  const owes = !isRetry && statement(db, SCOUT).run(params).changes > 0;
+  const hasRoom = statement(db, OLDEST).run(params).changes < options.atMost;
+  const owes = !isRetry && hasRoom && statement(db, SCOUT).run(params).changes > 0;
   statement(db, OWE).run({ key, owes: Number(owes) });
 }

@@ -5,10 +5,11 @@
 import type { Dead } from "../../core/alert.ts";
 import type { Clock, Entropy } from "../../core/clock.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
-import { moveAfter } from "../../core/transition.ts";
+import { type Move, moveAfter } from "../../core/transition.ts";
 import {
   type CircuitChange,
   type ClaimLimits,
+  type Settled,
   type SettledAndClaimed,
   type SettleAndClaimOptions,
   type Settlement,
@@ -56,7 +57,9 @@ export function settleAndClaim(
 ): SettledAndClaimed {
   const settled =
     settleSuccesses(db, options, deps) ??
-    options.settle.map((settlement) => settleOne(db, settlement, options, deps));
+    options.settle
+      .map((settlement) => settleOne(db, settlement, options, deps))
+      .map((it) => ({ result: it.result, move: it.move, circuit: tellCircuit(db, it, options) }));
   for (const [at, { claim, outcome }] of options.settle.entries())
     if (options.catchUp !== undefined && outcome.kind === "ok" && settled[at]?.result !== "lost")
       catchUp(db, claim, options.catchUp, {
@@ -106,12 +109,19 @@ function settleSuccesses(
   });
 }
 
+interface Written extends Pick<Settlement, "claim" | "outcome"> {
+  readonly result: Settled;
+  readonly move: Move;
+  readonly route: string | null;
+  readonly now: number;
+}
+
 function settleOne(
   db: Handle,
   { claim, outcome, policy }: Settlement,
   options: SettleAndClaimOptions,
   { clock, entropy }: SettleAndClaimDeps,
-): SettledAndClaimed["settled"][number] {
+): Written {
   const now = clock.now();
   const { deliver_to, updated_at } = claim;
   const at = { deliver_to, updated_at, route: routeOf(db, claim.kind) };
@@ -130,27 +140,32 @@ function settleOne(
     if (move.pauseS !== undefined) throttle(db, at, move.pauseS, now);
     else if (hasThrottled(db)) unthrottle(db, at, outcome.kind === "ok", now);
   }
-  // A success also counts for the circuit if the consumer acknowledged the message first. A failure
-  // counts only if the claim was still ours.
-  let circuit: CircuitChange = null;
-  if (outcome.kind === "ok" && result !== "lost")
-    circuit = noteSuccess(db, deliver_to, at.route, now);
-  if (outcome.kind === "failed" && outcome.throttled !== true && result === "applied")
-    circuit = countFailure(db, claim, at.route, options, now);
-  return { result, move: finalMove(db, claim.seq, move, now), circuit };
+  return {
+    claim,
+    outcome,
+    result,
+    move: finalMove(db, claim.seq, move, now),
+    route: at.route,
+    now,
+  };
 }
 
-function countFailure(
+/**
+ * A success also counts for the circuit if the consumer acknowledged the message first. A failure
+ * counts only if the claim was still ours.
+ */
+function tellCircuit(
   db: Handle,
-  claim: Dispatch,
-  route: string | null,
+  { claim, outcome, result, route, now }: Written,
   options: SettleAndClaimOptions,
-  now: number,
 ): CircuitChange {
+  if (outcome.kind === "ok" && result !== "lost")
+    return noteSuccess(db, claim.deliver_to, route, now);
+  if (outcome.kind !== "failed" || isRateLimited(outcome) || result !== "applied") return null;
   const circuit = optionsAt(options.circuit, route);
   const change = noteFailure(db, claim.deliver_to, circuit, now, route);
   const dueBy = Math.min(options.dueBy ?? now, now);
-  const failure = { ...circuit, route, dueBy, hasOpened: change === "opened" };
+  const failure = { ...circuit, route, now, dueBy, hasOpened: change === "opened" };
   return circuit.failures > 0 && waiveCooldown(db, claim, failure) ? "probing" : change;
 }
 

@@ -51,8 +51,8 @@ export const FAULTS: readonly Fault[] = [
   },
   {
     name: "the failure of a lost claim counts for the circuit",
-    text: "WHEN NOT s.is_success AND is_written THEN",
-    becomes: "WHEN NOT s.is_success THEN",
+    text: "WHEN NOT s.is_success AND is_written",
+    becomes: "WHEN NOT s.is_success",
     foundBy: ["store/contract/circuits.test.ts", "counts neither vanished runners"],
   },
   {

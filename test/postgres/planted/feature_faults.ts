@@ -124,8 +124,8 @@ export const FEATURE_FAULTS: readonly Fault[] = [
   },
   {
     name: "a catch-up begins with the newest message",
-    text: "ORDER BY seq LIMIT (options",
-    becomes: "ORDER BY seq DESC LIMIT (options",
+    text: "seq LIMIT (options",
+    becomes: "seq DESC LIMIT (options",
     foundBy: scenario(4),
   },
   {

@@ -1,4 +1,5 @@
 /** Checks that closing a circuit makes the messages due that failed there, and no others. */
+import { waitsAfterCrash } from "../../fixtures/store/suspects.ts";
 import type { Row } from "./journal.ts";
 import { HANDLED, receiverOf, sends } from "./rules.ts";
 import { type Check, isCaughtUp, type State } from "./state.ts";
@@ -10,6 +11,8 @@ export function catchUp(state: State): Check {
   const failedEarly = new Set<number>();
   /** The circuits that have opened since their last success. A reset does not change this. */
   const opened = new Set<string>();
+  /** The circuits that have closed without a retry, and those of them where rows were left. */
+  const [mayOwe, owing] = [new Set<string>(), new Set<string>()];
   return {
     commit({ entries, moves, by, pass }) {
       for (const { is } of moves)
@@ -37,10 +40,28 @@ export function catchUp(state: State): Check {
         else if (is.failing_since === null && !isReset && opened.delete(is.deliver_to) && isOn)
           closed.push(is.deliver_to);
       }
-      const isCovered = (row: Row): boolean =>
-        closed.includes(receiverOf(rules, row)) && !HANDLED.includes(row.kind);
+      const successes = (isOn ? pass.options.settle : []).flatMap(({ claim, outcome }) => {
+        const isWritten = moves.some(({ was }) => was.lock_token === claim.lock_token);
+        const counts = isWritten || state.rows.get(claim.seq)?.status === "acked";
+        return outcome.kind === "ok" && counts ? { ...claim, at: receiverOf(rules, claim) } : [];
+      });
+      const scouted = successes
+        .filter(({ lock_token }) => (state.claims.get(lock_token ?? "")?.earlyS ?? 0) > 0)
+        .flatMap(({ at }) => (mayOwe.has(at) && !opened.has(at) ? at : []));
+      const unproven = closed.filter((at) =>
+        successes.some((it) => it.at === at && it.attempt === 1),
+      );
+      const due = [...closed, ...scouted.filter((at) => owing.has(at))];
+      for (const at of [...closed, ...scouted]) for (const set of [mayOwe, owing]) set.delete(at);
+      for (const at of unproven) mayOwe.add(at);
+      const isCovered = (row: Row, circuits = [...closed, ...scouted]): boolean =>
+        circuits.includes(receiverOf(rules, row)) &&
+        !HANDLED.includes(row.kind) &&
+        !waitsAfterCrash(row);
+      const broughtForward: Row[] = [];
       for (const { what, was, is } of entries) {
         if (what !== "row" || was === null || is === null || !isCaughtUp(was, is)) continue;
+        broughtForward.push(is);
         const isAsked = was.next_attempt_at > clock.now() && askedUntil(is) > clock.now() + 0.002;
         if (!isCovered(is) || isAsked || is.reason_code !== "dispatch.pending.retry_backoff")
           state.fail("catch-up", `row ${is.seq} was brought forward without a reason`);
@@ -52,19 +73,21 @@ export function catchUp(state: State): Check {
         )
           state.fail("catch-up", `row ${is.seq} failed in the last catch-up, and goes first again`);
       }
-      if (closed.length === 0 || pass === null || pass.atMs < state.stalledAtMs) return;
+      if (due.length === 0 || pass === null || pass.atMs < state.stalledAtMs) return;
       for (const row of state.rows.values()) {
         const isInBackoff =
           row.reason_code === "dispatch.pending.retry_backoff" &&
           row.next_attempt_at > Math.max(clock.now(), row.created_at) &&
           Math.max(askedUntil(row), row.updated_at) < clock.now() - 0.002;
-        if (
-          isInBackoff &&
-          isCovered(row) &&
-          sends(by.house, row.kind) &&
-          by.formerHouses.size === 0
-        )
-          state.fail("catch-up", `row ${row.seq} was left in its backoff`);
+        const isOwn = sends(by.house, row.kind) && by.formerHouses.size === 0;
+        if (!isInBackoff || !isCovered(row, due) || !isOwn) continue;
+        const at = receiverOf(rules, row);
+        const mayBeBad =
+          state.circuits.get(at)?.is_doubted === 1 ||
+          (state.tallies.get(row.seq)?.backoffUntil ?? 0) > row.updated_at;
+        const hasScout = broughtForward.some((it) => isCovered(it, [at]) && it.seq > row.seq);
+        if (unproven.includes(at) && mayBeBad && hasScout) owing.add(at);
+        else state.fail("catch-up", `row ${row.seq} was left in its backoff`);
       }
     },
   };

@@ -146,14 +146,14 @@ export const FEATURE_FAULTS: readonly Fault[] = [
   },
   {
     name: "every probe goes to the next due message",
-    edits: [[PROBES, "AND (probed.failures - $failures) % 2 AND", "AND 0 * $failures AND"]],
+    edits: [[PROBES, "AND (${IS_SECOND} OR due.attempt = 0 AND", "AND (0 AND"]],
     theme: "poison",
     check: "good message",
     scenario: "4",
   },
   {
     name: "every probe goes to the newest untried message",
-    edits: [[PROBES, "AND (probed.failures - $failures) % 2 AND", "AND 1 + $failures AND"]],
+    edits: [[PROBES, "(probed.failures - $failures) % 2", "1 + $failures"]],
     theme: "poison",
     check: "probes",
     scenario: "8",
@@ -170,7 +170,7 @@ export const FEATURE_FAULTS: readonly Fault[] = [
   },
   {
     name: "a catch-up lets a message go first whose early attempt failed",
-    edits: [[CATCH_UP, "iif(backoff_until > updated_at,", "iif(0,"]],
+    edits: [[CATCH_UP, "iif(${FAILED_EARLY},", "iif(0,"]],
     theme: "poison",
     check: "catch-up",
     scenario: "22",
@@ -313,14 +313,14 @@ export const FEATURE_FAULTS: readonly Fault[] = [
   },
   {
     name: "the search by destination takes no turns",
-    edits: [[BY_DESTINATION, "options.takesTurns === true ? find(byTurn, count) : []", "[]"]],
+    edits: [[BY_DESTINATION, "takesTurns === true ? find(byTurn.first, count) : []", "[]"]],
     theme: "crowd",
     check: "turns",
     scenario: "34",
   },
   {
     name: "the search by kind takes no turns",
-    edits: [[BY_KIND, "iif($turns AND d.started_at", "iif(0 AND $turns AND d.started_at"]],
+    edits: [[BY_KIND, "iif($turns,", "iif(0 AND $turns,"]],
     theme: "crowd",
     check: "turns",
     scenario: "79",

@@ -1,5 +1,6 @@
 /** Checks whether a move of a row was allowed, and whether the row says what happened. */
 import { EDGES } from "../../../src/core/lifecycle.ts";
+import { waitsAfterCrash } from "../../fixtures/store/suspects.ts";
 import { wrongClaim } from "./claims.ts";
 import type { Row } from "./journal.ts";
 import type { Process } from "./process.ts";
@@ -79,7 +80,13 @@ function wrongSettle(state: State, was: Row, is: Row, by: Process): string | nul
     const ended =
       is.reason_code === "dispatch.dead_letter.max_attempts" &&
       was.next_attempt_at <= is.updated_at;
-    return ended ? null : `${by.name} settled a claim that is not its own`;
+    const hasBackedOff =
+      waitsAfterCrash(is) &&
+      was.next_attempt_at <= is.updated_at &&
+      is.attempt === was.attempt &&
+      is.next_attempt_at >=
+        Math.min(is.updated_at + backoffMs(is.attempt) / 1_000, is.expires_at ?? Infinity);
+    return ended || hasBackedOff ? null : `${by.name} settled a claim that is not its own`;
   }
   const given =
     is.reason_code === "dispatch.pending.released" ||

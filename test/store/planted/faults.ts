@@ -114,7 +114,9 @@ export const FAULTS: readonly Fault[] = [
   },
   {
     name: "only a continued search takes what its runner has in flight",
-    edits: [[CHOOSE_SQL, "one_each.per_destination := 1;", "one_each.in_hand := '{}';"]],
+    edits: [
+      [CHOOSE_SQL, "<> E'\\x01';", "<> E'\\x01'; IF t.one_each THEN t.in_hand := '{}'; END IF;"],
+    ],
     foundBy: IN_FLIGHT,
     onlyIn: ["PostgreSQL, continued"],
   },

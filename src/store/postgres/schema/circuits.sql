@@ -67,9 +67,13 @@ BEGIN
   IF d.is_doubted AND d.open_until >= t.now + t.cooldown_s
     AND d.failures < 100 AND (is_retry OR d.probes < 6 OR d.probes % 3 > 0)
   THEN
+    -- Messages join their lanes only with the next claim.
+    PERFORM outbox.end_holds(t.now), outbox.read_marks(NULL), outbox.fill_lanes(t.now);
     PERFORM FROM outbox.lanes_of(failed.to_key, '', NULL) l, LATERAL (
       SELECT FROM outbox.dispatch_in_lane o
       WHERE o.to_key = failed.to_key AND o.kind = l.kind AND o.next_attempt_at <= t.due_by AND o.attempt = 0
+        AND (o.ordering_key IS NULL OR o.seq = outbox.first_of_key(o.ordering_key)
+          AND outbox.hold_on(o.deliver_to, o.kind, o.ordering_key, t.now) IS NULL)
       ORDER BY o.next_attempt_at DESC LIMIT 1) untried
     WHERE outbox.route_of(l.kind) IS NOT DISTINCT FROM d.route
       AND outbox.hold_on(s.deliver_to, l.kind, NULL, t.now) IS NULL LIMIT 1;
@@ -160,11 +164,10 @@ BEGIN
     attempt > 1 AS is_retry INTO closed
   FROM outbox.dispatch_outbox WHERE seq = closed_by;
   SELECT d.is_doubted AND d.probes <= 6 INTO is_doubted FROM outbox.dispatch_destinations d WHERE to_key = closed.circuit;
-  SELECT array_agg(seq) FILTER (WHERE NOT stays),
-    max(seq) FILTER (WHERE stays AND next_attempt_at > at)
+  SELECT array_agg(seq) FILTER (WHERE NOT stays), max(seq) FILTER (WHERE stays)
   INTO failed, scout FROM (
-    SELECT seq, next_attempt_at, (is_doubted OR backoff_until > updated_at) IS TRUE AND NOT closed.is_retry AS stays
-    FROM outbox.dispatch_outbox o
+    SELECT seq, stays FROM outbox.dispatch_outbox o,
+      LATERAL (SELECT (is_doubted OR backoff_until > updated_at) IS TRUE AND NOT closed.is_retry) s (stays)
     WHERE status = 'pending' AND reason_code <> 'dispatch.pending.enqueued'
       AND reason_code = 'dispatch.pending.retry_backoff' AND to_key = closed.to_key
       AND next_attempt_at > created_at AND outbox.route_of(kind) IS NOT DISTINCT FROM closed.route
@@ -175,7 +178,9 @@ BEGIN
       AND (next_attempt_at <= at OR (reason_summary NOT LIKE '% (retry-after)' AND updated_at
         + coalesce(substring(metadata FROM '^[{]"attempt":[0-9]+,"retry_after_ms":([0-9]+)')::float8, 0)
         / 1000 <= at))
-    ORDER BY stays, seq LIMIT (options ->> 'atMost')::integer FOR UPDATE SKIP LOCKED) waiting;
+      AND (NOT stays OR next_attempt_at > at)
+    ORDER BY CASE WHEN stays THEN seq END DESC NULLS FIRST, seq LIMIT (options ->> 'atMost')::integer
+    FOR UPDATE OF o SKIP LOCKED) waiting;
   UPDATE outbox.dispatch_destinations SET owes_catch_up = scout IS NOT NULL WHERE to_key = closed.circuit;
   UPDATE outbox.dispatch_outbox
   SET backoff_until = greatest(backoff_until, next_attempt_at),

@@ -25,6 +25,7 @@
  *   npm run bench -- tenants --only 1 --sizes 50000
  *   npm run bench -- broadcast          an event for 1,000 customers: 1 enqueueing, 2 delivering
  *   npm run bench -- agents             what watching agents adds to an idle run --once
+ *   npm run bench -- turns              a job against the last release: 1 SQLite, 2 PostgreSQL
  *
  * Other options: --rounds N (30; 15 for postgres, 7 for web, 36 for tenants, 9 for broadcast),
  * --json, --save FILE (the output of --json; with --only, the other goals in FILE stay), --svg FILE

@@ -5,9 +5,10 @@
  * success ends it. A refusal costs the message no attempt.
  */
 import { OutboxError } from "../core/errors.ts";
-import type { Outcome } from "../core/dispatch.ts";
+import type { Dispatch, Outcome } from "../core/dispatch.ts";
 import type { Clock } from "../core/clock.ts";
 import type { Pool } from "../transport/transport.ts";
+import { type Attempt, LongAttempts } from "./long_attempts.ts";
 import type { Notices } from "./notices.ts";
 import type { Route } from "./plan.ts";
 
@@ -27,12 +28,11 @@ export interface CapacityDeps {
 }
 
 /** The start of an attempt. */
-export interface Start {
+export interface Start extends Attempt {
   /** The pass that started the attempt. A refusal arrives before the next pass begins. */
   readonly pass: number;
   /** How many attempts ran after the start, this one included. */
   readonly running: number;
-  readonly route: Route | null;
 }
 
 interface Shortage {
@@ -54,6 +54,8 @@ interface Shortage {
 }
 
 export class Capacity {
+  readonly long: LongAttempts = new LongAttempts();
+
   private readonly deps: CapacityDeps;
   /** Null while the machine refuses nothing. */
   private shortage: Shortage | null = null;
@@ -113,14 +115,17 @@ export class Capacity {
   }
 
   /** Notes the start of an attempt. Call it when `running` includes the attempt. */
-  started(route: Route | null): Start {
+  started(route: Route | null, { kind, deliver_to: deliverTo }: Dispatch): Start {
     this.count(route, 1);
-    return { pass: this.pass, running: this.deps.running(), route };
+    const start = { pass: this.pass, running: this.deps.running(), route, kind, deliverTo };
+    this.long.started(start);
+    return start;
   }
 
   /** Notes the outcome of an attempt. Call it when `running` no longer includes the attempt. */
   ended(start: Start, outcome: Outcome): void {
     this.count(start.route, -1);
+    this.long.ended(start);
     if (outcome.kind === "released" && outcome.exhausted) return this.refuse(start, outcome.error);
     if (!("report" in outcome) || outcome.report === null) return;
     this.hasRun = true;

@@ -95,7 +95,7 @@ export class InFlight {
       renewUntilMs: nowMs + longestRunMs(route),
     });
     if (route?.transport.mayOutliveTimeout === true) this.unkillable.add(dispatch.seq);
-    const start = this.deps.capacity?.started(route);
+    const start = this.deps.capacity?.started(route, dispatch);
     void this.send(dispatch, plan).then((outcome) => {
       this.finish(dispatch, plan, outcome, start);
       return this.deps.onAttemptEnd?.(nowMs);

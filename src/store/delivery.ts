@@ -102,10 +102,20 @@ export interface ClaimLimits {
   readonly kinds: ReadonlyMap<string, number | null>;
   /** The lease for all other kinds. Null means that they are not claimed. */
   readonly defaultLeaseS: number | null;
+  /** Without this, the load of a destination is its live claims with the kind of its next message. */
+  readonly sharedSlots?: SharedSlots | undefined;
   /** How long a message waits that keeps crashing its runners. Without this, it does not wait. */
   readonly backoffs?: Backoffs | undefined;
   /** `seq` of messages to leave out: this runner is sending them, or has sent them already. */
   readonly inFlight: readonly number[];
+}
+
+/** The caller's own claims of other kinds add to a load if they are in the next message's group. */
+export interface SharedSlots {
+  /** The kinds of a group compete for the same slots. Those that are missing are in group 0. */
+  readonly groups: ReadonlyMap<string, number>;
+  /** The destinations at which they do not. */
+  readonly except: readonly string[];
 }
 
 export interface Backoffs {

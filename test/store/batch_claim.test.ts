@@ -1,7 +1,6 @@
 /**
  * A claim of many rows at once must choose what as many single claims would. Its starts have one
- * time, so it may order the second claims of destinations with equally many differently. It also
- * takes the load of a destination only once, so it differs where a priority has several kinds there.
+ * time, so it may order the second claims of destinations with equally many differently.
  */
 import { expect, test } from "bun:test";
 import fc from "fast-check";
@@ -31,7 +30,7 @@ const backlog = fc.record({
   takesTurns: fc.boolean(),
   isRanked: fc.boolean(),
 });
-const KIND_AT = { a: "high", b: "normal", c: "low", d: "low" };
+const sharedSlots = { groups: new Map(), except: [] };
 const priorities = new Map([
   ["high", "high"],
   ["low", "low"],
@@ -43,14 +42,14 @@ test.each(["destination", "kind"])("a batch by %s has the order of single claims
       using db = memory();
       const deps = { clock: handClock(), entropy: countedEntropy() };
       for (const [at, each] of messages.entries())
-        enqueueOne(db, {
-          ...each,
-          ...(!isRanked && { kind: KIND_AT[each.deliver_to] }),
-          not_before: T0 + at / 100,
-        });
+        enqueueOne(db, { ...each, not_before: T0 + at / 100 });
       let now = T0 + 1;
       const claim = (count: number, isByKind = false) => {
-        const options = claimOptions((now += 0.01), { ...limits, ...(isRanked && { priorities }) });
+        const options = claimOptions((now += 0.01), {
+          ...limits,
+          sharedSlots,
+          ...(isRanked && { priorities }),
+        });
         const levels = levelsToSearch(db, options).map((level) => ({
           ...level,
           isByKind,
@@ -66,8 +65,7 @@ test.each(["destination", "kind"])("a batch by %s has the order of single claims
         : Array.from({ length: atMost }, () => claim(1, isByKind)).flat();
       const slots = rows.map(({ kind, deliver_to: to }, at) => [
         isRanked && kind,
-        [...earlier, ...rows.slice(0, at)].filter((it) => it.deliver_to === to && it.kind === kind)
-          .length,
+        [...earlier, ...rows.slice(0, at)].filter(({ deliver_to }) => deliver_to === to).length,
       ]);
       const firstRound = rows.filter((_, at) => Bun.deepEquals(slots[at], slots[0]));
       return { slots, firstRound: firstRound.map(({ seq }) => seq) };

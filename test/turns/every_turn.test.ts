@@ -53,6 +53,7 @@ const CASES: Record<string, Traffic> = {
   "steady webhooks in another worker": beside(HOOKS, SPLIT),
   "steady webhooks, and only busy customers": beside(HOOKS, SPLIT, 5),
   "one long job": beside(LONG, TOGETHER),
+  "long jobs of three customers": beside({ ...LONG, to: customers(3) }, TOGETHER),
   "one long job in another worker, and few customers": beside(LONG, SPLIT, 12),
   "brief jobs in another worker": beside(BRIEF, SPLIT),
   "brief jobs of a higher priority": beside({ ...BRIEF, options: { priority: "high" } }, TOGETHER),
@@ -135,9 +136,14 @@ forEachEngine((open) => {
     expect(await keptWaiting(world, trafficOf(setup))).toEqual([]);
   });
 
-  test.each([1, 2, 8])("hanging destinations with %i kinds leave slots", async (count) => {
+  test.each([
+    [1, 8, {}],
+    [2, 4, { per_destination: 2 }],
+    [4, 2, {}],
+    [7, 2, {}],
+  ])("%i hanging destinations with %i kinds and %j leave slots", async (size, count, options) => {
     await using world = await open();
-    const hanging = { to: ["a", "b", "c"], depth: 8 / count, ms: () => Infinity };
+    const hanging = { to: times(size, (n) => `a-${n}`), depth: 1, options, ms: () => Infinity };
     const streams = Object.fromEntries(times(count, (n) => [`k${n}`, hanging]));
     const all = { ...streams, job: { to: customers(20) } };
     const traffic = { streams: all, workers: [{ kinds: Object.keys(all) }] };

@@ -38,12 +38,13 @@ forEachEngine((open) => {
       [["hook", "hook"], ["job", "job"], "abca", {}],
       [["hook"], ["job", "job"], "abcb", { perDestination: 2 }],
       [["hook"], ["hook", "job"], "bcab", {}],
-      [["hook", "export"], ["job", "job"], "bcbc", {}],
+      [["hook"], ["job", "job"], "bcab", { sharedSlots: { groups: new Map(), except: [] } }],
+      [["hook"], ["job", "job"], "abca", { sharedSlots: { groups: new Map(), except: ["a"] } }],
       [
-        ["hook", "export"],
+        ["hook"],
         ["job", "job"],
         "abca",
-        { routeLimits: new Map([["hook", { perDestination: 4 }]]) },
+        { sharedSlots: { groups: new Map([["hook", 1]]), except: [] } },
       ],
     ])(
       "with %j running and %j waiting at a, the order is %s",

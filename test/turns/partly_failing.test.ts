@@ -1,9 +1,10 @@
 /** A receiver that fails only some messages gets the others promptly, and one that is down is spared. */
 import { describe, expect, test } from "bun:test";
+import type { Outcome } from "../../src/core/dispatch.ts";
 import { Cron } from "../fixtures/store/cron.ts";
 import { times } from "../fixtures/store/guards.ts";
 import { forEachEngine } from "../support/engines.ts";
-import { FAILED, OK, type World } from "../support/world.ts";
+import { CLAIM, FAILED, OK, only, type World } from "../support/world.ts";
 
 const SETTINGS = { notify_template: ["send"], catch_up: true };
 const event = (kind: string) => ({ kind, max_attempts: 149 });
@@ -61,6 +62,50 @@ forEachEngine((open) => {
       const { failed } = await play(world, { isDown: () => true }, stepsPerRun, 20);
       expect(failed).toBeLessThanOrEqual(5 + 20);
     });
+  });
+
+  test("one earlier failure does not make an outage doubtful", async () => {
+    await using world = await open();
+    const { failed } = await play(world, { isDown: (step) => step !== 1 }, 1, 20);
+    expect(failed).toBeLessThanOrEqual(5 + 20);
+  });
+
+  test("the victims of an outage are caught up, although the oldest and the newest are bad", async () => {
+    await using world = await open();
+    const cron = new Cron(world, { ...SETTINGS, backoff: { base: "10m", jitter: 0 } });
+    cron.answers["bad"] = FAILED;
+    await world.enqueueAll(["bad", "bad"].map(event));
+    await cron.minutes(2);
+    await world.enqueue(event("good"));
+    await cron.minutes(19);
+    cron.answers["good"] = FAILED;
+    await world.enqueueAll(["good", "good", "bad"].map(event));
+    await cron.minutes(2);
+    cron.answers["good"] = OK;
+    await world.enqueue(event("good"));
+    expect(await cron.minutes(1)).toEqual([7, 4, 5]);
+  });
+
+  test("an untried message of another runner's kind ends no cooldown", async () => {
+    await using world = await open();
+    const limits = { kinds: new Map([["other", null]]), atMost: 1 };
+    await world.enqueueAll(["a", "b", "other"].map(event));
+    const pass = async (outcome: Outcome) => {
+      await world.advanceClock(3_600);
+      const claim = only(await world.claim(limits));
+      const options = {
+        circuit: { failures: 1, cooldownS: 60 },
+        claim: { ...CLAIM, ...limits, atMost: 0 },
+      };
+      return (await world.settle(claim, outcome, options)).circuit;
+    };
+    expect([await pass(FAILED), await pass(OK), await pass(FAILED)]).toEqual([
+      "opened",
+      "closed",
+      "opened",
+    ]);
+    await world.enqueue({ not_before: world.now + 3_000 });
+    expect(await pass(FAILED)).toBe("probing");
   });
 
   /** Lets the receiver accept a single probe of this backlog. */

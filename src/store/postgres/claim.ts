@@ -4,7 +4,7 @@ import type { Dispatch } from "../../core/dispatch.ts";
 import { PRIORITIES } from "../../core/priority.ts";
 import { claimGapS, type ClaimLimits, type SettleAndClaimOptions } from "../delivery.ts";
 import type { Queries } from "./queries.ts";
-import type { Turns } from "./turns.ts";
+import { shortKey, type Turns } from "./turns.ts";
 import { WHOLE } from "./whole.ts";
 
 /** Draws the beginning of the lock tokens of one call. */
@@ -40,6 +40,8 @@ export function claimOptions(
       ...(claim.takesTurns && turns?.toTerms()),
       backoffs: byKind([...(claim.backoffs?.byKind ?? [])], (backoff) => backoff),
       default_backoff: claim.backoffs?.otherwise,
+      slot_groups: claim.sharedSlots && Object.fromEntries(claim.sharedSlots.groups),
+      excused: claim.sharedSlots?.except.map(shortKey) ?? [],
       ...laneOptions(claim),
     }),
   };

@@ -122,7 +122,7 @@ export async function forgetTurns(db: Queries, destinations: readonly string[]):
 }
 
 /** Returns what `outbox.short_key` does. */
-function shortKey(whole: string): string {
+export function shortKey(whole: string): string {
   if (Buffer.byteLength(whole) <= 256) return whole;
   return Array.from(whole).slice(0, 256).join("") + sha256(whole);
 }

@@ -2,9 +2,9 @@
  * Catches up after an outage: the messages that failed at a circuit become due when it closes. Each
  * takes its creation time as its due time, so the oldest is sent first.
  *
- * A message may be bad itself if its early attempt has failed, or if the circuit was doubted. Unless
- * a retry has closed the circuit, only the newest of those is tried, and the others follow if an
- * early attempt succeeds. Those that have failed early then go last.
+ * A message may be bad itself if its early attempt has failed, or if it is an old one at a doubted
+ * circuit. Unless a retry has closed the circuit, only the newest of those is tried, and the others
+ * follow if an early attempt succeeds. Those that have failed early then go last.
  */
 import { circuitKey } from "../../core/circuit_key.ts";
 import { earlyMsOf } from "../../core/counted_attempts.ts";
@@ -36,7 +36,7 @@ const bringForward = (which: string): string => `UPDATE main.dispatch_outbox
         o.kind IN (SELECT value FROM json_each($only)))
       AND ${which})`;
 /** The failures of a doubted circuit look like an outage once its quick probes have all failed. */
-const MAY_BE_BAD = `(${FAILED_EARLY} OR (SELECT is_doubted AND probes <= ${QUICK_PROBES}
+const MAY_BE_BAD = `(${FAILED_EARLY} OR (SELECT o.created_at < doubted_before AND probes <= ${QUICK_PROBES}
   FROM main.dispatch_destinations WHERE deliver_to = $key) IS TRUE)`;
 const OLDEST = bringForward(`($is_retry OR NOT ${MAY_BE_BAD}) ORDER BY seq LIMIT $at_most + 0`);
 const SCOUT = bringForward(`${MAY_BE_BAD} AND next_attempt_at > $now ORDER BY seq DESC LIMIT 1`);

@@ -23,7 +23,7 @@ import {
 import type { Level } from "./levels.ts";
 import { IN_PACE } from "./pace.ts";
 import { type Handle, statement } from "./sqlite.ts";
-import { keptTurn, loadOf, WITH_KEPT_TURNS } from "./turns.ts";
+import { keptTurn, loadOf, loadParams, WITH_KEPT_TURNS } from "./turns.ts";
 
 /** The distinct values of `flight`, in order. */
 const FLIGHTS = `WITH RECURSIVE level (n) AS (
@@ -84,7 +84,7 @@ const MOST_TIES = 100;
 type Found = Offer & Choice & { readonly flight: number };
 
 export function searchByDestination(db: Handle, { options, turns }: Level): Search<Found> {
-  const params = claimParams(options);
+  const params = Object.assign(claimParams(options), loadParams(options));
   const { now, paceS, takesTurns } = options;
   const { byTurn, byDueTime, withKeptTurns } = paceS > 0 ? PACED : UNPACED;
   const find = (sql: string, count: number, before = now): Found[] =>

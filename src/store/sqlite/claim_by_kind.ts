@@ -23,7 +23,7 @@ import {
 import { exceeds, READY_BY_KIND } from "./kinds.ts";
 import type { Level } from "./levels.ts";
 import { column, type Handle, type Params, statement } from "./sqlite.ts";
-import { keptTurn, loadOf, turnOf } from "./turns.ts";
+import { keptTurn, loadOf, loadParams, turnOf } from "./turns.ts";
 
 /** For each connection and kind, the destination after which the next search starts. */
 const cursors = new WeakMap<Handle, ReadonlyMap<string, string>>();
@@ -86,6 +86,7 @@ export function searchByKind(db: Handle, level: Level, wanted: number): Search<C
   const isPlain = Number(!(isLimited && options.routeLimits?.size) && options.paceS === 0);
   const params = {
     ...claimParams(options),
+    ...loadParams(options),
     turns,
     is_plain: isPlain,
     is_mixed: level.turns.is_mixed,

@@ -1,12 +1,15 @@
 /**
  * Tells a receiver that fails only some messages from one that is down
- * (docs/internals/decisions.md#partly-failing-receivers). A circuit is doubted if old messages have
- * helped to open it. Most of its probes then need no cooldown while an untried message is waiting.
+ * (docs/internals/decisions.md#partly-failing-receivers). A circuit is doubted if an old message is
+ * among its failures. Most of its probes then need no cooldown while an untried message is waiting.
  * `waive_cooldown` in ../postgres/schema/circuits.sql has the same rule.
  */
+import { DEFAULT_MAX_ATTEMPTS } from "../../core/backoff.ts";
 import { circuitKey } from "../../core/circuit_key.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
+import type { ClaimLimits } from "../delivery.ts";
 import { keyOf } from "./circuits.ts";
+import { ROUTED } from "./claim.ts";
 import { endHolds } from "./holds.ts";
 import { type Handle, statement } from "./sqlite.ts";
 
@@ -15,26 +18,32 @@ export const QUICK_PROBES = 6;
 /** After this many failures in a row, a cooldown follows every probe. */
 const MOST_DOUBTED_FAILURES = 100;
 
-/** The receiver has accepted another message since this one was enqueued. */
-const IS_OLD = `($created_at < iif($is_retry, succeeded_at, closed_at)) IS TRUE`;
+/** The message has outlived an outage, or has failed for a while before another one succeeded. */
+const IS_OLD = `$created_at < closed_at OR $is_retry AND $created_at + $cooldown < succeeded_at`;
 
+/** Messages with few attempts cannot spare them, so they get only two quick probes. */
 const DOUBT = `UPDATE main.dispatch_destinations
-  SET is_doubted = ${IS_OLD} OR failures > 1 AND is_doubted, probes = iif($has_opened, 0, probes)
+  SET probes = iif($has_opened, 0, probes),
+    doubted_before = CASE WHEN ${IS_OLD} THEN succeeded_at WHEN failures > 1 THEN doubted_before END
   WHERE deliver_to = $key
-  RETURNING is_doubted AND open_until >= failed_at + $cooldown AND failures < ${MOST_DOUBTED_FAILURES}
-    AND ($is_retry OR probes < ${QUICK_PROBES} OR probes % 3) AS may_waive`;
+  RETURNING doubted_before IS NOT NULL AND open_until >= failed_at + $cooldown
+    AND failures < ${MOST_DOUBTED_FAILURES} AND iif($max_attempts < ${DEFAULT_MAX_ATTEMPTS},
+      probes < 2, $is_retry OR probes < ${QUICK_PROBES} OR probes % 3) AS may_waive`;
 
 const WAIVE = `UPDATE main.dispatch_destinations SET open_until = $due_by
   WHERE deliver_to = $key AND EXISTS (
     SELECT 1 FROM main.dispatch_outbox o INDEXED BY dispatch_ready
     WHERE o.deliver_to = $to AND o.status IN ('pending', 'delivering') AND o.ready = 1
-      AND o.next_attempt_at <= $due_by AND o.attempt = 0 AND ${keyOf("o.kind", "$to")} = $key)
+      AND o.next_attempt_at <= $due_by AND o.attempt = 0 AND ${keyOf("o.kind", "$to")} = $key
+      AND (o.kind = $kind OR ${ROUTED}))
   RETURNING 1`;
 
 interface Failure {
   readonly route: string | null;
   readonly hasOpened: boolean;
   readonly cooldownS: number;
+  /** What the same pass claims. */
+  readonly limits: ClaimLimits | null;
   readonly now: number;
   readonly dueBy: number;
 }
@@ -44,6 +53,10 @@ export function waiveCooldown(db: Handle, claim: Dispatch, failure: Failure): bo
   const params = {
     key: circuitKey(claim.deliver_to, failure.route),
     to: claim.deliver_to,
+    kind: claim.kind,
+    kinds: JSON.stringify(Object.fromEntries(failure.limits?.kinds ?? [])),
+    default_lease: failure.limits?.defaultLeaseS ?? null,
+    max_attempts: claim.max_attempts,
     created_at: claim.created_at,
     is_retry: Number(claim.attempt > 1),
     has_opened: Number(failure.hasOpened),

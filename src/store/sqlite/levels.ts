@@ -54,7 +54,7 @@ export function levelsToSearch(db: Handle, options: ClaimNextOptions): Level[] {
     // The search by destination finds no destination that is waiting for the general pace.
     (isPaced && (options.paceS > 0 || exceeds(db, PACED, { now })));
   const isLimited = needsKinds || isPaced;
-  const turns = turnState(db, now);
+  const turns = turnState(db, options);
   const prefersKinds =
     exceeds(db, PAUSED, { now }, FEW_PAUSES) ||
     (options.takesTurns === true && turns.kept > FEW_KEPT);

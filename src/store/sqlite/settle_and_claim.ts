@@ -165,7 +165,14 @@ function tellCircuit(
   const circuit = optionsAt(options.circuit, route);
   const change = noteFailure(db, claim.deliver_to, circuit, now, route);
   const dueBy = Math.min(options.dueBy ?? now, now);
-  const failure = { ...circuit, route, now, dueBy, hasOpened: change === "opened" };
+  const failure = {
+    ...circuit,
+    route,
+    now,
+    dueBy,
+    limits: options.claim,
+    hasOpened: change === "opened",
+  };
   return circuit.failures > 0 && waiveCooldown(db, claim, failure) ? "probing" : change;
 }
 

@@ -4,9 +4,9 @@
  * out of the claim that made that start, or its own claim was given back.
  */
 import type { Dispatch } from "../../core/dispatch.ts";
-import type { Choice, Offer } from "./claim.ts";
+import type { Choice, ClaimNextOptions, Offer } from "./claim.ts";
 import { READY_BY_KIND } from "./kinds.ts";
-import { type Handle, statement } from "./sqlite.ts";
+import { type Handle, type Params, statement } from "./sqlite.ts";
 
 /** The turn that each claim of this process has used. */
 const turnsUsed = new WeakMap<Dispatch, number>();
@@ -21,24 +21,29 @@ export const keptTurn = (kind: string): string => `iif(d.kept_turns IS NULL, NUL
 export const turnOf = (kind: string, dueAt: string): string =>
   `coalesce(${keptTurn(kind)}, max(${dueAt}, iif(d.started_at <= $now, d.started_at, 0)))`;
 
-/** Live claim `f` is this runner's, and has another kind that shares the destination's limit. */
-const isOther = (kind: string): string => `FILTER (WHERE f.kind <> ${kind} AND f.holder = $holder
-  AND ($own_room IS NULL OR f.kind NOT IN (SELECT j.key FROM json_each($own_room) j)))`;
+const groupOf = (kind: string): string =>
+  `(SELECT g.value FROM json_each($groups) g WHERE g.key = ${kind})`;
 
 /**
- * SQL for the load of destination `d`: its live claims with the kind of its next message. All of
- * them count once this runner has two other kinds running there, or a destination that hangs would
- * get a slot for each kind. `load_of` in ../postgres/schema/turns.sql has the same rule.
+ * SQL for the load of destination `d` if its next message has this kind; see `SharedSlots`.
+ * `load_of` in ../postgres/schema/turns.sql has the same rule.
  */
-export const loadOf = (kind: string): string => `(SELECT iif(
-    min(f.kind) ${isOther(kind)} IS max(f.kind) ${isOther(kind)},
-    count(*) FILTER (WHERE f.kind = ${kind}), count(*))
+export const loadOf = (kind: string): string => `(SELECT count(*)
   FROM main.dispatch_outbox f INDEXED BY dispatch_flight
-  WHERE f.status = 'delivering' AND f.deliver_to = d.deliver_to AND f.next_attempt_at > $now)`;
+  WHERE f.status = 'delivering' AND f.deliver_to = d.deliver_to AND f.next_attempt_at > $now
+    AND (f.kind = ${kind} OR f.holder = $holder AND $groups IS NOT NULL
+      AND ${groupOf("f.kind")} IS ${groupOf(kind)}
+      AND d.deliver_to NOT IN (SELECT value FROM json_each($excused))))`;
+
+export function loadParams({ sharedSlots: shared }: ClaimNextOptions): Params {
+  if (shared === undefined) return { groups: null, excused: null };
+  const groups = JSON.stringify(Object.fromEntries(shared.groups));
+  return { groups, excused: JSON.stringify(shared.except) };
+}
 
 /** Where the order of the index `dispatch_turns` may be wrong. */
 export interface TurnState {
-  /** Whether a running message may have another kind than a waiting one. */
+  /** Whether a live claim may not count towards the load of its destination. */
   readonly is_mixed: number;
   /** How many due destinations have kept turns, up to one more than `FEW_KEPT`. */
   readonly kept: number;
@@ -48,14 +53,17 @@ export interface TurnState {
 export const FEW_KEPT = 64;
 
 /** A running message that was put on hold is no longer ready. */
-const STATE = `SELECT iif((SELECT delivering FROM main.dispatch_figures),
+const STATE = `SELECT iif(EXISTS (SELECT 1 FROM main.dispatch_outbox INDEXED BY dispatch_flight
+      WHERE status = 'delivering' AND holder IS NOT $counted),
     (SELECT min(o.kind) ${READY_BY_KIND}) IS NOT (SELECT max(o.kind) ${READY_BY_KIND})
       OR EXISTS (SELECT 1 FROM main.dispatch_holds), 0) AS is_mixed,
   (SELECT count(*) FROM (SELECT 1 FROM ${WITH_KEPT_TURNS}
     WHERE d.kept_turns IS NOT NULL AND d.due_at <= $now LIMIT ${FEW_KEPT + 1})) AS kept`;
 
-export function turnState(db: Handle, now: number): TurnState {
-  return statement<TurnState>(db, STATE).get({ now }) ?? { is_mixed: 0, kept: 0 };
+export function turnState(db: Handle, options: ClaimNextOptions): TurnState {
+  const { now, holder, sharedSlots: shared } = options;
+  const counted = shared?.groups.size === 0 && shared.except.length === 0 ? holder : null;
+  return statement<TurnState>(db, STATE).get({ now, counted }) ?? { is_mixed: 0, kept: 0 };
 }
 
 const KEPT = `(SELECT nullif(json_group_object(kind, ${turnOf("lane.kind", "lane.first_at")}), '{}')

@@ -83,7 +83,7 @@ export function catchUp(state: State): Check {
         if (!isInBackoff || !isCovered(row, due) || !isOwn) continue;
         const at = receiverOf(rules, row);
         const mayBeBad =
-          state.circuits.get(at)?.is_doubted === 1 ||
+          row.created_at < (state.circuits.get(at)?.doubted_before ?? 0) ||
           (state.tallies.get(row.seq)?.backoffUntil ?? 0) > row.updated_at;
         const hasScout = broughtForward.some((it) => isCovered(it, [at]) && it.seq > row.seq);
         if (unproven.includes(at) && mayBeBad && hasScout) owing.add(at);

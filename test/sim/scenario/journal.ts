@@ -52,7 +52,7 @@ export interface CircuitRow {
   readonly deliver_to: string;
   readonly failures: number;
   readonly failing_since: number | null;
-  readonly is_doubted: number | null;
+  readonly doubted_before: number | null;
   readonly open_until: number | null;
   readonly throttled_at: number | null;
   readonly throttled_until: number | null;
@@ -78,7 +78,7 @@ const COLUMNS = {
     "seq id kind deliver_to dedup_key ordering_key status attempt max_attempts lost_attempt settled_attempt next_attempt_at ack_required ack_token lock_token lease_boot lease_ends_s holder expires_at correlation_id replaced_by schedule_run_id created_at updated_at reason_code",
   dispatch_holds: "id deliver_to kind ordering_key ends_at",
   dispatch_destinations:
-    "deliver_to failures is_doubted failing_since open_until throttled_at throttled_until",
+    "deliver_to failures doubted_before failing_since open_until throttled_at throttled_until",
   dispatch_inbox: "consumer dispatch_id holder token done_at",
   admin_events: "id action target_id details",
 } as const;

@@ -54,21 +54,23 @@ DECLARE
   is_retry constant boolean := substring(s.metadata FROM '^[{]"attempt":([0-9]+)')::integer > 1;
   failed record;
   d outbox.dispatch_destinations;
-  is_old boolean;
 BEGIN
   IF t.failures = 0 THEN RETURN; END IF;
-  SELECT to_key, created_at, outbox.circuit_key(to_key, kind) AS circuit INTO failed
+  SELECT to_key, kind, created_at, max_attempts, outbox.circuit_key(to_key, kind) AS circuit INTO failed
   FROM outbox.dispatch_outbox WHERE seq = s.seq;
   SELECT * INTO d FROM outbox.dispatch_destinations WHERE to_key = failed.circuit;
   IF outbox.has_circuit(t, d.route) IS NOT TRUE THEN RETURN; END IF;
-  is_old := (failed.created_at < CASE WHEN is_retry THEN d.succeeded_at ELSE d.closed_at END) IS TRUE;
-  d.is_doubted := is_old OR d.failures > 1 AND d.is_doubted;
+  d.doubted_before := CASE
+    WHEN failed.created_at < d.closed_at OR is_retry AND failed.created_at + t.cooldown_s < d.succeeded_at
+      THEN d.succeeded_at
+    WHEN d.failures > 1 THEN d.doubted_before END;
   IF change = 'opened' THEN d.probes := 0; END IF;
-  IF d.is_doubted AND d.open_until >= t.now + t.cooldown_s
-    AND d.failures < 100 AND (is_retry OR d.probes < 6 OR d.probes % 3 > 0)
+  IF d.doubted_before IS NOT NULL AND d.open_until >= t.now + t.cooldown_s AND d.failures < 100
+    AND (CASE WHEN failed.max_attempts < 8 THEN d.probes < 2 ELSE is_retry OR d.probes < 6 OR d.probes % 3 > 0 END)
   THEN
     -- Messages join their lanes only with the next claim.
     PERFORM outbox.end_holds(t.now), outbox.read_marks(NULL), outbox.fill_lanes(t.now);
+    t.leases := outbox.allowed_leases(t);
     PERFORM FROM outbox.lanes_of(failed.to_key, '', NULL) l, LATERAL (
       SELECT FROM outbox.dispatch_in_lane o
       WHERE o.to_key = failed.to_key AND o.kind = l.kind AND o.next_attempt_at <= t.due_by AND o.attempt = 0
@@ -76,14 +78,17 @@ BEGIN
           AND outbox.hold_on(o.deliver_to, o.kind, o.ordering_key, t.now) IS NULL)
       ORDER BY o.next_attempt_at DESC LIMIT 1) untried
     WHERE outbox.route_of(l.kind) IS NOT DISTINCT FROM d.route
+      AND (l.kind = failed.kind OR outbox.lease_of(t, l.kind) IS NOT NULL)
       AND outbox.hold_on(s.deliver_to, l.kind, NULL, t.now) IS NULL LIMIT 1;
     IF FOUND THEN
       d.open_until := t.due_by;
       change := 'probing';
     END IF;
   END IF;
-  UPDATE outbox.dispatch_destinations SET is_doubted = d.is_doubted, probes = d.probes, open_until = d.open_until
-  WHERE to_key = d.to_key AND (is_doubted, probes, open_until) IS DISTINCT FROM (d.is_doubted, d.probes, d.open_until);
+  UPDATE outbox.dispatch_destinations
+  SET (doubted_before, probes, open_until) = (d.doubted_before, d.probes, d.open_until)
+  WHERE to_key = d.to_key AND (doubted_before, probes, open_until)
+    IS DISTINCT FROM (d.doubted_before, d.probes, d.open_until);
 END $$;
 
 -- Records a success, which closes the circuit, also after a reset. Returns a `CircuitChange`.
@@ -158,16 +163,16 @@ DECLARE
   closed record;
   failed bigint[];
   scout bigint;
-  is_doubted boolean;
+  old_before float8;
 BEGIN
   SELECT to_key, outbox.route_of(kind) AS route, outbox.circuit_key(to_key, kind) AS circuit,
     attempt > 1 AS is_retry INTO closed
   FROM outbox.dispatch_outbox WHERE seq = closed_by;
-  SELECT d.is_doubted AND d.probes <= 6 INTO is_doubted FROM outbox.dispatch_destinations d WHERE to_key = closed.circuit;
+  SELECT doubted_before INTO old_before FROM outbox.dispatch_destinations WHERE to_key = closed.circuit AND probes <= 6;
   SELECT array_agg(seq) FILTER (WHERE NOT stays), max(seq) FILTER (WHERE stays)
   INTO failed, scout FROM (
     SELECT seq, stays FROM outbox.dispatch_outbox o,
-      LATERAL (SELECT (is_doubted OR backoff_until > updated_at) IS TRUE AND NOT closed.is_retry) s (stays)
+      LATERAL (SELECT (created_at < old_before OR backoff_until > updated_at) IS TRUE AND NOT closed.is_retry) s (stays)
     WHERE status = 'pending' AND reason_code <> 'dispatch.pending.enqueued'
       AND reason_code = 'dispatch.pending.retry_backoff' AND to_key = closed.to_key
       AND next_attempt_at > created_at AND outbox.route_of(kind) IS NOT DISTINCT FROM closed.route

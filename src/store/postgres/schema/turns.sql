@@ -1,40 +1,45 @@
 -- Decides where a destination stands among the others (docs/internals/decisions.md#turns).
 
--- What `live_claims` returns, and the kind of each claim. `own_kinds` has null in its place unless
--- the claim is the caller's, and its kind shares the limit of the destination.
+-- What `live_claims` returns, and the kind of each claim and whether it is the caller's.
 CREATE FUNCTION outbox.live_lanes(
-  t outbox.claim_terms, OUT to_keys text[], OUT ordering_keys text[], OUT kinds text[], OUT own_kinds text[]
+  t outbox.claim_terms, OUT to_keys text[], OUT ordering_keys text[], OUT kinds text[], OUT are_own boolean[]
 ) LANGUAGE plpgsql STABLE AS $$
 BEGIN
   SELECT coalesce(array_agg(to_key), '{}'),
     coalesce(array_agg(ordering_key) FILTER (WHERE ordering_key IS NOT NULL), '{}'), array_agg(kind),
-    array_agg(CASE WHEN holder = t.holder AND t.route_limits -> kind IS NULL THEN kind END)
-  INTO to_keys, ordering_keys, kinds, own_kinds
+    array_agg(holder = t.holder)
+  INTO to_keys, ordering_keys, kinds, are_own
   FROM (
     SELECT to_key, ordering_key, kind, holder FROM outbox.dispatch_outbox
     WHERE status = 'delivering' AND next_attempt_at > t.now ORDER BY next_attempt_at) live;
 END $$;
 
+-- Whether one of the claims in `live_lanes` may not count towards the load of its destination.
+CREATE FUNCTION outbox.is_mixed(t outbox.claim_terms, kinds text[], are_own boolean[]) RETURNS boolean
+LANGUAGE sql IMMUTABLE AS $$
+  SELECT (t.slot_groups IS DISTINCT FROM '{}' OR t.excused <> '{}' OR false = ANY (are_own))
+    AND (t.fallback_s IS NOT NULL OR kinds[1] <> ANY (kinds) OR jsonb_strip_nulls(t.leases) - kinds[1] <> '{}')
+$$;
+
 -- How many of the claims in `live_lanes` count against a destination whose next message has this
 -- kind. The rule is that of `loadOf` in ../../sqlite/turns.ts.
-CREATE FUNCTION outbox.load_of(key text, next_kind text, live record)
+CREATE FUNCTION outbox.load_of(t outbox.claim_terms, key text, next_kind text, live record)
 RETURNS integer LANGUAGE plpgsql IMMUTABLE AS $$
 DECLARE
   places constant integer[] := array_positions(live.to_keys, key);
   place integer;
-  other_kind text;
-  in_lane integer := 0;
+  shares_slots constant boolean := t.slot_groups IS NOT NULL AND key <> ALL (t.excused);
+  load integer := 0;
 BEGIN
+  IF t.excused IS NULL THEN RETURN cardinality(places); END IF;
   FOREACH place IN ARRAY places LOOP
-    IF live.kinds[place] = next_kind THEN
-      in_lane := in_lane + 1;
-    ELSIF live.own_kinds[place] <> other_kind THEN
-      RETURN cardinality(places);
-    ELSE
-      other_kind := coalesce(other_kind, live.own_kinds[place]);
+    IF live.kinds[place] = next_kind OR shares_slots AND live.are_own[place]
+      AND t.slot_groups -> live.kinds[place] IS NOT DISTINCT FROM t.slot_groups -> next_kind
+    THEN
+      load := load + 1;
     END IF;
   END LOOP;
-  RETURN in_lane;
+  RETURN load;
 END $$;
 
 -- The turn of a destination among few; the earliest goes first. A claim that was given back has

@@ -216,7 +216,8 @@ CREATE TABLE main.dispatch_moving (
 --   kept_turns     by kind, as JSON: the turns that are earlier than its own (../turns.ts)
 --   succeeded_at   when a success last ended its failures
 --   closed_at      when a success last closed its circuit
---   is_doubted     whether `failures` includes an old message (../doubts.ts)
+--   doubted_before if an old message is among its latest failures (../doubts.ts): the `succeeded_at`
+--                  before those
 --   probes         how many untried messages were claimed since the circuit last opened
 --   owes_catch_up  whether the last catch-up may have left messages in their backoff
 CREATE TABLE main.dispatch_destinations (
@@ -233,7 +234,7 @@ CREATE TABLE main.dispatch_destinations (
   paced_boot TEXT,
   paced_s REAL,
   next_at REAL AS (max(wake_at, coalesce(paced_until, wake_at))), throttled_at REAL, throttled_until REAL, route TEXT,
-  started_at REAL, accepted INTEGER, kept_turns TEXT, succeeded_at REAL, closed_at REAL, is_doubted INTEGER, probes INTEGER, owes_catch_up INTEGER,
+  started_at REAL, accepted INTEGER, kept_turns TEXT, succeeded_at REAL, closed_at REAL, doubted_before REAL, probes INTEGER, owes_catch_up INTEGER,
 
   CONSTRAINT failures_is_not_negative CHECK (failures >= 0)
 ) STRICT, WITHOUT ROWID;

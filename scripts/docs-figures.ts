@@ -6,6 +6,7 @@ import broadcast from "../test/fixtures/bench/broadcast.json" with { type: "json
 import postgres from "../test/fixtures/bench/postgres.json" with { type: "json" };
 import sqlite from "../test/fixtures/bench/results.json" with { type: "json" };
 import tenants from "../test/fixtures/bench/tenants.json" with { type: "json" };
+import turns from "../test/fixtures/bench/turns.json" with { type: "json" };
 import web from "../test/fixtures/bench/web.json" with { type: "json" };
 import torture from "../test/fixtures/torture/results.json" with { type: "json" };
 
@@ -257,6 +258,14 @@ export function agentSection(): string {
     "With 20 panes, five of them limited agents",
   ].map((name) => [name, ...sides(agents, name), figure(result(agents, name))]);
   return withConditions(agents, table(["An idle `run --once`", "outbox", "0.7.0", "Ratio"], rows));
+}
+
+export function turnSection(): string {
+  const engines = ["SQLite", "PostgreSQL"];
+  const rows = [...new Set(turns.lines.map(({ what }) => what.split(": ")[1] ?? ""))].map(
+    (name) => [name, ...engines.map((engine) => figure(result(turns, `${engine}: ${name}:`)))],
+  );
+  return withConditions(turns, table(["CPU time of a job, against 0.7.0", ...engines], rows));
 }
 
 export function broadcastSection(): string {

@@ -53,7 +53,7 @@ function order(index: string, key: string, turn: string, isDue: string): Order {
     WHERE d.flight = level.n AND ${isLevel} AND ${isDue} AND ${HAS_OFFER}`;
   const load = loadOf("o.kind");
   return {
-    first: `${FLIGHTS} ${select("d.flight", turn)} ${from(`${key} <= $before`)} LIMIT $count + 0`,
+    first: `${FLIGHTS} ${select("d.flight", turn)} ${from("TRUE")} LIMIT $count + 0`,
     lessLoaded: `${FLIGHTS} ${select(load, turn)} ${from(`level.n > 0 AND ${key} <= $before`)}
       AND ${load} < d.flight`,
   };
@@ -61,16 +61,16 @@ function order(index: string, key: string, turn: string, isDue: string): Order {
 
 const TURN = `max(d.next_at, coalesce(d.started_at, 0))`;
 const orders = (isDue: string): { byTurn: Order; byDueTime: Order; withKeptTurns: string } => ({
-  byTurn: order("dispatch_turns", TURN, TURN, isDue),
+  byTurn: order("dispatch_turns", TURN, TURN, `${TURN} <= $before AND ${isDue}`),
   byDueTime: order("dispatch_wake", "d.next_at", "max(d.next_at, o.next_attempt_at)", isDue),
   withKeptTurns: `${select(`iif(d.flight, ${loadOf("o.kind")}, 0)`, keptTurn("o.kind"))}
     FROM ${WITH_KEPT_TURNS} CROSS JOIN main.dispatch_outbox o
     WHERE d.kept_turns IS NOT NULL AND d.due_at <= $now AND ${isDue} AND ${HAS_OFFER}
       AND ${keptTurn("o.kind")} IS NOT NULL`,
 });
-const UNPACED = orders(`+d.next_at <= $due_by`);
+const UNPACED = orders(`d.next_at <= $due_by`);
 /** A run that drains claims what was due at its start, but not before the pace allows it. */
-const PACED = orders(`+d.next_at <= $now AND d.wake_at <= $due_by AND ${IN_PACE}`);
+const PACED = orders(`d.next_at <= $now AND d.wake_at <= $due_by AND ${IN_PACE}`);
 
 const ROWS = `SELECT ${CHOICE} FROM main.dispatch_outbox o
   WHERE o.seq IN (
@@ -87,8 +87,13 @@ export function searchByDestination(db: Handle, { options, turns }: Level): Sear
   const params = Object.assign(claimParams(options), loadParams(options));
   const { now, paceS, takesTurns } = options;
   const { byTurn, byDueTime, withKeptTurns } = paceS > 0 ? PACED : UNPACED;
-  const find = (sql: string, count: number, before = now): Found[] =>
-    statement<Found>(db, sql).all({ ...params, count, before });
+  const find = (sql: string, count: number, before = now, dueBy = now): Found[] =>
+    statement<Found>(db, sql).all({
+      ...params,
+      count,
+      before,
+      due_by: Math.min(dueBy, options.dueBy),
+    });
   /** For each destination that this search has served, how many of its claims do not count. */
   const uncounted = new Map<string, number>();
 
@@ -112,12 +117,11 @@ export function searchByDestination(db: Handle, { options, turns }: Level): Sear
       .slice(0, count);
   };
   const longestDue = (count: number): Found[] => {
-    const dueBy = paceS > 0 ? now : Math.min(options.dueBy, now);
-    const found = find(byDueTime.first, count, dueBy);
+    const found = find(byDueTime.first, count);
     const [first] = found;
     if (first === undefined) return [];
     const isTie = ({ load, turn }: Found): boolean => load === first.load && turn === first.turn;
-    const ties = find(byDueTime.first, MOST_TIES, first.turn).filter(isTie);
+    const ties = find(byDueTime.first, MOST_TIES, now, first.turn).filter(isTie);
     ties.sort((a, b) => a.seq - b.seq);
     const all = [...ties, ...found.filter((each) => !isTie(each))];
     return corrected(all.slice(0, count), byDueTime, count);

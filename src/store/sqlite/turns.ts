@@ -28,10 +28,10 @@ const groupOf = (kind: string): string =>
  * SQL for the load of destination `d` if its next message has this kind; see `SharedSlots`.
  * `load_of` in ../postgres/schema/turns.sql has the same rule.
  */
-export const loadOf = (kind: string): string => `(SELECT count(*)
+export const loadOf = (kind: string): string => `(SELECT d.flight - count(*)
   FROM main.dispatch_outbox f INDEXED BY dispatch_flight
   WHERE f.status = 'delivering' AND f.deliver_to = d.deliver_to AND f.next_attempt_at > $now
-    AND (f.kind = ${kind} OR f.holder = $holder AND $groups IS NOT NULL
+    AND NOT (f.kind = ${kind} OR f.holder = $holder AND $groups IS NOT NULL
       AND ${groupOf("f.kind")} IS ${groupOf(kind)}
       AND d.deliver_to NOT IN (SELECT value FROM json_each($excused))))`;
 

@@ -14,7 +14,8 @@ import {
   sourceFlags,
 } from "./fixes.ts";
 import { type Problem, problem } from "./problems.ts";
-import { MOST_NAMED, retryEnded } from "./retries.ts";
+import { retryEnded } from "./retries.ts";
+import { retryInSteps } from "./retry_steps.ts";
 import { type Failed, type Share, shareOf, sumOf } from "./shares.ts";
 import { restOf, withFixesForAll } from "./summary.ts";
 import { type ExplainContext, type Explainable, lastErrorOf } from "./waiting_cause.ts";
@@ -63,7 +64,7 @@ export function deadLetterProblem(
   const fixes = [
     ...(newest.every(isCurrent)
       ? retryEnded(newest, { label, namedLabel, params: retry }, view)
-      : retryCurrent(newest, retry, count, view)),
+      : retryCurrent(newest, count, view)),
     { ...inShell("List", look, "list"), filter: params },
     markSeen(view.naming, isOnly),
   ];
@@ -93,29 +94,15 @@ function supersededNote(messages: readonly Lost[]): string {
     : `${length} messages were superseded by newer ones, and need no retry.`;
 }
 
-/**
- * No filter omits superseded messages. So the largest kind that has none keeps the filter, and the
- * other messages are named.
- * @param count how many messages the filter selects, which may be more than were read
- */
-function retryCurrent(
-  read: readonly Lost[],
-  filter: Fix["params"],
-  count: number,
-  view: View,
-): Fix[] {
-  const [kind, alike = []] =
-    [...Map.groupBy(read, (it) => it.kind)]
-      .filter(([, all]) => read.length >= count && all.length > MOST_NAMED && all.every(isCurrent))
-      .toSorted(([, one], [, other]) => other.length - one.length)[0] ?? [];
-  const rest = read.filter((it) => it.kind !== kind && isCurrent(it));
-  const label = `Retry ${alike.length} of one kind`;
-  return [
-    ...(kind === undefined
-      ? []
-      : retryEnded(alike, { label, namedLabel: label, params: { ...filter, kind } }, view)),
-    ...retryEnded(rest, null, view, "Retry the remaining"),
-  ];
+/** @param count how many dead letters there are. Of very many, only the oldest were read. */
+function retryCurrent(read: readonly Lost[], count: number, view: View): Fix[] {
+  const current = read.filter(isCurrent);
+  const unreadFrom = read.length < count ? Math.max(...current.map(({ at }) => at)) : Infinity;
+  return retryInSteps(
+    current,
+    { filter: { status: "dead_letter" }, selected: read, unreadFrom },
+    view,
+  );
 }
 
 /** Returns the `--before` that still selects all of these. Times are parsed to the millisecond. */
@@ -165,7 +152,7 @@ export interface Losses {
 
 export interface Lost extends Pick<
   Dispatch,
-  "seq" | "kind" | "deliver_to" | "last_error" | "expires_at"
+  "seq" | "kind" | "deliver_to" | "ordering_key" | "last_error" | "expires_at"
 > {
   readonly status: "expired" | "dead_letter" | "pending";
   /** When a runner ended it, or its deadline if none has yet. Epoch seconds. */
@@ -268,16 +255,17 @@ function retriesOf(group: Missed, losses: Losses, view: View): Fix[] {
   if (messages.length === 1) return [onMessage("Retry", "retry", seq, view.naming, expiry)];
   const labels = ["Retry the newest", (message: string) => `Retry ${message}`] as const;
   const newest = onMessage(labels, "retry", seq, view.naming, expiry);
-  return kind === "revival_ping"
-    ? [newest]
-    : [...retryLost(messages, { kind, to }, losses, view), newest];
+  if (kind === "revival_ping") return [newest];
+  const key = messages.find((it) => it.seq === seq)?.ordering_key ?? null;
+  const overtakes = key !== null && messages.some((it) => it.ordering_key === key && it.seq < seq);
+  return [...retryLost(messages, { kind, to }, losses, view), ...(overtakes ? [] : [newest])];
 }
 
 /** Uses a filter only if it is known to select no other message, such as one that was made up for. */
 function retryLost(
   own: readonly Lost[],
   scope: { readonly kind?: string; readonly to?: string },
-  { read, isCapped }: Losses,
+  { groups, read, isCapped }: Losses,
   view: View,
 ): Fix[] {
   const status = own[0]?.status ?? "pending";
@@ -300,5 +288,14 @@ function retryLost(
   const span = { since: String(since), before: String(before) };
   const params = { status, ...(!isDead && { reason: "deadline" }), ...scope, ...span };
   const namedLabel = isDead ? "Retry dead letters" : "Retry expired";
+  const needsSteps =
+    own.some((it) => it.ordering_key !== null) ||
+    groups.some((it) => !it.messages.every(isCurrent));
+  if (!isExact && needsSteps) {
+    const selected = status === "pending" || mayShorten ? [] : read.filter(isSelected);
+    // An urgent expiry was read more than once.
+    const distinct = new Map(selected.map((it) => [it.seq, it]));
+    return retryInSteps(own, { filter: params, selected: [...distinct.values()] }, view);
+  }
   return retryEnded(own, isExact ? { label: "Retry all", namedLabel, params } : null, view);
 }

@@ -16,14 +16,9 @@ import { type Failure, sumOf } from "./shares.ts";
 export const MOST_NAMED = 20;
 
 /** For messages that no filter selects. Of many, it names the newest. */
-function retryNamed(
-  seqs: readonly number[],
-  flags: Fix["params"],
-  { naming }: View,
-  whole = "Retry all",
-): Fix {
+export function retryNamed(seqs: readonly number[], flags: Fix["params"], { naming }: View): Fix {
   const named = seqs.toSorted((one, other) => one - other).slice(-MOST_NAMED);
-  const label = named.length < seqs.length ? `Retry the newest ${named.length}` : whole;
+  const label = named.length < seqs.length ? `Retry the newest ${named.length}` : "Retry all";
   const ids = named.map((seq) => refOf(seq, naming));
   const fix = inShell(label, `outbox retry ${ids.join(" ")}${naming.flags}${flagsOf(flags)}`);
   return { ...fix, params: flags, ids, namedLabel: `Retry ${ids.length} messages` };
@@ -32,19 +27,17 @@ function retryNamed(
 /**
  * No filter tells expired messages from the others, so a mix gets a command for each sort.
  * @param all the retry whose filter selects exactly these messages; null if there is none
- * @param whole the label of a command that names every message
  */
 export function retryEnded(
   messages: readonly Retryable[],
   all: Pick<Fix, "label" | "namedLabel" | "params"> | null,
   view: View,
-  whole?: string,
 ): Fix[] {
   if (all === null && messages.length === 0) return [];
   const sorts = Map.groupBy(messages, (it) => (hasExpired(it, view.now) ? "expired" : "unexpired"));
   const retry = (some: readonly Retryable[], isByFilter: boolean): Fix => {
     const [seqs, expiry] = [some.map(({ seq }) => seq), expiryFor(some, view.now)];
-    if (all === null || !isByFilter) return retryNamed(seqs, expiry, view, whole);
+    if (all === null || !isByFilter) return retryNamed(seqs, expiry, view);
     return byFilter(all.label, "retry", { ...all.params, ...expiry }, view.naming, all.namedLabel);
   };
   if (sorts.size < 2) return [retry(messages, true)];

@@ -33,6 +33,10 @@ describe.each([...ENGINES])("%s", (engine) => {
       Array.from({ length: 21 }, () => ({ kind: "bill", body: {} })),
     );
     await outbox.drain({ state: reject, bill: reject }, QUIET);
+    // No time range separates them.
+    await app.sql(
+      `UPDATE ${app.schema ?? "main"}.dispatch_outbox SET updated_at = ${Date.now() / 1_000} WHERE status = 'dead_letter'`,
+    );
     expect(await retries()).toEqual([
       expect.stringContaining("--kind bill"),
       expect.stringContaining("retry 3 --db"),
@@ -43,6 +47,41 @@ describe.each([...ENGINES])("%s", (engine) => {
         stderr: expect.stringMatching(/^outbox: 1 message was superseded.*\n$/),
       });
   });
+
+  test.each([
+    ["one after the other", "- 100 + seq * 0.001", 2],
+    ["at once", "- 100", 3],
+    ["days ago", "- 200000 + seq * 0.001", 2],
+  ])(
+    "status keeps a key in order around a superseded message: lost %s",
+    async (when, offset, steps) => {
+      await using app = await application(engine);
+      const outbox = app.outbox();
+      const messages = Array.from({ length: 51 }, (_, at) => ({
+        kind: at % 2 === 1 || when === "days ago" ? "a" : "b",
+        body: { at },
+        ...(at === 25 ? LATEST : { ordering_key: "k" }),
+      }));
+      await outbox.enqueueMany(app.db, messages);
+      while ((await outbox.list({ status: "pending" })).length > 0)
+        await outbox.drain({ a: reject, b: reject }, QUIET);
+      await app.sql(
+        `UPDATE ${app.schema ?? "main"}.dispatch_outbox SET updated_at = ${Date.now() / 1_000} ${offset}`,
+      );
+      await outbox.enqueue(app.db, "a", {}, { ...LATEST, delay: "1d" });
+
+      const commands =
+        (await app.cli("status")).stdout.match(/(?<=outbox )retry .*(?= --db)/g) ?? [];
+      const sent: unknown[] = [];
+      const send = ({ body }: { body: unknown }) => void sent.push(body);
+      for (const command of commands) {
+        await app.cli(...command.split(" "));
+        await outbox.drain({ a: send, b: send });
+      }
+      expect(sent).toEqual(messages.toSpliced(25, 1).map(({ body }) => body));
+      expect(commands).toHaveLength(steps);
+    },
+  );
 
   test("config show names the longer retention that the database remembers", async () => {
     await using app = await application(engine);

@@ -34,7 +34,13 @@ export async function inChangeOrder<T extends Target>(
   return [...queues.values()]
     .map((queue) => queue.toSorted((one, other) => one.seq - other.seq))
     .flatMap((queue) =>
-      change.verb === "retry" ? queue : withdrawalOrder(queue, (it) => it.isRunning),
+      change.verb === "retry"
+        ? queue
+        : withdrawalOrder(
+            queue,
+            queue.map((it) => it.key),
+            (it) => it.isRunning,
+          ),
     )
     .map(({ target }) => target);
 }

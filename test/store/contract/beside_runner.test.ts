@@ -56,7 +56,7 @@ function besideRunner(world: World, perDestination = 100) {
   return { store, sent, run, options: { ...BY, clock: world.deps.clock } };
 }
 
-forEachEngine((open) => {
+forEachEngine((open, engine) => {
   test.each<[string, Operation]>([
     ["cancel by key", { ...CANCEL, filter: { orderingKey: ["k0", "k1"] } }],
     ["forced cancel by tenant", { ...CANCEL, force: true, filter: { tenantId: ["acme"] } }],
@@ -70,6 +70,29 @@ forEachEngine((open) => {
     await apply(store, operation, options);
     expect(sent).toEqual([]);
     expect(await world.count("dispatch_outbox WHERE status <> 'expired'")).toBe(0);
+  });
+
+  test.each([
+    ["without a key", () => null],
+    ["in many keys", (at: number) => `k${Math.floor(at / 2)}`],
+  ])("a cancel of messages %s starts where a runner does", async (_, keyAt) => {
+    await using world = await open();
+    const length = world.engine === "sqlite" ? 4 : 1_002;
+    await world.enqueueAll(Array.from({ length }, (_, at) => ({ ordering_key: keyAt(at) })));
+    const batches = besideRunner(world, 0).store.changeMany(CANCEL_ALL);
+    while ((await batches.next()).changed < 2);
+    expect(await world.count("dispatch_outbox WHERE status = 'expired' AND seq <= 2")).toBe(2);
+  });
+
+  test.if(engine === "postgres")("a batch locks the oldest messages that it leaves", async () => {
+    await using world = await open();
+    await queue(world);
+    // A row keeps the ID of the last transaction that locked it.
+    const neverLocked = () => world.count("dispatch_outbox WHERE seq = 6 AND xmax = '0'");
+    expect(await neverLocked()).toBe(1);
+    await world.store.changeMany(CANCEL_ALL).next();
+    expect(await world.count("dispatch_outbox WHERE seq = 6 AND status = 'pending'")).toBe(1);
+    expect(await neverLocked()).toBe(0);
   });
 
   test("an interrupted cancel from the dashboard sends nothing, and can be repeated", async () => {

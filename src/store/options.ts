@@ -22,8 +22,8 @@ export interface Credentials {
 export interface ServerOptions extends Credentials {
   /** The PostgreSQL client library. The default is the one built into Bun. */
   readonly postgresDriver?: PostgresDriver;
-  /** `connectMs`: how long a server may take to accept a login, if not as long as usual. */
-  readonly limits?: { readonly connectMs?: number };
+  /** How long a login and the wait for a lock may take, if not as long as usual. */
+  readonly limits?: { readonly connectMs?: number; readonly lockMs?: number };
   /** While this returns true, a server has only a few seconds for each answer. */
   readonly isInterrupted?: (() => boolean) | undefined;
 }

@@ -62,6 +62,19 @@ export function openOptions(database: Database, context: Context): OpenOptions {
   };
 }
 
+/** How long a lock may delay a note beside the result of a command. */
+const NOTE_BUSY_MS = 1_000;
+
+/** Returns the options to read a database for a note, which is not worth a long wait. */
+export function noteOptions(database: Database, context: Context): OpenOptions {
+  return {
+    ...openOptions(database, context),
+    limits: { connectMs: BRIEF_CONNECT_MS, lockMs: NOTE_BUSY_MS },
+    lockTimeoutMs: NOTE_BUSY_MS,
+    readOnly: true,
+  };
+}
+
 /** Returns the options to open a database read-only, if a runner would accept its file system. */
 export function readOnlyOptions(database: Database, context: Context): OpenOptions {
   return {

@@ -5,7 +5,7 @@ import type { Settings } from "../../settings/settings.ts";
 import { RETENTION_NAMES, RETENTION_PERIODS } from "../../store/retention_settings.ts";
 import type { Context } from "../context.ts";
 import { type Source, sourcesToLookAt } from "../database/databases.ts";
-import { openOptions, withStore } from "../database/open.ts";
+import { noteOptions, withStore } from "../database/open.ts";
 
 /** Returns a line for each source in which a default is not in force, or which cannot be read. */
 export async function rememberedRetention(context: Context, settings: Settings): Promise<string[]> {
@@ -16,9 +16,7 @@ export async function rememberedRetention(context: Context, settings: Settings):
   if (defaults.length === 0) return [];
   const linesOf = async (source: Source): Promise<string[]> => {
     try {
-      // A silent server delays the command only as long as it would delay a list of all sources.
-      const brief = openOptions({ ...source, isOneOfSeveral: true }, context);
-      const options = { ...brief, readOnly: true } as const;
+      const options = noteOptions(source, context);
       const stored = await withStore(options, context, (store) => store.retentionSettings());
       // Only periods above the default are stored.
       const longer = defaults.flatMap((period) => {

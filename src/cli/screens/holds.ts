@@ -2,7 +2,7 @@
 import type { Context } from "../../app/context.ts";
 import { type Source, sourcesToLookAt } from "../../app/database/databases.ts";
 import { currentHolds, isEverything } from "../../app/operator/holds.ts";
-import { openOptions, withStore } from "../../app/database/open.ts";
+import { noteOptions, withStore } from "../../app/database/open.ts";
 import { parseScope } from "../../app/operator/operation_input.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { commandIn, type Naming } from "../../core/ref.ts";
@@ -50,18 +50,19 @@ export async function reportOtherSources(
 ): Promise<void> {
   if (!claimsAll && !io.terminal().stderr) return;
   const { settings } = await readSettings(context);
-  const notes: Note[] = [];
-  for (const source of sourcesToLookAt(context, settings).slice(1)) {
+  const noteFor = async (source: Source): Promise<Note | null> => {
     try {
-      const options = { ...openOptions(source, context), readOnly: true } as const;
-      const holds = await withStore(options, context, currentHolds);
-      notes.push(...[noteOf(source, holds)].filter((note) => note !== null));
+      return noteOf(source, await withStore(noteOptions(source, context), context, currentHolds));
     } catch (error) {
       if (!(error instanceof OutboxError)) throw error;
       // Without a database it has no messages.
-      if (claimsAll && error.kind !== "no")
-        notes.push({ why: `Source ${source.name} is unavailable, and was not changed`, fixes: [] });
+      if (!claimsAll || error.kind === "no") return null;
+      return { why: `Source ${source.name} is unavailable, and was not changed`, fixes: [] };
     }
-  }
-  printNotes(notes, io);
+  };
+  const notes = await Promise.all(sourcesToLookAt(context, settings).slice(1).map(noteFor));
+  printNotes(
+    notes.filter((note) => note !== null),
+    io,
+  );
 }

@@ -5,6 +5,7 @@ import {
   refusalLines,
   refusalOf,
   resumedParts,
+  supersededText,
 } from "../app/operator/operation_text.ts";
 import type { Operation } from "../app/operator/operations.ts";
 import type { Effect } from "../app/operator/preview.ts";
@@ -118,6 +119,7 @@ export function notesOf(effect: Effect, ids: readonly string[], now: number): re
   const { operation, counts, unread = 0, refused, outcomes = [], resumed, early = 0 } = effect;
   const warnings = [
     ...(early === 0 ? [] : [earlyText(early, false)]),
+    ...(effect.superseded ? [supersededText(effect.superseded, true)] : []),
     ...(effect.kept ?? []).map((file) => keptCopyText(file, true)),
   ];
   if ("refs" in operation) {

@@ -4,6 +4,7 @@ import { type Missed, NEW_DEAD_LETTER_S } from "../../diagnostics/losses.ts";
 import type { ChangeManyOptions, OperatorOutcome, Resumed, Step } from "../../store/operations.ts";
 import type { Foreseen, ForeseeOptions } from "../../store/search/search.ts";
 import type { Store } from "../../store/store.ts";
+import { isLostWithKey } from "../../store/superseded.ts";
 import { unseenLosses } from "../../store/unseen.ts";
 import type { HoldScope, Selection } from "../../store/view.ts";
 import { selectionIn } from "../messages/filters.ts";
@@ -36,6 +37,8 @@ export interface Effect {
   readonly refused?: Step["refused"];
   /** How many scheduled messages a retry would send early. */
   readonly early?: number;
+  /** How many superseded messages a retry would send. */
+  readonly superseded?: number;
   /** For IDs: the outcome for each message. */
   readonly outcomes?: readonly OperatorOutcome[];
   /** The copies from restores that a purge would delete. */
@@ -77,11 +80,15 @@ async function previewIds(
   const found = changed.length > 0 ? changed : existing;
   const counts = new Map<string, number>();
   for (const { row } of changed) counts.set(row.deliver_to, (counts.get(row.deliver_to) ?? 0) + 1);
+  const lost = changed.flatMap(({ row }) =>
+    operation.verb === "retry" && isLostWithKey(row) ? row.seq : [],
+  );
   return {
     operation: { ...operation, refs: found.map(({ row }) => ({ seq: row.seq })) },
     changes: counts.size > 0,
     counts,
     early: changed.filter((each) => "sent_early" in each).length,
+    superseded: lost.length === 0 ? 0 : (await (await store.searcher()).superseded(lost)).size,
     outcomes,
     isCurrent: async (later) => {
       for (const { row } of found) {
@@ -109,13 +116,14 @@ async function previewFilter(
     before: wholeMs(Math.min(given.before ?? now, now)),
   };
   const shown = await countMatches(store, { change, selection, maySample: true }, options);
-  const { refused, changed: counts, unread, early } = shown;
+  const { refused, changed: counts, unread, early, superseded = 0 } = shown;
   return {
     operation: { ...change, filter: selection },
     changes: counts.size > 0,
     counts,
     unread,
     early,
+    superseded,
     refused,
     // Old messages can join the filter too: a backup is put back, or what refused them is gone.
     isCurrent: async (later, laterOptions) =>
@@ -219,7 +227,7 @@ async function countMatches(
   const batches = await whenUnlocked(options, () => beginChange(store, request, options));
   for (;;) {
     const step = await whenUnlocked(options, () => batches.next());
-    if (step.done) return { refused: step.refused, early: step.early, changed: counts, unread: 0 };
+    if (step.done) return { ...step, changed: counts, unread: 0 };
     await pause(options);
   }
 }

@@ -193,7 +193,7 @@ export interface ForeseeOptions extends Pick<ChangeManyOptions, "selection" | "c
   readonly maySample?: boolean;
 }
 
-export interface Foreseen extends Pick<ChangeCounts, "refused" | "early"> {
+export interface Foreseen extends Pick<ChangeCounts, "refused" | "early" | "superseded"> {
   /** How many messages would change, by destination. */
   readonly changed: ReadonlyMap<string, number>;
   /** How many more would change, whose destinations were not read. */

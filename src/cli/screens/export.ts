@@ -42,7 +42,7 @@ export async function printExport(messages: AsyncIterable<Exported>, io: Io): Pr
     warn(
       io,
       `exported ${count(total.withdrawn, "cancelled or replaced message")}, which enqueue would ` +
-        `send; to omit such messages, select only ${filterFor(others)}`,
+        `send${adviceFor(others)}`,
     );
   if (total.expired > 0)
     warn(io, `left out the past expiry of ${count(total.expired, "message")}, so copies are sent`);
@@ -65,7 +65,8 @@ export async function printExport(messages: AsyncIterable<Exported>, io: Io): Pr
 }
 
 /** Withdrawn messages are stored as expired, so only a reason tells them from the others. */
-function filterFor(wanted: Readonly<Record<"status" | "reason", ReadonlySet<string>>>): string {
+function adviceFor(wanted: Readonly<Record<"status" | "reason", ReadonlySet<string>>>): string {
   const flag = wanted.status.has("expired") ? "reason" : "status";
-  return Array.from(wanted[flag], (value) => `--${flag} ${value}`).join(" ") || "--status pending";
+  const filter = Array.from(wanted[flag], (value) => `--${flag} ${value}`).join(" ");
+  return filter === "" ? "" : `; to omit such messages, select only ${filter}`;
 }

@@ -1,5 +1,6 @@
 /** Commands say on stderr what their result on stdout does not show. */
 import { describe, expect, test } from "bun:test";
+import { createServer, type AddressInfo, type Socket } from "node:net";
 import { Permanent } from "../../../src/index.ts";
 import { application, ENGINES } from "../../fixtures/library.ts";
 import { DISPATCH, Workstation } from "../../support/workstation.ts";
@@ -120,6 +121,7 @@ test("an export counts its withdrawn messages, and names a filter for the rest",
   };
   expect(await rest()).toEqual([3]);
   expect(await home.runLine("ls --export --status pending")).not.toContain("outbox:");
+  expect(await home.runLine("ls --export --status expired")).toMatch(/which enqueue would send$/m);
   await home.enqueue({});
   home.sql("UPDATE dispatch_outbox SET expires_at = created_at WHERE seq = 5");
   await home.runUnchecked(["run", "--once"]);
@@ -134,4 +136,38 @@ test("hold --all and a purge by tenant name the other sources, also in a script"
   expect(await home.runLine("hold --all")).toContain("outbox hold --all --source shop");
   await home.runLine("hold --all --source shop");
   expect(await home.runLine("hold --all")).not.toContain("shop");
+});
+
+test("config show gives up on a locked table", async () => {
+  await using app = await application("postgres");
+  await app.sql(`BEGIN; LOCK ${app.schema}.dispatch_told`);
+  const { code, stderr } = await app.cli("config", "show");
+  await app.sql("ROLLBACK");
+  expect([code, stderr]).toEqual([0, expect.stringContaining("is unavailable")]);
+}, 15_000);
+
+test("hold --all asks the other sources at the same time", async () => {
+  const waiting = new Set<Socket>();
+  let haveMet = false;
+  await using server = createServer((socket) => {
+    waiting.add(
+      socket
+        .resume()
+        .on("error", () => {})
+        .on("end", () => waiting.delete(socket)),
+    );
+    socket.once("data", () => {
+      haveMet ||= [...waiting].filter((each) => !each.destroyed).length === 2;
+      if (haveMet) for (const each of waiting) each.destroy();
+    });
+  });
+  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+  const url = `postgres://u@127.0.0.1:${(server.address() as AddressInfo).port}`;
+  using home = new Workstation().settings({
+    sources: { a: `${url}/a`, b: `${url}/b` },
+    dispatch: DISPATCH,
+  });
+  await home.enqueue({});
+  expect(await home.runLine("hold --all")).toMatch(/a is unavailable.*b is unavailable/s);
+  expect(haveMet).toBe(true);
 });

@@ -5,10 +5,12 @@
 import { type ChangeBatchOptions, targeted } from "./batches.ts";
 import type { ChangeManyOptions } from "./operations.ts";
 
+const NONE = -1;
+
 /**
  * Runners take the oldest messages first, so a withdrawal starts there too. But a message waits for
- * the older ones of its ordering key, and for the slots of running messages. So each key goes newest
- * first, in the place of its oldest message, and the running messages go last.
+ * the older ones of its ordering key, and for the slots of running messages. So each key goes
+ * newest first, in the place of its oldest message, and the running messages go last.
  * @param keys the ordering key of each message, by its index
  */
 export function withdrawalOrder<T>(
@@ -16,9 +18,24 @@ export function withdrawalOrder<T>(
   keys: readonly (string | null)[],
   isRunning: (each: T) => boolean,
 ): T[] {
-  const queues = Map.groupBy(oldestFirst, (_, at) => keys[at] ?? at);
-  const all = [...queues.values()].flatMap((queue) => queue.toReversed());
-  return all.filter((each) => !isRunning(each)).concat(all.filter(isRunning));
+  // An array for each key would be slow with a million keys, so each message links to an older one.
+  const newest = new Map<string, number>();
+  const older = keys.map((key, at) => {
+    if (key === null) return NONE;
+    const previous = newest.get(key) ?? NONE;
+    newest.set(key, at);
+    return previous;
+  });
+  const [waiting, running]: [T[], T[]] = [[], []];
+  keys.forEach((key, oldest) => {
+    if (older[oldest] !== NONE) return;
+    const start = key === null ? oldest : (newest.get(key) ?? oldest);
+    for (let at = start; at !== NONE; at = older[at] ?? NONE) {
+      const each = oldestFirst[at];
+      if (each !== undefined) (isRunning(each) ? running : waiting).push(each);
+    }
+  });
+  return waiting.concat(running);
 }
 
 /** Whether a change by filter ends unfinished messages. Any other goes oldest first. */

@@ -456,7 +456,7 @@ export const FEATURE_FAULTS: readonly Fault[] = [
   },
   {
     name: "a cancel by filter goes oldest first",
-    edits: [["store/change_order.ts", "queue.toReversed()", "queue"]],
+    edits: [["store/change_order.ts", "newest.set(key, at);", ""]],
     check: "withdrawal",
     scenario: {
       runners: 1,

@@ -49,7 +49,8 @@ export function retryInSteps(wanted: readonly Ended[], reach: Reach, view: View)
   }
   return steps.map(({ messages, filter }, at) => {
     const next = at === 0 ? "Retry the first" : "Then retry";
-    const label = `${messages.length === wanted.length ? "Retry" : next} ${count(messages.length, "message")}`;
+    const verb = messages.length === wanted.length ? "Retry" : next;
+    const label = `${verb} ${count(messages.length, "message")}`;
     const expiry = expiryFor(messages, view.now);
     if (filter !== null) return byFilter(label, "retry", { ...filter, ...expiry }, view.naming);
     const seqs = messages.map(({ seq }) => seq);

@@ -61,7 +61,7 @@ export interface Searcher {
   deadErrors(since: number): Promise<readonly Failed[]>;
   /** Returns the newest dead letters after this time that have expired, and that have not. */
   newestDead(since: number): Promise<readonly Lost[]>;
-  /** Returns the oldest dead letters after this time if a recent one is superseded, or else none. */
+  /** Returns the oldest dead letters after this time if a recent one is superseded, else none. */
   deadIfSuperseded(since: number): Promise<readonly Lost[]>;
   /** Returns those of these messages whose dedup key a newer message has taken. */
   superseded(seqs: readonly number[]): Promise<ReadonlySet<number>>;

@@ -53,10 +53,10 @@ export interface TurnState {
 export const FEW_KEPT = 64;
 
 /** A running message that was put on hold is no longer ready. */
-const STATE = `SELECT iif(EXISTS (SELECT 1 FROM main.dispatch_outbox INDEXED BY dispatch_flight
-      WHERE status = 'delivering' AND holder IS NOT $counted),
-    (SELECT min(o.kind) ${READY_BY_KIND}) IS NOT (SELECT max(o.kind) ${READY_BY_KIND})
-      OR EXISTS (SELECT 1 FROM main.dispatch_holds), 0) AS is_mixed,
+const STATE = `SELECT iif((SELECT min(o.kind) ${READY_BY_KIND}) IS NOT (SELECT max(o.kind) ${READY_BY_KIND})
+      OR EXISTS (SELECT 1 FROM main.dispatch_holds),
+    EXISTS (SELECT 1 FROM main.dispatch_outbox INDEXED BY dispatch_flight
+      WHERE status = 'delivering' AND holder IS NOT $counted), 0) AS is_mixed,
   (SELECT count(*) FROM (SELECT 1 FROM ${WITH_KEPT_TURNS}
     WHERE d.kept_turns IS NOT NULL AND d.due_at <= $now LIMIT ${FEW_KEPT + 1})) AS kept`;
 

@@ -10,6 +10,7 @@ import {
   CHOICE,
   type Choice,
   claimParams,
+  type ClaimNextOptions,
   DUE_ROWS,
   FIRST,
   HEALTHY,
@@ -20,10 +21,9 @@ import {
   type Search,
   unpaused,
 } from "./claim.ts";
-import type { Level } from "./levels.ts";
 import { IN_PACE } from "./pace.ts";
 import { type Handle, statement } from "./sqlite.ts";
-import { keptTurn, loadOf, loadParams, WITH_KEPT_TURNS } from "./turns.ts";
+import { keptTurn, loadOf, loadParams, type TurnState, WITH_KEPT_TURNS } from "./turns.ts";
 
 /** The distinct values of `flight`, in order. */
 const FLIGHTS = `WITH RECURSIVE level (n) AS (
@@ -83,7 +83,12 @@ const MOST_TIES = 100;
 
 type Found = Offer & Choice & { readonly flight: number };
 
-export function searchByDestination(db: Handle, { options, turns }: Level): Search<Found> {
+/** @param turns without it, the order is that of the index */
+export function searchByDestination(
+  db: Handle,
+  options: ClaimNextOptions,
+  turns?: TurnState,
+): Search<Found> {
   const params = Object.assign(claimParams(options), loadParams(options));
   const { now, paceS, takesTurns } = options;
   const { byTurn, byDueTime, withKeptTurns } = paceS > 0 ? PACED : UNPACED;
@@ -102,10 +107,10 @@ export function searchByDestination(db: Handle, { options, turns }: Level): Sear
     const last = found[count - 1];
     const hasRivals = found.length > 1 || last !== undefined;
     const earlier = [
-      ...(turns.is_mixed && hasRivals
+      ...(turns?.is_mixed && hasRivals
         ? find(lessLoaded, count, last?.load === 0 ? last.turn : now)
         : []),
-      ...(turns.kept > 0 && takesTurns ? find(withKeptTurns, count) : []),
+      ...(turns?.kept && takesTurns ? find(withKeptTurns, count) : []),
     ];
     if (earlier.length === 0) return found;
     return [...new Map([...found, ...earlier].map((each) => [each.deliver_to, each])).values()]

@@ -89,7 +89,7 @@ export function searchByKind(db: Handle, level: Level, wanted: number): Search<C
     ...loadParams(options),
     turns,
     is_plain: isPlain,
-    is_mixed: level.turns.is_mixed,
+    is_mixed: level.turns?.is_mixed ?? 1,
   };
   const routed = JSON.stringify(kinds);
   const enough = wanted + SPARE_DESTINATIONS;

@@ -21,7 +21,7 @@ import { isPaced, noteStart } from "./pace.ts";
 import { countProbes, probeFor } from "./probes.ts";
 import { COLUMNS, type Handle, statement } from "./sqlite.ts";
 import { keptApart } from "./suspects.ts";
-import { keepTurns, noteTurns } from "./turns.ts";
+import { keepTurns, noteTurns, turnState } from "./turns.ts";
 
 /**
  * A transaction stops claiming after this many milliseconds. If claims are slow, other processes
@@ -57,9 +57,10 @@ export function claimDue(
   let size = Math.min(atMost, LARGEST_BATCH, atFirst);
   for (const level of levels) {
     const before = claimed.length;
+    const { turns = turnState(db, options) } = level;
     const search: Search<Offer> = level.isByKind
       ? searchByKind(db, level, atMost - claimed.length)
-      : searchByDestination(db, level);
+      : searchByDestination(db, level.options, turns);
     for (let offers = search.offers(size); offers.length > 0; offers = search.offers(size)) {
       const chosen = choose(search, offers, size, options).map((row) => probeFor(db, row, options));
       const apart = keptApart(db, chosen, options);
@@ -71,7 +72,7 @@ export function claimDue(
       }
       const cut = chosen.findIndex((row, at) => row.is_fragile && claimed.length + at >= freeSlots);
       const starting = cut < 0 ? chosen : chosen.slice(0, cut);
-      if (level.leftOut.length + level.turns.kept > 0)
+      if (level.leftOut.length + turns.kept > 0)
         keepTurns(db, starting, level.leftOut, options.now);
       const rows = claimAll(db, starting, options, entropy);
       countProbes(db, starting);

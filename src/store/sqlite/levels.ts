@@ -13,7 +13,8 @@ export interface Level {
   readonly kinds: readonly string[];
   /** The due kinds that it does not claim. */
   readonly leftOut: readonly string[];
-  readonly turns: TurnState;
+  /** Missing if the claims of a higher priority will have changed it. */
+  readonly turns?: TurnState;
   readonly isByKind: boolean;
   /** Whether a kind with its own limits or circuit is among them, or may be running. */
   readonly isLimited: boolean;
@@ -78,8 +79,7 @@ export function levelsToSearch(db: Handle, options: ClaimNextOptions): Level[] {
         level === levels.at(-1) ? options : { ...options, kinds: leases, defaultLeaseS: null },
       kinds,
       leftOut,
-      // The higher priorities start messages of other kinds, and keep turns for this one.
-      turns: level === levels[0] ? turns : { is_mixed: 1, kept: turns.kept + 1 },
+      ...(level === levels[0] && { turns }),
       isByKind: needsKinds || prefersKinds || anyOf([...leftOut, ...paced], READY_BY_KIND, few),
       isLimited,
     };

@@ -1,7 +1,7 @@
 /**
  * Keeps the turns of lanes that have not used them. A destination's turn is the later of its due
- * time and its last start, whatever the kind. A lane in `kept_turns` has an earlier one: it was left
- * out of the claim that made that start, or its own claim was given back.
+ * time and its last start, whatever the kind. A lane in `kept_turns` has an earlier one: it was
+ * left out of the claim that made that start, or its own claim was given back.
  */
 import type { Dispatch } from "../../core/dispatch.ts";
 import type { Choice, ClaimNextOptions, Offer } from "./claim.ts";
@@ -54,9 +54,9 @@ export const FEW_KEPT = 64;
 
 /** A running message that was put on hold is no longer ready. */
 const STATE = `SELECT iif((SELECT min(o.kind) ${READY_BY_KIND}) IS NOT (SELECT max(o.kind) ${READY_BY_KIND})
-      OR EXISTS (SELECT 1 FROM main.dispatch_holds),
-    EXISTS (SELECT 1 FROM main.dispatch_outbox INDEXED BY dispatch_flight
-      WHERE status = 'delivering' AND holder IS NOT $counted), 0) AS is_mixed,
+      OR (SELECT max(id) FROM main.dispatch_holds) IS NOT NULL,
+    EXISTS (SELECT 1 FROM main.dispatch_outbox INDEXED BY dispatch_due WHERE status IN ('pending', 'delivering')
+      AND status = 'delivering' AND next_attempt_at > $now AND holder IS NOT $counted), 0) AS is_mixed,
   (SELECT count(*) FROM (SELECT 1 FROM ${WITH_KEPT_TURNS}
     WHERE d.kept_turns IS NOT NULL AND d.due_at <= $now LIMIT ${FEW_KEPT + 1})) AS kept`;
 

@@ -144,7 +144,7 @@ test("config show gives up on a locked table", async () => {
   const { code, stderr } = await app.cli("config", "show");
   await app.sql("ROLLBACK");
   expect([code, stderr]).toEqual([0, expect.stringContaining("is unavailable")]);
-}, 15_000);
+});
 
 test("hold --all asks the other sources at the same time", async () => {
   const waiting = new Set<Socket>();

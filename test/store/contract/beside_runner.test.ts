@@ -11,6 +11,7 @@ import type { Store } from "../../../src/store/store.ts";
 import { BY, CANCEL_ALL, finish, move, RETRY } from "../../fixtures/store/changes.ts";
 import { T0 } from "../../support/basics.ts";
 import { forEachEngine, SqliteWorld } from "../../support/engines.ts";
+import { PostgresWorld } from "../../support/postgres_world.ts";
 import type { World } from "../../support/world.ts";
 
 const CANCEL = { verb: "cancel" } as const;
@@ -56,7 +57,7 @@ function besideRunner(world: World, perDestination = 100) {
   return { store, sent, run, options: { ...BY, clock: world.deps.clock } };
 }
 
-forEachEngine((open, engine) => {
+forEachEngine((open) => {
   test.each<[string, Operation]>([
     ["cancel by key", { ...CANCEL, filter: { orderingKey: ["k0", "k1"] } }],
     ["forced cancel by tenant", { ...CANCEL, force: true, filter: { tenantId: ["acme"] } }],
@@ -82,17 +83,6 @@ forEachEngine((open, engine) => {
     const batches = besideRunner(world, 0).store.changeMany(CANCEL_ALL);
     while ((await batches.next()).changed < 2);
     expect(await world.count("dispatch_outbox WHERE status = 'expired' AND seq <= 2")).toBe(2);
-  });
-
-  test.if(engine === "postgres")("a batch locks the oldest messages that it leaves", async () => {
-    await using world = await open();
-    await queue(world);
-    // A row keeps the ID of the last transaction that locked it.
-    const neverLocked = () => world.count("dispatch_outbox WHERE seq = 6 AND xmax = '0'");
-    expect(await neverLocked()).toBe(1);
-    await world.store.changeMany(CANCEL_ALL).next();
-    expect(await world.count("dispatch_outbox WHERE seq = 6 AND status = 'pending'")).toBe(1);
-    expect(await neverLocked()).toBe(0);
   });
 
   test("an interrupted cancel from the dashboard sends nothing, and can be repeated", async () => {
@@ -155,4 +145,15 @@ forEachEngine((open, engine) => {
       expect([await here.claimSeqs(), await there.claimSeqs()]).toEqual([[], []]);
     expect(await there.count("dispatch_outbox")).toBe(length);
   });
+});
+
+test("on PostgreSQL, a batch locks the oldest messages that it leaves", async () => {
+  await using world = await PostgresWorld.open();
+  await queue(world);
+  // A row keeps the ID of the last transaction that locked it.
+  const neverLocked = () => world.count("dispatch_outbox WHERE seq = 6 AND xmax = '0'");
+  expect(await neverLocked()).toBe(1);
+  await world.store.changeMany(CANCEL_ALL).next();
+  expect(await world.count("dispatch_outbox WHERE seq = 6 AND status = 'pending'")).toBe(1);
+  expect(await neverLocked()).toBe(0);
 });

@@ -120,19 +120,19 @@ export const FEATURE_FAULTS: readonly Fault[] = [
     name: "a catch-up covers the kinds of other runners",
     text: "AND NOT options -> 'exceptKinds' ? kind",
     becomes: "",
-    foundBy: scenario(3),
+    foundBy: ["store/contract/catch_up.test.ts", "leaves the kinds of other runners"],
   },
   {
     name: "a catch-up begins with the newest message",
     text: "seq LIMIT (options",
     becomes: "seq DESC LIMIT (options",
-    foundBy: scenario(4),
+    foundBy: ["store/contract/catch_up.test.ts", "takes the oldest"],
   },
   {
     name: "a catch-up lets a message go first whose early attempt failed",
     text: "WHEN backoff_until > updated_at",
     becomes: "WHEN false",
-    foundBy: scenario(8),
+    foundBy: ["store/contract/catch_up.test.ts", "one message scouts"],
   },
   {
     name: "the lowest priority goes first",
@@ -204,7 +204,7 @@ export const FEATURE_FAULTS: readonly Fault[] = [
     name: "a pause is forgotten one success too soon",
     text: "+ 1 < 8",
     becomes: "+ 1 < 7",
-    foundBy: scenario(1),
+    foundBy: ["store/contract/rate_limits.test.ts", "gets eight attempts one at a time"],
   },
   {
     name: "the end of a pause releases the whole backlog",

@@ -3,6 +3,7 @@
  * happened.
  */
 import type { Database } from "bun:sqlite";
+import { waitsAfterCrash } from "../../fixtures/store/suspects.ts";
 import type { Entry } from "./journal.ts";
 import type { Process } from "./process.ts";
 import { isReplaced, type Pass, type State, type Transaction } from "./state.ts";
@@ -146,6 +147,8 @@ export class RunnerCounts {
             claim.lock_token === was.lock_token ||
             (claim.seq === was.seq && was.status === "pending" && isReplaced(was)),
         );
+      // The attempt before that backoff was another runner's.
+      if (isSettled !== true && waitsAfterCrash(is)) continue;
       own.attempted += Number(isSettled !== true);
       own.delivered += Number(is.reason_code === "dispatch.delivered.transport_ok");
       own.dead_letter += Number(is.status === "dead_letter");

@@ -63,9 +63,10 @@ forEachEngine((open) => {
       expect(await world.store.nextInMs()).toBeCloseTo(3_000, -1);
       await world.advanceClock(3);
       for (let accepted = 0; accepted < 8; accepted++) {
-        const probe = only(await world.claim());
+        const probes = await world.claim();
+        expect(probes).toHaveLength(1);
         expect(await lanes(world, chat({ perDestination: 9 }))).toEqual({});
-        await world.settle(probe);
+        await world.settle(only(probes));
       }
       expect(await lanes(world)).toEqual({ "chat seat-1": 6 });
     });

@@ -126,6 +126,8 @@ export class Capacity {
   ended(start: Start, outcome: Outcome): void {
     this.count(start.route, -1);
     this.long.ended(start);
+    if (outcome.kind === "ok" && [...this.limited.keys()].some((it) => this.roomIn(it) <= 0))
+      this.long.streamed(start);
     if (outcome.kind === "released" && outcome.exhausted) return this.refuse(start, outcome.error);
     if (!("report" in outcome) || outcome.report === null) return;
     this.hasRun = true;

@@ -2,6 +2,9 @@
  * Decides where a runner's own attempts keep the other kinds of their destination waiting. A short
  * attempt may do so, but a long one must not. It looks like one that hangs, however, so the
  * destinations with long attempts get further slots only while enough are left for the others.
+ *
+ * While a kind is at its `concurrency`, the others start out of turn, and a stream of them can keep
+ * a destination busy for ever. Its successes show that it does not hang, so it needs no such limit.
  */
 import { PRIORITIES } from "../core/priority.ts";
 import type { SharedSlots } from "../store/delivery.ts";
@@ -12,6 +15,8 @@ import type { Plan, Route } from "./plan.ts";
 const RESERVED = 1 / 4;
 /** A destination with this many kinds running gets no slot for another one. */
 const MOST_KINDS = 3;
+/** How many destinations with a stream are remembered. */
+const MOST_STREAMS = 16;
 
 export interface Attempt {
   readonly kind: string;
@@ -22,6 +27,8 @@ export interface Attempt {
 export class LongAttempts {
   /** The running attempts, each with the number of starts up to its own. */
   private readonly running = new Map<Attempt, number>();
+  /** The number of starts up to the latest success of each stream, oldest first. */
+  private readonly streams = new Map<string, number>();
   private starts = 0;
 
   started(attempt: Attempt): void {
@@ -30,6 +37,14 @@ export class LongAttempts {
 
   ended(attempt: Attempt): void {
     this.running.delete(attempt);
+  }
+
+  /** Notes a success while another kind is at its `concurrency`. */
+  streamed({ deliverTo }: Attempt): void {
+    this.streams.delete(deliverTo);
+    this.streams.set(deliverTo, this.starts);
+    if (this.streams.size > MOST_STREAMS)
+      this.streams.delete(this.streams.keys().next().value ?? "");
   }
 
   /** Returns undefined if the runner has only one kind. */
@@ -49,6 +64,7 @@ export class LongAttempts {
     const except = [...byPool].flatMap(([pool, attempts]) =>
       this.excused(attempts, pool?.slots ?? plan.concurrency),
     );
+    for (const [to, at] of this.streams) if (this.starts - at < plan.concurrency) except.push(to);
     return { groups, except };
   }
 

@@ -57,6 +57,10 @@ const CASES: Record<string, Traffic> = {
   "one long job in another worker, and few customers": beside(LONG, SPLIT, 12),
   "brief jobs in another worker": beside(BRIEF, SPLIT),
   "brief jobs of a higher priority": beside({ ...BRIEF, options: { priority: "high" } }, TOGETHER),
+  "a kind's concurrency, beside a stream of another kind": {
+    streams: { other: HOOKS, job: { to: customers(20), options: { concurrency: 2 } } },
+    workers: [{ kinds: ["other", "job"], concurrency: 8 }],
+  },
   "a kind's concurrency and short runs": alone(
     { to: customers(24), depth: 8, options: { concurrency: 4 } },
     { stopsAfter: 20 },

@@ -80,16 +80,20 @@ export async function play(
       await new Promise(setImmediate);
     }
   };
+  const ordered = <T extends object>(methods: T): T =>
+    Object.fromEntries(
+      Object.entries(methods).map(([name, it]) => [
+        name,
+        typeof it === "function" ? (...args: unknown[]) => inOrder(() => it(...args)) : it,
+      ]),
+    ) as T;
   const open = async (): Promise<Store> => {
     const store =
       world instanceof PostgresWorld
         ? createStore(world.client, world.deps)
         : await world.connect();
-    const methods = Object.entries(store).map(([name, it]) => [
-      name,
-      typeof it === "function" ? (...args: unknown[]) => inOrder(() => it(...args)) : it,
-    ]);
-    return { ...Object.fromEntries(methods), changed: async () => false, close: async () => {} };
+    const searcher = async () => ordered(await inOrder(() => store.searcher()));
+    return { ...ordered(store), searcher, changed: async () => false, close: async () => {} };
   };
 
   const starts: Start[] = [];

@@ -113,7 +113,8 @@ const SETUPS = fc.sample(SETUP, {
 function trafficOf(setup: (typeof SETUPS)[number]): Traffic {
   const { count, hasOrders, spreadMs, worker, layout, other: sort, ...job } = setup;
   const to = [...customers(count), ...(hasOrders ? ["order-#"] : [])];
-  const hooks = { ...HOOKS, depth: 2 };
+  // With more, they could fill every slot, and a lower priority would rightly wait.
+  const hooks = { ...HOOKS, options: { per_destination: 2 } };
   const other = { none: { to: [] }, hooks, long: LONG, brief: BRIEF }[sort];
   // A message in its backoff blocks its ordering key.
   if (job.isOrdered && job.options.max_attempts !== 1) job.failsEvery = Infinity;

@@ -37,7 +37,7 @@ export function claimOptions(
       for_handlers: claim.forHandlers === true,
       free_slots: claim.freeSlots,
       ranks: byKind([...(claim.priorities ?? [])], (priority) => PRIORITIES.indexOf(priority)),
-      ...(claim.takesTurns && turns?.toTerms()),
+      ...(claim.takesTurns && turns?.toOptions()),
       backoffs: byKind([...(claim.backoffs?.byKind ?? [])], (backoff) => backoff),
       default_backoff: claim.backoffs?.otherwise,
       slot_groups: claim.sharedSlots && Object.fromEntries(claim.sharedSlots.groups),

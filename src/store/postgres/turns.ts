@@ -54,7 +54,7 @@ export class Turns {
   }
 
   /** Returns its part of `outbox.claim_terms`. */
-  toTerms(): object {
+  toOptions(): object {
     const givenBack = this.rotations.flatMap((each) => [...each.givenBack.keys()]);
     return {
       starts: this.rotations.map(({ starts }) => Object.fromEntries(starts)),

@@ -161,7 +161,13 @@ export type Outcome =
    * No attempt can ever succeed. With a report: the exit code is a permanent one. Without: the
    * arguments can never be executed.
    */
-  | { readonly kind: "rejected"; readonly report: Report | null; readonly error: string }
+  | {
+      readonly kind: "rejected";
+      readonly report: Report | null;
+      readonly error: string;
+      /** Why outbox refused the URL, in words that the URL's owner may see. */
+      readonly refusal?: string;
+    }
   /** The settings are at fault: the command is missing or not executable. It never started. */
   | {
       readonly kind: "fault";

@@ -48,6 +48,8 @@ export interface Move {
   readonly pauseS?: number;
   /** The `Retry-After` of a failure, which a catch-up has to respect. */
   readonly askedMs?: number;
+  /** Why outbox refused the URL. */
+  readonly refusal?: string;
   /** Set if the message is due before its backoff ends: how long that lasts from now. */
   readonly backoffS?: number;
 }
@@ -100,7 +102,10 @@ export function moveAfter(outcome: Outcome, options: TransitionOptions): Move {
       if (outcome.throttled === true) return afterThrottle(outcome, options);
       return (keepsBackoff(outcome, options) ? afterRequestedWait : afterFailure)(outcome, options);
     case "rejected":
-      return dead("dispatch.dead_letter.rejected", "permanently rejected", outcome, options);
+      return {
+        ...dead("dispatch.dead_letter.rejected", "permanently rejected", outcome, options),
+        ...(outcome.refusal !== undefined && { refusal: outcome.refusal }),
+      };
     case "fault":
       return afterFault(outcome.error, options, outcome.destinationOnly);
     case "released":

@@ -72,6 +72,7 @@ type ReportKey =
   | "head"
   | "tail"
   | "error"
+  | "refusal"
   | "unanswered";
 
 export function reportOf({ metadata }: Transition): AttemptMetadata {

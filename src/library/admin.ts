@@ -1,13 +1,21 @@
 /** The operator's commands as library calls, on either engine. */
 import { currentHolds, isEverything, requireFuture } from "../app/operator/holds.ts";
-import { apply, type MessageChange, whenUnlocked } from "../app/operator/operations.ts";
+import { apply, type MessageChange } from "../app/operator/operations.ts";
 import { listPage } from "../app/messages/search.ts";
 import { withBody } from "../core/envelope.ts";
-import type { OperatorOutcome } from "../store/operations.ts";
+import { destinationOf, type OperatorOutcome } from "../store/operations.ts";
 import type { Store } from "../store/store.ts";
 import type { HoldScope, Listed } from "../store/view.ts";
-import { isConnectionUrl, nameProblem } from "../core/text.ts";
-import type { Admin, ChangeMessages, Delays, HoldFilter, MessageFilter } from "./api.ts";
+import { nameProblem } from "../core/text.ts";
+import { adminConnections } from "./admin_connections.ts";
+import type {
+  Admin,
+  ChangeMessages,
+  Delays,
+  HoldFilter,
+  MessageFilter,
+  OutboxOptions,
+} from "./api.ts";
 import {
   bad,
   boolean,
@@ -19,7 +27,7 @@ import {
   text,
   time,
 } from "./arguments.ts";
-import { type Backend, onDemand, type Use } from "./backend.ts";
+import type { Backend } from "./backend.ts";
 import { isFilter, OPERATOR_OPTIONS, type RetryOptions } from "./change.ts";
 import { READ_CIRCUITS, type ReadsCircuits } from "./circuits.ts";
 import { type Changed, changedOf, pageOf, selectionToChange } from "./filter.ts";
@@ -28,42 +36,48 @@ import { checkKindName } from "./kinds.ts";
 import { duration, seconds, withoutDates } from "./options.ts";
 import { warnOf1970, warnOfUndefined } from "./mistakes.ts";
 import { checkDelays } from "./request.ts";
+import { CHECK_FILTER, type ChecksFilters, strictCheck } from "./strict.ts";
 
 const ACTOR = "library";
 
-export function createAdmin(backend: Backend): Admin & ReadsCircuits {
-  const useStore = onDemand(() => backend.open("admin"), backend.idleMs);
-  const use: Use<Store> = (work) =>
-    isConnectionUrl(backend.path) ? useStore(work) : whenUnlocked(HERE, () => useStore(work));
+export function createAdmin(
+  backend: Backend,
+  { kinds = {}, strict }: OutboxOptions,
+): Admin & ReadsCircuits & ChecksFilters {
+  const { read, write } = adminConnections(backend);
+  const check = strict ? strictCheck(Object.keys(kinds), read) : undefined;
   const changer = (verb: MessageChange["verb"]): ChangeMessages =>
-    ((which: Id | MessageFilter, options: RetryOptions = {}) =>
-      use((store) => change(backend, store, verb, which, withoutDates(options)))) as ChangeMessages;
+    (async (which: Id | MessageFilter, options: RetryOptions = {}) => {
+      if (check) await check(verb, which);
+      return write((store) => change(backend, store, verb, which, withoutDates(options)));
+    }) as ChangeMessages;
   return {
     async get(id) {
       const ref = refOf(id);
-      const found = ref && (await use((store) => store.find(ref)));
+      const found = ref && (await read((store) => store.find(ref)));
       return found && { ...withBody(found.row), history: found.history };
     },
     list: (
       filter?: Parameters<Admin["list"]>[0],
       given?: { readonly bodies?: boolean | undefined },
     ) =>
-      use(async (store) => {
+      read(async (store) => {
         // `filters.map(outbox.list)` passes an index.
         const options = typeof given === "number" ? {} : (given ?? {});
         checkOptions("list() options", options, { bodies: boolean });
         const page = pageOf(withoutDates(filter === undefined ? {} : filter), await store.now());
+        await check?.("list", filter);
         const rows = await listPage(store, page);
         return options.bodies === true ? withBodies(store, rows) : rows;
       }),
-    stats: () => use((store) => store.metrics()),
+    stats: () => read((store) => store.metrics()),
     retry: changer("retry"),
     cancel: changer("cancel"),
     purge: changer("purge"),
     async ack(id, token) {
       const ref = refOf(id);
       checkToken(token);
-      return ref === null ? "not_found" : use((store) => store.ack(ref, token));
+      return ref === null ? "not_found" : write((store) => store.ack(ref, token));
     },
     async hold(filter, given = {}) {
       const options = withoutDates(given);
@@ -77,25 +91,34 @@ export function createAdmin(backend: Backend): Admin & ReadsCircuits {
       if (until !== undefined && options.for !== undefined)
         throw bad("for cannot be combined with until", "remove one");
       const forS = options.for === undefined ? null : seconds(options.for);
+      if (check) await check("hold", filter);
       const scope = scopeOf(filter);
       warnOfUndefined(backend, "hold", filter);
-      return use(async (store) => {
+      return write(async (store) => {
         await requireFuture(store, until, "until", "data");
         return apply(store, { verb: "hold", scope, forS, until, note }, { ...HERE, actor });
       });
     },
     async resume(filter, options = {}) {
-      checkOptions("resume() options", options, { actor: text });
+      checkOptions("resume() options", options, { actor: text, keep_holds: boolean });
+      if (check) await check("resume", filter);
       const scope = scopeOf(filter);
+      const only = options.keep_holds ? "circuit" : undefined;
+      if (only && destinationOf(scope) === null)
+        throw bad(
+          "keep_holds leaves nothing to resume for this filter",
+          "pass only deliver_to, to close its circuit breakers and end its pauses",
+        );
       warnOfUndefined(backend, "resume", filter);
       const which = isEverything(scope) ? "all" : scope;
-      return use((store) => store.resume(which, { actor: options.actor ?? ACTOR }));
+      return write((store) => store.resume(which, { actor: options.actor ?? ACTOR, only }));
     },
-    [READ_CIRCUITS]: () => use((store) => store.circuits()),
-    holds: () => use(currentHolds),
+    [CHECK_FILTER]: check,
+    [READ_CIRCUITS]: () => read((store) => store.circuits()),
+    holds: () => read(currentHolds),
     async release(kind) {
       checkKindName(kind);
-      return use((store) => store.releaseKind(kind));
+      return write((store) => store.releaseKind(kind));
     },
   };
 }

@@ -23,6 +23,8 @@ export interface Attempt {
   readonly error: string | null;
   /** Null unless outbox has recorded an HTTP request of its own. */
   readonly http: HttpAttempt | null;
+  /** Set if outbox refused the URL and made no request. It is safe to show to the URL's owner. */
+  readonly refusal?: string;
 }
 
 /**
@@ -42,6 +44,7 @@ export function attempts(message: { readonly history: readonly Transition[] } | 
     duration_ms: attempt.tookMs,
     error: errorOf(attempt),
     http: httpOf(attempt),
+    ...(typeof attempt.report.refusal === "string" && { refusal: attempt.report.refusal }),
   }));
 }
 

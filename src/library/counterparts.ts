@@ -7,9 +7,9 @@ function byName(hints: Readonly<Record<string, string>>): ReadonlyMap<string, st
 }
 
 const ANYWHERE = {
-  "max_attempts retry_for expires_in timeout backoff priority pace":
+  "max_attempts retry_for expires_in timeout backoff priority":
     "set it for a kind, in createOutbox(db, { kinds })",
-  "concurrency per_destination": "set it for a kind, or in the options of work()",
+  "concurrency per_destination pace": "set it for a kind, or in the options of work()",
   "circuit catch_up schedules retention": "set it in the options of work()",
   "to deliver_to defaults":
     "pass deliver_to to enqueue(); the lookup of webhook() can return a URL for each destination",

@@ -222,13 +222,11 @@ export interface ListFilter extends Filter {
   readonly after?: number | undefined;
 }
 
+/** @internal The keys of a `ListFilter` that select no messages. */
+export const PAGING = { limit: wholeNumber, oldest_first: boolean, after: wholeNumber };
+
 export function pageOf(filter: ListFilter, now: number = hostClock.now()): Page {
-  checkOptions("the filters", filter, {
-    ...FILTERS,
-    limit: wholeNumber,
-    oldest_first: boolean,
-    after: wholeNumber,
-  });
+  checkOptions("the filters", filter, { ...FILTERS, ...PAGING });
   const { limit = 50, oldest_first: oldestFirst = false, after, ...rest } = filter;
   return { selection: selectionOf(rest, now), limit, oldestFirst, after: after ?? null };
 }

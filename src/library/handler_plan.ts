@@ -1,6 +1,6 @@
 /** Builds a runner's plan from handlers and their options. */
 import { DEFAULT_BACKOFF } from "../core/backoff.ts";
-import { parseDuration } from "../core/duration.ts";
+import { parseDuration, parsePace } from "../core/duration.ts";
 import { occurrenceOf } from "../core/stored_text.ts";
 import type { CircuitOptions } from "../store/delivery.ts";
 import type { Plan, Route } from "../runner/plan.ts";
@@ -10,7 +10,16 @@ import type { Transport } from "../transport/transport.ts";
 import type { DrainOptions, KindOptions, Kinds, Message, WorkOptions } from "./api.ts";
 import { bad, boolean, type Check, nameOf, wholeNumber } from "./arguments.ts";
 import { attemptsOf, backoffOf, kindOf, validateBody } from "./kinds.ts";
-import { callback, countUpTo, duration, nested, object, seconds, UNLIMITED } from "./options.ts";
+import {
+  callback,
+  countUpTo,
+  duration,
+  nested,
+  object,
+  pace,
+  seconds,
+  UNLIMITED,
+} from "./options.ts";
 import { isWebhook } from "./webhook.ts";
 
 const MAX_PREFETCH = 1_000;
@@ -25,6 +34,7 @@ export const WORK_OPTIONS: Readonly<Record<keyof WorkOptions, Check>> = {
   concurrency: countUpTo(10_000),
   prefetch: countUpTo(MAX_PREFETCH, 0),
   per_destination: countUpTo(UNLIMITED),
+  pace,
   circuit: nested("circuit", { failures: wholeNumber, cooldown: duration(1) }),
   catch_up: boolean,
   lease: duration(1_000),
@@ -112,6 +122,9 @@ export function handlerPlan(
   const isWide = hasWebhooks && options.concurrency === undefined;
   const isDivided = isWide && [...handled.values()].some((kind) => !kind.isWebhook);
   const transport = options.skip_waits ? withoutPauses(given) : given;
+  const paceOf = ({ pace: text }: Pick<KindOptions, "pace">): number | undefined =>
+    text === undefined || options.skip_waits ? undefined : parsePace(text) / 1_000;
+  const paceS = paceOf(options) ?? 0;
   const routeOf = (name: string, kind: HandledKind): Route => ({
     transport: isDivided
       ? { ...transport, pool: kind.isWebhook ? POOLS.webhooks : POOLS.others }
@@ -122,7 +135,7 @@ export function handlerPlan(
     hasCircuit: kind.isWebhook,
     concurrency: kind.concurrency,
     perDestination: kind.per_destination ?? perDestinationOf(kind, options),
-    paceS: kind.pace === undefined ? undefined : seconds(kind.pace),
+    paceS: paceOf(kind),
     policy: {
       backoff: backoffOf(kind),
       onConfigError: "wait",
@@ -134,10 +147,11 @@ export function handlerPlan(
     defaultRoute: null,
     policy: { backoff: DEFAULT_BACKOFF, onConfigError: "wait" },
     concurrency: options.concurrency ?? (isWide ? WEBHOOK.slots : SLOTS),
-    // A prefetched claim takes the next free slot, whichever pool owns it.
-    prefetch: isDivided ? 0 : options.prefetch,
+    // A prefetched claim takes the next free slot, whichever pool owns it. A pace spaces claims,
+    // so claims that had waited would start together.
+    prefetch: isDivided || paceS > 0 ? 0 : options.prefetch,
     perDestination: options.per_destination ?? UNLIMITED,
-    paceS: 0,
+    paceS,
     circuit: circuitOf([...handled.values()], options),
     catchUp: options.catch_up === true,
     publishesRoutes: hasWebhooks,

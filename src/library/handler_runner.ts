@@ -10,7 +10,7 @@ import { MAX_TIMER_MS, setTimer } from "../platform/timers.ts";
 import { runForever, runOnce } from "../runner/loop.ts";
 import type { Plan } from "../runner/plan.ts";
 import type { SettleAndClaimOptions, SettledAndClaimed } from "../store/delivery.ts";
-import { runnersFor, workerPath } from "../store/runners.ts";
+import { workerPath } from "../store/runners.ts";
 import type { Store } from "../store/store.ts";
 import { type HandlerTransport, handlerTransport, REACTION_MS } from "../transport/handler.ts";
 import type { DrainOptions, WorkCounts, Worker, WorkOptions } from "./api.ts";
@@ -174,7 +174,8 @@ export class HandlerRunner {
       // Other kinds belong to other runners, so they are not a fault of this one.
       dueKinds: async () => [],
       sweep: async (retention, isAlive, only) => {
-        const isLeftToOthers = this.options.retention === undefined && (await isShared(store));
+        // The settings of `outbox run` may keep messages for longer.
+        const isLeftToOthers = this.options.retention === undefined && (await store.hadRunner());
         if (!isLeftToOthers) return store.sweep(retention, isAlive, only);
         const swept = await store.sweep(KEEP_FOREVER, isAlive, only);
         return { ...swept, mayHaveKept: false, isLeftToOthers };
@@ -211,12 +212,3 @@ export class HandlerRunner {
 }
 
 const KEEP_FOREVER = { deliveredS: 0, deadLetterS: 0, inboxS: 0 };
-
-/** Whether `outbox run` has used this database. Its settings may keep messages for longer. */
-async function isShared(store: Store): Promise<boolean> {
-  const { running, ended, once } = runnersFor(null, await store.runners());
-  if (running.length > 0 || ended !== null || once !== null) return true;
-  // The counters outlast the records of runners. The empty kind stands for all beyond the 100th.
-  const own = ["", ...(await store.handlerKinds())];
-  return (await store.metrics()).attempts.some(({ kind }) => !own.includes(kind));
-}

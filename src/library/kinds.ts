@@ -9,7 +9,7 @@ import { nameProblem } from "../core/text.ts";
 import type { BodySchema, KindOptions, Kinds, Validation } from "./api.ts";
 import { bad, boolean, type Check, checkOptions } from "./arguments.ts";
 import { COUNTERPARTS } from "./counterparts.ts";
-import { countUpTo, duration, nested, UNLIMITED } from "./options.ts";
+import { countUpTo, duration, nested, pace, UNLIMITED } from "./options.ts";
 
 const KIND_OPTIONS: Readonly<Record<keyof KindOptions, Check>> = {
   body: (value) =>
@@ -32,7 +32,7 @@ const KIND_OPTIONS: Readonly<Record<keyof KindOptions, Check>> = {
     PRIORITIES.some((each) => each === value) ? null : 'must be "high", "normal" or "low"',
   concurrency: countUpTo(10_000),
   per_destination: countUpTo(UNLIMITED),
-  pace: duration(),
+  pace,
   handler: boolean,
 };
 

@@ -2,6 +2,7 @@
 import type { Answer } from "../core/dispatch.ts";
 import { type CheckedRequest, duplicateWarnings } from "../core/request.ts";
 import { hostClock } from "../platform/host.ts";
+import { bad } from "./arguments.ts";
 import { warn } from "./log.ts";
 import { DURATIONS, type Times } from "./request.ts";
 
@@ -47,8 +48,19 @@ export function warnOf1970(all: readonly Times[]): void {
 }
 
 /** The filter keys whose value is `undefined`, which is usually a value that was not found. */
-export function undefinedKeys(filter: object): string[] {
+function undefinedKeys(filter: object): string[] {
   return Object.entries(filter).flatMap(([key, value]) => (value === undefined ? key : []));
+}
+
+/** @param optional the keys that may be `undefined` */
+export function refuseUndefined(
+  call: string,
+  filter: object,
+  optional: readonly string[] = [],
+): void {
+  const missing = undefinedKeys(filter).find((key) => !optional.includes(key));
+  if (missing !== undefined)
+    throw bad(`the filter ${missing} of ${call}() is undefined`, "pass a value, or omit the key");
 }
 
 /** The warnings that were given for each outbox or database. */
@@ -58,7 +70,9 @@ const given = new WeakMap<object, Set<string>>();
 export function warnOfUndefined(owner: object, call: string, filter: object): void {
   for (const key of undefinedKeys(filter).filter((each) => each !== "all")) {
     const fix = key === "tenant_id" ? "use forTenant(outbox, id)" : "pass a value";
-    const text = `${call}() ignores the filter ${key}, because it is undefined; ${fix}, or omit the key`;
+    const text =
+      `${call}() ignores the filter ${key}, because it is undefined; ${fix}, or omit the key. ` +
+      "With createOutbox(db, { strict: true }), such a filter throws";
     const warned = given.get(owner) ?? new Set();
     if (!warned.has(text)) warn(text);
     given.set(owner, warned.add(text));

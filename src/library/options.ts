@@ -1,6 +1,6 @@
 /** Checks and converts the values that only `createOutbox` accepts. */
 import { isDate } from "../core/clock.ts";
-import { formatDuration, parseDuration } from "../core/duration.ts";
+import { formatDuration, parseDuration, parsePace } from "../core/duration.ts";
 import { type Check, checkOptions } from "./arguments.ts";
 
 /** A `per_destination` that never applies. */
@@ -30,6 +30,15 @@ export function duration(minMs = 0, maxMs = Infinity): Check {
     }
   };
 }
+
+export const pace: Check = (value) => {
+  try {
+    parsePace(typeof value === "string" ? value : "");
+    return null;
+  } catch {
+    return 'must be a duration such as "200ms", or a rate of at most 1000/s such as "5/s"';
+  }
+};
 
 export function nested(name: string, checks: Readonly<Record<string, Check>>): Check {
   return (value) => {

@@ -2,7 +2,7 @@
 import { ownConnections } from "../store/postgres/drivers/application.ts";
 import { createAdmin } from "./admin.ts";
 import type { EnqueueOptions, Kinds, Outbox, OutboxInbox, OutboxOptions } from "./api.ts";
-import { bad, type Check, checkClaim, checkOptions, inboxRef } from "./arguments.ts";
+import { bad, boolean, type Check, checkClaim, checkOptions, inboxRef } from "./arguments.ts";
 import { type Backend, within } from "./backend.ts";
 import { JOIN, type JoinsTransactions } from "./cancel_by_key.ts";
 import { COUNTERPARTS } from "./counterparts.ts";
@@ -30,7 +30,7 @@ export function createOutbox<K extends Kinds = Kinds>(
   db: object,
   options: OutboxOptions<K> = {},
 ): Outbox<K> {
-  const checks = { kinds: object, schema: schemaName };
+  const checks = { kinds: object, schema: schemaName, strict: boolean };
   checkOptions("createOutbox() options", options, checks, COUNTERPARTS);
   const { kinds } = options;
   const declared = kinds ?? ({} as K);
@@ -50,7 +50,7 @@ export function createOutbox<K extends Kinds = Kinds>(
   const joins: JoinsTransactions = { [JOIN]: (tx) => backend.join(tx) };
 
   return {
-    ...createAdmin(backend),
+    ...createAdmin(backend, options),
     ...joins,
     kinds: declared,
     inbox: createInbox(backend),

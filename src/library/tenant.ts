@@ -12,8 +12,9 @@ import {
   selectionToChange,
   WITHOUT_ALERTS,
 } from "./filter.ts";
-import { undefinedKeys } from "./mistakes.ts";
+import { refuseUndefined } from "./mistakes.ts";
 import { withoutDates } from "./options.ts";
+import { CHECK_FILTER, type ChecksFilters } from "./strict.ts";
 
 /** The messages of one tenant. To these calls, no other message exists. */
 export interface TenantMessages extends Pick<
@@ -43,6 +44,8 @@ export function forTenant(outbox: TenantMessages, id: string): TenantMessages {
       "pass the tenant_id that you enqueue with",
     );
 
+  // The outbox never sees the `tenant_id` of a filter, nor a filter for another tenant.
+  const check = (outbox as ChecksFilters)[CHECK_FILTER];
   const scope = { tenant_id: id, [WITHOUT_ALERTS]: true };
   const alerts = {
     tenant_id: id,
@@ -67,6 +70,7 @@ export function forTenant(outbox: TenantMessages, id: string): TenantMessages {
     options: { readonly bodies?: boolean | undefined } = {},
   ): ReturnType<Admin["list"]> => {
     pageOf(withoutDates(filter));
+    await check?.("list", filter);
     return admitsTenant(filter) ? outbox.list({ ...filter, ...scope }, options) : [];
   };
 
@@ -75,12 +79,8 @@ export function forTenant(outbox: TenantMessages, id: string): TenantMessages {
       const which: Id | ChangeFilter = typeof given === "object" ? withoutDates(given) : given;
       // The tenant of a message never changes, so it cannot differ by the time of the change.
       if (!isFilter(which)) return outbox[verb]((await get(which))?.id ?? UNKNOWN_ID, options);
-      const [missing] = undefinedKeys(which);
-      if (missing !== undefined)
-        throw bad(
-          `the filter ${missing} of ${verb}() is undefined`,
-          "pass a value, or omit the key",
-        );
+      refuseUndefined(verb, which);
+      await check?.(verb, which);
       // With the tenant added, an empty filter would be accepted.
       selectionToChange(which, verb);
       const { all, ...filter }: Filter & { readonly all?: true | undefined } = which;

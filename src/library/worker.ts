@@ -43,15 +43,13 @@ const DRAIN_OPTIONS = { ...WORK_OPTIONS, skip_waits: boolean, signal, abandon: b
 
 export async function drain(
   backend: Backend,
-  kinds: Handled,
+  handled: Handled,
   options: DrainOptions,
   declared: Kinds | undefined,
 ): Promise<WorkCounts> {
   checkOptions("drain() options", options, DRAIN_OPTIONS, COUNTERPARTS);
   const schedules = await schedulePlans(options.schedules, declared, backend.path);
   const skipsWaits = options.skip_waits === true;
-  const handled = new Map(kinds);
-  if (skipsWaits) for (const [name, kind] of kinds) handled.set(name, { ...kind, pace: undefined });
   const use = onDemand(() => backend.open("admin"));
   const total = newCounters();
   while (options.signal?.aborted !== true) {

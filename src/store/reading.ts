@@ -112,3 +112,18 @@ export function* deadLetters(db: Sql): Work<DeadLetters[]> {
   );
   return rows.map((each) => ({ ...each, reason: shortReason(each.reason) }));
 }
+
+/** The messages come last, because no index has them all by kind. */
+export function* knowsKind(db: Sql, kind: string): Work<boolean> {
+  const tables = [
+    ...((yield* db.has("handlers")) ? ["handler_kinds"] : []),
+    ...((yield* db.has("routes")) ? ["routes"] : []),
+    "counters",
+    "holds",
+    "outbox",
+  ];
+  const rows = tables.map(
+    (each) => `SELECT 1 FROM ${db.schema}.dispatch_${each} WHERE kind = $kind`,
+  );
+  return (yield* db.get(`${rows.join(" UNION ALL ")} LIMIT 1`, { kind })) !== null;
+}

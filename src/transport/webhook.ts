@@ -3,7 +3,7 @@ import type { Dispatch, Outcome } from "../core/dispatch.ts";
 import { type Endpoint, parseHttpUrl, PERMANENT_STATUSES, type Secret } from "../core/http.ts";
 import { hostClock } from "../platform/host.ts";
 import { MAX_TIMER_MS } from "../platform/timers.ts";
-import { HttpTransport } from "./http/http.ts";
+import { HttpTransport, rejected } from "./http/http.ts";
 import { nodeNetwork, runtimeProblem } from "./http/node_network.ts";
 
 /** @internal */
@@ -39,11 +39,7 @@ export async function sendWebhook(
 ): Promise<Outcome> {
   const parsed = parseHttpUrl(url);
   if (parsed === null)
-    return {
-      kind: "rejected",
-      report: null,
-      error: "the webhook's url is not an http:// or https:// URL",
-    };
+    return rejected("the webhook's url is not an http:// or https:// URL", "invalid");
   const problem = runtimeProblem(headers, rules.allow_private ? undefined : parsed);
   if (problem !== null) return { kind: "fault", error: problem };
   const endpoint: Endpoint = {

@@ -24,6 +24,7 @@ test.each([
   "attempts",
   "kind_expiry",
   "cancel_by_key",
+  "strict",
 ])("test/library/%s.test.ts passes under Vitest", async (name) => {
   await using db = await freshDatabase();
   const env = ["env", "NO_COLOR=1", `DATABASE_URL=${db.address}`, `OUTBOX_BIN=${OUTBOX_BIN}`];

@@ -1,6 +1,6 @@
 /** What `attempts` and `circuits` report. This runs on Node too. */
 import { describe, expect, test } from "bun:test";
-import { attempts, circuits, Snooze, webhook } from "../../src/index.ts";
+import { attempts, circuits, Permanent, Snooze, webhook } from "../../src/index.ts";
 import { customers, ignore } from "../fixtures/customers.ts";
 import { application, ENGINES, errorOf, until } from "../fixtures/library.ts";
 import { output } from "../fixtures/output.ts";
@@ -47,6 +47,39 @@ describe.each([...ENGINES])("%s", (engine) => {
     ]);
     const starts = all.map(({ started_at }) => started_at);
     expect(starts).toEqual(starts.toSorted((a, b) => a - b));
+  });
+
+  test("a refused URL has a reason that names no host or setting", async () => {
+    await using app = await application(engine);
+    using server = await customers(() => 400);
+    const outbox = app.outbox();
+    await outbox.enqueue(app.db, "event", {}, { deliver_to: "acme" });
+    const urls = [server.origin, server.origin.replace("127.0.0.1", "localhost"), "ftp://x", ""];
+    const disguised = Object.assign(new Permanent("ours"), { refusal: "ours" });
+    const hooks = urls.map((url) => webhook(() => ({ url })));
+    for (const event of [...hooks, webhook(() => Promise.reject(disguised)), server.hook()]) {
+      await outbox.drain({ event }, QUIET);
+      await outbox.retry(1);
+    }
+    const all = attempts(await outbox.get(1));
+    const hidden = { http: null, refusal: "the URL leads to a private or reserved address" };
+    const invalid = { http: null, refusal: "the URL is not a valid http:// or https:// URL" };
+    expect(all.slice(0, 4)).toMatchObject([hidden, hidden, invalid, invalid]);
+    expect(all.slice(4).map((each) => "refusal" in each)).toEqual([false, false]);
+  });
+
+  test("keep_holds ends a pause, and leaves the hold", async () => {
+    await using app = await application(engine);
+    using server = await customers(() => [429, { "retry-after": "3600" }]);
+    const outbox = app.outbox();
+    const [acme, keep] = [{ deliver_to: "acme" }, { keep_holds: true }];
+    await outbox.enqueue(app.db, "event", {}, acme);
+    await outbox.drain({ event: server.hook() }, QUIET);
+    await outbox.hold(acme);
+    expect(await outbox.resume(acme, keep)).toEqual({ holds: 0, circuit: "acme" });
+    for (const filter of [{ all: true }, { ...acme, kind: "event" }])
+      expect(await errorOf(() => outbox.resume(filter, keep))).toContain("nothing to resume");
+    expect(await outbox.resume(acme)).toEqual({ holds: 1, circuit: null });
   });
 
   test("a timeout belongs to the receiver only if the request had begun", async () => {

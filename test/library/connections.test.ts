@@ -1,6 +1,6 @@
 /** The connections that outbox opens by itself. test:integrations runs this on Node too. */
 import { expect, test } from "bun:test";
-import { createOutbox, OutboxError } from "../../src/index.ts";
+import { circuits, createOutbox, forTenant, OutboxError } from "../../src/index.ts";
 import { application, until } from "../fixtures/library.ts";
 import { latch, output, sleep } from "../fixtures/output.ts";
 
@@ -67,6 +67,37 @@ test("on SQLite, a worker outlives the application's connection", async () => {
   expect(await worker.stop()).toMatchObject({ delivered: 1 });
 });
 
+test("on PostgreSQL, reads pass blocked changes, on two connections in all", async () => {
+  await using app = await application("postgres");
+  let opened = 0;
+  await using pool = app.pool({ onConnect: () => void (opened += 1) });
+  const outbox = createOutbox(pool, { schema: app.schema });
+  await outbox.enqueue(app.db, "k", {}, { tenant_id: "acme" });
+  await app.sql(`BEGIN; SELECT FROM ${app.schema}.dispatch_outbox FOR UPDATE`);
+  const changes = Promise.all([1, 1, 1].map((id) => outbox.cancel(id)));
+  const blocked = `SELECT FROM pg_locks WHERE NOT granted AND pg_backend_pid() = ANY (pg_blocking_pids(pid))`;
+  await until(async () => (await app.db.query(blocked)).rowCount === 1);
+  const reads = [forTenant(outbox, "acme").list(), outbox.get(1), outbox.stats()];
+  const read = await Promise.all([...reads, outbox.holds(), circuits(outbox)]);
+  await app.sql("COMMIT");
+  expect(read).toMatchObject([[{ seq: 1 }], { seq: 1 }, { status: { pending: 1 } }, [], []]);
+  expect((await changes)[0]).toMatchObject({ outcome: "changed" });
+  expect(opened).toBe(2);
+});
+
+test("on SQLite, reads pass a blocked change", async () => {
+  await using app = await application("sqlite");
+  using _ = output();
+  const outbox = app.outbox();
+  await outbox.enqueue(app.db, "k", {});
+  await app.sql("BEGIN IMMEDIATE");
+  const change = outbox.cancel(1);
+  await sleep(10);
+  expect(await outbox.list()).toMatchObject([{ status: "pending" }]);
+  await app.sql("COMMIT");
+  expect(await change).toMatchObject({ outcome: "changed" });
+});
+
 test("on PostgreSQL, calls in a row share one connection, which then closes by itself", async () => {
   await using app = await application("postgres");
   let [opened, closed] = [0, 0];
@@ -78,6 +109,7 @@ test("on PostgreSQL, calls in a row share one connection, which then closes by i
   });
   const outbox = createOutbox(pool, { schema: app.schema });
   for (let n = 0; n < 20; n += 1) expect(await outbox.get(n)).toBeNull();
+  await outbox.cancel(1);
   expect(opened).toBe(1);
   for (let n = 0; n < 5; n += 1) await outbox.inbox.begin("mail", crypto.randomUUID());
   expect(opened).toBe(2);

@@ -53,6 +53,25 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(await app[other]()).toEqual([]);
   });
 
+  test("releasing a kind does not end a worker's default retention", async () => {
+    await using app = await shop(engine);
+    await app.outbox.work({ other() {} }).stop();
+    expect(await app.outbox.release("good")).toBe(true);
+    await app.age(8);
+    await app.outbox.drain({ other() {} });
+    expect(await app.outbox.list()).toMatchObject([{ kind: "bad" }]);
+  });
+
+  test("a worker leaves retention to a runner that sent nothing, and whose record is gone", async () => {
+    await using app = await shop(engine);
+    await app.runner();
+    await app.sql(`DELETE FROM ${app.schema ?? "main"}.dispatch_runners`);
+    await app.age(8);
+    await app.outbox.drain({ other() {} });
+    expect(await app.outbox.list()).toHaveLength(2);
+    expect(await app.worker({})).toEqual(["bad"]);
+  });
+
   test("a shorter setting wins while it runs, and changes no default", async () => {
     await using app = await shop(engine);
     await app.worker({ dead_letter: "0" });

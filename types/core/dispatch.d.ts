@@ -155,6 +155,8 @@ export type Outcome =
     readonly kind: "rejected";
     readonly report: Report | null;
     readonly error: string;
+    /** Why outbox refused the URL, in words that the URL's owner may see. */
+    readonly refusal?: string;
 }
 /** The settings are at fault: the command is missing or not executable. It never started. */
  | {

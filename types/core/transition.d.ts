@@ -35,6 +35,8 @@ export interface Move {
     readonly pauseS?: number;
     /** The `Retry-After` of a failure, which a catch-up has to respect. */
     readonly askedMs?: number;
+    /** Why outbox refused the URL. */
+    readonly refusal?: string;
     /** Set if the message is due before its backoff ends: how long that lasts from now. */
     readonly backoffS?: number;
 }

@@ -63,7 +63,7 @@ export interface KindOptions {
     readonly concurrency?: number | undefined;
     /** How many run at once for each destination, across all workers; 4 for a webhook by default. */
     readonly per_destination?: number | undefined;
-    /** The least time between two starts of this kind for one destination, across all workers. */
+    /** Replaces the worker's `pace`, and counts only this kind. `"0"` means no limit. */
     readonly pace?: Duration | undefined;
     /** Set to false for a kind that `outbox run` delivers. */
     readonly handler?: boolean | undefined;
@@ -74,6 +74,11 @@ export interface OutboxOptions<K extends Kinds = Kinds> {
     readonly kinds?: K | undefined;
     /** The PostgreSQL schema; `outbox` by default. */
     readonly schema?: string | undefined;
+    /**
+     * Makes a filter throw for a value that is `undefined`, except in the keys for paging, and for a
+     * kind that is neither declared nor known to the database.
+     */
+    readonly strict?: boolean | undefined;
 }
 type InputOf<Kind> = Kind extends {
     body: BodySchema<infer Input, unknown>;
@@ -176,6 +181,11 @@ export interface WorkOptions {
     /** The same limit per destination, across all workers. By default, only webhooks have one. */
     readonly per_destination?: number | undefined;
     /**
+     * A rate such as `"5/s"`, or the least time between two starts, for each destination and across
+     * all workers. The kinds that have no `pace` of their own share it.
+     */
+    readonly pace?: Duration | undefined;
+    /**
      * How many more messages the worker claims, which then wait in this process for a free slot. Up
      * to 1,000; 0 by default. A crash costs each waiting message an attempt.
      */
@@ -274,6 +284,8 @@ export interface Admin {
     }): Promise<Omit<Hold, "id">>;
     resume(filter: HoldFilter, options?: {
         readonly actor?: string;
+        /** Only closes the circuit breakers of a `deliver_to`, and ends its rate limit pauses. */
+        readonly keep_holds?: boolean | undefined;
     }): Promise<Resumed>;
     holds(): Promise<readonly Hold[]>;
     /** Gives a kind back to `outbox run`. Returns whether it belonged to a handler. */

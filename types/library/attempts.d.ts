@@ -18,6 +18,8 @@ export interface Attempt {
     readonly error: string | null;
     /** Null unless outbox has recorded an HTTP request of its own. */
     readonly http: HttpAttempt | null;
+    /** Set if outbox refused the URL and made no request. It is safe to show to the URL's owner. */
+    readonly refusal?: string;
 }
 /**
  * Returns the attempts of a message, oldest first, including those from before a retry.

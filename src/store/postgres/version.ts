@@ -28,6 +28,7 @@ const REVISIONS = {
   crashCounts: 18,
   tenantIndex: 19,
   rounds: 22,
+  sharing: 23,
 } as const;
 type Migration = keyof typeof REVISIONS;
 

@@ -6,6 +6,7 @@
  */
 import { hasOwnCircuit, joinCircuit } from "./circuits.ts";
 import { READY_BY_KIND } from "./kinds.ts";
+import { PACED_UNTIL } from "./pace.ts";
 import { type Handle, type Params, statement } from "./sqlite.ts";
 
 /** How many lanes a search may pass before they are set aside, and how many that is at most. */
@@ -17,11 +18,11 @@ export const AWAKE_LANES: string = `${OF_KIND} AND a.terms IS NULL AND a.wakes_a
 export const LAST_LISTED = `(SELECT coalesce(max(deliver_to), '') FROM ${LIST} WHERE kind = +$kind)`;
 
 /** Which pace and which circuit apply to the kind. A lane sleeps only under these terms. */
-const TERMS = `(($own_pace IS NOT NULL) + 2 * ${hasOwnCircuit("$kind")})`;
+const TERMS = `(($own_pace IS NOT NULL) + 2 * ${hasOwnCircuit("$kind")} + 4 * ($pace > 0))`;
 const FIRST_DUE = `(SELECT min(o.next_attempt_at) ${READY_BY_KIND} AND o.kind = a.kind AND o.deliver_to = a.deliver_to)`;
 /** Lane `a` cannot start before this time. The monotonic clock may end a pace 0.1 s early. */
 const WAKES_AT = `(SELECT max(${FIRST_DUE}, max(coalesce(c.open_until, 0), coalesce(c.throttled_until, 0),
-    coalesce(iif($own_pace IS NULL, d.paced_until, l.paced_until), 0)) - 0.11)
+    coalesce(iif($own_pace IS NULL, ${PACED_UNTIL}, l.paced_until), 0)) - 0.11)
   FROM main.dispatch_destinations d ${joinCircuit("a.kind", "a.deliver_to")}
   LEFT JOIN main.dispatch_lanes l ON l.kind = a.kind AND l.deliver_to = a.deliver_to
   WHERE d.deliver_to = a.deliver_to)`;

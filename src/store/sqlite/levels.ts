@@ -28,6 +28,7 @@ const ROWS_PER_KIND = 16;
 /** A running message that was put on hold is no longer ready, but still counts for its route. */
 const RUNNING = `FROM main.dispatch_outbox o INDEXED BY dispatch_flight WHERE o.status = 'delivering'`;
 const PACED = `FROM main.dispatch_destinations INDEXED BY dispatch_paced WHERE paced_until > $now`;
+const PACED_BY_WORKERS = `${PACED} AND paced_kind IS NOT NULL`;
 const PAUSED = `FROM main.dispatch_destinations INDEXED BY dispatch_throttled WHERE throttled_until > $now`;
 /** The search by destination steps over each paused destination, which is faster up to this many. */
 const FEW_PAUSES = 256;
@@ -53,7 +54,8 @@ export function levelsToSearch(db: Handle, options: ClaimNextOptions): Level[] {
     anyOf([...apart, ...skip.map(({ kind }) => kind)]) ||
     anyOf(apart, RUNNING) ||
     // The search by destination finds no destination that is waiting for the general pace.
-    (isPaced && (options.paceS > 0 || exceeds(db, PACED, { now })));
+    (isPaced && (options.paceS > 0 || exceeds(db, PACED, { now }))) ||
+    (options.paceS === 0 && exceeds(db, PACED_BY_WORKERS, { now: options.dueBy }));
   const isLimited = needsKinds || isPaced;
   const turns = turnState(db, options);
   const prefersKinds =

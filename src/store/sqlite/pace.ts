@@ -2,16 +2,23 @@
  * Keeps a least time between two starts for one destination, over all runners. Some receivers take
  * only one message a second. Each claim records its start, and the next claim checks it. Without a
  * pace in the settings, nothing is written.
+ *
+ * A wait that a worker began belongs to the workers of that kind, and any other to the runners.
+ * Only the settings of its owner shorten or end it.
  */
 import { claimGapS, type ClaimLimits } from "../delivery.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
 import { machineParams, type Moment } from "./lease_clock.ts";
 import { type Handle, type Params, statement } from "./sqlite.ts";
 
-export interface PaceOptions extends Moment, Pick<ClaimLimits, "routeLimits"> {
+export interface PaceOptions
+  extends Moment, Partial<Pick<ClaimLimits, "routeLimits" | "forHandlers" | "kinds">> {
   /** The least time between two starts, in seconds. 0: there is no pace. */
   readonly paceS: number;
 }
+
+/** SQL for the end of the wait of destination `d`. A worker's wait binds only those with a pace. */
+export const PACED_UNTIL = `iif($pace > 0 OR d.paced_kind IS NULL, d.paced_until, NULL)`;
 
 /**
  * SQL for the time at which destination `d` may have its next start, on the wall clock. Null if the
@@ -23,7 +30,7 @@ export interface PaceOptions extends Moment, Pick<ClaimLimits, "routeLimits"> {
  */
 export function nextStart(now: string): string {
   return `max(
-    d.paced_until,
+    ${PACED_UNTIL},
     iif(d.paced_boot = $boot, ${now} + d.paced_s + $pace - $machine_s, 0))`;
 }
 
@@ -73,10 +80,11 @@ export function noteStart(
   }
   statement(
     db,
-    `UPDATE main.dispatch_destinations
-     SET paced_until = $now + $pace, paced_boot = $boot, paced_s = $machine_s
-     WHERE deliver_to = $to AND ($pace > 0 OR paced_until IS NOT NULL)`,
-  ).run({ to, now: options.now, ...paceParams(options) });
+    `UPDATE main.dispatch_destinations AS d
+     SET paced_until = $now + $pace, paced_boot = $boot, paced_s = $machine_s,
+       paced_kind = iif($pace > 0, $kind, NULL)
+     WHERE deliver_to = $to AND ($pace > 0 OR ${PACED_UNTIL} IS NOT NULL)`,
+  ).run({ to, kind: options.forHandlers ? kind : null, now: options.now, ...paceParams(options) });
 }
 
 /**
@@ -86,12 +94,14 @@ export function noteStart(
 export function applyPace(db: Handle, options: PaceOptions): void {
   if (options.routeLimits?.size) applyLanePaces(db, options);
   if (options.paceS === 0) return;
+  const own = options.forHandlers ? JSON.stringify([...(options.kinds?.keys() ?? [])]) : null;
   statement(
     db,
     `UPDATE main.dispatch_destinations INDEXED BY dispatch_paced
      SET paced_until = $now + $pace - iif(paced_boot = $boot, $machine_s - paced_s, 0)
-     WHERE paced_until IS NOT NULL AND paced_until > $now + $pace + 0.1`,
-  ).run({ now: options.now, ...paceParams(options) });
+     WHERE paced_until IS NOT NULL AND paced_until > $now + $pace + 0.1
+       AND iif($own IS NULL, paced_kind IS NULL, paced_kind IN (SELECT value FROM json_each($own)))`,
+  ).run({ own, now: options.now, ...paceParams(options) });
 }
 
 /**
@@ -119,12 +129,12 @@ function applyLanePaces(db: Handle, options: PaceOptions): void {
   statement(db, drop).run(params);
 }
 
-/** Ends all waits, because the settings have no pace any more. */
+/** Ends the waits of runners, because the settings have no pace any more. */
 export function endPace(db: Handle): void {
   statement(
     db,
     `UPDATE main.dispatch_destinations INDEXED BY dispatch_paced
      SET paced_until = NULL, paced_boot = NULL, paced_s = NULL
-     WHERE paced_until IS NOT NULL`,
+     WHERE paced_until IS NOT NULL AND paced_kind IS NULL`,
   ).run({});
 }

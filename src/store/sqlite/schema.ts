@@ -18,6 +18,7 @@ import migration19 from "./migrations/0019_tenants.sql" with { type: "text" };
 import migration20 from "./migrations/0020_crashes.sql" with { type: "text" };
 import migration22 from "./migrations/0022_retry_limit.sql" with { type: "text" };
 import migration23 from "./migrations/0023_turns.sql" with { type: "text" };
+import migration24 from "./migrations/0024_sharing.sql" with { type: "text" };
 import aside from "./schema/aside.sql" with { type: "text" };
 import counters from "./schema/counters.sql" with { type: "text" };
 import dedup from "./schema/dedup.sql" with { type: "text" };
@@ -30,6 +31,7 @@ import indexes from "./schema/indexes.sql" with { type: "text" };
 import lag from "./schema/lag.sql" with { type: "text" };
 import lifecycle from "./schema/lifecycle.sql" with { type: "text" };
 import ordering from "./schema/ordering.sql" with { type: "text" };
+import runners from "./schema/runners.sql" with { type: "text" };
 import tables from "./schema/tables.sql" with { type: "text" };
 import views from "./schema/views.sql" with { type: "text" };
 
@@ -70,6 +72,7 @@ export const MIGRATIONS: readonly string[] = [
   "",
   migration22,
   migration23,
+  migration24,
 ];
 
 /** Every upgrade writes the allowed transitions again. A new message has the previous status ''. */
@@ -89,6 +92,7 @@ const TRIGGERS = [
   inbox,
   lag,
   fallbacks,
+  runners,
   aside,
 ];
 

@@ -119,7 +119,8 @@ export class HttpTransport implements Transport {
     const { signal } = controller;
     const { settings } = endpoint;
     const target = targetOf(endpoint, message);
-    if (typeof target === "string") return rejected(target);
+    if (typeof target === "string")
+      return rejected(target, endpoint.url === null ? "invalid" : undefined);
     const { url } = target;
     if (!/^[0-9a-f]{32}$/.test(message.id)) return rejected("the ID must be 32 hex digits");
     const content = buildContent(endpoint, message, clock.now(), options.userAgent);
@@ -137,7 +138,10 @@ export class HttpTransport implements Transport {
         : post(network, request, proxy));
     } catch (error) {
       if (error instanceof PrivateAddressError)
-        return rejected(`${options.isWebhook ? "the URL's host" : hostOf(url)} ${error.message}`);
+        return rejected(
+          `${options.isWebhook ? "the URL's host" : hostOf(url)} ${error.message}`,
+          "private",
+        );
       const tried: Report = { ...report(), isUnanswered: true };
       return signal.aborted
         ? { kind: "failed", report: tried, error: String(signal.reason), retryAfterMs: null }
@@ -169,8 +173,15 @@ export class HttpTransport implements Transport {
   }
 }
 
-function rejected(error: string): Outcome {
-  return { kind: "rejected", report: null, error };
+/** Customers see these, so they name no host, address or setting. */
+const REFUSALS = {
+  invalid: "the URL is not a valid http:// or https:// URL",
+  private: "the URL leads to a private or reserved address",
+};
+
+/** @param url what is wrong with a URL that came from a message or a lookup */
+export function rejected(error: string, url?: keyof typeof REFUSALS): Outcome {
+  return { kind: "rejected", report: null, error, ...(url && { refusal: REFUSALS[url] }) };
 }
 
 function failure(thrown: unknown, report: Report, attempt: number, hasProxy: boolean): Outcome {

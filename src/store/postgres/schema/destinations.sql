@@ -5,12 +5,13 @@
 CREATE FUNCTION outbox.note_starts(t outbox.claim_terms, seqs bigint[]) RETURNS void
 LANGUAGE plpgsql AS $$
 BEGIN
-  INSERT INTO outbox.dispatch_destinations (to_key, deliver_to, paced_at, paced_until)
-  SELECT to_key, deliver_to, t.now, t.now + t.pace_s
+  INSERT INTO outbox.dispatch_destinations (to_key, deliver_to, paced_at, paced_until, paced_kind)
+  SELECT to_key, deliver_to, t.now, t.now + t.pace_s, CASE WHEN t.for_handlers THEN kind END
   FROM outbox.dispatch_outbox
   WHERE seq = ANY (seqs) AND t.pace_s > 0 AND t.route_paces -> kind IS NULL
   ON CONFLICT (to_key) DO UPDATE
-  SET paced_at = t.now, paced_until = t.now + t.pace_s, was_shortened = NULL;
+  SET paced_at = t.now, paced_until = t.now + t.pace_s, paced_kind = excluded.paced_kind,
+    was_shortened = NULL;
   INSERT INTO outbox.dispatch_lanes (to_key, kind, paced_at, paced_until)
   SELECT to_key, kind, t.now, t.now + outbox.pace_of(t, kind)
   FROM outbox.dispatch_outbox WHERE seq = ANY (seqs) AND (t.route_paces ->> kind)::float8 > 0
@@ -27,9 +28,16 @@ CREATE FUNCTION outbox.changes_wait(
     ELSE paced_until <> least(paced_at, at) + pace_s END
 $$;
 
+-- Whether the caller's pace may change the wait of a destination. A wait that a worker began belongs
+-- to the workers of that kind, and any other to the runners.
+CREATE FUNCTION outbox.owns_wait(t outbox.claim_terms, paced_kind text) RETURNS boolean
+LANGUAGE sql IMMUTABLE AS $$
+  SELECT CASE WHEN t.for_handlers THEN t.leases ? paced_kind ELSE paced_kind IS NULL END
+$$;
+
 -- Applies the current settings to cooldowns and paces that began under older ones, or under a clock
 -- that was ahead. It writes only what changes. A library worker has its own options, so it leaves
--- the circuits and paces of runners alone, and they leave the circuits of its routes alone.
+-- the circuits and paces of runners alone, and they leave its own alone.
 --
 -- Every start follows a call of this. So if the latest pace of a sort is right, all of them are.
 CREATE FUNCTION outbox.apply_terms(t outbox.claim_terms) RETURNS void LANGUAGE plpgsql AS $$
@@ -49,6 +57,20 @@ BEGIN
     INSERT INTO outbox.dispatch_openings SELECT to_key FROM changed WHERE was_shortened;
     DELETE FROM outbox.dispatch_lanes WHERE paced_until <= t.now;
   END IF;
+  IF t.pace_s > 0 THEN
+    IF (
+      SELECT outbox.changes_wait(t.pace_s, t.now, paced_at, paced_until, was_shortened)
+      FROM outbox.dispatch_destinations
+      WHERE paced_until > t.now - t.pace_s AND outbox.owns_wait(t, paced_kind)
+      ORDER BY paced_until DESC LIMIT 1)
+    THEN
+      UPDATE outbox.dispatch_destinations
+      SET paced_at = least(paced_at, t.now), paced_until = least(paced_at, t.now) + t.pace_s,
+        was_shortened = paced_until > least(paced_at, t.now) + t.pace_s
+      WHERE paced_until > t.now - t.pace_s AND outbox.owns_wait(t, paced_kind)
+        AND outbox.changes_wait(t.pace_s, t.now, paced_at, paced_until, was_shortened);
+    END IF;
+  END IF;
   IF t.for_handlers THEN RETURN; END IF;
   IF NOT EXISTS (SELECT FROM outbox.dispatch_destinations) THEN RETURN; END IF;
   IF t.failures = 0 THEN
@@ -66,16 +88,7 @@ BEGIN
   END IF;
   IF t.pace_s = 0 THEN
     UPDATE outbox.dispatch_destinations SET paced_at = NULL, paced_until = NULL
-    WHERE paced_until IS NOT NULL;
-  ELSIF (
-    SELECT outbox.changes_wait(t.pace_s, t.now, paced_at, paced_until, was_shortened)
-    FROM outbox.dispatch_destinations WHERE paced_until IS NOT NULL ORDER BY paced_until DESC LIMIT 1)
-  THEN
-    UPDATE outbox.dispatch_destinations
-    SET paced_at = least(paced_at, t.now), paced_until = least(paced_at, t.now) + t.pace_s,
-      was_shortened = paced_until > least(paced_at, t.now) + t.pace_s
-    WHERE paced_until > t.now - t.pace_s
-      AND outbox.changes_wait(t.pace_s, t.now, paced_at, paced_until, was_shortened);
+    WHERE paced_until IS NOT NULL AND (outbox.owns_wait(t, paced_kind) OR paced_until <= t.now);
   END IF;
 END $$;
 

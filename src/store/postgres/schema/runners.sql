@@ -31,6 +31,19 @@ BEGIN
     AND id IS DISTINCT FROM (SELECT max(id) FROM outbox.dispatch_runners WHERE claimed = 1);
 END $$;
 
+-- Remembers that `outbox run` has used this database, whichever release it was.
+CREATE FUNCTION outbox.dispatch_notes_runner() RETURNS trigger LANGUAGE plpgsql
+SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  IF EXISTS (SELECT FROM outbox.dispatch_schema WHERE had_runner IS NULL) THEN
+    UPDATE outbox.dispatch_schema SET had_runner = true WHERE had_runner IS NULL;
+  END IF;
+  RETURN NULL;
+END $$;
+
+CREATE TRIGGER dispatch_notes_runner AFTER INSERT ON outbox.dispatch_runners FOR EACH ROW
+WHEN (NEW.path NOT LIKE 'handlers:%') EXECUTE FUNCTION outbox.dispatch_notes_runner();
+
 -- Notes that a `run` still works, at most three times a minute.
 CREATE FUNCTION outbox.note_seen(t outbox.claim_terms) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN

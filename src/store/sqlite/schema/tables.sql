@@ -13,7 +13,8 @@
 
 -- One row. `revision` counts the migrations that were applied. `version` says which programs may
 -- use the database, and rises only with a migration that older programs cannot work with.
-CREATE TABLE main.dispatch_schema (version INTEGER NOT NULL, revision INTEGER NOT NULL DEFAULT 8) STRICT;
+-- `had_runner` is 1 once `outbox run` has used the database.
+CREATE TABLE main.dispatch_schema (version INTEGER NOT NULL, revision INTEGER NOT NULL DEFAULT 8, had_runner INTEGER) STRICT;
 INSERT INTO main.dispatch_schema (version) VALUES (7);
 
 -- The allowed transitions, filled from `EDGES` in src/core/lifecycle.ts.
@@ -204,9 +205,10 @@ CREATE TABLE main.dispatch_moving (
 --   open_until     when the cooldown ends; null if the circuit is closed. After the cooldown, the
 --                  circuit lets one claim at a time through, as a probe
 --   wake_at        when its first ready message is due and the cooldown is over
---   paced_until    with `dispatch.pace`: the earliest time of the next start
+--   paced_until    with `dispatch.pace` or a worker's `pace`: the earliest time of the next start
 --   paced_s        the last start on the machine's monotonic clock, which nobody can set
 --   paced_boot     the boot from which that clock counts
+--   paced_kind     the kind of the last start, if a worker made it
 --   next_at        the later of `wake_at` and `paced_until`: when a claim may find something
 --   throttled_at   when the receiver was last rate limiting. It gets nothing before
 --                  `throttled_until`, and then one attempt at a time, until both are cleared
@@ -234,7 +236,7 @@ CREATE TABLE main.dispatch_destinations (
   paced_boot TEXT,
   paced_s REAL,
   next_at REAL AS (max(wake_at, coalesce(paced_until, wake_at))), throttled_at REAL, throttled_until REAL, route TEXT,
-  started_at REAL, accepted INTEGER, kept_turns TEXT, succeeded_at REAL, closed_at REAL, doubted_before REAL, probes INTEGER, owes_catch_up INTEGER,
+  started_at REAL, accepted INTEGER, kept_turns TEXT, succeeded_at REAL, closed_at REAL, doubted_before REAL, probes INTEGER, owes_catch_up INTEGER, paced_kind TEXT,
 
   CONSTRAINT failures_is_not_negative CHECK (failures >= 0)
 ) STRICT, WITHOUT ROWID;
@@ -414,7 +416,8 @@ CREATE TABLE main.dispatch_samples (
 -- 6. Memory that outlives a process
 
 -- The notices that people got, for all runners together: when a problem begins, hourly while it
--- lasts, and when it ends.
+-- lasts, and when it ends. The table also holds the reports of runners, the losses that were made
+-- up for, and retention periods.
 CREATE TABLE main.dispatch_told (
   topic TEXT NOT NULL PRIMARY KEY,
   text TEXT NOT NULL,

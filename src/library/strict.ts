@@ -1,0 +1,35 @@
+/** Refuses filters that reach more or less than they seem to say, for the option `strict`. */
+import type { Store } from "../store/store.ts";
+import { bad } from "./arguments.ts";
+import type { Use } from "./backend.ts";
+import { PAGING } from "./filter.ts";
+import { checkKindName } from "./kinds.ts";
+import { refuseUndefined } from "./mistakes.ts";
+import { object } from "./options.ts";
+
+/** A second copy of the package has the same symbol. */
+export const CHECK_FILTER: unique symbol = Symbol.for("outbox.checkFilter");
+
+export type FilterCheck = (call: string, filter: unknown) => Promise<void>;
+
+export interface ChecksFilters {
+  readonly [CHECK_FILTER]?: FilterCheck | undefined;
+}
+
+/** The call itself reports a filter or a value of the wrong type. */
+export function strictCheck(declared: readonly string[], read: Use<Store>): FilterCheck {
+  return async (call, given) => {
+    if (object(given) !== null) return;
+    const filter = given as { readonly kind?: unknown };
+    refuseUndefined(call, filter, Object.keys(PAGING));
+    for (const kind of new Set([filter.kind].flat())) {
+      if (typeof kind !== "string" || declared.includes(kind)) continue;
+      checkKindName(kind);
+      if (!(await read((store) => store.knowsKind(kind))))
+        throw bad(
+          `unknown kind "${kind}" in the filter of ${call}() (declared: ${declared.join(", ") || "none"})`,
+          "correct it, or add it to the kinds of createOutbox()",
+        );
+    }
+  };
+}

@@ -33,6 +33,7 @@ export const LOCAL_PAGES: readonly string[] = PAGES.filter(
 const SHOP_PAGES = [
   "docs/customer-webhooks.md",
   "docs/library-tests.md",
+  "docs/priorities.md",
   "docs/reference/library.md",
   "docs/running-webhooks.md",
   "docs/schedules.md",

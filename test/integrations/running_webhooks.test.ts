@@ -12,7 +12,7 @@ const GUIDE = ["hooks", "portal", "review", "erase"].map((name) => [
   blockWith("docs/running-webhooks.md", `// ~/shop/${name}.ts`).text,
 ]);
 
-/** A receiver answers with the status in its path, and echoes the request. */
+/** A receiver answers with the status and Retry-After in its path, and echoes the request. */
 const SET_UP = `import assert from "node:assert/strict";
   import { execFileSync } from "node:child_process";
   import { once } from "node:events";
@@ -25,9 +25,11 @@ const SET_UP = `import assert from "node:assert/strict";
   console.error = () => {};
   await pool.query(\`CREATE OR REPLACE FUNCTION outbox.clock() RETURNS float8 LANGUAGE sql
     AS 'SELECT round(extract(epoch FROM public.now()), 3)::float8'\`);
+  const received = [];
   const server = createServer((request, response) => {
-    const status = Number(request.url.slice(1));
-    if (status) request.pipe(response.writeHead(status, status === 429 ? { "retry-after": 3600 } : {}));
+    const [status, wait = status === 429 && 3600] = request.url.slice(1).split("/").map(Number);
+    received.push(request.headers["webhook-id"]);
+    if (status) request.pipe(response.writeHead(status, wait ? { "retry-after": wait } : {}));
   }).listen(0, "127.0.0.1");
   await once(server, "listening");
   const urlOf = (status) => "http://127.0.0.1:" + server.address().port + "/" + status;
@@ -108,7 +110,77 @@ test.each([429, 500])("after a %i, a resend and a corrected URL do not wait", (s
       await send();
       const resent = wasDelivered ? (await outbox.list())[0] : await outbox.get(id);
       assert.equal(resent.status, "delivered");
+      assert.equal(resent.id === id, !wasDelivered);
+      await skip(1);
     }`),
+);
+
+test("the log says why a URL was refused", () =>
+  follow(`await register("acme", 200);
+    await publish(pool, "acme", {});
+    delete process.env.ALLOW_PRIVATE;
+    await send();
+    const [{ requests }] = (await deliveryLog("acme")).deliveries;
+    assert.deepEqual(requests, ["the URL leads to a private or reserved address"]);`));
+
+test("a customer neither sends a cancelled message nor lifts a hold", () =>
+  follow(`await register("acme", 500);
+    for (let n = 0; n < 3; n++) await publish(pool, "acme", { n });
+    await send();
+    await outbox.cancel(1);
+    await outbox.hold({ deliver_to: "acme" });
+    await assert.rejects(resend("acme", "1"), /cancelled/);
+    // This one is cancelled after the resend has read it.
+    const lock = await pool.connect();
+    await lock.query("BEGIN; LOCK resends");
+    const clicked = resend("acme", "2");
+    const waiting = "SELECT FROM pg_locks WHERE relation = 'resends'::regclass AND NOT granted";
+    while ((await pool.query(waiting)).rowCount === 0);
+    await outbox.cancel(2);
+    await lock.query("COMMIT");
+    await clicked;
+    await correctUrl("acme", "acme", urlOf(200));
+    assert.equal((await send()).attempted, 0);
+    await outbox.resume({ deliver_to: "acme" });
+    await send();
+    assert.deepEqual((await outbox.list()).map((it) => it.status), ["delivered", "expired", "expired"]);`));
+
+test.each([200, 400, 500])("after a %i, a double click sends the event once", (status) =>
+  follow(`await register("acme", ${status});
+    await publish(pool, "acme", {});
+    await send();
+    await pool.query("UPDATE endpoints SET url = $1", [urlOf(200)]);
+    const id = received.pop();
+    await Promise.all([resend("acme", id), resend("acme", id)]);
+    await send();
+    await resend("acme", "1");
+    await send();
+    assert.equal(received.length, 1);`),
+);
+
+test("a 503 with Retry-After disables an endpoint, unless a request succeeds", () =>
+  follow(`for (const wait of [60, 3600, 86400]) await register("ep_" + wait, "503/" + wait);
+    await register("flaky", 500);
+    await pass(24, 24);
+    await pool.query("UPDATE endpoints SET url = $1 WHERE id = 'flaky'", [urlOf(400)]);
+    await pass(2, 24);
+    await pool.query("UPDATE endpoints SET url = $1 WHERE id = 'flaky'", [urlOf(200)]);
+    await pass(1, 24);
+    await pool.query("UPDATE endpoints SET url = $1 WHERE id = 'flaky'", [urlOf(500)]);
+    await pass(20, 24);
+    assert.deepEqual(await notified(), []);
+    await pass(4, 24);
+    assert.deepEqual(await notified(), ["ep_3600", "ep_60", "ep_86400"]);`));
+
+test.each(["a hold", "our downtime"])("%s between failures disables nobody", (cause) =>
+  follow(`await register("acme", 500);
+    await pass(6, 24);
+    if (${cause === "a hold"}) await outbox.hold({ kind: "event" }, { for: "50h" }).then(() => pass(50, 24));
+    else await skip(50);
+    received.length = 0;
+    await pass(30, 24);
+    assert.ok(received.length > 20);
+    assert.deepEqual(await notified(), []);`),
 );
 
 test.each([3, 24, 120])("with an event every %i hours, only dead endpoints are disabled", (gap) =>

@@ -1,6 +1,11 @@
 /** Writes the page for `man`, from the same data as the help. */
 import { EXIT_CODES } from "../../src/cli/exit.ts";
-import { argumentLines, flagLines, INTRODUCTION } from "../../src/cli/screens/help.ts";
+import {
+  argumentLines,
+  flagLines,
+  INTRODUCTION,
+  subcommandLines,
+} from "../../src/cli/screens/help.ts";
 import { DURATION_FORMATS, TIME_FORMATS, TIME_RULES } from "../../src/cli/screens/help_topics.ts";
 import { COMMON } from "../../src/cli/args/flags.ts";
 import type { Command } from "../../src/cli/args/command.ts";
@@ -35,12 +40,12 @@ export function manual(version: string, date: string): string {
   return `${lines.join("\n")}\n`;
 }
 
-const FILES = [
+export const FILES = [
   ["~/.config/outbox/settings.yaml", "Settings file, created by `outbox init`"],
   ["~/.local/state/outbox/outbox.db", "Default database"],
 ] as const;
 
-const ENVIRONMENT = [
+export const ENVIRONMENT = [
   ["OUTBOX_CONFIG", "Path of the settings file"],
   ["OUTBOX_DB", "SQLite file or PostgreSQL connection URL"],
   ["NO_COLOR", "Disables coloured output"],
@@ -51,7 +56,7 @@ function commandLines(spec: Command): string[] {
     `.SS ${quoted(`outbox ${spec.usage}`)}`,
     text(`${spec.description}.`),
     ...(spec.details ?? []).flatMap((paragraph) => [".PP", text(paragraph)]),
-    ...[...argumentLines(spec), ...flagLines(spec.flags)].flatMap(entry),
+    ...[...subcommandLines(spec), ...argumentLines(spec), ...flagLines(spec.flags)].flatMap(entry),
     ".PP",
     ...spec.examples.flatMap(({ line, description }) => [
       ".EX",

@@ -11,6 +11,8 @@ declare module "citty" {
     usage: string;
     /** Paragraphs below the usage line. */
     details?: readonly string[];
+    /** The choices of the first argument that the help and the reference describe separately. */
+    subcommands?: readonly Subcommand[];
     /** Requires a command to run after `--`, which is passed on unchanged. */
     rest?: { readonly name: string; readonly description: string };
     /** Groups of mutually exclusive flags. */
@@ -19,6 +21,15 @@ declare module "citty" {
     /** Exit codes listed in the help, besides 0 and 2. */
     exits: readonly number[];
   }
+}
+
+export interface Subcommand {
+  readonly name: string;
+  /** The placeholder of the argument that follows the name. */
+  readonly argument?: string;
+  readonly description: string;
+  /** The names of the command's flags that have an effect here. */
+  readonly flags: readonly string[];
 }
 
 export interface Flag {

@@ -26,7 +26,7 @@ export default defineCommand<Arguments>({
     examples: [
       { line: "outbox backup ~/outbox.backup", description: "Back up the default database" },
       {
-        line: "outbox backup --source shop /mnt/disk/shop.backup",
+        line: "outbox backup --source shop ~/shop.backup",
         description: "Back up the source named shop",
       },
     ],

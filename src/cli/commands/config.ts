@@ -29,18 +29,35 @@ export default defineCommand<Arguments>({
     group: "Setup",
     description: "Check, show or edit the settings",
     usage: "config check|show|edit|path|schema",
-    details: [
-      "check reports errors with line numbers, missing commands or secret files (exit 1) and likely mistakes.",
-      "show prints the effective value of each setting and where it comes from. On stderr, it names any longer retention that a database remembers.",
-      "edit opens $VISUAL or $EDITOR at the first error, and saves the file only if it is valid.",
-      "path prints the location of the settings file.",
-      "schema prints a JSON Schema for editors.",
-      "`outbox help settings` lists all settings and their defaults.",
+    details: ["`outbox help settings` lists all settings and their defaults."],
+    subcommands: [
+      {
+        name: "check",
+        description:
+          "Report errors with line numbers (exit 78), missing commands or secret files (exit 1) and likely mistakes",
+        flags: ["json"],
+      },
+      {
+        name: "show",
+        description:
+          "Print the effective value of each setting and where it comes from. Any longer retention that a database remembers is named on stderr",
+        flags: ["json"],
+      },
+      {
+        name: "edit",
+        description:
+          "Open $VISUAL or $EDITOR at the first error, and save the file only if it is valid",
+        flags: ["force"],
+      },
+      { name: "path", description: "Print the location of the settings file", flags: ["json"] },
+      { name: "schema", description: "Print a JSON Schema for editors", flags: [] },
     ],
     examples: [
       { line: "outbox config check", description: "Validate the settings file" },
       { line: "outbox config edit", description: "Edit the settings safely" },
       { line: "outbox config show --json", description: "Print the effective settings as JSON" },
+      { line: "outbox config path", description: "Find out which settings file is used" },
+      { line: "outbox config schema", description: "Print the schema of the settings" },
     ],
     exits: [1, 65, 77, 78],
   },

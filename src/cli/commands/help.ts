@@ -5,15 +5,15 @@ import { OK } from "../exit.ts";
 import { commandHelp, overview } from "../screens/help.ts";
 import { topicNear, TOPICS } from "../screens/help_topics.ts";
 import type { Io } from "../terminal/io.ts";
-import { findCommand } from "../args/parse.ts";
-import { type Arguments, handler, type LoadCommands } from "../args/command.ts";
+import { choicesOf, findCommand } from "../args/parse.ts";
+import { type Arguments, type Command, handler, type LoadCommands } from "../args/command.ts";
 
 export default defineCommand<Arguments>({
   meta: {
     name: "help",
     group: "Setup",
     description: "Show help for a command or topic",
-    usage: "help [COMMAND | TOPIC]",
+    usage: "help [COMMAND [SUBCOMMAND] | TOPIC]",
     details: [`Topics: ${[...TOPICS.keys()].join(", ")}.`],
     examples: [
       { line: "outbox help enqueue", description: "Same as outbox enqueue --help" },
@@ -40,11 +40,25 @@ async function run(args: Args, io: Io, loadCommands: LoadCommands): Promise<numb
   const name = args.words.join(" ");
   const terminal = io.terminal();
   const commands = await loadCommands();
-  // `help inbox` means `help inbox run`.
-  const command = commands.find((each) => each.name === name || each.name.startsWith(`${name} `));
+  if (name === "") {
+    io.out(overview(commands, terminal));
+    return OK;
+  }
+  const commandFor = (words: string): Command | undefined =>
+    commands.find((each) => helpNames(each).includes(words));
   const names = commands.map((each) => each.name);
-  const topic = TOPICS.get(command === undefined ? (topicNear(name, names) ?? "") : name);
-  if (name === "") io.out(overview(commands, terminal));
-  else io.out(topic?.(terminal) ?? commandHelp(command ?? findCommand(name, commands), terminal));
+  const subject = commandFor(name) === undefined ? (topicNear(name, names) ?? name) : name;
+  const topic = TOPICS.get(subject);
+  const command = commandFor(subject) ?? (topic ? undefined : findCommand(name, commands));
+  // A name such as `schedules` is both a topic and a command, and gets both pages.
+  const pages = [topic?.(terminal), command && commandHelp(command, terminal)];
+  io.out(pages.filter((page) => page !== undefined).join("\n"));
   return OK;
+}
+
+/** Returns the names that lead to a command's help, such as `inbox` or `service cron`. */
+function helpNames(command: Command): readonly string[] {
+  const { name, words } = command;
+  const choices = words.slice(0, 1).flatMap((word) => choicesOf(command, word));
+  return [name, ...name.split(" ", 1), ...choices.map((choice) => `${name} ${choice}`)];
 }

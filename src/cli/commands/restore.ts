@@ -26,7 +26,7 @@ export default defineCommand<Arguments>({
     examples: [
       { line: "outbox restore ~/outbox.backup", description: "Restore the default database" },
       {
-        line: "outbox restore --source shop /mnt/disk/shop.backup",
+        line: "outbox restore --source shop ~/shop.backup",
         description: "Restore the source named shop",
       },
     ],

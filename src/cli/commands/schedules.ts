@@ -29,8 +29,16 @@ export default defineCommand<Arguments>({
     details: [
       "Schedules are defined in the settings, and a runner enqueues one message for each occurrence. `outbox help schedules` shows how to add one.",
       "The list shows each schedule's next time, in your local time, and its last result. It includes the schedules of library workers and of runners with other settings.",
-      "run enqueues the schedule's message now and prints its ID, even if the schedule is paused. The regular occurrences are not affected.",
       "To pause a schedule, add `paused: true` to it with `outbox config edit`. Remove that line to resume; the times that passed meanwhile are not made up.",
+    ],
+    subcommands: [
+      {
+        name: "run",
+        argument: "NAME",
+        description:
+          "Enqueue the schedule's message now and print its ID, even if the schedule is paused. The regular occurrences are not affected",
+        flags: ["quiet", "json", "allow-network-fs"],
+      },
     ],
     excludes: [["quiet", "json"]],
     examples: [

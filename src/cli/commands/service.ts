@@ -33,7 +33,24 @@ export default defineCommand<Arguments>({
     usage: "service cron|systemd|launchd [flags]",
     details: [
       "Prints a definition that starts a runner as the current user, with the current PATH and any --config, --db or --source flag. In a terminal, the installation commands are shown too.",
-      "For cron, --install adds the entry to your crontab, or updates the entry for the same settings file and database. --uninstall removes it. All other lines are kept.",
+    ],
+    subcommands: [
+      {
+        name: "cron",
+        description:
+          "Print a crontab entry that starts `outbox run --once` every minute. --install adds the entry to your crontab, or updates the entry for the same settings file and database. --uninstall removes it. All other lines are kept",
+        flags: ["install", "uninstall", "ping", "allow-network-fs"],
+      },
+      {
+        name: "systemd",
+        description: "Print a systemd unit that keeps `outbox run` running",
+        flags: ["allow-network-fs"],
+      },
+      {
+        name: "launchd",
+        description: "Print a launchd plist that keeps `outbox run` running on macOS",
+        flags: ["allow-network-fs"],
+      },
     ],
     excludes: [
       ["install", "uninstall"],
@@ -46,9 +63,10 @@ export default defineCommand<Arguments>({
         description: "Generate a crontab entry that pings a health check",
       },
       {
-        line: "outbox service systemd --db /srv/shop/shop.db",
+        line: "outbox service systemd --db ~/shop/shop.db",
         description: "Generate a systemd unit for one database",
       },
+      { line: "outbox service launchd", description: "Generate a plist for macOS" },
     ],
     exits: [65, 74],
   },

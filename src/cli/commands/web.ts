@@ -45,7 +45,7 @@ export default defineCommand<Arguments>({
     examples: [
       { line: "outbox web --open", description: "Open the dashboard in your browser" },
       {
-        line: "outbox web --socket web.sock --origin https://example.org/outbox",
+        line: "outbox web --socket web.sock --origin https://ops.example/outbox",
         description: "Serve behind a reverse proxy that handles authentication",
       },
     ],

@@ -39,17 +39,18 @@ const FORMATS: readonly Line[] = [
   ["TIME", "18:00, 6pm, 2026-12-24, 2026-12-24T18:00:00Z, 'in 2h', Unix seconds"],
 ];
 
+export const GLOBAL_FLAGS: readonly Line[] = [
+  ...flagLines(COMMON),
+  ["-h, --help", "Show help"],
+  ["--version", "Print the version"],
+];
+
 /** What `outbox --help` prints. */
 export function overview(
   commands: readonly Command[],
   terminal: Pick<Terminal, "columns" | "color">,
 ): string {
   const page = new Page(terminal);
-  const commonFlags: readonly Line[] = [
-    ...flagLines(COMMON),
-    ["-h, --help", "Show help"],
-    ["--version", "Print the version"],
-  ];
   return page.text([
     INTRODUCTION.map((line) => page.paragraph(line)).join("\n"),
     `${page.title("Usage")}\n${INDENT}outbox COMMAND [flags]`,
@@ -58,7 +59,7 @@ export function overview(
     ...[...Map.groupBy(commands, ({ group }) => group)].map(([group, members]) =>
       page.section(group, members.map(described), labelWidth(commands.map(described))),
     ),
-    page.section("Global flags", commonFlags),
+    page.section("Global flags", GLOBAL_FLAGS),
     page.section("Exit codes", exitLines(EXIT_CODES.map(({ code }) => code))),
     page.section("Learn more", TOPICS),
   ]);
@@ -81,6 +82,7 @@ export function commandHelp(spec: Command, terminal: Pick<Terminal, "columns" | 
     page.paragraph(`${spec.description}.`),
     `${page.title("Usage")}\n${INDENT}${usage.join(`\n${INDENT}${INDENT}`)}`,
     ...(spec.details ?? []).map((paragraph) => page.paragraph(paragraph)),
+    page.section("Subcommands", subcommandLines(spec)),
     page.section("Arguments", words, widest),
     ...flagGroups(flags).map(([group, lines]) => page.section(group, lines, widest)),
     page.section(
@@ -88,7 +90,7 @@ export function commandHelp(spec: Command, terminal: Pick<Terminal, "columns" | 
       FORMATS.filter(([name]) => Object.values(flags).some(({ valueHint }) => valueHint === name)),
     ),
     page.examples(spec.examples.map(({ description, line }) => [description, page.command(line)])),
-    page.section("Exit codes", exitLines([0, 2, ...spec.exits])),
+    page.section("Exit codes", exitLines(exitCodesOf(spec))),
   ]);
 }
 
@@ -115,8 +117,17 @@ function described({ name, description }: Pick<Command, "name" | "description">)
   return [name, description];
 }
 
-export function argumentLines({ words, rest }: Command): Line[] {
-  return [...words, ...(rest === undefined ? [] : [rest])].map(described);
+export function subcommandLines({ subcommands = [] }: Command): Line[] {
+  return subcommands.map(({ name, argument, description }) => [
+    argument === undefined ? name : `${name} ${argument}`,
+    description,
+  ]);
+}
+
+/** Leaves out the argument that selects a subcommand. */
+export function argumentLines({ words, rest, subcommands }: Command): Line[] {
+  const own = subcommands === undefined ? words : words.slice(1);
+  return [...own, ...(rest === undefined ? [] : [rest])].map(described);
 }
 
 export function flagLines(flags: Command["flags"]): Line[] {
@@ -124,6 +135,10 @@ export function flagLines(flags: Command["flags"]): Line[] {
     valueHint === undefined ? `--${name}` : `--${name} ${valueHint}`,
     multiple === true ? `${description} (repeatable)` : description,
   ]);
+}
+
+export function exitCodesOf({ exits }: Command): number[] {
+  return [0, 2, ...exits].toSorted((one, other) => one - other);
 }
 
 function exitLines(codes: readonly number[]): Line[] {

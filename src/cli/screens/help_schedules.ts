@@ -1,4 +1,5 @@
 /** `outbox help schedules`. */
+import type { WrittenSchedule } from "../../settings/schedules.ts";
 import type { Terminal } from "../terminal/io.ts";
 import { type Line, Page, type Step } from "./help_page.ts";
 
@@ -31,26 +32,37 @@ outbox schedules`,
 ];
 
 const WHEN: readonly Line[] = [
-  ['cron: "0 9 * * *"', "Every day at 9:00. The fields are minute, hour, day, month and weekday"],
+  ['cron: "0 9 * * *"', "Every day at 9:00"],
   ['cron: "30 8 * * 1-5"', "Monday to Friday at 8:30"],
-  ['cron: "@monthly"', "Also @hourly, @daily, @weekly and @yearly"],
-  ["every: 15m", "At an interval from 1s to 366d, instead of cron"],
+  ['cron: "@monthly"', "At the start of each month"],
+  ["every: 15m", "At :00, :15, :30 and :45"],
 ];
 
-const KEYS: readonly Line[] = [
-  ["timezone", "The zone of cron. By default it is the runner's on SQLite, and UTC on PostgreSQL"],
-  ["kind", "The kind of the message, which selects its route (required)"],
-  ["to", "The destination; by default the same as the kind"],
-  ["text, body", "The text of the message, and a mapping with its other fields"],
-  [
-    "missed",
-    "After downtime, latest (default) enqueues one message for the latest missed time, and skip enqueues none that is over 5m late",
-  ],
-  ["paused", "If true, nothing is enqueued, and the times that pass meanwhile are not made up"],
-  ["replace", "If true, a new message replaces the previous one if that is still pending"],
-  ["expires_in", "How long a message may wait before it expires, such as 1h"],
-  ["ordering_key", "Set it if a message must wait until the previous one has ended"],
-  ["source", "The database that gets the messages; by default the main one"],
+/** A new key does not compile until it is described here. */
+export const SCHEDULE_KEYS: Readonly<Record<keyof WrittenSchedule, string>> = {
+  cron: "A cron expression or a shorthand, in quotes. The fields are minute, hour, day, month and weekday",
+  every: "An interval from 1s to 366d, instead of `cron`",
+  timezone:
+    "The time zone of `cron`, such as Europe/Berlin. By default it is the runner's on SQLite, and UTC on PostgreSQL",
+  kind: "The kind of the message, which selects its route (required)",
+  to: "The destination; by default the same as the kind",
+  text: "The text of the message",
+  body: "A mapping with the other fields of the message's body",
+  missed:
+    "After downtime, `latest` (default) enqueues one message for the latest missed time, and `skip` enqueues none that is over 5m late",
+  paused: "If true, nothing is enqueued, and the times that pass meanwhile are not made up",
+  replace: "If true, a new message replaces the previous one if that is still pending",
+  expires_in: "How long a message may wait before it expires, such as 1h",
+  ordering_key: "Set it if a message must wait until the previous one has ended",
+  source: "The database that gets the messages; by default the main one",
+};
+
+export const CRON_SHORTHANDS: readonly Line[] = [
+  ["@hourly", "At the start of each hour"],
+  ["@daily, @midnight", "Every day at 0:00"],
+  ["@weekly", "Every Sunday at 0:00"],
+  ["@monthly", "On the first of each month at 0:00"],
+  ["@yearly, @annually", "On 1 January at 0:00"],
 ];
 
 export function schedules(terminal: Pick<Terminal, "columns" | "color">): string {
@@ -58,6 +70,7 @@ export function schedules(terminal: Pick<Terminal, "columns" | "color">): string
   return page.text([
     ...page.steps(SCHEDULE_STEPS),
     page.section("When", WHEN),
-    page.section("Other keys", KEYS),
+    page.section("Shorthands for cron", CRON_SHORTHANDS),
+    page.section("Keys", Object.entries(SCHEDULE_KEYS)),
   ]);
 }

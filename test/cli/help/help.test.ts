@@ -5,6 +5,7 @@
 import { expect, test } from "bun:test";
 import { statSync } from "node:fs";
 import { join } from "node:path";
+import { choicesOf } from "../../../src/cli/args/parse.ts";
 import { commandHelp, FIRST_STEPS, overview } from "../../../src/cli/screens/help.ts";
 import {
   DURATION_FORMATS,
@@ -45,11 +46,31 @@ test.each(COMMANDS.map((command) => command.name))(
     const words = name.split(" ");
     const { stdout } = await place.runUnchecked([...words, "--help"]);
     await golden(words.join("-"), stdout);
-    // `help schedules` is the topic.
+    // `help schedules` starts with the topic.
     if (!TOPICS.has(name)) await place.run(["help", ...words], { stdout });
     for (const line of stdout.split("\n")) expect(Bun.stringWidth(line)).toBeLessThanOrEqual(80);
   },
 );
+
+test.each(
+  COMMANDS.flatMap((command) => [
+    command.name,
+    ...command.words
+      .slice(0, 1)
+      .flatMap((word) => choicesOf(command, word))
+      .map((choice) => `${command.name} ${choice}`),
+  ]),
+)("help %s has the page that --help prints", async (name) => {
+  using place = new Workstation();
+  expect(await place.runLine(`help ${name}`)).toEndWith(await place.runLine(`${name} --help`));
+});
+
+test("help refuses an unknown subcommand, and names the command's help", async () => {
+  using place = new Workstation();
+  expect(await place.runLine("help service upstart", { code: 2 })).toEndWith(
+    "outbox service --help",
+  );
+});
 
 test.each([...TOPICS.keys()])("help %s matches its golden file", async (topic) => {
   using place = new TestHome();

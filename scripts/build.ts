@@ -1,13 +1,13 @@
 /**
  * Builds dist/outbox, the executable for this machine, and runs it once: `npm run build`. `npm
- * start` and the check call it too. `--to DIRECTORY` installs the executable there instead:
- * `npm run install:user`.
+ * start` and the check call it too. `--to DIRECTORY` installs the executable there instead, and
+ * `--man DIRECTORY` installs the man page below that directory: `npm run install:user`.
  */
-import { mkdirSync, mkdtempSync, realpathSync, renameSync, rmSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { mkdirSync, mkdtempSync, realpathSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { compileOutbox } from "./compile.ts";
-import { exactCommit } from "./commit.ts";
+import { exactCommit, git } from "./commit.ts";
 import { version } from "../package.json" with { type: "json" };
 
 const root = join(import.meta.dir, "..");
@@ -17,7 +17,9 @@ const root = join(import.meta.dir, "..");
 // sources then give the same file.
 let aside: string | undefined;
 try {
-  const { to } = parseArgs({ options: { to: { type: "string" } } }).values;
+  const { to, man } = parseArgs({
+    options: { to: { type: "string" }, man: { type: "string" } },
+  }).values;
   const directory = resolve(to ?? join(root, "dist"));
   const target = join(directory, "outbox");
   mkdirSync(directory, { recursive: true });
@@ -28,6 +30,7 @@ try {
   renameSync(built, target);
   if (to !== undefined) reportInstall(target, directory);
   else console.log(`dist/outbox ${version}, ${Math.round(Bun.file(target).size / 1_000_000)} MB`);
+  if (man !== undefined) await installManPage(resolve(man, "man1/outbox.1"));
 } catch (error) {
   console.error(`build: ${error instanceof Error ? error.message : String(error)}`);
   process.exitCode = 1;
@@ -41,6 +44,20 @@ function reportInstall(target: string, directory: string): void {
   if (found === null) console.log(`Add ${directory} to your PATH.`);
   else if (realpathSync(found) !== realpathSync(target))
     console.log(`Another outbox comes first in your PATH: ${found}`);
+}
+
+/** The executable works without the page, so a failure to write it is only a warning. */
+async function installManPage(path: string): Promise<void> {
+  // The npm package runs this script without `--man`, and does not contain scripts/release.
+  const { manual } = await import("./release/manual.ts");
+  const page = manual(version, git("show", "--no-patch", "--format=%cs") ?? "");
+  try {
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, page);
+    console.log(`Installed the man page: ${path}`);
+  } catch (error) {
+    console.error(`build: cannot install the man page: ${(error as Error).message}`);
+  }
 }
 
 /** Runs the binary, because a build can succeed and leave one that dies at its start. */

@@ -1,0 +1,32 @@
+/** `npm run install:user` installs the man page together with the executable. */
+import { expect, test } from "bun:test";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { scripts } from "../../package.json" with { type: "json" };
+import { scratch } from "../support/basics.ts";
+
+function install(env: Readonly<Record<string, string>>): { code: number; stderr: string } {
+  const { exitCode, stderr } = Bun.spawnSync(["sh", "-c", scripts["install:user"]], {
+    cwd: join(import.meta.dir, "../.."),
+    env: { PATH: process.env["PATH"], ...env },
+  });
+  return { code: exitCode, stderr: stderr.toString() };
+}
+
+test("install:user puts the man page where man looks for those of ~/.local/bin", () => {
+  using home = scratch();
+  expect(install({ HOME: home.path })).toEqual({ code: 0, stderr: "" });
+  expect(readFileSync(home.file(".local/share/man/man1/outbox.1"), "utf8")).toStartWith(
+    ".TH OUTBOX 1",
+  );
+});
+
+test("install:user still installs the executable if XDG_DATA_HOME cannot take the page", () => {
+  using home = scratch();
+  writeFileSync(home.file("data"), "");
+  expect(install({ HOME: home.path, XDG_DATA_HOME: home.file("data") })).toEqual({
+    code: 0,
+    stderr: expect.stringContaining("cannot install the man page"),
+  });
+  expect(existsSync(home.file(".local/bin/outbox"))).toBe(true);
+});

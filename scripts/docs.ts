@@ -1,11 +1,12 @@
 /**
  * Writes tables and diagrams from the code into the documents, between markers. Run `npm run docs`
- * after a change of the lifecycle, the settings or the benchmark results. With `--check`, it
- * writes nothing and fails if a document is stale.
+ * after a change of the lifecycle, the settings, the help or the benchmark results. With `--check`,
+ * it writes nothing and fails if a document is stale.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
+import { COMMAND_SECTIONS, SCHEDULE_SECTIONS } from "./docs-commands.ts";
 import {
   backlogTable,
   commandLineTable,
@@ -48,6 +49,7 @@ const SECTIONS: Readonly<Record<string, Readonly<Record<string, () => string>>>>
   "ARCHITECTURE.md": { "lifecycle-diagram": lifecycleDiagram },
   "docs/cron.md": { crontab: cronSection, ping: pingSection },
   "docs/internals/testing.md": { proof: proofTable },
+  "docs/reference/commands.md": COMMAND_SECTIONS,
   "docs/reference/guarantees.md": { "lifecycle-table": lifecycleTable },
   "docs/reference/performance.md": {
     machine: machineSection,
@@ -65,6 +67,7 @@ const SECTIONS: Readonly<Record<string, Readonly<Record<string, () => string>>>>
   },
   "docs/reference/postgres.md": { "disk-space": diskSpaceSection },
   "docs/reference/runner.md": { given: givenTable, unit: unitSection },
+  "docs/reference/schedules.md": SCHEDULE_SECTIONS,
   "docs/reference/settings.md": { settings: settingsTable },
   "docs/reference/sqlite.md": { "drop-tables": dropStatements },
 };

@@ -1,0 +1,68 @@
+/** docs/reference/api.md covers the whole library. `npm run docs` keeps its signatures current. */
+import { Database } from "bun:sqlite";
+import { expect, test } from "bun:test";
+import { readLibraryApi } from "../../scripts/docs-api.ts";
+import * as library from "../../src/index.ts";
+import { textOf } from "./pages.ts";
+
+const PAGE = textOf("docs/reference/api.md");
+const { calls, types } = await readLibraryApi();
+
+/** Returns the text from a heading to the next one. */
+function sectionOf(heading: string): string {
+  return PAGE.split(/^#{2,3} /m).find((text) => text.startsWith(`${heading}\n`)) ?? "";
+}
+
+/** Returns the names in the first column of a section's tables. */
+function rowsOf(heading: string): string[] {
+  const cells = sectionOf(heading).match(/^\| `[^|]+/gm) ?? [];
+  return cells.flatMap((cell) => cell.split("`").filter((_, at) => at % 2 === 1));
+}
+
+function namesIn(object: object, prefix = ""): string[] {
+  return Object.entries(object).flatMap(([key, value]) =>
+    key === "inbox" ? namesIn(value as object, `${prefix}inbox.`) : prefix + key,
+  );
+}
+
+test("the reference has a heading for each export and method, and for nothing else", async () => {
+  using db = new Database(":memory:");
+  const { kinds: _, ...outbox } = library.createOutbox(db);
+  await outbox.install();
+  const worker = outbox.work({ ship() {} });
+  await worker.stop();
+  const names = [
+    ...namesIn(library),
+    ...namesIn(outbox, "outbox."),
+    ...namesIn(worker, "worker."),
+    ...namesIn(library.forTenant(outbox, "acme"), "tenant."),
+  ].toSorted();
+  expect(PAGE.match(/(?<=^### ).+/gm)?.toSorted()).toEqual(names);
+  const [contents = ""] = PAGE.split("\n## ");
+  expect(names.filter((name) => !contents.includes(`[\`${name}\`](#`))).toEqual([]);
+  const hasSignature = (name: string): boolean =>
+    calls.has(name) && sectionOf(name).includes(`<!-- ${name} -->`);
+  expect(names.filter((name) => !hasSignature(name))).toEqual(["SQLITE_TABLES", "worker.done"]);
+});
+
+test("the reference lists each exported type once", () => {
+  expect(rowsOf("Types").toSorted()).toEqual([...types.keys()].toSorted());
+});
+
+test.each([
+  ["AckOutcome", "outbox.ack"],
+  ["Answer", "outbox.enqueue"],
+  ["Changed", "Changing messages"],
+  ["ClaimOptions", "enqueue"],
+  ["ErrorKind", "Errors"],
+  ["Hold", "outbox.holds"],
+  ["Metrics", "outbox.stats"],
+  ["OutboxErrorOptions", "OutboxError"],
+  ["Refusal", "enqueue"],
+  ["RevivalOptions", "revive"],
+  ["WorkCounts", "worker.done"],
+])("each field or value of %s is explained under %s", (type, heading) => {
+  const members = (types.get(type) ?? []).map((member) => member.replaceAll('"', ""));
+  expect(members).not.toBeEmpty();
+  expect(members.filter((member) => !rowsOf(heading).includes(member))).toEqual([]);
+});

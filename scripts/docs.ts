@@ -6,6 +6,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
+import { apiSections } from "./docs-api.ts";
 import { COMMAND_SECTIONS, SCHEDULE_SECTIONS } from "./docs-commands.ts";
 import {
   backlogTable,
@@ -49,6 +50,7 @@ const SECTIONS: Readonly<Record<string, Readonly<Record<string, () => string>>>>
   "ARCHITECTURE.md": { "lifecycle-diagram": lifecycleDiagram },
   "docs/cron.md": { crontab: cronSection, ping: pingSection },
   "docs/internals/testing.md": { proof: proofTable },
+  "docs/reference/api.md": await apiSections(),
   "docs/reference/commands.md": COMMAND_SECTIONS,
   "docs/reference/guarantees.md": { "lifecycle-table": lifecycleTable },
   "docs/reference/performance.md": {

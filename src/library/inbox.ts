@@ -1,6 +1,6 @@
 /**
  * Remembers what a consumer has handled, so that it handles each message once
- * (docs/reference/library.md#inbox). Begin the work, then complete or abandon it. Do all of that in
+ * (docs/reference/api.md#inbox). Begin the work, then complete or abandon it. Do all of that in
  * one transaction with the changes of the work, or around asynchronous work.
  *
  * @example

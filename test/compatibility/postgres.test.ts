@@ -35,6 +35,26 @@ test("every command works on the baseline, and only migrate changes the schema",
   expect(await readSchemaState(schema.db)).toEqual({ version: 1, revision: MIGRATIONS.length });
 });
 
+test.each([
+  [
+    "a worker's record",
+    null,
+    "run --once",
+    `UPDATE outbox.dispatch_runners SET path = 'handlers:[]'`,
+  ],
+  ["a runner's record", true, "run --once", "SELECT"],
+  ["a command's exit code", true, `${ENQUEUE} --now`, "DELETE FROM outbox.dispatch_runners"],
+])("after %s, the migration sets had_runner to %p", async (_, had_runner, line, sql) => {
+  await using schema = await freshSchema(BASELINE);
+  using place = new Workstation().settings(SETTINGS);
+  await succeed(runAt(place, schema.address), line);
+  await schema.db.run(sql);
+  await succeed(runAt(place, schema.address), "migrate");
+  expect(await schema.db.get("SELECT had_runner FROM outbox.dispatch_schema")).toEqual({
+    had_runner,
+  });
+});
+
 test("only the owner migrates, and messages and grants survive", async () => {
   await using schema = await freshSchema(BASELINE);
   await schema.db.run(`REVOKE ALL ON ALL FUNCTIONS IN SCHEMA ${schema.name} FROM PUBLIC`);

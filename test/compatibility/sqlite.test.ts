@@ -65,6 +65,15 @@ describe.each([...RELEASES])("release %s", (release) => {
     expect(call(db)).toEqual(expected);
   });
 
+  test("the migration remembers a runner, also without its record", () => {
+    using place = workstation();
+    using db = new Database(place.database);
+    if (db.query("SELECT 1 FROM sqlite_schema WHERE name = 'dispatch_runners'").get())
+      db.run("DELETE FROM dispatch_runners");
+    library.install(db);
+    expect(db.query("SELECT had_runner FROM dispatch_schema").get()).toEqual({ had_runner: 1 });
+  });
+
   test("the library reads from a read-only handle", () => {
     using place = workstation();
     using db = new Database(place.database, { readonly: true });

@@ -281,6 +281,9 @@ export function broadcastSection(): string {
   return withConditions(broadcast, rates);
 }
 
+/** Release 0.6.0. A comparison with a later one would not show what the index costs. */
+const BEFORE_TENANT_INDEX = "1564268a";
+
 export function tenantSection(): string {
   const beside = (engine: string, what: string): string => `${engine} with 1000000: ${what}`;
   const time = (what: string) => (engine: string) => sides(tenants, beside(engine, what))[0];
@@ -293,11 +296,21 @@ export function tenantSection(): string {
     "Longest `enqueue` while a migration indexes the tenants (one run)": highest("longest"),
   };
   const engines = ["SQLite", "PostgreSQL"];
-  const costs = table(
-    ["Beside 1,000,000 messages", ...engines],
-    Object.entries(rows).map(([label, cell]) => [label, ...engines.map(cell)]),
-  );
-  return withConditions(tenants, costs);
+  const job = (what: string) => (engine: string) => {
+    const line = result(tenants, `${engine}: CPU of a job ${what}: of ${BEFORE_TENANT_INDEX}`);
+    return `${line.value?.toFixed(3)}x (${line.note.split("interval ")[1]})`;
+  };
+  const jobs = {
+    "Without a tenant": job("without a tenant"),
+    "With a tenant": job("with a tenant"),
+  };
+  const byEngine = (title: string, cells: Record<string, (engine: string) => string>): string =>
+    table(
+      [title, ...engines],
+      Object.entries(cells).map(([label, cell]) => [label, ...engines.map(cell)]),
+    );
+  const costs = [byEngine("Beside 1,000,000 messages", rows), byEngine("CPU per job", jobs)];
+  return withConditions(tenants, costs.join("\n\n"));
 }
 
 export function webTable(): string {

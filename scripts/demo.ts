@@ -41,7 +41,7 @@ async function demo(): Promise<void> {
 
   console.log("The drive is not mounted, so the first attempt fails and the message waits.\n");
   await show(
-    "echo 'disk is full' | outbox enqueue --kind alert --to ops --text-file - --dedup-key disk --dedup-window 1h",
+    "echo 'backup failed' | outbox enqueue --kind alert --to ops --text-file - --dedup-key backup --dedup-window 1h",
   );
   await show("outbox run --once");
   await show("outbox ls --failing");
@@ -51,7 +51,7 @@ async function demo(): Promise<void> {
   await show("mkdir ~/nas && sleep 5 && outbox run --once && cat ~/nas/alerts.txt");
   await expectStatus("delivered");
   const received = readFileSync(join(home, "nas/alerts.txt"), "utf8");
-  if (received !== "disk is full\n") throw new Error("demo: the message did not arrive once");
+  if (received !== "backup failed\n") throw new Error("demo: the message did not arrive once");
   console.log("\nThe message survived the outage and arrived once the receiver was back.");
 }
 

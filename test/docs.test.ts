@@ -298,6 +298,19 @@ test("the dead man's switch fires only when its last delay is over, and can be r
   expect([overdue + arm, overdue, overdue].map(alertsAfter)).toEqual(["0\n", "1\n", "2\n"]);
 });
 
+test("the alert for a full disk is sent once, whether or not it can be stored", () => {
+  const page = "docs/scripts.md";
+  using reader = readerOf(page);
+  const alert = blockWith(page, "disk is full").text;
+  const received = (): string => readFileSync(reader.path("~/messages.txt"), "utf8");
+  expect(reader.sh(`outbox init\n${alert}`).code).toBe(0);
+  expect(received()).toBe("disk is full\n");
+  // Filling a disk needs root, and a damaged file makes enqueue fail too.
+  reader.write("~/.local/state/outbox/outbox.db", "not a database");
+  expect(reader.sh(alert)).toEqual({ code: 0, text: expect.stringContaining("outbox.db") });
+  expect(received()).toBe("disk is full\n".repeat(2));
+});
+
 test("docs/reference/runner.md names every placeholder and every variable that a command is given, and no others", () => {
   const table =
     /^\| Placeholder \|[\s\S]*?\n\n/m.exec(textOf("docs/reference/runner.md"))?.[0] ?? "";
@@ -529,7 +542,7 @@ test("npm start prints the README's outage, and ends with the recovery", () => {
   const story = `dispatch:\n retry_for: 3d\nroutes:\n${route.join("\n")}${screen}`;
   const { documented, seen } = screens();
   expect(seen(shown)).toBe(documented(story));
-  expect(demo.text).toMatch(/disk is full\n\n.*arrived.*\n$/);
+  expect(demo.text).toMatch(/backup failed\n\n.*arrived.*\n$/);
 });
 
 test("the README is short, and leads to every page", () => {

@@ -64,7 +64,7 @@ test("each message of the README arrives once, where the README says", async () 
   expect(reader.sh("outbox retry --kind revival_ping --status pending").code).toBe(0);
   expect(runCronJob(reader)).toEqual({ code: 0, text: "" });
   expect(read(reader, "~/typed.txt")).toBe("go on\n");
-  expect(read(reader, "~/nas/alerts.txt")).toBe("disk is full\n");
+  expect(read(reader, "~/nas/alerts.txt")).toBe("backup failed\n");
 
   expect(statuses(reader, "--db ~/shop/shop.db")).toEqual(["order_paid delivered"]);
   expect(requests).toMatchObject([{ path: "/hook" }]);
@@ -85,7 +85,7 @@ test("cron alone takes the README's alert through the outage, and a repeat adds 
   expect(reader.sh(`mkdir ~/nas; sleep 5; ${enqueue?.command}`).code).toBe(0);
   expect(runCronJob(reader).code).toBe(0);
   expect(statuses(reader)).toEqual(["alert delivered"]);
-  expect(read(reader, "~/nas/alerts.txt")).toBe("disk is full\n");
+  expect(read(reader, "~/nas/alerts.txt")).toBe("backup failed\n");
 });
 
 test("each message of the webhook guide reaches its URL, with its token or signature", async () => {

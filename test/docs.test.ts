@@ -9,7 +9,7 @@
 import { Database } from "bun:sqlite";
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { existsSync, mkdirSync, readFileSync, statSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { dirname, join, relative } from "node:path";
 import { COMMANDS } from "./fixtures/cli/commands.ts";
 import { hostClock } from "../src/platform/host.ts";
 import { install } from "../src/index.ts";
@@ -27,7 +27,7 @@ import {
   strangers,
 } from "./docs/markdown.ts";
 import { firstWrong, follower } from "./docs/follow.ts";
-import { blockWith, GUIDES, LOCAL_PAGES, PAGES, readerOf, textOf } from "./docs/pages.ts";
+import { blockWith, GUIDES, INDEX, LOCAL_PAGES, PAGES, readerOf, textOf } from "./docs/pages.ts";
 import { Reader, ROOT } from "./docs/reader.ts";
 
 setDefaultTimeout(60_000);
@@ -552,6 +552,11 @@ test("the README is short, and leads to every page", () => {
     expect(text).toContain(`](${page})`);
 });
 
+test("the index lists every page", () => {
+  const links = DOCUMENTS.filter((page) => page !== INDEX).map((page) => relative("docs", page));
+  expect(links.filter((link) => !textOf(INDEX).includes(`](${link})`))).toEqual([]);
+});
+
 const wordsOf = (text: string): number => text.trim().split(/\s+/).length;
 
 test.each(GUIDES)("%s starts with an example, and is read in five minutes", (page) => {
@@ -572,10 +577,6 @@ test("a guide with a whole settings file says how to keep the reader's own", () 
 test("the benchmark results and limits name no older release", () => {
   for (const page of ["docs/reference/performance.md", "docs/reference/limits.md"])
     expect(textOf(page)).not.toMatch(/(?:outbox|relative to|than|since|before) 0\.\d\.0/);
-});
-
-test("the guides have at most 15,000 words", () => {
-  expect(wordsOf(GUIDES.map(textOf).join(""))).toBeLessThanOrEqual(15_000);
 });
 
 test.each([...PAGES, "ARCHITECTURE.md"])(

@@ -8,7 +8,9 @@ import { Reader, ROOT } from "./reader.ts";
 const found = (pattern: string): string[] =>
   [...new Bun.Glob(pattern).scanSync({ cwd: ROOT })].toSorted();
 
-export const GUIDES: readonly string[] = found("docs/*.md");
+export const INDEX = "docs/README.md";
+
+export const GUIDES: readonly string[] = found("docs/*.md").filter((page) => page !== INDEX);
 
 /** All pages. They are found in the directory, so that none can be forgotten. */
 export const PAGES: readonly string[] = ["README.md", ...found("docs/**/*.md")];

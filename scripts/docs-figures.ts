@@ -1,4 +1,5 @@
 /** Generates the manual's figures from stored results of `npm run bench` and `npm run torture`. */
+import { BEFORE_TENANT_INDEX } from "./bench/by_tenant/baseline.ts";
 import { figure, type Line, type Results, sharedConditions } from "./bench/report.ts";
 import { table } from "./docs-sections.ts";
 import agents from "../test/fixtures/bench/agents.json" with { type: "json" };
@@ -280,9 +281,6 @@ export function broadcastSection(): string {
   const rates = table(["Messages on PostgreSQL", "outbox", "graphile-worker"], rows);
   return withConditions(broadcast, rates);
 }
-
-/** Release 0.6.0. A comparison with a later one would not show what the index costs. */
-const BEFORE_TENANT_INDEX = "1564268a";
 
 export function tenantSection(): string {
   const beside = (engine: string, what: string): string => `${engine} with 1000000: ${what}`;

@@ -5,7 +5,7 @@ import { cpuMs, isServer } from "../cpu_cost.ts";
 import type { Place } from "../place.ts";
 import { inTurns, type Lab } from "../postgres/lab.ts";
 import { BODY } from "../postgres/ours.ts";
-import { LAST_RELEASE } from "../release.ts";
+import { BEFORE_TENANT_INDEX } from "./baseline.ts";
 import type { Line } from "../report.ts";
 import { meanRatio, median, ratio } from "../rounds.ts";
 import { application, type Engine, labOf } from "./application.ts";
@@ -62,7 +62,7 @@ async function startSide(path: string, { checkout, hasTenants, dropsIndex }: Set
 
 /** Each round has new databases and sessions, so that the luck of one does not decide a ratio. */
 async function round(lab: Pick<Lab, "database">, setup: Setup) {
-  const checkout = await buildRelease(LAST_RELEASE);
+  const checkout = await buildRelease(BEFORE_TENANT_INDEX);
   await using ours = await startSide(await lab.database(), setup);
   await using theirs = await startSide(await lab.database(), {
     ...setup,
@@ -93,7 +93,7 @@ export async function jobCosts(engine: Engine, place: Place, rounds: number): Pr
     );
     lines.push({
       goal: 2,
-      what: `${engine}: CPU of a job ${what}: of ${LAST_RELEASE}`,
+      what: `${engine}: CPU of a job ${what}: of ${BEFORE_TENANT_INDEX}`,
       value: mean,
       unit: "x",
       ...(atMost !== undefined && { atMost }),

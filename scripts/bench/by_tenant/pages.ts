@@ -8,7 +8,7 @@ import { isServer } from "../cpu_cost.ts";
 import { BINARY, type Place } from "../place.ts";
 import { execute, inTurns } from "../postgres/lab.ts";
 import { BODY } from "../postgres/ours.ts";
-import { LAST_RELEASE } from "../release.ts";
+import { BEFORE_TENANT_INDEX } from "./baseline.ts";
 import type { Line } from "../report.ts";
 import { median, ratio } from "../rounds.ts";
 import { countDead, withoutTriggers } from "../web/fill.ts";
@@ -67,7 +67,7 @@ async function fill(path: string, size: number): Promise<void> {
 
 /** Returns the longest enqueue of the release's library while another process migrates. */
 async function fillAndMigrate(path: string, size: number, { env }: Place): Promise<number> {
-  const checkout = await buildRelease(LAST_RELEASE);
+  const checkout = await buildRelease(BEFORE_TENANT_INDEX);
   await (await application(path, checkout))[Symbol.asyncDispose]();
   await fill(path, size);
   await using producer = await application(path, checkout);
@@ -144,7 +144,7 @@ export async function tenantPages(
   const value = await fillAndMigrate(largePath, size, place);
   await using small = { ...(await application(smallPath)), size: SMALL };
   await using large = { ...(await application(largePath)), size };
-  const what = `longest enqueue during the migration from ${LAST_RELEASE}`;
+  const what = `longest enqueue during the migration from ${BEFORE_TENANT_INDEX}`;
   const lines = await compare(large, small, rounds);
   for (const side of [large, small]) await side.sql("ANALYZE");
   for (const line of await compare(large, small, rounds))

@@ -42,6 +42,8 @@ export interface Fix {
 
 export interface Problem {
   readonly tone: Tone;
+  /** Whether it is of the sort that the headline counts. */
+  readonly needsAttention: boolean;
   /** `14 messages wait: nothing gets through to https://pager.example.com`. */
   readonly why: string;
   /** What happens without any action. May be empty. */

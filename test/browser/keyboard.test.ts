@@ -56,3 +56,32 @@ test("a live update takes neither the focus nor the typed text", async () => {
   await tab.page.keyboard.press("Enter");
   await tab.shows(home.row(5).id);
 });
+
+test("the keys unfold what needs no attention, which stays open until they fold it", async () => {
+  await using shown = await scene(browser);
+  const { tab, home } = shown;
+  const { keyboard } = tab.page;
+  const reload = async (): Promise<void> => {
+    await tab.painted();
+    await tab.page.reload();
+    await tab.loaded();
+  };
+  await home.runLine("hold --to ann --note holiday");
+  await tab.shows(/^1 other item that needs no attention$/, ".other-items");
+  await tab.tabTo(/no attention$/);
+  await keyboard.press("Enter");
+  await home.runLine("hold --to bob --note repairs");
+  await tab.shows("repairs", ".other-items");
+  expect(await tab.text(":focus")).toBe("2 other items that need no attention");
+  await reload();
+  await tab.tabTo(/^End hold/);
+  expect(await tab.text(".other-items :focus")).toBe("End hold…");
+  await keyboard.press("Enter");
+  await tab.shows("outbox resume", "dialog[open]");
+  await tab.confirm();
+  await tab.shows(/^1 other item.*End hold/, ".other-items");
+  await tab.tabTo(/no attention$/);
+  await keyboard.press("Space");
+  await reload();
+  expect(await tab.text(".other-items")).toBe("1 other item that needs no attention");
+});

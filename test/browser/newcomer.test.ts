@@ -42,6 +42,7 @@ test("during an outage, counts link to their lists, and the table names the fixe
   using home = await homeIn("busy", 1);
   await using served = await serve(home);
   await using tab = await Tab.open(browser, served.address());
+  await tab.showOtherItems();
   const links = await tab.page.$$eval("main a", (all) =>
     all.map(({ innerText, search }) => ({ text: innerText.replace(/\s+/g, " "), search })),
   );
@@ -83,6 +84,11 @@ test("each problem shows one action, and unfolds the others", async () => {
           .join(" "),
       ),
     );
+  expect(await tab.text("h1")).toBe("2 problems need attention.");
+  expect((await actions()).filter(Boolean)).toEqual(["Retry dead letters…", "Retry failing…"]);
+  expect(await tab.text(".other-items")).toBe("8 other items that need no attention");
+  expect(await (await tab.page.$(".chart"))?.isIntersectingViewport({ threshold: 1 })).toBe(true);
+  await tab.showOtherItems();
   expect(await actions()).toEqual([
     "Retry dead letters…",
     "Retry failing…",
@@ -164,6 +170,7 @@ test("a new outbox has wide bars, and a retry is reported in words", async () =>
   await tab.shows("Last hour");
   const bar = await tab.page.$eval(".died path", (path) => path.getBoundingClientRect().width);
   expect(bar).toBeGreaterThan(50);
+  expect(await tab.page.$$(".gap, .legend")).toHaveLength(0);
   expect(await tab.text()).not.toMatch(/hover|click/i);
   await tab.go(served.address("?id=1"));
   await tab.ask(RETRY);

@@ -82,6 +82,11 @@ export class Tab implements AsyncDisposable {
     await this.loaded();
   }
 
+  /** Opens the items of the overview that need no attention. */
+  async showOtherItems(): Promise<void> {
+    await this.page.locator(".other-items:not([open]) > summary").click();
+  }
+
   /** Opens the other options of every problem. */
   async unfold(): Promise<void> {
     for (const summary of await this.page.$$(".problems details:not([open]) summary"))

@@ -110,7 +110,8 @@ describe("the chart", () => {
   });
 
   test("distinguishes gaps from quiet times", () => {
-    expect(gapsOf([null, null, QUIET, null])).toEqual([
+    expect(gapsOf([null, null, null, QUIET], 2)).toEqual([{ start: 2, length: 1 }]);
+    expect(gapsOf([null, null, QUIET, null], 0)).toEqual([
       { start: 0, length: 2 },
       { start: 3, length: 1 },
     ]);

@@ -4,7 +4,7 @@ import { shownError } from "../../app/messages/secrets.ts";
 import type { DatabaseState, StatusReport } from "../../app/status/status.ts";
 import { copyable, escapeControls } from "../../core/text.ts";
 import { byFilter, type Fix } from "../../diagnostics/fixes.ts";
-import { type Problem, problemKey } from "../../diagnostics/problems.ts";
+import { needsAttention, type Problem, problemKey } from "../../diagnostics/problems.ts";
 import { sizeOf } from "../../diagnostics/shares.ts";
 import { breakdownIn } from "../../diagnostics/summary.ts";
 import type * as Shape from "../shapes.ts";
@@ -91,6 +91,7 @@ export function shownProblem(
 ): Shape.Problem {
   return {
     tone,
+    needsAttention: needsAttention({ tone }),
     why: escapeControls(why),
     then: escapeControls(then),
     said: shownError(said),

@@ -52,7 +52,7 @@ export function Chart({ metrics }: { metrics: Metrics }) {
       <Plot metrics={metrics} chosen={chosen} onChoose={setChosen} />
       <p class="caption note">
         <span>{chosen === null ? hint : periodOf(metrics, chosen)}</span>
-        {metrics.buckets.includes(null) && <span class="legend">No data</span>}
+        {metrics.buckets.includes(null, metrics.firstBucket) && <span class="legend">No data</span>}
       </p>
     </div>
   );
@@ -117,7 +117,7 @@ function Plot({ metrics, chosen, onChoose }: PlotProps) {
 const HEADROOM = 12;
 
 function Strip({ metrics, series, chosen }: Omit<PlotProps, "onChoose"> & { series: Series }) {
-  const { buckets } = metrics;
+  const { buckets, firstBucket } = metrics;
   const column = { y: -HEADROOM, height: 100 + HEADROOM };
   // What waits is a level, so its bars join to an area.
   const inset = series === "waiting" ? 0 : 0.1;
@@ -131,7 +131,7 @@ function Strip({ metrics, series, chosen }: Omit<PlotProps, "onChoose"> & { seri
       preserveAspectRatio="none"
       aria-hidden="true"
     >
-      {gapsOf(buckets).map(({ start, length }) => (
+      {gapsOf(buckets, firstBucket).map(({ start, length }) => (
         <rect key={start} class="gap" x={start} width={length} {...column} />
       ))}
       {chosen !== null && <rect class="cursor" x={chosen} width={1} {...column} />}

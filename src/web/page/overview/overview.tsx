@@ -4,9 +4,9 @@ import { RANGES } from "../url.ts";
 import { Link } from "../navigation.tsx";
 import { Command } from "../parts/command.tsx";
 import { Text } from "../parts/text.tsx";
-import { Problems } from "../parts/problems.tsx";
 import { Section, View } from "../parts/view.tsx";
 import { useLive } from "../server/hooks.ts";
+import { ProblemsByAttention } from "./attention.tsx";
 import { Chart } from "./chart.tsx";
 import { cropped } from "./scale.ts";
 import { Schedules } from "./schedules.tsx";
@@ -29,7 +29,7 @@ function Content(overview: Overview) {
         <Text as="h1" aria-live="polite" text={headline} />
         <Text as="p" text={line} />
       </header>
-      <Problems of={problems} />
+      <ProblemsByAttention of={problems} />
       {state === "fresh" && <FirstSteps of={firstSteps} />}
       {state !== "fresh" && metrics !== null && (
         <>

@@ -48,10 +48,11 @@ export interface Gap {
   readonly length: number;
 }
 
-/** Returns each run of buckets in which nothing was recorded. */
-export function gapsOf(buckets: Metrics["buckets"]): readonly Gap[] {
+/** Returns each run of buckets in which nothing was recorded, since the outbox was first used. */
+export function gapsOf(buckets: Metrics["buckets"], firstBucket: number): readonly Gap[] {
   return buckets.flatMap((bucket, start) => {
-    if (bucket !== null || buckets[start - 1] === null) return [];
+    if (bucket !== null || start < firstBucket) return [];
+    if (start > firstBucket && buckets[start - 1] === null) return [];
     const length = buckets.slice(start).findIndex((later) => later !== null);
     return [{ start, length: length === -1 ? buckets.length - start : length }];
   });

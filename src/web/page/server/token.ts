@@ -2,6 +2,7 @@
  * Keeps the token of this tab, and shares it with other tabs of the same URL. A cookie would
  * do that too, but it would go to every port of the loopback.
  */
+import { storage } from "../tab_storage.ts";
 
 const NAME = `outbox token ${location.pathname}`;
 /** A tab posts this to ask for a token. Everything else on the channel is a token. */
@@ -78,14 +79,5 @@ export class Token {
   private post(message: string): void {
     // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a channel takes none
     this.channel.postMessage(message);
-  }
-}
-
-/** A browser that blocks all cookies also throws here. The token then lasts until a reload. */
-function storage(): Storage | null {
-  try {
-    return sessionStorage;
-  } catch {
-    return null;
   }
 }

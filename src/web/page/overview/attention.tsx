@@ -1,0 +1,36 @@
+/** Shows the problems that the headline counts, and folds everything else into one line. */
+import { useState } from "preact/hooks";
+import type { Problem } from "../../shapes.ts";
+import { Problems } from "../parts/problems.tsx";
+import { storage } from "../tab_storage.ts";
+import { counted } from "../words.ts";
+
+const UNFOLDED = `outbox unfolded ${location.pathname}`;
+
+export function ProblemsByAttention({ of }: { of: readonly Problem[] }) {
+  const [isOpen, setOpen] = useState(() => storage()?.getItem(UNFOLDED) === "true");
+  const remember = (open: boolean): void => {
+    setOpen(open);
+    storage()?.setItem(UNFOLDED, String(open));
+  };
+  const urgent = of.filter(({ needsAttention }) => needsAttention);
+  const others = of.filter(({ needsAttention }) => !needsAttention);
+  const items = counted(others.length, urgent.length === 0 ? "item" : "other item");
+  return (
+    <>
+      <Problems of={urgent} />
+      {others.length > 0 && (
+        <details
+          class="other-items"
+          open={isOpen}
+          onToggle={(event) => remember(event.currentTarget.open)}
+        >
+          <summary>
+            {items} that {others.length === 1 ? "needs" : "need"} no attention
+          </summary>
+          <Problems of={others} label="Items that need no attention" />
+        </details>
+      )}
+    </>
+  );
+}

@@ -1,5 +1,6 @@
 /** Lays what happened in all sources on one time axis. */
 import { type DatabaseState, sumOf, totalsOf } from "../../app/status/status.ts";
+import { punctualPeriods } from "../../diagnostics/cron_history.ts";
 import { COARSE_S, MINUTE_S, samplesOf } from "../../store/samples.ts";
 import type { Arrivals, Shift } from "../../store/search/search.ts";
 import type { Bucket, Metrics, Range } from "../shapes.ts";
@@ -56,10 +57,10 @@ export function metricsOf(read: readonly Timed[], range: Range, now: number): Me
       ? Math.max(0, totals.waiting - arrivedAfter(at, read, axis))
       : null,
   );
-  const isOlder = read.some(
-    ({ series, shifts, aheadS }) =>
-      Math.min(series[0]?.at ?? Infinity, shifts[0]?.from ?? Infinity) - aheadS < from,
-  );
+  const isOlder = read.some((content) => {
+    const starts = attendedPeriods(content).map((period) => period.from);
+    return Math.min(content.series[0]?.at ?? Infinity, ...starts) - content.aheadS < from;
+  });
   const first = buckets.findIndex((bucket, at) => bucket !== null || (backlog[at] ?? 0) > 0);
   return {
     range,
@@ -84,15 +85,23 @@ function arrivedAfter(place: number, read: readonly Timed[], { from, stepS }: Ax
     .reduce((sum, { count }) => sum + count, 0);
 }
 
+/** Returns when a runner is known to have been active, or cron to have started one on time. */
+function attendedPeriods({ shifts, runners: { once }, deliverer, now }: Timed): readonly Shift[] {
+  return [
+    ...shifts,
+    ...(once?.history ? punctualPeriods(once.history, once.latest.since) : []),
+    ...(deliverer.is === "none" ? [] : [{ from: deliverer.since, until: now }]),
+  ];
+}
+
 function bucketsOf(content: Timed, { range, from, stepS, length }: Axis): (Bucket | null)[] {
   const placeOf = (epochS: number): number => Math.floor((epochS - content.aheadS - from) / stepS);
   // `samplesOf` decides which samples beyond the ends count, as it does for `status`.
   const samples = Map.groupBy(content.series, ({ at }) =>
     Math.max(0, Math.min(placeOf(at), length - 1)),
   );
-  const { deliverer, now, totals } = content;
-  const present = deliverer.is === "none" ? [] : [{ from: deliverer.since, until: now }];
-  const shifts = [...content.shifts, ...present];
+  const { now, totals } = content;
+  const shifts = attendedPeriods(content);
   // An idle runner records no sample, so the last value stands until a gap.
   let waiting: number | null = null;
   return Array.from({ length }, (_, at) => {

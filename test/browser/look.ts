@@ -61,22 +61,23 @@ async function takePictures(folder: string, wanted: RegExp): Promise<void> {
   }
 }
 
-/** Writes the two pictures of docs/dashboard.md. */
+/** Writes the two pictures of the manual. Each ends below an element, so no line is cut. */
 async function illustrateDocs(): Promise<void> {
   using home = await homeIn("busy");
   await using served = await serveBy(home, WEB);
   await using opened = new AsyncDisposableStack();
   const browser = opened.adopt(await chromium(), (it) => it.close());
   for (const view of [
-    { name: "overview", scheme: "light", height: 960 },
-    { name: "message", kind: "archive", scheme: "dark", height: 860 },
+    { name: "overview", scheme: "light", last: ".chart" },
+    { name: "message", kind: "archive", scheme: "dark", last: "section:has(.attempts)" },
   ] as const) {
     await using tab = await openView(browser, { home, served }, view);
     await tab.prefer(view.scheme);
     await tab.resize(1100);
+    const bottom = await tab.page.$eval(view.last, (it) => it.getBoundingClientRect().bottom);
     await tab.page.screenshot({
       path: `${import.meta.dir}/../../docs/web-${view.name}.png`,
-      clip: { x: 0, y: 0, width: 1100, height: view.height },
+      clip: { x: 0, y: 0, width: 1100, height: Math.ceil(bottom) + 24 },
     });
   }
 }

@@ -53,11 +53,12 @@ export class Reports {
     // The registration dates a short `run --once`, so the next run has nothing new to write.
     const isDated = signs && (!isOnce || clock.monotonicMs() - drainSinceMs >= SIGN_EVERY_S * 500);
     const uptime = signs ? uptimeOf(clock) : null;
-    const provenS = isOnce ? (await store.runners()).once?.gap_s : null;
-    const gap_s = Math.round((provenS ?? 0) / GAP_STEP_S) * GAP_STEP_S;
+    const once = isOnce ? (await store.runners()).once : null;
+    const gap_s = Math.round((once?.gap_s ?? 0) / GAP_STEP_S) * GAP_STEP_S;
     const report: RunnerReport = {
       ...facts,
       ...(gap_s > CRON_TICK_S && { gap_s }),
+      ...(once?.history && { history: once.history }),
       ...(isDated && { at: await store.now() }),
       ...(uptime && { boot: uptime.boot, slept_s: Math.round(uptime.sleptS / 5) * 5 }),
     };

@@ -118,7 +118,7 @@ test("the metrics have a gap where nobody ran, and zeros where a runner was idle
   );
   const { figures: metrics } = await new Looking(place, STOPPED).overview("hour");
   expect(metrics?.buckets.map((bucket) => bucket?.delivered ?? "-").join("")).toMatch(
-    /^-{10}0{11}-{9}0-{9}0-{9}0{11}$/,
+    /^-{10}0{11}-{9}0{31}$/,
   );
 });
 

@@ -1,6 +1,7 @@
 /** Finds out who delivers from a database, by the entries of its runners. Pure. */
 import { type Standing, type Uptime } from "../core/clock.js";
 import type { Priority } from "../core/priority.js";
+import type { CronHistory } from "./cron_history.js";
 export interface Ranking {
     /** The high and low kinds of a runner, if it has any. */
     readonly priorities?: Readonly<Record<string, Priority>> | undefined;
@@ -36,6 +37,8 @@ export interface RunnerReport extends Pick<KnownRunner, "version" | "path"> {
     readonly faults: readonly RouteFault[];
     /** For `run --once`: the proven interval, which outlasts the records of the runs that proved it. */
     readonly gap_s?: number;
+    /** For `run --once`: when runs came on time, which outlasts their records too. */
+    readonly history?: CronHistory;
     /** Its latest sign of life, and how long its machine had slept by then. */
     readonly at?: number;
     readonly boot?: string;
@@ -65,6 +68,7 @@ export interface Runners {
     readonly once: {
         readonly latest: KnownRunner;
         readonly gap_s: number | null;
+        readonly history?: CronHistory;
     } | null;
 }
 export type Deliverer = Ranking & Presence & {

@@ -1,0 +1,84 @@
+/** The chart has a gap where cron started no runner, and none between its regular runs. */
+import { describe, expect, test } from "bun:test";
+import { cropped, gapsOf } from "../../src/web/page/overview/scale.ts";
+import { freshSchema } from "../fixtures/postgres/database.ts";
+import { T0 } from "../support/basics.ts";
+import { clockAt } from "../support/clocks.ts";
+import { inProcess } from "../support/in_process.ts";
+import { DISPATCH, Workstation } from "../support/workstation.ts";
+import { Looking } from "./looking.ts";
+
+/** A bucket of every range begins here. The tests count in minutes from this time. */
+const START = Math.ceil(T0 / 7_200) * 7_200;
+/** More than the starts that a database keeps. */
+const RUNS = 12;
+
+describe.each(["SQLite", "PostgreSQL"])("on %s", (engine) => {
+  async function machine() {
+    const stack = new AsyncDisposableStack();
+    const home = stack.use(new Workstation());
+    const schema = engine === "SQLite" ? null : stack.use(await freshSchema());
+    home.settings({ database: schema?.address ?? home.database, dispatch: DISPATCH });
+    const setClock = async (minute: number) => {
+      const now = START + minute * 60 + 1 + (minute % 7);
+      await schema?.db.run(`CREATE OR REPLACE FUNCTION outbox.clock() RETURNS float8
+        LANGUAGE sql VOLATILE AS 'SELECT ${now}::float8'`);
+      return clockAt(now);
+    };
+    const run = async (minute: number, line = "run --once", env = {}): Promise<void> => {
+      const clock = await setClock(minute);
+      const around = { cwd: home.home, env: { ...home.env(), ...env }, clock };
+      expect(await inProcess(line.split(" "), around)).toMatchObject({ code: 0 });
+      // Under cron, each run is another process.
+      const rename = "dispatch_runners SET holder = 'run ' || id";
+      if (schema === null) home.sql(`UPDATE ${rename}`);
+      else await schema.db.run(`UPDATE outbox.${rename}`);
+    };
+    await run(-10, "enqueue --kind k --to me");
+    return {
+      run,
+      async cron(from: number, every: number): Promise<void> {
+        for (let n = 0; n < RUNS; n++) await run(from + n * every);
+      },
+      /** Returns the minutes at which each band of the chart begins and ends. */
+      async bands(minute: number, range: string): Promise<number[][]> {
+        const page = new Looking(home, { clock: await setClock(minute) });
+        const { figures } = await page.overview(range);
+        if (figures === null) throw new Error("the database was not read");
+        const drawn = cropped(figures);
+        return gapsOf(drawn.buckets, drawn.firstBucket).map(({ start, length }) =>
+          [start, start + length].map((at) => (drawn.from + at * drawn.stepS - START) / 60),
+        );
+      },
+      [Symbol.asyncDispose]: () => stack.disposeAsync(),
+    };
+  }
+
+  test.each([1, 5, 15, 60])("a run every %d minutes leaves no gap", async (every) => {
+    await using host = await machine();
+    await host.cron(0, every);
+    for (const range of ["hour", "day", "week"])
+      expect([range, await host.bands(RUNS * every, range)]).toEqual([range, []]);
+  });
+
+  test("an outage shows while it lasts, and after many more runs", async () => {
+    await using host = await machine();
+    await host.cron(0, 15);
+    expect(await host.bands(200, "hour")).toEqual([[166, 201]]);
+    await host.cron(480, 15);
+    await host.run(650, "run --once", { PATH: "/bin:/usr/bin:/by/hand" });
+    expect(await host.bands(655, "hour")).toEqual([]);
+    expect(await host.bands(655, "day")).toEqual([[180, 480]]);
+    expect(await host.bands(655, "week")).toEqual([[240, 480]]);
+  });
+
+  if (engine === "SQLite")
+    test("the time between a backup and its restore does not count as attended", async () => {
+      await using host = await machine();
+      await host.cron(0, 15);
+      await host.run(170, "backup copy.db");
+      await host.run(475, "restore copy.db");
+      await host.cron(480, 15);
+      expect(await host.bands(655, "day")).toEqual([[15, 480]]);
+    });
+});

@@ -183,6 +183,21 @@ test.each(["a hold", "our downtime"])("%s between failures disables nobody", (ca
     assert.deepEqual(await notified(), []);`),
 );
 
+test("one short outage before our downtime does not count as two days", () =>
+  follow(`await register("acme", 500);
+    await pass(3, 24);
+    await skip(46);
+    await pass(3, 24);
+    assert.deepEqual(await notified(), []);`));
+
+test("a resend renews the expiry of a failing message", () =>
+  follow(`await register("acme", 500);
+    await pass(1, 24);
+    await skip(73);
+    assert.equal(await resend("acme", "1"), "queued");
+    assert.equal(await resend("acme", "1"), "wait a minute");
+    assert.equal((await send()).retried, 1);`));
+
 test.each([3, 24, 120])("with an event every %i hours, only dead endpoints are disabled", (gap) =>
   follow(`for (const [id, status] of Object.entries({ well: 200, down: 500, gone: 410, ours: 200 }))
       await register(id, status);

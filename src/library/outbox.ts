@@ -18,7 +18,7 @@ import { drain, work } from "./worker.ts";
 const schemaName: Check = (value) =>
   typeof value === "string" && /^[a-z_][a-z0-9_]{0,62}$/.test(value)
     ? null
-    : "must consist of lowercase letters, digits and underscores";
+    : "must consist of lowercase letters, digits and underscores, and not start with a digit";
 
 /**
  * Creates an outbox in the application's database. It connects only when it is used.

@@ -20,7 +20,7 @@ export default defineCommand<Arguments>({
     details: [
       "Writes a consistent copy that only you can read, and prints the command to restore it. An existing backup is replaced atomically; other files are never overwritten.",
       "FILE cannot be a pipe or a device. If the copy is damaged, the command exits 74 and leaves an older backup in place.",
-      "For PostgreSQL, prints the pg_dump command to use instead.",
+      "For PostgreSQL, exits 2 and names the pg_dump command to use instead.",
     ],
     excludes: [["quiet", "json"]],
     examples: [

@@ -30,7 +30,8 @@ export default defineCommand<Arguments>({
   args: {
     SHELL: {
       type: "positional",
-      description: "bash, zsh or fish (sources lists the source names, for use by the scripts)",
+      description:
+        "bash, zsh or fish. The scripts themselves pass `sources` to list the source names",
       choices: ["bash", "zsh", "fish", "sources"],
     },
   },

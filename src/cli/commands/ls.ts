@@ -43,7 +43,7 @@ export default defineCommand<Arguments>({
     description: "List or export messages, newest first",
     usage: "ls [ID... | filters] [--watch | --export] [flags]",
     details: [
-      "Lists messages from all sources, unless --source or --db selects one. An unavailable source is reported and skipped, with exit code 74.",
+      "Lists messages from all sources, unless --source or --db selects one. If one of several sources is unavailable, it is reported and skipped, with exit code 74.",
       "Messages must match every filter. Repeat a filter to match any of its values. --failing, --scheduled and --due-before imply --status pending.",
       "A day without a time means its start, so `--due-before tomorrow` ends at midnight tonight. Recurring messages are listed once they are enqueued; outbox schedules shows their next times.",
       "--search and --error are literal and ignore case. --search covers the body, correlation ID, tenant ID, dedup key and ordering key, and --error covers the last error.",

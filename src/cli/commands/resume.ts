@@ -26,7 +26,7 @@ export default defineCommand<Arguments>({
     usage: "resume [--to DEST] [--kind KIND] [--ordering-key KEY] | --all",
     details: [
       "Removes the hold whose scope matches the flags exactly. Other holds on the same messages stay in effect.",
-      "--to on its own also resets the destination's circuit breakers and rate limit pauses, those of routes included (see dispatch.circuit in the settings). Messages that have failed keep their backoff, with catch_up only until the next success; outbox retry --failing sends them now.",
+      "--to on its own also resets the destination's circuit breakers and rate limit pauses, those of routes included (see dispatch.circuit in the settings). Messages that have failed keep their backoff; outbox retry --failing sends them now. With catch_up, the next success sends them too.",
     ],
     excludes: ALL_OR_SCOPE,
     examples: [

@@ -77,6 +77,35 @@ describe.each([...ENGINES])("%s", (engine) => {
     await expectOnlySummary(app);
   });
 
+  test("a tenant's purge of everything reports an alert that is being sent as refused", async () => {
+    await using app = await shop(engine);
+    const [copy, other] = await app.outbox.list({ kind: "sms" });
+    await app.outbox.cancel(other.id);
+    await app.outbox.retry(copy.id);
+    let result: unknown;
+    await app.outbox.drain({
+      async sms() {
+        result = await app.acme.purge({ all: true });
+      },
+    });
+    expect(result).toEqual({ changed: 3, refused: 1 });
+    expect(await app.acme.purge({ all: true })).toEqual({ changed: 0, refused: 0 });
+    await expectOnlySummary(app);
+  });
+
+  test("a tenant's purge of everything deletes the copies of alerts that appear meanwhile", async () => {
+    await using app = await shop(engine);
+    let searches = 0;
+    // The first search for alerts misses the copies, as if a runner had made them just after it.
+    const purge = (filter, options) => {
+      const isFirst = filter.correlation_id === "outbox:alert" && ++searches === 1;
+      return app.outbox.purge(isFirst ? { ...filter, kind: "dead_letter" } : filter, options);
+    };
+    await forTenant({ ...app.outbox, purge }, "acme").purge({ all: true });
+    await expectOnlySummary(app);
+    expect(searches).toBeGreaterThan(1);
+  });
+
   test("an operator's purge by user deletes them too", async () => {
     await using app = await shop(engine);
     await app.outbox.cancel({ user_id: "ann" });

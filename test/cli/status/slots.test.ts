@@ -47,6 +47,16 @@ forEachEngine((open) => {
       },
     );
 
+  scenario("a worker's attempts hold only the slots of their destination", async (desk, world) => {
+    await world.enqueueAll([...many(4), { deliver_to: "other" }, { kind: "mail" }]);
+    await occupy(world, "worker", { defaultLeaseS: null });
+    await world.advanceClock(2);
+    await desk.register();
+    expect(await desk.status(0)).toContain(
+      "1 message is waiting for a slot behind 4 running attempts to seat-1",
+    );
+  });
+
   scenario("messages that wait for something else get no advice on slots", async (desk, world) => {
     await world.enqueueAll([{ ordering_key: "k" }, { ordering_key: "k" }, { deliver_to: "held" }]);
     await desk.runLineUnchecked("hold --to held");

@@ -385,3 +385,18 @@ test("every reason begins with its status, except that of a send that awaits its
       expect(edge.reason.split(".").slice(0, 2)).toEqual(["dispatch", edge.to]);
   expect(REASONS.map(shortReason)).toEqual(REASONS.map((reason) => reason.split(".")[2] ?? ""));
 });
+
+describe("a rate limit refusal, 10 s after the end of a backoff", () => {
+  test.each([
+    ["uses an attempt if the pause ended before the backoff", "429", 11_000, 0, 1],
+    ["uses an attempt if the backoff ended during the request", "429", 5_000, 6_000, 1],
+    ["uses none if the pause ended after the backoff", "429", 5_000, 4_000, 0],
+    ["uses none if only another message was refused before", null, 11_000, 0, 0],
+  ])("%s", (_, last_error, lateMs, durationMs, attempt) => {
+    const refusal: Outcome = { ...ASKED, throttled: true, report: { ...REPORT, durationMs } };
+    const claim = { ...CLAIM, created_at: NOW - 70, last_error };
+    const lastPause = { ms: 5_000, accepted: 0, lateMs };
+    const move = moveAfter(refusal, { claim, policy: POLICY, now: NOW, random: 0, lastPause });
+    expect(move).toMatchObject({ to: "pending", attempt, pauseS: 5 });
+  });
+});

@@ -1,10 +1,13 @@
 /** The list of message fields agrees with the tables and with what readers get. */
-import { expect, expectTypeOf, test } from "bun:test";
-import type { Dispatch } from "../../../src/core/dispatch.ts";
-import { fieldsWithout, type FieldWith, MESSAGE_FIELDS } from "../../../src/core/fields.ts";
-import type { Listed } from "../../../src/store/view.ts";
+import { expect, test } from "bun:test";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { fieldsWithout, MESSAGE_FIELDS } from "../../../src/core/fields.ts";
+import { scratch } from "../../support/basics.ts";
 import { forEachEngine } from "../../support/engines.ts";
 import { only } from "../../support/world.ts";
+
+const ROOT = join(import.meta.dir, "../../..");
 
 /** Columns that only the engine itself uses. */
 const INTERNAL = {
@@ -39,12 +42,26 @@ const INTERNAL = {
 };
 
 test("lists have the released keys in the released order", () => {
-  expectTypeOf<keyof Listed>().toEqualTypeOf<Exclude<keyof Dispatch, FieldWith<"unlisted">>>();
   const released = `seq id kind deliver_to dedup_key ordering_key status attempt max_attempts
     next_attempt_at ack_required holder unresolved session_id schedule_run_id tenant_id user_id
     user_roles correlation_id last_error created_at expires_at updated_at reason_code
     reason_summary source actor metadata`;
   expect<string[]>(fieldsWithout("unlisted")).toEqual(released.split(/\s+/));
+});
+
+// Nothing checks the types of tests, so this one runs the compiler itself.
+test("the type of a listed message has exactly these keys", () => {
+  using project = scratch();
+  const keys = Object.fromEntries(fieldsWithout("unlisted").map((field) => [field, true]));
+  writeFileSync(
+    project.file("keys.ts"),
+    `import type { Listed } from ${JSON.stringify(join(ROOT, "types/store/view.js"))};
+    export const keys: { [Key in keyof Listed]-?: true } = ${JSON.stringify(keys)};`,
+  );
+  const tsc = [process.execPath, join(ROOT, "node_modules/typescript/bin/tsc")];
+  const flags = ["--noEmit", "--ignoreConfig", "--skipLibCheck", "--lib", "es5"];
+  const run = Bun.spawnSync([...tsc, ...flags, "keys.ts"], { cwd: project.path });
+  expect([run.stdout.toString(), run.exitCode]).toEqual(["", 0]);
 });
 
 forEachEngine((open, engine) => {

@@ -5,9 +5,10 @@
  * steps. The last line is `N passed, N failed`.
  */
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
-import { availableParallelism } from "node:os";
+import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import { type Server, startServer } from "../test/fixtures/postgres/server.ts";
+import type { Env } from "./environment.ts";
 import { scratchRoot } from "./scratch_root.ts";
 import { conclude, type Result, runStep, type Step, testFiles } from "./steps.ts";
 import { type Group, groupOf } from "./test_groups.ts";
@@ -40,6 +41,12 @@ const SHORT_LIVED = {
   GOGC: "400",
 };
 
+/** Each thread of a checker resolves the shared types again, and the tests need cores too. */
+const CHECKERS: Env = { GOMAXPROCS: String(Math.ceil(availableParallelism() / 2)) };
+
+/** Trades memory for time, with larger pages and no garbage collection by the clock. */
+const MORE_MEMORY: Env = { MIMALLOC_ALLOW_THP: "1", BUN_GC_TIMER_DISABLE: "1" };
+
 const PARALLEL: readonly string[] = [
   // One more worker than cores, because many tests wait for child processes.
   `--parallel=${availableParallelism() + 1}`,
@@ -50,7 +57,8 @@ const PARALLEL: readonly string[] = [
   ...process.argv.filter((argument) => argument === "--update-timings"),
 ];
 
-const scratch = mkdtempSync(join(scratchRoot(), "outbox-check-"));
+const parent = scratchRoot();
+const scratch = mkdtempSync(join(parent, "outbox-check-"));
 /** The directory for temporary files of the steps. */
 const temporary = join(scratch, "tmp");
 mkdirSync(temporary);
@@ -74,7 +82,8 @@ async function sharedServer(): Promise<Server | null> {
     return null;
   }
   try {
-    const started = await startServer();
+    const isInMemory = parent !== tmpdir();
+    const started = await startServer(isInMemory && group === "quick" ? { parent } : {});
     process.env["TEST_POSTGRES_URL"] = started.url;
     console.log(`using   ${started.description}`);
     return started;
@@ -113,7 +122,8 @@ function staticSteps(): Step[] {
 
 async function staticChecks(): Promise<Result[]> {
   const results: Result[] = [];
-  for (const step of group === "quick" ? staticSteps() : []) results.push(await run(step));
+  for (const step of group === "quick" ? staticSteps() : [])
+    results.push(await run(step, CHECKERS));
   return results;
 }
 
@@ -127,9 +137,9 @@ async function buildAndTest(): Promise<Result[]> {
   );
   const others = files.filter((file) => !hostile.includes(file));
   await server;
-  const steps = [testStep("tests", others, PARALLEL)];
-  if (hostile.length > 0) steps.push(testStep("hostile input", hostile));
-  return [built, ...(await Promise.all(steps.map(run)))];
+  const steps = [run(testStep("tests", others, PARALLEL), group === "quick" ? MORE_MEMORY : {})];
+  if (hostile.length > 0) steps.push(run(testStep("hostile input", hostile)));
+  return [built, ...(await Promise.all(steps))];
 }
 
 function testStep(name: string, tests: readonly string[], flags: readonly string[] = []): Step {
@@ -149,7 +159,7 @@ function litter(): Result {
   return { tally: { passed: 0, failed: 1 } };
 }
 
-function run(step: Step): Promise<Result> {
-  const env = { ...SHORT_LIVED, TMPDIR: temporary };
+function run(step: Step, more: Env = {}): Promise<Result> {
+  const env = { ...SHORT_LIVED, ...more, TMPDIR: temporary };
   return runStep(step, { logs: scratch, env, timeoutMs: STEP_TIMEOUT_MS });
 }

@@ -12,12 +12,6 @@ import { inProcess } from "./in_process.ts";
 
 export const BINARY = join(import.meta.dir, "../../dist/outbox");
 
-/**
- * Larger memory pages make a start a quarter faster, and the tests have hundreds of starts.
- * Programs that stay, such as an idle `run`, need more memory with them.
- */
-export const LARGE_PAGES = { MIMALLOC_ALLOW_THP: "1" };
-
 export interface Result {
   readonly code: number | null;
   readonly stdout: string;
@@ -57,7 +51,7 @@ export class TestHome implements Disposable {
   async runUnchecked(args: readonly string[], given: Given = {}): Promise<Result> {
     const child = Bun.spawn([BINARY, ...args], {
       cwd: this.home,
-      env: this.env({ ...LARGE_PAGES, ...given.env }),
+      env: this.env(given.env),
       stdin: given.stdin === undefined ? "ignore" : new Blob([given.stdin]),
       stdout: "pipe",
       stderr: "pipe",
@@ -101,7 +95,7 @@ export class TestHome implements Disposable {
   async sh(line: string): Promise<Result> {
     const child = Bun.spawn(["/bin/sh", "-c", line], {
       cwd: this.home,
-      env: this.env({ PATH: `${join(BINARY, "..")}:/usr/bin:/bin`, ...LARGE_PAGES }),
+      env: this.env({ PATH: `${join(BINARY, "..")}:/usr/bin:/bin` }),
       stdin: "ignore",
       stdout: "pipe",
       stderr: "pipe",

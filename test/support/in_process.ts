@@ -75,16 +75,17 @@ export function ioIn(
   };
 }
 
+const formatByZone = new Map<string, Intl.DateTimeFormat>();
+
 /**
  * Returns the offset of a time zone. This process can change its own zone only for all calls at
  * once.
  */
 function offsetIn(timeZone: string, epochS: number): number {
   const at = Math.floor(epochS) * 1_000;
-  const local = new Intl.DateTimeFormat("sv-SE", {
-    timeZone,
-    dateStyle: "short",
-    timeStyle: "medium",
-  });
+  const local =
+    formatByZone.get(timeZone) ??
+    new Intl.DateTimeFormat("sv-SE", { timeZone, dateStyle: "short", timeStyle: "medium" });
+  formatByZone.set(timeZone, local);
   return (Date.parse(`${local.format(at).replace(" ", "T")}Z`) - at) / 1_000;
 }

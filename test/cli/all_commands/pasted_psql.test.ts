@@ -2,6 +2,8 @@
 import { expect, test } from "bun:test";
 import { readdirSync, renameSync } from "node:fs";
 import { dirname, join } from "node:path";
+import type { Result } from "../../support/home.ts";
+import { inProcess } from "../../support/in_process.ts";
 import { Workstation } from "../../support/workstation.ts";
 
 const ENQUEUE = ["enqueue", "--kind", "a", "--to", "me", "--quiet"];
@@ -48,14 +50,16 @@ test.each(PASTED)("%s is refused, and creates nothing", async (text) => {
   using host = new Workstation().settings({ dispatch: DISPATCH });
   const files = () => new Set(readdirSync(host.home, { recursive: true }));
   const before = files();
+  const run = (args: string[], env: Record<string, string> = {}): Promise<Result> =>
+    inProcess(args, { cwd: host.home, env: host.env(env) });
   const errors = [
     await host.runUnchecked([...ENQUEUE, "--db", text]),
-    await host.runUnchecked(ENQUEUE, { env: { OUTBOX_DB: text } }),
+    await run(ENQUEUE, { OUTBOX_DB: text }),
   ];
   host.settings({ sources: { team: text }, dispatch: DISPATCH });
-  errors.push(await host.runUnchecked([...ENQUEUE, "--source", "team"]));
+  errors.push(await run([...ENQUEUE, "--source", "team"]));
   host.settings({ database: "${URL}", dispatch: DISPATCH });
-  errors.push(await host.runUnchecked(ENQUEUE, { env: { URL: text } }));
+  errors.push(await run(ENQUEUE, { URL: text }));
   expect(errors.map(({ code }) => code)).toEqual([2, 2, 78, 78]);
   for (const { stderr } of errors) {
     expect(stderr).toContain("postgres://");

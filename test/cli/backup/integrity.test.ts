@@ -1,7 +1,8 @@
 /** Damage to the file or to outbox's tables stops `backup` and `restore`, and nothing else does. */
 import { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
-import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
+import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname } from "node:path";
 import { faultOfFile } from "../../../src/store/sqlite/file/damage.ts";
 import { RESTORE, RESTORED, runSql } from "../../fixtures/restore.ts";
 import { Workstation } from "../../support/workstation.ts";
@@ -59,18 +60,29 @@ const ON_OUR_TABLES: Readonly<Record<string, string>> = {
     "CREATE TRIGGER t AFTER DELETE ON dispatch_runners BEGIN SELECT own(); END",
 };
 
+let filled: Promise<Buffer> | undefined;
+
+/** Returns a database file with 151 messages. */
+async function fill(): Promise<Buffer> {
+  using place = new Workstation();
+  await place.enqueue({ kind: "k" });
+  const messages = `${NUMBERS} INSERT INTO dispatch_enqueue (kind, deliver_to, dedup_key)
+    SELECT 'k', 'me', 'key-' || i FROM n`;
+  runSql(place.database, messages);
+  return readFileSync(place.database);
+}
+
 async function withApplication(sql: string): Promise<Workstation> {
   const place = new Workstation();
-  await place.enqueue({ kind: "k" });
+  mkdirSync(dirname(place.database), { recursive: true, mode: 0o700 });
+  writeFileSync(place.database, await (filled ??= fill()), { mode: 0o600 });
   const edits: [string, string][] = [];
   const initial = sql.replace(/\{(.*?)\|(.*?)\}/g, (_, from: string, to: string) => {
     const marked = (text: string): string => `/**/${text.padEnd(8)}`;
     edits.push([marked(from), marked(to)]);
     return marked(from);
   });
-  const messages = `${NUMBERS} INSERT INTO dispatch_enqueue (kind, deliver_to, dedup_key)
-    SELECT 'k', 'me', 'key-' || i FROM n`;
-  runSql(place.database, messages, initial, "VACUUM");
+  runSql(place.database, initial, "VACUUM");
   for (const [from, to] of edits) {
     const text = readFileSync(place.database, "latin1");
     writeFileSync(place.database, text.replaceAll(from, to), "latin1");

@@ -7,7 +7,7 @@ import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { quoted } from "../../../src/core/text.ts";
 import { chmodSync, copyFileSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { BINARY, LARGE_PAGES } from "../../support/home.ts";
+import { BINARY } from "../../support/home.ts";
 import { type Background, sh, until, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
@@ -130,9 +130,7 @@ describe("inbox run", () => {
       { env },
     );
     const lines = shown.split("\n").filter((line) => !/^(PWD|_|SHLVL|OLDPWD)=/.test(line));
-    const wanted = Object.entries(at.env({ ...LARGE_PAGES, ...env })).map(
-      ([name, value]) => `${name}=${value}`,
-    );
+    const wanted = Object.entries(at.env(env)).map(([name, value]) => `${name}=${value}`);
     expect(lines.toSorted()).toEqual([...wanted, at.home].toSorted());
   });
 

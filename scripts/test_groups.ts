@@ -6,8 +6,13 @@ export type Group = "quick" | "slow" | "separate";
 /** These need root, browsers, packages or a release. */
 const SEPARATE = /^test\/(?:system|release|cluster|browser|integrations|agents)\/|\/node_modules\//;
 
-/** Directories and files under test/. Each takes seconds, for the reason that heads its group. */
+/** Directories and files under test/. Each is here for the reason that heads its group. */
 export const SLOW: readonly string[] = [
+  // Checks of the tooling and of the tests' own fixtures
+  "unit/scripts/",
+  "torture/",
+  "tidy/patterns.test.ts",
+  "postgres/reused_schema.test.ts",
   // Planted faults, and long random runs
   "sim/worlds.test.ts",
   "turns/",
@@ -16,7 +21,6 @@ export const SLOW: readonly string[] = [
   "sim/prefetch.test.ts",
   "sim/servers.test.ts",
   "sim/sources.test.ts",
-  "torture/bite.test.ts",
   "postgres/interleavings.test.ts",
   "store/contract/same_answers.test.ts",
   "store/crowd.test.ts",

@@ -7,6 +7,7 @@ import type { Queries } from "../../src/store/postgres/queries.ts";
 import { migrationSql } from "../../src/store/postgres/schema.ts";
 import { Claimant } from "../../src/store/postgres/settle_and_claim.ts";
 import { admin, freshSchema, Session } from "../fixtures/postgres/database.ts";
+import { reusedSchema } from "../fixtures/postgres/reuse.ts";
 import { claiming, passOptions, settlement } from "../support/world.ts";
 import { BASELINE } from "../fixtures/revisions.ts";
 
@@ -32,7 +33,7 @@ async function enqueue(db: Queries, ...kinds: string[]): Promise<void> {
 }
 
 test("a runner leaves a handler's first message, even if it commits during the claim", async () => {
-  await using schema = await freshSchema();
+  await using schema = await reusedSchema();
   await using app = new Session(schema.address);
   const pid = await schema.db.value<number>("SELECT pg_backend_pid()");
   await app.run(`BEGIN; SELECT outbox.reserve_kinds('["order"]'); LOCK outbox.dispatch_marks`);
@@ -47,7 +48,7 @@ test("a runner leaves a handler's first message, even if it commits during the c
 });
 
 test("a library worker leaves the circuits and paces of runners alone", async () => {
-  await using schema = await freshSchema();
+  await using schema = await reusedSchema();
   const { db } = schema;
   await db.run(`INSERT INTO outbox.dispatch_destinations (to_key, deliver_to, open_until, paced_until)
     VALUES ('to', 'to', 1e11, 1e11)`);
@@ -60,7 +61,7 @@ test("a library worker leaves the circuits and paces of runners alone", async ()
 test.each([{ perDestination: 1 }, { paceS: 3_600 }])(
   "kinds without their own limit share the general %j",
   async (general) => {
-    await using schema = await freshSchema();
+    await using schema = await reusedSchema();
     await enqueue(schema.db, "a", "b", "own", "own", "own");
     const routeLimits = new Map([["own", { perDestination: 2, paceS: 0 }]]);
     const taken = await claim(schema.db, { ...general, routeLimits });

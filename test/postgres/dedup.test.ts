@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { enqueueAll, prepareRequest } from "../../src/store/postgres/enqueue.ts";
 import { Workstation } from "../support/workstation.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
+import { reusedSchema } from "../fixtures/postgres/reuse.ts";
 import { request } from "../support/world.ts";
 import { countedEntropy } from "../support/basics.ts";
 import { BASELINE } from "../fixtures/revisions.ts";
@@ -28,7 +29,7 @@ test("schema 1 refuses the options until it is migrated", async () => {
 });
 
 test("a request that is sent again does not replace a newer message", async () => {
-  await using schema = await freshSchema();
+  await using schema = await reusedSchema();
   const entropy = countedEntropy();
   const replace = request({ dedup_key: "k", on_duplicate: "replace" });
   const older = prepareRequest(replace, entropy);

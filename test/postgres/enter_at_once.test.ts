@@ -4,7 +4,8 @@ import type { Answer } from "../../src/core/dispatch.ts";
 import { checkRequest } from "../../src/core/request.ts";
 import { hostEntropy } from "../../src/platform/host.ts";
 import { enqueueAll, prepareRequest } from "../../src/store/postgres/enqueue.ts";
-import { freshSchema, Session } from "../fixtures/postgres/database.ts";
+import { Session } from "../fixtures/postgres/database.ts";
+import { reusedSchema } from "../fixtures/postgres/reuse.ts";
 import { resultOf } from "../fixtures/postgres/program.ts";
 
 const request = (fields: object = {}, durations: object = {}) => ({
@@ -24,7 +25,7 @@ test("a batch stores and returns the same as single requests, even if it is rese
     request({}, { delay_s: 60, expires_in_s: 90 }),
   ];
   const stored = async (batches: (typeof requests)[]) => {
-    await using schema = await freshSchema();
+    await using schema = await reusedSchema();
     const { db } = schema;
     await db.run(`CREATE OR REPLACE FUNCTION outbox.clock() RETURNS float8 RETURN 1.8e9::float8`);
     const answers: Answer[] = [];
@@ -39,7 +40,7 @@ test("a batch stores and returns the same as single requests, even if it is rese
 });
 
 test("a batch refuses an invalid request, and waits for a transaction that has its ordering key", async () => {
-  await using schema = await freshSchema();
+  await using schema = await reusedSchema();
   const invalid = [request(), { ...request(), kind: " " }];
   expect(await resultOf(enqueueAll(schema.db, invalid))).toContain("kind is blank");
 

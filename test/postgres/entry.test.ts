@@ -2,7 +2,8 @@
 import { expect, test } from "bun:test";
 import { TestHome } from "../support/home.ts";
 import { until, Workstation } from "../support/workstation.ts";
-import { freshRole, freshSchema, Session } from "../fixtures/postgres/database.ts";
+import { freshRole, Session } from "../fixtures/postgres/database.ts";
+import { reusedSchema } from "../fixtures/postgres/reuse.ts";
 import { callEnqueue, resultOf } from "../fixtures/postgres/program.ts";
 import { Relay } from "../fixtures/postgres/relay.ts";
 import { PostgresWorld } from "../support/postgres_world.ts";
@@ -73,7 +74,7 @@ test("enqueue --now that loses the server's response says that the message may b
 });
 
 test("a role that may only enqueue can do so in every way, and reads no message", async () => {
-  await using schema = await freshSchema();
+  await using schema = await reusedSchema();
   using place = new TestHome();
   const url = new URL(schema.address);
   url.username = await freshRole();

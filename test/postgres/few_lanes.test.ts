@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { claimOptions } from "../../src/store/postgres/claim.ts";
-import { freshSchema } from "../fixtures/postgres/database.ts";
+import { reusedSchema } from "../fixtures/postgres/reuse.ts";
 import { claiming } from "../support/world.ts";
 
 const NOW = 100;
@@ -33,7 +33,7 @@ const BOTH = `SELECT json_build_array(outbox.choose_in_few_lanes(t), (outbox.cho
   FROM jsonb_populate_record(NULL::outbox.claim_terms, $terms::jsonb) t`;
 
 test("for any messages and limits", async () => {
-  await using schema = await freshSchema();
+  await using schema = await reusedSchema();
   const { db } = schema;
   await db.run("ALTER TABLE outbox.dispatch_outbox DISABLE TRIGGER USER");
   let chosen = 0;

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { freshSchema } from "../fixtures/postgres/database.ts";
+import { reusedSchema } from "../fixtures/postgres/reuse.ts";
 import { receiver } from "../unit/transport/http/receiver.ts";
 import { Workstation } from "../support/workstation.ts";
 
@@ -7,7 +7,7 @@ test("an HTTP route waits out a 429, records statuses and reports a missing secr
   const statuses = [429];
   const headers = { "retry-after": "0.05" };
   using server = receiver(() => new Response("a\0b", { status: statuses.pop() ?? 201, headers }));
-  await using schema = await freshSchema();
+  await using schema = await reusedSchema();
   const to = { good: { url: server.url }, bad: { url: "${HOOK}" } };
   using host = new Workstation().settings({ database: schema.address, dispatch: { http: { to } } });
   await host.enqueue({ deliver_to: "good" }, { deliver_to: "bad" });

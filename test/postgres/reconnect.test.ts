@@ -2,13 +2,14 @@
 import { expect, test } from "bun:test";
 import { DISPATCH, until, Workstation } from "../support/workstation.ts";
 import { asUser } from "../fixtures/postgres/connecting.ts";
-import { admin, freshRole, freshSchema } from "../fixtures/postgres/database.ts";
+import { admin, freshRole } from "../fixtures/postgres/database.ts";
+import { reusedSchema } from "../fixtures/postgres/reuse.ts";
 import { Relay } from "../fixtures/postgres/relay.ts";
 
 test.concurrent.each(["show 1 --wait delivered", "ls --watch", "ls --watch --json"])(
   "%s outlasts an outage",
   async (line) => {
-    await using server = await freshSchema();
+    await using server = await reusedSchema();
     using relay = await Relay.to(server.address);
     using host = new Workstation().settings({ database: server.address, dispatch: DISPATCH });
     await host.runLine("enqueue --kind a --to me");
@@ -34,7 +35,7 @@ test.concurrent.each(["show 1 --wait delivered", "ls --watch", "ls --watch --jso
 );
 
 test("a read-only server's refusal says that nothing was stored", async () => {
-  await using server = await freshSchema();
+  await using server = await reusedSchema();
   const role = await freshRole({ isSuperuser: true });
   await admin.run(`ALTER ROLE ${role} SET default_transaction_read_only = on`);
   using host = new Workstation().settings({

@@ -4,7 +4,8 @@ import { bunDriver } from "../../src/store/postgres/drivers/bun.ts";
 import { ServerWatcher } from "../../src/store/postgres/watcher.ts";
 import { watchDatabase } from "../../src/store/open.ts";
 import { DISPATCH, until, Workstation } from "../support/workstation.ts";
-import { admin, freshSchema, SERVER_URL, uniqueName } from "../fixtures/postgres/database.ts";
+import { admin, SERVER_URL, uniqueName } from "../fixtures/postgres/database.ts";
+import { reusedSchema } from "../fixtures/postgres/reuse.ts";
 import { Relay } from "../fixtures/postgres/relay.ts";
 import { connectTo } from "../fixtures/postgres/server.ts";
 
@@ -36,7 +37,7 @@ test("it gets notifications, polls while the server is down, and then listens on
 });
 
 test("acknowledging a message with an ordering key notifies a sleeping runner", async () => {
-  await using server = await freshSchema();
+  await using server = await reusedSchema();
   using host = new Workstation().settings({ database: server.address, dispatch: DISPATCH });
   const stdin = '{"kind":"a","deliver_to":"me","ordering_key":"k","ack_required":true}';
   const id = await host.runLine("enqueue --batch -", { stdin });

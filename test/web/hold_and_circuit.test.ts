@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { fixesOn, stepsOfFixes } from "../../src/web/page/steps.ts";
 import { queryOf } from "../../src/web/page/url.ts";
-import { freshSchema } from "../fixtures/postgres/database.ts";
+import { reusedSchema } from "../fixtures/postgres/reuse.ts";
 import { Workstation } from "../support/workstation.ts";
 import { Looking } from "./looking.ts";
 import { Serving } from "./serving.ts";
@@ -24,7 +24,7 @@ describe.each(["SQLite", "PostgreSQL"])("a destination with both in %s", (engine
     await using opened = new AsyncDisposableStack();
     const host = opened.use(new Workstation());
     const database =
-      engine === "SQLite" ? host.file("own.db") : opened.use(await freshSchema()).address;
+      engine === "SQLite" ? host.file("own.db") : opened.use(await reusedSchema()).address;
     host.settings({ database, dispatch: { notify_template: ["false"], circuit: { failures: 1 } } });
     await host.runLine("enqueue --kind k --to ann");
     await host.runUnchecked(["run", "--once"]);

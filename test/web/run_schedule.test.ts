@@ -3,7 +3,8 @@ import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
 import { DISPATCH, until, Workstation } from "../support/workstation.ts";
 import { asUser } from "../fixtures/postgres/connecting.ts";
-import { freshRole, freshSchema } from "../fixtures/postgres/database.ts";
+import { freshRole } from "../fixtures/postgres/database.ts";
+import { reusedSchema } from "../fixtures/postgres/reuse.ts";
 import { Looking } from "./looking.ts";
 import { Serving } from "./serving.ts";
 
@@ -36,7 +37,7 @@ test("a paused schedule runs once for two requests, even before there is a datab
 });
 
 test("the report names the message in its source, and warns if it has no route", async () => {
-  await using team = await freshSchema();
+  await using team = await reusedSchema();
   const dispatch = { routes: { other: DISPATCH } };
   using host = withStandup({ source: "team" }, { dispatch, sources: { team: team.address } });
   await using web = await Serving.start(host);
@@ -51,7 +52,7 @@ test("the report names the message in its source, and warns if it has no route",
 });
 
 test("a read-only dashboard or role cannot run it", async () => {
-  await using team = await freshSchema();
+  await using team = await reusedSchema();
   using host = withStandup({}, { database: team.address });
   const role = await freshRole();
   await host.runLine(`migrate --grant ${role} look`);

@@ -1,6 +1,6 @@
 /** `enqueue` with a repeated `--to`, on both engines. */
 import { describe, expect, test } from "bun:test";
-import { freshSchema } from "../../fixtures/postgres/database.ts";
+import { reusedSchema } from "../../fixtures/postgres/reuse.ts";
 import { sh, Workstation } from "../../support/workstation.ts";
 
 const KEY = ["--dedup-key", "k"];
@@ -24,7 +24,7 @@ async function idsOf(place: Workstation, ...args: readonly string[]): Promise<un
 describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
   function scenario(name: string, body: (place: Workstation) => Promise<void>): void {
     test(name, async () => {
-      await using server = engine === "SQLite" ? null : await freshSchema();
+      await using server = engine === "SQLite" ? null : await reusedSchema();
       using place = new Workstation().settings({
         ...(server && { database: server.address }),
         dispatch: { notify_template: sh('test "$OUTBOX_DELIVER_TO" != down') },

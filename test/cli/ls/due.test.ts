@@ -1,7 +1,7 @@
 /** `--due-before`, and the due time in `ls`. all_commands/filters.test.ts covers each interface. */
 import { describe, expect, test } from "bun:test";
 import { formatTime } from "../../../src/core/time.ts";
-import { freshSchema } from "../../fixtures/postgres/database.ts";
+import { reusedSchema } from "../../fixtures/postgres/reuse.ts";
 import { Workstation } from "../../support/workstation.ts";
 
 const local = (epochS: unknown, offsetS: number): string =>
@@ -14,7 +14,7 @@ test("the error for a wrong time offers a duration", async () => {
 
 describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
   test("it selects pending messages by their next attempt, and a duration looks forward", async () => {
-    await using schema = engine === "SQLite" ? null : await freshSchema();
+    await using schema = engine === "SQLite" ? null : await reusedSchema();
     using host = new Workstation().settings({
       ...(schema && { database: schema.address }),
       sources: { other: "other.db" },
@@ -48,7 +48,7 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
 });
 
 test("a duration counts from the clock of the server", async () => {
-  await using schema = await freshSchema();
+  await using schema = await reusedSchema();
   using host = new Workstation().settings({ database: schema.address });
   for (const delay of ["30m", "90m"])
     await host.runLine(`enqueue --kind k --to me --delay ${delay}`);

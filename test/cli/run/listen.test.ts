@@ -5,7 +5,7 @@ import { HealthMonitor } from "../../../src/app/delivery/health.ts";
 import { parseListen } from "../../../src/cli/args/endpoint.ts";
 import { OutboxError } from "../../../src/core/errors.ts";
 import { checkSite } from "../../../src/web/access.ts";
-import { freshSchema } from "../../fixtures/postgres/database.ts";
+import { reusedSchema } from "../../fixtures/postgres/reuse.ts";
 import { Serving } from "../../web/serving.ts";
 import { startListening } from "../listening.ts";
 import { sh, until, Workstation } from "../../support/workstation.ts";
@@ -13,7 +13,7 @@ import { sh, until, Workstation } from "../../support/workstation.ts";
 test.each(["SQLite", "PostgreSQL"])(
   "%s: a failing receiver shows only in metrics",
   async (engine) => {
-    await using server = engine === "SQLite" ? null : await freshSchema();
+    await using server = engine === "SQLite" ? null : await reusedSchema();
     using place = new Workstation().settings({
       ...(server && { database: server.address }),
       dispatch: { notify_template: sh("cat; exit 1"), max_attempts: 1, circuit: { failures: 1 } },

@@ -1,6 +1,7 @@
 /** What people see and run while one receiver is down. */
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { freshSchema } from "../../fixtures/postgres/database.ts";
+import { reusedSchema } from "../../fixtures/postgres/reuse.ts";
 import { postgresRevision } from "../../fixtures/revisions.ts";
 import { sh, Workstation } from "../../support/workstation.ts";
 
@@ -43,7 +44,7 @@ test.concurrent(
 test.concurrent.each(["sqlite", "postgres"])(
   "status reports a short 429 pause on %s",
   async (engine) => {
-    await using schema = engine === "sqlite" ? null : await freshSchema();
+    await using schema = engine === "sqlite" ? null : await reusedSchema();
     const headers = { "retry-after": "20" };
     const fetch = () => new Response("slow down", { status: 429, headers });
     using receiver = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch });
@@ -79,7 +80,7 @@ test.concurrent("the log and show link a dead letter and its fallback copy", asy
 test.concurrent.each(["sqlite", "postgres"])(
   "cancel names the copies it leaves on %s",
   async (engine) => {
-    await using schema = engine === "sqlite" ? null : await freshSchema();
+    await using schema = engine === "sqlite" ? null : await reusedSchema();
     const routes = {
       chat: { ...chat, fallback: { kind: "sms", after: "1s" } },
       sms: { notify_template: sh("exit 1") },
@@ -108,7 +109,7 @@ test.concurrent.each(["sqlite", "postgres"])(
 );
 
 test.concurrent("fallbacks work before the migration for inherited lateness", async () => {
-  await using schema = await freshSchema();
+  await using schema = await reusedSchema();
   await schema.db.run(`UPDATE outbox.dispatch_schema SET revision = 12;
     ALTER TABLE outbox.dispatch_fallbacks DROP sent_at`);
   const routes = {

@@ -3,7 +3,7 @@ import { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
 import { existsSync, writeFileSync } from "node:fs";
 import { hostClock } from "../../../src/platform/host.ts";
-import { freshSchema } from "../../fixtures/postgres/database.ts";
+import { reusedSchema } from "../../fixtures/postgres/reuse.ts";
 import { sh, TERMINAL, until, Workstation } from "../../support/workstation.ts";
 
 const HOUR = 3_600;
@@ -43,7 +43,7 @@ describe("schedules run", () => {
   });
 
   test.each(["SQLite", "PostgreSQL"])("enqueues a paused schedule twice on %s", async (engine) => {
-    await using schema = engine === "SQLite" ? null : await freshSchema();
+    await using schema = engine === "SQLite" ? null : await reusedSchema();
     const s = { ...NINE, to: "me", replace: true, expires_in: "1h", paused: true };
     using host = new Workstation().settings({
       database: schema?.address,

@@ -16,6 +16,7 @@ export const SLOW: readonly string[] = [
   // Planted faults, and long random runs
   "sim/worlds.test.ts",
   "turns/",
+  "web/cron_gaps.test.ts",
   "sim/guards.test.ts",
   "sim/outage.test.ts",
   "sim/prefetch.test.ts",

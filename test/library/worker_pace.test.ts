@@ -24,7 +24,8 @@ describe.each([...ENGINES])("%s", (engine) => {
   test("kinds share it, and a high priority goes first", async () => {
     await using app = await application(engine);
     const outbox = app.outbox({ reset: { priority: "high" }, news: { priority: "low" } });
-    await outbox.enqueueMany(app.db, [...batch("news", 2, "mail"), ...batch("reset", 2, "mail")]);
+    for (const kind of ["news", "reset"])
+      await app.outbox().enqueueMany(app.db, batch(kind, 2, "mail"));
     const sent = [];
     const send = ({ dispatch }) => sent.push(dispatch);
     await outbox.drain({ reset: send, news: send }, { pace: "20/s", prefetch: 8 });

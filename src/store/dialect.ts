@@ -34,6 +34,8 @@ export interface Dialect {
   readonly destination: string;
   /** The latest sign of life of a row of `dispatch_runners`, if the engine records those. */
   readonly seenAt: string;
+  /** The table whose one row has `seen_until` and `had_runner`. */
+  readonly factsTable: string;
   /** The table of each `Counter`. */
   readonly counters: string;
   /** Selects from counters how many messages have a status. */

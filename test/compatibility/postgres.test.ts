@@ -50,7 +50,7 @@ test.each([
   await succeed(runAt(place, schema.address), line);
   await schema.db.run(sql);
   await succeed(runAt(place, schema.address), "migrate");
-  expect(await schema.db.get("SELECT had_runner FROM outbox.dispatch_schema")).toEqual({
+  expect(await schema.db.get("SELECT had_runner FROM outbox.dispatch_seen")).toEqual({
     had_runner,
   });
 });

@@ -71,7 +71,7 @@ describe.each([...RELEASES])("release %s", (release) => {
     if (db.query("SELECT 1 FROM sqlite_schema WHERE name = 'dispatch_runners'").get())
       db.run("DELETE FROM dispatch_runners");
     library.install(db);
-    expect(db.query("SELECT had_runner FROM dispatch_schema").get()).toEqual({ had_runner: 1 });
+    expect(db.query("SELECT had_runner FROM dispatch_figures").get()).toEqual({ had_runner: 1 });
   });
 
   test("the library reads from a read-only handle", () => {

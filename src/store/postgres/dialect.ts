@@ -29,6 +29,7 @@ export const POSTGRES: Dialect = {
   to: "to_key",
   topic: "topic_key",
   destination: "deliver_to",
+  factsTable: "dispatch_seen",
   seenAt: "CASE WHEN once = 0 AND ended_at IS NULL THEN seen_at END",
   counters: "outbox.dispatch_totals",
   totalOf: (status) =>

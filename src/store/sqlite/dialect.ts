@@ -28,6 +28,7 @@ export const SQLITE: Dialect = {
   to: "deliver_to",
   topic: "topic",
   destination: DESTINATION,
+  factsTable: "dispatch_figures",
   seenAt: "NULL",
   counters: "main.dispatch_counters",
   totalOf: (status) => `SELECT ${status} FROM main.dispatch_figures WHERE one = 1`,

@@ -35,8 +35,9 @@ END $$;
 CREATE FUNCTION outbox.dispatch_notes_runner() RETURNS trigger LANGUAGE plpgsql
 SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
-  IF EXISTS (SELECT FROM outbox.dispatch_schema WHERE had_runner IS NULL) THEN
-    UPDATE outbox.dispatch_schema SET had_runner = true WHERE had_runner IS NULL;
+  IF NOT EXISTS (SELECT FROM outbox.dispatch_seen WHERE had_runner) THEN
+    INSERT INTO outbox.dispatch_seen (one, had_runner) VALUES (true, true)
+    ON CONFLICT (one) DO UPDATE SET had_runner = true;
   END IF;
   RETURN NULL;
 END $$;

@@ -13,8 +13,7 @@
 
 -- One row. `revision` counts the migrations that were applied. `version` says which programs may
 -- use the database, and rises only with a migration that older programs cannot work with.
--- `had_runner` is 1 once `outbox run` has used the database.
-CREATE TABLE main.dispatch_schema (version INTEGER NOT NULL, revision INTEGER NOT NULL DEFAULT 8, had_runner INTEGER) STRICT;
+CREATE TABLE main.dispatch_schema (version INTEGER NOT NULL, revision INTEGER NOT NULL DEFAULT 8) STRICT;
 INSERT INTO main.dispatch_schema (version) VALUES (7);
 
 -- The allowed transitions, filled from `EDGES` in src/core/lifecycle.ts.
@@ -307,6 +306,7 @@ CREATE TABLE main.dispatch_fallbacks (
 --   expired_ever          how many messages have expired; the runner that ends them counts them
 --   seen_until            all dead letters until then were seen, so `status` does not report them
 --   pending_sampled       how many were pending at the end of the latest minute in dispatch_samples
+--   had_runner            1 once `outbox run` has used the database
 CREATE TABLE main.dispatch_figures (
   one INTEGER PRIMARY KEY DEFAULT 1,
   pending INTEGER NOT NULL DEFAULT 0,
@@ -332,6 +332,7 @@ CREATE TABLE main.dispatch_figures (
   expired_ever INTEGER NOT NULL DEFAULT 0,
   seen_until REAL,
   pending_sampled INTEGER NOT NULL DEFAULT 0,
+  had_runner INTEGER,
 
   CONSTRAINT there_is_one_row CHECK (one = 1)
 ) STRICT;

@@ -50,12 +50,12 @@ describe.each([...ENGINES])("%s", (engine) => {
   });
 
   test.each([
-    ["one after the other", "- 100 + seq * 0.001", 2],
-    ["at once", "- 100", 3],
-    ["days ago", "- 200000 + seq * 0.001", 2],
+    ["one after the other", "- 100000 + seq", 2],
+    ["at once", "- 100000", 3],
+    ["days ago", "- 200000000 + seq", 2],
   ])(
     "status keeps a key in order around a superseded message: lost %s",
-    async (when, offset, steps) => {
+    async (when, offsetMs, steps) => {
       await using app = await application(engine);
       const outbox = app.outbox();
       const messages = Array.from({ length: 51 }, (_, at) => ({
@@ -67,7 +67,7 @@ describe.each([...ENGINES])("%s", (engine) => {
       while ((await outbox.list({ status: "pending" })).length > 0)
         await outbox.drain({ a: reject, b: reject }, QUIET);
       await app.sql(
-        `UPDATE ${app.schema ?? "main"}.dispatch_outbox SET updated_at = ${Date.now() / 1_000} ${offset}`,
+        `UPDATE ${app.schema ?? "main"}.dispatch_outbox SET updated_at = (${Date.now()} ${offsetMs}) / 1000.0`,
       );
       await outbox.enqueue(app.db, "a", {}, { ...LATEST, delay: "1d" });
 

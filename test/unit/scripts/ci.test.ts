@@ -62,6 +62,14 @@ test.each([
   expect(failed).toEqual(args.split(" ").slice(-1));
 });
 
+test("the summary names the tests that failed, because a log may show only its end", () => {
+  const script = 'echo "FAILED  a.test.ts: 100% sure"; echo "2 passed, 1 failed"; exit 1';
+  const { lines } = ci("run test:slow", script);
+  const at = lines.findIndex((line) => line.startsWith("FAILED  test:slow"));
+  expect(lines[at + 1]).toBe("          a.test.ts: 100% sure");
+  expect(lines[at + 2]).toStartWith("ok      test:first-use");
+});
+
 test("GitHub runs the commands of CI, with root, Debian 12 and the full history", () => {
   const { test: quick, suite } = jobsOf("check");
   const commands = [quick, suite].flatMap(commandsOf).filter((line) => line.startsWith("npm "));

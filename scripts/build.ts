@@ -55,6 +55,8 @@ async function installManPage(path: string): Promise<void> {
     mkdirSync(dirname(path), { recursive: true });
     writeFileSync(path, page);
     console.log(`Installed the man page: ${path}`);
+    if (Bun.which("man") !== null && !Bun.spawnSync(["man", "-w", "outbox"]).success)
+      console.log(`Add ${dirname(dirname(path))} to your MANPATH, so that man finds it.`);
   } catch (error) {
     console.error(`build: cannot install the man page: ${(error as Error).message}`);
   }

@@ -17,6 +17,9 @@ const GROUPS = [...Map.groupBy(await loadCommands(), ({ group }) => group)];
 export function manual(version: string, date: string): string {
   const lines = [
     `.TH OUTBOX 1 "${date}" "outbox ${version}" "User Commands"`,
+    // Hyphenation would split flags, variables and paths.
+    ".nr HY 0",
+    ".nh",
     ...section("NAME", ["outbox \\- durable message queue and transactional outbox"]),
     ...section("SYNOPSIS", [`.B outbox`, `.I COMMAND`, "[flags]"]),
     ...section("DESCRIPTION", INTRODUCTION.map(text)),

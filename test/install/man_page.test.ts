@@ -5,17 +5,23 @@ import { join } from "node:path";
 import { scripts } from "../../package.json" with { type: "json" };
 import { scratch } from "../support/basics.ts";
 
-function install(env: Readonly<Record<string, string>>): { code: number; stderr: string } {
-  const { exitCode, stderr } = Bun.spawnSync(["sh", "-c", scripts["install:user"]], {
+function install(env: Readonly<Record<string, string>>) {
+  const { exitCode, stdout, stderr } = Bun.spawnSync(["sh", "-c", scripts["install:user"]], {
     cwd: join(import.meta.dir, "../.."),
     env: { PATH: process.env["PATH"], ...env },
   });
-  return { code: exitCode, stderr: stderr.toString() };
+  return { code: exitCode, stdout: stdout.toString(), stderr: stderr.toString() };
 }
 
-test("install:user puts the man page where man looks for those of ~/.local/bin", () => {
+test.each([0, 16])("install:user installs the page, and says if man misses it: %d", (manCode) => {
   using home = scratch();
-  expect(install({ HOME: home.path })).toEqual({ code: 0, stderr: "" });
+  writeFileSync(home.file("man"), `#!/bin/sh\nexit ${manCode}`, { mode: 0o700 });
+  const { stdout, ...rest } = install({
+    HOME: home.path,
+    PATH: `${home.path}:${process.env["PATH"]}`,
+  });
+  expect(rest).toEqual({ code: 0, stderr: "" });
+  expect(stdout.includes("MANPATH")).toBe(manCode !== 0);
   expect(readFileSync(home.file(".local/share/man/man1/outbox.1"), "utf8")).toStartWith(
     ".TH OUTBOX 1",
   );
@@ -24,7 +30,7 @@ test("install:user puts the man page where man looks for those of ~/.local/bin",
 test("install:user still installs the executable if XDG_DATA_HOME cannot take the page", () => {
   using home = scratch();
   writeFileSync(home.file("data"), "");
-  expect(install({ HOME: home.path, XDG_DATA_HOME: home.file("data") })).toEqual({
+  expect(install({ HOME: home.path, XDG_DATA_HOME: home.file("data") })).toMatchObject({
     code: 0,
     stderr: expect.stringContaining("cannot install the man page"),
   });

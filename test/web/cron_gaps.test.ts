@@ -40,6 +40,12 @@ describe.each(["SQLite", "PostgreSQL"])("on %s", (engine) => {
       async cron(from: number, every: number): Promise<void> {
         for (let n = 0; n < RUNS; n++) await run(from + n * every);
       },
+      /** Returns how many messages the chart shows as pending in each of the last 15 minutes. */
+      async pending(minute: number): Promise<string | undefined> {
+        const page = new Looking(home, { clock: await setClock(minute) });
+        const buckets = (await page.overview("hour")).figures?.buckets.slice(-15);
+        return buckets?.map((bucket) => bucket?.waiting ?? "?").join("");
+      },
       /** Returns the minutes at which each band of the chart begins and ends. */
       async bands(minute: number, range: string): Promise<number[][]> {
         const page = new Looking(home, { clock: await setClock(minute) });
@@ -70,6 +76,17 @@ describe.each(["SQLite", "PostgreSQL"])("on %s", (engine) => {
     expect(await host.bands(655, "hour")).toEqual([]);
     expect(await host.bands(655, "day")).toEqual([[180, 480]]);
     expect(await host.bands(655, "week")).toEqual([[240, 480]]);
+  });
+
+  test("a message counts as pending while the runs have nothing to do", async () => {
+    await using host = await machine();
+    await host.cron(0, 1);
+    await host.run(12, "enqueue --kind k --to me --delay 3h");
+    await host.cron(12, 1);
+    expect(await host.pending(23)).toBe("000111111111111");
+    await host.run(23, "enqueue --kind k --to me");
+    await host.run(24);
+    expect(await host.pending(24)).toBe("001111111111111");
   });
 
   if (engine === "SQLite")

@@ -16,7 +16,7 @@ export interface Timed extends DatabaseState {
   /** By how many seconds the clock of its database is ahead. */
   readonly aheadS: number;
   readonly shifts: readonly Shift[];
-  /** Empty while a runner is active, which records what waits. Null if they are unknown. */
+  /** When the waiting messages were enqueued. Null if they are too many to read. */
   readonly arrivals: readonly Arrivals[] | null;
   readonly linked: Metrics["linked"];
 }
@@ -51,9 +51,9 @@ export function metricsOf(read: readonly Timed[], range: Range, now: number): Me
   );
   const lastRecorded = buckets.findLastIndex((bucket) => bucket !== null);
   const totals = totalsIn(read, range);
-  const hasArrivals = read.every(({ arrivals }) => arrivals !== null);
+  const isKnown = read.every((it) => it.arrivals !== null || it.deliverer.is !== "none");
   const backlog = buckets.map((_, at) =>
-    at > lastRecorded && (hasArrivals || at === length - 1)
+    at > lastRecorded && (isKnown || at === length - 1)
       ? Math.max(0, totals.waiting - arrivedAfter(at, read, axis))
       : null,
   );
@@ -73,7 +73,7 @@ export function metricsOf(read: readonly Timed[], range: Range, now: number): Me
     linked: (read[0]?.linked ?? []).filter(
       (name) => totals[name] > 0 && read.every(({ linked }) => linked.includes(name)),
     ),
-    firstBucket: isOlder || !hasArrivals ? 0 : Math.max(0, first),
+    firstBucket: isOlder || !isKnown ? 0 : Math.max(0, first),
   };
 }
 
@@ -94,7 +94,8 @@ function attendedPeriods({ shifts, runners: { once }, deliverer, now }: Timed): 
   ];
 }
 
-function bucketsOf(content: Timed, { range, from, stepS, length }: Axis): (Bucket | null)[] {
+function bucketsOf(content: Timed, axis: Axis): (Bucket | null)[] {
+  const { range, from, stepS, length } = axis;
   const placeOf = (epochS: number): number => Math.floor((epochS - content.aheadS - from) / stepS);
   // `samplesOf` decides which samples beyond the ends count, as it does for `status`.
   const samples = Map.groupBy(content.series, ({ at }) =>
@@ -102,7 +103,13 @@ function bucketsOf(content: Timed, { range, from, stepS, length }: Axis): (Bucke
   );
   const { now, totals } = content;
   const shifts = attendedPeriods(content);
-  // An idle runner records no sample, so the last value stands until a gap.
+  // The next sample caps this count, because a retried message has not waited since its arrival.
+  const stillWaiting = (place: number): number =>
+    Math.min(
+      content.arrivals === null ? 0 : totals.waiting - arrivedAfter(place, [content], axis),
+      content.series.find(({ at }) => placeOf(at) > place)?.waiting ?? Infinity,
+    );
+  // An idle runner records no sample, so the last value stands until a gap, or until more arrive.
   let waiting: number | null = null;
   return Array.from({ length }, (_, at) => {
     const own = samples.get(at) ?? [];
@@ -110,6 +117,8 @@ function bucketsOf(content: Timed, { range, from, stepS, length }: Axis): (Bucke
     const hasRun =
       Object.values(happened).some((count) => count !== 0) ||
       shifts.some((shift) => placeOf(shift.from) <= at && at <= placeOf(shift.until));
+    const least = stillWaiting(at);
+    if (least > (waiting ?? 0)) waiting = least;
     waiting = hasRun ? (own.at(-1)?.waiting ?? waiting) : null;
     return hasRun ? { ...happened, waiting: at === length - 1 ? totals.waiting : waiting } : null;
   });

@@ -58,7 +58,7 @@ async function overviewOf(reader: Reader, range: Range): Promise<Overview> {
           ...content,
           aheadS: open.aheadS,
           shifts: await searcher.shifts(),
-          arrivals: content.deliverer.is === "none" ? await searcher.arrivals(RANGES[range]) : [],
+          arrivals: await searcher.arrivals(RANGES[range]),
           destinations: await destinationsOf(open, content, RANGES[range].spanS, inspector),
           examples: await searcher.deadExamples(),
           linked: await linkedTotals(totalsIn([content], range), looks, open, context),

@@ -38,8 +38,15 @@ const HEADLINES = {
 
 /** Returns the headline while no problem needs attention. */
 export function verdictOn(problems: readonly Problem[]): string {
-  const flaws = new Set<string | undefined>(problems.map(({ flaw }) => flaw));
-  return Object.entries(HEADLINES).find(([flaw]) => flaws.has(flaw))?.[1] ?? "All is well.";
+  const flaw = gravestFlawed(problems)?.flaw;
+  return flaw === undefined ? "All is well." : HEADLINES[flaw];
+}
+
+/** Returns the first of the problems that `verdictOn` speaks of. */
+export function gravestFlawed(problems: readonly Problem[]): Problem | undefined {
+  return Object.keys(HEADLINES).flatMap(
+    (name) => problems.find(({ flaw }) => flaw === name) ?? [],
+  )[0];
 }
 
 export type LateMessage = Explainable & { readonly first_due_at: number };

@@ -44,6 +44,8 @@ export interface Problem {
   readonly tone: Tone;
   /** Whether it is of the sort that the headline counts. */
   readonly needsAttention: boolean;
+  /** Set for the item that the headline is about, while no problem needs attention. */
+  readonly explainsHeadline?: boolean;
   /** `14 messages wait: nothing gets through to https://pager.example.com`. */
   readonly why: string;
   /** What happens without any action. May be empty. */

@@ -20,8 +20,6 @@ interface Cause {
   /** Starts the server, if that needs more than `outbox web`. */
   readonly server?: readonly string[];
   readonly clicks: readonly [RegExp?, RegExp?];
-  /** Whether the overview folds it away, which takes one more click. */
-  readonly needsNoAttention?: true;
   readonly reason: RegExp;
   readonly fix: RegExp;
   /** Whether the fix is among the other options, which takes one more click. */
@@ -71,7 +69,6 @@ const CAUSES: readonly Cause[] = [
     dispatch: { notify_template: sh("exec sleep 60"), timeout: "1s" },
     bringAbout: (home) => run(home, {}),
     clicks: [],
-    needsNoAttention: true,
     reason: /timed out/,
     fix: /Increase dispatch.timeout.*Retry message 1/,
     isFolded: true,
@@ -81,7 +78,6 @@ const CAUSES: readonly Cause[] = [
     dispatch: REFUSING,
     bringAbout: (home) => run(home, { ordering_key: "a" }, { ordering_key: "a" }),
     clicks: [],
-    needsNoAttention: true,
     reason: /behind message 1.*no such mailbox/i,
     fix: /Cancel message 1/,
     isFolded: true,
@@ -94,7 +90,6 @@ const CAUSES: readonly Cause[] = [
       await run(home, {});
     },
     clicks: [],
-    needsNoAttention: true,
     reason: /on hold.*bank holiday/i,
     fix: /End hold/,
   },
@@ -162,7 +157,6 @@ test.each([...CAUSES])("the page explains $name", async (cause) => {
   await using served = await serveBy(home, cause.server ?? [BINARY, "web"]);
   await using tab = await Tab.open(browser, served.address());
   for (const label of cause.clicks) if (label) await tab.click(label);
-  if (cause.needsNoAttention) await tab.showOtherItems();
   await tab.shows(cause.reason);
   if (cause.isFolded) await tab.unfold();
   await tab.shows(cause.fix);

@@ -7,6 +7,7 @@ import { byFilter, type Fix } from "../../diagnostics/fixes.ts";
 import { needsAttention, type Problem, problemKey } from "../../diagnostics/problems.ts";
 import { sizeOf } from "../../diagnostics/shares.ts";
 import { breakdownIn } from "../../diagnostics/summary.ts";
+import { gravestFlawed } from "../../diagnostics/verdict.ts";
 import type * as Shape from "../shapes.ts";
 import { looksOf } from "./links.ts";
 import type { Reader } from "./reader.ts";
@@ -50,11 +51,14 @@ export function problemsOf(
     const where = own.source.isOneOfSeveral === true ? ` in ${own.source.name}` : "";
     return { ...shown, namedLabel: shown.namedLabel + escapeControls(where) };
   };
+  const headlined = problems.some(needsAttention) ? undefined : gravestFlawed(problems);
   return problems.map((problem) => {
+    const mark = problem === headlined && { explainsHeadline: true };
     const { members, fixes } = problem;
-    if (members === undefined) return single(problem);
+    if (members === undefined) return { ...single(problem), ...mark };
     return {
       ...shownProblem(problem),
+      ...mark,
       ...groupsIn(problem, sources),
       remedies: fixes.map(ofSummary),
       members: members.slice(0, MOST_MEMBERS).map(single),

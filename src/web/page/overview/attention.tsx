@@ -1,4 +1,4 @@
-/** Shows the problems that the headline counts, and folds everything else into one line. */
+/** Shows the problems that the headline is about, and folds everything else into one line. */
 import { useState } from "preact/hooks";
 import type { Problem } from "../../shapes.ts";
 import { Problems } from "../parts/problems.tsx";
@@ -13,12 +13,12 @@ export function ProblemsByAttention({ of }: { of: readonly Problem[] }) {
     setOpen(open);
     storage()?.setItem(UNFOLDED, String(open));
   };
-  const urgent = of.filter(({ needsAttention }) => needsAttention);
-  const others = of.filter(({ needsAttention }) => !needsAttention);
-  const items = counted(others.length, urgent.length === 0 ? "item" : "other item");
+  const shown = of.filter((it) => it.needsAttention || it.explainsHeadline === true);
+  const others = of.filter((it) => !shown.includes(it));
+  const items = counted(others.length, shown.length === 0 ? "item" : "other item");
   return (
     <>
-      <Problems of={urgent} />
+      <Problems of={shown} />
       {others.length > 0 && (
         <details
           class="other-items"

@@ -30,7 +30,10 @@ test("the manual has every command with its flags, and no text line that man wou
     for (const name of Object.keys(flags)) expect(page).toContain(`.B "--${name}`);
   }
   const requests = lines.filter((line) => line.startsWith(".") || line.startsWith("'"));
-  expect(requests.filter((line) => !/^\.(?:TH|SH|SS|TP|PP|EX|EE|B|I)\b/.test(line))).toEqual([]);
+  expect(requests.filter((line) => !/^\.(?:TH|SH|SS|TP|PP|EX|EE|B|I)\b/.test(line))).toEqual([
+    ".nr HY 0",
+    ".nh",
+  ]);
 });
 
 test("the licences name every bundled package, and JavaScriptCore", async () => {

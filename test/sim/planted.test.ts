@@ -40,13 +40,18 @@ describe("the simulation finds that", () => {
   });
 });
 
-test("the same scenarios pass with an unchanged copy of the sources", async () => {
-  using copy = plant([]);
-  const code = await production(copy.src);
-  const distinct = new Map(FAULTS.map((it) => [JSON.stringify([it.scenario, it.theme]), it]));
-  for (const fault of distinct.values())
-    expect(await mistake(code, { ...fault, check: undefined }, 1)).toBeNull();
-});
+// This plays the scenario of every fault, so a time limit would just test the machine.
+test(
+  "the same scenarios pass with an unchanged copy of the sources",
+  async () => {
+    using copy = plant([]);
+    const code = await production(copy.src);
+    const distinct = new Map(FAULTS.map((it) => [JSON.stringify([it.scenario, it.theme]), it]));
+    for (const fault of distinct.values())
+      expect(await mistake(code, { ...fault, check: undefined }, 1)).toBeNull();
+  },
+  Infinity,
+);
 
 test("a fault whose text is not in the sources any more is reported", () => {
   expect(() => plant([["store/sqlite/claim.ts", "no such text", ""]])).toThrow(

@@ -17,6 +17,8 @@ test.each(["claim.test.ts", "ordering.test.ts", "priorities.test.ts", "probes.te
       "PostgreSQL, by kind",
     ]);
   },
+  // Each runs hundreds of tests that have their own limits. Their sum depends on the machine.
+  Infinity,
 );
 
 test.each(FAULTS)("the contract tests find that $name", async ({ name, foundBy, onlyIn }) => {

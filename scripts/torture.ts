@@ -1,6 +1,6 @@
 /**
- * Tests the built program against crashes: `npm run torture` takes under half an hour on two cores,
- * `npm run torture:quick` under five minutes. It kills the program before every system call that
+ * Tests the built program against crashes: `npm run torture` takes about an hour on two cores,
+ * `npm run torture:quick` about five minutes. It kills the program before every system call that
  * writes. It cuts the power of its disk at every moment, fills the disk, and lets every call to its
  * files fail. It also races and freezes runners. A missing tool is an error. The figures go to
  * dist/torture.json.
@@ -20,7 +20,7 @@ import { conclude } from "./steps.ts";
 const root = join(import.meta.dir, "..");
 /**
  * `wanted` holds the names of the parts to run; empty means all. An unknown name is refused at
- * once, not after half an hour.
+ * once, not after an hour.
  */
 const {
   values: { quick },

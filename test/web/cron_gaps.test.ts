@@ -78,6 +78,54 @@ describe.each(["SQLite", "PostgreSQL"])("on %s", (engine) => {
     expect(await host.bands(655, "week")).toEqual([[240, 480]]);
   });
 
+  test("equally long outages in a row all show", async () => {
+    await using host = await machine();
+    await host.cron(0, 1);
+    const hours = [60, 120, 180, 240, 300, 360];
+    for (const minute of hours) await host.run(minute);
+    const bands = hours.map((minute) => [minute - 45, minute]);
+    expect(await host.bands(361, "day")).toEqual(bands);
+    await host.cron(361, 1);
+    expect(await host.bands(373, "day")).toEqual(bands);
+  });
+
+  test("two equally long outages among the first runs show", async () => {
+    await using host = await machine();
+    for (const minute of [0, 1, 21]) await host.run(minute);
+    await host.cron(41, 1);
+    expect(await host.bands(53, "hour")).toEqual([
+      [2, 21],
+      [22, 41],
+    ]);
+  });
+
+  test("a longer interval counts from its eighth gap", async () => {
+    await using host = await machine();
+    await host.cron(0, 1);
+    await host.cron(60, 60);
+    const ends = (await host.bands(721, "day")).map(([, end]) => end);
+    expect(ends).toEqual([60, 120, 180, 240, 300, 360, 420]);
+  });
+
+  test("runs by hand and a shorter interval leave no gap", async () => {
+    await using host = await machine();
+    for (const minute of [0, 1, 2, 3]) await host.run(minute);
+    await host.cron(60, 60);
+    for (const minute of [721, 722, 723, 724, 725, 726, 780]) await host.run(minute);
+    await host.cron(840, 1);
+    expect(await host.bands(852, "day")).toEqual([]);
+  });
+
+  test("a retried message does not count as pending while it was a dead letter", async () => {
+    await using host = await machine();
+    await host.run(0, "enqueue --kind k --to bad");
+    await host.cron(0, 1);
+    await host.run(12, "enqueue --kind k --to me");
+    await host.cron(12, 1);
+    await host.run(23, "retry 2");
+    expect(await host.pending(23)).toStartWith("0000");
+  });
+
   test("a message counts as pending while the runs have nothing to do", async () => {
     await using host = await machine();
     await host.cron(0, 1);

@@ -2,7 +2,7 @@
 import { asReplaced } from "../../core/transition.ts";
 import type { CheckedRequest } from "../../core/request.ts";
 import type { SettledAndClaimed, Settlement } from "../delivery.ts";
-import { supersededSql } from "../superseded.ts";
+import { NEVER_SUPERSEDED, supersededSql } from "../superseded.ts";
 import { POSTGRES } from "./dialect.ts";
 import type { Queries } from "./queries.ts";
 import type { Client } from "./connection/client.ts";
@@ -15,7 +15,7 @@ export async function holdsKey(db: Queries, heldAs: readonly number[] = [0]): Pr
 
 /** Returns `supersededSql`. Before revision 3, no message could take the key of another. */
 export async function supersededIn(db: Queries): Promise<string> {
-  return (await hasRevision(db, "dedup")) ? supersededSql(POSTGRES) : "0";
+  return (await hasRevision(db, "dedup")) ? supersededSql(POSTGRES) : NEVER_SUPERSEDED;
 }
 
 /** @throws OutboxError `settings` if the schema is too old, and would ignore a dedup option */

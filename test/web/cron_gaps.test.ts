@@ -78,11 +78,14 @@ describe.each(["SQLite", "PostgreSQL"])("on %s", (engine) => {
     expect(await host.bands(655, "week")).toEqual([[240, 480]]);
   });
 
-  test("equally long outages in a row all show", async () => {
+  test.each([1, 2, 3])("equally long outages of %d jobs all show", async (jobs) => {
     await using host = await machine();
-    await host.cron(0, 1);
+    const tick = async (minute: number) => {
+      for (let job = 0; job < jobs; job++) await host.run(minute);
+    };
+    for (let minute = 0; minute < RUNS; minute++) await tick(minute);
     const hours = [60, 120, 180, 240, 300, 360];
-    for (const minute of hours) await host.run(minute);
+    for (const minute of hours) await tick(minute);
     const bands = hours.map((minute) => [minute - 45, minute]);
     expect(await host.bands(361, "day")).toEqual(bands);
     await host.cron(361, 1);
@@ -107,11 +110,19 @@ describe.each(["SQLite", "PostgreSQL"])("on %s", (engine) => {
     expect(ends).toEqual([60, 120, 180, 240, 300, 360, 420]);
   });
 
+  test("an occasional short gap does not keep an old interval alive", async () => {
+    await using host = await machine();
+    await host.cron(0, 1);
+    for (const hour of [1, 2, 3, 4])
+      for (const minute of [0, 1, 15, 30, 45]) await host.run(hour * 60 + minute);
+    expect(await host.bands(286, "hour")).toEqual([]);
+  });
+
   test("runs by hand and a shorter interval leave no gap", async () => {
     await using host = await machine();
     for (const minute of [0, 1, 2, 3]) await host.run(minute);
     await host.cron(60, 60);
-    for (const minute of [721, 722, 723, 724, 725, 726, 780]) await host.run(minute);
+    for (const minute of [730, 731, 732, 733, 735, 736, 737, 780]) await host.run(minute);
     await host.cron(840, 1);
     expect(await host.bands(852, "day")).toEqual([]);
   });

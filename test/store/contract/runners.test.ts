@@ -77,7 +77,7 @@ forEachEngine((open) => {
       await world.claim({}, { holder: `idle ${run}`, enter: ONCE });
     }
     const latest = { holder: "idle 23", since: T0 + 6_900, version: "1.2.3", path: "/bin" };
-    const history = { since: T0 + 4_500, outages: [], steady_s: 300 };
+    const history = { since: T0 + 4_500, outages: [] };
     expect((await world.store.runners()).once).toEqual({ latest, gap_s: 300, history });
     expect(await world.count("dispatch_runners")).toBe(10);
   });

@@ -22,6 +22,10 @@ test("a timer that fires a minute late is on time, and a missed hourly run is an
   ]);
 });
 
+test("jitter that shortens the usual gap causes no outage", () => {
+  expect(periodsAfter([0, 104, 208, 378], 104)).toEqual([[0, 378]]);
+});
+
 test("the time before a forgotten outage is unknown", () => {
   const starts = Array.from({ length: 150 }, (_, n) => n * 1_000);
   expect(periodsAfter(starts, 60)).toEqual(starts.slice(-101).map((at) => [at, at]));

@@ -70,18 +70,22 @@ export function withInterruptions(
   const outages = [...history.outages];
   for (const gap of gapsBetween(starts)) {
     const last = outages.at(-1);
-    const punctualS = gap.from - (last?.until ?? history.since);
+    const punctualSince = last?.until ?? history.since;
     const series = last?.broke && last.broke.nth < LONGEST_SERIES ? last.broke : null;
     const gap_s = Math.min(gapS, series?.gap_s ?? gapS);
-    if (punctualS < 0 || !isLate(gap, gap_s)) continue;
-    const nth = punctualS >= STEADY_GAPS * gap_s ? 1 : series && series.nth + 1;
+    if (gap.until <= punctualSince || !isLate(gap, gap_s)) continue;
+    const isSteady = Math.round((gap.from - punctualSince) / gap_s) >= STEADY_GAPS;
+    const nth = isSteady ? 1 : series && series.nth + 1;
     outages.push(nth === null ? gap : { ...gap, broke: { gap_s, nth } });
   }
   return { ...history, outages };
 }
 
+/** Leaves out the gaps that end in the future, because the clock was set back since. */
 function gapsBetween(starts: readonly number[]): Period[] {
-  return starts.map((until, index) => ({ from: starts[index - 1] ?? until, until }));
+  return starts
+    .map((until, index) => ({ from: starts[index - 1] ?? until, until }))
+    .filter(({ until }) => until <= (starts.at(-1) ?? until));
 }
 
 function isLate({ from, until }: Period, gapS: number): boolean {

@@ -3,6 +3,7 @@ import {
   type CronHistory,
   cronHistory,
   punctualPeriods,
+  withInterruptions,
 } from "../../../src/diagnostics/cron_history.ts";
 
 /** Passes the history from run to run, each of which sees only three starts. */
@@ -33,4 +34,16 @@ test("the time before a forgotten outage is unknown", () => {
 
 test("a clock that was ahead for one run leaves no outage", () => {
   expect(periodsAfter([0, 60, 90_000, 180], 60)).toEqual([[0, 180]]);
+});
+
+test.each([
+  ["the tenth run is a little early", [537, 597, 1_080, 1_560]],
+  ["two jobs are recorded out of order", [600, 1_080, 1_077, 1_560]],
+  ["the clock was ahead for one run", [480, 90_000, 600, 1_080, 1_560]],
+])("a series of outages is final if %s", (_, starts) => {
+  const { outages } = withInterruptions({ since: 0, outages: [] }, starts, 60);
+  expect(outages).toMatchObject([
+    { until: 1_080, broke: { nth: 1 } },
+    { until: 1_560, broke: { nth: 2 } },
+  ]);
 });

@@ -15,6 +15,7 @@ export const COMPATIBLE: readonly string[] = [
   "2ecf26b8",
   "1564268a",
   "1ac61d77",
+  "a41a6376",
 ];
 
 /** The commits that wrote SQLite schemas 5 and 6, and all later releases. */

@@ -1,8 +1,9 @@
 /**
  * Checks everything that must hold before a commit: `bun run check`, or `npm test`, which installs
  * first. Checks types, lint, format and documents, builds the binary, and runs the quick tests.
- * With `--slow`, it builds the binary and runs only the slow tests. Only a failed build stops later
- * steps. The last line is `N passed, N failed`.
+ * With `--slow`, it lints the tests with types and runs the slow tests instead, and with
+ * `--mutations` it runs the planted faults. Only a failed build stops later steps. The last line is
+ * `N passed, N failed`.
  */
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
@@ -11,10 +12,18 @@ import { type Server, startServer } from "../test/fixtures/postgres/server.ts";
 import type { Env } from "./environment.ts";
 import { scratchRoot } from "./scratch_root.ts";
 import { conclude, type Result, runStep, type Step, testFiles } from "./steps.ts";
-import { type Group, groupOf } from "./test_groups.ts";
+import { type Group, runsIn } from "./test_groups.ts";
 
-const group: Group = process.argv.includes("--slow") ? "slow" : "quick";
-const OXLINT = ["node_modules/oxlint/bin/oxlint", "--type-aware", "--deny-warnings"];
+const group: Group =
+  (["slow", "mutations"] as const).find((it) => process.argv.includes(`--${it}`)) ?? "quick";
+const OXLINT = ["node_modules/oxlint/bin/oxlint", "--deny-warnings"];
+const TEST_CODE = [
+  // Their own suites install the packages that these files import, and check them.
+  "--ignore-pattern=test/browser",
+  "--ignore-pattern=test/integrations/app",
+  "test",
+  "scripts",
+];
 const SOURCES = [
   "src/**/*.ts",
   "src/**/*.tsx",
@@ -26,7 +35,7 @@ const SOURCES = [
 /** A test that takes longer is ended as hanging. */
 const TEST_TIMEOUT_MS = 60_000;
 /** A step that takes longer is ended as hanging. */
-const STEP_TIMEOUT_MS = group === "slow" ? 2_400_000 : 900_000;
+const STEP_TIMEOUT_MS = group === "quick" ? 900_000 : 2_400_000;
 
 /**
  * Turns off features that only help processes that live for minutes. This saves a fifth of the
@@ -95,25 +104,14 @@ async function sharedServer(): Promise<Server | null> {
 
 /** Returns the steps without tests. The tools run in this Bun, so Node is not needed. */
 function staticSteps(): Step[] {
+  if (group === "mutations") return [];
+  if (group === "slow")
+    return [{ name: "lint of tests with types", args: [...OXLINT, "--type-aware", ...TEST_CODE] }];
   return [
     // The linter contains the compiler, and reports the type errors of the source.
-    { name: "types, lint", args: [...OXLINT, "--type-check", "src"] },
-    {
-      name: "lint of tests",
-      args: [
-        ...OXLINT,
-        // Their own suites install the packages that these files import, and check them.
-        "--ignore-pattern=test/browser",
-        "--ignore-pattern=test/integrations/app",
-        "test",
-        "scripts",
-      ],
-    },
-    // Their packages are not installed here. `test:integrations` lints them with types.
-    {
-      name: "lint of examples",
-      args: [...OXLINT.filter((word) => word !== "--type-aware"), "examples"],
-    },
+    { name: "types, lint", args: [...OXLINT, "--type-aware", "--type-check", "src"] },
+    // The examples' packages are not installed here. `test:integrations` lints them with types.
+    { name: "lint of tests and examples", args: [...OXLINT, "test", "scripts", "examples"] },
     { name: "format", args: ["fmt", "--no-script", "--check", ...SOURCES] },
     { name: "declarations", args: ["scripts/types.ts", "--check"] },
     { name: "docs", args: ["scripts/docs.ts", "--check"] },
@@ -122,15 +120,14 @@ function staticSteps(): Step[] {
 
 async function staticChecks(): Promise<Result[]> {
   const results: Result[] = [];
-  for (const step of group === "quick" ? staticSteps() : [])
-    results.push(await run(step, CHECKERS));
+  for (const step of staticSteps()) results.push(await run(step, CHECKERS));
   return results;
 }
 
 async function buildAndTest(): Promise<Result[]> {
   const built = await run({ name: "build", args: ["scripts/build.ts"] });
   if (built.tally.failed > 0) return [built];
-  const files = testFiles("test/**/*.test.ts").filter((file) => groupOf(file) === group);
+  const files = testFiles("test/**/*.test.ts").filter((file) => runsIn(group, file));
   // These measure memory, so they need a small process: a child's peak starts at its parent's size.
   const hostile = files.filter((file) =>
     /^test\/(?:hostile\/|unit\/transport\/command\/spawn)/.test(file),
@@ -160,6 +157,6 @@ function litter(): Result {
 }
 
 function run(step: Step, more: Env = {}): Promise<Result> {
-  const env = { ...SHORT_LIVED, ...more, TMPDIR: temporary };
+  const env = { ...SHORT_LIVED, ...more, TMPDIR: temporary, TEST_GROUP: group };
   return runStep(step, { logs: scratch, env, timeoutMs: STEP_TIMEOUT_MS });
 }

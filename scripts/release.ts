@@ -55,7 +55,9 @@ function refused(): string | null {
       cwd: root,
       stdio: ["ignore", "inherit", "inherit"],
     }).success;
-  return passes() && passes("--slow") ? null : "the checks fail; fix what they report";
+  return passes() && passes("--slow") && passes("--mutations")
+    ? null
+    : "the checks fail; fix what they report";
 }
 
 /**

@@ -49,6 +49,7 @@ const RECEIVERS: readonly Requirement[] = [
 
 export const REQUIREMENTS: Readonly<Record<string, readonly Requirement[]>> = {
   "test:slow": [],
+  "test:mutations": [],
   "test:first-use": [program("tmux"), PS],
   "test:upgrade": [program("git"), HISTORY],
   "test:postgres": [

@@ -1,7 +1,19 @@
-/** Decides which script runs a test file. Every file belongs to exactly one group. */
+/** Decides which scripts run a test file. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 
-/** `quick` is `npm test`, `slow` is `npm run test:slow`, and the others have their own scripts. */
-export type Group = "quick" | "slow" | "separate";
+/**
+ * `quick` is `npm test`, which shows that every feature works. `slow` is `npm run test:slow`, and
+ * `mutations` is `npm run test:mutations`. The others have their own scripts.
+ */
+export type Group = "quick" | "slow" | "mutations" | "separate";
+
+/** These plant faults, so they test the other tests and not the product. */
+export const MUTATIONS: readonly string[] = [
+  "sim/planted.test.ts",
+  "postgres/planted/found.test.ts",
+  "store/planted/found.test.ts",
+];
 
 /** These need root, browsers, packages or a release. */
 const SEPARATE = /^test\/(?:system|release|cluster|browser|integrations|agents)\/|\/node_modules\//;
@@ -13,7 +25,8 @@ export const SLOW: readonly string[] = [
   "torture/",
   "tidy/patterns.test.ts",
   "postgres/reused_schema.test.ts",
-  // Planted faults, and long random runs
+  "postgres/test_server.test.ts",
+  // Long random runs
   "sim/worlds.test.ts",
   "turns/",
   "web/cron_gaps.test.ts",
@@ -35,9 +48,47 @@ export const SLOW: readonly string[] = [
   "store/contract/fallback.test.ts",
   "store/contract/beside_runner.test.ts",
   "unit/settings/fuzz.test.ts",
-  "sim/planted.test.ts",
-  "postgres/planted/found.test.ts",
-  "store/planted/found.test.ts",
+  "sim/known_scenarios.test.ts",
+  "store/blockers.test.ts",
+  // The tests of other files, through another path
+  "store/claim_paths.test.ts",
+  "unit/transport/http/node_network.test.ts",
+  "postgres/few_lanes.test.ts",
+  "postgres/keyed_batches.test.ts",
+  // Large backlogs, and what reading them costs
+  "postgres/bookmark.test.ts",
+  "postgres/claim_cost.test.ts",
+  "postgres/reading_cost.test.ts",
+  "postgres/install_cost.test.ts",
+  "store/aside.test.ts",
+  "store/contract/large_backlog.test.ts",
+  // Races, damage, and unusual machines and networks
+  "cli/all_commands/paths.test.ts",
+  "cli/run/hangup.test.ts",
+  "cli/run/unread_output.test.ts",
+  "library/connections.test.ts",
+  "postgres/broken_passes.test.ts",
+  "postgres/client.test.ts",
+  "postgres/late_commits.test.ts",
+  "postgres/moves.test.ts",
+  "postgres/operators.test.ts",
+  "postgres/readers.test.ts",
+  "postgres/repair.test.ts",
+  "postgres/rolling_paces.test.ts",
+  "postgres/serializable.test.ts",
+  "sim/clocks.test.ts",
+  "sim/entries.test.ts",
+  "sim/run_once.test.ts",
+  "sim/runner.test.ts",
+  "store/code.test.ts",
+  "store/damage.test.ts",
+  "unit/platform/zone.test.ts",
+  "unit/transport/tmux/drafts.test.ts",
+  // Combinations of features that each have quick tests
+  "cli/backup/losses.test.ts",
+  "cli/status/slots.test.ts",
+  "cli/status/workers.test.ts",
+  "library/tenant_alerts.test.ts",
   // Upgrades and crashes
   "cli/migrate/upgrade.test.ts",
   "store/upgrade.test.ts",
@@ -128,5 +179,18 @@ export const SLOW: readonly string[] = [
 /** @param file a path from the root of the repository */
 export function groupOf(file: string): Group {
   if (SEPARATE.test(file)) return "separate";
-  return SLOW.some((path) => file.startsWith(`test/${path}`)) ? "slow" : "quick";
+  const isIn = (paths: readonly string[]): boolean =>
+    paths.some((path) => file.startsWith(`test/${path}`));
+  if (isIn(MUTATIONS)) return "mutations";
+  return isIn(SLOW) ? "slow" : "quick";
+}
+
+/** A file runs in its group. One that `npm test` shortens also runs with the slow ones, whole. */
+export function runsIn(group: Group, file: string): boolean {
+  const own = groupOf(file);
+  return own === group || (group === "slow" && own === "quick" && isShortened(file));
+}
+
+function isShortened(file: string): boolean {
+  return readFileSync(join(import.meta.dir, "..", file), "utf8").includes('/support/matrix.ts"');
 }

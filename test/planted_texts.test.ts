@@ -1,4 +1,4 @@
-/** Every planted fault still applies to the code. `npm run test:slow` checks that each is found. */
+/** Every planted fault still applies to the code. `test:mutations` checks that each is found. */
 import { expect, test } from "bun:test";
 import { SCHEMA } from "../src/store/postgres/schema.ts";
 import * as postgres from "./postgres/planted/faults.ts";

@@ -7,6 +7,7 @@ import { freshRole, freshSchema } from "../fixtures/postgres/database.ts";
 import { batch, customers, ignore } from "../fixtures/customers.ts";
 import { output } from "../fixtures/output.ts";
 import { application, ENGINES, until } from "../fixtures/library.ts";
+import { matrix } from "../support/matrix.ts";
 
 setDefaultTimeout(60_000);
 
@@ -32,12 +33,14 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(await delivered()).toEqual(["drained", "command"]);
   });
 
-  test.each([
-    ["no route", ""],
-    ["a route without a command", "routes: { event: { timeout: 1m } }"],
-    ["no breakers", "circuit: { failures: 0 }"],
-    ["a short cooldown", "circuit: { cooldown: 1ms }"],
-  ])("a runner with %s leaves the breaker of a webhook as it is", async (...[, more]) => {
+  test.each(
+    matrix(1, [
+      ["no route", ""],
+      ["a route without a command", "routes: { event: { timeout: 1m } }"],
+      ["no breakers", "circuit: { failures: 0 }"],
+      ["a short cooldown", "circuit: { cooldown: 1ms }"],
+    ]),
+  )("a runner with %s leaves the breaker of a webhook as it is", async (...[, more]) => {
     await using app = await application(engine);
     using _ = output();
     using server = await customers(() => 500);

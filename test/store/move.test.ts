@@ -22,6 +22,7 @@ import {
   T0,
 } from "../support/basics.ts";
 import { breaches } from "./invariants.ts";
+import { scaled } from "../support/matrix.ts";
 
 setDefaultTimeout(60_000);
 
@@ -181,7 +182,7 @@ test("with any moves and crashes, each message is delivered once and in the orde
       },
     ),
     {
-      numRuns: 100,
+      numRuns: scaled(100),
       seed: 20_261_217,
     },
   );

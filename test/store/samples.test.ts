@@ -9,6 +9,7 @@ import { sampled } from "../../src/store/sqlite/stats.ts";
 import type { Happened } from "../../src/store/view.ts";
 import { ack, deliver, enqueue } from "../../src/index.ts";
 import { count, countedEntropy, handClock, memory, POLICY, T0 } from "../support/basics.ts";
+import { scaled } from "../support/matrix.ts";
 
 const REPORT = { exit: 0, signal: null, durationMs: 1, head: "", tail: "" };
 const OK: Outcome = { kind: "ok", report: REPORT };
@@ -272,6 +273,6 @@ test("with any sends, deletes and clock jumps, each window counts what happened 
           }
       }
     }),
-    { numRuns: 60, seed: 1_222_631_476 },
+    { numRuns: scaled(60), seed: 1_222_631_476 },
   );
 });

@@ -14,7 +14,7 @@ async function limited(): Promise<WatchedDesk> {
 async function endAgent(desk: WatchedDesk, how: string): Promise<void> {
   const pid = desk.run("tmux display -p -t work '#{pane_pid}'").trim();
   desk.run(`tmux ${how}`);
-  await until(() => !/\) [^Z]/.test(desk.run(`cat /proc/${pid}/stat`)));
+  await until(() => !/\) [^Z]/.test(desk.runUnchecked(`cat /proc/${pid}/stat`).text));
 }
 
 test.each<[string, (desk: WatchedDesk) => Promise<void>]>([

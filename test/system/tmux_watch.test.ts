@@ -21,7 +21,8 @@ describe.each(["sqlite", "postgres"])("on %s", (engine) => {
     const desk = await deskOn(stack);
     await desk.start("❯ work\n  ⎿  Usage limit reached. Try again in 2h.");
     desk.run("tmux new -d -t work -s view");
-    expect(desk.run("for n in 1 2 3 4; do outbox run --once & done; wait")).toBe("");
+    const together = "for n in 1 2 3 4; do outbox run --once || echo failed & done; wait";
+    expect(desk.run(together)).toBe("");
     desk.run("tmux rename -t work a; tmux rename -t view b; outbox revive a --from-pane");
     expect(desk.run("outbox run --once --db ~/other.db; outbox ls --db ~/other.db")).not.toContain(
       "ping",
@@ -46,7 +47,8 @@ describe.each(["sqlite", "postgres"])("on %s", (engine) => {
       desk.tick();
       const waits = desk.pings("--status pending").map((it) => it.next_attempt_at - it.created_at);
       expect(waits.map((waitS) => Math.round(waitS / 60))).toEqual([minutes]);
-      expect(/still at its limit/.test(desk.run("outbox status --check"))).toBe(minutes >= 20);
+      const problems = desk.run("outbox status --check", minutes >= 20 ? 1 : 0);
+      expect(/still at its limit/.test(problems)).toBe(minutes >= 20);
     }
     expect(desk.read("messages.txt")).toMatch(/^The agent in work:.%0 .* after 3 pings.*\n$/);
     await desk.say(desk.read("work.said") + QUESTION);
@@ -152,11 +154,18 @@ test("a cancelled ping stays cancelled until the next limit, also after a purge"
   expect(desk.dueTimes()).toEqual([desk.reset + 3_660]);
 });
 
-test.each([14, 70])("after %d hours of sleep, a ping is due without an alert", async (hours) => {
+test.each([
+  [14, ["pending"]],
+  [70, ["expired", "pending"]],
+])("after %d hours of sleep, a ping is due without an alert", async (hours, statuses) => {
   using desk = new WatchedDesk();
   await desk.start();
   desk.run("outbox run --once; outbox hold --kind revival_ping");
+  desk.run("outbox enqueue --text awake --delay 13h");
   await desk.tickAfter(hours * 3_600);
+  expect(desk.read("messages.txt")).toBe("awake\n");
+  expect(desk.pings().map(({ status }) => status)).toEqual(statuses);
+  expect(desk.pings().at(-1).expires_at).toBeGreaterThan(inHours(hours));
   expect(desk.dueTimes().map((at) => at <= inHours(hours) + 60)).toEqual([true]);
   expect(desk.run("outbox ls")).not.toContain("dead_letter");
 });
@@ -183,7 +192,7 @@ test("without a server a run is silent, and beside a hung one it delivers", asyn
   expect(desk.run("outbox enqueue --quiet --text hi; outbox run --once")).toContain("not answer");
   expect(desk.read("messages.txt")).toBe("hi\n");
   desk.tick();
-  expect(desk.run("outbox status --check")).toContain("Cannot watch the agents");
+  expect(desk.run("outbox status --check", 1)).toContain("Cannot watch the agents");
 });
 
 test("a service keeps looking", async () => {

@@ -24,7 +24,7 @@ test("refused pings by hand leave one ping, whose waits grow until one alert", a
   desk.run(BY_HAND);
   desk.tick();
   expect([desk.dueTimes(), desk.read("work")]).toEqual([due, "mail\r".repeat(4)]);
-  expect(desk.run("outbox status --check")).toContain("still at its limit");
+  expect(desk.run("outbox status --check", 1)).toContain("still at its limit");
   expect(desk.read("messages.txt")).toMatch(/^The agent in work .* after 3 pings.*\n$/);
 });
 

@@ -4,6 +4,7 @@ import { createServer, type AddressInfo, type Socket } from "node:net";
 import { Permanent } from "../../../src/index.ts";
 import { application, ENGINES } from "../../fixtures/library.ts";
 import { DISPATCH, Workstation } from "../../support/workstation.ts";
+import { matrix } from "../../support/matrix.ts";
 
 const LATEST = { dedup_key: "state", on_duplicate: "replace" } as const;
 const QUIET = { on_event() {} };
@@ -49,11 +50,13 @@ describe.each([...ENGINES])("%s", (engine) => {
       });
   });
 
-  test.each([
-    ["one after the other", "- 100000 + seq", 2],
-    ["at once", "- 100000", 3],
-    ["days ago", "- 200000000 + seq", 2],
-  ])(
+  test.each(
+    matrix(1, [
+      ["one after the other", "- 100000 + seq", 2],
+      ["at once", "- 100000", 3],
+      ["days ago", "- 200000000 + seq", 2],
+    ]),
+  )(
     "status keeps a key in order around a superseded message: lost %s",
     async (when, offsetMs, steps) => {
       await using app = await application(engine);

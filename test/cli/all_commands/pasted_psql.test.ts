@@ -5,6 +5,7 @@ import { dirname, join } from "node:path";
 import type { Result } from "../../support/home.ts";
 import { inProcess } from "../../support/in_process.ts";
 import { Workstation } from "../../support/workstation.ts";
+import { matrix } from "../../support/matrix.ts";
 
 const ENQUEUE = ["enqueue", "--kind", "a", "--to", "me", "--quiet"];
 const DISPATCH = { notify_template: ["true"] };
@@ -46,7 +47,7 @@ const PASTED = [
   "user=app host=db",
 ];
 
-test.each(PASTED)("%s is refused, and creates nothing", async (text) => {
+test.each(matrix(4, PASTED))("%s is refused, and creates nothing", async (text) => {
   using host = new Workstation().settings({ dispatch: DISPATCH });
   const files = () => new Set(readdirSync(host.home, { recursive: true }));
   const before = files();

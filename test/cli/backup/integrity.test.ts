@@ -6,6 +6,7 @@ import { dirname } from "node:path";
 import { faultOfFile } from "../../../src/store/sqlite/file/damage.ts";
 import { RESTORE, RESTORED, runSql } from "../../fixtures/restore.ts";
 import { Workstation } from "../../support/workstation.ts";
+import { matrix } from "../../support/matrix.ts";
 
 const PAGE = 4096;
 /** More rows than SQLite reports findings. */
@@ -122,7 +123,7 @@ async function expectRefused(place: Workstation): Promise<void> {
   await place.runInProcess(RESTORE, { code: 65, stderr: /damaged/ });
 }
 
-describe.each(Object.entries(APPLICATIONS))("an application with %s", (_, sql) => {
+describe.each(matrix(2, Object.entries(APPLICATIONS)))("an application with %s", (_, sql) => {
   test("is backed up and restored", async () => {
     using place = await withApplication(sql);
     await expectAccepted(place);
@@ -135,7 +136,7 @@ describe.each(Object.entries(APPLICATIONS))("an application with %s", (_, sql) =
   });
 });
 
-describe.each(Object.entries(ON_OUR_TABLES))("on an outbox table, %s", (_, sql) => {
+describe.each(matrix(1, Object.entries(ON_OUR_TABLES)))("on an outbox table, %s", (_, sql) => {
   test.each(["SELECT 1", "CREATE TABLE orders (a, b AS ({hex|own}(a)))"])(
     "is no damage (%s)",
     async (more) => {

@@ -1,6 +1,7 @@
 /** `enqueue` warns about input that was probably meant as the text, and never touches it. */
 import { expect, test } from "bun:test";
 import { Workstation } from "../../support/workstation.ts";
+import { matrix } from "../../support/matrix.ts";
 
 const WARNING = /^outbox: stdin is not read, so the message is empty; use --text-file - .*\n$/;
 const URL = "http://127.0.0.1:1/hook";
@@ -28,21 +29,23 @@ function station() {
 /** With a FIFO that the shell holds open, the script decides when the data arrives. */
 const OPEN_PIPE = "mkfifo fifo && exec 3<>fifo && rm fifo";
 
-test.each([
-  ["--kind any --to me", WARNING],
-  ["--kind argument --to me", WARNING],
-  ["--kind chat --to me", WARNING],
-  ["--kind plain --to me", WARNING],
-  ["--kind field --to me", WARNING],
-  ["--kind mixed --to me --to you", WARNING],
-  ["--kind mixed --to me", /^$/],
-  ["--kind envelope --to me", /^$/],
-  ["--kind ping --to me", /^$/],
-  ["--kind elsewhere --to me", /^$/],
-  ["--kind hook --to me", /^$/],
-  ["--kind any --to me --text ''", /^$/],
-  ["--kind any --to me --body {}", /^$/],
-])("enqueue %s, with data in a pipe now or later, prints %p", async (flags, expected) => {
+test.each(
+  matrix(3, [
+    ["--kind any --to me", WARNING],
+    ["--kind argument --to me", WARNING],
+    ["--kind chat --to me", WARNING],
+    ["--kind plain --to me", WARNING],
+    ["--kind field --to me", WARNING],
+    ["--kind mixed --to me --to you", WARNING],
+    ["--kind mixed --to me", /^$/],
+    ["--kind envelope --to me", /^$/],
+    ["--kind ping --to me", /^$/],
+    ["--kind elsewhere --to me", /^$/],
+    ["--kind hook --to me", /^$/],
+    ["--kind any --to me --text ''", /^$/],
+    ["--kind any --to me --body {}", /^$/],
+  ]),
+)("enqueue %s, with data in a pipe now or later, prints %p", async (flags, expected) => {
   using host = station();
   const steps = ["echo failed >&3", `outbox enqueue --quiet ${flags} <&3`];
   for (const order of [steps, steps.toReversed()]) {
@@ -54,18 +57,24 @@ test.each([
 
 const ENQUEUE = "outbox enqueue --quiet --kind any --to me";
 
-test.each([
-  ["a file with data", `echo failed > in; ${ENQUEUE} < in`, WARNING],
-  ["an empty file", `: > in; ${ENQUEUE} < in`, /^$/],
-  ["a file that was read to its end", `echo a > in; { read -r _; ${ENQUEUE}; } < in`, /^$/],
-  ["a closed, empty pipe, as under cron", `true | { cat; ${ENQUEUE}; }`, /^$/],
-  ["a closed pipe with data", `mkfifo fifo; echo a > fifo & { wait; ${ENQUEUE}; } < fifo`, WARNING],
-  ["a pipe that stays open and empty", `mkfifo fifo; ${ENQUEUE} <> fifo`, WARNING],
-  ["the pipe of a slow command", `mkfifo fifo; cat fifo | { ${ENQUEUE}; : > fifo; }`, WARNING],
-  ["/dev/null", `${ENQUEUE} < /dev/null`, /^$/],
-  ["/dev/zero", `${ENQUEUE} < /dev/zero`, /^$/],
-  ["a closed descriptor", `${ENQUEUE} <&-`, /^$/],
-])("stdin that is %s", async (_, script, expected) => {
+test.each(
+  matrix(3, [
+    ["a file with data", `echo failed > in; ${ENQUEUE} < in`, WARNING],
+    ["an empty file", `: > in; ${ENQUEUE} < in`, /^$/],
+    ["a file that was read to its end", `echo a > in; { read -r _; ${ENQUEUE}; } < in`, /^$/],
+    ["a closed, empty pipe, as under cron", `true | { cat; ${ENQUEUE}; }`, /^$/],
+    [
+      "a closed pipe with data",
+      `mkfifo fifo; echo a > fifo & { wait; ${ENQUEUE}; } < fifo`,
+      WARNING,
+    ],
+    ["a pipe that stays open and empty", `mkfifo fifo; ${ENQUEUE} <> fifo`, WARNING],
+    ["the pipe of a slow command", `mkfifo fifo; cat fifo | { ${ENQUEUE}; : > fifo; }`, WARNING],
+    ["/dev/null", `${ENQUEUE} < /dev/null`, /^$/],
+    ["/dev/zero", `${ENQUEUE} < /dev/zero`, /^$/],
+    ["a closed descriptor", `${ENQUEUE} <&-`, /^$/],
+  ]),
+)("stdin that is %s", async (_, script, expected) => {
   using host = station();
   const { code, stderr } = await host.sh(script);
   expect(stderr).toMatch(expected);

@@ -6,10 +6,6 @@ import { Database } from "bun:sqlite";
 import type { Production } from "../production.ts";
 import { watch } from "./journal.ts";
 
-// By default, a handle keeps only twenty statements prepared. Here all processes of a world share
-// one handle.
-Database.MAX_QUERY_CACHE_SIZE = 500;
-
 export function newDatabase({ install }: Production): Database {
   const db = new Database(":memory:", { strict: true });
   install(db);

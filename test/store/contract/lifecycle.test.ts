@@ -5,6 +5,7 @@ import { forEachEngine } from "../../support/engines.ts";
 import { BY } from "../../fixtures/store/guards.ts";
 import { FAILED, only, type World } from "../../support/world.ts";
 import { T0 } from "../../support/basics.ts";
+import { matrix } from "../../support/matrix.ts";
 
 type Columns = Readonly<Record<string, string | number | null>>;
 
@@ -55,7 +56,7 @@ async function accepts(world: World, columns: Columns): Promise<boolean> {
 }
 
 forEachEngine((open) => {
-  test.each([...STATUSES])(
+  test.each(matrix(1, [...STATUSES]))(
     "from %s, exactly the transitions of EDGES are accepted",
     async (from) => {
       await using world = await open();

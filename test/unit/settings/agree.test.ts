@@ -4,6 +4,7 @@ import { Document } from "yaml";
 import { parsePlain } from "../../../src/settings/yaml.ts";
 import { settings } from "../../fixtures/settings/values.ts";
 import { careful, problems, quick } from "./scratch.ts";
+import { scaled } from "../../support/matrix.ts";
 
 /** Files in which YAML has room to differ. Both parsers must read the same settings. */
 const FINE: readonly string[] = [
@@ -81,7 +82,7 @@ describe("the two parsers", () => {
         expect(read).not.toBeNull();
         expect(careful(text).settings).toEqual(read as NonNullable<typeof read>);
       }),
-      { numRuns: 150 },
+      { numRuns: scaled(150) },
     );
   });
 
@@ -120,7 +121,7 @@ describe("the two parsers", () => {
           if (read !== null && parsePlain(broken) !== null) expect(mistakes).toEqual([]);
         },
       ),
-      { numRuns: 150 },
+      { numRuns: scaled(150) },
     );
   });
 });

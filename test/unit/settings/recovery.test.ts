@@ -4,6 +4,7 @@ import fc from "fast-check";
 import type { Settings } from "../../../src/settings/settings.ts";
 import { settings } from "../../fixtures/settings/values.ts";
 import { careful, explained } from "./scratch.ts";
+import { scaled } from "../../support/matrix.ts";
 
 const DEFAULT = "/home/me/.local/state/outbox/outbox.db";
 
@@ -172,7 +173,7 @@ describe("one mistake among valid settings loses no other setting", () => {
         expect(left).toEqual(careful(JSON.stringify(right)).settings);
         expect(knows).toMatchObject({ knowsDatabase: true, knowsSources: true });
       }),
-      { numRuns: 200 },
+      { numRuns: scaled(200) },
     );
   });
 
@@ -200,7 +201,7 @@ describe("one mistake among valid settings loses no other setting", () => {
           knowsSources: path[0] !== "sources",
         });
       }),
-      { numRuns: 200 },
+      { numRuns: scaled(200) },
     );
   });
 });

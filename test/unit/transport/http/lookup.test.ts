@@ -109,6 +109,32 @@ test.each<[string, (name: string, family: number) => boolean]>([
   expect(it.asked).toContain("a.example");
 });
 
+test.each([
+  [0, [0]],
+  [Infinity, [0, 1]],
+])("if the first server responds after %p ms, a name is sent to %p", async (first, expected) => {
+  const servers = new Set<number>();
+  const it = world((_name, _family, server) => {
+    servers.add(server);
+    return server === 0 ? first : 0;
+  });
+  for (const name of ["dead.example", "slow.example"]) void it.resolve(name);
+  await it.advance(400);
+  expect([...servers]).toEqual([0]);
+  await it.advance(200);
+  expect([...servers]).toEqual(expected);
+});
+
+test.each([
+  [{ a: 2_500, b: 1_500, c: 0 }, ["c", "b", "a"]],
+  [{ a: 900, b: 500, c: 0 }, ["a", "b", "c"]],
+])("names whose probes took %j ms get the reserved thread as %j", async (delays, order) => {
+  const it = world((name) => delays[name.replace(".example", "")] ?? 0);
+  for (const name of ["dead", "slow", "a", "b", "c"]) void it.resolve(`${name}.example`);
+  await it.advance(6_000);
+  expect(it.asked).toEqual(["dead", "slow", ...order].map((name) => `${name}.example`));
+});
+
 test("a company's names under .local need a probe", async () => {
   const it = world();
   for (const name of ["dead1.corp.local", "dead2.corp.local", "a.example"]) void it.resolve(name);

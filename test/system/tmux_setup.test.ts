@@ -27,7 +27,7 @@ umask 077; outbox init --tmux --add > /dev/null; cat settings.yaml; stat -c %a *
 chmod 700 wake-tmux; outbox init --tmux --add
 `,
   );
-  const output = desk.run("unshare --mount scene");
+  const output = desk.run("unshare --mount scene", 77);
   expect(output).toMatch(/"\/etc\/outbox\/wake-tmux"[^]*\n644\n755\n.*only root can run it/);
   expect(output).not.toContain("TMUX_TMPDIR");
 });
@@ -40,7 +40,9 @@ test.each([
   using desk = new Desk();
   desk.write("~/bin/edit", '#!/bin/sh\necho "# revival_ping" >> "$1"\n');
   const before = desk.run(`echo 'log: { level: warn }' > ${FILE}; ${change}; getfacl -p ${FILE}`);
-  desk.run(`EDITOR=edit strace -f -e trace=%file -o ~/calls outbox ${command}`);
+  // The edited settings have no command, which `config edit` reports.
+  const code = command === "config edit" ? 1 : 0;
+  desk.run(`EDITOR=edit strace -f -e trace=%file -o ~/calls outbox ${command}`, code);
   expect(desk.run(`cat ${FILE}`)).toContain("revival_ping");
   expect(desk.run(`getfacl -p ${FILE}`)).toBe(before);
   expect(new Set(desk.read("calls").match(/(?<=settings\.yaml\..*O_EXCL.*, )0\d+/g))).toEqual(

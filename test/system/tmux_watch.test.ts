@@ -39,6 +39,7 @@ describe.each(["sqlite", "postgres"])("on %s", (engine) => {
     await using stack = new AsyncDisposableStack();
     const desk = await deskOn(stack);
     const passed = notice(inHours(-1));
+    desk.tick(); // creates the database, which a hold needs
     desk.write("~/work.reply", passed);
     await desk.start(`❯ work\n${passed}`);
     desk.run("outbox hold --all; outbox run --once; outbox resume --all");
@@ -197,6 +198,7 @@ test("without a server a run is silent, and beside a hung one it delivers", asyn
 
 test("a service keeps looking", async () => {
   using desk = new WatchedDesk();
+  desk.tick(); // creates the database, which `ls` needs
   await desk.start();
   await using _ = Bun.spawn([BINARY, "run"], { env: desk.env, stderr: "ignore" });
   await until(() => desk.pings().length === 1);

@@ -107,7 +107,8 @@ test("the main database takes over from a source that cannot be opened", async (
   using desk = new WatchedDesk();
   desk.edit("# sources: ", `sources: { b: "${desk.path("~/b.db")}" } # `);
   await desk.start();
-  desk.run("outbox run --once --db ~/b.db; rm ~/b.db*; mkdir ~/b.db; outbox run --once");
+  desk.run("outbox run --once --db ~/b.db; rm ~/b.db*; mkdir ~/b.db");
+  desk.run("outbox run --once", 74);
   expect(desk.pings("--source default")).toEqual([]);
   desk.run("outbox hold --all");
   await desk.tickAfter(3 * 3_600);

@@ -111,6 +111,6 @@ test("the main database takes over from a source that cannot be opened", async (
   desk.run("outbox run --once", 74);
   expect(desk.pings("--source default")).toEqual([]);
   desk.run("outbox hold --all");
-  await desk.tickAfter(3 * 3_600);
+  await desk.tickAfter(3 * 3_600, 74);
   expect(desk.pings("--source default")).toMatchObject([{ status: "pending" }]);
 });

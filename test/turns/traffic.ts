@@ -5,10 +5,9 @@ import type { KindOptions, WorkOptions } from "../../src/library/api.ts";
 import { handlerPlan } from "../../src/library/handler_plan.ts";
 import { runForever } from "../../src/runner/loop.ts";
 import { createStore } from "../../src/store/postgres/engine.ts";
-import type { Store } from "../../src/store/store.ts";
-import { virtualClock } from "../sim/time.ts";
 import { PostgresWorld } from "../support/postgres_world.ts";
 import { FAILED, OK, type World } from "../support/world.ts";
+import { virtualHost } from "./virtual_host.ts";
 
 /** The messages of one kind. Each that starts is followed by a new one. */
 export interface Stream {
@@ -60,45 +59,12 @@ export async function play(
       await world.advanceClock(0.001);
     }
 
-  const clock = virtualClock(world.now);
-  const arrivals: Partial<EnqueueRequest>[] = [];
-  let calls: Promise<unknown> = Promise.resolve();
-  /** Database calls run one at a time, and take no virtual time. */
-  const inOrder = <T>(call: () => T): Promise<T> => {
-    const result = calls.then(async () => {
-      if (clock.now() > world.now + 1e-4) await world.advanceClock(clock.now() - world.now);
-      if (arrivals.length > 0) await world.enqueueAll(arrivals.splice(0));
-      return call();
-    });
-    calls = result.catch(() => {});
-    clock.standStill(quiet());
-    return result;
-  };
-  const quiet = async (): Promise<void> => {
-    for (let seen; seen !== calls;) {
-      await (seen = calls);
-      await new Promise(setImmediate);
-    }
-  };
-  const ordered = <T extends object>(methods: T): T =>
-    Object.fromEntries(
-      Object.entries(methods).map(([name, it]) => [
-        name,
-        typeof it === "function" ? (...args: unknown[]) => inOrder(() => it(...args)) : it,
-      ]),
-    ) as T;
-  const open = async (): Promise<Store> => {
-    const store =
-      world instanceof PostgresWorld
-        ? createStore(world.client, world.deps)
-        : await world.connect();
-    const searcher = async () => ordered(await inOrder(() => store.searcher()));
-    return { ...ordered(store), searcher, changed: async () => false, close: async () => {} };
-  };
+  const { clock, arrivals, runnerDeps } = virtualHost(world, async () =>
+    world instanceof PostgresWorld ? createStore(world.client, world.deps) : world.connect(),
+  );
 
   const starts: Start[] = [];
   const end = new AbortController();
-  let processes = 0;
   const run = async ({ kinds, stopsAfter = Infinity, ...options }: Worker): Promise<void> => {
     const own = new AbortController();
     const stop = AbortSignal.any([own.signal, end.signal]);
@@ -123,21 +89,7 @@ export async function play(
       return [kind, { ...given, isWebhook, run() {}, warned: new Set<string>() }] as const;
     });
     const plan = handlerPlan(new Map(handled), { check: () => null, send }, options);
-    const { problem } = await runForever({
-      clock,
-      sources: () => [{ name: "default", path: "db", naming: { source: null, flags: "" }, open }],
-      plan: () => plan,
-      onEvent() {},
-      watch: () => ({ opened() {}, check: () => "same", close() {} }),
-      isAlive: () => true,
-      isGone: () => false,
-      program: null,
-      holder: `desk ${(processes += 1)} 1`,
-      stop,
-      now: new AbortController().signal,
-      settings: "settings",
-      isWatched: false,
-    });
+    const { problem } = await runForever(runnerDeps(plan, stop));
     if (problem !== null) throw problem;
   };
   const endAtStandstill = async (): Promise<void> => {

@@ -82,7 +82,7 @@ export function deadLetterProblem(
   });
 }
 
-function isCurrent({ is_superseded }: Lost): boolean {
+export function isCurrent({ is_superseded }: Lost): boolean {
   return is_superseded !== 1;
 }
 
@@ -193,10 +193,7 @@ export function lossProblems(losses: Losses, isOnly: boolean, view: ExplainConte
     const others = alike.slice(MAX_LISTED);
     const shares = others.flatMap((group) => sharesOf(group, view));
     const rest = first && others[0] ? restOf([{ ...first, count: sumOf(others), shares }]) : [];
-    // One ping is enough to wake a seat.
-    const all = alike.flatMap(({ messages, seq }) =>
-      messages.filter((it) => isCurrent(it) && (it.kind !== "revival_ping" || it.seq === seq)),
-    );
+    const all = alike.flatMap(toRetry);
     return withFixesForAll([...listed, ...rest], () => [...retryLost(all, {}, losses, view), seen]);
   });
   if (!losses.isCapped) return problems;
@@ -204,6 +201,11 @@ export function lossProblems(losses: Losses, isOnly: boolean, view: ExplainConte
   const why = "Too many messages ended undelivered to check them all";
   const input = { weight: "kept", tone: "waits", flaw: "unchecked", why } as const;
   return [...problems, problem({ ...input, fixes: [list, seen] })];
+}
+
+/** One ping is enough to wake a seat. */
+export function toRetry({ messages, seq }: Missed): Lost[] {
+  return messages.filter((it) => isCurrent(it) && (it.kind !== "revival_ping" || it.seq === seq));
 }
 
 function groupProblem(group: Missed, isLowerBound: boolean, view: ExplainContext): Problem {
@@ -293,9 +295,7 @@ function retryLost(
     groups.some((it) => !it.messages.every(isCurrent));
   if (!isExact && needsSteps) {
     const selected = status === "pending" || mayShorten ? [] : read.filter(isSelected);
-    // An urgent expiry was read more than once.
-    const distinct = new Map(selected.map((it) => [it.seq, it]));
-    return retryInSteps(own, { filter: params, selected: [...distinct.values()] }, view);
+    return retryInSteps(own, { filter: params, selected }, view);
   }
   return retryEnded(own, isExact ? { label: "Retry all", namedLabel, params } : null, view);
 }

@@ -34,11 +34,11 @@ import type { Failure, Share, UnreadGroup } from "./shares.ts";
 import type { Sort } from "./summary.ts";
 
 /** What a problem affects, the most important first. */
-const WEIGHTS = ["stops", "all", "lost", "source", "messages", "kept"] as const;
+const WEIGHTS = ["stops", "all", "order", "lost", "source", "messages", "kept"] as const;
 
 export interface Problem {
   readonly tone: Tone;
-  /** `stops`: nothing can be sent. `kept`: messages wait as intended. */
+  /** `stops`: nothing can be sent. `order`: other fixes must follow it. `kept`: messages wait as intended. */
   readonly weight: (typeof WEIGHTS)[number];
   /** `14 messages are waiting: circuit breaker is open for https://pager.example.com`. */
   readonly why: string;
@@ -68,6 +68,8 @@ export interface Problem {
   readonly fixesForAll?: readonly Fix[];
   /** Set if it stands for those problems of its sort that are not listed. */
   readonly isRest?: boolean;
+  /** Its usual fixes, if some were removed because they could reorder an ordering key. */
+  readonly usualFixes?: readonly Fix[];
   /** For a summary: the listed problems that it stands for. */
   readonly members?: readonly Problem[];
 }
@@ -292,8 +294,8 @@ export function merged(problems: readonly Problem[]): readonly Problem[] {
 }
 
 /** Returns the same text for problems that are merged. */
-export function problemKey({ cause, why, fixes }: Problem): string {
-  return JSON.stringify([cause?.named ?? why, fixes]);
+export function problemKey({ cause, why, fixes, usualFixes }: Problem): string {
+  return JSON.stringify([cause?.named ?? why, usualFixes ?? fixes]);
 }
 
 export const MAYBE_REFUSED =

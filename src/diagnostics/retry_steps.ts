@@ -6,9 +6,10 @@ import { byFilter, expiryFor, type Fix, hasExpired, type Retryable } from "./fix
 import { MOST_NAMED, retryNamed } from "./retries.ts";
 
 /** `status` suggests further steps when these are done. */
-const MOST_STEPS = 5;
+export const MOST_STEPS = 5;
 
-interface Ended extends Retryable, Pick<Dispatch, "kind" | "deliver_to" | "ordering_key"> {
+interface Ended
+  extends Retryable, Pick<Dispatch, "status" | "kind" | "deliver_to" | "ordering_key"> {
   /** The time that `--since` and `--before` compare, epoch seconds. */
   readonly at: number;
 }
@@ -19,7 +20,9 @@ interface Reach {
   /** All messages that it selects, wanted or not. */
   readonly selected: readonly Ended[];
   /** From this time on, it may also select messages that were not read. */
-  readonly unreadFrom?: number;
+  readonly unreadFrom?: number | undefined;
+  /** Whether only the last step may probe a circuit breaker, behind which later messages wait. */
+  readonly keepsCooldown?: boolean;
 }
 
 interface Step {
@@ -35,7 +38,9 @@ type Predecessors = ReadonlyMap<number, number | null>;
 export function retryInSteps(wanted: readonly Ended[], reach: Reach, view: View): Fix[] {
   const steps: Step[] = [];
   let left = wanted.toSorted((one, other) => one.seq - other.seq);
-  let selected = reach.selected.toSorted((one, other) => one.at - other.at);
+  // An urgent expiry was read more than once.
+  const distinct = new Map(reach.selected.map((it) => [it.seq, it]));
+  let selected = [...distinct.values()].toSorted((one, other) => one.at - other.at);
   while (left.length > 0 && steps.length < MOST_STEPS) {
     const step = possibleSteps(left, { ...reach, selected }, view).reduce((best, each) =>
       each.messages.length > best.messages.length ? each : best,
@@ -47,6 +52,7 @@ export function retryInSteps(wanted: readonly Ended[], reach: Reach, view: View)
     if (!left.some((it) => hasExpired(it, view.now)))
       selected = selected.filter(({ seq }) => !done.has(seq));
   }
+  const isComplete = left.length === 0 && reach.unreadFrom === undefined;
   return steps.map(({ messages, filter }, at) => {
     const next = at === 0 ? "Retry the first" : "Then retry";
     const verb = messages.length === wanted.length ? "Retry" : next;
@@ -54,21 +60,28 @@ export function retryInSteps(wanted: readonly Ended[], reach: Reach, view: View)
     const expiry = expiryFor(messages, view.now);
     if (filter !== null) return byFilter(label, "retry", { ...filter, ...expiry }, view.naming);
     const seqs = messages.map(({ seq }) => seq);
-    return { ...retryNamed(seqs, expiry, view), label, namedLabel: label };
+    // A retry by ID is a probe, unless it has a delay.
+    const mayProbe = !reach.keepsCooldown || (isComplete && at === steps.length - 1);
+    const flags = mayProbe ? expiry : { ...expiry, delay: "1s" };
+    return { ...retryNamed(seqs, flags, view), label, namedLabel: label };
   });
 }
 
 /** Only expired messages get a new expiry, so no step mixes them with others. */
 function possibleSteps(left: readonly Ended[], reach: Reach, view: View): Step[] {
   const all = predecessorsIn(left);
-  const scopes = scopesOf(reach, view);
   return [...Map.groupBy(left, (it) => hasExpired(it, view.now)).values()].flatMap((alike) => {
     const wanted = new Map(alike.map(({ seq }) => [seq, all.get(seq) ?? null]));
-    return [oldestById(alike, wanted), ...scopes.flatMap((scope) => timeRanges(scope, wanted))];
+    const byId = oldestById(alike, wanted);
+    // No filter is better if the IDs have not reached their limit.
+    if (byId.messages.length < MOST_NAMED) return byId;
+    const wide = [byId, ...timeRanges(reach, wanted)];
+    if (wide.some(({ messages }) => messages.length === alike.length)) return wide;
+    return [...wide, ...scopesOf(reach, view).flatMap((scope) => timeRanges(scope, wanted))];
   });
 }
 
-function predecessorsIn(oldestFirst: readonly Ended[]): Predecessors {
+export function predecessorsIn(oldestFirst: readonly Ended[]): Predecessors {
   const latest = new Map<string | null, number>();
   const predecessors = new Map<number, number | null>();
   for (const { seq, ordering_key: key } of oldestFirst) {
@@ -91,9 +104,9 @@ function oldestById(oldestFirst: readonly Ended[], wanted: Predecessors): Step {
   return { messages: [...step.values()], filter: null };
 }
 
-/** Returns the whole filter, and its part for each kind and destination. */
+/** Returns the part of a filter for each status, kind and destination. */
 function scopesOf(reach: Reach, { shown }: View): Reach[] {
-  const by = (flag: string, field: "kind" | "deliver_to"): Reach[] =>
+  const by = (flag: string, field: "status" | "kind" | "deliver_to"): Reach[] =>
     [...Map.groupBy(reach.selected, (it) => it[field])]
       .filter(([, { length }]) => length > 1 && length < reach.selected.length)
       // Most of a URL may be secret.
@@ -103,7 +116,7 @@ function scopesOf(reach: Reach, { shown }: View): Reach[] {
         filter: { ...reach.filter, [flag]: value },
         selected,
       }));
-  return [reach, ...by("kind", "kind"), ...by("to", "deliver_to")];
+  return [...by("status", "status"), ...by("kind", "kind"), ...by("to", "deliver_to")];
 }
 
 /** Returns the ranges between the messages that a step must not select. */

@@ -22,6 +22,7 @@ import {
 import { type LateMessage, lateProblems, type RunnerFacts, unreadyProblems } from "./verdict.ts";
 import { lastingLimitProblems } from "./agents.ts";
 import type { Dispatch } from "../core/dispatch.ts";
+import { inKeyOrder, type KeyFacts } from "./key_order.ts";
 import { markSeen } from "./fixes.ts";
 import type { Explainable, ExplainContext, Need } from "./waiting_cause.ts";
 import { overdueProblems } from "./overdue.ts";
@@ -82,6 +83,8 @@ export interface DatabaseFacts extends RunnerFacts {
   readonly deadErrors: readonly Failed[];
   readonly newestDead: readonly Lost[];
   readonly losses: Losses;
+  /** Null if no fix can reorder an ordering key. */
+  readonly keys: KeyFacts | null;
   /** The notices of overdue handlers and of failing tasks, by topic. */
   readonly overdue: ReadonlyMap<string, string>;
   readonly tasks: ReadonlyMap<string, string>;
@@ -145,7 +148,7 @@ function whyUnread(found: Unopened, isUnwritable: boolean, view: DatabaseView): 
   return scheduleProblems(found.schedules, { ...view, deliverer });
 }
 
-function problemsIn(facts: DatabaseFacts, view: DatabaseView): Problem[] {
+function problemsIn(facts: DatabaseFacts, view: DatabaseView): readonly Problem[] {
   const { around, groups, setBackS, health, losses } = facts;
   const isOnly = view.source === null;
   const delays = waitingProblems(groups, around, { others: idleHolds(groups, around) });
@@ -169,7 +172,7 @@ function problemsIn(facts: DatabaseFacts, view: DatabaseView): Problem[] {
   const lost = isCovered ? [] : losses.groups;
   const timeCommand = view.service === "launchd" ? "sudo sntp -sS time.apple.com" : "timedatectl";
   const migration = health?.pendingMigration;
-  return [
+  const problems = [
     ...(isNoticed ? [] : unattendedProblems(groups, facts.runners, facts.uptime, around)),
     ...(setBackS > MOST_SKEW_S ? [clockProblem(setBackS, timeCommand)] : []),
     ...(dead === null ? [] : [dead]),
@@ -185,6 +188,7 @@ function problemsIn(facts: DatabaseFacts, view: DatabaseView): Problem[] {
     ...(health === null ? [] : serverProblems(health, view)),
     ...(migration ? [migrationProblem(migration, view, view.source)] : []),
   ];
+  return inKeyOrder(problems, facts.keys, isOnly, around);
 }
 
 function idleHolds(groups: readonly Group[], around: ExplainContext): Problem[] {

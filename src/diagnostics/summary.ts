@@ -5,7 +5,7 @@ import { inOrder, MANY_FAILURES, needsAttention, type Problem, waiting } from ".
 import { type Breakdown, breakdownOf, subjectsIn, sumOf } from "./shares.ts";
 
 /** Up to so many problems of one sort are shown one by one. */
-const MOST_APART = 3;
+export const MOST_APART = 3;
 
 const OFTEN = `${MANY_FAILURES} or more attempts`;
 

@@ -261,6 +261,10 @@ export async function readDatabase(
   const losses = await searcher.lost(seen, recent);
   const dead = newDeadLetters.length === 0 ? [] : await searcher.deadIfSuperseded(recent);
   const needsExpiry = dead.length === 0 && newDeadLetters.some((it) => it.expired);
+  const expired = newDeadLetters.reduce((sum, it) => sum + (it.expired ?? 0), 0);
+  const mayProbe = metrics.open_circuits > 0 && losses.groups.length > 0;
+  const hasOneRetry =
+    !mayProbe && dead.length === 0 && [0, countIn(newDeadLetters)].includes(expired);
   const { configured: runner, handled } = surroundings;
   const limitS = Math.max(LATE_S, runner.is === "cron" ? 2 * runner.gapS : 0);
   const late = groups.length === 0 ? [] : await store.late(limitS, handled);
@@ -303,6 +307,7 @@ export async function readDatabase(
     deadErrors: newDeadLetters.length === 0 ? [] : await searcher.deadErrors(recent),
     newestDead: needsExpiry ? await searcher.newestDead(recent) : dead,
     losses,
+    keys: await searcher.keyFacts({ seen, recent, losses, hasOneRetry }),
     overdue: await store.notices(OVERDUE_TOPIC),
     tasks: await store.notices(TASK_TOPIC),
     schedules: await scheduleStates(context, settings, source, store, runner.evidence?.sleptS),

@@ -4,12 +4,22 @@
  * read a limited number of rows, and say when they stopped early.
  */
 import type { AdminEvent } from "../../core/dispatch.ts";
+import type { KeyFacts } from "../../diagnostics/key_order.ts";
 import type { Losses, Lost } from "../../diagnostics/losses.ts";
 import type { Failed } from "../../diagnostics/shares.ts";
 import type { Situation } from "../../diagnostics/waiting_cause.ts";
 import type { Status } from "../../core/lifecycle.ts";
 import type { ChangeManyOptions, ChangeCounts } from "../operations.ts";
 import type { Listed, Page, Selection } from "../view.ts";
+
+/** What `lost` returned for these times. */
+export interface KnownLosses {
+  readonly seen: number;
+  readonly recent: number;
+  readonly losses: Losses;
+  /** Whether one filter retries all new dead letters, and no retry above it probes a circuit. */
+  readonly hasOneRetry: boolean;
+}
 
 export interface Searcher {
   /** Returns the newest messages of a selection. */
@@ -63,6 +73,8 @@ export interface Searcher {
   newestDead(since: number): Promise<readonly Lost[]>;
   /** Returns the oldest dead letters after this time if a recent one is superseded, else none. */
   deadIfSuperseded(since: number): Promise<readonly Lost[]>;
+  /** Returns what decides the order of retries; null if no fix can reorder an ordering key. */
+  keyFacts(known: KnownLosses): Promise<KeyFacts | null>;
   /** Returns those of these messages whose dedup key a newer message has taken. */
   superseded(seqs: readonly number[]): Promise<ReadonlySet<number>>;
   /**

@@ -3,6 +3,7 @@ import { shortReason } from "../../core/lifecycle.ts";
 import {
   deadErrors,
   deadIfSuperseded,
+  keyFacts,
   lostSince,
   madeUp,
   newestDead,
@@ -45,6 +46,7 @@ export function searcherOver(read: WithTables): Searcher {
     deadErrors: (since) => read((tables) => deadErrors(tables, since)),
     newestDead: (since) => read((tables) => newestDead(tables, since)),
     deadIfSuperseded: (since) => read((tables) => deadIfSuperseded(tables, since)),
+    keyFacts: (known) => read((tables) => keyFacts(tables, known)),
     superseded: (seqs) => read((tables) => superseded(tables, seqs)),
     shifts: () =>
       read((tables) =>

@@ -75,7 +75,7 @@ export async function exactLooks(
 
 /** Returns the message that explains a problem, or the filters that may select its messages. */
 export function looksOf(
-  { cause, first, count, fixes }: Problem,
+  { cause, first, count, fixes: shown, usualFixes: fixes = shown }: Problem,
   { naming }: Source,
   groups: DatabaseState["groups"],
 ): readonly Params[] {

@@ -38,7 +38,7 @@ export function problemsOf(
       ...groupsIn(problem, sources),
       look: look === undefined ? null : within(scope, look),
       lookLabel: look === undefined || look === exact ? null : labelOf(look),
-      resume: isCircuit ? resumeFix(first.deliver_to, own.source) : null,
+      resume: isCircuit && !problem.usualFixes ? resumeFix(first.deliver_to, own.source) : null,
     };
     if (!reader.isDenied([own, ...others].map(({ source }) => source))) return shown;
     return { ...shown, remedies: shown.remedies.map(inShellOnly), resume: null };

@@ -1,0 +1,211 @@
+/**
+ * Keeps each ordering key in order across the problems of a database. Pure.
+ *
+ * A lost message no longer blocks its key, so no fix may send a message before the earlier losses
+ * of its key are retried. If the usual fixes could do that, one list of steps replaces them.
+ */
+import { refOf } from "../core/ref.ts";
+import type { View } from "./causes.ts";
+import { type Fix, hasExpired, inShell, markSeen, sourceFlags } from "./fixes.ts";
+import { isCurrent, type Losses, type Lost, sortOfLoss, toRetry } from "./losses.ts";
+import { inOrder, needsAttention, type Problem, problem } from "./problems.ts";
+import { MOST_STEPS, predecessorsIn, retryInSteps } from "./retry_steps.ts";
+import { MOST_APART, summarized } from "./summary.ts";
+
+/** An unfinished message with an ordering key. The flags are 1 or 0. */
+export interface Queued extends Pick<Lost, "seq" | "kind" | "deliver_to" | "ordering_key"> {
+  readonly is_failing: number;
+  readonly is_behind_circuit: number;
+}
+
+export interface KeyFacts {
+  readonly losses: Losses;
+  /** The new dead letters, which `losses` omits. */
+  readonly dead: readonly Lost[];
+  /** Set if only the first losses by `seq` were read: when the earliest of the others ended. */
+  readonly unreadFrom?: number;
+  /** The unfinished messages of their keys; null if there are too many to read. */
+  readonly queued: readonly Queued[] | null;
+}
+
+/** What a fix does to the lost messages, by `seq`. */
+interface Effect {
+  readonly retries: readonly number[];
+  /** The losses that it would overtake, unless they were retried before. */
+  readonly overtakes: readonly number[];
+}
+
+type EffectOf = (fix: Fix, of: Problem) => Effect;
+
+/** Stands for the losses that were not read. */
+const UNREAD = -1;
+
+/** @param isOnly whether there is no other source */
+export function inKeyOrder(
+  problems: readonly Problem[],
+  facts: KeyFacts | null,
+  isOnly: boolean,
+  view: View,
+): readonly Problem[] {
+  if (facts === null) return problems;
+  const { losses, dead, queued, unreadFrom } = facts;
+  const isPartial = unreadFrom !== undefined;
+  const batches = batchesOf(facts, isOnly);
+  const lost = batches.flat().toSorted((one, other) => one.seq - other.seq);
+  const effectOf = effectsOn(lost, facts, view);
+  if (layoutsOf(problems, isOnly).every((layout) => isSafe(layout, effectOf))) return problems;
+
+  const keys = Map.groupBy([...lost, ...(queued ?? [])], (it) => it.ordering_key);
+  const sharesKey = ({ seq, ordering_key: key }: Lost): boolean =>
+    key !== null && (queued === null || keys.get(key)?.some((it) => it.seq !== seq) === true);
+  const wanted = batches.filter((batch) => isPartial || batch.some(sharesKey)).flat();
+  const planned = new Set(wanted.map(({ seq }) => seq));
+  const isReplaced = (fix: Fix, of: Problem): boolean => {
+    const { retries, overtakes } = effectOf(fix, of);
+    return overtakes.length > 0 || retries.some((seq) => planned.has(seq));
+  };
+  const affected = problems.filter((it) => it.fixes.some((fix) => isReplaced(fix, it)));
+
+  const selected = [...losses.read, ...dead].filter(({ status }) => status !== "pending");
+  const keepsCooldown = problems.some(isBehindCircuit) && queued?.length !== 0;
+  const steps = retryInSteps(wanted, { filter: {}, selected, unreadFrom, keepsCooldown }, view);
+  // Fewer steps than the limit have retried every loss, so the waiting messages may follow.
+  const all = [...steps, ...(isPartial ? [] : releasesIn(affected, effectOf))];
+  const list = `outbox ls --status dead_letter --status expired${sourceFlags(view.naming, isOnly)}`;
+  const plan = problem({
+    weight: "order",
+    tone: affected.some(needsAttention) ? "lost" : "waits",
+    flaw: "lost",
+    why: "Lost messages with an ordering key must be retried in order",
+    then: "Run the retries from first to last, then check the status again.",
+    fixes: [
+      ...(all.length > 0 ? all.slice(0, MOST_STEPS) : [inShell("List", list, "list")]),
+      markSeen(view.naming, isOnly),
+    ],
+  });
+  // "Mark as seen" must not become a main fix, because it hides the losses that are left.
+  const kept = (fixes: readonly Fix[], of: Problem): readonly Fix[] =>
+    fixes.some((fix) => isReplaced(fix, of))
+      ? fixes.filter((fix) => !isReplaced(fix, of) && fix.purpose !== "seen")
+      : fixes;
+  const others = problems.map((it) => ({
+    ...it,
+    fixes: kept(it.fixes, it),
+    fixesForAll: kept(it.fixesForAll ?? [], it),
+    ...(affected.includes(it) && {
+      usualFixes: it.fixes,
+      then: `${it.then} Follow the steps above first.`.trim(),
+    }),
+  }));
+  return [plan, ...others];
+}
+
+/** Divides the messages to retry so that no usual fix, even of a summary, spans two parts. */
+function batchesOf({ losses, dead }: KeyFacts, isOnly: boolean): (readonly Lost[])[] {
+  const older = [...Map.groupBy(losses.groups, sortOfLoss).values()].flatMap((alike) =>
+    isOnly && alike.length <= MOST_APART ? alike.map(toRetry) : [alike.flatMap(toRetry)],
+  );
+  return [dead.filter(isCurrent), ...older];
+}
+
+/** Returns each order in which the problems may be read: as JSON, summarized or expanded. */
+function layoutsOf(problems: readonly Problem[], isOnly: boolean): (readonly Problem[])[] {
+  // Other sources decide what is summarized and what ranks first, so each problem stands alone.
+  if (!isOnly) return problems.flatMap((it) => [[it], [{ ...it, fixes: it.fixesForAll ?? [] }]]);
+  const shown = summarized(problems, 0);
+  return [problems, inOrder(problems), shown, shown.flatMap((it) => it.members ?? it)];
+}
+
+/** A short screen and the dashboard show one fix of a problem, so others rely only on that one. */
+function isSafe(layout: readonly Problem[], effectOf: EffectOf): boolean {
+  const above = new Set<number>();
+  return layout.every((each) => {
+    const own = new Set<number>();
+    return each.fixes.every((fix, at) => {
+      const { retries, overtakes } = effectOf(fix, each);
+      for (const seq of retries) (at === 0 ? above : own).add(seq);
+      return overtakes.every((seq) => above.has(seq) || own.has(seq));
+    });
+  });
+}
+
+/** @param lost oldest first */
+function effectsOn(lost: readonly Lost[], facts: KeyFacts, view: View): EffectOf {
+  const { queued, unreadFrom } = facts;
+  const predecessors = predecessorsIn(lost);
+  const byRef = new Map([...(queued ?? []), ...lost].map((it) => [refOf(it.seq, view.naming), it]));
+  const waiting = (queued ?? []).filter(({ seq }) => !predecessors.has(seq));
+  const lastOf = new Map(waiting.map((it) => [it.ordering_key, it.seq]));
+  const effectOf: EffectOf = (fix, of) => {
+    if (fix.verb === null && fix.ids === undefined) return { retries: [], overtakes: [] };
+    const { id, failing } = fix.params;
+    const ids = id === undefined ? fix.ids : [id];
+    const named = ids?.flatMap((ref) => byRef.get(ref) ?? []);
+    const isOfLoss = of.weight === "lost";
+    const candidates = of.sort === "dead" ? facts.dead : isOfLoss ? lost : [];
+    const own = named ?? retriedBy(fix, candidates, view);
+    const retries = new Set(own.map(({ seq }) => seq).filter((seq) => predecessors.has(seq)));
+    // A message that is retried by ID probes its circuit breaker, and the others follow it.
+    const probed = new Set([...own, of.first].map((it) => it?.deliver_to));
+    const isReleased = (it: Queued): boolean =>
+      named === undefined
+        ? !isOfLoss && isInScope(fix, it) && (failing === undefined || it.is_failing === 1)
+        : named.includes(it) || (it.is_behind_circuit === 1 && probed.has(it.deliver_to));
+    const keys = new Set(waiting.filter(isReleased).map((it) => it.ordering_key));
+    const mayReleaseAny = queued === null && !isOfLoss;
+    const isPassed = ({ seq, ordering_key: key }: Lost): boolean =>
+      key !== null && (mayReleaseAny || (keys.has(key) && seq < (lastOf.get(key) ?? 0)));
+    const releases = mayReleaseAny || keys.size > 0;
+    const earlier = [
+      ...[...retries].flatMap((seq) => predecessors.get(seq) ?? []),
+      ...(releases ? lost.filter(isPassed).map(({ seq }) => seq) : []),
+      ...(unreadFrom !== undefined && (isOfLoss || releases) ? [UNREAD] : []),
+    ];
+    return { retries: [...retries], overtakes: earlier.filter((seq) => !retries.has(seq)) };
+  };
+  const known = new Map<Fix, Effect>();
+  return (fix, of) => {
+    const effect = known.get(fix) ?? effectOf(fix, of);
+    known.set(fix, effect);
+    return effect;
+  };
+}
+
+function isInScope({ params }: Fix, { kind, deliver_to, ordering_key }: Lost | Queued): boolean {
+  return (
+    (params["kind"] ?? kind) === kind &&
+    (params["to"] ?? deliver_to) === deliver_to &&
+    (params["ordering-key"] ?? ordering_key) === ordering_key
+  );
+}
+
+/** A bound that is no number excludes nothing: `--since 1d` selects all new dead letters. */
+function retriedBy(fix: Fix, lost: readonly Lost[], { now }: View): Lost[] {
+  const { status, since, before, "expires-in": expiry } = fix.params;
+  const [from, until] = [Number(since), Number(before)];
+  return lost
+    .filter((it) => isInScope(fix, it) && it.status === status && !(it.at < from || it.at >= until))
+    .filter((it) => expiry !== undefined || !hasExpired(it, now));
+}
+
+function isBehindCircuit({ first }: Problem): boolean {
+  return first?.open_until != null;
+}
+
+/**
+ * Returns a step for each problem of waiting messages. A retry by ID fails once its message is
+ * delivered, so it precedes the filters, and is omitted if a probe may have sent the message.
+ */
+function releasesIn(problems: readonly Problem[], effectOf: EffectOf): Fix[] {
+  const isById = ({ ids, params }: Fix): boolean => ids !== undefined || "id" in params;
+  const fixes = problems.flatMap((each) => {
+    const release = each.fixes.find((fix) => {
+      const { retries, overtakes } = effectOf(fix, each);
+      if (fix.verb === "cancel" || (isById(fix) && problems.some(isBehindCircuit))) return false;
+      return each.weight !== "lost" && retries.length === 0 && overtakes.length > 0;
+    });
+    return release ? { ...release, label: `Then ${release.label.toLowerCase()}` } : [];
+  });
+  const distinct = new Map(fixes.map((fix) => [fix.command, fix]));
+  return [...distinct.values()].toSorted((a, b) => Number(isById(b)) - Number(isById(a)));
+}

@@ -55,6 +55,20 @@ function backBriefly(moments: readonly number[], requests: number, recoversAt: n
     at >= recoversAt || (at >= (left[0] ?? Infinity) && left.shift() !== undefined);
 }
 
+/** Some destinations hang on three kinds, beside healthy ones that could fill the slots. */
+function hanging(random: Random, count: number): Day {
+  const healthy = between(random, 7, 9);
+  const message = (n: number, to: string): Message => ({ at: 0, kind: "abc".charAt(n % 3), to });
+  const messages = [
+    ...times(count * 9, (n) => ({
+      ...message(n, `hang-${Math.floor(n / 3) % count}`),
+      fate: "hangs" as const,
+    })),
+    ...times(healthy * 12, (n) => message(between(random, 0, 2), `well-${n % healthy}`)),
+  ];
+  return { messages, accepts: () => true, recoversAt: 0, endsAt: MINUTE };
+}
+
 export const DAYS = {
   "a plain outage"(random) {
     const recoversAt = between(random, 12, 20) * MINUTE;
@@ -69,25 +83,23 @@ export const DAYS = {
     return { messages, accepts, recoversAt, endsAt: 70 * MINUTE };
   },
 
-  "several brief recoveries"(random) {
-    const recoversAt = 24 * MINUTE;
-    const moments = times(4, (n) => (n * 5 + between(random, 2, 4)) * MINUTE);
-    const messages = [...burst(between(random, 8, 12)), ...steady(random, 26)];
+  "many brief recoveries"(random) {
+    const recoversAt = 36 * MINUTE;
+    const moments = times(7, (n) => (n * 5 + between(random, 2, 4)) * MINUTE);
+    const messages = [...burst(between(random, 8, 12)), ...steady(random, 37)];
     const accepts = backBriefly(moments, 1, recoversAt);
-    return { messages, accepts, recoversAt, endsAt: 60 * MINUTE };
+    return { messages, accepts, recoversAt, endsAt: 75 * MINUTE };
   },
 
-  "a failure after the recovery"(random) {
-    const moment = between(random, 44, 48) * MINUTE;
+  "a bad scout"(random) {
+    const moment = between(random, 24, 26) * MINUTE;
     const recoversAt = moment + 3 * MINUTE;
-    const isUp = backBriefly([moment], 1, recoversAt);
-    let retries = 0;
     return {
-      messages: [...burst(6), event(moment), event(recoversAt)],
-      accepts: ({ at, attempt }) =>
-        isUp({ at }) && (at < recoversAt || attempt === 1 || (retries += 1) > 1),
+      messages: [...burst(5), { ...event(0), fate: "fails" }, event(moment), event(recoversAt)],
+      // Each of the two new messages closes the breaker, but only the second ends the outage.
+      accepts: ({ at, attempt }) => at >= (attempt === 1 ? moment : recoversAt),
       recoversAt,
-      endsAt: 120 * MINUTE,
+      endsAt: 45 * MINUTE,
     };
   },
 
@@ -110,13 +122,6 @@ export const DAYS = {
     return { messages, accepts: () => true, recoversAt: 0, endsAt: 30 * MINUTE };
   },
 
-  "hanging destinations"(random) {
-    const healthy = between(random, 7, 9);
-    const message = (n: number, to: string): Message => ({ at: 0, kind: "abc".charAt(n % 3), to });
-    const messages = [
-      ...times(18, (n) => ({ ...message(n, `hang-${n % 2}`), fate: "hangs" as const })),
-      ...times(healthy * 12, (n) => message(between(random, 0, 2), `well-${n % healthy}`)),
-    ];
-    return { messages, accepts: () => true, recoversAt: 0, endsAt: MINUTE };
-  },
+  "two hanging destinations": (random) => hanging(random, 2),
+  "three hanging destinations": (random) => hanging(random, 3),
 } satisfies Record<string, (random: Random) => Day>;

@@ -9,6 +9,7 @@ export type Engine = "sqlite" | "postgres";
 /** Retention has no part in an outage, and would take most of the time. */
 const NO_RETENTION = {
   retentionSettings: async () => [],
+  runnerRetention: async () => "no runner",
   isMadeUpStale: async () => false,
   sweep: async () => ({ more: false, deadLetters: 0 }),
 };

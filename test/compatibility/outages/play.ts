@@ -9,7 +9,7 @@ import { type Engine, openLibrary } from "./library.ts";
 export interface Measures {
   /** Only healthy messages count, because the others can never be delivered. */
   deadLetters: number;
-  /** Of a healthy message. One that is not delivered waits until the end of the day. */
+  /** Of a healthy message. One that is still pending waits until the end of the day. */
   longestWaitS: number;
   failedRequests: number;
   /** The most at one time, while healthy destinations could have used nearly every slot. */
@@ -96,8 +96,8 @@ export async function playDay(checkout: string, setup: Setup): Promise<Measures>
   };
   await clock.until(deliver());
 
-  for (const message of undelivered) noteWait(message, day.endsAt);
   for (const { seq } of await library.deadLetters())
-    if (undelivered.has(day.messages[seq - 1])) measures.deadLetters += 1;
+    if (undelivered.delete(day.messages[seq - 1])) measures.deadLetters += 1;
+  for (const message of undelivered) noteWait(message, day.endsAt);
   return { ...measures, longestWaitS: Math.round(measures.longestWaitS) };
 }

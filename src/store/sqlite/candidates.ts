@@ -7,6 +7,7 @@ import { byTenant, byTime } from "../search/tables.ts";
 import { prefersTenantIndex } from "../search/tenant_index.ts";
 import { tenantsIn } from "../selection.ts";
 import { SQLITE, whereOf } from "./dialect.ts";
+import { PARKED, PARKED_KINDS, READY_BY_KIND, READY_KINDS } from "./kinds.ts";
 import { hasTenantIndex } from "./read.ts";
 import { type Handle, type Params, statement } from "./sqlite.ts";
 
@@ -65,7 +66,7 @@ const BY_ORDERING_KEY = `SELECT o.seq
     AND o.status IN ('pending', 'delivering')`;
 
 function lookUps(db: Handle, selection: Targeted): readonly LookUp[] {
-  const { dedupKey = [], orderingKey = [] } = selection;
+  const { dedupKey = [], orderingKey = [], kind = [], to = [] } = selection;
   if (dedupKey.length > 0)
     return [{ sql: BY_DEDUP_KEY, params: { keys: JSON.stringify(dedupKey) } }];
   if (readsByTenant(db, selection)) {
@@ -73,6 +74,7 @@ function lookUps(db: Handle, selection: Targeted): readonly LookUp[] {
     return [{ sql: `SELECT seq FROM ${from}`, params }];
   }
   const byStatus = (status: Status): LookUp => {
+    if (status === "pending" && kind.length + to.length > 0) return pendingInLanes(kind, to);
     const { from, params } = byTime(SQLITE, status, selection);
     return { sql: `SELECT seq FROM ${from}`, params };
   };
@@ -81,6 +83,18 @@ function lookUps(db: Handle, selection: Targeted): readonly LookUp[] {
   if (orderingKey.length === 0 || finished.length === stored.length) return stored.map(byStatus);
   const waiting = { sql: BY_ORDERING_KEY, params: { keys: JSON.stringify(orderingKey) } };
   return [waiting, ...finished.map(byStatus)];
+}
+
+/** An empty list stands for all kinds, or for all destinations. */
+function pendingInLanes(kinds: readonly string[], destinations: readonly string[]): LookUp {
+  const part = (rows: string, allKinds: string): string => `SELECT o.seq ${rows}
+    AND o.kind IN (${kinds.length > 0 ? "SELECT value FROM json_each($kinds)" : allKinds})
+    ${destinations.length > 0 ? "AND o.deliver_to IN (SELECT value FROM json_each($to))" : ""}`;
+  return {
+    sql: `${part(READY_BY_KIND, READY_KINDS)} AND o.status <> 'delivering'
+      UNION ALL ${part(PARKED, PARKED_KINDS)}`,
+    params: { kinds: JSON.stringify(kinds), to: JSON.stringify(destinations) },
+  };
 }
 
 function readsByTenant(db: Handle, selection: Targeted): boolean {

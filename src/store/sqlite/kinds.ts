@@ -4,12 +4,20 @@ import { column, type Handle, type Params, statement } from "./sqlite.ts";
 export const READY_BY_KIND = `FROM main.dispatch_outbox o INDEXED BY dispatch_ready_kind
   WHERE o.status IN ('pending', 'delivering') AND o.ready = 1`;
 
-/** The kinds that have ready messages, then null. Each kind costs one index search. */
-const KINDS = `WITH RECURSIVE kinds (kind) AS (
-  SELECT min(o.kind) ${READY_BY_KIND}
+/** The pending messages that wait for a hold or for their ordering key. */
+export const PARKED = `FROM main.dispatch_outbox o INDEXED BY dispatch_parked
+  WHERE o.status = 'pending' AND o.ready = 0`;
+
+/** The kinds of these rows, then null. Each kind costs one index search. */
+const withKindsOf = (rows: string): string => `WITH RECURSIVE kinds (kind) AS (
+  SELECT min(o.kind) ${rows}
   UNION ALL
-  SELECT (SELECT min(o.kind) ${READY_BY_KIND} AND o.kind > kinds.kind)
+  SELECT (SELECT min(o.kind) ${rows} AND o.kind > kinds.kind)
   FROM kinds WHERE kind IS NOT NULL)`;
+
+const KINDS = withKindsOf(READY_BY_KIND);
+export const READY_KINDS: string = `${KINDS} SELECT kind FROM kinds`;
+export const PARKED_KINDS: string = `${withKindsOf(PARKED)} SELECT kind FROM kinds`;
 
 /** The most kinds that `dueKinds` returns: a person reads them. */
 const MAX_REPORTED_KINDS = 10;

@@ -19,7 +19,7 @@ import type { Args } from "../args/args.ts";
 import { contextOf } from "../args/context.ts";
 import { freeText, time } from "../args/values.ts";
 import { OK } from "../exit.ts";
-import { scopeCommand, scopeOf, reportOtherSources } from "../screens/holds.ts";
+import { scopeCommand, scopeOf, reportOtherSources, sourceSuffix } from "../screens/holds.ts";
 import { printNotes } from "../screens/problem_text.ts";
 import { type Column, table } from "../screens/text_table.ts";
 import type { Io } from "../terminal/io.ts";
@@ -89,7 +89,8 @@ function run(args: Args, io: Io): Promise<number> {
     await requireFuture(store, until, `--until ${args.text("until")}`);
     const before = (await currentHolds(store)).find((each) => hasScope(each, scope));
     const hold = await apply(store, { verb: "hold", scope, forS, until, note }, context);
-    io.out(args.on("json") ? jsonLine(hold) : `${heldText(scope, hold, context)}\n`);
+    if (args.on("json")) io.out(jsonLine(hold));
+    else io.out(`${heldText(scope, hold, context)}${await sourceSuffix(context)}\n`);
     if (before !== undefined && (hold.ends_at ?? Infinity) < (before.ends_at ?? Infinity)) {
       const end =
         before.ends_at === null ? undefined : new Date(before.ends_at * 1_000).toISOString();

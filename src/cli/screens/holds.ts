@@ -36,11 +36,20 @@ export function scopeCommand(
   return commandIn(`${command}${flagsOf(Object.fromEntries(given))}`, naming);
 }
 
+/** Returns the words that say where a hold applies, if there is more than one source. */
+export async function sourceSuffix(context: Context): Promise<string> {
+  const { settings } = await readSettings(context);
+  const [own, ...others] = sourcesToLookAt(context, settings);
+  const isOneOfMany =
+    others.length > 0 || (context.source !== undefined && settings.sources.size > 1);
+  return own !== undefined && isOneOfMany ? ` (source ${own.name})` : "";
+}
+
 /**
  * Tells a person at a terminal about the sources that the command left alone.
  * @param noteOf returns the note for a source with these holds; null if it needs none
- * @param claimsAll whether the result speaks of all messages. A script is then told too, and a
- *   source that cannot be read is named.
+ * @param claimsAll whether the result speaks of all messages. A source that cannot be read is then
+ *   named too.
  */
 export async function reportOtherSources(
   context: Context,
@@ -48,7 +57,7 @@ export async function reportOtherSources(
   noteOf: (source: Source, holds: readonly Hold[]) => Note | null,
   claimsAll = false,
 ): Promise<void> {
-  if (!claimsAll && !io.terminal().stderr) return;
+  if (!io.terminal().stderr) return;
   const { settings } = await readSettings(context);
   const noteFor = async (source: Source): Promise<Note | null> => {
     try {

@@ -6,6 +6,8 @@ import { application, ENGINES } from "../../fixtures/library.ts";
 import { DISPATCH, Workstation } from "../../support/workstation.ts";
 import { matrix } from "../../support/matrix.ts";
 
+const ON_TERMINAL = { terminal: { stderr: true } };
+
 const LATEST = { dedup_key: "state", on_duplicate: "replace" } as const;
 const QUIET = { on_event() {} };
 
@@ -131,14 +133,29 @@ test("an export counts its withdrawn messages, and names a filter for the rest",
   expect(await rest()).toEqual([3, 5]);
 });
 
-test("hold --all and a purge by tenant name the other sources, also in a script", async () => {
+test("hold --all and a purge by tenant name the other sources", async () => {
   using home = new Workstation().settings({ sources: { shop: "~/shop.db" }, dispatch: DISPATCH });
   await home.enqueue({});
   await home.runLine("enqueue --source shop --kind a --to me --tenant-id acme");
   expect(await home.runLine("purge --tenant-id acme")).toContain("1 in shop (1 unfinished)");
-  expect(await home.runLine("hold --all")).toContain("outbox hold --all --source shop");
+  expect(await home.runLine("hold --all", ON_TERMINAL)).toContain(
+    "outbox hold --all --source shop",
+  );
   await home.runLine("hold --all --source shop");
-  expect(await home.runLine("hold --all")).not.toContain("shop");
+  expect(await home.runLine("hold --all", ON_TERMINAL)).not.toContain("shop");
+});
+
+test.each([
+  ["--all", "default"],
+  ["--to seat-1 --for 8h", "default"],
+  ["--kind ping --dry-run", "default"],
+  ["--ordering-key k --source shop", "shop"],
+])("in a script, hold %s names its source on stdout alone", async (flags, source) => {
+  using home = new Workstation().settings({ sources: { shop: "~/shop.db" }, dispatch: DISPATCH });
+  await home.enqueue({});
+  await home.runLine("enqueue --source shop --kind a --to me");
+  const stdout = new RegExp(`on hold until .* \\(source ${source}\\)\n$`);
+  await home.runInProcess(["hold", ...flags.split(" ")], { stdout, stderr: "" });
 });
 
 test("config show gives up on a locked table", async () => {
@@ -171,6 +188,8 @@ test("hold --all asks the other sources at the same time", async () => {
     dispatch: DISPATCH,
   });
   await home.enqueue({});
-  expect(await home.runLine("hold --all")).toMatch(/a is unavailable.*b is unavailable/s);
+  expect(await home.runLine("hold --all", ON_TERMINAL)).toMatch(
+    /a is unavailable.*b is unavailable/s,
+  );
   expect(haveMet).toBe(true);
 });

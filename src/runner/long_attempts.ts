@@ -11,8 +11,11 @@ import type { SharedSlots } from "../store/delivery.ts";
 import type { Pool } from "../transport/transport.ts";
 import type { Plan, Route } from "./plan.ts";
 
-/** The share of the slots that is left for destinations without a long attempt. */
-const RESERVED = 1 / 4;
+/**
+ * The share of the slots for destinations with a long attempt. It grows with their number, because
+ * three of them would otherwise take turns in a single one of eight slots.
+ */
+const SHARE = { each: 1 / 4, least: 1 / 2, most: 3 / 4 };
 /** A destination with this many kinds running gets no slot for another one. */
 const MOST_KINDS = 3;
 /** How many destinations with a stream are remembered. */
@@ -76,7 +79,8 @@ export class LongAttempts {
       all.some(isLong),
     );
     const held = slow.reduce((sum, [, all]) => sum + all.length, 0);
-    const spare = Math.max(0, Math.floor(slots * (1 - RESERVED)) - held);
+    const share = Math.min(Math.max(slow.length * SHARE.each, SHARE.least), SHARE.most);
+    const spare = Math.max(0, Math.floor(slots * share) - held);
     const names = slow.flatMap(([to, all]) =>
       new Set(all.map((it) => it.kind)).size < MOST_KINDS ? to : [],
     );

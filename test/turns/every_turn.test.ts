@@ -155,6 +155,15 @@ forEachEngine((open) => {
     expect(await keptWaiting(world, traffic)).toEqual([]);
   });
 
+  test.each([4, 8, 9])("two hanging destinations get half of %i slots", async (concurrency) => {
+    await using world = await open();
+    const hanging = { ...LONG, to: ["a-0", "a-1"] };
+    const streams = { a: hanging, b: hanging, c: hanging, job: { to: customers(9) } };
+    const workers = [{ kinds: Object.keys(streams), concurrency }];
+    const starts = await play(world, { streams, workers }, ({ length }) => length > 100);
+    expect(starts.filter(({ kind }) => kind !== "job")).toHaveLength(Math.floor(concurrency / 2));
+  });
+
   test("attempts that hang until a short run ends have used their turns", async () => {
     await using world = await open();
     const other = { ...LONG, to: times(4, (n) => `a-${n}`) };

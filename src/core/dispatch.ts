@@ -21,7 +21,7 @@ export interface Dispatch {
   readonly max_attempts: number;
   /**
    * Whether `max_attempts` was set as a count, or stands for the time of `retry_for`. Null for a
-   * message from SQL or from a release before 0.8.0. Lists omit it.
+   * message with the default limit, from SQL, or from a release before 0.8.0. Lists omit it.
    */
   readonly retry_limit?: "count" | "time" | null | undefined;
   /** Due time of a pending row; end of the lease of a delivering one. */

@@ -91,8 +91,8 @@ export interface CheckedRequest extends Origin {
 /** The limit that a route gives its new messages. */
 export interface AttemptLimit {
   readonly maxAttempts: number;
-  /** What that number stands for; `count` by default. */
-  readonly retryLimit?: "count" | "time" | undefined;
+  /** What that number stands for. It is `unknown` if nobody chose it, and the runner then decides. */
+  readonly retryLimit?: "count" | "time" | "unknown" | undefined;
 }
 
 /** Limits of a request. The settings may change them; the library uses the defaults. */
@@ -294,8 +294,8 @@ function retryLimitField(request: EnqueueRequest, limits: AttemptLimit): "count"
       "retry_limit must be count, time or unknown",
       "the number of attempts is max_attempts",
     );
-  if (request.max_attempts == null) return limits.retryLimit ?? "count";
-  return given === "unknown" ? null : given;
+  const limit = request.max_attempts == null ? (limits.retryLimit ?? "unknown") : given;
+  return limit === "unknown" ? null : limit;
 }
 
 function timeField(value: unknown, field: string): number | null {

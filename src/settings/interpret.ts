@@ -174,7 +174,8 @@ function policyOf(
     own,
     fallback: undefined, // `withFallbacks` adds it once all routes are known
     max_attempts: typeof attempts === "number" ? attempts : DEFAULT_MAX_ATTEMPTS,
-    ...(retryForMs !== undefined && route?.max_attempts === undefined && { hasRetryFor: true }),
+    ...(written.max_attempts !== undefined && { retryLimit: "count" }),
+    ...(retryForMs !== undefined && route?.max_attempts === undefined && { retryLimit: "time" }),
     backoff,
     // Without a prototype, a look-up by any name is safe.
     env: Object.assign(Object.create(null) as RoutePolicy["env"], dispatch.env, route?.env),

@@ -48,7 +48,11 @@ export function salvage(
   const raised = (policy: RoutePolicy): RoutePolicy => {
     if (!isLost || policy.max_attempts !== usual.max_attempts) return policy;
     const wanted = written.map((time) => attemptsIn(time, policy));
-    return { ...policy, max_attempts: Math.max(policy.max_attempts, ...wanted), hasRetryFor: true };
+    return {
+      ...policy,
+      max_attempts: Math.max(policy.max_attempts, ...wanted),
+      retryLimit: "time",
+    };
   };
   const dispatch = {
     ...settings.dispatch,

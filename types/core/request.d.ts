@@ -76,8 +76,8 @@ export interface CheckedRequest extends Origin {
 /** The limit that a route gives its new messages. */
 export interface AttemptLimit {
     readonly maxAttempts: number;
-    /** What that number stands for; `count` by default. */
-    readonly retryLimit?: "count" | "time" | undefined;
+    /** What that number stands for. It is `unknown` if nobody chose it, and the runner then decides. */
+    readonly retryLimit?: "count" | "time" | "unknown" | undefined;
 }
 /** Limits of a request. The settings may change them; the library uses the defaults. */
 export interface RequestLimits extends AttemptLimit {

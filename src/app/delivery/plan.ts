@@ -110,7 +110,7 @@ function policyOf(policy: RoutePolicy, { settings }: Loaded): Policy {
   return {
     backoff: backoffOf(policy.backoff),
     onConfigError: settings.dispatch.on_config_error,
-    retryForAttempts: policy.hasRetryFor ? policy.max_attempts : undefined,
+    retryForAttempts: policy.retryLimit === "time" ? policy.max_attempts : undefined,
   };
 }
 

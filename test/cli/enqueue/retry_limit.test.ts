@@ -1,7 +1,7 @@
 /** Every way to make a message stores whether its limit is a count or a time. */
 import { Database } from "bun:sqlite";
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
-import { createOutbox } from "../../../src/index.ts";
+import { createOutbox, RetryAfter } from "../../../src/index.ts";
 import { recorded } from "../../compatibility/origins.ts";
 import { application, ENGINES } from "../../fixtures/library.ts";
 
@@ -26,7 +26,7 @@ const MESSAGES = [
   { kind: "counted", body: {} },
   { kind: "plain", body: {} },
 ] as const;
-const LIMITS = ["7 time", "7 count", "20 count", "8 count"];
+const LIMITS = ["7 time", "7 count", "20 count", "8 null"];
 
 async function limitsIn(outbox, filter = {}) {
   const limits = [];
@@ -80,6 +80,25 @@ describe.each([...ENGINES])("%s", (engine) => {
     for (const { kind, body, ...rest } of MESSAGES) await outbox.enqueue(app.db, kind, body, rest);
     await outbox.enqueueMany(app.db, MESSAGES);
     expect(await app.limits()).toEqual([...LIMITS, ...LIMITS]);
+  });
+
+  test("the worker's retry_for applies to a limit that nobody chose, whose export has no mark", async () => {
+    await using app = await shop(engine);
+    const config = app.write("eight.yaml", "dispatch: { max_attempts: 8 }");
+    await app.outbox().enqueue(app.db, "timed", {});
+    for (const flags of [[], ["--max-attempts", "8"], ["--config", config]])
+      await app.cli("enqueue", "--kind", "timed", "--to", "d", ...flags);
+    expect(await app.limits()).toEqual(["8 null", "8 null", "8 count", "8 count"]);
+    expect(await app.run("ls --export")).not.toContain("retry_limit");
+    const worker = app.outbox({ timed: { retry_for: "3d", backoff: { base: "10m" } } });
+    const runs = [0, 0, 0, 0];
+    const timed = ({ dispatch }) => {
+      const isFirst = (runs[dispatch.seq - 1] += 1) === 1;
+      throw new RetryAfter(isFirst ? "10ms" : "10m");
+    };
+    while (Math.min(...runs) < 2) await worker.drain({ timed }, { on_event() {} });
+    const messages = await worker.list({ oldest_first: true });
+    expect(messages.map(({ attempt }) => attempt)).toEqual([1, 1, 2, 2]);
   });
 
   test("a fallback copy and an alert have the limit of their own route", async () => {

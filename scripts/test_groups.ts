@@ -86,6 +86,7 @@ export const SLOW: readonly string[] = [
   "unit/transport/tmux/drafts.test.ts",
   // Combinations of features that each have quick tests
   "cli/backup/losses.test.ts",
+  "cli/status/key_order.test.ts",
   "cli/status/slots.test.ts",
   "cli/status/workers.test.ts",
   "library/tenant_alerts.test.ts",

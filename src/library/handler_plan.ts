@@ -160,6 +160,7 @@ export function handlerPlan(
     ...retentionOf((name) =>
       retention?.[name] === undefined ? undefined : seconds(retention[name]),
     ),
+    followsRunner: retention === undefined,
     intervalMs: 5_000,
     shutdownGraceMs: 0,
   };

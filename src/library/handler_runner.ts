@@ -173,13 +173,6 @@ export class HandlerRunner {
       ...store,
       // Other kinds belong to other runners, so they are not a fault of this one.
       dueKinds: async () => [],
-      sweep: async (retention, isAlive, only) => {
-        // The settings of `outbox run` may keep messages for longer.
-        const isLeftToOthers = this.options.retention === undefined && (await store.hadRunner());
-        if (!isLeftToOthers) return store.sweep(retention, isAlive, only);
-        const swept = await store.sweep(KEEP_FOREVER, isAlive, only);
-        return { ...swept, mayHaveKept: false, isLeftToOthers };
-      },
       settleAndClaim: async (options) => {
         const claim = options.claim && { ...options.claim, forHandlers: true };
         const result = await store.settleAndClaim({ ...options, claim });
@@ -210,5 +203,3 @@ export class HandlerRunner {
       if (status === "delivering") renewedAtMs.set(lock_token, nowMs);
   }
 }
-
-const KEEP_FOREVER = { deliveredS: 0, deadLetterS: 0, inboxS: 0 };

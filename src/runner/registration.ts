@@ -5,7 +5,7 @@
  */
 import type { Priorities } from "../core/priority.ts";
 import { isConnectionUrl } from "../core/text.ts";
-import type { Registration } from "../store/delivery.ts";
+import type { Registration, RetentionOptions } from "../store/delivery.ts";
 import type { Store } from "../store/store.ts";
 import type { Connection } from "./connection.ts";
 
@@ -27,8 +27,8 @@ export class RunnerRegistration {
   private readonly once: boolean;
   /** Whether the open database has the registration. */
   private isThere = false;
-  /** The priorities of the latest attempt to register, as JSON. */
-  private priorities = "";
+  /** The priorities and periods of the latest attempt to register, as JSON. */
+  private settings = "";
   /** The database of the latest attempt to register. A claim that failed may still be committed. */
   private path: string | null = null;
 
@@ -43,14 +43,19 @@ export class RunnerRegistration {
   }
 
   /** Returns the registration that the next claim has to write; null if there is none. */
-  async next(store: Store, priorities: Priorities = new Map()): Promise<Registration | null> {
+  async next(
+    store: Store,
+    priorities: Priorities = new Map(),
+    retention?: RetentionOptions,
+  ): Promise<Registration | null> {
     const { program } = this.deps;
-    const text = JSON.stringify([...priorities]);
-    this.isThere &&= text === this.priorities;
+    const text = JSON.stringify([...priorities, retention]);
+    this.isThere &&= text === this.settings;
     if (program === null || this.isThere) return null;
     this.path = store.path;
-    this.priorities = text;
-    const entry = { ...program, once: this.once, gone: this.once ? [] : await this.gone(store) };
+    this.settings = text;
+    const gone = this.once ? [] : await this.gone(store);
+    const entry = { ...program, once: this.once, gone, retention };
     return priorities.size === 0 ? entry : { ...entry, priorities: Object.fromEntries(priorities) };
   }
 

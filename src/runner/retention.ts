@@ -15,13 +15,14 @@ import {
   writeInParts,
 } from "./maintenance.ts";
 import type { Plan } from "./plan.ts";
-import { shareRetention } from "./retention_settings.ts";
+import { periodsFor } from "./retention_settings.ts";
 
 /** How long after a sweep the next one begins. */
 const AGAIN_MS = 60_000;
 const NAMED_AT_ONCE = 64;
 /** A sweep that has met refused messages ends after this time, so that cron runs do not pile up. */
 const LONGEST_MS = 20_000;
+const KEEP_FOREVER = { deliveredS: 0, deadLetterS: 0, inboxS: 0 };
 
 export class Retention implements Task {
   readonly name = "retention";
@@ -56,7 +57,8 @@ export class Retention implements Task {
   }
 
   async run(store: Store, plan: Plan, { source }: Turn): Promise<Progress> {
-    const retention = await shareRetention(store, plan);
+    const known = await periodsFor(store, plan);
+    const retention = known ?? KEEP_FOREVER;
     const sweep = async (only?: readonly number[]): Promise<Swept> => {
       const swept = await store.sweep(retention, this.deps.isAlive, only);
       this.deadLetters += swept.deadLetters;
@@ -82,7 +84,7 @@ export class Retention implements Task {
       return null;
     });
     if (swept?.more === true) return { hasMore: true };
-    if (swept === null || (swept.mayHaveKept === true && this.left === null)) {
+    if (swept === null || (swept.mayHaveKept === true && known !== null && this.left === null)) {
       this.left = inTurn(await store.pastRetention(retention), clock.now());
       this.endsAtMs = clock.monotonicMs() + LONGEST_MS;
       return { hasMore: true };
@@ -90,8 +92,7 @@ export class Retention implements Task {
     const [first, second] = this.refused;
     this.rest();
     this.reportDeleted(source.name);
-    if (first === undefined)
-      return { hasMore: false, isFixed: () => swept.isLeftToOthers !== true };
+    if (first === undefined) return { hasMore: false, isFixed: () => known !== null };
     const which = `message ${refOf(first[0], source.naming)}${second ? " and others" : ""}`;
     const error = failure(`retention cannot delete ${which}`, first[1]);
     return { hasMore: false, failures: new Map([["", error]]) };

@@ -70,11 +70,18 @@ export class PublishedRetention implements Task {
   }
 }
 
+/** Returns the periods to apply. Null if they are those of a runner that has not recorded them. */
+export async function periodsFor(store: Store, plan: Plan): Promise<RetentionOptions | null> {
+  const retention = plan.followsRunner ? await store.runnerRetention() : "no runner";
+  if (retention === "unknown") return null;
+  return shareRetention(store, retention === "no runner" ? plan : { ...plan, retention });
+}
+
 /**
  * Stores the plan's explicit periods, and returns the periods to apply. The database remembers a
  * long period until somebody sets the value of the default.
  */
-export async function shareRetention(
+async function shareRetention(
   store: Store,
   { retention, explicitRetention = [] }: Plan,
 ): Promise<RetentionOptions> {

@@ -34,7 +34,7 @@ export interface Dialect {
   readonly destination: string;
   /** The latest sign of life of a row of `dispatch_runners`, if the engine records those. */
   readonly seenAt: string;
-  /** The table whose one row has `seen_until` and `had_runner`. */
+  /** The table whose one row has `seen_until`, `had_runner` and `runner_retention`. */
   readonly factsTable: string;
   /** The table of each `Counter`. */
   readonly counters: string;

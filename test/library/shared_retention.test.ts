@@ -24,6 +24,12 @@ async function shop(engine) {
       await app.sql(`UPDATE ${table("dispatch_outbox")} SET updated_at = updated_at - ${seconds}`);
       await app.sql(`UPDATE ${table("dispatch_told")} SET told_at = told_at - ${seconds}`);
     },
+    /** Registers as `outbox run` did before it recorded its periods. */
+    olderRunner: (once) =>
+      app.sql(`INSERT INTO ${table("dispatch_runners")}
+        (holder, once, since, version, path ${app.schema ? ", seen_at" : ""})
+        VALUES ('elsewhere 1 1', ${once}, 1, '0.6.0', '/bin' ${app.schema ? `, ${table("clock()")}` : ""})`),
+    workerWithoutOption: () => outbox.drain({ other() {} }).then(left),
     /** These two sweep, and return the kinds that are left. */
     worker: (retention = {}) => outbox.drain({ other() {} }, { retention }).then(left),
     async runner(retention = {}) {
@@ -62,9 +68,42 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(await app.outbox.list()).toMatchObject([{ kind: "bad" }]);
   });
 
-  test("a worker leaves retention to a runner that sent nothing, and whose record is gone", async () => {
+  test.each([
+    [{}, 7],
+    [{ delivered: "2d" }, 2],
+    [{ delivered: "20d" }, 20],
+  ])("a worker follows the periods %j of a runner whose record is gone", async (periods, days) => {
+    await using app = await shop(engine);
+    await app.runner({ delivered: "1d" });
+    await app.sql(`UPDATE ${app.schema ?? "main"}.dispatch_runners SET holder = 'earlier 1 1'`);
+    await app.runner(periods);
+    await app.sql(`DELETE FROM ${app.schema ?? "main"}.dispatch_runners`);
+    await app.age(days - 0.1);
+    expect(await app.workerWithoutOption()).toEqual(["good", "bad"]);
+    await app.age(0.2);
+    expect(await app.workerWithoutOption()).toEqual(["bad"]);
+  });
+
+  test.each([
+    ["has ended", 1, ["bad"]],
+    ["is active", 0, ["good", "bad"]],
+  ])("a new runner follows an older one that %s", async (_, once, left) => {
+    await using app = await shop(engine);
+    await app.cli("status", "--seen");
+    await app.olderRunner(once);
+    const stdout = expect.stringContaining("delete nothing");
+    expect(await app.cli("status")).toMatchObject({ code: 0, stdout });
+    expect(await app.cli("status", "--check")).toMatchObject({ code: 0, stdout: "" });
+    await app.runner();
+    await app.age(8);
+    expect(await app.workerWithoutOption()).toEqual(left);
+    expect((await app.cli("status")).stdout.includes("delete nothing")).toBe(left.length === 2);
+  });
+
+  test("a worker leaves retention to an older runner that sent nothing, and whose record is gone", async () => {
     await using app = await shop(engine);
     await app.runner();
+    await app.olderRunner(1);
     await app.sql(`DELETE FROM ${app.schema ?? "main"}.dispatch_runners`);
     await app.age(8);
     await app.outbox.drain({ other() {} });

@@ -108,6 +108,31 @@ forEachEngine((open) => {
     expect(await pass(FAILED)).toBe("probing");
   });
 
+  test.each([
+    [7, 2],
+    [8, 6],
+  ])("with %i attempts left, %i untried probes need no cooldown", async (max_attempts, probes) => {
+    await using world = await open();
+    const cron = new Cron(world, { notify_template: ["send"], per_destination: 1 });
+    await world.enqueueAll(times(30, () => ({ kind: "good", max_attempts })));
+    cron.answers["good"] = () => (cron.sent.length === 5 ? OK : FAILED);
+    await cron.minutes(2);
+    expect(failuresOf(cron)).toBe(5 + 5 + probes);
+  });
+
+  test.each([8, 10])("a brief recovery uses up no message's %i attempts", async (max_attempts) => {
+    await using world = await open();
+    const backoff = { base: "1s", max: "30s", jitter: 0 };
+    const cron = new Cron(world, { notify_template: ["send"], per_destination: 1, backoff });
+    await world.enqueueAll(times(12, () => ({ kind: "good", max_attempts })));
+    cron.answers["good"] = () => ([7, 8].includes(cron.sent.length) ? OK : FAILED);
+    for (let minute = 0; minute < 30; minute += 1) {
+      await world.enqueue({ kind: "good", max_attempts });
+      await cron.minutes(1);
+    }
+    expect(Math.max(...cron.sent.map(({ attempt }) => attempt))).toBeLessThan(max_attempts - 2);
+  });
+
   /** Lets the receiver accept a single probe of this backlog. */
   async function backForAMoment(world: World, backlog: number, settings: object = {}) {
     const cron = new Cron(world, { ...SETTINGS, backoff: { base: "10m", jitter: 0 }, ...settings });

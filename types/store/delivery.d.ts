@@ -48,6 +48,8 @@ export interface Registration {
     readonly path: string;
     /** The priorities of its kinds, so that `status` can tell why a message is waiting. */
     readonly priorities?: Readonly<Record<string, Priority>>;
+    /** The periods of `outbox run`, defaults included, for the workers that set none. */
+    readonly retention?: RetentionOptions | undefined;
     /** The holders of other runners that no longer live. Their entries are deleted. */
     readonly gone: readonly string[];
 }
@@ -190,6 +192,7 @@ export interface RetentionOptions {
     /** For completed entries in the inboxes of consumers. */
     readonly inboxS: number;
 }
+export type RunnerRetention = RetentionOptions | "no runner" | "unknown";
 export interface Swept {
     /** How many messages and inbox entries this call deleted. */
     readonly removed: number;
@@ -201,8 +204,6 @@ export interface Swept {
     readonly more: boolean;
     /** Set if an application's trigger may have kept messages without an error. */
     readonly mayHaveKept?: boolean;
-    /** Set by a library worker that leaves retention to `outbox run`. */
-    readonly isLeftToOthers?: boolean;
 }
 /** What keeps a message from being claimed. */
 export type Refusal = "not due" | "expired" | "no route" | "held" | "behind its key" | "circuit open" | "destination full" | "too soon" | "rate limited" | "taken";

@@ -19,6 +19,7 @@ import {
   type Settlement,
   staysDue,
 } from "../delivery.ts";
+import { scoutWaitS } from "../doubts.ts";
 import { missingVersion } from "../schema_errors.ts";
 import { storeBackoffs } from "./backoffs.ts";
 import { claimOptions, dispatchesOf, newTokenPrefix, type Taken } from "./claim.ts";
@@ -370,7 +371,7 @@ function deadLetterOf({ claim, move }: Decided): readonly Dead[] {
   return [{ ...claim, reason_code: move.reason, last_error: move.lastError }];
 }
 
-/** Returns an `outbox.settlement`, with the fields that `outbox.note_pauses` reads. */
+/** Returns an `outbox.settlement`, with the fields that pauses and catch-ups need. */
 function toSettle({ claim, outcome, move, waitsInPause }: Decided): object {
   const countsForCircuit =
     outcome.kind === "ok" || (outcome.kind === "failed" && !isRateLimited(outcome));
@@ -386,6 +387,7 @@ function toSettle({ claim, outcome, move, waitsInPause }: Decided): object {
     wait_s: waitsInPause ? null : move.nextAttemptAt,
     pause_s: move.pauseS,
     began_at: move.report === null ? null : claim.updated_at,
+    scout_wait_s: scoutWaitS({ claim, outcome }) ?? undefined,
     last_error: move.lastError,
     metadata: attemptMetadata(claim.attempt, move),
     is_success: countsForCircuit ? outcome.kind === "ok" : null,

@@ -29,6 +29,7 @@ const REVISIONS = {
   tenantIndex: 19,
   rounds: 22,
   sharing: 23,
+  runnerRetention: 24,
 } as const;
 type Migration = keyof typeof REVISIONS;
 

@@ -4,31 +4,27 @@
  * among its failures. Most of its probes then need no cooldown while an untried message is waiting.
  * `waive_cooldown` in ../postgres/schema/circuits.sql has the same rule.
  */
-import { DEFAULT_MAX_ATTEMPTS } from "../../core/backoff.ts";
 import { circuitKey } from "../../core/circuit_key.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
 import type { ClaimLimits } from "../delivery.ts";
+import { DOUBT_LIMITS } from "../doubts.ts";
 import { keyOf } from "./circuits.ts";
 import { ROUTED } from "./claim.ts";
 import { endHolds } from "./holds.ts";
 import { type Handle, statement } from "./sqlite.ts";
 
-/** A cooldown follows this many untried probes, and then every third one. */
-export const QUICK_PROBES = 6;
-/** After this many failures in a row, a cooldown follows every probe. */
-const MOST_DOUBTED_FAILURES = 100;
+const { quickProbes, laterProbes, ampleAttempts, fewProbes, mostFailures } = DOUBT_LIMITS;
 
 /** The message has outlived an outage, or has failed for a while before another one succeeded. */
 const IS_OLD = `$created_at < closed_at OR $is_retry AND $created_at + $cooldown < succeeded_at`;
 
-/** Messages with few attempts cannot spare them, so they get only two quick probes. */
 const DOUBT = `UPDATE main.dispatch_destinations
   SET probes = iif($has_opened, 0, probes),
     doubted_before = CASE WHEN ${IS_OLD} THEN succeeded_at WHEN failures > 1 THEN doubted_before END
   WHERE deliver_to = $key
   RETURNING doubted_before IS NOT NULL AND open_until >= failed_at + $cooldown
-    AND failures < ${MOST_DOUBTED_FAILURES} AND iif($max_attempts < ${DEFAULT_MAX_ATTEMPTS},
-      probes < 2, $is_retry OR probes < ${QUICK_PROBES} OR probes % 3) AS may_waive`;
+    AND failures < ${mostFailures} AND iif($attempts_left < ${ampleAttempts},
+      probes < ${fewProbes}, $is_retry OR probes < ${quickProbes} OR probes % ${laterProbes}) AS may_waive`;
 
 const WAIVE = `UPDATE main.dispatch_destinations SET open_until = $due_by
   WHERE deliver_to = $key AND EXISTS (
@@ -56,7 +52,7 @@ export function waiveCooldown(db: Handle, claim: Dispatch, failure: Failure): bo
     kind: claim.kind,
     kinds: JSON.stringify(Object.fromEntries(failure.limits?.kinds ?? [])),
     default_lease: failure.limits?.defaultLeaseS ?? null,
-    max_attempts: claim.max_attempts,
+    attempts_left: claim.max_attempts - claim.attempt + 1,
     created_at: claim.created_at,
     is_retry: Number(claim.attempt > 1),
     has_opened: Number(failure.hasOpened),

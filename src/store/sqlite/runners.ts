@@ -19,19 +19,22 @@ const RUNNERS = 64;
  */
 export function register(
   db: Handle,
-  { once, version, path, gone, priorities: ranks }: Registration,
+  { once, version, path, gone, priorities: ranks, retention: periods }: Registration,
   options: { readonly holder: string; readonly claimed: boolean; readonly now: number },
 ): void {
   const { holder, now } = options;
-  const run = { holder, now, version, path, priorities: ranks ? JSON.stringify(ranks) : null };
+  const priorities = ranks ? JSON.stringify(ranks) : null;
+  const retention = periods ? JSON.stringify(periods) : null;
+  const run = { holder, now, version, path, priorities, retention };
   if (once) return noteOnce(db, { ...run, claimed: options.claimed ? 1 : 0 });
   const { changes } = statement(
     db,
-    `INSERT INTO main.dispatch_runners (holder, once, since, version, path, priorities)
-     VALUES ($holder, 0, $now, $version, $path, $priorities)
+    `INSERT INTO main.dispatch_runners (holder, once, since, version, path, priorities, retention)
+     VALUES ($holder, 0, $now, $version, $path, $priorities, $retention)
      ON CONFLICT (holder) DO UPDATE
-     SET since = iif(ended_at IS NULL, since, $now), ended_at = NULL, priorities = $priorities
-       WHERE ended_at IS NOT NULL OR priorities IS NOT $priorities`,
+     SET since = iif(ended_at IS NULL, since, $now), ended_at = NULL, priorities = $priorities,
+         retention = $retention
+       WHERE ended_at IS NOT NULL OR priorities IS NOT $priorities OR retention IS NOT $retention`,
   ).run(run);
   if (changes === 0) return;
   statement(
@@ -54,13 +57,14 @@ function noteOnce(
     readonly version: string;
     readonly path: string;
     readonly priorities: string | null;
+    readonly retention: string | null;
     readonly claimed: 0 | 1;
   },
 ): void {
   const { changes } = statement(
     db,
-    `INSERT INTO main.dispatch_runners (holder, once, since, claimed, version, path, priorities)
-     VALUES ($holder, 1, $now, $claimed, $version, $path, $priorities)
+    `INSERT INTO main.dispatch_runners (holder, once, since, claimed, version, path, priorities, retention)
+     VALUES ($holder, 1, $now, $claimed, $version, $path, $priorities, $retention)
      ON CONFLICT (holder) DO UPDATE SET claimed = 1 WHERE excluded.claimed > claimed`,
   ).run({ ...run });
   if (changes === 0) return;

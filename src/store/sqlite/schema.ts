@@ -19,6 +19,7 @@ import migration20 from "./migrations/0020_crashes.sql" with { type: "text" };
 import migration22 from "./migrations/0022_retry_limit.sql" with { type: "text" };
 import migration23 from "./migrations/0023_turns.sql" with { type: "text" };
 import migration24 from "./migrations/0024_sharing.sql" with { type: "text" };
+import migration25 from "./migrations/0025_runner_retention.sql" with { type: "text" };
 import aside from "./schema/aside.sql" with { type: "text" };
 import counters from "./schema/counters.sql" with { type: "text" };
 import dedup from "./schema/dedup.sql" with { type: "text" };
@@ -73,6 +74,7 @@ export const MIGRATIONS: readonly string[] = [
   migration22,
   migration23,
   migration24,
+  migration25,
 ];
 
 /** Every upgrade writes the allowed transitions again. A new message has the previous status ''. */

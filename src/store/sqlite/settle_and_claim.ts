@@ -60,9 +60,9 @@ export function settleAndClaim(
     options.settle
       .map((settlement) => settleOne(db, settlement, options, deps))
       .map((it) => ({ result: it.result, move: it.move, circuit: tellCircuit(db, it, options) }));
-  for (const [at, { claim, outcome }] of options.settle.entries())
-    if (options.catchUp !== undefined && outcome.kind === "ok" && settled[at]?.result !== "lost")
-      catchUp(db, claim, options.catchUp, {
+  for (const [at, settlement] of options.settle.entries())
+    if (options.catchUp !== undefined && settled[at]?.result !== "lost")
+      catchUp(db, settlement, options.catchUp, {
         hasClosed: settled[at]?.circuit === "closed",
         now: deps.clock.now(),
         dueBy: options.dueBy,

@@ -202,8 +202,8 @@ export const FEATURE_FAULTS: readonly Fault[] = [
   },
   {
     name: "a pause is forgotten one success too soon",
-    text: "+ 1 < 8",
-    becomes: "+ 1 < 7",
+    text: "0) + 1 < 8",
+    becomes: "0) + 1 < 7",
     foundBy: ["store/contract/rate_limits.test.ts", "gets eight attempts one at a time"],
   },
   {

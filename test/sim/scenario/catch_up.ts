@@ -40,14 +40,22 @@ export function catchUp(state: State): Check {
         else if (is.failing_since === null && !isReset && opened.delete(is.deliver_to) && isOn)
           closed.push(is.deliver_to);
       }
-      const successes = (isOn ? pass.options.settle : []).flatMap(({ claim, outcome }) => {
+      const settled = (isOn ? pass.options.settle : []).flatMap(({ claim, outcome }) => {
         const isWritten = moves.some(({ was }) => was.lock_token === claim.lock_token);
         const counts = isWritten || state.rows.get(claim.seq)?.status === "acked";
-        return outcome.kind === "ok" && counts ? { ...claim, at: receiverOf(rules, claim) } : [];
+        return counts
+          ? { ...claim, at: receiverOf(rules, claim), isOk: outcome.kind === "ok" }
+          : [];
       });
-      const scouted = successes
-        .filter(({ lock_token }) => (state.claims.get(lock_token ?? "")?.earlyS ?? 0) > 0)
-        .flatMap(({ at }) => (mayOwe.has(at) && !opened.has(at) ? at : []));
+      const successes = settled.filter(({ isOk }) => isOk);
+      const isOwed = (at: string): boolean =>
+        (mayOwe.has(at) || closed.includes(at)) && !opened.has(at);
+      const scouted = successes.flatMap(({ at, attempt }) => (attempt > 1 && isOwed(at) ? at : []));
+      /** Each of these may bring one more scout forward. */
+      const failedScouts = settled
+        .filter((it) => !it.isOk && (state.claims.get(it.lock_token ?? "")?.earlyS ?? 0) > 0)
+        .flatMap(({ at }) => (isOwed(at) ? at : []));
+      for (const at of failedScouts) owing.delete(at);
       const unproven = closed.filter((at) =>
         successes.some((it) => it.at === at && it.attempt === 1),
       );
@@ -63,7 +71,10 @@ export function catchUp(state: State): Check {
         if (what !== "row" || was === null || is === null || !isCaughtUp(was, is)) continue;
         broughtForward.push(is);
         const isAsked = was.next_attempt_at > clock.now() && askedUntil(is) > clock.now() + 0.002;
-        if (!isCovered(is) || isAsked || is.reason_code !== "dispatch.pending.retry_backoff")
+        const scout = failedScouts.findIndex((at) => isCovered(is, [at]));
+        if (scout !== -1 && !isCovered(is)) owing.add(failedScouts.splice(scout, 1).join());
+        const hasReason = isCovered(is) || scout !== -1;
+        if (!hasReason || isAsked || is.reason_code !== "dispatch.pending.retry_backoff")
           state.fail("catch-up", `row ${is.seq} was brought forward without a reason`);
         const first = pass?.options.dueBy ?? was.updated_at;
         if (

@@ -170,7 +170,7 @@ export const FEATURE_FAULTS: readonly Fault[] = [
   },
   {
     name: "a catch-up lets a message go first whose early attempt failed",
-    edits: [[CATCH_UP, "iif(${FAILED_EARLY},", "iif(0,"]],
+    edits: [[CATCH_UP, "iif(${FAILED_EARLY} OR", "iif(0 OR"]],
     theme: "poison",
     check: "catch-up",
     scenario: "22",

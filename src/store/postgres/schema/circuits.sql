@@ -45,13 +45,14 @@ BEGIN
 END $$;
 
 -- Follows `count_failure`, and ends the cooldown that it began if old messages make the outage
--- doubtful. ../../sqlite/doubts.ts has the rule and its numbers.
+-- doubtful. ../../sqlite/doubts.ts has the rule, and ../schema.ts fills in its numbers.
 CREATE FUNCTION outbox.waive_cooldown(t outbox.claim_terms, s outbox.settlement, INOUT change text)
 LANGUAGE plpgsql AS $$
 DECLARE
   t outbox.claim_terms := (SELECT waive_cooldown.t);
   -- `s.attempt` is less if the attempt was not counted.
-  is_retry constant boolean := substring(s.metadata FROM '^[{]"attempt":([0-9]+)')::integer > 1;
+  attempt_made constant integer := substring(s.metadata FROM '^[{]"attempt":([0-9]+)');
+  is_retry constant boolean := attempt_made > 1;
   failed record;
   d outbox.dispatch_destinations;
 BEGIN
@@ -65,8 +66,9 @@ BEGIN
       THEN d.succeeded_at
     WHEN d.failures > 1 THEN d.doubted_before END;
   IF change = 'opened' THEN d.probes := 0; END IF;
-  IF d.doubted_before IS NOT NULL AND d.open_until >= t.now + t.cooldown_s AND d.failures < 100
-    AND (CASE WHEN failed.max_attempts < 8 THEN d.probes < 2 ELSE is_retry OR d.probes < 6 OR d.probes % 3 > 0 END)
+  IF d.doubted_before IS NOT NULL AND d.open_until >= t.now + t.cooldown_s AND d.failures < {{mostFailures}}
+    AND (CASE WHEN failed.max_attempts - attempt_made + 1 < {{ampleAttempts}} THEN d.probes < {{fewProbes}}
+      ELSE is_retry OR d.probes < {{quickProbes}} OR d.probes % {{laterProbes}} > 0 END)
   THEN
     -- Messages join their lanes only with the next claim.
     PERFORM outbox.end_holds(t.now), outbox.read_marks(NULL), outbox.fill_lanes(t.now);
@@ -154,9 +156,10 @@ BEGIN
   END LOOP;
 END $$;
 
--- Makes the messages due that failed at the circuit of this delivered message, by the rules of
--- ../../sqlite/catch_up.ts. `options` is a `CatchUp` of src/store/delivery.ts, with `dueBy`. The
--- metadata is cut and not parsed, because PostgreSQL cannot read every escape of JSON.
+-- Makes the messages due that failed at the circuit of this settled message, by the rules of
+-- ../../sqlite/catch_up.ts. `options` is a `CatchUp` of src/store/delivery.ts, with `dueBy`, and
+-- with `scoutWaitS` if only the next scout is to go. The metadata is cut and not parsed, because
+-- PostgreSQL cannot read every escape of JSON.
 CREATE FUNCTION outbox.catch_up(at float8, closed_by bigint, options jsonb) RETURNS void
 LANGUAGE plpgsql AS $$
 DECLARE
@@ -164,15 +167,20 @@ DECLARE
   failed bigint[];
   scout bigint;
   old_before float8;
+  left_at float8;
+  wait_s constant float8 := options ->> 'scoutWaitS';
+  due_at constant float8 := least(at, (options ->> 'dueBy')::float8) + coalesce(wait_s, 0);
 BEGIN
   SELECT to_key, outbox.route_of(kind) AS route, outbox.circuit_key(to_key, kind) AS circuit,
     attempt > 1 AS is_retry INTO closed
   FROM outbox.dispatch_outbox WHERE seq = closed_by;
-  SELECT doubted_before INTO old_before FROM outbox.dispatch_destinations WHERE to_key = closed.circuit AND probes <= 6;
+  SELECT CASE WHEN probes <= {{quickProbes}} THEN doubted_before END, closed_at INTO old_before, left_at
+  FROM outbox.dispatch_destinations WHERE to_key = closed.circuit;
   SELECT array_agg(seq) FILTER (WHERE NOT stays), max(seq) FILTER (WHERE stays)
   INTO failed, scout FROM (
     SELECT seq, stays FROM outbox.dispatch_outbox o,
-      LATERAL (SELECT (created_at < old_before OR backoff_until > updated_at) IS TRUE AND NOT closed.is_retry) s (stays)
+      LATERAL (SELECT wait_s IS NOT NULL
+        OR (created_at < old_before OR backoff_until > updated_at) IS TRUE AND NOT closed.is_retry) s (stays)
     WHERE status = 'pending' AND reason_code <> 'dispatch.pending.enqueued'
       AND reason_code = 'dispatch.pending.retry_backoff' AND to_key = closed.to_key
       AND next_attempt_at > created_at AND outbox.route_of(kind) IS NOT DISTINCT FROM closed.route
@@ -183,24 +191,24 @@ BEGIN
       AND (next_attempt_at <= at OR (reason_summary NOT LIKE '% (retry-after)' AND updated_at
         + coalesce(substring(metadata FROM '^[{]"attempt":[0-9]+,"retry_after_ms":([0-9]+)')::float8, 0)
         / 1000 <= at))
-      AND (NOT stays OR next_attempt_at > at)
+      AND (NOT stays OR next_attempt_at > at) AND (wait_s IS NULL OR updated_at <= left_at)
     ORDER BY CASE WHEN stays THEN seq END DESC NULLS FIRST, seq LIMIT (options ->> 'atMost')::integer
     FOR UPDATE OF o SKIP LOCKED) waiting;
   UPDATE outbox.dispatch_destinations SET owes_catch_up = scout IS NOT NULL WHERE to_key = closed.circuit;
   UPDATE outbox.dispatch_outbox
   SET backoff_until = greatest(backoff_until, next_attempt_at),
-    next_attempt_at = CASE WHEN backoff_until > updated_at
-      THEN least(next_attempt_at, at, (options ->> 'dueBy')::float8) ELSE least(created_at, at) END,
-    is_later = false
+    next_attempt_at = CASE WHEN backoff_until > updated_at OR wait_s IS NOT NULL
+      THEN least(next_attempt_at, due_at) ELSE least(created_at, at) END,
+    is_later = due_at > at
   WHERE seq = ANY (failed || scout);
 END $$;
 
--- Whether this message was delivered early, and the last catch-up at its circuit has left others.
+-- Whether the last catch-up at the circuit of this message has left others. `began_at` is unused,
+-- but belongs to the released signature.
 CREATE FUNCTION outbox.owes_catch_up(of_seq bigint, began_at float8) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
   RETURN (
     SELECT d.owes_catch_up AND d.open_until IS NULL FROM outbox.dispatch_destinations d
     WHERE d.to_key = (
-      SELECT outbox.circuit_key(o.to_key, o.kind) FROM outbox.dispatch_outbox o
-      WHERE o.seq = of_seq AND o.backoff_until > began_at));
+      SELECT outbox.circuit_key(o.to_key, o.kind) FROM outbox.dispatch_outbox o WHERE o.seq = of_seq));
 END $$;

@@ -14,13 +14,14 @@ BEGIN
     RETURN;
   END IF;
   INSERT INTO outbox.dispatch_runners AS r (
-    holder, once, since, seen_at, claimed, version, path, priorities)
+    holder, once, since, seen_at, claimed, version, path, priorities, retention)
   VALUES (
     t.holder, is_once::integer, t.now, t.now, (is_once AND has_claimed)::integer,
-    entering ->> 'version', entering ->> 'path', entering ->> 'priorities')
+    entering ->> 'version', entering ->> 'path', entering ->> 'priorities', entering ->> 'retention')
   ON CONFLICT (holder) DO UPDATE
   SET since = CASE WHEN r.ended_at IS NULL THEN r.since ELSE t.now END, ended_at = NULL,
-    seen_at = t.now, claimed = greatest(r.claimed, excluded.claimed), priorities = excluded.priorities;
+    seen_at = t.now, claimed = greatest(r.claimed, excluded.claimed), priorities = excluded.priorities,
+    retention = excluded.retention;
   DELETE FROM outbox.dispatch_runners
   WHERE once = is_once::integer
     AND (
@@ -31,18 +32,20 @@ BEGIN
     AND id IS DISTINCT FROM (SELECT max(id) FROM outbox.dispatch_runners WHERE claimed = 1);
 END $$;
 
--- Remembers that `outbox run` has used this database, whichever release it was.
+-- Remembers that `outbox run` has used this database, whichever release it was, and its periods.
 CREATE FUNCTION outbox.dispatch_notes_runner() RETURNS trigger LANGUAGE plpgsql
 SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
-  IF NOT EXISTS (SELECT FROM outbox.dispatch_seen WHERE had_runner) THEN
-    INSERT INTO outbox.dispatch_seen (one, had_runner) VALUES (true, true)
-    ON CONFLICT (one) DO UPDATE SET had_runner = true;
+  IF NOT EXISTS (
+    SELECT FROM outbox.dispatch_seen WHERE had_runner AND runner_retention IS NOT DISTINCT FROM NEW.retention)
+  THEN
+    INSERT INTO outbox.dispatch_seen (one, had_runner, runner_retention) VALUES (true, true, NEW.retention)
+    ON CONFLICT (one) DO UPDATE SET had_runner = true, runner_retention = NEW.retention;
   END IF;
   RETURN NULL;
 END $$;
 
-CREATE TRIGGER dispatch_notes_runner AFTER INSERT ON outbox.dispatch_runners FOR EACH ROW
+CREATE TRIGGER dispatch_notes_runner AFTER INSERT OR UPDATE OF retention ON outbox.dispatch_runners FOR EACH ROW
 WHEN (NEW.path NOT LIKE 'handlers:%') EXECUTE FUNCTION outbox.dispatch_notes_runner();
 
 -- Notes that a `run` still works, at most three times a minute.

@@ -307,6 +307,7 @@ CREATE TABLE main.dispatch_fallbacks (
 --   seen_until            all dead letters until then were seen, so `status` does not report them
 --   pending_sampled       how many were pending at the end of the latest minute in dispatch_samples
 --   had_runner            1 once `outbox run` has used the database
+--   runner_retention      the `retention` in dispatch_runners of the latest `outbox run`
 CREATE TABLE main.dispatch_figures (
   one INTEGER PRIMARY KEY DEFAULT 1,
   pending INTEGER NOT NULL DEFAULT 0,
@@ -333,6 +334,7 @@ CREATE TABLE main.dispatch_figures (
   seen_until REAL,
   pending_sampled INTEGER NOT NULL DEFAULT 0,
   had_runner INTEGER,
+  runner_retention TEXT,
 
   CONSTRAINT there_is_one_row CHECK (one = 1)
 ) STRICT;
@@ -377,6 +379,7 @@ CREATE TABLE main.dispatch_lag (
 --   version    the version of the program
 --   path       the directories in which it looks for commands
 --   priorities its high and low kinds, as a JSON object
+--   retention  its periods, as a JSON object; null for a worker, and before 0.9.0
 CREATE TABLE main.dispatch_runners (
   id INTEGER PRIMARY KEY,
   holder TEXT NOT NULL UNIQUE,
@@ -387,6 +390,7 @@ CREATE TABLE main.dispatch_runners (
   version TEXT NOT NULL,
   path TEXT NOT NULL,
   priorities TEXT,
+  retention TEXT,
 
   CONSTRAINT once_is_0_or_1 CHECK (once IN (0, 1)),
   CONSTRAINT claimed_is_0_or_1 CHECK (claimed IN (0, 1)),

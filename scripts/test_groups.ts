@@ -70,6 +70,7 @@ export const SLOW: readonly string[] = [
   "postgres/broken_passes.test.ts",
   "postgres/client.test.ts",
   "postgres/late_commits.test.ts",
+  "postgres/lock_order.test.ts",
   "postgres/moves.test.ts",
   "postgres/operators.test.ts",
   "postgres/readers.test.ts",
@@ -90,6 +91,8 @@ export const SLOW: readonly string[] = [
   "cli/status/slots.test.ts",
   "cli/status/workers.test.ts",
   "library/tenant_alerts.test.ts",
+  "web/hold_and_circuit.test.ts",
+  "cli/all_commands/consequences.test.ts",
   // Upgrades and crashes
   "cli/migrate/upgrade.test.ts",
   "store/upgrade.test.ts",

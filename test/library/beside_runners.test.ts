@@ -87,12 +87,12 @@ describe.each([...ENGINES])("%s", (engine) => {
 });
 
 test.each([
-  { isShared: false, retention: undefined, left: 0 },
-  { isShared: true, retention: undefined, left: 1 },
-  { isShared: true, retention: {}, left: 0 },
+  { isShared: false, retention: undefined },
+  { isShared: true, retention: undefined },
+  { isShared: true, retention: {} },
 ])(
-  "a worker leaves retention to other runners unless it is set: %j",
-  async ({ isShared, retention, left }) => {
+  "a worker applies the default retention, also after a runner with the defaults: %j",
+  async ({ isShared, retention }) => {
     await using app = await application("sqlite");
     const outbox = app.outbox();
     await outbox.enqueue(app.db, isShared ? "command" : "k", {});
@@ -100,7 +100,7 @@ test.each([
     await outbox.drain({ k() {} });
     setSystemTime(Date.now() + 8 * 86_400_000);
     await outbox.drain({ k() {} }, { retention }).finally(() => setSystemTime());
-    expect(await outbox.list()).toHaveLength(left);
+    expect(await outbox.list()).toHaveLength(0);
   },
 );
 

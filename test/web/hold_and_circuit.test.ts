@@ -6,7 +6,6 @@ import { reusedSchema } from "../fixtures/postgres/reuse.ts";
 import { Workstation } from "../support/workstation.ts";
 import { Looking } from "./looking.ts";
 import { Serving } from "./serving.ts";
-import { matrix } from "../support/matrix.ts";
 
 const END = "End hold";
 const RESET = "Reset circuit breaker";
@@ -44,12 +43,10 @@ describe.each(["SQLite", "PostgreSQL"])("a destination with both in %s", (engine
     },
   };
 
-  test.each(
-    matrix(1, [
-      [END, RESET],
-      [RESET, END],
-    ] as const),
-  )("keeps the other after %p", async (first, second) => {
+  test.each([
+    [END, RESET],
+    [RESET, END],
+  ] as const)("keeps the other after %p", async (first, second) => {
     await using both = await blocked();
     const { host, web } = both;
     const buttons = await buttonsOf(host);

@@ -4,7 +4,6 @@ import { createServer, type AddressInfo, type Socket } from "node:net";
 import { Permanent } from "../../../src/index.ts";
 import { application, ENGINES } from "../../fixtures/library.ts";
 import { DISPATCH, Workstation } from "../../support/workstation.ts";
-import { matrix } from "../../support/matrix.ts";
 
 const ON_TERMINAL = { terminal: { stderr: true } };
 
@@ -52,13 +51,11 @@ describe.each([...ENGINES])("%s", (engine) => {
       });
   });
 
-  test.each(
-    matrix(1, [
-      ["one after the other", "- 100000 + seq", 2],
-      ["at once", "- 100000", 3],
-      ["days ago", "- 200000000 + seq", 2],
-    ]),
-  )(
+  test.each([
+    ["one after the other", "- 100000 + seq", 2],
+    ["at once", "- 100000", 3],
+    ["days ago", "- 200000000 + seq", 2],
+  ])(
     "status keeps a key in order around a superseded message: lost %s",
     async (when, offsetMs, steps) => {
       await using app = await application(engine);

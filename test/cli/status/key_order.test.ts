@@ -106,7 +106,7 @@ async function follow(desk: Desk, world: World, view: keyof typeof VIEWS): Promi
   const byKey = (rows: typeof arrived): string[] =>
     rows
       .filter((it) => it.ordering_key !== null)
-      .toSorted((a, b) => a.ordering_key!.localeCompare(b.ordering_key!))
+      .toSorted((a, b) => a.ordering_key.localeCompare(b.ordering_key))
       .map((it) => `${it.ordering_key} ${it.seq} ${it.expires_at === null ? "stays" : "expires"}`);
   expect(byKey(arrived)).toEqual(byKey(wanted));
 }

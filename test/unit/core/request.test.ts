@@ -32,7 +32,7 @@ function refusal(
 describe("checkRequest()", () => {
   test("fills in defaults for omitted fields", () => {
     expect(checkRequest(LEAST)).toEqual({
-      retry_limit: "count",
+      retry_limit: null,
       kind: "ping",
       deliver_to: "seat-1",
       body: "{}",

@@ -48,8 +48,10 @@ describe("the file that init writes", () => {
       "catch_up: false",
     );
     expect(text).toContain("\n  timeout: 10s\n");
+    const { dispatch, ...defaults } = careful("").settings;
     expect(careful(text).settings).toEqual({
-      ...careful("").settings,
+      ...defaults,
+      dispatch: { ...dispatch, default: { ...dispatch.default, retryLimit: "count" } },
       explicitRetention: ["delivered", "dead_letter", "inbox"],
     });
   });

@@ -69,6 +69,7 @@ dispatch:
       fallback: undefined,
       timeout: 4_000,
       max_attempts: 6,
+      retryLimit: "count",
       backoff: { base: 1_000, max: 120_000, jitter: 0 },
       permanent_exit_codes: [],
       env: { A: "all", B: "own" },

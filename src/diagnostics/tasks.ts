@@ -27,7 +27,7 @@ export function unknownRetentionProblem(source: string | null): Problem {
     tone: "waits",
     why: `Workers without the retention option delete nothing${source === null ? "" : ` in ${source}`}`,
     then:
-      "An earlier outbox run has not recorded its retention periods. Restart it after the upgrade, " +
+      "A runner has not recorded its retention periods. Upgrade, migrate and then restart it, " +
       "or set retention: {} in your workers if it no longer runs.",
   });
 }

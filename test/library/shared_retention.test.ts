@@ -100,6 +100,15 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect((await app.cli("status")).stdout.includes("delete nothing")).toBe(left.length === 2);
   });
 
+  test("the short period of a visiting runner does not replace that of an active one", async () => {
+    await using app = await shop(engine);
+    await app.runner();
+    await app.sql(`UPDATE ${app.schema ?? "main"}.dispatch_runners SET holder = 'a 1 1', once = 0`);
+    await app.runner({ delivered: "1d" });
+    await app.age(2);
+    expect(await app.workerWithoutOption()).toEqual(["good", "bad"]);
+  });
+
   test("a worker leaves retention to an older runner that sent nothing, and whose record is gone", async () => {
     await using app = await shop(engine);
     await app.runner();

@@ -28,6 +28,34 @@ describe.each(["account:1", "user:1"])("with the ordering key %s", (ordering_key
     expect(await world.count("dispatch_outbox WHERE status = 'pending'")).toBe(2);
   });
 
+  test("a cancellation commits beside the second replacement of another transaction", async () => {
+    await using world = await PostgresWorld.open();
+    const [program, neighbour] = [await world.begin(), await world.begin()];
+    await callEnqueue(neighbour, { ordering_key: "x", dedup_key: "x", on_duplicate: "replace" });
+    await steps.cancel(program);
+    const other = resultOf(steps.replace(neighbour));
+    await untilAwaited(program);
+    const own = await resultOf(steps.enqueue(program));
+    await program.run("COMMIT");
+    expect([own, await other]).toEqual(["ok", "ok"]);
+  });
+
+  test("replacements in one ordering key commit beside a batch in the opposite order", async () => {
+    await using world = await PostgresWorld.open();
+    const program = await world.begin();
+    const [a, b] = ["a", "b"].map((dedup_key) => ({
+      ordering_key,
+      dedup_key,
+      on_duplicate: "replace",
+    }));
+    await callEnqueue(program, b);
+    const batch = resultOf(world.enqueueAll([a, b]));
+    await untilAwaited(program);
+    const own = await resultOf(callEnqueue(program, a));
+    await program.run("COMMIT");
+    expect([own, await batch]).toEqual(["ok", "ok"]);
+  });
+
   test.each(["cancel", "enqueue"])("the caller's lock_timeout ends a wait for %s", async (step) => {
     await using world = await PostgresWorld.open();
     const [holder, program] = [await world.begin(), await world.begin()];

@@ -95,7 +95,7 @@ export function keysOf(requests: readonly PreparedRequest[]): string[] {
   return Array.from(keys, (key) => Buffer.from(key))
     .toSorted((a, b) => a.compare(b))
     .map(String)
-    .toSorted((a, b) => Number(b.startsWith("dedup ")) - Number(a.startsWith("dedup ")));
+    .toSorted((a, b) => Number(a.startsWith("dedup ")) - Number(b.startsWith("dedup ")));
 }
 
 /** A statement of this size ends long before its deadline. */

@@ -122,6 +122,14 @@ export const DAYS = {
     return { messages, accepts: () => true, recoversAt: 0, endsAt: 30 * MINUTE };
   },
 
+  "a mostly failing receiver"(random) {
+    const messages = times(48, (n) => ({
+      ...event(n * 15 + between(random, 1, 14)),
+      fate: n % 4 === 1 ? undefined : ("fails" as const),
+    }));
+    return { messages, accepts: () => true, recoversAt: 0, endsAt: 15 * MINUTE };
+  },
+
   "two hanging destinations": (random) => hanging(random, 2),
   "three hanging destinations": (random) => hanging(random, 3),
 } satisfies Record<string, (random: Random) => Day>;

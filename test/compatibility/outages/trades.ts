@@ -69,6 +69,21 @@ export const TRADES: readonly Trade[] = [
       "With half of the slots, three customers with long jobs miss their turns on PostgreSQL.",
   },
   {
+    release: "1ac61d77",
+    days: ["a mostly failing receiver"],
+    measure: "failedRequests",
+    bound: (released) => released * 6,
+    reason: "The breaker that held the bad messages back also held the healthy ones.",
+  },
+  {
+    release: "a41a6376",
+    days: ["a mostly failing receiver"],
+    settings: ["defaults"],
+    measure: "longestWaitS",
+    bound: (released) => released + 240,
+    reason: "Further quick probes would use up the attempts of messages after a brief recovery.",
+  },
+  {
     release: "a41a6376",
     days: ["a partly failing receiver"],
     settings: ["init"],

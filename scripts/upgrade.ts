@@ -6,8 +6,12 @@ import { conclude, type Result, runLongStep } from "./steps.ts";
 ensureRequirements("test:upgrade");
 // Steps that run together must not build the same release.
 for (const release of RELEASES) await buildRelease(release);
-const outages = ["sqlite", "postgres"].map((it) => run(`outages-${it}`, `outages/on_${it}.ts`));
-conclude([...(await Promise.all(outages)), await run("upgrade", "side_by_side.ts")]);
+const sideBySide = run("upgrade", "side_by_side.ts");
+conclude([
+  await run("outages-sqlite", "outages/on_sqlite.ts"),
+  await run("outages-postgres", "outages/on_postgres.ts"),
+  await sideBySide,
+]);
 
 function run(name: string, file: string): Promise<Result> {
   return runLongStep({ name, args: ["--timeout=120000"], tests: [`test/compatibility/${file}`] });

@@ -4,7 +4,6 @@ import type { Kinds } from "../../src/index.ts";
 import { blockWith } from "../docs/pages.ts";
 import { type Answer, batch, customers, ignore } from "../fixtures/customers.ts";
 import { application, until } from "../fixtures/library.ts";
-import { matrix } from "../support/matrix.ts";
 
 setDefaultTimeout(60_000);
 
@@ -20,34 +19,31 @@ const BLOCKS: Record<string, { answer?: Answer; pace?: string; isHeld?: boolean 
   holds: { isHeld: true },
 };
 
-test.each(matrix(1, Object.entries(BLOCKS)))(
-  "the reset ends %s",
-  async (_, { answer, pace, isHeld }) => {
-    await using app = await application("postgres");
-    using before = await customers(() => answer ?? 204);
-    using after = await customers();
-    const outbox = app.outbox<Kinds>({ event: { pace } });
-    const options = { circuit: { failures: 1, cooldown: "1h" }, on_event: ignore };
-    // Claims set lanes aside only if many are blocked.
-    const events = batch("event", 40, (n) => `customer-${n}`);
-    const send = async (receiver: typeof after): Promise<number> => {
-      await outbox.enqueueMany(app.db, events);
-      return (await outbox.drain({ event: receiver.hook() }, options)).delivered;
-    };
-    const lanesAside = async () =>
-      (await app.db.query(`TABLE ${app.schema}.dispatch_aside_lanes`)).rowCount;
-    for (const { deliver_to } of isHeld ? events : []) await outbox.hold({ deliver_to });
-    await send(before);
+test.each(Object.entries(BLOCKS))("the reset ends %s", async (_, { answer, pace, isHeld }) => {
+  await using app = await application("postgres");
+  using before = await customers(() => answer ?? 204);
+  using after = await customers();
+  const outbox = app.outbox<Kinds>({ event: { pace } });
+  const options = { circuit: { failures: 1, cooldown: "1h" }, on_event: ignore };
+  // Claims set lanes aside only if many are blocked.
+  const events = batch("event", 40, (n) => `customer-${n}`);
+  const send = async (receiver: typeof after): Promise<number> => {
     await outbox.enqueueMany(app.db, events);
-    const worker = outbox.work({ event: after.hook() }, options);
-    await until(async () => (await lanesAside()) !== 0);
-    expect(await worker.stop()).toMatchObject({ attempted: 0 });
+    return (await outbox.drain({ event: receiver.hook() }, options)).delivered;
+  };
+  const lanesAside = async () =>
+    (await app.db.query(`TABLE ${app.schema}.dispatch_aside_lanes`)).rowCount;
+  for (const { deliver_to } of isHeld ? events : []) await outbox.hold({ deliver_to });
+  await send(before);
+  await outbox.enqueueMany(app.db, events);
+  const worker = outbox.work({ event: after.hook() }, options);
+  await until(async () => (await lanesAside()) !== 0);
+  expect(await worker.stop()).toMatchObject({ attempted: 0 });
 
-    await reset(app);
-    const left = await lanesAside();
-    expect({ left, delivered: await send(after) }).toEqual({ left: 0, delivered: events.length });
-  },
-);
+  await reset(app);
+  const left = await lanesAside();
+  expect({ left, delivered: await send(after) }).toEqual({ left: 0, delivered: events.length });
+});
 
 test("the reset empties the inbox", async () => {
   await using app = await application("postgres");

@@ -8,7 +8,6 @@ import { HttpTransport } from "../../src/transport/http/http.ts";
 import { enqueueOne, T0 } from "../support/basics.ts";
 import { breaches } from "../store/invariants.ts";
 import { POLICY, route, world } from "./world.ts";
-import { matrix, scaled } from "../support/matrix.ts";
 
 const CIRCUIT = { failures: 2, cooldownS: 60 };
 const LATENCY_MS = 20;
@@ -118,13 +117,11 @@ function bucket(burst: number, everyMs: number): (atMs: number) => number {
   };
 }
 
-describe.each(
-  matrix(1, [
-    ["once", 1],
-    ["forever", 1],
-    ["forever", 3],
-  ] as const),
-)("without Retry-After (%s, %d runners)", (mode, runners) => {
+describe.each([
+  ["once", 1],
+  ["forever", 1],
+  ["forever", 3],
+] as const)("without Retry-After (%s, %d runners)", (mode, runners) => {
   test.each([
     { burst: 60, everyMs: 5_000, messages: 90, seconds: 165, refusals: 50 },
     { burst: 1, everyMs: 500, messages: 20, seconds: 21, refusals: 25 },
@@ -270,5 +267,5 @@ test("with any responses and crashes, messages end as their receivers said and p
     expect(ordered).toEqual(ordered.toSorted());
     expect(breaches(place.db, place.clock.now())).toEqual([]);
   });
-  await fc.assert(property, { numRuns: scaled(20), seed: 1 });
+  await fc.assert(property, { numRuns: 20, seed: 1 });
 }, 60_000);

@@ -22,7 +22,6 @@ import {
   T0,
 } from "../support/basics.ts";
 import { breaches } from "./invariants.ts";
-import { scaled } from "../support/matrix.ts";
 
 setDefaultTimeout(60_000);
 
@@ -182,7 +181,7 @@ test("with any moves and crashes, each message is delivered once and in the orde
       },
     ),
     {
-      numRuns: scaled(100),
+      numRuns: 100,
       seed: 20_261_217,
     },
   );

@@ -4,7 +4,6 @@ import type { SettleAndClaimOptions } from "../../../src/store/delivery.ts";
 import { forEachEngine } from "../../support/engines.ts";
 import { AT_ONCE, BY, EVERYTHING, hold, times } from "../../fixtures/store/guards.ts";
 import { type Claim, claiming, FAILED, OK, settlement, type World } from "../../support/world.ts";
-import { matrix } from "../../support/matrix.ts";
 
 const TENANTS = times(20, (n) => `tenant-${n + 10}`);
 const circuit = { failures: 1, cooldownS: 30 };
@@ -50,32 +49,29 @@ async function blocked(world: World, by: Block) {
 }
 
 forEachEngine((open) => {
-  describe.each(matrix(1, Object.keys(BLOCKS) as Block[]))(
-    "destinations that wait for %s",
-    (by) => {
-      test("go on in time and in order, while others are served", async () => {
-        await using world = await open();
-        const { claim, firsts } = await blocked(world, by);
-        const other = await world.enqueue({ deliver_to: "tenant-15b", max_attempts: 1 });
-        expect(await claim({ defaultLeaseS: 100 })).toEqual([other.seq]);
-        expect(await world.store.nextInMs()).toBeWithin(28_900, 29_500);
-        await world.advanceClock(28.9);
-        expect(await claim()).toEqual([]);
-        await world.enqueue({ deliver_to: "tenant-15" });
-        await world.advanceClock(0.6);
-        expect(await claim()).toEqual(firsts);
-        expect(await world.breaches()).toEqual([]);
-      });
+  describe.each(Object.keys(BLOCKS) as Block[])("destinations that wait for %s", (by) => {
+    test("go on in time and in order, while others are served", async () => {
+      await using world = await open();
+      const { claim, firsts } = await blocked(world, by);
+      const other = await world.enqueue({ deliver_to: "tenant-15b", max_attempts: 1 });
+      expect(await claim({ defaultLeaseS: 100 })).toEqual([other.seq]);
+      expect(await world.store.nextInMs()).toBeWithin(28_900, 29_500);
+      await world.advanceClock(28.9);
+      expect(await claim()).toEqual([]);
+      await world.enqueue({ deliver_to: "tenant-15" });
+      await world.advanceClock(0.6);
+      expect(await claim()).toEqual(firsts);
+      expect(await world.breaches()).toEqual([]);
+    });
 
-      test("are found again if a restore leaves out the list of lanes", async () => {
-        await using world = await open();
-        const { claim, firsts } = await blocked(world, by);
-        await world.sql("DELETE FROM dispatch_aside_lanes");
-        await world.advanceClock(30);
-        expect(await claim()).toEqual(firsts);
-      });
-    },
-  );
+    test("are found again if a restore leaves out the list of lanes", async () => {
+      await using world = await open();
+      const { claim, firsts } = await blocked(world, by);
+      await world.sql("DELETE FROM dispatch_aside_lanes");
+      await world.advanceClock(30);
+      expect(await claim()).toEqual(firsts);
+    });
+  });
 
   test.each(["a circuit", "a pause", "a hold"] as const)("resume ends %s at once", async (by) => {
     await using world = await open();
@@ -95,16 +91,14 @@ forEachEngine((open) => {
     expect(await claim()).toEqual(firsts.slice(0, 1));
   });
 
-  test.each<[Block, string, Partial<Claim>, Partial<SettleAndClaimOptions>]>(
-    matrix(1, [
-      ["their kind's pace", "is shorter", route({ paceS: 0.2 }), {}],
-      ["their kind's pace", "is removed", route({}), {}],
-      ["the general pace", "is shorter", { paceS: 0.2 }, {}],
-      ["the general pace", "no longer applies", route({ paceS: 0 }), {}],
-      ["a circuit", "has a shorter cooldown", {}, { circuit: { failures: 1, cooldownS: 1 } }],
-      ["a circuit", "is turned off", {}, { circuit: { failures: 0, cooldownS: 30 } }],
-    ]),
-  )("new settings apply if %s %s", async (by, _, limits, options) => {
+  test.each<[Block, string, Partial<Claim>, Partial<SettleAndClaimOptions>]>([
+    ["their kind's pace", "is shorter", route({ paceS: 0.2 }), {}],
+    ["their kind's pace", "is removed", route({}), {}],
+    ["the general pace", "is shorter", { paceS: 0.2 }, {}],
+    ["the general pace", "no longer applies", route({ paceS: 0 }), {}],
+    ["a circuit", "has a shorter cooldown", {}, { circuit: { failures: 1, cooldownS: 1 } }],
+    ["a circuit", "is turned off", {}, { circuit: { failures: 0, cooldownS: 30 } }],
+  ])("new settings apply if %s %s", async (by, _, limits, options) => {
     await using world = await open();
     const { claim, firsts } = await blocked(world, by);
     const atOnce = await claim(limits, options);

@@ -4,7 +4,7 @@ import type { Dispatch } from "./dispatch.ts";
 import { deadLetterReason, shortReason } from "./lifecycle.ts";
 import type { Origin } from "./origin.ts";
 import { commandFor, commandIn, type Naming, refOf } from "./ref.ts";
-import { type AttemptLimit, type CheckedRequest, checkRequest } from "./request.ts";
+import { type AttemptLimit, type CheckedRequest, checkRequest, DEFAULT_LIMITS } from "./request.ts";
 import { stillLimitedText } from "./revival.ts";
 import { firstLine } from "./text.ts";
 
@@ -63,15 +63,16 @@ export function limitAlertOf(ping: Dead, refusals: number, options: AlertOptions
   const { to, maxAttempts, retryLimit, naming } = options;
   const text = `${stillLimitedText(deliver_to, refusals)}. Details: ${commandIn("status", naming)}`;
   const about = { ref: refOf(seq, naming), id, kind, deliver_to };
-  return checkRequest({
-    kind: ALERT_KIND,
-    deliver_to: to,
-    body: { text, ...about, reason: "still_limited", error: null, attempts: refusals },
-    dedup_key: `${ALERT_KIND}:limit:${id}`,
-    max_attempts: maxAttempts,
-    retry_limit: retryLimit,
-    ...ownerOf(ping),
-  });
+  return checkRequest(
+    {
+      kind: ALERT_KIND,
+      deliver_to: to,
+      body: { text, ...about, reason: "still_limited", error: null, attempts: refusals },
+      dedup_key: `${ALERT_KIND}:limit:${id}`,
+      ...ownerOf(ping),
+    },
+    { ...DEFAULT_LIMITS, maxAttempts, retryLimit },
+  );
 }
 
 /** Returns the origin of an alert that quotes this message; null if that has no tenant or user. */
@@ -109,23 +110,24 @@ export function alertsOf(
     key: string,
     { deliver_to, error }: typeof quoted,
   ): CheckedRequest =>
-    checkRequest({
-      kind: ALERT_KIND,
-      deliver_to: to,
-      body: {
-        text: text.toWellFormed(),
-        ref,
-        id: dead.id,
-        kind: dead.kind.toWellFormed(),
-        deliver_to,
-        reason,
-        error,
-        attempts: dead.attempt,
+    checkRequest(
+      {
+        kind: ALERT_KIND,
+        deliver_to: to,
+        body: {
+          text: text.toWellFormed(),
+          ref,
+          id: dead.id,
+          kind: dead.kind.toWellFormed(),
+          deliver_to,
+          reason,
+          error,
+          attempts: dead.attempt,
+        },
+        dedup_key: key,
       },
-      dedup_key: key,
-      max_attempts: maxAttempts,
-      retry_limit: retryLimit,
-    });
+      { ...DEFAULT_LIMITS, maxAttempts, retryLimit },
+    );
   const both = (key: string, first: string, more: string): ReturnType<typeof alertsOf> => ({
     first: {
       ...request(first, key, quoted),

@@ -5,9 +5,10 @@ import type { Claim, TransitionOptions } from "./transition.ts";
 
 /** Whether the `max_attempts` of a message stands for a time. */
 export function retriesForTime({ claim, policy }: TransitionOptions): boolean {
-  if (claim.retry_limit != null) return claim.retry_limit === "time";
-  // The default, SQL and earlier releases store only the number. One that is below both the kind's
-  // and the default is taken for a count.
+  if (claim.retry_limit != null && claim.limit_is_default !== 1)
+    return claim.retry_limit === "time";
+  // SQL and earlier releases store only the number. One that is below both the kind's and the
+  // default is taken for a count.
   const { retryForAttempts: ofKind } = policy;
   return ofKind !== undefined && claim.max_attempts >= Math.min(ofKind, DEFAULT_MAX_ATTEMPTS);
 }

@@ -2,7 +2,7 @@
 import type { Dispatch } from "./dispatch.ts";
 import { rawBody } from "./envelope.ts";
 import { parseOrText } from "./json.ts";
-import { type AttemptLimit, type CheckedRequest, checkRequest } from "./request.ts";
+import { type AttemptLimit, type CheckedRequest, checkRequest, DEFAULT_LIMITS } from "./request.ts";
 import { isLimit, REVIVAL_KIND } from "./revival.ts";
 import { COPY_KEY_LENGTH, FALLBACK_OF, occurrenceOf } from "./stored_text.ts";
 
@@ -26,13 +26,14 @@ export function copyOf(original: Dispatch, fallback: Fallback): CheckedRequest |
   if (fallback.sharesTransport && to === original.deliver_to) return null;
   const { expires_at, correlation_id, tenant_id, user_id, user_roles, traceparent } = original;
   return {
-    ...checkRequest({
-      kind: fallback.kind,
-      deliver_to: fallback.to ?? fallback.kind,
-      dedup_key: FALLBACK_OF + original.id,
-      max_attempts: fallback.maxAttempts,
-      retry_limit: fallback.retryLimit,
-    }),
+    ...checkRequest(
+      {
+        kind: fallback.kind,
+        deliver_to: fallback.to ?? fallback.kind,
+        dedup_key: FALLBACK_OF + original.id,
+      },
+      { ...DEFAULT_LIMITS, ...fallback },
+    ),
     // Stored values are not checked again: an earlier release may have had other limits.
     deliver_to: to,
     body: bodyFor(to, original),

@@ -47,6 +47,7 @@ const FIELDS = {
   metadata: [],
   traceparent: ["given", "unlisted", "added"],
   retry_limit: ["given", "unlisted", "added"],
+  limit_is_default: ["given", "unlisted", "added"],
 } as const satisfies Record<keyof Dispatch, readonly Trait[]>;
 
 type Field = keyof Dispatch;

@@ -72,6 +72,7 @@ export interface CheckedRequest extends Origin {
   readonly ack_required: boolean;
   readonly max_attempts: number;
   readonly retry_limit: "count" | "time" | null;
+  readonly limit_is_default: 1 | null;
   readonly expires_at: number | null;
   readonly not_before: number | null;
   /**
@@ -91,8 +92,8 @@ export interface CheckedRequest extends Origin {
 /** The limit that a route gives its new messages. */
 export interface AttemptLimit {
   readonly maxAttempts: number;
-  /** What that number stands for. It is `unknown` if nobody chose it, and the runner then decides. */
-  readonly retryLimit?: "count" | "time" | "unknown" | undefined;
+  /** What that number stands for. It is absent if nobody chose the number. */
+  readonly retryLimit?: "count" | "time" | undefined;
 }
 
 /** Limits of a request. The settings may change them; the library uses the defaults. */
@@ -182,6 +183,7 @@ export function checkRequest(
     ack_required: ackRequired,
     max_attempts: attemptsField(request.max_attempts ?? limits.maxAttempts),
     retry_limit: retryLimitField(request, limits),
+    limit_is_default: (request.max_attempts ?? limits.retryLimit) === undefined ? 1 : null,
     expires_at: expiresAt,
     not_before: notBefore,
     session_id: optionalText(request.session_id, "session_id"),
@@ -294,8 +296,8 @@ function retryLimitField(request: EnqueueRequest, limits: AttemptLimit): "count"
       "retry_limit must be count, time or unknown",
       "the number of attempts is max_attempts",
     );
-  const limit = request.max_attempts == null ? (limits.retryLimit ?? "unknown") : given;
-  return limit === "unknown" ? null : limit;
+  if (request.max_attempts == null) return limits.retryLimit ?? "count";
+  return given === "unknown" ? null : given;
 }
 
 function timeField(value: unknown, field: string): number | null {

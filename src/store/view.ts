@@ -9,7 +9,7 @@ import type { Status } from "../core/lifecycle.ts";
 /** A message as lists show it: without payload and tokens. */
 export type Listed = Omit<
   Dispatch,
-  "payload" | "ack_token" | "lock_token" | "traceparent" | "retry_limit"
+  "payload" | "ack_token" | "lock_token" | "traceparent" | "retry_limit" | "limit_is_default"
 >;
 
 /**

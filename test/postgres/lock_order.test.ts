@@ -56,6 +56,33 @@ describe.each(["account:1", "user:1"])("with the ordering key %s", (ordering_key
     expect([own, await batch]).toEqual(["ok", "ok"]);
   });
 
+  test("a batch keeps none of its ordering keys while it waits for another", async () => {
+    await using world = await PostgresWorld.open();
+    const program = await world.begin();
+    const later = { ordering_key: `${ordering_key}0`, dedup_key: "a", on_duplicate: "replace" };
+    await callEnqueue(program, later);
+    const batch = resultOf(world.enqueueAll([later, { ordering_key }]));
+    await untilAwaited(program);
+    const own = await resultOf(steps.enqueue(program));
+    await program.run("COMMIT");
+    expect([own, await batch]).toEqual(["ok", "ok"]);
+  });
+
+  test.each([15, 16, 70])("what 0.8.0 allowed commits beside %d replacements", async (count) => {
+    await using world = await PostgresWorld.open();
+    const [program, neighbour] = [await world.begin(), await world.begin()];
+    for (let n = 0; n < count; n++)
+      await callEnqueue(neighbour, { ordering_key: "x", dedup_key: "x", on_duplicate: "replace" });
+    const [first, second] =
+      ordering_key === "user:1" ? [steps.cancel, steps.enqueue] : [steps.enqueue, steps.cancel];
+    await first(program);
+    const other = resultOf(steps.replace(neighbour));
+    await untilAwaited(program);
+    const own = await resultOf(second(program));
+    await program.run("COMMIT");
+    expect([own, await other]).toEqual(["ok", "ok"]);
+  });
+
   test.each(["cancel", "enqueue"])("the caller's lock_timeout ends a wait for %s", async (step) => {
     await using world = await PostgresWorld.open();
     const [holder, program] = [await world.begin(), await world.begin()];

@@ -20,9 +20,11 @@ export interface Dispatch {
     readonly max_attempts: number;
     /**
      * Whether `max_attempts` was set as a count, or stands for the time of `retry_for`. Null for a
-     * message with the default limit, from SQL, or from a release before 0.8.0. Lists omit it.
+     * message from SQL or from a release before 0.8.0. Lists omit it.
      */
     readonly retry_limit?: "count" | "time" | null | undefined;
+    /** 1 if nobody chose the limit, so that the runner's `retry_for` applies. Lists omit it. */
+    readonly limit_is_default?: 1 | null | undefined;
     /** Due time of a pending row; end of the lease of a delivering one. */
     readonly next_attempt_at: number;
     readonly ack_required: number;

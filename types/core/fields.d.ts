@@ -45,6 +45,7 @@ declare const FIELDS: {
     readonly metadata: readonly [];
     readonly traceparent: readonly ["given", "unlisted", "added"];
     readonly retry_limit: readonly ["given", "unlisted", "added"];
+    readonly limit_is_default: readonly ["given", "unlisted", "added"];
 };
 type Field = keyof Dispatch;
 /** The names of the fields that have a trait. */

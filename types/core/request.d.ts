@@ -58,6 +58,7 @@ export interface CheckedRequest extends Origin {
     readonly ack_required: boolean;
     readonly max_attempts: number;
     readonly retry_limit: "count" | "time" | null;
+    readonly limit_is_default: 1 | null;
     readonly expires_at: number | null;
     readonly not_before: number | null;
     /**
@@ -76,8 +77,8 @@ export interface CheckedRequest extends Origin {
 /** The limit that a route gives its new messages. */
 export interface AttemptLimit {
     readonly maxAttempts: number;
-    /** What that number stands for. It is `unknown` if nobody chose it, and the runner then decides. */
-    readonly retryLimit?: "count" | "time" | "unknown" | undefined;
+    /** What that number stands for. It is absent if nobody chose the number. */
+    readonly retryLimit?: "count" | "time" | undefined;
 }
 /** Limits of a request. The settings may change them; the library uses the defaults. */
 export interface RequestLimits extends AttemptLimit {

@@ -3,7 +3,7 @@ import { type Backoff } from "./backoff.js";
 import type { Dispatch, Outcome, Report } from "./dispatch.js";
 import type { Reason, Status } from "./lifecycle.js";
 /** The fields of a claimed row that decide the move. Times are epoch seconds. */
-export interface Claim extends Pick<Dispatch, "retry_limit"> {
+export interface Claim extends Pick<Dispatch, "retry_limit" | "limit_is_default"> {
     readonly attempt: number;
     readonly max_attempts: number;
     readonly ack_required: number;
@@ -18,7 +18,7 @@ export interface Policy {
     readonly backoff: Backoff;
     /** What a fault costs. `wait`: nothing. `fail`: a failed attempt. */
     readonly onConfigError: "wait" | "fail";
-    /** The attempts of the kind's `retry_for`, if it has one. Only for rows without `retry_limit`. */
+    /** The attempts of the kind's `retry_for`, if it has one. Only for a default or unknown limit. */
     readonly retryForAttempts?: number | undefined;
 }
 /** The new values of a row that is settled. Times are epoch seconds. */

@@ -6,7 +6,7 @@ import type { Failure, UnreadGroup } from "../diagnostics/shares.js";
 import type { Apart, Explainable, Situation } from "../diagnostics/waiting_cause.js";
 import type { Status } from "../core/lifecycle.js";
 /** A message as lists show it: without payload and tokens. */
-export type Listed = Omit<Dispatch, "payload" | "ack_token" | "lock_token" | "traceparent" | "retry_limit">;
+export type Listed = Omit<Dispatch, "payload" | "ack_token" | "lock_token" | "traceparent" | "retry_limit" | "limit_is_default">;
 /**
  * A filter. A store refuses `search` and `error`, which `app/messages/search.ts` matches.
  */

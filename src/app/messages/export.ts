@@ -1,5 +1,4 @@
 /** Turns stored messages back into the lines of a batch. */
-import { DEFAULT_MAX_ATTEMPTS } from "../../core/backoff.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
 import { rawBody } from "../../core/envelope.ts";
 import { PENDING_FILTERS } from "../../core/filters.ts";
@@ -89,9 +88,6 @@ function requestOf(row: Listing["row"], original: Original, now: number): Enqueu
   // After an attempt, the due time is that of a backoff or a lease, which nobody asked for.
   const isScheduled = PENDING_FILTERS.scheduled.some((it) => it === shortReason(row.reason_code));
   const ifAhead = (time: number | null): number | null => ((time ?? 0) > now ? time : null);
-  // Releases before 0.8.0 refuse `retry_limit`, so the default number is exported without it.
-  const limit =
-    original.retry_limit ?? (row.max_attempts === DEFAULT_MAX_ATTEMPTS ? "count" : "unknown");
   return {
     kind: row.kind,
     deliver_to: row.deliver_to,
@@ -100,7 +96,7 @@ function requestOf(row: Listing["row"], original: Original, now: number): Enqueu
     ordering_key: row.ordering_key,
     ack_required: row.ack_required === 0 ? null : true,
     max_attempts: row.max_attempts,
-    retry_limit: limit === "count" ? null : limit,
+    retry_limit: original.retry_limit === "count" ? null : (original.retry_limit ?? "unknown"),
     not_before: isScheduled ? ifAhead(row.next_attempt_at) : null,
     expires_at: ifAhead(row.expires_at),
     session_id: row.session_id,

@@ -10,7 +10,7 @@ export interface PreparedRequest extends Omit<CheckedRequest, "asked"> {
   readonly id: string;
   readonly ack_token: string | null;
   readonly signal_id: string;
-  /** Also carries the value that `outbox.retry_limit_in` reads. */
+  /** Also carries the values that `outbox.retry_limit_in` and `outbox.limit_is_default_in` read. */
   readonly asked: readonly string[];
 }
 
@@ -21,7 +21,11 @@ export function prepareRequest(request: CheckedRequest, entropy: Entropy): Prepa
     id: entropy.id(),
     ack_token: request.ack_required ? entropy.token() : null,
     signal_id: entropy.signalId(),
-    asked: [...request.asked, `retry_limit=${request.retry_limit}`],
+    asked: [
+      ...request.asked,
+      `retry_limit=${request.retry_limit}`,
+      `limit_is_default=${request.limit_is_default}`,
+    ],
   };
 }
 
@@ -94,8 +98,7 @@ export function keysOf(requests: readonly PreparedRequest[]): string[] {
   }
   return Array.from(keys, (key) => Buffer.from(key))
     .toSorted((a, b) => a.compare(b))
-    .map(String)
-    .toSorted((a, b) => Number(a.startsWith("dedup ")) - Number(b.startsWith("dedup ")));
+    .map(String);
 }
 
 /** A statement of this size ends long before its deadline. */

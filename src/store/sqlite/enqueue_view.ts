@@ -15,12 +15,16 @@ function insertInto(view: string, fields: readonly string[]): string {
   SELECT ${fields.map((field) => `value ->> '${field}'`).join()} FROM json_each(?) ORDER BY key`;
 }
 
-const INSERT = insertInto("dispatch_request", FIELDS);
-/** Such a client cannot migrate the file, so it may still be that of an earlier release. */
-const INSERT_UNMIGRATED = insertInto(
-  "dispatch_enqueue_dedup",
-  FIELDS.filter((field) => field !== "retry_limit"),
-);
+/** Newest first. Such a client cannot migrate the file, so it may be that of an earlier release. */
+const INSERTS = [
+  insertInto("dispatch_request", [...FIELDS, "limit_is_default"]),
+  insertInto("dispatch_request", FIELDS),
+  insertInto(
+    "dispatch_enqueue_dedup",
+    FIELDS.filter((field) => field !== "retry_limit"),
+  ),
+];
+const UNMIGRATED = /no such table: main\.dispatch_request|no column named limit_is_default/;
 
 const PAIRS = EXISTING_FIELDS.map((field) => `'${field}', o.${field}`);
 /** Finds each new message, or the one that holds its dedup key. */
@@ -41,12 +45,14 @@ export async function enqueueThroughView(
     on_duplicate: request.replaces === "key" ? "replace" : null,
   }));
   const values = [JSON.stringify(given)];
-  try {
-    await query(INSERT, values);
-  } catch (error) {
-    const cause = error instanceof OutboxError ? error.cause : error;
-    if (!String(cause).includes("no such table: main.dispatch_request")) throw error;
-    await query(INSERT_UNMIGRATED, values);
+  for (const insert of INSERTS) {
+    try {
+      await query(insert, values);
+      break;
+    } catch (error) {
+      const cause = error instanceof OutboxError ? error.cause : error;
+      if (insert === INSERTS.at(-1) || !UNMIGRATED.test(String(cause))) throw error;
+    }
   }
   const keys = given.map(({ id, dedup_key }) => [id, dedup_key]);
   const { rows } = await query(SELECT, [JSON.stringify(keys)]);

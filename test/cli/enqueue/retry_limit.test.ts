@@ -26,13 +26,13 @@ const MESSAGES = [
   { kind: "counted", body: {} },
   { kind: "plain", body: {} },
 ] as const;
-const LIMITS = ["7 time", "7 count", "20 count", "8 null"];
+const LIMITS = ["7 time", "7 count", "20 count", "8 count by default"];
 
 async function limitsIn(outbox, filter = {}) {
   const limits = [];
   for (const { id } of (await outbox.list(filter)).toReversed()) {
-    const { max_attempts, retry_limit } = await outbox.get(id);
-    limits.push(`${max_attempts} ${retry_limit}`);
+    const { max_attempts, retry_limit, limit_is_default } = await outbox.get(id);
+    limits.push(`${max_attempts} ${retry_limit}${limit_is_default ? " by default" : ""}`);
   }
   return limits;
 }
@@ -88,7 +88,12 @@ describe.each([...ENGINES])("%s", (engine) => {
     await app.outbox().enqueue(app.db, "timed", {});
     for (const flags of [[], ["--max-attempts", "8"], ["--config", config]])
       await app.cli("enqueue", "--kind", "timed", "--to", "d", ...flags);
-    expect(await app.limits()).toEqual(["8 null", "8 null", "8 count", "8 count"]);
+    expect(await app.limits()).toEqual([
+      "8 count by default",
+      "8 count by default",
+      "8 count",
+      "8 count",
+    ]);
     expect(await app.run("ls --export")).not.toContain("retry_limit");
     const worker = app.outbox({ timed: { retry_for: "3d", backoff: { base: "10m" } } });
     const runs = [0, 0, 0, 0];
@@ -99,6 +104,24 @@ describe.each([...ENGINES])("%s", (engine) => {
     while (Math.min(...runs) < 2) await worker.drain({ timed }, { on_event() {} });
     const messages = await worker.list({ oldest_first: true });
     expect(messages.map(({ attempt }) => attempt)).toEqual([1, 1, 2, 2]);
+  });
+
+  test("an export tells the default limit from that of SQL, also after a move", async () => {
+    await using app = await shop(engine);
+    await app.outbox().enqueue(app.db, "k", {});
+    await app.sql(
+      engine === "sqlite"
+        ? "INSERT INTO dispatch_enqueue (kind, deliver_to) VALUES ('k', 'd')"
+        : `SELECT ${app.schema}.enqueue('k', 'd')`,
+    );
+    await app.run("enqueue --source other --kind k --to d");
+    await app.run("purge --source other --status pending");
+    await app.run("move --all --into other");
+    await app.run("purge --all");
+    await app.run("move --all --source other --into default");
+    const lines = (await app.run("ls --export")).trim().split("\n");
+    expect(lines.map((line) => JSON.parse(line).retry_limit)).toEqual([undefined, "unknown"]);
+    expect(await app.limits()).toEqual(["8 count by default", "8 null"]);
   });
 
   test("a fallback copy and an alert have the limit of their own route", async () => {
@@ -151,11 +174,14 @@ describe("an asynchronous SQLite client", () => {
     expect(await limitsIn(outbox)).toEqual([...LIMITS, "7 time"]);
   });
 
-  test("still enqueues into a file of 0.7.0", async () => {
-    using db = recorded("1ac61d77");
+  test.each([
+    ["1ac61d77", "7 null"],
+    ["a41a6376", "7 time"],
+  ])("still enqueues into a file of %s", async (release, limit) => {
+    using db = recorded(release);
     const outbox = createOutbox(db, { kinds: KINDS });
     await outbox.enqueue(clientOf(db), "timed", {});
     await outbox.install();
-    expect(await limitsIn(outbox, { kind: "timed" })).toEqual(["7 null"]);
+    expect(await limitsIn(outbox, { kind: "timed" })).toEqual([limit]);
   });
 });

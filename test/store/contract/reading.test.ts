@@ -46,6 +46,7 @@ forEachEngine((open) => {
       lock_token: undefined,
       traceparent: undefined,
       retry_limit: undefined,
+      limit_is_default: undefined,
     };
     const listed: unknown = await world.store.list(ALL);
     expect(listed).toEqual([{ ...row, ...hidden, ...FREE }]);

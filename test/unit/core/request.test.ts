@@ -32,7 +32,8 @@ function refusal(
 describe("checkRequest()", () => {
   test("fills in defaults for omitted fields", () => {
     expect(checkRequest(LEAST)).toEqual({
-      retry_limit: null,
+      retry_limit: "count",
+      limit_is_default: 1,
       kind: "ping",
       deliver_to: "seat-1",
       body: "{}",
@@ -74,6 +75,7 @@ describe("checkRequest()", () => {
     };
     expect(checkRequest(request)).toEqual({
       retry_limit: "count",
+      limit_is_default: null,
       ...request,
       body: '{"a":1}',
       asked: new Set(Object.keys(request)),

@@ -63,6 +63,10 @@ CREATE FUNCTION outbox.retry_limit_in(asked text[]) RETURNS text LANGUAGE sql IM
     WHEN 'retry_limit=time' = ANY (asked) THEN 'time' END
 $$;
 
+CREATE FUNCTION outbox.limit_is_default_in(asked text[]) RETURNS integer LANGUAGE sql IMMUTABLE AS $$
+  SELECT CASE WHEN 'limit_is_default=1' = ANY (asked) THEN 1 END
+$$;
+
 -- Inserts a checked request. Returns null if a unique value exists.
 CREATE FUNCTION outbox.insert_row(
   r outbox.request, now float8, due_at float8, traceparent text, released bigint
@@ -75,13 +79,14 @@ BEGIN
     id, kind, deliver_to, payload, dedup_key, ordering_key, max_attempts, next_attempt_at,
     ack_required, ack_token, session_id, schedule_run_id, tenant_id, user_id, user_roles,
     correlation_id, created_at, updated_at, expires_at, reason_summary, ready, is_later,
-    enqueued_by, traceparent, dedup_released, retry_limit)
+    enqueued_by, traceparent, dedup_released, retry_limit, limit_is_default)
   VALUES (
     r.id, r.kind, r.deliver_to, outbox.envelope(r, now), r.dedup_key, r.ordering_key,
     r.max_attempts, due_at, (r.ack_token IS NOT NULL)::integer, r.ack_token, r.session_id,
     r.schedule_run_id, r.tenant_id, r.user_id, r.user_roles, r.correlation_id, now, now,
     r.expires_at, 'enqueued kind=' || r.kind, r.ordering_key IS NULL, due_at > now,
-    outbox.caller(), outbox.valid_traceparent(traceparent), released, outbox.retry_limit_in(r.asked))
+    outbox.caller(), outbox.valid_traceparent(traceparent), released, outbox.retry_limit_in(r.asked),
+    outbox.limit_is_default_in(r.asked))
   ON CONFLICT DO NOTHING
   RETURNING id, seq, 'created', status, attempt, next_attempt_at, expires_at, ack_token,
     '{}'::text[]
@@ -408,12 +413,13 @@ BEGIN
       id, kind, deliver_to, payload, ordering_key, max_attempts, next_attempt_at, ack_required,
       ack_token, session_id, schedule_run_id, tenant_id, user_id, user_roles, correlation_id,
       created_at, updated_at, expires_at, reason_summary, ready, is_later, enqueued_by, traceparent,
-      dedup_key, retry_limit)
+      dedup_key, retry_limit, limit_is_default)
     SELECT (r).id, (r).kind, (r).deliver_to, outbox.envelope(r, now), (r).ordering_key,
       (r).max_attempts, due_at, ((r).ack_token IS NOT NULL)::integer, (r).ack_token, (r).session_id,
       (r).schedule_run_id, (r).tenant_id, (r).user_id, (r).user_roles, (r).correlation_id, now, now,
       (r).expires_at, 'enqueued kind=' || (r).kind, (r).ordering_key IS NULL, due_at > now,
-      outbox.caller(), traceparent, (r).dedup_key, outbox.retry_limit_in((r).asked)
+      outbox.caller(), traceparent, (r).dedup_key, outbox.retry_limit_in((r).asked),
+      outbox.limit_is_default_in((r).asked)
     FROM checked, LATERAL (SELECT least(greatest((r).not_before, now), (r).expires_at)) due (due_at)
     ORDER BY at
     ON CONFLICT (dedup_key, dedup_released) WHERE dedup_key IS NOT NULL DO NOTHING

@@ -101,5 +101,5 @@ BEGIN
     NEW.expires_at, NEW.not_before, NEW.ordering_key, NEW.session_id, NEW.schedule_run_id,
     NEW.emitter_role, NEW.tenant_id, NEW.user_id, NEW.user_roles, NEW.correlation_id,
     NEW.on_duplicate, NEW.dedup_window_seconds, NEW.traceparent);
-  UPDATE dispatch_outbox SET retry_limit = NEW.retry_limit WHERE id = NEW.id;
+  UPDATE dispatch_outbox SET retry_limit = NEW.retry_limit, limit_is_default = NEW.limit_is_default WHERE id = NEW.id;
 END;

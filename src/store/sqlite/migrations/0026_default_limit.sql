@@ -1,0 +1,1 @@
+ALTER TABLE main.dispatch_outbox ADD COLUMN limit_is_default INTEGER;

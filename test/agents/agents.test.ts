@@ -27,7 +27,7 @@ async function expectPingAtReset(seat: Seat, text: string): Promise<void> {
 
 test("the reference names the tested versions", () => {
   for (const version of Object.values(dependencies))
-    expect(textOf(REFERENCE)).toContain(` ${version} `);
+    expect(textOf(REFERENCE)).toContain(` ${version.split("@").at(-1)} `);
 });
 
 describe.each([CLAUDE, CODEX, GEMINI, OPENCODE])("$name", (program) => {

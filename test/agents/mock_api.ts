@@ -3,7 +3,7 @@
 export type Api = "responses" | "gemini" | "messages" | "chat";
 
 /** `tool` asks to run a command, and `slow` streams for a while. Both apply to one request. */
-export type Mode = "ok" | "limit" | "tool" | "slow";
+export type Mode = "ok" | "limit" | "error" | "tool" | "slow";
 
 interface Turn {
   readonly role?: string;
@@ -24,12 +24,22 @@ type Words = AsyncIterable<string>;
 
 export const COMMAND = "touch approved.txt";
 
+/** On its default model, Gemini CLI first asks how hard the task is. */
+const ROUTING = JSON.stringify({
+  reasoning: "Hard.",
+  model_choice: "pro",
+  complexity_reasoning: "Hard.",
+  complexity_score: 99,
+});
+
 export class MockApi implements Disposable {
   mode: Mode = "ok";
   /** The mode after the next answer. */
   next: Mode = "ok";
   reply = "All done.";
   command = COMMAND;
+  /** The answer in the mode `error`. */
+  error = { code: 400, message: "The request is not valid." };
   /** How long a refusal takes. */
   refusalMs = 0;
   /** When the limit ends, in epoch seconds. It is in the middle of a minute. */
@@ -67,9 +77,14 @@ export class MockApi implements Disposable {
     if (isTurn) this.requests.push(userTexts(body));
     if (mode === "limit")
       return Bun.sleep(this.refusalMs).then(() => refusal(this.#api, this.resetsAt));
+    if (mode === "error")
+      return Response.json(
+        { type: "error", error: this.error },
+        { status: this.error.code, headers: { "x-should-retry": "false" } },
+      );
     if (isTurn) [this.mode, this.next] = [this.next, "ok"];
     if (this.#api === "gemini" && !request.url.includes("stream"))
-      return Response.json(candidate({ text: "{}" }, "STOP"));
+      return Response.json(candidate({ text: ROUTING }, "STOP"));
     const events = STREAMS[this.#api](
       mode === "tool" ? null : words(isTurn ? this.reply : "{}", mode),
       this.command,

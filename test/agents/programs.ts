@@ -16,12 +16,11 @@ export interface Program {
   readonly files: (url: string, project: string) => Readonly<Record<string, string | object>>;
 }
 
-export const CLAUDE: Program = {
+const DEFAULT_CLAUDE: Program = {
   name: "claude",
   api: "messages",
   path: `@anthropic-ai/claude-code-linux-${process.arch}/claude`,
-  flags: "--permission-mode default",
-  ready: "for shortcuts",
+  ready: "❯\u00a0",
   env: (url) => ({
     ANTHROPIC_BASE_URL: url,
     CLAUDE_CODE_OAUTH_TOKEN: "invented",
@@ -31,11 +30,8 @@ export const CLAUDE: Program = {
   files: (_, project) => ({
     ".claude.json": {
       hasCompletedOnboarding: true,
-      theme: "dark",
       projects: { [project]: { hasTrustDialogAccepted: true } },
     },
-    // Only then does it show a limit menu.
-    ".claude/settings.json": { autoContinueAtUsageLimit: false },
   }),
 };
 
@@ -45,10 +41,10 @@ export const CODEX: Program = {
   path: "@openai/codex/bin/codex.js",
   ready: "for agents",
   env: () => ({ MOCK_KEY: "invented" }),
-  files: (url) => ({
+  files: (url, project) => ({
     ".codex/config.toml": `model_provider = "mock"
 check_for_update_on_startup = false
-approval_policy = "on-request"
+projects."${project}".trust_level = "trusted"
 analytics = { enabled = false }
 features = { plugins = false, apps = false, daemon_updates = false }
 model_providers.mock = { name = "mock", base_url = "${url}/v1", env_key = "MOCK_KEY", wire_api = "responses" }
@@ -56,7 +52,7 @@ model_providers.mock = { name = "mock", base_url = "${url}/v1", env_key = "MOCK_
   }),
 };
 
-export const GEMINI: Program = {
+const DEFAULT_GEMINI: Program = {
   name: "gemini",
   api: "gemini",
   path: "@google/gemini-cli/bundle/gemini.js",
@@ -67,10 +63,39 @@ export const GEMINI: Program = {
     ".gemini/settings.json": {
       general: { enableAutoUpdate: false, enableAutoUpdateNotification: false },
       privacy: { usageStatisticsEnabled: false },
-      model: { name: "gemini-2.5-pro" },
       security: { auth: { selectedType: "gemini-api-key" } },
     },
   }),
+};
+
+/** It asks before it runs a command, and shows a limit menu. */
+export const CLAUDE: Program = {
+  ...DEFAULT_CLAUDE,
+  flags: "--permission-mode default",
+  ready: "for shortcuts",
+  files: (url, project) => ({
+    ...DEFAULT_CLAUDE.files(url, project),
+    ".claude/settings.json": { autoContinueAtUsageLimit: false },
+  }),
+};
+
+/** With a chosen model, its limit menu has the option "Keep trying". */
+export const GEMINI: Program = {
+  ...DEFAULT_GEMINI,
+  env: (url) => ({ ...DEFAULT_GEMINI.env(url), GEMINI_MODEL: "gemini-2.5-pro" }),
+};
+
+/**
+ * The watched agents with their default settings and model, apart from the login and what keeps
+ * them offline. The older versions are about three months older.
+ */
+export const WITH_DEFAULTS: Readonly<Record<string, Program>> = {
+  claude: DEFAULT_CLAUDE,
+  codex: CODEX,
+  gemini: DEFAULT_GEMINI,
+  "older claude": { ...DEFAULT_CLAUDE, path: `older-claude/node_modules/${DEFAULT_CLAUDE.path}` },
+  "older codex": { ...CODEX, path: "older-codex/bin/codex.js" },
+  "older gemini": { ...DEFAULT_GEMINI, path: "older-gemini/bundle/gemini.js" },
 };
 
 export const OPENCODE: Program = {

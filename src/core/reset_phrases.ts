@@ -20,9 +20,9 @@ const BREAKS = 4;
 
 /**
  * Yields each reset time in a form that `parseTime` accepts, unless it is invalid.
- * @example [...resetPhrases("Limit reached · resets 2:10pm · progress saved")] → ["2:10pm"]
+ * @example [...resetPhrases("Limit reached · resets 2:10pm · progress saved")][0].time → "2:10pm"
  */
-export function* resetPhrases(output: string): Generator<string> {
+export function* resetPhrases(output: string): Generator<Phrase> {
   const text = plainText(output);
   const cues = new RegExp(
     `(?<![a-z_]|connection\\s)(?:(${wrappable(ANNOUNCEMENTS)})|${wrappable(VERBS)})`,
@@ -38,7 +38,7 @@ export function* resetPhrases(output: string): Generator<string> {
     const [longest] = unwrapped(window, BREAKS)
       .flatMap((rest) => phraseAt(rest, words, announcement !== undefined, patterns) ?? [])
       .toSorted((one, other) => other.length - one.length);
-    if (longest !== undefined) yield longest.time;
+    if (longest !== undefined) yield longest;
   }
 }
 
@@ -97,6 +97,8 @@ function timePatterns(): Patterns {
 
 interface Phrase {
   readonly time: string;
+  /** Whether it is a duration. */
+  readonly isWait: boolean;
   /** How many characters of the text it covers, without white space. */
   readonly length: number;
 }
@@ -116,6 +118,7 @@ function phraseAt(text: string, cue: string, isPlain: boolean, patterns: Pattern
   const take = (pattern: RegExp): string => cut(pattern.exec(rest)?.[0].length ?? 0);
   const phrase = (time: string): Phrase => ({
     time: time.replaceAll("\n", " "),
+    isWait: false,
     length: text.slice(0, text.length - rest.length).replace(/\s/g, "").length,
   });
   const link = take(/^[\s_-]?(?:at|on|in|after|until|for)?(?![a-z])["']?\s?[:=]?\s?["']?/i);
@@ -131,7 +134,8 @@ function phraseAt(text: string, cue: string, isPlain: boolean, patterns: Pattern
   // The start of a time alone would be too early, so an unknown rest is added and rejected.
   const withRest = (time: string, unknown: RegExp): Phrase =>
     phrase(time + (unknown.exec(rest)?.[0] ?? ""));
-  if (duration !== "") return withRest(`in ${duration}`, /^\d+|^,? \d+ (?:month|year)/i);
+  if (duration !== "")
+    return { ...withRest(`in ${duration}`, /^\d+|^,? \d+ (?:month|year)/i), isWait };
   const day = take(patterns.day);
   const clock = take(patterns.clock);
   if (day + clock === "") return null;

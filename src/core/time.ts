@@ -89,7 +89,7 @@ const LAST_NOTICE = "pass only the latest notice";
 /** Returns null if the text has no reset phrase. */
 function findReset(text: string, context: TimeContext): Reset | null {
   let first: (Reset & { readonly phrase: string }) | null = null;
-  for (const phrase of new Set(resetPhrases(text))) {
+  for (const phrase of new Set(Array.from(resetPhrases(text), ({ time }) => time))) {
     const next = { ...readWhole(phrase, context, true), phrase };
     if (first === null || covers(next, first)) first = next;
     else if (!covers(first, next))

@@ -68,6 +68,11 @@ const LAYERS: readonly Layer[] = [
   { files: POSTGRES, may: [...BASE, STORE, POSTGRES], why: "an engine uses only its driver" },
   { files: folders("store"), may: [...BASE, folders("store")], why: "the store only stores" },
   {
+    files: folders("transport/screen"),
+    may: [...BASE, folders("transport/screen")],
+    why: "reading a screen needs no tmux",
+  },
+  {
     files: folders("transport"),
     may: [...BASE, folders("transport"), /^bun$/],
     why: "a transport knows neither the store nor the settings",

@@ -3,14 +3,15 @@ import type { Dispatch } from "../../core/dispatch.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { errorText } from "../../core/format.ts";
 import type { Settings } from "../../settings/settings.ts";
-import { WATCHED } from "../../transport/tmux/program_names.ts";
-import { Server } from "../../transport/tmux/server.ts";
+import { agentNamed } from "../../transport/screen/agents.ts";
 import type { Context } from "../context.ts";
 import { databaseOf } from "../database/databases.ts";
 import { openOptions, withStore } from "../database/open.ts";
 import { checksumOf } from "./pings.ts";
-import { asUnderCron, routeEnv } from "./route.ts";
-import { inEachDatabase, stepFor, type Watched, watchedPanes } from "./watch.ts";
+import { asUnderCron } from "./route.ts";
+import { stepFor } from "./steps.ts";
+import { timingFor } from "./timing.ts";
+import { inEachDatabase, lookAtPanes, type Watched } from "./watch.ts";
 
 export interface AgentState {
   /** Such as `work:0.1`. */
@@ -27,8 +28,7 @@ export async function agentStates(
   context: Context,
   settings: Settings,
 ): Promise<AgentState[] | string> {
-  const server = new Server(routeEnv(asUnderCron(context).env, settings));
-  const panes = await watchedPanes(server, settings).catch(errorText);
+  const panes = await lookAtPanes(asUnderCron(context), settings).catch(errorText);
   if (typeof panes === "string") return panes;
   const agents = panes.filter(({ agent }) => agent !== null);
   const pinged = agents.filter(({ latest }) => latest !== null);
@@ -53,14 +53,15 @@ function stateOf(
   row: Dispatch | undefined,
   database: string,
 ): AgentState {
-  const { withdraws, ends, ping, elsewhereAt } = stepFor(context, pane, row, database);
+  const timing = timingFor(context, pane.agent);
+  const { withdraws, ends, ping, elsewhereAt } = stepFor(timing, pane, row, database);
   const isPending = row?.status === "pending" && withdraws === undefined;
   const runningAt = row?.status === "delivering" ? row.updated_at : null;
   const next_ping_at = ping?.dueAt ?? elsewhereAt ?? (isPending ? row.next_attempt_at : runningAt);
   const isLimited = next_ping_at !== null || pane.seen?.conversation.notice !== undefined;
   return {
     pane: pane.name,
-    agent: WATCHED.get(pane.agent?.program ?? "") ?? "",
+    agent: agentNamed(pane.agent?.program)?.name ?? "",
     state: ends === "cancelled" ? ends : isLimited ? "limited" : "no_limit",
     next_ping_at,
   };

@@ -7,17 +7,10 @@ import { Pane } from "../../transport/tmux/pane.ts";
 import { ONLY_A_SHELL } from "../../transport/tmux/receiver.ts";
 import type { Context } from "../context.ts";
 import { databaseOf } from "../database/databases.ts";
-import {
-  LATEST,
-  type Latest,
-  limitOf,
-  namesSameTime,
-  parseLatest,
-  progressSince,
-  resetOf,
-  STALE_S,
-} from "./limits.ts";
+import { limitOf, namesSameTime, progressSince, STALE_S } from "./limits.ts";
+import { isOpen, latestIn, recordEnd, recordPing } from "./pane_record.ts";
 import { checksumOf, keyAfter } from "./pings.ts";
+import { resetOf } from "./timing.ts";
 
 export interface LimitInPane {
   readonly limit: Limit;
@@ -26,24 +19,27 @@ export interface LimitInPane {
   /** Set if the usual dedup key, of the seat and the reset, would be wrong. */
   readonly key: string | undefined;
   /** Lets later calls and the watcher find the ping. */
-  readonly remember: (ping: Answer, key: string) => void;
+  readonly remember: (ping: Answer, key: string) => Promise<void>;
 }
 
 /**
  * Returns the same limit at every call, for as long as the agent stands there.
  * @throws OutboxError `no`, `usage`
  */
-export function limitInPane(context: Context, settings: Settings, seat: string): LimitInPane {
-  const pane = new Pane(seat, { ...context.env, ...policyFor(settings, REVIVAL_KIND)?.env });
+export async function limitInPane(
+  context: Context,
+  settings: Settings,
+  seat: string,
+): Promise<LimitInPane> {
+  const pane = await Pane.find(seat, { ...context.env, ...policyFor(settings, REVIVAL_KIND)?.env });
   const refusal = (why: string): OutboxError =>
     new OutboxError("no", `tmux ${seat}: ${why}`, "use --reset-in or --reset-epoch");
-  const [seen, now] = [pane.see(), context.clock.now()];
+  const [seen, now] = [await pane.see(), context.clock.now()];
   if (seen === null) throw refusal(ONLY_A_SHELL);
-  const latest = parseLatest(pane.format(`#{${LATEST}}`));
-  const progress = latest && latest.ended !== "over" && progressSince(latest.limit, seen, now);
+  const latest = await latestIn(pane);
+  const progress = isOpen(latest) && progressSince(latest.limit, seen, now);
   const { notice } = seen.conversation;
-  if (latest && progress === "answered")
-    pane.set(LATEST, JSON.stringify({ ...latest, ended: "over" }));
+  if (latest && progress === "answered") await recordEnd(pane, latest, "over");
   if (notice === undefined)
     throw refusal("the pane shows no rate limit notice after its last answer");
   const lateS = ({ reset }: Limit): number => (now - reset <= STALE_S ? now - reset : 0);
@@ -51,7 +47,7 @@ export function limitInPane(context: Context, settings: Settings, seat: string):
     const { limit, key } = latest;
     const isCurrent = namesSameTime(limit, seen.conversation) && now - limit.reset <= STALE_S;
     if (isCurrent || limit.notice === notice.mark)
-      return { limit, lateS: lateS(limit), key, remember() {} };
+      return { limit, lateS: lateS(limit), key, async remember() {} };
   }
   const reset = resetOf(context, notice.time, seen.agent, STALE_S);
   if (reset === null) throw refusal("the pane has a rate limit notice without a time");
@@ -63,6 +59,6 @@ export function limitInPane(context: Context, settings: Settings, seat: string):
     // The ping of an earlier process may have the key of this reset.
     key: latest?.limit.reset === limit.reset ? keyAfter(latest.id, limit) : undefined,
     remember: ({ id, next_attempt_at: dueAt }, key) =>
-      pane.set(LATEST, JSON.stringify({ id, key, database, dueAt, limit } satisfies Latest)),
+      recordPing(pane, { id, key, database, dueAt, limit }),
   };
 }

@@ -3,11 +3,13 @@ import type { Dispatch } from "../../core/dispatch.ts";
 import { inheritedOrigin } from "../../core/origin.ts";
 import { DEFAULT_PING_TEXT, REVIVAL_KIND } from "../../core/revival.ts";
 import type { Settings } from "../../settings/settings.ts";
-import type { Pane } from "../../transport/tmux/pane.ts";
-import { WATCHED } from "../../transport/tmux/program_names.ts";
+import type { Pane, Seen } from "../../transport/tmux/pane.ts";
 import type { Context } from "../context.ts";
-import { isOpen, LATEST, nextPing, parseLatest, progressSince, type Seen } from "./limits.ts";
+import { nextPing, progressSince } from "./limits.ts";
+import { isOpen, latestIn, recordPing } from "./pane_record.ts";
 import { bodyOf, enqueuePing, keyAfter, type Pings, withdraw } from "./pings.ts";
+import { timingFor } from "./timing.ts";
+import { watchedPanes } from "./watch.ts";
 
 interface Refused {
   readonly seat: string;
@@ -23,15 +25,16 @@ export async function handOver(
   pings: Pings,
   refused: Refused,
 ): Promise<number | null> {
-  if (!concernsWatcher(pings.settings, refused)) return null;
+  if (!(await concernsWatcher(pings.settings, refused))) return null;
   const { row, pane, seen } = refused;
-  const latest = parseLatest(pane.format(`#{${LATEST}}`));
-  const progress = isOpen(latest) && progressSince(latest.limit, seen, context.clock.now());
+  const latest = await latestIn(pane);
+  const timing = timingFor(context, seen.agent);
+  const progress = isOpen(latest) && progressSince(latest.limit, seen, timing.now);
   const before = progress === "waiting" ? latest : null;
   const found = before === null ? undefined : (await pings.store.find({ id: before.id }))?.row;
   const previous = bodyOf(found).limit && found;
   // Pings by hand can come at any rate, so they neither lengthen the wait nor begin it again.
-  const next = nextPing(context, seen, before?.limit ?? null, before?.limit.refusals || 1);
+  const next = nextPing(timing, seen, before?.limit ?? null, before?.limit.refusals || 1);
   const keepsTime = previous?.status === "pending" && before?.limit.time === next.limit.time;
   const ping = {
     limit: next.limit,
@@ -44,13 +47,13 @@ export async function handOver(
   const addsNothing = previous !== undefined && text === undefined;
   const enqueued = await enqueuePing(pings, ping, previous, addsNothing ? undefined : content);
   if (previous?.status === "pending") await withdraw(pings.store, previous.id, "renewed");
-  pane.set(LATEST, JSON.stringify(enqueued));
+  await recordPing(pane, enqueued);
   return ping.dueAt;
 }
 
-function concernsWatcher({ run }: Settings, { row, pane, seen }: Refused): boolean {
-  if (!run.watch_agents || (row?.kind ?? REVIVAL_KIND) !== REVIVAL_KIND) return false;
-  if (!WATCHED.has(seen.agent.program) || seen.conversation.notice === undefined) return false;
-  const sessions = pane.format("#S,#{session_group},#{session_group_list}");
-  return run.watch_sessions?.some((name) => `,${sessions},`.includes(`,${name},`)) ?? true;
+async function concernsWatcher(settings: Settings, { row, pane, seen }: Refused): Promise<boolean> {
+  if (!settings.run.watch_agents || (row?.kind ?? REVIVAL_KIND) !== REVIVAL_KIND) return false;
+  if (seen.conversation.notice === undefined) return false;
+  const panes = await watchedPanes(pane.tmux, settings);
+  return panes.some(({ id, agent }) => id === pane.id && agent !== null);
 }

@@ -19,7 +19,7 @@ import { hostName } from "../../platform/host.ts";
 import { attemptLimitFor, limitsFor, type Settings } from "../../settings/settings.ts";
 import type { Store } from "../../store/store.ts";
 import type { NamedDatabase } from "../database/databases.ts";
-import type { Latest } from "./limits.ts";
+import type { Latest } from "./pane_record.ts";
 
 /** Such a ping does no harm if it is late, so it outlasts a night's sleep. */
 const TTL_S = 24 * 3_600;

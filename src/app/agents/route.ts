@@ -2,13 +2,10 @@
 import { OutboxError } from "../../core/errors.ts";
 import { REVIVAL_KIND } from "../../core/revival.ts";
 import { policyFor, type Settings } from "../../settings/settings.ts";
+import type { Env } from "../../transport/tmux/client.ts";
 import { Pane } from "../../transport/tmux/pane.ts";
-import { Server } from "../../transport/tmux/server.ts";
 import type { Context } from "../context.ts";
-import { LATEST } from "./limits.ts";
 import { parseScript, readScript, runsPlainWake } from "./wake_script.ts";
-
-type Env = Context["env"];
 
 function scriptOf(settings: Settings): string {
   const command = policyFor(settings, REVIVAL_KIND)?.notify_template ?? [];
@@ -39,10 +36,9 @@ export async function seatProblems(
   if ((agents === null && !runsPlainWake(script)) || /^[^#\n]*\bssh /m.test(script)) return [];
   const env = routeEnv(asUnderCron(context).env, settings);
   const rule = agents && { names: agents, command: "outbox init --agents --add" };
-  // `Pane` would wait for a hung server.
-  const ofServer = await problemOf(() => new Server(env).panes(LATEST, []));
-  if (ofServer.length > 0) return ofServer;
-  const all = seats.map((seat) => problemOf(() => new Pane(seat, env, rule).requireAgent()));
+  const all = seats.map((seat) =>
+    problemOf(async () => (await Pane.find(seat, env, rule)).requireAgent()),
+  );
   return (await Promise.all(all)).flat();
 }
 

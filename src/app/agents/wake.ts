@@ -10,8 +10,9 @@ import type { Reset } from "../../core/time.ts";
 import { userFile } from "../../settings/file.ts";
 import { limitsFor } from "../../settings/settings.ts";
 import type { AgentsOnly } from "../../transport/tmux/agents_only.ts";
-import { latestNotice, newNotice, REFUSAL_MS } from "../../transport/tmux/notices.ts";
-import { Pane, unlessRefused } from "../../transport/tmux/pane.ts";
+import { latestNotice, newNotice, REFUSAL_MS } from "../../transport/screen/notices.ts";
+import { nullIfRefused } from "../../transport/tmux/client.ts";
+import { Pane } from "../../transport/tmux/pane.ts";
 import { checkAgentName } from "../../transport/tmux/program_names.ts";
 import { Typist } from "../../transport/tmux/typist.ts";
 import type { Context } from "../context.ts";
@@ -19,8 +20,10 @@ import { databaseOf } from "../database/databases.ts";
 import { createOptions, openOptions, withStore } from "../database/open.ts";
 import { enqueueSettings } from "../database/settings.ts";
 import { handOver } from "./hand_over.ts";
-import { AGAIN_S, dueAtOf, LATEST, resetOf } from "./limits.ts";
+import { dueAtOf, waitAfter } from "./limits.ts";
+import { latestIn } from "./pane_record.ts";
 import { bodyOf, type Pings, ttlOf } from "./pings.ts";
+import { timingFor } from "./timing.ts";
 import { wakeAtLimit, type Woken } from "./wake_at_limit.ts";
 
 interface Ping {
@@ -47,14 +50,14 @@ export async function wake(
   const { limit } = bodyOf(row);
   if (row !== undefined && limit !== undefined) {
     // The ID of a pane outlasts the name of its session.
-    const attempt = { ...ping, row, limit, findPane: () => new Pane(limit.pane, env, rule) };
+    const attempt = { ...ping, row, limit, findPane: () => Pane.find(limit.pane, env, rule) };
     return withPings(context, openOptions, (pings) => wakeAtLimit(context, pings, attempt));
   }
-  const pane = new Pane(ping.seat, env, rule);
+  const pane = await Pane.find(ping.seat, env, rule);
   // Only a ping by hand can do without its row.
   if (
     typeof found === "string" &&
-    (ping.hasLimit || pane.format(`#{${LATEST}}`).includes(`"id":"${id}"`))
+    (ping.hasLimit || (id !== undefined && (await latestIn(pane))?.id === id))
   )
     throw pane.failure(`cannot read the ping, so nothing was typed: ${found}`);
   return wakeAnyway(context, pane, ping, row);
@@ -95,17 +98,16 @@ async function wakeAnyway(
   const { text } = ping;
   const { isTaken, screen } = await new Typist(pane, text, clock).submit(env["OUTBOX_ID"] ?? "");
   if (isTaken) await clock.sleep(REFUSAL_MS);
-  const seen = unlessRefused(() => pane.see());
+  const seen = await pane.see().catch(nullIfRefused);
   const notice = isTaken ? seen && newNotice(screen, seen.screen, text) : latestNotice(screen);
   // A tool's output may look like a notice.
   const hasGoneOn = /^(?:answered|working)$/.test(seen?.conversation.state ?? "");
   if (isTaken && (notice === null || hasGoneOn)) return { is: "taken" };
-  const named = unlessRefused(() => resetOf(context, notice?.time, seen?.agent ?? null));
+  const named = timingFor(context, seen?.agent ?? null).read(notice?.time);
   const ahead = named !== null && dueAtOf(named) > clock.now() ? named : null;
   // Without a later time, the retries of a ping that was not taken serve better than another ping.
   if (!isTaken && !ahead) throw pane.failure("the agent is still at its limit");
-  const waitS = named === null ? AGAIN_S.unknown : AGAIN_S.passed;
-  const reset = ahead ?? { epochS: Math.ceil(clock.now() + waitS), slackS: 0 };
+  const reset = ahead ?? { epochS: Math.ceil(clock.now() + waitAfter(1, named)), slackS: 0 };
   const is = isTaken ? "limited" : "retry";
   if (!isTaken && (row?.expires_at ?? Infinity) > dueAtOf(reset))
     return { is, until: dueAtOf(reset) };

@@ -3,12 +3,15 @@ import type { Dispatch } from "../../core/dispatch.ts";
 import { originalOf } from "../../core/fallback.ts";
 import type { Limit } from "../../core/revival.ts";
 import { standingOf } from "../../platform/host.ts";
-import { newNotice, REFUSAL_MS } from "../../transport/tmux/notices.ts";
-import { type Pane, unlessRefused } from "../../transport/tmux/pane.ts";
+import { newNotice, REFUSAL_MS } from "../../transport/screen/notices.ts";
+import { nullIfRefused } from "../../transport/tmux/client.ts";
+import type { Pane } from "../../transport/tmux/pane.ts";
 import { Typist } from "../../transport/tmux/typist.ts";
 import type { Context } from "../context.ts";
-import { LATEST, nextPing, parseLatest, type Progress, progressSince } from "./limits.ts";
+import { nextPing, type Progress, progressSince } from "./limits.ts";
+import { latestIn, recordEnd, recordPing } from "./pane_record.ts";
 import { bodyOf, enqueuePing, keyAfter, type Pings, type Unneeded, withdraw } from "./pings.ts";
+import { timingFor } from "./timing.ts";
 
 export type Woken =
   | { readonly is: "taken" }
@@ -22,7 +25,7 @@ interface Attempt {
   readonly limit: Limit;
   readonly text: string;
   /** @throws OutboxError `no` */
-  readonly findPane: () => Pane;
+  readonly findPane: () => Promise<Pane>;
 }
 
 /** @throws OutboxError `no` */
@@ -33,15 +36,16 @@ export async function wakeAtLimit(
 ): Promise<Woken> {
   const { clock } = context;
   const { row, limit, text, findPane } = attempt;
-  const pane = standingOf(limit.process) === "gone" ? unlessRefused(findPane) : findPane();
-  const latest = pane && parseLatest(pane.format(`#{${LATEST}}`));
+  const isGone = standingOf(limit.process) === "gone";
+  const pane = await (isGone ? findPane().catch(nullIfRefused) : findPane());
+  const latest = pane && (await latestIn(pane));
   const end = async (why: Unneeded): Promise<Woken> => {
     const summary = await withdraw(pings.store, row.id, why, true);
-    if (latest?.id === row.id) pane?.set(LATEST, JSON.stringify({ ...latest, ended: "over" }));
+    if (pane && latest?.id === row.id) await recordEnd(pane, latest, "over");
     return { is: "unneeded", why: summary ?? "the ping has already ended" };
   };
   if (pane === null) return end("replaced");
-  const progress = progressIn(pane, limit, clock.now());
+  const progress = await progressIn(pane, limit, clock.now());
   if (progress === "unclear")
     throw pane.failure("cannot tell whether the agent is still at its limit, so nothing was typed");
   if (progress !== "waiting") return end(progress);
@@ -56,8 +60,8 @@ export async function wakeAtLimit(
     return end("renewed");
 
   // The agent may resume by itself at this very moment.
-  const objection = (): Unneeded | null => {
-    const now = progressIn(pane, limit, clock.now());
+  const objection = async (): Promise<Unneeded | null> => {
+    const now = await progressIn(pane, limit, clock.now());
     return now === "waiting" || now === "unclear" ? null : now;
   };
   const hasOwnText = bodyOf(row).text !== undefined;
@@ -65,7 +69,7 @@ export async function wakeAtLimit(
   if (typed.objection) return end(typed.objection);
   if (typed.isTaken) await clock.sleep(REFUSAL_MS);
 
-  const seen = unlessRefused(() => pane.see());
+  const seen = await pane.see().catch(nullIfRefused);
   const isRefused =
     seen?.conversation.notice !== undefined &&
     ["waiting", "unclear"].includes(progressSince(limit, seen, clock.now())) &&
@@ -77,15 +81,15 @@ export async function wakeAtLimit(
     if (typed.isTaken) return { is: "taken" };
     throw pane.failure("the agent is still at its limit");
   }
-  const next = nextPing(context, seen, limit, limit.refusals + 1);
+  const next = nextPing(timingFor(context, seen.agent), seen, limit, limit.refusals + 1);
   const ping = { ...next, seat: row.deliver_to, key: keyAfter(row.id, limit) };
-  pane.set(LATEST, JSON.stringify(await enqueuePing(pings, ping, row)));
+  await recordPing(pane, await enqueuePing(pings, ping, row));
   if (!typed.isTaken && hasOwnText) await withdraw(pings.store, row.id, "renewed", true);
   return { is: "limited", until: next.dueAt };
 }
 
-function progressIn(pane: Pane, limit: Limit, now: number): Progress {
-  const seen = pane.see();
+async function progressIn(pane: Pane, limit: Limit, now: number): Promise<Progress> {
+  const seen = await pane.see();
   if (seen?.agent.holder === limit.process) return progressSince(limit, seen, now);
   if (standingOf(limit.process) === "gone") return "replaced";
   throw pane.failure(

@@ -4,7 +4,8 @@ import { fixedZone, namedZone } from "../../core/time_zones.ts";
 import { holderOf } from "../../platform/host.ts";
 import { environmentOf, type Process } from "../../platform/linux.ts";
 import { orNull } from "../../platform/system.ts";
-import { AGENTS, programName } from "./program_names.ts";
+import { agentNamed } from "../screen/agents.ts";
+import { programName } from "./program_names.ts";
 import { descendants } from "./receiver.ts";
 
 export interface AgentProcess {
@@ -18,7 +19,7 @@ export interface AgentProcess {
 export function agentIn(all: readonly Process[], terminal: string): AgentProcess | null {
   const front = all.filter((each) => each.terminal === terminal && each.isForeground);
   const inner = descendants(all, front).filter((it) => it.terminal !== "" && it.isForeground);
-  const agents = [...front, ...inner].filter((each) => AGENTS.has(programName(each)));
+  const agents = [...front, ...inner].filter((each) => agentNamed(programName(each)));
   const started = agents.flatMap((each) => descendants(all, [each]));
   const agent = agents.find((each) => !started.includes(each));
   return agent === undefined ? null : processOf(agent);

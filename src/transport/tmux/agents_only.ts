@@ -2,7 +2,8 @@
 import { quoted } from "../../core/text.ts";
 import type { Process } from "../../platform/linux.ts";
 import { terminalState } from "../../platform/terminal.ts";
-import { AGENTS, isLauncher, programName, runsAnything } from "./program_names.ts";
+import { agentNamed } from "../screen/agents.ts";
+import { isLauncher, programName, runsAnything } from "./program_names.ts";
 import { descendants, ONLY_A_SHELL, SHELL, type Signs } from "./receiver.ts";
 
 export interface AgentsOnly {
@@ -30,7 +31,7 @@ export function checkAgent(
   const front = all.filter((each) => each.terminal === terminal && each.isForeground);
   const readers = front.filter(({ name, hasInput }) => hasInput !== false && name !== "sleep");
   const named = readers.filter((each) => isNamed(programName(each), rule));
-  const agents = readers.filter((each) => named.includes(each) || AGENTS.has(programName(each)));
+  const agents = readers.filter((each) => named.includes(each) || agentNamed(programName(each)));
   const state = terminalState(terminal);
   // A relay takes Ctrl+C as a key.
   const isRaw = state?.hasSignals !== true;
@@ -99,7 +100,7 @@ function innermostProgram(processes: readonly Process[]): Process | undefined {
 
 function unknownText(stranger: Process, rule: AgentsOnly): string {
   const name = programName(stranger);
-  if (AGENTS.has(name) || isNamed(name, rule)) return `${name} is not reading the terminal`;
+  if (agentNamed(name) || isNamed(name, rule)) return `${name} is not reading the terminal`;
   const fix = runsAnything(name)
     ? `if it runs one, start that by its file name and ${allowText("NAME", rule)}`
     : `if it is one, ${allowText(name, rule)}`;

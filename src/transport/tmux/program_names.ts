@@ -4,24 +4,8 @@ import { OutboxError } from "../../core/errors.ts";
 import { quoted } from "../../core/text.ts";
 import { tryStats } from "../../platform/files.ts";
 import type { Process } from "../../platform/linux.ts";
+import { AGENTS } from "../screen/agents.ts";
 import { SHELL } from "./receiver.ts";
-
-/** The agents of `npm run test:agents`, with the files that they run under other names. */
-export const AGENTS: ReadonlyMap<string, RegExp> = new Map([
-  ["claude", /\/claude\/versions\/\d[\w.-]*$|\/@anthropic-ai\/claude-code\/cli[\w-]*\.c?js$/],
-  ["codex", /(?:^|\/)codex-(?:x86_64|aarch64)-[\w-]+$|\/@openai\/codex\/bin\/codex\.js$/],
-  ["gemini", /\/@google\/gemini-cli\/(?:bundle\/gemini|dist\/index)\.js$/],
-  ["opencode", /\/opencode-ai\/bin\/\.opencode$/],
-  ["pi", /\/pi-coding-agent\/dist\/cli\.js$/],
-  ["qwen", /\/(?:@qwen-code\/qwen-code|qwen-code\/lib)\/cli(?:-entry)?\.js$/],
-]);
-
-/** The agents whose conversations can be read, with the names of their profiles. */
-export const WATCHED: ReadonlyMap<string, string> = new Map([
-  ["claude", "Claude Code"],
-  ["codex", "Codex"],
-  ["gemini", "Gemini CLI"],
-]);
 
 /** The words that may precede a script. Any other option may bring code or a value of its own. */
 interface Interpreter {
@@ -91,10 +75,10 @@ function scriptOf({ alone, withValue }: Interpreter, words: readonly string[]): 
 function nameOf(path: string): string {
   // A title such as "npm exec @openai/codex" is no path.
   if (path.startsWith("npm ")) return "npm";
-  const agent = [...AGENTS].find(([, files]) => files.test(path));
+  const agent = AGENTS.find(({ files }) => files.test(path));
   // Nix renames a program to ".claude-wrapped", and puts a script in its place.
   const file = basename(path).replace(/^\.(.+)-(?:un)?wrapped$/, "$1");
-  return agent?.[0] ?? file.replace(/^-|\.exe$/g, "");
+  return agent?.program ?? file.replace(/^-|\.exe$/g, "");
 }
 
 /** `ps` does not show where a word ends, so an absolute path extends to the longest existing file. */

@@ -1,5 +1,6 @@
 /** Finds out from the processes of a pane who would receive its keys. */
 import type { Process } from "../../platform/linux.ts";
+import { AGENTS } from "../screen/agents.ts";
 
 export const SHELL =
   /^(?:r?(?:a|ba|da|k|mk|o|z|c|tc|fi|ya|pw|xon|elvi)?sh[\d.]*|nu|busybox|login)$/;
@@ -12,7 +13,8 @@ const GATEWAY =
 const LAUNCHER = /^(?:su|sudo|doas)$/;
 const RELAY = /^(?:zellij|dtach|abduco|telnet|et|lxc|incus|nerdctl|machinectl|adb)$/;
 const TOOL = /^(?:man|git|lazygit|tail|watch|[bh]?top)$/;
-const AGENT = /^(?:\S*(?:node|bun) )?(?:\S*\/)?(?:claude|codex|gemini|opencode)(?: |$)/;
+const WITH_PROFILE = AGENTS.flatMap(({ program, profile }) => (profile ? [program] : [])).join("|");
+const AGENT = new RegExp(String.raw`^(?:\S*(?:node|bun) )?(?:\S*/)?(?:${WITH_PROFILE})(?: |$)`);
 /** The arguments of a shell that does not read its commands from the terminal. */
 const SCRIPTED = / -[a-z]*c |^\S*sh (?:-[efluvx]+ |-[eux]*o \w+ |--(?:login|no\w+) )*[^-+]/;
 

@@ -1,12 +1,14 @@
 /** Types one ping into a pane, and presses no key unless the screen shows that it is safe. */
 import type { Clock } from "../../core/clock.ts";
 import { shortened } from "../../core/format.ts";
-import { sha256 } from "../../platform/hash.ts";
 import { discardUnread } from "../../platform/terminal.ts";
-import { type Profile, readBox, recognise } from "./agents.ts";
-import { hasInputBehindCursor, readAnyProgram } from "./any_program.ts";
-import { type Pane, type Sight, unlessRefused } from "./pane.ts";
-import { type Reading, type Screen, squash } from "./screen.ts";
+import type { Agent } from "../screen/agent.ts";
+import { agentNamed, boxOf, recognise } from "../screen/agents.ts";
+import { hasInputBehindCursor } from "../screen/any_program.ts";
+import { type Pasted, readScreen, sumOf } from "../screen/reading.ts";
+import { type Reading, type Screen, squash } from "../screen/screen.ts";
+import { nullIfRefused } from "./client.ts";
+import type { Pane, Sight } from "./pane.ts";
 
 /** The pane option that tells a retry about a paste that was not submitted. */
 const PASTE = "@outbox-paste";
@@ -18,26 +20,18 @@ const PATIENCE = { looks: 8, pauseMs: 500 };
 /** After such a last word, Enter would pick a completion or add a line, unless a space follows. */
 const COMPLETED = /^[/$#:]|@|\\$/;
 
-/** The option that resumes the work in Gemini CLI's limit menu, which Escape does not close. */
-const RETRY_OPTION = /^(?:│ )?(?<selected>●|\(checked\))? *(?<key>\d)\. Keep trying *(?:│|$)/m;
-/** That Escape has cancelled the request, so the option only closes the menu. */
-const CANCELLED = /Requestcancelled\.Usagelimit/;
 const NOT_READING = "the program is not reading its input";
 
-interface Paste {
-  /** The state before the paste; empty if there was no paste. */
-  readonly before: string;
+interface Paste extends Pasted {
   /** A checksum of the message, agent and screen at that time, while the paste may still be read. */
   readonly unread: string;
-  /** A checksum of the paste as an input box showed it; empty if none has. */
-  readonly shown: string;
 }
 
 type View = Reading & Sight;
 
 /** For a ping that is sent only while it is needed. */
 interface Condition<Objection> {
-  readonly objection: () => Objection | null;
+  readonly objection: () => Promise<Objection | null>;
   /** Without a text of its own, a ping is complete once a menu has resumed the work. */
   readonly hasOwnText: boolean;
 }
@@ -52,7 +46,8 @@ export class Typist {
   private readonly pane: Pane;
   private readonly text: string;
   private readonly clock: Clock;
-  private profile: Profile | null = null;
+  /** The agent whose profile fits the screen. */
+  private agent: Agent | null = null;
   private hasSeenBox = false;
   /** Whether a menu was told to try again. */
   private hasResumed = false;
@@ -72,12 +67,14 @@ export class Typist {
     id: string,
     condition?: Condition<Objection>,
   ): Promise<Submitted<Objection>> {
-    using _ = this.pane.lock();
-    const [sum, before = "", unread = "", shown = ""] = this.pane.format(`#{${PASTE}}`).split(" ");
+    await using _ = await this.pane.lock();
+    const [sum, before = "", unread = "", shown = ""] = (
+      await this.pane.format(`#{${PASTE}}`)
+    ).split(" ");
     // A collapsed paste that no attempt has seen is the user's, unless the ping could be collapsed.
     const unseen = /\n|.{100}/.test(this.text) ? "" : NOT_OURS;
     if (sum === sumOf(this.text)) this.paste = { before, unread, shown: shown || unseen };
-    let view = this.look();
+    let view = await this.look();
     const isEntered = this.paste.unread === sumOf(`${id} ${view.group}`);
     if (!isEntered) {
       view = await this.until(({ hasUnread }) => !hasUnread, 0);
@@ -87,38 +84,39 @@ export class Typist {
       if (view.state === "limit") return { isTaken: false, screen: view.screen };
       if (this.hasResumed && condition?.hasOwnText === false)
         return { isTaken: true, screen: view.screen };
-      const stopped = this.stopIfUnneeded(view, condition);
+      const stopped = await this.stopIfUnneeded(view, condition);
       if (stopped !== null) return stopped;
-      if (view.state !== "typed") this.pasteText(view, id);
+      if (view.state !== "typed") await this.pasteText(view, id);
     }
     const typed = isEntered ? view : await this.awaitText(id);
-    const stopped = isEntered ? null : this.stopIfUnneeded(typed, condition);
+    const stopped = isEntered ? null : await this.stopIfUnneeded(typed, condition);
     if (stopped !== null) return stopped;
-    if (!isEntered) this.pane.press("Enter");
+    if (!isEntered) await this.pane.press("Enter");
     await this.awaitTaken(typed, id);
-    this.pane.set(PASTE, null);
+    await this.pane.set(PASTE, null);
     return { isTaken: true, screen: view.screen };
   }
 
   /** Erases the ping if it has been pasted, which then stands alone at the prompt. */
-  private stopIfUnneeded<T>(
+  private async stopIfUnneeded<T>(
     { state, screen }: View,
     condition?: Condition<T>,
-  ): Submitted<T> | null {
-    const objection = this.hasResumed ? null : condition?.objection();
+  ): Promise<Submitted<T> | null> {
+    const objection = this.hasResumed ? null : await condition?.objection();
     if (objection == null) return null;
     if (state === "typed" && this.paste.before !== "")
-      this.pane.press(`-N ${this.text.length + 1} BSpace`);
-    this.pane.set(PASTE, null);
+      await this.pane.press(`-N ${this.text.length + 1} BSpace`);
+    await this.pane.set(PASTE, null);
     return { isTaken: false, screen, objection };
   }
 
   /** Escape is pressed only once, because a second one opens the history in some agents. */
-  private async leaveMenu({ screen: { rows }, isKnown }: View, mayEndHere: boolean): Promise<View> {
+  private async leaveMenu({ screen: { rows }, agent }: View, mayEndHere: boolean): Promise<View> {
     const dialog = rows.join("\n").split("\n╭").at(-1) ?? "";
-    const retry = isKnown ? RETRY_OPTION.exec(dialog)?.groups : undefined;
-    this.pane.press(retry?.["selected"] ? "Enter" : (retry?.["key"] ?? "Escape"));
-    this.hasResumed = retry !== undefined && !CANCELLED.test(squash(rows.join("")));
+    const menu = this.agent?.retry ?? agentNamed(agent?.program)?.retry;
+    const retry = menu?.option.exec(dialog)?.groups;
+    await this.pane.press(retry?.["selected"] ? "Enter" : (retry?.["key"] ?? "Escape"));
+    this.hasResumed = retry !== undefined && !menu?.cancelled.test(squash(rows.join("")));
     // The menu comes back if a retry meets the limit again, so the first looks prove nothing.
     if (this.hasResumed && mayEndHere) {
       await this.clock.sleep(5 * PATIENCE.pauseMs);
@@ -130,7 +128,7 @@ export class Typist {
     return view;
   }
 
-  private pasteText(view: View, id: string): void {
+  private async pasteText(view: View, id: string): Promise<void> {
     const { state, quote, isKnown, screen } = view;
     // The placeholders of known agents are faint, or keep a distance from the cursor.
     if (state === "draft" || (state === "unsure" && (isKnown || hasInputBehindCursor(screen))))
@@ -138,13 +136,13 @@ export class Typist {
     // If nothing has changed since the last paste, the agent may still read that one.
     const unread = this.sumOfView(view, id);
     if (unread === this.paste.unread) return;
-    this.remember({ before: state, unread, shown: "" });
+    await this.remember({ before: state, unread, shown: "" });
     const mayComplete = isKnown && COMPLETED.test(this.text.split(/\s/).at(-1) ?? "");
-    this.pane.paste(mayComplete ? `${this.text} ` : this.text);
+    await this.pane.paste(mayComplete ? `${this.text} ` : this.text);
   }
 
   private sumOfView({ group, quote, screen, hasReader }: View, id: string): string {
-    const shown = this.profile === null ? quote : screen.rows.join("");
+    const shown = this.agent === null ? quote : screen.rows.join("");
     return sumOf(`${id} ${group} ${screen.isLineMode && hasReader} ${shown}`);
   }
 
@@ -152,11 +150,11 @@ export class Typist {
     const view = await this.until(({ state }) => /typed|limit/.test(state));
     const { state, quote, screen, hasReader } = view;
     const shown = state === "typed" ? sumOf(squash(quote)) : NOT_OURS;
-    if (state !== "ready" && state !== "unsure") this.remember({ unread: "", shown });
+    if (state !== "ready" && state !== "unsure") await this.remember({ unread: "", shown });
     if (state === "typed") return view;
     if (state === "ready" && screen.isLineMode && !hasReader) {
       // Output has buried the unfinished line, which would be joined with the next one.
-      this.withdraw(view, id);
+      await this.withdraw(view, id);
       throw this.pane.failure(NOT_READING);
     }
     const why = state === "limit" ? "a limit menu opened" : "the text did not appear at the prompt";
@@ -172,7 +170,8 @@ export class Typist {
     let isUnread = isLineMode === true && typed.isUnderShell && !typed.hasReader;
     for (let [looks, gone] = [1, 0]; gone < 2; looks++) {
       await this.clock.sleep(PATIENCE.pauseMs);
-      const view = unlessRefused(() => this.look());
+      const view = await this.look().catch(nullIfRefused);
+      if (this.pane.tmux.timeout !== null) throw this.pane.tmux.timeout;
       // An agent may well exit after a ping, but not before it has read it.
       if (view === null && isUnread) throw this.pane.failure("the program ended without reading");
       if (view === null) return;
@@ -185,91 +184,68 @@ export class Typist {
       isUnread = view.hasUnread ?? (!view.isKnown && (holds || (quote === "" && !view.isBoxed)));
       gone = stays || isUnread ? 0 : gone + 1;
       if (gone > 0 || looks < PATIENCE.looks) continue;
-      if (isUnread) throw this.leaveUnread(view, id);
-      this.remember({ unread: "" });
+      if (isUnread) throw await this.leaveUnread(view, id);
+      await this.remember({ unread: "" });
       throw this.pane.failure(`after Enter, the text is still at the prompt: ${shortened(quote)}`);
     }
   }
 
   /** The line may wait for a busy program, unless a shell would run it when that program ends. */
-  private leaveUnread(view: View, id: string): Error {
+  private async leaveUnread(view: View, id: string): Promise<Error> {
     const mayWait = !view.isUnderShell || !view.screen.isLineMode;
-    if (mayWait) this.remember({ unread: sumOf(`${id} ${view.group}`) });
-    else this.withdraw(view, id);
+    if (mayWait) await this.remember({ unread: sumOf(`${id} ${view.group}`) });
+    else await this.withdraw(view, id);
     return this.pane.failure(
       `${NOT_READING}, so the ping ${mayWait ? "is unread" : "was withdrawn"}`,
     );
   }
 
   /** A retry waits until the program reads. Where that cannot be seen, it must type to find out. */
-  private withdraw(view: View, id: string): void {
+  private async withdraw(view: View, id: string): Promise<void> {
     view.terminals.forEach(discardUnread);
-    this.remember({ unread: view.hasReader === undefined ? "" : this.sumOfView(view, id) });
+    await this.remember({ unread: view.hasReader === undefined ? "" : this.sumOfView(view, id) });
   }
 
   /** Pauses and looks until the view is the wanted one. Returns the last view in any case. */
   private async until(isWanted: (view: View, looks: number) => boolean, first = 1): Promise<View> {
     for (let looks = first; ; looks++) {
       if (looks > 0) await this.clock.sleep(PATIENCE.pauseMs);
-      const view = this.look();
+      const view = await this.look();
       // A box can vanish for a moment while it is redrawn.
       if (view.state === "elsewhere" && looks < PATIENCE.looks) continue;
-      this.refuseIfUnsafe(view);
+      await this.refuseIfUnsafe(view);
       if (isWanted(view, looks) || looks === PATIENCE.looks) return view;
     }
   }
 
-  private refuseIfUnsafe({ state, quote }: View): void {
+  private async refuseIfUnsafe({ state, quote }: View): Promise<void> {
     if (state === "shell")
       throw this.pane.failure("the agent is in shell mode, and would run the text as a command");
     if (state !== "question" && state !== "elsewhere") return;
     // A dialog may have swallowed the paste.
-    if (this.paste.before !== "") this.remember({ unread: "" });
+    if (this.paste.before !== "") await this.remember({ unread: "" });
     throw this.pane.failure(
       state === "question"
         ? `a question is waiting for you: ${quote}`
-        : `${this.profile?.name} is not showing its prompt; return to the conversation`,
+        : `${this.agent?.name} is not showing its prompt; return to the conversation`,
     );
   }
 
-  private look(): View {
-    const sight = this.pane.requireAgent();
+  private async look(): Promise<View> {
+    const sight = await this.pane.requireAgent();
     const { screen } = sight;
     // Once an agent has shown its box, its other screens are not those of another program.
-    this.profile = recognise(screen) ?? (this.hasSeenBox ? this.profile : null);
-    this.hasSeenBox ||= Boolean(this.profile?.findBox(screen));
-    const isKnown = sight.isKnown || this.profile !== null;
-    return { ...readScreen(screen, this.profile, this.text, this.paste), ...sight, isKnown };
+    this.agent = recognise(screen) ?? (this.hasSeenBox ? this.agent : null);
+    this.hasSeenBox ||= boxOf(this.agent, screen) !== null;
+    const isKnown = sight.isKnown || this.agent !== null;
+    return { ...readScreen(screen, this.agent, this.text, this.paste), ...sight, isKnown };
   }
 
-  private remember(change: Partial<Paste>): void {
+  private async remember(change: Partial<Paste>): Promise<void> {
     const paste = (this.paste = { ...this.paste, ...change });
-    this.pane.set(PASTE, [sumOf(this.text), paste.before, paste.unread, paste.shown].join(" "));
+    await this.pane.set(
+      PASTE,
+      [sumOf(this.text), paste.before, paste.unread, paste.shown].join(" "),
+    );
   }
-}
-
-/** Reads a screen by the agent's profile, or by the rules for any program. */
-export function readScreen(
-  screen: Screen,
-  profile: Profile | null,
-  text: string,
-  { before, shown }: Omit<Paste, "unread">,
-): Reading {
-  const box = profile?.findBox(screen);
-  const read = (before: string): Reading => {
-    if (profile && box) return readBox(screen, profile, box, { text, isPasted: before !== "" });
-    const { state, quote } = readAnyProgram(screen, text, before);
-    // A sparse layout may be recognised only by its placeholder, which the paste has replaced.
-    const isSparse = state === "typed" && recognise(screen) === null;
-    const isTrusted = profile === null || isSparse || state === "limit" || state === "question";
-    return { state: isTrusted ? state : "elsewhere", quote };
-  };
-  const reading = read(before);
-  // The user may have replaced our paste with one that is collapsed too.
-  const isSame = shown === "" || shown === sumOf(squash(reading.quote));
-  return isSame || squash(reading.quote).endsWith(squash(text)) ? reading : read("");
-}
-
-function sumOf(text: string): string {
-  return sha256(text).slice(0, 16);
 }

@@ -1,13 +1,15 @@
 /** Finds the rate limit notices on a screen. */
 import { resetPhrases } from "../../core/reset_phrases.ts";
 import { sha256 } from "../../platform/hash.ts";
-import { recognise } from "./agents.ts";
+import { boxOf, recognise } from "./agents.ts";
 import { readAnyProgram } from "./any_program.ts";
 import { type Screen, squash } from "./screen.ts";
 
 export interface Notice {
   /** The reset time, in words that `parseReset` accepts; null if the notice names none. */
   readonly time: string | null;
+  /** Whether that time counts from the notice, like "in 2h". */
+  readonly isWait: boolean;
   /** Stays the same while the notice is on the screen, and tells it from most later ones. */
   readonly mark: string;
   /** The row in which it begins. */
@@ -32,17 +34,22 @@ const ROWS = 8;
 /** How long an agent has to answer a ping with a limit notice. */
 export const REFUSAL_MS = 5_000;
 
-export function timeOf(phrase: string | undefined): Notice["time"] {
-  return phrase?.replace(/^(?!@)/, "resets ") ?? null;
+export function timeIn(text: string): Pick<Notice, "time" | "isWait"> {
+  const [phrase] = resetPhrases(text);
+  return {
+    time: phrase?.time.replace(/^(?!@)/, "resets ") ?? null,
+    isWait: phrase?.isWait ?? false,
+  };
 }
 
 /** Returns the latest notice that begins in these rows. */
 export function latestNotice(screen: Screen, from = 0, to = screen.rows.length): Notice | null {
   const [{ rows }, footer] = [screen, historyEnd(screen)];
+  const signature = recognise(screen)?.signature;
   const flat = rows.map((row) => squash(row).toLowerCase());
   const near = (y: number): string => flat.slice(y, y + 2).join("");
   for (let y = to - 1; y >= from; y--) {
-    if (flat[y] === "" || isTalk(rows, y)) continue;
+    if (flat[y] === "" || signature?.isSigned(rows, y) || isTalk(rows, y)) continue;
     const begins = (words: RegExp): boolean =>
       (words.exec(near(y))?.index ?? Infinity) < (flat[y]?.length ?? 0);
     // A footer may show a title that the user has chosen.
@@ -50,13 +57,12 @@ export function latestNotice(screen: Screen, from = 0, to = screen.rows.length):
     if (!isUsedUp && (!begins(TOPIC) || WARNING.test(near(y)))) continue;
     const end = flat.findIndex((row, at) => at > y && (row === "" || at === y + ROWS));
     const paragraph = rows.slice(y, end === -1 ? undefined : end).join("\n");
-    const [phrase] = resetPhrases(paragraph);
+    const { time, isWait } = timeIn(paragraph);
     // Claude Code adds a line about its own plan to continue.
-    if (phrase === undefined && (!isUsedUp || /automatically/.test(paragraph))) continue;
+    if (time === null && (!isUsedUp || /automatically/.test(paragraph))) continue;
     if (!FAILURE.test(near(y)) && !/^ *[⎿■]/.test(rows[y] ?? "")) continue;
-    const time = timeOf(phrase);
     const before = flat.slice(0, y).join("").slice(-12);
-    return { y, time, mark: sha256(`${before} ${time}`).slice(0, 16) };
+    return { y, time, isWait, mark: sha256(`${before} ${time}`).slice(0, 16) };
   }
   return null;
 }
@@ -91,9 +97,10 @@ export function isAnswered(screen: Screen, notice: Notice | null): boolean {
   const end = isParked
     ? rows.findLastIndex((row) => USER.test(row.replace("│", "")))
     : historyEnd(screen);
+  const signature = recognise(screen)?.signature;
   if (notice === null) {
-    const asked = rows.slice(0, end).findLastIndex((row) => /^ {2}┃ +\S/.test(row));
-    return rows.some((_, y) => y > asked && isSigned(rows, y));
+    const asked = rows.slice(0, end).findLastIndex((row) => signature?.message.test(row));
+    return rows.some((_, y) => y > asked && signature?.isSigned(rows, y));
   }
   const later = rows.slice(notice.y + 1, end).filter((row) => squash(row) !== "");
   const label = promptLabel(rows[end]);
@@ -103,7 +110,7 @@ export function isAnswered(screen: Screen, notice: Notice | null): boolean {
     return /^\s*[^\s/!]/.test(row.slice(prompt.length));
   });
   const hasReply = turn !== -1 && turn < later.length - 1;
-  return hasReply || later.some((row, y) => MODEL.test(row) || isSigned(later, y));
+  return hasReply || later.some((row, y) => MODEL.test(row) || signature?.isSigned(later, y));
 }
 
 /** Returns the beginning of a prompt, such as `agent>`. */
@@ -114,17 +121,12 @@ export function promptLabel(row = ""): string | undefined {
 export function historyEnd(screen: Screen): number {
   const { rows, cursor } = screen;
   const isAtPrompt = cursor.x > 0 && readAnyProgram(screen, "\0", "").state !== "limit";
-  return recognise(screen)?.findBox(screen)?.top ?? (isAtPrompt ? cursor.y : rows.length);
-}
-
-/** opencode signs the model's answers. */
-function isSigned(rows: readonly string[], y: number): boolean {
-  return /^ {5}[^\s▣]/.test(rows[y] ?? "") && rows.slice(y).some((row) => /^ {5}▣/.test(row));
+  return boxOf(recognise(screen), screen)?.top ?? (isAtPrompt ? cursor.y : rows.length);
 }
 
 /** Whether a row holds words of the user or the model, which may well be about rate limits. */
 function isTalk(rows: readonly string[], y: number): boolean {
   const head =
     rows.slice(0, y + 1).findLast((row) => /^(?:\S| {2}[⎿⚠]| {0,3}[│┃╹])/.test(row)) ?? "";
-  return isSigned(rows, y) || USER.test(rows[y] ?? "") || MODEL.test(head);
+  return USER.test(rows[y] ?? "") || MODEL.test(head);
 }

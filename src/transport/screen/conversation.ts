@@ -1,7 +1,6 @@
 /** Says how the conversation on a screen ends. An agent is limited only if its notice is last. */
-import { resetPhrases } from "../../core/reset_phrases.ts";
 import { sha256 } from "../../platform/hash.ts";
-import { recognise } from "./agents.ts";
+import { agentNamed, boxOf, recognise } from "./agents.ts";
 import { readAnyProgram } from "./any_program.ts";
 import {
   historyEnd,
@@ -9,9 +8,8 @@ import {
   latestNotice,
   type Notice,
   promptLabel,
-  timeOf,
+  timeIn,
 } from "./notices.ts";
-import { WATCHED } from "./program_names.ts";
 import type { Screen } from "./screen.ts";
 import { mayBeReport, type Turn, turnsIn } from "./turns.ts";
 
@@ -22,7 +20,7 @@ export interface Conversation {
    */
   readonly state: "limited" | "working" | "answered" | "unanswered" | "unclear";
   /** Set if the agent is limited. */
-  readonly notice?: Pick<Notice, "time" | "mark">;
+  readonly notice?: Omit<Notice, "y">;
   /** The letters of what the user and the model have said, and of that up to the last answer. */
   readonly said: string;
   readonly answered: string;
@@ -44,9 +42,8 @@ const MARK_LENGTH = 80;
 /** @param program the name of the program that draws the screen */
 export function conversationOn(screen: Screen, program: string): Conversation {
   const profile = recognise(screen);
-  if (!WATCHED.has(program) && ![...WATCHED.values()].includes(profile?.name ?? ""))
-    return ofAnyProgram(screen);
-  const box = profile?.findBox(screen);
+  if (!agentNamed(program)?.isWatched && !profile?.isWatched) return ofAnyProgram(screen);
+  const box = boxOf(profile, screen);
   const view = box ? "ready" : readAnyProgram(screen, "\0", "").state;
   const hasMenu = view === "limit" || view === "question";
   const isAtPrompt = Boolean(box) || (profile === null && !hasMenu);
@@ -61,8 +58,12 @@ export function conversationOn(screen: Screen, program: string): Conversation {
   const answers = turns.slice(0, turns.findLastIndex(({ is }) => is === "model") + 1);
   const words = { said: lettersOf(turns), answered: lettersOf(answers) };
   const limited = (text: string): Conversation => {
-    const time = timeOf(resetPhrases(text).next().value);
-    return { ...words, state: "limited", notice: { time, mark: markOf(`${words.said}${time}`) } };
+    const { time, isWait } = timeIn(text);
+    return {
+      ...words,
+      state: "limited",
+      notice: { time, isWait, mark: markOf(`${words.said}${time}`) },
+    };
   };
 
   if (rest.some((row) => SPINNER.test(row)) || /esc to interr/.test(footer.join()))

@@ -45,18 +45,7 @@ const GREY = /^(?:90|38;5;(?:8|24\d)|38;2;(9\d|1[0-7]\d);\1;\1)$/;
 /** These take no column. A joiner belongs to its emoji, and a soft hyphen is drawn. */
 const ZERO_WIDTH = /(?![\u200d\u00ad])\p{Cf}/gu;
 
-/** The format of the line before the rows that `parseScreen` reads. */
-const HEADER =
-  "#{pane_width} #{cursor_x} #{cursor_y} #{cursor_flag} #{pane_height} #{alternate_on}";
-/** The limit is in docs/reference/limits.md#agents. */
-const HISTORY_ROWS = 300;
 const CONTROL = /\p{Cc}(?:\[[\d;:]*m|\]8;\P{Cc}*\p{Cc}\\?)?/gu;
-
-/** One call of tmux gets the cursor and the rows, so that both belong to the same picture. */
-export function captureWords(pane: string): string[] {
-  const capture = ["capture-pane", "-pe", "-S", `-${HISTORY_ROWS}`, "-t", pane];
-  return ["display-message", "-p", "-t", pane, HEADER, ";", ...capture];
-}
 
 /** @param captured a header, and the output of `capture-pane -e`, whose styles outlast a row */
 export function parseScreen(captured: string): Screen {

@@ -1,8 +1,8 @@
 /** How the recorded screens of the four agents are read. */
 import { expect, test } from "bun:test";
-import { recognise } from "../../../../src/transport/tmux/agents.ts";
-import { parseScreen } from "../../../../src/transport/tmux/screen.ts";
-import { readScreen } from "../../../../src/transport/tmux/typist.ts";
+import { recognise } from "../../../../src/transport/screen/agents.ts";
+import { parseScreen } from "../../../../src/transport/screen/screen.ts";
+import { readScreen } from "../../../../src/transport/screen/reading.ts";
 import { drawn, recorded } from "../../../fixtures/tmux/screens.ts";
 
 function stateOf(captured: string, text = "go on", before = ""): string {
@@ -84,7 +84,9 @@ test("Gemini CLI may put blank rows around its box", () => {
 test("Codex has no footer while it starts, once its box holds text", () => {
   const screen = recorded("codex-pasted-short").split("\n").slice(0, -3).join("\n");
   expect(stateOf(`${screen}\n\n`, "on")).toBe("draft");
-  expect(recognise(parseScreen(`${screen}\n\n`))?.findBox(parseScreen(screen))).toBeTruthy();
+  expect(
+    recognise(parseScreen(`${screen}\n\n`))?.profile.findBox(parseScreen(screen)),
+  ).toBeTruthy();
 });
 
 test("a line-based program with the prompt of Codex keeps the rules for any program", () => {

@@ -1,8 +1,8 @@
 /** How a conversation ends, on recorded screens and on screens that were made up in their style. */
 import { expect, test } from "bun:test";
 import { limitOf, progressSince } from "../../../../src/app/agents/limits.ts";
-import { conversationOn, endsAt, markOf } from "../../../../src/transport/tmux/conversation.ts";
-import { parseScreen } from "../../../../src/transport/tmux/screen.ts";
+import { conversationOn, endsAt, markOf } from "../../../../src/transport/screen/conversation.ts";
+import { parseScreen } from "../../../../src/transport/screen/screen.ts";
 import { codex, drawn, recorded } from "../../../fixtures/tmux/screens.ts";
 
 const NOTICE = "  ⎿  You've hit your 5-hour limit · resets 10:04pm (UTC)";

@@ -1,0 +1,25 @@
+/** What a file in `agents` says about its agent. `npm run test:agents` checks it. */
+import type { Profile } from "./input_box.ts";
+
+export interface Agent {
+  readonly name: string;
+  /** The name of its executable, and the files that it runs under other names. */
+  readonly program: string;
+  readonly files: RegExp;
+  /** Without a profile, the rules for any program say where to type. */
+  readonly profile?: Profile;
+  readonly isWatched?: boolean;
+  /** For a limit menu that Escape does not close. */
+  readonly retry?: {
+    /** The option that resumes the work, with the groups `selected` and `key`. */
+    readonly option: RegExp;
+    /** Squashed text that shows that the request is gone, so the option only closes the menu. */
+    readonly cancelled: RegExp;
+  };
+  /** For an agent that signs the model's answers, instead of marking where they begin. */
+  readonly signature?: {
+    readonly isSigned: (rows: readonly string[], y: number) => boolean;
+    /** A row of the user's message. */
+    readonly message: RegExp;
+  };
+}

@@ -1,0 +1,142 @@
+/** Talks to a tmux server. Every call has a timeout and none blocks, so a runner can use it. */
+import { OutboxError } from "../../core/errors.ts";
+import { hostEntropy } from "../../platform/host.ts";
+import type { Process } from "../../platform/linux.ts";
+import { find } from "../command/look_up.ts";
+import { parseScreen, type Screen } from "../screen/screen.ts";
+import { parseProcesses, PS } from "./receiver.ts";
+
+export type Env = Readonly<Record<string, string | undefined>>;
+
+/**
+ * A server that has answered gets longer, because a ping may be half typed by then. The limits are
+ * in docs/reference/limits.md#agents.
+ */
+const TIMEOUT_S = { first: 5, later: 20 };
+/** The format of the line before the rows that `parseScreen` reads. */
+const HEADER =
+  "#{pane_width} #{cursor_x} #{cursor_y} #{cursor_flag} #{pane_height} #{alternate_on}";
+/** The limit is in docs/reference/limits.md#agents. */
+const HISTORY_ROWS = 300;
+/** tmux refuses a command of more than 16 KiB. */
+const PANES_PER_CALL = 40;
+
+interface Result {
+  readonly output: string;
+  /** Null if the program has succeeded. */
+  readonly error: string | null;
+}
+
+export class Tmux {
+  /** Set once a call has timed out. Later calls then fail at once. */
+  timeout: OutboxError | null = null;
+  private timeoutS: number = TIMEOUT_S.first;
+  private readonly env: Env;
+  private readonly prefix: string;
+
+  /** @param prefix begins each error */
+  constructor(env: Env, prefix = "") {
+    [this.env, this.prefix] = [env, prefix];
+  }
+
+  failure(reason: string): OutboxError {
+    return new OutboxError("no", this.prefix + reason);
+  }
+
+  /**
+   * Without -u, tmux prints "_" for non-ASCII characters.
+   * @throws OutboxError `no` if tmux is missing or hangs
+   */
+  attempt(words: readonly string[], input?: string): Promise<Result> {
+    return this.spawn("tmux", ["-u", ...words], input);
+  }
+
+  /** @throws OutboxError `no`, also if the command fails */
+  async run(words: readonly string[], input?: string): Promise<string> {
+    const { output, error } = await this.attempt(words, input);
+    if (error !== null) throw this.failure(error);
+    return output.replace(/\n$/, "");
+  }
+
+  format(pane: string, format: string): Promise<string> {
+    return this.run(["display-message", "-p", "-t", pane, format]);
+  }
+
+  /** Sets an option of a pane, or unsets it. The pane may have closed. */
+  async set(pane: string, option: string, value: string | null): Promise<void> {
+    const change = value === null ? ["-u", option] : [option, value];
+    await this.attempt(["set-option", "-p", "-t", pane, ...change]);
+  }
+
+  async capture(pane: string): Promise<Screen> {
+    return parseScreen(await this.run(captureWords(pane)));
+  }
+
+  /** Yields each pane that is still open, with its screen. */
+  async *captureAll(panes: readonly string[]): AsyncGenerator<readonly [string, Screen]> {
+    const end = hostEntropy.id();
+    for (let rest = panes; rest.length > 0;) {
+      const words = rest
+        .slice(0, PANES_PER_CALL)
+        .flatMap((pane) => [...captureWords(pane), ";", "display-message", "-p", end, ";"]);
+      const { output, error } = await this.attempt(words);
+      const screens = output.split(`\n${end}\n`).slice(0, -1);
+      for (const [at, screen] of screens.entries()) yield [rest[at] ?? "", parseScreen(screen)];
+      // tmux stops at a pane that has closed.
+      rest = rest.slice(error === null ? PANES_PER_CALL : screens.length + 1);
+    }
+  }
+
+  /** For systems without /proc. */
+  async listedByPs(): Promise<readonly Process[]> {
+    const { output, error } = await this.spawn("ps", PS);
+    if (error === null) return parseProcesses(output);
+    throw this.failure(
+      `cannot tell what the pane runs, because ps failed: ${error.split("\n")[0]}`,
+    );
+  }
+
+  private async spawn(program: string, words: readonly string[], input?: string): Promise<Result> {
+    if (this.timeout !== null) throw this.timeout;
+    const found = find(program, this.env);
+    if (found.kind !== "found")
+      throw this.failure(`${found.reason}; install it, or add it to PATH`);
+    const env = { ...this.env, LC_ALL: "C" };
+    const stdin = input === undefined ? "ignore" : Buffer.from(input);
+    const child = Bun.spawn([found.path, ...words], { env, cwd: "/", stdin, stderr: "pipe" });
+    // A hung server keeps the pipes of its client open, so killing the client does not end them.
+    const readers = [child.stdout.getReader(), child.stderr.getReader()];
+    const timer = setTimeout(() => {
+      this.timeout = this.failure(`${program} did not answer within ${this.timeoutS}s`);
+      child.kill("SIGKILL");
+      for (const reader of readers) void reader.cancel();
+    }, this.timeoutS * 1_000);
+    const [output = "", error = ""] = await Promise.all(readers.map(textOf));
+    const code = await child.exited;
+    clearTimeout(timer);
+    if (this.timeout !== null) throw this.timeout;
+    this.timeoutS = TIMEOUT_S.later;
+    return { output, error: code === 0 ? null : error.trim() };
+  }
+}
+
+/** One call gets the cursor and the rows, so that both belong to the same picture. */
+function captureWords(pane: string): string[] {
+  const capture = ["capture-pane", "-pe", "-S", `-${HISTORY_ROWS}`, "-t", pane];
+  return ["display-message", "-p", "-t", pane, HEADER, ";", ...capture];
+}
+
+async function textOf(reader: {
+  read(): Promise<{ value?: Uint8Array | undefined }>;
+}): Promise<string> {
+  const chunks = [];
+  for (let next = await reader.read(); next.value !== undefined; next = await reader.read())
+    chunks.push(next.value);
+  return Buffer.concat(chunks).toString();
+}
+
+/** Turns an `OutboxError` into null, for a step that may fail without harm. */
+export function nullIfRefused(error: unknown): null {
+  if (error instanceof OutboxError) return null;
+  throw error;
+}

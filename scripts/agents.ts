@@ -36,6 +36,7 @@ const tests = [
   "test",
   "--timeout=300000",
   "./test/agents/agents.test.ts",
+  "./test/agents/defaults.test.ts",
   "./test/agents/night.test.ts",
 ];
 process.exitCode = await Bun.spawn(

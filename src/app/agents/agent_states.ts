@@ -4,6 +4,7 @@ import { OutboxError } from "../../core/errors.ts";
 import { errorText } from "../../core/format.ts";
 import type { Settings } from "../../settings/settings.ts";
 import { agentNamed } from "../../transport/screen/agents.ts";
+import type { Activity } from "../../transport/screen/conversation.ts";
 import type { Context } from "../context.ts";
 import { databaseOf } from "../database/databases.ts";
 import { openOptions, withStore } from "../database/open.ts";
@@ -21,6 +22,9 @@ export interface AgentState {
   readonly state: "no_limit" | "limited" | "cancelled";
   /** Epoch seconds. The next run may still have to enqueue that ping. */
   readonly next_ping_at: number | null;
+  readonly activity: Activity;
+  /** The first line of the error at which it has stopped. */
+  readonly error: string | null;
 }
 
 /** Returns the reason instead if the panes cannot be read. */
@@ -64,5 +68,7 @@ function stateOf(
     agent: agentNamed(pane.agent?.program)?.name ?? "",
     state: ends === "cancelled" ? ends : isLimited ? "limited" : "no_limit",
     next_ping_at,
+    activity: pane.seen?.conversation.activity ?? "unknown",
+    error: pane.seen?.conversation.error ?? null,
   };
 }

@@ -26,15 +26,15 @@ export function progressSince(limit: Limit, { agent, conversation }: Seen, now: 
   if (agent.holder !== limit.process) return "replaced";
   if (state === "unclear" || state === "working") return state;
   if (endsAt(printed, limit.printed ?? "") === false) return "unclear";
-  const hasNewAnswer = endsAt(answered, limit.answered) === false;
+  const isFirstAnswer = parseInt(limit.answered) === 0 && answered !== "";
+  const hasNewAnswer = isFirstAnswer || endsAt(answered, limit.answered) === false;
   if (state === "limited") {
     const isSame = namesSameTime(limit, conversation) && now < limit.reset + SAME_TIME_S;
-    const isFirstAnswer = parseInt(limit.answered) === 0 && answered !== "";
-    return (hasNewAnswer || isFirstAnswer) && !isSame ? "answered" : "waiting";
+    return hasNewAnswer && !isSame ? "answered" : "waiting";
   }
   // A notice may vanish, while nothing else has changed.
   if (endsAt(said, limit.said) === true) return "waiting";
-  return state === "answered" ? "answered" : "unclear";
+  return state === "answered" || hasNewAnswer ? "answered" : "unclear";
 }
 
 /** "In 2h" is another time in each notice. */

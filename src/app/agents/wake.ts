@@ -10,7 +10,7 @@ import type { Reset } from "../../core/time.ts";
 import { userFile } from "../../settings/file.ts";
 import { limitsFor } from "../../settings/settings.ts";
 import type { AgentsOnly } from "../../transport/tmux/agents_only.ts";
-import { latestNotice, newNotice, REFUSAL_MS } from "../../transport/screen/notices.ts";
+import { latestNotice } from "../../transport/screen/notices.ts";
 import { nullIfRefused } from "../../transport/tmux/client.ts";
 import { Pane } from "../../transport/tmux/pane.ts";
 import { checkAgentName } from "../../transport/tmux/program_names.ts";
@@ -23,6 +23,7 @@ import { handOver } from "./hand_over.ts";
 import { dueAtOf, waitAfter } from "./limits.ts";
 import { latestIn } from "./pane_record.ts";
 import { bodyOf, type Pings, ttlOf } from "./pings.ts";
+import { REFUSAL_MS, refusalIn } from "./refusals.ts";
 import { timingFor } from "./timing.ts";
 import { wakeAtLimit, type Woken } from "./wake_at_limit.ts";
 
@@ -99,10 +100,8 @@ async function wakeAnyway(
   const { isTaken, screen } = await new Typist(pane, text, clock).submit(env["OUTBOX_ID"] ?? "");
   if (isTaken) await clock.sleep(REFUSAL_MS);
   const seen = await pane.see().catch(nullIfRefused);
-  const notice = isTaken ? seen && newNotice(screen, seen.screen, text) : latestNotice(screen);
-  // A tool's output may look like a notice.
-  const hasGoneOn = /^(?:answered|working)$/.test(seen?.conversation.state ?? "");
-  if (isTaken && (notice === null || hasGoneOn)) return { is: "taken" };
+  const notice = isTaken ? seen && refusalIn(seen, screen, text) : latestNotice(screen);
+  if (isTaken && notice === null) return { is: "taken" };
   const named = timingFor(context, seen?.agent ?? null).read(notice?.time);
   const ahead = named !== null && dueAtOf(named) > clock.now() ? named : null;
   // Without a later time, the retries of a ping that was not taken serve better than another ping.

@@ -3,7 +3,6 @@ import type { Dispatch } from "../../core/dispatch.ts";
 import { originalOf } from "../../core/fallback.ts";
 import type { Limit } from "../../core/revival.ts";
 import { standingOf } from "../../platform/host.ts";
-import { newNotice, REFUSAL_MS } from "../../transport/screen/notices.ts";
 import { nullIfRefused } from "../../transport/tmux/client.ts";
 import type { Pane } from "../../transport/tmux/pane.ts";
 import { Typist } from "../../transport/tmux/typist.ts";
@@ -11,6 +10,7 @@ import type { Context } from "../context.ts";
 import { nextPing, type Progress, progressSince } from "./limits.ts";
 import { latestIn, recordEnd, recordPing } from "./pane_record.ts";
 import { bodyOf, enqueuePing, keyAfter, type Pings, type Unneeded, withdraw } from "./pings.ts";
+import { isStillLimited, REFUSAL_MS } from "./refusals.ts";
 import { timingFor } from "./timing.ts";
 
 export type Woken =
@@ -70,14 +70,7 @@ export async function wakeAtLimit(
   if (typed.isTaken) await clock.sleep(REFUSAL_MS);
 
   const seen = await pane.see().catch(nullIfRefused);
-  const isRefused =
-    seen?.conversation.notice !== undefined &&
-    ["waiting", "unclear"].includes(progressSince(limit, seen, clock.now())) &&
-    // Another program may not have answered yet, and still show the old notice.
-    (seen.conversation.said !== "" ||
-      !typed.isTaken ||
-      newNotice(typed.screen, seen.screen, text) !== null);
-  if (!isRefused) {
+  if (seen === null || !isStillLimited(limit, seen, { ...typed, text }, clock.now())) {
     if (typed.isTaken) return { is: "taken" };
     throw pane.failure("the agent is still at its limit");
   }

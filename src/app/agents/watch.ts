@@ -23,7 +23,7 @@ export type Watched = RecordedPane & PaneFacts;
  */
 export async function watchedPanes(tmux: Tmux, { run }: Settings): Promise<RecordedPane[]> {
   return (await recordedPanes(tmux, run.watch_sessions)).map((pane) =>
-    agentNamed(pane.agent?.program)?.isWatched ? pane : { ...pane, agent: null },
+    agentNamed(pane.agent?.program)?.transcript ? pane : { ...pane, agent: null },
   );
 }
 

@@ -7,9 +7,18 @@ import { type Column, tableLines } from "./text_table.ts";
 type When = Pick<View, "now" | "zone">;
 
 const WITHOUT_PING = {
-  no_limit: "none; no limit seen",
+  no_limit: "none",
   limited: "unknown",
   cancelled: "cancelled",
+};
+
+const ACTIVITIES: Readonly<Record<AgentState["activity"], string>> = {
+  working: "working",
+  idle: "idle",
+  asking: "asking you",
+  limited: "limited",
+  failed: "failed",
+  unknown: "cannot tell",
 };
 
 export function agentLines(
@@ -18,15 +27,17 @@ export function agentLines(
   terminal: Terminal,
 ): readonly string[] {
   if (agents.length === 0) return ["No watched agent is running in tmux."];
-  const rows = agents.map(({ agent, pane, state, next_ping_at: at }) => [
+  const rows = agents.map(({ agent, pane, state, next_ping_at: at, activity, error }) => [
     agent,
     pane,
     at === null ? WITHOUT_PING[state] : dueText(at, view),
+    ACTIVITIES[activity] + (error === null ? "" : `: ${error}`),
   ]);
   const columns: readonly Column[] = [
     { title: "WATCHED AGENT" },
-    { title: "PANE", elastic: true },
+    { title: "PANE", elastic: true, least: 20 },
     { title: "NEXT PING" },
+    { title: "ACTIVITY", elastic: true, least: 12 },
   ];
   return tableLines(columns, rows, terminal);
 }

@@ -1,5 +1,6 @@
 /** What a file in `agents` says about its agent. `npm run test:agents` checks it. */
 import type { Profile } from "./input_box.ts";
+import type { Transcript } from "./turns.ts";
 
 export interface Agent {
   readonly name: string;
@@ -8,7 +9,10 @@ export interface Agent {
   readonly files: RegExp;
   /** Without a profile, the rules for any program say where to type. */
   readonly profile?: Profile;
-  readonly isWatched?: boolean;
+  /** An agent is watched if its conversation can be read. */
+  readonly transcript?: Transcript;
+  /** Matches the squashed screen at a limit menu whose options are those of any question. */
+  readonly limitMenu?: RegExp;
   /** For a limit menu that Escape does not close. */
   readonly retry?: {
     /** The option that resumes the work, with the groups `selected` and `key`. */

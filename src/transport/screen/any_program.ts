@@ -188,7 +188,12 @@ function hasTextBehind(screen: Screen, page: Page, { x, y }: Place): boolean {
 }
 
 /** Returns the first row below `y` that has input, in the box around `y`; else 0. */
-function inputBelow({ cells }: Screen, page: Page, y: number, read: typeof textOf): number {
+function inputBelow(
+  { cells }: Screen,
+  page: Page,
+  y: number,
+  read: (cells: readonly Cell[]) => string,
+): number {
   const bottom = frameAround(page, y)?.bottom ?? 0;
   return cells.findIndex((row, at) => at >= y && at + 1 < bottom && squash(read(row)) !== "") + 1;
 }

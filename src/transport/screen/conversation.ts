@@ -1,26 +1,27 @@
-/** Says how the conversation on a screen ends. An agent is limited only if its notice is last. */
+/** Says how the conversation on a screen ends, and what its agent is doing. */
 import { sha256 } from "../../platform/hash.ts";
+import type { Agent } from "./agent.ts";
 import { agentNamed, boxOf, recognise } from "./agents.ts";
-import { readAnyProgram } from "./any_program.ts";
-import {
-  historyEnd,
-  isAnswered,
-  latestNotice,
-  type Notice,
-  promptLabel,
-  timeIn,
-} from "./notices.ts";
+import { type Ending, endingOf } from "./ending.ts";
+import { type Notice, timeIn } from "./limit_words.ts";
+import { historyEnd, isAnswered, latestNotice, promptLabel } from "./notices.ts";
+import { readWithoutBox } from "./reading.ts";
 import type { Screen } from "./screen.ts";
-import { mayBeReport, type Turn, turnsIn } from "./turns.ts";
+import { rowsOf, type Transcript, type Turn, turnsIn } from "./turns.ts";
+
+export type Activity = "working" | "idle" | "asking" | "limited" | "failed" | "unknown";
 
 export interface Conversation {
   /**
-   * `unanswered`: a message of the user is last. `unclear`: the screen does not show the end, or
-   * shows no conversation.
+   * What it means for a ping. `unanswered`: the model has not answered the last message. `unclear`:
+   * the screen does not show the end, or shows no conversation.
    */
   readonly state: "limited" | "working" | "answered" | "unanswered" | "unclear";
+  readonly activity: Activity;
+  /** The first line of the error at which the agent has stopped. */
+  readonly error?: string | undefined;
   /** Set if the agent is limited. */
-  readonly notice?: Omit<Notice, "y">;
+  readonly notice?: Notice;
   /** The letters of what the user and the model have said, and of that up to the last answer. */
   readonly said: string;
   readonly answered: string;
@@ -28,60 +29,59 @@ export interface Conversation {
   readonly printed?: string;
 }
 
-const SCROLLED = /(?:to bottom|new messages?) .{0,20}↓|↓ .{0,20}to bottom/i;
-const SPINNER =
-  /^[·✢✳✶✻✽*] (?:\S+…|.*… \(\d)|^[^\s●⏺✦❯›>] .*esc to interr|^ [\u2801-\u28ff] [A-Z]|^ ?\w.*\(esc to cancel, /;
-/** The options with which a model asks for a permission or a choice. */
-const MODELS_QUESTION = /^[ │❯›●]*\d\. (?:Yes\b|Allow |Type something)/;
-/** Claude Code's footer and its limit menu name the time too. */
-const RESET_BELOW = /^ {2}⚠ Usage limit reached|\d\. (?:Stop and wait for|Wait here, then)/;
-
 /** So many letters tell one place in a conversation from another. */
 const MARK_LENGTH = 80;
 
 /** @param program the name of the program that draws the screen */
 export function conversationOn(screen: Screen, program: string): Conversation {
-  const profile = recognise(screen);
-  if (!agentNamed(program)?.isWatched && !profile?.isWatched) return ofAnyProgram(screen);
-  const box = boxOf(profile, screen);
-  const view = box ? "ready" : readAnyProgram(screen, "\0", "").state;
-  const hasMenu = view === "limit" || view === "question";
-  const isAtPrompt = Boolean(box) || (profile === null && !hasMenu);
-  const end = box?.top ?? (isAtPrompt ? historyEnd(screen) : screen.rows.length);
-  const [shown, footer] = [screen.rows.slice(0, end), screen.rows.slice(box?.bottom ?? end + 1)];
-  if (shown.slice(-4).some((row) => SCROLLED.test(row))) return without("unclear");
-
-  const layout = { isPlain: profile === null, hasMenu, hasLimitMenu: view === "limit" };
-  const turns = turnsIn([...screen.history, ...shown], layout);
-  const at = turns.findLastIndex(({ is }) => is === "user" || is === "model" || is === "notice");
-  const [last, rest] = [turns[at], turns.slice(Math.max(at, 0)).flatMap(({ rows }) => rows)];
-  const answers = turns.slice(0, turns.findLastIndex(({ is }) => is === "model") + 1);
-  const words = { said: lettersOf(turns), answered: lettersOf(answers) };
-  const limited = (text: string): Conversation => {
-    const { time, isWait } = timeIn(text);
-    return {
-      ...words,
-      state: "limited",
-      notice: { time, isWait, mark: markOf(`${words.said}${time}`) },
-    };
-  };
-
-  if (rest.some((row) => SPINNER.test(row)) || /esc to interr/.test(footer.join()))
-    return { ...words, state: "working" };
-  if (view === "question" && rest.some((row) => MODELS_QUESTION.test(row)))
-    return without(last?.is === "notice" ? "unclear" : "answered");
-  if (last?.is === "notice") return limited(last.rows.join("\n").split(/\n *\n/)[0] ?? "");
-  // A full-screen agent has no scrollback in which to find a notice that has been pushed off.
-  const below = (view === "limit" ? rest : footer).filter((row) => RESET_BELOW.test(row));
-  if (below.length > 0 && last?.is !== "model")
-    return limited(below.join("\n").replace("automatically at", "resets"));
-  const lastCertain = turns.findLast((turn) => turn.is === "notice" || !mayBeReport(turn));
-  if (!isAtPrompt || last === undefined || lastCertain?.is === "notice") return without("unclear");
-  return { ...words, state: last.is === "model" ? "answered" : "unanswered" };
+  const named = agentNamed(program);
+  const agent = named?.transcript ? named : recognise(screen);
+  return agent?.transcript ? ofAgent(screen, agent, agent.transcript) : ofAnyProgram(screen);
 }
 
-function without(state: Conversation["state"]): Conversation {
-  return { state, said: "", answered: "" };
+function ofAgent(screen: Screen, agent: Agent, transcript: Transcript): Conversation {
+  const { scrolled, spinner, busyFooter, question, limitBelow } = transcript;
+  const box = boxOf(agent, screen);
+  const isPlain = box === null && recognise(screen, [agent]) === null;
+  const view = box ? "ready" : readWithoutBox(screen, agent, "\0", "").state;
+  const hasMenu = view === "limit" || view === "question";
+  const isAtPrompt = box !== null || (isPlain && !hasMenu);
+  const end = box?.top ?? (isAtPrompt ? historyEnd(screen) : screen.rows.length);
+  const [shown, footer] = [screen.lines.slice(0, end), screen.rows.slice(box?.bottom ?? end + 1)];
+  if (shown.slice(-4).some(({ text }) => scrolled?.test(text))) return without("unclear");
+
+  const layout = { isPlain, hasMenu, hasLimitMenu: view === "limit" };
+  const turns = turnsIn([...screen.history, ...shown], transcript, layout);
+  const ending = endingOf(turns, transcript);
+  const { last, stop, isSettled } = ending;
+  const rest = turns.slice(ending.at).flatMap(rowsOf);
+  const words = wordsOf(ending, transcript);
+
+  if (rest.some((row) => spinner.test(row)) || busyFooter?.test(footer.join()))
+    return { ...words, state: "working", activity: "working" };
+  if (view === "question" && rest.some((row) => question.test(row)))
+    return without(last === "limit" ? "unclear" : "answered", "asking");
+  if (stop?.isLimit) return limitedBy(stop.rows, words);
+  // A full-screen agent has no scrollback in which to find a notice that has been pushed off.
+  const below = limitBelow?.(view === "limit" ? rest : footer) ?? [];
+  if (below.length > 0 && last !== "model") return limitedBy(below, words);
+  const state = last === "model" ? "answered" : "unanswered";
+  const base = isAtPrompt && last !== null ? ({ ...words, state } as const) : without("unclear");
+  if (stop !== null) return { ...base, activity: "failed", error: stop.rows[0] };
+  if (view === "limit" && isSettled) return { ...base, activity: "asking" };
+  return { ...base, activity: isAtPrompt && isSettled ? "idle" : "unknown" };
+}
+
+type Words = Pick<Conversation, "said" | "answered">;
+
+function limitedBy(rows: readonly string[], words: Words): Conversation {
+  const { time, isWait } = timeIn(rows.join("\n"));
+  const notice = { time, isWait, mark: markOf(`${words.said}${time}`) };
+  return { ...words, state: "limited", activity: "limited", error: rows[0], notice };
+}
+
+function without(state: Conversation["state"], activity: Activity = "unknown"): Conversation {
+  return { state, activity, said: "", answered: "" };
 }
 
 function ofAnyProgram(screen: Screen): Conversation {
@@ -90,18 +90,27 @@ function ofAnyProgram(screen: Screen): Conversation {
   if (notice === null) return without("unclear");
   const end = historyEnd(screen);
   const marksTurns = recognise(screen) !== null || promptLabel(screen.rows[end]) !== undefined;
-  if (marksTurns) return { ...without("limited"), notice };
+  if (marksTurns) return { ...without("limited", "limited"), notice };
   // An input box and a footer may follow, and a countdown changes its numbers.
   const box = screen.rows.findIndex((row, y) => y > notice.y && /^[─╭]{8}/.test(row));
   const output = screen.rows.slice(0, box === -1 ? end : box).join("");
-  return { ...without("limited"), notice, printed: output.replace(/\d[hms]|\P{L}/gu, "") };
+  return {
+    ...without("limited", "limited"),
+    notice,
+    printed: output.replace(/\d[hms]|\P{L}/gu, ""),
+  };
+}
+
+function wordsOf({ talk }: Ending, transcript: Transcript): Words {
+  const answers = talk.slice(0, talk.findLastIndex(({ is }) => is === "model") + 1);
+  return { said: lettersOf(talk, transcript), answered: lettersOf(answers, transcript) };
 }
 
 /** Leaves out what a redraw changes: the wrapping, and the hints that come and go. */
-function lettersOf(turns: readonly Turn[]): string {
-  const rows = turns.flatMap(({ is, rows }) => (is === "user" || is === "model" ? rows : []));
-  const kept = rows.filter((row) => !/^(?: {6}| {2}[⎿└]\s+Tip: |$)/.test(row));
-  return kept
+function lettersOf(turns: readonly Turn[], { hint }: Transcript): string {
+  return turns
+    .flatMap(rowsOf)
+    .filter((row) => !/^(?: {6}|$)/.test(row) && !hint?.test(row))
     .slice(-MARK_LENGTH)
     .join("")
     .replace(/[^\p{L}\p{N}]/gu, "");

@@ -1,29 +1,14 @@
-/** Finds the rate limit notices on a screen. */
-import { resetPhrases } from "../../core/reset_phrases.ts";
+/** Finds the limit notices of a program whose turns are unknown, so that any row may be one. */
 import { sha256 } from "../../platform/hash.ts";
 import { boxOf, recognise } from "./agents.ts";
 import { readAnyProgram } from "./any_program.ts";
+import { FAILURE, type Notice, timeIn, TOPIC, USED_UP, WARNING } from "./limit_words.ts";
 import { type Screen, squash } from "./screen.ts";
 
-export interface Notice {
-  /** The reset time, in words that `parseReset` accepts; null if the notice names none. */
-  readonly time: string | null;
-  /** Whether that time counts from the notice, like "in 2h". */
-  readonly isWait: boolean;
-  /** Stays the same while the notice is on the screen, and tells it from most later ones. */
-  readonly mark: string;
-  /** The row in which it begins. */
+/** A notice with the row in which it begins. */
+export interface PlacedNotice extends Notice {
   readonly y: number;
 }
-
-// These match squashed text. Without a time, a notice must say that the limit is used up.
-const TOPIC = /limit|quota|capacity|usage|credits|429|toomanyrequests/;
-const USED_UP =
-  /(?:hit|reached|exceeded|exhausted)your|(?:usage|rate)limit(?:reached|exceeded)|quotaex/;
-/** A status line names the reset too, but reports no failure. */
-const FAILURE =
-  /reached|hit(?:a|the|your)|limithit|exceed|exhaust|outof|usedup|limited|error|429|toomany|again|retry|wait|regain|willre/;
-const WARNING = /\d%|approaching/;
 
 const USER = /^ ?(?:[❯›>]|you:|user:)\s/i;
 const MODEL = /^(?:[●⏺•✦]|claude:|Model: ) (?!API Error)/;
@@ -31,19 +16,12 @@ const MODEL = /^(?:[●⏺•✦]|claude:|Model: ) (?!API Error)/;
 /** How many rows a notice can have in a narrow pane. */
 const ROWS = 8;
 
-/** How long an agent has to answer a ping with a limit notice. */
-export const REFUSAL_MS = 5_000;
-
-export function timeIn(text: string): Pick<Notice, "time" | "isWait"> {
-  const [phrase] = resetPhrases(text);
-  return {
-    time: phrase?.time.replace(/^(?!@)/, "resets ") ?? null,
-    isWait: phrase?.isWait ?? false,
-  };
-}
-
 /** Returns the latest notice that begins in these rows. */
-export function latestNotice(screen: Screen, from = 0, to = screen.rows.length): Notice | null {
+export function latestNotice(
+  screen: Screen,
+  from = 0,
+  to = screen.rows.length,
+): PlacedNotice | null {
   const [{ rows }, footer] = [screen, historyEnd(screen)];
   const signature = recognise(screen)?.signature;
   const flat = rows.map((row) => squash(row).toLowerCase());
@@ -68,7 +46,7 @@ export function latestNotice(screen: Screen, from = 0, to = screen.rows.length):
 }
 
 /** Returns the notice with which a program has answered a ping. An older one may look the same. */
-export function newNotice(before: Screen, after: Screen, text: string): Notice | null {
+export function newNotice(before: Screen, after: Screen, text: string): PlacedNotice | null {
   const end = historyEnd(after);
   const ping = squash(text);
   const echo = after.rows.slice(0, end).findLastIndex((row) => {
@@ -89,7 +67,7 @@ export function newNotice(before: Screen, after: Screen, text: string): Notice |
 }
 
 /** Whether a program without known turns has answered since its latest notice, if it shows one. */
-export function isAnswered(screen: Screen, notice: Notice | null): boolean {
+export function isAnswered(screen: Screen, notice: PlacedNotice | null): boolean {
   if (readAnyProgram(screen, "\0", "").state === "limit") return false;
   const { rows, cursor } = screen;
   // If the cursor is hidden below the input box, the last row with a prompt is that box.

@@ -24,7 +24,7 @@ export function readScreen(
   const read = (before: string): Reading => {
     if (agent?.profile && box)
       return readBox(screen, agent.profile, box, { text, isPasted: before !== "" });
-    const { state, quote } = readAnyProgram(screen, text, before);
+    const { state, quote } = readWithoutBox(screen, agent, text, before);
     // A sparse layout may be recognised only by its placeholder, which the paste has replaced.
     const isSparse = state === "typed" && recognise(screen) === null;
     const isTrusted = agent === null || isSparse || state === "limit" || state === "question";
@@ -34,6 +34,19 @@ export function readScreen(
   // The user may have replaced our paste with one that is collapsed too.
   const isSame = shown === "" || shown === sumOf(squash(reading.quote));
   return isSame || squash(reading.quote).endsWith(squash(text)) ? reading : read("");
+}
+
+/** Reads a screen by the rules for any program, and knows the agent's own limit menu too. */
+export function readWithoutBox(
+  screen: Screen,
+  agent: Agent | null,
+  text: string,
+  before: string,
+): Reading {
+  const reading = readAnyProgram(screen, text, before);
+  const isLimit =
+    reading.state === "question" && agent?.limitMenu?.test(squash(screen.rows.join("")));
+  return isLimit ? { ...reading, state: "limit" } : reading;
 }
 
 export function sumOf(text: string): string {

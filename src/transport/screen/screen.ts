@@ -1,4 +1,5 @@
 /** A picture of a tmux pane, as the rules for agents, other programs and limit notices read it. */
+import { isFaint, restyled, type Style, type Tone, toneOf, UNSTYLED } from "./styles.ts";
 
 /** One column of a row. The second column of a wide character has no text. */
 export interface Cell {
@@ -10,6 +11,14 @@ export interface Cell {
   readonly isInverse: boolean;
 }
 
+/** A row with the colours that say whose it is. */
+export interface Line {
+  readonly text: string;
+  /** The tones of its first visible character, and of its first letter or digit. */
+  readonly glyphTone: Tone;
+  readonly tone: Tone;
+}
+
 export interface Screen {
   readonly width: number;
   /** Counted from 0. A hidden cursor still has a position. */
@@ -19,8 +28,9 @@ export interface Screen {
   /** Whether the terminal collects and echoes each line, and not the program. */
   readonly isLineMode?: boolean | undefined;
   readonly rows: readonly string[];
+  readonly lines: readonly Line[];
   /** The rows that have scrolled off its top. */
-  readonly history: readonly string[];
+  readonly history: readonly Line[];
   readonly cells: readonly (readonly Cell[])[];
 }
 
@@ -38,47 +48,29 @@ export interface Reading {
 
 type State = "ready" | "typed" | "draft" | "unsure" | "shell" | "limit" | "question" | "elsewhere";
 
-/** A change of style, a link, a switch of character sets, or a character with its accents. */
-const TOKEN = /\p{Cc}\[([\d;:]*)m|\p{Cc}\]8;\P{Cc}*\p{Cc}\\?|\p{Cc}|(.\p{M}*)/gu;
-const STYLE = /[345]8;(?:5;\d+|2;\d+;\d+;\d+)|[\d:]+/g;
-const GREY = /^(?:90|38;5;(?:8|24\d)|38;2;(9\d|1[0-7]\d);\1;\1)$/;
+/** Text in one style. */
+interface Run {
+  readonly text: string;
+  readonly style: Style;
+}
+
+/** A change of style, a link, or a switch of character sets. */
+const CONTROL = /\p{Cc}(?:\[([\d;:]*)m|\]8;\P{Cc}*\p{Cc}\\?)?/u;
 /** These take no column. A joiner belongs to its emoji, and a soft hyphen is drawn. */
 const ZERO_WIDTH = /(?![\u200d\u00ad])\p{Cf}/gu;
-
-const CONTROL = /\p{Cc}(?:\[[\d;:]*m|\]8;\P{Cc}*\p{Cc}\\?)?/gu;
 
 /** @param captured a header, and the output of `capture-pane -e`, whose styles outlast a row */
 export function parseScreen(captured: string): Screen {
   const [header = "", ...lines] = captured.replace(ZERO_WIDTH, "").split("\n");
   const [width = 0, x = 0, y = 0, flag, height, isAlternate] = header.split(" ").map(Number);
-  const above = lines.splice(0, lines.length - (height ?? Infinity));
+  const above = runsOf(lines);
+  const top = Math.max(lines.length - (height ?? Infinity), 0);
+  const shown = above.splice(top);
   // Behind a full-screen program, the scrollback is that of the shell.
-  const history = isAlternate === 1 ? [] : above.map((line) => line.replace(CONTROL, ""));
-  // A style may have begun above the first row.
-  const inherited =
-    above
-      .join("")
-      .match(/\p{Cc}\[[\d;:]*m/gu)
-      ?.slice(-20)
-      .join("") ?? "";
-  let [isDim, isBold, isInverse, color] = [false, false, false, "0"];
+  const history = isAlternate === 1 ? [] : above.map(lineOf);
   const carets: { x: number; y: number }[] = [];
-  const cells = lines.map((line, y) => {
-    const row = [...(y === 0 ? inherited + line : line).matchAll(TOKEN)].flatMap(
-      ([, styles, text]): Cell[] => {
-        for (const code of styles === undefined ? [] : (styles.match(STYLE) ?? ["0"])) {
-          if (code === "0" || code === "22") isDim = isBold = false;
-          if (/^(?:0|[39]\d)(?:;|$)/.test(code)) color = code;
-          isBold ||= code === "1";
-          isDim ||= code === "2";
-          if (/^(?:0|2?7)$/.test(code)) isInverse = code === "7";
-        }
-        if (text === undefined) return [];
-        const hasColor = color !== "0" && color !== "39";
-        const cell = { text, isFaint: isDim || GREY.test(color), hasColor, isBold, isInverse };
-        return Bun.stringWidth(text) > 1 ? [cell, { ...cell, text: "" }] : [cell];
-      },
-    );
+  const cells = shown.map((runs, y) => {
+    const [row, line = ""] = [cellsOf(runs), lines[top + y]];
     const [first, second] = row.filter((cell) => cell.isInverse && cell.text !== "");
     // tmux drops the spaces at the end of a row, but not their style.
     const isAtEnd = /\p{Cc}\[(?:\d;)*7m(?:\p{Cc}\[[\d;]*m)*$/u.test(line);
@@ -87,10 +79,52 @@ export function parseScreen(captured: string): Screen {
     return row;
   });
   const cursor = { x, y, isVisible: flag === 1 };
-  return { width, cursor, carets, cells, history, rows: cells.map(textOf) };
+  const visible = shown.map(lineOf);
+  return {
+    width,
+    cursor,
+    carets,
+    cells,
+    history,
+    lines: visible,
+    rows: visible.map(({ text }) => text),
+  };
 }
 
-export function textOf(cells: readonly Cell[]): string {
+function runsOf(lines: readonly string[]): Run[][] {
+  let style = UNSTYLED;
+  return lines.map((line) => {
+    const runs: Run[] = [];
+    // Texts alternate with the codes of a style, which other sequences lack.
+    line.split(CONTROL).forEach((part: string | undefined, at) => {
+      if (part === undefined) return;
+      if (at % 2 === 1) style = restyled(style, part);
+      else if (part !== "") runs.push({ text: part, style });
+    });
+    return runs;
+  });
+}
+
+function lineOf(runs: readonly Run[]): Line {
+  const toneAt = (first: RegExp): Tone =>
+    toneOf(runs.find(({ text }) => first.test(text))?.style ?? UNSTYLED);
+  return { text: textOf(runs), glyphTone: toneAt(/\S/), tone: toneAt(/[\p{L}\p{N}]/u) };
+}
+
+function cellsOf(runs: readonly Run[]): Cell[] {
+  const cells: Cell[] = [];
+  for (const { text: all, style } of runs) {
+    const [{ isBold, isInverse }, faint, hasColor] = [style, isFaint(style), style.color !== ""];
+    for (const text of all.match(/.\p{M}*/gu) ?? []) {
+      const cell = { text, isFaint: faint, hasColor, isBold, isInverse };
+      cells.push(cell);
+      if (Bun.stringWidth(text) > 1) cells.push({ ...cell, text: "" });
+    }
+  }
+  return cells;
+}
+
+export function textOf(cells: readonly Pick<Cell, "text">[]): string {
   return cells.map(({ text }) => text).join("");
 }
 

@@ -1,112 +1,129 @@
 /**
- * Splits the conversation of Claude Code, Codex or Gemini CLI into turns, by the glyph and the
- * indentation with which each begins. Quoted output is indented further, so it begins no turn.
+ * Splits a conversation into turns, by the place and colour of the row with which each begins.
+ * Quoted output is indented further, so it begins no turn.
  */
-import { squash } from "./screen.ts";
+import { type Line, squash } from "./screen.ts";
+
+export type Sort =
+  | "user"
+  /** A message of the user that may never have been sent. */
+  | "queued"
+  | "model"
+  /** The agent reports that its request to the model has failed. */
+  | "error"
+  /** An error of the agent that may just as well be the result of a slash command. */
+  | "complaint"
+  /** The user has stopped the work. */
+  | "interruption"
+  /** The agent marks the end of its work. */
+  | "done"
+  /** A slash command, and a command that the user has run with `!`. */
+  | "command"
+  | "shell"
+  /** The result of a slash command or a hook, if it stands alone. */
+  | "report"
+  /** The agent's banner, or a turn whose beginning has left the screen. One of them is first. */
+  | "banner"
+  | "cut"
+  /** A status line, a task list, a hint. */
+  | "other";
 
 export interface Turn {
-  /**
-   * `notice`: the agent reports its own limit. `shell`: a command that the user has run with `!`.
-   * `cut`: its beginning has left the screen. `other`: a slash command, a task list, a hint.
-   */
-  is: "user" | "model" | "notice" | "shell" | "cut" | "other";
-  readonly rows: string[];
+  readonly is: Sort;
+  readonly lines: Line[];
 }
 
 export interface Layout {
-  /** Whether the screen has no profile, as for a screen reader. A notice has no glyph there. */
+  /** Whether the screen fits no profile, as for a screen reader. An error may have no glyph there. */
   readonly isPlain: boolean;
   readonly hasMenu: boolean;
   readonly hasLimitMenu: boolean;
 }
 
-/** What is above this belongs to the shell or to an earlier process. */
-const BANNER = /^(?:[ ▐▛█▜▌▝▄]{8,12}|╭─+ )(?:Claude Code|Gemini CLI) v\d|^[│ ] >_ OpenAI Codex /;
-const DONE = /^(?:✻ \S+| {2}Worked|─ Worked) for [\d<]/;
-/** These commands ask the model, but a refusal interrupts no work. */
-const ASIDE = /^(?: ?[❯›>]|you:)\s+\/(?:recap|btw|compact)(?: |$)/;
-const OPTION = /^ ?[❯›>] \d+\. /;
-const TOOL_CALL = /^[●⏺] [\w:.-]+(?: [\w-]+){0,3} ?\(/;
+/** A row in its surroundings. */
+export interface Place {
+  readonly line: Line;
+  /** The turn that it would continue. */
+  readonly within: Turn;
+  readonly layout: Layout;
+  /** Returns the text of so many rows, beginning with this one. */
+  readonly ahead: (rows: number) => string;
+}
 
-/** The first one that matches a row applies. */
-const BEGINNINGS: readonly (readonly [Turn["is"], RegExp])[] = [
-  ["shell", /^(?:!\s| \$ |• You ran |│ \S {2}Shell Command |(?: ?[❯›>]|you:|User:)\s+!)/],
-  [
-    "other",
-    /^(?: ?[❯›>]|you:|User:)\s+(?:\/|$)|^[●⏺] (?:How is Claude doing|Background command ")/,
-  ],
-  ["other", /^• (?:Model changed|Permissions? (?:updated|selection)|(?:Thread|Session) renamed) /],
-  ["other", /^• (?:Copied|Service tier set|Stopping all background|Current working directory:) /],
-  ["other", /^• (?:Context compacted|Thread forked from|Fork created|Review was interrupted)\b/],
-  ["user", /^>> Code review started/],
-  ["other", /^• (?:Usage: |Unrecognized command ')\//],
-  ["other", /^ {2}(?:⎿ | {2})?\s?[◼◻✔☐☒□■] |^ {2}\d+ tasks? \(|^ {2,5}… \+\d/],
-  ["user", /^(?: ?[❯›>]|you:|User:)\s|^ {2}⎿\s+Interrupted|^■ Conversation interrupted/],
-  ["model", /^(?:[●⏺•✦]|claude:|Model:|tool(?: error)?:| {4}▸|│ [✓✗x?⊶⊷]) /],
-  ["model", /^ {2}(?:Ran|Read|Searched for|Listed|Edited|Wrote|Called|Did not run) \d/],
-  ["other", /^(?:[✻∷※ℹ⚠■✕─▔▄▀╭╰]| {2}Worked for | Shift\+Tab)/],
-];
+/** A row that fits the pattern begins a turn of this sort, or of the one that a function returns. */
+export type Beginning = readonly [Sort | ((place: Place) => Sort | undefined), RegExp];
 
-// These match squashed text in small letters.
-const LIMIT_ERROR = /usagelimit|rate_?limit|quota|\b429|exhausted|outofcredits/;
-const OWN_WORDS = [
-  /^you(?:.ve|have)(?:hit|reached|exceeded|exhausted)your.{0,40}(?:limit|quota|capacity)/,
-  /^you.reoutof.{0,20}(?:usage|credits)|^quotaexceeded/,
-  /^(?:claude[a-z]{0,3}|opus|sonnet)?(?:usage|session|weekly|daily|\d+-hour)?limitreached/,
-  /^[^%·]{0,40}(?:limit|cap)[a-z]{0,10}[·∙]resets/,
-];
+/** How an agent draws its conversation. */
+export interface Transcript {
+  /** What is above this row belongs to the shell or to an earlier process. */
+  readonly isBanner: (row: string, y: number, rows: readonly string[]) => boolean;
+  /** The first one that gives a sort applies. */
+  readonly beginnings: readonly Beginning[];
+  /** Rows within a turn that come and go. */
+  readonly hint?: RegExp;
+  /** Whether what looks like an answer may be the result of a slash command. */
+  readonly mayBeReport?: (text: string) => boolean;
+  /** Whether the user's message stays in the first row while a long answer scrolls below it. */
+  readonly pinsMessage?: boolean;
+  /** While it works, a row of the conversation or of the footer matches. */
+  readonly spinner: RegExp;
+  readonly busyFooter?: RegExp;
+  /** A row that shows that the user has scrolled back. */
+  readonly scrolled?: RegExp;
+  /** A row of a dialog that asks for a permission or a choice. */
+  readonly question: RegExp;
+  /** Returns the rows of its footer or limit menu that report a limit. */
+  readonly limitBelow?: (rows: readonly string[]) => string[];
+}
 
-export function turnsIn(all: readonly string[], layout: Layout): Turn[] {
-  const banner = all.findLastIndex((row) => BANNER.test(row));
-  const rows = all.slice(banner + 1);
-  const turns: Turn[] = [];
-  let turn: Turn = { is: banner === -1 ? "cut" : "other", rows: [] };
-  for (const [y, row] of rows.entries()) {
-    if (DONE.test(row) && turns.length <= 1 && isCutAnswer(turn, y)) turn.is = "model";
-    const is = isNotice(rows, y, turn, layout) ? "notice" : beginningOf(row, layout);
-    if (is !== undefined) {
-      turns.push(turn);
-      turn = { is, rows: [] };
-    }
-    turn.rows.push(row);
+export function turnsIn(all: readonly Line[], transcript: Transcript, layout: Layout): Turn[] {
+  const rows = all.map(({ text }) => text);
+  const banner = rows.findLastIndex(transcript.isBanner);
+  let within: Turn = { is: banner === -1 ? "cut" : "banner", lines: [] };
+  const turns = [within];
+  for (const [y, line] of all.entries()) {
+    if (y <= banner) continue;
+    const ahead = (count: number): string => rows.slice(y, y + count).join("\n");
+    const is = line.text === "" ? undefined : sortOf({ line, within, layout, ahead }, transcript);
+    if (is !== undefined) turns.push((within = { is, lines: [] }));
+    within.lines.push(line);
   }
-  return [...turns, turn];
+  return withCutAnswer(turns, transcript);
 }
 
-/**
- * Codex does not echo a slash command, and reports its result with the bullet of an answer. So a
- * line that no user has asked for, that asks nothing and that ends no turn may be either.
- */
-export function mayBeReport({ is, rows }: Turn): boolean {
-  if (is === "model") return /^• [^?\n]*$/.test(rows.join("\n").trimEnd());
-  return is !== "user" && !DONE.test(rows[0] ?? "");
+function sortOf(place: Place, { beginnings }: Transcript): Sort | undefined {
+  for (const [sort, pattern] of beginnings) {
+    if (!pattern.test(place.line.text)) continue;
+    const is = typeof sort === "string" ? sort : sort(place);
+    if (is !== undefined) return is;
+  }
+  return undefined;
 }
 
-function beginningOf(row: string, { hasMenu }: Layout): Turn["is"] | undefined {
-  if (row === "") return undefined;
-  return hasMenu && OPTION.test(row) ? "other" : BEGINNINGS.find(([, it]) => it.test(row))?.[0];
+/** Text at the top is the end of an answer if it has that indentation and colour, and is done. */
+function withCutAnswer(turns: Turn[], { pinsMessage }: Transcript): Turn[] {
+  const [first, second] = turns;
+  if (first?.is !== "cut") return turns;
+  const isMessage = second?.is === "user" || second?.is === "queued";
+  const at = pinsMessage && isMessage && first.lines.length === 0 ? 1 : 0;
+  if (!isDone(turns, at)) return turns;
+  const lines = turns[at]?.lines ?? [];
+  const isAnswer = lines.some(({ text, tone }) => /^ {2}[^\s⎿└]/.test(text) && tone !== "warm");
+  return turns.with(at, { is: isAnswer ? "model" : "cut", lines });
 }
 
-/** Codex keeps the user's message in the first row while a long answer scrolls below it. */
-function isCutAnswer({ is, rows }: Turn, y: number): boolean {
-  const isAtTop = is === "cut" || (is === "user" && rows.length === y);
-  return isAtTop && rows.some((row) => /^ {2}[^\s⎿└]/.test(row));
+/** Whether the agent marks the end of its work directly after this turn. */
+export function isDone(turns: readonly Turn[], at: number): boolean {
+  return turns.slice(at + 1).find(({ is }) => is !== "other")?.is === "done";
 }
 
-function isNotice(rows: readonly string[], y: number, within: Turn, layout: Layout): boolean {
-  const glyph = /^(?: {2}⎿|[■✕●⏺│]|(?=\w))/.exec(rows[y] ?? "")?.[0].trim();
-  if (glyph === undefined || (glyph === "│" && !layout.hasLimitMenu)) return false;
-  // A narrow pane wraps the words.
-  const text = squash(rows.slice(y, y + 3).join(" "));
-  const words = text.replace(/^[⎿■✕●⏺]/, "").toLowerCase();
-  const isError = /[■✕]/.test(glyph) || words.startsWith("apierror");
-  const isLimit = isError ? LIMIT_ERROR.test(words) : OWN_WORDS.some((it) => it.test(words));
-  if (!isLimit || squash(rows[y] ?? "") === "" || ASIDE.test(within.rows[0] ?? "")) return false;
-  if (glyph === "") return layout.isPlain && within.is !== "shell" && within.is !== "notice";
-  if (glyph !== "⎿") return isError || glyph === "│";
-  // A model that quotes a notice sets it apart, and has plain spaces behind the glyph.
-  if (within.is === "model" && rows[y - 1] === "" && !rows[y]?.includes("\u00a0")) return false;
-  // The first result below a command is its output.
-  const isCommand = within.is === "shell" || TOOL_CALL.test(within.rows[0] ?? "");
-  return !isCommand || within.rows.some((row) => /^ {2}⎿/.test(row));
+/** Returns how a row begins, squashed and in small letters, because a narrow pane wraps its words. */
+export function wordsAt({ ahead }: Place): string {
+  return squash(ahead(3).split("\n\n")[0] ?? "")
+    .replace(/^\W/, "")
+    .toLowerCase();
+}
+
+export function rowsOf({ lines }: Turn): string[] {
+  return lines.map(({ text }) => text);
 }

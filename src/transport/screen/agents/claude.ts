@@ -1,6 +1,7 @@
 /** All that outbox knows of Claude Code. */
 import type { Agent } from "../agent.ts";
 import { hasRule, isRule, type Profile } from "../input_box.ts";
+import { type Place, rowsOf, type Sort, type Transcript, wordsAt } from "../turns.ts";
 
 const PROFILE: Profile = {
   draws: (screen, text) =>
@@ -19,10 +20,120 @@ const PROFILE: Profile = {
   },
 };
 
+const BANNER = /^(?:[ ▀-▟]{8,12}|╭─+ )Claude Code v\d/;
+/** These commands ask the model, but a refusal interrupts no work. */
+const ASIDE = /^(?: ?[❯>]|you:)\s+\/(?:recap|btw|compact)(?: |$)/;
+const TOOL_CALL = /^[●⏺] [\w:.-]+(?: [\w-]+){0,3} ?\(/;
+
+// These match `wordsAt`.
+const API_ERROR = /^(?:error:)?(?:pleaserun\/login·)?apierror/;
+/** They mark a row as an error where no colour does. */
+const OWN_WORDS = [
+  API_ERROR,
+  /^you(?:.ve|have)(?:hit|reached|exceeded|exhausted)your.{0,40}(?:limit|quota|capacity)/,
+  /^you.reoutof.{0,20}(?:usage|credits)|^quotaexceeded|^promptistoolong/,
+  /^(?:claude[a-z]{0,3}|opus|sonnet)?(?:usage|session|weekly|daily|context|\d+-hour)?limitreached/,
+  /^[^%·]{0,40}(?:limit|cap)[a-z]{0,10}[·∙]resets/,
+];
+const HOOK =
+  /^(?!apierror)[\w:-]{0,60}(?:hook(?:fail|error|block|stop|feedback|return|timed|cancel)|byhook)|^failedwithnon-blocking/;
+const STATUS =
+  /^(?:usagelimitre\w+·(?:setto)?continu|automaticcontinue|unknown(?:slash)?(?:command|skill):)/;
+
+/** A row at the margin is an answer, unless it has the colour of an error or of a status line. */
+function atMargin(place: Place): Sort {
+  const { text, tone, glyphTone } = place.line;
+  const words = wordsAt(place);
+  // An answer can begin with coloured code, but its bullet stays plain.
+  const isBullet = !text.startsWith("∷");
+  const own = !isBullet || glyphTone === tone ? tone : "other";
+  if (STATUS.test(words) || own === "grey") return "other";
+  const isWorded =
+    (own === "warm" || glyphTone === "default" || !isBullet) && API_ERROR.test(words);
+  if (!isWorded && own !== "warm") return isBullet ? "model" : "other";
+  if (HOOK.test(words) || isAside(place)) return "other";
+  return isWorded || !isBullet || place.within.is !== "done" ? "error" : "complaint";
+}
+
+/** A result hangs below a message, a command or a tool, and may be the output of the last two. */
+function asResult(place: Place): Sort | undefined {
+  const { line, within } = place;
+  const [words, above] = [wordsAt(place), rowsOf(within)];
+  if (HOOK.test(words) || isAside(place)) return undefined;
+  // A model that quotes an error sets it apart, and has plain spaces behind the glyph.
+  if (within.is === "model" && above.at(-1) === "" && !line.text.includes("\u00a0"))
+    return undefined;
+  const [isWarm, isWorded] = [line.tone === "warm", OWN_WORDS.some((it) => it.test(words))];
+  const isFirst = !above.some((row) => row.startsWith("  ⎿"));
+  // What a command writes to stderr is red too.
+  if (within.is === "shell") return isWorded && !isFirst ? "error" : undefined;
+  if (within.is === "model" && words.startsWith("error")) return undefined;
+  if (isFirst && TOOL_CALL.test(above[0] ?? "")) return isWorded && isWarm ? "error" : undefined;
+  if (isWorded) return "error";
+  if (!isWarm) return undefined;
+  return within.is === "command" || within.is === "cut" ? "complaint" : "error";
+}
+
+/** The layout for screen readers has neither glyphs nor colours. */
+function withoutGlyph(place: Place): Sort | undefined {
+  const { layout, within } = place;
+  if (!layout.isPlain || within.is === "shell" || within.is === "error" || isAside(place))
+    return undefined;
+  const words = wordsAt(place);
+  return OWN_WORDS.some((it) => it.test(words)) ? "error" : undefined;
+}
+
+function isAside({ within }: Place): boolean {
+  return ASIDE.test(within.lines[0]?.text ?? "");
+}
+
+/** A message is grey until it is sent, and a limit menu holds it back. */
+function asMessage({ line, layout, ahead }: Place): Sort {
+  if (layout.hasMenu && /^ ?[❯>] \d+\. /.test(line.text)) return "other";
+  const isQueued = line.tone === "grey" || layout.hasLimitMenu || /⎿\s+Queued/.test(ahead(2));
+  return isQueued ? "queued" : "user";
+}
+
+const TRANSCRIPT: Transcript = {
+  isBanner: (row) => BANNER.test(row),
+  beginnings: [
+    ["shell", /^(?:!\s|(?: ?[❯>]|you:)\s+!)/],
+    ["command", /^(?: ?[❯>]|you:)\s+\//],
+    ["other", /^(?: ?[❯>]|you:)\s+$/],
+    [asMessage, /^(?: ?[❯>]|you:)\s/],
+    [
+      "interruption",
+      /^(?: {2}⎿|∷)\s+(?:Interrupted|User (?:rejected|declined)|No \(tell Claude|API Error: Request was aborted)|^(?:[●⏺] )?Interrupted (?:·|by user)/,
+    ],
+    ["other", /^[●⏺] (?:How is Claude doing|(?:Background command|Agent) "|Ran \d+ \S+ hook)/],
+    ["other", /^ {2}(?:⎿ | {2})?\s?[◼◻✔☐☒□■] |^ {2}\d+ tasks? \(|^ {2,5}… \+\d/],
+    [atMargin, /^[●⏺∷] /],
+    [asResult, /^ {2}⎿/],
+    ["model", /^(?:claude|tool|tool error): /],
+    ["model", /^ {2}(?:Ran|Read|Searched for|Listed|Edited|Wrote|Called|Did not run) \d/],
+    [withoutGlyph, /^\w/],
+    ["done", /^✻ \S+ for [\d<]/],
+    ["other", /^[✻※⚠─▔╭╰]/],
+  ],
+  hint: /^ {2}⎿\s+Tip: /,
+  pinsMessage: true,
+  spinner: /^[·✢✳✶✻✽*] (?:\S+…|.*… \(\d|.* · [Rr]etrying in \d)|^[^\s●⏺❯>] .*esc to interr/,
+  busyFooter: /esc to interr/,
+  scrolled: /(?:to bottom|new messages?) .{0,20}↓/i,
+  question:
+    /^[ │❯]*(?:\d\. (?:Yes\b|Allow |(?:\[.\] )?Type something|Chat about this|Submit answers)|Yes, I trust)/,
+  limitBelow: (rows) =>
+    rows
+      .filter((row) =>
+        /^ {2}⚠ Usage limit reached|\d\. (?:Stop and wait for|Wait here, then)/.test(row),
+      )
+      .map((row) => row.replace(/^\P{L}+/u, "").replace("automatically at", "resets")),
+};
+
 export const CLAUDE: Agent = {
   name: "Claude Code",
   program: "claude",
   files: /\/claude\/versions\/\d[\w.-]*$|\/@anthropic-ai\/claude-code\/cli[\w-]*\.c?js$/,
   profile: PROFILE,
-  isWatched: true,
+  transcript: TRANSCRIPT,
 };

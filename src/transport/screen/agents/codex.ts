@@ -1,6 +1,7 @@
 /** All that outbox knows of Codex. */
 import type { Agent } from "../agent.ts";
 import { boxBehindPrompt, isBlank, type Profile } from "../input_box.ts";
+import { type Place, type Sort, type Transcript, wordsAt } from "../turns.ts";
 
 /** Codex scatters twinkling dots over its box. */
 function withoutDots(text: string): string {
@@ -28,10 +29,70 @@ const PROFILE: Profile = {
   undecorated: (row) => withoutDots(row).replace(/ [↑↓]$/, ""),
 };
 
+/** How the errors of a request begin, by `wordsAt`. A goal makes requests without a message. */
+const OF_REQUEST =
+  /^(?:unexpectedstatus|streamdisconnected|exceededretry|connectionfailed|requesttimedout|we.recurrently|selectedmodelisat|codexranout|youraccesstoken|errorrunningremote|\w+":)/;
+
+/** A square marks an error in any colour, also that of a slash command. */
+function asError(place: Place): Sort {
+  return OF_REQUEST.test(wordsAt(place)) ? "error" : "complaint";
+}
+
+/** A message that was to steer the work looks like any other, even if an error came first. */
+function asMessage({ line, layout, ahead }: Place): Sort {
+  if (!/^› \d+\. /.test(line.text)) return "queued";
+  return layout.hasMenu || /^ {2}Press a number|esc to dismiss/m.test(ahead(9))
+    ? "other"
+    : "queued";
+}
+
+const TRANSCRIPT: Transcript = {
+  isBanner: (row, y, rows) =>
+    /^[│ ] >_ OpenAI Codex /.test(row) && !rows.slice(Math.max(y - 3, 0), y).includes("/status"),
+  beginnings: [
+    ["shell", /^(?:!\s|• You ran |›\s+!)/],
+    ["other", /^›\s+$/],
+    [asMessage, /^›\s/],
+    ["user", /^>> Code review started/],
+    // The tools of a request are folded into this row, above its answer or error.
+    ["queued", /^▸ Worked for /],
+    ["interruption", /^■ Conversation interrupted/],
+    [asError, /^■/],
+    [
+      "report",
+      /^• (?:Model changed|Permissions? (?:updated|selection)|(?:Thread|Session) renamed) /,
+    ],
+    [
+      "report",
+      /^• (?:Copied|Service tier set|Stopping all background|Current working directory:) /,
+    ],
+    ["report", /^• (?:Context compacted|Thread forked from|Fork created|Review was interrupted)\b/],
+    [
+      "report",
+      /^• (?:Automatically switched|Vim mode|Raw output mode|Hook failed|Blocked by hook)\b/,
+    ],
+    ["report", /^• (?:Usage: |Unrecognized command ')\/|^\/[a-z-]+$/],
+    // In raw mode an answer has no bullet, and only its end shows.
+    ["model", /^(?:•| {4}▸|Worked for) /],
+    ["done", /^[ ─] Worked for [\d<]/],
+    ["other", /^[⚠─╭╰]|^ +⚠ .*(?:%|limit)|^ {2,5}(?:[✔□] |… \+\d)/],
+  ],
+  hint: /^ {2}└\s+Tip: /,
+  // Codex does not echo a slash command. Its result asks nothing, and has no output of a tool.
+  mayBeReport: (text) => text.startsWith("•") && !/\?$|^ {2}└/m.test(text.split("\n\n")[0] ?? ""),
+  pinsMessage: true,
+  spinner: /^[^\s›] .*esc to interr|^[•◦] .* \(\d[\dhms ]+•/,
+  busyFooter: /esc to interr/,
+  scrolled: /↓ .{0,20}to bottom|new messages? .{0,20}↓/i,
+  question: /^[ ›]*\d\. (?:Yes\b|Allow\b|Trust )|to submit (?:answer|all)/,
+};
+
 export const CODEX: Agent = {
   name: "Codex",
   program: "codex",
   files: /(?:^|\/)codex-(?:x86_64|aarch64)-[\w-]+$|\/@openai\/codex\/bin\/codex\.js$/,
   profile: PROFILE,
-  isWatched: true,
+  transcript: TRANSCRIPT,
+  // A member of a workspace can ask its owner for more.
+  limitMenu: /(?:Notifyowner|Requestincrease)\?›?1\.Yes\(y\)›?2\.No.{0,60}$/,
 };

@@ -1,6 +1,8 @@
 /** All that outbox knows of Gemini CLI. */
 import type { Agent } from "../agent.ts";
 import { boxBehindPrompt, hasRule, type Profile } from "../input_box.ts";
+import { squash } from "../screen.ts";
+import { type Place, rowsOf, type Sort, type Transcript, wordsAt } from "../turns.ts";
 
 const PROFILE: Profile = {
   draws: (screen, text) =>
@@ -15,12 +17,48 @@ const PROFILE: Profile = {
   placeholder: /^ {2}(?:Type your|Press ')/,
 };
 
+/** How a dialog reports a limit, by `wordsAt`. */
+const OWN_WORDS = /^(?:usagelimitreached|quotaexceeded|youhave(?:reached|exceeded|exhausted)your)/;
+const FALLBACK_MENU = /^[^╰]*\d\. (?:Keep trying|Switch to )[^╰]*\d\. Stop *│/;
+
+/** After a failed request, a dialog without colours gives the reason, and offers ways to go on. */
+function inDialog(place: Place): Sort | undefined {
+  const { line, within, layout, ahead } = place;
+  const isShown = line.text.startsWith("│") ? layout.hasLimitMenu : layout.isPlain;
+  if (!isShown && !layout.hasMenu) return undefined;
+  if (squash(line.text) === "" || within.is === "error" || within.is === "shell") return undefined;
+  if (isShown && OWN_WORDS.test(wordsAt(place))) return "error";
+  const isFirst = layout.hasMenu && /^╭[─╮│ ]*$/.test(rowsOf(within).join(""));
+  return isFirst && FALLBACK_MENU.test(ahead(30)) ? "error" : undefined;
+}
+
+const TRANSCRIPT: Transcript = {
+  isBanner: (row) => /^(?:[ ▀-▟]{8,12}|╭─+ )Gemini CLI v\d/.test(row),
+  beginnings: [
+    ["shell", /^(?:!\s| ?\$ |│ \S {2}Shell Command |(?: ?>|User:)\s+!)/],
+    ["command", /^(?: ?>|User:)\s+\//],
+    ["other", /^(?: ?>|User:)\s+$/],
+    ["user", /^(?: ?>|User:)\s/],
+    // A cross marks an error in any colour.
+    ["error", /^✕\s+\[API Error/],
+    ["report", /^✕.*\bMCP\b/],
+    ["complaint", /^✕/],
+    ["done", /^[ℹ⚠]\s+(?:Request cancelled|Agent execution (?:blocked|stopped))/],
+    ["report", /^✦ (?:Chat history compress|Compression was|(?:Nothing to|Could not) compress)/],
+    ["model", /^(?:✦|Model:|│ [✓✗x?⊶⊷]) /],
+    [inDialog, /^[│\w]/],
+    ["other", /^(?:[ℹ⚠─▄▀╭╰]| Shift\+Tab)/],
+  ],
+  spinner: /^ [\u2801-\u28ff] [A-Z]|^ ?[\w\u2801-\u28ff].*\(esc to cancel, /,
+  question: /^(?:[ │●]*|\(checked\) )\d\. +(?:Yes\b|Allow |Trust folder|Enter a custom)/,
+};
+
 export const GEMINI: Agent = {
   name: "Gemini CLI",
   program: "gemini",
   files: /\/@google\/gemini-cli\/(?:bundle\/gemini|dist\/index)\.js$/,
   profile: PROFILE,
-  isWatched: true,
+  transcript: TRANSCRIPT,
   retry: {
     option: /^(?:│ )?(?<selected>●|\(checked\))? *(?<key>\d)\. Keep trying *(?:│|$)/m,
     cancelled: /Requestcancelled\.Usagelimit/,

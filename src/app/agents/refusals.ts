@@ -1,0 +1,47 @@
+/** Decides whether an agent has answered a ping with a limit. */
+import type { Limit } from "../../core/revival.ts";
+import { conversationOn } from "../../transport/screen/conversation.ts";
+import type { Notice } from "../../transport/screen/limit_words.ts";
+import { newNotice } from "../../transport/screen/notices.ts";
+import type { Screen } from "../../transport/screen/screen.ts";
+import type { Seen } from "../../transport/tmux/pane.ts";
+import { progressSince } from "./limits.ts";
+
+/** How long an agent has to answer a ping with a limit notice. */
+export const REFUSAL_MS = 5_000;
+
+interface After extends Seen {
+  readonly screen: Screen;
+}
+
+interface Typed {
+  readonly text: string;
+  readonly isTaken: boolean;
+  /** The screen before the ping. */
+  readonly screen: Screen;
+}
+
+/** Returns the notice with which an unconditional ping was refused, or null. */
+export function refusalIn(
+  { agent, conversation, screen }: After,
+  before: Screen,
+  text: string,
+): Notice | null {
+  const { state, activity, notice, said } = conversation;
+  // A tool's output may look like a notice.
+  if (state === "answered" || state === "working" || activity === "failed") return null;
+  // The turns show neither a slash command nor the messages of another program.
+  const isEchoed = said !== "" && said !== conversationOn(before, agent.program).said;
+  return (isEchoed && notice) || newNotice(before, screen, text);
+}
+
+/** Whether an agent still stands at its limit after the ping for that limit. */
+export function isStillLimited(limit: Limit, after: After, typed: Typed, now: number): boolean {
+  const { notice, said } = after.conversation;
+  if (notice === undefined) return false;
+  if (!["waiting", "unclear"].includes(progressSince(limit, after, now))) return false;
+  // Another program may not have answered yet, and still show the old notice.
+  return (
+    said !== "" || !typed.isTaken || newNotice(typed.screen, after.screen, typed.text) !== null
+  );
+}

@@ -3,7 +3,7 @@ import { describe, expect, test } from "bun:test";
 import { WITH_DEFAULTS } from "./programs.ts";
 import { Seat } from "./seat.ts";
 
-const SET_UP = "outbox init --agents --watch";
+const SET_UP = "outbox init --agents --watch; outbox run --once";
 const FAILING = "echo 'API Error: 429 rate limit' >&2; exit 3";
 
 /** Waits until `status` reports this activity, and returns the agent. */

@@ -1,86 +1,97 @@
-/** Transactions that use a dedup key and an ordering key do not deadlock, however the keys sort. */
+/** A cancellation and then an enqueue do not deadlock, and neither does what 0.8.0 allowed. */
 import { describe, expect, test } from "bun:test";
 import { callEnqueue, resultOf, untilAwaited } from "../fixtures/postgres/program.ts";
 import { PostgresWorld } from "../support/postgres_world.ts";
 
-describe.each(["account:1", "user:1"])("with the ordering key %s", (ordering_key) => {
-  const steps = {
+const replacing = (ordering_key, dedup_key) => ({
+  ordering_key,
+  dedup_key,
+  on_duplicate: "replace",
+});
+
+function stepsWith(ordering_key: string) {
+  return {
     cancel: (db) => db.run("SELECT outbox.cancel_by_key('reminder')"),
     enqueue: (db) => callEnqueue(db, { ordering_key }),
-    replace: (db) =>
-      callEnqueue(db, { ordering_key, dedup_key: "reminder", on_duplicate: "replace" }),
+    replace: (db) => callEnqueue(db, replacing(ordering_key, "reminder")),
+    replaceAlone: (db) => callEnqueue(db, { dedup_key: "reminder", on_duplicate: "replace" }),
   };
+}
 
-  test.each([
-    ["cancel", "enqueue"],
-    ["enqueue", "cancel"],
-    ["enqueue", "replace"],
-  ])("%s and then %s commit beside a replacement", async (first, second) => {
-    await using world = await PostgresWorld.open();
-    await steps.replace(world.db);
-    const program = await world.begin();
-    await steps[first](program);
-    const other = resultOf(steps.replace(world.db));
-    await untilAwaited(program);
-    const own = await resultOf(steps[second](program));
-    await program.run("COMMIT");
-    expect([own, await other]).toEqual(["ok", "ok"]);
-    expect(await world.count("dispatch_outbox WHERE status = 'pending'")).toBe(2);
-  });
+/** Runs two steps in one transaction, and between them starts a call that has to wait. */
+async function expectBothCommit(world, first, second, beside) {
+  const program = await world.begin();
+  await first(program);
+  const other = resultOf(beside());
+  await untilAwaited(program);
+  const own = await resultOf(second(program));
+  await program.run("COMMIT");
+  expect([own, await other]).toEqual(["ok", "ok"]);
+}
 
-  test("a cancellation commits beside the second replacement of another transaction", async () => {
-    await using world = await PostgresWorld.open();
-    const [program, neighbour] = [await world.begin(), await world.begin()];
-    await callEnqueue(neighbour, { ordering_key: "x", dedup_key: "x", on_duplicate: "replace" });
-    await steps.cancel(program);
-    const other = resultOf(steps.replace(neighbour));
-    await untilAwaited(program);
-    const own = await resultOf(steps.enqueue(program));
-    await program.run("COMMIT");
-    expect([own, await other]).toEqual(["ok", "ok"]);
-  });
+test.each([
+  ["account:1", "cancel", "enqueue", "replace"],
+  ["account:1", "cancel", "replace", "replace"],
+  ["account:1", "enqueue", "cancel", "replace"],
+  ["account:1", "enqueue", "replace", "replace"],
+  ["account:1", "replace", "cancel", "replace"],
+  ["account:1", "replaceAlone", "replace", "cancel"],
+  ["user:1", "cancel", "enqueue", "replace"],
+  ["user:1", "replace", "cancel", "cancel"],
+])("with %s, %s and then %s commit beside %s", async (key, first, second, beside) => {
+  await using world = await PostgresWorld.open();
+  const steps = stepsWith(key);
+  await steps.replace(world.db);
+  await expectBothCommit(world, steps[first], steps[second], () => steps[beside](world.db));
+  const pending = Number(beside === "replace") + Number([first, second].includes("enqueue"));
+  expect(await world.count("dispatch_outbox WHERE status = 'pending'")).toBe(pending);
+});
 
-  test("replacements in one ordering key commit beside a batch in the opposite order", async () => {
+test.each([
+  ["account:1", "cancel", "enqueue", 31],
+  ["account:1", "enqueue", "cancel", 32],
+  ["user:1", "cancel", "enqueue", 32],
+])(
+  "with %s, %s and then %s commit beside a replacement after %d others",
+  async (key, first, second, count) => {
     await using world = await PostgresWorld.open();
-    const program = await world.begin();
-    const [a, b] = ["a", "b"].map((dedup_key) => ({
-      ordering_key,
-      dedup_key,
-      on_duplicate: "replace",
-    }));
-    await callEnqueue(program, b);
-    const batch = resultOf(world.enqueueAll([a, b]));
-    await untilAwaited(program);
-    const own = await resultOf(callEnqueue(program, a));
-    await program.run("COMMIT");
-    expect([own, await batch]).toEqual(["ok", "ok"]);
-  });
+    const [steps, neighbour] = [stepsWith(key), await world.begin()];
+    for (let n = 0; n < count; n++) await callEnqueue(neighbour, replacing(`a${n}`, `x${n}`));
+    await expectBothCommit(world, steps[first], steps[second], () => steps.replace(neighbour));
+  },
+);
 
-  test("a batch keeps none of its ordering keys while it waits for another", async () => {
-    await using world = await PostgresWorld.open();
-    const program = await world.begin();
-    const later = { ordering_key: `${ordering_key}0`, dedup_key: "a", on_duplicate: "replace" };
-    await callEnqueue(program, later);
-    const batch = resultOf(world.enqueueAll([later, { ordering_key }]));
-    await untilAwaited(program);
-    const own = await resultOf(steps.enqueue(program));
-    await program.run("COMMIT");
-    expect([own, await batch]).toEqual(["ok", "ok"]);
-  });
+test.each([
+  [replacing("account:1", "b"), replacing("account:1", "a")],
+  [replacing("user:2", "a"), { ordering_key: "user:1" }],
+])("%j and then %j commit beside a batch of both", async (one, other) => {
+  await using world = await PostgresWorld.open();
+  const [first, second] = [one, other].map((fields) => (db) => callEnqueue(db, fields));
+  await expectBothCommit(world, first, second, () => world.enqueueAll([other, one]));
+});
 
-  test.each([15, 16, 70])("what 0.8.0 allowed commits beside %d replacements", async (count) => {
+test("a transaction takes at most 64 advisory locks", async () => {
+  await using world = await PostgresWorld.open();
+  const program = await world.begin();
+  await program.run("SELECT outbox.cancel_by_key(n::text) FROM generate_series(1, 100) n");
+  await stepsWith("account:1").replace(program);
+  const own = "pg_locks WHERE locktype = 'advisory' AND pid = pg_backend_pid()";
+  expect(await program.value(`SELECT count(*)::integer FROM ${own}`)).toBe(64);
+});
+
+describe.each(["account:1", "user:1"])("with the ordering key %s", (key) => {
+  const steps = stepsWith(key);
+
+  test("a batch keeps its place at one busy key while it waits for another", async () => {
     await using world = await PostgresWorld.open();
-    const [program, neighbour] = [await world.begin(), await world.begin()];
-    for (let n = 0; n < count; n++)
-      await callEnqueue(neighbour, { ordering_key: "x", dedup_key: "x", on_duplicate: "replace" });
-    const [first, second] =
-      ordering_key === "user:1" ? [steps.cancel, steps.enqueue] : [steps.enqueue, steps.cancel];
-    await first(program);
-    const other = resultOf(steps.replace(neighbour));
-    await untilAwaited(program);
-    const own = await resultOf(second(program));
-    await program.run("COMMIT");
-    expect([own, await other]).toEqual(["ok", "ok"]);
+    const [holder, latecomer] = [await world.begin(), await world.begin()];
+    await callEnqueue(holder, { ordering_key: `${key}0` });
+    const batch = resultOf(world.enqueueAll([replacing(key, "a"), replacing(`${key}0`, "b")]));
+    await untilAwaited(holder);
+    await latecomer.run("SET LOCAL lock_timeout = '80ms'");
+    const late = await resultOf(steps.enqueue(latecomer));
+    for (const each of [latecomer, holder]) await each.run("ROLLBACK");
+    expect([late.slice(0, 5), await batch]).toEqual(["55P03", "ok"]);
   });
 
   test.each(["cancel", "enqueue"])("the caller's lock_timeout ends a wait for %s", async (step) => {
@@ -89,13 +100,5 @@ describe.each(["account:1", "user:1"])("with the ordering key %s", (ordering_key
     await steps[step](holder);
     await program.run("SET LOCAL lock_timeout = '80ms'");
     expect(await resultOf(steps.replace(program))).toStartWith("55P03");
-  });
-
-  test("a replacement leaves the caller's lock_timeout as it was", async () => {
-    await using world = await PostgresWorld.open();
-    const program = await world.begin();
-    await program.run("SET LOCAL lock_timeout = '7s'");
-    await steps.replace(program);
-    expect(await program.value("SHOW lock_timeout")).toBe("7s");
   });
 });

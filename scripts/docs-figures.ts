@@ -257,8 +257,10 @@ export function agentSection(): string {
     "Without the setting",
     "With 20 panes, five of them idle agents",
     "With 20 panes, five of them limited agents",
+    "With 20 panes, all of them idle agents",
+    "With 20 panes, all of them limited agents",
   ].map((name) => [name, ...sides(agents, name), figure(result(agents, name))]);
-  return withConditions(agents, table(["An idle `run --once`", "outbox", "0.7.0", "Ratio"], rows));
+  return withConditions(agents, table(["An idle `run --once`", "outbox", "0.8.0", "Ratio"], rows));
 }
 
 export function turnSection(): string {

@@ -1,4 +1,4 @@
-/** What watching agents adds to an idle `run --once`. It needs tmux. */
+/** What an idle `run --once` costs while it watches agents. It needs tmux. */
 import { copyFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Place } from "./place.ts";
@@ -7,11 +7,10 @@ import type { Line } from "./report.ts";
 import { median, ratio, rounds, type Side } from "./rounds.ts";
 
 const AGENT = join(import.meta.dir, "../../test/fixtures/tmux/limited_agent.ts");
-const AGENTS = ["a1", "a2", "a3", "a4", "a5"];
-const SHELLS = 15;
-/** It fills the scrollback, and has a word that makes outbox read it. */
-const TALK =
-  `❯ go on\n\n● I have raised the limit.\n${`  ${"word ".repeat(18)}\n`.repeat(6)}\n`.repeat(50);
+const AGENTS = Array.from({ length: 20 }, (_, at) => `a${at}x`);
+const ANSWER = `\u001b[97m●\u001b[0m Done.\n${`  ${"word ".repeat(18)}\n`.repeat(6)}`;
+/** It fills the scrollback. */
+const TALK = `\u001b[90m❯\u001b[97m go on\u001b[0m\n\n${ANSWER}\n`.repeat(50);
 const NOTICE = "❯ work\n  ⎿  Usage limit reached. Try again in 2h.";
 
 export async function watchingCosts(place: Place, count: number): Promise<readonly Line[]> {
@@ -31,8 +30,9 @@ export async function watchingCosts(place: Place, count: number): Promise<readon
     const note = `${median(one).toFixed(0)} against ${median(other).toFixed(0)} ms, rounds ${spread}`;
     return { goal: 1, what, value, unit: "x", atMost, note };
   };
+  const running: string[] = [];
   const show = async (said: string): Promise<void> => {
-    for (const name of AGENTS) {
+    for (const name of running) {
       writeFileSync(place.file(`${name}.said`), said);
       while (!tmux("capture-pane", "-pt", name).includes(`${Bun.hash(said)}`)) await Bun.sleep(50);
     }
@@ -46,19 +46,27 @@ export async function watchingCosts(place: Place, count: number): Promise<readon
     ]),
   ];
   copyFileSync(AGENT, place.file("claude"));
-  for (let at = 0; at < SHELLS; at++) tmux("new", "-d", "sh");
+  for (const name of AGENTS) tmux("new", "-d", "-x120", "-y36", "-s", name, "sh");
   using _ = { [Symbol.dispose]: () => void tmux("kill-server") };
-  for (const name of AGENTS)
-    tmux("new", "-d", "-x120", "-y36", "-s", name, process.execPath, place.file("claude"), name);
-  const on = side(ours, "on", "run: { watch_agents: true }\n");
-  for (const [state, said] of [
-    ["idle", TALK],
-    ["limited", TALK + NOTICE],
+  const watch = "run: { watch_agents: true }\n";
+  const [on, releaseOn] = [side(ours, "on", watch), side(theirs, "release-on", watch)];
+  for (const [what, agents, said] of [
+    ["five of them idle", 5, TALK],
+    ["five of them limited", 5, TALK + NOTICE],
+    ["all of them idle", 20, `${TALK}● Done again.`],
+    ["all of them limited", 20, TALK + NOTICE],
   ] as const) {
+    for (const name of AGENTS.slice(running.length, agents)) {
+      tmux("respawn-pane", "-kt", name, process.execPath, place.file("claude"), name);
+      running.push(name);
+    }
     await show(said);
-    lines.push(compare(`With 20 panes, five of them ${state} agents`, 4, count, [on, release]));
+    lines.push(compare(`With 20 panes, ${what} agents`, 1.1, count, [on, releaseOn]));
   }
-  const listed = place.run({ ...on, argv: [ours, "ls", "--json", "--config", place.file("on")] });
+  const listed = place.run({
+    ...on,
+    argv: [ours, "ls", "--status=pending", "--json", "--config", place.file("on")],
+  });
   if (listed.trim().split("\n").length !== AGENTS.length) throw new Error("an agent has no ping");
   return lines;
 }

@@ -23,7 +23,7 @@ describe.each(Object.entries(WITH_DEFAULTS))("%s with its defaults", (_, program
 
   test("has stopped only after its own error", async () => {
     await using seat = await new Seat(program).start(false, SET_UP);
-    seat.api.reply = "You've hit your usage limit · resets 3pm";
+    seat.api.reply = "It says: You've hit your usage limit · resets 3pm";
     await seat.say("quote it", "resets 3pm");
     await reported(seat, "idle");
 

@@ -1,5 +1,6 @@
 /** A runner watches stand-in agents in a real tmux. `npm run test:agents` has the real agents. */
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { Tmux } from "../../src/transport/tmux/client.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
 import { SOURCES } from "../fixtures/tmux/desk.ts";
 import { inHours, notice, QUESTION, WatchedDesk } from "../fixtures/tmux/watched_desk.ts";
@@ -194,6 +195,30 @@ test("without a server a run is silent, and beside a hung one it delivers", asyn
   expect(desk.read("messages.txt")).toBe("hi\n");
   desk.tick();
   expect(desk.run("outbox status --check", 1)).toContain("Cannot watch the agents");
+  for (const command of ["wake work < /dev/null", "revive work --from-pane"])
+    expect(desk.run(`outbox ${command}`, 1)).toContain("tmux did not answer within 5s");
+});
+
+test("a look at many panes skips those that have closed", async () => {
+  using desk = new WatchedDesk();
+  await desk.start();
+  const panes = Array.from({ length: 200 }, (_, at) => ([0, 40, 199].includes(at) ? "%9" : "%0"));
+  const all = await Array.fromAsync(new Tmux(desk.env).captureAll(panes));
+  expect(all.map(([id, { rows }]) => id + rows[0])).toEqual(Array(197).fill("%0❯ fix the build"));
+});
+
+test("status and init say what each agent is doing, and a failed one gets no ping", async () => {
+  using desk = new WatchedDesk();
+  await desk.start("❯ work\n\n\u001b[31m∷ Oops,\n  it broke.\u001b[0m", "a");
+  await desk.start("     the end of some output", "b");
+  desk.tick();
+  for (const command of ["status", "init --agents --watch"])
+    expect(desk.run(`outbox ${command}`)).toMatch(/a:0.0 +none +failed: Oops,\n.* cannot tell\n/);
+  expect(JSON.parse(desk.run("outbox status --json")).agents).toMatchObject([
+    { state: "no_limit", activity: "failed", error: "Oops," },
+    { state: "no_limit", activity: "unknown", error: null },
+  ]);
+  expect(desk.pings()).toEqual([]);
 });
 
 test("a service keeps looking", async () => {

@@ -40,7 +40,7 @@ export function conversationOn(screen: Screen, program: string): Conversation {
 }
 
 function ofAgent(screen: Screen, agent: Agent, transcript: Transcript): Conversation {
-  const { scrolled, spinner, busyFooter, question, limitBelow } = transcript;
+  const { scrolled, spinner, busyFooter, busyTitle, question, limitBelow } = transcript;
   const box = boxOf(agent, screen);
   const isPlain = box === null && recognise(screen, [agent]) === null;
   const view = box ? "ready" : readWithoutBox(screen, agent, "\0", "").state;
@@ -68,6 +68,7 @@ function ofAgent(screen: Screen, agent: Agent, transcript: Transcript): Conversa
   const state = last === "model" ? "answered" : "unanswered";
   const base = isAtPrompt && last !== null ? ({ ...words, state } as const) : without("unclear");
   if (stop !== null) return { ...base, activity: "failed", error: stop.rows[0] };
+  if (busyTitle?.test(screen.title)) return { ...base, activity: "working" };
   if (view === "limit" && isSettled) return { ...base, activity: "asking" };
   return { ...base, activity: isAtPrompt && isSettled ? "idle" : "unknown" };
 }

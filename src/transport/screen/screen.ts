@@ -21,6 +21,7 @@ export interface Line {
 
 export interface Screen {
   readonly width: number;
+  readonly title: string;
   /** Counted from 0. A hidden cursor still has a position. */
   readonly cursor: { readonly x: number; readonly y: number; readonly isVisible: boolean };
   /** Single cells in inverse video, which is how programs draw a cursor of their own. */
@@ -82,6 +83,7 @@ export function parseScreen(captured: string): Screen {
   const visible = shown.map(lineOf);
   return {
     width,
+    title: header.split(" ").slice(6).join(" "),
     cursor,
     carets,
     cells,

@@ -68,6 +68,8 @@ export interface Transcript {
   /** While it works, a row of the conversation or of the footer matches. */
   readonly spinner: RegExp;
   readonly busyFooter?: RegExp;
+  /** The title of the pane while an answer arrives without either. */
+  readonly busyTitle?: RegExp;
   /** A row that shows that the user has scrolled back. */
   readonly scrolled?: RegExp;
   /** A row of a dialog that asks for a permission or a choice. */

@@ -15,7 +15,7 @@ export type Env = Readonly<Record<string, string | undefined>>;
 const TIMEOUT_S = { first: 5, later: 20 };
 /** The format of the line before the rows that `parseScreen` reads. */
 const HEADER =
-  "#{pane_width} #{cursor_x} #{cursor_y} #{cursor_flag} #{pane_height} #{alternate_on}";
+  "#{pane_width} #{cursor_x} #{cursor_y} #{cursor_flag} #{pane_height} #{alternate_on} #{pane_title}";
 /** The limit is in docs/reference/limits.md#agents. */
 const HISTORY_ROWS = 300;
 /** tmux refuses a command of more than 16 KiB. */

@@ -83,6 +83,7 @@ const TRANSCRIPT: Transcript = {
   pinsMessage: true,
   spinner: /^[^\s›] .*esc to interr|^[•◦] .* \(\d[\dhms ]+•/,
   busyFooter: /esc to interr/,
+  busyTitle: /^[\u2801-\u28ff] /,
   scrolled: /↓ .{0,20}to bottom|new messages? .{0,20}↓/i,
   question: /^[ ›]*\d\. (?:Yes\b|Allow\b|Trust )|to submit (?:answer|all)/,
 };

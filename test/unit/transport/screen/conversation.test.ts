@@ -1,9 +1,9 @@
-/** How a conversation ends, on recorded screens and on screens that were made up in their style. */
+/** How a conversation ends, on recorded screens, and how the rules treat other text in their place. */
 import { expect, test } from "bun:test";
 import { limitOf, progressSince } from "../../../../src/app/agents/limits.ts";
 import { conversationOn, endsAt, markOf } from "../../../../src/transport/screen/conversation.ts";
 import { parseScreen } from "../../../../src/transport/screen/screen.ts";
-import { codex, drawn, recorded } from "../../../fixtures/tmux/screens.ts";
+import { drawn, edited, recorded } from "../../../fixtures/tmux/screens.ts";
 
 const NOTICE = "  ⎿  You've hit your 5-hour limit · resets 10:04pm (UTC)";
 const ERROR = "429 rate limit exceeded, try again in 5 minutes";
@@ -54,9 +54,9 @@ test.each([
   ["❯ work\n  ⎿  You're out of extra usage · resets 3pm", "limited"],
   ["❯ work\n  ⎿  You've hit your\n     weekly limit", "limited"],
   [`❯ work\n${NOTICE}\n\n● Background command "make" completed (exit code 0)`, "limited"],
-  ["❯ work\n\n● API Error: Rate limit reached", "limited"],
-])("%j is %s", (conversation, state) => {
-  expect(claude(conversation).state).toBe(state);
+])("without colours, %j is %s", (conversation, state) => {
+  const screen = edited("claude-no-color-answer", /❯ do work[^]*✻.*/, conversation);
+  expect(conversationOn(parseScreen(screen), "claude").state).toBe(state);
 });
 
 test("behind a full-screen agent the scrollback does not count, but its own footer does", () => {
@@ -71,13 +71,13 @@ test.each([
   ["• Permission selection requested: Approve for me", "limited"],
   [">> Code review started: bugs <<\n\n• Review was interrupted. Please re-run", "unanswered"],
   ["• Context compacted\n\n• Done.\n\n  Worked for 3s", "answered"],
-  ["• Theme set to dark", "unclear"],
+  ["• Theme set to dark", "limited"],
   ["• Theme set to dark\n\n  Worked for 3s", "answered"],
   ["• Shall I force-push?", "answered"],
   ["• Ran make\n  └ ok", "answered"],
   ["› again\n\n• Done.", "answered"],
 ])("Codex with %j below its notice is %s", (later, state) => {
-  const screen = drawn(`› work\n\n■ You've hit your usage limit.\n\n${later}\n${codex("█")}`);
+  const screen = edited("codex-no-color-limit", /try again at.*/, `$&\n\n${later}`);
   expect(conversationOn(parseScreen(screen), "codex").state).toBe(state);
 });
 

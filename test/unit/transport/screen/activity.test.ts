@@ -1,0 +1,144 @@
+/** What an agent is doing, on screens that the agents of `npm run test:agents` drew. */
+import { expect, test } from "bun:test";
+import { recognise } from "../../../../src/transport/screen/agents.ts";
+import { conversationOn } from "../../../../src/transport/screen/conversation.ts";
+import { namesLimit } from "../../../../src/transport/screen/limit_words.ts";
+import { readScreen } from "../../../../src/transport/screen/reading.ts";
+import { parseScreen } from "../../../../src/transport/screen/screen.ts";
+import { edited, recorded } from "../../../fixtures/tmux/screens.ts";
+
+const read = (name: string, captured = recorded(name)) =>
+  conversationOn(parseScreen(captured), name.split("-")[0]);
+
+/** Model-labelled, by what was done to each agent. */
+const ACTIVITIES = {
+  limited: `claude-default-429 claude-default-limit claude-default-limit-compact
+    claude-default-limit-vim claude-hook-limit claude-limit-queued claude-no-color-limit
+    claude-older-429 claude-older-dark-ansi-limit claude-older-light-limit
+    claude-older-limit claude-older-limit-compact claude-older-limit-vim
+    claude-older-no-color-limit claude-reader-limit-waiting claude-tool-then-limit
+    codex-banner-429-beside-warning codex-banner-limit codex-default-429
+    codex-default-limit-bad-command codex-default-limit-vim codex-limit-queued
+    codex-no-color-limit codex-older-429 codex-older-limit-bad-command
+    codex-older-limit-vim codex-owner-closed codex-owner-limit codex-switched-limit
+    gemini-default-limit gemini-default-limit-vim gemini-older-limit
+    gemini-older-limit-vim gemini-reader-limit`,
+  failed: `claude-dark-ansi-400 claude-dark-daltonized-400 claude-default-400
+    claude-default-context claude-inline-tool-then-400 claude-light-400
+    claude-light-daltonized-rgb-400 claude-light-rgb-400 claude-no-color-400
+    claude-older-400 claude-older-context claude-older-dark-ansi-400
+    claude-older-light-400 claude-older-light-ansi-400 claude-older-light-rgb-400
+    claude-older-no-color-400 claude-reader-400 codex-default-400 codex-default-context
+    codex-no-color-400 codex-older-400 codex-older-context codex-rgb-400 gemini-404-menu
+    gemini-ayu-400 gemini-default-400 gemini-default-context gemini-light-rgb-400
+    gemini-no-color-400 gemini-older-400 gemini-older-context`,
+  idle: `claude-dark-ansi-answer claude-default-failed-shell claude-default-fresh
+    claude-default-interrupted claude-hook-blocked claude-hook-failed
+    claude-inline-failed-tool claude-light-rgb-answer claude-no-color-answer
+    claude-older-bad-command claude-older-failed-shell claude-older-hook-blocked
+    claude-older-hook-failed claude-older-interrupted claude-quoted-notice claude-red-code
+    claude-tool-output claude-tool-rejected codex-default-failed-shell
+    codex-default-failed-tool codex-default-fresh codex-default-interrupted
+    codex-hook-blocked codex-hook-failed codex-limit-then-interrupted
+    codex-older-failed-shell codex-older-failed-tool codex-older-interrupted
+    codex-quoted-notice codex-red-code gemini-default-failed-shell
+    gemini-default-failed-tool gemini-default-fresh gemini-default-interrupted
+    gemini-hook-blocked gemini-hook-failed gemini-older-failed-shell
+    gemini-older-interrupted`,
+  working: `claude-inline-retrying claude-queued claude-working codex-working gemini-retrying`,
+  asking: `claude-permission codex-older-tool-asked codex-permission gemini-older-tool-asked
+    gemini-permission`,
+  unknown: `claude-help claude-inline-limit-context claude-model claude-scrolled codex-agents
+    codex-scrolled gemini-default-limit-compact`,
+};
+const SCREENS = Object.entries(ACTIVITIES).flatMap(([activity, all]) =>
+  all.split(/\s+/).map((name) => [name, activity]),
+);
+
+test.each(SCREENS)("%s is %s", (name, activity) => {
+  expect(read(name).activity).toBe(activity);
+});
+
+test.each(SCREENS.map(([name]) => name).filter((name) => /(?<!no-color|reader)-400$/.test(name)))(
+  "on %s, colour alone shows the error, and its words say why",
+  (name) => {
+    const reworded = (words: string) => {
+      const captured = edited(name, "The request is not valid.", words);
+      return read(name, captured.replaceAll(/API|Error|"/g, "")).activity;
+    };
+    expect(["Oops.", "Gone; resets 3pm"].map(reworded)).toEqual(["failed", "limited"]);
+  },
+);
+
+test.each([
+  ["claude-default-429", "resets in 20s", /^API Error: Server is .* requests\.$/],
+  ["claude-older-limit", "resets 10:10am (UTC)", /^You've hit your session limit/],
+  ["claude-limit-queued", "resets 10:28am (UTC)", /^You've hit your 5-hour limit/],
+  ["codex-banner-429-beside-warning", null, /^exceeded retry limit, .* Requests$/],
+  ["codex-default-limit-bad-command", "resets 10:17 AM", /^You’ve hit your usage limit/],
+  ["gemini-404-menu", undefined, /^It seems like .*preview\.$/],
+])("the error on %s has the time %p", (name, time, firstLine) => {
+  const { notice, error } = read(name);
+  expect([notice?.time, error]).toEqual([time, expect.stringMatching(firstLine)]);
+});
+
+test("a usage warning directly below an error gives it neither a limit nor a time", () => {
+  const adjacent = edited("codex-banner-429-beside-warning", /(?<=Requests)[^⚠]*/, "\n  ");
+  expect(read("codex", adjacent).notice).toMatchObject({ time: null });
+  expect(read("codex", adjacent.replace("429 Too Many Requests", "500")).activity).toBe("failed");
+});
+
+test("an older Codex shows only in its title that an answer is still arriving", () => {
+  const withTitle = (title: string) =>
+    read("codex", edited("codex-older-streaming", "\n", ` 99 1 ${title}\n`)).activity;
+  expect(["⠴ shop", "shop"].map(withTitle)).toEqual(["working", "idle"]);
+});
+
+test("an error keeps its colour in the scrollback", () => {
+  const [header, ...rows] = edited("claude-default-400", /API Error/, "Oops").split("\n");
+  const [width, x, y, flag] = header.split(" ");
+  const screen = parseScreen(
+    [`${width} ${x} 1 ${flag} ${rows.length - y + 1} 0`, ...rows].join("\n"),
+  );
+  expect(screen.rows.join()).not.toContain("Oops");
+  expect(conversationOn(screen, "claude").activity).toBe("failed");
+});
+
+test.each([
+  ["codex-limit", "claude"],
+  ["claude-default-limit", "gemini"],
+  ["gemini-limit-closed", "codex"],
+])("the error on %s is not one of %s", (name, program) => {
+  expect(read(program, recorded(name)).error).toBeUndefined();
+});
+
+test.each([
+  ["codex-owner-limit", "limit"],
+  ["codex-banner-limit", "ready"],
+])("for a ping, %s is %s", (name, state) => {
+  const screen = parseScreen(recorded(name));
+  expect(readScreen(screen, recognise(screen), "go on", { before: "", shown: "" }).state).toBe(
+    state,
+  );
+});
+
+test.each([
+  ["Prompt is too long · automatic compaction failed: You've hit your 5-hour limit", true],
+  ["exceeded retry limit, last status: 429", true],
+  ['{"code":429}', true],
+  ["rate_limit_error", true],
+  ["RESOURCE_EXHAUSTED", true],
+  ["one\ntwo\nthree\nno quota is left", true],
+  ["over the usage li\nmit", true],
+  ["exceeded retry limit, last status: 500", false],
+  ["Retries exhausted", false],
+  ["You've reached your context\nlimit", false],
+  ["prompt is too long: 200,429 tokens", false],
+  ["Connection reset by peer (ECONNRESET)", false],
+  ["Connection reset after 30s", false],
+  ["529 Overloaded (not your usage limit). Try again in 5s.", false],
+  ["401, url: http://localhost:429/quota, request id: 429a", false],
+  ["Disk quota exceeded", false],
+])("that the error %j is a limit is %p", (text, isLimit) => {
+  expect(namesLimit(text.split("\n"))).toBe(isLimit);
+});

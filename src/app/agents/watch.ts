@@ -31,16 +31,37 @@ export async function watchedPanes(tmux: Tmux, { run }: Settings): Promise<Recor
 export async function lookAtPanes({ env }: Context, settings: Settings): Promise<Watched[]> {
   const tmux = new Tmux(routeEnv(env, settings));
   const panes = await watchedPanes(tmux, settings);
-  const programs = new Map(panes.flatMap(({ id, agent }) => (agent ? [[id, agent.program]] : [])));
-  const conversations = new Map<string, Conversation>();
-  for await (const [id, screen] of tmux.captureAll([...programs.keys()]))
-    conversations.set(id, conversationOn(screen, programs.get(id) ?? ""));
+  const conversations = await conversationsIn(
+    tmux,
+    panes.filter(({ agent }) => agent !== null),
+  );
   return panes.map((pane) => {
     const [{ id, agent, latest }, conversation] = [pane, conversations.get(pane.id)];
     const seen = agent && conversation ? { pane: id, agent, conversation } : null;
     const isGone = seen === null && isOpen(latest) && standingOf(latest.limit.process) === "gone";
     return { ...pane, seen, isGone };
   });
+}
+
+/** The scrollback is most of the work, and an agent that is visibly fine and has no ping needs none. */
+async function conversationsIn(
+  tmux: Tmux,
+  panes: readonly RecordedPane[],
+): Promise<Map<string, Conversation>> {
+  const found = new Map<string, Conversation>();
+  const read = async (some: readonly RecordedPane[], historyRows?: number): Promise<void> => {
+    const programs = new Map(some.map(({ id, agent }) => [id, agent?.program]));
+    for await (const [id, screen] of tmux.captureAll([...programs.keys()], historyRows))
+      found.set(id, conversationOn(screen, programs.get(id) ?? ""));
+  };
+  await read(
+    panes.filter(({ latest }) => !isOpen(latest)),
+    0,
+  );
+  await read(
+    panes.filter(({ id }) => !["answered", "working"].includes(found.get(id)?.state ?? "")),
+  );
+  return found;
 }
 
 /**

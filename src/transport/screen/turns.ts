@@ -110,7 +110,9 @@ function withCutAnswer(turns: Turn[], { pinsMessage }: Transcript): Turn[] {
   const at = pinsMessage && isMessage && first.lines.length === 0 ? 1 : 0;
   if (!isDone(turns, at)) return turns;
   const lines = turns[at]?.lines ?? [];
-  const isAnswer = lines.some(({ text, tone }) => /^ {2}[^\s⎿└]/.test(text) && tone !== "warm");
+  const isAnswer = lines.some(
+    ({ text, tone }) => /^ {2}[^\s⎿└]/.test(text) && tone !== "warm" && tone !== "grey",
+  );
   return turns.with(at, { is: isAnswer ? "model" : "cut", lines });
 }
 

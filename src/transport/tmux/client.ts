@@ -69,16 +69,26 @@ export class Tmux {
   }
 
   async capture(pane: string): Promise<Screen> {
-    return parseScreen(await this.run(captureWords(pane)));
+    return parseScreen(await this.run(captureWords(pane, HISTORY_ROWS)));
   }
 
   /** Yields each pane that is still open, with its screen. */
-  async *captureAll(panes: readonly string[]): AsyncGenerator<readonly [string, Screen]> {
+  async *captureAll(
+    panes: readonly string[],
+    historyRows: number = HISTORY_ROWS,
+  ): AsyncGenerator<readonly [string, Screen]> {
     const end = hostEntropy.id();
     for (let rest = panes; rest.length > 0;) {
       const words = rest
         .slice(0, PANES_PER_CALL)
-        .flatMap((pane) => [...captureWords(pane), ";", "display-message", "-p", end, ";"]);
+        .flatMap((pane) => [
+          ...captureWords(pane, historyRows),
+          ";",
+          "display-message",
+          "-p",
+          end,
+          ";",
+        ]);
       const { output, error } = await this.attempt(words);
       const screens = output.split(`\n${end}\n`).slice(0, -1);
       for (const [at, screen] of screens.entries()) yield [rest[at] ?? "", parseScreen(screen)];
@@ -121,8 +131,8 @@ export class Tmux {
 }
 
 /** One call gets the cursor and the rows, so that both belong to the same picture. */
-function captureWords(pane: string): string[] {
-  const capture = ["capture-pane", "-pe", "-S", `-${HISTORY_ROWS}`, "-t", pane];
+function captureWords(pane: string, historyRows: number): string[] {
+  const capture = ["capture-pane", "-pe", "-S", String(-historyRows), "-t", pane];
   return ["display-message", "-p", "-t", pane, HEADER, ";", ...capture];
 }
 

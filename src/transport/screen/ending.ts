@@ -1,7 +1,7 @@
 /** Finds the turn that ends a conversation. An agent has stopped if that is its own error. */
-import { namesLimit } from "./limit_words.ts";
+import { namesLimit, timeIn } from "./limit_words.ts";
 import { squash } from "./screen.ts";
-import { isDone, rowsOf, type Transcript, type Turn } from "./turns.ts";
+import { isDone, rowsOf, type Sort, type Transcript, type Turn } from "./turns.ts";
 
 export interface Ending {
   /** What the user and the model have said. */
@@ -29,29 +29,19 @@ export function endingOf(turns: readonly Turn[], transcript: Transcript): Ending
     isSettled: turns[0]?.is === "banner",
     at: 0,
   };
-  /** What the next error or answer would be the result of. */
-  let open: "request" | "command" | null = null;
+  /** Whether the next error or answer would be the result of a request to the model. */
+  let isOpen = false;
   for (const [at, turn] of turns.entries()) {
-    const { is } = turn;
-    if (is === "command" || is === "shell") open = "command";
-    else if (is === "done") {
-      ending.isSettled ||= open === "request";
-      open = null;
-    } else if (is === "error" || is === "complaint") {
-      const stop = stopAt(turn);
-      if (stop.isLimit) ending.last = "limit";
-      if (stop.isLimit || is === "error" || open === "request")
-        [ending.stop, ending.at] = [stop, at];
-      // Without a command, the agent may have made a request by itself.
-      ending.isSettled &&= open === "command";
-      open = null;
+    const mayHideStop = ending.stop !== null || ending.last === null;
+    const is = sortInPlace(turn, transcript, { isOpen, mayHideStop, isDone: isDone(turns, at) });
+    if (is === "command" || is === "shell" || is === "done") isOpen = false;
+    else if (is === "complaint") ending.isSettled = false;
+    else if (is === "error") {
+      [ending.stop, ending.at, ending.isSettled, isOpen] = [stopAt(turn), at, false, false];
+      if (ending.stop.isLimit) ending.last = "limit";
     } else if (is === "user" || is === "queued" || is === "interruption" || is === "model") {
-      // Text that nobody has asked for must show that it is an answer before it can end a stop.
-      const isUnasked = is === "model" && open !== "request" && !isDone(turns, at);
-      const mayHideStop = ending.stop !== null || ending.last === null;
-      if (isUnasked && mayHideStop && transcript.mayBeReport?.(rowsOf(turn).join("\n"))) continue;
-      ending.talk.push(turn);
-      open = is === "interruption" ? null : "request";
+      ending.talk.push({ ...turn, is });
+      isOpen = is !== "interruption";
       if (is === "queued" && ending.stop !== null) continue;
       ending.last = is === "model" ? "model" : "user";
       ending.isSettled = is === "model" || is === "interruption";
@@ -59,6 +49,22 @@ export function endingOf(turns: readonly Turn[], transcript: Transcript): Ending
     }
   }
   return ending;
+}
+
+/** Settles the sorts that look alike, by whether a request came before and its end after. */
+function sortInPlace(
+  turn: Turn,
+  { mayBeReport }: Transcript,
+  around: Readonly<Record<"isOpen" | "isDone" | "mayHideStop", boolean>>,
+): Sort {
+  const isAnswer = (): boolean => around.isDone || !mayBeReport?.(rowsOf(turn).join("\n"));
+  const { is } = turn;
+  if (is === "model") return around.isOpen || !around.mayHideStop || isAnswer() ? is : "report";
+  if (is === "report") return around.isOpen && isAnswer() ? "model" : is;
+  if (is !== "complaint") return is;
+  // A command may quote the words of a limit, as in the name of a file, but hardly its time.
+  const { rows, isLimit } = stopAt(turn);
+  return around.isOpen || (isLimit && timeIn(rows.join("\n")).time !== null) ? "error" : is;
 }
 
 /** An error has its first paragraph and all that follows in its colour, but no hint at the right. */

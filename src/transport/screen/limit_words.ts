@@ -19,7 +19,7 @@ const LIMITS = [
 ];
 /** No wait lifts these, although they have the same words. */
 const LOOKALIKES =
-  /(?:context(?: window| length)?|retry|output token|size) limit|not your usage limit|disk quota|(?:connection|stream) (?:was )?resets?|https?:\S+/g;
+  /(?:context(?: window| length)?|retry|output token|size) limit|not your usage limit|disk quota|quota project|(?:connection|stream) (?:was )?resets?|https?:\S+/g;
 
 /** Whether an agent's own error is a limit. A narrow pane may wrap its rows inside a word. */
 export function namesLimit(rows: readonly string[]): boolean {

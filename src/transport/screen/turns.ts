@@ -20,7 +20,7 @@ export type Sort =
   /** A slash command, and a command that the user has run with `!`. */
   | "command"
   | "shell"
-  /** The result of a slash command or a hook, if it stands alone. */
+  /** Has the words of a slash command's result, with which an answer may begin too. */
   | "report"
   /** The agent's banner, or a turn whose beginning has left the screen. One of them is first. */
   | "banner"

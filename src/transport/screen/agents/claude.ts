@@ -20,13 +20,15 @@ const PROFILE: Profile = {
   },
 };
 
-const BANNER = /^(?:[ ▀-▟]{8,12}|╭─+ )Claude Code v\d/;
+const BANNER = /^(?:[ ▀-▟]{8,12}|╭─+ )Claude Code v\d|^Claude Code v[\d.]+$/;
 /** These commands ask the model, but a refusal interrupts no work. */
 const ASIDE = /^(?: ?[❯>]|you:)\s+\/(?:recap|btw|compact)(?: |$)/;
+const LIMIT_BELOW = /^ {2}⚠ Usage limit reached|\d\. (?:Stop and wait for|Wait here, then)/;
 const TOOL_CALL = /^[●⏺] [\w:.-]+(?: [\w-]+){0,3} ?\(/;
 
 // These match `wordsAt`.
-const API_ERROR = /^(?:error:)?(?:pleaserun\/login·)?apierror/;
+const API_ERROR =
+  /^(?:error:)?(?:(?:pleaserun\/login·)?apierror[:(]|there.sanissuewiththeselectedmodel\()/;
 /** They mark a row as an error where no colour does. */
 const OWN_WORDS = [
   API_ERROR,
@@ -34,9 +36,11 @@ const OWN_WORDS = [
   /^you.reoutof.{0,20}(?:usage|credits)|^quotaexceeded|^promptistoolong/,
   /^(?:claude[a-z]{0,3}|opus|sonnet)?(?:usage|session|weekly|daily|context|\d+-hour)?limitreached/,
   /^[^%·]{0,40}(?:limit|cap)[a-z]{0,10}[·∙]resets/,
+  /^creditbalance(?:is)?toolow|^\w{0,30}·(?:pleaserun\/login|fixexternal)|^requesttimedout/,
 ];
+/** A hook has failed, or a shell command within a slash command. */
 const HOOK =
-  /^(?!apierror)[\w:-]{0,60}(?:hook(?:fail|error|block|stop|feedback|return|timed|cancel)|byhook)|^failedwithnon-blocking/;
+  /^(?!apierror)[\w:-]{0,60}(?:hook(?:fail|error|block|stop|feedback|return|timed|cancel)|byhook)|^failedwithnon-blocking|^shellcommandfailed/;
 const STATUS =
   /^(?:usagelimitre\w+·(?:setto)?continu|automaticcontinue|unknown(?:slash)?(?:command|skill):)/;
 
@@ -98,14 +102,15 @@ const TRANSCRIPT: Transcript = {
   isBanner: (row) => BANNER.test(row),
   beginnings: [
     ["shell", /^(?:!\s|(?: ?[❯>]|you:)\s+!)/],
-    ["command", /^(?: ?[❯>]|you:)\s+\//],
+    ["command", /^(?: ?[❯>]|you:)\s+\/[^\s/]*(?: |$)/],
     ["other", /^(?: ?[❯>]|you:)\s+$/],
     [asMessage, /^(?: ?[❯>]|you:)\s/],
     [
       "interruption",
       /^(?: {2}⎿|∷)\s+(?:Interrupted|User (?:rejected|declined)|No \(tell Claude|API Error: Request was aborted)|^(?:[●⏺] )?Interrupted (?:·|by user)/,
     ],
-    ["other", /^[●⏺] (?:How is Claude doing|(?:Background command|Agent) "|Ran \d+ \S+ hook)/],
+    ["other", /^[●⏺] (?:How is Claude doing|Background command "|Ran \d+ \S+ hook)/],
+    [({ line }) => (line.glyphTone === "warm" ? "other" : undefined), /^[●⏺] Agent "/],
     ["other", /^ {2}(?:⎿ | {2})?\s?[◼◻✔☐☒□■] |^ {2}\d+ tasks? \(|^ {2,5}… \+\d/],
     [atMargin, /^[●⏺∷] /],
     [asResult, /^ {2}⎿/],
@@ -122,12 +127,18 @@ const TRANSCRIPT: Transcript = {
   scrolled: /(?:to bottom|new messages?) .{0,20}↓/i,
   question:
     /^[ │❯]*(?:\d\. (?:Yes\b|Allow |(?:\[.\] )?Type something|Chat about this|Submit answers)|Yes, I trust)/,
-  limitBelow: (rows) =>
-    rows
-      .filter((row) =>
-        /^ {2}⚠ Usage limit reached|\d\. (?:Stop and wait for|Wait here, then)/.test(row),
-      )
-      .map((row) => row.replace(/^\P{L}+/u, "").replace("automatically at", "resets")),
+  limitBelow(rows) {
+    const start = rows.findIndex((row) => LIMIT_BELOW.test(row));
+    // The time may have wrapped, or be in another option.
+    const own = rows.filter(
+      (row, y) => LIMIT_BELOW.test(row) || (y === start + 1 && /^ +(?:limit|resets|\d)/.test(row)),
+    );
+    return start === -1
+      ? []
+      : own.map((row) =>
+          row.replace(/^[ ⚠❯]*(?:\d\. )?/, "").replace("automatically at", "resets"),
+        );
+  },
 };
 
 export const CLAUDE: Agent = {

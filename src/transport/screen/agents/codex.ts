@@ -30,12 +30,17 @@ const PROFILE: Profile = {
 };
 
 /** How the errors of a request begin, by `wordsAt`. A goal makes requests without a message. */
-const OF_REQUEST =
-  /^(?:unexpectedstatus|streamdisconnected|exceededretry|connectionfailed|requesttimedout|we.recurrently|selectedmodelisat|codexranout|youraccesstoken|errorrunningremote|\w+":)/;
+const OF_REQUEST = [
+  /^(?:you(?:.ve|have)?(?:hit|reached)your|(?:you.re|yourworkspaceis)outof|quotaexceeded)/,
+  /^(?:(?:usage|rate)limit(?:reached|exceeded)|exceededretry|selectedmodelisat|we.recurrently)/,
+  /^(?:unexpectedstatus|streamdisconnected|connectionfailed|requesttimedout|\{")/,
+  /^(?:codexranout|youraccesstoken|errorrunningremote)/,
+];
 
 /** A square marks an error in any colour, also that of a slash command. */
 function asError(place: Place): Sort {
-  return OF_REQUEST.test(wordsAt(place)) ? "error" : "complaint";
+  const words = wordsAt(place);
+  return OF_REQUEST.some((it) => it.test(words)) ? "error" : "complaint";
 }
 
 /** A message that was to steer the work looks like any other, even if an error came first. */
@@ -50,12 +55,13 @@ const TRANSCRIPT: Transcript = {
   isBanner: (row, y, rows) =>
     /^[│ ] >_ OpenAI Codex /.test(row) && !rows.slice(Math.max(y - 3, 0), y).includes("/status"),
   beginnings: [
-    ["shell", /^(?:!\s|• You ran |›\s+!)/],
+    ["shell", /^(?:!\s|›\s+!)/],
+    [({ line }) => (line.glyphTone === "grey" ? "model" : "shell"), /^• You ran /],
     ["other", /^›\s+$/],
     [asMessage, /^›\s/],
     ["user", /^>> Code review started/],
     // The tools of a request are folded into this row, above its answer or error.
-    ["queued", /^▸ Worked for /],
+    ["model", /^▸ Worked for /],
     ["interruption", /^■ Conversation interrupted/],
     [asError, /^■/],
     [
@@ -71,7 +77,8 @@ const TRANSCRIPT: Transcript = {
       "report",
       /^• (?:Automatically switched|Vim mode|Raw output mode|Hook failed|Blocked by hook)\b/,
     ],
-    ["report", /^• (?:Usage: |Unrecognized command ')\/|^\/[a-z-]+$/],
+    ["report", /^• (?:Usage: |Unrecognized command ')\//],
+    ["other", /^\/[a-z-]+$/],
     // In raw mode an answer has no bullet, and only its end shows.
     ["model", /^(?:•| {4}▸|Worked for) /],
     ["done", /^[ ─] Worked for [\d<]/],
@@ -81,7 +88,7 @@ const TRANSCRIPT: Transcript = {
   // Codex does not echo a slash command. Its result asks nothing, and has no output of a tool.
   mayBeReport: (text) => text.startsWith("•") && !/\?$|^ {2}└/m.test(text.split("\n\n")[0] ?? ""),
   pinsMessage: true,
-  spinner: /^[^\s›] .*esc to interr|^[•◦] .* \(\d[\dhms ]+•/,
+  spinner: /^[^\s›] .*\(.*esc to interr|^[•◦] .* \(\d[\dhms ]+•/,
   busyFooter: /esc to interr/,
   busyTitle: /^[\u2801-\u28ff] /,
   scrolled: /↓ .{0,20}to bottom|new messages? .{0,20}↓/i,

@@ -41,14 +41,15 @@ const TRANSCRIPT: Transcript = {
     ["user", /^(?: ?>|User:)\s/],
     // A cross marks an error in any colour.
     ["error", /^✕\s+\[API Error/],
-    ["report", /^✕.*\bMCP\b/],
+    ["other", /^✕.*\bMCP\b/],
     ["complaint", /^✕/],
-    ["done", /^[ℹ⚠]\s+(?:Request cancelled|Agent execution (?:blocked|stopped))/],
-    ["report", /^✦ (?:Chat history compress|Compression was|(?:Nothing to|Could not) compress)/],
+    ["interruption", /^[ℹ⚠]\s+(?:Request cancelled|Agent execution (?:blocked|stopped))/],
+    ["other", /^✦ (?:Chat history compress|Compression was|(?:Nothing to|Could not) compress)/],
     ["model", /^(?:✦|Model:|│ [✓✗x?⊶⊷]) /],
     [inDialog, /^[│\w]/],
     ["other", /^(?:[ℹ⚠─▄▀╭╰]| Shift\+Tab)/],
   ],
+  hint: /^ℹ/,
   spinner: /^ [\u2801-\u28ff] [A-Z]|^ ?[\w\u2801-\u28ff].*\(esc to cancel, /,
   question: /^(?:[ │●]*|\(checked\) )\d\. +(?:Yes\b|Allow |Trust folder|Enter a custom)/,
 };

@@ -24,24 +24,26 @@ const ACTIVITIES = {
     gemini-default-limit gemini-default-limit-vim gemini-older-limit
     gemini-older-limit-vim gemini-reader-limit`,
   failed: `claude-dark-ansi-400 claude-dark-daltonized-400 claude-default-400
-    claude-default-context claude-inline-tool-then-400 claude-light-400
-    claude-light-daltonized-rgb-400 claude-light-rgb-400 claude-no-color-400
-    claude-older-400 claude-older-context claude-older-dark-ansi-400
+    claude-default-context claude-init-no-credit claude-inline-tool-then-400
+    claude-light-400 claude-light-daltonized-rgb-400 claude-light-rgb-400
+    claude-no-color-400 claude-older-400 claude-older-context claude-older-dark-ansi-400
     claude-older-light-400 claude-older-light-ansi-400 claude-older-light-rgb-400
-    claude-older-no-color-400 claude-reader-400 codex-default-400 codex-default-context
-    codex-no-color-400 codex-older-400 codex-older-context codex-rgb-400 gemini-404-menu
-    gemini-ayu-400 gemini-default-400 gemini-default-context gemini-light-rgb-400
-    gemini-no-color-400 gemini-older-400 gemini-older-context`,
-  idle: `claude-dark-ansi-answer claude-default-failed-shell claude-default-fresh
-    claude-default-interrupted claude-hook-blocked claude-hook-failed
-    claude-inline-failed-tool claude-light-rgb-answer claude-no-color-answer
-    claude-older-bad-command claude-older-failed-shell claude-older-hook-blocked
-    claude-older-hook-failed claude-older-interrupted claude-quoted-notice claude-red-code
-    claude-tool-output claude-tool-rejected codex-default-failed-shell
-    codex-default-failed-tool codex-default-fresh codex-default-interrupted
-    codex-hook-blocked codex-hook-failed codex-limit-then-interrupted
-    codex-older-failed-shell codex-older-failed-tool codex-older-interrupted
-    codex-quoted-notice codex-red-code gemini-default-failed-shell
+    claude-older-no-color-400 claude-older-no-color-404 claude-path-revoked
+    claude-reader-400 claude-shell-no-credit codex-compact-failed codex-default-400
+    codex-default-context codex-no-color-400 codex-older-400 codex-older-context
+    codex-rgb-400 gemini-404-menu gemini-ayu-400 gemini-default-400 gemini-default-context
+    gemini-light-rgb-400 gemini-no-color-400 gemini-older-400 gemini-older-context`,
+  idle: `claude-command-names-limit claude-dark-ansi-answer claude-default-failed-shell
+    claude-default-fresh claude-default-interrupted claude-hook-blocked claude-hook-failed
+    claude-inline-failed-tool claude-light-rgb-answer claude-no-color-about-errors
+    claude-no-color-answer claude-older-bad-command claude-older-failed-shell
+    claude-older-hook-blocked claude-older-hook-failed claude-older-interrupted
+    claude-quoted-notice claude-reader-about-errors claude-red-code claude-tool-output
+    claude-tool-rejected codex-answer-like-report codex-answer-like-shell
+    codex-answer-like-spinner codex-default-failed-shell codex-default-failed-tool
+    codex-default-fresh codex-default-interrupted codex-hook-blocked codex-hook-failed
+    codex-limit-then-interrupted codex-older-failed-shell codex-older-failed-tool
+    codex-older-interrupted codex-quoted-notice codex-red-code gemini-default-failed-shell
     gemini-default-failed-tool gemini-default-fresh gemini-default-interrupted
     gemini-hook-blocked gemini-hook-failed gemini-older-failed-shell
     gemini-older-interrupted`,
@@ -49,7 +51,8 @@ const ACTIVITIES = {
   asking: `claude-permission codex-older-tool-asked codex-permission gemini-older-tool-asked
     gemini-permission`,
   unknown: `claude-help claude-inline-limit-context claude-model claude-scrolled codex-agents
-    codex-scrolled gemini-default-limit-compact`,
+    codex-command-names-limit codex-scrolled gemini-command-names-limit
+    gemini-default-limit-compact`,
 };
 const SCREENS = Object.entries(ACTIVITIES).flatMap(([activity, all]) =>
   all.split(/\s+/).map((name) => [name, activity]),
@@ -73,6 +76,7 @@ test.each(SCREENS.map(([name]) => name).filter((name) => /(?<!no-color|reader)-4
 test.each([
   ["claude-default-429", "resets in 20s", /^API Error: Server is .* requests\.$/],
   ["claude-older-limit", "resets 10:10am (UTC)", /^You've hit your session limit/],
+  ["claude-older-limit-tiny", "resets 11:04am", /^Usage limit reached/],
   ["claude-limit-queued", "resets 10:28am (UTC)", /^You've hit your 5-hour limit/],
   ["codex-banner-429-beside-warning", null, /^exceeded retry limit, .* Requests$/],
   ["codex-default-limit-bad-command", "resets 10:17 AM", /^You’ve hit your usage limit/],

@@ -24,7 +24,7 @@ const STATES = {
   answered: `claude-auto-resumed claude-long-answer claude-permission claude-shell-output
     claude-reader-limit-answered codex-near codex-long-answer codex-permission codex-shell-output
     gemini-resumed gemini-permission gemini-tool-output opencode-idle claude-recap-refused
-    codex-reviewed`,
+    codex-reviewed claude-answer-like-report`,
   working: "claude-working claude-queued codex-working gemini-retrying",
   unclear: `claude-cleared claude-scrolled claude-session-list claude-help codex-scrolled
     codex-agents gemini-shell-output`,

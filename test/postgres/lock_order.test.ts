@@ -70,6 +70,22 @@ test.each([
   await expectBothCommit(world, first, second, () => world.enqueueAll([other, one]));
 });
 
+test("a cancellation does not wait for a replacement that is waiting for account:1", async () => {
+  await using world = await PostgresWorld.open();
+  const [steps, holder, program] = [
+    stepsWith("account:1"),
+    await world.begin(),
+    await world.begin(),
+  ];
+  await steps.enqueue(holder);
+  const other = resultOf(steps.replace(world.db));
+  await untilAwaited(holder);
+  await program.run("SET LOCAL lock_timeout = '1s'");
+  const own = await resultOf(steps.cancel(program));
+  for (const each of [holder, program]) await each.run("ROLLBACK");
+  expect([own, await other]).toEqual(["ok", "ok"]);
+});
+
 test("a transaction takes at most 64 advisory locks", async () => {
   await using world = await PostgresWorld.open();
   const program = await world.begin();

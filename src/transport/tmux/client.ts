@@ -65,7 +65,7 @@ export class Tmux {
   /** Sets an option of a pane, or unsets it. The pane may have closed. */
   async set(pane: string, option: string, value: string | null): Promise<void> {
     const change = value === null ? ["-u", option] : [option, value];
-    await this.attempt(["set-option", "-p", "-t", pane, ...change]);
+    await this.spawn("tmux", ["set-option", "-p", "-t", pane, ...change]);
   }
 
   async capture(pane: string): Promise<Screen> {
@@ -78,19 +78,14 @@ export class Tmux {
     historyRows: number = HISTORY_ROWS,
   ): AsyncGenerator<readonly [string, Screen]> {
     const end = hostEntropy.id();
+    const between = [";", "display-message", "-p", end, ";"];
     for (let rest = panes; rest.length > 0;) {
       const words = rest
         .slice(0, PANES_PER_CALL)
-        .flatMap((pane) => [
-          ...captureWords(pane, historyRows),
-          ";",
-          "display-message",
-          "-p",
-          end,
-          ";",
-        ]);
+        .flatMap((pane, at) => [...(at === 0 ? [] : between), ...captureWords(pane, historyRows)]);
       const { output, error } = await this.attempt(words);
-      const screens = output.split(`\n${end}\n`).slice(0, -1);
+      const screens = output.split(`${end}\n`).map((screen) => screen.replace(/\n$/, ""));
+      if (error !== null) screens.pop();
       for (const [at, screen] of screens.entries()) yield [rest[at] ?? "", parseScreen(screen)];
       // tmux stops at a pane that has closed.
       rest = rest.slice(error === null ? PANES_PER_CALL : screens.length + 1);

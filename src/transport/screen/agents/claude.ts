@@ -42,7 +42,7 @@ const OWN_WORDS = [
 const HOOK =
   /^(?!apierror)[\w:-]{0,60}(?:hook(?:fail|error|block|stop|feedback|return|timed|cancel)|byhook)|^failedwithnon-blocking|^shellcommandfailed/;
 const STATUS =
-  /^(?:usagelimitre\w+·(?:setto)?continu|automaticcontinue|unknown(?:slash)?(?:command|skill):)/;
+  /^(?:usagelimitre\w+·(?:setto)?continu|automaticcontinue|goalpaused·|(?:argsfrom)?unknown(?:slash)?(?:command|skill):)/;
 
 /** A row at the margin is an answer, unless it has the colour of an error or of a status line. */
 function atMargin(place: Place): Sort {
@@ -56,7 +56,7 @@ function atMargin(place: Place): Sort {
     (own === "warm" || glyphTone === "default" || !isBullet) && API_ERROR.test(words);
   if (!isWorded && own !== "warm") return isBullet ? "model" : "other";
   if (HOOK.test(words) || isAside(place)) return "other";
-  return isWorded || !isBullet || place.within.is !== "done" ? "error" : "complaint";
+  return isWorded || !isBullet ? "error" : "complaint";
 }
 
 /** A result hangs below a message, a command or a tool, and may be the output of the last two. */

@@ -59,7 +59,8 @@ const TRANSCRIPT: Transcript = {
     [({ line }) => (line.glyphTone === "grey" ? "model" : "shell"), /^• You ran /],
     ["other", /^›\s+$/],
     [asMessage, /^›\s/],
-    ["user", /^>> Code review started/],
+    ["user", /^>> Code review started|^• Goal (?:paused|cleared)\b/],
+    ["queued", /^• Goal active /],
     // The tools of a request are folded into this row, above its answer or error.
     ["model", /^▸ Worked for /],
     ["interruption", /^■ Conversation interrupted/],
@@ -85,8 +86,9 @@ const TRANSCRIPT: Transcript = {
     ["other", /^[⚠─╭╰]|^ +⚠ .*(?:%|limit)|^ {2,5}(?:[✔□] |… \+\d)/],
   ],
   hint: /^ {2}└\s+Tip: /,
-  // Codex does not echo a slash command. Its result asks nothing, and has no output of a tool.
-  mayBeReport: (text) => text.startsWith("•") && !/\?$|^ {2}└/m.test(text.split("\n\n")[0] ?? ""),
+  // Codex does not echo a slash command, and reports a background command whenever that ends.
+  mayBeReport: (text) =>
+    /^[• ]/.test(text) && !/\?$/m.test(text.trimEnd().split(/\n(?:\n| {2}└| +⚠)/)[0] ?? ""),
   pinsMessage: true,
   spinner: /^[^\s›] .*\(.*esc to interr|^[•◦] .* \(\d[\dhms ]+•/,
   busyFooter: /esc to interr/,

@@ -51,7 +51,7 @@ const TRANSCRIPT: Transcript = {
   ],
   hint: /^ℹ/,
   spinner: /^ [\u2801-\u28ff] [A-Z]|^ ?[\w\u2801-\u28ff].*\(esc to cancel, /,
-  question: /^(?:[ │●]*|\(checked\) )\d\. +(?:Yes\b|Allow |Trust folder|Enter a custom)/,
+  question: /^(?:[ │●]*|\(checked\) )\d\. +(?:Yes\b|Allow |Trust folder|Enter a custom|Keep loop)/,
 };
 
 export const GEMINI: Agent = {

@@ -16,10 +16,11 @@ const ACTIVITIES = {
     claude-default-limit-vim claude-hook-limit claude-limit-queued claude-no-color-limit
     claude-older-429 claude-older-dark-ansi-limit claude-older-light-limit
     claude-older-limit claude-older-limit-compact claude-older-limit-vim
-    claude-older-no-color-limit claude-reader-limit-waiting claude-tool-then-limit
-    codex-banner-429-beside-warning codex-banner-limit codex-default-429
-    codex-default-limit-bad-command codex-default-limit-vim codex-limit-queued
-    codex-no-color-limit codex-older-429 codex-older-limit-bad-command
+    claude-older-no-color-goal-limit claude-older-no-color-limit
+    claude-reader-limit-waiting claude-tool-then-limit codex-banner-429-beside-warning
+    codex-banner-limit codex-default-429 codex-default-limit-bad-command
+    codex-default-limit-vim codex-inline-limit-late-tool codex-limit-late-tool
+    codex-limit-queued codex-no-color-limit codex-older-429 codex-older-limit-bad-command
     codex-older-limit-vim codex-owner-closed codex-owner-limit codex-switched-limit
     gemini-default-limit gemini-default-limit-vim gemini-older-limit
     gemini-older-limit-vim gemini-reader-limit`,
@@ -38,20 +39,21 @@ const ACTIVITIES = {
     claude-inline-failed-tool claude-light-rgb-answer claude-no-color-about-errors
     claude-no-color-answer claude-older-bad-command claude-older-failed-shell
     claude-older-hook-blocked claude-older-hook-failed claude-older-interrupted
-    claude-quoted-notice claude-reader-about-errors claude-red-code claude-tool-output
-    claude-tool-rejected codex-answer-like-report codex-answer-like-shell
-    codex-answer-like-spinner codex-default-failed-shell codex-default-failed-tool
-    codex-default-fresh codex-default-interrupted codex-hook-blocked codex-hook-failed
-    codex-limit-then-interrupted codex-older-failed-shell codex-older-failed-tool
-    codex-older-interrupted codex-quoted-notice codex-red-code gemini-default-failed-shell
+    claude-older-typo-names-limit claude-quoted-notice claude-reader-about-errors
+    claude-red-code claude-tool-output claude-tool-rejected codex-answer-like-report
+    codex-answer-like-shell codex-answer-like-spinner codex-default-failed-shell
+    codex-default-failed-tool codex-default-fresh codex-default-interrupted
+    codex-hook-blocked codex-hook-failed codex-limit-then-interrupted
+    codex-older-failed-shell codex-older-failed-tool codex-older-interrupted
+    codex-quoted-notice codex-red-code gemini-default-failed-shell
     gemini-default-failed-tool gemini-default-fresh gemini-default-interrupted
     gemini-hook-blocked gemini-hook-failed gemini-older-failed-shell
     gemini-older-interrupted`,
   working: `claude-inline-retrying claude-queued claude-working codex-working gemini-retrying`,
-  asking: `claude-permission codex-older-tool-asked codex-permission gemini-older-tool-asked
-    gemini-permission`,
+  asking: `claude-permission codex-older-tool-asked codex-permission gemini-loop
+    gemini-older-tool-asked gemini-permission`,
   unknown: `claude-help claude-inline-limit-context claude-model claude-scrolled codex-agents
-    codex-command-names-limit codex-scrolled gemini-command-names-limit
+    codex-command-names-limit codex-goal-paused codex-scrolled gemini-command-names-limit
     gemini-default-limit-compact`,
 };
 const SCREENS = Object.entries(ACTIVITIES).flatMap(([activity, all]) =>

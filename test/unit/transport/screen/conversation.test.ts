@@ -24,7 +24,7 @@ const STATES = {
   answered: `claude-auto-resumed claude-long-answer claude-permission claude-shell-output
     claude-reader-limit-answered codex-near codex-long-answer codex-permission codex-shell-output
     gemini-resumed gemini-permission gemini-tool-output opencode-idle claude-recap-refused
-    codex-reviewed claude-answer-like-report`,
+    codex-reviewed claude-answer-like-report codex-older-goal-resumed`,
   working: "claude-working claude-queued codex-working gemini-retrying",
   unclear: `claude-cleared claude-scrolled claude-session-list claude-help codex-scrolled
     codex-agents gemini-shell-output`,
@@ -74,7 +74,8 @@ test.each([
   ["• Theme set to dark", "limited"],
   ["• Theme set to dark\n\n  Worked for 3s", "answered"],
   ["• Shall I force-push?", "answered"],
-  ["• Ran make\n  └ ok", "answered"],
+  ["• Ran make\n  └ ok", "limited"],
+  ["• Ran make\n  └ ok\n\n  Worked for 3s", "answered"],
   ["› again\n\n• Done.", "answered"],
 ])("Codex with %j below its notice is %s", (later, state) => {
   const screen = edited("codex-no-color-limit", /try again at.*/, `$&\n\n${later}`);

@@ -86,6 +86,53 @@ test("a cancellation does not wait for a replacement that is waiting for account
   expect([own, await other]).toEqual(["ok", "ok"]);
 });
 
+describe("a replacement that has met cancellations for 250 ms, and now waits for account:1,", () => {
+  const steps = stepsWith("account:1");
+
+  async function overdueReplacement(world) {
+    const [first, second, holder] = [await world.begin(), await world.begin(), await world.begin()];
+    await steps.cancel(first);
+    const replaced = resultOf(steps.replace(world.db));
+    await untilAwaited(first);
+    const queued = resultOf(steps.cancel(second));
+    await untilAwaited(first, 2);
+    await first.run("SELECT pg_sleep(0.3); COMMIT");
+    expect(await queued).toBe("ok");
+    await untilAwaited(second);
+    await steps.enqueue(holder);
+    await second.run("COMMIT");
+    await untilAwaited(holder);
+    return { holder, replaced };
+  }
+
+  test("does not deadlock a cancellation whose row the holder of that key needs", async () => {
+    await using world = await PostgresWorld.open();
+    await world.db.run("CREATE TABLE outbox.own AS SELECT 1 AS n");
+    const { holder, replaced } = await overdueReplacement(world);
+    const program = await world.begin();
+    await program.run("UPDATE outbox.own SET n = 2");
+    const updated = resultOf(holder.run("UPDATE outbox.own SET n = 3; COMMIT"));
+    const cancelled = await resultOf(steps.cancel(program));
+    await program.run("COMMIT");
+    expect([cancelled, await updated, await replaced]).toEqual(["ok", "ok", "ok"]);
+  });
+
+  test("delays a cancellation until its lock_timeout, and then keeps its own place", async () => {
+    await using world = await PostgresWorld.open();
+    const { holder, replaced } = await overdueReplacement(world);
+    const [program, latecomer] = [await world.begin(), await world.begin()];
+    for (const each of [program, latecomer]) await each.run("SET LOCAL lock_timeout = '200ms'");
+    const isDelayed = `SELECT clock_timestamp() >= statement_timestamp() + '200ms'
+      FROM outbox.cancel_by_key('reminder')`;
+    expect(await program.value(isDelayed)).toBe(true);
+    await holder.run("COMMIT");
+    await untilAwaited(program);
+    const late = await resultOf(steps.enqueue(latecomer));
+    for (const each of [latecomer, program]) await each.run("ROLLBACK");
+    expect([late.slice(0, 5), await replaced]).toEqual(["55P03", "ok"]);
+  });
+});
+
 test("a transaction takes at most 64 advisory locks", async () => {
   await using world = await PostgresWorld.open();
   const program = await world.begin();

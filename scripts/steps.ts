@@ -2,7 +2,7 @@
 import { closeSync, mkdirSync, openSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { type Env, testEnv } from "./environment.ts";
-import { failuresIn, sum, type Tally, tally } from "./tally.ts";
+import { crashesIn, failuresIn, sum, type Tally, tally } from "./tally.ts";
 
 const root = join(import.meta.dir, "..");
 
@@ -76,9 +76,10 @@ export async function runStep({ name, args, tests }: Step, options: StepOptions)
       ? ""
       : `, ${counted.passed} passed${ok ? "" : `, ${counted.failed} failed`}`;
   console.log(`${ok ? "ok    " : "FAILED"}  ${name} (${seconds} s${count})`);
-  if (!ok)
-    console.log(`${read(output)?.trimEnd() ?? ""}\n--- end of ${name}, exit code ${exitCode}`);
-  return { tally: counted, failedTests: failuresIn(report ?? "") };
+  if (ok) return { tally: counted };
+  const printed = read(output)?.trimEnd() ?? "";
+  console.log(`${printed}\n--- end of ${name}, exit code ${exitCode}`);
+  return { tally: counted, failedTests: [...crashesIn(printed), ...failuresIn(report ?? "")] };
 }
 
 /**
@@ -105,15 +106,19 @@ async function run(
 ): Promise<number | null> {
   const fd = openSync(output, "w");
   try {
-    const signal = AbortSignal.timeout(timeoutMs);
-    const code = await Bun.spawn([process.execPath, ...args], {
+    const child = Bun.spawn([process.execPath, ...args], {
       cwd: root,
       env: { ...testEnv(), ...env },
       stdio: ["ignore", fd, fd],
-      signal,
-      killSignal: "SIGKILL",
-    }).exited;
-    return signal.aborted ? null : code;
+    });
+    let hasTimedOut = false;
+    const timer = setTimeout(() => {
+      hasTimedOut = true;
+      child.kill("SIGKILL");
+    }, timeoutMs);
+    const code = await child.exited;
+    clearTimeout(timer);
+    return hasTimedOut ? null : code;
   } finally {
     closeSync(fd);
   }

@@ -40,6 +40,11 @@ export function failuresIn(report: string): string[] {
   );
 }
 
+/** Returns the lines of a run's output that say how a worker died, which its report leaves out. */
+export function crashesIn(output: string): string[] {
+  return output.match(/(?<=^✗ ).* \(worker (?:crashed|killed): .*|^panic\b.*/gm) ?? [];
+}
+
 const ENTITIES: Readonly<Record<string, string>> = {
   "&lt;": "<",
   "&gt;": ">",

@@ -90,7 +90,7 @@ export function turnsIn(all: readonly Line[], transcript: Transcript, layout: La
     if (is !== undefined) turns.push((within = { is, lines: [] }));
     within.lines.push(line);
   }
-  return withCutAnswer(turns, transcript);
+  return withCutTurn(turns, transcript);
 }
 
 function sortOf(place: Place, { beginnings }: Transcript): Sort | undefined {
@@ -102,14 +102,18 @@ function sortOf(place: Place, { beginnings }: Transcript): Sort | undefined {
   return undefined;
 }
 
-/** Text at the top is the end of an answer if it has that indentation and colour, and is done. */
-function withCutAnswer(turns: Turn[], { pinsMessage }: Transcript): Turn[] {
+/**
+ * Text at the top is the end of an answer if it has that indentation and colour, and is done. The
+ * end of an error shows too that the request of a pinned message is over.
+ */
+function withCutTurn(turns: Turn[], { pinsMessage }: Transcript): Turn[] {
   const [first, second] = turns;
   if (first?.is !== "cut") return turns;
   const isMessage = second?.is === "user" || second?.is === "queued";
   const at = pinsMessage && isMessage && first.lines.length === 0 ? 1 : 0;
-  if (!isDone(turns, at)) return turns;
   const lines = turns[at]?.lines ?? [];
+  const isEndOfError = lines[at]?.tone === "warm" && /^\S/.test(lines[at].text);
+  if (!isDone(turns, at)) return isEndOfError ? turns.with(at, { is: "cut", lines }) : turns;
   const isAnswer = lines.some(
     ({ text, tone }) => /^ {2}[^\s⎿└]/.test(text) && tone !== "warm" && tone !== "grey",
   );

@@ -37,7 +37,10 @@ async function runSuite(step, options) {
 test("a step runs in that environment", async () => {
   using logs = scratch();
   const args = ["--print", "[process.env.STRAY, process.env.GIVEN, process.env.TZ].join()"];
-  await runSuite({ name: "env", args }, { logs: logs.path, env: { GIVEN: "1" }, timeoutMs: 60_000 });
+  await runSuite(
+    { name: "env", args },
+    { logs: logs.path, env: { GIVEN: "1" }, timeoutMs: 60_000 },
+  );
   expect(readFileSync(logs.file("env.txt"), "utf8")).toBe(",1,UTC\n");
 });
 

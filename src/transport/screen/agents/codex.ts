@@ -51,6 +51,16 @@ function asMessage({ line, layout, ahead }: Place): Sort {
     : "queued";
 }
 
+/**
+ * Codex does not echo a slash command, and reports a background command whenever that ends. Only the
+ * model asks questions, but a command line may end like one.
+ */
+function mayBeReport(text: string): boolean {
+  if (/^ {4}▸|^• Ran .*(?:\n {2}│.*)*\n {2}└ (?!Tip: )/.test(text)) return true;
+  const [paragraph = ""] = text.split(/\n(?:\n| {2}└| +⚠)/);
+  return paragraph.startsWith("•") && !/\?$/m.test(paragraph);
+}
+
 const TRANSCRIPT: Transcript = {
   isBanner: (row, y, rows) =>
     /^[│ ] >_ OpenAI Codex /.test(row) && !rows.slice(Math.max(y - 3, 0), y).includes("/status"),
@@ -59,8 +69,10 @@ const TRANSCRIPT: Transcript = {
     [({ line }) => (line.glyphTone === "grey" ? "model" : "shell"), /^• You ran /],
     ["other", /^›\s+$/],
     [asMessage, /^›\s/],
-    ["user", /^>> Code review started|^• Goal (?:paused|cleared)\b/],
-    ["queued", /^• Goal active /],
+    ["user", /^>> Code review started/],
+    ["interruption", /^• Goal (?:paused|cleared)(?: Objective:|$)/],
+    ["queued", /^• Goal active(?: Objective:|$)/],
+    ["other", /^• Goal [a-z ]+ Objective:/],
     // The tools of a request are folded into this row, above its answer or error.
     ["model", /^▸ Worked for /],
     ["interruption", /^■ Conversation interrupted/],
@@ -86,9 +98,7 @@ const TRANSCRIPT: Transcript = {
     ["other", /^[⚠─╭╰]|^ +⚠ .*(?:%|limit)|^ {2,5}(?:[✔□] |… \+\d)/],
   ],
   hint: /^ {2}└\s+Tip: /,
-  // Codex does not echo a slash command, and reports a background command whenever that ends.
-  mayBeReport: (text) =>
-    /^[• ]/.test(text) && !/\?$/m.test(text.trimEnd().split(/\n(?:\n| {2}└| +⚠)/)[0] ?? ""),
+  mayBeReport,
   pinsMessage: true,
   spinner: /^[^\s›] .*\(.*esc to interr|^[•◦] .* \(\d[\dhms ]+•/,
   busyFooter: /esc to interr/,

@@ -16,14 +16,14 @@ const ACTIVITIES = {
     claude-default-limit-vim claude-hook-limit claude-limit-queued claude-no-color-limit
     claude-older-429 claude-older-dark-ansi-limit claude-older-light-limit
     claude-older-limit claude-older-limit-compact claude-older-limit-vim
-    claude-older-no-color-goal-limit claude-older-no-color-limit
-    claude-reader-limit-waiting claude-tool-then-limit codex-banner-429-beside-warning
-    codex-banner-limit codex-default-429 codex-default-limit-bad-command
-    codex-default-limit-vim codex-inline-limit-late-tool codex-limit-late-tool
-    codex-limit-queued codex-no-color-limit codex-older-429 codex-older-limit-bad-command
-    codex-older-limit-vim codex-owner-closed codex-owner-limit codex-switched-limit
-    gemini-default-limit gemini-default-limit-vim gemini-older-limit
-    gemini-older-limit-vim gemini-reader-limit`,
+    claude-older-no-color-goal-limit claude-older-no-color-limit claude-reader-limit-waiting
+    claude-tool-then-limit codex-banner-429-beside-warning codex-banner-limit
+    codex-default-429 codex-default-limit-bad-command codex-default-limit-vim
+    codex-inline-limit-late-tool codex-limit-goal-edited codex-limit-late-tool
+    codex-limit-late-tool-like-question codex-limit-queued codex-no-color-limit
+    codex-older-429 codex-older-limit-bad-command codex-older-limit-vim codex-owner-closed
+    codex-owner-limit codex-switched-limit gemini-default-limit gemini-default-limit-vim
+    gemini-older-limit gemini-older-limit-vim gemini-reader-limit`,
   failed: `claude-dark-ansi-400 claude-dark-daltonized-400 claude-default-400
     claude-default-context claude-init-no-credit claude-inline-tool-then-400
     claude-light-400 claude-light-daltonized-rgb-400 claude-light-rgb-400
@@ -40,9 +40,10 @@ const ACTIVITIES = {
     claude-no-color-answer claude-older-bad-command claude-older-failed-shell
     claude-older-hook-blocked claude-older-hook-failed claude-older-interrupted
     claude-older-typo-names-limit claude-quoted-notice claude-reader-about-errors
-    claude-red-code claude-tool-output claude-tool-rejected codex-answer-like-report
-    codex-answer-like-shell codex-answer-like-spinner codex-default-failed-shell
-    codex-default-failed-tool codex-default-fresh codex-default-interrupted
+    claude-red-code claude-tool-output claude-tool-rejected codex-answer-like-goal
+    codex-answer-like-report codex-answer-like-shell codex-answer-like-spinner
+    codex-default-failed-shell codex-default-failed-tool codex-default-fresh
+    codex-default-interrupted codex-goal-cleared-at-work codex-goal-paused
     codex-hook-blocked codex-hook-failed codex-limit-then-interrupted
     codex-older-failed-shell codex-older-failed-tool codex-older-interrupted
     codex-quoted-notice codex-red-code gemini-default-failed-shell
@@ -52,8 +53,9 @@ const ACTIVITIES = {
   working: `claude-inline-retrying claude-queued claude-working codex-working gemini-retrying`,
   asking: `claude-permission codex-older-tool-asked codex-permission gemini-loop
     gemini-older-tool-asked gemini-permission`,
-  unknown: `claude-help claude-inline-limit-context claude-model claude-scrolled codex-agents
-    codex-command-names-limit codex-goal-paused codex-scrolled gemini-command-names-limit
+  unknown: `claude-help claude-inline-limit-context claude-model claude-scrolled
+    codex-agents codex-command-names-limit codex-goal-cleared-bad-command
+    codex-limit-cut-bad-command codex-scrolled gemini-command-names-limit
     gemini-default-limit-compact`,
 };
 const SCREENS = Object.entries(ACTIVITIES).flatMap(([activity, all]) =>

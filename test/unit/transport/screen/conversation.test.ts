@@ -75,6 +75,8 @@ test.each([
   ["• Theme set to dark\n\n  Worked for 3s", "answered"],
   ["• Shall I force-push?", "answered"],
   ["• Ran make\n  └ ok", "limited"],
+  ["• Ran make; echo $?\n  └ 0", "limited"],
+  ["• Ran make. Shall I push?", "answered"],
   ["• Ran make\n  └ ok\n\n  Worked for 3s", "answered"],
   ["› again\n\n• Done.", "answered"],
 ])("Codex with %j below its notice is %s", (later, state) => {

@@ -70,66 +70,41 @@ test.each([
   await expectBothCommit(world, first, second, () => world.enqueueAll([other, one]));
 });
 
-test("a cancellation does not wait for a replacement that is waiting for account:1", async () => {
-  await using world = await PostgresWorld.open();
-  const [steps, holder, program] = [
-    stepsWith("account:1"),
-    await world.begin(),
-    await world.begin(),
-  ];
-  await steps.enqueue(holder);
-  const other = resultOf(steps.replace(world.db));
-  await untilAwaited(holder);
-  await program.run("SET LOCAL lock_timeout = '1s'");
-  const own = await resultOf(steps.cancel(program));
-  for (const each of [holder, program]) await each.run("ROLLBACK");
-  expect([own, await other]).toEqual(["ok", "ok"]);
-});
-
-describe("a replacement that has met cancellations for 250 ms, and now waits for account:1,", () => {
+describe("while a replacement is waiting for account:1, a cancellation", () => {
   const steps = stepsWith("account:1");
 
-  async function overdueReplacement(world) {
-    const [first, second, holder] = [await world.begin(), await world.begin(), await world.begin()];
-    await steps.cancel(first);
-    const replaced = resultOf(steps.replace(world.db));
-    await untilAwaited(first);
-    const queued = resultOf(steps.cancel(second));
-    await untilAwaited(first, 2);
-    await first.run("SELECT pg_sleep(0.3); COMMIT");
-    expect(await queued).toBe("ok");
-    await untilAwaited(second);
+  async function waitingReplacement(world) {
+    const [holder, program] = [await world.begin(), await world.begin()];
     await steps.enqueue(holder);
-    await second.run("COMMIT");
+    const replaced = resultOf(steps.replace(world.db));
     await untilAwaited(holder);
-    return { holder, replaced };
+    return { holder, program, replaced };
   }
 
-  test("does not deadlock a cancellation whose row the holder of that key needs", async () => {
+  test("goes on after a second, without reaching its lock_timeout", async () => {
+    await using world = await PostgresWorld.open();
+    const { holder, program, replaced } = await waitingReplacement(world);
+    await program.run("SET LOCAL lock_timeout = '80ms'");
+    const hasWaited = await program.value(
+      "SELECT clock_timestamp() >= statement_timestamp() + '1s' FROM outbox.cancel_by_key('reminder')",
+    );
+    for (const each of [holder, program]) await each.run("ROLLBACK");
+    expect([hasWaited, await replaced]).toEqual([true, "ok"]);
+  });
+
+  test("does not deadlock if the holder of that key needs its row", async () => {
     await using world = await PostgresWorld.open();
     await world.db.run("CREATE TABLE outbox.own AS SELECT 1 AS n");
-    const { holder, replaced } = await overdueReplacement(world);
-    const program = await world.begin();
+    const { holder, program, replaced } = await waitingReplacement(world);
     await program.run("UPDATE outbox.own SET n = 2");
+    const isAhead = () => program.value("SELECT outbox.has_call_ahead('dedup reminder')");
+    expect(await isAhead()).toBe(true);
     const updated = resultOf(holder.run("UPDATE outbox.own SET n = 3; COMMIT"));
+    await untilAwaited(program, 2);
+    expect(await isAhead()).toBe(false);
     const cancelled = await resultOf(steps.cancel(program));
     await program.run("COMMIT");
     expect([cancelled, await updated, await replaced]).toEqual(["ok", "ok", "ok"]);
-  });
-
-  test("delays a cancellation until its lock_timeout, and then keeps its own place", async () => {
-    await using world = await PostgresWorld.open();
-    const { holder, replaced } = await overdueReplacement(world);
-    const [program, latecomer] = [await world.begin(), await world.begin()];
-    for (const each of [program, latecomer]) await each.run("SET LOCAL lock_timeout = '200ms'");
-    const isDelayed = `SELECT clock_timestamp() >= statement_timestamp() + '200ms'
-      FROM outbox.cancel_by_key('reminder')`;
-    expect(await program.value(isDelayed)).toBe(true);
-    await holder.run("COMMIT");
-    await untilAwaited(program);
-    const late = await resultOf(steps.enqueue(latecomer));
-    for (const each of [latecomer, program]) await each.run("ROLLBACK");
-    expect([late.slice(0, 5), await replaced]).toEqual(["55P03", "ok"]);
   });
 });
 
@@ -145,6 +120,33 @@ test("a transaction takes at most 64 advisory locks", async () => {
 describe.each(["account:1", "user:1"])("with the ordering key %s", (key) => {
   const steps = stepsWith(key);
 
+  test("a rollback to a savepoint frees a replacement's keys for whoever is waiting", async () => {
+    await using world = await PostgresWorld.open();
+    const program = await world.begin();
+    await program.run("SAVEPOINT s");
+    await steps.replace(program);
+    const other = resultOf(steps.enqueue(world.db));
+    await untilAwaited(program);
+    await program.run("ROLLBACK TO s");
+    expect(await program.isAwaited()).toBe(false);
+    expect(await other).toBe("ok");
+  });
+
+  test("two cancellations and an enqueue commit behind a line of replacements", async () => {
+    await using world = await PostgresWorld.open();
+    const [holder, program] = [await world.begin(), await world.begin()];
+    await steps.replace(holder);
+    const other = resultOf(steps.replace(world.db));
+    await untilAwaited(holder);
+    await program.run("SELECT outbox.cancel_by_key('another')");
+    const cancelled = resultOf(steps.cancel(program));
+    await untilAwaited(holder, 2);
+    await holder.run("COMMIT");
+    const own = [await cancelled, await resultOf(steps.enqueue(program))];
+    await program.run("COMMIT");
+    expect([...own, await other]).toEqual(["ok", "ok", "ok"]);
+  });
+
   test("a batch keeps its place at one busy key while it waits for another", async () => {
     await using world = await PostgresWorld.open();
     const [holder, latecomer] = [await world.begin(), await world.begin()];
@@ -157,11 +159,15 @@ describe.each(["account:1", "user:1"])("with the ordering key %s", (key) => {
     expect([late.slice(0, 5), await batch]).toEqual(["55P03", "ok"]);
   });
 
-  test.each(["cancel", "enqueue"])("the caller's lock_timeout ends a wait for %s", async (step) => {
+  test.each([
+    ["replace", "cancel"],
+    ["replace", "enqueue"],
+    ["cancel", "replace"],
+  ])("the caller's lock_timeout ends the wait of %s for %s", async (own, step) => {
     await using world = await PostgresWorld.open();
     const [holder, program] = [await world.begin(), await world.begin()];
     await steps[step](holder);
     await program.run("SET LOCAL lock_timeout = '80ms'");
-    expect(await resultOf(steps.replace(program))).toStartWith("55P03");
+    expect(await resultOf(steps[own](program))).toStartWith("55P03");
   });
 });

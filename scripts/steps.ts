@@ -106,19 +106,15 @@ async function run(
 ): Promise<number | null> {
   const fd = openSync(output, "w");
   try {
-    const child = Bun.spawn([process.execPath, ...args], {
+    const signal = AbortSignal.timeout(timeoutMs);
+    const code = await Bun.spawn([process.execPath, ...args], {
       cwd: root,
       env: { ...testEnv(), ...env },
       stdio: ["ignore", fd, fd],
-    });
-    let hasTimedOut = false;
-    const timer = setTimeout(() => {
-      hasTimedOut = true;
-      child.kill("SIGKILL");
-    }, timeoutMs);
-    const code = await child.exited;
-    clearTimeout(timer);
-    return hasTimedOut ? null : code;
+      signal,
+      killSignal: "SIGKILL",
+    }).exited;
+    return signal.aborted ? null : code;
   } finally {
     closeSync(fd);
   }

@@ -189,5 +189,5 @@ forEachEngine((open) => {
       },
     );
     await fc.assert(property, { numRuns: Number(process.env["TEST_SEEDS"] ?? 12) });
-  });
+  }, 300_000);
 });

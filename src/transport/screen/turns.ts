@@ -102,6 +102,9 @@ function sortOf(place: Place, { beginnings }: Transcript): Sort | undefined {
   return undefined;
 }
 
+/** What the user's commands can put between an answer and the mark of its end. */
+const DURING_ANSWER: readonly Sort[] = ["report", "interruption", "queued"];
+
 /**
  * Text at the top is the end of an answer if it has that indentation and colour, and is done. The
  * end of an error shows too that the request of a pinned message is over.
@@ -113,16 +116,19 @@ function withCutTurn(turns: Turn[], { pinsMessage }: Transcript): Turn[] {
   const at = pinsMessage && isMessage && first.lines.length === 0 ? 1 : 0;
   const lines = turns[at]?.lines ?? [];
   const isEndOfError = lines[at]?.tone === "warm" && /^\S/.test(lines[at].text);
-  if (!isDone(turns, at)) return isEndOfError ? turns.with(at, { is: "cut", lines }) : turns;
+  if (!isDone(turns, at, DURING_ANSWER))
+    return isEndOfError ? turns.with(at, { is: "cut", lines }) : turns;
   const isAnswer = lines.some(
     ({ text, tone }) => /^ {2}[^\s⎿└]/.test(text) && tone !== "warm" && tone !== "grey",
   );
   return turns.with(at, { is: isAnswer ? "model" : "cut", lines });
 }
 
-/** Whether the agent marks the end of its work directly after this turn. */
-export function isDone(turns: readonly Turn[], at: number): boolean {
-  return turns.slice(at + 1).find(({ is }) => is !== "other")?.is === "done";
+/** Whether the agent marks the end of its work after this turn, with at most these sorts between. */
+export function isDone(turns: readonly Turn[], at: number, between: readonly Sort[] = []): boolean {
+  return (
+    turns.slice(at + 1).find(({ is }) => is !== "other" && !between.includes(is))?.is === "done"
+  );
 }
 
 /** Returns how a row begins, squashed and in small letters, because a narrow pane wraps its words. */

@@ -51,6 +51,15 @@ function asMessage({ line, layout, ahead }: Place): Sort {
     : "queued";
 }
 
+/** A change of the goal shows its status. Only an active goal makes requests. */
+function asGoal(place: Place): Sort | undefined {
+  if (place.line.text === "• Goal cleared") return "interruption";
+  const status = /^goal([a-z]+?)objective:/.exec(wordsAt(place))?.[1];
+  if (status === undefined) return undefined;
+  if (status === "active") return "queued";
+  return status === "paused" ? "interruption" : "other";
+}
+
 /**
  * Codex does not echo a slash command, and reports a background command whenever that ends. Only the
  * model asks questions, but a command line may end like one.
@@ -70,9 +79,7 @@ const TRANSCRIPT: Transcript = {
     ["other", /^›\s+$/],
     [asMessage, /^›\s/],
     ["user", /^>> Code review started/],
-    ["interruption", /^• Goal (?:paused|cleared)(?: Objective:|$)/],
-    ["queued", /^• Goal active(?: Objective:|$)/],
-    ["other", /^• Goal [a-z ]+ Objective:/],
+    [asGoal, /^• Goal /],
     // The tools of a request are folded into this row, above its answer or error.
     ["model", /^▸ Worked for /],
     ["interruption", /^■ Conversation interrupted/],
@@ -88,7 +95,7 @@ const TRANSCRIPT: Transcript = {
     ["report", /^• (?:Context compacted|Thread forked from|Fork created|Review was interrupted)\b/],
     [
       "report",
-      /^• (?:Automatically switched|Vim mode|Raw output mode|Hook failed|Blocked by hook)\b/,
+      /^• (?:Automatically switched|Vim mode|Raw output mode|Hook failed|Blocked by hook|No goal to)\b/,
     ],
     ["report", /^• (?:Usage: |Unrecognized command ')\//],
     ["other", /^\/[a-z-]+$/],

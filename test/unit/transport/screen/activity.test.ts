@@ -19,11 +19,11 @@ const ACTIVITIES = {
     claude-older-no-color-goal-limit claude-older-no-color-limit claude-reader-limit-waiting
     claude-tool-then-limit codex-banner-429-beside-warning codex-banner-limit
     codex-default-429 codex-default-limit-bad-command codex-default-limit-vim
-    codex-inline-limit-late-tool codex-limit-goal-edited codex-limit-late-tool
-    codex-limit-late-tool-like-question codex-limit-queued codex-no-color-limit
-    codex-older-429 codex-older-limit-bad-command codex-older-limit-vim codex-owner-closed
-    codex-owner-limit codex-switched-limit gemini-default-limit gemini-default-limit-vim
-    gemini-older-limit gemini-older-limit-vim gemini-reader-limit`,
+    codex-inline-limit-late-tool codex-limit-goal-edited codex-limit-goal-edited-narrow
+    codex-limit-late-tool codex-limit-late-tool-like-question codex-limit-queued
+    codex-no-color-limit codex-older-429 codex-older-limit-bad-command codex-older-limit-vim
+    codex-owner-closed codex-owner-limit codex-switched-limit gemini-default-limit
+    gemini-default-limit-vim gemini-older-limit gemini-older-limit-vim gemini-reader-limit`,
   failed: `claude-dark-ansi-400 claude-dark-daltonized-400 claude-default-400
     claude-default-context claude-init-no-credit claude-inline-tool-then-400
     claude-light-400 claude-light-daltonized-rgb-400 claude-light-rgb-400
@@ -55,8 +55,8 @@ const ACTIVITIES = {
     gemini-older-tool-asked gemini-permission`,
   unknown: `claude-help claude-inline-limit-context claude-model claude-scrolled
     codex-agents codex-command-names-limit codex-goal-cleared-bad-command
-    codex-limit-cut-bad-command codex-scrolled gemini-command-names-limit
-    gemini-default-limit-compact`,
+    codex-limit-cut-bad-command codex-limit-pushed-off codex-scrolled
+    gemini-command-names-limit gemini-default-limit-compact`,
 };
 const SCREENS = Object.entries(ACTIVITIES).flatMap(([activity, all]) =>
   all.split(/\s+/).map((name) => [name, activity]),
@@ -101,6 +101,14 @@ test("an older Codex shows only in its title that an answer is still arriving", 
     read("codex", edited("codex-older-streaming", "\n", ` 99 1 ${title}\n`)).activity;
   expect(["⠴ shop", "shop"].map(withTitle)).toEqual(["working", "idle"]);
 });
+
+test.each(["Goal paused", "Goal active", "Vim mode enabled."])(
+  "a long answer counts although %j stands between it and its end",
+  (words) => {
+    const captured = recorded("codex-long-answer-goal-paused").replace("Goal paused", words);
+    expect(read("codex", captured).answered).toContain("Step8isdoneAlldone");
+  },
+);
 
 test("an error keeps its colour in the scrollback", () => {
   const [header, ...rows] = edited("claude-default-400", /API Error/, "Oops").split("\n");

@@ -61,8 +61,8 @@ function asGoal(place: Place): Sort | undefined {
 }
 
 /**
- * Codex does not echo a slash command, and reports a background command whenever that ends. Only the
- * model asks questions, but a command line may end like one.
+ * Codex does not echo a slash command, and reports a background command whenever that ends. Only
+ * the model asks questions, but a command line may end like one.
  */
 function mayBeReport(text: string): boolean {
   if (/^ {4}▸|^• Ran .*(?:\n {2}│.*)*\n {2}└ (?!Tip: )/.test(text)) return true;

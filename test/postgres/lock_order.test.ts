@@ -48,8 +48,8 @@ test.each([
 });
 
 test.each([
-  ["account:1", "cancel", "enqueue", 31],
-  ["account:1", "enqueue", "cancel", 32],
+  ["account:1", "cancel", "enqueue", 30],
+  ["account:1", "enqueue", "cancel", 31],
   ["user:1", "cancel", "enqueue", 32],
 ])(
   "with %s, %s and then %s commit beside a replacement after %d others",
@@ -81,15 +81,18 @@ describe("while a replacement is waiting for account:1, a cancellation", () => {
     return { holder, program, replaced };
   }
 
-  test("goes on after a second, without reaching its lock_timeout", async () => {
+  test("does not wait for it, and may enqueue next", async () => {
     await using world = await PostgresWorld.open();
+    await steps.replace(world.db);
     const { holder, program, replaced } = await waitingReplacement(world);
     await program.run("SET LOCAL lock_timeout = '80ms'");
-    const hasWaited = await program.value(
-      "SELECT clock_timestamp() >= statement_timestamp() + '1s' FROM outbox.cancel_by_key('reminder')",
-    );
-    for (const each of [holder, program]) await each.run("ROLLBACK");
-    expect([hasWaited, await replaced]).toEqual([true, "ok"]);
+    expect(await resultOf(steps.cancel(program))).toBe("ok");
+    await program.run("SET LOCAL lock_timeout = 0");
+    await holder.run("COMMIT");
+    await untilAwaited(program);
+    const own = await resultOf(steps.enqueue(program));
+    await program.run("COMMIT");
+    expect([own, await replaced]).toEqual(["ok", "ok"]);
   });
 
   test("does not deadlock if the holder of that key needs its row", async () => {
@@ -97,14 +100,48 @@ describe("while a replacement is waiting for account:1, a cancellation", () => {
     await world.db.run("CREATE TABLE outbox.own AS SELECT 1 AS n");
     const { holder, program, replaced } = await waitingReplacement(world);
     await program.run("UPDATE outbox.own SET n = 2");
-    const isAhead = () => program.value("SELECT outbox.has_call_ahead('dedup reminder')");
-    expect(await isAhead()).toBe(true);
     const updated = resultOf(holder.run("UPDATE outbox.own SET n = 3; COMMIT"));
     await untilAwaited(program, 2);
-    expect(await isAhead()).toBe(false);
     const cancelled = await resultOf(steps.cancel(program));
     await program.run("COMMIT");
     expect([cancelled, await updated, await replaced]).toEqual(["ok", "ok", "ok"]);
+  });
+});
+
+test("a batch that is waiting for one cancellation does not deadlock with another", async () => {
+  await using world = await PostgresWorld.open();
+  const [slow, program, steps] = [await world.begin(), await world.begin(), stepsWith("account:1")];
+  await slow.run("SELECT outbox.cancel_by_key('trial')");
+  const requests = [replacing("account:1", "reminder"), replacing("account:2", "trial")];
+  const batch = resultOf(world.enqueueAll(requests));
+  await untilAwaited(slow);
+  const own = resultOf(steps.cancel(program).then(() => steps.enqueue(program)));
+  await untilAwaited(slow, 2);
+  await slow.run("COMMIT");
+  expect([await own, await batch]).toEqual(["ok", "ok"]);
+});
+
+describe("beside a transaction with too many keys to reserve", () => {
+  const steps = stepsWith("account:1");
+  const fill = (db) => db.run("SELECT outbox.cancel_by_key(n::text) FROM generate_series(1, 70) n");
+
+  test("a replacement still waits for its cancellation without the ordering key", async () => {
+    await using world = await PostgresWorld.open();
+    const first = (db) => fill(db).then(() => steps.cancel(db));
+    await expectBothCommit(world, first, steps.enqueue, () => steps.replace(world.db));
+  });
+
+  test("a replacement that is waiting for its ordering key blocks no cancellation", async () => {
+    await using world = await PostgresWorld.open();
+    const [holder, program] = [await world.begin(), await world.begin()];
+    await fill(holder);
+    await steps.enqueue(holder);
+    const replaced = resultOf(steps.replace(world.db));
+    await untilAwaited(holder);
+    await program.run("SET LOCAL lock_timeout = '80ms'");
+    const cancelled = await resultOf(steps.cancel(program));
+    for (const each of [holder, program]) await each.run("ROLLBACK");
+    expect([cancelled, await replaced]).toEqual(["ok", "ok"]);
   });
 });
 

@@ -273,7 +273,7 @@ DECLARE
   refused integer := 0;
 BEGIN
   no_successor.id := 'cancellation';
-  PERFORM outbox.lock_to_cancel('dedup ' || key);
+  PERFORM outbox.lock_key('dedup ' || key);
   FOR o IN
     SELECT seq, enqueued_by, moving_hold FROM outbox.dispatch_outbox
     WHERE (status IN ('pending', 'delivering')) IS TRUE AND seq = ANY (ARRAY(

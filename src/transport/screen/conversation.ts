@@ -62,6 +62,7 @@ function ofAgent(screen: Screen, agent: Agent, transcript: Transcript): Conversa
   if (view === "question" && rest.some((row) => question.test(row)))
     return without(last === "limit" ? "unclear" : "answered", "asking");
   if (stop?.isLimit) return limitedBy(stop.rows, words);
+  if (box !== null && transcript.isCovered?.(screen, box)) return without("unclear");
   // A full-screen agent has no scrollback in which to find a notice that has been pushed off.
   const below = limitBelow?.(view === "limit" ? rest : footer) ?? [];
   if (below.length > 0 && last !== "model") return limitedBy(below, words);

@@ -2,7 +2,8 @@
  * Splits a conversation into turns, by the place and colour of the row with which each begins.
  * Quoted output is indented further, so it begins no turn.
  */
-import { type Line, squash } from "./screen.ts";
+import type { Box } from "./input_box.ts";
+import { type Line, type Screen, squash } from "./screen.ts";
 
 export type Sort =
   | "user"
@@ -72,6 +73,8 @@ export interface Transcript {
   readonly busyTitle?: RegExp;
   /** A row that shows that the user has scrolled back. */
   readonly scrolled?: RegExp;
+  /** Whether a popup may hide the last rows of the conversation. */
+  readonly isCovered?: (screen: Screen, box: Box) => boolean;
   /** A row of a dialog that asks for a permission or a choice. */
   readonly question: RegExp;
   /** Returns the rows of its footer or limit menu that report a limit. */
@@ -107,7 +110,7 @@ const DURING_ANSWER: readonly Sort[] = ["report", "interruption", "queued"];
 
 /**
  * Text at the top is the end of an answer if it has that indentation and colour, and is done. The
- * end of an error shows too that the request of a pinned message is over.
+ * request of a pinned message may be over too if the end of an error or a command's result follows.
  */
 function withCutTurn(turns: Turn[], { pinsMessage }: Transcript): Turn[] {
   const [first, second] = turns;
@@ -116,8 +119,9 @@ function withCutTurn(turns: Turn[], { pinsMessage }: Transcript): Turn[] {
   const at = pinsMessage && isMessage && first.lines.length === 0 ? 1 : 0;
   const lines = turns[at]?.lines ?? [];
   const isEndOfError = lines[at]?.tone === "warm" && /^\S/.test(lines[at].text);
+  const isReportNext = turns.slice(at + 1).find(({ is }) => is !== "other")?.is === "report";
   if (!isDone(turns, at, DURING_ANSWER))
-    return isEndOfError ? turns.with(at, { is: "cut", lines }) : turns;
+    return isEndOfError || isReportNext ? turns.with(at, { is: "cut", lines }) : turns;
   const isAnswer = lines.some(
     ({ text, tone }) => /^ {2}[^\s⎿└]/.test(text) && tone !== "warm" && tone !== "grey",
   );

@@ -1,6 +1,7 @@
 /** All that outbox knows of Claude Code. */
 import type { Agent } from "../agent.ts";
-import { hasRule, isRule, type Profile } from "../input_box.ts";
+import { type Box, hasRule, isRule, type Profile } from "../input_box.ts";
+import { type Screen, textOf } from "../screen.ts";
 import { type Place, rowsOf, type Sort, type Transcript, wordsAt } from "../turns.ts";
 
 const PROFILE: Profile = {
@@ -28,7 +29,7 @@ const TOOL_CALL = /^[●⏺] [\w:.-]+(?: [\w-]+){0,3} ?\(/;
 
 // These match `wordsAt`.
 const API_ERROR =
-  /^(?:error:)?(?:(?:pleaserun\/login·)?apierror[:(]|there.sanissuewiththeselectedmodel\()/;
+  /^(?:error:)?(?:(?:pleaserun\/login·)?apierror[:(]|there.sanissuewiththeselectedmodel\(|requesttoolarge\()/;
 /** They mark a row as an error where no colour does. */
 const OWN_WORDS = [
   API_ERROR,
@@ -98,6 +99,12 @@ function asMessage({ line, layout, ahead }: Place): Sort {
   return isQueued ? "queued" : "user";
 }
 
+/** While the user types a command or a file's name, suggestions lie over the rows above the box. */
+function isCovered({ rows, cells, cursor }: Screen, box: Box): boolean {
+  const typed = textOf(cells[cursor.y]?.slice(0, cursor.x) ?? []);
+  return /\s[/@]\S*$/.test(typed) && rows[box.top - 2] !== "";
+}
+
 const TRANSCRIPT: Transcript = {
   isBanner: (row) => BANNER.test(row),
   beginnings: [
@@ -107,7 +114,7 @@ const TRANSCRIPT: Transcript = {
     [asMessage, /^(?: ?[❯>]|you:)\s/],
     [
       "interruption",
-      /^(?: {2}⎿|∷)\s+(?:Interrupted|User (?:rejected|declined)|No \(tell Claude|API Error: Request was aborted)|^(?:[●⏺] )?Interrupted (?:·|by user)/,
+      /^(?: {2}⎿|∷)\s+(?:Interrupted|User (?:rejected|declined)|No \(tell Claude|API Error: Request was aborted)|^(?:[●⏺] )?Interrupted (?:·|by user)|^[●⏺]\u00a0User declined/,
     ],
     ["other", /^[●⏺] (?:How is Claude doing|Background command "|Ran \d+ \S+ hook)/],
     [({ line }) => (line.glyphTone === "warm" ? "other" : undefined), /^[●⏺] Agent "/],
@@ -125,6 +132,7 @@ const TRANSCRIPT: Transcript = {
   spinner: /^[·✢✳✶✻✽*] (?:\S+…|.*… \(\d|.* · [Rr]etrying in \d)|^[^\s●⏺❯>] .*esc to interr/,
   busyFooter: /esc to interr/,
   scrolled: /(?:to bottom|new messages?) .{0,20}↓/i,
+  isCovered,
   question:
     /^[ │❯]*(?:\d\. (?:Yes\b|Allow |(?:\[.\] )?Type something|Chat about this|Submit answers)|Yes, I trust)/,
   limitBelow(rows) {

@@ -71,8 +71,11 @@ function mayBeReport(text: string): boolean {
 }
 
 const TRANSCRIPT: Transcript = {
+  // The result of /status begins like the banner, and a pinned message may hide that command.
   isBanner: (row, y, rows) =>
-    /^[│ ] >_ OpenAI Codex /.test(row) && !rows.slice(Math.max(y - 3, 0), y).includes("/status"),
+    /^[│ ] >_ OpenAI Codex /.test(row) &&
+    !rows.slice(Math.max(y - 3, 0), y).includes("/status") &&
+    !(y <= 3 && rows[0]?.startsWith("› ")),
   beginnings: [
     ["shell", /^(?:!\s|›\s+!)/],
     [({ line }) => (line.glyphTone === "grey" ? "model" : "shell"), /^• You ran /],

@@ -15,7 +15,8 @@ const ACTIVITIES = {
   limited: `claude-default-429 claude-default-limit claude-default-limit-compact
     claude-default-limit-vim claude-hook-limit claude-limit-queued claude-no-color-limit
     claude-older-429 claude-older-dark-ansi-limit claude-older-light-limit
-    claude-older-limit claude-older-limit-compact claude-older-limit-vim
+    claude-older-limit claude-older-limit-above-commands claude-older-limit-compact
+    claude-older-limit-vim
     claude-older-no-color-goal-limit claude-older-no-color-limit claude-reader-limit-waiting
     claude-tool-then-limit codex-banner-429-beside-warning codex-banner-limit
     codex-default-429 codex-default-limit-bad-command codex-default-limit-vim
@@ -29,7 +30,8 @@ const ACTIVITIES = {
     claude-light-400 claude-light-daltonized-rgb-400 claude-light-rgb-400
     claude-no-color-400 claude-older-400 claude-older-context claude-older-dark-ansi-400
     claude-older-light-400 claude-older-light-ansi-400 claude-older-light-rgb-400
-    claude-older-no-color-400 claude-older-no-color-404 claude-path-revoked
+    claude-older-no-color-400 claude-older-no-color-404 claude-older-no-color-413
+    claude-path-revoked
     claude-reader-400 claude-shell-no-credit codex-compact-failed codex-default-400
     codex-default-context codex-no-color-400 codex-older-400 codex-older-context
     codex-rgb-400 gemini-404-menu gemini-ayu-400 gemini-default-400 gemini-default-context
@@ -37,7 +39,8 @@ const ACTIVITIES = {
   idle: `claude-command-names-limit claude-dark-ansi-answer claude-default-failed-shell
     claude-default-fresh claude-default-interrupted claude-hook-blocked claude-hook-failed
     claude-inline-failed-tool claude-light-rgb-answer claude-no-color-about-errors
-    claude-no-color-answer claude-older-bad-command claude-older-failed-shell
+    claude-no-color-answer claude-older-bad-command claude-older-declined
+    claude-older-failed-shell
     claude-older-hook-blocked claude-older-hook-failed claude-older-interrupted
     claude-older-typo-names-limit claude-quoted-notice claude-reader-about-errors
     claude-red-code claude-tool-output claude-tool-rejected codex-answer-like-goal
@@ -53,9 +56,11 @@ const ACTIVITIES = {
   working: `claude-inline-retrying claude-queued claude-working codex-working gemini-retrying`,
   asking: `claude-permission codex-older-tool-asked codex-permission gemini-loop
     gemini-older-tool-asked gemini-permission`,
-  unknown: `claude-help claude-inline-limit-context claude-model claude-scrolled
+  unknown: `claude-help claude-inline-limit-context claude-limit-behind-commands
+    claude-limit-behind-commands-500 claude-limit-behind-files claude-model claude-scrolled
     codex-agents codex-command-names-limit codex-goal-cleared-bad-command
-    codex-limit-cut-bad-command codex-limit-pushed-off codex-scrolled
+    codex-limit-cut-bad-command codex-limit-pushed-off codex-older-limit-behind-status
+    codex-older-pushed-off-bad-command codex-pushed-off-bad-command codex-scrolled
     gemini-command-names-limit gemini-default-limit-compact`,
 };
 const SCREENS = Object.entries(ACTIVITIES).flatMap(([activity, all]) =>
@@ -109,6 +114,10 @@ test.each(["Goal paused", "Goal active", "Vim mode enabled."])(
     expect(read("codex", captured).answered).toContain("Step8isdoneAlldone");
   },
 );
+
+test("an answer above Claude Code's suggestions does not cancel a ping", () => {
+  expect(read("claude-limit-behind-commands").state).toBe("unclear");
+});
 
 test("an error keeps its colour in the scrollback", () => {
   const [header, ...rows] = edited("claude-default-400", /API Error/, "Oops").split("\n");

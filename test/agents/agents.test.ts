@@ -109,8 +109,15 @@ describe.each([CLAUDE, CODEX, GEMINI, OPENCODE])("$name", (program) => {
     seat.api.mode = "limit";
     expect(await seat.ping("read your mail")).toMatchObject(DELIVERED);
     await expectPingAtReset(seat, "read your mail");
-    for (const _ of [1, 2]) await seat.run("outbox", "revive", "work", "--from-pane");
-    await expectPingAtReset(seat, "read your mail");
+    const fromPane = () => seat.run("outbox", "revive", "work", "--from-pane");
+    const id = (await fromPane()).trim();
+    const pings = await seat.pending();
+    expect(pings.map((ping) => ping.id)).toContain(id);
+    await Bun.sleep(1_000);
+    await fromPane();
+    expect(await seat.pending()).toEqual(pings);
+    // opencode names a wait, which the first call counts from its own reading.
+    if (program !== OPENCODE) await expectPingAtReset(seat, "read your mail");
   });
 });
 

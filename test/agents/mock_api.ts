@@ -202,7 +202,8 @@ const STREAMS: Readonly<Record<Api, (reply: Words | null, command: string) => Ev
 };
 
 function refusal(api: Api, resetsAt: number): Response {
-  const inS = Math.round(resetsAt - Date.now() / 1_000);
+  // Gemini CLI shows no time for a wait of zero.
+  const inS = Math.max(Math.round(resetsAt - Date.now() / 1_000), 1);
   const rpc = "type.googleapis.com/google.rpc";
   const unified = "anthropic-ratelimit-unified";
   const answers: Record<Api, readonly [error: object, headers?: Record<string, string>]> = {

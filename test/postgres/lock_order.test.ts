@@ -3,6 +3,8 @@ import { describe, expect, test } from "bun:test";
 import { callEnqueue, resultOf, untilAwaited } from "../fixtures/postgres/program.ts";
 import { PostgresWorld } from "../support/postgres_world.ts";
 
+const TRIES = "SELECT coalesce(current_setting('outbox_dedup.tries', true), '')";
+
 const replacing = (ordering_key, dedup_key) => ({
   ordering_key,
   dedup_key,
@@ -48,9 +50,10 @@ test.each([
 });
 
 test.each([
-  ["account:1", "cancel", "enqueue", 30],
-  ["account:1", "enqueue", "cancel", 31],
-  ["user:1", "cancel", "enqueue", 32],
+  ["account:1", "cancel", "enqueue", 63],
+  ["account:1", "cancel", "enqueue", 70],
+  ["account:1", "enqueue", "cancel", 70],
+  ["user:1", "cancel", "enqueue", 70],
 ])(
   "with %s, %s and then %s commit beside a replacement after %d others",
   async (key, first, second, count) => {
@@ -81,18 +84,23 @@ describe("while a replacement is waiting for account:1, a cancellation", () => {
     return { holder, program, replaced };
   }
 
-  test("does not wait for it, and may enqueue next", async () => {
+  test("goes on after 64 tries for all its keys, without reaching its lock_timeout", async () => {
     await using world = await PostgresWorld.open();
-    await steps.replace(world.db);
     const { holder, program, replaced } = await waitingReplacement(world);
-    await program.run("SET LOCAL lock_timeout = '80ms'");
-    expect(await resultOf(steps.cancel(program))).toBe("ok");
-    await program.run("SET LOCAL lock_timeout = 0");
+    await program.run("SET LOCAL lock_timeout = '20ms'");
+    for (const _ of [1, 2]) await steps.cancel(program);
+    const tries = await program.value(TRIES);
+    for (const each of [holder, program]) await each.run("ROLLBACK");
+    expect([tries, await replaced]).toEqual(["64", "ok"]);
+  });
+
+  test.each(["cancel", "replace"])("or a %s by that key's holder does not pause", async (step) => {
+    await using world = await PostgresWorld.open();
+    const { holder, replaced } = await waitingReplacement(world);
+    await steps[step](holder);
+    const tries = await holder.value(TRIES);
     await holder.run("COMMIT");
-    await untilAwaited(program);
-    const own = await resultOf(steps.enqueue(program));
-    await program.run("COMMIT");
-    expect([own, await replaced]).toEqual(["ok", "ok"]);
+    expect([tries, await replaced]).toEqual(["", "ok"]);
   });
 
   test("does not deadlock if the holder of that key needs its row", async () => {
@@ -108,41 +116,19 @@ describe("while a replacement is waiting for account:1, a cancellation", () => {
   });
 });
 
-test("a batch that is waiting for one cancellation does not deadlock with another", async () => {
+test("a batch behind a cancellation leaves the order of dedup keys free within its ordering key", async () => {
   await using world = await PostgresWorld.open();
-  const [slow, program, steps] = [await world.begin(), await world.begin(), stepsWith("account:1")];
-  await slow.run("SELECT outbox.cancel_by_key('trial')");
-  const requests = [replacing("account:1", "reminder"), replacing("account:2", "trial")];
-  const batch = resultOf(world.enqueueAll(requests));
+  const [slow, program] = [await world.begin(), await world.begin()];
+  const [first, second] = ["a", "b"].map((key) => replacing("account:1", key));
+  await slow.run("SELECT outbox.cancel_by_key('a')");
+  const batch = resultOf(world.enqueueAll([first, second]));
   await untilAwaited(slow);
-  const own = resultOf(steps.cancel(program).then(() => steps.enqueue(program)));
-  await untilAwaited(slow, 2);
+  await callEnqueue(program, second);
   await slow.run("COMMIT");
-  expect([await own, await batch]).toEqual(["ok", "ok"]);
-});
-
-describe("beside a transaction with too many keys to reserve", () => {
-  const steps = stepsWith("account:1");
-  const fill = (db) => db.run("SELECT outbox.cancel_by_key(n::text) FROM generate_series(1, 70) n");
-
-  test("a replacement still waits for its cancellation without the ordering key", async () => {
-    await using world = await PostgresWorld.open();
-    const first = (db) => fill(db).then(() => steps.cancel(db));
-    await expectBothCommit(world, first, steps.enqueue, () => steps.replace(world.db));
-  });
-
-  test("a replacement that is waiting for its ordering key blocks no cancellation", async () => {
-    await using world = await PostgresWorld.open();
-    const [holder, program] = [await world.begin(), await world.begin()];
-    await fill(holder);
-    await steps.enqueue(holder);
-    const replaced = resultOf(steps.replace(world.db));
-    await untilAwaited(holder);
-    await program.run("SET LOCAL lock_timeout = '80ms'");
-    const cancelled = await resultOf(steps.cancel(program));
-    for (const each of [holder, program]) await each.run("ROLLBACK");
-    expect([cancelled, await replaced]).toEqual(["ok", "ok"]);
-  });
+  await untilAwaited(program);
+  const own = await resultOf(callEnqueue(program, first));
+  await program.run("COMMIT");
+  expect([own, await batch]).toEqual(["ok", "ok"]);
 });
 
 test("a transaction takes at most 64 advisory locks", async () => {

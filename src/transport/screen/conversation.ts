@@ -3,10 +3,11 @@ import { sha256 } from "../../platform/hash.ts";
 import type { Agent } from "./agent.ts";
 import { agentNamed, boxOf, recognise } from "./agents.ts";
 import { type Ending, endingOf } from "./ending.ts";
+import type { Box } from "./input_box.ts";
 import { type Notice, timeIn } from "./limit_words.ts";
 import { historyEnd, isAnswered, latestNotice, promptLabel } from "./notices.ts";
 import { readWithoutBox } from "./reading.ts";
-import type { Screen } from "./screen.ts";
+import { type Screen, textOf } from "./screen.ts";
 import { rowsOf, type Transcript, type Turn, turnsIn } from "./turns.ts";
 
 export type Activity = "working" | "idle" | "asking" | "limited" | "failed" | "unknown";
@@ -62,16 +63,28 @@ function ofAgent(screen: Screen, agent: Agent, transcript: Transcript): Conversa
   if (view === "question" && rest.some((row) => question.test(row)))
     return without(last === "limit" ? "unclear" : "answered", "asking");
   if (stop?.isLimit) return limitedBy(stop.rows, words);
-  if (box !== null && transcript.isCovered?.(screen, box)) return without("unclear");
   // A full-screen agent has no scrollback in which to find a notice that has been pushed off.
   const below = limitBelow?.(view === "limit" ? rest : footer) ?? [];
   if (below.length > 0 && last !== "model") return limitedBy(below, words);
+  const draft = box === null ? "" : draftIn(screen, box);
+  // Between the conversation and the box's upper rule is otherwise an empty row or a hint.
+  if (transcript.suggestsFor?.test(draft) && screen.rows[end - 2] !== "") return without("unclear");
   const state = last === "model" ? "answered" : "unanswered";
   const base = isAtPrompt && last !== null ? ({ ...words, state } as const) : without("unclear");
   if (stop !== null) return { ...base, activity: "failed", error: stop.rows[0] };
   if (busyTitle?.test(screen.title)) return { ...base, activity: "working" };
   if (view === "limit" && isSettled) return { ...base, activity: "asking" };
-  return { ...base, activity: isAtPrompt && isSettled ? "idle" : "unknown" };
+  const hasEnded = last !== "model" || turns.slice(ending.at).some(({ is }) => is === "done");
+  const mayBeBusy = transcript.draftHidesFooter && draft !== "" && !hasEnded;
+  return { ...base, activity: isAtPrompt && isSettled && !mayBeBusy ? "idle" : "unknown" };
+}
+
+/** Returns the text before the cursor, which no placeholder is part of. */
+function draftIn({ cells, cursor }: Screen, { top, left }: Box): string {
+  return cells
+    .slice(top, cursor.y + 1)
+    .map((row, y) => textOf(row.slice(left, top + y === cursor.y ? cursor.x : undefined)))
+    .join("\n");
 }
 
 type Words = Pick<Conversation, "said" | "answered">;

@@ -2,8 +2,7 @@
  * Splits a conversation into turns, by the place and colour of the row with which each begins.
  * Quoted output is indented further, so it begins no turn.
  */
-import type { Box } from "./input_box.ts";
-import { type Line, type Screen, squash } from "./screen.ts";
+import { type Line, squash } from "./screen.ts";
 
 export type Sort =
   | "user"
@@ -69,12 +68,14 @@ export interface Transcript {
   /** While it works, a row of the conversation or of the footer matches. */
   readonly spinner: RegExp;
   readonly busyFooter?: RegExp;
+  /** With a draft, only the mark of its end then shows that an answer is complete. */
+  readonly draftHidesFooter?: boolean;
   /** The title of the pane while an answer arrives without either. */
   readonly busyTitle?: RegExp;
   /** A row that shows that the user has scrolled back. */
   readonly scrolled?: RegExp;
-  /** Whether a popup may hide the last rows of the conversation. */
-  readonly isCovered?: (screen: Screen, box: Box) => boolean;
+  /** A draft whose suggestions may lie over the last rows of the conversation. */
+  readonly suggestsFor?: RegExp;
   /** A row of a dialog that asks for a permission or a choice. */
   readonly question: RegExp;
   /** Returns the rows of its footer or limit menu that report a limit. */
@@ -119,9 +120,11 @@ function withCutTurn(turns: Turn[], { pinsMessage }: Transcript): Turn[] {
   const at = pinsMessage && isMessage && first.lines.length === 0 ? 1 : 0;
   const lines = turns[at]?.lines ?? [];
   const isEndOfError = lines[at]?.tone === "warm" && /^\S/.test(lines[at].text);
-  const isReportNext = turns.slice(at + 1).find(({ is }) => is !== "other")?.is === "report";
-  if (!isDone(turns, at, DURING_ANSWER))
-    return isEndOfError || isReportNext ? turns.with(at, { is: "cut", lines }) : turns;
+  if (!isDone(turns, at, DURING_ANSWER)) {
+    if (isEndOfError) return turns.with(at, { is: "cut", lines });
+    const isReportNext = turns.slice(at + 1).find(({ is }) => is !== "other")?.is === "report";
+    return isReportNext ? turns.toSpliced(at + 1, 0, { is: "command", lines: [] }) : turns;
+  }
   const isAnswer = lines.some(
     ({ text, tone }) => /^ {2}[^\s⎿└]/.test(text) && tone !== "warm" && tone !== "grey",
   );

@@ -1,7 +1,6 @@
 /** All that outbox knows of Claude Code. */
 import type { Agent } from "../agent.ts";
-import { type Box, hasRule, isRule, type Profile } from "../input_box.ts";
-import { type Screen, textOf } from "../screen.ts";
+import { hasRule, isRule, type Profile } from "../input_box.ts";
 import { type Place, rowsOf, type Sort, type Transcript, wordsAt } from "../turns.ts";
 
 const PROFILE: Profile = {
@@ -99,12 +98,6 @@ function asMessage({ line, layout, ahead }: Place): Sort {
   return isQueued ? "queued" : "user";
 }
 
-/** While the user types a command or a file's name, suggestions lie over the rows above the box. */
-function isCovered({ rows, cells, cursor }: Screen, box: Box): boolean {
-  const typed = textOf(cells[cursor.y]?.slice(0, cursor.x) ?? []);
-  return /\s[/@]\S*$/.test(typed) && rows[box.top - 2] !== "";
-}
-
 const TRANSCRIPT: Transcript = {
   isBanner: (row) => BANNER.test(row),
   beginnings: [
@@ -131,8 +124,9 @@ const TRANSCRIPT: Transcript = {
   pinsMessage: true,
   spinner: /^[·✢✳✶✻✽*] (?:\S+…|.*… \(\d|.* · [Rr]etrying in \d)|^[^\s●⏺❯>] .*esc to interr/,
   busyFooter: /esc to interr/,
+  draftHidesFooter: true,
   scrolled: /(?:to bottom|new messages?) .{0,20}↓/i,
-  isCovered,
+  suggestsFor: /[/@]|(?:^|\s):\w/,
   question:
     /^[ │❯]*(?:\d\. (?:Yes\b|Allow |(?:\[.\] )?Type something|Chat about this|Submit answers)|Yes, I trust)/,
   limitBelow(rows) {

@@ -36,7 +36,8 @@ const ACTIVITIES = {
     codex-default-context codex-no-color-400 codex-older-400 codex-older-context
     codex-rgb-400 gemini-404-menu gemini-ayu-400 gemini-default-400 gemini-default-context
     gemini-light-rgb-400 gemini-no-color-400 gemini-older-400 gemini-older-context`,
-  idle: `claude-command-names-limit claude-dark-ansi-answer claude-default-failed-shell
+  idle: `claude-answer-draft
+    claude-command-names-limit claude-dark-ansi-answer claude-default-failed-shell
     claude-default-fresh claude-default-interrupted claude-hook-blocked claude-hook-failed
     claude-inline-failed-tool claude-light-rgb-answer claude-no-color-about-errors
     claude-no-color-answer claude-older-bad-command claude-older-declined
@@ -57,7 +58,8 @@ const ACTIVITIES = {
   asking: `claude-permission codex-older-tool-asked codex-permission gemini-loop
     gemini-older-tool-asked gemini-permission`,
   unknown: `claude-help claude-inline-limit-context claude-limit-behind-commands
-    claude-limit-behind-commands-500 claude-limit-behind-files claude-model claude-scrolled
+    claude-limit-behind-commands-500 claude-limit-behind-emoji claude-limit-behind-files
+    claude-limit-behind-models claude-model claude-scrolled claude-streaming-draft
     codex-agents codex-command-names-limit codex-goal-cleared-bad-command
     codex-limit-cut-bad-command codex-limit-pushed-off codex-older-limit-behind-status
     codex-older-pushed-off-bad-command codex-pushed-off-bad-command codex-scrolled
@@ -117,6 +119,11 @@ test.each(["Goal paused", "Goal active", "Vim mode enabled."])(
 
 test("an answer above Claude Code's suggestions does not cancel a ping", () => {
   expect(read("claude-limit-behind-commands").state).toBe("unclear");
+});
+
+test("a pinned message is still unanswered above the results of slash commands", () => {
+  const { state, said } = read("codex-pushed-off-bad-command");
+  expect([state, said]).toEqual(["unanswered", expect.stringMatching(/^bigtask/)]);
 });
 
 test("an error keeps its colour in the scrollback", () => {

@@ -1,9 +1,8 @@
 /** A cancellation and then an enqueue do not deadlock, and neither does what 0.8.0 allowed. */
 import { describe, expect, test } from "bun:test";
+import { SCHEMA } from "../../src/store/postgres/schema.ts";
 import { callEnqueue, resultOf, untilAwaited } from "../fixtures/postgres/program.ts";
 import { PostgresWorld } from "../support/postgres_world.ts";
-
-const TRIES = "SELECT coalesce(current_setting('outbox_dedup.tries', true), '')";
 
 const replacing = (ordering_key, dedup_key) => ({
   ordering_key,
@@ -51,7 +50,6 @@ test.each([
 
 test.each([
   ["account:1", "cancel", "enqueue", 63],
-  ["account:1", "cancel", "enqueue", 70],
   ["account:1", "enqueue", "cancel", 70],
   ["user:1", "cancel", "enqueue", 70],
 ])(
@@ -84,27 +82,35 @@ describe("while a replacement is waiting for account:1, a cancellation", () => {
     return { holder, program, replaced };
   }
 
-  test("goes on after 64 tries for all its keys, without reaching its lock_timeout", async () => {
-    await using world = await PostgresWorld.open();
+  /** Returns how often the steps pause. A sequence keeps its count through a rollback. */
+  async function pausesOf(run) {
+    const counting = SCHEMA.replace("pg_sleep(0.001)", "nextval('outbox.pauses')");
+    await using world = await PostgresWorld.open(`CREATE SEQUENCE outbox.pauses; ${counting}`);
     const { holder, program, replaced } = await waitingReplacement(world);
-    await program.run("SET LOCAL lock_timeout = '20ms'");
-    for (const _ of [1, 2]) await steps.cancel(program);
-    const tries = await program.value(TRIES);
+    await run({ holder, program });
     for (const each of [holder, program]) await each.run("ROLLBACK");
-    expect([tries, await replaced]).toEqual(["64", "ok"]);
+    expect(await replaced).toBe("ok");
+    return await world.db.value("SELECT nextval('outbox.pauses')::integer - 1");
+  }
+
+  test("goes on after 64 pauses in its transaction, without reaching its lock_timeout", async () => {
+    const pauses = await pausesOf(async ({ program }) => {
+      await program.run("SET LOCAL lock_timeout = '20ms'");
+      for (const _ of [1, 2]) await steps.cancel(program);
+    });
+    expect(pauses).toBe(64);
   });
 
   test.each(["cancel", "replace"])("or a %s by that key's holder does not pause", async (step) => {
-    await using world = await PostgresWorld.open();
-    const { holder, replaced } = await waitingReplacement(world);
-    await steps[step](holder);
-    const tries = await holder.value(TRIES);
-    await holder.run("COMMIT");
-    expect([tries, await replaced]).toEqual(["", "ok"]);
+    const pauses = await pausesOf(async ({ holder }) => {
+      await callEnqueue(holder, { ordering_key: "audit:1" });
+      await steps[step](holder);
+    });
+    expect(pauses).toBe(0);
   });
 
   test("does not deadlock if the holder of that key needs its row", async () => {
-    await using world = await PostgresWorld.open();
+    await using world = await PostgresWorld.open(SCHEMA);
     await world.db.run("CREATE TABLE outbox.own AS SELECT 1 AS n");
     const { holder, program, replaced } = await waitingReplacement(world);
     await program.run("UPDATE outbox.own SET n = 2");

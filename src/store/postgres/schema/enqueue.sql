@@ -273,7 +273,7 @@ DECLARE
   refused integer := 0;
 BEGIN
   no_successor.id := 'cancellation';
-  PERFORM outbox.pass_gate('dedup ' || key, outbox.last_early_key() IS NOT NULL);
+  PERFORM outbox.pass_gate('dedup ' || key);
   PERFORM outbox.lock_key('dedup ' || key);
   FOR o IN
     SELECT seq, enqueued_by, moving_hold FROM outbox.dispatch_outbox

@@ -61,6 +61,7 @@ export async function watchingCosts(place: Place, count: number): Promise<readon
       running.push(name);
     }
     await show(said);
+    rounds([on], 1); // whoever looks first makes the pings
     lines.push(compare(`With 20 panes, ${what} agents`, 1.1, count, [on, releaseOn]));
   }
   const listed = place.run({

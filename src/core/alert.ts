@@ -1,11 +1,11 @@
-/** Makes the alerts that report dead-lettered and expired messages. */
+/** Makes the alerts that report lost messages and stopped agents. */
 import { shownDestination } from "./destination.ts";
 import type { Dispatch } from "./dispatch.ts";
 import { deadLetterReason, shortReason } from "./lifecycle.ts";
 import type { Origin } from "./origin.ts";
 import { commandFor, commandIn, type Naming, refOf } from "./ref.ts";
 import { type AttemptLimit, type CheckedRequest, checkRequest, DEFAULT_LIMITS } from "./request.ts";
-import { stillLimitedText } from "./revival.ts";
+import { type Limit, REVIVAL_KIND, stillLimitedText } from "./revival.ts";
 import { firstLine } from "./text.ts";
 
 /** The kind of these messages. It selects their route. */
@@ -58,19 +58,56 @@ export function needsAlert(ended: Dead, { on = ["dead_letter"] }: AlertOptions):
 }
 
 /** Makes the alert for a limit that does not lift, with the fields of every other alert. */
-export function limitAlertOf(ping: Dead, refusals: number, options: AlertOptions): CheckedRequest {
+export function limitAlertOf(ping: Dead, limit: Limit, options: AlertOptions): CheckedRequest {
   const { seq, id, kind, deliver_to } = ping;
   const { to, maxAttempts, retryLimit, naming } = options;
-  const text = `${stillLimitedText(deliver_to, refusals)}. Details: ${commandIn("status", naming)}`;
+  const text = `${stillLimitedText(deliver_to, limit)}. Details: ${commandIn("status", naming)}`;
   const about = { ref: refOf(seq, naming), id, kind, deliver_to };
   return checkRequest(
     {
       kind: ALERT_KIND,
       deliver_to: to,
-      body: { text, ...about, reason: "still_limited", error: null, attempts: refusals },
+      body: { text, ...about, reason: "still_limited", error: null, attempts: limit.refusals },
       dedup_key: `${ALERT_KIND}:limit:${id}`,
       ...ownerOf(ping),
     },
+    { ...DEFAULT_LIMITS, maxAttempts, retryLimit },
+  );
+}
+
+/** An agent that outbox cannot resume. */
+export interface StrandedAgent {
+  /** Such as `work:0.1`. */
+  readonly pane: string;
+  readonly agent: string;
+  readonly reason: string;
+  /** The ping that does not get through, if it has one. */
+  readonly ping?: Dead | undefined;
+}
+
+export function strandedText({ agent, pane, reason }: StrandedAgent): string {
+  return `${agent} in ${pane} is stranded: ${reason}`;
+}
+
+/** Makes one alert for these agents. The fields of every other alert are those of the first. */
+export function strandedAlertOf(
+  all: readonly [StrandedAgent, ...StrandedAgent[]],
+  key: string,
+  { to, maxAttempts, retryLimit, naming }: AlertOptions,
+): CheckedRequest {
+  const [{ ping, pane, reason }] = all;
+  const body = {
+    text: [...all.map(strandedText), `Details: ${commandIn("status", naming)}`].join("\n"),
+    ref: ping ? refOf(ping.seq, naming) : "",
+    id: ping?.id ?? "",
+    kind: REVIVAL_KIND,
+    deliver_to: ping?.deliver_to ?? pane,
+    reason: "stranded",
+    error: reason,
+    attempts: ping?.attempt ?? 0,
+  };
+  return checkRequest(
+    { kind: ALERT_KIND, deliver_to: to, body, dedup_key: `${ALERT_KIND}:stranded:${key}` },
     { ...DEFAULT_LIMITS, maxAttempts, retryLimit },
   );
 }

@@ -17,6 +17,9 @@ export const REVIVAL_KIND = "revival_ping";
 
 /** What `wake` types for a ping without a text. */
 export const DEFAULT_PING_TEXT = "go on";
+/** `go on` can pass for the answer to a question that the agent has asked before its limit. */
+export const RECOMMENDED_WAKE_TEXT =
+  "Automatic message: continue the interrupted work. This does not answer or approve anything.";
 
 /** The actor that cancels a ping which is no longer needed. */
 export const WAKE_ACTOR = "outbox wake";
@@ -32,6 +35,8 @@ export interface Limit {
   readonly pane: string;
   /** In the form of a holder. */
   readonly process: string;
+  /** Identifies the boot of its machine, whose host name may change. */
+  readonly boot?: string | undefined;
   /** The reset in the words of the notice and in epoch seconds, and how much later it may be. */
   readonly time: string | null;
   readonly reset: number;
@@ -44,6 +49,12 @@ export interface Limit {
   readonly printed?: string;
   /** How many earlier pings for this limit have not helped. */
   readonly refusals: number;
+  /** Set if the agent has stopped on a transient error, which is treated like a limit. */
+  readonly isError?: true;
+  /** Set if only a panel has shown the limit, so that the conversation is unknown. */
+  readonly isUnseen?: true;
+  /** Set if the user asked for the ping after cancelling the agent's own plan to continue. */
+  readonly isWanted?: true;
 }
 
 /** A producer's own message may have a field `limit` too. */
@@ -51,8 +62,11 @@ export function isLimit(field: unknown): field is Limit {
   return typeof (field as Partial<Limit> | null | undefined)?.process === "string";
 }
 
-export function stillLimitedText(seat: string, refusals: number): string {
-  return `The agent in ${seat} is still at its limit after ${refusals} pings`;
+export type Unlifted = Pick<Limit, "refusals" | "isError">;
+
+export function stillLimitedText(seat: string, { refusals, isError }: Unlifted): string {
+  const state = isError ? "still stops on an error" : "is still at its limit";
+  return `The agent in ${seat} ${state} after ${refusals} pings`;
 }
 
 export interface RevivalRequestOptions {

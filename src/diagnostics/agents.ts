@@ -1,9 +1,11 @@
-/** Reports agents that cannot be watched, and limits that do not lift. Pure. */
+/** Reports agents that are stranded or cannot be watched, and limits that do not lift. Pure. */
+import { type StrandedAgent, strandedText } from "../core/alert.ts";
 import type { Dispatch } from "../core/dispatch.ts";
 import { withBody } from "../core/envelope.ts";
-import { type Limit, stillLimitedText } from "../core/revival.ts";
-import { type View, whenText } from "./causes.ts";
-import { onMessage } from "./fixes.ts";
+import { stillLimitedText, type Unlifted } from "../core/revival.ts";
+import { quoted } from "../core/text.ts";
+import { editSettings, type View, whenText } from "./causes.ts";
+import { inShell, onMessage } from "./fixes.ts";
 import { type Problem, problem } from "./problems.ts";
 
 /** @param pings the latest pings of limits that have been reported */
@@ -11,17 +13,36 @@ export function lastingLimitProblems(pings: readonly Dispatch[], view: View): Pr
   return pings
     .filter(({ status }) => status === "pending" || status === "delivering")
     .map((ping) => {
-      const { limit }: { limit?: Limit } = Object(withBody(ping).body);
+      const { limit = { refusals: 0 } }: { limit?: Unlifted } = Object(withBody(ping).body);
+      const check = limit.isError ? "the network and its provider" : "its plan and credits";
       return problem({
         weight: "messages",
-        why: stillLimitedText(ping.deliver_to, limit?.refusals ?? 0),
-        then: `Check its plan and credits. The next ping is due at ${whenText(ping.next_attempt_at, view)}.`,
+        why: stillLimitedText(ping.deliver_to, limit),
+        then: `Check ${check}. The next ping is due at ${whenText(ping.next_attempt_at, view)}.`,
         fixes: [
           onMessage("Ping it now", "retry", ping.seq, view.naming),
           onMessage("Stop until its next limit", "cancel", ping.seq, view.naming),
         ],
       });
     });
+}
+
+/** @param watchesErrors without that setting, a stranded agent changes no exit code */
+export function strandedProblem(
+  stranded: StrandedAgent,
+  watchesErrors: boolean,
+  view: View,
+): Problem {
+  const attach = inShell("Open its pane", `tmux attach -t ${quoted(stranded.pane)}`);
+  const shared = { weight: "messages", why: strandedText(stranded), fixes: [attach] } as const;
+  if (watchesErrors) return problem({ ...shared, then: "It stays stopped until you see to it." });
+  return problem({
+    ...shared,
+    tone: "waits",
+    flaw: "stranded",
+    then: "With run.watch_errors, outbox resumes an agent after a transient error, and otherwise alerts you.",
+    fixes: [attach, editSettings(view)],
+  });
 }
 
 export function unwatchedProblem(reason: string): Problem {

@@ -59,7 +59,8 @@ export interface Problem {
   /** Whether it only says that no runner is sending, which another problem may explain. */
   readonly isSymptom?: boolean;
   /** Why all is not well, even if this needs no attention. */
-  readonly flaw?: "lost" | "late" | "unready" | "unserved" | "unchecked" | Delay | undefined;
+  readonly flaw?:
+    "lost" | "stranded" | "late" | "unready" | "unserved" | "unchecked" | Delay | undefined;
   /** Set if there can be many like it, which people then see as one. */
   readonly sort?: Sort;
   /** What its messages consist of. Every problem with a `sort` has some. */

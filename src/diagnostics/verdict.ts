@@ -25,6 +25,7 @@ import {
 /** The headlines for what is not well but needs no attention, the most important first. */
 const HEADLINES = {
   lost: "Some messages were lost.",
+  stranded: "Some agents are stranded.",
   failing: "Some attempts are failing.",
   delayed: "Some messages are delayed.",
   "rate limited": "Some messages are rate limited.",

@@ -41,8 +41,13 @@ function openShared(): (() => MachineTime) | null {
     typeof Bun === "undefined" && process.platform === "linux"
       ? () => Number(hrtime.bigint()) / 1e9
       : openMachineClock();
-  const boot = seconds === null ? null : process.platform === "darwin" ? bootSession() : bootId();
+  const boot = seconds === null ? null : thisBoot();
   return seconds === null || boot === null ? null : () => ({ boot, s: seconds() });
+}
+
+/** Identifies this boot of this machine. */
+export function thisBoot(): string | null {
+  return process.platform === "darwin" ? bootSession() : bootId();
 }
 
 export const hostZone: Zone = {

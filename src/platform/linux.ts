@@ -33,6 +33,11 @@ export function startOf(pid: string): string | null {
   return fields === null || fields[0] === "Z" ? null : (fields[19] ?? null);
 }
 
+/** Returns the ID of the user who runs a process. */
+export function userOf(pid: string): number | null {
+  return hasOwnProc() ? orNull(() => nodeFs().statSync(`/proc/${pid}`).uid) : null;
+}
+
 /** Returns the variables with which a process was started, each as `NAME=value`. */
 export function environmentOf(pid: string): readonly string[] | null {
   const text = hasOwnProc() ? readText(`/proc/${pid}/environ`) : null;

@@ -4,7 +4,7 @@ import { isMap, isScalar, parse, parseDocument, type ParsedNode } from "yaml";
 /**
  * Returns the text with a setting that it lacked. The caller must validate the result, because an
  * alias or an unusual layout can make it wrong.
- * @param block the value, as a word or the lines of a YAML mapping
+ * @param block the value, as a word, a quoted string or the lines of a YAML mapping
  */
 export function withSetting(text: string, path: readonly string[], block: string): string {
   let node: ParsedNode | null = parseDocument(text).contents;
@@ -18,7 +18,7 @@ export function withSetting(text: string, path: readonly string[], block: string
   }
   const lines = missing.reduceRight(
     (inner, key) =>
-      inner.includes(":") ? `${key}:\n${inner.replace(/^/gm, "  ")}` : `${key}: ${inner}`,
+      /^[^"]*:/.test(inner) ? `${key}:\n${inner.replace(/^/gm, "  ")}` : `${key}: ${inner}`,
     block,
   );
   // JSON is valid in a flow collection, and keeps a JSON file valid too.

@@ -339,6 +339,15 @@ export const destination = v.pipe(
   v.metadata({ words: "a destination" }),
 );
 
+/** A text that is typed into a program, where a control character would act as a key. */
+export const typedText = v.pipe(
+  text,
+  v.trim(),
+  v.nonEmpty("is empty"),
+  v.regex(/^(?:[\t\n]|\P{Cc})*$/u, "contains a control character, which would act as a key"),
+  v.metadata({ words: "a text" }),
+);
+
 const variableName = v.pipe(
   text,
   v.check((name) => !name.startsWith("OUTBOX_"), "uses the reserved prefix OUTBOX_; rename it"),

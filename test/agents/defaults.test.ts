@@ -1,5 +1,6 @@
 /** What outbox makes of each watched agent with its default settings and model, in two versions. */
 import { describe, expect, test } from "bun:test";
+import { RECOMMENDED_WAKE_TEXT as TEXT } from "../../src/core/revival.ts";
 import { WITH_DEFAULTS } from "./programs.ts";
 import { Seat } from "./seat.ts";
 
@@ -52,14 +53,14 @@ describe.each(Object.entries(WITH_DEFAULTS))("%s with its defaults", (_, program
     expect(Math.abs(next_ping_at - seat.api.resetsAt - 30)).toBeLessThanOrEqual(35);
     expect(await pingsAfterRun(seat)).toEqual([1]);
 
-    // This menu has no "Keep trying", so the user has to choose "Stop".
+    // The menu takes no command, so the user chooses "Stop".
     if (isGemini) await seat.keys("2");
     await seat.keys("/vim", "Enter");
     expect(await pingsAfterRun(seat)).toEqual([1]);
 
     seat.api.mode = "ok";
     await seat.retry();
-    expect(await seat.heard("go on")).toEqual(["go on"]);
+    expect(await seat.heard(TEXT)).toEqual([TEXT]);
     await reported(seat, "idle");
     expect(await pingsAfterRun(seat)).toEqual([]);
   });
@@ -74,6 +75,6 @@ describe.each(Object.entries(WITH_DEFAULTS))("%s with its defaults", (_, program
       expect(await pingsAfterRun(seat)).toEqual([1]);
       seat.api.mode = "ok";
       await seat.retry();
-      expect(await seat.heard("go on")).toEqual(["go on"]);
+      expect(await seat.heard(TEXT)).toEqual([TEXT]);
     });
 });

@@ -3,7 +3,7 @@
 export type Api = "responses" | "gemini" | "messages" | "chat";
 
 /** `tool` asks to run a command, and `slow` streams for a while. Both apply to one request. */
-export type Mode = "ok" | "limit" | "error" | "tool" | "slow";
+export type Mode = "ok" | "limit" | "error" | "cut" | "tool" | "slow";
 
 interface Turn {
   readonly role?: string;
@@ -47,19 +47,28 @@ export class MockApi implements Disposable {
   /** What the user has said, according to each request for a turn of the conversation. */
   readonly requests: (readonly string[])[] = [];
   readonly #api: Api;
-  readonly #server = Bun.serve({
-    hostname: "127.0.0.1",
-    port: 0,
-    idleTimeout: 0,
-    fetch: (request) => this.#answer(request),
-  });
+  #server = this.#listen(0);
+  readonly url = this.#server.url.origin;
 
   constructor(api: Api) {
     this.#api = api;
   }
 
-  get url(): string {
-    return this.#server.url.origin;
+  /** Refuses connections. Codex would wait for the network for ever, so its streams are cut. */
+  async disconnect(): Promise<void> {
+    if (this.#api === "responses") this.mode = "cut";
+    else await this.#server.stop(true);
+  }
+
+  async reconnect(): Promise<void> {
+    await this.#server.stop(true);
+    this.mode = "ok";
+    this.#server = this.#listen(Number(new URL(this.url).port));
+  }
+
+  #listen(port: number) {
+    const fetch = (request: Request) => this.#answer(request);
+    return Bun.serve({ hostname: "127.0.0.1", port, idleTimeout: 0, fetch });
   }
 
   [Symbol.dispose](): void {
@@ -77,6 +86,8 @@ export class MockApi implements Disposable {
     if (isTurn) this.requests.push(userTexts(body));
     if (mode === "limit")
       return Bun.sleep(this.refusalMs).then(() => refusal(this.#api, this.resetsAt));
+    if (mode === "cut")
+      return new Response("", { headers: { "content-type": "text/event-stream" } });
     if (mode === "error")
       return Response.json(
         { type: "error", error: this.error },
@@ -229,6 +240,8 @@ function refusal(api: Api, resetsAt: number): Response {
         [`${unified}-status`]: "rejected",
         [`${unified}-reset`]: String(resetsAt),
         [`${unified}-representative-claim`]: "five_hour",
+        [`${unified}-5h-utilization`]: "1.0",
+        [`${unified}-5h-reset`]: String(resetsAt),
       },
     ],
     chat: [

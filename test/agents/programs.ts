@@ -98,6 +98,20 @@ export const WITH_DEFAULTS: Readonly<Record<string, Program>> = {
   "older gemini": { ...DEFAULT_GEMINI, path: "older-gemini/bundle/gemini.js" },
 };
 
+/** With their defaults, these retry a failed request for three minutes before they stop. */
+export const IMPATIENT_CLAUDE: Program = {
+  ...DEFAULT_CLAUDE,
+  env: (url) => ({ ...DEFAULT_CLAUDE.env(url), CLAUDE_CODE_MAX_RETRIES: "1" }),
+};
+
+export const IMPATIENT_GEMINI: Program = {
+  ...DEFAULT_GEMINI,
+  files: (url, project) => ({
+    ...DEFAULT_GEMINI.files(url, project),
+    "shop/.gemini/settings.json": { general: { maxAttempts: 2 } },
+  }),
+};
+
 export const OPENCODE: Program = {
   name: "opencode",
   api: "chat",

@@ -39,7 +39,7 @@ describe.each(["sqlite", "postgres"])("on %s", (engine) => {
   test("a limit that does not lift is tried ever more rarely, and reported once", async () => {
     await using stack = new AsyncDisposableStack();
     const desk = await deskOn(stack);
-    const passed = notice(inHours(-1));
+    const passed = notice(inHours(-0.5));
     desk.tick(); // creates the database, which a hold needs
     desk.write("~/work.reply", passed);
     await desk.start(`❯ work\n${passed}`);

@@ -1,6 +1,7 @@
 import type { Dispatch } from "./dispatch.js";
 import { type Naming } from "./ref.js";
 import { type AttemptLimit, type CheckedRequest } from "./request.js";
+import { type Limit } from "./revival.js";
 /** The kind of these messages. It selects their route. */
 export declare const ALERT_KIND = "dead_letter";
 /**
@@ -28,7 +29,19 @@ export declare function isMissed(row: Pick<Dispatch, "kind" | "attempt" | "last_
 /** An expiry counts only for a revival ping or after an attempt. Alerts never cause alerts. */
 export declare function needsAlert(ended: Dead, { on }: AlertOptions): boolean;
 /** Makes the alert for a limit that does not lift, with the fields of every other alert. */
-export declare function limitAlertOf(ping: Dead, refusals: number, options: AlertOptions): CheckedRequest;
+export declare function limitAlertOf(ping: Dead, limit: Limit, options: AlertOptions): CheckedRequest;
+/** An agent that outbox cannot resume. */
+export interface StrandedAgent {
+    /** Such as `work:0.1`. */
+    readonly pane: string;
+    readonly agent: string;
+    readonly reason: string;
+    /** The ping that does not get through, if it has one. */
+    readonly ping?: Dead | undefined;
+}
+export declare function strandedText({ agent, pane, reason }: StrandedAgent): string;
+/** Makes one alert for these agents. The fields of every other alert are those of the first. */
+export declare function strandedAlertOf(all: readonly [StrandedAgent, ...StrandedAgent[]], key: string, { to, maxAttempts, retryLimit, naming }: AlertOptions): CheckedRequest;
 /**
  * Makes both alerts of the hour in which a message ended. `first` is due at once and reports this
  * message. `more` is due when the hour is over and says that others followed. The caller enqueues

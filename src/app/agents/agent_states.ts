@@ -1,16 +1,23 @@
-/** Lists the watched agents with their next pings, and changes nothing. */
+/** Lists the watched agents with their next pings and problems, and changes nothing. */
+import type { StrandedAgent } from "../../core/alert.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { errorText } from "../../core/format.ts";
 import type { Settings } from "../../settings/settings.ts";
+import type { Found } from "../../store/view.ts";
 import { agentNamed } from "../../transport/screen/agents.ts";
 import type { Activity } from "../../transport/screen/conversation.ts";
+import { Tmux } from "../../transport/tmux/client.ts";
+import { agentsOutside, type OutsideAgent } from "../../transport/tmux/outside.ts";
 import type { Context } from "../context.ts";
 import { databaseOf } from "../database/databases.ts";
 import { openOptions, withStore } from "../database/open.ts";
+import { isOpen } from "./pane_record.ts";
 import { checksumOf } from "./pings.ts";
-import { asUnderCron } from "./route.ts";
-import { stepFor } from "./steps.ts";
+import { asUnderCron, routeEnv } from "./route.ts";
+import { type Step, stepFor } from "./steps.ts";
+import { findingFor } from "./stranded.ts";
+import { withOutcome } from "./taken.ts";
 import { timingFor } from "./timing.ts";
 import { inEachDatabase, lookAtPanes, type Watched } from "./watch.ts";
 
@@ -25,50 +32,76 @@ export interface AgentState {
   readonly activity: Activity;
   /** The first line of the error at which it has stopped. */
   readonly error: string | null;
+  /** When it last took a ping, and whether it then answered; null if that has not been seen. */
+  readonly last_woken_at: number | null;
+  readonly answered: boolean | null;
+}
+
+export interface AgentReport {
+  readonly agents: readonly AgentState[];
+  readonly stranded: readonly StrandedAgent[];
+  readonly outside: readonly OutsideAgent[];
+  readonly watchesErrors: boolean;
+  readonly hasAlerts: boolean;
 }
 
 /** Returns the reason instead if the panes cannot be read. */
-export async function agentStates(
+export async function agentReport(
   context: Context,
   settings: Settings,
-): Promise<AgentState[] | string> {
-  const panes = await lookAtPanes(asUnderCron(context), settings).catch(errorText);
-  if (typeof panes === "string") return panes;
-  const agents = panes.filter(({ agent }) => agent !== null);
-  const pinged = agents.filter(({ latest }) => latest !== null);
-  const states = new Map<Watched, AgentState>();
+): Promise<AgentReport | string> {
+  const underCron = asUnderCron(context);
+  const looked = await Promise.all([
+    lookAtPanes(underCron, settings),
+    agentsOutside(new Tmux(routeEnv(underCron.env, settings)), context.uid),
+  ]).catch(errorText);
+  if (typeof looked === "string") return looked;
+  const [panes, outside] = looked;
+  const pings = new Map<Watched, { readonly found: Found | null; readonly database: string }>();
+  const pinged = panes.filter(({ agent, latest }) => latest !== null && (agent || isOpen(latest)));
   await inEachDatabase(context, settings, pinged, (database, group) =>
     withStore({ ...openOptions(database, context), readOnly: true }, context, async (store) => {
       for (const pane of group) {
         const found = pane.latest && (await store.find({ id: pane.latest.id }));
-        states.set(pane, stateOf(context, pane, found?.row, checksumOf(database)));
+        pings.set(pane, { found, database: checksumOf(database) });
       }
     }),
   ).catch((error: unknown) => {
     if (!(error instanceof OutboxError)) throw error; // `status` reports the database itself
   });
-  const main = checksumOf(databaseOf(context, settings));
-  return agents.map((pane) => states.get(pane) ?? stateOf(context, pane, undefined, main));
+  const none = { found: null, database: checksumOf(databaseOf(context, settings)) };
+  const watchesErrors = settings.run.watch_errors === true;
+  const all = panes.map((pane) => {
+    const { found, database } = pings.get(pane) ?? none;
+    const timing = timingFor(context, pane.agent);
+    const step = stepFor(timing, pane, found?.row, database, watchesErrors);
+    const state = pane.agent && stateOf(pane, found?.row, step);
+    return { state, ...findingFor(pane, found, step, timing.now) };
+  });
+  return {
+    agents: all.flatMap(({ state }) => state ?? []),
+    stranded: all.flatMap(({ stranded }) => stranded ?? []),
+    outside,
+    watchesErrors,
+    hasAlerts: settings.alerts.to !== undefined,
+  };
 }
 
-function stateOf(
-  context: Context,
-  pane: Watched,
-  row: Dispatch | undefined,
-  database: string,
-): AgentState {
-  const timing = timingFor(context, pane.agent);
-  const { withdraws, ends, ping, elsewhereAt } = stepFor(timing, pane, row, database);
+function stateOf(pane: Watched, row: Dispatch | undefined, step: Step): AgentState {
+  const { withdraws, ends, ping, elsewhereAt, isDeclined } = step;
   const isPending = row?.status === "pending" && withdraws === undefined;
   const runningAt = row?.status === "delivering" ? row.updated_at : null;
-  const next_ping_at = ping?.dueAt ?? elsewhereAt ?? (isPending ? row.next_attempt_at : runningAt);
-  const isLimited = next_ping_at !== null || pane.seen?.conversation.notice !== undefined;
+  const dueAt = ping?.dueAt ?? elsewhereAt ?? (isPending ? row.next_attempt_at : runningAt);
+  const isLimited = dueAt !== null || pane.seen?.conversation.notice !== undefined;
+  const taken = pane.seen && withOutcome(pane.taken, pane.seen);
   return {
     pane: pane.name,
     agent: agentNamed(pane.agent?.program)?.name ?? "",
-    state: ends === "cancelled" ? ends : isLimited ? "limited" : "no_limit",
-    next_ping_at,
+    state: ends === "cancelled" || isDeclined ? "cancelled" : isLimited ? "limited" : "no_limit",
+    next_ping_at: isDeclined ? null : dueAt,
     activity: pane.seen?.conversation.activity ?? "unknown",
     error: pane.seen?.conversation.error ?? null,
+    last_woken_at: taken?.at ?? null,
+    answered: taken?.hasAnswered ?? null,
   };
 }

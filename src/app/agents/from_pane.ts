@@ -38,7 +38,7 @@ export async function limitInPane(
   if (seen === null) throw refusal(ONLY_A_SHELL);
   const latest = await latestIn(pane);
   const progress = isOpen(latest) && progressSince(latest.limit, seen, now);
-  const { notice } = seen.conversation;
+  const { notice, isDeclined } = seen.conversation;
   if (latest && progress === "answered") await recordEnd(pane, latest, "over");
   if (notice === undefined)
     throw refusal("the pane shows no rate limit notice after its last answer");
@@ -51,7 +51,7 @@ export async function limitInPane(
   }
   const reset = resetOf(context, notice.time, seen.agent, STALE_S);
   if (reset === null) throw refusal("the pane has a rate limit notice without a time");
-  const limit = limitOf(seen, reset);
+  const limit: Limit = { ...limitOf(seen, reset), ...(isDeclined && { isWanted: true }) };
   const database = checksumOf(databaseOf(context, settings));
   return {
     limit,

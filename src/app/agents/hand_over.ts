@@ -34,7 +34,8 @@ export async function handOver(
   const found = before === null ? undefined : (await pings.store.find({ id: before.id }))?.row;
   const previous = bodyOf(found).limit && found;
   // Pings by hand can come at any rate, so they neither lengthen the wait nor begin it again.
-  const next = nextPing(timing, seen, before?.limit ?? null, before?.limit.refusals || 1);
+  const refusals = before?.limit.refusals || 1;
+  const next = nextPing(timing, seen, before?.limit ?? null, refusals, timing.now);
   const keepsTime = previous?.status === "pending" && before?.limit.time === next.limit.time;
   const ping = {
     limit: next.limit,

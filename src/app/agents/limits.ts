@@ -1,16 +1,27 @@
 /** The limit that a ping belongs to: whether its agent still stands there, and when to ping. */
 import type { Limit } from "../../core/revival.ts";
 import type { Reset } from "../../core/time.ts";
-import { type Conversation, endsAt, markOf } from "../../transport/screen/conversation.ts";
+import {
+  awaitsPing,
+  type Conversation,
+  endsAt,
+  markOf,
+} from "../../transport/screen/conversation.ts";
+import type { Notice } from "../../transport/screen/limit_words.ts";
+import { holderToday } from "../../transport/tmux/agent_process.ts";
 import type { Seen } from "../../transport/tmux/pane.ts";
 import type { Latest } from "./pane_record.ts";
 
 /** A notice stays in its pane, so its time may have passed this long ago and still mean now. */
 export const STALE_S = 6 * 3_600;
-/** The first wait if a notice names a time that has passed, or none. Each refusal doubles it. */
-const AGAIN_S = { passed: 300, unknown: 900, longest: 4 * 3_600 };
+/** The first wait if the time of a notice has passed or is unknown. Each refusal doubles it. */
+const AGAIN_S = { passed: 300, unknown: 900, error: 300, longest: 4 * 3_600 };
 /** After this, the same time of day may be that of another limit. */
 const SAME_TIME_S = 12 * 3_600;
+/** No limit lifts this late, so a refusal that names such a time of day means the next one. */
+const OVERDUE_S = 3_600;
+/** A day on which the clocks are set back. */
+const LONGEST_DAY_S = 25 * 3_600;
 
 export interface Timing {
   readonly now: number;
@@ -22,19 +33,38 @@ export interface Timing {
 export type Progress = "waiting" | "unclear" | "answered" | "working" | "replaced";
 
 export function progressSince(limit: Limit, { agent, conversation }: Seen, now: number): Progress {
-  const { state, said, answered, printed = "" } = conversation;
+  const { state, activity, failure, said, printed = "" } = conversation;
   if (agent.holder !== limit.process) return "replaced";
-  if (state === "unclear" || state === "working") return state;
+  if (state === "working") return state;
+  if (limit.isUnseen) {
+    if (state === "limited") return "waiting";
+    return activity === "unknown" && state !== "answered" ? "unclear" : "answered";
+  }
+  if (state === "unclear" && failure === undefined) return state;
   if (endsAt(printed, limit.printed ?? "") === false) return "unclear";
-  const isFirstAnswer = parseInt(limit.answered) === 0 && answered !== "";
-  const hasNewAnswer = isFirstAnswer || endsAt(answered, limit.answered) === false;
-  if (state === "limited") {
+  const hasNewAnswer = hasAnsweredSince(limit.answered, conversation);
+  if (awaitsPing(conversation)) {
     const isSame = namesSameTime(limit, conversation) && now < limit.reset + SAME_TIME_S;
     return hasNewAnswer && !isSame ? "answered" : "waiting";
   }
   // A notice may vanish, while nothing else has changed.
-  if (endsAt(said, limit.said) === true) return "waiting";
+  if (failure === undefined && endsAt(said, limit.said) === true) return "waiting";
   return state === "answered" || hasNewAnswer ? "answered" : "unclear";
+}
+
+/** @param mark the checksum of the answers at an earlier time */
+export function hasAnsweredSince(mark: string, { answered }: Conversation): boolean {
+  return (parseInt(mark) === 0 && answered !== "") || endsAt(answered, mark) === false;
+}
+
+/** Returns the notice that a ping would wait for. A panel's counts if it hides the conversation. */
+export function noticeIn({ notice, panel, activity }: Conversation): Notice | undefined {
+  return notice ?? (activity === "unknown" ? panel?.notice : undefined);
+}
+
+/** Returns a stored limit with the name that its process has today. */
+export function asOfToday(limit: Limit): Limit {
+  return { ...limit, process: holderToday(limit.process, limit.boot) };
 }
 
 /** "In 2h" is another time in each notice. */
@@ -43,17 +73,21 @@ export function namesSameTime({ time, notice: mark }: Limit, { notice }: Convers
 }
 
 export function limitOf({ pane, agent, conversation }: Seen, reset: Reset, refusals = 0): Limit {
+  const notice = noticeIn(conversation);
   return {
     pane,
     process: agent.holder,
-    time: conversation.notice?.time ?? null,
+    boot: agent.boot,
+    time: notice?.time ?? null,
     reset: reset.epochS,
     slack: reset.slackS,
-    notice: conversation.notice?.mark ?? "",
+    notice: notice?.mark ?? "",
     said: markOf(conversation.said),
     answered: markOf(conversation.answered),
     ...(conversation.printed && { printed: markOf(conversation.printed, 24) }),
     refusals,
+    ...(conversation.failure === "transient" && { isError: true }),
+    ...(notice !== conversation.notice && { isUnseen: true }),
   };
 }
 
@@ -62,8 +96,8 @@ export function dueAtOf({ epochS, slackS }: Reset): number {
 }
 
 /** Returns how many seconds to wait after so many refusals, if the notice names no time ahead. */
-export function waitAfter(refusals: number, named: Reset | null): number {
-  const firstS = named === null ? AGAIN_S.unknown : AGAIN_S.passed;
+export function waitAfter(refusals: number, named: Reset | null, isError = false): number {
+  const firstS = AGAIN_S[isError ? "error" : named === null ? "unknown" : "passed"];
   return refusals < 1 ? 0 : Math.min(firstS * 2 ** (refusals - 1), AGAIN_S.longest);
 }
 
@@ -71,25 +105,30 @@ export function waitAfter(refusals: number, named: Reset | null): number {
  * Returns the limit of the next ping for a limited agent, and when that ping is due.
  * @param before the same limit, as an earlier ping had it
  * @param refusals how many pings have not helped
+ * @param refusedAt when the agent printed this notice, if that was in answer to a ping
  */
 export function nextPing(
   timing: Timing,
   seen: Seen,
   before: Limit | null,
   refusals: number,
+  refusedAt = 0,
 ): Pick<Latest, "limit" | "dueAt"> {
   const now = Math.floor(timing.now);
-  const { notice } = seen.conversation;
+  const notice = noticeIn(seen.conversation);
   const read = (lateS: number): Reset | null => timing.read(notice?.time, lateS);
   const isKnown = before !== null && namesSameTime(before, seen.conversation);
-  const reset = isKnown ? { epochS: before.reset, slackS: before.slack } : read(STALE_S);
+  const named = isKnown ? { epochS: before.reset, slackS: before.slack } : read(STALE_S);
+  // A time of day that has passed may mean tomorrow.
+  const next = notice?.isWait ? null : read(0);
+  const isOverdue = named !== null && refusedAt - dueAtOf(named) > OVERDUE_S;
+  const reset = isOverdue && next && next.epochS - named.epochS <= LONGEST_DAY_S ? next : named;
   const limit = limitOf(seen, reset ?? { epochS: now, slackS: 0 }, refusals);
-  const after = (count: number): number => now + waitAfter(count, reset);
+  const after = (count: number): number => now + waitAfter(count, reset, limit.isError);
   if (reset === null) return { limit, dueAt: after(Math.max(refusals, 1)) };
   // A new time is believed at once, but not a short wait that comes again and again.
   if (dueAtOf(reset) > now) return { limit, dueAt: Math.max(dueAtOf(reset), after(refusals - 1)) };
-  // A time of day that has passed may mean tomorrow.
-  const coming = notice?.isWait ? now : dueAtOf(read(0) ?? reset);
+  const coming = dueAtOf(next ?? reset);
   return {
     limit,
     dueAt: Math.min(after(refusals), coming > now ? coming : Infinity),

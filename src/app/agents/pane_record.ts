@@ -1,13 +1,14 @@
-/** Reads and writes the record in which a pane names its latest ping. 0.8.0 has the same format. */
+/**
+ * Reads and writes what outbox remembers about a pane. Each record is JSON in a pane option, so it
+ * ends with its pane, and survives a rename.
+ */
 import { parseOrText } from "../../core/json.ts";
 import type { Limit } from "../../core/revival.ts";
 import type { Tmux } from "../../transport/tmux/client.ts";
 import { type ListedPane, listPanes } from "../../transport/tmux/pane_list.ts";
+import { asOfToday } from "./limits.ts";
 
-/** The pane option that has a `Latest`, as JSON. It ends with its pane, and survives a rename. */
-const OPTION = "@outbox-ping";
-
-/** The latest ping for a limit in a pane. */
+/** The latest ping for a limit in a pane. 0.8.0 has the same format. */
 export interface Latest {
   readonly id: string;
   readonly key: string;
@@ -19,36 +20,106 @@ export interface Latest {
   readonly ended?: "cancelled" | "over";
 }
 
-function parse(option: string): Latest | null {
-  const latest = Object(parseOrText(option)) as Partial<Latest>;
-  return latest.id === undefined || latest.limit === undefined ? null : (latest as Latest);
+/** The last ping of any sort that an agent has taken. */
+export interface Taken {
+  readonly pid: string;
+  readonly at: number;
+  /** The checksum of its answers before that ping. */
+  readonly answered: string;
+  /** Missing until that has been seen. */
+  readonly hasAnswered?: boolean | undefined;
+}
+
+/** What the watcher has seen while a ping was waiting to get through. */
+export interface Sighting {
+  readonly ping: string;
+  /** A checksum of the draft and the conversation, and when the user last changed them. */
+  readonly input: string;
+  readonly typedAt?: number | undefined;
+  /** When an attempt that has not begun was due, and when the watcher first saw that. */
+  readonly overdue?: { readonly dueAt: number; readonly seenAt: number } | undefined;
+}
+
+/** What the alerts about a stranded agent have reported. */
+export interface Alerted {
+  readonly ping?: string | undefined;
+  /** The agent that stopped on an error, and the checksum of its answers at that time. */
+  readonly error?: { readonly pid: string; readonly answered: string } | undefined;
+}
+
+/** `wake` and the watcher run at the same time, so each fact has an option of its own. */
+export interface Records {
+  readonly latest: Latest | null;
+  readonly taken: Taken | null;
+  readonly sighting: Sighting | null;
+  readonly alerted: Alerted | null;
+}
+
+const OPTIONS: Readonly<Record<keyof Records, string>> = {
+  latest: "@outbox-ping",
+  taken: "@outbox-taken",
+  sighting: "@outbox-sighting",
+  alerted: "@outbox-alerted",
+};
+
+function parse<T>(option = ""): T | null {
+  const value = parseOrText(option);
+  return typeof value === "object" ? (value as T | null) : null;
+}
+
+function parseLatest(option?: string): Latest | null {
+  const latest = parse<Latest>(option);
+  if (latest?.id === undefined || latest.limit === undefined) return null;
+  return { ...latest, limit: asOfToday(latest.limit) };
 }
 
 export function isOpen(latest: Latest | null): latest is Latest {
   return latest !== null && latest.ended !== "over";
 }
 
+/** Whether the user has asked for a ping, or retried it, after declining to continue. */
+export function isWantedAnyway(limit: Limit, latest: Latest | null): boolean {
+  return limit.isWanted === true || latest?.ended === "cancelled";
+}
+
 type Place = Pick<ListedPane, "tmux" | "id">;
 
-export interface RecordedPane extends ListedPane {
-  readonly latest: Latest | null;
-}
+export type RecordedPane = ListedPane & Records;
 
 /** @throws OutboxError `no` */
 export async function recordedPanes(
   tmux: Tmux,
   sessions?: readonly string[],
 ): Promise<RecordedPane[]> {
-  const panes = await listPanes(tmux, OPTION, sessions);
-  return panes.map((pane) => ({ ...pane, latest: parse(pane.option) }));
+  return (await listPanes(tmux, Object.values(OPTIONS), sessions)).map((pane) => {
+    const [latest, taken, sighting, alerted] = pane.options;
+    return {
+      ...pane,
+      latest: parseLatest(latest),
+      taken: parse(taken),
+      sighting: parse(sighting),
+      alerted: parse(alerted),
+    };
+  });
 }
 
 export async function latestIn({ tmux, id }: Place): Promise<Latest | null> {
-  return parse(await tmux.format(id, `#{${OPTION}}`));
+  return parseLatest(await tmux.format(id, `#{${OPTIONS.latest}}`));
 }
 
-export function recordPing({ tmux, id }: Place, latest: Latest): Promise<void> {
-  return tmux.set(id, OPTION, JSON.stringify(latest));
+/** Writes a record, unless the pane is known to have that value. */
+export async function record<Name extends keyof Records>(
+  pane: Place & Partial<Records>,
+  name: Name,
+  value: Records[Name],
+): Promise<void> {
+  const text = JSON.stringify(value);
+  if (text !== JSON.stringify(pane[name]))
+    await pane.tmux.set(pane.id, OPTIONS[name], value === null ? null : text);
+}
+
+export function recordPing(pane: Place, latest: Latest): Promise<void> {
+  return record(pane, "latest", latest);
 }
 
 export async function recordEnd(

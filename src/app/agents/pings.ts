@@ -19,6 +19,7 @@ import { hostName } from "../../platform/host.ts";
 import { attemptLimitFor, limitsFor, type Settings } from "../../settings/settings.ts";
 import type { Store } from "../../store/store.ts";
 import type { NamedDatabase } from "../database/databases.ts";
+import { asOfToday } from "./limits.ts";
 import type { Latest } from "./pane_record.ts";
 
 /** Such a ping does no harm if it is late, so it outlasts a night's sleep. */
@@ -29,6 +30,7 @@ const UNNEEDED = {
   working: "the agent is working again",
   replaced: "the agent has ended or been replaced",
   renewed: "the agent is still at its limit, and gets a newer ping",
+  declined: "you have cancelled the agent's automatic continue",
 };
 export type Unneeded = keyof typeof UNNEEDED;
 
@@ -48,7 +50,7 @@ interface Body {
 export function bodyOf(row: Dispatch | undefined): Body {
   const body: Body = Object(row && withBody(row).body);
   const { limit, ...rest } = body;
-  return isLimit(limit) ? body : rest;
+  return isLimit(limit) ? { ...rest, limit: asOfToday(limit) } : rest;
 }
 
 /** Returns for how long after its reset a ping was to be sent, for its follow-up. */
@@ -97,7 +99,7 @@ export async function enqueuePing(
   const isNews = isLasting && (bodyOf(previous).limit?.refusals ?? 0) < REFUSALS_TO_REPORT;
   if (isNews && previous !== undefined && to !== undefined) {
     const options = { to, naming: database.naming, ...attemptLimitFor(settings, ALERT_KIND) };
-    requests.push(limitAlertOf(previous, limit.refusals, options));
+    requests.push(limitAlertOf(previous, limit, options));
   }
   const [answer] = await store.enqueue(requests);
   invariant(answer !== undefined, "each request has an answer");

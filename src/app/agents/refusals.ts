@@ -1,6 +1,6 @@
 /** Decides whether an agent has answered a ping with a limit. */
 import type { Limit } from "../../core/revival.ts";
-import { conversationOn } from "../../transport/screen/conversation.ts";
+import { awaitsPing, conversationOn } from "../../transport/screen/conversation.ts";
 import type { Notice } from "../../transport/screen/limit_words.ts";
 import { newNotice } from "../../transport/screen/notices.ts";
 import type { Screen } from "../../transport/screen/screen.ts";
@@ -35,10 +35,10 @@ export function refusalIn(
   return (isEchoed && notice) || newNotice(before, screen, text);
 }
 
-/** Whether an agent still stands at its limit after the ping for that limit. */
+/** Whether an agent has met a limit or a transient error again after the ping for a limit. */
 export function isStillLimited(limit: Limit, after: After, typed: Typed, now: number): boolean {
-  const { notice, said } = after.conversation;
-  if (notice === undefined) return false;
+  const { said } = after.conversation;
+  if (!awaitsPing(after.conversation)) return false;
   if (!["waiting", "unclear"].includes(progressSince(limit, after, now))) return false;
   // Another program may not have answered yet, and still show the old notice.
   return (

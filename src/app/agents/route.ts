@@ -17,7 +17,16 @@ export function routeEnv(runnerEnv: Env, settings: Settings): Env {
   const env = { ...runnerEnv, ...policyFor(settings, REVIVAL_KIND)?.env };
   const { tmuxDirectory } = parseScript(scriptOf(settings));
   const more = [tmuxDirectory, `${env["HOME"]}/.local/bin`, "/usr/local/bin"];
-  return { ...env, PATH: [env["PATH"] || "/usr/bin:/bin", ...more].filter(Boolean).join(":") };
+  const PATH = [env["PATH"] || "/usr/bin:/bin", ...more].filter(Boolean).join(":");
+  return withTmuxOfInit({ ...env, PATH }, settings);
+}
+
+/** Puts the tmux that `init` saw before any other, unless the route has a PATH of its own. */
+export function withTmuxOfInit(env: Env, settings: Settings): Env {
+  const { tmuxDirectory } = parseScript(scriptOf(settings));
+  const hasOwnPath = policyFor(settings, REVIVAL_KIND)?.env?.["PATH"] !== undefined;
+  if (tmuxDirectory === undefined || hasOwnPath) return env;
+  return { ...env, PATH: `${tmuxDirectory}:${env["PATH"] || "/usr/bin:/bin"}` };
 }
 
 /** Cron and services do not run inside the tmux server of the user's shell. */

@@ -4,8 +4,8 @@ import { shortReason } from "../../core/lifecycle.ts";
 import { WAKE_ACTOR } from "../../core/revival.ts";
 import { isWithdrawn } from "../../store/operations.ts";
 import type { Seen } from "../../transport/tmux/pane.ts";
-import { namesSameTime, nextPing, progressSince, type Timing } from "./limits.ts";
-import { isOpen, type Latest } from "./pane_record.ts";
+import { namesSameTime, nextPing, noticeIn, progressSince, type Timing } from "./limits.ts";
+import { isOpen, isWantedAnyway, type Latest } from "./pane_record.ts";
 import { bodyOf, type Unneeded } from "./pings.ts";
 
 /** How long after its due time the ping in another database keeps this one from making its own. */
@@ -26,6 +26,8 @@ export interface Step {
   readonly ping?: Pick<Latest, "limit" | "dueAt">;
   /** Whether that ping is for the same limit as the last one. */
   readonly isFollowUp?: boolean;
+  /** Whether that ping is to be cancelled at once, so that the user's choice is on record. */
+  readonly isDeclined?: true;
   /** When the ping is due that another database has for this limit. */
   readonly elsewhereAt?: number;
 }
@@ -33,16 +35,23 @@ export interface Step {
 /**
  * @param row the latest ping, if this database has it
  * @param database the checksum of this database
+ * @param watchesErrors whether a transient error gets a first ping
  */
 export function stepFor(
   timing: Timing,
   { latest, seen, isGone }: PaneFacts,
   row: Dispatch | undefined,
   database: string,
+  watchesErrors = false,
 ): Step {
   const { now } = timing;
-  const notice = seen?.conversation.notice;
-  const first = (): Step => (seen && notice ? { ping: nextPing(timing, seen, null, 0) } : {});
+  const { notice, failure, isDeclined } = seen?.conversation ?? {};
+  const isLimited = seen !== null && noticeIn(seen.conversation) !== undefined;
+  const declined = isDeclined ? ({ isDeclined } as const) : {};
+  const first = (): Step =>
+    seen && (isLimited || (failure === "transient" && watchesErrors))
+      ? { ping: nextPing(timing, seen, null, 0), ...declined }
+      : {};
   if (!isOpen(latest)) return first();
   if (row?.status === "delivering") return {};
   const { limit } = latest;
@@ -53,15 +62,19 @@ export function stepFor(
   if (isElsewhere && now < latest.dueAt + OTHER_DATABASE_S) return { elsewhereAt: latest.dueAt };
 
   const hasMoved = seen && notice?.time != null && !namesSameTime(limit, seen.conversation);
-  const isByUser = row && isWithdrawn(shortReason(row.reason_code)) && row.actor !== WAKE_ACTOR;
-  if (isByUser || (row === undefined && latest.ended === "cancelled"))
+  const isDropped = row === undefined || isWithdrawn(shortReason(row.reason_code));
+  if (isDropped && (latest.ended === "cancelled" || (row && row.actor !== WAKE_ACTOR)))
     return hasMoved ? first() : { ends: "cancelled" };
+  if (row?.status === "pending" && isDeclined && !isWantedAnyway(limit, latest))
+    return { withdraws: "declined", ends: "cancelled" };
   // The work may yet end in a refusal, so the limit is not over.
   if (progress === "working" && (row?.next_attempt_at ?? 0) <= now) return { withdraws: progress };
-  if (seen === null || notice === undefined) return {};
+  if (seen === null || !(isLimited || failure === "transient")) return {};
+  const refusedAt = row?.status === "delivered" ? row.updated_at : undefined;
   const again = (refusals: number): Step => ({
-    ping: nextPing(timing, seen, limit, refusals),
+    ping: nextPing(timing, seen, limit, refusals, refusedAt),
     isFollowUp: true,
+    ...(row?.status !== "pending" && declined),
   });
   if (row?.status !== "pending") return again(limit.refusals + Math.min(row?.attempt ?? 0, 1));
   const hasOverslept = row.attempt === 0 && (row.expires_at ?? Infinity) <= now;

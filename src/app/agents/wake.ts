@@ -10,8 +10,9 @@ import type { Reset } from "../../core/time.ts";
 import { userFile } from "../../settings/file.ts";
 import { limitsFor } from "../../settings/settings.ts";
 import type { AgentsOnly } from "../../transport/tmux/agents_only.ts";
+import { conversationOn } from "../../transport/screen/conversation.ts";
 import { latestNotice } from "../../transport/screen/notices.ts";
-import { nullIfRefused } from "../../transport/tmux/client.ts";
+import { type Env, nullIfRefused } from "../../transport/tmux/client.ts";
 import { Pane } from "../../transport/tmux/pane.ts";
 import { checkAgentName } from "../../transport/tmux/program_names.ts";
 import { Typist } from "../../transport/tmux/typist.ts";
@@ -24,6 +25,8 @@ import { dueAtOf, waitAfter } from "./limits.ts";
 import { latestIn } from "./pane_record.ts";
 import { bodyOf, type Pings, ttlOf } from "./pings.ts";
 import { REFUSAL_MS, refusalIn } from "./refusals.ts";
+import { withTmuxOfInit } from "./route.ts";
+import { recordTaken } from "./taken.ts";
 import { timingFor } from "./timing.ts";
 import { wakeAtLimit, type Woken } from "./wake_at_limit.ts";
 
@@ -43,7 +46,7 @@ export async function wake(
   ping: Ping,
   agents: readonly string[] | null,
 ): Promise<Woken> {
-  const { env } = context;
+  const env = await envForTmux(context);
   const rule = agents && agentsOnly(context, ping.seat, agents);
   const id = env["OUTBOX_ID"];
   const found = id === undefined ? "OUTBOX_ID is not set" : await findPing(context, id);
@@ -62,6 +65,14 @@ export async function wake(
   )
     throw pane.failure(`cannot read the ping, so nothing was typed: ${found}`);
   return wakeAnyway(context, pane, ping, row);
+}
+
+/** The script of a route puts its tmux at the end of PATH. A shell keeps its own. */
+async function envForTmux(context: Context): Promise<Env> {
+  if (context.env["OUTBOX_KIND"] !== REVIVAL_KIND) return context.env;
+  const quiet = { ...context, skipsSchedules: true, warn() {} };
+  const read = await enqueueSettings(quiet).catch(nullIfRefused);
+  return read === null ? context.env : withTmuxOfInit(context.env, read.settings);
 }
 
 /** Returns the reason instead if it cannot be read. */
@@ -98,8 +109,10 @@ async function wakeAnyway(
   const { env, clock } = context;
   const { text } = ping;
   const { isTaken, screen } = await new Typist(pane, text, clock).submit(env["OUTBOX_ID"] ?? "");
+  const typedAt = clock.now();
   if (isTaken) await clock.sleep(REFUSAL_MS);
   const seen = await pane.see().catch(nullIfRefused);
+  if (seen) await recordTaken(pane, typedAt, conversationOn(screen, seen.agent.program), seen);
   const notice = isTaken ? seen && refusalIn(seen, screen, text) : latestNotice(screen);
   if (isTaken && notice === null) return { is: "taken" };
   const named = timingFor(context, seen?.agent ?? null).read(notice?.time);

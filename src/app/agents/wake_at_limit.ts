@@ -1,17 +1,22 @@
 /** Sends a ping that belongs to a limit, but only if its agent is still waiting there. */
+import type { Clock } from "../../core/clock.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
 import { originalOf } from "../../core/fallback.ts";
-import type { Limit } from "../../core/revival.ts";
+import { DEFAULT_PING_TEXT, type Limit } from "../../core/revival.ts";
 import { standingOf } from "../../platform/host.ts";
+import { conversationOn } from "../../transport/screen/conversation.ts";
 import { nullIfRefused } from "../../transport/tmux/client.ts";
-import type { Pane } from "../../transport/tmux/pane.ts";
+import type { Pane, Seen } from "../../transport/tmux/pane.ts";
 import { Typist } from "../../transport/tmux/typist.ts";
 import type { Context } from "../context.ts";
-import { nextPing, type Progress, progressSince } from "./limits.ts";
-import { latestIn, recordEnd, recordPing } from "./pane_record.ts";
+import { limitOf, nextPing, type Progress, progressSince } from "./limits.ts";
+import { isWantedAnyway, latestIn, recordEnd, recordPing } from "./pane_record.ts";
 import { bodyOf, enqueuePing, keyAfter, type Pings, type Unneeded, withdraw } from "./pings.ts";
 import { isStillLimited, REFUSAL_MS } from "./refusals.ts";
+import { recordTaken } from "./taken.ts";
 import { timingFor } from "./timing.ts";
+
+const PANEL_MS = 3_000;
 
 export type Woken =
   | { readonly is: "taken" }
@@ -35,17 +40,26 @@ export async function wakeAtLimit(
   attempt: Attempt,
 ): Promise<Woken> {
   const { clock } = context;
-  const { row, limit, text, findPane } = attempt;
+  const { row, limit, findPane } = attempt;
   const isGone = standingOf(limit.process) === "gone";
   const pane = await (isGone ? findPane().catch(nullIfRefused) : findPane());
   const latest = pane && (await latestIn(pane));
   const end = async (why: Unneeded): Promise<Woken> => {
     const summary = await withdraw(pings.store, row.id, why, true);
-    if (pane && latest?.id === row.id) await recordEnd(pane, latest, "over");
+    if (pane && latest?.id === row.id)
+      await recordEnd(pane, latest, why === "declined" ? "cancelled" : "over");
     return { is: "unneeded", why: summary ?? "the ping has already ended" };
   };
   if (pane === null) return end("replaced");
-  const progress = await progressIn(pane, limit, clock.now());
+  const look = async (): Promise<Progress | "declined"> => {
+    const seen = await agentOf(pane, limit);
+    const progress = seen ? progressSince(limit, seen, clock.now()) : "replaced";
+    const isDeclined = seen?.conversation.isDeclined && !isWantedAnyway(limit, latest);
+    return progress === "waiting" && isDeclined ? "declined" : progress;
+  };
+  const before = await uncovered(pane, limit, clock);
+  if (before === null) return end("replaced");
+  const progress = await look();
   if (progress === "unclear")
     throw pane.failure("cannot tell whether the agent is still at its limit, so nothing was typed");
   if (progress !== "waiting") return end(progress);
@@ -61,30 +75,59 @@ export async function wakeAtLimit(
 
   // The agent may resume by itself at this very moment.
   const objection = async (): Promise<Unneeded | null> => {
-    const now = await progressIn(pane, limit, clock.now());
+    const now = await look();
     return now === "waiting" || now === "unclear" ? null : now;
   };
   const hasOwnText = bodyOf(row).text !== undefined;
+  const standard = before.conversation.resumeCommand ?? pings.settings.run.wake_text;
+  const isStandard = !hasOwnText && attempt.text === DEFAULT_PING_TEXT;
+  const text = (isStandard && standard) || attempt.text;
   const typed = await new Typist(pane, text, clock).submit(row.id, { objection, hasOwnText });
   if (typed.objection) return end(typed.objection);
+  const typedAt = clock.now();
   if (typed.isTaken) await clock.sleep(REFUSAL_MS);
 
   const seen = await pane.see().catch(nullIfRefused);
-  if (seen === null || !isStillLimited(limit, seen, { ...typed, text }, clock.now())) {
-    if (typed.isTaken) return { is: "taken" };
-    throw pane.failure("the agent is still at its limit");
+  if (seen) await recordTaken(pane, typedAt, before.conversation, seen);
+  const known = limit.isUnseen
+    ? limitOf(before, { epochS: limit.reset, slackS: limit.slack })
+    : limit;
+  if (seen === null || !isStillLimited(known, seen, { ...typed, text }, clock.now())) {
+    if (!typed.isTaken) throw pane.failure("the agent is still at its limit");
+    // A menu may have hidden that the work needs a command, or the ping had a text of its own.
+    const { resumeCommand = text } = conversationOn(typed.screen, before.agent.program);
+    if (resumeCommand !== text)
+      await new Typist(pane, resumeCommand, clock).submit(row.id).catch(nullIfRefused);
+    return { is: "taken" };
   }
-  const next = nextPing(timingFor(context, seen.agent), seen, limit, limit.refusals + 1);
+  const timing = timingFor(context, seen.agent);
+  const next = nextPing(timing, seen, limit, limit.refusals + 1, timing.now);
   const ping = { ...next, seat: row.deliver_to, key: keyAfter(row.id, limit) };
   await recordPing(pane, await enqueuePing(pings, ping, row));
   if (!typed.isTaken && hasOwnText) await withdraw(pings.store, row.id, "renewed", true);
   return { is: "limited", until: next.dueAt };
 }
 
-async function progressIn(pane: Pane, limit: Limit, now: number): Promise<Progress> {
+/**
+ * Closes a panel that covers the conversation. Escape is pressed only once, because a second one
+ * would cancel the agent's own plan to continue.
+ */
+async function uncovered(pane: Pane, limit: Limit, clock: Clock): Promise<Seen | null> {
+  const seen = await agentOf(pane, limit);
+  if (seen?.conversation.panel === undefined) return seen;
+  await using _ = await pane.lock();
+  const { screen } = await pane.requireAgent();
+  if (conversationOn(screen, seen.agent.program).panel !== undefined) await pane.press("Escape");
+  // The agent may continue by itself as soon as the panel has closed.
+  await clock.sleep(PANEL_MS);
+  return agentOf(pane, limit);
+}
+
+/** Returns null if the agent of this limit has ended. */
+async function agentOf(pane: Pane, limit: Limit): Promise<Seen | null> {
   const seen = await pane.see();
-  if (seen?.agent.holder === limit.process) return progressSince(limit, seen, now);
-  if (standingOf(limit.process) === "gone") return "replaced";
+  if (seen?.agent.holder === limit.process) return seen;
+  if (standingOf(limit.process) === "gone") return null;
   throw pane.failure(
     "the limited agent is not in the foreground of this pane; it may be suspended, or on another tmux server or host",
   );

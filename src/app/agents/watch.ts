@@ -1,4 +1,6 @@
-/** Looks at the agents in tmux, and keeps one ping pending for each that stands at its limit. */
+/** Looks at the agents in tmux, keeps one ping pending for each that waits, and reports the rest. */
+import type { StrandedAgent } from "../../core/alert.ts";
+import type { Dispatch } from "../../core/dispatch.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { errorText } from "../../core/format.ts";
 import { standingOf } from "../../platform/host.ts";
@@ -9,10 +11,21 @@ import { Tmux } from "../../transport/tmux/client.ts";
 import type { Context } from "../context.ts";
 import { databaseOf, type NamedDatabase, sourcesOf } from "../database/databases.ts";
 import { createOptions, openOptions, withStore } from "../database/open.ts";
-import { isOpen, type RecordedPane, recordedPanes, recordEnd, recordPing } from "./pane_record.ts";
+import { noticeIn } from "./limits.ts";
+import {
+  isOpen,
+  record,
+  type RecordedPane,
+  recordedPanes,
+  recordEnd,
+  recordPing,
+} from "./pane_record.ts";
 import { bodyOf, checksumOf, enqueuePing, keyAfter, type Pings, withdraw } from "./pings.ts";
 import { routeEnv } from "./route.ts";
-import { type PaneFacts, stepFor } from "./steps.ts";
+import { type PaneFacts, type Step, stepFor } from "./steps.ts";
+import { findingFor } from "./stranded.ts";
+import { alertOfStranded, forgetPastError, isNews, type StrandedPane } from "./stranded_alerts.ts";
+import { withOutcome } from "./taken.ts";
 import { timingFor } from "./timing.ts";
 
 export type Watched = RecordedPane & PaneFacts;
@@ -93,14 +106,26 @@ export async function watchAgents(context: Context, settings: Settings): Promise
   const main = databaseOf(context, settings);
   const options = { ...createOptions(main, context), checkFileSystem: true };
   try {
-    const panes = (await lookAtPanes(context, settings)).filter(
-      ({ latest, seen }) => isOpen(latest) || seen?.conversation.notice !== undefined,
-    );
-    await inEachDatabase(context, settings, panes, (database, group, isMain) =>
+    const panes = await lookAtPanes(context, settings);
+    const news: StrandedPane[] = [];
+    await inEachDatabase(context, settings, panes.filter(hasStopped), (database, group, isMain) =>
       withStore(isMain ? options : openOptions(database, context), context, async (store) => {
-        for (const pane of group) await takeStep(context, { store, database, settings }, pane);
+        for (const pane of group) {
+          const stranded = await takeStep(context, { store, database, settings }, pane);
+          if (stranded !== null && isNews({ pane, stranded })) news.push({ pane, stranded });
+        }
       }),
     );
+    const { to } = settings.alerts;
+    if (news.length > 0 && settings.run.watch_errors && to !== undefined)
+      await withStore(options, context, (store) =>
+        alertOfStranded({ store, database: main, settings }, news, to, context.clock.now()),
+      );
+    for (const pane of panes) {
+      const taken = pane.seen && withOutcome(pane.taken, pane.seen);
+      if (taken !== null) await record(pane, "taken", taken);
+      await forgetPastError(pane);
+    }
     return null;
   } catch (error) {
     if (error instanceof OutboxError && error.kind === "busy") return null;
@@ -110,18 +135,42 @@ export async function watchAgents(context: Context, settings: Settings): Promise
   }
 }
 
-async function takeStep(context: Context, pings: Pings, pane: Watched): Promise<void> {
-  const { store, database } = pings;
-  const { latest } = pane;
-  const row = latest === null ? undefined : (await store.find({ id: latest.id }))?.row;
+/** Whether a pane's agent is at a limit or an error, or was at the last look. */
+function hasStopped({ latest, seen }: Watched): boolean {
+  if (isOpen(latest)) return true;
+  return seen !== null && (noticeIn(seen.conversation) ?? seen.conversation.failure) !== undefined;
+}
+
+/** Returns the agent if it is stranded. */
+async function takeStep(
+  context: Context,
+  pings: Pings,
+  pane: Watched,
+): Promise<StrandedAgent | null> {
+  const { store, database, settings } = pings;
+  const found = pane.latest && (await store.find({ id: pane.latest.id }));
   const timing = timingFor(context, pane.agent);
-  const { withdraws, ends, ping, isFollowUp } = stepFor(timing, pane, row, checksumOf(database));
+  const step = stepFor(timing, pane, found?.row, checksumOf(database), settings.run.watch_errors);
+  await changePing(pings, pane, found?.row, step);
+  const { stranded, sighting } = findingFor(pane, found, step, timing.now);
+  await record(pane, "sighting", sighting);
+  return stranded;
+}
+
+async function changePing(
+  pings: Pings,
+  pane: Watched,
+  row: Dispatch | undefined,
+  { withdraws, ends, ping, isFollowUp, isDeclined }: Step,
+): Promise<void> {
+  const [{ store }, { latest }] = [pings, pane];
   // `--from-pane` may have found a ping by hand for the same reset, which stays unconditional.
   const own = bodyOf(row).limit && row;
   if (withdraws && own?.status === "pending" && !(await withdraw(store, own.id, withdraws))) return;
   if (ping !== undefined) {
     const [seat, key] = [`${pane.session}:.${pane.id}`, keyAfter(latest?.id, ping.limit)];
-    const previous = isFollowUp ? own : undefined;
-    await recordPing(pane, await enqueuePing(pings, { ...ping, seat, key }, previous));
+    const next = await enqueuePing(pings, { ...ping, seat, key }, isFollowUp ? own : undefined);
+    const isCancelled = isDeclined && (await withdraw(store, next.id, "declined"));
+    await recordPing(pane, isCancelled ? { ...next, ended: "cancelled" } : next);
   } else if (latest && ends) await recordEnd(pane, latest, ends);
 }

@@ -49,6 +49,20 @@ export async function setCronEntry(context: Context, text: string | null): Promi
   return text === null ? "removed" : isFound ? "updated" : "added";
 }
 
+/** Whether the crontab has the entry for this context. False if it cannot be read. */
+export async function hasCronEntry(context: Context): Promise<boolean> {
+  try {
+    const wanted = await targetOf(context);
+    for (const line of readCrontab(context.env).toString().split("\n")) {
+      const entry = parseCronEntry(line.trim());
+      if (entry !== null && (await targetOf(contextOf(entry, context))) === wanted) return true;
+    }
+  } catch (error) {
+    if (!(error instanceof OutboxError)) throw error;
+  }
+  return false;
+}
+
 /** Returns the context in which cron would run this entry. */
 function contextOf({ env, flags }: CronEntry, context: Context): Context {
   const home = users().find(({ uid }) => uid === context.uid)?.home ?? homeOf(context.env);

@@ -3,6 +3,7 @@ import { chmodSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { OutboxError } from "../../core/errors.ts";
+import { RECOMMENDED_WAKE_TEXT } from "../../core/revival.ts";
 import { quoted } from "../../core/text.ts";
 import { filesBy } from "../../platform/files.ts";
 import { exposureOf, follow } from "../../platform/trust.ts";
@@ -17,7 +18,7 @@ import { excerpt, skeleton } from "../../settings/skeleton.ts";
 import { trustedFile } from "../../settings/trust.ts";
 import { lookUp } from "../../transport/command/look_up.ts";
 import { checkAgentName } from "../../transport/tmux/program_names.ts";
-import { type AgentState, agentStates } from "../agents/agent_states.ts";
+import { type AgentReport, agentReport } from "../agents/agent_states.ts";
 import { type Context, pathFrom } from "../context.ts";
 import { programPath } from "./service.ts";
 import { warnOfInvalidSettings } from "../database/settings.ts";
@@ -46,7 +47,7 @@ export interface TmuxSetup {
   /** Set if an existing script was given --agents-only, further names or this outbox. */
   readonly updated?: true;
   /** Set if watching was asked for, and is on. */
-  readonly agents?: readonly AgentState[];
+  readonly watching?: AgentReport;
 }
 
 interface TmuxOptions {
@@ -56,6 +57,13 @@ interface TmuxOptions {
   readonly agents: WakeScript["agents"];
   readonly watches: boolean;
 }
+
+/** What `--watch` sets below `run`, each value as JSON. */
+const WATCHING = [
+  ["watch_agents", "true"],
+  ["watch_errors", "true"],
+  ["wake_text", JSON.stringify(RECOMMENDED_WAKE_TEXT)],
+] as const;
 
 export async function setUpTmux(
   context: Context,
@@ -84,7 +92,7 @@ export async function setUpTmux(
     if (lookUp(program, context.env).kind !== "found")
       context.warn(`${program} is not in your PATH; install it, because outbox wake needs it`);
   const values = tmuxSettings(script, context);
-  if (watches) values.set("run.watch_agents", "true");
+  if (watches) for (const [key, value] of WATCHING) values.set(`run.${key}`, value);
   const created = !isVisible(file);
   if (created) await writeSettings(context, file, skeleton(values));
   const existing = { ...context, config: file };
@@ -103,12 +111,12 @@ export async function setUpTmux(
   };
 }
 
-async function watchedAgents(context: Context): Promise<Pick<TmuxSetup, "agents">> {
+async function watchedAgents(context: Context): Promise<Pick<TmuxSetup, "watching">> {
   const { settings, wrong } = await readSettings(context);
   if (wrong !== null || !settings.run.watch_agents) return {};
-  const agents = await agentStates(context, settings);
-  if (typeof agents !== "string") return { agents };
-  context.warn(`cannot watch the agents: ${agents}`);
+  const watching = await agentReport(context, settings);
+  if (typeof watching !== "string") return { watching };
+  context.warn(`cannot watch the agents: ${watching}`);
   return {};
 }
 
@@ -125,24 +133,38 @@ function addRoute(context: WithFile, script: string): boolean {
   if (routes.has("revival_ping"))
     throw new OutboxError("no", `${file} already has a route for revival_ping`, byHand);
   const path = ["dispatch", "routes", "revival_ping"];
-  const isAdded = addSetting(context, path, routeLines(script, context).join("\n"), (settings) => {
-    const others = new Map(settings.dispatch.routes);
-    return (
-      others.delete("revival_ping") && {
-        ...settings,
-        dispatch: { ...settings.dispatch, routes: others },
-      }
-    );
-  });
+  const isAdded = addSettings(
+    context,
+    [[path, routeLines(script, context).join("\n")]],
+    (settings) => {
+      const others = new Map(settings.dispatch.routes);
+      return (
+        others.delete("revival_ping") && {
+          ...settings,
+          dispatch: { ...settings.dispatch, routes: others },
+        }
+      );
+    },
+  );
   if (isAdded) return true;
   throw new OutboxError("no", `cannot add the route without other changes to ${file}`, byHand);
 }
 
+/** Settings that watch already keep their behaviour, and so does a value that the user has chosen. */
 function addWatching(context: WithFile): void {
-  if (loadSettings(context).settings.run.watch_agents) return;
-  const without = ({ run, ...rest }: Settings): Settings | false =>
-    run.watch_agents && { ...rest, run: { ...run, watch_agents: false } };
-  if (addSetting(context, ["run", "watch_agents"], "true", without)) return;
+  const { run } = loadSettings(context).settings;
+  if (run.watch_agents) return;
+  const missing = WATCHING.filter(([key]) => key === "watch_agents" || run[key] === undefined);
+  const added = missing.map(([key, value]) => [["run", key], value] as const).toReversed();
+  const without = (settings: Settings): Settings | false => {
+    const isSet = missing.every(([key, value]) => settings.run[key] === JSON.parse(value));
+    const isKept = Object.entries(settings.run).every(
+      ([key, value]) =>
+        missing.some(([name]) => name === key) || isDeepStrictEqual(value, Reflect.get(run, key)),
+    );
+    return isSet && isKept && { ...settings, run };
+  };
+  if (addSettings(context, added, without)) return;
   const what = `cannot set run.watch_agents without other changes to ${context.config}`;
   throw new OutboxError("no", what, BY_HAND);
 }
@@ -150,17 +172,19 @@ function addWatching(context: WithFile): void {
 /**
  * Returns false, and writes nothing, if another setting would change too. A new key hides that of a
  * merge, and an anchor carries a value to other places.
- * @param without takes the new value out of the settings again; false if they lack it
+ * @param without takes the new values out of the settings again; false if they lack it
  */
-function addSetting(
+function addSettings(
   context: WithFile,
-  path: readonly string[],
-  value: string,
+  added: readonly (readonly [path: readonly string[], value: string])[],
   without: (settings: Settings) => Settings | false,
 ): boolean {
   const before = loadSettings(context).settings;
   const file = trustedFile(context.config, context.uid);
-  const text = withSetting(readFileSync(file, "utf8"), path, value);
+  const text = added.reduce(
+    (edited, [path, value]) => withSetting(edited, path, value),
+    readFileSync(file, "utf8"),
+  );
   const { wrong, settings } = explain({
     ...openSource(context),
     text: decode(Buffer.from(text), file),
@@ -296,13 +320,17 @@ async function missingFrom(
     warnOfInvalidSettings(wrong, context);
     return values;
   }
-  const { dispatch, alerts } = settings;
+  const { dispatch, alerts, run } = settings;
   const isSet: Readonly<Record<string, boolean>> = {
     "dispatch.catch_up": dispatch.catch_up,
     "dispatch.routes": dispatch.routes.get("revival_ping")?.notify_template?.[0] === script,
-    "run.watch_agents": settings.run.watch_agents,
+    "run.watch_agents": run.watch_agents,
+    "run.watch_errors": run.watch_errors !== undefined,
+    "run.wake_text": run.wake_text !== undefined,
     "alerts.to": alerts.to !== undefined,
     "alerts.on": alerts.on.includes("expired"),
   };
-  return new Map([...values].filter(([name]) => isSet[name] !== true));
+  const forWatching = run.watch_agents ? WATCHING : [];
+  const wanted = [...values, ...forWatching.map(([key, value]) => [`run.${key}`, value] as const)];
+  return new Map(wanted.filter(([name]) => isSet[name] !== true));
 }

@@ -7,7 +7,7 @@ import { OutboxError } from "../../core/errors.ts";
 import { LIMIT_TOPIC, REVIVAL_KIND } from "../../core/revival.ts";
 import { TASK_TOPIC } from "../../core/tasks.ts";
 import { escapeControls, isConnectionUrl } from "../../core/text.ts";
-import { unwatchedProblem } from "../../diagnostics/agents.ts";
+import { strandedProblem, unwatchedProblem } from "../../diagnostics/agents.ts";
 import { lasting, type View } from "../../diagnostics/causes.ts";
 import { hintOf } from "../../diagnostics/database_problems.ts";
 import {
@@ -21,6 +21,7 @@ import { inShell, type Fix, runnerFlags } from "../../diagnostics/fixes.ts";
 import {
   MAYBE_REFUSED,
   merged,
+  needsAttention,
   type Problem,
   problem,
   settingsProblem,
@@ -46,7 +47,7 @@ import { companionError } from "../../store/sqlite/errors.ts";
 import type { Store } from "../../store/store.ts";
 import { unseenTimes } from "../../store/unseen.ts";
 import type { DeadLetters, Metrics, Happened, Samples, WaitingGroup } from "../../store/view.ts";
-import type { AgentState } from "../agents/agent_states.ts";
+import type { AgentReport } from "../agents/agent_states.ts";
 import type { Context } from "../context.ts";
 import { databaseOf, type Source, sourcesOf } from "../database/databases.ts";
 import { byOwnClock } from "../database/database_clock.ts";
@@ -71,7 +72,9 @@ export interface StatusReport {
   readonly isFresh: boolean;
   readonly hasSettings: boolean;
   /** Set if agents are watched. */
-  readonly agents?: readonly AgentState[];
+  readonly watching?: AgentReport;
+  /** Whether agents are watched, and cron has the entry but has yet to run it. */
+  readonly awaitsCron: boolean;
 }
 
 export interface SourceStatus {
@@ -140,13 +143,20 @@ export async function getStatus(context: Context, options: StatusOptions): Promi
   const runner = !isKnown ? "unknown" : hasRunner ? "at work" : "none";
   const common = reading.wrong === null ? [] : [wrongSettings(reading.wrong, runner, view)];
   if (reading.skipped) common.push(skippedProblem(reading.skipped.error, view));
-  const agents =
+  const watching =
     isKnown && watchesAgents(reading.settings, context.source)
-      ? await (await import("../agents/agent_states.ts")).agentStates(context, reading.settings)
+      ? await (await import("../agents/agent_states.ts")).agentReport(context, reading.settings)
       : undefined;
-  if (typeof agents === "string") common.push(unwatchedProblem(agents));
+  if (typeof watching === "string") common.push(unwatchedProblem(watching));
   const isUnborn = sources.length > 0 && sources.every(isMissing);
-  const isFresh = common.length === 0 && isUnborn;
+  const report = typeof watching === "object" ? watching : undefined;
+  const stranded = report?.stranded.map((it) => strandedProblem(it, report.watchesErrors, view));
+  const isFresh = common.length === 0 && isUnborn && !stranded?.some(needsAttention);
+  common.push(...(stranded ?? []));
+  const awaitsCron =
+    isFresh &&
+    report !== undefined &&
+    (await (await import("../setup/crontab.ts")).hasCronEntry(context));
   // The first message makes a missing file.
   const found = isUnborn ? [] : sources.flatMap(({ problems }) => problems);
   const circuits = sources.reduce((sum, it) => sum + (it.content?.metrics.open_circuits ?? 0), 0);
@@ -157,7 +167,8 @@ export async function getStatus(context: Context, options: StatusOptions): Promi
     sources,
     isFresh,
     hasSettings: reading.file !== null,
-    ...(typeof agents === "object" && { agents }),
+    awaitsCron,
+    ...(report && { watching: report }),
   };
 }
 
@@ -344,16 +355,26 @@ function sums<K extends string>(all: readonly Record<K, number>[], keys: K[]): R
 
 // Sums up the facts of all sources, in the words that `status` and the page share.
 
+const AWAITS_CRON =
+  "The cron job is installed, but has not run yet. If it does not run within a minute, check that the cron daemon is running.";
+
 export function headlineOf(facts: StatusReport): readonly [first: string, rest: string] {
+  if (facts.awaitsCron) return ["No messages yet.", AWAITS_CRON];
   if (facts.isFresh) return ["No messages yet.", "To get started:"];
   const read = facts.sources.flatMap(({ content }) => content ?? []);
   return headline(facts.problems, read.length === 0 ? null : totalsOf(read), facts.view);
 }
 
 /** Returns the commands that lead to a first delivery. For an outbox without any message. */
-export function firstSteps({ hasSettings, view, agents }: StatusReport): readonly Fix[] {
+export function firstSteps({
+  hasSettings,
+  view,
+  watching,
+  awaitsCron,
+}: StatusReport): readonly Fix[] {
   const { configFlag, naming } = view;
-  if (agents)
+  if (awaitsCron) return [inShell("Run it now", `outbox run --once${runnerFlags(view)}`)];
+  if (watching)
     return [inShell("Start watching", `outbox service cron --install${runnerFlags(view)}`)];
   return [
     ...(hasSettings ? [] : [inShell("Create settings", `outbox init${configFlag}`)]),

@@ -21,7 +21,7 @@ export default defineCommand<Arguments>({
     details: [
       "The new file works immediately: it appends each message to ~/messages.txt until you set your own command. All other settings are listed as comments. An existing file is never overwritten. Without FILE, the default location is used.",
       "--agents also writes wake-tmux next to the settings. This script passes the pings of `outbox revive` to `outbox wake --agents-only`, which types them into an agent's tmux pane. If the settings exist, the lines that they lack are printed, and --add inserts the route. --add also updates an existing script, unless you have edited it.",
-      "--watch sets run.watch_agents, so that a runner wakes every Claude Code, Codex and Gemini CLI in tmux when its limit resets. The agents then continue unattended; see `outbox help agents`.",
+      "--watch sets run.watch_agents, so that a runner wakes every Claude Code, Codex and Gemini CLI in tmux when its limit resets. It also sets run.watch_errors and run.wake_text, unless watching is already on. The agents then continue unattended; see `outbox help agents`.",
       "--tmux sets up the same route without --agents-only, and never changes an existing script.",
     ],
     examples: [
@@ -100,11 +100,12 @@ async function initTmux(args: Args, io: Io): Promise<number> {
     watches: args.on("watch"),
   });
   const [file, script] = [escapeControls(setup.file), escapeControls(setup.script)];
-  if (args.on("json")) io.out(jsonLine(setup));
+  const { watching, ...files } = setup;
+  if (args.on("json")) io.out(jsonLine({ ...files, agents: watching?.agents }));
   else if (setup.created) io.out(`${file}\n${script}\n`);
   else if (/^ +(?:routes|watch_agents):/m.test(setup.add))
     io.out(
-      `# ${file} was left unchanged.\n# Repeat this command with --add to insert ${args.on("watch") ? "the route and watch_agents" : "the route"}, or merge these lines with outbox config edit:\n${setup.add}`,
+      `# ${file} was left unchanged.\n# Repeat this command with --add to insert ${args.on("watch") ? "the route and the settings below run" : "the route"}, or merge these lines with outbox config edit:\n${setup.add}`,
     );
   else {
     const state = setup.added ? `Added a route to ${file} that` : `${file} already`;
@@ -112,9 +113,9 @@ async function initTmux(args: Args, io: Io): Promise<number> {
     if (setup.updated) io.out(`Updated ${script}, which types only into agents\n`);
     if (setup.add !== "") io.out(`These settings are recommended too:\n${setup.add}`);
   }
-  if (setup.agents !== undefined && !args.on("json")) {
+  if (watching !== undefined && !args.on("json")) {
     const { agentLines } = await import("../screens/agents.ts");
-    const lines = agentLines(setup.agents, { now: io.clock.now(), zone: io.zone }, io.terminal());
+    const lines = agentLines(watching, { now: io.clock.now(), zone: io.zone }, io.terminal());
     io.out(
       `\nAgents in tmux will continue unattended when their limits reset.\n${lines.join("\n")}\n`,
     );

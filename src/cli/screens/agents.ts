@@ -1,6 +1,6 @@
 /** Lists the watched agents, for `init` and `status`. */
-import type { AgentState } from "../../app/agents/agent_states.ts";
-import { ahead, type View, whenText } from "../../diagnostics/causes.ts";
+import type { AgentReport, AgentState } from "../../app/agents/agent_states.ts";
+import { ahead, lasting, type View, whenText } from "../../diagnostics/causes.ts";
 import type { Terminal } from "../terminal/io.ts";
 import { type Column, tableLines } from "./text_table.ts";
 
@@ -21,25 +21,58 @@ const ACTIVITIES: Readonly<Record<AgentState["activity"], string>> = {
   unknown: "cannot tell",
 };
 
+/** The most agents outside tmux that are named. */
+const MOST_OUTSIDE = 5;
+
 export function agentLines(
-  agents: readonly AgentState[],
+  { agents, outside, hasAlerts }: AgentReport,
   view: When,
   terminal: Terminal,
 ): readonly string[] {
-  if (agents.length === 0) return ["No watched agent is running in tmux."];
-  const rows = agents.map(({ agent, pane, state, next_ping_at: at, activity, error }) => [
-    agent,
-    pane,
-    at === null ? WITHOUT_PING[state] : dueText(at, view),
-    ACTIVITIES[activity] + (error === null ? "" : `: ${error}`),
-  ]);
+  return [
+    ...(agents.length === 0
+      ? ["No watched agent is running in tmux."]
+      : table(agents, view, terminal)),
+    ...(outside.length === 0 ? [] : [outsideText(outside)]),
+    ...(hasAlerts
+      ? []
+      : ["alerts.to is not set, so you get no alert if an agent cannot be woken."]),
+  ];
+}
+
+function table(agents: readonly AgentState[], view: When, terminal: Terminal): readonly string[] {
+  const ifWoken = <T>(cell: T): T[] =>
+    agents.some((it) => it.last_woken_at !== null) ? [cell] : [];
+  const rows = agents.map((each) => {
+    const { agent, pane, state, next_ping_at: at, activity, error } = each;
+    return [
+      agent,
+      pane,
+      ...ifWoken(wokenText(each, view)),
+      at === null ? WITHOUT_PING[state] : dueText(at, view),
+      ACTIVITIES[activity] + (error === null ? "" : `: ${error}`),
+    ];
+  });
   const columns: readonly Column[] = [
     { title: "WATCHED AGENT" },
     { title: "PANE", elastic: true, least: 20 },
+    ...ifWoken({ title: "LAST WOKEN" }),
     { title: "NEXT PING" },
     { title: "ACTIVITY", elastic: true, least: 12 },
   ];
   return tableLines(columns, rows, terminal);
+}
+
+function wokenText({ last_woken_at: at, answered }: AgentState, view: When): string {
+  if (at === null) return "never";
+  const outcome = answered === null ? "" : answered ? ", answered" : ", no answer";
+  return `${lasting(at, view)} ago${outcome}`;
+}
+
+function outsideText(outside: AgentReport["outside"]): string {
+  const names = outside.slice(0, MOST_OUTSIDE).map(({ agent, pid }) => `${agent} (PID ${pid})`);
+  const more = outside.length > names.length ? ` and ${outside.length - names.length} more` : "";
+  return `Outside the watched tmux server, and so never woken: ${names.join(", ")}${more}.`;
 }
 
 export function dueText(at: number, view: When): string {

@@ -9,7 +9,10 @@ const STEPS: readonly Step[] = [
 outbox service cron --install`,
   ],
   [
-    "An agent at its limit gets one ping, which types `go on` at the reset. If the agent has answered since, is working or has been replaced, nothing is typed. A limit that does not lift is tried ever more rarely, and raises one alert.",
+    "An agent at its limit gets one ping, which types run.wake_text at the reset. If the agent has answered since, is working or has been replaced, nothing is typed. A limit that does not lift is tried ever more rarely, and raises one alert.",
+  ],
+  [
+    "With run.watch_errors, which the first command sets, an overload or a lost connection gets a ping after five minutes. Any other error raises one alert, and so does a ping that cannot be typed for 15 minutes.",
   ],
   [
     "`outbox status` lists the watched agents with their next pings. `outbox cancel ID` leaves an agent alone until its next limit. To watch only some tmux sessions, name them in the settings:",

@@ -114,7 +114,7 @@ function jsonOf({ metrics, circuits, source, path }: SourceMetrics, status?: Sta
 }
 
 /** Returns the keys of a source for `--json`, besides its metrics. */
-function statusJson({ common, agents }: StatusReport, source: SourceStatus | undefined): object {
+function statusJson({ common, watching }: StatusReport, source: SourceStatus | undefined): object {
   const problems = [...common, ...(source?.problems ?? [])];
   return {
     needs_person: problems.some(needsAttention),
@@ -133,6 +133,6 @@ function statusJson({ common, agents }: StatusReport, source: SourceStatus | und
     })),
     runner: source?.content ? { ...source.content.deliverer, evidence: undefined } : null,
     happened: source?.content?.happened ?? null,
-    agents,
+    agents: watching?.agents,
   };
 }

@@ -75,10 +75,10 @@ function screen(
   terminal: Terminal,
   command: string,
 ): readonly string[] {
-  const agents = facts.agents ? agentLines(facts.agents, facts.view, terminal) : [];
+  const agents = facts.watching ? agentLines(facts.watching, facts.view, terminal) : [];
   if (facts.isFresh) {
     const steps = [headlineOf(facts).join(" "), "", ...fixLines(firstSteps(facts))];
-    return facts.agents ? [...steps, "", ...agents] : steps;
+    return facts.watching ? [...steps, "", ...agents] : steps;
   }
   const { problems } = facts;
   const read = facts.sources.flatMap(({ content }) => content ?? []);
@@ -145,7 +145,7 @@ function deadLines(read: readonly DatabaseState[], terminal: Terminal): readonly
 }
 
 function leftOut(
-  { problems, agents }: StatusReport,
+  { problems, watching }: StatusReport,
   read: readonly DatabaseState[],
   parts: Parts,
   command: string,
@@ -156,7 +156,7 @@ function leftOut(
   const left = [
     urgent > 0 && count(urgent, "more problem"),
     urgent < more.length && "notices",
-    !parts.agents && agents !== undefined && "agents",
+    !parts.agents && watching !== undefined && "agents",
     !parts.metrics && read.length > 0 && "metrics",
     !parts.dead && read.some(({ deadLetters }) => deadLetters.length > 0) && "dead letters",
     !parts.said && problems.some((it) => it.said !== null || breakdownIn(it)) && "errors",

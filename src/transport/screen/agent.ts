@@ -13,10 +13,12 @@ export interface Agent {
   readonly transcript?: Transcript;
   /** Matches the squashed screen at a limit menu whose options are those of any question. */
   readonly limitMenu?: RegExp;
-  /** For a limit menu that Escape does not close. */
-  readonly retry?: {
-    /** The option that resumes the work, with the groups `selected` and `key`. */
-    readonly option: RegExp;
+  /** For a limit menu that Escape does not close. Options have the groups `selected` and `key`. */
+  readonly menu?: {
+    /** The option that resumes the work. */
+    readonly retry: RegExp;
+    /** The option that returns to the prompt, and changes nothing. */
+    readonly stop: RegExp;
     /** Squashed text that shows that the request is gone, so the option only closes the menu. */
     readonly cancelled: RegExp;
   };

@@ -3,6 +3,7 @@ import { sha256 } from "../../platform/hash.ts";
 import type { Agent } from "./agent.ts";
 import { agentNamed, boxOf, recognise } from "./agents.ts";
 import { type Ending, endingOf } from "./ending.ts";
+import { isTransient } from "./error_words.ts";
 import type { Box } from "./input_box.ts";
 import { type Notice, timeIn } from "./limit_words.ts";
 import { historyEnd, isAnswered, latestNotice, promptLabel } from "./notices.ts";
@@ -23,11 +24,26 @@ export interface Conversation {
   readonly error?: string | undefined;
   /** Set if the agent is limited. */
   readonly notice?: Notice;
+  /** Set if it has stopped on another error. An overload or a lost connection is `transient`. */
+  readonly failure?: "transient" | "lasting";
+  /** Whether the user has cancelled the agent's own plan to continue at the reset. */
+  readonly isDeclined?: boolean | undefined;
+  /** The command that resumes its work, if a message would start only one turn. */
+  readonly resumeCommand?: string | undefined;
+  /** Set if a panel is open that Escape closes. It has a notice if it shows a used-up limit. */
+  readonly panel?: { readonly notice?: Notice };
+  /** What the user has typed into the input box, up to the cursor. */
+  readonly draft?: string;
   /** The letters of what the user and the model have said, and of that up to the last answer. */
   readonly said: string;
   readonly answered: string;
   /** For a limited program that marks no turns: the letters of all its output. */
   readonly printed?: string;
+}
+
+/** Whether the agent has stopped in a way that a later ping can end. */
+export function awaitsPing({ notice, failure }: Conversation): boolean {
+  return notice !== undefined || failure === "transient";
 }
 
 /** So many letters tell one place in a conversation from another. */
@@ -41,8 +57,22 @@ export function conversationOn(screen: Screen, program: string): Conversation {
 }
 
 function ofAgent(screen: Screen, agent: Agent, transcript: Transcript): Conversation {
-  const { scrolled, spinner, busyFooter, busyTitle, question, limitBelow } = transcript;
   const box = boxOf(agent, screen);
+  const conversation = ofTurns(screen, agent, transcript, box);
+  if (box !== null) return { ...conversation, draft: draftIn(screen, box) };
+  const rows = transcript.panel?.(screen.rows);
+  if (rows == null) return conversation;
+  const { notice } = limitedBy(rows, { said: "", answered: "" });
+  return { ...conversation, panel: notice.time === null ? {} : { notice } };
+}
+
+function ofTurns(
+  screen: Screen,
+  agent: Agent,
+  transcript: Transcript,
+  box: Box | null,
+): Conversation {
+  const { scrolled, spinner, busyFooter, busyTitle, question, limitBelow } = transcript;
   const isPlain = box === null && recognise(screen, [agent]) === null;
   const view = box ? "ready" : readWithoutBox(screen, agent, "\0", "").state;
   const hasMenu = view === "limit" || view === "question";
@@ -62,7 +92,13 @@ function ofAgent(screen: Screen, agent: Agent, transcript: Transcript): Conversa
     return { ...words, state: "working", activity: "working" };
   if (view === "question" && rest.some((row) => question.test(row)))
     return without(last === "limit" ? "unclear" : "answered", "asking");
-  if (stop?.isLimit) return limitedBy(stop.rows, words);
+  const resumeCommand = stop ? transcript.resumeCommand?.(turns, footer.join()) : undefined;
+  if (stop?.isLimit)
+    return {
+      ...limitedBy(stop.rows, words),
+      isDeclined: transcript.isDeclined?.(rest),
+      resumeCommand,
+    };
   // A full-screen agent has no scrollback in which to find a notice that has been pushed off.
   const below = limitBelow?.(view === "limit" ? rest : footer) ?? [];
   if (below.length > 0 && last !== "model") return limitedBy(below, words);
@@ -71,7 +107,10 @@ function ofAgent(screen: Screen, agent: Agent, transcript: Transcript): Conversa
   if (transcript.suggestsFor?.test(draft) && screen.rows[end - 2] !== "") return without("unclear");
   const state = last === "model" ? "answered" : "unanswered";
   const base = isAtPrompt && last !== null ? ({ ...words, state } as const) : without("unclear");
-  if (stop !== null) return { ...base, activity: "failed", error: stop.rows[0] };
+  if (stop !== null) {
+    const failure = isTransient(stop.rows) ? "transient" : "lasting";
+    return { ...base, ...words, activity: "failed", error: stop.rows[0], failure, resumeCommand };
+  }
   if (busyTitle?.test(screen.title)) return { ...base, activity: "working" };
   if (view === "limit" && isSettled) return { ...base, activity: "asking" };
   const hasEnded = last !== "model" || turns.slice(ending.at).some(({ is }) => is === "done");
@@ -89,7 +128,7 @@ function draftIn({ cells, cursor }: Screen, { top, left }: Box): string {
 
 type Words = Pick<Conversation, "said" | "answered">;
 
-function limitedBy(rows: readonly string[], words: Words): Conversation {
+function limitedBy(rows: readonly string[], words: Words): Conversation & { notice: Notice } {
   const { time, isWait } = timeIn(rows.join("\n"));
   const notice = { time, isWait, mark: markOf(`${words.said}${time}`) };
   return { ...words, state: "limited", activity: "limited", error: rows[0], notice };

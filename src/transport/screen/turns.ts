@@ -80,6 +80,15 @@ export interface Transcript {
   readonly question: RegExp;
   /** Returns the rows of its footer or limit menu that report a limit. */
   readonly limitBelow?: (rows: readonly string[]) => string[];
+  /**
+   * Returns the rows that report a used-up limit in a panel that only informs, and that one Escape
+   * closes. Null if no such panel is open.
+   */
+  readonly panel?: (rows: readonly string[]) => string[] | null;
+  /** Whether the rows below a notice show that the user does not want the work to be resumed. */
+  readonly isDeclined?: (rows: readonly string[]) => boolean;
+  /** Returns the command that resumes what the last error has paused, if a message does not. */
+  readonly resumeCommand?: (turns: readonly Turn[], footer: string) => string | undefined;
 }
 
 export function turnsIn(all: readonly Line[], transcript: Transcript, layout: Layout): Turn[] {

@@ -1,7 +1,8 @@
 /** Finds the process of the agent in a pane, and what its environment says. */
 import type { Zone } from "../../core/clock.ts";
 import { fixedZone, namedZone } from "../../core/time_zones.ts";
-import { holderOf } from "../../platform/host.ts";
+import { sha256 } from "../../platform/hash.ts";
+import { holderOf, hostName, parseHolder, thisBoot } from "../../platform/host.ts";
 import { environmentOf, type Process } from "../../platform/linux.ts";
 import { orNull } from "../../platform/system.ts";
 import { agentNamed } from "../screen/agents.ts";
@@ -13,6 +14,8 @@ export interface AgentProcess {
   readonly program: string;
   /** Tells it from every other process, also from a later one with its ID. */
   readonly holder: string;
+  /** Identifies this boot of its machine, which a new host name does not change. */
+  readonly boot?: string | undefined;
 }
 
 /** Returns the outermost known agent in the foreground of a terminal, or of one within it. */
@@ -26,7 +29,22 @@ export function agentIn(all: readonly Process[], terminal: string): AgentProcess
 }
 
 export function processOf(found: Process): AgentProcess {
-  return { pid: found.pid, program: programName(found), holder: holderOf(found.pid) };
+  const { pid } = found;
+  return { pid, program: programName(found), holder: holderOf(pid), boot: bootMark() };
+}
+
+let boot: string | null | undefined;
+
+function bootMark(): string | undefined {
+  boot ??= thisBoot();
+  return boot === null ? undefined : sha256(boot).slice(0, 12);
+}
+
+/** Returns a stored holder with today's host name, if it is one of this boot of this machine. */
+export function holderToday(holder: string, itsBoot: string | undefined): string {
+  const host = parseHolder(holder)?.host;
+  const isHere = host !== undefined && itsBoot !== undefined && itsBoot === bootMark();
+  return isHere ? hostName() + holder.slice(host.length) : holder;
 }
 
 /** Returns the zone in which a process prints times, with its `TZ`; null if it is ours or unknown. */

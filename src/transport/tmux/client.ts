@@ -1,4 +1,5 @@
 /** Talks to a tmux server. Every call has a timeout and none blocks, so a runner can use it. */
+import { basename } from "node:path";
 import { OutboxError } from "../../core/errors.ts";
 import { hostEntropy } from "../../platform/host.ts";
 import type { Process } from "../../platform/linux.ts";
@@ -20,6 +21,8 @@ const HEADER =
 const HISTORY_ROWS = 300;
 /** tmux refuses a command of more than 16 KiB. */
 const PANES_PER_CALL = 40;
+/** What a client prints if the server does not speak its version of the protocol. */
+const OTHER_VERSION = /server exited|protocol version mismatch|server version is too old/;
 
 interface Result {
   readonly output: string;
@@ -31,7 +34,9 @@ export class Tmux {
   /** Set once a call has timed out. Later calls then fail at once. */
   timeout: OutboxError | null = null;
   private timeoutS: number = TIMEOUT_S.first;
+  private program = "tmux";
   private readonly env: Env;
+  private hasAnswered = false;
   private readonly prefix: string;
 
   /** @param prefix begins each error */
@@ -45,10 +50,33 @@ export class Tmux {
 
   /**
    * Without -u, tmux prints "_" for non-ASCII characters.
-   * @throws OutboxError `no` if tmux is missing or hangs
+   * @throws OutboxError `no` if tmux is missing, hangs, or does not fit the server
    */
-  attempt(words: readonly string[], input?: string): Promise<Result> {
-    return this.spawn("tmux", ["-u", ...words], input);
+  async attempt(words: readonly string[], input?: string): Promise<Result> {
+    const call = (): Promise<Result> => this.spawn(this.program, ["-u", ...words], input);
+    const isRefused = ({ error }: Result): boolean => OTHER_VERSION.test(error ?? "");
+    let result = await call();
+    if (this.hasAnswered) return result;
+    // The first is asked again, because a server that is ending gives the same error.
+    for (const program of isRefused(result) ? this.programs() : []) {
+      this.program = program;
+      result = await call();
+      if (!isRefused(result)) break;
+    }
+    if (isRefused(result))
+      throw this.failure(
+        `${this.programs().join(", ")} cannot reach the tmux server (${result.error}), which may be of another version; add the server's tmux to PATH, or restart the server`,
+      );
+    this.hasAnswered = true;
+    return result;
+  }
+
+  /** Returns each tmux in PATH. */
+  private programs(): string[] {
+    const directories = new Set((this.env["PATH"] ?? "").split(":"));
+    return [...directories]
+      .map((PATH) => find("tmux", { PATH }))
+      .flatMap((found) => (found.kind === "found" ? found.path : []));
   }
 
   /** @throws OutboxError `no`, also if the command fails */
@@ -65,7 +93,7 @@ export class Tmux {
   /** Sets an option of a pane, or unsets it. The pane may have closed. */
   async set(pane: string, option: string, value: string | null): Promise<void> {
     const change = value === null ? ["-u", option] : [option, value];
-    await this.spawn("tmux", ["set-option", "-p", "-t", pane, ...change]);
+    await this.spawn(this.program, ["set-option", "-p", "-t", pane, ...change]);
   }
 
   async capture(pane: string): Promise<Screen> {
@@ -112,7 +140,7 @@ export class Tmux {
     // A hung server keeps the pipes of its client open, so killing the client does not end them.
     const readers = [child.stdout.getReader(), child.stderr.getReader()];
     const timer = setTimeout(() => {
-      this.timeout = this.failure(`${program} did not answer within ${this.timeoutS}s`);
+      this.timeout = this.failure(`${basename(program)} did not answer within ${this.timeoutS}s`);
       child.kill("SIGKILL");
       for (const reader of readers) void reader.cancel();
     }, this.timeoutS * 1_000);

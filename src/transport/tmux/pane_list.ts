@@ -3,8 +3,7 @@ import { terminalProcesses } from "../../platform/linux.ts";
 import { agentIn, type AgentProcess } from "./agent_process.ts";
 import type { Tmux } from "./client.ts";
 
-const NO_SERVER =
-  /no server running|No such file|Connection refused|server exited|no current target/;
+const NO_SERVER = /no server running|No such file|Connection refused|no current target/;
 
 export interface ListedPane {
   readonly tmux: Tmux;
@@ -13,9 +12,10 @@ export interface ListedPane {
   readonly session: string;
   /** Such as `work:0.1`. */
   readonly name: string;
+  readonly terminal: string;
   readonly agent: AgentProcess | null;
-  /** The value of the option that was asked for. */
-  readonly option: string;
+  /** The values of the options that were asked for. */
+  readonly options: readonly string[];
 }
 
 /**
@@ -25,10 +25,11 @@ export interface ListedPane {
  */
 export async function listPanes(
   tmux: Tmux,
-  option: string,
+  options: readonly string[],
   sessions?: readonly string[],
 ): Promise<ListedPane[]> {
-  const format = `#D\t#S\t#{session_group}\t#I.#P\t#{?pane_dead,,#{pane_tty}}\t#{${option}}`;
+  const values = options.map((option) => `\t#{${option}}`).join("");
+  const format = `#D\t#S\t#{session_group}\t#I.#P\t#{?pane_dead,,#{pane_tty}}${values}`;
   const { output, error } = await tmux.attempt(["list-panes", "-a", "-F", format]);
   if (error !== null && !NO_SERVER.test(error)) throw tmux.failure(`tmux: ${error}`);
   const rows = output
@@ -40,8 +41,8 @@ export async function listPanes(
   const hasProc = inProc.some(({ terminal }) => rows.some((row) => row[4] === terminal));
   const processes = hasProc ? inProc : await tmux.listedByPs();
   return Array.from(Map.groupBy(rows, ([id]) => id).values(), ([first = []]) => {
-    const [id = "", session = "", , place, terminal = "", value = ""] = first;
+    const [id = "", session = "", , place, terminal = "", ...own] = first;
     const agent = agentIn(processes, terminal);
-    return { tmux, id, session, name: `${session}:${place}`, agent, option: value };
+    return { tmux, id, session, name: `${session}:${place}`, terminal, agent, options: own };
   });
 }

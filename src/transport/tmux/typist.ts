@@ -113,9 +113,11 @@ export class Typist {
   /** Escape is pressed only once, because a second one opens the history in some agents. */
   private async leaveMenu({ screen: { rows }, agent }: View, mayEndHere: boolean): Promise<View> {
     const dialog = rows.join("\n").split("\n╭").at(-1) ?? "";
-    const menu = this.agent?.retry ?? agentNamed(agent?.program)?.retry;
-    const retry = menu?.option.exec(dialog)?.groups;
-    await this.pane.press(retry?.["selected"] ? "Enter" : (retry?.["key"] ?? "Escape"));
+    const menu = this.agent?.menu ?? agentNamed(agent?.program)?.menu;
+    const retry = menu?.retry.exec(dialog)?.groups;
+    const option = retry ?? menu?.stop.exec(dialog)?.groups;
+    const key = option?.["selected"] ? "Enter" : (option?.["key"] ?? "Escape");
+    await this.pane.press(key);
     this.hasResumed = retry !== undefined && !menu?.cancelled.test(squash(rows.join("")));
     // The menu comes back if a retry meets the limit again, so the first looks prove nothing.
     if (this.hasResumed && mayEndHere) {
@@ -124,7 +126,7 @@ export class Typist {
     }
     const view = await this.until(({ state }, looks) => state !== "limit" && (!retry || looks > 4));
     if (view.state === "limit" && retry === undefined)
-      throw this.pane.failure(`Escape did not close the limit menu: ${view.quote}`);
+      throw this.pane.failure(`${key} did not close the limit menu: ${view.quote}`);
     return view;
   }
 

@@ -11,6 +11,7 @@ import {
   symlinkSync,
   writeFileSync,
 } from "node:fs";
+import { RECOMMENDED_WAKE_TEXT } from "../../../src/core/revival.ts";
 import { readSettings } from "../../../src/settings/load.ts";
 import { fixtureOf } from "../../compatibility/releases.ts";
 import { ODD } from "../odd.ts";
@@ -311,4 +312,40 @@ test.each(["init --tmux", "wake a"])("%s refuses --agent without the rule", asyn
     code: 2,
     stderr: /requires --agents/,
   });
+});
+
+const RECOMMENDED = { watch_agents: true, watch_errors: true, wake_text: RECOMMENDED_WAKE_TEXT };
+
+test.each([
+  [null, RECOMMENDED],
+  ["log: { level: warn }\n", RECOMMENDED],
+  ["run:\r\n    watch_agents: false # not yet\r\n", RECOMMENDED],
+  ["run: { interval: 5s }\n", RECOMMENDED],
+  ["run:\n  watch_errors: false\n  wake_text: hi\n", { watch_errors: false, wake_text: "hi" }],
+])("--watch turns watching on in %j with both further settings", async (before, run) => {
+  using desk = new Desk();
+  if (before !== null) desk.settingsText(before);
+  await desk.runLine("init --agents --watch --add");
+  const { settings } = await readSettings({ env: desk.env(), uid: statSync(desk.home).uid });
+  expect(settings.run).toMatchObject({ watch_agents: true, ...run });
+});
+
+test("settings that watch already are only told of both further settings", async () => {
+  using desk = new Desk();
+  desk.settingsText("run:\n  watch_agents: true\n");
+  for (const flags of ["--watch --add", ""]) {
+    const stdout = await desk.runLine(`init --agents ${flags}`.trim());
+    expect(stdout).toMatch(/recommended too:[^]*run:\n  watch_errors: true\n  wake_text: "Auto/);
+  }
+  expect(readFileSync(desk.settingsFile, "utf8")).not.toMatch(/watch_errors|wake_text/);
+});
+
+test.each([
+  ['""', "is empty"],
+  ['"go\\eon"', "control character"],
+])("the wake text %s is refused", async (text, why) => {
+  using desk = new Desk();
+  desk.settingsText(`run:\n  wake_text: ${text}\n`);
+  const { wrong } = await readSettings({ env: desk.env(), uid: statSync(desk.home).uid });
+  expect(wrong?.message).toContain(why);
 });

@@ -1,7 +1,7 @@
 /** `outbox wake` and `revive --from-pane` on recorded screens. test/system has a real tmux. */
 import { describe, expect, test } from "bun:test";
 import { existsSync, writeFileSync } from "node:fs";
-import { drawn, recorded } from "../../fixtures/tmux/screens.ts";
+import { box, drawn, recorded } from "../../fixtures/tmux/screens.ts";
 import { Stage } from "../../fixtures/tmux/stage.ts";
 import { Workstation } from "../../support/workstation.ts";
 
@@ -88,8 +88,29 @@ describe("typing", () => {
     expect(place.keys).toBe(`${key}go on<Enter>`);
   });
 
-  test("a limit menu without that option gets only Escape", async () => {
-    using place = new Stage(recorded("gemini-limit").replace("Keep trying", "Upgrade    "));
+  test.each([
+    ["the default menu", recorded("gemini-default-limit"), "<2>"],
+    ["a narrow menu", recorded("gemini-menu-narrow"), "<2>"],
+    ["a menu that Escape has met", recorded("gemini-menu-escaped"), "<2>"],
+    [
+      "a menu that offers credits",
+      box(
+        "Usage limit reached for all Pro models.\n\nHow would you like to proceed?\n\n● 1. Use AI Credits - Continue this request (Overage)\n  2. Manage - View balance and purchase more credits\n  3. Switch to gemini-3-flash-preview\n  4. Stop - Abort request",
+      ),
+      "<4>",
+    ],
+  ])("without that option, Stop is chosen by its label in %s", async (_, menu, key) => {
+    const screens = ["gemini-limit-closed", "gemini-pasted-short", "gemini-resumed"].map(recorded);
+    const around = "80 0 20 0\n ▄▄▄\n > task\n";
+    using place = new Stage(menu.startsWith("╭") ? around + menu : menu, ...screens);
+    writeFileSync(place.file("bin/ps"), "#!/bin/sh\necho 7 1 7 S+ staged gemini\n");
+    expect(await place.outbox("wake work")).toMatchObject({ code: 0 });
+    expect(place.keys).toBe(`${key}go on<Enter>`);
+  });
+
+  test("a limit menu with neither option gets only Escape", async () => {
+    const menu = recorded("gemini-limit").replace("Keep trying", "Switch to gemini");
+    using place = new Stage(menu.replace("Stop", "Upgrade to Pro"));
     expect(await place.outbox("wake work")).toMatchObject(failure("Escape did not close"));
     expect(place.keys).toBe("<Escape>");
   });

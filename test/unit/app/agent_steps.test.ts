@@ -42,16 +42,33 @@ const elsewhere = (lateS) => ({
 });
 
 /** A ping is shown as its wait in minutes, and its refusals. */
-function step({ seen = limited("later"), latest = LATEST, ping = PENDING, isGone = false }) {
+function step({
+  seen = limited("later"),
+  latest = LATEST,
+  ping = PENDING,
+  isGone = false,
+  errors = false,
+}) {
   const { ping: next, ...rest } = stepFor(
     timing,
     { seen, latest, isGone },
     ping ?? undefined,
     "here",
+    errors,
   );
   return { ...rest, ping: next && [(next.dueAt - NOW) / 60, next.limit.refusals] };
 }
 const again = (minutes, refusals) => ({ ping: [minutes, refusals], isFollowUp: true });
+const failed = (failure, more = {}) => showing("unanswered", { said: "abc", failure, ...more });
+const declined = limited("later", { isDeclined: true });
+const panel = showing("unclear", {
+  activity: "unknown",
+  said: "",
+  answered: "",
+  panel: limited("later").conversation,
+});
+const behindPanel = { ...LATEST, limit: limitOf(panel, timing.read("later")) };
+const SENT = row({ status: "delivered", attempt: 1 });
 const over = (withdraws) => ({ withdraws, ends: "over" });
 
 test.each([
@@ -108,6 +125,46 @@ test.each([
   ["a ping that wake cancelled", { ping: cancelledBy("outbox wake") }, again(120, 0)],
   ["a ping in another database", elsewhere(599), { elsewhereAt: NOW - 599 }],
   ["that ping after ten minutes", elsewhere(600), again(120, 0)],
+  ["an overload", { latest: null, seen: failed("transient") }, {}],
+  [
+    "that with watch_errors",
+    { latest: null, seen: failed("transient"), errors: true },
+    { ping: [5, 0] },
+  ],
+  ["a lost login", { latest: null, seen: failed("lasting"), errors: true }, {}],
+  ["a ping that meets an overload", { ping: SENT, seen: failed("transient") }, again(5, 1)],
+  ["a ping that meets a lost login", { ping: SENT, seen: failed("lasting") }, {}],
+  [
+    "an answer and an overload",
+    { ping: SENT, seen: failed("transient", ANSWER) },
+    over("answered"),
+  ],
+  [
+    "those with watch_errors",
+    { ping: SENT, seen: failed("transient", ANSWER), errors: true },
+    { ...over("answered"), ping: [5, 0] },
+  ],
+  ["a full panel", { latest: null, seen: panel }, { ping: [120, 0] }],
+  ["a full panel above a pending ping", { seen: panel }, {}],
+  ["a limit behind it", { latest: behindPanel }, {}],
+  ["an answer behind it", { latest: behindPanel, seen: showing("answered") }, over("answered")],
+  ["a declined continue", { seen: declined }, { withdraws: "declined", ends: "cancelled" }],
+  [
+    "that at the first look",
+    { seen: declined, latest: null },
+    { ping: [120, 0], isDeclined: true },
+  ],
+  [
+    "that and a second refusal",
+    { ping: cancelledBy("outbox wake"), latest: { ...LATEST, ended: "cancelled" } },
+    { ends: "cancelled" },
+  ],
+  ["that and a retry", { seen: declined, latest: { ...LATEST, ended: "cancelled" } }, {}],
+  [
+    "that and --from-pane",
+    { seen: declined, latest: { ...LATEST, limit: { ...limit, isWanted: true } } },
+    {},
+  ],
 ])("the watcher's step for %s", (_, facts, expected) => {
   expect(step(facts)).toEqual(expected);
 });
@@ -120,6 +177,22 @@ test.each([
 ])("with the time %p, refusals give waits of %j minutes", (time, minutes) => {
   const wait = (refusals) => (nextPing(timing, limited(time), null, refusals).dueAt - NOW) / 60;
   expect([0, 1, 2, 5, 9].map(wait)).toEqual(minutes);
+});
+
+test.each([
+  [60, "today", NOW, 5],
+  [61, "today", NOW, 24 * 60 - 61],
+  [180, "today", NOW, 21 * 60],
+  [180, "today", NOW - 121 * 60, 5],
+  [180, "today", undefined, 5],
+  [180, "dated", NOW, 5],
+])("%d minutes after a reset (%s), a refusal at %p waits %d minutes", (late, form, at, minutes) => {
+  const read = (_, lateS) => {
+    const aheadS = lateS > 0 ? 0 : (form === "dated" ? 365 : 1) * 86_400;
+    return { epochS: NOW - late * 60 + aheadS, slackS: 0 };
+  };
+  const { dueAt } = nextPing({ now: NOW, read }, limited("past"), null, 1, at);
+  expect((dueAt - NOW) / 60).toBe(minutes);
 });
 
 function seenOn(name: string) {
@@ -138,6 +211,7 @@ test.each([
 test.each([
   ["claude-default-limit", true],
   ["claude-working", false],
+  ["claude-default-400", false],
 ])("that a ping after a 429 has not helped on %s is %p", (name, isLimited) => {
   const before = seenOn("claude-default-429");
   const typed = { text: "do work", isTaken: true, screen: before.screen };

@@ -1,6 +1,7 @@
 /** All that outbox knows of Claude Code. */
 import type { Agent } from "../agent.ts";
 import { hasRule, isRule, type Profile } from "../input_box.ts";
+import { squash } from "../screen.ts";
 import { type Place, rowsOf, type Sort, type Transcript, wordsAt } from "../turns.ts";
 
 const PROFILE: Profile = {
@@ -98,6 +99,27 @@ function asMessage({ line, layout, ahead }: Place): Sort {
   return isQueued ? "queued" : "user";
 }
 
+const TABS = /^ +(?:Settings:? +)?Status +Config +Usage\b/;
+/** In the tab Config, Escape may do more than close the panel. */
+const INFORMS = /% used|Total duration|Session ID:|Active days:/;
+
+/** A dialog begins with a rule too, so no other rule may follow that of the panel. */
+function usagePanel(rows: readonly string[]): string[] | null {
+  const top = rows.findLastIndex((row) => /^─{3}|▔/.test(row));
+  const text = rows.slice(top + 2).join("\n");
+  if (top === -1 || !TABS.test(rows[top + 1] ?? "") || !INFORMS.test(text)) return null;
+  const bar = text.split("\n\n").find((paragraph) => /\b100% used/.test(paragraph));
+  return bar?.split("\n") ?? [];
+}
+
+/** An update or a crash cancels the automatic continue too, which says nothing about the user. */
+function isDeclined(rows: readonly string[]): boolean {
+  const news = squash(rows.join("")).match(
+    /Automaticcontinuecancelled(?!·ClaudeCode)|[Cc]ontinu(?:e|ing)automatically/g,
+  );
+  return news?.at(-1)?.startsWith("Automatic") === true;
+}
+
 const TRANSCRIPT: Transcript = {
   isBanner: (row) => BANNER.test(row),
   beginnings: [
@@ -141,6 +163,8 @@ const TRANSCRIPT: Transcript = {
           row.replace(/^[ ⚠❯]*(?:\d\. )?/, "").replace("automatically at", "resets"),
         );
   },
+  panel: usagePanel,
+  isDeclined,
 };
 
 export const CLAUDE: Agent = {

@@ -1,7 +1,7 @@
 /** All that outbox knows of Codex. */
 import type { Agent } from "../agent.ts";
 import { boxBehindPrompt, isBlank, type Profile } from "../input_box.ts";
-import { type Place, type Sort, type Transcript, wordsAt } from "../turns.ts";
+import { type Place, type Sort, type Transcript, type Turn, wordsAt } from "../turns.ts";
 
 /** Codex scatters twinkling dots over its box. */
 function withoutDots(text: string): string {
@@ -70,6 +70,21 @@ function mayBeReport(text: string): boolean {
   return paragraph.startsWith("•") && !/\?$/m.test(paragraph);
 }
 
+/**
+ * The footer keeps its remark until the goal is resumed, so the user may have left the goal since.
+ * The model can stall a goal too, so a stalled one counts only if no message led to the error.
+ */
+function resumeCommand(turns: readonly Turn[], footer: string): string | undefined {
+  const remark = /Goal (hit usage|stalled)/.exec(footer)?.[1];
+  const start = turns.findLastIndex(({ lines }) => lines[0]?.text.startsWith("• Goal active"));
+  const sorts = turns.slice(start + 1).map(({ is }) => is);
+  const stop = sorts.findIndex((is) => is === "error" || is === "complaint");
+  const request = sorts.slice(sorts.lastIndexOf("done", stop) + 1, stop);
+  const isLeft =
+    sorts.includes("done", stop) || (remark === "stalled" && request.includes("queued"));
+  return remark === undefined || isLeft ? undefined : "/goal resume";
+}
+
 const TRANSCRIPT: Transcript = {
   // The result of /status begins like the banner, and a pinned message may hide that command.
   isBanner: (row, y, rows) =>
@@ -115,6 +130,7 @@ const TRANSCRIPT: Transcript = {
   busyTitle: /^[\u2801-\u28ff] /,
   scrolled: /↓ .{0,20}to bottom|new messages? .{0,20}↓/i,
   question: /^[ ›]*\d\. (?:Yes\b|Allow\b|Trust )|to submit (?:answer|all)/,
+  resumeCommand,
 };
 
 export const CODEX: Agent = {

@@ -60,8 +60,10 @@ export const GEMINI: Agent = {
   files: /\/@google\/gemini-cli\/(?:bundle\/gemini|dist\/index)\.js$/,
   profile: PROFILE,
   transcript: TRANSCRIPT,
-  retry: {
-    option: /^(?:│ )?(?<selected>●|\(checked\))? *(?<key>\d)\. Keep trying *(?:│|$)/m,
+  limitMenu: /experiencinghighdemand.{0,200}1\.Keeptrying.{0,80}\d\.Stop$/,
+  menu: {
+    retry: /^(?:│ )?(?<selected>●|\(checked\))? *(?<key>\d)\. Keep trying *(?:│|$)/m,
+    stop: /^(?:│ )?(?<selected>●|\(checked\))? *(?<key>\d)\. Stop(?: - Abort request)? *(?:│|$)/m,
     cancelled: /Requestcancelled\.Usagelimit/,
   },
 };

@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import { recognise } from "../../../../src/transport/screen/agents.ts";
 import { conversationOn } from "../../../../src/transport/screen/conversation.ts";
+import { isTransient } from "../../../../src/transport/screen/error_words.ts";
 import { namesLimit } from "../../../../src/transport/screen/limit_words.ts";
 import { readScreen } from "../../../../src/transport/screen/reading.ts";
 import { parseScreen } from "../../../../src/transport/screen/screen.ts";
@@ -173,4 +174,93 @@ test.each([
   ["Disk quota exceeded", false],
 ])("that the error %j is a limit is %p", (text, isLimit) => {
   expect(namesLimit(text.split("\n"))).toBe(isLimit);
+});
+
+test.each(ACTIVITIES.failed.split(/\s+/))("no ping would get %s past its error", (name) => {
+  expect(read(name).failure).toBe("lasting");
+});
+
+test.each(
+  `claude-503 claude-limit-then-529 claude-offline claude-older-offline codex-500 codex-503
+  codex-goal-529 gemini-busy-menu gemini-busy-stopped gemini-offline`.split(/\s+/),
+)("the error on %s is transient", (name) => {
+  expect(read(name)).toMatchObject({ activity: "failed", failure: "transient" });
+});
+
+test("Codex is still working while it waits for the network", () => {
+  expect(read("codex-offline").activity).toBe("working");
+});
+
+test.each([
+  ["API Error: 500 Oops", true],
+  ["API Error: 408 Oops", true],
+  ["API Error: Connection dropped (ECONN\nRESET)", true],
+  ["exceeded retry limit, last status: 502", true],
+  ['[API Error: {"error":{"code":503}}]', true],
+  ["stream disconnected before completion", true],
+  ["Request timed out", true],
+  ["API Error: 400 max_tokens: 500 is too small", false],
+  ["unexpected status 401 Unauthorized: connection refused by policy", false],
+  ["Please run /login · API Error: 403", false],
+  ["prompt is too long: 503 tokens over, url: http://localhost:500", false],
+  ["Oops.", false],
+])("that the error %j is transient is %p", (text, expected) => {
+  expect(isTransient(text.split("\n"))).toBe(expected);
+});
+
+test.each([
+  ["claude-usage-full", "resets 8:01pm (UTC)"],
+  ["claude-usage-full-narrow", "resets 8:01pm (UTC)"],
+  ["claude-usage-fine", "no limit"],
+  ["claude-older-usage-full", "no limit"],
+  ["claude-older-usage-full-narrow", "no limit"],
+  ["claude-stats", "no limit"],
+  ["claude-status", "no limit"],
+  ["claude-config", undefined],
+  ["claude-config-list", undefined],
+  ["claude-older-config", undefined],
+  ["claude-usage-closed", undefined],
+  ["claude-permission", undefined],
+  ["claude-model", undefined],
+])("the panel that may be closed on %s shows %p", (name, shown) => {
+  const { panel } = read(name);
+  expect(panel && (panel.notice?.time ?? "no limit")).toBe(shown);
+});
+
+test("a panel with 99% names no limit", () => {
+  expect(read("claude", edited("claude-usage-full", "100%", "99%")).panel).toEqual({});
+});
+
+test("only the user's latest choice declines the automatic continue", () => {
+  const hint = "/rate-limit-options to wait again";
+  const screens = [
+    recorded("claude-continue-cancelled"),
+    recorded("claude-auto-wait-again"),
+    edited("claude-continue-cancelled", hint, "Claude Code relaunched during the wait"),
+    edited(
+      "claude-continue-cancelled",
+      hint,
+      "\n∷ Usage limit reached · set to continue automatically",
+    ),
+  ];
+  expect(screens.map((it) => read("claude", it).isDeclined)).toEqual([true, false, false, false]);
+});
+
+test.each([
+  ["codex-goal-limit", true],
+  ["codex-goal-limit-narrow", true],
+  ["codex-goal-resumed-refused", true],
+  ["codex-goal-resumed-limit", true],
+  ["codex-limit-goal-edited", true],
+  ["codex-goal-529", true],
+  ["codex-goal-left-limit", false],
+  ["codex-goal-paused", false],
+  ["codex-limit", false],
+])("that a ping resumes the goal on %s is %p", (name, resumes) => {
+  expect(read(name).resumeCommand).toBe(resumes ? "/goal resume" : undefined);
+});
+
+test("a stalled goal stays stalled if a message has met the error", () => {
+  const captured = edited("codex-default-400", "for shortcuts", "Goal stalled (/goal resume)");
+  expect(read("codex", captured)).toMatchObject({ activity: "failed", resumeCommand: undefined });
 });

@@ -1,0 +1,92 @@
+/** Decides whether an agent is stranded: it has stopped, and outbox cannot resume it. Pure. */
+import type { StrandedAgent } from "../../core/alert.ts";
+import type { Transition } from "../../core/dispatch.ts";
+import { parseOrText } from "../../core/json.ts";
+import { firstLine } from "../../core/text.ts";
+import type { Found } from "../../store/view.ts";
+import { agentNamed } from "../../transport/screen/agents.ts";
+import { sumOf } from "../../transport/screen/reading.ts";
+import { progressSince } from "./limits.ts";
+import { isOpen, type Sighting } from "./pane_record.ts";
+import type { Step } from "./steps.ts";
+import type { Watched } from "./watch.ts";
+
+/** How long a ping may fail for one reason. The limits are in docs/reference/limits.md#agents. */
+const STRANDED_S = 15 * 60;
+
+type Facts = Pick<Watched, "name" | "seen" | "latest" | "sighting">;
+
+export interface Finding {
+  readonly stranded: StrandedAgent | null;
+  /** What the next look needs to know. */
+  readonly sighting: Sighting | null;
+}
+
+/** @param found the pane's latest ping, as it was before this step */
+export function findingFor(pane: Facts, found: Found | null, step: Step, now: number): Finding {
+  const { name, seen, latest } = pane;
+  const agent = agentNamed(seen?.agent.program)?.name ?? "The agent";
+  const isUnfinished = found?.row.status === "pending" || found?.row.status === "delivering";
+  const ping = isUnfinished && isOpen(latest) && step.withdraws === undefined ? found : null;
+  const { failure, error = "" } = seen?.conversation ?? {};
+  const isSeenTo = ping !== null || step.ping || step.elsewhereAt || step.ends === "cancelled";
+  if (failure === "lasting" || (failure === "transient" && !isSeenTo)) {
+    const reason = `it has stopped on an error: ${firstLine(error)}`;
+    return { stranded: { pane: name, agent, reason }, sighting: null };
+  }
+  const sighting = ping && sightingOf(pane, ping, now);
+  const reason = ping && sighting && !isWithUser(pane, now) && blockerOf(ping, sighting, now);
+  return { stranded: reason ? { pane: name, agent, reason, ping: ping.row } : null, sighting };
+}
+
+/** Returns null until the ping has been due. */
+function sightingOf({ seen, sighting }: Facts, { row }: Found, now: number): Sighting | null {
+  const before = sighting?.ping === row.id ? sighting : null;
+  const dueAt = Math.max(row.next_attempt_at, row.open_until ?? 0, row.paced_until ?? 0);
+  const isDue = row.status === "pending" && row.held_by === null && dueAt <= now;
+  if (before === null && row.attempt === 0 && !isDue) return null;
+  const input = sumOf(`${seen?.conversation.said} ${seen?.conversation.draft ?? ""}`);
+  const overdue = before?.overdue?.dueAt === dueAt ? before.overdue : { dueAt, seenAt: now };
+  return {
+    ping: row.id,
+    input,
+    typedAt: before === null || before.input === input ? before?.typedAt : now,
+    overdue: isDue ? overdue : undefined,
+  };
+}
+
+/** Whether the agent works, asks a question, or has been cleared or interrupted by its user. */
+function isWithUser({ seen, latest }: Facts, now: number): boolean {
+  if (seen === null || latest === null) return false;
+  const { activity } = seen.conversation;
+  if (activity === "idle") return progressSince(latest.limit, seen, now) !== "waiting";
+  return activity === "asking" || activity === "working";
+}
+
+/** Says what has kept a ping from its agent for too long; null if nothing has. */
+function blockerOf(
+  { row, history }: Found,
+  { typedAt = 0, overdue }: Sighting,
+  now: number,
+): string | null {
+  if (row.held_by !== null) return null;
+  if (overdue && now - overdue.seenAt >= STRANDED_S) return "its ping is due, but is not attempted";
+  const failures = history.filter(({ previous_status }) => previous_status === "delivering");
+  const last = failures.at(-1);
+  if (last === undefined) return null;
+  const first = failures[failures.findLastIndex((it) => causeOf(it) !== causeOf(last)) + 1] ?? last;
+  // After a sleep of the machine, only the next attempt shows whether the ping still fails.
+  const until = overdue || row.status === "delivering" ? last.created_at : now;
+  if (until - Math.max(first.created_at, typedAt) < STRANDED_S) return null;
+  return `its ping fails: ${withoutQuote(row.last_error ?? last.reason_summary)}`;
+}
+
+function causeOf({ metadata }: Transition): string {
+  const { exit, signal, head }: Record<string, unknown> = Object(parseOrText(metadata));
+  return JSON.stringify([exit, signal, head]);
+}
+
+/** `wake` quotes the screen, which may show a draft, behind a colon or in brackets. */
+function withoutQuote(error: string): string {
+  return /\btmux \S+: ([^:(\n]*[^:(\s])/.exec(error)?.[1] ?? firstLine(error);
+}

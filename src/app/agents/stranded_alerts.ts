@@ -1,0 +1,61 @@
+/** Raises one alert for all agents that have become stranded since the last one. */
+import { ALERT_KIND, type StrandedAgent, strandedAlertOf } from "../../core/alert.ts";
+import { attemptLimitFor } from "../../settings/settings.ts";
+import { markOf } from "../../transport/screen/conversation.ts";
+import { hasAnsweredSince } from "./limits.ts";
+import { type Alerted, record } from "./pane_record.ts";
+import type { Pings } from "./pings.ts";
+import type { Watched } from "./watch.ts";
+
+/** The least time between two such alerts. */
+const GAP_S = 300;
+/** The notice that has the time of the last one. */
+const TOPIC = "stranded agents";
+/** An alert with more agents could exceed the size of a message. The next one names the others. */
+const MOST_AGENTS = 100;
+
+export interface StrandedPane {
+  readonly pane: Watched;
+  readonly stranded: StrandedAgent;
+}
+
+/** Each ping is reported once, and so are all errors of an agent until it answers. */
+export function isNews({ pane: { alerted, seen }, stranded: { ping } }: StrandedPane): boolean {
+  if (ping !== undefined) return alerted?.ping !== ping.id;
+  const error = alerted?.error;
+  if (error === undefined || seen === null) return true;
+  return error.pid !== seen.agent.pid || hasAnsweredSince(error.answered, seen.conversation);
+}
+
+/** An idle agent has got over its error, also if the answer has left the screen or been cleared. */
+export async function forgetPastError(pane: Watched): Promise<void> {
+  const { alerted, seen } = pane;
+  if (alerted?.error !== undefined && seen?.conversation.activity === "idle")
+    await record(pane, "alerted", { ping: alerted.ping });
+}
+
+/** Does nothing if the last alert is too recent, so a later look finds the same agents again. */
+export async function alertOfStranded(
+  { store, database, settings }: Pings,
+  news: readonly StrandedPane[],
+  to: string,
+  now: number,
+): Promise<void> {
+  const named = news.slice(0, MOST_AGENTS);
+  const [first, ...others] = named.map(({ stranded }) => stranded);
+  const lastAt = Number((await store.notices(TOPIC)).get(TOPIC) ?? 0);
+  if (first === undefined || Math.abs(now - lastAt) < GAP_S) return;
+  const options = { to, naming: database.naming, ...attemptLimitFor(settings, ALERT_KIND) };
+  // Of two runners that look at once, only one creates the alert.
+  const key = String(Math.floor(now / GAP_S));
+  const [answer] = await store.enqueue([strandedAlertOf([first, ...others], key, options)]);
+  if (answer?.outcome !== "created") return;
+  for (const each of named) await record(each.pane, "alerted", alertedOf(each));
+  await store.beginNotice(TOPIC, String(now));
+}
+
+function alertedOf({ pane: { alerted, seen }, stranded: { ping } }: StrandedPane): Alerted {
+  if (ping !== undefined || seen === null) return { ...alerted, ping: ping?.id };
+  const error = { pid: seen.agent.pid, answered: markOf(seen.conversation.answered) };
+  return { ...alerted, error };
+}

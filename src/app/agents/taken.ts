@@ -1,0 +1,27 @@
+/** Keeps track of when an agent last took a ping, and whether it then answered. */
+import { type Conversation, markOf } from "../../transport/screen/conversation.ts";
+import { nullIfRefused } from "../../transport/tmux/client.ts";
+import type { Pane, Seen } from "../../transport/tmux/pane.ts";
+import { hasAnsweredSince } from "./limits.ts";
+import { record, type Taken } from "./pane_record.ts";
+
+/** The ping has been typed by now, so a failure of tmux must not fail its attempt. */
+export async function recordTaken(
+  pane: Pane,
+  at: number,
+  before: Conversation,
+  after: Seen,
+): Promise<void> {
+  const taken = { pid: after.agent.pid, at: Math.floor(at), answered: markOf(before.answered) };
+  await record(pane, "taken", withOutcome(taken, after)).catch(nullIfRefused);
+}
+
+/** The first answer or error after the ping decides. Returns null if another process took it. */
+export function withOutcome(taken: Taken | null, { agent, conversation }: Seen): Taken | null {
+  if (taken?.pid !== agent.pid) return null;
+  if (taken.hasAnswered !== undefined) return taken;
+  const { state, activity } = conversation;
+  if (hasAnsweredSince(taken.answered, conversation)) return { ...taken, hasAnswered: true };
+  if (activity === "limited" || activity === "failed") return { ...taken, hasAnswered: false };
+  return state === "answered" ? { ...taken, hasAnswered: true } : taken;
+}

@@ -1,0 +1,260 @@
+/** A stand-in agent in a real tmux is resumed, or its user is told. */
+import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { RECOMMENDED_WAKE_TEXT } from "../../src/core/revival.ts";
+import { quoted } from "../../src/core/text.ts";
+import { Tmux } from "../../src/transport/tmux/client.ts";
+import { agentsOutside } from "../../src/transport/tmux/outside.ts";
+import { CRONTAB } from "../docs/reader.ts";
+import { freshSchema } from "../fixtures/postgres/database.ts";
+import { inHours, notice, QUESTION, WatchedDesk } from "../fixtures/tmux/watched_desk.ts";
+import { until } from "../support/workstation.ts";
+
+setDefaultTimeout(180_000);
+
+const error = (words: string) => `\n\u001b[31m∷ API Error: ${words}\u001b[0m`;
+const OVERLOADED = `❯ work\n${error("529 Overloaded")}`;
+const LOGGED_OUT = `❯ work\n${error("401 OAuth token has expired")}`;
+
+const alertsOf = (desk: WatchedDesk) =>
+  desk
+    .run("outbox ls --kind dead_letter --json 2> /dev/null")
+    .split("\n")
+    .filter(Boolean)
+    .map((line) => JSON.parse(desk.run(`outbox show ${JSON.parse(line).seq} --json`)))
+    .toSorted((a, b) => a.seq - b.seq)
+    .map(({ payload }) => JSON.parse(payload).body);
+const agentOf = (desk: WatchedDesk) => JSON.parse(desk.run("outbox status --json")).agents[0];
+const minutesToPings = (desk: WatchedDesk) =>
+  desk.pings("--status pending").map((it) => Math.round((it.next_attempt_at - it.created_at) / 60));
+
+describe.each(["sqlite", "postgres"])("on %s", (engine) => {
+  async function deskOn(stack: AsyncDisposableStack): Promise<WatchedDesk> {
+    const desk = stack.use(new WatchedDesk().withRecommended());
+    if (engine === "postgres")
+      desk.edit("# database: ", `database: ${stack.use(await freshSchema()).address} # `);
+    return desk;
+  }
+
+  test("an overload gets pings with the wake text, and one alert if it lasts", async () => {
+    await using stack = new AsyncDisposableStack();
+    const desk = await deskOn(stack);
+    await desk.start(OVERLOADED);
+    desk.run("tmux resize-window -t work -x 120");
+    desk.write("~/work.reply", error("529 Overloaded"));
+    desk.tick();
+    expect([minutesToPings(desk), agentOf(desk).last_woken_at]).toEqual([[5], null]);
+    for (const minutes of [5, 10, 20]) {
+      desk.sendNow();
+      expect([minutesToPings(desk), agentOf(desk).answered]).toEqual([[minutes], false]);
+    }
+    expect(alertsOf(desk)).toMatchObject([
+      { text: expect.stringContaining("still stops on an error") },
+    ]);
+    desk.write("~/work.reply", QUESTION);
+    desk.sendNow();
+    desk.tick();
+    expect(desk.read("work")).toBe(`${RECOMMENDED_WAKE_TEXT}\r`.repeat(4));
+    expect(desk.run("outbox status")).toMatch(/^All is well[^]*work:0.0 +\S+ ago, answered +none/);
+  });
+
+  test("one alert names all newly stranded agents, at most every five minutes", async () => {
+    await using stack = new AsyncDisposableStack();
+    const desk = await deskOn(stack);
+    for (const name of ["a", "b"]) await desk.start(LOGGED_OUT, name);
+    expect(desk.run("for n in 1 2 3; do outbox run --once || echo failed & done; wait")).toBe("");
+    await desk.start(LOGGED_OUT, "c");
+    await desk.say(`${LOGGED_OUT}\n\n${LOGGED_OUT}`, "a");
+    await desk.tickAfter(200);
+    expect(alertsOf(desk)).toHaveLength(1);
+    await desk.tickAfter(301);
+    await desk.say(`${LOGGED_OUT}\n\n❯ again${QUESTION}\n\n${LOGGED_OUT}`, "b");
+    for (const seconds of [900, 1_800]) await desk.tickAfter(seconds);
+    const alerts = alertsOf(desk);
+    expect(alerts.map(({ text }) => text.match(/\w(?=:0\.0)/g).join())).toEqual(["a,b", "c", "b"]);
+    expect(alerts[0]).toMatchObject({
+      reason: "stranded",
+      text: expect.stringMatching(/^Claude Code in a:0.0 is stranded: .* 401 OAuth token has/),
+    });
+    expect(desk.pings()).toEqual([]);
+    expect(desk.run("outbox status --check", 1).match(/is stranded/g)).toHaveLength(3);
+  });
+
+  test("a forgotten draft raises one alert after 15 minutes, which does not quote it", async () => {
+    await using stack = new AsyncDisposableStack();
+    const desk = await deskOn(stack);
+    await desk.start();
+    desk.tick();
+    desk.run("tmux send-keys -t work secret");
+    desk.sendNow();
+    desk.run("outbox hold --kind revival_ping");
+    await desk.tickAfter(1_000);
+    desk.run("outbox resume --all");
+    await desk.tickAfter(800);
+    expect(alertsOf(desk)).toEqual([]);
+    // The clock of a server does not move, so there the attempt is overdue.
+    for (const seconds of [1_000, 1_001, 1_002, 2_000, 2_001, 3_000]) await desk.tickAfter(seconds);
+    expect(alertsOf(desk)).toMatchObject([{ reason: "stranded", ref: "1" }]);
+    expect(JSON.stringify(alertsOf(desk))).not.toContain("secret");
+    expect(desk.read("work")).toBe("secret");
+  });
+});
+
+test("without the settings, status shows stranded agents, but nothing else changes", async () => {
+  using desk = new WatchedDesk();
+  await desk.start(LOGGED_OUT, "a");
+  await desk.start(OVERLOADED, "b");
+  desk.tick();
+  const screen = desk.run("outbox status");
+  expect(screen).toStartWith("Some agents are stranded.");
+  expect(screen.match(/\w(?=:0.0 is stranded)/g)).toEqual(["a", "b"]);
+  expect(desk.run("outbox status --check; outbox ls --json 2> /dev/null")).toBe("");
+  expect(JSON.parse(desk.run("outbox status --json")).needs_person).toBe(false);
+});
+
+test("a ping that meets an overload gets a follow-up without the settings", async () => {
+  using desk = new WatchedDesk();
+  await desk.start();
+  desk.write("~/work.reply", error("Connection refused (ECONNREFUSED)"));
+  desk.tick();
+  desk.sendNow();
+  expect([desk.read("work"), minutesToPings(desk)]).toEqual(["go on\r", [5]]);
+});
+
+test("a refusal that repeats a time of three hours ago means tomorrow", async () => {
+  using desk = new WatchedDesk();
+  const reset = inHours(21);
+  desk.write("~/work.reply", notice(reset));
+  await desk.start(`❯ work\n${notice(reset)}`);
+  await until(() => (desk.tick(), desk.read("work") !== ""));
+  desk.tick();
+  expect([desk.read("work"), desk.dueTimes()]).toEqual(["go on\r", [reset + 60]]);
+});
+
+test("a text of its own and a ping by hand do not get the wake text", async () => {
+  using desk = new WatchedDesk().withRecommended();
+  await desk.start();
+  desk.write("~/work.reply", QUESTION);
+  desk.run("outbox revive work --from-pane --text mail");
+  desk.sendNow();
+  desk.run("outbox revive work --reset-epoch now; outbox run --once");
+  expect(desk.read("work")).toBe("mail\rgo on\r");
+});
+
+describe("a cancelled automatic continue", () => {
+  const CANCELLED = "\n\n∷ Automatic continue cancelled · /rate-limit-options to wait again";
+
+  test.each(["before", "after"])(
+    "%s the first look cancels the ping, until you retry it",
+    async (when) => {
+      using desk = new WatchedDesk();
+      await desk.start();
+      if (when === "after") desk.tick();
+      await desk.say(desk.limited + CANCELLED);
+      desk.tick();
+      desk.tick();
+      expect([desk.dueTimes(), agentOf(desk).state]).toEqual([[], "cancelled"]);
+      desk.write("~/work.reply", QUESTION);
+      desk.run("outbox retry 1; outbox run --once");
+      expect(desk.read("work")).toBe("go on\r");
+    },
+  );
+
+  test("stops a ping that no watcher looks after, but not one that you ask for afterwards", async () => {
+    using desk = new WatchedDesk("--agents");
+    for (const name of ["early", "late"]) await desk.start(desk.limited, name);
+    desk.run("outbox revive early --from-pane");
+    for (const name of ["early", "late"]) await desk.say(desk.limited + CANCELLED, name);
+    desk.run("outbox revive late --from-pane");
+    desk.sendNow();
+    expect([desk.read("early"), desk.read("late")]).toEqual(["", "go on\r"]);
+  });
+});
+
+test("an agent stays the same under a new host name", async () => {
+  using desk = new WatchedDesk();
+  for (const name of ["cancelled", "due", "ended"]) await desk.start(desk.limited, name);
+  desk.tick();
+  desk.run("outbox cancel 1; tmux kill-session -t ended");
+  desk.write("~/due.reply", QUESTION);
+  const renamed = (script: string) => desk.run(`unshare --uts sh -ec 'hostname cafe; ${script}'`);
+  renamed("outbox run --once");
+  expect(desk.pings()).toHaveLength(3);
+  renamed("outbox retry 2 3; outbox run --once");
+  expect(desk.pings().map(({ status }) => status)).toEqual(["expired", "delivered", "expired"]);
+  expect([desk.read("cancelled"), desk.read("due")]).toEqual(["", "go on\r"]);
+});
+
+describe("with two versions of tmux", () => {
+  /** What tmux 3.5a prints beside a server of 3.6a. */
+  const OTHER = "#!/bin/sh\necho server exited unexpectedly >&2; exit 1\n";
+
+  test.each([
+    ["reaches another server", "#!/bin/sh\necho no server running on /tmp/other >&2; exit 1\n"],
+    ["does not fit the server", OTHER],
+  ])("the one that init saw is preferred to one that %s", async (_, script) => {
+    using desk = new WatchedDesk();
+    await desk.start();
+    desk.write("~/cron/tmux", script);
+    const tick = "PATH=~/cron:$PATH outbox run --once";
+    expect(desk.run(`${tick}; outbox retry 1 > /dev/null; ${tick}`)).toBe("");
+    expect(desk.read("work")).toBe("go on\r");
+  });
+
+  test("another one takes over if the one that init saw does not fit the server", async () => {
+    using desk = new WatchedDesk("--agents --watch", "ps");
+    await desk.start();
+    desk.write("~/bin/tmux", OTHER);
+    using _ = { [Symbol.dispose]: () => void desk.run("rm ~/bin/tmux") };
+    desk.tick();
+    desk.sendNow();
+    expect(desk.read("work")).toBe("go on\r");
+  });
+
+  test("a server that none of them fits is reported", () => {
+    using desk = new WatchedDesk("--agents --watch", "ps");
+    desk.write("~/bin/tmux", OTHER);
+    desk.run("ln -s /bin/sh ~/bin/sh");
+    const alone = "outbox=$(command -v outbox); PATH=~/bin $outbox";
+    expect(desk.run(`${alone} run --once`)).toContain("server exited unexpectedly");
+    expect(desk.run(`${alone} status --check`, 1)).toMatch(/Cannot watch .* another version/);
+  });
+});
+
+test("init and status name interactive agents outside the server", async () => {
+  using desk = new WatchedDesk();
+  await desk.start();
+  desk.write("~/batch/claude", "setInterval(() => {}, 1000); console.log('working');");
+  const other = "tmux -L other -f /dev/null new -d -P -F '#{pane_pid}'";
+  const [outside, batch] = [desk.command("away"), `exec ${process.execPath} ~/batch/claude`].map(
+    (command) => desk.run(`${other} ${quoted(command)}`).trim(),
+  );
+  using _ = { [Symbol.dispose]: () => void desk.run("tmux -L other kill-server") };
+  await until(() => desk.run("tmux -L other capture-pane -p -t 0:").includes("version"));
+  const inside = desk.run("tmux display -p -t work '#{pane_pid}'").trim();
+  // Other tests have agents too, and the screen names only a few.
+  const all = await agentsOutside(new Tmux(desk.env), process.getuid());
+  const named = all.map(({ pid }) => pid);
+  expect([outside, inside, batch].map((pid) => named.includes(pid))).toEqual([true, false, false]);
+  desk.tick();
+  for (const command of ["status", "init --agents --watch"])
+    expect(desk.run(`outbox ${command}`)).toMatch(/never woken: Claude Code \(PID \d+\)/);
+});
+
+test("init and status say that alerts.to is missing", () => {
+  using desk = new WatchedDesk();
+  const says = () =>
+    ["status || :", "init --agents --watch"].map((it) =>
+      desk.run(`outbox ${it}`).includes("alerts.to is not set"),
+    );
+  expect(says()).toEqual([false, false]);
+  desk.edit(/^alerts:\n[^]*?\n\n/m, "");
+  expect(says()).toEqual([true, true]);
+});
+
+test("status advises installing the cron job only until it is installed", () => {
+  using desk = new WatchedDesk();
+  desk.write("~/bin/crontab", CRONTAB);
+  expect(desk.run("outbox status", 1)).toContain("service cron --install");
+  desk.run("outbox service cron --install");
+  expect(desk.run("outbox status", 1)).toMatch(/^(?![^]*--install).*The cron job is installed/);
+});

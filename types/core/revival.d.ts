@@ -1,0 +1,78 @@
+import type { EnqueueRequest } from "./request.js";
+/**
+ * How long after the reset a heartbeat is still sent by default, in seconds
+ * (docs/internals/decisions.md#heartbeats).
+ */
+export declare const DEFAULT_REVIVAL_TTL_S = 3600;
+export declare const REVIVAL_KIND = "revival_ping";
+/** What `wake` types for a ping without a text. */
+export declare const DEFAULT_PING_TEXT = "go on";
+/** `go on` can pass for the answer to a question that the agent has asked before its limit. */
+export declare const RECOMMENDED_WAKE_TEXT = "Automatic message: continue the interrupted work. This does not answer or approve anything.";
+/** The actor that cancels a ping which is no longer needed. */
+export declare const WAKE_ACTOR = "outbox wake";
+/** After so many pings that have not helped, a limit needs attention. */
+export declare const REFUSALS_TO_REPORT = 3;
+/** Begins the topic of the notice for such a limit. Its text is the ID of the latest ping. */
+export declare const LIMIT_TOPIC = "agent limit ";
+/** The field `limit` in the body of a ping that belongs to one limit of one process. */
+export interface Limit {
+    /** The ID of the tmux pane. */
+    readonly pane: string;
+    /** In the form of a holder. */
+    readonly process: string;
+    /** Identifies the boot of its machine, whose host name may change. */
+    readonly boot?: string | undefined;
+    /** The reset in the words of the notice and in epoch seconds, and how much later it may be. */
+    readonly time: string | null;
+    readonly reset: number;
+    readonly slack: number;
+    /** Checksums of the notice, of the conversation before it, and of the last answer. */
+    readonly notice: string;
+    readonly said: string;
+    readonly answered: string;
+    /** A checksum of the end of the output, for a program that marks no turns. */
+    readonly printed?: string;
+    /** How many earlier pings for this limit have not helped. */
+    readonly refusals: number;
+    /** Set if the agent has stopped on a transient error, which is treated like a limit. */
+    readonly isError?: true;
+    /** Set if only a panel has shown the limit, so that the conversation is unknown. */
+    readonly isUnseen?: true;
+    /** Set if the user asked for the ping after cancelling the agent's own plan to continue. */
+    readonly isWanted?: true;
+}
+/** A producer's own message may have a field `limit` too. */
+export declare function isLimit(field: unknown): field is Limit;
+export type Unlifted = Pick<Limit, "refusals" | "isError">;
+export declare function stillLimitedText(seat: string, { refusals, isError }: Unlifted): string;
+export interface RevivalRequestOptions {
+    /**
+     * When the seats may work again, in epoch seconds. 0: nobody knows, so the heartbeats never
+     * expire.
+     */
+    readonly resetEpoch: number;
+    /** How long after the reset a heartbeat is still sent, in seconds. */
+    readonly ttlS: number;
+    /** Delays the heartbeats and their expiry, in seconds. It is not part of the key or the body. */
+    readonly marginS?: number | undefined;
+    /** Epoch seconds. If the reset is not known, the margin counts from this time. */
+    readonly now?: number;
+    /** A text for the seat, besides the reset. */
+    readonly text?: string | undefined;
+    readonly ackRequired?: boolean | undefined;
+    readonly maxAttempts?: number | undefined;
+    /**
+     * Epoch seconds. By default a heartbeat is due at the reset, or at once if the reset is not
+     * known, plus the margin.
+     */
+    readonly notBefore?: number | undefined;
+}
+/**
+ * Returns one request for each seat, in the given order. Requests for the same seat and reset have
+ * the same dedup key, so they become one message. A reset that is long past is no error, because
+ * cron jobs may run late. Such a heartbeat expires.
+ * @throws OutboxError `data`
+ * @example revivalRequests(["seat-1"], options)[0]?.dedup_key === "revival:seat-1:1767225600"
+ */
+export declare function revivalRequests(seats: readonly string[], options: RevivalRequestOptions): EnqueueRequest[];

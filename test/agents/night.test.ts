@@ -152,14 +152,15 @@ test.each(["claude", "older claude"])("%s is woken behind /usage", async (name) 
 });
 
 test.each([
-  ["a limit", ["first task", TEXT], SENT],
-  ["an answer", ["first task", "by hand"], "expired.cancelled"],
+  ["a limit", ["task", TEXT], SENT],
+  ["an answer", ["task", "by hand"], "expired.cancelled"],
 ])("a panel with 100%% is reason enough to look, and finds %s", async (behind, said, ending) => {
   await using seat = new Seat(WITH_DEFAULTS.claude);
   const { untilWaiting, limit, messages, endings } = await night(seat);
   await seat.say("hello", "All done");
   seat.api.reply = "Finished.";
-  await limit("first task", 7_200);
+  // A longer message makes it ask for a title, and that answer would empty the panel.
+  await limit("task", 7_200);
   await seat.shows("hit your");
   await seat.say("/usage", "100% used");
   await untilWaiting("1");

@@ -62,13 +62,13 @@ const OPTIONS: Readonly<Record<keyof Records, string>> = {
   alerted: "@outbox-alerted",
 };
 
-function parse<T>(option = ""): T | null {
+function parse<Name extends keyof Records>(_: Name, option = ""): Records[Name] | null {
   const value = parseOrText(option);
-  return typeof value === "object" ? (value as T | null) : null;
+  return typeof value === "object" ? (value as Records[Name]) : null;
 }
 
 function parseLatest(option?: string): Latest | null {
-  const latest = parse<Latest>(option);
+  const latest = parse("latest", option);
   if (latest?.id === undefined || latest.limit === undefined) return null;
   return { ...latest, limit: asOfToday(latest.limit) };
 }
@@ -96,9 +96,9 @@ export async function recordedPanes(
     return {
       ...pane,
       latest: parseLatest(latest),
-      taken: parse(taken),
-      sighting: parse(sighting),
-      alerted: parse(alerted),
+      taken: parse("taken", taken),
+      sighting: parse("sighting", sighting),
+      alerted: parse("alerted", alerted),
     };
   });
 }

@@ -156,7 +156,7 @@ export async function getStatus(context: Context, options: StatusOptions): Promi
   const awaitsCron =
     isFresh &&
     report !== undefined &&
-    (await (await import("../setup/crontab.ts")).hasCronEntry(context));
+    (await (await import("../cron/crontab.ts")).hasCronEntry(context));
   // The first message makes a missing file.
   const found = isUnborn ? [] : sources.flatMap(({ problems }) => problems);
   const circuits = sources.reduce((sum, it) => sum + (it.content?.metrics.open_circuits ?? 0), 0);

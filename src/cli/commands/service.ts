@@ -4,7 +4,7 @@
  */
 import { defineCommand } from "citty";
 import { PLACE_FLAGS } from "../../app/context.ts";
-import { type CronChange, setCronEntry } from "../../app/setup/crontab.ts";
+import { type CronChange, setCronEntry } from "../../app/cron/crontab.ts";
 import { type Service, serviceOf } from "../../app/setup/service.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { quoted } from "../../core/text.ts";

@@ -3,7 +3,7 @@
  * the variables of the user's shell. So the text contains the program's path, PATH, and the
  * variables that lead to the settings and the database.
  */
-import { CRON_COMMENT, QUOTED_HASH } from "../../app/setup/cron_entry.ts";
+import { CRON_COMMENT, QUOTED_HASH } from "../../app/cron/cron_entry.ts";
 import type { Service } from "../../app/setup/service.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { escapeControls, quoted } from "../../core/text.ts";

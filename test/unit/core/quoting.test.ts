@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { parseCronEntry } from "../../../src/app/setup/cron_entry.ts";
+import { parseCronEntry } from "../../../src/app/cron/cron_entry.ts";
 import { quoted } from "../../../src/core/text.ts";
 import { flagsOf } from "../../../src/diagnostics/fixes.ts";
 

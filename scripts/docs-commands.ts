@@ -83,7 +83,7 @@ function subcommandSection(command: Command, subcommand: Subcommand): string {
     paragraph(`${description}.`),
     definitions(
       "Argument",
-      argumentLines(command).filter(([label]) => label === argument),
+      argumentLines(command).filter(([label]) => argument?.split(/\W+/).includes(label)),
     ),
     flagTable(command, flags),
     exampleBlock(examplesOf(command, subcommand)),

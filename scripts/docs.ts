@@ -25,6 +25,7 @@ import {
   webTable,
   workerTable,
 } from "./docs-figures.ts";
+import { recipeSections } from "./docs-recipes.ts";
 import {
   cronSection,
   dropStatements,
@@ -48,8 +49,10 @@ const { check: checkOnly } = parseArgs({
 const SECTIONS: Readonly<Record<string, Readonly<Record<string, () => string>>>> = {
   "README.md": { headline: headlineFigures },
   "ARCHITECTURE.md": { "lifecycle-diagram": lifecycleDiagram },
+  "docs/chat.md": recipeSections("slack", "discord", "telegram", "teams"),
   "docs/cron.md": { crontab: cronSection, ping: pingSection },
   "docs/internals/testing.md": { proof: proofTable },
+  "docs/push.md": recipeSections("ntfy", "pushover"),
   "docs/reference/api.md": await apiSections(),
   "docs/reference/commands.md": COMMAND_SECTIONS,
   "docs/reference/guarantees.md": { "lifecycle-table": lifecycleTable },

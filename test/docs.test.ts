@@ -537,11 +537,10 @@ test("npm start prints the README's outage, and ends with the recovery", () => {
   expect(demo.code, demo.text).toBe(0);
   // Settings, commands and output are indented, and the narration is not.
   const shown = demo.text.replaceAll(/^(?! {2}).*\n/gm, "");
-  const [, ...route] = blockWith("README.md", "alert:").text.split("\n");
-  const screen = blockWith("README.md", "outbox ls").text;
-  const story = `dispatch:\n retry_for: 3d\nroutes:\n${route.join("\n")}${screen}`;
+  const [settings, screen = ""] = shown.split(/(?=^ {2}\$ )([^]*)/m);
+  expect(settings).toMatch(/alert:\n +notify_template: \[tee, -a, nas\/alerts\.txt\]/);
   const { documented, seen } = screens();
-  expect(seen(shown)).toBe(documented(story));
+  expect(seen(screen)).toBe(documented(blockWith("README.md", "outbox ls").text));
   expect(demo.text).toMatch(/backup failed\n\n.*arrived.*\n$/);
 });
 

@@ -134,3 +134,14 @@ export function textOf(body: string): string {
   const { text } = Object(parseOrText(body)) as { text?: unknown };
   return typeof text === "string" ? text : body;
 }
+
+/** Returns the member `title` of the body on one line, or null if that is blank or no string. */
+export function titleOf(body: string): string | null {
+  const { title } = Object(parseOrText(body)) as { title?: unknown };
+  return (typeof title === "string" && title.replace(/\p{Cc}+/gu, " ").trim()) || null;
+}
+
+/** Returns the body that `--text` and `--title` make. An empty title is left out. */
+export function textBody(text: string, title = ""): string {
+  return JSON.stringify(title === "" ? { text } : { title, text });
+}

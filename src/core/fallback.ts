@@ -1,7 +1,7 @@
 /** Makes the copy that reaches the user another way when a message is late or dead-lettered. */
 import type { Dispatch } from "./dispatch.ts";
 import { rawBody } from "./envelope.ts";
-import { parseOrText } from "./json.ts";
+import { members, parseOrText } from "./json.ts";
 import { type AttemptLimit, type CheckedRequest, checkRequest, DEFAULT_LIMITS } from "./request.ts";
 import { isLimit, REVIVAL_KIND } from "./revival.ts";
 import { COPY_KEY_LENGTH, FALLBACK_OF, occurrenceOf } from "./stored_text.ts";
@@ -14,6 +14,8 @@ export interface Fallback extends AttemptLimit {
   readonly afterS: number;
   /** Whether both kinds use the same command or URL, so that only `to` tells receivers apart. */
   readonly sharesTransport: boolean;
+  /** Whether the route of the copy sends `{title}`. Other routes get the body unchanged. */
+  readonly sendsTitle?: boolean;
 }
 
 /**
@@ -25,6 +27,7 @@ export function copyOf(original: Dispatch, fallback: Fallback): CheckedRequest |
   const to = fallback.to ?? original.deliver_to;
   if (fallback.sharesTransport && to === original.deliver_to) return null;
   const { expires_at, correlation_id, tenant_id, user_id, user_roles, traceparent } = original;
+  const body = bodyFor(to, original);
   return {
     ...checkRequest(
       {
@@ -36,7 +39,7 @@ export function copyOf(original: Dispatch, fallback: Fallback): CheckedRequest |
     ),
     // Stored values are not checked again: an earlier release may have had other limits.
     deliver_to: to,
-    body: bodyFor(to, original),
+    body: fallback.sendsTitle === true ? titled(body, original.kind) : body,
     expires_at,
     correlation_id,
     tenant_id,
@@ -54,6 +57,13 @@ function bodyFor(to: string, original: Dispatch): string {
   if (original.kind !== REVIVAL_KIND || to === original.deliver_to) return body;
   const { limit, ...rest }: { limit?: unknown } = Object(parseOrText(body));
   return isLimit(limit) ? JSON.stringify(rest) : body;
+}
+
+/** Without a title, `{title}` would be the kind of the copy, which says only how it is sent. */
+function titled(body: string, title: string): string {
+  const fields = members(body);
+  if (fields.some(({ name }) => name === "title")) return body;
+  return `{"title":${JSON.stringify(title)}${fields.length > 0 ? "," : ""}${body.slice(1)}`;
 }
 
 /** Returns the ID of the message that this one is the fallback copy of; null if it is no copy. */

@@ -60,6 +60,8 @@ export interface Endpoint {
   /** Set if `body` is one text with placeholders. Unless it is `plain`, values are escaped. */
   readonly textSyntax?: "plain" | "xml" | "html";
   readonly maxText: TextLimit | null;
+  /** Each `{title}` carries this limit too. */
+  readonly maxTitle?: TextLimit;
   readonly sign: readonly Secret[];
   readonly tls: Readonly<Partial<Record<"ca" | "cert" | "key", Secret>>>;
   readonly permanentStatuses: readonly number[];

@@ -1,4 +1,4 @@
-/** Fills the placeholders in a value of an HTTP request, and shortens it to `max_text`. */
+/** Fills the placeholders in a value of an HTTP request, and shortens the text and the title. */
 import { rawBody } from "./envelope.ts";
 import { compactJson, valueAt } from "./json.ts";
 import {
@@ -13,6 +13,8 @@ export interface MessageField {
   readonly placeholder: Placeholder;
   /** The keys after `body` in a placeholder such as `{body.items.0}`. */
   readonly keys?: readonly string[];
+  /** The limit of this field alone. */
+  readonly limit?: TextLimit;
 }
 
 /** Text from the settings, with its variables expanded. */
@@ -62,12 +64,17 @@ export function bodyField({ payload }: CommandFields, keys: readonly string[]): 
 
 function partText(part: Part, message: CommandFields): string {
   if ("text" in part) return part.text;
-  if (part.keys === undefined) return placeholderValue(message, part.placeholder);
+  if (part.keys === undefined) return cut(placeholderValue(message, part.placeholder), part.limit);
   const json = bodyField(message, part.keys) ?? "";
   return json.startsWith('"') ? (JSON.parse(json) as string) : compactJson(json);
 }
 
 const MARK = "…";
+
+function cut(text: string, limit: TextLimit | undefined): string {
+  if (limit === undefined || sizeOf(text, limit.unit) <= limit.size) return text;
+  return startOf(text, limit.size - sizeOf(MARK, limit.unit), limit.unit) + MARK;
+}
 
 /**
  * Returns the text of each part. If one is `{text}`, it is shortened until all fit in the limit

@@ -6,7 +6,7 @@
 import { withoutFiles } from "./connection_url.ts";
 import { compactJson } from "./json.ts";
 import type { Dispatch } from "./dispatch.ts";
-import { envelopeBytes, rawBody, textOf } from "./envelope.ts";
+import { envelopeBytes, rawBody, textOf, titleOf } from "./envelope.ts";
 import type { Origin } from "./origin.ts";
 import { OutboxError } from "./errors.ts";
 import type { CheckedRequest } from "./request.ts";
@@ -134,6 +134,8 @@ export function placeholderValue(dispatch: CommandFields, name: Placeholder): st
       return rawBody(lineOf(dispatch.payload)) ?? "";
     case "text":
       return textOf(rawBody(dispatch.payload) ?? "");
+    case "title":
+      return titleOf(rawBody(dispatch.payload) ?? "") ?? dispatch.kind;
     default:
       return name satisfies never;
   }
@@ -215,6 +217,7 @@ export const PLACEHOLDERS = [
   "ack_token",
   "body",
   "text",
+  "title",
   "dedup_key",
   "correlation_id",
   "created_at",
@@ -236,7 +239,7 @@ export function placeholderOf(element: string): Placeholder | null {
 }
 
 /** The placeholders that released versions took literally. */
-export const WAS_LITERAL: RegExp = /^\{(?:created_at|schedule|scheduled_at)\}$/;
+export const WAS_LITERAL: RegExp = /^\{(?:created_at|schedule|scheduled_at|title)\}$/;
 
 /** Whether the settings refuse this text where it is not replaced. */
 export function isReserved(braced: string): boolean {

@@ -193,6 +193,7 @@ const MAY_LOOK_LIKE_OPTION: readonly (Placeholder | null)[] = [
   "deliver_to",
   "kind",
   "text",
+  "title",
   "dedup_key",
   "correlation_id",
 ];

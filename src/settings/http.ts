@@ -110,6 +110,7 @@ function buildSchema() {
     body: v.optional(body),
     form: v.optional(is.dictionary(v.string(), formValue)),
     max_text: v.optional(is.textLimit()),
+    max_title: v.optional(is.textLimit()),
     sign: v.optional(secrets),
     tls: v.optional(is.section({ ca: optional, cert: optional, key: optional })),
     permanent_statuses: v.optional(is.list(is.integer(300, 599), "a list", "[400, 410]")),
@@ -151,7 +152,12 @@ function endpointOf(
   outer: Omit<Scope, "warn">,
 ): Endpoint {
   const warnings: Endpoint["warnings"][number][] = [];
-  const scope: Scope = { ...outer, warn: (path, message) => void warnings.push({ path, message }) };
+  const title = http.max_title && { maxTitle: http.max_title };
+  const scope: Scope = {
+    ...outer,
+    ...title,
+    warn: (path, message) => void warnings.push({ path, message }),
+  };
   const { sign = [] } = http;
   const url = urlOf(http.url, pathOf("url"), scope);
   const headers: Endpoint["headers"] = [...(http.headers ?? [])].map(([name, value]) => [
@@ -166,6 +172,7 @@ function endpointOf(
     ...bodyOf(http, type, pathOf, scope),
     isForm: http.form !== undefined,
     maxText: http.max_text ?? null,
+    ...title,
     sign: Array.isArray(sign)
       ? sign.map((key, index) => secretOf(key, [...pathOf("sign"), index], scope))
       : [secretOf(sign, pathOf("sign"), scope)],

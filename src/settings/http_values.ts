@@ -9,7 +9,14 @@ import {
   type Secret,
   type Value,
 } from "../core/http.ts";
-import { fieldOf, formEncoded, type Part, type Piece } from "../core/http_text.ts";
+import {
+  fieldOf,
+  formEncoded,
+  type MessageField,
+  type Part,
+  type Piece,
+  type TextLimit,
+} from "../core/http_text.ts";
 import { placementProblem } from "../core/http_url.ts";
 import { isReserved, PLACEHOLDERS, WAS_LITERAL } from "../core/template.ts";
 import { nearest } from "../core/text.ts";
@@ -27,6 +34,24 @@ export interface Scope {
   readonly report: ReportProblem;
   /** For a likely mistake that released versions accept. */
   readonly warn: (path: readonly Key[], message: string) => void;
+  /** The endpoint's `max_title`. */
+  readonly maxTitle?: TextLimit;
+}
+
+const TITLE = "{title}";
+const SET_MAX_TITLE = "set max_title to use it inside a longer text, or write {body.title}";
+
+/** Returns the field if the whole text is a placeholder, with the limit that applies to it. */
+function limitedField(text: string, { maxTitle }: Scope): MessageField | null {
+  return text === TITLE && maxTitle ? { placeholder: "title", limit: maxTitle } : fieldOf(text);
+}
+
+/**
+ * Returns the field of a placeholder inside a longer text. Released versions send {title} literally
+ * there, and refuse `max_title`, so only settings with that key can mean the placeholder.
+ */
+function innerField(braced: string, scope: Scope): MessageField | null {
+  return braced === TITLE && !scope.maxTitle ? null : limitedField(braced, scope);
 }
 
 export function isWritten(input: unknown): input is Written {
@@ -68,7 +93,8 @@ export function hasField(written: string): boolean {
 }
 
 /** Splits before it expands, so that the value of a variable cannot add a placeholder. */
-function partsOf(written: string, place: Place): Part[] {
+function partsOf(written: string, scope: Scope): Part[] {
+  const { place } = scope;
   const parts: Part[] = [];
   let from = 0;
   const addLiteral = (end: number): void => {
@@ -77,7 +103,7 @@ function partsOf(written: string, place: Place): Part[] {
     parts.push({ text, shown: describeVariables(variables) || undefined, pieces });
   };
   for (const { 0: braced, index } of bracesIn(written)) {
-    const field = fieldOf(braced);
+    const field = innerField(braced, scope);
     if (field === null) continue;
     addLiteral(index);
     parts.push(field);
@@ -91,14 +117,16 @@ export function urlOf(written: Written, path: readonly Key[], scope: Scope): Sec
   if (written === "{deliver_to}") return null;
   const url = secretOf(written, path, scope);
   if (typeof written !== "string") return url;
-  const parts = partsOf(written.trim(), scope.place);
-  const unknown = bracesIn(written).find(([text]) => /^\{\w+\}$/.test(text) && !fieldOf(text));
+  const parts = partsOf(written.trim(), scope);
+  const [unknown] =
+    bracesIn(written).find(([text]) => /^\{\w+\}$/.test(text) && !innerField(text, scope)) ?? [];
   // The runner checks what depends on variables, whose values may differ in this process.
   const known = parts.map((part, at) =>
     "shown" in part && part.shown !== undefined ? { text: at === 0 ? "https://host/" : "" } : part,
   );
   const misplaced = parts.length > 1 ? placementProblem(known) : null;
-  if (unknown !== undefined) scope.report(path, is.unknownPlaceholder(unknown[0]));
+  if (unknown === TITLE) scope.report(path, `has ${TITLE}; ${SET_MAX_TITLE}`);
+  else if (unknown !== undefined) scope.report(path, is.unknownPlaceholder(unknown));
   else if (misplaced !== null) scope.report(path, misplaced);
   else if (!written.includes("${") && parseHttpUrl(written) === null)
     scope.report(path, 'must be an http(s) URL, "${VARIABLE}", { file: PATH } or "{deliver_to}"');
@@ -108,14 +136,16 @@ export function urlOf(written: Written, path: readonly Key[], scope: Scope): Sec
 
 export function valueOf(written: Written, path: readonly Key[], scope: Scope): Value {
   if (typeof written !== "string") return secretOf(written, path, scope);
-  const whole = fieldOf(written);
+  const whole = limitedField(written, scope);
   if (whole !== null) return whole;
   if (is.BRACED_WORD.test(written)) scope.report(path, is.unknownPlaceholder(written));
   // Released versions send {created_at} literally inside other text, like the later placeholders.
-  const isFilled = bracesIn(written).some(([text]) => !WAS_LITERAL.test(text) && fieldOf(text));
+  const isFilled = bracesIn(written).some(
+    ([text]) => (text === TITLE || !WAS_LITERAL.test(text)) && innerField(text, scope),
+  );
   warnOfBraces(written, isFilled, path, scope);
   const secret = secretOf(written, path, scope);
-  return isFilled ? { ...secret, parts: partsOf(written, scope.place) } : secret;
+  return isFilled ? { ...secret, parts: partsOf(written, scope) } : secret;
 }
 
 /** @param isFilled whether the placeholders in the text are replaced */
@@ -129,7 +159,10 @@ function warnOfBraces(
     scope.warn(path, "looks like JSON in a string, where inserted values are not escaped as JSON");
   for (const { 0: braced, index } of bracesIn(written)) {
     const isDoubled = written[index - 1] === "{" && written[index + braced.length] === "}";
-    const mistake = braceMistake(braced, isFilled, isDoubled);
+    const mistake =
+      braced === TITLE && !scope.maxTitle
+        ? `sends ${TITLE} literally; ${SET_MAX_TITLE}`
+        : braceMistake(braced, isFilled, isDoubled);
     if (mistake !== null) scope.warn(path, mistake);
   }
 }
@@ -205,7 +238,7 @@ export function textTemplate(
   path: readonly Key[],
   scope: Scope,
 ): Pick<Endpoint, "body" | "textSyntax"> {
-  const whole = fieldOf(written);
+  const whole = limitedField(written, scope);
   if (whole !== null) return { body: [whole], textSyntax: "plain" };
   const type = header && ("text" in header ? header.text.replace(/;.*/s, "").trim() : "unknown");
   const markup = (["xml", "html"] as const).find((it) =>
@@ -226,7 +259,7 @@ export function textTemplate(
   else if (!markup && !/^text\/(?:plain|markdown)$/i.test(type ?? "text/plain"))
     scope.warn(path, "has values that are not escaped for its Content-Type");
   warnOfBraces(written, true, path, scope);
-  const text = { ...secretOf(written, path, scope), parts: partsOf(written, scope.place) };
+  const text = { ...secretOf(written, path, scope), parts: partsOf(written, scope) };
   return { body: [text], textSyntax: markup ?? "plain" };
 }
 
@@ -251,7 +284,11 @@ export function checkExpected(value: unknown, path: readonly Key[], scope: Scope
     scope.report(path, "needs a space after the colon, as in { ok: true }");
   if (typeof value === "number" && !(Math.abs(value) <= Number.MAX_SAFE_INTEGER))
     scope.report(path, "is too large to be compared exactly");
-  if (typeof value === "string" && (value.includes("${") || hasField(value)))
+  // Released versions accept {title} here.
+  if (
+    typeof value === "string" &&
+    (value.includes("${") || hasField(value.replaceAll(TITLE, "{}")))
+  )
     scope.report(path, "is compared literally, so it cannot have a placeholder or a variable");
   if (typeof value === "object" && value !== null)
     for (const [key, member] of Object.entries(value)) checkExpected(member, [...path, key], scope);

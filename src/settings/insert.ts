@@ -1,5 +1,13 @@
-/** Adds a setting to the text of a settings file, and keeps its comments and layout. */
-import { isMap, isScalar, parse, parseDocument, type ParsedNode } from "yaml";
+/** Adds or removes a setting in the text of a settings file, and keeps its comments and layout. */
+import {
+  isMap,
+  isScalar,
+  type Pair,
+  parse,
+  parseDocument,
+  type ParsedNode,
+  type YAMLMap,
+} from "yaml";
 
 /**
  * Returns the text with a setting that it lacked. The caller must validate the result, because an
@@ -11,16 +19,18 @@ export function withSetting(text: string, path: readonly string[], block: string
   let missing = path;
   let parent: { readonly keyAt: number; readonly isFlow: boolean } | undefined;
   while (isMap(node)) {
-    const pair = node.items.find(({ key }) => isScalar(key) && key.value === missing[0]);
+    const pair = pairOf(node, missing[0]);
     if (pair === undefined) break;
     parent = { keyAt: pair.key.range[0], isFlow: node.flow === true };
     [node, missing] = [pair.value, missing.slice(1)];
   }
-  const lines = missing.reduceRight(
-    (inner, key) =>
-      inner.includes(":") ? `${key}:\n${inner.replace(/^/gm, "  ")}` : `${key}: ${inner}`,
-    block,
-  );
+  const lines = missing
+    .map(asKey)
+    .reduceRight(
+      (inner, key) =>
+        inner.includes(":") ? `${key}:\n${inner.replace(/^/gm, "  ")}` : `${key}: ${inner}`,
+      block,
+    );
   // JSON is valid in a flow collection, and keeps a JSON file valid too.
   const flow = JSON.stringify(parse(lines), null, 1).replaceAll(/\n */g, " ");
   const [start, end] = node?.range ?? [0, 0];
@@ -37,6 +47,49 @@ export function withSetting(text: string, path: readonly string[], block: string
   const place = parent ? /\r?\n|$/g : /\r?\n(?:\.\.\.\s|$)|$/g;
   place.lastIndex = parent?.keyAt ?? 0;
   const at = place.exec(text)?.index ?? 0;
-  const inserted = `\n${lines}`.replaceAll("\n", (text.includes("\r\n") ? "\r\n" : "\n") + indent);
-  return text.slice(0, at) + inserted + (text.slice(at) || "\n");
+  const lineEnd = text.includes("\r\n") ? "\r\n" : "\n";
+  const inserted = `\n${lines}`.replaceAll("\n", lineEnd + indent);
+  return text.slice(0, at) + inserted + (text.slice(at) || lineEnd);
+}
+
+/**
+ * Returns the text without a setting. Its lines become comments, except in a flow mapping. The
+ * caller must validate the result here too.
+ */
+export function withoutSetting(text: string, path: readonly string[]): string {
+  const parent = path
+    .slice(0, -1)
+    .reduce<ParsedNode | null | undefined>(
+      (node, name) => (isMap(node) ? pairOf(node, name)?.value : null),
+      parseDocument(text).contents,
+    );
+  const pair = isMap(parent) ? pairOf(parent, path.at(-1)) : undefined;
+  if (!isMap(parent) || pair === undefined) return text;
+  const [start, end] = [pair.key.range[0], endOf(pair.value ?? pair.key)];
+  const [before, after] = [text.slice(0, start), text.slice(end)];
+  if (parent.flow === true)
+    return /^\s*,/.test(after)
+      ? before + after.replace(/^\s*, */, "")
+      : before.replace(/,(\s*)$/, "$1") + after;
+  const column = start - before.lastIndexOf("\n") - 1;
+  const indent = RegExp(`\\n {0,${column}}(?=[^\\r\\n])`, "g");
+  return `${before}# ${text.slice(start, end).replace(indent, "$&# ")}${after}`;
+}
+
+/** The range of a block mapping also covers the comments after it. */
+function endOf(node: ParsedNode): number {
+  const last = isMap(node) && node.flow !== true ? node.items.at(-1) : undefined;
+  return last === undefined ? node.range[1] : endOf(last.value ?? last.key);
+}
+
+function pairOf(
+  map: YAMLMap.Parsed,
+  name: string | undefined,
+): Pair<ParsedNode, ParsedNode | null> | undefined {
+  return map.items.find(({ key }) => isScalar(key) && String(key.value) === name);
+}
+
+/** A kind can be any text. */
+function asKey(name: string): string {
+  return /^[a-z][\w.-]*$/i.test(name) && parse(name) === name ? name : JSON.stringify(name);
 }

@@ -5,6 +5,7 @@
  */
 import { fill } from "../core/text.ts";
 import { type Setting, SETTINGS } from "./reference.ts";
+import type { Settings } from "./settings.ts";
 
 /** Longest comment line in that file, in characters. */
 const WIDTH = 80;
@@ -18,15 +19,25 @@ const HEAD = `# outbox settings. Commented-out settings show the default or an e
 /** The file to which the command of this file adds messages, as a person would write its path. */
 export const MESSAGES = "~/messages.txt";
 
+/** The section `defaults` of this file. */
+export const DEFAULTS = { kind: "note", to: "me" } as const;
+
+const EXAMPLE_SCRIPT = `umask 77; awk 1 >> ${MESSAGES}`;
+
+/** Whether the default route is still the command that `init` writes, in any release. */
+export function hasExampleRoute({ dispatch }: Settings): boolean {
+  return dispatch.default.notify_template?.join("\0") === `sh\0-c\0${EXAMPLE_SCRIPT}`;
+}
+
 /**
  * The values that this file sets. Every system has `sh` and `awk`, and the command needs no desktop
  * or network. `awk 1` ends each text with a line break. It writes both in one call, because
  * commands run at the same time.
  */
 const IN_FORCE: ReadonlyMap<string, string> = new Map([
-  ["defaults.kind", "note"],
-  ["defaults.to", "me"],
-  ["dispatch.notify_template", `[sh, -c, "umask 77; awk 1 >> ${MESSAGES}"]`],
+  ["defaults.kind", DEFAULTS.kind],
+  ["defaults.to", DEFAULTS.to],
+  ["dispatch.notify_template", `[sh, -c, "${EXAMPLE_SCRIPT}"]`],
   ["dispatch.stdin", "text"],
   // A workstation may be offline for a weekend.
   ["dispatch.retry_for", "3d"],

@@ -3,7 +3,7 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { Webhook } from "standardwebhooks";
 import { firstWrong } from "./follow.ts";
-import { blocksOf, stepsOf } from "./markdown.ts";
+import { type Block, blocksOf, stepsOf } from "./markdown.ts";
 import { blockWith, readerOf, textOf } from "./pages.ts";
 import type { Reader } from "./reader.ts";
 
@@ -29,16 +29,30 @@ const parsed = (lines: string) =>
     .split("\n")
     .map((line) => JSON.parse(line));
 
-/** Follows a page, and returns the requests that its `.example` hosts got. */
+/** The README shows its outage with the route of `npm start`, which the reader does not have. */
+const ALERT_ROUTE = `    # Add below the line "routes:"
+    alert: { notify_template: [tee, -a, nas/alerts.txt], stdin: text, backoff: { base: 2s } }
+`;
+
+/** Follows a page, and returns the requests that its hosts got. */
 async function follow(reader: Reader, page: string) {
   await using receiver = Bun.spawn([process.execPath, "-e", RECEIVER], { cwd: reader.home });
   const origin = new TextDecoder().decode((await receiver.stdout.getReader().read()).value).trim();
   const text = textOf(page)
     .replace(', sign: "whsec_', ", allow_private: true$&")
-    .replaceAll(/https:\/\/\w+\.example/g, origin);
-  expect(firstWrong(reader, blocksOf(text))).toBeNull();
+    .replaceAll(/https:\/\/(?:\w+\.example|ntfy\.sh)/g, origin);
+  expect(text).not.toContain("https://");
+  // The route comes first, so config route has to keep it working.
+  const blocks = blocksOf(text).flatMap((block) =>
+    block.text.includes("cron --install") ? [block, routeBlock(block)] : [block],
+  );
+  expect(firstWrong(reader, blocks)).toBeNull();
   expect(reader.exposed()).toEqual([]);
   return parsed(read(reader, "~/requests.jsonl"));
+}
+
+function routeBlock(after: Block): Block {
+  return { ...after, language: "yaml", text: ALERT_ROUTE };
 }
 
 function statuses(reader: Reader, flags = ""): string[] {
@@ -54,10 +68,12 @@ function runCronJob(reader: Reader) {
 test("each message of the README arrives once, where the README says", async () => {
   using reader = readerOf("README.md");
   reader.write("~/answered", "");
-  const requests = await follow(reader, "README.md");
+  reader.write("~/stand-ins/backup", "#!/bin/sh\necho saved\n");
+  const [push, ...requests] = await follow(reader, "README.md");
+  expect(push).toMatchObject({ path: "/TOPIC", headers: { title: "Backup" }, body: "saved\n" });
   reader.sh("rm ~/answered"); // the agent reaches its limit
   expect(runCronJob(reader)).toEqual({ code: 0, text: "" });
-  expect(statuses(reader)).toEqual(["alert delivered", "revival_ping pending"]);
+  expect(statuses(reader)).toEqual(["note delivered", "alert delivered", "revival_ping pending"]);
   expect(reader.sh("outbox status")).toMatchObject({ code: 0 });
 
   // The ping becomes due after all edits of the settings, and cron's own line sends it.
@@ -75,8 +91,8 @@ test("each message of the README arrives once, where the README says", async () 
 test("cron alone takes the README's alert through the outage, and a repeat adds nothing", () => {
   using reader = readerOf("README.md");
   reader.write("~/answered", "");
-  const setUp = ["cron --install", "alert:"].map((text) => blockWith("README.md", text));
-  expect(firstWrong(reader, setUp)).toBeNull();
+  const setUp = blockWith("README.md", "cron --install");
+  expect(firstWrong(reader, [setUp, routeBlock(setUp)])).toBeNull();
   const [enqueue] = stepsOf(blockWith("README.md", "outbox ls").text);
   expect(reader.sh(enqueue?.command ?? "false").code).toBe(0);
   expect(runCronJob(reader).code).toBe(0);

@@ -13,6 +13,8 @@ export interface Post {
   readonly reply: Response;
   /** What people see. Null if the service drops the message after its reply. */
   readonly text: string | null;
+  /** The heading, if the service has a field for it. */
+  readonly title?: string | null | undefined;
   /** The chat, room or address, if the request names it. */
   readonly to?: string | undefined;
   /** Whether the service would act on mentions or markup in the text. */

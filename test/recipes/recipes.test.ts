@@ -14,7 +14,6 @@ const NAMES = Object.keys(SERVICES) as ServiceName[];
 /** The services whose requests name the destination. Any name will do for the others. */
 const DESTINATIONS: Partial<Record<ServiceName, (n: number) => string>> = {
   "Slack Web API": (n) => `C${n}`,
-  Telegram: (n) => `-100${n}`,
   Matrix: (n) => `!a/b#${n}:matrix.example`,
   "Email with Resend": (n) => `me+${n}@mail.example`,
 };
@@ -101,6 +100,19 @@ describe.concurrent.each(NAMES)("%s", (name) => {
       );
   });
 
+  test("every title arrives as text, and a long one leaves room for the text", async () => {
+    using trial = await Trial.of(name);
+    const titles = [MARKUP, "", ...LONG.map(({ text }) => text)];
+    const bodies = titles.map((title) => ({ title, text: "the end" }));
+    expect(await trial.send(...bodies)).toEqual(bodies.map(() => "delivered"));
+    const { posts } = trial.receiver;
+    const shown = posts.map(({ title, text }) => `${title ?? ""} ${text}`);
+    expect(shown).toEqual(titles.map(() => expect.stringContaining("the end")));
+    expect(shown).toContainEqual(expect.stringContaining(MARKUP.replace("\n", " ")));
+    expect(shown).toContainEqual(expect.stringMatching(/^\W*büro/));
+    expect(posts.filter(({ isInterpreted }) => isInterpreted === true)).toEqual([]);
+  });
+
   test("a revoked token only delays a message", async () => {
     using trial = await Trial.of(name);
     trial.receiver.isRevoked = true;
@@ -171,14 +183,26 @@ test.concurrent.each([
   expect(await trial.retry()).toEqual(["delivered"]);
 });
 
+test.concurrent("Telegram's recipe can take the chat from the destination", async () => {
+  const [, own = ""] = /`(chat_id: .*?)`/.exec(sectionOf("Telegram")) ?? [];
+  using trial = await Trial.of("Telegram", edited(recipeOf("Telegram"), /chat_id: {.*?}/, own));
+  await trial.place.enqueue({ deliver_to: "-1001" }, { deliver_to: "-1002" });
+  await deliver(trial.place);
+  expect(new Set(trial.receiver.posts.map(({ to }) => to))).toEqual(new Set(["-1001", "-1002"]));
+});
+
 test.concurrent("the last line of a failed command reaches Pushover", async () => {
   using trial = await Trial.of("Pushover");
   const script = blocksOf(textOf("docs/scripts.md")).find(({ text }) => text.includes("mktemp"));
   await Bun.write(trial.place.file("report-failure"), script?.text ?? "");
   const noisy = `for n in $(seq 30); do printf "%0199d日\\n" $n; done; echo "error: disk full"; exit 3`;
-  expect(await trial.place.sh(`sh report-failure sh -c '${noisy}'`)).toMatchObject({ code: 3 });
+  expect(await trial.place.sh(`sh report-failure backup sh -c '${noisy}'`)).toMatchObject({
+    code: 3,
+  });
   expect(await deliver(trial.place)).toEqual(["delivered"]);
-  expect(trial.texts()).toEqual([expect.stringMatching(/exited with 3[^]*error: disk full/)]);
+  expect(trial.texts()).toEqual([
+    expect.stringMatching(/backup exited with 3[^]*error: disk full/),
+  ]);
 });
 
 test.concurrent("the executable sends each kind to its service", async () => {

@@ -129,10 +129,15 @@ const ntfy: Service = {
   hasToken: ({ url }) => url.pathname === "/TOPIC",
   badToken: () => reply(403, { code: 40_301, error: "forbidden" }),
   rateLimited: () => reply(429, { code: 42_901, error: "limit reached: too many requests" }),
-  accept: ({ body }) =>
-    Buffer.byteLength(body) < 4_096
-      ? { reply: reply(200, { event: "message" }), text: body.trim() || "triggered" }
-      : reply(400, { code: 40_014, error: "invalid request: attachments not allowed" }),
+  accept({ body, headers }) {
+    if (Buffer.byteLength(body) >= 4_096)
+      return reply(400, { code: 40_014, error: "invalid request: attachments not allowed" });
+    const title = Buffer.from(headers.get("title") ?? "", "latin1");
+    // Newer servers limit a title to 1,024 bytes.
+    if (title.length > 1_024) return reply(400, { error: "invalid request" });
+    const accepted = reply(200, { event: "message" });
+    return { reply: accepted, title: title.toString(), text: body.trim() || "triggered" };
+  },
 };
 
 /** Adaptive Cards schema 1.2: a TextBlock is Markdown, and a TextRun is not. */
@@ -216,7 +221,8 @@ const pushover: Service = {
     const form = { user: v.literal("USER"), message: text(1_024), title: v.optional(text(250)) };
     if (!v.is(v.object(form), call.fields)) return reply(400, { status: 0, errors: ["invalid"] });
     const isInterpreted = field(call, "html") === "1";
-    return { reply: reply(200, { status: 1 }), text: call.fields.message, isInterpreted };
+    const { title, message } = call.fields;
+    return { reply: reply(200, { status: 1 }), title, text: message, isInterpreted };
   },
 };
 
@@ -261,7 +267,13 @@ const resend: Service = {
     const address = v.pipe(v.string(), v.email());
     if (!v.is(v.object({ from: address, to: address, subject: text(), text: text() }), fields))
       return reply(422, { name: "missing_required_field" });
-    return { reply: reply(200, { id: "1" }), text: fields.text, to: fields.to, key };
+    return {
+      reply: reply(200, { id: "1" }),
+      title: fields.subject,
+      text: fields.text,
+      to: fields.to,
+      key,
+    };
   },
 };
 

@@ -8,5 +8,7 @@ setDefaultTimeout(120_000);
 test("the recipe names the cause of an outage, and sends its backlog afterwards", async () => {
   const { error, arrived } = await expectRecovery(recipeOf("Apprise"), "gotify");
   expect(error).toContain("503");
-  expect(arrived.map((body) => JSON.parse(body).message)).toEqual(Array(6).fill("hi"));
+  expect(arrived.map((body) => JSON.parse(body))).toMatchObject(
+    Array(6).fill({ title: "ping", message: "hi" }),
+  );
 });

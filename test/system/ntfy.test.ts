@@ -4,6 +4,7 @@
  */
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
+import { blockWith } from "../docs/pages.ts";
 import { until, Workstation } from "../support/workstation.ts";
 import { deliver, edited, follow, type Recipe, recipeOf, sectionOf } from "../recipes/recipe.ts";
 
@@ -27,7 +28,7 @@ class Ntfy implements AsyncDisposable {
   #origin = "";
   #server: Bun.Subprocess | undefined;
 
-  async start(recipe: Recipe, settings: object = {}): Promise<void> {
+  async start(recipe: Recipe | null, settings: object = {}): Promise<void> {
     // ntfy does not report which port it got, so the test finds a free one.
     const probe = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data: () => undefined } });
     const address = `127.0.0.1:${probe.port}`;
@@ -46,7 +47,12 @@ class Ntfy implements AsyncDisposable {
       if (!readFileSync(log, "utf8").includes("Listening on")) return false;
       return (await fetch(`${this.#origin}/v1/health`).catch(() => null))?.ok === true;
     });
-    await follow(this.place, recipe, this.#origin);
+    if (recipe !== null) await follow(this.place, recipe, this.#origin);
+  }
+
+  /** Returns the text with this server in place of the public one. */
+  local(text: string): string {
+    return text.replace(/https:\/\/[^/]+/g, this.#origin);
   }
 
   /** Runs an administration command, and returns what it prints. */
@@ -97,6 +103,28 @@ test("every text arrives with its title, and is cut only above 4,095 bytes", asy
   expect((await ntfy.published()).map(({ title, message }) => [title, message])).toEqual(
     cases.map(([, message]) => ["büro 日本 🔥", message]),
   );
+});
+
+test("the two commands of the README reach the server from an empty home", async () => {
+  await using ntfy = new Ntfy();
+  await ntfy.start(null);
+  const commands = ntfy.local(blockWith("README.md", "config route").text);
+  const result = await ntfy.place.sh(`backup() { echo 'tar: disk full' >&2; }\n${commands}`);
+  expect(result).toMatchObject({ code: 0, stderr: "" });
+  expect(await ntfy.published()).toMatchObject([{ title: "Backup", message: "tar: disk full" }]);
+});
+
+test("a title arrives as one line of text, unless it is an encoded mail header", async () => {
+  await using ntfy = new Ntfy();
+  await ntfy.start(RECIPE);
+  const cases = [
+    ['Büro 🔥 *a* <b> "{{.x}}" %41 \\n', 'Büro 🔥 *a* <b> "{{.x}}" %41 \\n'],
+    ["a\r\nPriority: 5", "a Priority: 5"],
+    ["日".repeat(9_000), `${"日".repeat(249)}…`],
+    ["=?UTF-8?Q?a?=", "a"],
+  ] as const;
+  await ntfy.send(...cases.map(([title]) => ({ title, text: "hi" })));
+  expect((await ntfy.published()).map(({ title }) => title)).toEqual(cases.map(([, it]) => it));
 });
 
 test.each([

@@ -97,10 +97,22 @@ test.each(["starttls", "smtps"] as const)("%s: no text or kind adds a header", a
     expect({ recipients, defects }).toEqual({ recipients: [TO], defects: 0 });
     expect(headers.map(([name]: string[]) => name).join(" ")).toBe(HEADERS);
     expect(Object.fromEntries(headers)).toMatchObject({
-      Subject: "disk??Bcc: other@mail.example",
+      Subject: "disk  Bcc: other@mail.example",
       "Message-ID": `<${place.row(at + 1).id}@mail.example>`,
     });
   }
+});
+
+test("the title is the subject", async () => {
+  using place = await withCertificate();
+  await using server = await startServer(place, "starttls");
+  await follow(place, server.port);
+  const titles = ["-s $(echo no) `a` %s", "Grüße 🎉", "=?UTF-8?Q?a?=", "é".repeat(300)];
+  for (const title of titles) {
+    await place.enqueue({ deliver_to: TO, body: { title, text: "hi" } });
+    await deliver(place);
+  }
+  expect(mailOf(place).map(({ headers }) => Object.fromEntries(headers).Subject)).toEqual(titles);
 });
 
 test("a destination with a line break or a space is dead-lettered unsent", async () => {

@@ -1,7 +1,9 @@
 /** Makes the plan of a runner from the settings. */
 import { ALERT_KIND } from "../../core/alert.ts";
 import type { Fallback } from "../../core/fallback.ts";
+import { sentFields } from "../../core/http.ts";
 import { type Schedule, scheduleIn, type Viewer } from "../../core/schedule.ts";
+import { placeholdersIn } from "../../core/template.ts";
 import type { Policy } from "../../core/transition.ts";
 import { securityVariables } from "../../core/url_parameters.ts";
 import { tryStats } from "../../platform/files.ts";
@@ -103,7 +105,18 @@ export function scheduleOwner(context: Context): ScheduleOwner {
 function fallbackOf({ fallback }: RoutePolicy, { settings }: Loaded): Fallback | undefined {
   if (fallback === undefined) return undefined;
   const { after, ...rest } = fallback;
-  return { ...rest, afterS: after / 1_000, ...attemptLimitFor(settings, fallback.kind) };
+  return {
+    ...rest,
+    afterS: after / 1_000,
+    ...attemptLimitFor(settings, fallback.kind),
+    sendsTitle: sendsTitle(policyFor(settings, fallback.kind)),
+  };
+}
+
+function sendsTitle(policy: RoutePolicy | null): boolean {
+  const fields = Array.from(policy?.http?.values() ?? []).flatMap(sentFields);
+  const names = fields.map(({ placeholder }) => placeholder);
+  return [...names, ...placeholdersIn(policy?.notify_template ?? [])].includes("title");
 }
 
 function policyOf(policy: RoutePolicy, { settings }: Loaded): Policy {

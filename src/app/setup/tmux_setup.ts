@@ -118,14 +118,17 @@ const BY_HAND = "without --add, this command prints the lines to merge";
 
 /** Returns false if the file has the route already. Alerts and `catch_up` affect other kinds too. */
 function addRoute(context: WithFile, script: string): boolean {
-  const { routes } = loadSettings(context).settings.dispatch;
+  const { routes, pace, default: usual } = loadSettings(context).settings.dispatch;
   if (routes.get("revival_ping")?.notify_template?.[0] === script) return false;
   const file = trustedFile(context.config, context.uid);
   const byHand = `nothing was changed; ${BY_HAND}`;
   if (routes.has("revival_ping"))
     throw new OutboxError("no", `${file} already has a route for revival_ping`, byHand);
   const path = ["dispatch", "routes", "revival_ping"];
-  const isAdded = addSetting(context, path, routeLines(script, context).join("\n"), (settings) => {
+  // The rate limit of a service such as ntfy is not meant for pings.
+  const unpaced = pace > 0 && usual.http !== undefined ? ["pace: 0s"] : [];
+  const lines = [...routeLines(script, context), ...unpaced];
+  const isAdded = addSetting(context, path, lines.join("\n"), (settings) => {
     const others = new Map(settings.dispatch.routes);
     return (
       others.delete("revival_ping") && {

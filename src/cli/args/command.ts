@@ -25,7 +25,7 @@ declare module "citty" {
 
 export interface Subcommand {
   readonly name: string;
-  /** The placeholder of the argument that follows the name. */
+  /** The placeholders of the arguments that follow the name, as the usage shows them. */
   readonly argument?: string;
   readonly description: string;
   /** The names of the command's flags that have an effect here. */
@@ -56,6 +56,8 @@ export interface Positional {
   /** The maximum number of values. Defaults to 1. */
   readonly max?: number;
   readonly choices?: readonly string[];
+  /** Keeps errors and hints from repeating the arguments. */
+  readonly isSecret?: true;
 }
 
 /** Flags by name, and positional arguments by placeholder. */
@@ -81,6 +83,22 @@ export function commandOf(definition: CommandDef<Arguments>): Command {
   }
   const meta = definition.meta as CommandMeta & Pick<Command, "name" | "description">;
   return { ...meta, flags, words, definition };
+}
+
+/** Returns the positional arguments that a line with these words can have. */
+export function placesFor(
+  { words, subcommands }: Command,
+  [first]: readonly string[],
+): Command["words"] {
+  const isBare = subcommands?.some(
+    ({ name, argument }) => name === first && argument === undefined,
+  );
+  return isBare === true ? words.slice(0, 1) : words;
+}
+
+/** Whether a word may be a secret, even if it stands in the wrong place. */
+export function maybeSecret(word: string, places: Command["words"]): boolean {
+  return places.some(({ isSecret }) => isSecret) && !/^[a-z_-]{0,12}$/i.test(word);
 }
 
 /** Loads every command. Help and completion receive it, because importing it would be a cycle. */

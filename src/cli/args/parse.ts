@@ -6,7 +6,7 @@
 import { OutboxError } from "../../core/errors.ts";
 import { quoted } from "../../core/text.ts";
 import type { CheckedLine } from "./args.ts";
-import type { Command, Flag, Positional } from "./command.ts";
+import { type Command, type Flag, maybeSecret, placesFor, type Positional } from "./command.ts";
 import { COMMON } from "./flags.ts";
 
 /** What a command line asks for. */
@@ -209,12 +209,14 @@ function versionAlone([surplus]: readonly string[]): Parsed {
 
 function checkWords(words: readonly string[], command: Command): void {
   const help = `see outbox ${command.name} --help`;
-  const most = command.words.reduce((sum, word) => sum + word.max, 0);
+  const places = placesFor(command, words);
+  const shown = (word: string): string => (maybeSecret(word, places) ? "[hidden]" : quote(word));
+  const most = places.reduce((sum, word) => sum + word.max, 0);
   const surplus = words[most];
   if (surplus !== undefined)
-    throw new OutboxError("usage", `unexpected argument ${quote(surplus)}`, help);
+    throw new OutboxError("usage", `unexpected argument ${shown(surplus)}`, help);
   let at = 0;
-  for (const word of command.words) {
+  for (const word of places) {
     const value = words[at];
     if (word.required !== false && value === undefined) {
       const what = word.choices === undefined ? word.name : `${word.name}, ${oneOf(command, word)}`;
@@ -223,7 +225,7 @@ function checkWords(words: readonly string[], command: Command): void {
     if (value !== undefined && word.choices?.includes(value) === false)
       throw new OutboxError(
         "usage",
-        `unknown ${word.name} ${quote(value)}`,
+        `unknown ${word.name} ${shown(value)}`,
         `use ${oneOf(command, word)}`,
       );
     at += Math.min(word.max, words.length - at);

@@ -1,4 +1,4 @@
-/** `outbox config check|show|edit|path|schema`: checks, prints and edits the settings. */
+/** `outbox config check|show|edit|route|path|schema`: checks, prints and edits the settings. */
 import { defineCommand } from "citty";
 import { basename } from "node:path";
 import { editSettings } from "../../app/setup/edit_settings.ts";
@@ -12,9 +12,10 @@ import { flagsOf, inShell } from "../../diagnostics/fixes.ts";
 import type { EffectiveSetting } from "../../settings/effective.ts";
 import { locate, userFile } from "../../settings/file.ts";
 import { readSettings } from "../../settings/load.ts";
+import { RECIPES } from "../../settings/recipes.ts";
 import { runForeground } from "../../transport/command/foreground.ts";
 import { type Args, placeFlags } from "../args/args.ts";
-import { type Arguments, handler } from "../args/command.ts";
+import { type Arguments, handler, valueFlag } from "../args/command.ts";
 import { contextOf } from "../args/context.ts";
 import { JSON_FLAG } from "../args/flags.ts";
 import { exitCode, OK } from "../exit.ts";
@@ -27,9 +28,12 @@ export default defineCommand<Arguments>({
   meta: {
     name: "config",
     group: "Setup",
-    description: "Check, show or edit the settings",
-    usage: "config check|show|edit|path|schema",
-    details: ["`outbox help settings` lists all settings and their defaults."],
+    description: "Check, show or edit the settings, or connect a service",
+    usage: "config check|show|edit|route|path|schema",
+    details: [
+      "`outbox help settings` lists all settings and their defaults.",
+      "`outbox config route` lists the services and what each needs. On a terminal, it asks for missing values without showing them. A script passes them on stdin, one per line. Secrets are saved in private files next to the settings, and nothing is sent.",
+    ],
     subcommands: [
       {
         name: "check",
@@ -49,43 +53,82 @@ export default defineCommand<Arguments>({
           "Open $VISUAL or $EDITOR at the first error, and save the file only if it is valid",
         flags: ["force"],
       },
+      {
+        name: "route",
+        argument: "[SERVICE [URL]]",
+        description:
+          "Send messages to ntfy, Slack, Discord, Teams, Telegram or Pushover. Creates the settings if there are none",
+        flags: ["kind", "force", "json"],
+      },
       { name: "path", description: "Print the location of the settings file", flags: ["json"] },
       { name: "schema", description: "Print a JSON Schema for editors", flags: [] },
     ],
     examples: [
       { line: "outbox config check", description: "Validate the settings file" },
       { line: "outbox config edit", description: "Edit the settings safely" },
+      {
+        line: "outbox config route ntfy https://ntfy.example/TOPIC",
+        description: "Send all messages to your phone",
+      },
+      {
+        line: "outbox config route slack --kind deploy",
+        description: "Send one kind to Slack, and be asked for the URL",
+      },
       { line: "outbox config show --json", description: "Print the effective settings as JSON" },
       { line: "outbox config path", description: "Find out which settings file is used" },
       { line: "outbox config schema", description: "Print the schema of the settings" },
     ],
-    exits: [1, 65, 77, 78],
+    exits: [1, 65, 74, 77, 78, 130],
   },
   args: {
     ACTION: {
       type: "positional",
-      description: "check, show, edit, path or schema",
-      choices: ["check", "show", "edit", "path", "schema"],
+      description: "check, show, edit, route, path or schema",
+      choices: ["check", "show", "edit", "route", "path", "schema"],
     },
+    SERVICE: {
+      type: "positional",
+      description: "With route: the service, or nothing to list them",
+      required: false,
+      choices: RECIPES.map(({ name }) => name),
+    },
+    URL: {
+      type: "positional",
+      description: "With route: the URL that the service gave you",
+      required: false,
+      isSecret: true,
+    },
+    kind: valueFlag("KIND", "With route: set the route of this kind instead of the default route"),
     force: {
       type: "boolean",
-      description: "With edit: save even if the draft has errors or the file has changed",
+      description:
+        "With edit: save even if the draft has errors or the file has changed. With route: replace an existing route",
     },
     ...JSON_FLAG,
   },
   run: handler(run),
 });
 
-const ACTIONS = { check, show, edit, path, schema };
+const ACTIONS = { check, show, edit, route, path, schema };
 
 async function run(args: Args, io: Io): Promise<number> {
   const context = contextOf(args, io);
   const question = args.words[0] as keyof typeof ACTIONS;
-  if (args.on("force") && question !== "edit")
-    throw new OutboxError("usage", "--force only applies to config edit", "remove the flag");
-  if (question !== "check" && question !== "schema")
+  if (args.on("force") && question !== "edit" && question !== "route")
+    throw new OutboxError(
+      "usage",
+      "--force only applies to config edit and config route",
+      "remove the flag",
+    );
+  if (args.text("kind") !== undefined && question !== "route")
+    throw new OutboxError("usage", "--kind only applies to config route", "remove the flag");
+  if (["show", "edit", "path"].includes(question))
     warnOfIgnoredFiles(locate(context)?.origin ?? "built-in", context);
   return ACTIONS[question](args, io);
+}
+
+async function route(args: Args, io: Io): Promise<number> {
+  return (await import("../screens/config_route.ts")).configRoute(args, io);
 }
 
 async function schema(_: Args, io: Io): Promise<number> {

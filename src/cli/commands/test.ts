@@ -6,6 +6,7 @@ import { defineCommand } from "citty";
 import { strictSettings } from "../../app/database/settings.ts";
 import { testDelivery } from "../../app/setup/test_delivery.ts";
 import { notUtf8 } from "../../app/values.ts";
+import { textBody } from "../../core/envelope.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { jsonLine } from "../../core/format.ts";
 import type { Args } from "../args/args.ts";
@@ -23,12 +24,15 @@ export default defineCommand<Arguments>({
     name: "test",
     group: "Delivery",
     description: "Send a test message to check your settings",
-    usage: "test [DEST] [--kind KIND] [--text TEXT | --body JSON]",
+    usage: "test [DEST] [--kind KIND] [--title TEXT] [--text TEXT | --body JSON]",
     details: [
       "Makes one delivery attempt and shows its input and result. Exits 0 on success and 1 on failure.",
       "The message is not stored, so `outbox ack` and `outbox inbox run` cannot find it. The test uses your shell's environment, which may differ from the runner's under cron or systemd.",
     ],
-    excludes: [["text", "body"]],
+    excludes: [
+      ["text", "body"],
+      ["title", "body"],
+    ],
     examples: [
       { line: "outbox test me", description: "Test the default route" },
       {
@@ -36,8 +40,8 @@ export default defineCommand<Arguments>({
         description: "Test the route for one kind",
       },
       {
-        line: `outbox test me --body '{"title":"Disk full"}'`,
-        description: "Test a route that uses {body.title}",
+        line: `outbox test me --body '{"host":"nas"}'`,
+        description: "Test a route that uses {body.host}",
       },
     ],
     exits: [1, 65, 77, 78, 130, 143],
@@ -50,6 +54,7 @@ export default defineCommand<Arguments>({
     },
     kind: valueFlag("KIND", "Message type, which selects the route (default: test)"),
     text: { type: "string", valueHint: "TEXT", description: "Message text", allowEmpty: true },
+    title: { type: "string", valueHint: "TEXT", description: "Message title", allowEmpty: true },
     body: valueFlag("JSON", "Message body, as a JSON object"),
     ...JSON_FLAG,
   },
@@ -80,7 +85,7 @@ async function run(args: Args, io: Io): Promise<number> {
   const test = await testDelivery(context, loaded, {
     destination,
     kind: exactText(args, "kind") ?? "test",
-    body: freeText(args, "body", io) ?? JSON.stringify({ text }),
+    body: freeText(args, "body", io) ?? textBody(text, freeText(args, "title", io)),
     interrupts: () => io.interrupts(),
   });
   if ("why" in test) {

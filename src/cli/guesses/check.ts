@@ -8,6 +8,7 @@ import { objectProblem } from "../../core/json.ts";
 import { readRef } from "../../core/ref.ts";
 import type { Command } from "../args/command.ts";
 import { checkIdsAlone, givenId } from "../args/filters.ts";
+import { placesFor } from "../args/command.ts";
 import { parse } from "../args/parse.ts";
 import type { Io } from "../terminal/io.ts";
 import { flagOf, type Reading } from "./read.ts";
@@ -63,7 +64,7 @@ function has({ flags }: Reading, name: string): boolean {
 /** Returns the arguments for which the command has no place. */
 export function freeWords({ command, words }: Reading): readonly string[] {
   const [place] = command.words;
-  const most = command.words.reduce((sum, { max }) => sum + max, 0);
+  const most = placesFor(command, words).reduce((sum, { max }) => sum + max, 0);
   return words.filter(
     (word, at) => at >= most || (place?.name === "ID" && at < place.max && !readRef(word).ref),
   );

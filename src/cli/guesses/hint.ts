@@ -7,7 +7,7 @@ import { OutboxError } from "../../core/errors.ts";
 import { errorText, shortened } from "../../core/format.ts";
 import { readRef } from "../../core/ref.ts";
 import { copyable, hidePasswords, quoted } from "../../core/text.ts";
-import type { Command } from "../args/command.ts";
+import { type Command, maybeSecret, placesFor } from "../args/command.ts";
 import type { Io } from "../terminal/io.ts";
 import { freeWords, isComplete, remainingError, wrongValue } from "./check.ts";
 import { flagMeant, flagOf, meaningOf, type Reading, readingOf, readLine } from "./read.ts";
@@ -49,8 +49,9 @@ function hintFor(error: OutboxError, reading: Reading, { commands, io }: Attempt
 /** Nobody reads a longer command before pasting it. */
 const LONGEST = 1_000;
 
-/** Returns the line for a shell. Null if it is too long, has lost bytes or contains a password. */
-function shellLine({ command, args }: Reading): string | null {
+/** Returns the line for a shell. Null if it is too long, has lost bytes or contains a secret. */
+function shellLine({ command, args, words }: Reading): string | null {
+  if (words.some((word) => maybeSecret(word, placesFor(command, words)))) return null;
   const line = copyable(["outbox", command.name, ...args.map(quoted)].join(" "));
   if (line.length > LONGEST || line.includes("\ufffd")) return null;
   return [line, ...args].every((text) => hidePasswords(text) === text) ? line : null;

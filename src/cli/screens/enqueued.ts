@@ -30,6 +30,28 @@ export async function printEnqueued(submitted: Submitted, output: EnqueueOutput)
   return code;
 }
 
+/** Says on a terminal when a delayed message is due. Of several, it names the first. */
+export async function printDueTime(
+  { requests, answers, now }: Submitted,
+  { args, io }: EnqueueOutput,
+): Promise<void> {
+  if (!io.terminal().stderr || args.on("quiet")) return;
+  const times = answers
+    .filter((_, at) => (requests[at]?.delay_s ?? requests[at]?.not_before) != null)
+    .filter(({ status, next_attempt_at }) => status === "pending" && next_attempt_at > now)
+    .map(({ next_attempt_at }) => next_attempt_at);
+  if (times.length === 0) return;
+  const { dueText } = await import("./agents.ts");
+  const first = times.reduce((earliest, time) => Math.min(earliest, time));
+  const subject =
+    answers.length === 1
+      ? "The message is"
+      : times.length === 1
+        ? "The delayed message is"
+        : `The first of ${times.length} delayed messages is`;
+  io.err(`${subject} due ${dueText(first, { now, zone: io.zone })}.`);
+}
+
 /**
  * Refuses a message whose dedup key had to be new. Warns if the first message differs.
  * @throws OutboxError `no`

@@ -70,6 +70,7 @@ const KEYS: readonly Line[] = [
   ],
   ["form", "A mapping to send as a URL-encoded form, instead of body"],
   ["max_text", "Shorten values with {text} to this many characters (2000) or bytes (4KiB)"],
+  ["max_title", "The same for {title}, which needs this key to work inside a longer text"],
   ["headers", "Extra headers, such as { Authorization: { file: api.auth } }"],
   ["sign", "A Standard Webhooks key (whsec_...), or a list of keys"],
   ["to", "These keys for each destination, such as { crm: { url: URL } }"],

@@ -18,6 +18,7 @@ export const GIVEN: readonly Given[] = [
   given("payload", null, "The full envelope, as JSON"),
   given("body", null, "The message body, as JSON"),
   given("text", null, "The body's text field, or the body if it has none"),
+  given("title", null, "The body's title field on one line, or the kind if it has none"),
   given("deliver_to", "OUTBOX_DELIVER_TO", "Destination"),
   given("kind", "OUTBOX_KIND", "Message kind"),
   given(

@@ -64,7 +64,7 @@ function reopened(descriptor: Standard): number {
  * Whether this stream is a terminal. Avoids `process.stdout` if possible: it opens a Node stream,
  * which takes longer than a whole enqueue.
  */
-export function isTerminal(descriptor: Standard): boolean {
+export function isTerminal(descriptor: 0 | Standard): boolean {
   const { fstatSync, statSync } = process.getBuiltinModule("node:fs");
   const stats = fstatSync(descriptor);
   if (!stats.isCharacterDevice()) return false;

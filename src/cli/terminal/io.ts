@@ -29,6 +29,13 @@ export interface Io extends Host {
   isStdinRedirected?(): boolean;
   /** Whether stdin is a pipe or a file with data or an open writer. Never reads or waits. */
   hasUnreadStdin?(): boolean;
+  /** Whether stdin and stderr are terminals, so that a person can answer `ask`. */
+  canAsk?(): boolean;
+  /**
+   * Asks each question on stderr, and yields the answer, which the terminal does not show. Ends
+   * early at Ctrl-C or Ctrl-D.
+   */
+  ask?(questions: readonly string[]): AsyncIterable<string>;
   terminal(): Terminal;
   /**
    * Starts a progress line on stderr, which appears after a second. Writing to stdout removes it.

@@ -99,6 +99,14 @@ export class Stdio implements Io {
     return mayHaveInput(0) && this.isStdinRedirected();
   }
 
+  canAsk(): boolean {
+    return isTerminal(0) && isTerminal(2);
+  }
+
+  async *ask(questions: readonly string[]): AsyncIterable<string> {
+    yield* (await import("./hidden_input.ts")).askHidden(questions);
+  }
+
   terminal(): Terminal {
     const known = (this.knownTerminal ??= findTerminal(this.env));
     // The size of the window may have changed.

@@ -1,0 +1,133 @@
+/** `config route`: writes the recipe of a service into the settings, and its secrets into files. */
+import { readFileSync, realpathSync } from "node:fs";
+import { basename, dirname, join } from "node:path";
+import { OutboxError } from "../../core/errors.ts";
+import { errorText } from "../../core/format.ts";
+import { checkRequest, DEFAULT_LIMITS } from "../../core/request.ts";
+import { replaceFile, writeNewFile } from "../../platform/write_file.ts";
+import type { Change } from "../../settings/changes.ts";
+import { attempt, decode } from "../../settings/contents.ts";
+import {
+  homeOf,
+  isVisible,
+  locate,
+  namedFile,
+  openSource,
+  placeOf,
+  userFile,
+} from "../../settings/file.ts";
+import { readSettings } from "../../settings/load.ts";
+import { explain } from "../../settings/mistakes.ts";
+import type { Recipe } from "../../settings/recipes.ts";
+import { isWrittenRoute, type Original, withRoute } from "../../settings/route_edit.ts";
+import { DEFAULTS, skeleton } from "../../settings/skeleton.ts";
+import type { Context } from "../context.ts";
+import { chooseFiles, filesOfRoute, isSaved, withFilesSaved } from "./secret_files.ts";
+import { prepareSettingsPath } from "./settings_file.ts";
+
+export interface RouteOptions {
+  readonly recipe: Recipe;
+  /** Null for the default route. */
+  readonly kind: string | null;
+  /** Whether a route that the user has written may be replaced. */
+  readonly force: boolean;
+  /** Returns the checked value of each input of the recipe, by its name and in its order. */
+  readonly values: () => Promise<ReadonlyMap<string, string>>;
+}
+
+export type RouteResult = {
+  readonly file: string;
+  /** The file of each input of the recipe. */
+  readonly secretFiles: readonly string[];
+} & (
+  | { readonly outcome: "created" | "changed" | "unchanged"; readonly destination: string }
+  | {
+      readonly outcome: "refused";
+      readonly error: OutboxError;
+      readonly changes: readonly Change[];
+    }
+);
+
+export async function addRoute(context: Context, options: RouteOptions): Promise<RouteResult> {
+  const { recipe, kind } = options;
+  if (kind !== null) checkRequest({ kind, deliver_to: DEFAULTS.to }, DEFAULT_LIMITS);
+  // Nobody should enter secrets in vain. Only a repeat of the same command may change nothing.
+  const first = openSettings(context);
+  const names = filesOfRoute(first.settings, kind).map((path) => basename(path));
+  if (!names.some((name) => name.startsWith(recipe.name))) refuseReplacing(first, options);
+  const values = await options.values();
+
+  // The file may have changed while the user was typing.
+  const original = openSettings(context);
+  const { file, directory, isNew, settings } = original;
+  const secrets = chooseFiles(settings, { service: recipe.name, kind, directory }, values);
+  const secretFiles = secrets.map(({ path }) => path);
+  const http = recipe.http((input) =>
+    pathText(secretFiles[[...values.keys()].indexOf(input)] ?? "", original),
+  );
+  const edited = withRoute(original, { recipe, kind, http });
+  const isSame = edited.text === original.text && secrets.every(isSaved);
+  if (!isSame) refuseReplacing(original, options);
+  const refusal = (error: OutboxError): RouteResult => {
+    return { file, secretFiles, outcome: "refused", error, changes: edited.changes };
+  };
+  if (edited.text === null)
+    return refusal(new OutboxError("no", `cannot edit ${file}: ${edited.problem}`));
+
+  if (isNew) prepareSettingsPath(context);
+  const suffix = context.entropy.id();
+  try {
+    withFilesSaved(secrets, suffix, () => {
+      if (isNew) writeNewFile(file, edited.text);
+      else if (edited.text !== original.text) replaceFile(file, edited.text, suffix);
+    });
+  } catch (error) {
+    if (isNew || !(error instanceof OutboxError)) throw error;
+    return refusal(new OutboxError(error.kind, error.message));
+  }
+  // The next command would refuse a new file if, for example, others can write to its directory.
+  const written = await readSettings(context);
+  if (written.wrong !== null) context.warn(errorText(written.wrong));
+  const outcome = isNew ? "created" : isSame ? "unchanged" : "changed";
+  return { file, secretFiles, outcome, destination: written.settings.defaults.to ?? DEFAULTS.to };
+}
+
+interface Opened extends Original {
+  /** The path with all links followed. */
+  readonly file: string;
+  /** Where the secrets go. The target of a symlink is often in a repository, so it is not there. */
+  readonly directory: string;
+  readonly isNew: boolean;
+}
+
+/** Returns the settings of `init` if there is no file. */
+function openSettings(context: Context): Opened {
+  const { env } = context;
+  const path = namedFile(context)?.path ?? locate(context)?.path ?? userFile(env);
+  const isNew = !isVisible(path);
+  const directory = isNew ? dirname(path) : realpathSync(dirname(path));
+  const place = placeOf(directory, homeOf(env), env);
+  const found = isNew ? { file: path, origin: "user" as const, place } : openSource(context);
+  const file = found.file ?? path;
+  const bytes = isNew ? Buffer.from(skeleton()) : attempt(file, () => readFileSync(file));
+  const source = { ...found, text: decode(bytes, file) };
+  const { wrong, settings } = explain(source);
+  if (wrong !== null) throw wrong;
+  return { file, directory, isNew, source, text: bytes.toString(), settings };
+}
+
+function refuseReplacing({ file, settings }: Opened, { kind, force }: RouteOptions): void {
+  if (force || !isWrittenRoute(settings, kind)) return;
+  throw new OutboxError(
+    "no",
+    `${file} already has ${kind === null ? "a default route" : `a route for ${kind}`}`,
+    `add --force to replace it, or ${kind === null ? "--kind KIND to add a route" : "choose another kind"}`,
+  );
+}
+
+/** Returns a path as YAML, in the form that still works if the settings or the home are moved. */
+function pathText(path: string, { source: { place } }: Opened): string {
+  if (path === join(place.directory, basename(path))) return basename(path);
+  const isInHome = path.startsWith(`${place.home}/`);
+  return JSON.stringify(isInHome ? `~${path.slice(place.home.length)}` : path);
+}

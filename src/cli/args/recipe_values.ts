@@ -1,0 +1,64 @@
+/** Gets the values of a recipe from the command line, the terminal or stdin. No error quotes one. */
+import { OutboxError } from "../../core/errors.ts";
+import { count } from "../../core/format.ts";
+import type { Recipe, RecipeInput } from "../../settings/recipes.ts";
+import { readText } from "../terminal/input.ts";
+import type { Io } from "../terminal/io.ts";
+
+const MAX_STDIN_BYTES = 65_536;
+
+/** The user has pressed Ctrl-C or Ctrl-D instead of answering. */
+export class Unanswered extends Error {}
+
+/** Returns the inputs that the user has to supply, as in "bot token, then chat ID". */
+export function neededText(inputs: readonly RecipeInput[]): string {
+  return inputs.flatMap(({ label, byDefault }) => (byDefault ? [] : label)).join(", then ");
+}
+
+/**
+ * Returns the content of each file, by the name of its input.
+ * @throws OutboxError `usage` if a value is missing, `data` if it is invalid
+ * @throws Unanswered
+ */
+export async function recipeValues(
+  recipe: Recipe,
+  url: string | undefined,
+  io: Io,
+): Promise<ReadonlyMap<string, string>> {
+  const values = new Map<string, string>();
+  const add = (input: RecipeInput | undefined, text: string): void => {
+    if (input === undefined) return;
+    const value = text.includes("\ufffd") ? null : input.read(text.trim());
+    if (value === null)
+      throw new OutboxError("data", `invalid ${input.label} for ${recipe.title}`, input.hint);
+    values.set(input.name, value);
+  };
+  const [first] = recipe.inputs;
+  const given = url ?? first?.byDefault;
+  if (given !== undefined) add(first, given);
+  const missing = recipe.inputs.slice(values.size);
+  if (missing.length === 0) return values;
+  const answers =
+    io.canAsk?.() === true && io.ask !== undefined
+      ? io.ask(missing.map(({ label }) => `${recipe.title} ${label} (not shown): `))
+      : await linesOfStdin(recipe, missing, io);
+  for await (const answer of answers) add(recipe.inputs[values.size], answer);
+  if (values.size < recipe.inputs.length) throw new Unanswered();
+  return values;
+}
+
+async function linesOfStdin(
+  { title }: Recipe,
+  missing: readonly RecipeInput[],
+  io: Io,
+): Promise<string[]> {
+  // A terminal would show what is typed.
+  const text = io.isStdinRedirected?.() === false ? "" : await readText(io, "-", MAX_STDIN_BYTES);
+  const lines = text.split("\n").filter((line) => line.trim() !== "");
+  if (lines.length === missing.length) return lines;
+  throw new OutboxError(
+    "usage",
+    `${title} needs the ${neededText(missing)}, but stdin has ${count(lines.length, "line")}`,
+    "pass one value per line, or run this command on a terminal",
+  );
+}

@@ -1,0 +1,60 @@
+/**
+ * Turns what a user copies from a service into the content of a recipe's file. Each function returns
+ * null if the text cannot be such a value. Any host will do, because of proxies and own servers.
+ */
+import { parseHttpUrl } from "../core/http.ts";
+
+/** Some pages show a URL without its scheme, as in ntfy.sh/TOPIC. */
+function urlWith(path: RegExp, text: string): URL | null {
+  const url = /\s/.test(text) ? null : parseHttpUrl(text.replace(/^(?=[\w-]+\.)/, "https://"));
+  if (url === null) return null;
+  if (url.pathname.endsWith("/")) url.pathname = url.pathname.slice(0, -1);
+  return path.test(url.pathname) ? url : null;
+}
+
+export function webhookUrl(text: string): string | null {
+  return urlWith(/^\/./, text)?.href ?? null;
+}
+
+export function ntfyUrl(text: string): string | null {
+  return urlWith(/\/[\w-]{1,64}$/, text)?.href ?? null;
+}
+
+/** Version 10 gives Retry-After in seconds, and only `wait` confirms that the message is saved. */
+export function discordUrl(text: string): string | null {
+  const api = /\/api(?:\/v\d+)?(?=\/webhooks\/\w+\/[\w-]+$)/;
+  const url = urlWith(api, text);
+  if (url === null) return null;
+  url.pathname = url.pathname.replace(api, "/api/v10");
+  url.searchParams.set("wait", "true");
+  return url.href;
+}
+
+/** A shell cuts an unquoted URL at its first `&`, which loses the signature of a workflow. */
+export function teamsUrl(text: string): string | null {
+  const url = urlWith(/^\/./, text);
+  const isUnsigned = url?.pathname.includes("/workflows/") && !url.searchParams.get("sig");
+  return url === null || isUnsigned === true ? null : url.href;
+}
+
+/** Takes a bot's token, or the URL of the bot or of any of its methods. */
+export function telegramUrl(text: string): string | null {
+  const token = /^(?:bot)?(\d+:[\w-]+)$/.exec(text)?.[1];
+  const bot = /(\/bot[^/]+)(?:\/\w+)?$/;
+  const url = urlWith(bot, token === undefined ? text : `https://api.telegram.org/bot${token}`);
+  if (url === null) return null;
+  url.pathname = url.pathname.replace(bot, "$1/sendMessage");
+  return url.href;
+}
+
+export function telegramChat(text: string): string | null {
+  return /^(?:-?\d+|@\w+)$/.test(text) ? text : null;
+}
+
+export function pushoverUrl(text: string): string | null {
+  return urlWith(/\/messages\.json$/, text)?.href ?? null;
+}
+
+export function pushoverKey(text: string): string | null {
+  return /^[a-z\d]+$/i.test(text) ? text : null;
+}

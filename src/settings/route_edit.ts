@@ -1,0 +1,143 @@
+/** Decides what a recipe changes in the settings, so that all other routes behave as before. */
+import { isDeepStrictEqual } from "node:util";
+import { type Change, changedText, missingIn, parsed, writtenAt } from "./changes.ts";
+import { decode } from "./contents.ts";
+import type { SettingsFile } from "./file.ts";
+import { explain } from "./mistakes.ts";
+import { type Limit, limitText, OUTAGE_SETTINGS, type Recipe } from "./recipes.ts";
+import { hasOwnTransport, hasTransport, type RoutePolicy, type Settings } from "./settings.ts";
+import { DEFAULTS, hasExampleRoute } from "./skeleton.ts";
+
+export interface RouteEdit {
+  readonly recipe: Recipe;
+  /** Null for the default route. */
+  readonly kind: string | null;
+  /** The YAML below `http`. */
+  readonly http: string;
+}
+
+/** Valid settings, with the text of their file as it is on disk. */
+export interface Original {
+  readonly source: SettingsFile;
+  readonly text: string;
+  readonly settings: Settings;
+}
+
+export type EditedRoute = { readonly changes: readonly Change[] } & (
+  { readonly text: string } | { readonly text: null; readonly problem: string }
+);
+
+/** Whether the user has written this route. The example command of `init` does not count. */
+export function isWrittenRoute(settings: Settings, kind: string | null): boolean {
+  if (kind !== null) return settings.dispatch.routes.has(kind);
+  return hasTransport(settings.dispatch.default) && !hasExampleRoute(settings);
+}
+
+/** Returns the routes that must stay as they are. Those without a transport follow the default. */
+export function otherRoutes({ dispatch }: Settings, kind: string | null): [string, RoutePolicy][] {
+  // No kind has an empty name.
+  return [["", dispatch.default] as const, ...dispatch.routes].flatMap(([name, policy]) => {
+    const isOther = kind === null ? hasOwnTransport(policy) : name !== kind && hasTransport(policy);
+    return policy !== null && isOther ? [[name, policy]] : [];
+  });
+}
+
+/** Returns the new text of the file, or why it has to be changed by hand. */
+export function withRoute(original: Original, edit: RouteEdit): EditedRoute {
+  const { settings } = original;
+  const { kind } = edit;
+  const file = parsed(original.text).value;
+  const section = kind === null ? ["dispatch"] : ["dispatch", "routes", kind];
+  const isUnset = (...path: string[]): boolean => writtenAt(file, path) === null;
+  const limits = changedLimits(settings, edit);
+  const kept = kind === null ? limits.flatMap(({ name }) => keeping(name, settings, file)) : [];
+  const changes = missingIn(file, [
+    ...Object.entries(kind === null ? DEFAULTS : {})
+      .filter(([name]) => isUnset("defaults", name))
+      .map(([name, yaml]) => ({ path: ["defaults", name], yaml })),
+    ...limits.map((limit) => ({ path: [...section, limit.name], yaml: limitText(limit) })),
+    { path: [...section, "http"], yaml: edit.http },
+    { path: [...section, "notify_template"], yaml: null },
+    { path: [...section, "stdin"], yaml: null },
+    ...kept,
+  ]);
+  // A route's own pace counts its kind apart, so their receiver could get more than before.
+  if (settings.dispatch.pace > 0 && kept.filter(({ path }) => path.at(-1) === "pace").length > 1)
+    return {
+      text: null,
+      problem: "several routes share dispatch.pace, which would change",
+      changes,
+    };
+  let result: EditedRoute = attempt(original, changes, kind);
+  if (result.text === null) return result;
+
+  const hasRetries = [["dispatch"], section].some(
+    (at) => !isUnset(...at, "retry_for") || !isUnset(...at, "max_attempts"),
+  );
+  const wanted = [
+    ...(hasRetries ? [] : [{ path: [...section, "retry_for"], yaml: OUTAGE_SETTINGS.retry_for }]),
+    ...(isUnset("dispatch", "catch_up")
+      ? [{ path: ["dispatch", "catch_up"], yaml: OUTAGE_SETTINGS.catch_up }]
+      : []),
+  ];
+  // The route works without these, so each is left out if it would affect another route.
+  for (const change of wanted.toReversed()) {
+    const better = attempt(original, [change, ...result.changes], kind);
+    if (better.text !== null) result = better;
+  }
+  return result;
+}
+
+/**
+ * Returns the limits that the route needs and does not have. A stricter one stays, except for a
+ * `pace` that stands beside another receiver, and so was meant for that one.
+ */
+function changedLimits(settings: Settings, { recipe: { limit }, kind }: RouteEdit): Limit[] {
+  const { dispatch } = settings;
+  const route = kind === null ? null : dispatch.routes.get(kind);
+  const pace: Limit = limit?.name === "pace" ? limit : { name: "pace", value: 0 };
+  const paceMs = route?.pace ?? dispatch.pace;
+  const isForAnother =
+    route?.pace === undefined ? isWrittenRoute(settings, null) : hasOwnTransport(route);
+  const slots = route?.per_destination ?? dispatch.per_destination;
+  return [
+    ...(paceMs < pace.value || (paceMs > pace.value && isForAnother) ? [pace] : []),
+    ...(limit?.name === "per_destination" && slots > limit.value ? [limit] : []),
+  ];
+}
+
+/** Gives the old value of a limit of `dispatch` to each other route that would get the new one. */
+function keeping(name: Limit["name"], settings: Settings, file: unknown): Change[] {
+  const written = writtenAt(file, ["dispatch", name]);
+  const yaml =
+    typeof written === "string"
+      ? written.trim()
+      : limitText({ name, value: settings.dispatch[name] });
+  return otherRoutes(settings, null)
+    .filter(([, policy]) => policy[name] === undefined)
+    .map(([kind]) => ({ path: ["dispatch", "routes", kind, name], yaml }));
+}
+
+function attempt(original: Original, changes: readonly Change[], kind: string | null): EditedRoute {
+  const text = changedText(original.text, changes);
+  if (text === null)
+    return { text: null, problem: "its layout or its aliases prevent a safe edit", changes };
+  const { source } = original;
+  const read = explain({ ...source, text: decode(Buffer.from(text), source.file ?? "") });
+  if (read.wrong !== null)
+    return { text: null, problem: `the result would be invalid: ${read.wrong.first}`, changes };
+  return isDeepStrictEqual(behaviourOf(read.settings, kind), behaviourOf(original.settings, kind))
+    ? { text, changes }
+    : { text: null, problem: "another route would change too", changes };
+}
+
+/** Returns the values in effect for the other routes, wherever the file sets them. */
+function behaviourOf(settings: Settings, kind: string | null): unknown {
+  const { pace, per_destination, catch_up } = settings.dispatch;
+  return otherRoutes(settings, kind).map(([name, { own: _, fallback, ...policy }]) => [
+    name,
+    { pace, per_destination, catch_up, ...policy },
+    // Whether a copy would reach the same receiver may change with the new route.
+    fallback && { ...fallback, sharesTransport: null },
+  ]);
+}

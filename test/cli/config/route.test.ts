@@ -1,0 +1,254 @@
+/** `config route` takes a service's values, and saves its recipe and its secrets. */
+import { describe, expect, test } from "bun:test";
+import {
+  chmodSync,
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { withFilesSaved } from "../../../src/app/setup/secret_files.ts";
+import { loadSettings } from "../../../src/settings/mistakes.ts";
+import { hasExampleRoute } from "../../../src/settings/skeleton.ts";
+import { sh, until, Workstation } from "../../support/workstation.ts";
+
+const NTFY = "config route ntfy https://ntfy.example/SECRET";
+const path = (home: Workstation, name: string): string => home.file(`.config/outbox/${name}`);
+const read = (home: Workstation, name: string): string => readFileSync(path(home, name), "utf8");
+const settingsOf = (home: Workstation) =>
+  loadSettings({ env: home.env(), uid: process.getuid?.() ?? 0 }).settings;
+
+function everyFile(home: Workstation): Record<string, string> {
+  return Object.fromEntries(readdirSync(path(home, "")).map((name) => [name, read(home, name)]));
+}
+
+test("without arguments, it lists the services and what each needs", async () => {
+  using home = new Workstation();
+  expect(await home.runLine("config route")).toMatch(/^telegram +bot token, then chat ID$/m);
+  const listed = await home.jsonInProcess(["config", "route"]);
+  expect(listed.map(({ service }) => service).join()).toBe(
+    "ntfy,slack,discord,teams,telegram,pushover",
+  );
+  expect(readdirSync(home.home)).toEqual([]);
+});
+
+test("it creates valid settings, keeps the secret private, and names the test", async () => {
+  using home = new Workstation();
+  const output = await home.runLine(NTFY);
+  expect(output).toEndWith("Send a test message with: outbox test me");
+  expect(output + read(home, "settings.yaml")).not.toContain("SECRET");
+  expect(read(home, "ntfy.url")).toBe("https://ntfy.example/SECRET\n");
+  expect(statSync(path(home, "ntfy.url")).mode & 0o777).toBe(0o600);
+  expect(await home.runLine("config check")).toBe(`${home.settingsFile}: ok`);
+  expect(hasExampleRoute(settingsOf(home))).toBe(false);
+  expect(existsSync(home.database)).toBe(false);
+});
+
+test("--kind leaves the default route alone, and the test names the kind and the file", async () => {
+  using home = new Workstation();
+  const [result] = await home.jsonInProcess([...NTFY.split(" "), "--kind", "deploy"]);
+  expect(result).toEqual({
+    file: home.settingsFile,
+    outcome: "created",
+    service: "ntfy",
+    kind: "deploy",
+    secret_files: [path(home, "ntfy-deploy.url")],
+    test: "outbox test me --kind deploy",
+  });
+  expect(hasExampleRoute(settingsOf(home))).toBe(true);
+  expect(await home.runLine(`${NTFY} --config new.yaml`)).toEndWith("test me --config new.yaml");
+  expect(existsSync(home.file("ntfy.url"))).toBe(true);
+});
+
+describe("a URL is taken as the service gives it", () => {
+  const HOOK = "webhooks/12/a-B_c";
+  const FLOW =
+    "https://a.example/powerautomate/automations/direct/workflows/1f/triggers/manual/paths/invoke?api-version=1&sp=%2Ftriggers%2Fmanual%2Frun&sv=1.0&sig=a-B_c";
+  test.each([
+    ["ntfy", "ntfy.example/my_topic", "https://ntfy.example/my_topic"],
+    ["ntfy", " http://u:p@nas:8080/t/ ", "http://u:p@nas:8080/t"],
+    ["ntfy", "https://a.example/t?auth=QQ", "https://a.example/t?auth=QQ"],
+    ["slack", "https://a.example/services/T/B/x", "https://a.example/services/T/B/x"],
+    ["discord", `https://a.example/api/${HOOK}`, `https://a.example/api/v10/${HOOK}?wait=true`],
+    [
+      "discord",
+      `https://a.example/api/v9/${HOOK}?thread_id=7&wait=false`,
+      `https://a.example/api/v10/${HOOK}?thread_id=7&wait=true`,
+    ],
+    ["teams", FLOW.replace(".example", ".example:443"), FLOW],
+    ["telegram", "12:a-B", "https://api.telegram.org/bot12:a-B/sendMessage"],
+    ["telegram", "https://a.example/bot12:a/", "https://a.example/bot12:a/sendMessage"],
+    ["telegram", "https://a.example/bot12:a/getUpdates", "https://a.example/bot12:a/sendMessage"],
+  ])("%s %s", async (service, given, saved) => {
+    using home = new Workstation();
+    await home.runInProcess(["config", "route", service, given], { stdout: /./ }, { stdin: "5" });
+    expect(read(home, `${service}.url`)).toBe(`${saved}\n`);
+  });
+});
+
+test("a script passes the values on stdin, one per line", async () => {
+  using home = new Workstation();
+  await home.runLine("config route pushover", { stdin: "\ufeffapp1\r\n\r\nuser1\r\n" });
+  expect(everyFile(home)).toMatchObject({
+    "pushover.url": "https://api.pushover.net/1/messages.json\n",
+    "pushover.token": "app1\n",
+    "pushover.user": "user1\n",
+  });
+});
+
+test.each([
+  ["ntfy https://SECRET.example", "", 65, "invalid topic URL for ntfy; use the server and"],
+  ["ntfy ntfy://SECRET", "", 65, "invalid topic URL"],
+  ["slack xoxb-SECRET", "", 65, "invalid incoming webhook URL"],
+  ["discord https://a.example/channels/1/SECRET", "", 65, "invalid webhook URL"],
+  ["teams https://a.example/workflows/SECRET/invoke?api-version=1", "", 65, "in quotes"],
+  ["telegram", "1:SECRET\nSECRET\n", 65, "invalid chat ID"],
+  ["telegram", "1:SECRET\n", 2, "needs the bot token, then chat ID, but stdin has 1 line"],
+  ["telegram 1:SECRET", "1:SECRET\n5\n", 2, "needs the chat ID, but stdin has 2 lines"],
+  ["pushover SECRET", "", 65, "give the token and the key"],
+  ["slack", "", 2, "pass one value per line"],
+  ["https://a.example/SECRET", "", 2, "unknown SERVICE [hidden]; use one of ntfy"],
+  ["slak https://a.example/SECRET", "", 2, "did you mean slack?"],
+  ["slack https://a.example/SECRET --frce", "", 2, "did you mean --force?"],
+  ["telegram 1:SECRET 2:SECRET", "", 2, "unexpected argument [hidden]"],
+  ["--kind k", "", 2, "requires SERVICE"],
+])("config route %s with %j saves and repeats nothing", async (line, stdin, code, error) => {
+  using home = new Workstation();
+  const output = await home.runLine(`config route ${line}`, { code, stdin });
+  expect(output).toContain(error);
+  expect(output).not.toContain("SECRET");
+  expect(readdirSync(home.home)).toEqual([]);
+});
+
+test("the other subcommands take no service and no kind", async () => {
+  using home = new Workstation();
+  expect(await home.runLine("config check ntfy", { code: 2 })).toContain('argument "ntfy"');
+  expect(await home.runLine("config show --kind k", { code: 2 })).toContain("only applies");
+});
+
+describe("on a terminal", () => {
+  /** Types each answer after its question, and returns the screen. */
+  async function converse(home: Workstation, answers: readonly string[]) {
+    let screen = "";
+    const closed = Promise.withResolvers<void>();
+    const child = home.spawn(["config", "route", "telegram"], {
+      terminal: {
+        data: (_, bytes) => void (screen += Buffer.from(bytes).toString()),
+        exit: () => closed.resolve(),
+      },
+      stdin: undefined,
+    });
+    for (const [at, answer] of answers.entries()) {
+      await until(() => screen.split("(not shown): ").length > at + 1);
+      child.terminal?.write(answer);
+    }
+    const [code] = await Promise.all([child.exited, closed.promise]);
+    child.terminal?.close();
+    return { code, screen };
+  }
+
+  test("it asks for each value, and shows none", async () => {
+    using home = new Workstation();
+    const { code, screen } = await converse(home, ["12:SECRETx\x7f\r", "-100987\r"]);
+    expect(code).toBe(0);
+    expect(screen).toMatch(/^Telegram bot token .*\r\nTelegram chat ID .*\r\nCreated/);
+    expect(screen).not.toMatch(/SECRET|100987/);
+    expect(read(home, "telegram.url")).toContain("/bot12:SECRET/");
+    expect(read(home, "telegram.chat")).toBe("-100987\n");
+  });
+
+  test.each(["\x03", "\x04"])("%j ends it, and nothing is saved", async (key) => {
+    using home = new Workstation();
+    expect((await converse(home, ["12:SECRET\r", key])).code).toBe(130);
+    expect(existsSync(home.file(".config"))).toBe(false);
+  });
+});
+
+describe("an existing route", () => {
+  test.each([
+    [{ notify_template: sh("exit 0") }, ""],
+    [{ routes: { k: { notify_template: sh("exit 0") } } }, " --kind k"],
+    [{ routes: { k: null } }, " --kind k"],
+  ])("%j needs --force, before any value is asked for", async (dispatch, flags) => {
+    using home = new Workstation().settings({ dispatch });
+    const before = everyFile(home);
+    expect(await home.runLine(`config route ntfy${flags}`, { code: 1 })).toContain("add --force");
+    expect(everyFile(home)).toEqual(before);
+    await home.runLine(`${NTFY}${flags} --force`);
+    const after = settingsOf(home).dispatch;
+    expect((after.routes.get("k") ?? after.default).http).toBeDefined();
+  });
+
+  test("a repeat changes nothing, and a new URL needs --force", async () => {
+    using home = new Workstation();
+    await home.runLine(NTFY);
+    const before = everyFile(home);
+    expect(await home.runLine(NTFY)).toContain("already sends to ntfy");
+    await home.runLine(`${NTFY}2`, { code: 1 });
+    expect(everyFile(home)).toEqual(before);
+    await home.runLine(`${NTFY}2 --force`);
+    expect(everyFile(home)).toEqual({ ...before, "ntfy.url": "https://ntfy.example/SECRET2\n" });
+  });
+});
+
+describe("secret files", () => {
+  const via = { http: { url: { file: "ntfy.url" } } };
+  test.each([
+    ["no route uses", {}, 0o600],
+    ["another route uses too", { ...via, routes: { k: via } }, 0o600],
+    ["others can read", via, 0o644],
+  ])("a file that %s is not overwritten", async (_, dispatch, mode) => {
+    using home = new Workstation().settings({ dispatch });
+    writeFileSync(path(home, "ntfy.url"), "https://old.example/old\n");
+    chmodSync(path(home, "ntfy.url"), mode);
+    await home.runLine(`${NTFY} --force`);
+    expect(everyFile(home)).toMatchObject({
+      "ntfy.url": "https://old.example/old\n",
+      "ntfy-2.url": "https://ntfy.example/SECRET\n",
+    });
+    expect(await home.runLine("config show")).toMatch(/dispatch\.http\.url +file \S+ntfy-2\.url/);
+  });
+
+  test("linked settings stay linked and keep their mode, and get no secret beside them", async () => {
+    using home = new Workstation();
+    await home.runLine("init");
+    mkdirSync(home.file("dotfiles"), { mode: 0o700 });
+    const target = home.file("dotfiles/outbox.yaml");
+    renameSync(home.settingsFile, target);
+    chmodSync(target, 0o640);
+    symlinkSync(target, home.settingsFile);
+    await home.runLine(NTFY);
+    expect(lstatSync(home.settingsFile).isSymbolicLink()).toBe(true);
+    expect(statSync(target).mode & 0o777).toBe(0o640);
+    expect(readdirSync(home.file("dotfiles"))).toEqual(["outbox.yaml"]);
+    expect(readFileSync(target, "utf8")).toContain('{ file: "~/.config/outbox/ntfy.url" }');
+    expect(await home.runLine("config check")).toEndWith(": ok");
+    expect(await home.runLine(NTFY)).toContain("already");
+  });
+
+  test("are as before if the settings cannot be saved", () => {
+    using home = new Workstation().settings({});
+    writeFileSync(path(home, "a"), "old\n");
+    const before = everyFile(home);
+    const files = [
+      { path: path(home, "a"), value: "new", old: "old\n" },
+      { path: path(home, "b"), value: "new", old: null },
+    ];
+    const fail = (): never => {
+      throw new Error(`saw ${read(home, "a").trim()} and ${read(home, "b").trim()}`);
+    };
+    expect(() => withFilesSaved(files, "tmp", fail)).toThrow("saw new and new");
+    expect(everyFile(home)).toEqual(before);
+  });
+});
+
+test("invalid settings are reported and left alone", async () => {
+  using home = new Workstation().settingsText("dispach: {}\n");
+  expect(await home.runLine(NTFY, { code: 78 })).toContain("dispach");
+  expect(everyFile(home)).toEqual({ "settings.yaml": "dispach: {}\n" });
+});

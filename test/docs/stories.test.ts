@@ -42,9 +42,11 @@ async function follow(reader: Reader, page: string) {
     .replace(', sign: "whsec_', ", allow_private: true$&")
     .replaceAll(/https:\/\/(?:\w+\.example|ntfy\.sh)/g, origin);
   expect(text).not.toContain("https://");
-  // The route comes first, so config route has to keep it working.
+  // The route comes first, so config route has to keep it working. Cron runs a minute later.
   const blocks = blocksOf(text).flatMap((block) =>
-    block.text.includes("cron --install") ? [block, routeBlock(block)] : [block],
+    block.text.includes("cron --install")
+      ? [block, routeBlock(block), { ...block, text: "outbox run --once" }]
+      : [block],
   );
   expect(firstWrong(reader, blocks)).toBeNull();
   expect(reader.exposed()).toEqual([]);

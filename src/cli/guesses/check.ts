@@ -64,7 +64,9 @@ function has({ flags }: Reading, name: string): boolean {
 /** Returns the arguments for which the command has no place. */
 export function freeWords({ command, words }: Reading): readonly string[] {
   const [place] = command.words;
-  const most = placesFor(command, words).reduce((sum, { max }) => sum + max, 0);
+  // The later places belong to a subcommand.
+  const isAstray = command.subcommands?.every(({ name }) => name !== words[0]) === true;
+  const most = isAstray ? 1 : placesFor(command, words).reduce((sum, { max }) => sum + max, 0);
   return words.filter(
     (word, at) => at >= most || (place?.name === "ID" && at < place.max && !readRef(word).ref),
   );

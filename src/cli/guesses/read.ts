@@ -5,7 +5,7 @@
 import { exactGuesses } from "../../app/messages/filter_guesses.ts";
 import { readRef } from "../../core/ref.ts";
 import { nearest } from "../../core/text.ts";
-import type { Command, Flag } from "../args/command.ts";
+import { type Command, type Flag, placesFor } from "../args/command.ts";
 import { typed } from "../args/filter_hints.ts";
 import { COMMON } from "../args/flags.ts";
 import { choicesOf, commandAt, couldBeFlag } from "../args/parse.ts";
@@ -92,7 +92,7 @@ function readArguments(reading: Reading, tokens: string[], commands: readonly Co
       if (token === "--" && command.rest === undefined) words.push(...tokens);
       args.push(token, ...tokens.splice(0));
     } else if (name === undefined) {
-      const place = command.words[words.length];
+      const place = placesFor(command, words)[words.length];
       const isWrong = place?.choices?.includes(token) === false;
       const meant = isWrong ? typoOf(token, choicesOf(command, place)) : undefined;
       if (meant !== undefined) meanings.push(meant);

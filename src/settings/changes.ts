@@ -1,6 +1,5 @@
 /** Applies changes to the text of a settings file, and proves that nothing else has changed. */
 import { isDeepStrictEqual } from "node:util";
-import { parse } from "yaml";
 import { readDocument } from "./document.ts";
 import { withoutSetting, withSetting } from "./insert.ts";
 import { isMapping } from "./yaml.ts";
@@ -43,7 +42,7 @@ export function parsed(text: string): ReturnType<typeof readDocument> {
 }
 
 function valueOf(yaml: string | null): unknown {
-  return yaml === null ? null : parse(yaml);
+  return yaml === null ? null : readDocument(yaml).value;
 }
 
 /** Copies what it changes, because the aliases of an anchor share one object. */

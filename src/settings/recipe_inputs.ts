@@ -1,6 +1,6 @@
 /**
- * Turns what a user copies from a service into the content of a recipe's file. Each function returns
- * null if the text cannot be such a value. Any host will do, because of proxies and own servers.
+ * Turns what a user copies from a service into the content of a recipe's file. Each function
+ * returns null if the text cannot be such a value. Any host will do, such as that of a proxy.
  */
 import { parseHttpUrl } from "../core/http.ts";
 

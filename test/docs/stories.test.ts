@@ -39,6 +39,8 @@ async function follow(reader: Reader, page: string) {
   await using receiver = Bun.spawn([process.execPath, "-e", RECEIVER], { cwd: reader.home });
   const origin = new TextDecoder().decode((await receiver.stdout.getReader().read()).value).trim();
   const text = textOf(page)
+    // Here the README's outage follows its push, whereas `npm start` has a new database.
+    .replace(" 1  pending", " 2  pending")
     .replace(', sign: "whsec_', ", allow_private: true$&")
     .replaceAll(/https:\/\/(?:\w+\.example|ntfy\.sh)/g, origin);
   expect(text).not.toContain("https://");

@@ -9,6 +9,6 @@ test("the recipe names the cause of an outage, and sends its backlog afterwards"
   const { error, arrived } = await expectRecovery(recipeOf("Apprise"), "gotify");
   expect(error).toContain("503");
   expect(arrived.map((body) => JSON.parse(body))).toMatchObject(
-    Array(6).fill({ title: "ping", message: "hi" }),
+    Array.from({ length: 6 }, () => ({ title: "ping", message: "hi" })),
   );
 });

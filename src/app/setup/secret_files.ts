@@ -26,8 +26,8 @@ function filesOf({ http }: RoutePolicy): string[] {
 }
 
 /**
- * Returns a file for each value, such as ntfy.url or ntfy-2.url. An existing file is used only if it
- * is private, and either has that value or belongs to the replaced route alone.
+ * Returns a file for each value, such as ntfy.url or ntfy-2.url. An existing file is used only if
+ * it is private, and either has that value or belongs to the replaced route alone.
  * @param values by the extension of their file
  */
 export function chooseFiles(

@@ -2,10 +2,10 @@
 import { OutboxError } from "../../core/errors.ts";
 import { count } from "../../core/format.ts";
 import type { Recipe, RecipeInput } from "../../settings/recipes.ts";
-import { readText } from "../terminal/input.ts";
+import { decode, readUnicode } from "../terminal/input.ts";
 import type { Io } from "../terminal/io.ts";
 
-const MAX_STDIN_BYTES = 65_536;
+const STDIN_LIMIT = { bytes: 65_536, hint: "pass only the values, one per line" };
 
 /** The user has pressed Ctrl-C or Ctrl-D instead of answering. */
 export class Unanswered extends Error {}
@@ -53,7 +53,8 @@ async function linesOfStdin(
   io: Io,
 ): Promise<string[]> {
   // A terminal would show what is typed.
-  const text = io.isStdinRedirected?.() === false ? "" : await readText(io, "-", MAX_STDIN_BYTES);
+  const pieces = io.isStdinRedirected?.() === false ? [] : readUnicode(io, "-", STDIN_LIMIT);
+  const text = decode(Buffer.concat(await Array.fromAsync(pieces)), "stdin");
   const lines = text.split("\n").filter((line) => line.trim() !== "");
   if (lines.length === missing.length) return lines;
   throw new OutboxError(

@@ -27,7 +27,7 @@ echo "whsec_$(head -c 32 /dev/urandom | base64)" >hook.key`,
     sign: { file: hook.key }`,
   ],
   [
-    "To send your own JSON, as Slack and other chat services require, write it under body. {text} is the message's --text, and {body.id} is a field of its body. Slack interprets markup in text. A chat URL is a secret, so keep it in a file:",
+    "`outbox config route` connects Slack, ntfy and other common services. To send your own JSON, write it under body. {text} is the message's --text, and {body.id} is a field of its body. Slack interprets markup in text. A chat URL is a secret, so keep it in a file:",
     `umask 077; cd "$(dirname "$(outbox config path)")"
 echo 'https://example.com/services/TOKEN' >slack.url`,
     `dispatch:

@@ -121,6 +121,7 @@ describe("placeholderValue()", () => {
     ack_token: "token",
     body: '{"n":9007199254740993,"text":"hi","n":1.0}',
     text: "hi",
+    title: "revival_ping",
     dedup_key: "day-1",
     correlation_id: "corr",
     created_at: "1970-01-01T00:00:01.000Z",

@@ -208,7 +208,7 @@ const WRONG: readonly (readonly [string, ...string[]])[] = [
   ],
   [
     "dispatch: { notify_template: [a, '{zzzzzzz}'] }",
-    "F:1:34: dispatch.notify_template[1] has the unknown placeholder {zzzzzzz}; use one of {payload} {deliver_to} {kind} {id} {attempt} {ack_token} {body} {text} {dedup_key} {correlation_id} {created_at} {schedule} {scheduled_at}",
+    "F:1:34: dispatch.notify_template[1] has the unknown placeholder {zzzzzzz}; use one of {payload} {deliver_to} {kind} {id} {attempt} {ack_token} {body} {text} {title} {dedup_key} {correlation_id} {created_at} {schedule} {scheduled_at}",
   ],
   [
     "dispatch: { notify_template: [a, 5] }",

@@ -2,6 +2,7 @@
 import { chmodSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
+import { ALERT_KIND } from "../../core/alert.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { RECOMMENDED_WAKE_TEXT } from "../../core/revival.ts";
 import { quoted } from "../../core/text.ts";
@@ -13,8 +14,8 @@ import { isVisible, locate, namedFile, openSource, SYSTEM_FILE } from "../../set
 import { withSetting } from "../../settings/insert.ts";
 import { readSettings } from "../../settings/load.ts";
 import { explain, loadSettings } from "../../settings/mistakes.ts";
-import type { Settings } from "../../settings/settings.ts";
-import { excerpt, skeleton } from "../../settings/skeleton.ts";
+import { policyFor, type Settings } from "../../settings/settings.ts";
+import { excerpt, hasExampleRoute, skeleton } from "../../settings/skeleton.ts";
 import { trustedFile } from "../../settings/trust.ts";
 import { lookUp } from "../../transport/command/look_up.ts";
 import { checkAgentName } from "../../transport/tmux/program_names.ts";
@@ -48,6 +49,8 @@ export interface TmuxSetup {
   readonly updated?: true;
   /** Set if watching was asked for, and is on. */
   readonly watching?: AgentReport;
+  /** Set with it: whether alerts take the example route, which only appends to a file. */
+  readonly alertsToFile?: boolean;
 }
 
 interface TmuxOptions {
@@ -111,11 +114,14 @@ export async function setUpTmux(
   };
 }
 
-async function watchedAgents(context: Context): Promise<Pick<TmuxSetup, "watching">> {
+async function watchedAgents(
+  context: Context,
+): Promise<Pick<TmuxSetup, "watching" | "alertsToFile">> {
   const { settings, wrong } = await readSettings(context);
   if (wrong !== null || !settings.run.watch_agents) return {};
   const watching = await agentReport(context, settings);
-  if (typeof watching !== "string") return { watching };
+  const alertsToFile = hasExampleRoute(policyFor(settings, ALERT_KIND));
+  if (typeof watching !== "string") return { watching, alertsToFile };
   context.warn(`cannot watch the agents: ${watching}`);
   return {};
 }
@@ -126,26 +132,25 @@ const BY_HAND = "without --add, this command prints the lines to merge";
 
 /** Returns false if the file has the route already. Alerts and `catch_up` affect other kinds too. */
 function addRoute(context: WithFile, script: string): boolean {
-  const { routes } = loadSettings(context).settings.dispatch;
+  const { routes, pace, default: usual } = loadSettings(context).settings.dispatch;
   if (routes.get("revival_ping")?.notify_template?.[0] === script) return false;
   const file = trustedFile(context.config, context.uid);
   const byHand = `nothing was changed; ${BY_HAND}`;
   if (routes.has("revival_ping"))
     throw new OutboxError("no", `${file} already has a route for revival_ping`, byHand);
   const path = ["dispatch", "routes", "revival_ping"];
-  const isAdded = addSettings(
-    context,
-    [[path, routeLines(script, context).join("\n")]],
-    (settings) => {
-      const others = new Map(settings.dispatch.routes);
-      return (
-        others.delete("revival_ping") && {
-          ...settings,
-          dispatch: { ...settings.dispatch, routes: others },
-        }
-      );
-    },
-  );
+  // The rate limit of a service such as ntfy is not meant for pings.
+  const unpaced = pace > 0 && usual.http !== undefined ? ["pace: 0s"] : [];
+  const lines = [...routeLines(script, context), ...unpaced];
+  const isAdded = addSettings(context, [[path, lines.join("\n")]], (settings) => {
+    const others = new Map(settings.dispatch.routes);
+    return (
+      others.delete("revival_ping") && {
+        ...settings,
+        dispatch: { ...settings.dispatch, routes: others },
+      }
+    );
+  });
   if (isAdded) return true;
   throw new OutboxError("no", `cannot add the route without other changes to ${file}`, byHand);
 }

@@ -100,7 +100,9 @@ async function initTmux(args: Args, io: Io): Promise<number> {
     watches: args.on("watch"),
   });
   const [file, script] = [escapeControls(setup.file), escapeControls(setup.script)];
-  const { watching, ...files } = setup;
+  const flag = (args.words[0] ?? args.text("config")) ? ` --config ${quoted(file)}` : "";
+  const toFile = `Alerts and other messages are appended to ${MESSAGES}. To get them on your phone or in a chat, run: outbox config route${flag}`;
+  const { watching, alertsToFile, ...files } = setup;
   if (args.on("json")) io.out(jsonLine({ ...files, agents: watching?.agents }));
   else if (setup.created) io.out(`${file}\n${script}\n`);
   else if (/^ +(?:routes|watch_agents):/m.test(setup.add))
@@ -119,15 +121,11 @@ async function initTmux(args: Args, io: Io): Promise<number> {
     io.out(
       `\nAgents in tmux will continue unattended when their limits reset.\n${lines.join("\n")}\n`,
     );
+    if (alertsToFile) io.out(`${toFile}\n`);
   }
   if (setup.created && io.terminal().stderr) {
-    const flag = args.words[0] ?? args.text("config");
-    io.err(
-      `Alerts and other messages are appended to ${MESSAGES} until you change notify_template.`,
-    );
-    io.err(
-      `Start delivery with: outbox service cron --install${flag === undefined ? "" : ` --config ${quoted(file)}`}`,
-    );
+    if (watching === undefined) io.err(toFile);
+    io.err(`Start delivery with: outbox service cron --install${flag}`);
   }
   return OK;
 }

@@ -27,7 +27,7 @@ echo "whsec_$(head -c 32 /dev/urandom | base64)" >hook.key`,
     sign: { file: hook.key }`,
   ],
   [
-    "To send your own JSON, as Slack and other chat services require, write it under body. {text} is the message's --text, and {body.id} is a field of its body. Slack interprets markup in text. A chat URL is a secret, so keep it in a file:",
+    "`outbox config route` connects Slack, ntfy and other common services. To send your own JSON, write it under body. {text} is the message's --text, and {body.id} is a field of its body. Slack interprets markup in text. A chat URL is a secret, so keep it in a file:",
     `umask 077; cd "$(dirname "$(outbox config path)")"
 echo 'https://example.com/services/TOKEN' >slack.url`,
     `dispatch:
@@ -70,6 +70,7 @@ const KEYS: readonly Line[] = [
   ],
   ["form", "A mapping to send as a URL-encoded form, instead of body"],
   ["max_text", "Shorten values with {text} to this many characters (2000) or bytes (4KiB)"],
+  ["max_title", "The same for {title}, which needs this key to work inside a longer text"],
   ["headers", "Extra headers, such as { Authorization: { file: api.auth } }"],
   ["sign", "A Standard Webhooks key (whsec_...), or a list of keys"],
   ["to", "These keys for each destination, such as { crm: { url: URL } }"],

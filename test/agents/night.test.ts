@@ -117,8 +117,8 @@ describe.each([IMPATIENT_CLAUDE, CODEX])("$name", (program) => {
   test("gets another ping after a 429, a 529 and no network, also without watch_errors", async () => {
     await using seat = new Seat(program);
     const { api } = seat;
-    const { untilWaiting, limit, turnOffErrors, messages } = await night(seat);
-    turnOffErrors();
+    const { untilWaiting, limit, without, messages } = await night(seat);
+    without("watch_errors");
     await limit("first task", 7_200);
     await untilWaiting("1");
     Object.assign(api, { mode: "error", error: { code: 429, message: "Slow down." } });
@@ -266,3 +266,21 @@ test.each(["claude", "older claude"])(
     expect([(await agent()).state, await endings()]).toEqual(["cancelled", ["expired.cancelled"]]);
   },
 );
+
+test("Gemini CLI gets no bare text in place of a reply that it would forget", async () => {
+  await using seat = new Seat(WITH_DEFAULTS.gemini);
+  const { tickAfter, untilWaiting, limit, without, alerts } = await night(seat);
+  without("wake_text");
+  seat.api.reply = "Shall I force-push?";
+  await seat.say("push my branch", "force-push");
+  await limit("No, rebase.", 7_200);
+  await untilWaiting("1");
+  seat.api.mode = "ok";
+  await seat.retry();
+  for (const minutes of [16, 17]) await tickAfter(minutes);
+  expect(alerts()).toContain("would answer its question");
+  expect([seat.api.requests.length, await seat.screen()]).toEqual([
+    2,
+    expect.stringContaining("2. Stop"),
+  ]);
+});

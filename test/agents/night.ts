@@ -59,7 +59,7 @@ export async function night(seat: Seat) {
     endings,
     alerts: () => read("messages.txt"),
     agent: async () => JSON.parse(await seat.run("outbox", "status", "--json")).agents[0],
-    turnOffErrors: () => seat.write(SETTINGS, read(SETTINGS).replace("watch_errors: true", "")),
+    without: (key: string) => seat.write(SETTINGS, read(SETTINGS).replace(`${key}:`, "#")),
     /** What was typed, according to the last request. Agents put their own context into tags. */
     messages: () =>
       (seat.api.requests.at(-1) ?? [])

@@ -3,6 +3,7 @@ import type { Dispatch } from "../../core/dispatch.ts";
 import { shortReason } from "../../core/lifecycle.ts";
 import { WAKE_ACTOR } from "../../core/revival.ts";
 import { isWithdrawn } from "../../store/operations.ts";
+import { endsAt } from "../../transport/screen/conversation.ts";
 import type { Seen } from "../../transport/tmux/pane.ts";
 import { namesSameTime, nextPing, noticeIn, progressSince, type Timing } from "./limits.ts";
 import { isOpen, isWantedAnyway, type Latest } from "./pane_record.ts";
@@ -62,9 +63,13 @@ export function stepFor(
   if (isElsewhere && now < latest.dueAt + OTHER_DATABASE_S) return { elsewhereAt: latest.dueAt };
 
   const hasMoved = seen && notice?.time != null && !namesSameTime(limit, seen.conversation);
+  // An error ends the wait for a limit, and a further message is further work.
+  const isNewError =
+    failure === "transient" &&
+    (!limit.isError || endsAt(seen?.conversation.said ?? "", limit.said) === false);
   const isDropped = row === undefined || isWithdrawn(shortReason(row.reason_code));
   if (isDropped && (latest.ended === "cancelled" || (row && row.actor !== WAKE_ACTOR)))
-    return hasMoved ? first() : { ends: "cancelled" };
+    return hasMoved || isNewError ? first() : { ends: "cancelled" };
   if (row?.status === "pending" && isDeclined && !isWantedAnyway(limit, latest))
     return { withdraws: "declined", ends: "cancelled" };
   // The work may yet end in a refusal, so the limit is not over.
@@ -78,6 +83,7 @@ export function stepFor(
   });
   if (row?.status !== "pending") return again(limit.refusals + Math.min(row?.attempt ?? 0, 1));
   const hasOverslept = row.attempt === 0 && (row.expires_at ?? Infinity) <= now;
-  const isStale = (hasMoved || hasOverslept) && bodyOf(row).limit !== undefined;
+  const isSooner = isNewError && watchesErrors && !limit.isError;
+  const isStale = (hasMoved || hasOverslept || isSooner) && bodyOf(row).limit !== undefined;
   return isStale ? { withdraws: "renewed", ...again(limit.refusals) } : {};
 }

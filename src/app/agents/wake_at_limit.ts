@@ -18,6 +18,8 @@ import { timingFor } from "./timing.ts";
 
 const PANEL_MS = 3_000;
 
+const LOST_REPLY = `the agent forgets a message that has failed, so "${DEFAULT_PING_TEXT}" would answer its question; send your reply again, or set run.wake_text`;
+
 export type Woken =
   | { readonly is: "taken" }
   /** The ping has ended, and nothing was typed. */
@@ -82,7 +84,8 @@ export async function wakeAtLimit(
   const standard = before.conversation.resumeCommand ?? pings.settings.run.wake_text;
   const isStandard = !hasOwnText && attempt.text === DEFAULT_PING_TEXT;
   const text = (isStandard && standard) || attempt.text;
-  const typed = await new Typist(pane, text, clock).submit(row.id, { objection, hasOwnText });
+  const veto = before.conversation.hasLostReply && text === DEFAULT_PING_TEXT ? LOST_REPLY : null;
+  const typed = await new Typist(pane, text, clock).submit(row.id, { objection, hasOwnText, veto });
   if (typed.objection) return end(typed.objection);
   const typedAt = clock.now();
   if (typed.isTaken) await clock.sleep(REFUSAL_MS);

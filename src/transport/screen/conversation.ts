@@ -30,6 +30,8 @@ export interface Conversation {
   readonly isDeclined?: boolean | undefined;
   /** The command that resumes its work, if a message would start only one turn. */
   readonly resumeCommand?: string | undefined;
+  /** Whether the model has asked a question, and would take the next message for the reply. */
+  readonly hasLostReply?: boolean | undefined;
   /** Set if a panel is open that Escape closes. It has a notice if it shows a used-up limit. */
   readonly panel?: { readonly notice?: Notice };
   /** What the user has typed into the input box, up to the cursor. */
@@ -92,12 +94,15 @@ function ofTurns(
     return { ...words, state: "working", activity: "working" };
   if (view === "question" && rest.some((row) => question.test(row)))
     return without(last === "limit" ? "unclear" : "answered", "asking");
-  const resumeCommand = stop ? transcript.resumeCommand?.(turns, footer.join()) : undefined;
+  const resuming = stop && {
+    resumeCommand: transcript.resumeCommand?.(turns, footer.join()),
+    hasLostReply: transcript.forgetsFailedMessage && endsInReply(ending),
+  };
   if (stop?.isLimit)
     return {
       ...limitedBy(stop.rows, words),
       isDeclined: transcript.isDeclined?.(rest),
-      resumeCommand,
+      ...resuming,
     };
   // A full-screen agent has no scrollback in which to find a notice that has been pushed off.
   const below = limitBelow?.(view === "limit" ? rest : footer) ?? [];
@@ -109,13 +114,21 @@ function ofTurns(
   const base = isAtPrompt && last !== null ? ({ ...words, state } as const) : without("unclear");
   if (stop !== null) {
     const failure = isTransient(stop.rows) ? "transient" : "lasting";
-    return { ...base, ...words, activity: "failed", error: stop.rows[0], failure, resumeCommand };
+    return { ...base, ...words, activity: "failed", error: stop.rows[0], failure, ...resuming };
   }
   if (busyTitle?.test(screen.title)) return { ...base, activity: "working" };
   if (view === "limit" && isSettled) return { ...base, activity: "asking" };
   const hasEnded = last !== "model" || turns.slice(ending.at).some(({ is }) => is === "done");
   const mayBeBusy = transcript.draftHidesFooter && draft !== "" && !hasEnded;
   return { ...base, activity: isAtPrompt && isSettled && !mayBeBusy ? "idle" : "unknown" };
+}
+
+/** Whether only the user has spoken since an answer that asks a question. */
+function endsInReply({ talk }: Ending): boolean {
+  const answer = talk.findLast(({ is }) => is === "model");
+  return (
+    answer !== undefined && answer !== talk.at(-1) && /[?？](?!\w)/.test(rowsOf(answer).join("\n"))
+  );
 }
 
 /** Returns the text before the cursor, which no placeholder is part of. */

@@ -4,11 +4,13 @@ import { squash } from "./screen.ts";
 // These match squashed text in small letters, because a narrow pane may wrap inside a word.
 const STATUS = /(?:apierror[:(]|status(?:code)?"?:?|"code":|http)([1-5]\d\d)/;
 const TRANSIENT = [
-  /overload|highdemand|atcapacity|internal(?:server)?error|servererror|badgateway/,
-  /(?:service|temporarily|currently)unavailable|(?:request|gateway|connection)timed?out/,
-  /connection(?:was)?(?:error|failed|dropped|refused|reset|closed|lost)|(?:unableto|can.?t)(?:connect|reach)/,
-  /streamdisconnected|stream(?:idle)?timeout|fetchfailed|errorsendingrequest|networkerror|sockethangup/,
-  /econn(?:reset|refused|aborted)|enotfound|etimedout|eai_again|e(?:net|host)unreach|apierror:terminated/,
+  /overload|high(?:demand|load)|(?:at|no)capacity|servererror|internalerror|badgateway/,
+  /(?:service|temporarily|currently)unavailable|timedout|(?:gateway|idle)timeout|deadline_exceeded/,
+  /(?:connection|socket).{0,12}(?:error|failed|dropped|refused|reset|closed|lost|hangup|disconnected)/,
+  /(?:unableto|can.?t)(?:connect|reach)|fetchfailed|errorsendingrequest|networkerror|wenttosleep/,
+  /(?:stream|response)(?:disconnected|ended|stalled|stopped|neverarrived)|noresponsefrom/,
+  /econn(?:reset|refused|aborted)|enotfound|eai_again|e(?:net|host)unreach|epipe/,
+  /prematureclose|apierror:terminated/,
 ];
 
 /** Whether an agent's own error is an overload, a 5xx or a lost connection. A status decides. */

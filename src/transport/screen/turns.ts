@@ -65,6 +65,8 @@ export interface Transcript {
   readonly mayBeReport?: (text: string) => boolean;
   /** Whether the user's message stays in the first row while a long answer scrolls below it. */
   readonly pinsMessage?: boolean;
+  /** Whether the model never gets a message whose request has failed, although it stays visible. */
+  readonly forgetsFailedMessage?: boolean;
   /** While it works, a row of the conversation or of the footer matches. */
   readonly spinner: RegExp;
   readonly busyFooter?: RegExp;

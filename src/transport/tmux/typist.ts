@@ -34,6 +34,15 @@ interface Condition<Objection> {
   readonly objection: () => Promise<Objection | null>;
   /** Without a text of its own, a ping is complete once a menu has resumed the work. */
   readonly hasOwnText: boolean;
+  /** Why the text must not be typed, although a menu may resume the work. */
+  readonly veto: string | null;
+}
+
+interface WayOut {
+  readonly key: string;
+  readonly isRetry: boolean;
+  /** False for a retry whose request has been cancelled. */
+  readonly resumes: boolean;
 }
 
 interface Submitted<Objection> {
@@ -79,6 +88,7 @@ export class Typist {
     if (!isEntered) {
       view = await this.until(({ hasUnread }) => !hasUnread, 0);
       if (view.hasUnread) throw this.pane.failure(NOT_READING);
+      if (condition?.veto && !this.wayOut(view).resumes) throw this.pane.failure(condition.veto);
       if (view.state === "limit")
         view = await this.leaveMenu(view, condition?.hasOwnText === false);
       if (view.state === "limit") return { isTaken: false, screen: view.screen };
@@ -110,22 +120,31 @@ export class Typist {
     return { isTaken: false, screen, objection };
   }
 
-  /** Escape is pressed only once, because a second one opens the history in some agents. */
-  private async leaveMenu({ screen: { rows }, agent }: View, mayEndHere: boolean): Promise<View> {
+  /** Returns the key that closes a limit menu, and whether it has the agent try again. */
+  private wayOut({ screen: { rows }, agent }: View): WayOut {
     const dialog = rows.join("\n").split("\n╭").at(-1) ?? "";
     const menu = this.agent?.menu ?? agentNamed(agent?.program)?.menu;
     const retry = menu?.retry.exec(dialog)?.groups;
     const option = retry ?? menu?.stop.exec(dialog)?.groups;
     const key = option?.["selected"] ? "Enter" : (option?.["key"] ?? "Escape");
+    const isRetry = retry !== undefined;
+    return { key, isRetry, resumes: isRetry && !menu?.cancelled.test(squash(rows.join(""))) };
+  }
+
+  /** Escape is pressed only once, because a second one opens the history in some agents. */
+  private async leaveMenu(menu: View, mayEndHere: boolean): Promise<View> {
+    const { key, isRetry, resumes } = this.wayOut(menu);
     await this.pane.press(key);
-    this.hasResumed = retry !== undefined && !menu?.cancelled.test(squash(rows.join("")));
+    this.hasResumed = resumes;
     // The menu comes back if a retry meets the limit again, so the first looks prove nothing.
     if (this.hasResumed && mayEndHere) {
       await this.clock.sleep(5 * PATIENCE.pauseMs);
       return this.look();
     }
-    const view = await this.until(({ state }, looks) => state !== "limit" && (!retry || looks > 4));
-    if (view.state === "limit" && retry === undefined)
+    const view = await this.until(
+      ({ state }, looks) => state !== "limit" && (!isRetry || looks > 4),
+    );
+    if (view.state === "limit" && !isRetry)
       throw this.pane.failure(`${key} did not close the limit menu: ${view.quote}`);
     return view;
   }

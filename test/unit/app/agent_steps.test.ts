@@ -68,6 +68,7 @@ const panel = showing("unclear", {
   panel: limited("later").conversation,
 });
 const behindPanel = { ...LATEST, limit: limitOf(panel, timing.read("later")) };
+const ofError = { ...LATEST, limit: limitOf(failed("transient"), timing.read("past")) };
 const SENT = row({ status: "delivered", attempt: 1 });
 const over = (withdraws) => ({ withdraws, ends: "over" });
 
@@ -143,6 +144,37 @@ test.each([
     "those with watch_errors",
     { ping: SENT, seen: failed("transient", ANSWER), errors: true },
     { ...over("answered"), ping: [5, 0] },
+  ],
+  ["an overload beside a ping for a limit", { seen: failed("transient") }, {}],
+  [
+    "that with watch_errors",
+    { seen: failed("transient"), errors: true },
+    { withdraws: "renewed", ...again(5, 0) },
+  ],
+  [
+    "an overload beside its own ping",
+    { seen: failed("transient"), latest: ofError, errors: true },
+    {},
+  ],
+  [
+    "an overload after a cancelled limit",
+    { seen: failed("transient"), ping: cancelledBy("me"), errors: true },
+    { ping: [5, 0] },
+  ],
+  [
+    "an overload whose ping is cancelled",
+    { seen: failed("transient"), latest: ofError, ping: cancelledBy("me"), errors: true },
+    { ends: "cancelled" },
+  ],
+  [
+    "that and another message",
+    {
+      seen: failed("transient", { said: "abcd" }),
+      latest: ofError,
+      ping: cancelledBy("me"),
+      errors: true,
+    },
+    { ping: [5, 0] },
   ],
   ["a full panel", { latest: null, seen: panel }, { ping: [120, 0] }],
   ["a full panel above a pending ping", { seen: panel }, {}],

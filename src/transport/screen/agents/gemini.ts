@@ -28,7 +28,10 @@ function inDialog(place: Place): Sort | undefined {
   if (!isShown && !layout.hasMenu) return undefined;
   if (squash(line.text) === "" || within.is === "error" || within.is === "shell") return undefined;
   if (isShown && OWN_WORDS.test(wordsAt(place))) return "error";
-  const isFirst = layout.hasMenu && /^╭[─╮│ ]*$/.test(rowsOf(within).join(""));
+  const above = rowsOf(within).join("");
+  // A short pane cuts off the top of the dialog.
+  const isCut = line.text.startsWith("│") && !/[╭│]/.test(above);
+  const isFirst = layout.hasMenu && (isCut || /^╭[─╮│ ]*$/.test(above));
   return isFirst && FALLBACK_MENU.test(ahead(30)) ? "error" : undefined;
 }
 
@@ -50,6 +53,7 @@ const TRANSCRIPT: Transcript = {
     ["other", /^(?:[ℹ⚠─▄▀╭╰]| Shift\+Tab)/],
   ],
   hint: /^ℹ/,
+  forgetsFailedMessage: true,
   spinner: /^ [\u2801-\u28ff] [A-Z]|^ ?[\w\u2801-\u28ff].*\(esc to cancel, /,
   question: /^(?:[ │●]*|\(checked\) )\d\. +(?:Yes\b|Allow |Trust folder|Enter a custom|Keep loop)/,
 };

@@ -182,9 +182,24 @@ test.each(ACTIVITIES.failed.split(/\s+/))("no ping would get %s past its error",
 
 test.each(
   `claude-503 claude-limit-then-529 claude-offline claude-older-offline codex-500 codex-503
-  codex-goal-529 gemini-busy-menu gemini-busy-stopped gemini-offline`.split(/\s+/),
+  codex-goal-529 gemini-busy-menu gemini-busy-stopped gemini-offline claude-stalled
+  gemini-stream-ended`.split(/\s+/),
 )("the error on %s is transient", (name) => {
   expect(read(name)).toMatchObject({ activity: "failed", failure: "transient" });
+});
+
+test("Gemini CLI has stopped also if a short pane cuts off the top of its menu", () => {
+  expect(read("gemini-menu-cut").notice?.time).toBe("resets 8:46 PM UTC");
+  expect(read("gemini-menu-cut-further").failure).toBe("lasting");
+});
+
+test.each([
+  ["gemini-limit-after-question", true],
+  ["gemini-menu-narrow", false],
+  ["gemini-limit-after-tool", false],
+  ["claude-default-limit", false],
+])("that the agent on %s would forget the reply to its question is %p", (name, expected) => {
+  expect(read(name).hasLostReply === true).toBe(expected);
 });
 
 test("Codex is still working while it waits for the network", () => {
@@ -199,6 +214,12 @@ test.each([
   ['[API Error: {"error":{"code":503}}]', true],
   ["stream disconnected before completion", true],
   ["Request timed out", true],
+  ["API Error: Your computer went to sleep mid-response.", true],
+  ["API Error: The response stalled before a response was produced. Try again.", true],
+  ["API Error: Part of the response never arrived", true],
+  ["API Error: No response from API within the first-byte window", true],
+  ["[API Error: Premature close]", true],
+  ["[API Error: No capacity available for model gemini-3-pro]", true],
   ["API Error: 400 max_tokens: 500 is too small", false],
   ["unexpected status 401 Unauthorized: connection refused by policy", false],
   ["Please run /login · API Error: 403", false],

@@ -143,5 +143,5 @@ export function titleOf(body: string): string | null {
 
 /** Returns the body that `--text` and `--title` make. An empty title is left out. */
 export function textBody(text: string, title = ""): string {
-  return JSON.stringify(title === "" ? { text } : { title, text });
+  return JSON.stringify(title === "" ? { text } : { text, title });
 }

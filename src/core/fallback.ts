@@ -1,6 +1,6 @@
 /** Makes the copy that reaches the user another way when a message is late or dead-lettered. */
 import type { Dispatch } from "./dispatch.ts";
-import { rawBody } from "./envelope.ts";
+import { rawBody, titleOf } from "./envelope.ts";
 import { members, parseOrText } from "./json.ts";
 import { type AttemptLimit, type CheckedRequest, checkRequest, DEFAULT_LIMITS } from "./request.ts";
 import { isLimit, REVIVAL_KIND } from "./revival.ts";
@@ -62,8 +62,13 @@ function bodyFor(to: string, original: Dispatch): string {
 /** Without a title, `{title}` would be the kind of the copy, which says only how it is sent. */
 function titled(body: string, title: string): string {
   const fields = members(body);
-  if (fields.some(({ name }) => name === "title")) return body;
-  return `{"title":${JSON.stringify(title)}${fields.length > 0 ? "," : ""}${body.slice(1)}`;
+  const own = fields.findLast(({ name }) => name === "title")?.value ?? "null";
+  const isBlank = own === "null" || (own.startsWith('"') && titleOf(body) === null);
+  if (!isBlank) return body;
+  const others = fields
+    .filter(({ name }) => name !== "title")
+    .map(({ name, value }) => `${JSON.stringify(name)}:${value},`);
+  return `{${others.join("")}"title":${JSON.stringify(title)}}`;
 }
 
 /** Returns the ID of the message that this one is the fallback copy of; null if it is no copy. */

@@ -14,6 +14,8 @@ export interface RouteEdit {
   readonly kind: string | null;
   /** The YAML below `http`. */
   readonly http: string;
+  /** Whether the route that is replaced goes to the same service. */
+  readonly isSameService: boolean;
 }
 
 /** Valid settings, with the text of their file as it is on disk. */
@@ -92,13 +94,15 @@ export function withRoute(original: Original, edit: RouteEdit): EditedRoute {
  * Returns the limits that the route needs and does not have. A stricter one stays, except for a
  * `pace` that stands beside another receiver, and so was meant for that one.
  */
-function changedLimits(settings: Settings, { recipe: { limit }, kind }: RouteEdit): Limit[] {
+function changedLimits(settings: Settings, edit: RouteEdit): Limit[] {
+  const [{ kind, isSameService }, { limit }] = [edit, edit.recipe];
   const { dispatch } = settings;
   const route = kind === null ? null : dispatch.routes.get(kind);
   const pace: Limit = limit?.name === "pace" ? limit : { name: "pace", value: 0 };
   const paceMs = route?.pace ?? dispatch.pace;
   const isForAnother =
-    route?.pace === undefined ? isWrittenRoute(settings, null) : hasOwnTransport(route);
+    !isSameService &&
+    (route?.pace === undefined ? isWrittenRoute(settings, null) : hasOwnTransport(route));
   const slots = route?.per_destination ?? dispatch.per_destination;
   return [
     ...(paceMs < pace.value || (paceMs > pace.value && isForAnother) ? [pace] : []),

@@ -83,3 +83,15 @@ test.concurrent("cancel does not free a dedup key", async () => {
   await home.runLine("cancel --dedup-key down");
   expect(await home.runLine(enqueue)).toContain('"outcome":"duplicate"');
 });
+
+test.concurrent("a mistake in the call is not taken for success", async () => {
+  using site = monitored();
+  const { home, told } = site;
+  writeFileSync(home.file("wrap"), blockWith("docs/scripts.md", "# ~/bin/report-failure").text);
+  for (const script of ["monitor", "wrap"])
+    expect(await home.sh(`sh ${script} false`)).toMatchObject({
+      stderr: expect.stringContaining("usage"),
+    });
+  await home.sh("GRACE=5m sh monitor 'my site' false");
+  expect(await told()).toBe("down");
+});

@@ -1,5 +1,5 @@
 /** `config route`: writes the recipe of a service into the settings, and its secrets into files. */
-import { readFileSync, realpathSync } from "node:fs";
+import { readFileSync, realpathSync, rmSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { OutboxError } from "../../core/errors.ts";
 import { errorText } from "../../core/format.ts";
@@ -53,10 +53,12 @@ export async function addRoute(context: Context, options: RouteOptions): Promise
   if (kind !== null) checkRequest({ kind, deliver_to: DEFAULTS.to }, DEFAULT_LIMITS);
   // Nobody should enter secrets in vain. Only a repeat of the same command may change nothing.
   const first = openSettings(context);
-  const names = filesOfRoute(first.settings, kind).map((path) => basename(path));
-  if (!names.some((name) => name.startsWith(recipe.name))) refuseReplacing(first, options);
+  const goesToService = ({ settings }: Opened): boolean =>
+    filesOfRoute(settings, kind).some((path) => basename(path).startsWith(recipe.name));
+  if (!goesToService(first)) refuseReplacing(first, options);
   const values = await options.values();
 
+  using _ = await lock(first.file, context);
   // The file may have changed while the user was typing.
   const original = openSettings(context);
   const { file, directory, isNew, settings } = original;
@@ -65,7 +67,12 @@ export async function addRoute(context: Context, options: RouteOptions): Promise
   const http = recipe.http((input) =>
     pathText(secretFiles[[...values.keys()].indexOf(input)] ?? "", original),
   );
-  const edited = withRoute(original, { recipe, kind, http });
+  const edited = withRoute(original, {
+    recipe,
+    kind,
+    http,
+    isSameService: goesToService(original),
+  });
   const isSame = edited.text === original.text && secrets.every(isSaved);
   if (!isSame) refuseReplacing(original, options);
   const refusal = (error: OutboxError): RouteResult => {
@@ -90,6 +97,31 @@ export async function addRoute(context: Context, options: RouteOptions): Promise
   if (written.wrong !== null) context.warn(errorText(written.wrong));
   const outcome = isNew ? "created" : isSame ? "unchanged" : "changed";
   return { file, secretFiles, outcome, destination: written.settings.defaults.to ?? DEFAULTS.to };
+}
+
+const LOCK = { tries: 100, pauseMs: 100 };
+
+/**
+ * Keeps a second `config route` from reading the settings before this one has saved them. Returns
+ * null if the directory is missing or read-only, which the edit itself deals with.
+ */
+async function lock(file: string, { clock }: Context): Promise<Disposable | null> {
+  const path = `${file}.lock`;
+  for (let tries = 0; tries < LOCK.tries; tries++) {
+    try {
+      writeNewFile(path, "");
+      return { [Symbol.dispose]: () => rmSync(path, { force: true }) };
+    } catch (error) {
+      if (!(error instanceof OutboxError)) throw error;
+      if (error.kind !== "no") return null;
+    }
+    await clock.sleep(LOCK.pauseMs);
+  }
+  throw new OutboxError(
+    "no",
+    `another command is changing ${file}`,
+    `if none is running, delete ${path}`,
+  );
 }
 
 interface Opened extends Original {

@@ -27,7 +27,7 @@ function filesOf({ http }: RoutePolicy): string[] {
 
 /**
  * Returns a file for each value, such as ntfy.url or ntfy-2.url. An existing file is used only if
- * it is private, and either has that value or belongs to the replaced route alone.
+ * it is private and belongs to the replaced route, and if no other route would lose its value.
  * @param values by the extension of their file
  */
 export function chooseFiles(
@@ -43,7 +43,7 @@ export function chooseFiles(
     if (stats === null) return others.includes(path) ? [] : [{ path, value, old: null }];
     const isPrivate = stats.isFile() && (stats.mode & 0o077) === 0;
     const old = isPrivate ? orNull(() => readFileSync(path, "utf8")) : null;
-    const isFree = old?.trim() === value || (own.includes(path) && !others.includes(path));
+    const isFree = own.includes(path) && (old?.trim() === value || !others.includes(path));
     return old !== null && isFree ? [{ path, value, old }] : [];
   };
   for (let number = 1; ; number++) {

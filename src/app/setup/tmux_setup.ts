@@ -132,16 +132,15 @@ const BY_HAND = "without --add, this command prints the lines to merge";
 
 /** Returns false if the file has the route already. Alerts and `catch_up` affect other kinds too. */
 function addRoute(context: WithFile, script: string): boolean {
-  const { routes, pace, default: usual } = loadSettings(context).settings.dispatch;
+  const { dispatch } = loadSettings(context).settings;
+  const { routes } = dispatch;
   if (routes.get("revival_ping")?.notify_template?.[0] === script) return false;
   const file = trustedFile(context.config, context.uid);
   const byHand = `nothing was changed; ${BY_HAND}`;
   if (routes.has("revival_ping"))
     throw new OutboxError("no", `${file} already has a route for revival_ping`, byHand);
   const path = ["dispatch", "routes", "revival_ping"];
-  // The rate limit of a service such as ntfy is not meant for pings.
-  const unpaced = pace > 0 && usual.http !== undefined ? ["pace: 0s"] : [];
-  const lines = [...routeLines(script, context), ...unpaced];
+  const lines = routeLines(script, context, dispatch);
   const isAdded = addSettings(context, [[path, lines.join("\n")]], (settings) => {
     const others = new Map(settings.dispatch.routes);
     return (
@@ -287,7 +286,12 @@ function checkScript(path: string, isShared: boolean, context: Context): void {
     throw refusal("other users share these settings, but only root can run it");
 }
 
-function routeLines(script: string, context: Context): readonly string[] {
+/** @param existing the section that the route is added to */
+function routeLines(
+  script: string,
+  context: Context,
+  existing?: Settings["dispatch"],
+): readonly string[] {
   const sockets = context.env["TMUX_TMPDIR"] ?? "";
   return [
     `notify_template: [${JSON.stringify(script)}]`,
@@ -298,6 +302,8 @@ function routeLines(script: string, context: Context): readonly string[] {
     "backoff: { base: 15s, max: 5m }",
     "permanent_exit_codes: [65]",
     "per_destination: 1",
+    // The rate limit of a service such as ntfy is not meant for pings.
+    ...(existing?.default.http !== undefined && existing.pace > 0 ? ["pace: 0s"] : []),
     // Cron does not inherit the variable.
     ...(sockets === ""
       ? []
@@ -305,10 +311,14 @@ function routeLines(script: string, context: Context): readonly string[] {
   ];
 }
 
+function routesText(lines: readonly string[]): string {
+  return ["\nrevival_ping:", ...lines].join("\n  ");
+}
+
 function tmuxSettings(script: string, context: Context): Map<string, string> {
   return new Map([
     ["dispatch.catch_up", "true"],
-    ["dispatch.routes", ["\nrevival_ping:", ...routeLines(script, context)].join("\n  ")],
+    ["dispatch.routes", routesText(routeLines(script, context))],
     ["alerts.to", "me"],
     ["alerts.on", "[dead_letter, expired]"],
   ]);
@@ -336,6 +346,11 @@ async function missingFrom(
     "alerts.on": alerts.on.includes("expired"),
   };
   const forWatching = run.watch_agents ? WATCHING : [];
-  const wanted = [...values, ...forWatching.map(([key, value]) => [`run.${key}`, value] as const)];
+  const routes = ["dispatch.routes", routesText(routeLines(script, context, dispatch))] as const;
+  const wanted = [
+    ...values,
+    routes,
+    ...forWatching.map(([key, value]) => [`run.${key}`, value] as const),
+  ];
   return new Map(wanted.filter(([name]) => isSet[name] !== true));
 }

@@ -37,7 +37,7 @@ export async function printDueTime(
 ): Promise<void> {
   if (!io.terminal().stderr || args.on("quiet")) return;
   const times = answers
-    .filter((_, at) => (requests[at]?.delay_s ?? requests[at]?.not_before) != null)
+    .filter((_, at) => Boolean(requests[at]?.delay_s ?? requests[at]?.not_before))
     .filter(({ status, next_attempt_at }) => status === "pending" && next_attempt_at > now)
     .map(({ next_attempt_at }) => next_attempt_at);
   if (times.length === 0) return;

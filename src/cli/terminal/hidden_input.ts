@@ -6,6 +6,8 @@ import { writeAll } from "./descriptor.ts";
 export async function* askHidden(questions: readonly string[]): AsyncGenerator<string> {
   // Without an output, readline turns off the terminal's echo and draws nothing itself.
   const reader = createInterface({ input: process.stdin, terminal: true, historySize: 0 });
+  // It stays paused after Ctrl-Z and fg, and the process would end.
+  reader.on("SIGCONT", () => reader.resume());
   const lines = reader[Symbol.asyncIterator]();
   try {
     for (const question of questions) {

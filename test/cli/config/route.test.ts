@@ -194,9 +194,41 @@ describe("an existing route", () => {
     await home.runLine(`${NTFY}2 --force`);
     expect(everyFile(home)).toEqual({ ...before, "ntfy.url": "https://ntfy.example/SECRET2\n" });
   });
+
+  test("a new URL of the same service keeps a stricter pace", async () => {
+    using home = new Workstation();
+    await home.runLine(NTFY);
+    writeFileSync(home.settingsFile, read(home, "settings.yaml").replace("pace: 5s", "pace: 9s"));
+    await home.runLine(NTFY);
+    await home.runLine(`${NTFY}2 --force`);
+    expect(settingsOf(home).dispatch.pace).toBe(9_000);
+  });
+
+  test("commands that run at once keep each other's routes", async () => {
+    using home = new Workstation();
+    await home.runLine("init");
+    const kinds = ["a", "b", "c"];
+    const run = (kind: string) => home.runUnchecked([...NTFY.split(" "), "--kind", kind]);
+    const results = await Promise.all(kinds.map(run));
+    expect(results.map(({ code }) => code)).toEqual([0, 0, 0]);
+    expect([...settingsOf(home).dispatch.routes.keys()].toSorted()).toEqual(kinds);
+  });
+
+  test("the pings that init prints do not inherit its pace", async () => {
+    using home = new Workstation();
+    await home.runLine(NTFY);
+    expect(await home.runLine("init --agents")).toContain("\n      pace: 0s");
+  });
 });
 
 describe("secret files", () => {
+  test("two settings files do not share one", async () => {
+    using home = new Workstation();
+    for (const name of ["a", "b"]) await home.runLine(`${NTFY} --config ${name}.yaml`);
+    await home.runLine(`${NTFY}2 --config b.yaml --force`);
+    expect(home.lines("ntfy.url")).toEqual(["https://ntfy.example/SECRET"]);
+  });
+
   const via = { http: { url: { file: "ntfy.url" } } };
   test.each([
     ["no route uses", {}, 0o600],

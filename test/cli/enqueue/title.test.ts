@@ -10,9 +10,9 @@ const noting = (...args: readonly string[]) => ({
 const defaults = { kind: "alarm", to: "me" };
 
 test.each([
-  [["--title", "Backup", "--text", "a"], "Backup", '{"title":"Backup","text":"a"}'],
-  [["--title", "Backup", "--text-file", "-"], "Backup", '{"title":"Backup","text":"piped"}'],
-  [["--title", "Backup"], "Backup", '{"title":"Backup","text":""}'],
+  [["--title", "Backup", "--text", "a"], "Backup", '{"text":"a","title":"Backup"}'],
+  [["--title", "Backup", "--text-file", "-"], "Backup", '{"text":"piped","title":"Backup"}'],
+  [["--title", "Backup"], "Backup", '{"text":"","title":"Backup"}'],
   [["--title", "", "--text", "a"], "alarm", '{"text":"a"}'],
   [["--body", '{"title":" a\\r\\nb\\u0000{id}"}'], "a b {id}", '{"title":" a\\r\\nb\\u0000{id}"}'],
   [["--body", '{"title":" "}'], "alarm", '{"title":" "}'],
@@ -26,7 +26,7 @@ test.each([
 test("test takes a title too, and neither command takes one beside a body", async () => {
   using home = new Workstation().settings({ defaults, dispatch: noting("{title}") });
   await home.runLine("test --title Hi --text a");
-  expect(home.lines("got")).toEqual(["Hi", '{"title":"Hi","text":"a"}']);
+  expect(home.lines("got")).toEqual(["Hi", '{"text":"a","title":"Hi"}']);
   for (const line of ["test --body {}", "enqueue --body {}", "enqueue --batch -"])
     expect(await home.runLine(`${line} --title Hi`, { code: 2 })).toContain("cannot be combined");
 });
@@ -78,7 +78,9 @@ describe("in an HTTP route", () => {
 
 test.each([
   ["{title}", '{"title":"Fire","text":"a"}', "Fire", '{"title":"Fire","text":"a"}'],
-  ["{title}", '{"n":9007199254740993}', "alarm", '{"title":"alarm","n":9007199254740993}'],
+  ["{title}", '{"n":9007199254740993}', "alarm", '{"n":9007199254740993,"title":"alarm"}'],
+  ["{title}", '{"title":"","text":"a"}', "alarm", '{"text":"a","title":"alarm"}'],
+  ["{title}", '{"title":null}', "alarm", '{"title":"alarm"}'],
   ["{title}", "{}", "alarm", '{"title":"alarm"}'],
   ["{kind}", '{"text":"a"}', "mail", '{"text":"a"}'],
 ])("a fallback whose route sends %s gets %s as %s", async (placeholder, body, subject, copy) => {
@@ -93,4 +95,10 @@ test.each([
   await home.runLine("run --once");
   await home.runLine("run --once");
   expect(home.lines("got")).toEqual([subject, copy]);
+});
+
+test("ls previews a long text with a title as text", async () => {
+  using home = new Workstation().settings({ defaults });
+  await home.runLine(`enqueue --title T --text ${"word".repeat(5_000)}`);
+  expect(await home.runLine("ls")).toMatch(/ wordword/);
 });

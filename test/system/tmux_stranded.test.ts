@@ -62,6 +62,7 @@ describe.each(["sqlite", "postgres"])("on %s", (engine) => {
     const desk = await deskOn(stack);
     for (const name of ["a", "b"]) await desk.start(LOGGED_OUT, name);
     expect(desk.run("for n in 1 2 3; do outbox run --once || echo failed & done; wait")).toBe("");
+    desk.tick(); // a look gives up if the database is busy
     await desk.start(LOGGED_OUT, "c");
     await desk.say(`${LOGGED_OUT}\n\n${LOGGED_OUT}`, "a");
     await desk.tickAfter(200);

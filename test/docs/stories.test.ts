@@ -2,6 +2,7 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { Webhook } from "standardwebhooks";
+import { RECOMMENDED_WAKE_TEXT } from "../../src/core/revival.ts";
 import { firstWrong } from "./follow.ts";
 import { type Block, blocksOf, stepsOf } from "./markdown.ts";
 import { blockWith, readerOf, textOf } from "./pages.ts";
@@ -83,7 +84,7 @@ test("each message of the README arrives once, where the README says", async () 
   // The ping becomes due after all edits of the settings, and cron's own line sends it.
   expect(reader.sh("outbox retry --kind revival_ping --status pending").code).toBe(0);
   expect(runCronJob(reader)).toEqual({ code: 0, text: "" });
-  expect(read(reader, "~/typed.txt")).toBe("go on\n");
+  expect(read(reader, "~/typed.txt")).toBe(`${RECOMMENDED_WAKE_TEXT}\n`);
   expect(read(reader, "~/nas/alerts.txt")).toBe("backup failed\n");
 
   expect(statuses(reader, "--db ~/shop/shop.db")).toEqual(["order_paid delivered"]);

@@ -43,8 +43,6 @@ export class Seat implements AsyncDisposable {
     );
     symlinkSync(process.env["TEST_NODE"] ?? "", join(home, "bin/node"));
     symlinkSync(join(ROOT, "dist/outbox"), join(home, "bin/outbox"));
-    // `wake` prefers the tmux that `init` saw, which `answersAtOnce` replaces.
-    writeFileSync(join(home, "bin/tmux"), '#!/bin/sh\nexec /usr/bin/tmux "$@"', { mode: 0o700 });
   }
 
   /** @param isTinted whether the terminal has true colour and tells its background, as most do */

@@ -21,11 +21,11 @@ export function routeEnv(runnerEnv: Env, settings: Settings): Env {
   return withTmuxOfInit({ ...env, PATH }, settings);
 }
 
-/** Puts the tmux that `init` saw before any other, unless the route has a PATH of its own. */
+/** For watching, puts the tmux that `init` saw first, unless the route has a PATH of its own. */
 export function withTmuxOfInit(env: Env, settings: Settings): Env {
   const { tmuxDirectory } = parseScript(scriptOf(settings));
   const hasOwnPath = policyFor(settings, REVIVAL_KIND)?.env?.["PATH"] !== undefined;
-  if (tmuxDirectory === undefined || hasOwnPath) return env;
+  if (!settings.run.watch_agents || tmuxDirectory === undefined || hasOwnPath) return env;
   return { ...env, PATH: `${tmuxDirectory}:${env["PATH"] || "/usr/bin:/bin"}` };
 }
 

@@ -35,7 +35,8 @@ export function strandedProblem(
 ): Problem {
   const attach = inShell("Open its pane", `tmux attach -t ${quoted(stranded.pane)}`);
   const shared = { weight: "messages", why: strandedText(stranded), fixes: [attach] } as const;
-  if (watchesErrors) return problem({ ...shared, then: "It stays stopped until you see to it." });
+  if (watchesErrors)
+    return problem({ ...shared, then: "It will not continue until you fix this." });
   return problem({
     ...shared,
     tone: "waits",

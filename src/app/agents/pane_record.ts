@@ -62,13 +62,13 @@ const OPTIONS: Readonly<Record<keyof Records, string>> = {
   alerted: "@outbox-alerted",
 };
 
-function parse<Name extends keyof Records>(_: Name, option = ""): Records[Name] | null {
+function parse(option = ""): unknown {
   const value = parseOrText(option);
-  return typeof value === "object" ? (value as Records[Name]) : null;
+  return typeof value === "object" ? value : null;
 }
 
 function parseLatest(option?: string): Latest | null {
-  const latest = parse("latest", option);
+  const latest = parse(option) as Latest | null;
   if (latest?.id === undefined || latest.limit === undefined) return null;
   return { ...latest, limit: asOfToday(latest.limit) };
 }
@@ -96,9 +96,9 @@ export async function recordedPanes(
     return {
       ...pane,
       latest: parseLatest(latest),
-      taken: parse("taken", taken),
-      sighting: parse("sighting", sighting),
-      alerted: parse("alerted", alerted),
+      taken: parse(taken) as Taken | null,
+      sighting: parse(sighting) as Sighting | null,
+      alerted: parse(alerted) as Alerted | null,
     };
   });
 }

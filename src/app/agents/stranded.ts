@@ -29,8 +29,8 @@ export function findingFor(pane: Facts, found: Found | null, step: Step, now: nu
   const isUnfinished = found?.row.status === "pending" || found?.row.status === "delivering";
   const ping = isUnfinished && isOpen(latest) && step.withdraws === undefined ? found : null;
   const { failure, error = "" } = seen?.conversation ?? {};
-  const isSeenTo = ping !== null || step.ping || step.elsewhereAt || step.ends === "cancelled";
-  if (failure === "lasting" || (failure === "transient" && !isSeenTo)) {
+  const isHandled = ping !== null || step.ping || step.elsewhereAt || step.ends === "cancelled";
+  if (failure === "lasting" || (failure === "transient" && !isHandled)) {
     const reason = `it has stopped on an error: ${firstLine(error)}`;
     return { stranded: { pane: name, agent, reason }, sighting: null };
   }

@@ -72,7 +72,7 @@ function wokenText({ last_woken_at: at, answered }: AgentState, view: When): str
 function outsideText(outside: AgentReport["outside"]): string {
   const names = outside.slice(0, MOST_OUTSIDE).map(({ agent, pid }) => `${agent} (PID ${pid})`);
   const more = outside.length > names.length ? ` and ${outside.length - names.length} more` : "";
-  return `Outside the watched tmux server, and so never woken: ${names.join(", ")}${more}.`;
+  return `These agents run outside the watched tmux server, so they are never woken: ${names.join(", ")}${more}.`;
 }
 
 export function dueText(at: number, view: When): string {

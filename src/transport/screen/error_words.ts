@@ -1,4 +1,4 @@
-/** The words that tell an error which passes by itself from one that needs a person. */
+/** The words that distinguish a transient error from one that needs attention. */
 import { squash } from "./screen.ts";
 
 // These match squashed text in small letters, because a narrow pane may wrap inside a word.

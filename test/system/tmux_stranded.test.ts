@@ -2,8 +2,6 @@
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { RECOMMENDED_WAKE_TEXT } from "../../src/core/revival.ts";
 import { quoted } from "../../src/core/text.ts";
-import { Tmux } from "../../src/transport/tmux/client.ts";
-import { agentsOutside } from "../../src/transport/tmux/outside.ts";
 import { CRONTAB } from "../docs/reader.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
 import { inHours, notice, QUESTION, WatchedDesk } from "../fixtures/tmux/watched_desk.ts";
@@ -221,24 +219,25 @@ describe("with two versions of tmux", () => {
   });
 });
 
-test("init and status name interactive agents outside the server", async () => {
+test("init and status name interactive agents outside the server", () => {
   using desk = new WatchedDesk();
-  await desk.start();
   desk.write("~/batch/claude", "setInterval(() => {}, 1000); console.log('working');");
-  const other = "tmux -L other -f /dev/null new -d -P -F '#{pane_pid}'";
-  const [outside, batch] = [desk.command("away"), `exec ${process.execPath} ~/batch/claude`].map(
-    (command) => desk.run(`${other} ${quoted(command)}`).trim(),
-  );
-  using _ = { [Symbol.dispose]: () => void desk.run("tmux -L other kill-server") };
-  await until(() => desk.run("tmux -L other capture-pane -p -t 0:").includes("version"));
-  const inside = desk.run("tmux display -p -t work '#{pane_pid}'").trim();
-  // Other tests have agents too, and the screen names only a few.
-  const all = await agentsOutside(new Tmux(desk.env), process.getuid());
-  const named = all.map(({ pid }) => pid);
-  expect([outside, inside, batch].map((pid) => named.includes(pid))).toEqual([true, false, false]);
-  desk.tick();
-  for (const command of ["status", "init --agents --watch"])
-    expect(desk.run(`outbox ${command}`)).toMatch(/never woken: Claude Code \(PID \d+\)/);
+  const script = `
+    start() {
+      tmux -L $1 -f /dev/null new -d -s $2 -P -F '#{pane_pid}' "$4" > ~/$2.pid
+      until tmux -L $1 capture-pane -p -t $2 | grep -q $3; do sleep 0.1; done
+    }
+    start default work version ${quoted(desk.command("work"))}
+    start other away version ${quoted(desk.command("away"))}
+    start other batch working ${quoted(`exec ${process.execPath} ~/batch/claude`)}
+    outbox run --once
+    outbox status
+    outbox init --agents --watch`;
+  // The namespace hides the agents of other tests, and those of whoever runs this one.
+  const alone = "timeout -s KILL 120 unshare --pid --mount-proc --kill-child";
+  const screen = desk.run(`${alone} sh -ec ${quoted(script)}`);
+  const named = `never woken: Claude Code (PID ${desk.read("away.pid").trim()}).`;
+  expect(screen.match(/never woken.*/g)).toEqual([named, named]);
 });
 
 test("init and status say that alerts.to is missing", () => {

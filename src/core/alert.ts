@@ -89,25 +89,58 @@ export function strandedText({ agent, pane, reason }: StrandedAgent): string {
   return `${agent} in ${pane} is stranded: ${reason}`;
 }
 
-/** Makes one alert for these agents. The fields of every other alert are those of the first. */
+/** Makes one alert for these agents. Its owner and the usual fields are those of the first. */
 export function strandedAlertOf(
   all: readonly [StrandedAgent, ...StrandedAgent[]],
   key: string,
-  { to, maxAttempts, retryLimit, naming }: AlertOptions,
+  options: AlertOptions,
 ): CheckedRequest {
   const [{ ping, pane, reason }] = all;
+  const title = all.length === 1 ? "An agent is stranded" : `${all.length} agents are stranded`;
+  const about = { title, lines: all.map(strandedText), ping, pane, error: reason };
+  return watcherAlertOf("stranded", about, key, options);
+}
+
+/** Makes the alert for a watcher whose looks have failed for `forS` seconds. */
+export function unwatchedAlertOf(
+  { host, forS, error }: { readonly host: string; readonly forS: number; readonly error: string },
+  key: string,
+  options: AlertOptions,
+): CheckedRequest {
+  const what = `The agents on ${host} have not been watched for ${forS / 60} minutes`;
+  const lines = [`${what}, so none is being resumed: ${firstLine(error)}`];
+  const about = { title: "Agents are not being watched", lines, pane: "", error };
+  return watcherAlertOf("unwatched", about, key, options);
+}
+
+interface WatcherNews {
+  readonly title: string;
+  readonly lines: readonly string[];
+  readonly ping?: Dead | undefined;
+  readonly pane: string;
+  readonly error: string;
+}
+
+function watcherAlertOf(
+  reason: "stranded" | "unwatched",
+  { title, lines, ping, pane, error }: WatcherNews,
+  key: string,
+  { to, maxAttempts, retryLimit, naming }: AlertOptions,
+): CheckedRequest {
   const body = {
-    text: [...all.map(strandedText), `Details: ${commandIn("status", naming)}`].join("\n"),
+    title,
+    text: [...lines, `Details: ${commandIn("status", naming)}`].join("\n"),
     ref: ping ? refOf(ping.seq, naming) : "",
     id: ping?.id ?? "",
     kind: REVIVAL_KIND,
     deliver_to: ping?.deliver_to ?? pane,
-    reason: "stranded",
-    error: reason,
+    reason,
+    error,
     attempts: ping?.attempt ?? 0,
   };
+  const dedup_key = `${ALERT_KIND}:${reason}:${key}`;
   return checkRequest(
-    { kind: ALERT_KIND, deliver_to: to, body, dedup_key: `${ALERT_KIND}:stranded:${key}` },
+    { kind: ALERT_KIND, deliver_to: to, body, dedup_key, ...(ping && ownerOf(ping)) },
     { ...DEFAULT_LIMITS, maxAttempts, retryLimit },
   );
 }

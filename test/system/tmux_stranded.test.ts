@@ -12,6 +12,8 @@ setDefaultTimeout(180_000);
 const error = (words: string) => `\n\u001b[31m∷ API Error: ${words}\u001b[0m`;
 const OVERLOADED = `❯ work\n${error("529 Overloaded")}`;
 const LOGGED_OUT = `❯ work\n${error("401 OAuth token has expired")}`;
+/** What tmux 3.5a prints beside a server of 3.6a. */
+const OTHER = "#!/bin/sh\necho server exited unexpectedly >&2; exit 1\n";
 
 const alertsOf = (desk: WatchedDesk) =>
   desk
@@ -26,8 +28,8 @@ const minutesToPings = (desk: WatchedDesk) =>
   desk.pings("--status pending").map((it) => Math.round((it.next_attempt_at - it.created_at) / 60));
 
 describe.each(["sqlite", "postgres"])("on %s", (engine) => {
-  async function deskOn(stack: AsyncDisposableStack): Promise<WatchedDesk> {
-    const desk = stack.use(new WatchedDesk().withRecommended());
+  async function deskOn(stack: AsyncDisposableStack, source?: "ps"): Promise<WatchedDesk> {
+    const desk = stack.use(new WatchedDesk("--agents --watch", source).withRecommended());
     if (engine === "postgres")
       desk.edit("# database: ", `database: ${stack.use(await freshSchema()).address} # `);
     return desk;
@@ -71,6 +73,7 @@ describe.each(["sqlite", "postgres"])("on %s", (engine) => {
     const alerts = alertsOf(desk);
     expect(alerts.map(({ text }) => text.match(/\w(?=:0\.0)/g).join())).toEqual(["a,b", "c", "b"]);
     expect(alerts[0]).toMatchObject({
+      title: "2 agents are stranded",
       reason: "stranded",
       text: expect.stringMatching(/^Claude Code in a:0.0 is stranded: .* 401 OAuth token has/),
     });
@@ -96,6 +99,63 @@ describe.each(["sqlite", "postgres"])("on %s", (engine) => {
     expect(JSON.stringify(alertsOf(desk))).not.toContain("secret");
     expect(desk.read("work")).toBe("secret");
   });
+
+  test("each time that tmux cannot be reached for 15 minutes raises one alert", async () => {
+    await using stack = new AsyncDisposableStack();
+    const desk = await deskOn(stack, "ps");
+    const look = looksAt(desk);
+    const counts = [];
+    for (const [minute, tmux] of [
+      [0, "fails"],
+      [14, "works"],
+      [20, "fails"],
+      [34, "fails"],
+      [36, "fails"],
+      [200, "fails"],
+      [201, "works"],
+      [202, "fails"],
+      [218, "fails"],
+    ] as const) {
+      await look(minute, tmux);
+      counts.push(alertsOf(desk).length);
+    }
+    expect(counts).toEqual([0, 0, 0, 0, 1, 1, 1, 1, 2]);
+    expect(alertsOf(desk)[0]).toMatchObject({
+      title: "Agents are not being watched",
+      reason: "unwatched",
+      text: expect.stringMatching(/for 15 minutes.* another version/),
+    });
+  });
+});
+
+/** Returns a function that runs once at a minute from now, with no tmux but that of `init`. */
+function looksAt(desk: WatchedDesk) {
+  const working = desk.read("bin/tmux");
+  desk.run("ln -s /bin/sh /bin/cat /bin/sed ~/bin");
+  desk.env.PATH = desk.path("~/bin");
+  return (minute: number, tmux: "works" | "fails") => {
+    desk.write("~/bin/tmux", tmux === "works" ? working : OTHER);
+    return desk.tickAfter(minute * 60);
+  };
+}
+
+test("without the settings, a tmux that cannot be reached raises no alert", async () => {
+  using desk = new WatchedDesk("--agents --watch", "ps");
+  const look = looksAt(desk);
+  expect((await look(0, "fails")).stderr).toContain("cannot watch the agents");
+  await look(16, "fails");
+  expect(alertsOf(desk)).toEqual([]);
+});
+
+test("an erasure deletes the alert for a stranded ping of its tenant", async () => {
+  using desk = new WatchedDesk().withRecommended();
+  await desk.start();
+  desk.run("OUTBOX_TENANT_ID=acme outbox revive work --from-pane; tmux send-keys -t work draft");
+  desk.sendNow();
+  for (const seconds of [1_000, 1_001]) await desk.tickAfter(seconds);
+  expect(alertsOf(desk)).toHaveLength(1);
+  desk.run("outbox purge --tenant-id acme");
+  expect(alertsOf(desk)).toEqual([]);
 });
 
 test("without the settings, status shows stranded agents, but nothing else changes", async () => {
@@ -184,9 +244,6 @@ test("an agent stays the same under a new host name", async () => {
 });
 
 describe("with two versions of tmux", () => {
-  /** What tmux 3.5a prints beside a server of 3.6a. */
-  const OTHER = "#!/bin/sh\necho server exited unexpectedly >&2; exit 1\n";
-
   test.each([
     ["reaches another server", "#!/bin/sh\necho no server running on /tmp/other >&2; exit 1\n"],
     ["does not fit the server", OTHER],

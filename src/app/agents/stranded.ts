@@ -11,8 +11,8 @@ import { isOpen, type Sighting } from "./pane_record.ts";
 import type { Step } from "./steps.ts";
 import type { Watched } from "./watch.ts";
 
-/** How long a ping may fail for one reason. The limits are in docs/reference/limits.md#agents. */
-const STRANDED_S = 15 * 60;
+/** How long a ping may fail for one reason, or the looks for any (docs/reference/agents.md). */
+export const STRANDED_S = 15 * 60;
 
 type Facts = Pick<Watched, "name" | "seen" | "latest" | "sighting">;
 

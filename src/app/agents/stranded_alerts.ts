@@ -1,10 +1,16 @@
 /** Raises one alert for all agents that have become stranded since the last one. */
-import { ALERT_KIND, type StrandedAgent, strandedAlertOf } from "../../core/alert.ts";
-import { attemptLimitFor } from "../../settings/settings.ts";
+import {
+  ALERT_KIND,
+  type AlertOptions,
+  type StrandedAgent,
+  strandedAlertOf,
+} from "../../core/alert.ts";
+import { attemptLimitFor, type Settings } from "../../settings/settings.ts";
+import type { Store } from "../../store/store.ts";
 import { markOf } from "../../transport/screen/conversation.ts";
+import type { NamedDatabase } from "../database/databases.ts";
 import { hasAnsweredSince } from "./limits.ts";
 import { type Alerted, record } from "./pane_record.ts";
-import type { Pings } from "./pings.ts";
 import type { Watched } from "./watch.ts";
 
 /** The least time between two such alerts. */
@@ -17,6 +23,13 @@ const MOST_AGENTS = 100;
 export interface StrandedPane {
   readonly pane: Watched;
   readonly stranded: StrandedAgent;
+}
+
+/** Returns null unless the settings ask for the alerts of `run.watch_errors`. */
+export function alertOptionsOf(settings: Settings, { naming }: NamedDatabase): AlertOptions | null {
+  const { to } = settings.alerts;
+  if (!settings.run.watch_errors || to === undefined) return null;
+  return { to, naming, ...attemptLimitFor(settings, ALERT_KIND) };
 }
 
 /** Each ping is reported once, and so are all errors of an agent until it answers. */
@@ -36,16 +49,15 @@ export async function forgetPastError(pane: Watched): Promise<void> {
 
 /** Does nothing if the last alert is too recent, so a later look finds the same agents again. */
 export async function alertOfStranded(
-  { store, database, settings }: Pings,
+  store: Store,
   news: readonly StrandedPane[],
-  to: string,
+  options: AlertOptions,
   now: number,
 ): Promise<void> {
   const named = news.slice(0, MOST_AGENTS);
   const [first, ...others] = named.map(({ stranded }) => stranded);
   const lastAt = Number((await store.notices(TOPIC)).get(TOPIC) ?? 0);
   if (first === undefined || Math.abs(now - lastAt) < GAP_S) return;
-  const options = { to, naming: database.naming, ...attemptLimitFor(settings, ALERT_KIND) };
   // Of two runners that look at once, only one creates the alert.
   const key = String(Math.floor(now / GAP_S));
   const [answer] = await store.enqueue([strandedAlertOf([first, ...others], key, options)]);

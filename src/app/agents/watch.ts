@@ -24,9 +24,16 @@ import { bodyOf, checksumOf, enqueuePing, keyAfter, type Pings, withdraw } from 
 import { routeEnv } from "./route.ts";
 import { type PaneFacts, type Step, stepFor } from "./steps.ts";
 import { findingFor } from "./stranded.ts";
-import { alertOfStranded, forgetPastError, isNews, type StrandedPane } from "./stranded_alerts.ts";
+import {
+  alertOfStranded,
+  alertOptionsOf,
+  forgetPastError,
+  isNews,
+  type StrandedPane,
+} from "./stranded_alerts.ts";
 import { withOutcome } from "./taken.ts";
 import { timingFor } from "./timing.ts";
+import { forgetFailedLooks, recordFailedLook } from "./unwatched.ts";
 
 export type Watched = RecordedPane & PaneFacts;
 
@@ -116,21 +123,28 @@ export async function watchAgents(context: Context, settings: Settings): Promise
         }
       }),
     );
-    const { to } = settings.alerts;
-    if (news.length > 0 && settings.run.watch_errors && to !== undefined)
+    const alerts = alertOptionsOf(settings, main);
+    if (news.length > 0 && alerts !== null)
       await withStore(options, context, (store) =>
-        alertOfStranded({ store, database: main, settings }, news, to, context.clock.now()),
+        alertOfStranded(store, news, alerts, context.clock.now()),
       );
     for (const pane of panes) {
       const taken = pane.seen && withOutcome(pane.taken, pane.seen);
       if (taken !== null) await record(pane, "taken", taken);
       await forgetPastError(pane);
     }
+    // The database may not exist yet, and the next look tries again.
+    if (alerts !== null) await forgetFailedLooks(context, main).catch(() => {});
     return null;
   } catch (error) {
     if (error instanceof OutboxError && error.kind === "busy") return null;
     const text = `cannot watch the agents: ${errorText(error)}`;
-    const noted = withStore(options, context, (store) => store.beginNotice("watch", text));
+    const noted = withStore(options, context, async (store) => {
+      const pings = { store, database: main, settings };
+      // An alert that cannot be stored must not suppress the log, and the next look tries again.
+      await recordFailedLook(context, pings, errorText(error)).catch(() => {});
+      return store.beginNotice("watch", text);
+    });
     return (await noted.catch(() => "quiet")) === "report" ? text : null;
   }
 }

@@ -40,8 +40,14 @@ export interface StrandedAgent {
     readonly ping?: Dead | undefined;
 }
 export declare function strandedText({ agent, pane, reason }: StrandedAgent): string;
-/** Makes one alert for these agents. The fields of every other alert are those of the first. */
-export declare function strandedAlertOf(all: readonly [StrandedAgent, ...StrandedAgent[]], key: string, { to, maxAttempts, retryLimit, naming }: AlertOptions): CheckedRequest;
+/** Makes one alert for these agents. Its owner and the usual fields are those of the first. */
+export declare function strandedAlertOf(all: readonly [StrandedAgent, ...StrandedAgent[]], key: string, options: AlertOptions): CheckedRequest;
+/** Makes the alert for a watcher whose looks have failed for `forS` seconds. */
+export declare function unwatchedAlertOf({ host, forS, error }: {
+    readonly host: string;
+    readonly forS: number;
+    readonly error: string;
+}, key: string, options: AlertOptions): CheckedRequest;
 /**
  * Makes both alerts of the hour in which a message ended. `first` is due at once and reports this
  * message. `more` is due when the hour is over and says that others followed. The caller enqueues

@@ -1,5 +1,6 @@
-/** Examines the input queue and the modes of another program's terminal. */
+/** Examines the input queue and the modes of a terminal, and turns its echo off. */
 import { closeSync, constants, openSync } from "node:fs";
+import { OutboxError } from "../core/errors.ts";
 import { fromLoaded, POLLIN } from "./libc.ts";
 
 export interface TerminalState {
@@ -16,13 +17,15 @@ export interface TerminalState {
 /** The place of c_lflag in struct termios, in words of 32 bits, and the system's constants. */
 const TERMIOS =
   process.platform === "darwin"
-    ? { lflag: 6, ISIG: 0x80, ICANON: 0x100, TCIFLUSH: 1 }
-    : { lflag: 3, ISIG: 0x1, ICANON: 0x2, TCIFLUSH: 0 };
+    ? { lflag: 6, ISIG: 0x80, ICANON: 0x100, ECHO: 0x8, TCIFLUSH: 1 }
+    : { lflag: 3, ISIG: 0x1, ICANON: 0x2, ECHO: 0x8, TCIFLUSH: 0 };
 
 const c = fromLoaded({
   poll: { args: ["ptr", "usize", "i32"], returns: "i32" },
   read: { args: ["i32", "ptr", "usize"], returns: "i32" },
   tcgetattr: { args: ["i32", "ptr"], returns: "i32" },
+  tcsetattr: { args: ["i32", "i32", "ptr"], returns: "i32" },
+  tcdrain: { args: ["i32"], returns: "i32" },
   tcflush: { args: ["i32", "i32"], returns: "i32" },
 });
 
@@ -44,6 +47,26 @@ export function terminalState(path: string): TerminalState | null {
 
 export function discardUnread(path: string): void {
   withTerminal(path, (descriptor) => c?.tcflush(descriptor, TERMIOS.TCIFLUSH));
+}
+
+const TCSANOW = 0;
+
+/** Returns the switch for the echo of our own terminal. `hide` throws OutboxError `io` if it fails. */
+export function echoOf(descriptor: number): { hide(): void; restore(): void } {
+  const before = new Uint32Array(32);
+  // A job in the background stops here, and so does not take the modes of the shell's prompt.
+  c?.tcdrain(descriptor);
+  const isKnown = c?.tcgetattr(descriptor, before) === 0;
+  const hidden = before.with(TERMIOS.lflag, (before[TERMIOS.lflag] ?? 0) & ~TERMIOS.ECHO);
+  const set = (modes: Uint32Array): boolean =>
+    isKnown && c?.tcsetattr(descriptor, TCSANOW, modes) === 0;
+  return {
+    hide() {
+      if (!set(hidden))
+        throw new OutboxError("io", "cannot hide what you type", "pass the values on stdin");
+    },
+    restore: () => void set(before),
+  };
 }
 
 function withTerminal<T>(path: string, use: (descriptor: number) => T): T | null {

@@ -1,5 +1,5 @@
 /** `config route`: writes the recipe of a service into the settings, and its secrets into files. */
-import { readFileSync, realpathSync, rmSync } from "node:fs";
+import { readFileSync, realpathSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { OutboxError } from "../../core/errors.ts";
 import { errorText } from "../../core/format.ts";
@@ -22,8 +22,9 @@ import type { Recipe } from "../../settings/recipes.ts";
 import { isWrittenRoute, type Original, withRoute } from "../../settings/route_edit.ts";
 import { DEFAULTS, skeleton } from "../../settings/skeleton.ts";
 import type { Context } from "../context.ts";
-import { chooseFiles, filesOfRoute, isSaved, withFilesSaved } from "./secret_files.ts";
+import { chooseFiles, filesOfRoute, withFilesSaved } from "./secret_files.ts";
 import { prepareSettingsPath } from "./settings_file.ts";
+import { lockSettings } from "./settings_lock.ts";
 
 export interface RouteOptions {
   readonly recipe: Recipe;
@@ -52,13 +53,14 @@ export async function addRoute(context: Context, options: RouteOptions): Promise
   const { recipe, kind } = options;
   if (kind !== null) checkRequest({ kind, deliver_to: DEFAULTS.to }, DEFAULT_LIMITS);
   // Nobody should enter secrets in vain. Only a repeat of the same command may change nothing.
-  const first = openSettings(context);
+  const first = await openWhole(context);
   const goesToService = ({ settings }: Opened): boolean =>
     filesOfRoute(settings, kind).some((path) => basename(path).startsWith(recipe.name));
   if (!goesToService(first)) refuseReplacing(first, options);
   const values = await options.values();
 
-  using _ = await lock(first.file, context);
+  if (first.isNew) prepareSettingsPath(context);
+  using _ = await lockSettings(settingsPath(context), context.clock);
   // The file may have changed while the user was typing.
   const original = openSettings(context);
   const { file, directory, isNew, settings } = original;
@@ -73,7 +75,7 @@ export async function addRoute(context: Context, options: RouteOptions): Promise
     http,
     isSameService: goesToService(original),
   });
-  const isSame = edited.text === original.text && secrets.every(isSaved);
+  const isSame = edited.text === original.text && secrets.every(({ isSaved }) => isSaved);
   if (!isSame) refuseReplacing(original, options);
   const refusal = (error: OutboxError): RouteResult => {
     return { file, secretFiles, outcome: "refused", error, changes: edited.changes };
@@ -81,12 +83,10 @@ export async function addRoute(context: Context, options: RouteOptions): Promise
   if (edited.text === null)
     return refusal(new OutboxError("no", `cannot edit ${file}: ${edited.problem}`));
 
-  if (isNew) prepareSettingsPath(context);
-  const suffix = context.entropy.id();
   try {
-    withFilesSaved(secrets, suffix, () => {
+    withFilesSaved(secrets, () => {
       if (isNew) writeNewFile(file, edited.text);
-      else if (edited.text !== original.text) replaceFile(file, edited.text, suffix);
+      else if (edited.text !== original.text) replaceFile(file, edited.text, context.entropy.id());
     });
   } catch (error) {
     if (isNew || !(error instanceof OutboxError)) throw error;
@@ -95,33 +95,10 @@ export async function addRoute(context: Context, options: RouteOptions): Promise
   // The next command would refuse a new file if, for example, others can write to its directory.
   const written = await readSettings(context);
   if (written.wrong !== null) context.warn(errorText(written.wrong));
+  for (const path of new Set(filesOfRoute(settings, kind)).difference(new Set(secretFiles)))
+    context.warn(`the route no longer reads ${path}; delete that file unless something else does`);
   const outcome = isNew ? "created" : isSame ? "unchanged" : "changed";
   return { file, secretFiles, outcome, destination: written.settings.defaults.to ?? DEFAULTS.to };
-}
-
-const LOCK = { tries: 100, pauseMs: 100 };
-
-/**
- * Keeps a second `config route` from reading the settings before this one has saved them. Returns
- * null if the directory is missing or read-only, which the edit itself deals with.
- */
-async function lock(file: string, { clock }: Context): Promise<Disposable | null> {
-  const path = `${file}.lock`;
-  for (let tries = 0; tries < LOCK.tries; tries++) {
-    try {
-      writeNewFile(path, "");
-      return { [Symbol.dispose]: () => rmSync(path, { force: true }) };
-    } catch (error) {
-      if (!(error instanceof OutboxError)) throw error;
-      if (error.kind !== "no") return null;
-    }
-    await clock.sleep(LOCK.pauseMs);
-  }
-  throw new OutboxError(
-    "no",
-    `another command is changing ${file}`,
-    `if none is running, delete ${path}`,
-  );
 }
 
 interface Opened extends Original {
@@ -132,10 +109,20 @@ interface Opened extends Original {
   readonly isNew: boolean;
 }
 
+function settingsPath(context: Context): string {
+  return namedFile(context)?.path ?? locate(context)?.path ?? userFile(context.env);
+}
+
+/** Waits for a command that is creating the file, which is empty at first. */
+async function openWhole(context: Context): Promise<Opened> {
+  using _ = await lockSettings(settingsPath(context), context.clock);
+  return openSettings(context);
+}
+
 /** Returns the settings of `init` if there is no file. */
 function openSettings(context: Context): Opened {
   const { env } = context;
-  const path = namedFile(context)?.path ?? locate(context)?.path ?? userFile(env);
+  const path = settingsPath(context);
   const isNew = !isVisible(path);
   const directory = isNew ? dirname(path) : realpathSync(dirname(path));
   const place = placeOf(directory, homeOf(env), env);

@@ -1,17 +1,17 @@
-/** Chooses and writes the private files of a recipe. No other route loses its secret. */
+/** Chooses and writes the private files of a recipe. No secret is ever overwritten. */
 import { lstatSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { secretsOf } from "../../core/http.ts";
 import { orNull } from "../../platform/system.ts";
-import { replaceFile, writeNewFile } from "../../platform/write_file.ts";
+import { writeNewFile } from "../../platform/write_file.ts";
 import { otherRoutes } from "../../settings/route_edit.ts";
 import { hasOwnTransport, type RoutePolicy, type Settings } from "../../settings/settings.ts";
 
 export interface SecretFile {
   readonly path: string;
   readonly value: string;
-  /** What the file contains now; null if it does not exist. */
-  readonly old: string | null;
+  /** Whether the file exists, and then has this value. */
+  readonly isSaved: boolean;
 }
 
 /** Returns the secret files of a route itself, without those that it inherits. */
@@ -27,7 +27,8 @@ function filesOf({ http }: RoutePolicy): string[] {
 
 /**
  * Returns a file for each value, such as ntfy.url or ntfy-2.url. An existing file is used only if
- * it is private and belongs to the replaced route, and if no other route would lose its value.
+ * it is private, belongs to the replaced route and has that value, because other settings and
+ * programs may read it too.
  * @param values by the extension of their file
  */
 export function chooseFiles(
@@ -40,11 +41,10 @@ export function chooseFiles(
   const stem = /^[\w-]{1,64}$/.test(kind ?? "") ? `${service}-${kind}` : service;
   const usable = (path: string, value: string): SecretFile[] => {
     const stats = orNull(() => lstatSync(path));
-    if (stats === null) return others.includes(path) ? [] : [{ path, value, old: null }];
+    if (stats === null) return others.includes(path) ? [] : [{ path, value, isSaved: false }];
     const isPrivate = stats.isFile() && (stats.mode & 0o077) === 0;
-    const old = isPrivate ? orNull(() => readFileSync(path, "utf8")) : null;
-    const isFree = own.includes(path) && (old?.trim() === value || !others.includes(path));
-    return old !== null && isFree ? [{ path, value, old }] : [];
+    const old = isPrivate && own.includes(path) ? orNull(() => readFileSync(path, "utf8")) : null;
+    return old?.trim() === value ? [{ path, value, isSaved: true }] : [];
   };
   for (let number = 1; ; number++) {
     const name = join(directory, number === 1 ? stem : `${stem}-${number}`);
@@ -55,28 +55,17 @@ export function chooseFiles(
   }
 }
 
-export function isSaved({ value, old }: SecretFile): boolean {
-  return old?.trim() === value;
-}
-
-/** Writes the files, and then calls `finish`. If anything fails, the files are as before. */
-export function withFilesSaved(
-  files: readonly SecretFile[],
-  suffix: string,
-  finish: () => void,
-): void {
-  const written: SecretFile[] = [];
+/** Writes the files, and then calls `finish`. If anything fails, the new files are removed. */
+export function withFilesSaved(files: readonly SecretFile[], finish: () => void): void {
+  const written: string[] = [];
   try {
-    for (const file of files.filter((each) => !isSaved(each))) {
-      if (file.old === null) writeNewFile(file.path, `${file.value}\n`);
-      else replaceFile(file.path, `${file.value}\n`, suffix);
-      written.push(file);
+    for (const { path, value } of files.filter(({ isSaved }) => !isSaved)) {
+      writeNewFile(path, `${value}\n`);
+      written.push(path);
     }
     finish();
   } catch (error) {
-    for (const { path, old } of written)
-      if (old === null) rmSync(path, { force: true });
-      else replaceFile(path, old, suffix);
+    for (const path of written) rmSync(path, { force: true });
     throw error;
   }
 }

@@ -24,6 +24,7 @@ import { type Context, pathFrom } from "../context.ts";
 import { programPath } from "./service.ts";
 import { warnOfInvalidSettings } from "../database/settings.ts";
 import { prepareSettingsPath, writeSettings } from "./settings_file.ts";
+import { lockSettings } from "./settings_lock.ts";
 import {
   agentsOnlyAdvice,
   isOldWakeScript,
@@ -99,8 +100,7 @@ export async function setUpTmux(
   const created = !isVisible(file);
   if (created) await writeSettings(context, file, skeleton(values));
   const existing = { ...context, config: file };
-  const added = !created && mayAdd && addRoute(existing, script);
-  if (!created && mayAdd && watches) addWatching(existing);
+  const added = !created && mayAdd && (await addToSettings(existing, script, watches));
   if (update !== null) replaceScript(context, script, update);
   const add = created ? "" : excerpt(await missingFrom(existing, values, script));
   return {
@@ -129,6 +129,18 @@ async function watchedAgents(
 type WithFile = Context & { readonly config: string };
 
 const BY_HAND = "without --add, this command prints the lines to merge";
+
+/** Returns whether it added the route. */
+async function addToSettings(
+  context: WithFile,
+  script: string,
+  watches: boolean,
+): Promise<boolean> {
+  using _ = await lockSettings(context.config, context.clock);
+  const isAdded = addRoute(context, script);
+  if (watches) addWatching(context);
+  return isAdded;
+}
 
 /** Returns false if the file has the route already. Alerts and `catch_up` affect other kinds too. */
 function addRoute(context: WithFile, script: string): boolean {

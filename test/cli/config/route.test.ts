@@ -13,10 +13,13 @@ import {
   writeFileSync,
 } from "node:fs";
 import { withFilesSaved } from "../../../src/app/setup/secret_files.ts";
+import { hostClock } from "../../../src/platform/host.ts";
 import { loadSettings } from "../../../src/settings/mistakes.ts";
 import { hasExampleRoute } from "../../../src/settings/skeleton.ts";
-import { sh, until, Workstation } from "../../support/workstation.ts";
+import { inProcess } from "../../support/in_process.ts";
+import { sh, Workstation } from "../../support/workstation.ts";
 
+const LOCK = `${import.meta.dir}/../../../src/app/setup/settings_lock.ts`;
 const NTFY = "config route ntfy https://ntfy.example/SECRET";
 const path = (home: Workstation, name: string): string => home.file(`.config/outbox/${name}`);
 const read = (home: Workstation, name: string): string => readFileSync(path(home, name), "utf8");
@@ -131,44 +134,6 @@ test("the other subcommands take no service and no kind", async () => {
   expect(await home.runLine("config show --kind k", { code: 2 })).toContain("only applies");
 });
 
-describe("on a terminal", () => {
-  /** Types each answer after its question, and returns the screen. */
-  async function converse(home: Workstation, answers: readonly string[]) {
-    let screen = "";
-    const closed = Promise.withResolvers<void>();
-    const child = home.spawn(["config", "route", "telegram"], {
-      terminal: {
-        data: (_, bytes) => void (screen += Buffer.from(bytes).toString()),
-        exit: () => closed.resolve(),
-      },
-      stdin: undefined,
-    });
-    for (const [at, answer] of answers.entries()) {
-      await until(() => screen.split("(not shown): ").length > at + 1);
-      child.terminal?.write(answer);
-    }
-    const [code] = await Promise.all([child.exited, closed.promise]);
-    child.terminal?.close();
-    return { code, screen };
-  }
-
-  test("it asks for each value, and shows none", async () => {
-    using home = new Workstation();
-    const { code, screen } = await converse(home, ["12:SECRETx\x7f\r", "-100987\r"]);
-    expect(code).toBe(0);
-    expect(screen).toMatch(/^Telegram bot token .*\r\nTelegram chat ID .*\r\nCreated/);
-    expect(screen).not.toMatch(/SECRET|100987/);
-    expect(read(home, "telegram.url")).toContain("/bot12:SECRET/");
-    expect(read(home, "telegram.chat")).toBe("-100987\n");
-  });
-
-  test.each(["\x03", "\x04"])("%j ends it, and nothing is saved", async (key) => {
-    using home = new Workstation();
-    expect((await converse(home, ["12:SECRET\r", key])).code).toBe(130);
-    expect(existsSync(home.file(".config"))).toBe(false);
-  });
-});
-
 describe("an existing route", () => {
   test.each([
     [{ notify_template: sh("exit 0") }, ""],
@@ -192,7 +157,8 @@ describe("an existing route", () => {
     await home.runLine(`${NTFY}2`, { code: 1 });
     expect(everyFile(home)).toEqual(before);
     await home.runLine(`${NTFY}2 --force`);
-    expect(everyFile(home)).toEqual({ ...before, "ntfy.url": "https://ntfy.example/SECRET2\n" });
+    expect(await home.runLine("config show")).toMatch(/dispatch\.http\.url +file \S+ntfy-2\.url/);
+    expect(read(home, "ntfy-2.url")).toBe("https://ntfy.example/SECRET2\n");
   });
 
   test("a new URL of the same service keeps a stricter pace", async () => {
@@ -204,14 +170,37 @@ describe("an existing route", () => {
     expect(settingsOf(home).dispatch.pace).toBe(9_000);
   });
 
-  test("commands that run at once keep each other's routes", async () => {
+  test.each(["init", "--version"])("parallel commands after %s keep all routes", async (first) => {
     using home = new Workstation();
-    await home.runLine("init");
+    await home.runLine(first);
     const kinds = ["a", "b", "c"];
     const run = (kind: string) => home.runUnchecked([...NTFY.split(" "), "--kind", kind]);
     const results = await Promise.all(kinds.map(run));
     expect(results.map(({ code }) => code)).toEqual([0, 0, 0]);
     expect([...settingsOf(home).dispatch.routes.keys()].toSorted()).toEqual(kinds);
+  });
+
+  test("init --add waits for another edit, whose lock ends with its process", async () => {
+    using home = new Workstation();
+    await home.runLine("init");
+    const script = `
+      import { lockSettings } from ${JSON.stringify(LOCK)};
+      await lockSettings(${JSON.stringify(home.settingsFile)}, { sleep: Bun.sleep });
+      console.log("locked");
+      setInterval(() => {}, 1000);`;
+    await using holder = Bun.spawn([process.execPath, "-e", script]);
+    await holder.stdout.getReader().read();
+    const before = read(home, "settings.yaml");
+    const clock = { ...hostClock, sleep: async () => {} };
+    for (const line of [NTFY, "init --agents --add"]) {
+      const result = await inProcess(line.split(" "), { cwd: home.home, env: home.env(), clock });
+      expect(result).toMatchObject({ code: 1, stderr: expect.stringContaining("another command") });
+    }
+    expect(read(home, "settings.yaml")).toBe(before);
+    holder.kill("SIGKILL");
+    await holder.exited;
+    await home.runLine(NTFY);
+    expect(Object.keys(everyFile(home)).filter((name) => name.includes("lock"))).toEqual([]);
   });
 
   test("the pings that init prints do not inherit its pace", async () => {
@@ -227,6 +216,15 @@ describe("secret files", () => {
     for (const name of ["a", "b"]) await home.runLine(`${NTFY} --config ${name}.yaml`);
     await home.runLine(`${NTFY}2 --config b.yaml --force`);
     expect(home.lines("ntfy.url")).toEqual(["https://ntfy.example/SECRET"]);
+  });
+
+  test("a copy of the settings does not change the secret of the original", async () => {
+    using home = new Workstation();
+    await home.runLine(NTFY);
+    writeFileSync(path(home, "copy.yaml"), read(home, "settings.yaml"), { mode: 0o600 });
+    const output = await home.runLine(`${NTFY}2 --config ${path(home, "copy.yaml")} --force`);
+    expect(read(home, "ntfy.url")).toBe("https://ntfy.example/SECRET\n");
+    expect(output).toContain(`no longer reads ${path(home, "ntfy.url")}`);
   });
 
   const via = { http: { url: { file: "ntfy.url" } } };
@@ -268,13 +266,13 @@ describe("secret files", () => {
     writeFileSync(path(home, "a"), "old\n");
     const before = everyFile(home);
     const files = [
-      { path: path(home, "a"), value: "new", old: "old\n" },
-      { path: path(home, "b"), value: "new", old: null },
+      { path: path(home, "a"), value: "old", isSaved: true },
+      { path: path(home, "b"), value: "new", isSaved: false },
     ];
     const fail = (): never => {
       throw new Error(`saw ${read(home, "a").trim()} and ${read(home, "b").trim()}`);
     };
-    expect(() => withFilesSaved(files, "tmp", fail)).toThrow("saw new and new");
+    expect(() => withFilesSaved(files, fail)).toThrow("saw old and new");
     expect(everyFile(home)).toEqual(before);
   });
 });

@@ -83,6 +83,8 @@ export interface StrandedAgent {
   readonly reason: string;
   /** The ping that does not get through, if it has one. */
   readonly ping?: Dead | undefined;
+  /** How to name that ping, which may be in another database than the alert. */
+  readonly naming?: Naming | undefined;
 }
 
 export function strandedText({ agent, pane, reason }: StrandedAgent): string {
@@ -95,9 +97,10 @@ export function strandedAlertOf(
   key: string,
   options: AlertOptions,
 ): CheckedRequest {
-  const [{ ping, pane, reason }] = all;
+  const [{ ping, naming = options.naming, pane, reason }] = all;
   const title = all.length === 1 ? "An agent is stranded" : `${all.length} agents are stranded`;
-  const about = { title, lines: all.map(strandedText), ping, pane, error: reason };
+  const ref = ping ? refOf(ping.seq, naming) : "";
+  const about = { title, lines: all.map(strandedText), ping, ref, pane, error: reason };
   return watcherAlertOf("stranded", about, key, options);
 }
 
@@ -109,7 +112,7 @@ export function unwatchedAlertOf(
 ): CheckedRequest {
   const what = `The agents on ${host} have not been watched for ${forS / 60} minutes`;
   const lines = [`${what}, so none is being resumed: ${firstLine(error)}`];
-  const about = { title: "Agents are not being watched", lines, pane: "", error };
+  const about = { title: "Agents are not being watched", lines, ref: "", pane: "", error };
   return watcherAlertOf("unwatched", about, key, options);
 }
 
@@ -117,20 +120,21 @@ interface WatcherNews {
   readonly title: string;
   readonly lines: readonly string[];
   readonly ping?: Dead | undefined;
+  readonly ref: string;
   readonly pane: string;
   readonly error: string;
 }
 
 function watcherAlertOf(
   reason: "stranded" | "unwatched",
-  { title, lines, ping, pane, error }: WatcherNews,
+  { title, lines, ping, ref, pane, error }: WatcherNews,
   key: string,
   { to, maxAttempts, retryLimit, naming }: AlertOptions,
 ): CheckedRequest {
   const body = {
     title,
     text: [...lines, `Details: ${commandIn("status", naming)}`].join("\n"),
-    ref: ping ? refOf(ping.seq, naming) : "",
+    ref,
     id: ping?.id ?? "",
     kind: REVIVAL_KIND,
     deliver_to: ping?.deliver_to ?? pane,

@@ -51,6 +51,8 @@ export interface Limit {
   readonly refusals: number;
   /** Set if the agent has stopped on a transient error, which is treated like a limit. */
   readonly isError?: true;
+  /** Set with it: how many letters the user has sent since the last answer. */
+  readonly unanswered?: number;
   /** Set if only a panel has shown the limit, so that the conversation is unknown. */
   readonly isUnseen?: true;
   /** Set if the user asked for the ping after cancelling the agent's own plan to continue. */

@@ -147,6 +147,51 @@ test("without the settings, a tmux that cannot be reached raises no alert", asyn
   expect(alertsOf(desk)).toEqual([]);
 });
 
+test("status reports a failed look of the runner, although its own succeeds", async () => {
+  using desk = new WatchedDesk("--agents --watch", "ps").withRecommended();
+  const look = looksAt(desk);
+  await look(0, "fails");
+  expect(desk.run("outbox status --check", 1)).toMatch(/runner's latest look failed: .* version/);
+  await look(0, "works");
+  expect(desk.run("outbox status --check")).toBe("");
+});
+
+test("the looks for another tmux server do not hide an outage", async () => {
+  using desk = new WatchedDesk("--agents --watch", "ps").withRecommended();
+  using other = new WatchedDesk().withRecommended();
+  other.edit("# database: ", `database: ${desk.path("~/shared.db")} # `);
+  desk.edit("# database: ", `database: ${desk.path("~/shared.db")} # `);
+  const look = looksAt(desk);
+  await look(0, "fails");
+  other.tick();
+  await look(16, "fails");
+  expect(alertsOf(desk)).toMatchObject([{ reason: "unwatched" }]);
+});
+
+test.each([1, 12])(
+  "a cancelled ping does not cover the next error of the same message of %d words",
+  async (count) => {
+    using desk = new WatchedDesk().withRecommended();
+    const failed = `❯ ${Array(count).fill("refactor").join("\n  ")}\n${error("529 Overloaded")}`;
+    await desk.start(failed);
+    desk.run("outbox run --once; outbox cancel 1; outbox run --once");
+    expect(minutesToPings(desk)).toEqual([]);
+    await desk.say(`${failed}\n\n${failed}`);
+    desk.tick();
+    expect(minutesToPings(desk)).toEqual([5]);
+  },
+);
+
+test("the alert for a ping in a source names that source", async () => {
+  using desk = new WatchedDesk().withRecommended();
+  desk.edit(/$/, `\nsources: { shop: ${desk.path("~/shop.db")} }\n`);
+  await desk.start();
+  desk.run("outbox revive work --from-pane --source shop; tmux send-keys -t work draft");
+  desk.run("outbox retry shop:1; outbox run --once");
+  for (const seconds of [1_000, 1_001]) await desk.tickAfter(seconds);
+  expect(alertsOf(desk)).toMatchObject([{ ref: "shop:1" }]);
+});
+
 test("an erasure deletes the alert for a stranded ping of its tenant", async () => {
   using desk = new WatchedDesk().withRecommended();
   await desk.start();
@@ -264,6 +309,34 @@ describe("with two versions of tmux", () => {
     desk.tick();
     desk.sendNow();
     expect(desk.read("work")).toBe("go on\r");
+  });
+
+  const UNLOADABLE =
+    "tmux: error while loading shared libraries: libevent_core-2.1.so.7: cannot open shared object file: No such file or directory";
+
+  test.each([
+    ["lacks a library", `echo '${UNLOADABLE}' >&2; exit 127`],
+    ["is a shim whose tool is missing", 'exec mytool exec tmux "$@"'],
+    ["hangs", "exec sleep 60"],
+  ])("another one takes over if the one that init saw %s", async (_, script) => {
+    using desk = new WatchedDesk("--agents --watch", "ps");
+    await desk.start();
+    desk.write("~/bin/tmux", `#!/bin/sh\n${script}\n`);
+    using _tmux = { [Symbol.dispose]: () => void desk.run("rm ~/bin/tmux") };
+    desk.write("~/work.reply", QUESTION);
+    const tick = "PATH=/usr/bin:$PATH outbox run --once";
+    const byHand = "outbox revive work --reset-epoch now --text mail";
+    for (const command of [":", "outbox retry 1", byHand])
+      expect(desk.run(`${command} > /dev/null 2>&1; ${tick}`)).toBe("");
+    expect(desk.read("work")).toBe("go on\rmail\r");
+  });
+
+  test("a tmux that cannot start is not taken for a missing server", () => {
+    using desk = new WatchedDesk("--agents --watch", "ps");
+    desk.write("~/bin/tmux", `#!/bin/sh\necho '${UNLOADABLE}' >&2; exit 127\n`);
+    desk.run("ln -s /bin/sh ~/bin/sh");
+    const alone = "outbox=$(command -v outbox); PATH=~/bin $outbox";
+    expect(desk.run(`${alone} run --once`)).toMatch(/cannot watch .* shared libraries/);
   });
 
   test("a server that none of them fits is reported", () => {

@@ -38,6 +38,8 @@ export interface StrandedAgent {
     readonly reason: string;
     /** The ping that does not get through, if it has one. */
     readonly ping?: Dead | undefined;
+    /** How to name that ping, which may be in another database than the alert. */
+    readonly naming?: Naming | undefined;
 }
 export declare function strandedText({ agent, pane, reason }: StrandedAgent): string;
 /** Makes one alert for these agents. Its owner and the usual fields are those of the first. */

@@ -19,6 +19,7 @@ import { type Step, stepFor } from "./steps.ts";
 import { findingFor } from "./stranded.ts";
 import { withOutcome } from "./taken.ts";
 import { timingFor } from "./timing.ts";
+import { failedLooks } from "./unwatched.ts";
 import { inEachDatabase, lookAtPanes, type Watched } from "./watch.ts";
 
 export interface AgentState {
@@ -53,9 +54,12 @@ export async function agentReport(
   const underCron = asUnderCron(context);
   const looked = await Promise.all([
     lookAtPanes(underCron, settings),
-    agentsOutside(new Tmux(routeEnv(underCron.env, settings)), context.uid),
+    routeEnv(underCron.env, settings).then((env) => agentsOutside(new Tmux(env), context.uid)),
   ]).catch(errorText);
   if (typeof looked === "string") return looked;
+  // The runner may have another PATH, and so another tmux.
+  const failed = await failedLooks(context, settings);
+  if (failed !== null) return `the runner's latest look failed: ${failed.error}`;
   const [panes, outside] = looked;
   const pings = new Map<Watched, { readonly found: Found | null; readonly database: string }>();
   const pinged = panes.filter(({ agent, latest }) => latest !== null && (agent || isOpen(latest)));

@@ -57,6 +57,16 @@ export function hasAnsweredSince(mark: string, { answered }: Conversation): bool
   return (parseInt(mark) === 0 && answered !== "") || endsAt(answered, mark) === false;
 }
 
+/** Whether a message has followed an error. A repeated one leaves the end of the text as it was. */
+export function hasSpokenSince(limit: Limit, conversation: Conversation): boolean {
+  const hasGrown = unansweredIn(conversation) > (limit.unanswered ?? Infinity);
+  return hasGrown || endsAt(conversation.said, limit.said) === false;
+}
+
+function unansweredIn({ said, answered }: Conversation): number {
+  return said.length - answered.length;
+}
+
 /** Returns the notice that a ping would wait for. A panel's counts if it hides the conversation. */
 export function noticeIn({ notice, panel, activity }: Conversation): Notice | undefined {
   return notice ?? (activity === "unknown" ? panel?.notice : undefined);
@@ -86,7 +96,10 @@ export function limitOf({ pane, agent, conversation }: Seen, reset: Reset, refus
     answered: markOf(conversation.answered),
     ...(conversation.printed && { printed: markOf(conversation.printed, 24) }),
     refusals,
-    ...(conversation.failure === "transient" && { isError: true }),
+    ...(conversation.failure === "transient" && {
+      isError: true,
+      unanswered: unansweredIn(conversation),
+    }),
     ...(notice !== conversation.notice && { isUnseen: true }),
   };
 }

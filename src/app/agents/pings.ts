@@ -29,7 +29,7 @@ const UNNEEDED = {
   answered: "the agent has answered since its limit",
   working: "the agent is working again",
   replaced: "the agent has ended or been replaced",
-  renewed: "the agent is still at its limit, and gets a newer ping",
+  renewed: "the agent is still waiting, and gets a newer ping",
   declined: "you have cancelled the agent's automatic continue",
 };
 export type Unneeded = keyof typeof UNNEEDED;

@@ -1,8 +1,10 @@
 /** Finds the tmux server that the route for pings reaches. */
+import { join } from "node:path";
 import { OutboxError } from "../../core/errors.ts";
 import { REVIVAL_KIND } from "../../core/revival.ts";
 import { policyFor, type Settings } from "../../settings/settings.ts";
-import type { Env } from "../../transport/tmux/client.ts";
+import { find } from "../../transport/command/look_up.ts";
+import { type Env, Tmux } from "../../transport/tmux/client.ts";
 import { Pane } from "../../transport/tmux/pane.ts";
 import type { Context } from "../context.ts";
 import { parseScript, readScript, runsPlainWake } from "./wake_script.ts";
@@ -13,7 +15,7 @@ function scriptOf(settings: Settings): string {
 }
 
 /** Returns the environment that `wake` gets from a runner with this one. */
-export function routeEnv(runnerEnv: Env, settings: Settings): Env {
+export function routeEnv(runnerEnv: Env, settings: Settings): Promise<Env> {
   const env = { ...runnerEnv, ...policyFor(settings, REVIVAL_KIND)?.env };
   const { tmuxDirectory } = parseScript(scriptOf(settings));
   const more = [tmuxDirectory, `${env["HOME"]}/.local/bin`, "/usr/local/bin"];
@@ -21,12 +23,18 @@ export function routeEnv(runnerEnv: Env, settings: Settings): Env {
   return withTmuxOfInit({ ...env, PATH }, settings);
 }
 
-/** For watching, puts the tmux that `init` saw first, unless the route has a PATH of its own. */
-export function withTmuxOfInit(env: Env, settings: Settings): Env {
+/**
+ * For watching, puts the tmux that `init` saw first, unless the route has a PATH of its own. That
+ * tmux may need variables of the user's shell, so it displaces another only if it starts.
+ */
+export async function withTmuxOfInit(env: Env, settings: Settings): Promise<Env> {
   const { tmuxDirectory } = parseScript(scriptOf(settings));
   const hasOwnPath = policyFor(settings, REVIVAL_KIND)?.env?.["PATH"] !== undefined;
   if (!settings.run.watch_agents || tmuxDirectory === undefined || hasOwnPath) return env;
-  return { ...env, PATH: `${tmuxDirectory}:${env["PATH"] || "/usr/bin:/bin"}` };
+  const preferred = { ...env, PATH: `${tmuxDirectory}:${env["PATH"] || "/usr/bin:/bin"}` };
+  const usual = find("tmux", env);
+  const displaces = usual.kind === "found" && usual.path !== join(tmuxDirectory, "tmux");
+  return displaces && !(await new Tmux(preferred).starts()) ? env : preferred;
 }
 
 /** Cron and services do not run inside the tmux server of the user's shell. */
@@ -43,7 +51,7 @@ export async function seatProblems(
   const script = scriptOf(settings);
   const { agents } = parseScript(script);
   if ((agents === null && !runsPlainWake(script)) || /^[^#\n]*\bssh /m.test(script)) return [];
-  const env = routeEnv(asUnderCron(context).env, settings);
+  const env = await routeEnv(asUnderCron(context).env, settings);
   const rule = agents && { names: agents, command: "outbox init --agents --add" };
   const all = seats.map((seat) =>
     problemOf(async () => (await Pane.find(seat, env, rule)).requireAgent()),

@@ -3,9 +3,15 @@ import type { Dispatch } from "../../core/dispatch.ts";
 import { shortReason } from "../../core/lifecycle.ts";
 import { WAKE_ACTOR } from "../../core/revival.ts";
 import { isWithdrawn } from "../../store/operations.ts";
-import { endsAt } from "../../transport/screen/conversation.ts";
 import type { Seen } from "../../transport/tmux/pane.ts";
-import { namesSameTime, nextPing, noticeIn, progressSince, type Timing } from "./limits.ts";
+import {
+  hasSpokenSince,
+  namesSameTime,
+  nextPing,
+  noticeIn,
+  progressSince,
+  type Timing,
+} from "./limits.ts";
 import { isOpen, isWantedAnyway, type Latest } from "./pane_record.ts";
 import { bodyOf, type Unneeded } from "./pings.ts";
 
@@ -65,8 +71,9 @@ export function stepFor(
   const hasMoved = seen && notice?.time != null && !namesSameTime(limit, seen.conversation);
   // An error ends the wait for a limit, and a further message is further work.
   const isNewError =
+    seen !== null &&
     failure === "transient" &&
-    (!limit.isError || endsAt(seen?.conversation.said ?? "", limit.said) === false);
+    (!limit.isError || hasSpokenSince(limit, seen.conversation));
   const isDropped = row === undefined || isWithdrawn(shortReason(row.reason_code));
   if (isDropped && (latest.ended === "cancelled" || (row && row.actor !== WAKE_ACTOR)))
     return hasMoved || isNewError ? first() : { ends: "cancelled" };

@@ -1,41 +1,69 @@
 /** Raises one alert if the looks at the agents keep failing, since then nothing resumes them. */
 import { unwatchedAlertOf } from "../../core/alert.ts";
+import { REVIVAL_KIND } from "../../core/revival.ts";
+import { sha256 } from "../../platform/hash.ts";
 import { hostName } from "../../platform/host.ts";
+import { policyFor, type Settings } from "../../settings/settings.ts";
+import type { Store } from "../../store/store.ts";
 import type { Context } from "../context.ts";
-import type { Database } from "../database/databases.ts";
+import { databaseOf } from "../database/databases.ts";
 import { noteOptions, openOptions, withStore } from "../database/open.ts";
 import type { Pings } from "./pings.ts";
 import { STRANDED_S } from "./stranded.ts";
 import { alertOptionsOf } from "./stranded_alerts.ts";
 
-/**
- * The notice that has the time of the first look to fail since one succeeded. Several users and
- * machines may share a database, each with a tmux server of their own.
- */
-const topicOf = ({ uid }: Context): string => `unwatched ${hostName()} ${uid}`;
+/** The looks that have failed since the last one succeeded. */
+interface FailedLooks {
+  /** The time of the first, and the error of the latest. */
+  readonly since: number;
+  readonly error: string;
+}
+
+/** Watchers may share a database. Their machine, user and route determine their tmux server. */
+function topicOf({ uid }: Context, settings: Settings): string {
+  const { notify_template, env } = policyFor(settings, REVIVAL_KIND) ?? {};
+  const watcher = JSON.stringify([hostName(), uid, notify_template, env]);
+  return `unwatched ${sha256(watcher).slice(0, 12)}`;
+}
+
+async function noticeOf(store: Store, topic: string): Promise<FailedLooks | null> {
+  const text = (await store.notices(topic)).get(topic);
+  return text === undefined ? null : JSON.parse(text);
+}
 
 export async function recordFailedLook(
   context: Context,
   { store, database, settings }: Pings,
   error: string,
 ): Promise<void> {
-  const options = alertOptionsOf(settings, database);
-  if (options === null) return;
-  const [topic, now] = [topicOf(context), Math.floor(context.clock.now())];
+  if (!settings.run.watch_errors) return;
+  const [topic, now] = [topicOf(context, settings), Math.floor(context.clock.now())];
   // The stored time lies ahead if the clock has been set back.
-  const since = Math.min(Number((await store.notices(topic)).get(topic) ?? now), now);
-  await store.beginNotice(topic, String(since));
-  if (now - since < STRANDED_S) return;
+  const since = Math.min((await noticeOf(store, topic))?.since ?? now, now);
+  await store.beginNotice(topic, JSON.stringify({ since, error } satisfies FailedLooks));
+  const options = alertOptionsOf(settings, database);
+  if (options === null || now - since < STRANDED_S) return;
   const outage = { host: hostName(), forS: STRANDED_S, error };
   await store.enqueue([unwatchedAlertOf(outage, `${topic} ${since}`, options)]);
 }
 
-/** This follows every successful look, so it usually only reads, and waits briefly. */
-export async function forgetFailedLooks(context: Context, database: Database): Promise<void> {
-  const topic = topicOf(context);
-  const noted = await withStore(noteOptions(database, context), context, (store) =>
-    store.notices(topic),
+/**
+ * Every successful look asks this, so it only reads, and waits briefly. Also returns null if the
+ * database is missing or fails, which the runner and `status` deal with themselves.
+ */
+export async function failedLooks(
+  context: Context,
+  settings: Settings,
+): Promise<FailedLooks | null> {
+  if (!settings.run.watch_errors) return null;
+  return withStore(noteOptions(databaseOf(context, settings), context), context, (store) =>
+    noticeOf(store, topicOf(context, settings)),
+  ).catch(() => null);
+}
+
+export async function forgetFailedLooks(context: Context, settings: Settings): Promise<void> {
+  if ((await failedLooks(context, settings)) === null) return;
+  await withStore(openOptions(databaseOf(context, settings), context), context, (store) =>
+    store.endNotice(topicOf(context, settings)),
   );
-  if (noted.has(topic))
-    await withStore(openOptions(database, context), context, (store) => store.endNotice(topic));
 }

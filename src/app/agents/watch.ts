@@ -49,7 +49,7 @@ export async function watchedPanes(tmux: Tmux, { run }: Settings): Promise<Recor
 
 /** @throws OutboxError `no` */
 export async function lookAtPanes({ env }: Context, settings: Settings): Promise<Watched[]> {
-  const tmux = new Tmux(routeEnv(env, settings));
+  const tmux = new Tmux(await routeEnv(env, settings));
   const panes = await watchedPanes(tmux, settings);
   const conversations = await conversationsIn(
     tmux,
@@ -133,8 +133,7 @@ export async function watchAgents(context: Context, settings: Settings): Promise
       if (taken !== null) await record(pane, "taken", taken);
       await forgetPastError(pane);
     }
-    // The database may not exist yet, and the next look tries again.
-    if (alerts !== null) await forgetFailedLooks(context, main).catch(() => {});
+    await forgetFailedLooks(context, settings);
     return null;
   } catch (error) {
     if (error instanceof OutboxError && error.kind === "busy") return null;
@@ -168,7 +167,7 @@ async function takeStep(
   await changePing(pings, pane, found?.row, step);
   const { stranded, sighting } = findingFor(pane, found, step, timing.now);
   await record(pane, "sighting", sighting);
-  return stranded;
+  return stranded && { ...stranded, naming: database.naming };
 }
 
 async function changePing(

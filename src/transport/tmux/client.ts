@@ -71,6 +71,11 @@ export class Tmux {
     return result;
   }
 
+  /** Whether the program runs at all. That asks no server. */
+  async starts(): Promise<boolean> {
+    return (await this.spawn(this.program, ["-V"]).catch(nullIfRefused))?.error === null;
+  }
+
   /** Returns each tmux in PATH. */
   private programs(): string[] {
     const directories = new Set((this.env["PATH"] ?? "").split(":"));

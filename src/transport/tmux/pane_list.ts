@@ -3,7 +3,8 @@ import { terminalProcesses } from "../../platform/linux.ts";
 import { agentIn, type AgentProcess } from "./agent_process.ts";
 import type { Tmux } from "./client.ts";
 
-const NO_SERVER = /no server running|No such file|Connection refused|no current target/;
+/** Without the bracket, "No such file" would also match a library that tmux lacks. */
+const NO_SERVER = /no server running|\(No such file|Connection refused|no current target/;
 
 export interface ListedPane {
   readonly tmux: Tmux;

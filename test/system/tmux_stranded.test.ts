@@ -318,11 +318,11 @@ describe("with two versions of tmux", () => {
     ["lacks a library", `echo '${UNLOADABLE}' >&2; exit 127`],
     ["is a shim whose tool is missing", 'exec mytool exec tmux "$@"'],
     ["hangs", "exec sleep 60"],
-  ])("another one takes over if the one that init saw %s", async (_, script) => {
+  ])("another one takes over if the one that init saw %s", async (_fault, script) => {
     using desk = new WatchedDesk("--agents --watch", "ps");
     await desk.start();
     desk.write("~/bin/tmux", `#!/bin/sh\n${script}\n`);
-    using _tmux = { [Symbol.dispose]: () => void desk.run("rm ~/bin/tmux") };
+    using _ = { [Symbol.dispose]: () => void desk.run("rm ~/bin/tmux") };
     desk.write("~/work.reply", QUESTION);
     const tick = "PATH=/usr/bin:$PATH outbox run --once";
     const byHand = "outbox revive work --reset-epoch now --text mail";

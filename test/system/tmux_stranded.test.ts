@@ -182,6 +182,34 @@ test.each([1, 12])(
   },
 );
 
+test("a cancelled ping covers the messages that failed before it was cancelled", async () => {
+  using desk = new WatchedDesk().withRecommended();
+  await desk.start(OVERLOADED);
+  desk.tick();
+  await desk.say(`${OVERLOADED}\n\n${OVERLOADED}`);
+  for (const _ of [1, 2]) desk.tick();
+  expect(minutesToPings(desk)).toEqual([5]);
+  desk.run("outbox cancel --kind revival_ping; outbox run --once");
+  expect(minutesToPings(desk)).toEqual([]);
+});
+
+test.each([
+  [
+    "has been cleared",
+    " ▐▛███▛█   Claude Code v2.1.358\n▝▜██████▀  Sonnet 5.6 · Claude subscription",
+  ],
+  ["has worked", "❯ work\n\n✻ Thinking… (esc to interrupt)"],
+])("a cancelled ping does not cover the same error after the agent %s", async (_, between) => {
+  using desk = new WatchedDesk().withRecommended();
+  await desk.start(OVERLOADED);
+  desk.run("outbox run --once; outbox cancel 1; outbox run --once");
+  for (const screen of [between, OVERLOADED]) {
+    await desk.say(screen);
+    desk.tick();
+  }
+  expect(minutesToPings(desk)).toEqual([5]);
+});
+
 test("the alert for a ping in a source names that source", async () => {
   using desk = new WatchedDesk().withRecommended();
   desk.edit(/$/, `\nsources: { shop: ${desk.path("~/shop.db")} }\n`);

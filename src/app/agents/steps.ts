@@ -52,7 +52,7 @@ export function stepFor(
   watchesErrors = false,
 ): Step {
   const { now } = timing;
-  const { notice, failure, isDeclined } = seen?.conversation ?? {};
+  const { notice, failure, activity, isDeclined } = seen?.conversation ?? {};
   const isLimited = seen !== null && noticeIn(seen.conversation) !== undefined;
   const declined = isDeclined ? ({ isDeclined } as const) : {};
   const first = (): Step =>
@@ -75,8 +75,11 @@ export function stepFor(
     failure === "transient" &&
     (!limit.isError || hasSpokenSince(limit, seen.conversation));
   const isDropped = row === undefined || isWithdrawn(shortReason(row.reason_code));
-  if (isDropped && (latest.ended === "cancelled" || (row && row.actor !== WAKE_ACTOR)))
+  if (isDropped && (latest.ended === "cancelled" || (row && row.actor !== WAKE_ACTOR))) {
+    // Unlike a limit, an error is over once the agent has left it.
+    if (limit.isError && (activity === "working" || activity === "idle")) return { ends: "over" };
     return hasMoved || isNewError ? first() : { ends: "cancelled" };
+  }
   if (row?.status === "pending" && isDeclined && !isWantedAnyway(limit, latest))
     return { withdraws: "declined", ends: "cancelled" };
   // The work may yet end in a refusal, so the limit is not over.
@@ -90,7 +93,8 @@ export function stepFor(
   });
   if (row?.status !== "pending") return again(limit.refusals + Math.min(row?.attempt ?? 0, 1));
   const hasOverslept = row.attempt === 0 && (row.expires_at ?? Infinity) <= now;
-  const isSooner = isNewError && watchesErrors && !limit.isError;
-  const isStale = (hasMoved || hasOverslept || isSooner) && bodyOf(row).limit !== undefined;
+  // The ping belongs to the latest error, so that cancelling it covers that error.
+  const isOutdated = isNewError && watchesErrors;
+  const isStale = (hasMoved || hasOverslept || isOutdated) && bodyOf(row).limit !== undefined;
   return isStale ? { withdraws: "renewed", ...again(limit.refusals) } : {};
 }

@@ -22,7 +22,7 @@ import type { Recipe } from "../../settings/recipes.ts";
 import { isWrittenRoute, type Original, withRoute } from "../../settings/route_edit.ts";
 import { DEFAULTS, skeleton } from "../../settings/skeleton.ts";
 import type { Context } from "../context.ts";
-import { chooseFiles, filesOfRoute, withFilesSaved } from "./secret_files.ts";
+import { chooseFiles, filesOfOthers, filesOfRoute, withFilesSaved } from "./secret_files.ts";
 import { prepareSettingsPath } from "./settings_file.ts";
 import { lockSettings } from "./settings_lock.ts";
 
@@ -95,7 +95,8 @@ export async function addRoute(context: Context, options: RouteOptions): Promise
   // The next command would refuse a new file if, for example, others can write to its directory.
   const written = await readSettings(context);
   if (written.wrong !== null) context.warn(errorText(written.wrong));
-  for (const path of new Set(filesOfRoute(settings, kind)).difference(new Set(secretFiles)))
+  const inUse = new Set([...secretFiles, ...filesOfOthers(settings, kind)]);
+  for (const path of new Set(filesOfRoute(settings, kind)).difference(inUse))
     context.warn(`the route no longer reads ${path}; delete that file unless something else does`);
   const outcome = isNew ? "created" : isSame ? "unchanged" : "changed";
   return { file, secretFiles, outcome, destination: written.settings.defaults.to ?? DEFAULTS.to };

@@ -20,6 +20,10 @@ export function filesOfRoute({ dispatch }: Settings, kind: string | null): strin
   return route != null && (kind === null || hasOwnTransport(route)) ? filesOf(route) : [];
 }
 
+export function filesOfOthers(settings: Settings, kind: string | null): string[] {
+  return otherRoutes(settings, kind).flatMap(([, policy]) => filesOf(policy));
+}
+
 function filesOf({ http }: RoutePolicy): string[] {
   const secrets = Array.from(http?.values() ?? []).flatMap(secretsOf);
   return secrets.flatMap((secret) => ("file" in secret ? secret.file : []));
@@ -37,7 +41,7 @@ export function chooseFiles(
   values: ReadonlyMap<string, string>,
 ): SecretFile[] {
   const own = filesOfRoute(settings, kind);
-  const others = otherRoutes(settings, kind).flatMap(([, policy]) => filesOf(policy));
+  const others = filesOfOthers(settings, kind);
   const stem = /^[\w-]{1,64}$/.test(kind ?? "") ? `${service}-${kind}` : service;
   const usable = (path: string, value: string): SecretFile[] => {
     const stats = orNull(() => lstatSync(path));

@@ -60,6 +60,6 @@ async function linesOfStdin(
   throw new OutboxError(
     "usage",
     `${title} needs the ${neededText(missing)}, but stdin has ${count(lines.length, "line")}`,
-    "pass one value per line, or run this command on a terminal",
+    "pass one value per line, or run this command on a terminal without redirecting stderr",
   );
 }

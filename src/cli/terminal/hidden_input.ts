@@ -3,16 +3,19 @@
  * still edits the line, and sends Ctrl-C and Ctrl-Z to a calling script too.
  */
 import { createInterface } from "node:readline";
+import { OutboxError } from "../../core/errors.ts";
 import { echoOf } from "../../platform/terminal.ts";
 import { writeAll } from "./descriptor.ts";
 
-/**
- * SIGTSTP has no handler. In a script, that would run after the shell has taken the terminal back,
- * and stop the process once more after `fg`.
- */
-const ENDING = ["SIGINT", "SIGQUIT", "SIGTERM"] as const;
+/** Linux drops the rest of a line after this many bytes. */
+const LONGEST_LINE = 4_095;
 
-/** Yields one answer for each question. Ends early at Ctrl-D. */
+/**
+ * Yields one answer for each question. Ends early at Ctrl-D. Bun restores the terminal's modes if
+ * SIGINT or SIGTERM ends the process. SIGTSTP has no handler: in a script, that would run after the
+ * shell has taken the terminal back, and stop the process once more after `fg`.
+ * @throws OutboxError `data` or `io`
+ */
 export async function* askHidden(questions: readonly string[]): AsyncGenerator<string> {
   const echo = echoOf(0);
   let question = "";
@@ -22,11 +25,6 @@ export async function* askHidden(questions: readonly string[]): AsyncGenerator<s
   };
   // The shell has turned the echo on, and the terminal has dropped the unfinished line.
   const askAgain = (): void => ask("\r");
-  const end = (signal: NodeJS.Signals): void => {
-    echo.restore();
-    process.off(signal, end).kill(process.pid, signal);
-  };
-  for (const signal of ENDING) process.on(signal, end);
   process.on("SIGCONT", askAgain);
   const reader = createInterface({ input: process.stdin, terminal: false });
   const lines = reader[Symbol.asyncIterator]();
@@ -36,12 +34,13 @@ export async function* askHidden(questions: readonly string[]): AsyncGenerator<s
       const line = await lines.next();
       writeAll(2, Buffer.from("\n"));
       if (line.done === true) return;
+      if (Buffer.byteLength(line.value) >= LONGEST_LINE)
+        throw new OutboxError("data", "the answer is too long for a terminal", "pass it on stdin");
       yield line.value;
     }
   } finally {
     reader.close();
     echo.restore();
     process.off("SIGCONT", askAgain);
-    for (const signal of ENDING) process.off(signal, end);
   }
 }

@@ -211,6 +211,8 @@ describe("an existing route", () => {
 });
 
 describe("secret files", () => {
+  const via = { http: { url: { file: "ntfy.url" } } };
+
   test("two settings files do not share one", async () => {
     using home = new Workstation();
     for (const name of ["a", "b"]) await home.runLine(`${NTFY} --config ${name}.yaml`);
@@ -227,7 +229,12 @@ describe("secret files", () => {
     expect(output).toContain(`no longer reads ${path(home, "ntfy.url")}`);
   });
 
-  const via = { http: { url: { file: "ntfy.url" } } };
+  test("a file that another route still reads is not offered for deletion", async () => {
+    using home = new Workstation().settings({ dispatch: { ...via, routes: { k: via } } });
+    writeFileSync(path(home, "ntfy.url"), "https://old.example/old\n", { mode: 0o600 });
+    expect(await home.runLine(`${NTFY} --force`)).not.toContain("delete");
+  });
+
   test.each([
     ["no route uses", {}, 0o600],
     ["another route uses too", { ...via, routes: { k: via } }, 0o600],

@@ -51,6 +51,12 @@ test("it asks for each value, and shows none", async () => {
   expect(home.lines(".config/outbox/telegram.chat")).toEqual(["-100987"]);
 });
 
+test("an answer that the terminal has cut off is refused", async () => {
+  using home = new Workstation();
+  const { code, screen } = await converse(home, TELEGRAM, [[ASKED, `1:${"a".repeat(5_000)}\r5\r`]]);
+  expect([code, screen.includes("too long for a terminal")]).toEqual([65, true]);
+});
+
 test.each([CTRL_C, CTRL_D])("%j ends it, and nothing is saved", async (key) => {
   using home = new Workstation();
   const { code } = await converse(home, TELEGRAM, [

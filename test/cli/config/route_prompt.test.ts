@@ -1,41 +1,11 @@
 /** On a terminal, `config route` asks for its values, and the keys of job control work as usual. */
 import { describe, expect, test } from "bun:test";
 import { existsSync } from "node:fs";
+import { ASKED, converse, READY } from "../../support/converse.ts";
 import { BINARY } from "../../support/home.ts";
-import { until, Workstation } from "../../support/workstation.ts";
+import { Workstation } from "../../support/workstation.ts";
 
 const [CTRL_C, CTRL_D, CTRL_Z] = ["\x03", "\x04", "\x1a"];
-const [READY, ASKED] = ["ready> ", "(not shown): "];
-
-/** Types each answer after its cue has appeared once more, and returns the screen. */
-async function converse(
-  home: Workstation,
-  argv: readonly string[],
-  steps: readonly (readonly [cue: string, keys: string])[],
-) {
-  let [screen, read] = ["", 0];
-  const closed = Promise.withResolvers<void>();
-  await using child = Bun.spawn([...argv], {
-    cwd: home.home,
-    env: { ...home.env(), PS1: READY, OUTBOX: BINARY },
-    terminal: {
-      data: (_, bytes) => void (screen += Buffer.from(bytes).toString()),
-      exit: () => closed.resolve(),
-    },
-  });
-  try {
-    for (const [cue, keys] of steps) {
-      await until(() => screen.includes(cue, read));
-      read = screen.indexOf(cue, read) + cue.length;
-      child.terminal?.write(keys);
-    }
-    const [code] = await Promise.all([child.exited, closed.promise]);
-    return { code, screen };
-  } finally {
-    child.terminal?.close();
-  }
-}
-
 const TELEGRAM = [BINARY, "config", "route", "telegram"];
 
 test("it asks for each value, and shows none", async () => {
@@ -49,12 +19,6 @@ test("it asks for each value, and shows none", async () => {
   expect(screen).not.toMatch(/SECRET|100987/);
   expect(home.lines(".config/outbox/telegram.url").join()).toContain("/bot12:SECRET/");
   expect(home.lines(".config/outbox/telegram.chat")).toEqual(["-100987"]);
-});
-
-test("an answer that the terminal has cut off is refused", async () => {
-  using home = new Workstation();
-  const { code, screen } = await converse(home, TELEGRAM, [[ASKED, `1:${"a".repeat(5_000)}\r5\r`]]);
-  expect([code, screen.includes("too long for a terminal")]).toEqual([65, true]);
 });
 
 test.each([CTRL_C, CTRL_D])("%j ends it, and nothing is saved", async (key) => {

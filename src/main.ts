@@ -9,13 +9,17 @@ import type { Interrupts } from "./cli/terminal/io.ts";
 import { Stdio } from "./cli/terminal/stdio.ts";
 import { isHangupIgnored } from "./platform/libc.ts";
 
-const io = new Stdio(handleSignals);
+const io = new Stdio(handleSignals, onContinue);
 // A top-level await would keep a processor core busy for ever if the promise never settled.
 void runCommandLine(process.argv.slice(2), io).then(async (code) => {
   await io.drained();
   // Without this, a remaining timer would keep the process alive.
   process.exit(code);
 });
+
+function onContinue(listener: () => void): void {
+  process.on("SIGCONT", listener);
+}
 
 function handleSignals(): Interrupts {
   const stop = new AbortController();
@@ -37,7 +41,7 @@ function handleSignals(): Interrupts {
     now: now.signal,
     ignoresHangup,
     onReload: (listener) => void (reload = listener),
-    onContinue: (listener) => void process.on("SIGCONT", listener),
+    onContinue,
     onSignal: (listener) => {
       for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const)
         if (signal !== "SIGHUP" || !ignoresHangup) process.on(signal, () => listener(signal));

@@ -6,6 +6,7 @@ import { createInterface } from "node:readline";
 import { OutboxError } from "../../core/errors.ts";
 import { echoOf } from "../../platform/terminal.ts";
 import { writeAll } from "./descriptor.ts";
+import type { Interrupts } from "./io.ts";
 
 /** Linux drops the rest of a line after this many bytes. */
 const LONGEST_LINE = 4_095;
@@ -16,7 +17,10 @@ const LONGEST_LINE = 4_095;
  * shell has taken the terminal back, and stop the process once more after `fg`.
  * @throws OutboxError `data` or `io`
  */
-export async function* askHidden(questions: readonly string[]): AsyncGenerator<string> {
+export async function* askHidden(
+  questions: readonly string[],
+  onContinue: Interrupts["onContinue"],
+): AsyncGenerator<string> {
   const echo = echoOf(0);
   let question = "";
   const ask = (before: string): void => {
@@ -24,8 +28,9 @@ export async function* askHidden(questions: readonly string[]): AsyncGenerator<s
     writeAll(2, Buffer.from(before + question));
   };
   // The shell has turned the echo on, and the terminal has dropped the unfinished line.
-  const askAgain = (): void => ask("\r");
-  process.on("SIGCONT", askAgain);
+  onContinue(() => {
+    if (question !== "") ask("\r");
+  });
   const reader = createInterface({ input: process.stdin, terminal: false });
   const lines = reader[Symbol.asyncIterator]();
   try {
@@ -41,6 +46,6 @@ export async function* askHidden(questions: readonly string[]): AsyncGenerator<s
   } finally {
     reader.close();
     echo.restore();
-    process.off("SIGCONT", askAgain);
+    question = "";
   }
 }

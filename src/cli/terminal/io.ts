@@ -33,7 +33,7 @@ export interface Io extends Host {
   canAsk?(): boolean;
   /**
    * Asks each question on stderr, and yields the answer, which the terminal does not show. Ends
-   * early at Ctrl-C or Ctrl-D.
+   * early at Ctrl-D.
    */
   ask?(questions: readonly string[]): AsyncIterable<string>;
   terminal(): Terminal;

@@ -21,6 +21,7 @@ export class Stdio implements Io {
   readonly entropy = hostEntropy;
   readonly zone = localZone(process.env["TZ"], libc, hostZone);
   private readonly handleSignals: () => Interrupts;
+  private readonly onContinue: Interrupts["onContinue"];
   /** Undefined until signals are handled. */
   private signals: Interrupts | undefined;
   /** Undefined until a line is written to stderr. */
@@ -31,9 +32,13 @@ export class Stdio implements Io {
   private knownTerminal: Omit<Terminal, "columns" | "rows"> | undefined;
   private progressLine: ProgressLine | undefined;
 
-  /** @param handleSignals installs the signal handlers; called at most once */
-  constructor(handleSignals: () => Interrupts) {
+  /**
+   * @param handleSignals installs the signal handlers; called at most once
+   * @param onContinue works without them, so that Ctrl-C still ends a question at once
+   */
+  constructor(handleSignals: () => Interrupts, onContinue: Interrupts["onContinue"]) {
     this.handleSignals = handleSignals;
+    this.onContinue = onContinue;
   }
 
   out(text: string): void {
@@ -104,7 +109,7 @@ export class Stdio implements Io {
   }
 
   async *ask(questions: readonly string[]): AsyncIterable<string> {
-    yield* (await import("./hidden_input.ts")).askHidden(questions);
+    yield* (await import("./hidden_input.ts")).askHidden(questions, this.onContinue);
   }
 
   terminal(): Terminal {

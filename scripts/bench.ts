@@ -9,11 +9,12 @@
  *   npm run bench -- --only 11          enqueue and run --once against the last release
  *   npm run bench -- --only 12,13       HTTP delivery: rate and memory
  *   npm run bench -- --only 15          what schedules cost
- *   npm run bench -- --only 16          the SQLite worker: beside other queues, and with priorities
  *   npm run bench -- --only 17          a backlog for real ntfy and nginx, which limit its rate
  *   npm run bench -- --only 18          many blocked destinations; on PostgreSQL this is goal 13
  *   npm run bench -- --growth           growth to 5 million rows: takes minutes more, and 15 GB
  *   npm run bench -- --only 6 --growth --sizes 1000,100000
+ *   npm run bench -- library            on SQLite: 1 beside other queues, 2 with priorities,
+ *                                       3 batches against the last release
  *   npm run bench -- postgres           the goals of PostgreSQL, on servers that it starts itself
  *   npm run bench -- postgres --only 10 several workers on a slow disk
  *   npm run bench -- postgres --only 12 priorities and turns
@@ -41,6 +42,7 @@ import { watchingCosts } from "./bench/agents.ts";
 import { ENGINES } from "./bench/by_tenant/application.ts";
 import { jobCosts } from "./bench/by_tenant/jobs.ts";
 import { tenantPages } from "./bench/by_tenant/pages.ts";
+import { batchCosts } from "./bench/batches.ts";
 import { blocked } from "./bench/claim.ts";
 import { commits } from "./bench/commits.ts";
 import { crowd, longestWait, losses } from "./bench/crowd.ts";
@@ -75,7 +77,7 @@ import { turnCosts } from "./bench/turns.ts";
 import { unrouted } from "./bench/unrouted.ts";
 import { waking } from "./bench/wake.ts";
 import { viewsOfFile, viewsOfServer } from "./bench/web/views.ts";
-import { sqliteWorker } from "./bench/worker.ts";
+import { peerRates, priorityCosts } from "./bench/worker.ts";
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -111,10 +113,15 @@ const ON_SQLITE: readonly Measurement[] = [
   { goals: [12], measure: (place) => httpRates(place, Math.ceil(ROUNDS / 6)) },
   { goals: [13], measure: httpMemory },
   { goals: [15], measure: (place) => scheduleCosts(place, ROUNDS) },
-  { goals: [16], measure: (place) => sqliteWorker(place, ROUNDS) },
   { goals: [17], measure: rateLimits },
   { goals: [18], measure: (place) => tenantsOfFile(place, ROUNDS) },
   { goals: [20], measure: (place) => statusOfFile(place, 20) },
+];
+
+const LIBRARY: readonly Measurement[] = [
+  { goals: [1], measure: (place) => peerRates(place, ROUNDS) },
+  { goals: [2], measure: (place) => priorityCosts(place, ROUNDS) },
+  { goals: [3], measure: (place) => batchCosts(place, Math.ceil(ROUNDS / 6)) },
 ];
 
 const ON_POSTGRES: readonly Measurement[] = [
@@ -167,6 +174,7 @@ const TURNS = ENGINES.map((engine, at): Measurement => ({
 const name = positionals.join(" ");
 const benchmark = new Map([
   ["", { measurements: ON_SQLITE, rounds: 30 }],
+  ["library", { measurements: LIBRARY, rounds: 30 }],
   ["postgres", { measurements: ON_POSTGRES, rounds: 15 }],
   ["web", { measurements: OF_THE_PAGE, rounds: 7 }],
   ["tenants", { measurements: BY_TENANT, rounds: 36 }],
@@ -176,7 +184,7 @@ const benchmark = new Map([
 ]).get(name);
 if (benchmark === undefined) {
   report(
-    `there is no benchmark "${name}"; say "postgres", "web", "tenants", "broadcast", "agents", "turns", or nothing`,
+    `there is no benchmark "${name}"; say "library", "postgres", "web", "tenants", "broadcast", "agents", "turns", or nothing`,
   );
   process.exit(64);
 }

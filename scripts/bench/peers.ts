@@ -7,6 +7,7 @@ import { join } from "node:path";
 import type { Priority } from "../../src/core/priority.ts";
 import { buildLibrary } from "../library.ts";
 import type { Place } from "./place.ts";
+import { libraryOfRelease } from "./release.ts";
 
 const HOME = join(import.meta.dir, "..", "..", "dist", "peers");
 const OLDEST_NODE = 22;
@@ -16,6 +17,8 @@ export interface Run {
   readonly queue: "outbox" | "plainjob" | "liteque" | "bunqueue";
   readonly load: "add" | "addMany" | "work" | "overtake";
   readonly count: number;
+  /** For outbox's `addMany`: the field in which the messages differ. A known key is a duplicate. */
+  readonly own?: "nothing" | "dedup key" | "known key" | "tenant" | "time";
   readonly concurrency?: number;
   /** Whether handlers take 10 to 30 ms. */
   readonly waits?: boolean;
@@ -28,17 +31,22 @@ export interface Run {
 
 export interface Result {
   readonly perS: number;
+  /** The CPU time of the process for each message. */
+  readonly cpuUs: number;
   /** For each case of `overtake`: the most messages that started before the urgent one. */
   readonly passed?: readonly number[];
 }
 
-/** @throws Error if Node or the packages cannot be had */
-export async function peers(place: Place): Promise<(run: Run) => Result> {
+/**
+ * @param release the commit whose library stands for outbox; this checkout by default
+ * @throws Error if Node or the packages cannot be had
+ */
+export async function peers(place: Place, release?: string): Promise<(run: Run) => Result> {
   cpSync(join(import.meta.dir, "peers"), HOME, { recursive: true });
   if (!existsSync(join(HOME, "node_modules", "liteque")))
     await Bun.$`npm ci --ignore-scripts --no-audit --no-fund --prefix ${HOME}`.quiet();
   const runtimes = { Node: await findNode(), Bun: process.execPath };
-  const library = await buildLibrary(join(HOME, "outbox"));
+  const library = await (release ? libraryOfRelease(release) : buildLibrary(join(HOME, "outbox")));
   return (run) => {
     const directory = mkdtempSync(place.file("queue-"));
     const args = [join(directory, "queue.db"), JSON.stringify({ ...run, library })];

@@ -5,7 +5,7 @@ import { buildRelease, COMPATIBLE } from "../../test/compatibility/releases.ts";
 import { backlog } from "./drain.ts";
 import { BINARY, type Place } from "./place.ts";
 import type { Line } from "./report.ts";
-import { median, ratio, rounds, type Side } from "./rounds.ts";
+import { median, ratio, rounds, shuffled, type Side } from "./rounds.ts";
 
 /** The only release that the benchmarks compare with. */
 export const LAST_RELEASE: string = COMPATIBLE.at(-1) ?? "";
@@ -23,22 +23,30 @@ export async function besideRelease(place: Place): Promise<string[]> {
   });
 }
 
+/** Builds the library of a release for Node, and returns its path. */
+export async function libraryOfRelease(commit: string): Promise<string> {
+  const checkout = await buildRelease(commit);
+  await Bun.$`${process.execPath} scripts/library.ts`.cwd(checkout).quiet();
+  return join(checkout, "lib", "index.cjs");
+}
+
 export async function againstRelease(place: Place, count: number): Promise<readonly Line[]> {
   const binaries = await besideRelease(place);
   // Each has its own database, because their schemas may differ.
   const both = (db: string, args: readonly string[], env = place.env): Side[] =>
     binaries.map((name) => ({ name, argv: [name, ...args, "--db", `${name}-${db}.db`], env }));
 
-  const compare = (
+  const compare = async (
     what: string,
     atMost: number,
     pairs: number,
     next: (round: number) => Side[],
-  ): Line => {
-    const costs = Array.from({ length: pairs }, (_, round) => rounds(next(round), 1));
-    const [ours = [], theirs = []] = [0, 1].map((at) =>
-      costs.flatMap((pair) => pair[at]?.cpuMs ?? []),
-    );
+    cpuMsOf: (side: Side) => number | Promise<number> = inPipe,
+  ): Promise<Line> => {
+    const [ours, theirs]: [number[], number[]] = [[], []];
+    for (let round = 0; round < pairs; round += 1)
+      for (const [at, side] of shuffled([...next(round).entries()]))
+        (at === 0 ? ours : theirs).push(await cpuMsOf(side));
     const { median: value, spread } = ratio(ours, theirs);
     const note = `${median(ours).toFixed(1)} against ${median(theirs).toFixed(1)} ms, rounds ${spread}`;
     return {
@@ -53,15 +61,30 @@ export async function againstRelease(place: Place, count: number): Promise<reado
 
   const { OUTBOX_CONFIG: _, ...noSettings } = place.env;
   const { batch, settings } = backlog(place);
-  rounds(both("enqueue", ENQUEUE), 1); // creates the databases
+  const enqueue = (env = place.env): Side[] => both("enqueue", ENQUEUE, env);
+  const idle = both("idle", ["run", "--once"]);
+  for (const sides of [enqueue(), both("idle", ENQUEUE), idle]) rounds(sides, 1); // the databases
   return [
-    compare("enqueue with settings", 1.03, count * 5, () => both("enqueue", ENQUEUE)),
-    compare("enqueue without settings", 1.03, count * 5, () =>
-      both("enqueue", ENQUEUE, noSettings),
-    ),
-    compare("run --once", 1.05, Math.ceil(count / 3), (round) => {
+    await compare("enqueue with settings", 1.03, count * 5, () => enqueue()),
+    await compare("enqueue without settings", 1.03, count * 5, () => enqueue(noSettings)),
+    await compare("enqueue on a terminal", 0.95, count * 5, () => enqueue(), onTerminal),
+    await compare("an idle run --once", 0.88, count * 5, () => idle),
+    await compare("run --once", 1.05, Math.ceil(count / 3), (round) => {
       rounds(both(`drain-${round}`, ["enqueue", "--batch", batch]), 1);
       return both(`drain-${round}`, ["run", "--once", "--config", settings]);
     }),
   ];
+}
+
+function inPipe(side: Side): number {
+  return rounds([side], 1)[0]?.cpuMs[0] ?? Number.NaN;
+}
+
+/** @throws Error if the command fails */
+async function onTerminal({ name, argv, env }: Side): Promise<number> {
+  const child = Bun.spawn([...argv], { env: { ...env, TERM: "xterm" }, terminal: { data() {} } });
+  const code = await child.exited;
+  child.terminal?.close();
+  if (code !== 0) throw new Error(`${name} ended with ${code} on a terminal`);
+  return Number(child.resourceUsage()?.cpuTime.total) / 1_000;
 }

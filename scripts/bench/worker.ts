@@ -1,10 +1,8 @@
-/** Measures the library on SQLite (goal 16): beside other queues, and with priorities. */
+/** Measures the library on SQLite: beside other queues, and with priorities. */
 import { peers, type Result, type Run } from "./peers.ts";
 import type { Place } from "./place.ts";
 import type { Line } from "./report.ts";
 import { median, ratio, shuffled } from "./rounds.ts";
-
-const goal = 16;
 
 /** liteque needs Node, and bunqueue needs Bun. */
 const QUEUES = [
@@ -29,10 +27,13 @@ const OURS = { queue: "outbox", runtime: "Node" } as const;
 
 type Measure = (run: Run) => Result;
 
-export async function sqliteWorker(place: Place, count: number): Promise<readonly Line[]> {
+export async function peerRates(place: Place, count: number): Promise<readonly Line[]> {
+  return besidePeers(await peers(place), Math.ceil(count / 10));
+}
+
+export async function priorityCosts(place: Place, count: number): Promise<readonly Line[]> {
   const measure = await peers(place);
   return [
-    ...besidePeers(measure, Math.ceil(count / 10)),
     ...withPriorities(measure, Math.ceil(count / 4)),
     ...[1, 20, 100_000].flatMap((destinations) => overtaking(measure, destinations)),
   ];
@@ -56,7 +57,7 @@ function besidePeers(measure: Measure, count: number): Line[] {
   return Object.entries(LOADS).flatMap(([name, load]) => {
     const runs = QUEUES.map((queue) => ({ ...queue, ...load }));
     return inRounds(runs, count, (run) => measure(run).perS).map((rates, at): Line => ({
-      goal,
+      goal: 1,
       what: `synced, ${runs[at]?.queue} on ${runs[at]?.runtime}, ${name}:`,
       value: median(rates),
       unit: "/s",
@@ -76,7 +77,7 @@ function withPriorities(measure: Measure, count: number): Line[] {
   return [
     { what: "rate with a level that has nothing due", rates: idle, atLeast: 0.9 },
     { what: "rate with messages due in three levels", rates: all, atLeast: 0.7 },
-  ].map(({ rates, ...line }) => ({ goal, ...line, ...compared(rates, none) }));
+  ].map(({ rates, ...line }) => ({ goal: 2, ...line, ...compared(rates, none) }));
 }
 
 function overtaking(measure: Measure, destinations: number): Line[] {
@@ -88,7 +89,7 @@ function overtaking(measure: Measure, destinations: number): Line[] {
   const run = { ...OURS, load: "overtake", count: 100_000, concurrency: 8 } as const;
   const { passed = [] } = measure({ ...run, destinations, cases });
   return cases.map(([urgent, backlog, prefetch], at) => ({
-    goal,
+    goal: 2,
     what: `slots before a ${urgent} message, prefetch ${prefetch}, ${destinations} destinations`,
     value: passed[at] ?? null,
     unit: "",

@@ -1,5 +1,6 @@
 /** `enqueueMany` stores what single calls store. test:integrations runs this on Node too. */
-import { expect, setSystemTime, test } from "bun:test";
+import { expect, jest, setSystemTime, test } from "bun:test";
+import fc from "fast-check";
 import { application, errorOf } from "../fixtures/library.ts";
 
 const AT = 4_000_000_000.123_456_5;
@@ -31,9 +32,13 @@ async function stored(inOneCall: boolean): Promise<unknown> {
   const rows = [];
   for (const { id } of answers) rows.push(await outbox.get(id));
   expect(rows.map((row) => row?.seq)).toEqual(answers.map(({ seq }) => seq));
-  // IDs and tokens are random, so each is named by its first appearance.
+  return comparable([answers, rows]);
+}
+
+/** IDs and tokens are random, so each is named by its first appearance. */
+function comparable(value: unknown): string[] {
   const names = new Map<string, number>();
-  return JSON.stringify([answers, rows])
+  return JSON.stringify(value)
     .replaceAll(/\b[\da-f]{8}(?:-?[\da-f]{4}){3}-?[\da-f]{12}\b/g, (id) =>
       String(names.get(id) ?? names.set(id, names.size).get(id)),
     )
@@ -45,6 +50,102 @@ test("a batch gets the same results, rows and history as single calls", async ()
   try {
     expect(await stored(true)).toEqual(await stored(false));
   } finally {
+    setSystemTime();
+  }
+});
+
+const NOW_S = 1_900_000_000.123;
+const rarely = <T>(value: fc.Arbitrary<T>) => fc.option(value, { freq: 2, nil: undefined });
+const name = fc.constantFrom("a", "b", "1", "1.0", "1e3", "null", "[0]", 'é😀"\\', "a\tb");
+/** Past and future, whole and not, and the few that a batch cannot carry exactly. */
+const time = fc.oneof(
+  fc.double({ min: NOW_S - 5, max: NOW_S + 1e6, noNaN: true }),
+  fc.double({ min: 0, max: 2, noNaN: true }),
+  fc.integer({ min: 0, max: 253_402_300_799 }),
+);
+const keyed = fc.record({
+  dedup_key: fc.oneof(name, fc.nat(99).map(String)),
+  on_duplicate: rarely(fc.constant("replace")),
+  dedup_window_seconds: rarely(fc.constantFrom(1, 1_000)),
+});
+const anyMessage = fc
+  .tuple(
+    fc.record({
+      kind: name,
+      body: fc.record({
+        text: fc.string({ unit: "grapheme" }),
+        padding: fc.constantFrom(0, 0, 0, 0, 3_700, 70_000).map((size) => "€".repeat(size)),
+      }),
+      deliver_to: rarely(name),
+      ordering_key: rarely(name),
+      ack_required: rarely(fc.boolean()),
+      max_attempts: rarely(fc.integer({ min: 1, max: 9 })),
+      session_id: rarely(name),
+      schedule_run_id: rarely(name),
+      emitter_role: rarely(name),
+      tenant_id: rarely(fc.constantFrom("1", "t")),
+      user_id: rarely(fc.constantFrom("1", "u")),
+      user_roles: rarely(fc.constantFrom("1", "a,b")),
+      correlation_id: rarely(fc.constantFrom("1", "c")),
+      traceparent: rarely(fc.constant(`00-${"1".repeat(32)}-${"2".repeat(16)}-01`)),
+    }),
+    rarely(keyed),
+    rarely(time),
+    rarely(time),
+  )
+  .map(([fields, key, not_before, expires_at]) => ({
+    ...fields,
+    ...key,
+    not_before,
+    expires_at: (expires_at ?? 0) > (not_before ?? 0) ? expires_at : undefined,
+  }));
+type Message = typeof anyMessage extends fc.Arbitrary<infer T> ? T : never;
+
+/** Enqueues the batches ten seconds apart, and returns the answers and the rows of all tables. */
+async function everything(batches: Message[][], inOneCall: boolean): Promise<string[]> {
+  setSystemTime(new Date(NOW_S * 1_000));
+  await using app = await application("memory");
+  const outbox = app.outbox();
+  await outbox.hold({ kind: "b" });
+  const answers = [];
+  for (const [at, batch] of batches.entries()) {
+    setSystemTime(new Date((NOW_S + 10 * at) * 1_000));
+    if (inOneCall) answers.push(...(await outbox.enqueueMany(app.db, batch)));
+    for (const { kind, body, ...options } of inOneCall ? [] : batch)
+      answers.push(await outbox.enqueue(app.db, kind, body, options));
+    // This leaves a key without a holder, while a former holder may still be waiting.
+    const holder = `SELECT max(seq) FROM dispatch_outbox WHERE dedup_key = 'a'
+      GROUP BY dedup_key HAVING count(*) > 1`;
+    await app.sql(`DELETE FROM dispatch_outbox WHERE seq = (${holder})`);
+  }
+  const all = (sql: string) => app.db.prepare(sql).all();
+  const tables = all("SELECT name FROM sqlite_schema WHERE type = 'table' ORDER BY name");
+  return comparable([answers, tables.map((table) => all(`SELECT * FROM ${table.name}`))]);
+}
+
+test("random batches leave the same answers and the same rows in every table as single calls", async () => {
+  const batches = fc.array(fc.array(anyMessage, { size: "medium" }), {
+    minLength: 1,
+    maxLength: 3,
+  });
+  const property = fc.asyncProperty(batches, async (all) => {
+    expect(await everything(all, true)).toEqual(await everything(all, false));
+  });
+  const plain = { kind: "a", body: {}, dedup_key: "a" };
+  const replacesFormerHolder = [
+    [plain],
+    [{ ...plain, dedup_window_seconds: 1 }],
+    [
+      { ...plain, on_duplicate: "replace" },
+      { ...plain, dedup_key: "b" },
+    ],
+  ];
+  const warnings = jest.spyOn(process, "emitWarning").mockImplementation(() => {});
+  try {
+    const seed = Number(process.env["TEST_SEED"] ?? 1);
+    await fc.assert(property, { seed, numRuns: 30, examples: [[replacesFormerHolder]] });
+  } finally {
+    warnings.mockRestore();
     setSystemTime();
   }
 });

@@ -15,6 +15,14 @@ const Database = isBun
 const KINDS = ["a", "b", "c", "d", "e"];
 const FULL = "PRAGMA synchronous = FULL";
 const body = (n) => ({ n, text: "x".repeat(200) });
+const keyed = (n) => ({ dedup_key: `event:${n}` });
+const own = {
+  nothing: () => ({}),
+  "dedup key": keyed,
+  "known key": keyed,
+  tenant: (n) => ({ tenant_id: `customer-${n % 1_000}` }),
+  time: (n) => ({ not_before: Date.now() / 1_000 + 60 + n / 7 }),
+}[more.own ?? "nothing"];
 /** The peers have workers for each kind, which share the concurrency. */
 const share = Math.ceil(concurrency / KINDS.length);
 
@@ -35,7 +43,8 @@ const QUEUES = {
     const { db, outbox } = await openOutbox(Object.fromEntries(kinds));
     return {
       add: (kind, n) => outbox.enqueue(db, kind, body(n)),
-      addMany: (kind, ns) => outbox.enqueueMany(db, ns.map((n) => ({ kind, body: body(n) }))),
+      addMany: (kind, ns) =>
+        outbox.enqueueMany(db, ns.map((n) => ({ kind, body: body(n), ...own(n) }))),
       work(handle, done) {
         const handlers = names.map((kind) => [kind, async (job) => handle(job.body.n)]);
         const on_event = ({ type }) => type === "delivered" && done();
@@ -134,10 +143,11 @@ async function timed() {
       if (runs.some((each) => each !== 1)) throw new Error("a job did not run exactly once");
     },
   };
-  if (load === "work") await loads.addMany();
-  const beganMs = performance.now();
+  if (load === "work" || more.own === "known key") await loads.addMany();
+  const [beganMs, beganCpu] = [performance.now(), process.cpuUsage()];
   await loads[load]();
-  return { perS: (count * 1_000) / (performance.now() - beganMs) };
+  const { user, system } = process.cpuUsage(beganCpu);
+  return { perS: (count * 1_000) / (performance.now() - beganMs), cpuUs: (user + system) / count };
 }
 
 /** Counts the messages that start between the enqueue and the start of an urgent one. */

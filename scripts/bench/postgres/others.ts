@@ -3,9 +3,9 @@ import { cpSync, existsSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
-import { buildRelease } from "../../../test/compatibility/releases.ts";
 import { findPrograms, installPackages } from "../../../test/fixtures/postgres/programs.ts";
 import { buildLibrary } from "../../library.ts";
+import { libraryOfRelease } from "../release.ts";
 import { execute, type Lab } from "./lab.ts";
 import { BATCH, BODY, type Queue } from "./ours.ts";
 
@@ -117,10 +117,7 @@ export async function peerCommand(file: string, name: string): Promise<PeerComma
 }
 
 async function libraryOf(commit: string | undefined): Promise<string> {
-  if (commit === undefined) return buildLibrary(join(HOME, "outbox"));
-  const checkout = await buildRelease(commit);
-  await Bun.$`${process.execPath} scripts/library.ts`.cwd(checkout).quiet();
-  return join(checkout, "lib", "index.cjs");
+  return commit === undefined ? buildLibrary(join(HOME, "outbox")) : libraryOfRelease(commit);
 }
 
 async function findNode(): Promise<string> {

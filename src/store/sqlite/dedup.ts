@@ -5,13 +5,18 @@
 import type { Dispatch } from "../../core/dispatch.ts";
 import type { CheckedRequest } from "../../core/request.ts";
 import { RUNNER_KEY } from "../../core/stored_text.ts";
-import { column, type Handle, statement } from "./sqlite.ts";
+import { column, findsAny, type Handle, statement } from "./sqlite.ts";
 
 type Holder = Pick<Dispatch, "seq" | "status" | "created_at">;
 
 const SEAT_PINGS = `FROM main.dispatch_outbox INDEXED BY dispatch_pings
   WHERE kind = 'revival_ping' AND status IN ('pending', 'delivering') AND deliver_to = $seat
     AND replaced_by IS NULL`;
+
+/** The unfinished messages that lost dedup key `$key` when their dedup window was over. */
+const FORMER_HOLDERS = `FROM main.dispatch_outbox INDEXED BY dispatch_released
+  WHERE dedup_key = $key AND dedup_released <> 0 AND status IN ('pending', 'delivering')
+    AND dedup_released = seq AND replaced_by IS NULL`;
 
 /** Messages that were enqueued after this time count as duplicates. */
 function windowStart(request: CheckedRequest, now: number): number {
@@ -60,12 +65,18 @@ export function replaceOthers(db: Handle, id: string, request: CheckedRequest, n
       seat: request.deliver_to,
     });
   else if (request.replaces === "key")
-    statement(
-      db,
-      `${replace} FROM main.dispatch_outbox INDEXED BY dispatch_released
-       WHERE dedup_key = $key AND dedup_released <> 0 AND status IN ('pending', 'delivering')
-         AND dedup_released = seq AND replaced_by IS NULL AND created_at > $since`,
-    ).run({ id, now, key: request.dedup_key, since: windowStart(request, now) });
+    statement(db, `${replace} ${FORMER_HOLDERS} AND created_at > $since`).run({
+      id,
+      now,
+      key: request.dedup_key,
+      since: windowStart(request, now),
+    });
+}
+
+/** Whether `replaceOthers` could find a message, although no message holds the request's key. */
+export function mayReplace(db: Handle, { replaces, dedup_key: key }: CheckedRequest): boolean {
+  if (replaces !== "key") return replaces !== undefined;
+  return findsAny(db, `SELECT 1 ${FORMER_HOLDERS}`, { key });
 }
 
 /** The id of the message that replaced this one, or null. */

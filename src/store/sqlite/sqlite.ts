@@ -36,6 +36,14 @@ export function column<Value>(db: Handle, sql: string, params: Params = {}): Val
 }
 
 /**
+ * Whether a query finds a row. A write that rarely has work asks this first, with its own
+ * conditions: preparing it would compile all of its triggers, which a short run would not use.
+ */
+export function findsAny(db: Handle, query: string, params: Params = {}): boolean {
+  return statement(db, query).get(params) !== null;
+}
+
+/**
  * Sets a function that `statement` calls first. A call shows that the previous statement returned.
  * @see OpenOptions.onForeignCode
  */

@@ -3,7 +3,8 @@
  * schema, or refuses the file.
  */
 import { checkSite, missing, openAny } from "./connection.ts";
-import { copyName, copyTo } from "./file/backup.ts";
+import { copyTo } from "./file/backup.ts";
+import { copyName } from "./file/copies.ts";
 import { sizeOf } from "./file/foreign_code.ts";
 import { withoutLog } from "./file/header.ts";
 import { closeToOthers } from "./file/make_file.ts";

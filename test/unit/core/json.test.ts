@@ -1,10 +1,38 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import { indentJson, MAX_DEPTH, members, objectProblem, trimJson } from "../../../src/core/json.ts";
+import {
+  indentJson,
+  MAX_DEPTH,
+  mayHaveProblem,
+  members,
+  objectProblem,
+  trimJson,
+} from "../../../src/core/json.ts";
 
 const nested = (depth: number, open: string, close: string): string =>
   open.repeat(depth - 1) + "{}" + close.repeat(depth - 1);
 const LONE = "escaped lone surrogate";
+
+describe("mayHaveProblem()", () => {
+  const deep = (depth: number): unknown => JSON.parse(nested(depth, '{"a":', "}"));
+
+  test.each([
+    ["a value of another type", { toJSON: () => [1] }],
+    ["a lone surrogate", { a: "\ud800" }],
+    ["a lone surrogate in a key", { "\udc00": 1 }],
+    ["a lone surrogate in raw JSON", { a: JSON.rawJSON('"\ud800"') }],
+    ["an escaped lone surrogate in raw JSON", { a: JSON.rawJSON('"\\uD800"') }],
+    ["one level too many", deep(MAX_DEPTH + 1)],
+    ["one array too many", { a: JSON.parse("[".repeat(MAX_DEPTH) + "]".repeat(MAX_DEPTH)) }],
+  ])("notices %s", (_, value) => {
+    const text = JSON.stringify(value);
+    expect([objectProblem(text) !== null, mayHaveProblem(text)]).toEqual([true, true]);
+  });
+
+  test("passes an ordinary body", () => {
+    expect(mayHaveProblem(JSON.stringify({ a: ["é😀", { b: "x".repeat(5_000) }] }))).toBe(false);
+  });
+});
 
 describe("objectProblem()", () => {
   test.each([

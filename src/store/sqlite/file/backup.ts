@@ -5,7 +5,7 @@
  */
 import { OutboxError, refusedCode } from "../../../core/errors.ts";
 import { asOutboxError } from "../errors.ts";
-import { look } from "./file.ts";
+import { isMadeBefore, oldCopies } from "./copies.ts";
 import { markAsCopy, withoutLog } from "./header.ts";
 import { sync } from "./make_file.ts";
 import {
@@ -17,7 +17,6 @@ import {
   statement,
   unlessSqlFails,
 } from "../sqlite.ts";
-import { SCHEMA_REVISION } from "../version.ts";
 import { fileError } from "../../../platform/files.ts";
 import {
   closeSync,
@@ -27,14 +26,13 @@ import {
   ftruncateSync,
   lstatSync,
   openSync,
-  readdirSync,
   realpathSync,
   renameSync,
   rmSync,
   writeFileSync,
   writeSync,
 } from "node:fs";
-import { basename, dirname } from "node:path";
+import { dirname } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 
 export interface CopyOptions {
@@ -143,53 +141,6 @@ function exchanged(target: string): OutboxError {
 }
 
 /**
- * Returns the path of the copy that is made before a schema change.
- * @param version the schema version of the copy
- */
-export function copyName(path: string, version: number): string {
-  return `${realpathSync(path)}.schema-${version}.backup`;
-}
-
-/** What follows the database's name in the copy that a restore keeps, and in its scratch files. */
-const REPLACED = /^\.replaced-(\d+)\.backup(?:-wal|-shm|-journal)?$/;
-const SCRATCH = /^\.restore-[a-z]+\.\d+\.partial(?:-wal|-shm|-journal)?$/;
-
-/** Returns an unused path for the copy that a restore keeps. The caller has locked the database. */
-export function nextReplacedName(real: string): string {
-  const numbers = endingsBeside(real, REPLACED).map((ending) => Number(REPLACED.exec(ending)?.[1]));
-  return `${real}.replaced-${Math.max(0, ...numbers) + 1}.backup`;
-}
-
-/** Whether a restore of this database has kept the file. Both paths are without links. */
-export function isKeptCopy(file: string, real: string): boolean {
-  return file.startsWith(real) && REPLACED.test(file.slice(real.length));
-}
-
-/** Lists the files that restores have kept, if `removeCopies` would remove them. */
-export function keptCopies(path: string, before: number): string[] {
-  const real = realpathSync(path);
-  const copies = endingsBeside(real, REPLACED).map((ending) => real + ending);
-  return copies.filter((copy) => isMadeBefore(copy, before));
-}
-
-function isMadeBefore(copy: string, before: number): boolean {
-  const stats = look(copy, lstatSync);
-  return stats !== null && stats.isFile() && stats.mtimeMs / 1_000 <= before;
-}
-
-function endingsBeside(real: string, pattern: RegExp): string[] {
-  const name = basename(real);
-  try {
-    return readdirSync(dirname(real))
-      .flatMap((each) => (each.startsWith(name) ? [each.slice(name.length)] : []))
-      .filter((ending) => pattern.test(ending))
-      .toSorted();
-  } catch (error) {
-    throw fileError(`cannot look for copies of ${real}`, error, "make its directory readable");
-  }
-}
-
-/**
  * Overwrites and removes the copies from before schema changes and restores, because they may hold
  * deleted messages.
  * @param before removes only copies that were made before this time, epoch seconds
@@ -211,15 +162,11 @@ export function removeCopiesSync(path: string): readonly string[] {
 
 /** Yields after each piece that it overwrites, and adds each removed copy to `removed`. */
 function* removalSteps(path: string, before: number, removed: string[]): Generator<void> {
-  if (look(path, lstatSync) === null) return; // a database in memory
-  const real = realpathSync(path);
-  const upgraded = Array.from({ length: SCHEMA_REVISION - 1 }, (_, n) => copyName(real, n + 1));
-  const scratch = endingsBeside(real, SCRATCH).map((ending) => real + ending);
-  for (const copy of [...upgraded, ...keptCopies(real, before), ...scratch]) {
-    if (!isMadeBefore(copy, before)) continue;
+  for (const { path: copy, isScratch } of oldCopies(path, before)) {
+    if (!isMadeBefore(copy, before)) continue; // another process may have removed it since
     try {
       // A restore that is still running would write the zeros into the database.
-      if (!scratch.includes(copy)) yield* overwrite(copy);
+      if (!isScratch) yield* overwrite(copy);
       rmSync(copy, { force: true });
     } catch (error) {
       const hint = "remove the file manually; it still contains the deleted messages";
@@ -227,7 +174,7 @@ function* removalSteps(path: string, before: number, removed: string[]): Generat
     }
     removed.push(copy);
   }
-  if (removed.length > 0) sync(dirname(real));
+  if (removed.length > 0) sync(dirname(realpathSync(path)));
 }
 
 /**

@@ -4,7 +4,7 @@ import { quoted } from "../../../core/text.ts";
 import { orNull } from "../../../platform/system.ts";
 import { column, type Handle, openAside, statement } from "../sqlite.ts";
 import { readSchemaState, SCHEMA_REVISION, TABLES } from "../version.ts";
-import { isKeptCopy } from "./backup.ts";
+import { isKeptCopy } from "./copies.ts";
 import { damageInTable } from "./integrity.ts";
 import { tablesOf } from "./ownership.ts";
 

@@ -5,6 +5,9 @@ import { LAST_RELEASE } from "./release.ts";
 import type { Line } from "./report.ts";
 import { median, ratio, shuffled } from "./rounds.ts";
 
+/** Ten events for 1,000 customers, each in its own transaction. */
+const FAN_OUTS = { queue: "outbox", load: "addMany", count: 10_000, perCall: 1_000 } as const;
+
 /** What each message has of its own, and the goal. */
 const BATCHES: readonly (readonly [own: NonNullable<Run["own"]>, atMost: number])[] = [
   ["nothing", 0.88],
@@ -18,7 +21,7 @@ export async function batchCosts(place: Place, count: number): Promise<readonly 
   const sides = [await peers(place), await peers(place, LAST_RELEASE)];
   return (["Node", "Bun"] as const).flatMap((runtime) =>
     BATCHES.map(([own, atMost]): Line => {
-      const run: Run = { runtime, queue: "outbox", load: "addMany", count: 10_000, own };
+      const run: Run = { ...FAN_OUTS, runtime, own };
       const [ours, theirs]: [number[], number[]] = [[], []];
       for (let round = 0; round < count; round += 1)
         for (const [at, measure] of shuffled([...sides.entries()]))

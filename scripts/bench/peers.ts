@@ -17,6 +17,8 @@ export interface Run {
   readonly queue: "outbox" | "plainjob" | "liteque" | "bunqueue";
   readonly load: "add" | "addMany" | "work" | "overtake";
   readonly count: number;
+  /** How many messages a call of `addMany` has; 100 by default. */
+  readonly perCall?: number;
   /** For outbox's `addMany`: the field in which the messages differ. A known key is a duplicate. */
   readonly own?: "nothing" | "dedup key" | "known key" | "tenant" | "time";
   readonly concurrency?: number;

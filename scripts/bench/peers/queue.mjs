@@ -130,8 +130,9 @@ async function timed() {
       for (let n = 0; n < count; n += 1) await queue.add(kindOf(n), n);
     },
     async addMany() {
-      for (let n = 0; n < count; n += 100)
-        await queue.addMany(kindOf(n / 100), Array.from({ length: 100 }, (_, at) => n + at));
+      const length = more.perCall ?? 100;
+      for (let n = 0; n < count; n += length)
+        await queue.addMany(kindOf(n / length), Array.from({ length }, (_, at) => n + at));
     },
     async work() {
       let left = count;

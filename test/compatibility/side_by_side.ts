@@ -11,6 +11,7 @@ import { asideOn } from "./aside.ts";
 import { pausesOn } from "./pauses.ts";
 import { buildRelease, COMPATIBLE, RELEASES, type Run, runWith, succeed } from "./releases.ts";
 import { requestsOf } from "./requests.ts";
+import { rollsBackTo } from "./rollback.ts";
 import { ackToken, commandLines, fill, SETTINGS } from "./scenario.ts";
 import { schedulesBesideOldRunner } from "./schedules.ts";
 import { webhooksOn, workersDuringMigration } from "./webhooks.ts";
@@ -54,6 +55,8 @@ describe.each([...RELEASES])("release %s", (release) => {
     expect(library.list(db)).toMatchObject([{ status: "delivered" }]);
   });
 });
+
+test.each(COMPATIBLE.slice(-2))("the documented rollback to %s works", rollsBackTo);
 
 test("HTTP routes send the same bytes as a25a2cf", async () => {
   const [old, current] = await requestsOf(await binaryOf("a25a2cf"), BINARY);

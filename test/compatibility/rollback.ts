@@ -1,0 +1,43 @@
+/** Follows "Rolling back" in docs/upgrading.md, with the real binaries of the last two releases. */
+import { expect } from "bun:test";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { RECIPES } from "../../src/settings/recipes.ts";
+import { textOf } from "../docs/pages.ts";
+import { BINARY } from "../support/home.ts";
+import { Workstation } from "../support/workstation.ts";
+import { buildRelease, runWith, succeed } from "./releases.ts";
+
+const STEPS = /^## Rolling back\n[^]*?^## /m.exec(textOf("docs/upgrading.md"))?.[0] ?? "";
+const INIT = "init --agents --agent bot";
+
+export async function rollsBackTo(release: string): Promise<void> {
+  using place = new Workstation();
+  const old = runWith(join(await buildRelease(release), "dist/outbox"), place);
+  await succeed(runWith(BINARY, place), `${INIT} --watch`);
+  for (const { name, inputs } of RECIPES) {
+    const values = inputs.filter(({ byDefault }) => byDefault === undefined);
+    const stdin = values.map(({ example }) => `${example}\n`).join("");
+    await place.runLine(`config route ${name} --kind ${name}`, { stdin });
+  }
+
+  const keys = [...STEPS.matchAll(/`(\w+)`/g)].map(([, key]) => key);
+  const [, placeholder = "", other = ""] = /`(\{\w+\})` there with `(\{\w+\})`/.exec(STEPS) ?? [];
+  const { stderr: rejected } = await old(["config", "check"]);
+  let settings = readFileSync(place.settingsFile, "utf8").replaceAll(placeholder, other);
+  for (const key of keys.filter((each) => rejected.includes(`.${each} is not a known setting`)))
+    settings = settings.replaceAll(new RegExp(`^ *${key}:.*\n`, "gm"), "");
+  writeFileSync(place.settingsFile, settings);
+  expect(await old(["config", "check"])).toMatchObject({ code: 0 });
+  // The older release sends an unknown placeholder inside a text without a warning.
+  expect(settings).not.toContain("{title}");
+
+  // The script can stay, because the older release would write the same command.
+  const script = join(dirname(place.settingsFile), "wake-tmux");
+  const command = (): unknown => /^exec .*/m.exec(readFileSync(script, "utf8"))?.[0];
+  const kept = command();
+  rmSync(script);
+  await succeed(old, INIT);
+  expect([kept, command()]).toEqual([expect.stringContaining("--agents-only --agent=bot"), kept]);
+  expect(STEPS).not.toContain("init --tmux");
+}

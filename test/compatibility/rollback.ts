@@ -29,7 +29,7 @@ export async function rollsBackTo(release: string): Promise<void> {
     settings = settings.replaceAll(new RegExp(`^ *${key}:.*\n`, "gm"), "");
   writeFileSync(place.settingsFile, settings);
   expect(await old(["config", "check"])).toMatchObject({ code: 0 });
-  // The older release sends an unknown placeholder inside a text without a warning.
+  // The check accepts an unknown placeholder inside a longer text, which is then sent literally.
   expect(settings).not.toContain("{title}");
 
   // The script can stay, because the older release would write the same command.

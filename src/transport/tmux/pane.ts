@@ -59,7 +59,10 @@ export class Pane {
     return new Pane(tmux, id, agentsOnly);
   }
 
-  /** A known agent wins. Any other program must be the only one, and be waiting for input. */
+  /**
+   * An agent wins, but without --agents-only it needs a profile. Any other program must be the only
+   * one, and be waiting for input.
+   */
   private static async choose(
     tmux: Tmux,
     panes: ReadonlyMap<string, string>,

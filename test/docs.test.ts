@@ -544,11 +544,10 @@ test("npm start prints the README's outage, and ends with the recovery", () => {
   expect(demo.text).toMatch(/backup failed\n\n.*arrived.*\n$/);
 });
 
-test("the README is short, and leads to every page", () => {
+test("the README is short, and leads to the index", () => {
   const text = textOf("README.md");
   expect(text.trimEnd().split("\n").length).toBeLessThanOrEqual(150);
-  for (const page of DOCUMENTS.filter((each) => each !== "README.md"))
-    expect(text).toContain(`](${page})`);
+  expect(text).toContain(`](${INDEX})`);
 });
 
 test("the index lists every page", () => {

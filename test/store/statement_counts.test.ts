@@ -52,11 +52,10 @@ test("a replacement whose key has no holder still replaces a former holder", () 
   expect(row(db, 1).reason_code).toBe("dispatch.expired.replaced");
 });
 
-test("an idle pass prepares no write to the messages or the holds", () => {
+test("an idle pass prepares no write and no search", () => {
   using db = memory();
   enqueueAll(db, [request({ not_before: T0 + 60, expires_at: T0 + 120 })], deps());
   const statements = statementsOf(db, () => settleAndClaim(db, claiming(), deps()));
   expect(statements.length).toBeGreaterThan(0);
-  const write = /^(?:UPDATE|DELETE FROM|INSERT INTO) main\.dispatch_(?:outbox|holds)\b/;
-  expect(statements.filter((sql) => write.test(sql))).toEqual([]);
+  expect(statements.filter((sql) => !sql.startsWith("SELECT"))).toEqual([]);
 });

@@ -7,6 +7,7 @@
  * `endNext`. To look further would mean to read all rows that ended in the same way.
  */
 import {
+  ANY_DUE,
   CHOICE,
   type Choice,
   claimParams,
@@ -22,7 +23,7 @@ import {
   unpaused,
 } from "./claim.ts";
 import { IN_PACE } from "./pace.ts";
-import { type Handle, statement } from "./sqlite.ts";
+import { findsAny, type Handle, statement } from "./sqlite.ts";
 import { keptTurn, loadOf, loadParams, type TurnState, WITH_KEPT_TURNS } from "./turns.ts";
 
 /** The distinct values of `flight`, in order. */
@@ -90,6 +91,7 @@ export function searchByDestination(
   turns?: TurnState,
 ): Search<Found> {
   const params = Object.assign(claimParams(options), loadParams(options));
+  if (!findsAny(db, ANY_DUE, params)) return { offers: () => [], rowsOf: () => [] };
   const { now, paceS, takesTurns } = options;
   const { byTurn, byDueTime, withKeptTurns } = paceS > 0 ? PACED : UNPACED;
   const find = (sql: string, count: number, before = now, dueBy = now): Found[] =>

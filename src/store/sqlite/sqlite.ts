@@ -36,8 +36,8 @@ export function column<Value>(db: Handle, sql: string, params: Params = {}): Val
 }
 
 /**
- * Whether a query finds a row. A write that rarely has work asks this first, with its own
- * conditions: preparing it would compile all of its triggers, which a short run would not use.
+ * Whether a query finds a row. A statement that is slow to prepare, such as a write with triggers,
+ * first asks this with its own conditions. An idle `run --once` then never prepares it.
  */
 export function findsAny(db: Handle, query: string, params: Params = {}): boolean {
   return statement(db, query).get(params) !== null;

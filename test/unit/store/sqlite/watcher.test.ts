@@ -35,3 +35,23 @@ test("after an event it polls at least every 15 ms, until a slow disk has shown 
   expect(looks.at(-1)).toBeWithin(200, 300);
   expect(Math.max(...looks.slice(1).map((at, n) => at - (looks[n] ?? 0)))).toBe(15);
 });
+
+test("a muted watcher does not watch, and looks for the commits that it missed when it resumes", () => {
+  using dir = scratch();
+  using watch = spyOn(process.getBuiltinModule("node:fs"), "watch");
+  let looks = 0;
+  const watching = new FileWatcher(dir.file("a.db"), () => (looks += 1));
+  jest.useFakeTimers();
+  try {
+    watching.mute(true);
+    watching.check();
+    jest.advanceTimersByTime(1_000);
+    expect([watch.mock.calls.length, looks]).toEqual([1, 0]);
+    watching.mute(false);
+    jest.advanceTimersByTime(2);
+    expect([watch.mock.calls.length, looks]).toEqual([2, 1]);
+  } finally {
+    watching.close();
+    jest.useRealTimers();
+  }
+});

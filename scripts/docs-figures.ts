@@ -1,13 +1,12 @@
 /** Generates the manual's figures from stored results of `npm run bench` and `npm run torture`. */
-import { BEFORE_TENANT_INDEX } from "./bench/by_tenant/baseline.ts";
 import { figure, type Line, type Results, sharedConditions } from "./bench/report.ts";
 import { table } from "./docs-sections.ts";
 import agents from "../test/fixtures/bench/agents.json" with { type: "json" };
 import broadcast from "../test/fixtures/bench/broadcast.json" with { type: "json" };
+import library from "../test/fixtures/bench/library.json" with { type: "json" };
 import postgres from "../test/fixtures/bench/postgres.json" with { type: "json" };
 import sqlite from "../test/fixtures/bench/results.json" with { type: "json" };
 import tenants from "../test/fixtures/bench/tenants.json" with { type: "json" };
-import turns from "../test/fixtures/bench/turns.json" with { type: "json" };
 import web from "../test/fixtures/bench/web.json" with { type: "json" };
 import torture from "../test/fixtures/torture/results.json" with { type: "json" };
 
@@ -119,13 +118,14 @@ export function workerTable(): string {
   };
   const onNode = ["outbox", "plainjob", "liteque"].map((name) => `${name} on Node`);
   const onBun = ["outbox", "plainjob", "bunqueue"].map((name) => `${name} on Bun`);
-  return table(
+  const rates = table(
     ["Queue", ...Object.keys(loads)],
     [...onNode, ...onBun].map((queue) => [
       queue,
-      ...Object.values(loads).map((load) => rate(sqlite, `synced, ${queue}, ${load}:`)),
+      ...Object.values(loads).map((load) => rate(library, `synced, ${queue}, ${load}:`)),
     ]),
   );
+  return withConditions(library, rates);
 }
 
 function slowDiskTable(): string {
@@ -259,16 +259,8 @@ export function agentSection(): string {
     "With 20 panes, five of them limited agents",
     "With 20 panes, all of them idle agents",
     "With 20 panes, all of them limited agents",
-  ].map((name) => [name, ...sides(agents, name), figure(result(agents, name))]);
-  return withConditions(agents, table(["An idle `run --once`", "outbox", "0.8.0", "Ratio"], rows));
-}
-
-export function turnSection(): string {
-  const engines = ["SQLite", "PostgreSQL"];
-  const rows = [...new Set(turns.lines.map(({ what }) => what.split(": ")[1] ?? ""))].map(
-    (name) => [name, ...engines.map((engine) => figure(result(turns, `${engine}: ${name}:`)))],
-  );
-  return withConditions(turns, table(["CPU time of a job, against 0.7.0", ...engines], rows));
+  ].map((name) => [name, sides(agents, name)[0]]);
+  return withConditions(agents, table(["An idle `run --once`", "Time"], rows));
 }
 
 export function broadcastSection(): string {
@@ -296,21 +288,11 @@ export function tenantSection(): string {
     "Longest `enqueue` while a migration indexes the tenants (one run)": highest("longest"),
   };
   const engines = ["SQLite", "PostgreSQL"];
-  const job = (what: string) => (engine: string) => {
-    const line = result(tenants, `${engine}: CPU of a job ${what}: of ${BEFORE_TENANT_INDEX}`);
-    return `${line.value?.toFixed(3)}x (${line.note.split("interval ")[1]})`;
-  };
-  const jobs = {
-    "Without a tenant": job("without a tenant"),
-    "With a tenant": job("with a tenant"),
-  };
-  const byEngine = (title: string, cells: Record<string, (engine: string) => string>): string =>
-    table(
-      [title, ...engines],
-      Object.entries(cells).map(([label, cell]) => [label, ...engines.map(cell)]),
-    );
-  const costs = [byEngine("Beside 1,000,000 messages", rows), byEngine("CPU per job", jobs)];
-  return withConditions(tenants, costs.join("\n\n"));
+  const costs = table(
+    ["Beside 1,000,000 messages", ...engines],
+    Object.entries(rows).map(([label, cell]) => [label, ...engines.map(cell)]),
+  );
+  return withConditions(tenants, costs);
 }
 
 export function webTable(): string {

@@ -1,4 +1,8 @@
-/** The CPU time of delivering a job while destinations take turns, against the last release. */
+/**
+ * The CPU time of delivering a job while destinations take turns, against the last release. A
+ * worker with eight slots and empty handlers works through a backlog, and four jobs end at a time.
+ * On PostgreSQL, the time is that of the server.
+ */
 import { buildRelease } from "../../test/compatibility/releases.ts";
 import { connectTo } from "../../test/fixtures/postgres/server.ts";
 import { times } from "../../test/fixtures/store/guards.ts";

@@ -1,4 +1,8 @@
-/** The CPU time of enqueueing and handling a job, against the last release (goal 2). */
+/**
+ * The CPU time of one `enqueue` and an empty handler in a small outbox, against the last release
+ * that did not index tenants (goal 2). So it also includes the cost of turns. On PostgreSQL, the
+ * time is that of the server.
+ */
 import { buildRelease } from "../../../test/compatibility/releases.ts";
 import { connectTo } from "../../../test/fixtures/postgres/server.ts";
 import { cpuMs, isServer } from "../cpu_cost.ts";

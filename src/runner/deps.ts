@@ -50,6 +50,8 @@ export interface RunnerDeps extends RegistrationDeps {
 export interface SourceState {
   readonly name: string;
   readonly outage: Pick<Outage, "hasAnswered" | "current">;
+  /** For how long the runner has been asking the database without a successful answer. */
+  readonly unansweredMs: number;
 }
 
 /** Where a database is, and how to open it. */

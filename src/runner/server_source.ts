@@ -48,6 +48,11 @@ export class ServerSource extends RunnerSource {
     return !this.isLate && (this.isBack || super.wantsPass);
   }
 
+  override get unansweredMs(): number {
+    const { askedAtMs } = this.connection;
+    return askedAtMs === null ? 0 : this.nowMs - askedAtMs;
+  }
+
   override async pass(plan: Plan, slots: number): Promise<PassResult> {
     this.isBack = false;
     const hasWork =

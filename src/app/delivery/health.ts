@@ -13,6 +13,8 @@ export interface Health {
 const STALLED_MS = 30_000;
 /** Short locks and reconnections are normal. */
 const BUSY_MS = 5_000;
+/** A silent server becomes an outage only after several calls in a row have each waited this long. */
+const SILENT_MS = 10_000;
 
 export class HealthMonitor {
   private readonly clock: Pick<Clock, "monotonicMs">;
@@ -28,13 +30,21 @@ export class HealthMonitor {
     this.sources = sources;
   }
 
+  /** Whether the loop has yet to start, or a database has neither answered nor failed so far. */
+  get isStarting(): boolean {
+    const isUntried = ({ outage }: SourceState): boolean =>
+      !outage.hasAnswered && outage.current === null;
+    return this.heartbeatMs === null || this.sources.some(isUntried);
+  }
+
   check(): Health {
     if (this.heartbeatMs === null) return { healthy: false, loop: "starting", sources: [] };
     const nowMs = this.clock.monotonicMs();
     const loop = nowMs - this.heartbeatMs < STALLED_MS ? "running" : "stalled";
-    const sources = this.sources.map(({ name, outage: { hasAnswered, current } }) => {
+    const sources = this.sources.map(({ name, outage: { hasAnswered, current }, unansweredMs }) => {
       const isBrief = current?.error.kind === "busy" && nowMs - current.sinceMs < BUSY_MS;
-      return { source: name, reachable: hasAnswered && (current === null || isBrief) };
+      const isDown = (current !== null && !isBrief) || unansweredMs >= SILENT_MS;
+      return { source: name, reachable: hasAnswered && !isDown };
     });
     const healthy = loop === "running" && sources.every(({ reachable }) => reachable);
     return { healthy, loop, sources };

@@ -89,6 +89,10 @@ test("a long lock and a stalled loop are unhealthy, and a short lock is not", ()
   expect([4_000, 6_000].map(isHealthyAt)).toEqual([true, false]);
   monitor.heartbeat([{ name: "a", outage: { hasAnswered: true, current: null } }]);
   expect([35_000, 37_000].map(isHealthyAt)).toEqual([true, false]);
+  for (const unansweredMs of [9_000, 10_000]) {
+    monitor.heartbeat([{ name: "a", outage: { hasAnswered: true, current: null }, unansweredMs }]);
+    expect(monitor.check().healthy).toBe(unansweredMs < 10_000);
+  }
 });
 
 test("--listen takes a port with an optional host, on a continuous runner", async () => {

@@ -13,7 +13,7 @@ test("a database that cannot be opened forbids a claim, until the source stops c
     path: "outbox.db",
     naming: { source: null, flags: "" },
     deps: { clock: hostClock, onEvent: () => {}, isWatched: false },
-    connection: new Connection(() => Promise.reject(error)),
+    connection: new Connection(hostClock, () => Promise.reject(error)),
     outage: { current: null },
     drain: null,
     claimsNoMore: false,

@@ -15,7 +15,7 @@ async function afterLostAnswer(path: string) {
     false,
   );
   let openings = 0;
-  const connection = new Connection(async () => {
+  const connection = new Connection(handClock(), async () => {
     openings += 1;
     registration.opened();
     return { ...store, close: async () => {} };

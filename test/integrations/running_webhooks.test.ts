@@ -190,6 +190,13 @@ test("one short outage before our downtime does not count as two days", () =>
     await pass(3, 24);
     assert.deepEqual(await notified(), []);`));
 
+test("the kinds are reserved from the start, and a disabled endpoint gets no resend", () =>
+  follow(`assert.equal((await pool.query("SELECT FROM outbox.dispatch_handler_kinds WHERE kind = 'email'")).rowCount, 1);
+    await register("acme", 410);
+    await pass(1, 24);
+    assert.equal(await resend("acme", "1"), "the endpoint is disabled");
+    assert.equal((await outbox.get(1)).status, "dead_letter");`));
+
 test("a resend renews the expiry of a failing message", () =>
   follow(`await register("acme", 500);
     await pass(1, 24);

@@ -43,12 +43,19 @@ export { createOutbox } from "./library/outbox.ts";
 export { type Attempt, attempts, type HttpAttempt } from "./library/attempts.ts";
 export { cancelByKey } from "./library/cancel_by_key.ts";
 export { circuits, type OpenCircuit } from "./library/circuits.ts";
+export { workerHealth, type WorkerHealth } from "./library/health.ts";
+export { prometheusMetrics } from "./library/metrics.ts";
 export { forTenant, type TenantMessages } from "./library/tenant.ts";
 export { installSql, type InstallSqlOptions } from "./store/install_sql.ts";
 export { typed } from "./library/kinds.ts";
 export { webhook } from "./library/webhook.ts";
 export type { WebhookTarget } from "./transport/webhook.ts";
-export { Permanent, RetryAfter, Snooze } from "./transport/handler_errors.ts";
+export {
+  Permanent,
+  RetryAfter,
+  type RetryAfterOptions,
+  Snooze,
+} from "./transport/handler_errors.ts";
 export { type ErrorKind, type ErrorKind as Trouble, OutboxError } from "./core/errors.ts";
 export {
   deliver,

@@ -32,10 +32,12 @@ export interface Policy {
   readonly onConfigError: "wait" | "fail";
   /** The attempts of the kind's `retry_for`, if it has one. Only for a default or unknown limit. */
   readonly retryForAttempts?: number | undefined;
+  /** The name that a program has given its worker. The history keeps it with each outcome. */
+  readonly worker?: string | undefined;
 }
 
 /** The new values of a row that is settled. Times are epoch seconds. */
-export interface Move {
+export interface Move extends Pick<Policy, "worker"> {
   readonly to: Status;
   readonly reason: Reason;
   readonly summary: string;
@@ -95,6 +97,12 @@ export const SHORT_PAUSE_S = 10;
 export const ACCEPTED_TO_RESUME = 8;
 
 export function moveAfter(outcome: Outcome, options: TransitionOptions): Move {
+  const move = decide(outcome, options);
+  const { worker } = options.policy;
+  return worker === undefined ? move : { ...move, worker };
+}
+
+function decide(outcome: Outcome, options: TransitionOptions): Move {
   switch (outcome.kind) {
     case "ok":
       return afterSuccess(outcome.report, options);

@@ -73,29 +73,28 @@ type ReportKey =
   | "tail"
   | "error"
   | "refusal"
-  | "unanswered";
+  | "unanswered"
+  | "worker";
 
 export function reportOf({ metadata }: Transition): AttemptMetadata {
   const report = parseOrText(metadata);
   return typeof report === "object" && report !== null ? report : {};
 }
 
+/** Returns the `name` of the worker that wrote this outcome; null if it had none. */
+export function workerOf({ worker }: AttemptMetadata): string | null {
+  return typeof worker === "string" ? worker : null;
+}
+
 export function resultOf(
   { status, signal, exit }: AttemptMetadata,
   { reason_code, reason_summary }: Transition,
 ): Result {
-  if (typeof status === "number")
-    return {
-      is: "http",
-      isSuccess: shortReason(reason_code) === "transport_ok",
-      text: `HTTP ${status}`,
-    };
+  const isSuccess = shortReason(reason_code) === "transport_ok";
+  if (typeof status === "number") return { is: "http", isSuccess, text: `HTTP ${status}` };
   if (isTimeoutSummary(reason_summary))
     return { is: "timeout", isSuccess: false, text: "timed out" };
   if (typeof signal === "string") return { is: "signal", isSuccess: false, text: signal };
   if (typeof exit === "number") return { is: "exit", isSuccess: exit === 0, text: `exit ${exit}` };
-  const hasFailed = ["retry_backoff", "max_attempts", "rejected"].includes(
-    shortReason(reason_code),
-  );
-  return { is: "handler", isSuccess: !hasFailed, text: hasFailed ? "failed" : "finished" };
+  return { is: "handler", isSuccess, text: isSuccess ? "finished" : "failed" };
 }

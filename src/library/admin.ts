@@ -6,7 +6,6 @@ import { withBody } from "../core/envelope.ts";
 import { destinationOf, type OperatorOutcome } from "../store/operations.ts";
 import type { Store } from "../store/store.ts";
 import type { HoldScope, Listed } from "../store/view.ts";
-import { nameProblem } from "../core/text.ts";
 import { adminConnections } from "./admin_connections.ts";
 import type {
   Admin,
@@ -19,10 +18,10 @@ import type {
 import {
   bad,
   boolean,
-  type Check,
   checkOptions,
   checkToken,
   type Id,
+  nameUpTo,
   refOf,
   text,
   time,
@@ -167,10 +166,8 @@ async function change(
   return outcome ?? { outcome: "not_found" };
 }
 
-const name: Check = (value) =>
-  typeof value === "string" ? nameProblem(value, 8_192) : "must be a string";
-
 function scopeOf(filter: HoldFilter): HoldScope {
+  const name = nameUpTo(8_192);
   const checks = { kind: name, deliver_to: name, ordering_key: name, all: boolean };
   checkOptions("the filter", filter, checks);
   const given: Exclude<HoldFilter, { all: true }> & { readonly all?: boolean } = filter;

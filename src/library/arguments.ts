@@ -5,7 +5,7 @@
 import { type MessageRef, parseRef } from "../core/dispatch.ts";
 import { OutboxError } from "../core/errors.ts";
 import { consumerProblem } from "../core/request.ts";
-import { textProblem } from "../core/text.ts";
+import { nameProblem, textProblem } from "../core/text.ts";
 import { MAX_TIME } from "../core/time.ts";
 import type { InboxClaim } from "../store/inbox.ts";
 
@@ -28,6 +28,12 @@ export const time: Check = (value) =>
     : "must be a Unix time in seconds (years 1970 to 9999)";
 export const text: Check = (value) =>
   typeof value === "string" ? textProblem(value, 255) : "must be a string";
+/** A name must have a visible character. */
+export function nameUpTo(limitBytes: number): Check {
+  return (value) =>
+    typeof value === "string" ? nameProblem(value, limitBytes) : "must be a string";
+}
+export const workerName: Check = nameUpTo(255);
 /** A text to send: any string is valid. */
 export const content: Check = (value) => (typeof value === "string" ? null : "must be a string");
 export const texts: Check = (value) =>

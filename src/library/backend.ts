@@ -16,7 +16,7 @@ export interface Backend {
   /** Installs the schema and reserves these kinds. */
   install(kinds: readonly string[]): Promise<void>;
   /** Opens a connection that the application does not share. */
-  open(purpose: "worker" | "admin", options?: FileOptions): Promise<Store>;
+  open(purpose: "worker" | "admin" | "metrics", options?: FileOptions): Promise<Store>;
   /** How long a connection for `admin` stays open after its last use. */
   readonly idleMs: number;
   watch(onChange: () => void): Watcher;

@@ -12,7 +12,7 @@ const ANYWHERE = {
   "concurrency per_destination pace": "set it for a kind, or in the options of work()",
   "circuit catch_up schedules retention": "set it in the options of work()",
   "to deliver_to defaults":
-    "pass deliver_to to enqueue(); the lookup of webhook() can return a URL for each destination",
+    "set deliver_to for a kind, or pass it to enqueue(); the lookup of webhook() can return a URL for each destination",
   "method form max_text max_title expect success_statuses":
     "webhook() posts the message's JSON body and expects a 2xx status; for anything else, write a handler that calls fetch",
   tls: "set the environment variable NODE_EXTRA_CA_CERTS; for a client certificate, write a handler",

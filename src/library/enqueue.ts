@@ -6,6 +6,7 @@ import { bytesOf } from "../core/text.ts";
 import type { EnqueueOptions, Kinds } from "./api.ts";
 import { bad, nameOf } from "./arguments.ts";
 import type { Joined } from "./backend.ts";
+import { warnOfDates } from "./dates.ts";
 import { kindOf, limitOf, validateBody } from "./kinds.ts";
 import { warnOfMistakes } from "./mistakes.ts";
 import { object, withoutDates } from "./options.ts";
@@ -77,11 +78,12 @@ function check(
   const given = requestOf({
     ...withoutDates(message),
     body,
-    deliver_to: message.deliver_to ?? kind,
+    deliver_to: message.deliver_to ?? declared.deliver_to ?? kind,
     ...(message.max_attempts == null && limitOf(kind, declared)),
   });
   const request = withDefaultExpiry(given, declared.expires_in);
   onRequest?.(request);
+  warnOfDates(declared, request, body);
   // The stored JSON is checked, because that is what the handler's check will see.
   const checked = schema && validateBody(kind, schema, JSON.parse(request.body), bad);
   if (!(checked instanceof Promise)) return request;

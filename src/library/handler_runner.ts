@@ -1,4 +1,5 @@
 /** Runs handlers with the same runner as `outbox run`. */
+import { HealthMonitor } from "../app/delivery/health.ts";
 import { VERSION } from "../app/version.ts";
 import type { Dispatch } from "../core/dispatch.ts";
 import { formatDuration, parseDuration } from "../core/duration.ts";
@@ -29,6 +30,7 @@ const LONGEST_WAIT_MS = 10_000;
 
 export class HandlerRunner {
   readonly reporter: Reporter;
+  readonly monitor: HealthMonitor = new HealthMonitor(hostClock);
 
   private readonly backend: Backend;
   private readonly options: WorkOptions;
@@ -96,6 +98,7 @@ export class HandlerRunner {
       plan: () => this.plan,
       watch: (_, onChange) => backend.watch(onChange),
       onEvent: (event) => this.reporter.onRunnerEvent(event),
+      onHeartbeat: (states) => this.monitor.heartbeat(states),
       stop: this.stopper.signal,
       now: this.abandoner.signal,
       settings: "library",

@@ -5,9 +5,8 @@ import { OutboxError } from "../core/errors.ts";
 import { PRIORITIES } from "../core/priority.ts";
 import type { EnqueueRequest } from "../core/request.ts";
 import { EVERY_MS } from "../core/schedule.ts";
-import { nameProblem } from "../core/text.ts";
 import type { BodySchema, KindOptions, Kinds, Validation } from "./api.ts";
-import { bad, boolean, type Check, checkOptions } from "./arguments.ts";
+import { bad, boolean, type Check, checkOptions, nameUpTo } from "./arguments.ts";
 import { COUNTERPARTS } from "./counterparts.ts";
 import { countUpTo, duration, nested, pace, UNLIMITED } from "./options.ts";
 
@@ -16,6 +15,7 @@ const KIND_OPTIONS: Readonly<Record<keyof KindOptions, Check>> = {
     typeof (value as Partial<BodySchema> | null)?.["~standard"]?.validate === "function"
       ? null
       : "must be a Standard Schema, such as one from Zod, Valibot or ArkType",
+  deliver_to: nameUpTo(8_192),
   max_attempts: countUpTo(MAX_ATTEMPTS_LIMIT),
   retry_for: duration(1),
   expires_in: duration(1, 10 * EVERY_MS.max),
@@ -36,12 +36,22 @@ const KIND_OPTIONS: Readonly<Record<keyof KindOptions, Check>> = {
   handler: boolean,
 };
 
+/** A second copy of the package has the same symbol. */
+const TYPED = Symbol.for("outbox.typed");
+
 /**
- * Declares the type of a body without checking it at run time.
+ * Declares the type of a body without checking it at run time. The body is stored as JSON, so a
+ * `Date` arrives as a string.
  * @example createOutbox(pool, { kinds: { order_paid: { body: typed<{ order: number }>() } } })
  */
 export function typed<Body extends object>(): BodySchema<Body> {
-  return { "~standard": { validate: (value) => ({ value: value as Body }) } };
+  const schema = { "~standard": { validate: (value: unknown) => ({ value: value as Body }) } };
+  return Object.defineProperty(schema, TYPED, {});
+}
+
+/** @internal */
+export function isTyped({ body }: KindOptions): boolean {
+  return body !== undefined && TYPED in body;
 }
 
 export function checkKinds(kinds: Kinds): void {
@@ -52,8 +62,10 @@ export function checkKinds(kinds: Kinds): void {
   }
 }
 
+const kindName = nameUpTo(255);
+
 export function checkKindName(name: unknown): void {
-  const problem = typeof name === "string" ? nameProblem(name, 255) : "must be a string";
+  const problem = kindName(name);
   if (problem !== null) throw bad(`kind ${problem}`);
 }
 

@@ -10,6 +10,7 @@ import { enqueueMany, enqueueOne } from "./enqueue.ts";
 import { sqliteHandle } from "./handle.ts";
 import { type Handled, handledKinds } from "./handler_plan.ts";
 import { checkKinds } from "./kinds.ts";
+import { createScraper, SCRAPE, type Scrapes } from "./metrics.ts";
 import { object } from "./options.ts";
 import { postgresBackend } from "./postgres_backend.ts";
 import { sqliteBackend } from "./sqlite_backend.ts";
@@ -47,11 +48,14 @@ export function createOutbox<K extends Kinds = Kinds>(
     within(backend.join(tx), (joined) => enqueueMany(joined, kinds, messages));
   const warned = new Set<string>();
   const handled = (handlers: object): Handled => handledKinds(kinds, handlers, warned);
-  const joins: JoinsTransactions = { [JOIN]: (tx) => backend.join(tx) };
+  const internals: JoinsTransactions & Scrapes = {
+    [JOIN]: (tx) => backend.join(tx),
+    [SCRAPE]: createScraper(backend),
+  };
 
   return {
     ...createAdmin(backend, options),
-    ...joins,
+    ...internals,
     kinds: declared,
     inbox: createInbox(backend),
     install: () => backend.install(reserved),

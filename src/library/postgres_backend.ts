@@ -1,4 +1,5 @@
 /** Connects `createOutbox` to the application's PostgreSQL database. */
+import { SCRAPE_TIMEOUT_MS } from "../app/status/source_metrics.ts";
 import { invariant, OutboxError } from "../core/errors.ts";
 import { migrationLine } from "../diagnostics/pending_migration.ts";
 import { standingOf } from "../platform/host.ts";
@@ -21,7 +22,12 @@ import { HERE } from "./handle.ts";
 import { log } from "./log.ts";
 import { adapt } from "./transaction.ts";
 
-const LOCK_TIMEOUT_MS = { worker: 100, admin: 30_000, install: 600_000 };
+const TIMEOUTS = {
+  worker: { lockTimeoutMs: 100 },
+  admin: { lockTimeoutMs: 30_000 },
+  install: { lockTimeoutMs: 600_000 },
+  metrics: { lockTimeoutMs: SCRAPE_TIMEOUT_MS, limits: { connectMs: SCRAPE_TIMEOUT_MS } },
+};
 /** Shorter than the five seconds for which DROP DATABASE waits, as at the end of a test. */
 const IDLE_MS = 1_000;
 
@@ -30,10 +36,8 @@ export function postgresBackend(
   schema = "outbox",
 ): Backend {
   const { path } = server;
-  const options = { ...OPEN_EXISTING, ...server, lockTimeoutMs: LOCK_TIMEOUT_MS.admin };
-  const useClient = onDemand(() =>
-    postgresClient({ ...options, lockTimeoutMs: LOCK_TIMEOUT_MS.install }),
-  );
+  const options = { ...OPEN_EXISTING, ...server, ...TIMEOUTS.admin };
+  const useClient = onDemand(() => postgresClient({ ...options, ...TIMEOUTS.install }));
   const useInbox = onDemand(() => openInbox(options, HERE), IDLE_MS);
   let hasCheckedRevision = false;
   return {
@@ -45,7 +49,7 @@ export function postgresBackend(
         await forHandlers(client).reserveKinds(kinds);
       }),
     async open(purpose) {
-      const store = await openStore({ ...options, lockTimeoutMs: LOCK_TIMEOUT_MS[purpose] }, HERE);
+      const store = await openStore({ ...options, ...TIMEOUTS[purpose] }, HERE);
       if (purpose !== "worker" || hasCheckedRevision) return store;
       hasCheckedRevision = true;
       // This is only advice. If the server fails, the worker's next call reports why.

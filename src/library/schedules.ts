@@ -10,6 +10,7 @@ import { localZoneName } from "../platform/zone.ts";
 import type { Plan } from "../runner/plan.ts";
 import type { Kinds, ScheduleOptions, WorkOptions } from "./api.ts";
 import { bad, boolean, type Check, checkOptions } from "./arguments.ts";
+import { warnOfDates } from "./dates.ts";
 import { kindOf, limitOf, validateBody } from "./kinds.ts";
 import { duration, object } from "./options.ts";
 
@@ -74,16 +75,21 @@ function fieldsOf(
   kinds: Kinds | undefined,
 ): Omit<ScheduleFields, "name"> {
   checkOptions("its options", options, SCHEDULE_OPTIONS);
-  const { kind, to = kind, deliver_to = to, text, ordering_key } = options;
+  const { kind, text, ordering_key } = options;
   const msOf = (it?: string): number | undefined => (it ? parseDuration(it) : undefined);
   const fields = { ...options, every: msOf(options.every), expires_in: msOf(options.expires_in) };
   const conflict = conflictIn(fields);
   if (conflict !== null) throw bad(`it ${conflict}`);
   const body = text === undefined ? options.body : { ...options.body, text };
   const declared = kindOf(kinds, kind);
-  return {
-    ...fields,
-    expires_in: fields.expires_in ?? msOf(declared.expires_in),
-    request: checkRequest({ kind, body, deliver_to, ordering_key, ...limitOf(kind, declared) }),
-  };
+  const deliver_to = options.deliver_to ?? options.to ?? declared.deliver_to ?? kind;
+  const request = checkRequest({
+    kind,
+    body,
+    deliver_to,
+    ordering_key,
+    ...limitOf(kind, declared),
+  });
+  warnOfDates(declared, request, body);
+  return { ...fields, expires_in: fields.expires_in ?? msOf(declared.expires_in), request };
 }

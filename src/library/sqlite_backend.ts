@@ -35,6 +35,7 @@ export function sqliteBackend(db: Handle): Backend {
   const wakers = new Set<() => void>();
   const alone = <T>(work: () => T): Promise<T> =>
     whenUnlocked(HERE, async () => outsideTransaction(db, work));
+  const requireTables = (): void => void reading(db, handlerKinds);
   const gate = new WriteGate(db);
   ensureBusyTimeout(db);
   return {
@@ -46,18 +47,25 @@ export function sqliteBackend(db: Handle): Backend {
       const added = kinds.filter((kind) => !reserved.includes(kind));
       if (added.length > 0) withSchema(db, () => added.forEach((kind) => reserveKind(db, kind)));
     },
-    async open(_, { isLate = isAdminLate, clock = HERE.clock } = {}) {
-      reading(db, handlerKinds); // throws if the tables are missing
+    async open(purpose, { isLate = isAdminLate, clock = HERE.clock } = {}) {
+      // A scrape must not use the application's connection, which blocks the thread for a lock.
+      const isReadOnly = purpose === "metrics" && !isMemory;
+      if (!isReadOnly) requireTables();
       const options: OpenOptions = {
         ...OPEN_EXISTING,
         path,
         driver: driverOf(db),
+        ...(isReadOnly && { readOnly: true }),
         // Waiting for a lock would block the event loop that has to release it.
         lockTimeoutMs: 0,
         aroundWrite: (write) => gate.pass(write, isLate),
       };
       const deps = { ...HERE, clock };
-      return isMemory ? sharedStore(db, deps) : openStore(options, deps);
+      if (isMemory) return sharedStore(db, deps);
+      return openStore(options, deps).catch((error: unknown) => {
+        if (isReadOnly && error instanceof OutboxError && error.kind === "no") requireTables();
+        throw error;
+      });
     },
     watch(onChange) {
       if (!isMemory) return watchDatabase(path, onChange);

@@ -113,7 +113,7 @@ export function isWebhook(handler: object): boolean {
 /** @internal Call this after a handler has ended. */
 export function warnOfWebhook(
   dispatch: Dispatch,
-  { isWebhook, warned, body: schema }: HandledKind,
+  { isWebhook, warned, body: schema, deliver_to }: HandledKind,
 ): void {
   if (!(WEBHOOK in dispatch)) return;
   const once = (problem: string): void => {
@@ -127,7 +127,7 @@ export function warnOfWebhook(
         "circuit breakers; pass the result of webhook() as the handler, and wrap it with the " +
         "worker's option around",
     );
-  if (dispatch.deliver_to === dispatch.kind)
+  if (dispatch.deliver_to === dispatch.kind && deliver_to !== dispatch.kind)
     once(
       "has a message without deliver_to, so its receivers share one circuit breaker and one " +
         "limit; enqueue with deliver_to set to the ID of the customer or endpoint",

@@ -14,6 +14,7 @@ import { atFrozenTime } from "./frozen_time.ts";
 import { HERE } from "./handle.ts";
 import { type Handled, WORK_OPTIONS } from "./handler_plan.ts";
 import { HandlerRunner } from "./handler_runner.ts";
+import { CHECK_HEALTH, type ChecksHealth, healthOf } from "./health.ts";
 import { duration } from "./options.ts";
 import { schedulePlans } from "./schedules.ts";
 
@@ -24,15 +25,22 @@ export function work(
   handled: Handled,
   options: WorkOptions,
   declared: Kinds | undefined,
-): Worker {
+): Worker & ChecksHealth {
   checkOptions("work() options", options, WORK_OPTIONS, COUNTERPARTS);
   const runner = new HandlerRunner(backend, handled, options);
   const done = runner.run("forever", schedulePlans(options.schedules, declared, backend.path));
-  done.catch((cause: unknown) => runner.reporter.fatal(cause));
+  // A worker ends only by `stop` or by a fatal error.
+  let isStopped = false;
+  done.catch((cause: unknown) => {
+    isStopped = true;
+    runner.reporter.fatal(cause);
+  });
   return {
     done,
+    [CHECK_HEALTH]: () => healthOf(runner.monitor, isStopped),
     async stop(stopOptions = {}) {
       checkOptions("stop() options", stopOptions, STOP_OPTIONS);
+      isStopped = true;
       runner.stop(parseDuration(stopOptions.grace ?? "10s"), stopOptions);
       return done;
     },

@@ -309,14 +309,14 @@ export function staysDue(outcome: Outcome, move?: Move): boolean {
 /** The JSON that the history keeps of an attempt. PostgreSQL relies on the order of its keys. */
 export function attemptMetadata(
   attempt: number,
-  { report, askedMs, lastError, refusal }: Move,
+  { report, askedMs, lastError, refusal, worker }: Move,
 ): string {
   // The error of a command only repeats its ending and its output.
   const error = (report?.exit ?? report?.signal) == null ? (lastError ?? undefined) : undefined;
-  if (report === null) return JSON.stringify({ attempt, error, refusal });
+  if (report === null) return JSON.stringify({ attempt, error, refusal, worker });
   const { exit, signal, status, durationMs, head, tail, thrown, isUnanswered } = report;
   const asked = { attempt, retry_after_ms: askedMs };
   const ending = { exit, signal, status, error_code: thrown?.code, error_status: thrown?.status };
-  const failure = { error, unanswered: isUnanswered };
-  return JSON.stringify({ ...asked, ...ending, duration_ms: durationMs, head, tail, ...failure });
+  const rest = { error, unanswered: isUnanswered, worker };
+  return JSON.stringify({ ...asked, ...ending, duration_ms: durationMs, head, tail, ...rest });
 }

@@ -130,13 +130,15 @@ export function handlerTransport(
 function failureOf(thrown: unknown, report: Report, timeout: string | null): Outcome {
   const error = messageOf(thrown) || "failed with no error message";
   if (isA(thrown, "Permanent")) return { kind: "rejected", report, error };
-  const retryAfterMs = isA(thrown, "RetryAfter") && thrown.delay_ms > 0 ? thrown.delay_ms : null;
-  return { kind: "failed", report, error: timeout ?? error, retryAfterMs };
+  const failure = { kind: "failed", report, error: timeout ?? error, retryAfterMs: null } as const;
+  if (!isA(thrown, "RetryAfter")) return failure;
+  const retryAfterMs = thrown.delay_ms > 0 ? thrown.delay_ms : null;
+  return { ...failure, retryAfterMs, ...(thrown.pause === true && { throttled: true }) };
 }
 
-/** A handler's `Permanent` and the delay of its `RetryAfter` still apply. */
+/** A handler's `Permanent` and the delay or pause of its `RetryAfter` still apply. */
 function refunded(failure: Outcome): Outcome {
-  if (failure.kind !== "failed") return failure;
+  if (failure.kind !== "failed" || failure.throttled === true) return failure;
   const error = "the worker was stopped, so the attempt is not counted";
   return failure.retryAfterMs === null
     ? { kind: "released", error, exhausted: false, usesTurn: true }

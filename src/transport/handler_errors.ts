@@ -9,17 +9,46 @@ export class Permanent extends Error {
   override readonly name: string = "Permanent";
 }
 
+export interface RetryAfterOptions {
+  /**
+   * Pauses the message's destination for all workers, as a webhook's 429 does. The attempt is then
+   * usually not counted.
+   */
+  readonly pause?: boolean | undefined;
+  readonly cause?: unknown;
+}
+
 /** Throw this from a handler to fail the attempt and choose the next delay, up to one day. */
 export class RetryAfter extends Error {
   override readonly name: string = "RetryAfter";
   readonly delay_ms: number;
+  declare readonly pause?: true;
 
   /** @param when a duration such as `"30s"`, or a time; zero or the past means normal backoff */
-  constructor(when: string | Date, message?: string, options?: { readonly cause?: unknown }) {
+  constructor(when: string | Date, options: RetryAfterOptions);
+  constructor(when: string | Date, message?: string, options?: RetryAfterOptions);
+  constructor(when: string | Date, second?: string | RetryAfterOptions, third?: RetryAfterOptions) {
     const delayMs = msUntil(when, "RetryAfter");
+    const [message, options] = isOptions(second) ? [undefined, checked(second)] : [second, third];
     super(message ?? `retry requested after ${formatDuration(delayMs)}`, options);
     this.delay_ms = delayMs;
+    const pause: unknown = options?.pause ?? false;
+    if (typeof pause !== "boolean")
+      throw new OutboxError("data", "pause of RetryAfter must be a boolean");
+    if (pause) this.pause = true;
   }
+}
+
+/** JavaScript may pass an error as the message. */
+function isOptions(value: unknown): value is RetryAfterOptions {
+  return Object.prototype.toString.call(value) === "[object Object]" && !(value instanceof Error);
+}
+
+function checked(options: RetryAfterOptions): RetryAfterOptions {
+  const unknown = Object.keys(options).find((key) => key !== "pause" && key !== "cause");
+  if (unknown === undefined) return options;
+  const problem = `unknown key "${unknown}" in the options of RetryAfter`;
+  throw new OutboxError("data", problem, "valid keys: pause, cause");
 }
 
 /**

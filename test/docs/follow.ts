@@ -73,8 +73,6 @@ export function follower(reader: Reader): Follow {
         return null;
       }
       case "yaml": {
-        // test/system/worker_alerts.test.ts gives these rules to promtool.
-        if (file === "~/worker-alerts.yaml") return null;
         const unplaced = addToSettings(reader, text);
         if (unplaced !== null) return unplaced;
         const screen = reader.sh("outbox config check");

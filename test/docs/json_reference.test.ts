@@ -90,7 +90,7 @@ test("the reference has the fields of ls, show, status and the envelope", async 
   };
   const move = { report, lastError: "failed" } as Parameters<typeof attemptMetadata>[1];
   reference.compare(JSON.parse(attemptMetadata(1, move)) as object, ["metadata"]);
-  const refused = { ...move, report: null, refusal: "the URL is invalid" };
+  const refused = { ...move, report: null, refusal: "the URL is invalid", worker: "billing" };
   reference.compare(JSON.parse(attemptMetadata(1, refused)) as object, ["metadata"]);
 
   expect([...reference.mismatches]).toEqual([]);

@@ -25,6 +25,12 @@ test.each([
   "kind_expiry",
   "cancel_by_key",
   "strict",
+  "kind_destination",
+  "monitoring",
+  "monitoring_outages",
+  "pause",
+  "typed_dates",
+  "worker_name",
 ])("test/library/%s.test.ts passes under Vitest", async (name) => {
   await using db = await freshDatabase();
   const env = ["env", "NO_COLOR=1", `DATABASE_URL=${db.address}`, `OUTBOX_BIN=${OUTBOX_BIN}`];

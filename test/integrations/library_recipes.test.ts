@@ -144,6 +144,47 @@ describe.each([...ENGINES])("%s", (engine) => {
     const { delivered } = await outbox.drain({ order_paid() {} }, { skip_waits: true });
     expect(delivered).toBe(expected.status === "pending" ? 1 : 0);
   });
+
+  test.each([
+    ["Node", nodePath("26")],
+    ["Bun", process.execPath],
+  ])("on %s, a worker is monitored and pauses for its provider", async (_, runtime) => {
+    await using app = await application(engine);
+    const mail = fromPage("docs/workers.md", "mail")
+      .replace("createOutbox(pool, {", `$& schema: ${JSON.stringify(app.schema)},`)
+      .replace('pace: "10/s"', '$&, name: "mail-1"');
+    using project = shop({
+      "kinds.js": kindsModule(app),
+      "monitor.js": fromPage("docs/workers.md", "monitor"),
+      "mail.js": mail,
+      "main.js": `import assert from "node:assert/strict";
+        import { once } from "node:events";
+        import { setTimeout } from "node:timers/promises";
+        import { pool } from "./kinds.js";
+        import { outbox, start } from "./mail.js";
+        import { monitor } from "./monitor.js";
+        const { fetch } = globalThis;
+        globalThis.fetch = async () => new Response("", { status: 429, headers: { "retry-after": "3600" } });
+        await outbox.enqueue(pool, "receipt", {});
+        const worker = start();
+        const server = monitor(worker, 0);
+        await once(server, "listening");
+        const get = (path) => fetch("http://127.0.0.1:" + server.address().port + path);
+        while ((await outbox.list({ error: "retry requested" })).length === 0) await setTimeout(10);
+        assert.equal(await (await get("/healthz")).text(), '{"ok":true,"reason":null}');
+        assert.match(await (await get("/metrics")).text(), /^outbox_runner_active.* 1$/m);
+        await worker.stop();
+        assert.equal((await get("/healthz")).status, 503);
+        await outbox.enqueue(pool, "digest", {});
+        assert.equal((await outbox.drain({ digest() {} })).attempted, 0);
+        assert.equal(JSON.parse((await outbox.get(1)).metadata).worker, "mail-1");
+        server.close();
+        server.closeAllConnections();
+        await pool.end?.();
+        console.log("passed");`,
+    });
+    expect(await project.run(runtime, "main.js")).toContain("passed\n");
+  });
 });
 
 test("Next.js lets a handler finish after SIGTERM, but only with the variable", async () => {

@@ -274,3 +274,22 @@ test("mistakes are named, and throw synchronously in a SQLite transaction", asyn
   expect(await errorOf(() => outbox.purge({}))).toContain("empty");
   expect(await outbox.list()).toEqual([]);
 });
+
+test.each([...ENGINES])(
+  "%s: a pause reaches all kinds of a provider, and names its worker",
+  async (engine) => {
+    await using app = await application(engine);
+    const outbox = app.outbox({
+      mail: { deliver_to: "provider" },
+      sms: { deliver_to: "provider" },
+    });
+    for (const kind of ["mail", "sms"] as const) await outbox.enqueue(app.db, kind, {});
+    const limited = () => Promise.reject(new RetryAfter("1h", { pause: true }));
+    const options = { name: "billing", concurrency: 1, on_event() {} };
+    expect(await outbox.drain({ mail: limited, sms: limited }, options)).toMatchObject({
+      attempted: 1,
+    });
+    const [{ metadata }] = await outbox.list({ error: "retry requested" });
+    expect(JSON.parse(metadata)).toMatchObject({ worker: "billing" });
+  },
+);

@@ -5,7 +5,9 @@
 import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { prometheusMetrics, workerHealth } from "../../src/index.ts";
 import { startListening } from "../cli/listening.ts";
+import { application, ENGINES } from "../fixtures/library.ts";
 import { until, WAITS, Workstation } from "../support/workstation.ts";
 
 const RULES = join(import.meta.dir, "../../docs/alerts.yaml");
@@ -103,3 +105,25 @@ test("a long-running runner is noticed when it is killed, by scrape or textfile"
   await runner.exited;
   expectDown(place, textfile(await pageAfter(place, "+0")), true);
 });
+
+test.each([...ENGINES])(
+  "%s: with the library, it fires only if the worker stops",
+  async (engine) => {
+    using place = new Workstation();
+    await using app = await application(engine);
+    const outbox = app.outbox();
+    const target = 'job="outbox",instance="a"';
+    const scraped = async (): Promise<Series[]> => {
+      const page = await prometheusMetrics(outbox);
+      const check = Bun.spawnSync(["promtool", "check", "metrics"], { stdin: Buffer.from(page) });
+      expect(check.exitCode, check.stderr.toString()).toBe(0);
+      return [...seriesOf(page, target), { series: `up{${target}}`, values: lasting(1) }];
+    };
+    await outbox.enqueue(app.db, 'a"b\\', {});
+    const worker = outbox.work({ 'a"b\\'() {} });
+    await until(async () => (await outbox.stats()).depth === 0 && (await workerHealth(worker)).ok);
+    expectDown(place, await scraped(), false);
+    await worker.stop();
+    expectDown(place, await scraped(), true);
+  },
+);

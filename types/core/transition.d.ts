@@ -20,9 +20,11 @@ export interface Policy {
     readonly onConfigError: "wait" | "fail";
     /** The attempts of the kind's `retry_for`, if it has one. Only for a default or unknown limit. */
     readonly retryForAttempts?: number | undefined;
+    /** The name that a program has given its worker. The history keeps it with each outcome. */
+    readonly worker?: string | undefined;
 }
 /** The new values of a row that is settled. Times are epoch seconds. */
-export interface Move {
+export interface Move extends Pick<Policy, "worker"> {
     readonly to: Status;
     readonly reason: Reason;
     readonly summary: string;

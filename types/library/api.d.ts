@@ -43,6 +43,8 @@ export interface KindOptions {
      * the attempt fails, so that a newer worker can handle the message during a rolling deploy.
      */
     readonly on_invalid?: "dead_letter" | "retry" | undefined;
+    /** The destination of messages that name none, also in a schedule; the kind by default. */
+    readonly deliver_to?: string | undefined;
     /** 8 by default. */
     readonly max_attempts?: number | undefined;
     /** Keeps retrying for about this long. It becomes the message's `max_attempts` at enqueue. */
@@ -94,7 +96,7 @@ export interface Delays {
     readonly expires_in?: Duration | null | undefined;
 }
 export interface EnqueueOptions extends Delays, WithDates<Omit<EnqueueRequest, "kind" | "body" | "deliver_to">, "not_before" | "expires_at"> {
-    /** The destination; the kind by default. */
+    /** The destination; by default the kind's `deliver_to`, or else its name. */
     readonly deliver_to?: string | undefined;
 }
 /** A message for `enqueueMany`: its kind, its body, and the options of `enqueue`. */
@@ -155,7 +157,7 @@ export interface ScheduleOptions {
     readonly every?: Duration | undefined;
     readonly kind: string;
     readonly body?: object | undefined;
-    /** The destination; the kind by default. */
+    /** The destination; by default the kind's `deliver_to`, or else its name. */
     readonly deliver_to?: string | undefined;
     /** As in the settings file: short for `deliver_to`, and for the field `text` of the body. */
     readonly to?: string | undefined;
@@ -171,6 +173,8 @@ export interface ScheduleOptions {
     readonly ordering_key?: string | undefined;
 }
 export interface WorkOptions {
+    /** Names this worker in the history, as `worker` in the metadata of each attempt's outcome. */
+    readonly name?: string | undefined;
     /** Recurring messages by name. Each occurrence is enqueued once, however many workers have it. */
     readonly schedules?: Readonly<Record<string, ScheduleOptions>> | undefined;
     /**

@@ -16,6 +16,9 @@ export declare const wholeNumber: Check;
 export declare const number: Check;
 export declare const time: Check;
 export declare const text: Check;
+/** A name must have a visible character. */
+export declare function nameUpTo(limitBytes: number): Check;
+export declare const workerName: Check;
 /** A text to send: any string is valid. */
 export declare const content: Check;
 export declare const texts: Check;

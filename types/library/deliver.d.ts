@@ -23,6 +23,8 @@ export interface DeliverOptions {
      * start and the claim is released.
      */
     readonly signal?: AbortSignal | undefined;
+    /** Names the caller in the history, as `worker` in the metadata of the outcome. */
+    readonly name?: string | undefined;
 }
 /**
  * What became of the delivery. `replaced` overrides `status`: a newer message or `cancelByKey`

@@ -3,7 +3,8 @@ import { type Backoff } from "../core/backoff.js";
 import type { EnqueueRequest } from "../core/request.js";
 import type { BodySchema, KindOptions, Kinds } from "./api.js";
 /**
- * Declares the type of a body without checking it at run time.
+ * Declares the type of a body without checking it at run time. The body is stored as JSON, so a
+ * `Date` arrives as a string.
  * @example createOutbox(pool, { kinds: { order_paid: { body: typed<{ order: number }>() } } })
  */
 export declare function typed<Body extends object>(): BodySchema<Body>;

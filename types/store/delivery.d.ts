@@ -236,4 +236,4 @@ export declare function isRateLimited(outcome: Outcome): boolean;
  */
 export declare function staysDue(outcome: Outcome, move?: Move): boolean;
 /** The JSON that the history keeps of an attempt. PostgreSQL relies on the order of its keys. */
-export declare function attemptMetadata(attempt: number, { report, askedMs, lastError, refusal }: Move): string;
+export declare function attemptMetadata(attempt: number, { report, askedMs, lastError, refusal, worker }: Move): string;

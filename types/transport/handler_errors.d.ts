@@ -2,14 +2,22 @@
 export declare class Permanent extends Error {
     readonly name: string;
 }
+export interface RetryAfterOptions {
+    /**
+     * Pauses the message's destination for all workers, as a webhook's 429 does. The attempt is then
+     * usually not counted.
+     */
+    readonly pause?: boolean | undefined;
+    readonly cause?: unknown;
+}
 /** Throw this from a handler to fail the attempt and choose the next delay, up to one day. */
 export declare class RetryAfter extends Error {
     readonly name: string;
     readonly delay_ms: number;
+    readonly pause?: true;
     /** @param when a duration such as `"30s"`, or a time; zero or the past means normal backoff */
-    constructor(when: string | Date, message?: string, options?: {
-        readonly cause?: unknown;
-    });
+    constructor(when: string | Date, options: RetryAfterOptions);
+    constructor(when: string | Date, message?: string, options?: RetryAfterOptions);
 }
 /**
  * Throw this from a handler to put the message off without using an attempt. Only the expiry of

@@ -1,55 +1,21 @@
 /** Reads the metrics of all sources, and checks them against limits. */
-import { shownDestination } from "../../core/destination.ts";
 import { formatDuration, shortDuration } from "../../core/duration.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { count } from "../../core/format.ts";
 import { needsAttention } from "../../diagnostics/problems.ts";
-import { standingOf } from "../../platform/host.ts";
-import { histogramOf, type LagCounter } from "../../store/lag.ts";
 import type { OpenOptions } from "../../store/options.ts";
-import type { Circuit, Metrics, Lag } from "../../store/view.ts";
+import type { Metrics } from "../../store/view.ts";
 import type { Context } from "../context.ts";
 import { type Source, sourcesOf } from "../database/databases.ts";
 import { openOptions, withStore } from "../database/open.ts";
 import { lenientSettings } from "../database/settings.ts";
+import { isRunnerActive, metricsIn, type SourceMetrics } from "./source_metrics.ts";
 import type { StatusReport } from "./status.ts";
-
-export interface SourceMetrics {
-  readonly source: string;
-  readonly path: string;
-  readonly metrics: Metrics;
-  readonly lagByKind: readonly (readonly [kind: string, lag: Lag])[];
-  /** The circuits that have been open longest. `metrics.open_circuits` counts all of them. */
-  readonly circuits: readonly ShownCircuit[];
-}
-
-/** The open circuits of all destinations with the same shown text. */
-export interface ShownCircuit extends Omit<Circuit, "kind"> {
-  /** How many destinations these are. Each other metric is the worst of them. */
-  readonly destinations: number;
-}
-
-/** Metrics are more public than messages. So they show only the scheme and host of an address. */
-export function byShownName(circuits: readonly Circuit[]): readonly ShownCircuit[] {
-  const byName = Map.groupBy(circuits, ({ deliver_to }) => shownDestination(deliver_to));
-  return [...byName].map(([deliver_to, alike]) => ({
-    deliver_to,
-    failures: Math.max(...alike.map(({ failures }) => failures)),
-    failing_since: Math.min(...alike.map(({ failing_since }) => failing_since)),
-    failed_at: Math.max(...alike.map(({ failed_at }) => failed_at)),
-    opened_at: Math.min(...alike.map(({ opened_at }) => opened_at)),
-    open_until: Math.min(...alike.map(({ open_until }) => open_until)),
-    destinations: new Set(alike.map((each) => each.deliver_to)).size,
-  }));
-}
 
 interface Unread {
   readonly source: string;
   readonly error: OutboxError;
 }
-
-/** How many circuits of each source are read at most. */
-const MOST_CIRCUITS = 100;
 
 export interface MetricsReport {
   readonly all: readonly SourceMetrics[];
@@ -69,13 +35,7 @@ export async function readMetrics(
 ): Promise<MetricsReport> {
   const metricsOf = async (source: Source): Promise<SourceMetrics | Unread> => {
     try {
-      return await withStore(optionsOf(source), context, async (store) => ({
-        source: source.name,
-        path: source.path,
-        metrics: await store.metrics(),
-        lagByKind: byKind(await store.lagCounters()),
-        circuits: byShownName(await store.circuits(MOST_CIRCUITS)),
-      }));
+      return await withStore(optionsOf(source), context, (store) => metricsIn(store, source));
     } catch (error) {
       if (!(error instanceof OutboxError)) throw error;
       return { source: source.name, error };
@@ -88,11 +48,6 @@ export async function readMetrics(
   };
 }
 
-function byKind(counters: readonly LagCounter[]): SourceMetrics["lagByKind"] {
-  const groups = Map.groupBy(counters, ({ kind }) => kind);
-  return Array.from(groups, ([kind, group]) => [kind, histogramOf(group)]);
-}
-
 /** Returns the verdict of `status` by source name. */
 export function attentionBySource({ common, sources }: StatusReport): ReadonlyMap<string, boolean> {
   return new Map(
@@ -103,13 +58,9 @@ export function attentionBySource({ common, sources }: StatusReport): ReadonlyMa
 /** Returns whether a runner is active, by the name of each source that could be read. */
 export function runnerBySource({ sources }: StatusReport): ReadonlyMap<string, boolean> {
   const active = new Map<string, boolean>();
-  for (const { source, content } of sources) {
-    if (content === null) continue;
-    const { once } = content.runners;
-    // A slow `run --once` is still sending, although the next one is overdue.
-    const isSending = once !== null && standingOf(once.latest.holder) === "alive";
-    active.set(source.name, content.deliverer.is !== "none" || isSending);
-  }
+  for (const { source, content } of sources)
+    if (content !== null)
+      active.set(source.name, isRunnerActive(content.runners, content.deliverer));
   return active;
 }
 

@@ -5,7 +5,7 @@
  */
 import { escapeControls } from "../../core/text.ts";
 import type { Lag } from "../../store/view.ts";
-import type { SourceMetrics } from "./metrics.ts";
+import type { SourceMetrics } from "./source_metrics.ts";
 
 /** A value with its labels. In a histogram, a suffix such as `_sum` follows the metric's name. */
 type Sample = readonly [suffix: string, labels: Readonly<Record<string, string>>, value: number];

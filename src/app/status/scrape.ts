@@ -5,6 +5,7 @@ import type { Source } from "../database/databases.ts";
 import { attentionBySource, readMetrics, runnerBySource } from "./metrics.ts";
 import { readOnlyOptions, withStore } from "../database/open.ts";
 import { prometheus } from "./prometheus.ts";
+import { SCRAPE_TIMEOUT_MS } from "./source_metrics.ts";
 import { getStatus } from "./status.ts";
 import type { OpenOptions } from "../../store/options.ts";
 
@@ -13,14 +14,11 @@ export interface ScrapeOptions {
   readonly sources: readonly Source[];
 }
 
-/** Prometheus gives up after ten seconds by default, and would then miss the other sources. */
-const TIMEOUT_MS = 3_000;
-
 export async function scrape(context: Context, { sources }: ScrapeOptions): Promise<string> {
   const optionsOf = (source: Source): OpenOptions => ({
     ...readOnlyOptions(source, context),
-    limits: { connectMs: TIMEOUT_MS },
-    lockTimeoutMs: TIMEOUT_MS,
+    limits: { connectMs: SCRAPE_TIMEOUT_MS },
+    lockTimeoutMs: SCRAPE_TIMEOUT_MS,
   });
   const [{ all, unread }, status] = await Promise.all([
     readMetrics(sources, context, optionsOf),

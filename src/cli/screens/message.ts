@@ -10,7 +10,7 @@ import { count } from "../../core/format.ts";
 import { compactJson } from "../../core/json.ts";
 import { commandFor } from "../../core/ref.ts";
 import { escapeControls, firstLine } from "../../core/text.ts";
-import { type Attempt, attemptsOf } from "../../diagnostics/attempt_report.ts";
+import { type Attempt, attemptsOf, workerOf } from "../../diagnostics/attempt_report.ts";
 import { ahead, inLocalTime, lasting, whenText } from "../../diagnostics/causes.ts";
 import type { Found } from "../../store/view.ts";
 import type { PageView } from "./message_text.ts";
@@ -106,19 +106,22 @@ const COLUMNS: readonly Column[] = [
   { title: "STARTED" },
   { title: "TOOK", right: true },
   { title: "RESULT" },
-  { title: "OUTPUT", elastic: true },
 ];
+const WORKER: Column = { title: "WORKER", elastic: true };
+const OUTPUT: Column = { title: "OUTPUT", elastic: true };
 
 function attemptLines(attempts: readonly Attempt[], view: PageView): string[] {
   const isToday = attempts.every(({ startedAt }) => whenText(startedAt, view).length === 8);
-  const rows = attempts.map(({ number, startedAt, tookMs, result, ...output }) => [
+  const isNamed = attempts.some(({ report }) => workerOf(report) !== null);
+  const rows = attempts.map(({ number, startedAt, tookMs, result, report, ...output }) => [
     number,
     isToday ? inLocalTime(startedAt, view) : whenText(startedAt, view),
     tookMs === null ? "-" : shortDuration(tookMs),
     result.text,
+    ...(isNamed ? [workerOf(report) ?? "-"] : []),
     result.is === "http"
       ? output.head.replace(/\s+/g, " ").trim()
       : firstLine(findError(output.head + output.tail) ?? linesOf(output).at(-1) ?? ""),
   ]);
-  return tableLines(COLUMNS, rows, view.terminal);
+  return tableLines([...COLUMNS, ...(isNamed ? [WORKER] : []), OUTPUT], rows, view.terminal);
 }

@@ -15,7 +15,12 @@ import { WAKE_ACTOR } from "../../core/revival.ts";
 import { shownSummary, vanishedAttemptIn } from "../../core/stored_text.ts";
 import { escapeControls } from "../../core/text.ts";
 import { formatTime } from "../../core/time.ts";
-import { type AttemptMetadata, reportOf, resultOf } from "../../diagnostics/attempt_report.ts";
+import {
+  type AttemptMetadata,
+  reportOf,
+  resultOf,
+  workerOf,
+} from "../../diagnostics/attempt_report.ts";
 import { auditText } from "../../diagnostics/audit_text.ts";
 import type { Explained } from "../../diagnostics/explain.ts";
 import type { Found } from "../../store/view.ts";
@@ -73,9 +78,11 @@ function attemptLines(transition: Transition, view: PageView): readonly string[]
   const result = resultOf(report, transition);
   const end = result.is === "signal" ? `signal ${result.text}` : result.text;
   const hasTail = typeof tail === "string" && tail !== "";
+  const worker = workerOf(report);
+  const by = worker === null ? "" : `, by ${worker}`;
   return [
     escapeControls(
-      `attempt ${String(attempt)}: ${end} after ${shortDuration(duration_ms)}, ${time}`,
+      `attempt ${String(attempt)}: ${end} after ${shortDuration(duration_ms)}, ${time}${by}`,
     ),
     ...outputLines(head),
     ...(hasTail ? [`${INDENT}| …`, ...outputLines(tail)] : []),
@@ -106,7 +113,7 @@ function historyLines(history: readonly Transition[], view: PageView): readonly 
     formatTime(each.created_at, view.zone),
     each.status,
     shortReason(each.reason_code),
-    each.source,
+    workerOf(reportOf(each)) ?? each.source,
     shownSummary(each.reason_summary),
   ]);
   const columns = ["TIME", "STATUS", "REASON", "BY", "SUMMARY"].map((title) => ({ title }));

@@ -6,9 +6,9 @@ import {
   attentionBySource,
   exceededLimits,
   runnerBySource,
-  type SourceMetrics,
 } from "../../app/status/metrics.ts";
 import { prometheus } from "../../app/status/prometheus.ts";
+import type { SourceMetrics } from "../../app/status/source_metrics.ts";
 import type { StatusReport, SourceStatus } from "../../app/status/status.ts";
 import { shownDestination } from "../../core/destination.ts";
 import { OutboxError } from "../../core/errors.ts";

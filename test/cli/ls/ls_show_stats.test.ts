@@ -3,7 +3,9 @@ import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { createOutbox } from "../../../src/index.ts";
 import { ID, TestHome } from "../../support/home.ts";
+import { inProcess } from "../../support/in_process.ts";
 import { sh, until, WAITS, Workstation } from "../../support/workstation.ts";
 
 async function filled(place: TestHome, count: number): Promise<void> {
@@ -415,4 +417,21 @@ test("ls has every column if the table fits", async () => {
     }),
   );
   expect(heads).toEqual([true, true, true, false]);
+});
+
+test("on a terminal, show names the worker of each attempt, if any has a name", async () => {
+  using place = new TestHome();
+  await place.runInProcess(["enqueue", "--kind", "k", "--to", "d"], { stdout: ID });
+  using db = new Database(place.database);
+  const fails = { k: () => Promise.reject(new Error("down")) };
+  const terminal = { columns: 80, rows: 40, stdout: true };
+  const screenAfter = async (name?: string): Promise<string> => {
+    await createOutbox(db).retry(1);
+    await createOutbox(db).drain(fails, { name, on_event() {} });
+    return (await inProcess(["show", "1"], { cwd: place.home, env: place.env(), terminal })).stdout;
+  };
+  expect(await screenAfter()).toMatch(/RESULT +OUTPUT\n/);
+  expect(await screenAfter("billing")).toMatch(
+    /WORKER +OUTPUT\n.*failed +- .*\n.*failed +billing /,
+  );
 });

@@ -1,5 +1,6 @@
 import { describe, expect, test } from "bun:test";
-import { byShownName, exceededLimits } from "../../../../src/app/status/metrics.ts";
+import { exceededLimits } from "../../../../src/app/status/metrics.ts";
+import { byShownName } from "../../../../src/app/status/source_metrics.ts";
 import type { Metrics } from "../../../../src/store/view.ts";
 
 const EMPTY: Metrics = {

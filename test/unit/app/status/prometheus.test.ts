@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import type { SourceMetrics } from "../../../../src/app/status/metrics.ts";
+import type { SourceMetrics } from "../../../../src/app/status/source_metrics.ts";
 import { prometheus } from "../../../../src/app/status/prometheus.ts";
 import type { Metrics } from "../../../../src/store/view.ts";
 

@@ -1,0 +1,86 @@
+/** Gives a program the Prometheus page of its database. */
+import { whenUnlocked } from "../app/operator/operations.ts";
+import { prometheus } from "../app/status/prometheus.ts";
+import { isRunnerActive, metricsIn, SCRAPE_TIMEOUT_MS } from "../app/status/source_metrics.ts";
+import { uptimeOf } from "../core/clock.ts";
+import { formatDuration } from "../core/duration.ts";
+import { isConnectionUrl } from "../core/text.ts";
+import { delivererOf } from "../diagnostics/deliverer.ts";
+import { hostClock, parseHolder, standingOf } from "../platform/host.ts";
+import { setTimer } from "../platform/timers.ts";
+import type { Store } from "../store/store.ts";
+import type { Admin } from "./api.ts";
+import { bad, hasMethods, nameOf } from "./arguments.ts";
+import { type Backend, onDemand } from "./backend.ts";
+import { warn, withHint } from "./log.ts";
+
+/** @internal A second copy of the package has the same symbol. */
+export const SCRAPE: unique symbol = Symbol.for("outbox.metrics");
+
+/** @internal */
+export interface Scrapes {
+  [SCRAPE](): Promise<string>;
+}
+
+/**
+ * Returns the metrics of the whole database in the Prometheus text format. If it cannot read them
+ * within three seconds, the text has only `outbox_source_up`, which is then 0.
+ * @throws OutboxError `data` unless `outbox` is the result of `createOutbox`
+ * @example response.end(await prometheusMetrics(outbox))
+ */
+export async function prometheusMetrics(outbox: Admin): Promise<string> {
+  if (!hasMethods<Scrapes>(outbox, SCRAPE))
+    throw bad(`prometheusMetrics() takes the result of createOutbox(), not ${nameOf(outbox)}`);
+  return outbox[SCRAPE]();
+}
+
+/** The CLI's name for a single database. */
+const SOURCE = "default";
+
+/**
+ * Calls share one read until it has ended, even if it is late, so a database that hangs gets only
+ * one connection. That is not the one of `list`, where a long search would look like an outage.
+ * @internal
+ */
+export function createScraper(backend: Backend): () => Promise<string> {
+  const use = onDemand(() => backend.open("metrics"));
+  const read = (signal: AbortSignal): Promise<string> =>
+    isConnectionUrl(backend.path)
+      ? use(pageOf)
+      : whenUnlocked({ clock: hostClock, signal }, () => use(pageOf));
+  let page: Promise<string> | null = null;
+  let isDown = false;
+
+  const down = (why: unknown): string => {
+    if (!isDown) warn(`cannot read the metrics, so outbox_source_up is 0: ${withHint(why)}`);
+    isDown = true;
+    return prometheus([], [{ source: SOURCE }]);
+  };
+
+  const scrape = async (answer: (text: string) => void): Promise<void> => {
+    const late = new AbortController();
+    const cancelTimer = setTimer(() => {
+      late.abort();
+      answer(down(`the database has not answered within ${formatDuration(SCRAPE_TIMEOUT_MS)}`));
+    }, SCRAPE_TIMEOUT_MS);
+    try {
+      answer(await read(late.signal));
+      isDown &&= late.signal.aborted;
+    } catch (error) {
+      answer(down(error));
+    } finally {
+      cancelTimer();
+      page = null;
+    }
+  };
+  return () => (page ??= new Promise((resolve) => void scrape(resolve)));
+}
+
+async function pageOf(store: Store): Promise<string> {
+  const metrics = await metricsIn(store, { name: SOURCE, path: store.path });
+  const runners = await store.runners();
+  const processes = { standingOf, parseHolder, uptime: uptimeOf(hostClock) };
+  const isActive = isRunnerActive(runners, delivererOf(runners, await store.now(), processes));
+  // Only a program with the settings can judge whether a problem needs attention.
+  return prometheus([metrics], [], new Map(), new Map([[SOURCE, isActive]]));
+}

@@ -1,0 +1,64 @@
+/** `workerHealth` and `prometheusMetrics`. This runs on Node too. */
+import { describe, expect, test } from "bun:test";
+import { forTenant, prometheusMetrics, workerHealth } from "../../src/index.ts";
+import { ignore } from "../fixtures/customers.ts";
+import { application, ENGINES, errorOf, until } from "../fixtures/library.ts";
+import { latch } from "../fixtures/output.ts";
+
+const namesIn = (page: string) => page.match(/(?<=^# TYPE )\S+/gm);
+
+describe.each([...ENGINES])("%s", (engine) => {
+  test("a worker is healthy from its first answer until its stop, whatever a handler does", async () => {
+    await using app = await application(engine);
+    const outbox = app.outbox();
+    const [started, released] = [latch(), latch()];
+    const handlers = {
+      fails: () => Promise.reject(new Error("down")),
+      slow: () => (started.open(), released.opened),
+    };
+    await outbox.enqueue(app.db, "fails", {}, { max_attempts: 1 });
+    await outbox.enqueue(app.db, "slow", {});
+    const worker = outbox.work(handlers, { on_event: ignore });
+    expect(await workerHealth(worker)).toEqual({ ok: false, reason: "starting" });
+    await started.opened;
+    await until(async () => (await outbox.stats()).status.dead_letter === 1);
+    expect(await workerHealth(worker)).toEqual({ ok: true, reason: null });
+    const stopped = worker.stop();
+    expect(await workerHealth(worker)).toEqual({ ok: false, reason: "stopped" });
+    released.open();
+    await stopped;
+    expect(await workerHealth(worker)).toEqual({ ok: false, reason: "stopped" });
+  });
+
+  test("the metrics are those of the CLI, and say whether a worker is active", async () => {
+    await using app = await application(engine);
+    const outbox = app.outbox();
+    const kind = 'a"b\\';
+    await outbox.enqueue(app.db, kind, {});
+    await outbox.enqueue(app.db, "unserved", {});
+    const worker = outbox.work({ [kind]: ignore });
+    await until(async () => (await outbox.stats()).depth === 1);
+    expect(await prometheusMetrics(outbox)).toContain('outbox_runner_active{source="default"} 1\n');
+    await worker.stop();
+    const page = await prometheusMetrics(outbox);
+    expect(page).toContain('outbox_source_up{source="default"} 1\n');
+    expect(page).toContain('outbox_runner_active{source="default"} 0\n');
+    expect(page).toContain('{source="default",kind="a\\"b\\\\",result="transport_ok"} 1\n');
+    expect(page).toMatch(/^outbox_oldest_due_seconds\{source="default"\} [\d.e-]+$/m);
+    const names = namesIn((await app.cli("status", "--prometheus", "-")).stdout);
+    expect(namesIn(page)).toEqual(names.filter((name) => name !== "outbox_needs_attention"));
+  });
+});
+
+test("both refuse what they cannot judge", async () => {
+  await using app = await application("memory");
+  const outbox = app.outbox();
+  for (const other of [undefined, { stats: () => outbox.stats() }, forTenant(outbox, "acme")])
+    expect(await errorOf(() => prometheusMetrics(other as never))).toContain(
+      "prometheusMetrics() takes the result of createOutbox()",
+    );
+  for (const other of [undefined, outbox, { done: Promise.resolve(), stop() {} }])
+    expect(await errorOf(() => workerHealth(other as never))).toContain(
+      "workerHealth() takes the result of outbox.work()",
+    );
+});

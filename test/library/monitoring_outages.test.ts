@@ -1,0 +1,120 @@
+/** `workerHealth` and `prometheusMetrics` while the database fails. This runs on Node too. */
+import { once } from "node:events";
+import { type AddressInfo, connect, createServer, type Socket } from "node:net";
+import { describe, expect, test } from "bun:test";
+import { createOutbox, prometheusMetrics, workerHealth } from "../../src/index.ts";
+import { ignore } from "../fixtures/customers.ts";
+import { application, ENGINES, until } from "../fixtures/library.ts";
+import { output } from "../fixtures/output.ts";
+
+const samplesIn = (page: string) => page.match(/^outbox.*/gm);
+const UP = 'outbox_source_up{source="default"} 1';
+const DOWN = ['outbox_source_up{source="default"} 0'];
+
+/** A way to the test's server, which can fall silent. */
+async function relayTo(pool) {
+  const { host, port } = pool.options;
+  const sockets: Socket[] = [];
+  const state = { isSilent: false, connections: 0 };
+  const server = createServer((near) => {
+    state.connections += 1;
+    const far = connect(port, host);
+    for (const [from, to] of [
+      [near, far],
+      [far, near],
+    ]) {
+      sockets.push(from);
+      from.on("data", (data) => state.isSilent || to.write(data));
+      from.on("error", ignore).on("close", () => to.destroy());
+    }
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  return Object.assign(state, {
+    address: { host: "127.0.0.1", port: (server.address() as AddressInfo).port },
+    [Symbol.dispose]() {
+      server.close();
+      for (const socket of sockets) socket.destroy();
+    },
+  });
+}
+
+test("a silent server makes a worker unhealthy and the metrics absent, until it answers", async () => {
+  await using app = await application("postgres");
+  using seen = output();
+  using relay = await relayTo(app.pool({}));
+  await using pool = app.pool(relay.address);
+  const outbox = createOutbox(pool, { schema: app.schema });
+  const worker = outbox.work({ mail() {} }, { on_event: ignore });
+  await until(async () => (await workerHealth(worker)).ok);
+  relay.isSilent = true;
+  for (const _ of [1, 2]) expect(samplesIn(await prometheusMetrics(outbox))).toEqual(DOWN);
+  expect(seen.warnings).toEqual([expect.stringContaining("cannot read the metrics")]);
+  await until(async () => !(await workerHealth(worker)).ok);
+  expect(await workerHealth(worker)).toEqual({ ok: false, reason: "database unreachable" });
+  relay.isSilent = false;
+  await until(async () => (await workerHealth(worker)).ok);
+  await until(async () => (await prometheusMetrics(outbox)).includes(UP));
+  await worker.stop();
+});
+
+test("scrapes of a locked database share one connection, and leave the pool alone", async () => {
+  await using app = await application("postgres");
+  using _ = output();
+  using relay = await relayTo(app.pool({}));
+  await using pool = app.pool(relay.address);
+  const outbox = createOutbox(pool, { schema: app.schema });
+  await app.sql(`BEGIN; LOCK ${app.schema}.dispatch_outbox`);
+  const pages = await Promise.all(Array.from({ length: 50 }, () => prometheusMetrics(outbox)));
+  await app.sql("ROLLBACK");
+  expect(pages.map(samplesIn)).toEqual(pages.map(() => DOWN));
+  expect([relay.connections, pool.totalCount]).toEqual([1, 0]);
+  await until(async () => (await prometheusMetrics(outbox)).includes(UP));
+});
+
+test.each(["sqlite", "memory"] as const)(
+  "%s: a scrape waits for a lock, but not for long",
+  async (engine) => {
+    await using app = await application(engine);
+    using _ = output();
+    const outbox = app.outbox();
+    await app.sql("PRAGMA journal_mode = DELETE");
+    await app.sql("BEGIN EXCLUSIVE");
+    const waiting = prometheusMetrics(outbox);
+    await new Promise((resolve) => void setTimeout(resolve, 20));
+    await app.sql("COMMIT");
+    expect(await waiting).toContain(UP);
+    await app.sql("BEGIN EXCLUSIVE");
+    expect(samplesIn(await prometheusMetrics(outbox))).toEqual(DOWN);
+    await app.sql("COMMIT");
+    await until(async () => (await prometheusMetrics(outbox)).includes(UP));
+  },
+);
+
+describe.each([...ENGINES])("%s", (engine) => {
+  test("without the tables, neither reports that all is well, and nothing is installed", async () => {
+    await using app = await application(engine);
+    using seen = output();
+    const db =
+      engine === "postgres"
+        ? app.db
+        : new app.db.constructor(`${app.db.filename ?? app.db.name}.empty`);
+    const outbox = createOutbox(db, engine === "postgres" ? { schema: "missing" } : {});
+    for (const _ of [1, 2]) expect(samplesIn(await prometheusMetrics(outbox))).toEqual(DOWN);
+    expect(seen.warnings).toEqual([expect.stringMatching(/cannot read the metrics.*install/)]);
+    const worker = outbox.work({ mail() {} }, { on_event: ignore });
+    await until(async () => (await workerHealth(worker)).reason !== "starting");
+    expect((await workerHealth(worker)).ok).toBe(false);
+    await worker.stop().catch(ignore);
+    if (engine === "sqlite") db.close();
+  });
+
+  test("a worker that has ended with an error is stopped", async () => {
+    await using app = await application(engine);
+    using _ = output();
+    const body = { "~standard": { validate: async () => ({ issues: [{ message: "no" }] }) } };
+    const schedules = { daily: { kind: "mail", every: "1d" } };
+    const worker = app.outbox({ mail: { body } }).work({ mail() {} }, { schedules });
+    await worker.done.catch(ignore);
+    expect(await workerHealth(worker)).toEqual({ ok: false, reason: "stopped" });
+  });
+});

@@ -1,0 +1,114 @@
+/** `RetryAfter` with `pause`. This runs on Node too. */
+import { describe, expect, test } from "bun:test";
+import { attempts, circuits, deliver, enqueue, type Kinds, RetryAfter } from "../../src/index.ts";
+import { batch, ignore } from "../fixtures/customers.ts";
+import { application, ENGINES, errorOf, secondCopy, until } from "../fixtures/library.ts";
+import { latch } from "../fixtures/output.ts";
+
+const quiet = { on_event: ignore, concurrency: 1 };
+/** A pause that reaches the end of a backoff would use an attempt. */
+const KINDS: Kinds = { mail: { backoff: { base: "1d" } }, sms: {} };
+const limited = () => Promise.reject(new RetryAfter("1m", { pause: true }));
+
+describe.each([...ENGINES])("%s", (engine) => {
+  test("it pauses every kind of the destination for all workers, until resume", async () => {
+    await using app = await application(engine);
+    const outbox = app.outbox(KINDS);
+    await outbox.enqueueMany(app.db, batch("mail", 20, "provider"));
+    const circuit = { failures: 1 };
+    const counts = await outbox.drain({ mail: limited }, { ...quiet, circuit });
+    expect(counts.attempted).toBe(1);
+    expect((await outbox.list()).map(({ attempt }) => attempt)).toEqual(Array(20).fill(0));
+    expect(await circuits(outbox)).toEqual([]);
+    expect(attempts(await outbox.get(1))).toMatchObject([{ error: "retry requested after 1m" }]);
+    expect((await app.cli("show", "1")).stdout).toContain("attempt 1: failed after");
+
+    await outbox.enqueueMany(app.db, [...batch("sms", 1, "provider"), ...batch("sms", 1, "other")]);
+    const handlers = { mail() {}, sms() {} };
+    expect(await app.outbox().drain(handlers)).toMatchObject({ attempted: 1, delivered: 1 });
+    await outbox.resume({ deliver_to: "provider" });
+    expect(await outbox.drain(handlers)).toMatchObject({ delivered: 20 });
+  });
+
+  test.each(["1s", "0s"])("after a pause of %s, every message is delivered", async (wait) => {
+    await using app = await application(engine);
+    const outbox = app.outbox<Kinds>({ mail: { ...KINDS.mail, max_attempts: 1 } });
+    await outbox.enqueueMany(app.db, batch("mail", 20, "provider"));
+    const { RetryAfter: Other } = await secondCopy();
+    let calls = 0;
+    const mail = () =>
+      (calls += 1) === 1 && Promise.reject(new Other(wait, "429", { pause: true }));
+    const worker = outbox.work({ mail }, { ...quiet, prefetch: 4 });
+    await until(async () => (await outbox.stats()).depth === 0);
+    expect(await worker.stop()).toMatchObject({ delivered: 20, dead_letter: 0 });
+  });
+
+  test("without the option, only the message waits", async () => {
+    await using app = await application(engine);
+    const outbox = app.outbox(KINDS);
+    await outbox.enqueueMany(app.db, batch("mail", 3, "provider"));
+    const mail = () => Promise.reject(new RetryAfter("1m", { pause: false }));
+    expect(await outbox.drain({ mail }, quiet)).toMatchObject({ retried: 3 });
+  });
+
+  test("skip_waits ignores the pause, and still ends", async () => {
+    await using app = await application(engine);
+    const outbox = app.outbox<Kinds>({ mail: { max_attempts: 2 } });
+    await outbox.enqueueMany(app.db, batch("mail", 3, "provider"));
+    const counts = await outbox.drain({ mail: limited }, { ...quiet, skip_waits: true });
+    expect(counts).toMatchObject({ dead_letter: 3 });
+  });
+
+  test("a stop with refund keeps the pause", async () => {
+    await using app = await application(engine);
+    const outbox = app.outbox(KINDS);
+    await outbox.enqueueMany(app.db, batch("mail", 2, "provider"));
+    const started = latch();
+    const mail = ({ signal }) =>
+      new Promise((resolve) => (signal.addEventListener("abort", resolve), started.open())).then(
+        limited,
+      );
+    const worker = outbox.work({ mail }, quiet);
+    await started.opened;
+    await worker.stop({ grace: "0s", refund: true });
+    expect(await outbox.get(1)).toMatchObject({ attempt: 0 });
+    expect(await outbox.drain({ mail() {} })).toMatchObject({ attempted: 0 });
+  });
+});
+
+test("the handler of deliver pauses the destination too, and a success ends that", async () => {
+  await using app = await application("sqlite");
+  const claimed = (deliver_to) => enqueue(app.db, { kind: "mail", deliver_to }, { claim: true });
+  const delivery = await deliver(app.db, claimed("provider").claim, limited);
+  expect(delivery).toMatchObject({ outcome: "failed", status: "pending" });
+  expect(claimed("provider").refusal).toBe("rate limited");
+
+  const brief = () => Promise.reject(new RetryAfter("1s", { pause: true }));
+  const { claim, id } = claimed("brief");
+  await deliver(app.db, claim, brief);
+  await app.outbox().cancel(id);
+  await until(async () => {
+    const probe = claimed("brief");
+    if (probe.claim === null) await app.outbox().cancel(probe.id);
+    else await deliver(app.db, probe.claim, ignore);
+    return probe.claim !== null;
+  });
+  const options = { claim: true, per_destination: 2 } as const;
+  const both = [1, 2].map(() => enqueue(app.db, { kind: "mail", deliver_to: "brief" }, options));
+  expect(both.map(({ refusal }) => refusal)).toEqual([null, null]);
+});
+
+test("the options may follow the wait or the message", () => {
+  const cause = new Error("429");
+  expect(new RetryAfter("1m", { pause: true, cause })).toMatchObject({ pause: true, cause });
+  const named = new RetryAfter("1m", "slow down", { pause: true, cause });
+  expect([named.message, named.pause, named.cause]).toEqual(["slow down", true, cause]);
+  expect(new RetryAfter("1m", cause as never).message).toBe("Error: 429");
+});
+
+test.each([
+  [{ pause: "yes" }, "pause of RetryAfter must be a boolean"],
+  [{ paused: true }, 'unknown key "paused" in the options of RetryAfter'],
+])("the options %j are refused", async (options, problem) => {
+  expect(await errorOf(() => new RetryAfter("1m", options as never))).toContain(problem);
+});

@@ -1,0 +1,13 @@
+import type { Worker } from "./api.js";
+export interface WorkerHealth {
+    readonly ok: boolean;
+    /** Null if the worker is healthy. It quotes no error, so anybody may see it. */
+    readonly reason: "starting" | "database unreachable" | "stalled" | "stopped" | null;
+}
+/**
+ * Returns whether the worker is running and reaches its database. A failing handler does not affect
+ * the result. It makes no query, so it answers at once.
+ * @throws OutboxError `data` unless `worker` is the result of `outbox.work`
+ * @example response.statusCode = (await workerHealth(worker)).ok ? 200 : 503
+ */
+export declare function workerHealth(worker: Worker): Promise<WorkerHealth>;

@@ -10,6 +10,7 @@ import { Database } from "bun:sqlite";
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { existsSync, mkdirSync, readFileSync, statSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
+import { version } from "../package.json" with { type: "json" };
 import { COMMANDS } from "./fixtures/cli/commands.ts";
 import { hostClock } from "../src/platform/host.ts";
 import { install } from "../src/index.ts";
@@ -575,6 +576,18 @@ test("a guide with a whole settings file says how to keep the reader's own", () 
 test("the benchmark results and limits name no older release", () => {
   for (const page of ["docs/reference/performance.md", "docs/reference/limits.md"])
     expect(textOf(page)).not.toMatch(/(?:outbox|relative to|than|since|before) 0\.\d\.0/);
+});
+
+test("only the pages on upgrades and design name an older release", () => {
+  // The benchmark results name the versions of peers, and have the test above.
+  const exempt = /^docs\/(?:internals\/|upgrading|reference\/(?:migrations|performance))/;
+  const isOlder = (name: string): boolean => Bun.semver.order(name, version) < 0;
+  const named = PAGES.filter((page) => !exempt.test(page)).flatMap((page) =>
+    (textOf(page).match(/(?<![\d.])0\.\d\.0(?!\.?\d)/g) ?? [])
+      .filter(isOlder)
+      .map((name) => `${page}: ${name}`),
+  );
+  expect(named).toEqual([]);
 });
 
 test.each([...PAGES, "ARCHITECTURE.md"])(

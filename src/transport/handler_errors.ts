@@ -29,8 +29,8 @@ export class RetryAfter extends Error {
   constructor(when: string | Date, message?: string, options?: RetryAfterOptions);
   constructor(when: string | Date, second?: string | RetryAfterOptions, third?: RetryAfterOptions) {
     const delayMs = msUntil(when, "RetryAfter");
-    const [message, options] = isOptions(second) ? [undefined, checked(second)] : [second, third];
-    super(message ?? `retry requested after ${formatDuration(delayMs)}`, options);
+    const [message, options] = isOptions(second) ? [undefined, second] : [second, third];
+    super(message ?? defaultMessage(delayMs, options), options);
     this.delay_ms = delayMs;
     const pause: unknown = options?.pause ?? false;
     if (typeof pause !== "boolean")
@@ -39,16 +39,20 @@ export class RetryAfter extends Error {
   }
 }
 
-/** JavaScript may pass an error as the message. */
+/** JavaScript may pass an error as the message, or another object that has a text of its own. */
 function isOptions(value: unknown): value is RetryAfterOptions {
-  return Object.prototype.toString.call(value) === "[object Object]" && !(value instanceof Error);
+  if (typeof value !== "object" || value === null) return false;
+  // Compared by its result, because a test runner's objects may come from another realm.
+  const { toString } = value as { toString?: unknown };
+  return typeof toString !== "function" || toString.call(value) === "[object Object]";
 }
 
-function checked(options: RetryAfterOptions): RetryAfterOptions {
-  const unknown = Object.keys(options).find((key) => key !== "pause" && key !== "cause");
-  if (unknown === undefined) return options;
-  const problem = `unknown key "${unknown}" in the options of RetryAfter`;
-  throw new OutboxError("data", problem, "valid keys: pause, cause");
+/** A program may pass a parsed response as the message, so an unknown key must not throw. */
+function defaultMessage(delayMs: number, options: RetryAfterOptions | undefined): string {
+  const key = Object.keys(options ?? {}).find((each) => each !== "pause" && each !== "cause");
+  const note =
+    key === undefined ? "" : ` (ignored the unknown option "${key}"; valid: pause, cause)`;
+  return `retry requested after ${formatDuration(delayMs)}${note}`;
 }
 
 /**

@@ -106,9 +106,18 @@ test("the options may follow the wait or the message", () => {
   expect(new RetryAfter("1m", cause as never).message).toBe("Error: 429");
 });
 
-test.each([
-  [{ pause: "yes" }, "pause of RetryAfter must be a boolean"],
-  [{ paused: true }, 'unknown key "paused" in the options of RetryAfter'],
-])("the options %j are refused", async (options, problem) => {
-  expect(await errorOf(() => new RetryAfter("1m", options as never))).toContain(problem);
+test("a pause that is not a boolean is refused", async () => {
+  expect(await errorOf(() => new RetryAfter("1m", { pause: "yes" } as never))).toContain(
+    "pause of RetryAfter must be a boolean",
+  );
+});
+
+test("any other object in place of the message keeps the wait, and its first key is named", () => {
+  for (const key of ["paused", "error"])
+    expect(new RetryAfter("1m", { [key]: true } as never)).toMatchObject({
+      delay_ms: 60_000,
+      message: `retry requested after 1m (ignored the unknown option "${key}"; valid: pause, cause)`,
+    });
+  const described = { toString: () => "slow down" };
+  expect(new RetryAfter("1m", described as never).message).toBe("slow down");
 });

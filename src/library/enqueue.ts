@@ -7,7 +7,7 @@ import type { EnqueueOptions, Kinds } from "./api.ts";
 import { bad, nameOf } from "./arguments.ts";
 import type { Joined } from "./backend.ts";
 import { warnOfDates } from "./dates.ts";
-import { kindOf, limitOf, validateBody } from "./kinds.ts";
+import { isTyped, kindOf, limitOf, validateBody } from "./kinds.ts";
 import { warnOfMistakes } from "./mistakes.ts";
 import { object, withoutDates } from "./options.ts";
 import { requestOf, withDefaultExpiry } from "./request.ts";
@@ -74,7 +74,7 @@ function check(
 ): CheckedRequest | Promise<CheckedRequest> {
   const { kind, body } = message;
   const declared = kindOf(kinds, kind);
-  const schema = declared.body;
+  const schema = isTyped(declared) ? undefined : declared.body;
   const given = requestOf({
     ...withoutDates(message),
     body,

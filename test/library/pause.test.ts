@@ -114,7 +114,7 @@ test("a pause that is not a boolean is refused", async () => {
 
 test("any other object in place of the message keeps the wait, and its first key is named", () => {
   for (const key of ["paused", "error"])
-    expect(new RetryAfter("1m", { [key]: true } as never)).toMatchObject({
+    expect(new RetryAfter("1m", { [key]: true })).toMatchObject({
       delay_ms: 60_000,
       message: `retry requested after 1m (ignored the unknown option "${key}"; valid: pause, cause)`,
     });

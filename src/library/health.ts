@@ -1,5 +1,6 @@
 /** Tells a program whether its worker is healthy, by the rules of `/healthz`. */
 import type { HealthMonitor } from "../app/delivery/health.ts";
+import { hostClock } from "../platform/host.ts";
 import type { Worker } from "./api.ts";
 import { bad, hasMethods, nameOf } from "./arguments.ts";
 
@@ -26,7 +27,10 @@ export interface ChecksHealth {
 export async function workerHealth(worker: Worker): Promise<WorkerHealth> {
   if (!hasMethods<ChecksHealth>(worker, CHECK_HEALTH))
     throw bad(`workerHealth() takes the result of outbox.work(), not ${nameOf(worker)}`);
-  return worker[CHECK_HEALTH]();
+  const health = worker[CHECK_HEALTH]();
+  // The worker gets a turn, or a loop that waits for it to be healthy would keep it from starting.
+  await hostClock.sleep(0);
+  return health;
 }
 
 /** @internal */

@@ -24,7 +24,7 @@ export interface Scrapes {
 
 /**
  * Returns the metrics of the whole database in the Prometheus text format. If it cannot read them
- * within three seconds, the text has only `outbox_source_up`, which is then 0.
+ * within eight seconds, the text has only `outbox_source_up`, which is then 0.
  * @throws OutboxError `data` unless `outbox` is the result of `createOutbox`
  * @example response.end(await prometheusMetrics(outbox))
  */
@@ -33,6 +33,12 @@ export async function prometheusMetrics(outbox: Admin): Promise<string> {
     throw bad(`prometheusMetrics() takes the result of createOutbox(), not ${nameOf(outbox)}`);
   return outbox[SCRAPE]();
 }
+
+/**
+ * A read takes some 15 round trips, which busy handlers or a distant server make slow. A login or a
+ * lock has a shorter limit of its own. Prometheus gives up after ten seconds by default.
+ */
+const LONGEST_READ_MS = 8_000;
 
 /** The CLI's name for a single database. */
 const SOURCE = "default";
@@ -44,10 +50,11 @@ const SOURCE = "default";
  */
 export function createScraper(backend: Backend): () => Promise<string> {
   const use = onDemand(() => backend.open("metrics"));
+  const isServer = isConnectionUrl(backend.path);
   const read = (signal: AbortSignal): Promise<string> =>
-    isConnectionUrl(backend.path)
-      ? use(pageOf)
-      : whenUnlocked({ clock: hostClock, signal }, () => use(pageOf));
+    isServer ? use(pageOf) : whenUnlocked({ clock: hostClock, signal }, () => use(pageOf));
+  // A file can only be late because of a lock.
+  const limitMs = isServer ? LONGEST_READ_MS : SCRAPE_TIMEOUT_MS;
   let page: Promise<string> | null = null;
   let isDown = false;
 
@@ -61,8 +68,8 @@ export function createScraper(backend: Backend): () => Promise<string> {
     const late = new AbortController();
     const cancelTimer = setTimer(() => {
       late.abort();
-      answer(down(`the database has not answered within ${formatDuration(SCRAPE_TIMEOUT_MS)}`));
-    }, SCRAPE_TIMEOUT_MS);
+      answer(down(`reading the database took more than ${formatDuration(limitMs)}`));
+    }, limitMs);
     try {
       answer(await read(late.signal));
       isDown &&= late.signal.aborted;

@@ -22,7 +22,7 @@ export interface RetryAfterOptions {
 export class RetryAfter extends Error {
   override readonly name: string = "RetryAfter";
   readonly delay_ms: number;
-  declare readonly pause?: true;
+  declare readonly pause?: boolean;
 
   /** @param when a duration such as `"30s"`, or a time; zero or the past means normal backoff */
   constructor(when: string | Date, options: RetryAfterOptions);

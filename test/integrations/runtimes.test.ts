@@ -23,6 +23,17 @@ test.each([...BUN_VERSIONS])("Bun %s binds names and counts changes", async (ver
     expect(await tour(bunPath(version), mode)).toStartWith(RESULT);
 });
 
+test.each([...BUN_VERSIONS])("Bun %s finds the same duplicates in a batch", async (version) => {
+  const [batch, single] = JSON.parse(await run([bunPath(version), "../fixtures/batch_keys.ts"]));
+  expect([batch, single]).toEqual([single, expect.stringMatching(/(?:,duplicate){6}$/)]);
+});
+
+test.each([...BUN_VERSIONS])("on Bun %s, backlogs leave no files open", async (version) => {
+  using dir = scratch();
+  const script = "../fixtures/watch_descriptors.ts";
+  expect(Number(await run([bunPath(version), script, dir.file("")]))).toBeLessThan(5);
+});
+
 test("SQLite 3.42 applies retention without octet_length", async () => {
   expect(await tour(process.execPath, sqlitePath("3.42.0"))).toStartWith(RESULT);
 });

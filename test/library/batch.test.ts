@@ -74,7 +74,7 @@ const anyMessage = fc
       kind: name,
       body: fc.record({
         text: fc.string({ unit: "grapheme" }),
-        padding: fc.constantFrom(0, 0, 0, 0, 3_700, 70_000).map((size) => "€".repeat(size)),
+        padding: fc.constantFrom(0, 0, 0, 0, 3_700, 4_090, 70_000).map((size) => "€".repeat(size)),
       }),
       deliver_to: rarely(name),
       ordering_key: rarely(name),

@@ -62,3 +62,14 @@ test("both refuse what they cannot judge", async () => {
       "workerHealth() takes the result of outbox.work()",
     );
 });
+
+test("a loop that polls the health lets the worker start", async () => {
+  await using app = await application("postgres");
+  const worker = app.outbox().work({ mail() {} });
+  let hasYielded = false;
+  setImmediate(() => (hasYielded = true));
+  await workerHealth(worker);
+  expect(hasYielded).toBe(true);
+  while (!(await workerHealth(worker)).ok);
+  await worker.stop();
+});

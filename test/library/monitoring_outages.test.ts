@@ -11,11 +11,11 @@ const samplesIn = (page: string) => page.match(/^outbox.*/gm);
 const UP = 'outbox_source_up{source="default"} 1';
 const DOWN = ['outbox_source_up{source="default"} 0'];
 
-/** A way to the test's server, which can fall silent. */
+/** A way to the test's server, which can be slow or fall silent. */
 async function relayTo(pool) {
   const { host, port } = pool.options;
   const sockets: Socket[] = [];
-  const state = { isSilent: false, connections: 0 };
+  const state = { isSilent: false, delayMs: 0, connections: 0 };
   const server = createServer((near) => {
     state.connections += 1;
     const far = connect(port, host);
@@ -24,7 +24,7 @@ async function relayTo(pool) {
       [far, near],
     ]) {
       sockets.push(from);
-      from.on("data", (data) => state.isSilent || to.write(data));
+      from.on("data", (data) => state.isSilent || setTimeout(() => to.write(data), state.delayMs));
       from.on("error", ignore).on("close", () => to.destroy());
     }
   });
@@ -57,7 +57,21 @@ test("a silent server makes a worker unhealthy and the metrics absent, until it 
   await worker.stop();
 });
 
-test("scrapes of a locked database share one connection, and leave the pool alone", async () => {
+test("a server that needs 300 ms for each answer is up", async () => {
+  await using app = await application("postgres");
+  using _ = output();
+  using relay = await relayTo(app.pool({}));
+  await using pool = app.pool(relay.address);
+  const outbox = createOutbox(pool, { schema: app.schema });
+  relay.delayMs = 150;
+  let page = "";
+  // A busy machine may need another try.
+  for (let tries = 0; tries < 4 && !page.includes(UP); tries += 1)
+    page = await prometheusMetrics(outbox);
+  expect(page).toContain(UP);
+});
+
+test("scrapes of a locked database share one read, and leave the pool alone", async () => {
   await using app = await application("postgres");
   using _ = output();
   using relay = await relayTo(app.pool({}));
@@ -67,7 +81,9 @@ test("scrapes of a locked database share one connection, and leave the pool alon
   const pages = await Promise.all(Array.from({ length: 50 }, () => prometheusMetrics(outbox)));
   await app.sql("ROLLBACK");
   expect(pages.map(samplesIn)).toEqual(pages.map(() => DOWN));
-  expect([relay.connections, pool.totalCount]).toEqual([1, 0]);
+  // After a timeout, a second connection asks whether a standby is missing.
+  expect(relay.connections).toBeLessThanOrEqual(2);
+  expect(pool.totalCount).toBe(0);
   await until(async () => (await prometheusMetrics(outbox)).includes(UP));
 });
 

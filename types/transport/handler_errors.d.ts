@@ -14,7 +14,7 @@ export interface RetryAfterOptions {
 export declare class RetryAfter extends Error {
     readonly name: string;
     readonly delay_ms: number;
-    readonly pause?: true;
+    readonly pause?: boolean;
     /** @param when a duration such as `"30s"`, or a time; zero or the past means normal backoff */
     constructor(when: string | Date, options: RetryAfterOptions);
     constructor(when: string | Date, message?: string, options?: RetryAfterOptions);

@@ -45,12 +45,13 @@ export async function metricsIn(
   store: Store,
   { name, path }: { readonly name: string; readonly path: string },
 ): Promise<SourceMetrics> {
+  const metrics = await store.metrics();
   return {
     source: name,
     path,
-    metrics: await store.metrics(),
+    metrics,
     lagByKind: byKind(await store.lagCounters()),
-    circuits: byShownName(await store.circuits(MOST_CIRCUITS)),
+    circuits: metrics.open_circuits === 0 ? [] : byShownName(await store.circuits(MOST_CIRCUITS)),
   };
 }
 

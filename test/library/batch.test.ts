@@ -172,3 +172,18 @@ test.each([
   expect(await errorOf(() => outbox.enqueueMany(app.db, messages))).toBe(alone);
   expect(await outbox.list()).toEqual([]);
 });
+
+test("a key that a trigger takes during the batch makes a later message a duplicate", async () => {
+  await using app = await application("sqlite");
+  await app.sql(`CREATE TRIGGER copies AFTER INSERT ON dispatch_outbox WHEN NEW.kind = 'first' BEGIN
+    INSERT INTO dispatch_outbox (id, kind, deliver_to, dedup_key, payload, next_attempt_at, created_at, updated_at)
+    VALUES ('${"0".repeat(32)}', 'k', 'k', 'taken', NEW.payload, 1, 1, 1); END`);
+  const outbox = app.outbox();
+  const answers = await outbox.enqueueMany(app.db, [
+    { kind: "first", body: {} },
+    { kind: "k", body: {}, dedup_key: "taken" },
+    { kind: "k", body: {}, dedup_key: "free" },
+  ]);
+  expect(answers.map(({ outcome }) => outcome)).toEqual(["created", "duplicate", "created"]);
+  expect(await outbox.list()).toHaveLength(3);
+});

@@ -44,8 +44,8 @@ const LONGEST_READ_MS = 8_000;
 const SOURCE = "default";
 
 /**
- * Calls share one read until it has ended, even if it is late, so a database that hangs gets only
- * one connection. That is not the one of `list`, where a long search would look like an outage.
+ * Calls share one read until it has ended, even if it is late, so connections do not pile up at a
+ * database that hangs. The read has its own, or a long search of `list` would look like an outage.
  * @internal
  */
 export function createScraper(backend: Backend): () => Promise<string> {

@@ -16,6 +16,7 @@ export const COMPATIBLE: readonly string[] = [
   "1564268a",
   "1ac61d77",
   "a41a6376",
+  "aa1a355a",
 ];
 
 /** The commits that wrote SQLite schemas 5 and 6, and all later releases. */

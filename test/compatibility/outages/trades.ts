@@ -25,57 +25,6 @@ interface Trade {
 /** What was made worse on purpose. Delete an entry once its release is no longer compared. */
 export const TRADES: readonly Trade[] = [
   {
-    release: "1ac61d77",
-    days: [
-      "a brief recovery",
-      "many brief recoveries",
-      "an overloaded receiver",
-      "a partly failing receiver",
-    ],
-    measure: "failedRequests",
-    bound: (released) => released * 3,
-    reason: "Only quick probes tell a partly failing receiver from one that was back for a moment.",
-  },
-  {
-    release: "1ac61d77",
-    days: ["a brief recovery", "many brief recoveries", "an overloaded receiver"],
-    settings: ["defaults", "per_destination: 1"],
-    measure: "longestWaitS",
-    bound: (released) => released + 720,
-    reason: "A failed quick probe doubles its message's backoff, which only `catch_up` cuts short.",
-  },
-  {
-    release: "1ac61d77",
-    days: ["many brief recoveries"],
-    settings: ["a short backoff"],
-    measure: "deadLetters",
-    bound: (released) => released + 3,
-    reason: "With one slot, every due retry precedes the untried probe, after each recovery.",
-  },
-  {
-    release: "1ac61d77",
-    days: ["two hanging destinations"],
-    measure: "hangingSlots",
-    bound: () => 4,
-    reason:
-      "A long job looks like one that hangs, and must not block its destination's other kinds.",
-  },
-  {
-    release: "1ac61d77",
-    days: ["three hanging destinations"],
-    measure: "hangingSlots",
-    bound: () => 6,
-    reason:
-      "With half of the slots, three customers with long jobs miss their turns on PostgreSQL.",
-  },
-  {
-    release: "1ac61d77",
-    days: ["a mostly failing receiver"],
-    measure: "failedRequests",
-    bound: (released) => released * 6,
-    reason: "The breaker that held the bad messages back also held the healthy ones.",
-  },
-  {
     release: "a41a6376",
     days: ["a mostly failing receiver"],
     settings: ["defaults"],

@@ -5,11 +5,16 @@
  */
 import { runCommandLine } from "./cli/command_line.ts";
 import { hasTerminal } from "./cli/terminal/descriptor.ts";
-import type { Interrupts } from "./cli/terminal/io.ts";
+import type { Interrupts, RawSignals } from "./cli/terminal/io.ts";
 import { Stdio } from "./cli/terminal/stdio.ts";
-import { isHangupIgnored } from "./platform/libc.ts";
+import { ignoredAmong } from "./platform/libc.ts";
 
-const io = new Stdio(handleSignals, onContinue);
+const rawSignals: RawSignals = {
+  on: (signal, listener) => void process.on(signal, listener),
+  dieOf: (signal) => void process.removeAllListeners(signal).kill(process.pid, signal),
+};
+
+const io = new Stdio(handleSignals, rawSignals);
 // A top-level await would keep a processor core busy for ever if the promise never settled.
 void runCommandLine(process.argv.slice(2), io).then(async (code) => {
   await io.drained();
@@ -17,14 +22,10 @@ void runCommandLine(process.argv.slice(2), io).then(async (code) => {
   process.exit(code);
 });
 
-function onContinue(listener: () => void): void {
-  process.on("SIGCONT", listener);
-}
-
 function handleSignals(): Interrupts {
   const stop = new AbortController();
   const now = new AbortController();
-  const ignoresHangup = isHangupIgnored();
+  const ignoresHangup = ignoredAmong(["SIGHUP"]).length > 0;
   const hadTerminal = hasTerminal();
   let reload: (() => void) | null = null;
   for (const signal of ["SIGINT", "SIGTERM"] as const) {
@@ -41,7 +42,7 @@ function handleSignals(): Interrupts {
     now: now.signal,
     ignoresHangup,
     onReload: (listener) => void (reload = listener),
-    onContinue,
+    onContinue: (listener) => rawSignals.on("SIGCONT", listener),
     onSignal: (listener) => {
       for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const)
         if (signal !== "SIGHUP" || !ignoresHangup) process.on(signal, () => listener(signal));

@@ -55,8 +55,8 @@ async function explainIds(
   if (hint !== null) warn(io, hint);
 }
 
-/** These commands work whatever `OUTBOX_DB` says. */
-const WITHOUT_DATABASE = new Set(["help", "version", "completion"]);
+/** These commands start whatever `OUTBOX_DB` says. `exec` checks it after its job. */
+const WITHOUT_DATABASE = new Set(["help", "version", "completion", "exec"]);
 
 async function runParsed(argv: readonly string[], io: Io): Promise<number> {
   const name = commandName(argv);

@@ -104,7 +104,7 @@ export function openMachineClock(): (() => number) | null {
 }
 
 export const POLLIN = 0x1;
-const POLLOUT = 0x4;
+export const POLLOUT = 0x4;
 
 /**
  * Opens a function that tells whether a descriptor accepts bytes without blocking; null if poll is
@@ -172,18 +172,30 @@ export function tryLock(descriptor: number): boolean {
   return c.lockf(descriptor, F_TLOCK, 0) === 0;
 }
 
-const SIGHUP = 1;
+const SIGNAL_NUMBERS = {
+  SIGHUP: 1,
+  SIGINT: 2,
+  SIGQUIT: 3,
+  SIGALRM: 14,
+  SIGTERM: 15,
+  SIGUSR1: process.platform === "darwin" ? 30 : 10,
+  SIGUSR2: process.platform === "darwin" ? 31 : 12,
+};
 const SIG_IGN = 1n;
 
 /**
- * Whether this process ignores SIGHUP, as under `nohup`. Call it before a handler for SIGHUP is
- * set.
+ * Returns the signals that this process ignores, such as SIGHUP under `nohup`. Call it before
+ * handlers for them are set.
  */
-export function isHangupIgnored(): boolean {
+export function ignoredAmong<Name extends keyof typeof SIGNAL_NUMBERS>(
+  signals: readonly Name[],
+): readonly Name[] {
   const c = fromLoaded({ sigaction: { args: ["i32", "ptr", "ptr"], returns: "i32" } });
   // struct sigaction begins with the handler on every system that Bun supports.
   const answer = new BigUint64Array(32);
-  return c !== null && c.sigaction(SIGHUP, null, answer) === 0 && answer[0] === SIG_IGN;
+  return signals.filter(
+    (name) => c?.sigaction(SIGNAL_NUMBERS[name], null, answer) === 0 && answer[0] === SIG_IGN,
+  );
 }
 
 /** Ends the process at once, whatever its other threads do. Writes a line if stderr has room. */

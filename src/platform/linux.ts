@@ -207,6 +207,24 @@ export function processesWithFile(real: string): Map<number, string> | null {
 export const DESCRIPTORS = "/proc/self/fd";
 
 /**
+ * Returns the descriptors above 2 that this process was started with. Call it before opening a
+ * file. Bun marks them all as close-on-exec, so its own can only be told by what they refer to.
+ */
+export function inheritedDescriptors(): readonly number[] {
+  const open = (orNull(() => nodeFs().readdirSync(DESCRIPTORS)) ?? []).map(Number);
+  return open.filter((descriptor) => {
+    const target = descriptor > 2 ? linkIn(`${DESCRIPTORS}/${descriptor}`) : null;
+    return target !== null && !/^(?:anon_inode:|\/proc\/\d)/.test(target);
+  });
+}
+
+/** Returns the arguments of this process, with one character for each byte. */
+export function rawArguments(): readonly string[] | null {
+  const line = orNull(() => nodeFs().readFileSync("/proc/self/cmdline", "latin1"));
+  return line?.split("\0").slice(0, -1) ?? null;
+}
+
+/**
  * This flag opens a file only to refer to it, not to read or write. Node has no constant for it.
  */
 export const O_PATH = 0o10000000;

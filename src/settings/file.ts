@@ -172,8 +172,12 @@ export interface Place {
 
 /** Returns the place for a settings file in this directory. */
 export function placeOf(directory: string, home: string, env: Choice["env"]): Place {
-  const state = baseDirectory(env, "XDG_STATE_HOME", `${home}/.local/state`);
-  return { directory, home, database: `${state}/outbox/outbox.db`, env };
+  return { directory, home, database: `${stateDirectory(home, env)}/outbox.db`, env };
+}
+
+/** Returns the directory of the default database and of the state of jobs. */
+export function stateDirectory(home: string, env: Choice["env"]): string {
+  return `${baseDirectory(env, "XDG_STATE_HOME", `${home}/.local/state`)}/outbox`;
 }
 
 /**

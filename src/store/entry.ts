@@ -26,6 +26,22 @@ export type AllNew =
 
 export type KeyHolder = Pick<Dispatch, "dedup_key" | "deliver_to">;
 
+export const KEYED_COLUMNS = [
+  "dedup_key",
+  "kind",
+  "deliver_to",
+  "ordering_key",
+  "payload",
+  "status",
+  "attempt",
+  "created_at",
+  "updated_at",
+  "next_attempt_at",
+] as const;
+
+/** A message that was found by its dedup key. */
+export type KeyedMessage = Pick<Dispatch, (typeof KEYED_COLUMNS)[number]>;
+
 export type OwnMessage = Omit<Answer, "outcome" | "differs"> & KeyHolder & Pick<Dispatch, "kind">;
 
 /** An entry of the audit log about the first message, in the same commit. */
@@ -46,6 +62,10 @@ export interface Entry {
   endings(answers: readonly Answer[]): Promise<ReadonlyMap<string, Ending>>;
   /** Returns the messages that hold these dedup keys. */
   keyHolders(keys: readonly string[]): Promise<readonly KeyHolder[]>;
+  /** Like `keyHolders`, with their content and state. Null if this role may only enqueue. */
+  messagesByKey(keys: readonly string[]): Promise<readonly KeyedMessage[] | null>;
+  /** Cancels the unfinished messages with this dedup key, and frees the key. */
+  cancelByKey(key: string): Promise<void>;
   /** Returns the occurrences and fallback copies that hold these dedup keys. */
   ownMessages(keys: readonly string[]): Promise<readonly OwnMessage[]>;
   /** The current time of the database, epoch seconds. */

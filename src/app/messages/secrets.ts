@@ -29,7 +29,7 @@ function mayHoldToken(digits: string, id?: string): boolean {
 }
 
 /** This is enough for a text of a message that has no token. */
-function withoutPasswords(text: string): string {
+export function withoutPasswords(text: string): string {
   return hidePasswords(text).replace(/(?<=PGPASSWORD=)[^\n\\]+/g, HIDDEN);
 }
 

@@ -80,6 +80,10 @@ function parseCommand(command: Command, argv: readonly string[], given: Given): 
     } else if (word === "--") isLiteral = true;
     else if (isHelp(word)) return { what: "help", command };
     else at += readFlag(argv, at, { flags, command: command.name, given });
+
+    // Without its `--`, the -h of `exec df -h` would print our help and exit 0.
+    const hasStrayWord = words.length > 0 && command.words.length === 0;
+    if (hasStrayWord && !argv.includes("--")) checkRest(null, command);
   }
   checkRest(rest, command);
   checkWords(words, command);

@@ -9,6 +9,7 @@ import { OutboxError } from "../../core/errors.ts";
 import { errorText } from "../../core/format.ts";
 import { consumerProblem, DEFAULT_CONSUMER } from "../../core/request.ts";
 import { inheritedEnv } from "../../core/template.ts";
+import { inheritedDescriptors } from "../../platform/linux.ts";
 import {
   type ForegroundOptions,
   runForeground,
@@ -31,7 +32,7 @@ export default defineCommand<Arguments>({
     usage: "inbox run [ID] [--consumer NAME] -- CMD...",
     details: [
       "Runs CMD and records its success. If CMD has already succeeded for this message and consumer, it is skipped and the exit code is 0. A failed CMD runs again on the next call. Exits 75 while another process is handling the message.",
-      "CMD inherits the standard streams and environment, and its exit code is passed through: 128+N if killed by signal N, 127 if not found, 126 if not executable.",
+      "CMD inherits the standard streams, other open descriptors and the environment, and its exit code is passed through: 128+N if killed by signal N, 127 if not found, 126 if not executable.",
       "Success is recorded after CMD exits. If outbox is killed in between, or cannot write the record (exit 74), CMD runs again on the next call.",
     ],
     rest: { name: "CMD", description: "The command to run, with its arguments" },
@@ -63,6 +64,8 @@ async function run(args: Args, io: Io): Promise<number> {
   const consumer = consumerOf(args);
   if (args.rest.some((word) => word.includes("\ufffd")))
     throw notUtf8("the command", "move it into a script");
+
+  const descriptors = inheritedDescriptors();
   const { onSignal, ignoresHangup } = io.interrupts();
   const first: { signal: Signal | null } = { signal: null };
   onSignal((signal) => (first.signal ??= signal));
@@ -76,7 +79,10 @@ async function run(args: Args, io: Io): Promise<number> {
   const isEnvChanged = args.on("allow-shared-dir") || env["OUTBOX_DB"] !== io.env["OUTBOX_DB"];
   const code =
     first.signal === null
-      ? await runCommand({ argv: args.rest, env, isEnvChanged, onSignal, ignoresHangup }, io)
+      ? await runCommand(
+          { argv: args.rest, env, isEnvChanged, descriptors, onSignal, ignoresHangup },
+          io,
+        )
       : SIGNALLED[first.signal];
   return record(work, code, io);
 }

@@ -9,7 +9,7 @@ import { type Command, type Flag, placesFor } from "../args/command.ts";
 import { typed } from "../args/filter_hints.ts";
 import { COMMON } from "../args/flags.ts";
 import { choicesOf, commandAt, couldBeFlag } from "../args/parse.ts";
-import { COMMANDS, FLAGS, type Meaning, pair, WITH_ID } from "./vocabulary.ts";
+import { COMMANDS, FLAGS, type Meaning, pair, WITH_COMMAND, WITH_ID } from "./vocabulary.ts";
 
 export interface Reading {
   readonly command: Command;
@@ -36,7 +36,8 @@ export function readLine(argv: readonly string[], commands: readonly Command[]):
   // A longer number is more likely a chat or a phone.
   const isId = readRef(second).ref !== null && !/^\d{9,15}$/.test(second);
   const byId = isId ? WITH_ID.get(first)?.[0] : undefined;
-  const meaning = byPair ?? byId ?? meaningOf(first, commands);
+  const byCommand = argv.slice(0, -1).includes("--") ? WITH_COMMAND.get(first)?.[0] : undefined;
+  const meaning = byCommand ?? byPair ?? byId ?? meaningOf(first, commands);
   const reading = meaning === undefined ? null : readingOf(meaning, commands);
   if (meaning === undefined || reading === null) return null;
   const isPair = byPair !== undefined || (meaning.line === "inbox run" && /^ru.$/.test(second));

@@ -84,6 +84,7 @@ const SAME_COMMANDS: Rows = [
 
 export const COMMANDS = table(SAME_COMMANDS, [
   ["remind reminder in delay later", "enqueue --delay DURATION", "--not-before TIME sets a time"],
+  ["execute wrap supervise runitor cronitor chronic deadman overdue", "exec"],
   ["at", "enqueue --not-before TIME"],
   ["import load batch", "enqueue --batch FILE"],
   ["upcoming due next today tomorrow agenda reminders", "ls --due-before TIME"],
@@ -123,6 +124,8 @@ export const COMMANDS = table(SAME_COMMANDS, [
   ["duration durations times date", "help time"],
   // A flag whose work is done elsewhere counts wherever it stands. `--d` is also `-d`.
   ["run+--d run+--daemon run+--detach run+--background", "help service", DAEMON],
+  ["run+--name run+--overdue run+--grace run+--always", "exec"],
+  ["run+--exec run+--command run+--cmd enqueue+--exec enqueue+--command enqueue+--cmd", "exec"],
   ["web+--d web+--daemon", "help service", DAEMON],
   ["run+--concurrency run+--workers run+--interval run+--log-level", "help settings", TUNING],
   ["enqueue+--backoff enqueue+--retry-delay", "help settings", RETRIES],
@@ -140,6 +143,12 @@ export const COMMANDS = table(SAME_COMMANDS, [
   ["status+--watch status+--follow status+--f status+--w", "ls --watch"],
 ]);
 
+/** These words mean `exec` if a command follows them after `--`. */
+export const WITH_COMMAND = table(
+  [],
+  [["run start enqueue send notify monitor watch job cron check alert report", "exec"]],
+);
+
 /** What these commands mean instead when they get a message ID. */
 export const WITH_ID = table(
   [["get peek info why status stats state debug log logs history", "show"]],
@@ -155,7 +164,7 @@ export const WITH_ID = table(
 export const WITH_WORDS: Readonly<Record<string, string>> = {
   hold: `a hold pauses delivery by --to, --kind or --ordering-key; ${PAUSE}`,
   resume: UNPAUSE,
-  run: "to enqueue a schedule's message now, use outbox schedules run NAME",
+  run: "to run a command, use outbox exec -- CMD; to enqueue a schedule's message now, use outbox schedules run NAME",
   show: "outbox ls finds messages by --to, --kind, --search or --due-before",
   config: "outbox help settings lists the settings, and --config FILE names another file",
   ...Object.fromEntries(["ls", "retry", "cancel", "purge", "move"].map((name) => [name, FILTERS])),

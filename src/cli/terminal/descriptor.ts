@@ -43,6 +43,13 @@ export function nonblocking(descriptor: Standard): (bytes: Uint8Array) => number
   };
 }
 
+/** Like `nonblocking`, but writes to a file in one piece, because a file has no reader to wait for. */
+export function bulkWriter(descriptor: Standard): (bytes: Uint8Array) => number {
+  const stats = process.getBuiltinModule("node:fs").fstatSync(descriptor);
+  const hasReader = stats.isFIFO() || stats.isSocket() || isTerminal(descriptor);
+  return hasReader ? nonblocking(descriptor) : (bytes) => write(descriptor, bytes);
+}
+
 /**
  * Opens a terminal again, so that it can be non-blocking. If nobody reads the other side, as after
  * a connection hangs, the terminal still reports room. A write of a hundred bytes then blocks

@@ -48,6 +48,15 @@ export interface Io extends Host {
    * the name of the signal. SIGHUP counts as a first SIGTERM, and is ignored under `nohup`.
    */
   interrupts(): Interrupts;
+  readonly rawSignals?: RawSignals;
+}
+
+/** Handles single signals, without the rules of `Io.interrupts`. */
+export interface RawSignals {
+  /** Calls the listener instead of the signal's default action. */
+  readonly on: (signal: NodeJS.Signals, listener: () => void) => void;
+  /** Ends the process by the signal's default action, so that its parent sees the signal. */
+  readonly dieOf: (signal: NodeJS.Signals) => void;
 }
 
 export type Progress = (text: string) => void;

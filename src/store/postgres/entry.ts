@@ -7,7 +7,8 @@ import { askAgainIfCut, mayBeStored } from "./connection/ask_again.ts";
 import type { Client } from "./connection/client.ts";
 import { checkDedupSupport } from "./dedup.ts";
 import { enqueueAll, enqueueBatch, type PreparedRequest, prepareRequest } from "./enqueue.ts";
-import { keyHolders, ownMessages } from "./fanout.ts";
+import { keyHolders, messagesByKey, ownMessages } from "./fanout.ts";
+import { cancelKey } from "./handlers.ts";
 
 export function createEntry(client: Client, { entropy, onBatchProgress }: StoreDeps): Entry {
   const enter = async (
@@ -42,6 +43,8 @@ export function createEntry(client: Client, { entropy, onBatchProgress }: StoreD
       return new Map(endings.map((ending) => [ending.id, ending]));
     },
     keyHolders: (keys) => keyHolders(client, keys),
+    messagesByKey: (keys) => messagesByKey(client, keys),
+    cancelByKey: async (key) => void (await cancelKey(client, key)),
     ownMessages: (keys) => ownMessages(client, keys),
     now: () => client.now(),
     close: () => client.close(),

@@ -2,7 +2,7 @@
 import type { Answer } from "../../core/dispatch.ts";
 import { RUNNER_KEY } from "../../core/stored_text.ts";
 import type { EnqueuedClaimed } from "../delivery.ts";
-import { type KeyHolder, type OwnMessage } from "../entry.ts";
+import { KEYED_COLUMNS, type KeyedMessage, type KeyHolder, type OwnMessage } from "../entry.ts";
 import { OWN_MESSAGE } from "../fanout.ts";
 import type { Taken } from "./claim.ts";
 import type { Client } from "./connection/client.ts";
@@ -14,9 +14,25 @@ const MAY_READ = `SELECT has_table_privilege('outbox.dispatch_outbox', 'SELECT')
 
 /** Finds nothing for a role that may only enqueue. */
 export async function keyHolders(db: Queries, keys: readonly string[]): Promise<KeyHolder[]> {
-  if (!(await db.value<boolean>(MAY_READ))) return [];
-  return db.all(
-    `SELECT dedup_key, deliver_to FROM outbox.dispatch_outbox
+  return (await holdersOf<KeyHolder>(db, keys, ["dedup_key", "deliver_to"])) ?? [];
+}
+
+export function messagesByKey(
+  db: Queries,
+  keys: readonly string[],
+): Promise<KeyedMessage[] | null> {
+  return holdersOf<KeyedMessage>(db, keys, KEYED_COLUMNS);
+}
+
+/** Returns null for a role that may only enqueue. */
+async function holdersOf<Row>(
+  db: Queries,
+  keys: readonly string[],
+  columns: readonly (keyof Row & string)[],
+): Promise<Row[] | null> {
+  if (!(await db.value<boolean>(MAY_READ))) return null;
+  return db.all<Row>(
+    `SELECT ${columns.join(", ")} FROM outbox.dispatch_outbox
      WHERE dedup_key = ANY ($keys::text[]) AND ${await holdsKey(db)}`,
     { keys },
   );

@@ -1,12 +1,20 @@
 /** Enqueues into SQLite. Each method is one transaction. */
 import { RUNNER_KEY } from "../../core/stored_text.ts";
-import { type Entry, type KeyHolder, type OwnMessage, type StoreDeps } from "../entry.ts";
+import {
+  type Entry,
+  KEYED_COLUMNS,
+  type KeyedMessage,
+  type KeyHolder,
+  type OwnMessage,
+  type StoreDeps,
+} from "../entry.ts";
 import type { Answer } from "../../core/dispatch.ts";
 import { OWN_MESSAGE } from "../fanout.ts";
 import { record } from "./audit.ts";
+import { cancelKey } from "./cancel_by_key.ts";
 import { endings, enqueue, enqueueAll } from "./enqueue.ts";
 import { type Handle, statement } from "./sqlite.ts";
-import { writerOf } from "./connection.ts";
+import { errorOf, writerOf } from "./connection.ts";
 import { openDatabase, type OpenOptions } from "./open.ts";
 
 /**
@@ -76,6 +84,16 @@ export function createEntry(db: Handle, path: string, deps: StoreDeps): Entry {
         );
         return keys.flatMap((key) => holder.get({ key }) ?? []);
       }),
+    messagesByKey: async (keys) => {
+      const sql = `SELECT ${KEYED_COLUMNS.join()} FROM main.dispatch_outbox
+        WHERE dedup_key = $key AND dedup_released = 0`;
+      try {
+        return keys.flatMap((key) => statement<KeyedMessage>(db, sql).all({ key }));
+      } catch (error) {
+        throw await errorOf(error, path, db);
+      }
+    },
+    cancelByKey: (key) => transact(() => void cancelKey(db, key, clock.now())),
     ownMessages: (keys) => {
       const sql = `${OWN_MESSAGE} FROM main.dispatch_outbox
         WHERE dedup_key = $key AND dedup_released = ${RUNNER_KEY}`;

@@ -25,23 +25,44 @@ export interface ForegroundOptions {
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Whether `env` differs from the environment of this process. */
   readonly isEnvChanged?: boolean;
+  /** The descriptors above 2 that this process has inherited, as for `flock 9` or `<(…)`. */
+  readonly descriptors?: readonly number[];
   /** Registers a listener for every later signal to this process. */
   readonly onSignal: (listener: (signal: Signal) => void) => void;
   /** Whether this process ignores SIGHUP, as under `nohup`. The command then ignores it too. */
   readonly ignoresHangup: boolean;
 }
 
+/** What a child gets as each of its descriptors, from 0 on. */
+export type ChildDescriptors = [
+  "inherit",
+  number | "inherit",
+  number | "inherit",
+  ...(number | "ignore")[],
+];
+
+/** Returns a child's descriptors from 3 on, so that each inherited one keeps its number. */
+export function passedOn(inherited: readonly number[]): (number | "ignore")[] {
+  const numbers = Array.from({ length: Math.max(2, ...inherited) - 2 }, (_, at) => at + 3);
+  return numbers.map((descriptor) => (inherited.includes(descriptor) ? descriptor : "ignore"));
+}
+
 /**
- * Lets the command ignore SIGHUP. Bun resets all signals to their defaults when it starts a
- * command.
+ * Returns the start of a shell script whose commands ignore these signals. Bun resets all signals
+ * to their defaults when it starts a command.
  */
-const IMMUNE = ["/bin/sh", "-c", "trap '' HUP; exec \"$@\"", "sh"];
+export function ignoring(signals: readonly NodeJS.Signals[]): string {
+  return signals.map((signal) => `trap '' ${signal.slice("SIG".length)}; `).join("");
+}
+
+const WITHOUT_HANGUP = ["/bin/sh", "-c", `${ignoring(["SIGHUP"])}exec "$@"`, "sh"];
 
 /** Runs the command until it exits, even if processes that it started are left. Never rejects. */
 export async function runForeground({
   argv,
   env,
   isEnvChanged = false,
+  descriptors = [],
   onSignal,
   ignoresHangup,
 }: ForegroundOptions): Promise<Foreground> {
@@ -49,14 +70,15 @@ export async function runForeground({
   const found = find(name, env);
   if (found.kind !== "found")
     return { kind: "not started", code: found.kind === "missing" ? 127 : 126, error: found.error };
-  const streams = { stdin: "inherit", stdout: "inherit", stderr: "inherit" } as const;
+
+  const stdio: ChildDescriptors = ["inherit", "inherit", "inherit", ...passedOn(descriptors)];
   let child: Bun.Subprocess;
   try {
     // Without `env`, the command inherits the original environment, including values that are not
     // UTF-8.
-    const options = isEnvChanged ? { ...streams, env } : streams;
+    const options = isEnvChanged ? { stdio, env } : { stdio };
     child = ignoresHangup
-      ? Bun.spawn([...IMMUNE, found.path, ...rest], options)
+      ? Bun.spawn([...WITHOUT_HANGUP, found.path, ...rest], options)
       : Bun.spawn([found.path, ...rest], { argv0: name, ...options });
   } catch (thrown) {
     // Never E2BIG: this process received the same arguments and environment, and more.
@@ -64,6 +86,7 @@ export async function runForeground({
     if (kind === "released") return { kind: "exhausted", error };
     return { kind: "not started", code: 126, error };
   }
+
   onSignal((signal) => {
     if (signal !== "SIGTERM" && terminalSentIt()) return;
     child.kill(signal);
@@ -76,7 +99,7 @@ export async function runForeground({
  * to every process of its foreground group. If we forwarded ^C, the command would get it twice,
  * which many programs take for "stop at once".
  */
-function terminalSentIt(): boolean {
+export function terminalSentIt(): boolean {
   const { isatty } = process.getBuiltinModule("node:tty");
   return isInForeground() ?? [0, 1, 2].some((fd) => isatty(fd));
 }

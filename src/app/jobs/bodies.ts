@@ -1,0 +1,96 @@
+/** Writes the title, the text and the fields of a job's messages (docs/reference/exec.md). */
+import type { Zone } from "../../core/clock.ts";
+import { formatDuration, shortDuration } from "../../core/duration.ts";
+import { commandIn, type Naming } from "../../core/ref.ts";
+import { formatTime } from "../../core/time.ts";
+import type { JobRun } from "../../transport/command/job.ts";
+import { withoutPasswords } from "../messages/secrets.ts";
+import type { MonitoredJob } from "./job.ts";
+import type { JobReport } from "./state.ts";
+
+/** Pushover's recipe has the smallest `max_text`, 1,024 characters, which include the kind. */
+const TEXT_LIMIT = 1_000;
+
+interface ReportOptions {
+  readonly isReminder: boolean;
+  readonly kind: string;
+  readonly zone: Zone;
+}
+
+export function reportBody(
+  job: MonitoredJob,
+  run: JobRun,
+  report: JobReport,
+  { isReminder, kind, zone }: ReportOptions,
+): object {
+  const { event, at, down_since } = report;
+  const outageS = down_since === null ? null : Math.max(0, at - down_since);
+  const title = `${job.label} ${isReminder ? "is still failing" : event}`;
+
+  const ending = run.signal === null ? `Exit code ${run.code}` : `Killed by ${run.signal}`;
+  const lines = [
+    `${title} on ${job.host} at ${formatTime(run.endedAt, zone)}.`,
+    `${ending} after ${shortDuration(run.durationS * 1_000)}.`,
+  ];
+  if (run.writeError !== null) lines.push(`Its output could not be written: ${run.writeError}.`);
+  const outage = shortDuration((outageS ?? 0) * 1_000);
+  if (event === "recovered") lines.push(`The outage lasted ${outage}.`);
+  else if ((outageS ?? 0) >= 1) lines.push(`The outage has lasted ${outage}.`);
+  const head = `${lines.join("\n")}\n\n`;
+
+  // Passwords are hidden first, because a cut could separate one from the text that marks it.
+  const tails = (run.startError === null ? run.tails() : [run.startError]).map(withoutPasswords);
+  const output = endOfBoth(tails, TEXT_LIMIT - kind.length - head.length);
+
+  return {
+    title,
+    text: `${head}${output}`.trimEnd(),
+    ...jobFields(job),
+    ...report,
+    outage_s: outageS === null ? null : roundedS(outageS),
+    exit_code: run.signal === null ? run.code : null,
+    signal: run.signal,
+    duration_s: roundedS(run.durationS),
+    output,
+    output_error: run.writeError,
+  };
+}
+
+export function alertBody(
+  job: MonitoredJob,
+  { overdueS, dueAt }: { readonly overdueS: number; readonly dueAt: number },
+  { zone, naming }: { readonly zone: Zone; readonly naming: Naming },
+): object {
+  const title = `${job.label} is overdue`;
+  const text = [
+    `${title} on ${job.host} at ${formatTime(dueAt, zone)}.`,
+    `No run has succeeded for ${formatDuration(overdueS * 1_000)}.`,
+    "",
+    "To disarm this alert, run the job once without --overdue, or remove the job and run:",
+    commandIn(`cancel --dedup-key ${job.alertKey}`, naming),
+  ].join("\n");
+  return { title, text, ...jobFields(job), event: "overdue", at: dueAt, overdue_s: overdueS };
+}
+
+function jobFields({ label, host, user }: MonitoredJob): object {
+  return { job: label, host, user };
+}
+
+/** Returns the end of stdout, and then that of stderr, which gets at least two thirds of the room. */
+function endOfBoth([stdout = "", stderr = ""]: readonly string[], room: number): string {
+  if (stdout === "" || stderr === "") return endOf(stdout + stderr, room);
+
+  const keptForStdout = Math.min(stdout.length, Math.floor(room / 3));
+  const error = endOf(stderr, room - keptForStdout - 1);
+  return `${endOf(stdout, room - error.length - 1)}\n${error}`;
+}
+
+/** Returns at most `room` UTF-16 units. An ellipsis marks a cut. */
+function endOf(text: string, room: number): string {
+  if (text.length <= room) return text;
+  return `…${text.slice(text.length - room + 1).replace(/^[\uDC00-\uDFFF]/, "")}`;
+}
+
+function roundedS(seconds: number): number {
+  return Math.round(seconds * 1_000) / 1_000;
+}

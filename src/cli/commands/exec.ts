@@ -1,0 +1,136 @@
+/**
+ * `outbox exec`: runs a job, and then reports how it went. Only the flags are read before the job
+ * has ended, so that no problem with the settings or the database can stop or delay it.
+ */
+import { defineCommand } from "citty";
+import { type JobFlags, monitoredJob, NAME_LIMIT } from "../../app/jobs/job.ts";
+import { OutboxError } from "../../core/errors.ts";
+import { destinationProblem, kindProblem } from "../../core/request.ts";
+import { nameProblem } from "../../core/text.ts";
+import { runJob } from "../../transport/command/job.ts";
+import type { Args } from "../args/args.ts";
+import { type Arguments, handler, valueFlag } from "../args/command.ts";
+import { NETWORK_FS } from "../args/flags.ts";
+import { durationS } from "../args/values.ts";
+import { exitCode, OK, SIGNALLED } from "../exit.ts";
+import { reportRun } from "../screens/job_report.ts";
+import { bulkWriter } from "../terminal/descriptor.ts";
+import type { Io } from "../terminal/io.ts";
+import { warn } from "../terminal/output.ts";
+
+export default defineCommand<Arguments>({
+  meta: {
+    name: "exec",
+    group: "Delivery",
+    description: "Run a job, and report its failure, recovery or absence",
+    usage: "exec [--name NAME] [flags] -- CMD...",
+    details: [
+      "Runs CMD, and sends a message with the end of its output if it fails. While runs keep failing, a reminder follows about once an hour, and the next success reports the recovery. Ctrl-C and a closed pipe report nothing.",
+      "CMD runs even if the settings or the database are broken. Its output and exit code are passed through: 128+N if killed by signal N, 127 if not found, 126 if not executable. If its output cannot be written, success becomes 74. CMD writes to a pipe, even on a terminal.",
+      "Each report is attempted at once, as with enqueue --now. Retries and --overdue need a runner, such as that of outbox service cron --install. A run of the same name without --overdue disarms that alert.",
+    ],
+    rest: { name: "CMD", description: "The command to run, with its arguments" },
+    examples: [
+      { line: "outbox exec -- make test", description: "Report if a command fails" },
+      {
+        line: "outbox exec --name backup --overdue 25h -- restic backup /home",
+        description: "Also report if a daily backup stops running",
+      },
+      {
+        line: "outbox exec --name nas --grace 5m -- ping -c 1 nas",
+        description: "Ignore outages of less than five minutes",
+      },
+      {
+        line: "outbox exec --always -- make release",
+        description: "Report when a long command ends",
+      },
+    ],
+    exits: [74],
+  },
+  args: {
+    name: valueFlag("NAME", "Name of the job (default: the program's name)"),
+    always: { type: "boolean", description: "Report every run, also a successful one" },
+    grace: valueFlag("DURATION", "Ignore outages shorter than this; requires --name"),
+    overdue: valueFlag("DURATION", "Alert if no run succeeds for this long; requires --name"),
+    kind: valueFlag("KIND", "Kind of the reports (default: defaults.kind, else note)"),
+    to: valueFlag("DEST", "Destination of the reports (default: defaults.to, else me)"),
+    ...NETWORK_FS,
+  },
+  run: handler(run),
+});
+
+async function run(args: Args, io: Io): Promise<number> {
+  const flags = flagsOf(args);
+
+  let lastSignal: NodeJS.Signals | undefined;
+  const finished = await runJob({
+    argv: args.rest,
+    clock: io.clock,
+    openWriter: bulkWriter,
+    onSignal: (signal, listener) =>
+      io.rawSignals?.on(signal, () => {
+        lastSignal = signal;
+        listener();
+      }),
+    warn: (text) => warn(io, text),
+  });
+
+  const job = monitoredJob(flags, args.rest, finished, io);
+  const { startError, writeError } = finished;
+  if (startError !== null) warn(io, `${args.rest[0]}: ${startError}`);
+  if (writeError !== null) warn(io, `cannot write the job's output: ${writeError}`);
+  const code = finished.code === OK && writeError !== null ? exitCode("io") : finished.code;
+
+  // A shell leaves its loop only if the command dies of SIGINT, and not if it exits with 130.
+  if (finished.isInterrupted) {
+    if (code === SIGNALLED.SIGINT) io.rawSignals?.dieOf("SIGINT");
+    return code;
+  }
+
+  // From here on, a signal ends the wait for a server or for the reader of stderr.
+  io.interrupts();
+  await reportRun(job, { ...finished, code }, args, io);
+
+  await io.clock.sleep(0); // lets pending signals arrive
+  if (lastSignal === "SIGINT") io.rawSignals?.dieOf("SIGINT");
+  return code;
+}
+
+/** @throws OutboxError `usage` */
+function flagsOf(args: Args): JobFlags {
+  const name = checkedText(args, "name", (text) => nameProblem(text, NAME_LIMIT));
+  for (const flag of ["grace", "overdue"])
+    if (name === undefined && args.text(flag) !== undefined)
+      throw new OutboxError("usage", `--${flag} requires --name`, "add --name NAME before the --");
+
+  const overdueS = durationS(args, "overdue");
+  if (overdueS === 0)
+    throw new OutboxError(
+      "usage",
+      "--overdue must be greater than 0",
+      "omit it to disarm the alert",
+    );
+
+  return {
+    name,
+    reportsAlways: args.on("always"),
+    graceS: durationS(args, "grace") ?? 0,
+    overdueS,
+    kind: checkedText(args, "kind", kindProblem),
+    to: checkedText(args, "to", destinationProblem),
+  };
+}
+
+/** @throws OutboxError `usage` */
+function checkedText(
+  args: Args,
+  flag: string,
+  problemOf: (text: string) => string | null,
+): string | undefined {
+  const text = args.text(flag);
+  if (text === undefined) return undefined;
+
+  const problem = text.includes("\ufffd") ? "contains invalid UTF-8 or U+FFFD" : problemOf(text);
+  if (problem !== null) throw new OutboxError("usage", `--${flag} ${problem}`, "use another value");
+  return text;
+}

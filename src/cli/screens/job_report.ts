@@ -1,0 +1,68 @@
+/** Reports a run of `outbox exec`, and warns on stderr of whatever keeps a report from arriving. */
+import type { Context } from "../../app/context.ts";
+import { transportFor } from "../../app/delivery/plan.ts";
+import { hasSucceeded, type MonitoredJob } from "../../app/jobs/job.ts";
+import { type RecordedRun, recordRun } from "../../app/jobs/record_run.ts";
+import { errorText } from "../../core/format.ts";
+import { hasTransport, policyFor } from "../../settings/settings.ts";
+import type { JobRun } from "../../transport/command/job.ts";
+import type { Args } from "../args/args.ts";
+import { checkDatabaseUrl, contextOf } from "../args/context.ts";
+import type { Io } from "../terminal/io.ts";
+import { warn } from "../terminal/output.ts";
+
+const UNREPORTABLE = "a failure could not have been reported";
+
+/** Never rejects, because the exit code belongs to the job. */
+export async function reportRun(job: MonitoredJob, run: JobRun, args: Args, io: Io): Promise<void> {
+  // What an error would mean at each step.
+  let consequence = hasSucceeded(run) ? UNREPORTABLE : "the failure was not reported";
+  try {
+    checkDatabaseUrl(args, io);
+    const context = contextOf(args, io);
+    const recorded = await recordRun(context, job, run);
+
+    consequence = "cannot check for a runner";
+    const isReportWaiting = !(await sendReport(recorded, context, io));
+    const fault = recorded.report === undefined ? routeFault(recorded, context) : null;
+    const needsRunner = isReportWaiting || job.overdueS !== undefined;
+    if (fault === null && !needsRunner) return;
+
+    const { checkRunner } = await import("../../app/jobs/runner_check.ts");
+    const { canSend, fix } = await checkRunner(context, recorded);
+    if (fault !== null && !canSend) warn(io, `${UNREPORTABLE}: ${fault}`);
+    const subject = isReportWaiting ? "the report" : "the overdue alert";
+    if (needsRunner && fix !== null) warn(io, `no runner is active to send ${subject}; ${fix}`);
+  } catch (error) {
+    warn(io, `${consequence}: ${errorText(error)}`);
+  }
+}
+
+/** Makes the first attempt. Returns false if a report is left waiting for a runner. */
+async function sendReport(
+  { report, loaded }: RecordedRun,
+  context: Context,
+  io: Io,
+): Promise<boolean> {
+  if (report === undefined) return true;
+
+  const { sendStoredNow } = await import("./enqueue_now.ts");
+  const { isWaiting, skipped } = await sendStoredNow(report, loaded, context, io);
+  if (isWaiting && skipped !== null) warn(io, `the report was not sent now: ${skipped}`);
+  return !isWaiting;
+}
+
+/** Returns why this process could not send a report; null if it could, or is not meant to. */
+function routeFault({ loaded, kind, to }: RecordedRun, context: Context): string | null {
+  if (loaded.wrong !== null) return "the settings are invalid";
+
+  const isLeftToOthers = loaded.settings.dispatch.routes.get(kind) === null;
+  if (isLeftToOthers) return null;
+
+  const policy = policyFor(loaded.settings, kind);
+  if (policy === null || !hasTransport(policy))
+    return `no route is set for kind "${kind}"; add one with outbox config route`;
+
+  const transport = transportFor(policy, loaded, context);
+  return "checkDestination" in transport ? transport.checkDestination(to) : transport.check();
+}

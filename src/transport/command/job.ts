@@ -1,0 +1,109 @@
+/**
+ * Runs the command of `outbox exec`. Like that of `inbox run`, it has our stdin, descriptors,
+ * terminal and process group. Its output goes through a relay, so that a report can quote it.
+ */
+import type { Clock } from "../../core/clock.ts";
+import { refusedWords } from "../../core/errors.ts";
+import { ignoredAmong } from "../../platform/libc.ts";
+import { inheritedDescriptors } from "../../platform/linux.ts";
+import { type ChildDescriptors, passedOn, terminalSentIt } from "./foreground.ts";
+import { startLikeShell } from "./like_shell.ts";
+import { type OpenWriter, Relay, type RelayedOutput } from "./relay.ts";
+
+const FORWARDED = [
+  "SIGHUP",
+  "SIGINT",
+  "SIGQUIT",
+  "SIGTERM",
+  "SIGALRM",
+  "SIGUSR1",
+  "SIGUSR2",
+] as const satisfies readonly NodeJS.Signals[];
+
+export interface JobOptions {
+  readonly argv: readonly string[];
+  readonly clock: Clock;
+  readonly openWriter: OpenWriter;
+  /** Replaces the default action of a signal to this process. */
+  readonly onSignal: (signal: NodeJS.Signals, listener: () => void) => void;
+  readonly warn: (text: string) => void;
+}
+
+export interface JobRun extends RelayedOutput {
+  /** What a shell reports: the exit code, 128 plus the number of the signal, 126 or 127. */
+  readonly code: number;
+  /** The signal that killed the job. */
+  readonly signal: string | null;
+  /** Why no process was started, without the command's name; null if one was. */
+  readonly startError: string | null;
+  readonly durationS: number;
+  /** Epoch seconds. */
+  readonly endedAt: number;
+  /** Whether Ctrl-C was pressed while the job ran. */
+  readonly isInterrupted: boolean;
+}
+
+const NOT_RELAYED: RelayedOutput = { tails: () => [], writeError: null, isReaderGone: false };
+
+/** Runs the job until it exits. Call it before this process opens any file of its own. */
+export async function runJob(options: JobOptions): Promise<JobRun> {
+  const { argv, clock } = options;
+  const inherited = passedOn(inheritedDescriptors());
+  const relay = openRelay(options);
+  const [stdout, stderr] = relay?.jobDescriptors ?? (["inherit", "inherit"] as const);
+
+  // The listeners come first, so that no signal ends us between the job's start and them.
+  const ignored = ignoredAmong(FORWARDED);
+  const received = new Set<NodeJS.Signals>();
+  for (const signal of FORWARDED.filter((each) => !ignored.includes(each)))
+    options.onSignal(signal, () => {
+      received.add(signal);
+      const isKeyPress = (signal === "SIGINT" || signal === "SIGQUIT") && terminalSentIt();
+      if (!isKeyPress) child?.kill(signal);
+    });
+
+  const startedAt = clock.now();
+  const { child, exited, startError } = start(
+    argv,
+    ["inherit", stdout, stderr, ...inherited],
+    ignored,
+  );
+  const ended = exited.then(() => clock.now());
+  const isStopping = (): boolean => received.has("SIGINT") || received.has("SIGTERM");
+  const output = (await relay?.copyUntil(exited, clock, isStopping)) ?? NOT_RELAYED;
+  const endedAt = await ended;
+  await clock.sleep(0); // lets pending signals arrive
+
+  // sudo gives its command a terminal of its own, so that Ctrl-C reaches only the job.
+  const signal = child?.signalCode?.toString() ?? null;
+  const isInterrupted = received.has("SIGINT") || (signal === "SIGINT" && terminalSentIt());
+  const durationS = Math.max(0, endedAt - startedAt);
+  return { ...output, code: await exited, signal, startError, durationS, endedAt, isInterrupted };
+}
+
+/** Returns null if there can be no relay. The job then writes directly to our streams. */
+function openRelay({ openWriter, warn }: JobOptions): Relay | null {
+  try {
+    return new Relay(openWriter);
+  } catch (error) {
+    warn(`a report cannot quote the job's output: ${refusedWords(error)}`);
+    return null;
+  }
+}
+
+function start(
+  argv: readonly string[],
+  stdio: ChildDescriptors,
+  ignored: readonly NodeJS.Signals[],
+): { child: Bun.Subprocess | null; exited: Promise<number>; startError: string | null } {
+  try {
+    const child = startLikeShell(argv, stdio, ignored);
+    if (child !== null) return { child, exited: child.exited, startError: null };
+
+    const where = argv[0]?.includes("/") ? "" : ` in PATH (${process.env["PATH"]})`;
+    return { child, exited: Promise.resolve(127), startError: `command not found${where}` };
+  } catch (error) {
+    const startError = `cannot start a process: ${refusedWords(error)}`;
+    return { child: null, exited: Promise.resolve(126), startError };
+  }
+}

@@ -1,0 +1,84 @@
+/**
+ * Keeps the end of a job's output in bounded memory. Bytes are only copied while the job runs, so
+ * that gigabytes do not slow it. They become text once, if there is something to report.
+ */
+import { SequenceFilter } from "./terminal_sequences.ts";
+
+const BLOCK_BYTES = 8_192;
+const KEPT_BLOCKS = 8;
+const BUFFER_BYTES = 1_048_576;
+const LINE_FEED = 0x0a;
+
+export class OutputTail {
+  private buffer = Buffer.alloc(0);
+  private length = 0;
+
+  /** Copies the chunk, and keeps no reference to it. */
+  add(chunk: Buffer): void {
+    if (this.buffer.length === 0) this.buffer = Buffer.allocUnsafe(BUFFER_BYTES);
+    for (let at = 0; at < chunk.length;) {
+      if (this.length === BUFFER_BYTES) this.shrink();
+      const copied = chunk.copy(this.buffer, this.length, at);
+      this.length += copied;
+      at += copied;
+    }
+  }
+
+  /** Returns the kept output without colours, control characters or overwritten lines. */
+  text(): string {
+    this.shrink();
+    const raw = this.buffer.toString("utf8", 0, this.length);
+    // A move to the first column works like a carriage return. A move up reaches earlier lines.
+    const marked = raw
+      .replaceAll("\0", "")
+      .replace(TO_FIRST_COLUMN, "\r")
+      .replace(CURSOR_UP, (_, lines: string) => LINE_UP.repeat(Number(lines) || 1));
+    return finalLines(withoutSequences(marked)).join("\n").replace(/^\n+/, "").trimEnd();
+  }
+
+  /**
+   * Keeps only the last blocks. A line that fills a whole block loses its beginning, so that a
+   * progress meter, which is one endless line, does not push out the lines before it.
+   */
+  private shrink(): void {
+    const blocks: Buffer[] = [];
+    for (let end = this.length; end > 0 && blocks.length < KEPT_BLOCKS;) {
+      const start = Math.max(0, end - BLOCK_BYTES);
+      const block = this.buffer.subarray(start, end);
+      blocks.unshift(block);
+      end = block.includes(LINE_FEED) ? start : this.buffer.lastIndexOf(LINE_FEED, start) + 1;
+    }
+
+    this.length = 0;
+    for (const block of blocks) this.length += block.copy(this.buffer, this.length);
+  }
+}
+
+const TO_FIRST_COLUMN = /\u001b\[[01]?G/g;
+const CURSOR_UP = /\u001b\[(\d{0,2})[AF]/g;
+/** Stands for a move up by one line. The output's own NULs have been removed. */
+const LINE_UP = "\0";
+
+function withoutSequences(text: string): string {
+  let plain = "";
+  const filter = new SequenceFilter((bytes) => void (plain += Buffer.from(bytes).toString()));
+  filter.write(Buffer.from(text));
+  filter.end();
+  return plain;
+}
+
+/** Returns the last version of each line. Text after a return to a line replaces all of it. */
+function finalLines(text: string): readonly string[] {
+  const lines = [""];
+  let row = 0;
+  let isAtStart = true;
+  for (const [piece] of text.matchAll(/[\t\P{Cc}]+|[\0\b\n\r]/gu)) {
+    const line = lines[row] ?? "";
+    if (piece === "\n") lines[++row] ??= "";
+    else if (piece === LINE_UP) row = Math.max(0, row - 1);
+    else if (piece === "\b") lines[row] = line.slice(0, -1);
+    else if (piece !== "\r") lines[row] = isAtStart ? piece : line + piece;
+    isAtStart = ["\n", "\r", LINE_UP].includes(piece);
+  }
+  return lines.map((line) => line.trimEnd().toWellFormed());
+}

@@ -26,6 +26,7 @@
  *   npm run bench -- tenants --only 1 --sizes 50000
  *   npm run bench -- broadcast          an event for 1,000 customers: 1 enqueueing, 2 delivering
  *   npm run bench -- agents             what watching agents adds to an idle run --once
+ *   npm run bench -- exec               1 the time of exec beside an enqueue, 2 its memory
  *   npm run bench -- turns              a job against the last release: 1 SQLite, 2 PostgreSQL
  *
  * Other options: --rounds N (30; 15 for postgres, 7 for web, 36 for tenants, 9 for broadcast),
@@ -47,6 +48,7 @@ import { blocked } from "./bench/claim.ts";
 import { commits } from "./bench/commits.ts";
 import { crowd, longestWait, losses } from "./bench/crowd.ts";
 import { drain } from "./bench/drain.ts";
+import { execMemory, execTime } from "./bench/exec.ts";
 import { type Growth, growth, growthLines, SIZES } from "./bench/growth.ts";
 import { httpMemory, httpRates } from "./bench/http.ts";
 import { picture } from "./bench/picture.ts";
@@ -166,6 +168,11 @@ const AGENTS: readonly Measurement[] = [
   { goals: [1], measure: (place) => watchingCosts(place, ROUNDS) },
 ];
 
+const EXEC: readonly Measurement[] = [
+  { goals: [1], measure: (place) => execTime(place, ROUNDS) },
+  { goals: [2], measure: execMemory },
+];
+
 const TURNS = ENGINES.map((engine, at): Measurement => ({
   goals: [at + 1],
   measure: (place) => turnCosts(engine, place, ROUNDS),
@@ -180,11 +187,12 @@ const benchmark = new Map([
   ["tenants", { measurements: BY_TENANT, rounds: 36 }],
   ["broadcast", { measurements: BROADCAST, rounds: 9 }],
   ["agents", { measurements: AGENTS, rounds: 30 }],
+  ["exec", { measurements: EXEC, rounds: 200 }],
   ["turns", { measurements: TURNS, rounds: 8 }],
 ]).get(name);
 if (benchmark === undefined) {
   report(
-    `there is no benchmark "${name}"; say "library", "postgres", "web", "tenants", "broadcast", "agents", "turns", or nothing`,
+    `there is no benchmark "${name}"; say "library", "postgres", "web", "tenants", "broadcast", "agents", "exec", "turns", or nothing`,
   );
   process.exit(64);
 }

@@ -3,6 +3,7 @@ import { figure, type Line, type Results, sharedConditions } from "./bench/repor
 import { table } from "./docs-sections.ts";
 import agents from "../test/fixtures/bench/agents.json" with { type: "json" };
 import broadcast from "../test/fixtures/bench/broadcast.json" with { type: "json" };
+import exec from "../test/fixtures/bench/exec.json" with { type: "json" };
 import library from "../test/fixtures/bench/library.json" with { type: "json" };
 import postgres from "../test/fixtures/bench/postgres.json" with { type: "json" };
 import sqlite from "../test/fixtures/bench/results.json" with { type: "json" };
@@ -261,6 +262,15 @@ export function agentSection(): string {
     "With 20 panes, all of them limited agents",
   ].map((name) => [name, sides(agents, name)[0]]);
   return withConditions(agents, table(["An idle `run --once`", "Time"], rows));
+}
+
+export function execSection(): string {
+  const rows = [
+    ["`exec -- true`, against an `enqueue`", sides(exec, "exec -- true").join(" against ")],
+    ["Memory with 1 GiB of output", figure(result(exec, "1 GiB to a fast"))],
+    ["The same with a slow reader", figure(result(exec, "1 GiB to a slow"))],
+  ];
+  return withConditions(exec, table(["Measurement", "Result"], rows));
 }
 
 export function broadcastSection(): string {

@@ -575,7 +575,7 @@ test("a guide with a whole settings file says how to keep the reader's own", () 
 
 test("the benchmark results and limits name no older release", () => {
   for (const page of ["docs/reference/performance.md", "docs/reference/limits.md"])
-    expect(textOf(page)).not.toMatch(/(?:outbox|relative to|than|since|before) 0\.\d\.0/);
+    expect(textOf(page)).not.toMatch(/(?:outbox|relative to|than|since|before) 0\.\d+\.0/);
 });
 
 test("only the pages on upgrades and design name an older release", () => {
@@ -583,7 +583,7 @@ test("only the pages on upgrades and design name an older release", () => {
   const exempt = /^docs\/(?:internals\/|upgrading|reference\/(?:migrations|performance))/;
   const isOlder = (name: string): boolean => Bun.semver.order(name, version) < 0;
   const named = PAGES.filter((page) => !exempt.test(page)).flatMap((page) =>
-    (textOf(page).match(/(?<![\d.])0\.\d\.0(?!\.?\d)/g) ?? [])
+    (textOf(page).match(/(?<![\d.])0\.\d+\.0(?!\.?\d)/g) ?? [])
       .filter(isOlder)
       .map((name) => `${page}: ${name}`),
   );

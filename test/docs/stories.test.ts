@@ -41,13 +41,14 @@ async function follow(reader: Reader, page: string) {
   const origin = new TextDecoder().decode((await receiver.stdout.getReader().read()).value).trim();
   const text = textOf(page)
     // Here the README's outage follows its push, whereas `npm start` has a new database.
-    .replace(" 1  pending", " 2  pending")
+    .replace(" 1  pending", " 3  pending")
+    .replace("restic backup ~", "$& || test $? = 10")
     .replace(', sign: "whsec_', ", allow_private: true$&")
     .replaceAll(/https:\/\/(?:\w+\.example|ntfy\.sh)/g, origin);
   expect(text).not.toContain("https://");
   // The route comes first, so config route has to keep it working. Cron runs a minute later.
   const blocks = blocksOf(text).flatMap((block) =>
-    block.text.includes("cron --install")
+    block.text.includes("init --agents")
       ? [block, routeBlock(block), { ...block, text: "outbox run --once" }]
       : [block],
   );
@@ -73,12 +74,18 @@ function runCronJob(reader: Reader) {
 test("each message of the README arrives once, where the README says", async () => {
   using reader = readerOf("README.md");
   reader.write("~/answered", "");
-  reader.write("~/stand-ins/backup", "#!/bin/sh\necho saved\n");
+  reader.write("~/stand-ins/restic", "#!/bin/sh\necho 'no repository' >&2; exit 10\n");
   const [push, ...requests] = await follow(reader, "README.md");
-  expect(push).toMatchObject({ path: "/TOPIC", headers: { title: "Backup" }, body: "saved\n" });
+  expect(push).toMatchObject({ path: "/TOPIC", headers: { title: "backup failed" } });
+  expect(push.body).toEndWith("\nno repository");
   reader.sh("rm ~/answered"); // the agent reaches its limit
   expect(runCronJob(reader)).toEqual({ code: 0, text: "" });
-  expect(statuses(reader)).toEqual(["note delivered", "alert delivered", "revival_ping pending"]);
+  expect(statuses(reader)).toEqual([
+    "note delivered",
+    "note pending",
+    "alert delivered",
+    "revival_ping pending",
+  ]);
   expect(reader.sh("outbox status")).toMatchObject({ code: 0 });
 
   // The ping becomes due after all edits of the settings, and cron's own line sends it.
@@ -96,7 +103,7 @@ test("each message of the README arrives once, where the README says", async () 
 test("cron alone takes the README's alert through the outage, and a repeat adds nothing", () => {
   using reader = readerOf("README.md");
   reader.write("~/answered", "");
-  const setUp = blockWith("README.md", "cron --install");
+  const setUp = blockWith("README.md", "init --agents");
   expect(firstWrong(reader, [setUp, routeBlock(setUp)])).toBeNull();
   const [enqueue] = stepsOf(blockWith("README.md", "outbox ls").text);
   expect(reader.sh(enqueue?.command ?? "false").code).toBe(0);

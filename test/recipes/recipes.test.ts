@@ -2,7 +2,6 @@
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { Workstation } from "../support/workstation.ts";
 import { blocksOf } from "../docs/markdown.ts";
-import { textOf } from "../docs/pages.ts";
 import { Receiver } from "./receiver.ts";
 import { deliver, edited, follow, type Recipe, recipeOf, sectionOf } from "./recipe.ts";
 import { type ServiceName, SERVICES } from "./services.ts";
@@ -193,15 +192,13 @@ test.concurrent("Telegram's recipe can take the chat from the destination", asyn
 
 test.concurrent("the last line of a failed command reaches Pushover", async () => {
   using trial = await Trial.of("Pushover");
-  const script = blocksOf(textOf("docs/scripts.md")).find(({ text }) => text.includes("mktemp"));
-  await Bun.write(trial.place.file("report-failure"), script?.text ?? "");
   const noisy = `for n in $(seq 30); do printf "%0199d日\\n" $n; done; echo "error: disk full"; exit 3`;
-  expect(await trial.place.sh(`sh report-failure backup sh -c '${noisy}'`)).toMatchObject({
+  expect(await trial.place.sh(`outbox exec --name backup -- sh -c '${noisy}'`)).toMatchObject({
     code: 3,
   });
   expect(await deliver(trial.place)).toEqual(["delivered"]);
   expect(trial.texts()).toEqual([
-    expect.stringMatching(/backup exited with 3[^]*error: disk full/),
+    expect.stringMatching(/backup failed.*\nExit code 3[^]*error: disk full$/),
   ]);
 });
 

@@ -1,10 +1,13 @@
 /**
  * The ntfy recipe of docs/push.md against a real server with the defaults of a self-hosted one,
- * which has no attachment cache. `scripts/system.ts` runs this; it needs ntfy, but not root.
+ * which has no attachment cache. `scripts/system.ts` runs this; it needs ntfy, and root for cron.
  */
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
+import { dirname } from "node:path";
+import { faketime } from "../../scripts/faketime.ts";
 import { blockWith } from "../docs/pages.ts";
+import { BINARY } from "../support/home.ts";
 import { until, Workstation } from "../support/workstation.ts";
 import { deliver, edited, follow, type Recipe, recipeOf, sectionOf } from "../recipes/recipe.ts";
 
@@ -29,11 +32,11 @@ class Ntfy implements AsyncDisposable {
   #server: Bun.Subprocess | undefined;
 
   async start(recipe: Recipe | null, settings: object = {}): Promise<void> {
-    // ntfy does not report which port it got, so the test finds a free one.
+    // ntfy does not report which port it got, so the test finds a free one. A restart keeps it.
     const probe = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data: () => undefined } });
-    const address = `127.0.0.1:${probe.port}`;
+    this.#origin ||= `http://127.0.0.1:${probe.port}`;
     probe.stop(true);
-    this.#origin = `http://${address}`;
+    const address = new URL(this.#origin).host;
     writeFileSync(this.#config, JSON.stringify({ "listen-http": address, ...settings }));
     const log = this.place.file("server.log");
     writeFileSync(log, "");
@@ -77,9 +80,13 @@ class Ntfy implements AsyncDisposable {
     return Bun.JSONL.parse(await response.text()) as Published[];
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
+  async stop(): Promise<void> {
     this.#server?.kill("SIGKILL");
     await this.#server?.exited;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.stop();
     this.place[Symbol.dispose]();
   }
 }
@@ -105,14 +112,52 @@ test("every text arrives with its title, and is cut only above 4,095 bytes", asy
   );
 });
 
-test("the two commands of the README reach the server from an empty home", async () => {
+/** Runs the README's commands, and then a daemon with its own crontabs, whose minutes take 2 s. */
+const WITH_CRON = `mount --make-rprivate / && mkdir tables run
+mount --bind tables /var/spool/cron/crontabs && mount --bind run /run || exit 1
+printf 'MAILTO=""\\nHOME=%s\\nPATH=%s\\n* * * * * sh job\\n' "$HOME" "$PATH" | crontab -
+sh -ec "$1" || exit 1
+LD_PRELOAD=$2 FAKETIME="@2026-01-01 00:00:50 x30" exec /usr/sbin/cron -f`;
+
+test("under cron, the README's job reports its failure, recovery and absence across an outage", async () => {
   await using ntfy = new Ntfy();
+  const { place } = ntfy;
   await ntfy.start(null);
-  const commands = ntfy.local(blockWith("README.md", "config route").text);
-  const result = await ntfy.place.sh(`backup() { echo 'tar: disk full' >&2; }\n${commands}`);
-  expect(result).toMatchObject({ code: 0, stderr: "" });
-  expect(await ntfy.published()).toMatchObject([{ title: "Backup", message: "tar: disk full" }]);
-});
+  const [route, install, job = ""] = ntfy
+    .local(blockWith("README.md", "config route").text)
+    .split("\n");
+  await ntfy.stop();
+
+  // The backup fails at its first run and succeeds at its second, which is also its last.
+  const restic = "test -e failed && exec truncate -s 0 job; touch failed; echo 'disk full'; exit 3";
+  writeFileSync(place.file("restic"), restic, { mode: 0o700 });
+  writeFileSync(place.file("job"), `flock -n lock ${job.replace("25h", "5s")}\n`);
+  const isolated = "unshare --mount --pid --fork --kill-child --mount-proc".split(" ");
+  const daemon = Bun.spawn(
+    [...isolated, "sh", "-c", WITH_CRON, "sh", `${route}\n${install}`, faketime() ?? ""],
+    {
+      cwd: place.home,
+      env: place.env({ PATH: `${place.home}:${dirname(BINARY)}:/usr/bin:/bin` }),
+      stdio: ["ignore", "ignore", "ignore"],
+    },
+  );
+  try {
+    await until(() => place.lines("job").length === 0 || daemon.exitCode !== null);
+    await until(() => place.rows().some(({ payload }) => payload.includes("recovered")));
+    expect(place.row(1).status).not.toBe("delivered");
+
+    await ntfy.start(null);
+    await until(async () => (await ntfy.published()).length >= 3);
+    expect(await ntfy.published()).toMatchObject([
+      { title: "backup failed", message: expect.stringMatching(/Exit code 3[^]*disk full$/) },
+      { title: "backup recovered" },
+      { title: "backup is overdue" },
+    ]);
+  } finally {
+    daemon.kill("SIGKILL");
+    await daemon.exited;
+  }
+}, 300_000);
 
 test("a title arrives as one line of text, unless it is an encoded mail header", async () => {
   await using ntfy = new Ntfy();

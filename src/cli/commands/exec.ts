@@ -45,7 +45,7 @@ export default defineCommand<Arguments>({
         description: "Report when a long command ends",
       },
     ],
-    exits: [74],
+    exits: [],
   },
   args: {
     name: valueFlag("NAME", "Name of the job (default: the program's name)"),

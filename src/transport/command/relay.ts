@@ -37,7 +37,7 @@ const STALLED_MS = 1_000;
 
 /**
  * Descriptor 3 reaches its end when we close the lifeline or die. If `cat` fails without a signal,
- * as on a closed terminal, the rest is discarded, because that error would not kill a daemon either.
+ * as on a closed terminal, the rest is discarded, so that the daemon survives that error.
  */
 const STANDBY = "read _ <&3; cat || [ $? -gt 128 ] || exec cat >/dev/null";
 

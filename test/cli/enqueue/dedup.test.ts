@@ -102,3 +102,11 @@ test("the library replaces pings only on request", () => {
   });
   expect(waiting).toEqual([1, 2, 1]);
 });
+
+test("cancel does not free a dedup key", async () => {
+  using home = new Workstation();
+  const enqueue = "enqueue --kind k --to me --dedup-key down --delay 1h --json";
+  await home.runLine(enqueue);
+  await home.runLine("cancel --dedup-key down");
+  expect(await home.runLine(enqueue)).toContain('"outcome":"duplicate"');
+});

@@ -1,0 +1,244 @@
+/** Which runs of a job become messages. The runs are given as data, on a clock that the test moves. */
+import { describe, expect, test } from "bun:test";
+import { readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { type JobFlags, monitoredJob } from "../../../src/app/jobs/job.ts";
+import { recordRun } from "../../../src/app/jobs/record_run.ts";
+import { hostClock } from "../../../src/platform/host.ts";
+import { asUser } from "../../fixtures/postgres/connecting.ts";
+import { freshRole } from "../../fixtures/postgres/database.ts";
+import { reusedSchema } from "../../fixtures/postgres/reuse.ts";
+import { ioIn } from "../../support/in_process.ts";
+import { Workstation } from "../../support/workstation.ts";
+
+const HOUR = 3_600;
+const DAY = 24 * HOUR;
+const ROUTE = ["sh", "-c", 'test ! -e broken && echo "${0#job }" >> got', "{title}"];
+
+/** A job whose route fails while the file `broken` exists. */
+async function monitored(engine: string, always: Partial<JobFlags> = {}) {
+  const schema = engine === "SQLite" ? undefined : await reusedSchema();
+  const dispatch = { notify_template: ROUTE };
+  const home = new Workstation().settings({ database: schema?.address, dispatch });
+  let db: string | undefined;
+  if (schema && engine === "the enqueue role") {
+    const role = await freshRole();
+    await home.runLine(`migrate --grant ${role} enqueue`);
+    db = asUser(role, schema.address);
+  }
+
+  const warnings: string[] = [];
+  const clock = { ...hostClock, now: () => hostClock.now() + home.aheadS };
+  const context = {
+    ...ioIn({ cwd: home.home, env: home.env(), clock }),
+    db,
+    allowSharedDir: false,
+    allowNetworkFs: false,
+    actor: "test",
+    warn: (text: string) => void warnings.push(text),
+  };
+  const exits =
+    (code: number) =>
+    async (afterS = 0, more: Partial<JobFlags> = {}, command = ["job"]) => {
+      home.aheadS += afterS;
+      const output = { tails: () => [], writeError: null, isReaderGone: false };
+      const ending = { code, signal: null, startError: null, isInterrupted: false };
+      const run = { ...output, ...ending, durationS: 1, endedAt: clock.now() };
+      const unset = { overdueS: undefined, kind: undefined, to: undefined };
+      const flags = { name: "job", reportsAlways: false, graceS: 0, ...unset, ...always, ...more };
+      const { report } = await recordRun(context, monitoredJob(flags, command, run, context), run);
+      return report && JSON.parse(report.request.body);
+    };
+  const received = async (): Promise<string> => {
+    await home.runLine("run --once");
+    return home.lines("got").join();
+  };
+  return {
+    home,
+    warnings,
+    states: home.file(".local/state/outbox/jobs"),
+    fails: exits(1),
+    succeeds: exits(0),
+    received,
+    /** Makes the overdue alert due, which moving our clock does not do on a server. */
+    fire: async () => home.runLine(`retry ${String(await home.listField("seq", "--scheduled"))}`),
+    armed: () => home.listField("seq", "--scheduled"),
+    async [Symbol.asyncDispose]() {
+      home[Symbol.dispose]();
+      await schema?.[Symbol.asyncDispose]();
+    },
+  };
+}
+
+describe.each(["SQLite", "PostgreSQL", "the enqueue role"])("%s", (engine) => {
+  test("an outage is reported, repeated hourly, and ends with its length", async () => {
+    await using job = await monitored(engine);
+    expect(await job.succeeds()).toBeUndefined();
+    expect(await job.fails()).toMatchObject({ title: "job failed" });
+    expect(await job.fails(56 * 60)).toBeUndefined();
+    expect(await job.fails(3 * 60)).toMatchObject({ title: "job is still failing" });
+    expect(await job.fails(56 * 60)).toBeUndefined();
+    expect((await job.succeeds(5 * 60)).text).toEndWith("The outage lasted 2h.");
+    expect(await job.succeeds()).toBeUndefined();
+  });
+
+  test("down, up and down end on down, after a failed attempt too", async () => {
+    await using job = await monitored(engine);
+    await job.fails();
+    expect(await job.received()).toBe("failed");
+    await job.home.sh("touch broken");
+    await job.succeeds();
+    expect(await job.received()).toBe("failed");
+    await job.home.sh("rm broken");
+    await job.fails();
+    expect(await job.received()).toBe("failed");
+    await job.home.runLine("retry --failing");
+    expect(await job.received()).toBe("failed,recovered,failed");
+  });
+
+  test("reminders do not pile up behind a hold", async () => {
+    await using job = await monitored(engine);
+    await job.succeeds();
+    await job.home.runLine("hold --all");
+    for (let hour = 0; hour < 4; hour++) await job.fails(HOUR);
+    await job.succeeds();
+    await job.home.runLine("resume --all");
+    expect(await job.received()).toBe("is still failing,recovered");
+  });
+
+  test("only a success after a tenth moves the alert, and a run without the flag disarms it", async () => {
+    await using job = await monitored(engine, { overdueS: 10 * HOUR });
+    await job.succeeds();
+    await job.succeeds(58 * 60);
+    expect(await job.armed()).toEqual([1]);
+    await job.succeeds(3 * 60);
+    const moved = await job.armed();
+    expect(moved).toHaveLength(1);
+    expect(moved).not.toEqual([1]);
+    await job.fails(2 * HOUR);
+    expect(await job.armed()).toEqual(moved);
+    await job.fails(0, { overdueS: undefined });
+    expect([await job.armed(), job.warnings]).toEqual([[], []]);
+  });
+
+  test("a first failure arms the alert, which blocks no report", async () => {
+    await using job = await monitored(engine, { overdueS: DAY });
+    await job.fails();
+    expect(await job.armed()).toHaveLength(1);
+    await job.succeeds();
+    await job.fails();
+    expect(await job.received()).toBe("failed,recovered,failed");
+    expect(await job.armed()).toHaveLength(1);
+  });
+
+  test.each([DAY, undefined])("an alert gets one recovery, with --overdue %p", async (overdueS) => {
+    await using job = await monitored(engine, { overdueS: DAY });
+    await job.succeeds();
+    await job.fire();
+    expect(await job.received()).toBe("is overdue");
+    await job.succeeds(2 * DAY, { overdueS });
+    await job.succeeds(60, { overdueS });
+    await job.succeeds(60);
+    expect(await job.received()).toBe("is overdue,recovered");
+    expect(await job.armed()).toHaveLength(1);
+  });
+
+  test("the alert does not overtake a recovery that is being retried", async () => {
+    await using job = await monitored(engine, { overdueS: DAY });
+    await job.fails();
+    await job.succeeds();
+    await job.home.sh("touch broken");
+    await job.received();
+    await job.home.sh("rm broken");
+    await job.fire();
+    expect(await job.received()).toBe("");
+    await job.home.runLine("retry --failing");
+    expect(await job.received()).toBe("failed,recovered,is overdue");
+  });
+});
+
+describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
+  test("a lost state file repeats the failure, and still allows the recovery and disarming", async () => {
+    await using job = await monitored(engine);
+    await job.fails(0, { overdueS: DAY });
+    rmSync(job.states, { recursive: true });
+    expect(await job.fails(0, { graceS: HOUR })).toMatchObject({ event: "failed" });
+    expect(await job.armed()).toEqual([]);
+    rmSync(job.states, { recursive: true });
+    expect(await job.succeeds()).toMatchObject({ event: "recovered" });
+  });
+
+  test("after overlapping runs, the last report agrees with the next run", async () => {
+    await using job = await monitored(engine, { overdueS: DAY });
+    await job.fails();
+    await Promise.all([job.succeeds(), job.fails(HOUR), job.succeeds(), job.fails()]);
+    await job.fails();
+    expect(await job.received()).toMatch(/fail\w+$/);
+  });
+
+  test("the alert's own advice disarms it, until the next run", async () => {
+    await using job = await monitored(engine, { overdueS: DAY });
+    await job.succeeds();
+    const { text } = JSON.parse(await job.home.runLine("show 1 --body"));
+    expect(await job.home.sh(text.split("\n").at(-1))).toMatchObject({ code: 0 });
+    expect(await job.armed()).toEqual([]);
+    expect(await job.succeeds(2 * DAY)).toBeUndefined();
+    expect(await job.armed()).toHaveLength(1);
+  });
+});
+
+test("the alert is due between its duration and a tenth more", async () => {
+  await using job = await monitored("SQLite", { overdueS: 10 * HOUR });
+  await job.succeeds();
+  await job.succeeds(58 * 60);
+  job.home.aheadS += 10 * HOUR;
+  expect(await job.received()).toBe("");
+  job.home.aheadS += 3 * 60;
+  expect(await job.received()).toBe("is overdue");
+  expect((await job.succeeds()).text).toEndWith("The outage lasted 10h3m.");
+});
+
+test("an outage within the grace period is not reported, nor is its end", async () => {
+  await using job = await monitored("SQLite", { graceS: HOUR });
+  await job.fails();
+  await job.fails(58 * 60);
+  await job.succeeds(HOUR);
+  await job.fails();
+  expect(await job.received()).toBe("");
+  await job.fails(HOUR);
+  await job.succeeds();
+  expect(await job.received()).toBe("failed,recovered");
+});
+
+test("--always keeps the report of every run", async () => {
+  await using job = await monitored("SQLite", { reportsAlways: true, graceS: HOUR });
+  for (const run of [job.succeeds, job.fails, job.fails, job.succeeds]) await run();
+  expect(await job.received()).toBe("succeeded,failed,is still failing,recovered");
+});
+
+test("with an unwritable state file, every failure is reported, and one recovery", async () => {
+  await using job = await monitored("SQLite", { graceS: HOUR });
+  await job.succeeds();
+  writeFileSync(job.states, "");
+  const events = [];
+  for (const run of [job.fails, job.fails, job.succeeds, job.succeeds])
+    events.push((await run())?.event);
+  expect(events).toEqual(["failed", "failed", "recovered", undefined]);
+  expect(job.warnings[0]).toContain("cannot write");
+});
+
+test("a clock that was set back does not silence a failure", async () => {
+  await using job = await monitored("SQLite");
+  await job.fails(DAY);
+  expect(await job.fails(-DAY)).toMatchObject({ event: "failed" });
+});
+
+test("a job is its name, or else its arguments, and has a private file", async () => {
+  await using job = await monitored("SQLite");
+  for (const name of ["job", undefined])
+    for (const argument of ["a", "b", "a"]) await job.fails(0, { name }, ["/bin/job", argument]);
+  expect(await job.received()).toBe("failed,failed,failed");
+  const modes = readdirSync(job.states).map(
+    (file) => statSync(`${job.states}/${file}`).mode & 0o777,
+  );
+  expect(modes).toEqual([0o600, 0o600, 0o600]);
+});

@@ -1,0 +1,37 @@
+/** The end of a job's output, as a report quotes it. */
+import { expect, test } from "bun:test";
+import { OutputTail } from "../../../../src/transport/command/output_tail.ts";
+
+function tailOf(output: string, chunkBytes: number): string {
+  const tail = new OutputTail();
+  const bytes = Buffer.from(output);
+  for (let at = 0; at < bytes.length; at += chunkBytes)
+    tail.add(bytes.subarray(at, at + chunkBytes));
+  return tail.text();
+}
+
+test.each([
+  ["colours", "\u001b[1;31mbäd\u001b[0m\n", "bäd"],
+  ["a progress line", "a\n10% done\r99% done\r\u001b[Kerror\n", "a\nerror"],
+  ["CR LF", "a\r\nb\r\r\nc\r", "a\nb\nc"],
+  ["a spinner", "wait |\b/\b-\bok", "wait ok"],
+  ["a move to the first column", "1%\u001b[2K\u001b[1G2%", "2%"],
+  ["redrawn lines", "x\na 1%\nb 1%\n\u001b[2Aa 9%\nb 9%\n", "x\na 9%\nb 9%"],
+  ["control characters", "a\nb\0\u0007\tc", "a\nb\tc"],
+])("%s leave only the final text", (_, output, text) => {
+  expect([tailOf(output, 1), tailOf(output, 999)]).toEqual([text, text]);
+});
+
+test.each([4_096, 3_000_000])(
+  "megabytes of progress keep the line before, in chunks of %d",
+  (size) => {
+    expect(tailOf(`error\n${"\r42% done".repeat(400_000)}\nend\n`, size)).toBe(
+      "error\n42% done\nend",
+    );
+  },
+);
+
+test("a long output keeps an unbroken end", () => {
+  const output = Array.from({ length: 400_000 }, (_, at) => at).join("\n");
+  expect(tailOf(output, 65_000)).toBe(output.slice(-65_536).trimStart());
+});

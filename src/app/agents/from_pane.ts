@@ -34,7 +34,8 @@ export async function limitInPane(
   const pane = await Pane.find(seat, { ...context.env, ...policyFor(settings, REVIVAL_KIND)?.env });
   const refusal = (why: string): OutboxError =>
     new OutboxError("no", `tmux ${seat}: ${why}`, "use --reset-in or --reset-epoch");
-  const [seen, now] = [await pane.see(), context.clock.now()];
+  const seen = await pane.see();
+  const now = context.clock.now();
   if (seen === null) throw refusal(ONLY_A_SHELL);
   const latest = await latestIn(pane);
   const progress = isOpen(latest) && progressSince(latest.limit, seen, now);

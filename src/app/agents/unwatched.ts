@@ -37,7 +37,8 @@ export async function recordFailedLook(
   error: string,
 ): Promise<void> {
   if (!settings.run.watch_errors) return;
-  const [topic, now] = [topicOf(context, settings), Math.floor(context.clock.now())];
+  const topic = topicOf(context, settings);
+  const now = Math.floor(context.clock.now());
   // The stored time lies ahead if the clock has been set back.
   const since = Math.min((await noticeOf(store, topic))?.since ?? now, now);
   await store.beginNotice(topic, JSON.stringify({ since, error } satisfies FailedLooks));

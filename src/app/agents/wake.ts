@@ -114,15 +114,16 @@ async function wakeAnyway(
   const seen = await pane.see().catch(nullIfRefused);
   if (seen) await recordTaken(pane, typedAt, conversationOn(screen, seen.agent.program), seen);
   const notice = isTaken ? seen && refusalIn(seen, screen, text) : latestNotice(screen);
-  if (isTaken && notice === null) return { is: "taken" };
+  const isAccepted = isTaken && notice === null;
+  if (isAccepted) return { is: "taken" };
   const named = timingFor(context, seen?.agent ?? null).read(notice?.time);
   const ahead = named !== null && dueAtOf(named) > clock.now() ? named : null;
   // Without a later time, the retries of a ping that was not taken serve better than another ping.
   if (!isTaken && !ahead) throw pane.failure("the agent is still at its limit");
   const reset = ahead ?? { epochS: Math.ceil(clock.now() + waitAfter(1, named)), slackS: 0 };
   const is = isTaken ? "limited" : "retry";
-  if (!isTaken && (row?.expires_at ?? Infinity) > dueAtOf(reset))
-    return { is, until: dueAtOf(reset) };
+  const canRetryAtReset = !isTaken && (row?.expires_at ?? Infinity) > dueAtOf(reset);
+  if (canRetryAtReset) return { is, until: dueAtOf(reset) };
   const until = await withPings(context, createOptions, async (pings) => {
     // A conditional ping may be dropped, so it gets only a text that is in the conversation.
     const refused = isTaken && seen !== null ? { ...ping, row, pane, seen } : null;

@@ -66,14 +66,10 @@ export async function wakeAtLimit(
     throw pane.failure("cannot tell whether the agent is still at its limit, so nothing was typed");
   if (progress !== "waiting") return end(progress);
   // `revive --from-pane` and the watcher may have found the same limit at once.
-  const isOther = latest && latest.id !== row.id && latest.id !== originalOf(row);
-  const other = isOther && (await pings.store.find({ id: latest.id }));
-  if (
-    other &&
-    ["pending", "delivering"].includes(other.row.status) &&
-    latest.limit.process === limit.process
-  )
-    return end("renewed");
+  const remembersOtherPing = latest && latest.id !== row.id && latest.id !== originalOf(row);
+  const other = remembersOtherPing && (await pings.store.find({ id: latest.id }));
+  const isSuperseded = other && isUnfinished(other.row) && latest.limit.process === limit.process;
+  if (isSuperseded) return end("renewed");
 
   // The agent may resume by itself at this very moment.
   const objection = async (): Promise<Unneeded | null> => {
@@ -81,10 +77,11 @@ export async function wakeAtLimit(
     return now === "waiting" || now === "unclear" ? null : now;
   };
   const hasOwnText = bodyOf(row).text !== undefined;
-  const standard = before.conversation.resumeCommand ?? pings.settings.run.wake_text;
-  const isStandard = !hasOwnText && attempt.text === DEFAULT_PING_TEXT;
-  const text = (isStandard && standard) || attempt.text;
-  const veto = before.conversation.hasLostReply && text === DEFAULT_PING_TEXT ? LOST_REPLY : null;
+  const preferredText = before.conversation.resumeCommand ?? pings.settings.run.wake_text;
+  const hasDefaultText = !hasOwnText && attempt.text === DEFAULT_PING_TEXT;
+  const text = hasDefaultText && preferredText ? preferredText : attempt.text;
+  const wouldAnswerQuestion = before.conversation.hasLostReply && text === DEFAULT_PING_TEXT;
+  const veto = wouldAnswerQuestion ? LOST_REPLY : null;
   const typed = await new Typist(pane, text, clock).submit(row.id, { objection, hasOwnText, veto });
   if (typed.objection) return end(typed.objection);
   const typedAt = clock.now();
@@ -95,7 +92,8 @@ export async function wakeAtLimit(
   const known = limit.isUnseen
     ? limitOf(before, { epochS: limit.reset, slackS: limit.slack })
     : limit;
-  if (seen === null || !isStillLimited(known, seen, { ...typed, text }, clock.now())) {
+  const isRefused = seen !== null && isStillLimited(known, seen, { ...typed, text }, clock.now());
+  if (!isRefused) {
     if (!typed.isTaken) throw pane.failure("the agent is still at its limit");
     // A menu may have hidden that the work needs a command, or the ping had a text of its own.
     const { resumeCommand = text } = conversationOn(typed.screen, before.agent.program);
@@ -107,8 +105,13 @@ export async function wakeAtLimit(
   const next = nextPing(timing, seen, limit, limit.refusals + 1, timing.now);
   const ping = { ...next, seat: row.deliver_to, key: keyAfter(row.id, limit) };
   await recordPing(pane, await enqueuePing(pings, ping, row));
-  if (!typed.isTaken && hasOwnText) await withdraw(pings.store, row.id, "renewed", true);
+  const isOwnTextUnsent = !typed.isTaken && hasOwnText;
+  if (isOwnTextUnsent) await withdraw(pings.store, row.id, "renewed", true);
   return { is: "limited", until: next.dueAt };
+}
+
+function isUnfinished({ status }: Dispatch): boolean {
+  return status === "pending" || status === "delivering";
 }
 
 /**

@@ -56,7 +56,8 @@ export async function lookAtPanes({ env }: Context, settings: Settings): Promise
     panes.filter(({ agent }) => agent !== null),
   );
   return panes.map((pane) => {
-    const [{ id, agent, latest }, conversation] = [pane, conversations.get(pane.id)];
+    const { id, agent, latest } = pane;
+    const conversation = conversations.get(pane.id);
     const seen = agent && conversation ? { pane: id, agent, conversation } : null;
     const isGone = seen === null && isOpen(latest) && standingOf(latest.limit.process) === "gone";
     return { ...pane, seen, isGone };
@@ -95,7 +96,8 @@ export async function inEachDatabase(
   work: (database: NamedDatabase, panes: readonly Watched[], isMain: boolean) => Promise<void>,
 ): Promise<void> {
   if (panes.length === 0) return;
-  const [main, others] = [databaseOf(context, settings), sourcesOf(context, settings).slice(1)];
+  const main = databaseOf(context, settings);
+  const others = sourcesOf(context, settings).slice(1);
   const groups = Map.groupBy(panes, ({ latest }) =>
     others.find((source) => isOpen(latest) && latest.database === checksumOf(source)),
   );
@@ -176,12 +178,14 @@ async function changePing(
   row: Dispatch | undefined,
   { withdraws, ends, ping, isFollowUp, isDeclined }: Step,
 ): Promise<void> {
-  const [{ store }, { latest }] = [pings, pane];
+  const { store } = pings;
+  const { latest } = pane;
   // `--from-pane` may have found a ping by hand for the same reset, which stays unconditional.
   const own = bodyOf(row).limit && row;
   if (withdraws && own?.status === "pending" && !(await withdraw(store, own.id, withdraws))) return;
   if (ping !== undefined) {
-    const [seat, key] = [`${pane.session}:.${pane.id}`, keyAfter(latest?.id, ping.limit)];
+    const seat = `${pane.session}:.${pane.id}`;
+    const key = keyAfter(latest?.id, ping.limit);
     const next = await enqueuePing(pings, { ...ping, seat, key }, isFollowUp ? own : undefined);
     const isCancelled = isDeclined && (await withdraw(store, next.id, "declined"));
     await recordPing(pane, isCancelled ? { ...next, ended: "cancelled" } : next);

@@ -32,6 +32,12 @@ interface Place {
   readonly y: number;
 }
 
+interface PastedPing {
+  readonly text: string;
+  /** The state before the ping was pasted; empty if it was not. */
+  readonly before: string;
+}
+
 /** @param before the state before the ping was pasted; empty if it was not */
 export function readAnyProgram(screen: Screen, text: string, before: string): Reading {
   const page = pageOf(screen);
@@ -39,46 +45,83 @@ export function readAnyProgram(screen: Screen, text: string, before: string): Re
   const caret = caretOf(screen, page);
   const prompt = lowestPrompt(page, caret);
   const frame = frameAround(page, caret.y);
-  // Some programs leave the cursor below their input box, and draw none in it.
-  const isParked =
-    frame === null &&
-    caret.x === 0 &&
-    !screen.isLineMode &&
-    (!screen.cursor.isVisible || isFramed(page, prompt)) &&
-    prompt < caret.y;
+  const isParked = frame === null && isParkedBelowInput(screen, page, caret, prompt);
+
+  // A parked cursor does not show where the input ends, so any row above it may be the last.
   const rowEnds = screen.cells.map((row, y) => ({ x: row.length, y: y + 1 }));
-  const ends = isParked ? rowEnds.slice(Math.max(prompt - 1, 0), caret.y - 1) : [];
-  for (const end of [caret, ...ends.toReversed()]) {
-    const head = standsAlone(screen, page, end, { text, before });
-    if (head === 0 || (end !== caret && (before === "" || ANSWER.test(at(head).label)))) continue;
-    const isShell = SHELL_MODE.test(at(head).text) && !SHELL_MODE.test(text);
-    const question = findQuestion(pageOf(screen), end.y + 1, at(head - 1).isRule);
-    return question ?? { state: isShell ? "shell" : "typed", quote: at(end.y).text };
-  }
-  // What is above a box is history, also if no glyph in the box marks the prompt.
-  const question =
-    frame !== null && prompt < frame.top
-      ? findQuestion(page, frame.top + 1, true)
-      : findQuestion(page, findStart(page, prompt), at(prompt - 1).isRule);
+  const otherEnds = isParked ? rowEnds.slice(Math.max(prompt - 1, 0), caret.y - 1) : [];
+  const withPing = readTypedPing(screen, page, caret, otherEnds, { text, before });
+  if (withPing !== null) return withPing;
+
+  // Everything above an input box is history, even if no glyph in the box marks the prompt.
+  const isInUnmarkedBox = frame !== null && prompt < frame.top;
+  const question = isInUnmarkedBox
+    ? findQuestion(page, frame.top + 1, true)
+    : findQuestion(page, findStart(page, prompt), at(prompt - 1).isRule);
   if (question !== null) return question;
+
   const y = isParked && prompt > 0 ? prompt : caret.y;
   const quote = at(y).text;
   if (SHELL_MODE.test(quote)) return { state: "shell", quote };
   if (y !== caret.y) return { state: stateWithoutCursor(screen, page, y, text), quote };
+  return readAtCaret(screen, page, caret);
+}
+
+/** Some programs leave the cursor below their input box, and draw no cursor inside the box. */
+function isParkedBelowInput(screen: Screen, page: Page, caret: Place, prompt: number): boolean {
+  if (caret.x !== 0 || screen.isLineMode) return false;
+  return prompt < caret.y && (!screen.cursor.isVisible || isFramed(page, prompt));
+}
+
+/** Returns null unless the prompt holds only the ping, ending at the caret or at another end. */
+function readTypedPing(
+  screen: Screen,
+  page: Page,
+  caret: Place,
+  otherEnds: readonly Place[],
+  ping: PastedPing,
+): Reading | null {
+  const { at } = page;
+  for (const end of [caret, ...otherEnds.toReversed()]) {
+    const head = standsAlone(screen, page, end, ping);
+    if (head === 0) continue;
+
+    // Away from the caret, the same text may be an earlier message or an option such as "yes".
+    const mayBeLookalike = end !== caret && (ping.before === "" || ANSWER.test(at(head).label));
+    if (mayBeLookalike) continue;
+
+    const isShell = SHELL_MODE.test(at(head).text) && !SHELL_MODE.test(ping.text);
+    const question = findQuestion(pageOf(screen), end.y + 1, at(head - 1).isRule);
+    return question ?? { state: isShell ? "shell" : "typed", quote: at(end.y).text };
+  }
+  return null;
+}
+
+/** Looks for a draft in front of the caret, above it, below it and under it, in that order. */
+function readAtCaret(screen: Screen, page: Page, caret: Place): Reading {
+  const { x, y } = caret;
+  const cells = screen.cells[y - 1] ?? [];
+  const draftAt = (row: number): Reading => ({ state: "draft", quote: page.at(row).text });
+
   const front = frontOf(screen, caret);
   const kind = promptIn(front);
-  const draft = kind === null ? y : continued(screen, page, y, front);
+  if (kind === null) return draftAt(y);
+
+  const above = continued(screen, page, y, front);
+  if (above > 0) return draftAt(above);
+
   // A drawn cursor in front of a placeholder is as good as a visible one.
-  const hasPlaceholder = screen.cells[y - 1]?.[caret.x + 1]?.isFaint === true;
+  const hasPlaceholder = cells[x + 1]?.isFaint === true;
   const isVisible = screen.cursor.isVisible || hasPlaceholder;
-  if (draft > 0 || (kind === "unmarked" && !isVisible))
-    return { state: "draft", quote: at(draft || y).text };
-  // A placeholder that wraps begins in the cursor's row.
-  const isRowEmpty = squash(inked(screen.cells[y - 1]?.slice(caret.x))) === "";
+  if (kind === "unmarked" && !isVisible) return draftAt(y);
+
+  // If text follows the cursor in its row, the rows below may be the rest of a placeholder.
+  const isRowEmpty = squash(inked(cells.slice(x))) === "";
   const below = isRowEmpty ? inputBelow(screen, page, y, inked) : 0;
-  if (below > 0) return { state: "draft", quote: at(below).text };
-  const isOnText = squash(inked(screen.cells[y - 1]?.slice(caret.x, caret.x + 2))) !== "";
-  return { state: isOnText && !hasPlaceholder ? "unsure" : "ready", quote };
+  if (below > 0) return draftAt(below);
+
+  const isOnText = squash(inked(cells.slice(x, x + 2))) !== "";
+  return { state: isOnText && !hasPlaceholder ? "unsure" : "ready", quote: page.at(y).text };
 }
 
 /** Whether the cursor is in an input box between two rules. */
@@ -136,44 +179,68 @@ function stateWithoutCursor(screen: Screen, page: Page, y: number, text: string)
 }
 
 /** Returns the row of the prompt, if only the ping is behind it and ends at `end`; else 0. */
-function standsAlone(
-  screen: Screen,
-  page: Page,
-  end: Place,
-  { text, before }: { readonly text: string; readonly before: string },
-): number {
+function standsAlone(screen: Screen, page: Page, end: Place, { text, before }: PastedPing): number {
+  const isPasted = before !== "";
+  const rows = rowsUpTo(screen, end);
+  if (!endsInText(screen, rows, isPasted) || hasTextBehind(screen, page, end)) return 0;
+
+  // A program may collapse a long paste into a label, or scroll its beginning out of view.
   const flatten = (words: string): string => squash(words, squash(text.slice(0, 999)) === "");
-  const rows = screen.cells
-    .slice(0, end.y)
-    .map((row, y) => frontOf(screen, { x: y + 1 < end.y ? row.length : end.x, y: y + 1 }));
-  // The cursor moves on to the next row when the ping fills its own.
-  const isFull = before !== "" && (rows.at(-2)?.length ?? 0) > screen.width - 6;
-  if (squash(rows.at(-1) ?? "", true) === "" && (screen.isLineMode || !isFull)) return 0;
-  if (hasTextBehind(screen, page, end)) return 0;
-  const isLong = before !== "" && (text.includes("\n") || Bun.stringWidth(text) > 20);
-  const mayScroll = isLong && before !== "unsure";
-  const ping = (isLong && COLLAPSED.exec(squash(rows.slice(-3).join("")))?.[0]) || flatten(text);
-  const allowed: (Prompt | null)[] = ["empty", "marked", before === "" ? "empty" : "unmarked"];
+  const isLongPaste = isPasted && (text.includes("\n") || Bun.stringWidth(text) > 20);
+  const mayScroll = isLongPaste && before !== "unsure";
+  const collapsed = isLongPaste ? COLLAPSED.exec(squash(rows.slice(-3).join(""))) : null;
+  const ping = collapsed?.[0] ?? flatten(text);
+  const allowed: (Prompt | null)[] = isPasted
+    ? ["empty", "marked", "unmarked"]
+    : ["empty", "marked"];
+
+  // Match the ping from its end, row by row upwards. `rest` is the part not yet found.
   let rest = ping;
+  const isScrolledPing = (): boolean => mayScroll && rest !== ping;
   for (let y = end.y; y > 0; y--) {
-    const [row = "", { isRule, text: shown }] = [rows[y - 1], page.at(y)];
+    const row = rows[y - 1] ?? "";
+    const { isRule, text: shown } = page.at(y);
     const flat = flatten(row);
-    if (isRule && (flat === "" || !rest.endsWith(flat)) && !/[─━═]{3}/.test(text))
-      return mayScroll && rest !== ping ? y + 1 : 0;
-    if (flat !== rest && rest.endsWith(flat)) {
+    const fitsPing = rest.endsWith(flat);
+
+    const isTopOfBox = isRule && (flat === "" || !fitsPing) && !/[─━═]{3}/.test(text);
+    if (isTopOfBox) return isScrolledPing() ? y + 1 : 0;
+
+    const beginsFurtherUp = fitsPing && flat !== rest;
+    if (beginsFurtherUp) {
       rest = rest.slice(0, rest.length - flat.length);
       continue;
     }
+
+    // This is the first row of the input, so it must split into a prompt and the rest of the ping.
     if (isQuestion(shown) && !isQuestion(text)) return 0;
     for (let x = row.length - 1; x >= 0; x--) {
-      const [front, input] = [row.slice(0, x), flatten(row.slice(x))];
-      if (input === "" || !rest.endsWith(input) || !allowed.includes(promptIn(front))) continue;
+      const front = row.slice(0, x);
+      const input = flatten(row.slice(x));
+      const splitsHere = input !== "" && rest.endsWith(input) && allowed.includes(promptIn(front));
+      if (!splitsHere) continue;
       if (input === rest) return continued(screen, page, y, front) === 0 ? y : 0;
-      if (mayScroll && !flat.endsWith(rest) && promptIn(front) === "marked") return y;
+
+      const isStartScrolledOff = mayScroll && !flat.endsWith(rest) && promptIn(front) === "marked";
+      if (isStartScrolledOff) return y;
     }
     return 0;
   }
-  return mayScroll && rest !== ping ? 1 : 0;
+  return isScrolledPing() ? 1 : 0;
+}
+
+function rowsUpTo(screen: Screen, end: Place): string[] {
+  return screen.cells
+    .slice(0, end.y)
+    .map((row, y) => frontOf(screen, { x: y + 1 < end.y ? row.length : end.x, y: y + 1 }));
+}
+
+function endsInText(screen: Screen, rows: readonly string[], isPasted: boolean): boolean {
+  if (squash(rows.at(-1) ?? "", true) !== "") return true;
+
+  // The cursor moves on to an empty row when the ping fills the row above.
+  const isRowAboveFull = (rows.at(-2)?.length ?? 0) > screen.width - 6;
+  return isPasted && isRowAboveFull && !screen.isLineMode;
 }
 
 /** A hint is fainter than the input, names a command's arguments, or stands far to the right. */
@@ -201,7 +268,8 @@ function inputBelow(
 /** Returns the row that separates the history above it from what is open below it, or 0. */
 function lowestPrompt(page: Page, caret: Place): number {
   for (let y = page.height; y > 0; y--) {
-    const [row, above] = [page.at(y), page.at(y - 1)];
+    const row = page.at(y);
+    const above = page.at(y - 1);
     const isLoneMark = y === caret.y && /^[\p{S}#%]$/u.test(row.text) && !above.isNumbered;
     if (isLoneMark || (row.text.startsWith("!") && isFramed(page, y))) return y;
     const hasGlyph = GLYPH.test(row.text) && /^(?: |$)/.test(row.text.replace(GLYPH, ""));

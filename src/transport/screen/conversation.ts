@@ -8,8 +8,8 @@ import type { Box } from "./input_box.ts";
 import { type Notice, timeIn } from "./limit_words.ts";
 import { historyEnd, isAnswered, latestNotice, promptLabel } from "./notices.ts";
 import { readWithoutBox } from "./reading.ts";
-import { type Screen, textOf } from "./screen.ts";
-import { rowsOf, type Transcript, type Turn, turnsIn } from "./turns.ts";
+import { type Line, type Reading, type Screen, textOf } from "./screen.ts";
+import { type Layout, rowsOf, type Transcript, type Turn, turnsIn } from "./turns.ts";
 
 export type Activity = "working" | "idle" | "asking" | "limited" | "failed" | "unknown";
 
@@ -68,6 +68,32 @@ function ofAgent(screen: Screen, agent: Agent, transcript: Transcript): Conversa
   return { ...conversation, panel: notice.time === null ? {} : { notice } };
 }
 
+/** An agent's screen, divided at its prompt. */
+interface ScreenParts {
+  /** `ready` if the input box is shown. Otherwise it says, for example, which menu is open. */
+  readonly view: Reading["state"];
+  readonly layout: Layout;
+  readonly isAtPrompt: boolean;
+  /** The index of the first row below the conversation. */
+  readonly end: number;
+  /** The visible rows of the conversation, which include an open menu. */
+  readonly shown: readonly Line[];
+  readonly footer: readonly string[];
+}
+
+function partsOf(screen: Screen, agent: Agent, box: Box | null): ScreenParts {
+  const isPlain = box === null && recognise(screen, [agent]) === null;
+  const view = box ? "ready" : readWithoutBox(screen, agent, "\0", "").state;
+  const hasMenu = view === "limit" || view === "question";
+  const layout = { isPlain, hasMenu, hasLimitMenu: view === "limit" };
+
+  const isAtPrompt = box !== null || (isPlain && !hasMenu);
+  const end = box?.top ?? (isAtPrompt ? historyEnd(screen) : screen.rows.length);
+  const shown = screen.lines.slice(0, end);
+  const footer = screen.rows.slice(box?.bottom ?? end + 1);
+  return { view, layout, isAtPrompt, end, shown, footer };
+}
+
 function ofTurns(
   screen: Screen,
   agent: Agent,
@@ -75,52 +101,68 @@ function ofTurns(
   box: Box | null,
 ): Conversation {
   const { scrolled, spinner, busyFooter, busyTitle, question, limitBelow } = transcript;
-  const isPlain = box === null && recognise(screen, [agent]) === null;
-  const view = box ? "ready" : readWithoutBox(screen, agent, "\0", "").state;
-  const hasMenu = view === "limit" || view === "question";
-  const isAtPrompt = box !== null || (isPlain && !hasMenu);
-  const end = box?.top ?? (isAtPrompt ? historyEnd(screen) : screen.rows.length);
-  const [shown, footer] = [screen.lines.slice(0, end), screen.rows.slice(box?.bottom ?? end + 1)];
-  if (shown.slice(-4).some(({ text }) => scrolled?.test(text))) return without("unclear");
+  const { view, layout, isAtPrompt, end, shown, footer } = partsOf(screen, agent, box);
+  const isScrolledBack = shown.slice(-4).some(({ text }) => scrolled?.test(text));
+  if (isScrolledBack) return without("unclear");
 
-  const layout = { isPlain, hasMenu, hasLimitMenu: view === "limit" };
   const turns = turnsIn([...screen.history, ...shown], transcript, layout);
   const ending = endingOf(turns, transcript);
   const { last, stop, isSettled } = ending;
-  const rest = turns.slice(ending.at).flatMap(rowsOf);
+  const lastRows = turns.slice(ending.at).flatMap(rowsOf);
   const words = wordsOf(ending, transcript);
 
-  if (rest.some((row) => spinner.test(row)) || busyFooter?.test(footer.join()))
-    return { ...words, state: "working", activity: "working" };
-  if (view === "question" && rest.some((row) => question.test(row)))
-    return without(last === "limit" ? "unclear" : "answered", "asking");
-  const resuming = stop && {
-    resumeCommand: transcript.resumeCommand?.(turns, footer.join()),
-    hasLostReply: transcript.forgetsFailedMessage && endsInReply(ending),
-  };
-  if (stop?.isLimit)
-    return {
-      ...limitedBy(stop.rows, words),
-      isDeclined: transcript.isDeclined?.(rest),
-      ...resuming,
-    };
-  // A full-screen agent has no scrollback in which to find a notice that has been pushed off.
-  const below = limitBelow?.(view === "limit" ? rest : footer) ?? [];
-  if (below.length > 0 && last !== "model") return limitedBy(below, words);
+  const isWorking = lastRows.some((row) => spinner.test(row)) || busyFooter?.test(footer.join());
+  if (isWorking) return { ...words, state: "working", activity: "working" };
+
+  const isAsking = view === "question" && lastRows.some((row) => question.test(row));
+  if (isAsking) return without(last === "limit" ? "unclear" : "answered", "asking");
+
+  const resuming = stop && howToResume(transcript, turns, ending, footer);
+  if (stop?.isLimit) {
+    const isDeclined = transcript.isDeclined?.(lastRows);
+    return { ...limitedBy(stop.rows, words), isDeclined, ...resuming };
+  }
+
+  // A full-screen agent has no scrollback, so only its footer or menu may still show the limit.
+  const limitRows = limitBelow?.(layout.hasLimitMenu ? lastRows : footer) ?? [];
+  if (limitRows.length > 0 && last !== "model") return limitedBy(limitRows, words);
+
+  // Unless suggestions cover it, the row above the box's upper rule is empty or holds a hint.
   const draft = box === null ? "" : draftIn(screen, box);
-  // Between the conversation and the box's upper rule is otherwise an empty row or a hint.
-  if (transcript.suggestsFor?.test(draft) && screen.rows[end - 2] !== "") return without("unclear");
+  const mayBeCovered = transcript.suggestsFor?.test(draft) && screen.rows[end - 2] !== "";
+  if (mayBeCovered) return without("unclear");
+
+  const showsEnd = isAtPrompt && last !== null;
   const state = last === "model" ? "answered" : "unanswered";
-  const base = isAtPrompt && last !== null ? ({ ...words, state } as const) : without("unclear");
+  const base = showsEnd ? ({ ...words, state } as const) : without("unclear");
   if (stop !== null) {
     const failure = isTransient(stop.rows) ? "transient" : "lasting";
     return { ...base, ...words, activity: "failed", error: stop.rows[0], failure, ...resuming };
   }
+
   if (busyTitle?.test(screen.title)) return { ...base, activity: "working" };
-  if (view === "limit" && isSettled) return { ...base, activity: "asking" };
-  const hasEnded = last !== "model" || turns.slice(ending.at).some(({ is }) => is === "done");
-  const mayBeBusy = transcript.draftHidesFooter && draft !== "" && !hasEnded;
-  return { ...base, activity: isAtPrompt && isSettled && !mayBeBusy ? "idle" : "unknown" };
+  if (layout.hasLimitMenu && isSettled) return { ...base, activity: "asking" };
+
+  const isFooterHidden = transcript.draftHidesFooter && draft !== "";
+  const mayBeBusy = isFooterHidden && endsInUnfinishedAnswer(turns, ending);
+  const isIdle = isAtPrompt && isSettled && !mayBeBusy;
+  return { ...base, activity: isIdle ? "idle" : "unknown" };
+}
+
+function howToResume(
+  transcript: Transcript,
+  turns: readonly Turn[],
+  ending: Ending,
+  footer: readonly string[],
+): Pick<Conversation, "resumeCommand" | "hasLostReply"> {
+  return {
+    resumeCommand: transcript.resumeCommand?.(turns, footer.join()),
+    hasLostReply: transcript.forgetsFailedMessage && endsInReply(ending),
+  };
+}
+
+function endsInUnfinishedAnswer(turns: readonly Turn[], { last, at }: Ending): boolean {
+  return last === "model" && !turns.slice(at).some(({ is }) => is === "done");
 }
 
 /** Whether only the user has spoken since an answer that asks a question. */

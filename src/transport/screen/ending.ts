@@ -37,7 +37,10 @@ export function endingOf(turns: readonly Turn[], transcript: Transcript): Ending
     if (is === "command" || is === "shell" || is === "done") isOpen = false;
     else if (is === "complaint") ending.isSettled = false;
     else if (is === "error") {
-      [ending.stop, ending.at, ending.isSettled, isOpen] = [stopAt(turn), at, false, false];
+      ending.stop = stopAt(turn);
+      ending.at = at;
+      ending.isSettled = false;
+      isOpen = false;
       if (ending.stop.isLimit) ending.last = "limit";
     } else if (is === "user" || is === "queued" || is === "interruption" || is === "model") {
       ending.talk.push({ ...turn, is });
@@ -45,7 +48,8 @@ export function endingOf(turns: readonly Turn[], transcript: Transcript): Ending
       if (is === "queued" && ending.stop !== null) continue;
       ending.last = is === "model" ? "model" : "user";
       ending.isSettled = is === "model" || is === "interruption";
-      [ending.stop, ending.at] = [null, at];
+      ending.stop = null;
+      ending.at = at;
     }
   }
   return ending;

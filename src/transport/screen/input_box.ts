@@ -1,5 +1,5 @@
 /** Finds and reads the input box of an agent. Whatever else an agent shows is no place to type. */
-import { type Reading, type Screen, squash, textOf } from "./screen.ts";
+import { type Cell, type Reading, type Screen, squash, textOf } from "./screen.ts";
 
 export interface Profile {
   /** Whether this agent draws the screen, with or without its input box. */
@@ -32,26 +32,39 @@ export function readBox(
   { text, isPasted }: { readonly text: string; readonly isPasted: boolean },
 ): Reading {
   const rows = cells.slice(box.top, box.bottom).map((row) => row.slice(box.left, box.right));
-  const [x, y] = [cursor.x - box.left, cursor.y - box.top];
-  // A placeholder or hint is faint and begins at the cursor, which may be drawn over its start.
-  const inked = rows.map((row, at) =>
+  const x = cursor.x - box.left;
+  const y = cursor.y - box.top;
+  const plain = undecorated ?? String;
+  const input = withoutHints(rows, x, y)
+    .map((row) => plain(textOf(row)))
+    .join("\n");
+  const quote = input.replace(/\s+/g, " ").trim();
+
+  const onlyEmoji = squash(text) === "";
+  const ping = squash(plain(text), onlyEmoji);
+  const held = squash(input, onlyEmoji);
+  if (box.isShell) return { state: ping === `!${held}` ? "typed" : "shell", quote };
+
+  const isEmpty = placeholder?.test(rows.map(textOf).join("\n").trimEnd()) ?? quote === "";
+  const isCursorAtStart = x === 0 && y === 0;
+  if (isEmpty && isCursorAtStart) return { state: "ready", quote: "" };
+
+  const isCollapsed = /^\[Pasted[^\]]*\]$/.test(held);
+  const isScrolled = rows.length > 1 && held !== "" && ping.endsWith(held);
+  const isShortenedPing = isPasted && (isCollapsed || isScrolled);
+  const isPing = quote !== "" && (held === ping || isShortenedPing);
+  return { state: isPing ? "typed" : "draft", quote };
+}
+
+/** A placeholder or hint is faint and begins at the cursor, which may be drawn over its start. */
+function withoutHints(rows: readonly Cell[][], x: number, y: number): Cell[][] {
+  return rows.map((row, at) =>
     row.filter((cell, column) => {
       const isAhead = at > y || (at === y && column >= x);
       const isUnderCursor = at === y && column === x && row[x + 1]?.isFaint === true;
       return !isUnderCursor && !(isAhead && cell.isFaint);
     }),
   );
-  const plain = undecorated ?? String;
-  const input = inked.map((row) => plain(textOf(row))).join("\n");
-  const quote = input.replace(/\s+/g, " ").trim();
-  const onlyEmoji = squash(text) === "";
-  const [ping, held] = [squash(plain(text), onlyEmoji), squash(input, onlyEmoji)];
-  if (box.isShell) return { state: ping === `!${held}` ? "typed" : "shell", quote };
-  const isEmpty = placeholder?.test(rows.map(textOf).join("\n").trimEnd()) ?? quote === "";
-  if (isEmpty && x === 0 && y === 0) return { state: "ready", quote: "" };
-  const isShortened = /^\[Pasted[^\]]*\]$/.test(held) || (rows.length > 1 && ping.endsWith(held));
-  const isPing = quote !== "" && (held === ping || (isPasted && held !== "" && isShortened));
-  return { state: isPing ? "typed" : "draft", quote };
 }
 
 export function isBlank(row = ""): boolean {

@@ -22,23 +22,35 @@ export function latestNotice(
   from = 0,
   to = screen.rows.length,
 ): PlacedNotice | null {
-  const [{ rows }, footer] = [screen, historyEnd(screen)];
+  const { rows } = screen;
+  const footer = historyEnd(screen);
   const signature = recognise(screen)?.signature;
   const flat = rows.map((row) => squash(row).toLowerCase());
-  const near = (y: number): string => flat.slice(y, y + 2).join("");
+
   for (let y = to - 1; y >= from; y--) {
-    if (flat[y] === "" || signature?.isSigned(rows, y) || isTalk(rows, y)) continue;
+    if (flat[y] === "") continue;
+    const isByUserOrModel = signature?.isSigned(rows, y) || isTalk(rows, y);
+    if (isByUserOrModel) continue;
+
+    // The words must begin in this row, but may wrap into the next.
+    const twoRows = flat.slice(y, y + 2).join("");
     const begins = (words: RegExp): boolean =>
-      (words.exec(near(y))?.index ?? Infinity) < (flat[y]?.length ?? 0);
-    // A footer may show a title that the user has chosen.
-    const isUsedUp = y < footer && begins(USED_UP) && TOPIC.test(near(y));
-    if (!isUsedUp && (!begins(TOPIC) || WARNING.test(near(y)))) continue;
+      (words.exec(twoRows)?.index ?? Infinity) < (flat[y]?.length ?? 0);
+    // In the footer, such words may be a title that the user has chosen.
+    const isUsedUp = y < footer && begins(USED_UP) && TOPIC.test(twoRows);
+    const isAboutLimit = isUsedUp || (begins(TOPIC) && !WARNING.test(twoRows));
+    if (!isAboutLimit) continue;
+
     const end = flat.findIndex((row, at) => at > y && (row === "" || at === y + ROWS));
     const paragraph = rows.slice(y, end === -1 ? undefined : end).join("\n");
     const { time, isWait } = timeIn(paragraph);
-    // Claude Code adds a line about its own plan to continue.
-    if (time === null && (!isUsedUp || /automatically/.test(paragraph))) continue;
-    if (!FAILURE.test(near(y)) && !/^ *[⎿■]/.test(rows[y] ?? "")) continue;
+    // Claude Code adds a line about continuing automatically, which is not the notice itself.
+    const isComplete = time !== null || (isUsedUp && !/automatically/.test(paragraph));
+    if (!isComplete) continue;
+
+    const reportsFailure = FAILURE.test(twoRows) || /^ *[⎿■]/.test(rows[y] ?? "");
+    if (!reportsFailure) continue;
+
     const before = flat.slice(0, y).join("").slice(-12);
     return { y, time, isWait, mark: sha256(`${before} ${time}`).slice(0, 16) };
   }

@@ -17,6 +17,9 @@ const UNMARKED = /^[\p{L}\p{M}\p{N} ]+ $/u;
 
 /** A row that begins with a prompt. A label with a colon is more often output. */
 const HEAD = /^(?:[^\p{L}\p{N}\s-]{1,3}|\P{ASCII})(?: |$)/u;
+/** Layouts for screen readers have a wide gap after the prompt, and indent no further row. */
+const SCREEN_READER_PROMPT = /^[>❯›»$] {2}/;
+const SHELL_COMMAND = /^\S*[$#%] \S/;
 
 /** All that an empty input box may hold: a symbol, but not one with which drafts begin. */
 const BOX_GLYPH = new RegExp(
@@ -50,25 +53,39 @@ export function draftAbove({ at }: Page, y: number, front: string, isWrapped: bo
   const margin = FRAME.exec(front)?.[0] ?? "";
   const label = front.slice(margin.length).trim();
   const isMarked = promptIn(front) === "marked";
-  for (let [above, filled] = [y - 1, 0]; above > 0 && !at(above).isRule; above--) {
+
+  // Walk upwards, in search of the prompt at which the draft began.
+  let highestTextRow = 0;
+  for (let above = y - 1; above > 0 && !at(above).isRule; above--) {
     const { text, raw, indent, option, isNumbered } = at(above);
-    if (!raw.includes(margin.trim())) break;
-    if (text === "" || (option !== undefined && isNumbered)) continue;
-    if (!isMarked && indent > 0 && indent === margin.length) return above;
-    const head = (HEAD.exec(text) ?? GLYPH.exec(text))?.[0];
-    // A prompt comes back after each turn.
-    if (/[^-*]/.test(label) && raw.startsWith(margin + label)) break;
-    // An indented prompt may follow any output, but an indented row of a draft only its prompt.
-    if (isMarked && indent < margin.length && !GLYPH.test(text)) break;
-    if (head === undefined) filled = above;
-    else {
-      // Layouts for screen readers have a wide gap behind the prompt, and indent no further row.
-      const isLinked = margin.length === indent + 2 || /^[>❯›»$] {2}/.test(text);
-      // Any other row with a prompt may be history, such as the command that started the program.
-      const isOpen = label === "" ? !/^\S*[$#%] \S/.test(text) : isWrapped && GLYPH.test(text);
-      if (isLinked || isOpen) return head === text ? filled : above;
-      if (GLYPH.test(text)) break;
+    const isInSameFrame = raw.includes(margin.trim());
+    if (!isInSameFrame) return 0;
+
+    const isMenuOption = option !== undefined && isNumbered;
+    if (text === "" || isMenuOption) continue;
+
+    const hasSameIndent = indent > 0 && indent === margin.length;
+    if (!isMarked && hasSameIndent) return above;
+
+    // A prompt comes back after each turn. A repeated `-` or `*` may be a list in a draft.
+    const isEarlierTurn = /[^-*]/.test(label) && raw.startsWith(margin + label);
+    if (isEarlierTurn) return 0;
+
+    // An indented prompt may follow any output, but an indented draft must follow its prompt.
+    const isOutput = isMarked && indent < margin.length && !GLYPH.test(text);
+    if (isOutput) return 0;
+
+    const prompt = (HEAD.exec(text) ?? GLYPH.exec(text))?.[0];
+    if (prompt === undefined) {
+      highestTextRow = above;
+      continue;
     }
+
+    const isAligned = margin.length === indent + 2 || SCREEN_READER_PROMPT.test(text);
+    // Any other row with a prompt may be history, such as the command that started the program.
+    const isUnsent = label === "" ? !SHELL_COMMAND.test(text) : isWrapped && GLYPH.test(text);
+    if (isAligned || isUnsent) return prompt === text ? highestTextRow : above;
+    if (GLYPH.test(text)) return 0;
   }
   return 0;
 }
@@ -85,7 +102,8 @@ const RULE_REST = /^[\u2500-\u259f-]+$/;
 
 /** Returns the rules that directly enclose the block of text around a row. */
 export function tightFrame({ at }: Page, y: number): Frame | null {
-  let [top, bottom] = [y - 1, y + 1];
+  let top = y - 1;
+  let bottom = y + 1;
   while (at(top).text !== "") top--;
   while (at(bottom).text !== "") bottom++;
   return at(top).isRule && at(bottom).isRule ? { top, bottom } : null;

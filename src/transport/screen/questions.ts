@@ -25,6 +25,7 @@ const LIMIT_OPTION =
 const LIKELY_OPTION =
   /^(?:stop(?:-|andwait|$)|wait$|upgrade(?:to(?:pro|plus|max)|$)|keeptrying$|keepcurrent|switch(?:to)?(?:gemini|gpt|claude|sonnet|opus|haiku|.*model))|credits/;
 const OTHER_OPTION = /;(?:yes|no[,;(]|allow|approve|deny|typesomething|chataboutthis)/;
+const LIMIT_HEADING = /(?:usage|rate|your[a-z]*)limit|limitreached|quota/;
 
 export interface Row {
   readonly raw: string;
@@ -69,7 +70,8 @@ function rowOf(raw: string): Row {
   const text = isRule ? "" : inner.trimStart();
   const choice = text.replace(MARKER, "");
   const label = choice.toLowerCase().replace(NUMBER, "");
-  const [flat, indent] = [squash(raw), inner.length - inner.trimStart().length];
+  const flat = squash(raw);
+  const indent = inner.length - inner.trimStart().length;
   return { raw, text, flat, label, indent, isRule, isNumbered: NUMBERED.test(choice) };
 }
 
@@ -79,7 +81,8 @@ export function isQuestion(text: string): boolean {
 
 /** Whether an unanswered question ends in this row. It may have wrapped. */
 export function asks({ at }: Page, y: number): boolean {
-  const [before, text] = [at(y - 1).text, at(y).text];
+  const before = at(y - 1).text;
+  const text = at(y).text;
   if (/[\])?:] *(?:y|n|yes|no)$/i.test(text)) return false;
   return isQuestion(text) || (!isQuestion(before) && isQuestion(before + text));
 }
@@ -92,63 +95,149 @@ export function findQuestion(page: Page, start: number, isInFrame: boolean): Rea
   const { at, height } = page;
   let bottom = height;
   while (bottom > 0 && at(bottom).text === "") bottom--;
-  let menu = { top: 0, labels: "", options: [] as Row[], hasEnded: false };
-  let [asked, open] = [0, ""];
+  const { menu, asked, flatText } = scanRows(page, start, bottom, isInFrame);
+  const { top, options } = menu;
+
+  const isMenu = options.length >= 2 || options.some(isSurelyOption);
+  if (isMenu) {
+    const heading = headingAbove(page, top);
+    const state = isLimitMenu(menu, heading.flatText) ? "limit" : "question";
+    return { state, quote: at(asked || heading.asked || top).text };
+  }
+
+  if (asked > 0) return { state: "question", quote: at(asked).text };
+
+  const hasKeyHint = ENTER_HINT.test(flatText) || (ESCAPE_HINT.test(flatText) && !isInFrame);
+  if (!hasKeyHint) return null;
+  return { state: "question", quote: at(options.length > 0 ? top : bottom).text };
+}
+
+interface ScannedMenu {
+  /** The row of the first option. */
+  readonly top: number;
+  /** The squashed labels with their wrapped rows, each after a semicolon. */
+  labels: string;
+  options: Row[];
+  /** Whether a hint about keys has followed the options. */
+  hasEnded: boolean;
+}
+
+interface ScannedRows {
+  /** The lowest row that asks a question, or 0. */
+  readonly asked: number;
+  /** All the rows, squashed and in lower case. */
+  readonly flatText: string;
+}
+
+/** Finds the last menu and the last question. A question discards the options above it. */
+function scanRows(
+  page: Page,
+  start: number,
+  bottom: number,
+  isInFrame: boolean,
+): ScannedRows & { readonly menu: ScannedMenu } {
+  let menu: ScannedMenu = { top: 0, labels: "", options: [], hasEnded: false };
+  let asked = 0;
+  let flatText = "";
+
   for (let y = start; y <= bottom; y++) {
-    const row = at(y);
+    const row = page.at(y);
     if (row.text === "") continue;
     const name = squash(row.label);
-    open += row.flat.toLowerCase();
-    if (row.option !== undefined || row.isNumbered || (RADIO.test(row.text) && !isInFrame)) {
-      const isFirst = /^[[(]?1[\]):.]/.test(row.text.replace(MARKER, ""));
-      if (isFirst || menu.hasEnded || menu.options.length === 0)
-        menu = { top: y, labels: "", options: [], hasEnded: false };
+    flatText += row.flat.toLowerCase();
+
+    if (looksLikeOption(row, isInFrame)) {
+      const isNumberOne = /^[[(]?1[\]):.]/.test(row.text.replace(MARKER, ""));
+      const beginsMenu = isNumberOne || menu.hasEnded || menu.options.length === 0;
+      if (beginsMenu) menu = { top: y, labels: "", options: [], hasEnded: false };
       menu.labels += `;${name}`;
       menu.options.push(row);
-    } else if (name.startsWith("selectwithnumbers") && menu.options.length > 1)
+    } else if (name.startsWith("selectwithnumbers") && menu.options.length > 1) {
       menu.hasEnded = true;
-    else if (asks(page, y) || (/[^ ]\?$/.test(row.text) && (row.indent > 0 || y === bottom)))
-      [asked, menu.options] = [y, []];
-    else if (/^(?:press)?(?:enter|esc)/.test(name)) menu.hasEnded = true;
-    else if (!menu.hasEnded) menu.labels += name;
+    } else if (looksLikeQuestion(page, y, bottom)) {
+      asked = y;
+      menu.options = [];
+    } else if (/^(?:press)?(?:enter|esc)/.test(name)) {
+      menu.hasEnded = true;
+    } else if (!menu.hasEnded) {
+      menu.labels += name;
+    }
   }
-  const { top, labels, options } = menu;
-  const isSure = options.some(({ option, label }) => option === "selected" || ANSWER.test(label));
-  if (options.length < 2 && !isSure) {
-    const isOpen = asked > 0 || ENTER_HINT.test(open) || (ESCAPE_HINT.test(open) && !isInFrame);
-    const quote = at(asked || (options.length > 0 ? top : bottom)).text;
-    return isOpen ? { state: "question", quote } : null;
-  }
-  let heading = "";
-  for (let y = top - 1; y > 0 && heading.length < 300; y--) {
-    heading = at(y).flat.toLowerCase() + heading;
+  return { menu, asked, flatText };
+}
+
+function looksLikeOption({ option, isNumbered, text }: Row, isInFrame: boolean): boolean {
+  return option !== undefined || isNumbered || (RADIO.test(text) && !isInFrame);
+}
+
+function isSurelyOption({ option, label }: Row): boolean {
+  return option === "selected" || ANSWER.test(label);
+}
+
+/** A question mark alone counts only in an indented row, or in the last row. */
+function looksLikeQuestion(page: Page, y: number, bottom: number): boolean {
+  if (asks(page, y)) return true;
+  const { text, indent } = page.at(y);
+  return /[^ ]\?$/.test(text) && (indent > 0 || y === bottom);
+}
+
+function headingAbove({ at }: Page, top: number): ScannedRows {
+  let asked = 0;
+  let flatText = "";
+  for (let y = top - 1; y > 0 && flatText.length < 300; y--) {
+    flatText = at(y).flat.toLowerCase() + flatText;
     if (asked === 0 && at(y).text.endsWith("?")) asked = y;
   }
-  // The options decide, because a limit notice can stand above any question.
-  const isLikely =
-    options.filter(({ label }) => LIKELY_OPTION.test(squash(label))).length >= 2 &&
-    /(?:usage|rate|your[a-z]*)limit|limitreached|quota/.test(heading);
-  const isLimit = !OTHER_OPTION.test(`${labels};`) && (LIMIT_OPTION.test(`${labels};`) || isLikely);
-  return { state: isLimit ? "limit" : "question", quote: at(asked || top).text };
+  return { asked, flatText };
+}
+
+/** The heading alone never decides, because a limit notice can stand above any question. */
+function isLimitMenu({ labels, options }: ScannedMenu, heading: string): boolean {
+  if (OTHER_OPTION.test(`${labels};`)) return false;
+  if (LIMIT_OPTION.test(`${labels};`)) return true;
+
+  const likely = options.filter(({ label }) => LIKELY_OPTION.test(squash(label)));
+  return likely.length >= 2 && LIMIT_HEADING.test(heading);
 }
 
 /** Whether a row is the selected option of a menu, and no prompt or bullet. Marks its siblings. */
-export function isSelected({ at, cursor, column }: Page, y: number): boolean {
+export function isSelected(page: Page, y: number): boolean {
+  const { at, cursor, column } = page;
   const { text, label, indent, isNumbered } = at(y);
-  if (!MARKER.test(text) || text.replace(MARKER, "") === "") return false;
+  const hasMarkedText = MARKER.test(text) && text.replace(MARKER, "") !== "";
+  if (!hasMarkedText) return false;
   if (isNumbered) return true;
-  const markSiblings = (): boolean => {
-    let hasAny = false;
-    for (const step of [-1, 1])
-      for (let other = y + step; at(other).text !== ""; other += step)
-        if (at(other).indent === indent + 2 && /^[a-z\d]/i.test(at(other).text))
-          [at(other).option, hasAny] = [at(other).option ?? "other", true];
-    return hasAny;
-  };
+
+  // Between two rules, a word such as "yes" is a draft in an input box.
   const above = at(y - 1);
   const isAnswer = ANSWER.test(label) && !(above.isRule && at(y + 1).isRule);
-  if (isAnswer || ANSWER.test(at(y + 1).label)) return markSiblings() || isAnswer;
-  if ((above.isRule && GLYPH.test(text)) || (y === cursor && column <= indent + 2)) return false;
-  if (/^[●*]/.test(text)) return (cursor < 0 || above.text.endsWith("?")) && markSiblings();
-  return markSiblings() || /[?:]$/.test(above.text);
+  if (isAnswer || ANSWER.test(at(y + 1).label)) return markSiblings(page, y) || isAnswer;
+
+  const isPromptOfBox = above.isRule && GLYPH.test(text);
+  const isCursorAtMarker = y === cursor && column <= indent + 2;
+  if (isPromptOfBox || isCursorAtMarker) return false;
+
+  const isBullet = /^[●*]/.test(text);
+  if (isBullet) {
+    const mayBeMenu = cursor < 0 || above.text.endsWith("?");
+    return mayBeMenu && markSiblings(page, y);
+  }
+
+  return markSiblings(page, y) || /[?:]$/.test(above.text);
+}
+
+/** Marks the rows around `y` that line up with its label as options. Returns whether any do. */
+function markSiblings({ at }: Page, y: number): boolean {
+  const labelIndent = at(y).indent + 2;
+  let hasAny = false;
+  for (const step of [-1, 1]) {
+    for (let other = y + step; at(other).text !== ""; other += step) {
+      const row = at(other);
+      const isSibling = row.indent === labelIndent && /^[a-z\d]/i.test(row.text);
+      if (!isSibling) continue;
+      row.option ??= "other";
+      hasAny = true;
+    }
+  }
+  return hasAny;
 }

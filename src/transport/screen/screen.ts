@@ -71,7 +71,8 @@ export function parseScreen(captured: string): Screen {
   const history = isAlternate === 1 ? [] : above.map(lineOf);
   const carets: { x: number; y: number }[] = [];
   const cells = shown.map((runs, y) => {
-    const [row, line = ""] = [cellsOf(runs), lines[top + y]];
+    const row = cellsOf(runs);
+    const line = lines[top + y] ?? "";
     const [first, second] = row.filter((cell) => cell.isInverse && cell.text !== "");
     // tmux drops the spaces at the end of a row, but not their style.
     const isAtEnd = /\p{Cc}\[(?:\d;)*7m(?:\p{Cc}\[[\d;]*m)*$/u.test(line);
@@ -116,7 +117,9 @@ function lineOf(runs: readonly Run[]): Line {
 function cellsOf(runs: readonly Run[]): Cell[] {
   const cells: Cell[] = [];
   for (const { text: all, style } of runs) {
-    const [{ isBold, isInverse }, faint, hasColor] = [style, isFaint(style), style.color !== ""];
+    const { isBold, isInverse } = style;
+    const faint = isFaint(style);
+    const hasColor = style.color !== "";
     for (const text of all.match(/.\p{M}*/gu) ?? []) {
       const cell = { text, isFaint: faint, hasColor, isBold, isInverse };
       cells.push(cell);

@@ -61,6 +61,7 @@ function rgbOf(index: number): number[] {
 
 function toneOfRgb([red = 0, green = 0, blue = 0]: readonly number[]): Tone {
   if (red >= green && red - blue >= 50) return "warm";
-  const [least, most] = [Math.min(red, green, blue), Math.max(red, green, blue)];
+  const least = Math.min(red, green, blue);
+  const most = Math.max(red, green, blue);
   return most - least <= 20 && least >= 70 && most <= 190 ? "grey" : "other";
 }

@@ -33,10 +33,8 @@ export function checkAgent(
   const named = readers.filter((each) => isNamed(programName(each), rule));
   const agents = readers.filter((each) => named.includes(each) || agentNamed(programName(each)));
   const state = terminalState(terminal);
-  // A relay takes Ctrl+C as a key.
+  // A program that relays keys to an inner terminal turns signals off, so that Ctrl+C is a key.
   const isRaw = state?.hasSignals !== true;
-  // Such as `codex exec`. The user's own agents may wait for a line in a way that cannot be seen.
-  const isBatchJob = named.length === 0 && state?.isLineMode === true && !state.hasReader;
   const others = all.filter((each) => each.terminal !== terminal);
   const inner = [...new Set(descendants(all, front).map((each) => each.terminal))]
     .filter((other) => isRaw && other !== terminal && other !== "")
@@ -47,8 +45,8 @@ export function checkAgent(
   const [agent] = agents;
   if (agent === undefined) {
     // A wrapper or an editor must show that it passes the keys on to the agent's terminal.
-    const isShown = signs.showsAgent && inner.some(({ refusal }) => refusal === null);
-    if (isShown) return { hasAgent, refusal: null };
+    const showsInnerAgent = signs.showsAgent && inner.some(({ refusal }) => refusal === null);
+    if (showsInnerAgent) return { hasAgent, refusal: null };
     if (hasAgent && signs.isInTerminalMode) return { hasAgent, refusal: innerRefusals[0] ?? null };
     const stranger = innermostProgram(readers) ?? innermostProgram(front);
     return { hasAgent, refusal: stranger ? unknownText(stranger, rule) : ONLY_A_SHELL };
@@ -59,13 +57,18 @@ export function checkAgent(
   );
   const rival = innermostProgram(rivals) ?? rivals[0];
   const name = programName(agent);
-  const refusals = [
-    rival && `${name} may not get the keys: ${unknownText(rival, rule)}`,
-    isBatchJob && `${name} is not waiting for input; start it interactively`,
-    // An agent may pass the keys on to a tool. `receiverOf` decides about a shell there.
-    ...(signs.showsAgent ? [] : innerRefusals.filter((refusal) => refusal !== ONLY_A_SHELL)),
-  ];
-  return { hasAgent, refusal: refusals.find((refusal) => typeof refusal === "string") ?? null };
+  if (rival !== undefined)
+    return { hasAgent, refusal: `${name} may not get the keys: ${unknownText(rival, rule)}` };
+
+  // Such as `codex exec`. The user's own agents may wait for a line in a way that cannot be seen.
+  const isBatchJob = named.length === 0 && state?.isLineMode === true && !state.hasReader;
+  if (isBatchJob)
+    return { hasAgent, refusal: `${name} is not waiting for input; start it interactively` };
+
+  if (signs.showsAgent) return { hasAgent, refusal: null };
+
+  // An agent may pass the keys on to a tool. If that tool is a shell, `receiverOf` decides.
+  return { hasAgent, refusal: innerRefusals.find((refusal) => refusal !== ONLY_A_SHELL) ?? null };
 }
 
 function isNamed(program: string, { names }: AgentsOnly): boolean {

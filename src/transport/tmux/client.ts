@@ -41,7 +41,8 @@ export class Tmux {
 
   /** @param prefix begins each error */
   constructor(env: Env, prefix = "") {
-    [this.env, this.prefix] = [env, prefix];
+    this.env = env;
+    this.prefix = prefix;
   }
 
   failure(reason: string): OutboxError {

@@ -40,7 +40,9 @@ export class Pane {
   private readonly agentsOnly: AgentsOnly | null;
 
   private constructor(tmux: Tmux, id: string, agentsOnly: AgentsOnly | null) {
-    [this.tmux, this.id, this.agentsOnly] = [tmux, id, agentsOnly];
+    this.tmux = tmux;
+    this.id = id;
+    this.agentsOnly = agentsOnly;
   }
 
   /** @throws OutboxError `no` */
@@ -81,7 +83,8 @@ export class Pane {
       throw tmux.failure(found.join("; ") || ONLY_A_SHELL);
     }
     const agents = known.length > 0 ? known : running;
-    const [[only], names] = [agents, agents.map(({ name }) => name).join(" ")];
+    const [only] = agents;
+    const names = agents.map(({ name }) => name).join(" ");
     if (agents.length > 1) throw tmux.failure(`several agents match; name one: ${names}`);
     if (only === undefined) throw tmux.failure(ONLY_A_SHELL);
     const showsPrompt = only.isBoxed || readAnyProgram(only.screen, "\0", "").quote !== "";
@@ -120,7 +123,8 @@ export class Pane {
 
   /** Two seats can name the same pane, and their pings can be due together. */
   async lock(): Promise<AsyncDisposable> {
-    const [option, pid] = ["@outbox-pid", String(process.pid)];
+    const option = "@outbox-pid";
+    const pid = String(process.pid);
     const { error } = await this.tmux.attempt([
       "set-option",
       "-p",
@@ -144,14 +148,16 @@ export class Pane {
 
   /** A pane that is scrolled back swallows keys, so this and `press` leave copy mode. */
   async paste(text: string): Promise<void> {
-    const [buffer, to] = [`-b outbox-${process.pid}`, `-t ${this.id}`];
+    const buffer = `-b outbox-${process.pid}`;
+    const to = `-t ${this.id}`;
     const commands = `load-buffer ${buffer} - ; copy-mode -q ${to} ; paste-buffer -dpr ${buffer} ${to}`;
     await this.tmux.run(commands.split(" "), text);
   }
 
   /** Sends a key to this pane only, even with synchronize-panes. */
   async press(key: string): Promise<void> {
-    const [option, to] = ["synchronize-panes", `-t ${this.id}`];
+    const option = "synchronize-panes";
+    const to = `-t ${this.id}`;
     const own = await this.tmux.run(`show-options -pqv ${to} ${option}`.split(" "));
     const restore = `set-option -p ${to} ${own === "" ? `-u ${option}` : `${option} ${own}`}`;
     const commands = `copy-mode -q ${to} ; set-option -p ${to} ${option} off ; send-keys ${to} ${key}`;
@@ -179,7 +185,8 @@ export class Pane {
     const refusal = receiver.refusal ?? agentCheck?.refusal ?? null;
     const states = receiver.terminals.map(terminalState);
     const state = states.at(receiver.isKnown ? 0 : -1);
-    const [isLineMode, hasReader] = [state?.isLineMode, hasProc ? state?.hasReader : undefined];
+    const isLineMode = state?.isLineMode;
+    const hasReader = hasProc ? state?.hasReader : undefined;
     const hasUnread = states.some((each) => each?.hasUnread) || states[0]?.hasUnread;
     const front = processes.filter((it) => it.terminal === tty && it.isForeground);
     const program = front.find(({ name }) => !SHELL.test(name) && name !== "sleep") ?? front[0];

@@ -83,7 +83,8 @@ function nameOf(path: string): string {
 
 /** `ps` does not show where a word ends, so an absolute path extends to the longest existing file. */
 function wordsOf(args: string): string[] {
-  const [parts, words] = [args.split(" "), [] as string[]];
+  const parts = args.split(" ");
+  const words: string[] = [];
   const endsFile = (_: string, at: number): boolean =>
     tryStats(parts.slice(0, at + 1).join(" "))?.isFile() === true;
   while (parts.length > 0) {

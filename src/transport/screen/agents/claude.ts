@@ -4,11 +4,15 @@ import { hasRule, isRule, type Profile } from "../input_box.ts";
 import { squash } from "../screen.ts";
 import { type Place, rowsOf, type Sort, type Transcript, wordsAt } from "../turns.ts";
 
+const TRANSCRIPT_OR_SESSIONS_FOOTER =
+  /Showing detailed transcript|^ {2}enter to (?:return|create|open) · /m;
+const OWN_GLYPH_OR_BANNER = /^[❯!]\u00a0|⎿|^✻ |Claude Code v\d/m;
+
 const PROFILE: Profile = {
   draws: (screen, text) =>
     !screen.cursor.isVisible &&
-    (/Showing detailed transcript|^ {2}enter to (?:return|create|open) · /m.test(text) ||
-      (hasRule(screen, /^[─▔]/) && /^[❯!]\u00a0|⎿|^✻ |Claude Code v\d/m.test(text))),
+    (TRANSCRIPT_OR_SESSIONS_FOOTER.test(text) ||
+      (hasRule(screen, /^[─▔]/) && OWN_GLYPH_OR_BANNER.test(text))),
   findBox(screen) {
     const { rows, cursor } = screen;
     const above = rows.findLastIndex((row, y) => y <= cursor.y && row.startsWith("─"));
@@ -26,6 +30,9 @@ const BANNER = /^(?:[ ▀-▟]{8,12}|╭─+ )Claude Code v\d|^Claude Code v[\d.
 const ASIDE = /^(?: ?[❯>]|you:)\s+\/(?:recap|btw|compact)(?: |$)/;
 const LIMIT_BELOW = /^ {2}⚠ Usage limit reached|\d\. (?:Stop and wait for|Wait here, then)/;
 const TOOL_CALL = /^[●⏺] [\w:.-]+(?: [\w-]+){0,3} ?\(/;
+const SELECTED_OPTION = /^ ?[❯>] \d+\. /;
+const EMPTY_PROMPT = /^(?: ?[❯>]|you:)\s+$/;
+const GLYPH_AND_OPTION_NUMBER = /^[ ⚠❯]*(?:\d\. )?/;
 
 // These match `wordsAt`.
 const API_ERROR =
@@ -63,12 +70,14 @@ function atMargin(place: Place): Sort {
 /** A result hangs below a message, a command or a tool, and may be the output of the last two. */
 function asResult(place: Place): Sort | undefined {
   const { line, within } = place;
-  const [words, above] = [wordsAt(place), rowsOf(within)];
+  const words = wordsAt(place);
+  const above = rowsOf(within);
   if (HOOK.test(words) || isAside(place)) return undefined;
   // A model that quotes an error sets it apart, and has plain spaces behind the glyph.
   if (within.is === "model" && above.at(-1) === "" && !line.text.includes("\u00a0"))
     return undefined;
-  const [isWarm, isWorded] = [line.tone === "warm", OWN_WORDS.some((it) => it.test(words))];
+  const isWarm = line.tone === "warm";
+  const isWorded = OWN_WORDS.some((it) => it.test(words));
   const isFirst = !above.some((row) => row.startsWith("  ⎿"));
   // What a command writes to stderr is red too.
   if (within.is === "shell") return isWorded && !isFirst ? "error" : undefined;
@@ -94,7 +103,7 @@ function isAside({ within }: Place): boolean {
 
 /** A message is grey until it is sent, and a limit menu holds it back. */
 function asMessage({ line, layout, ahead }: Place): Sort {
-  if (layout.hasMenu && /^ ?[❯>] \d+\. /.test(line.text)) return "other";
+  if (layout.hasMenu && SELECTED_OPTION.test(line.text)) return "other";
   const isQueued = line.tone === "grey" || layout.hasLimitMenu || /⎿\s+Queued/.test(ahead(2));
   return isQueued ? "queued" : "user";
 }
@@ -125,7 +134,7 @@ const TRANSCRIPT: Transcript = {
   beginnings: [
     ["shell", /^(?:!\s|(?: ?[❯>]|you:)\s+!)/],
     ["command", /^(?: ?[❯>]|you:)\s+\/[^\s/]*(?: |$)/],
-    ["other", /^(?: ?[❯>]|you:)\s+$/],
+    ["other", EMPTY_PROMPT],
     [asMessage, /^(?: ?[❯>]|you:)\s/],
     [
       "interruption",
@@ -160,7 +169,7 @@ const TRANSCRIPT: Transcript = {
     return start === -1
       ? []
       : own.map((row) =>
-          row.replace(/^[ ⚠❯]*(?:\d\. )?/, "").replace("automatically at", "resets"),
+          row.replace(GLYPH_AND_OPTION_NUMBER, "").replace("automatically at", "resets"),
         );
   },
   panel: usagePanel,

@@ -3,6 +3,11 @@ import type { Agent } from "../agent.ts";
 import { boxBehindPrompt, isBlank, type Profile } from "../input_box.ts";
 import { type Place, type Sort, type Transcript, type Turn, wordsAt } from "../turns.ts";
 
+const BRAILLE_SPINNER = /^[\u2801-\u28ff] /;
+const OWN_NAME_OR_GLYPH = /Codex|^[•■─]| ↑$/;
+const FINISHED_COMMAND = /^ {4}▸|^• Ran .*(?:\n {2}│.*)*\n {2}└ (?!Tip: )/;
+const END_OF_PARAGRAPH = /\n(?:\n| {2}└| +⚠)/;
+
 /** Codex scatters twinkling dots over its box. */
 function withoutDots(text: string): string {
   return text.replace(/[\u2800-\u28ff]/g, " ").trimEnd();
@@ -21,7 +26,7 @@ const PROFILE: Profile = {
     const footer = rows.slice(box.bottom).join("\n");
     // Dialogs take their answers in such a box too.
     if (/enter (?:to )?submit|to submit (?:answer|all)/.test(footer)) return null;
-    return !isBlank(withoutDots(footer)) || rows.some((row) => /Codex|^[•■─]| ↑$/.test(row))
+    return !isBlank(withoutDots(footer)) || rows.some((row) => OWN_NAME_OR_GLYPH.test(row))
       ? box
       : null;
   },
@@ -65,8 +70,8 @@ function asGoal(place: Place): Sort | undefined {
  * the model asks questions, but a command line may end like one.
  */
 function mayBeReport(text: string): boolean {
-  if (/^ {4}▸|^• Ran .*(?:\n {2}│.*)*\n {2}└ (?!Tip: )/.test(text)) return true;
-  const [paragraph = ""] = text.split(/\n(?:\n| {2}└| +⚠)/);
+  if (FINISHED_COMMAND.test(text)) return true;
+  const [paragraph = ""] = text.split(END_OF_PARAGRAPH);
   return paragraph.startsWith("•") && !/\?$/m.test(paragraph);
 }
 
@@ -127,7 +132,7 @@ const TRANSCRIPT: Transcript = {
   pinsMessage: true,
   spinner: /^[^\s›] .*\(.*esc to interr|^[•◦] .* \(\d[\dhms ]+•/,
   busyFooter: /esc to interr/,
-  busyTitle: /^[\u2801-\u28ff] /,
+  busyTitle: BRAILLE_SPINNER,
   scrolled: /↓ .{0,20}to bottom|new messages? .{0,20}↓/i,
   question: /^[ ›]*\d\. (?:Yes\b|Allow\b|Trust )|to submit (?:answer|all)/,
   resumeCommand,

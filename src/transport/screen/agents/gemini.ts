@@ -4,12 +4,11 @@ import { boxBehindPrompt, hasRule, type Profile } from "../input_box.ts";
 import { squash } from "../screen.ts";
 import { type Place, rowsOf, type Sort, type Transcript, wordsAt } from "../turns.ts";
 
+const OWN_PROMPT_OR_HINT =
+  /▄\n [>*!] |^ workspace \(\/directory\)|^ [>*] {3}Type your|^│ \/stats model|Shift\+Tab to (?:accept|plan|manual)/m;
+
 const PROFILE: Profile = {
-  draws: (screen, text) =>
-    hasRule(screen, /^[▄▀─╭]/) &&
-    /▄\n [>*!] |^ workspace \(\/directory\)|^ [>*] {3}Type your|^│ \/stats model|Shift\+Tab to (?:accept|plan|manual)/m.test(
-      text,
-    ),
+  draws: (screen, text) => hasRule(screen, /^[▄▀─╭]/) && OWN_PROMPT_OR_HINT.test(text),
   findBox: (screen) =>
     PROFILE.draws(screen, screen.rows.join("\n"))
       ? boxBehindPrompt(screen, /^ [>*!](?: |$)/, 3)
@@ -20,6 +19,8 @@ const PROFILE: Profile = {
 /** How a dialog reports a limit, by `wordsAt`. */
 const OWN_WORDS = /^(?:usagelimitreached|quotaexceeded|youhave(?:reached|exceeded|exhausted)your)/;
 const FALLBACK_MENU = /^[^╰]*\d\. (?:Keep trying|Switch to )[^╰]*\d\. Stop *│/;
+const TOP_OF_DIALOG = /^╭[─╮│ ]*$/;
+const EMPTY_PROMPT = /^(?: ?>|User:)\s+$/;
 
 /** After a failed request, a dialog without colours gives the reason, and offers ways to go on. */
 function inDialog(place: Place): Sort | undefined {
@@ -31,7 +32,7 @@ function inDialog(place: Place): Sort | undefined {
   const above = rowsOf(within).join("");
   // A short pane cuts off the top of the dialog.
   const isCut = line.text.startsWith("│") && !/[╭│]/.test(above);
-  const isFirst = layout.hasMenu && (isCut || /^╭[─╮│ ]*$/.test(above));
+  const isFirst = layout.hasMenu && (isCut || TOP_OF_DIALOG.test(above));
   return isFirst && FALLBACK_MENU.test(ahead(30)) ? "error" : undefined;
 }
 
@@ -40,7 +41,7 @@ const TRANSCRIPT: Transcript = {
   beginnings: [
     ["shell", /^(?:!\s| ?\$ |│ \S {2}Shell Command |(?: ?>|User:)\s+!)/],
     ["command", /^(?: ?>|User:)\s+\//],
-    ["other", /^(?: ?>|User:)\s+$/],
+    ["other", EMPTY_PROMPT],
     ["user", /^(?: ?>|User:)\s/],
     // A cross marks an error in any colour.
     ["error", /^✕\s+\[API Error/],

@@ -46,7 +46,7 @@ export interface AgentReport {
   readonly hasAlerts: boolean;
 }
 
-/** Returns the reason instead if the panes cannot be read. */
+/** If the panes cannot be read, returns the reason instead of a report. */
 export async function agentReport(
   context: Context,
   settings: Settings,
@@ -57,9 +57,11 @@ export async function agentReport(
     routeEnv(underCron.env, settings).then((env) => agentsOutside(new Tmux(env), context.uid)),
   ]).catch(errorText);
   if (typeof looked === "string") return looked;
-  // The runner may have another PATH, and so another tmux.
+
+  // The runner's look can fail although ours worked: it may have another PATH, and so another tmux.
   const failed = await failedLooks(context, settings);
   if (failed !== null) return `the runner's latest look failed: ${failed.error}`;
+
   const [panes, outside] = looked;
   const pings = new Map<Watched, { readonly found: Found | null; readonly database: string }>();
   const pinged = panes.filter(({ agent, latest }) => latest !== null && (agent || isOpen(latest)));
@@ -73,6 +75,7 @@ export async function agentReport(
   ).catch((error: unknown) => {
     if (!(error instanceof OutboxError)) throw error; // `status` reports the database itself
   });
+
   const none = { found: null, database: checksumOf(databaseOf(context, settings)) };
   const watchesErrors = settings.run.watch_errors === true;
   const all = panes.map((pane) => {
@@ -82,6 +85,7 @@ export async function agentReport(
     const state = pane.agent && stateOf(pane, found?.row, step);
     return { state, ...findingFor(pane, found, step, timing.now) };
   });
+
   return {
     agents: all.flatMap(({ state }) => state ?? []),
     stranded: all.flatMap(({ stranded }) => stranded ?? []),
@@ -96,6 +100,7 @@ function stateOf(pane: Watched, row: Dispatch | undefined, step: Step): AgentSta
   const isPending = row?.status === "pending" && withdraws === undefined;
   const runningAt = row?.status === "delivering" ? row.updated_at : null;
   const dueAt = ping?.dueAt ?? elsewhereAt ?? (isPending ? row.next_attempt_at : runningAt);
+
   const isLimited = dueAt !== null || pane.seen?.conversation.notice !== undefined;
   const taken = pane.seen && withOutcome(pane.taken, pane.seen);
   return {

@@ -14,16 +14,16 @@ import { resetOf } from "./timing.ts";
 
 export interface LimitInPane {
   readonly limit: Limit;
-  /** How long ago its reset was, if that still means now. */
+  /** How many seconds ago the limit reset; 0 if that is more than `STALE_S`. */
   readonly lateS: number;
-  /** Set if the usual dedup key, of the seat and the reset, would be wrong. */
+  /** Replaces the usual dedup key, which is made of the seat and the reset time. */
   readonly key: string | undefined;
   /** Lets later calls and the watcher find the ping. */
   readonly remember: (ping: Answer, key: string) => Promise<void>;
 }
 
 /**
- * Returns the same limit at every call, for as long as the agent stands there.
+ * Returns the same limit at every call, for as long as the agent is waiting at that limit.
  * @throws OutboxError `no`, `usage`
  */
 export async function limitInPane(
@@ -37,12 +37,14 @@ export async function limitInPane(
   const seen = await pane.see();
   const now = context.clock.now();
   if (seen === null) throw refusal(ONLY_A_SHELL);
+
   const latest = await latestIn(pane);
   const progress = isOpen(latest) && progressSince(latest.limit, seen, now);
   const { notice, isDeclined } = seen.conversation;
   if (latest && progress === "answered") await recordEnd(pane, latest, "over");
   if (notice === undefined)
     throw refusal("the pane shows no rate limit notice after its last answer");
+
   const lateS = ({ reset }: Limit): number => (now - reset <= STALE_S ? now - reset : 0);
   if (latest && (progress === "waiting" || progress === "unclear")) {
     const { limit, key } = latest;
@@ -50,6 +52,7 @@ export async function limitInPane(
     if (isCurrent || limit.notice === notice.mark)
       return { limit, lateS: lateS(limit), key, async remember() {} };
   }
+
   const reset = resetOf(context, notice.time, seen.agent, STALE_S);
   if (reset === null) throw refusal("the pane has a rate limit notice without a time");
   const limit: Limit = { ...limitOf(seen, reset), ...(isDeclined && { isWanted: true }) };

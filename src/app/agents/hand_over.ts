@@ -1,4 +1,7 @@
-/** Gives the text of a refused ping by hand to the one ping that a watched agent has for its limit. */
+/**
+ * When a watched agent refuses a manually scheduled ping, passes its text on to the watcher's ping,
+ * so that the limit has only one ping.
+ */
 import type { Dispatch } from "../../core/dispatch.ts";
 import { inheritedOrigin } from "../../core/origin.ts";
 import { DEFAULT_PING_TEXT, REVIVAL_KIND } from "../../core/revival.ts";
@@ -19,13 +22,14 @@ interface Refused {
   readonly seen: Seen;
 }
 
-/** Returns when that ping is due, or null if the watcher would make none. */
+/** Returns when the watcher's ping is due, or null if the watcher would not ping this agent. */
 export async function handOver(
   context: Context,
   pings: Pings,
   refused: Refused,
 ): Promise<number | null> {
   if (!(await concernsWatcher(pings.settings, refused))) return null;
+
   const { row, pane, seen } = refused;
   const latest = await latestIn(pane);
   const timing = timingFor(context, seen.agent);
@@ -33,7 +37,8 @@ export async function handOver(
   const before = progress === "waiting" ? latest : null;
   const found = before === null ? undefined : (await pings.store.find({ id: before.id }))?.row;
   const previous = bodyOf(found).limit && found;
-  // Pings by hand can come at any rate, so they neither lengthen the wait nor begin it again.
+
+  // Manual pings can come at any rate, so their refusals neither lengthen nor restart the wait.
   const refusals = before?.limit.refusals || 1;
   const next = nextPing(timing, seen, before?.limit ?? null, refusals, timing.now);
   const keepsTime = previous?.status === "pending" && before?.limit.time === next.limit.time;
@@ -43,6 +48,7 @@ export async function handOver(
     seat: (previous ?? row)?.deliver_to ?? refused.seat,
     key: keyAfter(latest?.id, next.limit),
   };
+
   const text = refused.text === DEFAULT_PING_TEXT ? undefined : refused.text;
   const content = { text, origin: inheritedOrigin(context.env) };
   const addsNothing = previous !== undefined && text === undefined;

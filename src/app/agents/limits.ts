@@ -1,4 +1,4 @@
-/** The limit that a ping belongs to: whether its agent still stands there, and when to ping. */
+/** Decides whether an agent is still waiting at the limit of its ping, and when to ping next. */
 import type { Limit } from "../../core/revival.ts";
 import type { Reset } from "../../core/time.ts";
 import {
@@ -12,13 +12,13 @@ import { holderToday } from "../../transport/tmux/agent_process.ts";
 import type { Seen } from "../../transport/tmux/pane.ts";
 import type { Latest } from "./pane_record.ts";
 
-/** A notice stays in its pane, so its time may have passed this long ago and still mean now. */
+/** A notice stays on the screen, so a time of day up to this long ago is not read as tomorrow. */
 export const STALE_S = 6 * 3_600;
 /** The first wait if the time of a notice has passed or is unknown. Each refusal doubles it. */
 const AGAIN_S = { passed: 300, unknown: 900, error: 300, longest: 4 * 3_600 };
-/** After this, the same time of day may be that of another limit. */
+/** This long after a reset, a notice with the same time of day may belong to another limit. */
 const SAME_TIME_S = 12 * 3_600;
-/** No limit lifts this late, so a refusal that names such a time of day means the next one. */
+/** No limit lifts this late. If a refusal names a time so long past, it means the next day. */
 const OVERDUE_S = 3_600;
 /** A day on which the clocks are set back. */
 const LONGEST_DAY_S = 25 * 3_600;
@@ -36,18 +36,22 @@ export function progressSince(limit: Limit, { agent, conversation }: Seen, now: 
   const { state, activity, failure, said, printed = "" } = conversation;
   if (agent.holder !== limit.process) return "replaced";
   if (state === "working") return state;
+
   if (limit.isUnseen) {
     if (state === "limited") return "waiting";
     return activity === "unknown" && state !== "answered" ? "unclear" : "answered";
   }
+
   if (state === "unclear" && failure === undefined) return state;
   if (endsAt(printed, limit.printed ?? "") === false) return "unclear";
+
   const hasNewAnswer = hasAnsweredSince(limit.answered, conversation);
   if (awaitsPing(conversation)) {
     const isSame = namesSameTime(limit, conversation) && now < limit.reset + SAME_TIME_S;
     return hasNewAnswer && !isSame ? "answered" : "waiting";
   }
-  // A notice may vanish, while nothing else has changed.
+
+  // The notice may have vanished although nothing new was said, so the agent is still waiting.
   if (failure === undefined && endsAt(said, limit.said) === true) return "waiting";
   return state === "answered" || hasNewAnswer ? "answered" : "unclear";
 }
@@ -57,7 +61,10 @@ export function hasAnsweredSince(mark: string, { answered }: Conversation): bool
   return (parseInt(mark) === 0 && answered !== "") || endsAt(answered, mark) === false;
 }
 
-/** Whether a message has followed an error. A repeated one leaves the end of the text as it was. */
+/**
+ * Whether the user has sent a message since the error. A repeated message leaves the end of the
+ * text unchanged, so the length is compared too.
+ */
 export function hasSpokenSince(limit: Limit, conversation: Conversation): boolean {
   const hasGrown = unansweredIn(conversation) > (limit.unanswered ?? Infinity);
   return hasGrown || endsAt(conversation.said, limit.said) === false;
@@ -67,17 +74,20 @@ function unansweredIn({ said, answered }: Conversation): number {
   return said.length - answered.length;
 }
 
-/** Returns the notice that a ping would wait for. A panel's counts if it hides the conversation. */
+/**
+ * Returns the notice that a ping would wait for. The notice in a usage panel counts only while the
+ * panel hides the conversation.
+ */
 export function noticeIn({ notice, panel, activity }: Conversation): Notice | undefined {
   return notice ?? (activity === "unknown" ? panel?.notice : undefined);
 }
 
-/** Returns a stored limit with the name that its process has today. */
+/** Updates the host name in a stored limit, in case this machine has been renamed. */
 export function asOfToday(limit: Limit): Limit {
   return { ...limit, process: holderToday(limit.process, limit.boot) };
 }
 
-/** "In 2h" is another time in each notice. */
+/** A relative time such as "in 2h" is the same time only if it comes from the same notice. */
 export function namesSameTime({ time, notice: mark }: Limit, { notice }: Conversation): boolean {
   return notice?.time === time && time !== null && (!notice.isWait || notice.mark === mark);
 }
@@ -132,15 +142,18 @@ export function nextPing(
   const read = (lateS: number): Reset | null => timing.read(notice?.time, lateS);
   const isKnown = before !== null && namesSameTime(before, seen.conversation);
   const named = isKnown ? { epochS: before.reset, slackS: before.slack } : read(STALE_S);
+
   // A time of day that has passed may mean tomorrow.
   const next = notice?.isWait ? null : read(0);
   const isOverdue = named !== null && refusedAt - dueAtOf(named) > OVERDUE_S;
   const reset = isOverdue && next && next.epochS - named.epochS <= LONGEST_DAY_S ? next : named;
+
   const limit = limitOf(seen, reset ?? { epochS: now, slackS: 0 }, refusals);
   const after = (count: number): number => now + waitAfter(count, reset, limit.isError);
   if (reset === null) return { limit, dueAt: after(Math.max(refusals, 1)) };
-  // A new time is believed at once, but not a short wait that comes again and again.
+  // A future reset is trusted, but repeated refusals back off even if each names a short wait.
   if (dueAtOf(reset) > now) return { limit, dueAt: Math.max(dueAtOf(reset), after(refusals - 1)) };
+
   const coming = dueAtOf(next ?? reset);
   return {
     limit,

@@ -47,7 +47,7 @@ export interface Alerted {
   readonly error?: { readonly pid: string; readonly answered: string } | undefined;
 }
 
-/** `wake` and the watcher run at the same time, so each fact has an option of its own. */
+/** `wake` and the watcher may write at the same time, so each record has its own pane option. */
 export interface Records {
   readonly latest: Latest | null;
   readonly taken: Taken | null;

@@ -22,7 +22,7 @@ import type { NamedDatabase } from "../database/databases.ts";
 import { asOfToday } from "./limits.ts";
 import type { Latest } from "./pane_record.ts";
 
-/** Such a ping does no harm if it is late, so it outlasts a night's sleep. */
+/** A ping for a limit does no harm if it is late, so it outlasts a machine's sleep overnight. */
 const TTL_S = 24 * 3_600;
 
 const UNNEEDED = {
@@ -53,7 +53,7 @@ export function bodyOf(row: Dispatch | undefined): Body {
   return isLimit(limit) ? { ...rest, limit: asOfToday(limit) } : rest;
 }
 
-/** Returns for how long after its reset a ping was to be sent, for its follow-up. */
+/** Returns how long after its reset a ping stays valid, which its follow-up inherits. */
 export function ttlOf(row: Dispatch | undefined): number {
   const { reset_epoch: reset, limit } = bodyOf(row);
   const ttlS = row?.expires_at && reset ? row.expires_at - reset - (limit?.slack ?? 0) : 0;
@@ -64,7 +64,7 @@ export function checksumOf({ path }: Pick<NamedDatabase, "path">): string {
   return sha256(path).slice(0, 12);
 }
 
-/** Whoever enqueues the successor of a ping derives the same key, so there is only one. */
+/** Returns the dedup key of a ping's successor. All processes derive the same, so one wins. */
 export function keyAfter(previousId: string | undefined, { process }: Limit): string {
   return `revival:${sha256(`${process} ${previousId}`).slice(0, 24)}`;
 }
@@ -94,6 +94,7 @@ export async function enqueuePing(
     expires_at: dueAt + (previous === undefined ? TTL_S : ttlOf(previous)),
   };
   const requests = [checkRequest(ping, limitsFor(settings, REVIVAL_KIND))];
+
   const { to } = settings.alerts;
   const isLasting = limit.refusals >= REFUSALS_TO_REPORT;
   const isNews = isLasting && (bodyOf(previous).limit?.refusals ?? 0) < REFUSALS_TO_REPORT;
@@ -101,6 +102,7 @@ export async function enqueuePing(
     const options = { to, naming: database.naming, ...attemptLimitFor(settings, ALERT_KIND) };
     requests.push(limitAlertOf(previous, limit, options));
   }
+
   const [answer] = await store.enqueue(requests);
   invariant(answer !== undefined, "each request has an answer");
   if (isLasting) await store.beginNotice(`${LIMIT_TOPIC}${hostName()} ${limit.pane}`, answer.id);

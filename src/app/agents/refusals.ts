@@ -30,7 +30,7 @@ export function refusalIn(
   const { state, activity, notice, said } = conversation;
   // A tool's output may look like a notice.
   if (state === "answered" || state === "working" || activity === "failed") return null;
-  // The turns show neither a slash command nor the messages of another program.
+  // `said` does not change if the ping is a slash command, or the program's turns are unknown.
   const isEchoed = said !== "" && said !== conversationOn(before, agent.program).said;
   return (isEchoed && notice) || newNotice(before, screen, text);
 }
@@ -40,7 +40,7 @@ export function isStillLimited(limit: Limit, after: After, typed: Typed, now: nu
   const { said } = after.conversation;
   if (!awaitsPing(after.conversation)) return false;
   if (!["waiting", "unclear"].includes(progressSince(limit, after, now))) return false;
-  // Another program may not have answered yet, and still show the old notice.
+  // A program whose turns are unknown may not have answered yet, and still show the old notice.
   return (
     said !== "" || !typed.isTaken || newNotice(typed.screen, after.screen, typed.text) !== null
   );

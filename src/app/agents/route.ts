@@ -24,8 +24,9 @@ export function routeEnv(runnerEnv: Env, settings: Settings): Promise<Env> {
 }
 
 /**
- * For watching, puts the tmux that `init` saw first, unless the route has a PATH of its own. That
- * tmux may need variables of the user's shell, so it displaces another only if it starts.
+ * When agents are watched, puts the tmux that `init` found first in PATH, unless the route sets its
+ * own PATH. That tmux may need variables of the user's shell, so it displaces another tmux only if
+ * it can start.
  */
 export async function withTmuxOfInit(env: Env, settings: Settings): Promise<Env> {
   const { tmuxDirectory } = parseScript(scriptOf(settings));
@@ -42,7 +43,7 @@ export function asUnderCron(context: Context): Context {
   return { ...context, env: { ...context.env, TMUX: undefined } };
 }
 
-/** Says why `wake` would not find each of these seats now. Another route has no such problems. */
+/** Says why `wake` would fail for each seat now. Empty unless the route runs `wake` locally. */
 export async function seatProblems(
   context: Context,
   settings: Settings,
@@ -51,6 +52,7 @@ export async function seatProblems(
   const script = scriptOf(settings);
   const { agents } = parseScript(script);
   if ((agents === null && !runsPlainWake(script)) || /^[^#\n]*\bssh /m.test(script)) return [];
+
   const env = await routeEnv(asUnderCron(context).env, settings);
   const rule = agents && { names: agents, command: "outbox init --agents --add" };
   const all = seats.map((seat) =>

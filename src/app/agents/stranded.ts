@@ -11,7 +11,10 @@ import { isOpen, type Sighting } from "./pane_record.ts";
 import type { Step } from "./steps.ts";
 import type { Watched } from "./watch.ts";
 
-/** How long a ping may fail for one reason, or the looks for any (docs/reference/agents.md). */
+/**
+ * How long a ping may keep failing for the same reason, or the watcher's looks for any reason,
+ * before that is reported (docs/reference/agents.md).
+ */
 export const STRANDED_S = 15 * 60;
 
 type Facts = Pick<Watched, "name" | "seen" | "latest" | "sighting">;
@@ -28,12 +31,14 @@ export function findingFor(pane: Facts, found: Found | null, step: Step, now: nu
   const agent = agentNamed(seen?.agent.program)?.name ?? "The agent";
   const isUnfinished = found?.row.status === "pending" || found?.row.status === "delivering";
   const ping = isUnfinished && isOpen(latest) && step.withdraws === undefined ? found : null;
+
   const { failure, error = "" } = seen?.conversation ?? {};
   const isHandled = ping !== null || step.ping || step.elsewhereAt || step.ends === "cancelled";
   if (failure === "lasting" || (failure === "transient" && !isHandled)) {
     const reason = `it has stopped on an error: ${firstLine(error)}`;
     return { stranded: { pane: name, agent, reason }, sighting: null };
   }
+
   const sighting = ping && sightingOf(pane, ping, now);
   const reason = ping && sighting && !isWithUser(pane, now) && blockerOf(ping, sighting, now);
   return { stranded: reason ? { pane: name, agent, reason, ping: ping.row } : null, sighting };
@@ -45,6 +50,7 @@ function sightingOf({ seen, sighting }: Facts, { row }: Found, now: number): Sig
   const dueAt = Math.max(row.next_attempt_at, row.open_until ?? 0, row.paced_until ?? 0);
   const isDue = row.status === "pending" && row.held_by === null && dueAt <= now;
   if (before === null && row.attempt === 0 && !isDue) return null;
+
   const input = sumOf(`${seen?.conversation.said} ${seen?.conversation.draft ?? ""}`);
   const overdue = before?.overdue?.dueAt === dueAt ? before.overdue : { dueAt, seenAt: now };
   return {
@@ -71,10 +77,12 @@ function blockerOf(
 ): string | null {
   if (row.held_by !== null) return null;
   if (overdue && now - overdue.seenAt >= STRANDED_S) return "its ping is due, but is not attempted";
+
   const failures = history.filter(({ previous_status }) => previous_status === "delivering");
   const last = failures.at(-1);
   if (last === undefined) return null;
   const first = failures[failures.findLastIndex((it) => causeOf(it) !== causeOf(last)) + 1] ?? last;
+
   // After a sleep of the machine, only the next attempt shows whether the ping still fails.
   const until = overdue || row.status === "delivering" ? last.created_at : now;
   if (until - Math.max(first.created_at, typedAt) < STRANDED_S) return null;
@@ -86,7 +94,7 @@ function causeOf({ metadata }: Transition): string {
   return JSON.stringify([exit, signal, head]);
 }
 
-/** `wake` quotes the screen, which may show a draft, behind a colon or in brackets. */
+/** Drops the screen text that `wake` quotes after a colon or in brackets: it may be a draft. */
 function withoutQuote(error: string): string {
   return /\btmux \S+: ([^:(\n]*[^:(\s])/.exec(error)?.[1] ?? firstLine(error);
 }

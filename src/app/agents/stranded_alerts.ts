@@ -1,4 +1,4 @@
-/** Raises one alert for all agents that have become stranded since the last one. */
+/** Raises one alert for all agents that have become stranded since the previous alert. */
 import {
   ALERT_KIND,
   type AlertOptions,
@@ -15,7 +15,7 @@ import type { Watched } from "./watch.ts";
 
 /** The least time between two such alerts. */
 const GAP_S = 300;
-/** The notice that has the time of the last one. */
+/** The topic of the database notice that stores the time of the last alert. */
 const TOPIC = "stranded agents";
 /** An alert with more agents could exceed the size of a message. The next one names the others. */
 const MOST_AGENTS = 100;
@@ -32,7 +32,7 @@ export function alertOptionsOf(settings: Settings, { naming }: NamedDatabase): A
   return { to, naming, ...attemptLimitFor(settings, ALERT_KIND) };
 }
 
-/** Each ping is reported once, and so are all errors of an agent until it answers. */
+/** A stuck ping is reported once. After an error, no other is reported until the agent answers. */
 export function isNews({ pane: { alerted, seen }, stranded: { ping } }: StrandedPane): boolean {
   if (ping !== undefined) return alerted?.ping !== ping.id;
   const error = alerted?.error;
@@ -40,7 +40,7 @@ export function isNews({ pane: { alerted, seen }, stranded: { ping } }: Stranded
   return error.pid !== seen.agent.pid || hasAnsweredSince(error.answered, seen.conversation);
 }
 
-/** An idle agent has got over its error, also if the answer has left the screen or been cleared. */
+/** An idle agent has recovered from its error, even if its answer is no longer on the screen. */
 export async function forgetPastError(pane: Watched): Promise<void> {
   const { alerted, seen } = pane;
   if (alerted?.error !== undefined && seen?.conversation.activity === "idle")
@@ -58,10 +58,12 @@ export async function alertOfStranded(
   const [first, ...others] = named.map(({ stranded }) => stranded);
   const lastAt = Number((await store.notices(TOPIC)).get(TOPIC) ?? 0);
   if (first === undefined || Math.abs(now - lastAt) < GAP_S) return;
+
   // Of two runners that look at once, only one creates the alert.
   const key = String(Math.floor(now / GAP_S));
   const [answer] = await store.enqueue([strandedAlertOf([first, ...others], key, options)]);
   if (answer?.outcome !== "created") return;
+
   for (const each of named) await record(each.pane, "alerted", alertedOf(each));
   await store.beginNotice(TOPIC, String(now));
 }

@@ -16,7 +16,10 @@ export async function recordTaken(
   await record(pane, "taken", withOutcome(taken, after)).catch(nullIfRefused);
 }
 
-/** The first answer or error after the ping decides. Returns null if another process took it. */
+/**
+ * Fills in `hasAnswered`, from the first answer or error after the ping. Returns null unless this
+ * agent's process took the ping.
+ */
 export function withOutcome(taken: Taken | null, { agent, conversation }: Seen): Taken | null {
   if (taken?.pid !== agent.pid) return null;
   if (taken.hasAnswered !== undefined) return taken;

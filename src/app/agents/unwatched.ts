@@ -1,4 +1,4 @@
-/** Raises one alert if the looks at the agents keep failing, since then nothing resumes them. */
+/** Raises one alert if the watcher keeps failing to read the panes, as no agent is resumed then. */
 import { unwatchedAlertOf } from "../../core/alert.ts";
 import { REVIVAL_KIND } from "../../core/revival.ts";
 import { sha256 } from "../../platform/hash.ts";
@@ -14,12 +14,15 @@ import { alertOptionsOf } from "./stranded_alerts.ts";
 
 /** The looks that have failed since the last one succeeded. */
 interface FailedLooks {
-  /** The time of the first, and the error of the latest. */
+  /** When the first look failed. `error` is that of the latest look. */
   readonly since: number;
   readonly error: string;
 }
 
-/** Watchers may share a database. Their machine, user and route determine their tmux server. */
+/**
+ * Watchers may share a database, so each has its own topic. It is made of the machine, user and
+ * route, which determine the tmux server.
+ */
 function topicOf({ uid }: Context, settings: Settings): string {
   const { notify_template, env } = policyFor(settings, REVIVAL_KIND) ?? {};
   const watcher = JSON.stringify([hostName(), uid, notify_template, env]);
@@ -42,6 +45,7 @@ export async function recordFailedLook(
   // The stored time lies ahead if the clock has been set back.
   const since = Math.min((await noticeOf(store, topic))?.since ?? now, now);
   await store.beginNotice(topic, JSON.stringify({ since, error } satisfies FailedLooks));
+
   const options = alertOptionsOf(settings, database);
   if (options === null || now - since < STRANDED_S) return;
   const outage = { host: hostName(), forS: STRANDED_S, error };
@@ -49,8 +53,8 @@ export async function recordFailedLook(
 }
 
 /**
- * Every successful look asks this, so it only reads, and waits briefly. Also returns null if the
- * database is missing or fails, which the runner and `status` deal with themselves.
+ * This runs after every successful look, so it only reads, with a short timeout. It also returns
+ * null if the database is missing or fails, which the runner and `status` deal with themselves.
  */
 export async function failedLooks(
   context: Context,

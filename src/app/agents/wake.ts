@@ -51,14 +51,16 @@ export async function wake(
   const id = env["OUTBOX_ID"];
   const found = id === undefined ? "OUTBOX_ID is not set" : await findPing(context, id);
   const row = typeof found === "string" ? undefined : found;
+
   const { limit } = bodyOf(row);
   if (row !== undefined && limit !== undefined) {
-    // The ID of a pane outlasts the name of its session.
+    // The pane is found by its ID, which stays valid if the session is renamed.
     const attempt = { ...ping, row, limit, findPane: () => Pane.find(limit.pane, env, rule) };
     return withPings(context, openOptions, (pings) => wakeAtLimit(context, pings, attempt));
   }
+
   const pane = await Pane.find(ping.seat, env, rule);
-  // Only a ping by hand can do without its row.
+  // A ping for a limit needs its row, to check that the agent still waits. A manual ping does not.
   if (
     typeof found === "string" &&
     (ping.hasLimit || (id !== undefined && (await latestIn(pane))?.id === id))
@@ -67,7 +69,10 @@ export async function wake(
   return wakeAnyway(context, pane, ping, row);
 }
 
-/** The script of a route puts its tmux at the end of PATH. A shell keeps its own. */
+/**
+ * The route's script appends the tmux of `init` to PATH, so this may move it to the front. When
+ * `wake` is run from a shell, PATH stays as it is.
+ */
 async function envForTmux(context: Context): Promise<Env> {
   if (context.env["OUTBOX_KIND"] !== REVIVAL_KIND) return context.env;
   const quiet = { ...context, skipsSchedules: true, warn() {} };
@@ -75,7 +80,7 @@ async function envForTmux(context: Context): Promise<Env> {
   return read === null ? context.env : withTmuxOfInit(context.env, read.settings);
 }
 
-/** Returns the reason instead if it cannot be read. */
+/** If the ping cannot be read, returns the reason instead. */
 async function findPing(context: Context, id: string): Promise<Dispatch | string> {
   try {
     const quiet = { ...context, warn() {} };
@@ -94,12 +99,13 @@ async function withPings<T>(
 ): Promise<T> {
   const { settings } = await enqueueSettings({ ...context, skipsSchedules: true });
   const database = databaseOf(context, settings);
-  // The runner has accepted the place of its database.
+  // Under a runner, the location of the database has already been accepted.
   const allowSharedDir = context.allowSharedDir || context.env["OUTBOX_DELIVER_TO"] !== undefined;
   const options = { ...open(database, context), allowNetworkFs: true, allowSharedDir };
   return withStore(options, context, (store) => work({ store, database, settings }));
 }
 
+/** Sends an unconditional ping: one that is typed whether or not the agent is at a limit. */
 async function wakeAnyway(
   context: Context,
   pane: Pane,
@@ -111,21 +117,25 @@ async function wakeAnyway(
   const { isTaken, screen } = await new Typist(pane, text, clock).submit(env["OUTBOX_ID"] ?? "");
   const typedAt = clock.now();
   if (isTaken) await clock.sleep(REFUSAL_MS);
+
   const seen = await pane.see().catch(nullIfRefused);
   if (seen) await recordTaken(pane, typedAt, conversationOn(screen, seen.agent.program), seen);
   const notice = isTaken ? seen && refusalIn(seen, screen, text) : latestNotice(screen);
   const isAccepted = isTaken && notice === null;
   if (isAccepted) return { is: "taken" };
+
   const named = timingFor(context, seen?.agent ?? null).read(notice?.time);
   const ahead = named !== null && dueAtOf(named) > clock.now() ? named : null;
-  // Without a later time, the retries of a ping that was not taken serve better than another ping.
+  // With no reset ahead, retrying a ping that was not taken is better than enqueueing another.
   if (!isTaken && !ahead) throw pane.failure("the agent is still at its limit");
+
   const reset = ahead ?? { epochS: Math.ceil(clock.now() + waitAfter(1, named)), slackS: 0 };
   const is = isTaken ? "limited" : "retry";
   const canRetryAtReset = !isTaken && (row?.expires_at ?? Infinity) > dueAtOf(reset);
   if (canRetryAtReset) return { is, until: dueAtOf(reset) };
+
   const until = await withPings(context, createOptions, async (pings) => {
-    // A conditional ping may be dropped, so it gets only a text that is in the conversation.
+    // The watcher's ping may be withdrawn, so it takes over a text only once that has been typed.
     const refused = isTaken && seen !== null ? { ...ping, row, pane, seen } : null;
     const dueAt = refused && (await handOver(context, pings, refused));
     return dueAt ?? pingAgain(context, pings, { ...ping, row }, reset);
@@ -135,7 +145,7 @@ async function wakeAnyway(
   return { is, until };
 }
 
-/** Under a runner, the names are in the script that `init` wrote. */
+/** Under a runner, the --agent names come from the script of `init`, so the hint names `init`. */
 function agentsOnly({ env }: Context, seat: string, names: readonly string[]): AgentsOnly {
   names.forEach(checkAgentName);
   if (env["OUTBOX_DELIVER_TO"] === undefined)
@@ -154,7 +164,8 @@ async function pingAgain(
 ): Promise<number> {
   const kind = row?.kind ?? REVIVAL_KIND;
   const limits = limitsFor(settings, kind);
-  // A script may have scheduled this time, but a ping that is over must not suppress ours.
+  // The dedup key contains the reset time. A pending ping with that key, perhaps from a script,
+  // will do. A finished one would suppress ours, so the next second is tried.
   for (let resetEpoch = reset.epochS; ; resetEpoch++) {
     const how = { resetEpoch, marginS: reset.slackS, ttlS: ttlOf(row), text };
     const requests = revivalRequests([row?.deliver_to ?? seat], how).map((request) =>

@@ -16,6 +16,7 @@ import { isStillLimited, REFUSAL_MS } from "./refusals.ts";
 import { recordTaken } from "./taken.ts";
 import { timingFor } from "./timing.ts";
 
+/** How long to wait after closing a panel. */
 const PANEL_MS = 3_000;
 
 const LOST_REPLY = `the agent forgets a message that has failed, so "${DEFAULT_PING_TEXT}" would answer its question; send your reply again, or set run.wake_text`;
@@ -46,6 +47,7 @@ export async function wakeAtLimit(
   const isGone = standingOf(limit.process) === "gone";
   const pane = await (isGone ? findPane().catch(nullIfRefused) : findPane());
   const latest = pane && (await latestIn(pane));
+
   const end = async (why: Unneeded): Promise<Woken> => {
     const summary = await withdraw(pings.store, row.id, why, true);
     if (pane && latest?.id === row.id)
@@ -53,35 +55,40 @@ export async function wakeAtLimit(
     return { is: "unneeded", why: summary ?? "the ping has already ended" };
   };
   if (pane === null) return end("replaced");
+
   const look = async (): Promise<Progress | "declined"> => {
     const seen = await agentOf(pane, limit);
     const progress = seen ? progressSince(limit, seen, clock.now()) : "replaced";
     const isDeclined = seen?.conversation.isDeclined && !isWantedAnyway(limit, latest);
     return progress === "waiting" && isDeclined ? "declined" : progress;
   };
+
   const before = await uncovered(pane, limit, clock);
   if (before === null) return end("replaced");
   const progress = await look();
   if (progress === "unclear")
     throw pane.failure("cannot tell whether the agent is still at its limit, so nothing was typed");
   if (progress !== "waiting") return end(progress);
+
   // `revive --from-pane` and the watcher may have found the same limit at once.
   const remembersOtherPing = latest && latest.id !== row.id && latest.id !== originalOf(row);
   const other = remembersOtherPing && (await pings.store.find({ id: latest.id }));
   const isSuperseded = other && isUnfinished(other.row) && latest.limit.process === limit.process;
   if (isSuperseded) return end("renewed");
 
-  // The agent may resume by itself at this very moment.
+  // The typist checks again before it pastes and submits, as the agent may resume by itself.
   const objection = async (): Promise<Unneeded | null> => {
     const now = await look();
     return now === "waiting" || now === "unclear" ? null : now;
   };
+
   const hasOwnText = bodyOf(row).text !== undefined;
   const preferredText = before.conversation.resumeCommand ?? pings.settings.run.wake_text;
   const hasDefaultText = !hasOwnText && attempt.text === DEFAULT_PING_TEXT;
   const text = hasDefaultText && preferredText ? preferredText : attempt.text;
   const wouldAnswerQuestion = before.conversation.hasLostReply && text === DEFAULT_PING_TEXT;
   const veto = wouldAnswerQuestion ? LOST_REPLY : null;
+
   const typed = await new Typist(pane, text, clock).submit(row.id, { objection, hasOwnText, veto });
   if (typed.objection) return end(typed.objection);
   const typedAt = clock.now();
@@ -89,18 +96,20 @@ export async function wakeAtLimit(
 
   const seen = await pane.see().catch(nullIfRefused);
   if (seen) await recordTaken(pane, typedAt, before.conversation, seen);
+  // If only a panel showed the limit, compare with the conversation as it was just before typing.
   const known = limit.isUnseen
     ? limitOf(before, { epochS: limit.reset, slackS: limit.slack })
     : limit;
   const isRefused = seen !== null && isStillLimited(known, seen, { ...typed, text }, clock.now());
   if (!isRefused) {
     if (!typed.isTaken) throw pane.failure("the agent is still at its limit");
-    // A menu may have hidden that the work needs a command, or the ping had a text of its own.
+    // The resume command is still to be sent if a menu hid the need, or the ping had its own text.
     const { resumeCommand = text } = conversationOn(typed.screen, before.agent.program);
     if (resumeCommand !== text)
       await new Typist(pane, resumeCommand, clock).submit(row.id).catch(nullIfRefused);
     return { is: "taken" };
   }
+
   const timing = timingFor(context, seen.agent);
   const next = nextPing(timing, seen, limit, limit.refusals + 1, timing.now);
   const ping = { ...next, seat: row.deliver_to, key: keyAfter(row.id, limit) };

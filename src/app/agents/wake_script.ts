@@ -11,10 +11,13 @@ export interface WakeScript {
   readonly agents: readonly string[] | null;
 }
 
-/** What `quoted` returns. */
+/** Matches one shell word, as `quoted` writes it. */
 const WORD = String.raw`'[^']*'(?:\\''[^']*')*|[^\s']+`;
 
-/** Cron's PATH may lack both programs, and an upgrade may move outbox. */
+/**
+ * Cron's PATH may lack tmux and outbox, so the script stores where they are. It falls back to PATH,
+ * because an upgrade may move outbox.
+ */
 export function scriptText({ outbox, tmuxDirectory, agents }: WakeScript): string {
   const tmuxHome = tmuxDirectory === undefined ? "" : `:${quoted(tmuxDirectory)}`;
   return `#!/bin/sh

@@ -1,4 +1,13 @@
-/** Looks at the agents in tmux, keeps one ping pending for each that waits, and reports the rest. */
+/**
+ * The watcher keeps one ping pending for each agent in tmux that is waiting at a rate limit or,
+ * with `run.watch_errors`, at a transient error. Each look reads the screens of the watched panes.
+ * For every agent that has stopped, it finds the latest ping in its database, lets `stepFor` decide
+ * what to withdraw or enqueue, does that, and records the result in the pane. It then raises one
+ * alert, if configured, for the agents that no ping can resume, and notes which agents have
+ * answered their pings. The watcher never types: `wake` does, when the ping is delivered. All state
+ * is in pane options and the database, and a ping's dedup key follows from its predecessor, so two
+ * runners that look at once enqueue only one ping.
+ */
 import type { StrandedAgent } from "../../core/alert.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
 import { OutboxError } from "../../core/errors.ts";
@@ -55,6 +64,7 @@ export async function lookAtPanes({ env }: Context, settings: Settings): Promise
     tmux,
     panes.filter(({ agent }) => agent !== null),
   );
+
   return panes.map((pane) => {
     const { id, agent, latest } = pane;
     const conversation = conversations.get(pane.id);
@@ -64,7 +74,10 @@ export async function lookAtPanes({ env }: Context, settings: Settings): Promise
   });
 }
 
-/** The scrollback is most of the work, and an agent that is visibly fine and has no ping needs none. */
+/**
+ * Reading the scrollback is most of the work, so panes with no open ping are first read without it.
+ * That is enough if the agent is working or has answered. All other panes are read with it.
+ */
 async function conversationsIn(
   tmux: Tmux,
   panes: readonly RecordedPane[],
@@ -75,6 +88,7 @@ async function conversationsIn(
     for await (const [id, screen] of tmux.captureAll([...programs.keys()], historyRows))
       found.set(id, conversationOn(screen, programs.get(id) ?? ""));
   };
+
   await read(
     panes.filter(({ latest }) => !isOpen(latest)),
     0,
@@ -101,6 +115,7 @@ export async function inEachDatabase(
   const groups = Map.groupBy(panes, ({ latest }) =>
     others.find((source) => isOpen(latest) && latest.database === checksumOf(source)),
   );
+
   for (const [source, group] of groups) {
     const inMain = (): Promise<void> => work(main, group, true);
     await (source === undefined ? inMain() : work(source, group, false).catch(inMain));
@@ -108,14 +123,16 @@ export async function inEachDatabase(
 }
 
 /**
- * Looks once. The runner itself reports a database that fails.
+ * Looks at all panes once. A failing database is left for the runner to report.
  * @returns a problem to log, at most once an hour
  */
 export async function watchAgents(context: Context, settings: Settings): Promise<string | null> {
   const main = databaseOf(context, settings);
   const options = { ...createOptions(main, context), checkFileSystem: true };
+
   try {
     const panes = await lookAtPanes(context, settings);
+
     const news: StrandedPane[] = [];
     await inEachDatabase(context, settings, panes.filter(hasStopped), (database, group, isMain) =>
       withStore(isMain ? options : openOptions(database, context), context, async (store) => {
@@ -125,11 +142,13 @@ export async function watchAgents(context: Context, settings: Settings): Promise
         }
       }),
     );
+
     const alerts = alertOptionsOf(settings, main);
     if (news.length > 0 && alerts !== null)
       await withStore(options, context, (store) =>
         alertOfStranded(store, news, alerts, context.clock.now()),
       );
+
     for (const pane of panes) {
       const taken = pane.seen && withOutcome(pane.taken, pane.seen);
       if (taken !== null) await record(pane, "taken", taken);
@@ -139,6 +158,7 @@ export async function watchAgents(context: Context, settings: Settings): Promise
     return null;
   } catch (error) {
     if (error instanceof OutboxError && error.kind === "busy") return null;
+
     const text = `cannot watch the agents: ${errorText(error)}`;
     const noted = withStore(options, context, async (store) => {
       const pings = { store, database: main, settings };
@@ -180,9 +200,11 @@ async function changePing(
 ): Promise<void> {
   const { store } = pings;
   const { latest } = pane;
-  // `--from-pane` may have found a ping by hand for the same reset, which stays unconditional.
+  // `--from-pane` may have recorded a manual ping for the same reset. That ping has no `limit` and
+  // stays unconditional, so the watcher does not withdraw it.
   const own = bodyOf(row).limit && row;
   if (withdraws && own?.status === "pending" && !(await withdraw(store, own.id, withdraws))) return;
+
   if (ping !== undefined) {
     const seat = `${pane.session}:.${pane.id}`;
     const key = keyAfter(latest?.id, ping.limit);

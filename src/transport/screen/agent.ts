@@ -4,14 +4,14 @@ import type { Transcript } from "./turns.ts";
 
 export interface Agent {
   readonly name: string;
-  /** The name of its executable, and the files that it runs under other names. */
+  /** The name of its executable. `files` matches the paths that run it under another name. */
   readonly program: string;
   readonly files: RegExp;
   /** Without a profile, the rules for any program say where to type. */
   readonly profile?: Profile;
   /** An agent is watched if its conversation can be read. */
   readonly transcript?: Transcript;
-  /** Matches the squashed screen at a limit menu whose options are those of any question. */
+  /** Matches the squashed screen at a limit menu whose options look like an ordinary question. */
   readonly limitMenu?: RegExp;
   /** For a limit menu that Escape does not close. Options have the groups `selected` and `key`. */
   readonly menu?: {
@@ -22,7 +22,7 @@ export interface Agent {
     /** Squashed text that shows that the request is gone, so the option only closes the menu. */
     readonly cancelled: RegExp;
   };
-  /** For an agent that signs the model's answers, instead of marking where they begin. */
+  /** For an agent that prints a signature below each answer, instead of marking its beginning. */
   readonly signature?: {
     readonly isSigned: (rows: readonly string[], y: number) => boolean;
     /** A row of the user's message. */

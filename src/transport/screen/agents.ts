@@ -9,7 +9,7 @@ import { QWEN } from "./agents/qwen.ts";
 import type { Box } from "./input_box.ts";
 import type { Screen } from "./screen.ts";
 
-/** The first that recognises a screen gets it, so a plainer input box comes later. */
+/** The first agent that recognises a screen wins, so those with plainer input boxes come later. */
 export const AGENTS: readonly Agent[] = [CLAUDE, GEMINI, OPENCODE, CODEX, PI, QWEN];
 
 export function agentNamed(program: string | undefined): Agent | undefined {

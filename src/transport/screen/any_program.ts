@@ -1,6 +1,7 @@
 /**
- * Reads the screen of a program that has no profile. It is ready only if nothing but a prompt is in
- * front of the cursor, and no question is open. It holds the ping only if that stands alone there.
+ * Reads the screen of a program that has no profile. The program is `ready` only if nothing but a
+ * prompt is in front of the cursor, and no question is open. The ping counts as `typed` only if it
+ * is the only text at that prompt.
  */
 import {
   draftAbove,
@@ -152,6 +153,7 @@ function frontOf({ cells }: Screen, { x, y }: Place): string {
   return textOf(row).replaceAll("\u00a0", " ") + " ".repeat(x - row.length);
 }
 
+/** Returns the text of these cells, with spaces in place of faint text such as a placeholder. */
 function inked(cells: readonly Cell[] = []): string {
   return cells.map(({ text, isFaint }) => (isFaint ? " " : text)).join("");
 }
@@ -160,7 +162,10 @@ function isFramed(page: Page, y: number): boolean {
   return tightFrame(page, y) !== null;
 }
 
-/** In line mode, the rows above have been sent, unless the line has wrapped. */
+/**
+ * Returns the row of a draft that the row `y` continues, or 0. In line mode, the rows above have
+ * already been sent, unless the line has wrapped.
+ */
 function continued(screen: Screen, page: Page, y: number, front: string): number {
   const frame = frameAround(page, y);
   if (frame !== null) return draftInFrame(page, frame, y, front);
@@ -170,7 +175,10 @@ function continued(screen: Screen, page: Page, y: number, front: string): number
   return screen.isLineMode && !isWrapped ? 0 : draftAbove(page, y, front, isWrapped);
 }
 
-/** Plain text in a box may be a placeholder. Only a paste can tell, and only the first one. */
+/**
+ * Plain text in a box may be a placeholder or a draft. Only a paste can tell them apart, so the
+ * state is `unsure` until the screen shows a paste.
+ */
 function stateWithoutCursor(screen: Screen, page: Page, y: number, text: string): Reading["state"] {
   const input = squash(inked(screen.cells[y - 1])).replace(GLYPH, "");
   if (input === "") return "ready";
@@ -178,7 +186,7 @@ function stateWithoutCursor(screen: Screen, page: Page, y: number, text: string)
   return isFramed(page, y) && !isPasted && !COLLAPSED.test(input) ? "unsure" : "draft";
 }
 
-/** Returns the row of the prompt, if only the ping is behind it and ends at `end`; else 0. */
+/** Returns the row of the prompt if it holds only the ping, ending at `end`; otherwise 0. */
 function standsAlone(screen: Screen, page: Page, end: Place, { text, before }: PastedPing): number {
   const isPasted = before !== "";
   const rows = rowsUpTo(screen, end);
@@ -243,7 +251,10 @@ function endsInText(screen: Screen, rows: readonly string[], isPasted: boolean):
   return isPasted && isRowAboveFull && !screen.isLineMode;
 }
 
-/** A hint is fainter than the input, names a command's arguments, or stands far to the right. */
+/**
+ * Whether more input follows this position. Hints do not count: they are fainter than the input,
+ * name a command's arguments, or stand far to the right.
+ */
 function hasTextBehind(screen: Screen, page: Page, { x, y }: Place): boolean {
   const row = screen.cells[y - 1] ?? [];
   const read = row[x - 1]?.isFaint === true ? textOf : inked;
@@ -282,6 +293,7 @@ function lowestPrompt(page: Page, caret: Place): number {
 /** Returns the first row that can belong to an open question. */
 function findStart(page: Page, prompt: number): number {
   const { at, height } = page;
+
   // A line-based program asks its question directly above a bare prompt.
   if (prompt > 0 && !at(prompt).text.includes(" ")) {
     let y = prompt - (/^[^a-z]+$/i.test(at(prompt - 1).text) ? 2 : 1);
@@ -290,7 +302,9 @@ function findStart(page: Page, prompt: number): number {
     const isHeading = /\?$|choose|select/i.test(at(y).text) || ANSWER.test(at(y + 1).label);
     if (y < prompt - 2 && isHeading && !MARKER.test(at(y).text)) return y;
   }
+
   if (isQuestion(at(prompt).text)) return prompt;
+
   // Without a prompt, a question is history once enough output has followed it.
   let y = height;
   for (let plain = 0; y > prompt + 1 && plain < 8; y--)

@@ -1,4 +1,13 @@
-/** Says how the conversation on a screen ends, and what its agent is doing. */
+/**
+ * Says how the conversation on a screen ends, and what its agent is doing. For an agent with a
+ * transcript, the screen is divided into conversation, input box and footer. `turnsIn` splits the
+ * conversation into turns, and `endingOf` finds the turn that ends it. The first case that applies
+ * then decides: the agent is working, asking, limited, stopped on another error, or idle. If the
+ * end may be hidden, as when the user has scrolled back, the state is `unclear` rather than a
+ * guess. Any other program has no known turns, so its rows are searched for a limit notice. The
+ * result includes the letters of what was said, whose checksums let a later look tell whether the
+ * conversation has moved on.
+ */
 import { sha256 } from "../../platform/hash.ts";
 import type { Agent } from "./agent.ts";
 import { agentNamed, boxOf, recognise } from "./agents.ts";
@@ -30,14 +39,15 @@ export interface Conversation {
   readonly isDeclined?: boolean | undefined;
   /** The command that resumes its work, if a message would start only one turn. */
   readonly resumeCommand?: string | undefined;
-  /** Whether the model has asked a question, and would take the next message for the reply. */
+  /** Whether the reply to the model's question was lost, so a ping would be taken as the reply. */
   readonly hasLostReply?: boolean | undefined;
   /** Set if a panel is open that Escape closes. It has a notice if it shows a used-up limit. */
   readonly panel?: { readonly notice?: Notice };
   /** What the user has typed into the input box, up to the cursor. */
   readonly draft?: string;
-  /** The letters of what the user and the model have said, and of that up to the last answer. */
+  /** The letters and digits of the latest rows that the user and the model have written. */
   readonly said: string;
+  /** Like `said`, but ending with the model's last answer. */
   readonly answered: string;
   /** For a limited program that marks no turns: the letters of all its output. */
   readonly printed?: string;
@@ -48,7 +58,7 @@ export function awaitsPing({ notice, failure }: Conversation): boolean {
   return notice !== undefined || failure === "transient";
 }
 
-/** So many letters tell one place in a conversation from another. */
+/** This many letters are enough to tell one place in a conversation from another. */
 const MARK_LENGTH = 80;
 
 /** @param program the name of the program that draws the screen */
@@ -62,6 +72,7 @@ function ofAgent(screen: Screen, agent: Agent, transcript: Transcript): Conversa
   const box = boxOf(agent, screen);
   const conversation = ofTurns(screen, agent, transcript, box);
   if (box !== null) return { ...conversation, draft: draftIn(screen, box) };
+
   const rows = transcript.panel?.(screen.rows);
   if (rows == null) return conversation;
   const { notice } = limitedBy(rows, { said: "", answered: "" });
@@ -173,7 +184,7 @@ function endsInReply({ talk }: Ending): boolean {
   );
 }
 
-/** Returns the text before the cursor, which no placeholder is part of. */
+/** Returns only the text before the cursor, so that a placeholder is never included. */
 function draftIn({ cells, cursor }: Screen, { top, left }: Box): string {
   return cells
     .slice(top, cursor.y + 1)
@@ -189,6 +200,7 @@ function limitedBy(rows: readonly string[], words: Words): Conversation & { noti
   return { ...words, state: "limited", activity: "limited", error: rows[0], notice };
 }
 
+/** Returns a conversation without any record of what was said. */
 function without(state: Conversation["state"], activity: Activity = "unknown"): Conversation {
   return { state, activity, said: "", answered: "" };
 }
@@ -197,10 +209,12 @@ function ofAnyProgram(screen: Screen): Conversation {
   const notice = latestNotice(screen);
   if (isAnswered(screen, notice)) return without("answered");
   if (notice === null) return without("unclear");
+
   const end = historyEnd(screen);
   const marksTurns = recognise(screen) !== null || promptLabel(screen.rows[end]) !== undefined;
   if (marksTurns) return { ...without("limited", "limited"), notice };
-  // An input box and a footer may follow, and a countdown changes its numbers.
+
+  // `printed` leaves out what changes by itself: the input box, the footer and any countdown.
   const box = screen.rows.findIndex((row, y) => y > notice.y && /^[─╭]{8}/.test(row));
   const output = screen.rows.slice(0, box === -1 ? end : box).join("");
   return {

@@ -1,4 +1,11 @@
-/** Finds the turn that ends a conversation. An agent has stopped if that is its own error. */
+/**
+ * Finds the turn that ends a conversation. An agent has stopped if that turn is its own error. The
+ * turns are read from oldest to newest, while tracking whether a request to the model is open. That
+ * tells lookalikes apart: the same row may be an answer or an error during a request, and the
+ * output of a slash command outside one. An error sets `stop`. Only a later answer, interruption or
+ * sent message clears it. Commands, status lines and queued messages do not, so an agent is still
+ * at its limit after the user has run /usage.
+ */
 import { namesLimit, timeIn } from "./limit_words.ts";
 import { squash } from "./screen.ts";
 import { isDone, rowsOf, type Sort, type Transcript, type Turn } from "./turns.ts";
@@ -6,13 +13,13 @@ import { isDone, rowsOf, type Sort, type Transcript, type Turn } from "./turns.t
 export interface Ending {
   /** What the user and the model have said. */
   readonly talk: Turn[];
-  /** Who has had the last word before any failure. */
+  /** Whose turn came last. A limit counts, but any other error leaves this unchanged. */
   last: "user" | "model" | "limit" | null;
-  /** The error at which the agent stands. */
+  /** The error at which the agent has stopped. */
   stop: Stop | null;
   /** Whether the screen shows that the last request has ended well, or that there was none. */
   isSettled: boolean;
-  /** The index of the last turn that counts. */
+  /** The index of the turn that ends the conversation. */
   at: number;
 }
 
@@ -31,9 +38,11 @@ export function endingOf(turns: readonly Turn[], transcript: Transcript): Ending
   };
   /** Whether the next error or answer would be the result of a request to the model. */
   let isOpen = false;
+
   for (const [at, turn] of turns.entries()) {
     const mayHideStop = ending.stop !== null || ending.last === null;
     const is = sortInPlace(turn, transcript, { isOpen, mayHideStop, isDone: isDone(turns, at) });
+
     if (is === "command" || is === "shell" || is === "done") isOpen = false;
     else if (is === "complaint") ending.isSettled = false;
     else if (is === "error") {
@@ -55,7 +64,10 @@ export function endingOf(turns: readonly Turn[], transcript: Transcript): Ending
   return ending;
 }
 
-/** Settles the sorts that look alike, by whether a request came before and its end after. */
+/**
+ * Tells an answer from a command's report, and a failed request from a command's complaint. They
+ * look alike, so it matters whether a request is open, and whether a `done` turn follows.
+ */
 function sortInPlace(
   turn: Turn,
   { mayBeReport }: Transcript,
@@ -66,12 +78,16 @@ function sortInPlace(
   if (is === "model") return around.isOpen || !around.mayHideStop || isAnswer() ? is : "report";
   if (is === "report") return around.isOpen && isAnswer() ? "model" : is;
   if (is !== "complaint") return is;
+
   // A command may quote the words of a limit, as in the name of a file, but hardly its time.
   const { rows, isLimit } = stopAt(turn);
   return around.isOpen || (isLimit && timeIn(rows.join("\n")).time !== null) ? "error" : is;
 }
 
-/** An error has its first paragraph and all that follows in its colour, but no hint at the right. */
+/**
+ * Collects the text of an error: its first paragraph, and any further rows in a warm colour. A hint
+ * that is indented far to the right ends it.
+ */
 function stopAt({ lines }: Turn): Stop {
   const rows: string[] = [];
   let isFirst = true;

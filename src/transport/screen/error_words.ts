@@ -13,7 +13,10 @@ const TRANSIENT = [
   /prematureclose|apierror:terminated/,
 ];
 
-/** Whether an agent's own error is an overload, a 5xx or a lost connection. A status decides. */
+/**
+ * Whether an agent's own error is an overload, a 5xx or a lost connection. If it names an HTTP
+ * status, that alone decides.
+ */
 export function isTransient(rows: readonly string[]): boolean {
   const text = squash(rows.join("")).toLowerCase();
   const status = STATUS.exec(text)?.[1];

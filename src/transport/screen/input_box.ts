@@ -12,7 +12,7 @@ export interface Profile {
   readonly undecorated?: (row: string) => string;
 }
 
-/** The rows and columns of the input, without prompt and frame. `bottom` and `right` are outside. */
+/** The area of the input, without prompt and frame. `bottom` and `right` are exclusive. */
 export interface Box {
   readonly top: number;
   readonly bottom: number;
@@ -71,7 +71,10 @@ export function isBlank(row = ""): boolean {
   return squash(row) === "";
 }
 
-/** Depending on the terminal, such a box has rules, a background colour or nothing around it. */
+/**
+ * Finds an input box by its prompt. Its frame is no help: depending on the terminal, the box has
+ * rules, a background colour or nothing around it.
+ */
 export function boxBehindPrompt(
   { rows, cursor }: Screen,
   prompt: RegExp,

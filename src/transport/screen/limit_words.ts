@@ -6,7 +6,7 @@ export interface Notice {
   readonly time: string | null;
   /** Whether that time counts from the notice, like "in 2h". */
   readonly isWait: boolean;
-  /** Stays the same while the notice is on the screen, and tells it from most later ones. */
+  /** A checksum that is stable while the notice is on screen, and differs for most later ones. */
   readonly mark: string;
 }
 
@@ -17,7 +17,7 @@ const LIMITS = [
   /\bout of .{0,20}(?:usage|credits)|(?:resource|usage|capacity|credits).{0,20}exhausted/,
   /\bresets\b|\bwill reset\b|\breset (?:at|in|on|after|time)\b/,
 ];
-/** No wait lifts these, although they have the same words. */
+/** Phrases that use the words of a rate limit, but mean nothing that a wait would lift. */
 const LOOKALIKES =
   /(?:context(?: window| length)?|retry|output token|size) limit|not your usage limit|disk quota|quota project|(?:connection|stream) (?:was )?resets?|https?:\S+/g;
 
@@ -30,12 +30,13 @@ export function namesLimit(rows: readonly string[]): boolean {
   return readings.some((each) => LIMITS.some((words) => words.test(each)));
 }
 
-// Where nothing marks a row as an error, its words must show that too. These match squashed text.
-// Without a time, a notice must say that the limit is used up.
+// The patterns below are for programs that do not mark their errors, so the words alone must show
+// that a row is one. They match squashed text.
 export const TOPIC = /limit|quota|capacity|usage|credits|429|toomanyrequests/;
+/** A notice that names no reset time must say that the limit is used up. */
 export const USED_UP =
   /(?:hit|reached|exceeded|exhausted)your|(?:usage|rate)limit(?:reached|exceeded)|quotaex/;
-/** A status line names the reset too, but reports no failure. */
+/** Tells a notice from a status line, which may name the reset too but reports no failure. */
 export const FAILURE =
   /reached|hit(?:a|the|your)|limithit|exceed|exhaust|outof|usedup|limited|error|429|toomany|again|retry|wait|regain|willre/;
 export const WARNING = /\d%|approaching/;

@@ -57,7 +57,7 @@ export function latestNotice(
   return null;
 }
 
-/** Returns the notice with which a program has answered a ping. An older one may look the same. */
+/** Returns the notice that a program printed in answer to a ping, and no older lookalike. */
 export function newNotice(before: Screen, after: Screen, text: string): PlacedNotice | null {
   const end = historyEnd(after);
   const ping = squash(text);
@@ -65,15 +65,18 @@ export function newNotice(before: Screen, after: Screen, text: string): PlacedNo
     const flat = squash(row);
     return flat.endsWith(ping) || (flat.length > 1 && /^[ │┃]/.test(row) && ping.endsWith(flat));
   });
+
   const notice =
     (echo !== -1 && latestNotice(after, echo + 1, end)) || latestNotice(after, echo + 1);
   if (notice === null) return null;
-  // A status line keeps its words while its numbers change.
+
+  // Rows are compared without their numbers, so that an updated status line is not new.
   const words = (row = ""): string => row.replace(/\d+\p{L}*|\P{L}/gu, "");
   const isCopy = (row: string): boolean => words(row) === words(after.rows[notice.y]);
   const isNext = squash(after.rows.slice(echo + 1, notice.y).join("")) === "";
   const isAnswer = echo !== -1 && notice.y < end;
   if (isAnswer && (isNext || after.rows.slice(0, echo).some(isCopy))) return notice;
+
   const isMoved = echo === -1 && notice.y < end && notice.mark !== latestNotice(before)?.mark;
   return isMoved || !before.rows.some(isCopy) ? notice : null;
 }
@@ -81,17 +84,20 @@ export function newNotice(before: Screen, after: Screen, text: string): PlacedNo
 /** Whether a program without known turns has answered since its latest notice, if it shows one. */
 export function isAnswered(screen: Screen, notice: PlacedNotice | null): boolean {
   if (readAnyProgram(screen, "\0", "").state === "limit") return false;
+
   const { rows, cursor } = screen;
   // If the cursor is hidden below the input box, the last row with a prompt is that box.
   const isParked = cursor.x === 0 && !cursor.isVisible;
   const end = isParked
     ? rows.findLastIndex((row) => USER.test(row.replace("│", "")))
     : historyEnd(screen);
+
   const signature = recognise(screen)?.signature;
   if (notice === null) {
     const asked = rows.slice(0, end).findLastIndex((row) => signature?.message.test(row));
     return rows.some((_, y) => y > asked && signature?.isSigned(rows, y));
   }
+
   const later = rows.slice(notice.y + 1, end).filter((row) => squash(row) !== "");
   const label = promptLabel(rows[end]);
   const turn = later.findIndex((row) => {
@@ -108,6 +114,7 @@ export function promptLabel(row = ""): string | undefined {
   return /^[\p{L}\p{N} ]*[^\p{L}\p{N}\s│┃]+/u.exec(row)?.[0];
 }
 
+/** Returns the row at which the input begins, or the height of the screen if it shows no prompt. */
 export function historyEnd(screen: Screen): number {
   const { rows, cursor } = screen;
   const isAtPrompt = cursor.x > 0 && readAnyProgram(screen, "\0", "").state !== "limit";

@@ -4,7 +4,10 @@ import { GLYPH, type Page, type Row } from "./questions.ts";
 const MAX_LENGTH = 40;
 const FRAME = /^ *(?:[│┃║▌▍▎▏▐|] *)?/;
 
-/** A tag is a mark, as in `(Pdb) `, unless it leads up to one, as in `[main] agent> `. */
+/**
+ * A prompt is a label and then a mark, such as `agent` and `>`. A tag can be the mark, as in
+ * `(Pdb) `, or part of the label, as in `[main] agent> `.
+ */
 const TAG = String.raw`(?:\([^()]*\)|\[[^[\]]*\]|<\w+>|\p{Emoji_Presentation})`;
 const LEADING_TAG = String.raw`${TAG}(?=\S| (?:[\d.]+% )?(?:\S* ?[>❯›»$#]|[Yy]ou:|[Uu]ser:|[[(:]))`;
 /** A percentage, as in `[developer] 2% > `, is a word of the label if a mark follows. */
@@ -15,7 +18,7 @@ const MARK = String.raw`(?:${TAG}|[^\p{L}\p{N} ]+)`;
 const MARKED = new RegExp(`^${LABEL}${MARK}(?: +|(?<![.,;?]))$`, "u");
 const UNMARKED = /^[\p{L}\p{M}\p{N} ]+ $/u;
 
-/** A row that begins with a prompt. A label with a colon is more often output. */
+/** The prompt symbol that begins a row. A label with a colon is left out: it is usually output. */
 const HEAD = /^(?:[^\p{L}\p{N}\s-]{1,3}|\P{ASCII})(?: |$)/u;
 /** Layouts for screen readers have a wide gap after the prompt, and indent no further row. */
 const SCREEN_READER_PROMPT = /^[>❯›»$] {2}/;
@@ -30,7 +33,7 @@ const BOX_GLYPH = new RegExp(
 /** `unmarked` is a label such as `You `, which may just as well be a draft. */
 export type Prompt = "empty" | "marked" | "unmarked";
 
-/** Returns null if this start of a row is more than a prompt. */
+/** Classifies the start of a row as a prompt. Returns null if it holds more than a prompt. */
 export function promptIn(front: string): Prompt | null {
   // Prompt libraries put a question mark before the label.
   const label = front
@@ -38,14 +41,15 @@ export function promptIn(front: string): Prompt | null {
     .replace(/^λ /, "> ")
     .replace(/^\? (?=.*[:›»] $)/, "");
   if (label === "") return "empty";
-  // A bar with a margin is itself the mark.
+
+  // A bar followed by a wide margin is itself the prompt's mark, so the words after it are input.
   if (label.trimEnd().length > MAX_LENGTH || /^ *\S {2,}[\p{L}\p{N}]/u.test(front)) return null;
   if (MARKED.test(label)) return "marked";
   return UNMARKED.test(label) && front.trimStart() === label ? "unmarked" : null;
 }
 
 /**
- * Returns the row of a draft that the row `y` continues, although it looks like a prompt; else 0.
+ * The row `y` looks like a prompt, but may continue a draft. Returns that draft's row, or 0.
  * @param front the start of that row
  * @param isWrapped whether the row above is full
  */
@@ -109,22 +113,28 @@ export function tightFrame({ at }: Page, y: number): Frame | null {
   return at(top).isRule && at(bottom).isRule ? { top, bottom } : null;
 }
 
-/** Returns the rules around a row. A draft can have empty rows, so equal rules count from afar. */
+/**
+ * Returns the rules above and below a row. A draft can contain empty rows, so two rules of equal
+ * width count at any distance.
+ */
 export function frameAround(page: Page, y: number): Frame | null {
   const { at, height } = page;
-  // Two rules may also be the edges of two other boxes.
+  // A rule with a bottom corner closes another box, so it cannot be the top of this one.
   const isOpening = (row: number): boolean => !/^ *[╰└╚]/.test(at(row).raw);
   const widths = Array.from({ length: height + 1 }, (_, row) =>
     at(row).isRule ? Bun.stringWidth(at(row).raw.trimEnd()) : 0,
   );
+
   for (const [bottom, width] of widths.entries()) {
     const top = bottom > y && width >= MIN_RULE ? widths.lastIndexOf(width, y - 1) : -1;
     if (top <= 0 || !isOpening(top)) continue;
-    // In a narrower pane both rules wrap, and leave a rest of the same length.
+
+    // If the pane has been narrowed, both rules wrap, and leave remainders of the same length.
     const below = widths.findIndex((each, row) => row > bottom && each !== width);
     const [upper, lower] = [top + 1, below].map((row) => RULE_REST.exec(at(row).raw)?.[0].length);
     return { top: upper !== undefined && upper === lower ? top + 1 : top, bottom };
   }
+
   const tight = tightFrame(page, y);
   return tight !== null && isOpening(tight.top) ? tight : null;
 }

@@ -1,7 +1,9 @@
 /** Recognises open questions and menus by their shape, on the screen of any program. */
 import { type Reading, type Screen, squash } from "./screen.ts";
 
+/** The beginning of a prompt. */
 export const GLYPH = /^(?:>+|[❯›»*]|[A-Za-z][\w.-]*[>$]|(?:[Yy]ou|[Uu]ser):)/;
+/** What marks the selected option of a menu. */
 export const MARKER = /^(?:[>❯›»▶►▸→➜➤*●◉]|[-=]>|\(checked\)) */;
 export const ANSWER =
   /^(?:yes|no|(?:always )?allow|deny|approve|reject|accept|decline|cancel)(?:[ ,(]|$)/;

@@ -30,8 +30,10 @@ export function readScreen(
     const isTrusted = agent === null || isSparse || state === "limit" || state === "question";
     return { state: isTrusted ? state : "elsewhere", quote };
   };
+
   const reading = read(before);
-  // The user may have replaced our paste with one that is collapsed too.
+  // The user may have replaced our paste with another that is collapsed too. So if the prompt shows
+  // something else than before, it is read as if nothing had been pasted.
   const isSame = shown === "" || shown === sumOf(squash(reading.quote));
   return isSame || squash(reading.quote).endsWith(squash(text)) ? reading : read("");
 }

@@ -11,7 +11,7 @@ export interface Cell {
   readonly isInverse: boolean;
 }
 
-/** A row with the colours that say whose it is. */
+/** A row with its colours, which help to tell an answer from an error or a status line. */
 export interface Line {
   readonly text: string;
   /** The tones of its first visible character, and of its first letter or digit. */
@@ -60,15 +60,20 @@ const CONTROL = /\p{Cc}(?:\[([\d;:]*)m|\]8;\P{Cc}*\p{Cc}\\?)?/u;
 /** These take no column. A joiner belongs to its emoji, and a soft hyphen is drawn. */
 const ZERO_WIDTH = /(?![\u200d\u00ad])\p{Cf}/gu;
 
-/** @param captured a header, and the output of `capture-pane -e`, whose styles outlast a row */
+/**
+ * @param captured a header line, and the output of `capture-pane -e`, in which a style carries over
+ * to the next row
+ */
 export function parseScreen(captured: string): Screen {
   const [header = "", ...lines] = captured.replace(ZERO_WIDTH, "").split("\n");
   const [width = 0, x = 0, y = 0, flag, height, isAlternate] = header.split(" ").map(Number);
+
   const above = runsOf(lines);
   const top = Math.max(lines.length - (height ?? Infinity), 0);
   const shown = above.splice(top);
   // Behind a full-screen program, the scrollback is that of the shell.
   const history = isAlternate === 1 ? [] : above.map(lineOf);
+
   const carets: { x: number; y: number }[] = [];
   const cells = shown.map((runs, y) => {
     const row = cellsOf(runs);
@@ -80,6 +85,7 @@ export function parseScreen(captured: string): Screen {
       carets.push({ x: first === undefined ? row.length : row.indexOf(first), y });
     return row;
   });
+
   const cursor = { x, y, isVisible: flag === 1 };
   const visible = shown.map(lineOf);
   return {
@@ -98,7 +104,7 @@ function runsOf(lines: readonly string[]): Run[][] {
   let style = UNSTYLED;
   return lines.map((line) => {
     const runs: Run[] = [];
-    // Texts alternate with the codes of a style, which other sequences lack.
+    // `split` alternates text with the captured style codes, which are undefined for other escapes.
     line.split(CONTROL).forEach((part: string | undefined, at) => {
       if (part === undefined) return;
       if (at % 2 === 1) style = restyled(style, part);
@@ -133,7 +139,10 @@ export function textOf(cells: readonly Pick<Cell, "text">[]): string {
   return cells.map(({ text }) => text).join("");
 }
 
-/** Removes what a layout adds, so that wrapping does not matter, and emoji, which tmux may drop. */
+/**
+ * Removes spaces and frame characters, so that wrapping does not matter. By default it also removes
+ * emoji, which tmux may drop.
+ */
 export function squash(text: string, keepsEmoji = false): string {
   const flat = text.replace(ZERO_WIDTH, "").replace(/[\s|\u2500-\u259f]|\^\[\[20[01]~/g, "");
   return keepsEmoji ? flat : flat.replace(/[\u{10000}-\u{3ffff}]|\ufe0f|\u200d/gu, "");

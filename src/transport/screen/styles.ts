@@ -1,4 +1,4 @@
-/** Follows the styles in a terminal's output, and sorts its colours in a way that fits any theme. */
+/** Tracks the styles in a terminal's output, and groups colours into tones that fit any theme. */
 
 /** `default` is the terminal's own colour, and `warm` any red, orange or yellow. */
 export type Tone = "default" | "grey" | "warm" | "other";

@@ -20,9 +20,9 @@ export type Sort =
   /** A slash command, and a command that the user has run with `!`. */
   | "command"
   | "shell"
-  /** Has the words of a slash command's result, with which an answer may begin too. */
+  /** Worded like the result of a slash command, although an answer may begin the same way. */
   | "report"
-  /** The agent's banner, or a turn whose beginning has left the screen. One of them is first. */
+  /** The first turn is the agent's `banner`, or `cut` if its beginning has left the screen. */
   | "banner"
   | "cut"
   /** A status line, a task list, a hint. */
@@ -57,7 +57,7 @@ export type Beginning = readonly [Sort | ((place: Place) => Sort | undefined), R
 export interface Transcript {
   /** What is above this row belongs to the shell or to an earlier process. */
   readonly isBanner: (row: string, y: number, rows: readonly string[]) => boolean;
-  /** The first one that gives a sort applies. */
+  /** Tried in order for each row. The first that matches and classifies the row applies. */
   readonly beginnings: readonly Beginning[];
   /** Rows within a turn that come and go. */
   readonly hint?: RegExp;
@@ -67,12 +67,12 @@ export interface Transcript {
   readonly pinsMessage?: boolean;
   /** Whether the model never gets a message whose request has failed, although it stays visible. */
   readonly forgetsFailedMessage?: boolean;
-  /** While it works, a row of the conversation or of the footer matches. */
+  /** While the agent works, a row matches `spinner`, or the footer matches `busyFooter`. */
   readonly spinner: RegExp;
   readonly busyFooter?: RegExp;
-  /** With a draft, only the mark of its end then shows that an answer is complete. */
+  /** Whether a draft hides `busyFooter`, so only a `done` turn shows that an answer is complete. */
   readonly draftHidesFooter?: boolean;
-  /** The title of the pane while an answer arrives without either. */
+  /** Matches the pane's title while an answer arrives with no spinner and no busy footer. */
   readonly busyTitle?: RegExp;
   /** A row that shows that the user has scrolled back. */
   readonly scrolled?: RegExp;
@@ -121,21 +121,26 @@ function sortOf(place: Place, { beginnings }: Transcript): Sort | undefined {
 const DURING_ANSWER: readonly Sort[] = ["report", "interruption", "queued"];
 
 /**
- * Text at the top is the end of an answer if it has that indentation and colour, and is done. The
- * request of a pinned message may be over too if the end of an error or a command's result follows.
+ * Classifies the text at the top of the screen, whose beginning has scrolled off. It is the end of
+ * an answer if it has an answer's indentation and colour, and a `done` turn follows. A message that
+ * is pinned above it looks like an open request. That request also counts as over if the end of an
+ * error, or the result of a command, follows the message.
  */
 function withCutTurn(turns: Turn[], { pinsMessage }: Transcript): Turn[] {
   const [first, second] = turns;
   if (first?.is !== "cut") return turns;
+
   const isMessage = second?.is === "user" || second?.is === "queued";
   const at = pinsMessage && isMessage && first.lines.length === 0 ? 1 : 0;
   const lines = turns[at]?.lines ?? [];
+
   const isEndOfError = lines[at]?.tone === "warm" && /^\S/.test(lines[at].text);
   if (!isDone(turns, at, DURING_ANSWER)) {
     if (isEndOfError) return turns.with(at, { is: "cut", lines });
     const isReportNext = turns.slice(at + 1).find(({ is }) => is !== "other")?.is === "report";
     return isReportNext ? turns.toSpliced(at + 1, 0, { is: "command", lines: [] }) : turns;
   }
+
   const isAnswer = lines.some(
     ({ text, tone }) => /^ {2}[^\s⎿└]/.test(text) && tone !== "warm" && tone !== "grey",
   );

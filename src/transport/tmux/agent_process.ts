@@ -47,7 +47,7 @@ export function holderToday(holder: string, itsBoot: string | undefined): string
   return isHere ? hostName() + holder.slice(host.length) : holder;
 }
 
-/** Returns the zone in which a process prints times, with its `TZ`; null if it is ours or unknown. */
+/** Returns the time zone and `TZ` of a process; null if they are the same as ours, or unknown. */
 export function zoneOf(
   { pid }: AgentProcess,
   ours: string | undefined,
@@ -59,7 +59,10 @@ export function zoneOf(
   return zone && { zone, TZ };
 }
 
-/** Only the C library reads rules such as `JST-9`, or the system's zone under another `TZ`. */
+/**
+ * Asks `date`, because only the C library can read a rule such as `JST-9`, or find the system's
+ * zone while our own `TZ` names another.
+ */
 function currentOffsetIn(TZ: string | undefined): Zone | null {
   const printed = orNull(() => Bun.spawnSync(["/bin/date", "+%z"], { env: { TZ } }).stdout);
   const [, sign, hours, minutes] = /^([+-])(\d\d)(\d\d)/.exec(String(printed)) ?? [];

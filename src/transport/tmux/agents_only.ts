@@ -32,6 +32,7 @@ export function checkAgent(
   const readers = front.filter(({ name, hasInput }) => hasInput !== false && name !== "sleep");
   const named = readers.filter((each) => isNamed(programName(each), rule));
   const agents = readers.filter((each) => named.includes(each) || agentNamed(programName(each)));
+
   const state = terminalState(terminal);
   // A program that relays keys to an inner terminal turns signals off, so that Ctrl+C is a key.
   const isRaw = state?.hasSignals !== true;
@@ -90,6 +91,7 @@ function mayRead(
       : other.isWaiting || isLauncher(name);
     return !waits && !showsAgent;
   }
+
   // Without /proc, only the screen tells a helper such as an MCP server from a reader.
   return other.hasInput ?? !showsAgent;
 }

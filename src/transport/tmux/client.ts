@@ -10,8 +10,8 @@ import { parseProcesses, PS } from "./receiver.ts";
 export type Env = Readonly<Record<string, string | undefined>>;
 
 /**
- * A server that has answered gets longer, because a ping may be half typed by then. The limits are
- * in docs/reference/limits.md#agents.
+ * The timeout is longer once the server has answered, because a ping may be half typed by then. The
+ * limits are in docs/reference/limits.md#agents.
  */
 const TIMEOUT_S = { first: 5, later: 20 };
 /** The format of the line before the rows that `parseScreen` reads. */
@@ -50,7 +50,8 @@ export class Tmux {
   }
 
   /**
-   * Without -u, tmux prints "_" for non-ASCII characters.
+   * Runs a tmux command, and returns its output and error. It passes -u, without which tmux prints
+   * "_" for non-ASCII characters.
    * @throws OutboxError `no` if tmux is missing, hangs, or does not fit the server
    */
   async attempt(words: readonly string[], input?: string): Promise<Result> {
@@ -58,12 +59,15 @@ export class Tmux {
     const isRefused = ({ error }: Result): boolean => OTHER_VERSION.test(error ?? "");
     let result = await call();
     if (this.hasAnswered) return result;
-    // The first is asked again, because a server that is ending gives the same error.
+
+    // After a version mismatch, try each tmux in PATH. That includes the first one again, because a
+    // server that is shutting down gives the same error.
     for (const program of isRefused(result) ? this.programs() : []) {
       this.program = program;
       result = await call();
       if (!isRefused(result)) break;
     }
+
     if (isRefused(result))
       throw this.failure(
         `${this.programs().join(", ")} cannot reach the tmux server (${result.error}), which may be of another version; add the server's tmux to PATH, or restart the server`,
@@ -72,7 +76,7 @@ export class Tmux {
     return result;
   }
 
-  /** Whether the program runs at all. That asks no server. */
+  /** Whether this tmux can run at all. No server is contacted. */
   async starts(): Promise<boolean> {
     return (await this.spawn(this.program, ["-V"]).catch(nullIfRefused))?.error === null;
   }
@@ -117,11 +121,12 @@ export class Tmux {
       const words = rest
         .slice(0, PANES_PER_CALL)
         .flatMap((pane, at) => [...(at === 0 ? [] : between), ...captureWords(pane, historyRows)]);
+
       const { output, error } = await this.attempt(words);
       const screens = output.split(`${end}\n`).map((screen) => screen.replace(/\n$/, ""));
       if (error !== null) screens.pop();
       for (const [at, screen] of screens.entries()) yield [rest[at] ?? "", parseScreen(screen)];
-      // tmux stops at a pane that has closed.
+      // tmux aborts the call at a pane that has closed, so the next call begins after that pane.
       rest = rest.slice(error === null ? PANES_PER_CALL : screens.length + 1);
     }
   }
@@ -140,9 +145,11 @@ export class Tmux {
     const found = find(program, this.env);
     if (found.kind !== "found")
       throw this.failure(`${found.reason}; install it, or add it to PATH`);
+
     const env = { ...this.env, LC_ALL: "C" };
     const stdin = input === undefined ? "ignore" : Buffer.from(input);
     const child = Bun.spawn([found.path, ...words], { env, cwd: "/", stdin, stderr: "pipe" });
+
     // A hung server keeps the pipes of its client open, so killing the client does not end them.
     const readers = [child.stdout.getReader(), child.stderr.getReader()];
     const timer = setTimeout(() => {
@@ -150,6 +157,7 @@ export class Tmux {
       child.kill("SIGKILL");
       for (const reader of readers) void reader.cancel();
     }, this.timeoutS * 1_000);
+
     const [output = "", error = ""] = await Promise.all(readers.map(textOf));
     const code = await child.exited;
     clearTimeout(timer);

@@ -22,17 +22,20 @@ export async function agentsOutside(tmux: Tmux, uid: number): Promise<OutsideAge
   const panes = new Set((await listPanes(tmux, [])).map(({ terminal }) => terminal));
   const inProc = terminalProcesses();
   const all = inProc.length > 0 ? inProc : ((await tmux.listedByPs().catch(nullIfRefused)) ?? []);
+
   const inPanes = all.filter(({ terminal }) => panes.has(terminal));
   const inside = [...inPanes, ...descendants(all, inPanes)].map(({ terminal }) => terminal);
   const terminals = new Set(all.map(({ terminal }) => terminal)).difference(
     new Set(["", ...inside]),
   );
+
   const found = [...terminals].flatMap((terminal) => {
     const { pid = "", program } = agentIn(all, terminal) ?? {};
     const agent = agentNamed(program);
     if (agent?.transcript === undefined || terminalState(terminal)?.isLineMode !== false) return [];
     return (userOf(pid) ?? tryStats(terminal)?.uid) === uid ? { agent: agent.name, pid } : [];
   });
-  // A wrapper and its agent have a terminal each.
+
+  // A wrapper and its agent have a terminal each, so the same agent may have been found twice.
   return [...new Map(found.map((each) => [each.pid, each])).values()];
 }

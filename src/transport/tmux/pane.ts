@@ -56,14 +56,15 @@ export class Pane {
       throw tmux.failure(
         `not found; use an exact session, window or pane (tmux list-panes -a)${why}`,
       );
+
     const id =
       panes.size === 1 ? [...panes.keys()].join() : await Pane.choose(tmux, panes, agentsOnly);
     return new Pane(tmux, id, agentsOnly);
   }
 
   /**
-   * An agent wins, but without --agents-only it needs a profile. Any other program must be the only
-   * one, and be waiting for input.
+   * Chooses among several matching panes. A pane with an agent wins, but without --agents-only that
+   * agent needs a profile. Any other program must be the only one, and be waiting for input.
    */
   private static async choose(
     tmux: Tmux,
@@ -73,6 +74,7 @@ export class Pane {
     const all = [];
     for (const [id, name] of panes)
       all.push({ id, name, ...(await new Pane(tmux, id, agentsOnly).sight()) });
+
     const running = all.filter(({ hasProgram, agentCheck }) => hasProgram || agentCheck?.hasAgent);
     const known = running.filter(
       ({ agentCheck, isKnown, screen }) =>
@@ -82,11 +84,13 @@ export class Pane {
       const found = running.map(({ name, refusal }) => `in ${name}, ${refusal}`);
       throw tmux.failure(found.join("; ") || ONLY_A_SHELL);
     }
+
     const agents = known.length > 0 ? known : running;
     const [only] = agents;
     const names = agents.map(({ name }) => name).join(" ");
     if (agents.length > 1) throw tmux.failure(`several agents match; name one: ${names}`);
     if (only === undefined) throw tmux.failure(ONLY_A_SHELL);
+
     const showsPrompt = only.isBoxed || readAnyProgram(only.screen, "\0", "").quote !== "";
     if (known.length > 0 || only.hasReader || showsPrompt) return only.id;
     throw tmux.failure(`no agent is waiting for input; if ${names} runs one, name that pane`);
@@ -121,7 +125,7 @@ export class Pane {
     return this.tmux.set(this.id, option, value);
   }
 
-  /** Two seats can name the same pane, and their pings can be due together. */
+  /** Lets one process type at a time: two seats can name the same pane, and be due together. */
   async lock(): Promise<AsyncDisposable> {
     const option = "@outbox-pid";
     const pid = String(process.pid);
@@ -140,6 +144,7 @@ export class Pane {
         throw this.failure("another ping is being typed");
       await this.set(option, pid);
     }
+
     const unlock = async (): Promise<void> => {
       await this.set(option, null).catch(nullIfRefused);
     };
@@ -169,12 +174,15 @@ export class Pane {
     const screen = await this.tmux.capture(this.id);
     const shown = recognise(screen);
     const isBoxed = boxOf(shown, screen) !== null || hasFramedInput(screen);
-    // An agent may keep a shell in a second terminal too, but shows a prompt of its own.
+
+    // A program with a second terminal may be relaying the keys to a shell there. An agent may keep
+    // such a shell too, but then shows a prompt of its own.
     const isShellLike = /[$#%]$/.test(screen.rows[screen.cursor.y] ?? "");
     const mayRelay = !isBoxed && (terminalState(tty)?.hasSignals !== true || isShellLike);
     const inProc = terminalProcesses();
     const hasProc = inProc.some(({ terminal }) => terminal === tty);
     const processes = hasProc || tty === "/dev/null" ? inProc : await this.tmux.listedByPs();
+
     const signs = {
       isBoxed,
       showsAgent: isBoxed || shown !== null,
@@ -183,11 +191,13 @@ export class Pane {
     const receiver = receiverOf(processes, tty, mayRelay, signs);
     const agentCheck = this.agentsOnly && checkAgent(processes, tty, this.agentsOnly, signs);
     const refusal = receiver.refusal ?? agentCheck?.refusal ?? null;
+
     const states = receiver.terminals.map(terminalState);
     const state = states.at(receiver.isKnown ? 0 : -1);
     const isLineMode = state?.isLineMode;
     const hasReader = hasProc ? state?.hasReader : undefined;
     const hasUnread = states.some((each) => each?.hasUnread) || states[0]?.hasUnread;
+
     const front = processes.filter((it) => it.terminal === tty && it.isForeground);
     const program = front.find(({ name }) => !SHELL.test(name) && name !== "sleep") ?? front[0];
     return {
@@ -222,6 +232,7 @@ function matchingPanes(list: string, target: string): ReadonlyMap<string, string
         session = "",
         title = "",
       ] = line.split("\t");
+
       const window = (name: string): string[] => [name, `${name}.${index}`, `${name}.${id}`];
       const within = (names: string[]): string[][] =>
         [
@@ -230,6 +241,7 @@ function matchingPanes(list: string, target: string): ReadonlyMap<string, string
         ].map((windows) =>
           names.flatMap((name) => [name, ...windows.flatMap((each) => window(`${name}:${each}`))]),
         );
+
       // An automatic name, such as "node", does not identify an agent.
       const isNamed = automatic !== "1" && !/^[%@$]?[\d.]+$|:/.test(target);
       const byRank = [
@@ -242,6 +254,7 @@ function matchingPanes(list: string, target: string): ReadonlyMap<string, string
       );
       return rank === -1 ? [] : [{ rank, id, name: `${session}:${number}.${index}` }];
     });
+
   const best = Math.min(...offers.map(({ rank }) => rank));
   return new Map(offers.filter(({ rank }) => rank === best).map(({ id, name }) => [id, name]));
 }

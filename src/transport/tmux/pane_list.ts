@@ -20,7 +20,7 @@ export interface ListedPane {
 }
 
 /**
- * Lists each pane once, although grouped sessions share theirs. Without a server there is none.
+ * Lists each pane once, even if grouped sessions share it. Without a server, the list is empty.
  * @param sessions names of sessions or their groups; by default all
  * @throws OutboxError `no`
  */
@@ -33,11 +33,13 @@ export async function listPanes(
   const format = `#D\t#S\t#{session_group}\t#I.#P\t#{?pane_dead,,#{pane_tty}}${values}`;
   const { output, error } = await tmux.attempt(["list-panes", "-a", "-F", format]);
   if (error !== null && !NO_SERVER.test(error)) throw tmux.failure(`tmux: ${error}`);
+
   const rows = output
     .split("\n")
     .map((line) => line.split("\t"))
     .filter((row) => row[4] && (sessions?.some((it) => row.slice(1, 3).includes(it)) ?? true));
   if (rows.length === 0) return [];
+
   const inProc = terminalProcesses();
   const hasProc = inProc.some(({ terminal }) => rows.some((row) => row[4] === terminal));
   const processes = hasProc ? inProc : await tmux.listedByPs();

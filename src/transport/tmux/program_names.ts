@@ -7,7 +7,10 @@ import type { Process } from "../../platform/linux.ts";
 import { AGENTS } from "../screen/agents.ts";
 import { SHELL } from "./receiver.ts";
 
-/** The words that may precede a script. Any other option may bring code or a value of its own. */
+/**
+ * The options that may precede the script, `alone` or `withValue`. After any other option the
+ * script is unknown, because that option may take code or a value.
+ */
 interface Interpreter {
   readonly name: RegExp;
   readonly alone: RegExp;

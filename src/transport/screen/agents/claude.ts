@@ -18,6 +18,7 @@ const PROFILE: Profile = {
     const above = rows.findLastIndex((row, y) => y <= cursor.y && row.startsWith("─"));
     const below = rows.findIndex((row, y) => y >= cursor.y && row.startsWith("─"));
     if (!isRule(screen, above) || !isRule(screen, below)) return null;
+
     // In the list of sessions, a plain space follows the prompt. A scrolled box shows no prompt.
     const first = rows[above + 1] ?? "";
     if (!/^[❯>!]\u00a0/.test(first) && !/↑ \d+ more/.test(rows[above] ?? "")) return null;
@@ -25,30 +26,43 @@ const PROFILE: Profile = {
   },
 };
 
+/** Sample: ` ▐▛███▛█   Claude Code v2.1.358` */
 const BANNER = /^(?:[ ▀-▟]{8,12}|╭─+ )Claude Code v\d|^Claude Code v[\d.]+$/;
-/** These commands ask the model, but a refusal interrupts no work. */
+/** Commands such as `❯ /compact` call the model, but their failure interrupts no work. */
 const ASIDE = /^(?: ?[❯>]|you:)\s+\/(?:recap|btw|compact)(?: |$)/;
+/**
+ * In the footer: `  ⚠ Usage limit reached · limit resets 10:13am`
+ * In the menu: `  ❯ 1. Stop and wait for limit to reset`
+ */
 const LIMIT_BELOW = /^ {2}⚠ Usage limit reached|\d\. (?:Stop and wait for|Wait here, then)/;
+/** Sample: `● Agent(sub)` */
 const TOOL_CALL = /^[●⏺] [\w:.-]+(?: [\w-]+){0,3} ?\(/;
 const SELECTED_OPTION = /^ ?[❯>] \d+\. /;
 const EMPTY_PROMPT = /^(?: ?[❯>]|you:)\s+$/;
 const GLYPH_AND_OPTION_NUMBER = /^[ ⚠❯]*(?:\d\. )?/;
 
-// These match `wordsAt`.
+// These match the result of `wordsAt`: lower case, without spaces or the leading glyph.
+/** Sample: `∷ API Error: 400 The request is not valid.` */
 const API_ERROR =
   /^(?:error:)?(?:(?:pleaserun\/login·)?apierror[:(]|there.sanissuewiththeselectedmodel\(|requesttoolarge\()/;
-/** They mark a row as an error where no colour does. */
+/** The wordings of Claude Code's own errors, which identify an error when no colour does. */
 const OWN_WORDS = [
   API_ERROR,
+  // `  ⎿  You've hit your 5-hour limit · resets 10:13am (UTC)`
   /^you(?:.ve|have)(?:hit|reached|exceeded|exhausted)your.{0,40}(?:limit|quota|capacity)/,
+  // `  ⎿  Prompt is too long · automatic compaction failed: …`
   /^you.reoutof.{0,20}(?:usage|credits)|^quotaexceeded|^promptistoolong/,
+  // `  ⎿  Context limit reached · /compact or /clear to continue`
   /^(?:claude[a-z]{0,3}|opus|sonnet)?(?:usage|session|weekly|daily|context|\d+-hour)?limitreached/,
+  // Any other limit or cap that is followed by its reset time.
   /^[^%·]{0,40}(?:limit|cap)[a-z]{0,10}[·∙]resets/,
+  // `  ⎿  OAuth token revoked · Please run /login`
   /^creditbalance(?:is)?toolow|^\w{0,30}·(?:pleaserun\/login|fixexternal)|^requesttimedout/,
 ];
-/** A hook has failed, or a shell command within a slash command. */
+/** A hook has failed, or a shell command within a slash command: `  ⎿  Stop hook failed` */
 const HOOK =
   /^(?!apierror)[\w:-]{0,60}(?:hook(?:fail|error|block|stop|feedback|return|timed|cancel)|byhook)|^failedwithnon-blocking|^shellcommandfailed/;
+/** Sample: `∷ Usage limit reached · set to continue automatically at 10:13am` */
 const STATUS =
   /^(?:usagelimitre\w+·(?:setto)?continu|automaticcontinue|goalpaused·|(?:argsfrom)?unknown(?:slash)?(?:command|skill):)/;
 
@@ -56,10 +70,12 @@ const STATUS =
 function atMargin(place: Place): Sort {
   const { text, tone, glyphTone } = place.line;
   const words = wordsAt(place);
+
   // An answer can begin with coloured code, but its bullet stays plain.
   const isBullet = !text.startsWith("∷");
   const own = !isBullet || glyphTone === tone ? tone : "other";
   if (STATUS.test(words) || own === "grey") return "other";
+
   const isWorded =
     (own === "warm" || glyphTone === "default" || !isBullet) && API_ERROR.test(words);
   if (!isWorded && own !== "warm") return isBullet ? "model" : "other";
@@ -67,15 +83,19 @@ function atMargin(place: Place): Sort {
   return isWorded || !isBullet ? "error" : "complaint";
 }
 
-/** A result hangs below a message, a command or a tool, and may be the output of the last two. */
+/**
+ * A row with `⎿` hangs below a message, a command or a tool call. Below the last two, it may be
+ * their output rather than an error of the agent.
+ */
 function asResult(place: Place): Sort | undefined {
   const { line, within } = place;
   const words = wordsAt(place);
   const above = rowsOf(within);
   if (HOOK.test(words) || isAside(place)) return undefined;
-  // A model that quotes an error sets it apart, and has plain spaces behind the glyph.
+  // An error that the model only quotes follows an empty row, and has no no-break space.
   if (within.is === "model" && above.at(-1) === "" && !line.text.includes("\u00a0"))
     return undefined;
+
   const isWarm = line.tone === "warm";
   const isWorded = OWN_WORDS.some((it) => it.test(words));
   const isFirst = !above.some((row) => row.startsWith("  ⎿"));
@@ -83,6 +103,7 @@ function asResult(place: Place): Sort | undefined {
   if (within.is === "shell") return isWorded && !isFirst ? "error" : undefined;
   if (within.is === "model" && words.startsWith("error")) return undefined;
   if (isFirst && TOOL_CALL.test(above[0] ?? "")) return isWorded && isWarm ? "error" : undefined;
+
   if (isWorded) return "error";
   if (!isWarm) return undefined;
   return within.is === "command" || within.is === "cut" ? "complaint" : "error";
@@ -108,11 +129,12 @@ function asMessage({ line, layout, ahead }: Place): Sort {
   return isQueued ? "queued" : "user";
 }
 
+/** Sample: `  Settings  Status   Config   Usage   Stats` */
 const TABS = /^ +(?:Settings:? +)?Status +Config +Usage\b/;
-/** In the tab Config, Escape may do more than close the panel. */
+/** Text of the tabs that only inform. In the Config tab, Escape may do more than close it. */
 const INFORMS = /% used|Total duration|Session ID:|Active days:/;
 
-/** A dialog begins with a rule too, so no other rule may follow that of the panel. */
+/** The panel must begin at the last rule on the screen, because a later rule may be a dialog. */
 function usagePanel(rows: readonly string[]): string[] | null {
   const top = rows.findLastIndex((row) => /^─{3}|▔/.test(row));
   const text = rows.slice(top + 2).join("\n");
@@ -121,7 +143,12 @@ function usagePanel(rows: readonly string[]): string[] | null {
   return bar?.split("\n") ?? [];
 }
 
-/** An update or a crash cancels the automatic continue too, which says nothing about the user. */
+/**
+ * The latest of these rows decides:
+ * `    Continuing automatically at 10:13am · esc to cancel`
+ * `∷ Automatic continue cancelled · /rate-limit-options to wait again`
+ * A cancellation by an update or a crash is ignored, because it is not the user's choice.
+ */
 function isDeclined(rows: readonly string[]): boolean {
   const news = squash(rows.join("")).match(
     /Automaticcontinuecancelled(?!·ClaudeCode)|[Cc]ontinu(?:e|ing)automatically/g,
@@ -132,32 +159,45 @@ function isDeclined(rows: readonly string[]): boolean {
 const TRANSCRIPT: Transcript = {
   isBanner: (row) => BANNER.test(row),
   beginnings: [
+    // `! echo hi`
     ["shell", /^(?:!\s|(?: ?[❯>]|you:)\s+!)/],
+    // `❯ /init`
     ["command", /^(?: ?[❯>]|you:)\s+\/[^\s/]*(?: |$)/],
     ["other", EMPTY_PROMPT],
+    // `❯ do work`, or for a screen reader `you: go on`
     [asMessage, /^(?: ?[❯>]|you:)\s/],
+    // `  ⎿  Interrupted · What should Claude do instead?`
     [
       "interruption",
       /^(?: {2}⎿|∷)\s+(?:Interrupted|User (?:rejected|declined)|No \(tell Claude|API Error: Request was aborted)|^(?:[●⏺] )?Interrupted (?:·|by user)|^[●⏺]\u00a0User declined/,
     ],
+    // `● Ran 1 stop hook`
     ["other", /^[●⏺] (?:How is Claude doing|Background command "|Ran \d+ \S+ hook)/],
     [({ line }) => (line.glyphTone === "warm" ? "other" : undefined), /^[●⏺] Agent "/],
+    // A task list: `  ◻ Task number 0`, `  … +10 tasks (open)`
     ["other", /^ {2}(?:⎿ | {2})?\s?[◼◻✔☐☒□■] |^ {2}\d+ tasks? \(|^ {2,5}… \+\d/],
     [atMargin, /^[●⏺∷] /],
     [asResult, /^ {2}⎿/],
+    // For a screen reader: `claude: All done.`
     ["model", /^(?:claude|tool|tool error): /],
+    // `  Ran 1 shell command`
     ["model", /^ {2}(?:Ran|Read|Searched for|Listed|Edited|Wrote|Called|Did not run) \d/],
     [withoutGlyph, /^\w/],
+    // `✻ Worked for 0s · done 8:13 AM`
     ["done", /^✻ \S+ for [\d<]/],
     ["other", /^[✻※⚠─▔╭╰]/],
   ],
   hint: /^ {2}⎿\s+Tip: /,
   pinsMessage: true,
+  // `✽ Crystallizing…`
   spinner: /^[·✢✳✶✻✽*] (?:\S+…|.*… \(\d|.* · [Rr]etrying in \d)|^[^\s●⏺❯>] .*esc to interr/,
   busyFooter: /esc to interr/,
   draftHidesFooter: true,
+  // `Jump to bottom (ctrl+end) ↓`
   scrolled: /(?:to bottom|new messages?) .{0,20}↓/i,
+  // A slash command, a file or an emoji, as in `continue with @PLAN.md`
   suggestsFor: /[/@]|(?:^|\s):\w/,
+  // ` ❯ 1. Yes`, `   Yes, I trust this folder`
   question:
     /^[ │❯]*(?:\d\. (?:Yes\b|Allow |(?:\[.\] )?Type something|Chat about this|Submit answers)|Yes, I trust)/,
   limitBelow(rows) {

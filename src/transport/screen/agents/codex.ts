@@ -23,6 +23,7 @@ const PROFILE: Profile = {
     const box = boxBehindPrompt({ ...screen, rows: screen.rows.map(withoutDots) }, /^[›»!]/, 2);
     const { rows, cells, cursor } = screen;
     if (box === null || !cursor.isVisible || cells[box.top]?.[0]?.isBold !== true) return null;
+
     const footer = rows.slice(box.bottom).join("\n");
     // Dialogs take their answers in such a box too.
     if (/enter (?:to )?submit|to submit (?:answer|all)/.test(footer)) return null;
@@ -34,21 +35,30 @@ const PROFILE: Profile = {
   undecorated: (row) => withoutDots(row).replace(/ [↑↓]$/, ""),
 };
 
-/** How the errors of a request begin, by `wordsAt`. A goal makes requests without a message. */
+/**
+ * How the error of a request begins, as `wordsAt` returns it. The words are needed because a goal
+ * makes requests with no message above them.
+ */
 const OF_REQUEST = [
+  // `■ You’ve hit your usage limit. …`
   /^(?:you(?:.ve|have)?(?:hit|reached)your|(?:you.re|yourworkspaceis)outof|quotaexceeded)/,
+  // `■ exceeded retry limit, last status: 429 Too Many Requests`
   /^(?:(?:usage|rate)limit(?:reached|exceeded)|exceededretry|selectedmodelisat|we.recurrently)/,
+  // `■ stream disconnected before completion: error sending request`
   /^(?:unexpectedstatus|streamdisconnected|connectionfailed|requesttimedout|\{")/,
   /^(?:codexranout|youraccesstoken|errorrunningremote)/,
 ];
 
-/** A square marks an error in any colour, also that of a slash command. */
+/** A square of any colour marks an error, which may also come from a slash command. */
 function asError(place: Place): Sort {
   const words = wordsAt(place);
   return OF_REQUEST.some((it) => it.test(words)) ? "error" : "complaint";
 }
 
-/** A message that was to steer the work looks like any other, even if an error came first. */
+/**
+ * Every message counts as queued: one that was typed to steer the work looks like any other, even
+ * if an error came before it was sent. The selected option of a menu has the same glyph.
+ */
 function asMessage({ line, layout, ahead }: Place): Sort {
   if (!/^› \d+\. /.test(line.text)) return "queued";
   return layout.hasMenu || /^ {2}Press a number|esc to dismiss/m.test(ahead(9))
@@ -59,6 +69,7 @@ function asMessage({ line, layout, ahead }: Place): Sort {
 /** A change of the goal shows its status. Only an active goal makes requests. */
 function asGoal(place: Place): Sort | undefined {
   if (place.line.text === "• Goal cleared") return "interruption";
+  // `• Goal active Objective: ship the release`
   const status = /^goal([a-z]+?)objective:/.exec(wordsAt(place))?.[1];
   if (status === undefined) return undefined;
   if (status === "active") return "queued";
@@ -66,8 +77,9 @@ function asGoal(place: Place): Sort | undefined {
 }
 
 /**
- * Codex does not echo a slash command, and reports a background command whenever that ends. Only
- * the model asks questions, but a command line may end like one.
+ * A bullet need not be an answer: Codex prints the result of a slash command without echoing the
+ * command, and reports a background command whenever it ends. Only the model asks questions, but a
+ * command line may end in a question mark too.
  */
 function mayBeReport(text: string): boolean {
   if (FINISHED_COMMAND.test(text)) return true;
@@ -80,10 +92,12 @@ function mayBeReport(text: string): boolean {
  * The model can stall a goal too, so a stalled one counts only if no message led to the error.
  */
 function resumeCommand(turns: readonly Turn[], footer: string): string | undefined {
+  // `Goal hit usage limits (/goal resume)`, `Goal stalled (/goal resume)`
   const remark = /Goal (hit usage|stalled)/.exec(footer)?.[1];
   const start = turns.findLastIndex(({ lines }) => lines[0]?.text.startsWith("• Goal active"));
   const sorts = turns.slice(start + 1).map(({ is }) => is);
   const stop = sorts.findIndex((is) => is === "error" || is === "complaint");
+
   const request = sorts.slice(sorts.lastIndexOf("done", stop) + 1, stop);
   const isLeft =
     sorts.includes("done", stop) || (remark === "stalled" && request.includes("queued"));
@@ -91,12 +105,14 @@ function resumeCommand(turns: readonly Turn[], footer: string): string | undefin
 }
 
 const TRANSCRIPT: Transcript = {
-  // The result of /status begins like the banner, and a pinned message may hide that command.
+  // The output of /status begins like the banner, `  >_ OpenAI Codex (v0.177.3)`, and a pinned
+  // message may hide that command.
   isBanner: (row, y, rows) =>
     /^[│ ] >_ OpenAI Codex /.test(row) &&
     !rows.slice(Math.max(y - 3, 0), y).includes("/status") &&
     !(y <= 3 && rows[0]?.startsWith("› ")),
   beginnings: [
+    // `! echo hi`
     ["shell", /^(?:!\s|›\s+!)/],
     [({ line }) => (line.glyphTone === "grey" ? "model" : "shell"), /^• You ran /],
     ["other", /^›\s+$/],
@@ -120,20 +136,26 @@ const TRANSCRIPT: Transcript = {
       "report",
       /^• (?:Automatically switched|Vim mode|Raw output mode|Hook failed|Blocked by hook|No goal to)\b/,
     ],
+    // `• Unrecognized command '/nonsense'. …`
     ["report", /^• (?:Usage: |Unrecognized command ')\//],
     ["other", /^\/[a-z-]+$/],
-    // In raw mode an answer has no bullet, and only its end shows.
+    // In raw mode an answer has no bullet, and only its end is marked: `Worked for 1s • 01:47`
     ["model", /^(?:•| {4}▸|Worked for) /],
+    // `  Worked for 14s • 20:03`
     ["done", /^[ ─] Worked for [\d<]/],
+    // Warnings, rules, task lists and folded output: `    … +11 lines (^t to view transcript)`
     ["other", /^[⚠─╭╰]|^ +⚠ .*(?:%|limit)|^ {2,5}(?:[✔□] |… \+\d)/],
   ],
   hint: /^ {2}└\s+Tip: /,
   mayBeReport,
   pinsMessage: true,
+  // `◦ Working (3s • esc to interrupt)`
   spinner: /^[^\s›] .*\(.*esc to interr|^[•◦] .* \(\d[\dhms ]+•/,
   busyFooter: /esc to interr/,
   busyTitle: BRAILLE_SPINNER,
+  // `↓ Back to bottom · esc`
   scrolled: /↓ .{0,20}to bottom|new messages? .{0,20}↓/i,
+  // `› 1. Yes, proceed (y)`
   question: /^[ ›]*\d\. (?:Yes\b|Allow\b|Trust )|to submit (?:answer|all)/,
   resumeCommand,
 };
@@ -144,6 +166,6 @@ export const CODEX: Agent = {
   files: /(?:^|\/)codex-(?:x86_64|aarch64)-[\w-]+$|\/@openai\/codex\/bin\/codex\.js$/,
   profile: PROFILE,
   transcript: TRANSCRIPT,
-  // A member of a workspace can ask its owner for more.
+  // A workspace member can ask the owner for a higher limit: `Request increase?`, `1. Yes (y)`
   limitMenu: /(?:Notifyowner|Requestincrease)\?›?1\.Yes\(y\)›?2\.No.{0,60}$/,
 };

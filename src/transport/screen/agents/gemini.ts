@@ -4,6 +4,7 @@ import { boxBehindPrompt, hasRule, type Profile } from "../input_box.ts";
 import { squash } from "../screen.ts";
 import { type Place, rowsOf, type Sort, type Transcript, wordsAt } from "../turns.ts";
 
+/** Samples: ` >   Type your message or @path/to/file`, ` Shift+Tab to accept edits` */
 const OWN_PROMPT_OR_HINT =
   /▄\n [>*!] |^ workspace \(\/directory\)|^ [>*] {3}Type your|^│ \/stats model|Shift\+Tab to (?:accept|plan|manual)/m;
 
@@ -16,8 +17,9 @@ const PROFILE: Profile = {
   placeholder: /^ {2}(?:Type your|Press ')/,
 };
 
-/** How a dialog reports a limit, by `wordsAt`. */
+/** A limit in a dialog, after `wordsAt`. Sample: `│ Usage limit reached for all Pro models.` */
 const OWN_WORDS = /^(?:usagelimitreached|quotaexceeded|youhave(?:reached|exceeded|exhausted)your)/;
+/** The options of one dialog, such as `│ ● 1. Keep trying` and then `│   2. Stop`. */
 const FALLBACK_MENU = /^[^╰]*\d\. (?:Keep trying|Switch to )[^╰]*\d\. Stop *│/;
 const TOP_OF_DIALOG = /^╭[─╮│ ]*$/;
 const EMPTY_PROMPT = /^(?: ?>|User:)\s+$/;
@@ -29,6 +31,7 @@ function inDialog(place: Place): Sort | undefined {
   if (!isShown && !layout.hasMenu) return undefined;
   if (squash(line.text) === "" || within.is === "error" || within.is === "shell") return undefined;
   if (isShown && OWN_WORDS.test(wordsAt(place))) return "error";
+
   const above = rowsOf(within).join("");
   // A short pane cuts off the top of the dialog.
   const isCut = line.text.startsWith("│") && !/[╭│]/.test(above);
@@ -37,11 +40,15 @@ function inDialog(place: Place): Sort | undefined {
 }
 
 const TRANSCRIPT: Transcript = {
+  // ` ▝▜▄     Gemini CLI v0.72.0`
   isBanner: (row) => /^(?:[ ▀-▟]{8,12}|╭─+ )Gemini CLI v\d/.test(row),
   beginnings: [
+    // `│ ✓  Shell Command cat log.txt`
     ["shell", /^(?:!\s| ?\$ |│ \S {2}Shell Command |(?: ?>|User:)\s+!)/],
+    // ` > /vim`
     ["command", /^(?: ?>|User:)\s+\//],
     ["other", EMPTY_PROMPT],
+    // ` > do work`, or for a screen reader `User:  go on`
     ["user", /^(?: ?>|User:)\s/],
     // A cross marks an error in any colour.
     ["error", /^✕\s+\[API Error/],
@@ -49,13 +56,16 @@ const TRANSCRIPT: Transcript = {
     ["complaint", /^✕/],
     ["interruption", /^[ℹ⚠]\s+(?:Request cancelled|Agent execution (?:blocked|stopped))/],
     ["other", /^✦ (?:Chat history compress|Compression was|(?:Nothing to|Could not) compress)/],
+    // `✦ The command failed.`, `Model:  All done.`, or a tool: `│ ? Shell  cat log.txt; touch x`
     ["model", /^(?:✦|Model:|│ [✓✗x?⊶⊷]) /],
     [inDialog, /^[│\w]/],
     ["other", /^(?:[ℹ⚠─▄▀╭╰]| Shift\+Tab)/],
   ],
   hint: /^ℹ/,
   forgetsFailedMessage: true,
+  // ` ⠋ Thinking... (esc to cancel, 9s)`
   spinner: /^ [\u2801-\u28ff] [A-Z]|^ ?[\w\u2801-\u28ff].*\(esc to cancel, /,
+  // `│ ● 1. Allow once`
   question: /^(?:[ │●]*|\(checked\) )\d\. +(?:Yes\b|Allow |Trust folder|Enter a custom|Keep loop)/,
 };
 
@@ -65,9 +75,12 @@ export const GEMINI: Agent = {
   files: /\/@google\/gemini-cli\/(?:bundle\/gemini|dist\/index)\.js$/,
   profile: PROFILE,
   transcript: TRANSCRIPT,
+  // The menu below `│ We are currently experiencing high demand.`
   limitMenu: /experiencinghighdemand.{0,200}1\.Keeptrying.{0,80}\d\.Stop$/,
   menu: {
+    // `│ ● 1. Keep trying`, or for a screen reader `(checked) 1. Keep trying`
     retry: /^(?:│ )?(?<selected>●|\(checked\))? *(?<key>\d)\. Keep trying *(?:│|$)/m,
+    // `│   2. Stop`
     stop: /^(?:│ )?(?<selected>●|\(checked\))? *(?<key>\d)\. Stop(?: - Abort request)? *(?:│|$)/m,
     cancelled: /Requestcancelled\.Usagelimit/,
   },

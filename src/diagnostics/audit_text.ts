@@ -103,7 +103,8 @@ function moveText(message: string, { from, into, verdict }: Details): string {
 }
 
 function sweepText({ delivered, acked, dead_letter, expired, inbox }: Details): string {
-  const [dead, records] = [numberIn(dead_letter), numberIn(inbox)];
+  const dead = numberIn(dead_letter);
+  const records = numberIn(inbox);
   const messages = numberIn(delivered) + numberIn(acked) + numberIn(expired) + dead;
   const deleted = [
     (messages > 0 || records === 0) &&

@@ -308,6 +308,7 @@ export function inLocalTime(epochS: number, { zone }: Pick<View, "zone">): strin
 
 /** Returns the local time: `07:26:10` for today, else the day and the minute. */
 export function whenText(epochS: number, { zone, now }: Pick<View, "zone" | "now">): string {
-  const [at, today] = [formatTime(epochS, zone), formatTime(now, zone)];
+  const at = formatTime(epochS, zone);
+  const today = formatTime(now, zone);
   return at.slice(0, 10) === today.slice(0, 10) ? at.slice(11, 19) : at.slice(0, 16);
 }

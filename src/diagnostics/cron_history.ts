@@ -41,7 +41,8 @@ export function cronHistory(
   gapS: number,
   earlier?: CronHistory,
 ): CronHistory {
-  const [first = 0, latest = 0] = [starts[0], starts.at(-1)];
+  const first = starts[0] ?? 0;
+  const latest = starts.at(-1) ?? 0;
   const kept = earlier?.outages.filter(({ until, broke }) => broke || until <= first) ?? [];
   // The other starts are judged again each time, because it takes a few to learn an interval.
   const recent = gapsBetween(starts).filter(

@@ -129,46 +129,110 @@ function isSafe(layout: readonly Problem[], effectOf: EffectOf): boolean {
   });
 }
 
-/** @param lost oldest first */
+/** The lost and the waiting messages of a database, indexed once for all fixes. */
+interface KeyOrderIndex extends KeyFacts {
+  /** The losses to retry, oldest first. */
+  readonly lost: readonly Lost[];
+  /** For the `seq` of each of those losses, the previous loss of its ordering key, or null. */
+  readonly predecessors: ReadonlyMap<number, number | null>;
+  /** The lost and the queued messages, by the name that a command uses for them. */
+  readonly byRef: ReadonlyMap<string, Lost | Queued>;
+  /** The queued messages that are not losses themselves. */
+  readonly waiting: readonly Queued[];
+  /** The `seq` of the last waiting message of each ordering key. */
+  readonly lastOfKey: ReadonlyMap<string | null, number>;
+}
+
+/**
+ * Returns a function that predicts the effect of a fix, and caches it.
+ * @param lost oldest first
+ */
 function effectsOn(lost: readonly Lost[], facts: KeyFacts, view: View): EffectOf {
-  const { queued, unreadFrom } = facts;
+  const queued = facts.queued ?? [];
   const predecessors = predecessorsIn(lost);
-  const byRef = new Map([...(queued ?? []), ...lost].map((it) => [refOf(it.seq, view.naming), it]));
-  const waiting = (queued ?? []).filter(({ seq }) => !predecessors.has(seq));
-  const lastOf = new Map(waiting.map((it) => [it.ordering_key, it.seq]));
-  const effectOf: EffectOf = (fix, of) => {
-    if (fix.verb === null && fix.ids === undefined) return { retries: [], overtakes: [] };
-    const { id, failing } = fix.params;
-    const ids = id === undefined ? fix.ids : [id];
-    const named = ids?.flatMap((ref) => byRef.get(ref) ?? []);
-    const isOfLoss = of.weight === "lost";
-    const candidates = of.sort === "dead" ? facts.dead : isOfLoss ? lost : [];
-    const own = named ?? retriedBy(fix, candidates, view);
-    const retries = new Set(own.map(({ seq }) => seq).filter((seq) => predecessors.has(seq)));
-    // A message that is retried by ID probes its circuit breaker, and the others follow it.
-    const probed = new Set([...own, of.first].map((it) => it?.deliver_to));
-    const isReleased = (it: Queued): boolean =>
-      named === undefined
-        ? !isOfLoss && isInScope(fix, it) && (failing === undefined || it.is_failing === 1)
-        : named.includes(it) || (it.is_behind_circuit === 1 && probed.has(it.deliver_to));
-    const keys = new Set(waiting.filter(isReleased).map((it) => it.ordering_key));
-    const mayReleaseAny = queued === null && !isOfLoss;
-    const isPassed = ({ seq, ordering_key: key }: Lost): boolean =>
-      key !== null && (mayReleaseAny || (keys.has(key) && seq < (lastOf.get(key) ?? 0)));
-    const releases = mayReleaseAny || keys.size > 0;
-    const earlier = [
-      ...[...retries].flatMap((seq) => predecessors.get(seq) ?? []),
-      ...(releases ? lost.filter(isPassed).map(({ seq }) => seq) : []),
-      ...(unreadFrom !== undefined && (isOfLoss || releases) ? [UNREAD] : []),
-    ];
-    return { retries: [...retries], overtakes: earlier.filter((seq) => !retries.has(seq)) };
-  };
+  const byRef = new Map([...queued, ...lost].map((it) => [refOf(it.seq, view.naming), it]));
+  const waiting = queued.filter(({ seq }) => !predecessors.has(seq));
+  const lastOfKey = new Map(waiting.map((it) => [it.ordering_key, it.seq]));
+  const index = { ...facts, lost, predecessors, byRef, waiting, lastOfKey };
+
   const known = new Map<Fix, Effect>();
   return (fix, of) => {
-    const effect = known.get(fix) ?? effectOf(fix, of);
+    const effect = known.get(fix) ?? predictEffect(fix, of, index, view);
     known.set(fix, effect);
     return effect;
   };
+}
+
+function predictEffect(fix: Fix, of: Problem, index: KeyOrderIndex, view: View): Effect {
+  const changesMessages = fix.verb !== null || fix.ids !== undefined;
+  if (!changesMessages) return { retries: [], overtakes: [] };
+
+  // A retried loss overtakes the previous loss of its key.
+  const { predecessors } = index;
+  const named = namedBy(fix, index);
+  const selected = named ?? retriedBy(fix, candidateLosses(of, index), view);
+  const retries = new Set(selected.map(({ seq }) => seq).filter((seq) => predecessors.has(seq)));
+  const passedByRetry = [...retries].flatMap((seq) => predecessors.get(seq) ?? []);
+
+  // A waiting message that is released overtakes all earlier losses of its key. If the waiting
+  // messages were too many to read, any key may have one.
+  const isOfLoss = of.weight === "lost";
+  const released = named ? releasedById(named, of, index) : releasedByFilter(fix, of, index);
+  const mayReleaseAny = index.queued === null && !isOfLoss;
+  const passedByRelease = mayReleaseAny ? lossesWithKey(index) : lossesBefore(released, index);
+
+  const earlier = [...passedByRetry, ...passedByRelease.map(({ seq }) => seq)];
+  const maySend = isOfLoss || mayReleaseAny || released.length > 0;
+  if (maySend && index.unreadFrom !== undefined) earlier.push(UNREAD);
+  return { retries: [...retries], overtakes: earlier.filter((seq) => !retries.has(seq)) };
+}
+
+/** Returns the messages that a fix names by ID, or undefined if it uses a filter. */
+function namedBy(fix: Fix, { byRef }: KeyOrderIndex): (Lost | Queued)[] | undefined {
+  const { id } = fix.params;
+  const ids = id === undefined ? fix.ids : [id];
+  return ids?.flatMap((ref) => byRef.get(ref) ?? []);
+}
+
+/** Returns the losses from which a filter in this problem's fixes selects. */
+function candidateLosses(
+  { sort, weight }: Problem,
+  { dead, lost }: KeyOrderIndex,
+): readonly Lost[] {
+  if (sort === "dead") return dead;
+  return weight === "lost" ? lost : [];
+}
+
+/** A message that is retried by ID probes its circuit breaker, and the others follow it. */
+function releasedById(
+  named: readonly (Lost | Queued)[],
+  of: Problem,
+  { waiting }: KeyOrderIndex,
+): Queued[] {
+  const probed = new Set([...named, of.first].map((it) => it?.deliver_to));
+  const followsProbe = (it: Queued): boolean =>
+    it.is_behind_circuit === 1 && probed.has(it.deliver_to);
+  return waiting.filter((it) => named.includes(it) || followsProbe(it));
+}
+
+function releasedByFilter(fix: Fix, of: Problem, { waiting }: KeyOrderIndex): Queued[] {
+  if (of.weight === "lost") return [];
+  const inScope = waiting.filter((it) => isInScope(fix, it));
+  const selectsOnlyFailing = fix.params["failing"] !== undefined;
+  return selectsOnlyFailing ? inScope.filter((it) => it.is_failing === 1) : inScope;
+}
+
+function lossesWithKey({ lost }: KeyOrderIndex): Lost[] {
+  return lost.filter((it) => it.ordering_key !== null);
+}
+
+/** The rest of a key follows a released message, so losses count up to the key's last message. */
+function lossesBefore(released: readonly Queued[], index: KeyOrderIndex): Lost[] {
+  if (released.length === 0) return [];
+  const keys = new Set(released.map((it) => it.ordering_key));
+  return lossesWithKey(index).filter(
+    ({ seq, ordering_key: key }) => keys.has(key) && seq < (index.lastOfKey.get(key) ?? 0),
+  );
 }
 
 function isInScope({ params }: Fix, { kind, deliver_to, ordering_key }: Lost | Queued): boolean {
@@ -182,7 +246,8 @@ function isInScope({ params }: Fix, { kind, deliver_to, ordering_key }: Lost | Q
 /** A bound that is no number excludes nothing: `--since 1d` selects all new dead letters. */
 function retriedBy(fix: Fix, lost: readonly Lost[], { now }: View): Lost[] {
   const { status, since, before, "expires-in": expiry } = fix.params;
-  const [from, until] = [Number(since), Number(before)];
+  const from = Number(since);
+  const until = Number(before);
   return lost
     .filter((it) => isInScope(fix, it) && it.status === status && !(it.at < from || it.at >= until))
     .filter((it) => expiry !== undefined || !hasExpired(it, now));

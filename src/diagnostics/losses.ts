@@ -60,7 +60,8 @@ export function deadLetterProblem(
   const which = sourceFlags(view.naming, isOnly);
   const look = `outbox ls${flagsOf(params)}${which}`;
   const noun = count === 1 ? "dead letter" : "dead letters";
-  const [label, namedLabel] = [count === 1 ? "Retry" : "Retry all", `Retry ${noun}`];
+  const label = count === 1 ? "Retry" : "Retry all";
+  const namedLabel = `Retry ${noun}`;
   const fixes = [
     ...(newest.every(isCurrent)
       ? retryEnded(newest, { label, namedLabel, params: retry }, view)
@@ -271,31 +272,36 @@ function retryLost(
   view: View,
 ): Fix[] {
   const status = own[0]?.status ?? "pending";
-  const times = own.map(({ at }) => at);
-  const [since, before] = [Math.floor(Math.min(...times)), Math.floor(Math.max(...times)) + 1];
-  const seqs = new Set(own.map(({ seq }) => seq));
-  const isSelected = (it: Lost): boolean =>
-    it.status === status &&
-    it.at >= since &&
-    it.at < before &&
-    (scope.to === undefined || (it.kind === scope.kind && it.deliver_to === scope.to));
   const isDead = status === "dead_letter";
-  // A dead letter that was not read may have time left.
-  const mayShorten = isCapped && isDead && own.every((it) => hasExpired(it, view.now));
-  const isExact =
-    status !== "pending" &&
-    !mayShorten &&
-    own.every(isSelected) &&
-    read.every((it) => !isSelected(it) || seqs.has(it.seq));
+  const times = own.map(({ at }) => at);
+  const since = Math.floor(Math.min(...times));
+  const before = Math.floor(Math.max(...times)) + 1;
   const span = { since: String(since), before: String(before) };
   const params = { status, ...(!isDead && { reason: "deadline" }), ...scope, ...span };
-  const namedLabel = isDead ? "Retry dead letters" : "Retry expired";
-  const needsSteps =
-    own.some((it) => it.ordering_key !== null) ||
-    groups.some((it) => !it.messages.every(isCurrent));
-  if (!isExact && needsSteps) {
-    const selected = status === "pending" || mayShorten ? [] : read.filter(isSelected);
-    return retryInSteps(own, { filter: params, selected }, view);
+
+  const isInSpan = ({ at }: Lost): boolean => at >= since && at < before;
+  const isInScope = (it: Lost): boolean =>
+    scope.to === undefined || (it.kind === scope.kind && it.deliver_to === scope.to);
+  const isSelected = (it: Lost): boolean => it.status === status && isInSpan(it) && isInScope(it);
+
+  // The filter's new expiry could reach a dead letter that was not read and has more time left.
+  const mayShortenExpiry = isCapped && isDead && own.every((it) => hasExpired(it, view.now));
+  const canUseFilter = status !== "pending" && !mayShortenExpiry;
+  const selected = canUseFilter ? read.filter(isSelected) : [];
+
+  const seqs = new Set(own.map(({ seq }) => seq));
+  const isExact = canUseFilter && own.every(isSelected) && selected.every((it) => seqs.has(it.seq));
+  if (isExact) {
+    const namedLabel = isDead ? "Retry dead letters" : "Retry expired";
+    return retryEnded(own, { label: "Retry all", namedLabel, params }, view);
   }
-  return retryEnded(own, isExact ? { label: "Retry all", namedLabel, params } : null, view);
+
+  const hasOrderingKey = own.some((it) => it.ordering_key !== null);
+  if (hasOrderingKey || groups.some(hasSuperseded))
+    return retryInSteps(own, { filter: params, selected }, view);
+  return retryEnded(own, null, view);
+}
+
+function hasSuperseded({ messages }: Missed): boolean {
+  return !messages.every(isCurrent);
 }

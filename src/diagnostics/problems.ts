@@ -141,60 +141,108 @@ export const MANY_FAILURES = 4;
 export function problemOf({ count, first }: Group, around: ExplainContext): Problem | null {
   const own = withCircuit(causeOf(first, around), first, around);
   if (own.is === "running") return retryInProgress({ count, first }, own, around);
-  const hasWorker = [...(around.workers?.values() ?? [])].some(({ is }) => is === "running");
-  // A runner ends what has expired. Without one, nobody would say why these messages still wait.
-  const isLeft =
-    own.is === "ended" && !isMissed(first) && around.deliverer.is === "none" && !hasWorker;
-  const cause = causeOfAll(isLeft ? noRunner("", around) : own, { count, first }, around);
+
+  // Only a runner ends a message that is out of time or attempts, so it waits while there is none.
+  const isLeftUnended = own.is === "ended" && !isMissed(first) && isNobodyDelivering(around);
+  const cause = causeOfAll(isLeftUnended ? noRunner("", around) : own, { count, first }, around);
+  const severity = severityOf(cause, first, around);
+  if (severity === null) return null;
+
   const { said, then, fixes, named } = cause;
   const input = { why: `${waiting(count)}: ${named}`, said, then, fixes, count, cause, first };
-  const stops = problem({ ...input, weight: "stops", tone: "lost" });
-  const blocks = problem({ ...input, weight: "messages" });
-  const flaw = cause.tone === "blocked" ? "delayed" : undefined;
-  const keeps = problem({ ...input, weight: "kept", tone: "waits", flaw });
+  return problem({ ...input, ...severity });
+}
+
+/** How a problem ranks, and whether it needs attention. */
+type ProblemSeverity = Pick<Problem, "weight" | "tone" | "flaw" | "isSymptom">;
+
+const STOPS_DELIVERY: ProblemSeverity = { weight: "stops", tone: "lost" };
+const NEEDS_ATTENTION: ProblemSeverity = { weight: "messages", tone: "blocked" };
+
+/** The problem is listed, but needs no attention. With a `flaw`, it rules out "All is well". */
+function informational(flaw?: Delay): ProblemSeverity {
+  return { weight: "kept", tone: "waits", flaw };
+}
+
+/** Judges a group by its cause and its first message. Returns null if it is not worth listing. */
+function severityOf(
+  cause: Cause,
+  first: Explainable,
+  around: ExplainContext,
+): ProblemSeverity | null {
+  const isBlocked = cause.tone === "blocked";
+  const hasFailedOften = first.attempt >= MANY_FAILURES;
+  const delayIfBlocked = isBlocked ? "delayed" : undefined;
+
   switch (cause.is) {
     case "no runner":
-      return { ...(hasWorker ? blocks : stops), isSymptom: true };
+      return { ...(hasRunningWorker(around) ? NEEDS_ATTENTION : STOPS_DELIVERY), isSymptom: true };
     case "no command":
-      if (cause.tone === "waits")
-        return first.next_attempt_at > around.now ? keeps : { ...keeps, flaw: "delegated" };
-      return around.canSend || hasWorker ? blocks : stops;
+      return severityWithoutCommand(cause, first, around);
     case "held":
-      return { ...keeps, flaw: "held" };
+      return informational("held");
     case "priority":
-      return keeps;
+      return informational(delayIfBlocked);
     case "key": {
       if (first.next_attempt_at > around.now) return null;
-      const { attempt = 0 } = around.firsts.get(first.waits_for ?? 0) ?? {};
-      return attempt >= MANY_FAILURES ? blocks : keeps;
+      const attemptsOfBlocker = around.firsts.get(first.waits_for ?? 0)?.attempt ?? 0;
+      return attemptsOfBlocker >= MANY_FAILURES ? NEEDS_ATTENTION : informational(delayIfBlocked);
     }
     case "destination":
     case "moving":
     case "vanished":
-      return blocks;
+      return NEEDS_ATTENTION;
     case "apart":
-      return cause.tone === "blocked" ? blocks : keeps;
+      return isBlocked ? NEEDS_ATTENTION : informational();
     case "failing":
-      return first.attempt >= MANY_FAILURES ? blocks : { ...keeps, flaw: "failing" };
+      return hasFailedOften ? NEEDS_ATTENTION : informational("failing");
     case "unacknowledged":
-      if (first.attempt >= MANY_FAILURES) return blocks;
-      return cause.tone === "blocked" ? keeps : null;
-    case "ended":
-      return isMissed(first) || (first.expires_at ?? Infinity) <= (first.open_until ?? 0)
-        ? blocks
-        : null;
+      if (hasFailedOften) return NEEDS_ATTENTION;
+      return isBlocked ? informational("delayed") : null;
+    case "ended": {
+      const expiresBehindCircuit = (first.expires_at ?? Infinity) <= (first.open_until ?? 0);
+      return isMissed(first) || expiresBehindCircuit ? NEEDS_ATTENTION : null;
+    }
     case "due":
+      return severityWhenDue(cause, first, around);
     case "later":
-      if (cause.tone === "blocked") return { ...blocks, isSymptom: cause.is === "due" };
-      if (cause.is !== "due") return null;
-      if (said !== null && shortReason(first.reason_code) === "released")
-        return { ...keeps, flaw: "rate limited" };
-      return (first.paced_until ?? 0) > around.now + PACED_S ? keeps : null;
+      return isBlocked ? { ...NEEDS_ATTENTION, isSymptom: false } : null;
     case "running":
       return null;
     default:
       return cause.is satisfies never;
   }
+}
+
+function severityWithoutCommand(
+  cause: Cause,
+  first: Explainable,
+  around: ExplainContext,
+): ProblemSeverity {
+  const isDelegated = cause.tone === "waits";
+  if (isDelegated)
+    return first.next_attempt_at > around.now ? informational() : informational("delegated");
+
+  const canSendOtherKinds = around.canSend || hasRunningWorker(around);
+  return canSendOtherKinds ? NEEDS_ATTENTION : STOPS_DELIVERY;
+}
+
+function severityWhenDue(cause: Cause, first: Explainable, { now }: View): ProblemSeverity | null {
+  if (cause.tone === "blocked") return { ...NEEDS_ATTENTION, isSymptom: true };
+
+  const isLimitedByReceiver = cause.said !== null && shortReason(first.reason_code) === "released";
+  if (isLimitedByReceiver) return informational("rate limited");
+
+  const hasLongPause = (first.paced_until ?? 0) > now + PACED_S;
+  return hasLongPause ? informational() : null;
+}
+
+function hasRunningWorker({ workers }: ExplainContext): boolean {
+  return [...(workers?.values() ?? [])].some(({ is }) => is === "running");
+}
+
+function isNobodyDelivering(around: ExplainContext): boolean {
+  return around.deliverer.is === "none" && !hasRunningWorker(around);
 }
 
 /** A message that is probing an open circuit, or will try it again, is waiting for that circuit. */

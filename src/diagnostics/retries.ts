@@ -36,7 +36,8 @@ export function retryEnded(
   if (all === null && messages.length === 0) return [];
   const sorts = Map.groupBy(messages, (it) => (hasExpired(it, view.now) ? "expired" : "unexpired"));
   const retry = (some: readonly Retryable[], isByFilter: boolean): Fix => {
-    const [seqs, expiry] = [some.map(({ seq }) => seq), expiryFor(some, view.now)];
+    const seqs = some.map(({ seq }) => seq);
+    const expiry = expiryFor(some, view.now);
     if (all === null || !isByFilter) return retryNamed(seqs, expiry, view);
     return byFilter(all.label, "retry", { ...all.params, ...expiry }, view.naming, all.namedLabel);
   };

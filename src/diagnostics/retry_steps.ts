@@ -137,7 +137,8 @@ function timeRanges(
   }
   const text = (ms: number): string => (ms / 1_000).toFixed(3);
   return ranges.flatMap((messages) => {
-    const [first, last] = [messages[0], messages.at(-1)];
+    const first = messages[0];
+    const last = messages.at(-1);
     if (first === undefined || last === undefined) return [];
     const span = { since: text(wholeMs(first.at)), before: text(wholeMs(last.at) + 1) };
     return { messages, filter: { ...filter, ...span } };

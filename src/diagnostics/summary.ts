@@ -95,7 +95,8 @@ export function restOf(alike: readonly Problem[]): Problem[] {
 function combined(alike: readonly Problem[], more = "", reason?: string): Problem[] {
   const [first] = alike;
   if (first?.sort === undefined) return [];
-  const [count, shares] = [sumOf(alike), alike.flatMap((each) => each.shares ?? [])];
+  const count = sumOf(alike);
+  const shares = alike.flatMap((each) => each.shares ?? []);
   const isLowerBound = alike.some((each) => each.isLowerBound === true);
   const [noun, sentence] = WORDS[first.sort];
   const number = `${isLowerBound ? "at least " : ""}${counted(subjectsIn(shares), more + noun)}`;

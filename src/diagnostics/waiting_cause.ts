@@ -124,54 +124,48 @@ export function delivererFor({ kind }: Need, { workers, deliverer }: ExplainCont
 function findCause(row: Explainable, around: ExplainContext): Cause {
   if (row.status === "delivering" && !waitsLikePending(row, around))
     return keptApart(row, around) ?? underWay(row, around);
-  const { now, naming } = around;
-  if (hasExpired(row, now)) return ending(row, "not delivered in time", around);
+
+  if (hasExpired(row, around.now)) return ending(row, "not delivered in time", around);
   // Blockers only delay attempts. A message without an attempt left ends in spite of them.
   if (row.attempt >= row.max_attempts) return lastSent(row, around);
+
   const block = blocked(row, around) ?? keptApart(row, around);
   if (block !== null) return block;
-  const dueIn = ahead(row.next_attempt_at, around);
-  const action = row.attempt === 0 ? "Deliver" : "Retry";
-  const sendNow = onMessage(
-    [`${action} now`, (message) => `${action} ${message} now`],
-    "retry",
-    row.seq,
-    naming,
-  );
-  const isAhead = row.next_attempt_at > now;
+
+  // If no runner is claiming a due message, that matters more than how its last attempt ended.
+  const dueCause = row.next_attempt_at > around.now ? null : due(row, around);
+  if (dueCause?.tone === "blocked") return { ...dueCause, said: row.last_error };
+
   const reason = shortReason(row.reason_code);
-  const ifDue = isAhead ? null : due(row, around);
-  if (ifDue?.tone === "blocked") return { ...ifDue, said: row.last_error };
-  if (reason === "transport_ok") {
-    if (expiresFirst(row)) return unacknowledged(row, `expires in ${dueIn}`, around);
-    const left = row.max_attempts - row.attempt;
-    const again = isAhead ? `in ${dueIn}` : "now";
-    return cause({
-      is: "unacknowledged",
-      tone: "waits",
-      brief: `awaiting ack; resending ${again}`,
-      why: "sent but not acknowledged",
-      then: `Resending ${again} unless it is acknowledged (${count(left, "attempt")} left).`,
-      fixes: [...acknowledge(row, around), sendNow],
-    });
-  }
-  if (reason !== "retry_backoff") {
-    const usual = ifDue ?? around.faultOf(row.kind, row.deliver_to);
-    if (usual !== null) return usual;
-    if (reason === "released" && row.last_error !== null && isPaced(row, now))
-      return { ...rateLimited(row, around), fixes: [sendNow] };
-    const isFault = reason === "config_fault" && row.last_error !== null;
-    const why = isFault ? errorLine(row.last_error) : `due in ${dueIn}`;
-    return cause({ is: "later", tone: isFault ? "blocked" : "waits", why, fixes: [sendNow] });
-  }
+  if (reason === "transport_ok") return awaitingAck(row, around);
+  if (reason === "retry_backoff") return awaitingRetry(row, around);
+  return dueCause ?? notYetDue(row, around);
+}
+
+/** For a message that was sent, is not acknowledged yet, and has attempts left. */
+function awaitingAck(row: Explainable, around: ExplainContext): Cause {
+  const dueIn = ahead(row.next_attempt_at, around);
+  if (expiresFirst(row)) return unacknowledged(row, `expires in ${dueIn}`, around);
+
+  const left = row.max_attempts - row.attempt;
+  const again = row.next_attempt_at > around.now ? `in ${dueIn}` : "now";
+  return cause({
+    is: "unacknowledged",
+    tone: "waits",
+    brief: `awaiting ack; resending ${again}`,
+    why: "sent but not acknowledged",
+    then: `Resending ${again} unless it is acknowledged (${count(left, "attempt")} left).`,
+    fixes: [...acknowledge(row, around), sendNow(row, around)],
+  });
+}
+
+/** For a message whose last attempt failed. */
+function awaitingRetry(row: Explainable, around: ExplainContext): Cause {
   const failed = `attempt ${row.attempt}/${row.max_attempts} failed`;
-  const when = isAhead
-    ? `in ${dueIn}`
-    : delivererFor(row, around).is === "cron"
-      ? "on the next run"
-      : "now";
+  const when = retryTimeText(row, around);
   // `retry` does not start a message that is due already.
-  const send = isAhead ? [sendNow] : runUnlessRunning(around);
+  const send = row.next_attempt_at > around.now ? [sendNow(row, around)] : runUnlessRunning(around);
+
   return cause({
     is: "failing",
     tone: "blocked",
@@ -182,6 +176,35 @@ function findCause(row: Explainable, around: ExplainContext): Cause {
     then: `${expiresFirst(row) ? "It expires" : "Retrying"} ${when}.`,
     fixes: [...changeCommand(row, around), ...send],
   });
+}
+
+function retryTimeText(row: Explainable, around: ExplainContext): string {
+  if (row.next_attempt_at > around.now) return `in ${ahead(row.next_attempt_at, around)}`;
+  return delivererFor(row, around).is === "cron" ? "on the next run" : "now";
+}
+
+/** For a message that was scheduled for later, or postponed without a failed attempt. */
+function notYetDue(row: Explainable, around: ExplainContext): Cause {
+  const delegated = around.faultOf(row.kind, row.deliver_to);
+  if (delegated !== null) return delegated;
+
+  const { last_error: error } = row;
+  const reason = shortReason(row.reason_code);
+  const fixes = [sendNow(row, around)];
+  const isLimitedByReceiver = reason === "released" && error !== null && isPaced(row, around.now);
+  if (isLimitedByReceiver) return { ...rateLimited(row, around), fixes };
+
+  const couldNotStart = reason === "config_fault" && error !== null;
+  if (couldNotStart) return cause({ is: "later", tone: "blocked", why: errorLine(error), fixes });
+
+  const why = `due in ${ahead(row.next_attempt_at, around)}`;
+  return cause({ is: "later", tone: "waits", why, fixes });
+}
+
+function sendNow({ attempt, seq }: Explainable, { naming }: View): Fix {
+  const action = attempt === 0 ? "Deliver" : "Retry";
+  const labels = [`${action} now`, (message: string) => `${action} ${message} now`] as const;
+  return onMessage(labels, "retry", seq, naming);
 }
 
 /** Whether a claim has lapsed, and a blocker keeps every runner from taking the message over. */

@@ -58,7 +58,8 @@ function problemsOf(group: Group, around: ExplainContext): Found[] {
   const found = { ...own, sort, isLowerBound, isSampled: isLowerBound };
   // Nothing tells whether the unread groups have this very reason.
   if (sort === "other") return [{ ...found, isLowerBound: isLowerBound || unread.length > 0 }];
-  const [whole, isByError] = [shareIn(own), ["failing", "running"].includes(own.cause.is)];
+  const whole = shareIn(own);
+  const isByError = ["failing", "running"].includes(own.cause.is);
   const sharesOf = (it: Omit<UnreadGroup, "held_by">, said: string | null): Share[] => {
     if (!isByDestination(sort)) return [{ ...whole, count: it.count, said }];
     const one = { deliver_to: it.deliver_to, count: it.count, last_error: said };
@@ -91,7 +92,8 @@ function oneOf(alike: readonly Found[], failing: Failing, view: View): Found {
   const oldest = alike.reduce((one, other) => (dueAt(one) < dueAt(other) ? one : other));
   const { cause, sort } = oldest;
   if (oldest.isRest || cause === null) return oldest;
-  const [count, isLowerBound] = [sumOf(alike), alike.some((each) => each.isLowerBound)];
+  const count = sumOf(alike);
+  const isLowerBound = alike.some((each) => each.isLowerBound);
   const said = alike.find((each) => each.said !== null)?.said ?? null;
   const failures = alike.flatMap((each) => each.failures ?? []);
   const shares = alike.flatMap((each) => each.shares ?? []);

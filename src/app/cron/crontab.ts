@@ -29,24 +29,42 @@ export async function setCronEntry(context: Context, text: string | null): Promi
     const hasComment = isCronComment(lines.at(-1) ?? "");
     const entry = parseCronEntry(line);
     const isOurs = entry !== null && (hasComment || basename(entry.program).startsWith("outbox"));
-    if (!isOurs || (await targetOf(contextOf(entry, context))) !== wanted) {
-      if (!isOurs && !line.startsWith("#") && /outbox'? run\b/.test(line))
+    const isWanted = isOurs && (await targetOf(contextOf(entry, context))) === wanted;
+    if (!isWanted) {
+      if (!isOurs && startsRunner(line))
         context.warn(`kept a crontab line that was written or edited by hand: ${line}`);
       lines.push(bytes);
       continue;
     }
-    if (command !== null && entry.hasPing && !command.includes(" && "))
+
+    const losesPing = command !== null && entry.hasPing && !command.includes(" && ");
+    if (losesPing)
       context.warn(`the new entry does not ping a monitor; add --ping URL to keep that: ${line}`);
-    if (command !== null && !isFound) lines.push(asBytes(`${entry.schedule} ${command}`));
+
+    // A duplicate or an uninstalled entry is dropped, together with its comment.
+    const isUpdatedInPlace = command !== null && !isFound;
+    if (isUpdatedInPlace) lines.push(asBytes(`${entry.schedule} ${command}`));
     else if (hasComment) lines.pop();
     isFound = true;
   }
-  if (text !== null && !isFound)
-    lines.push(/[^\n]$/.test(lines.at(-1) ?? "") ? "\n" : "", asBytes(text));
+
+  const isRemoving = text === null;
+  if (!isRemoving && !isFound) {
+    const lacksFinalNewline = /[^\n]$/.test(lines.at(-1) ?? "");
+    if (lacksFinalNewline) lines.push("\n");
+    lines.push(asBytes(text));
+  }
+
   const after = Buffer.from(lines.join(""), "latin1");
-  if (after.equals(before)) return text === null ? "absent" : "unchanged";
+  if (after.equals(before)) return isRemoving ? "absent" : "unchanged";
+
   writeCrontab(after, context.env);
-  return text === null ? "removed" : isFound ? "updated" : "added";
+  if (isRemoving) return "removed";
+  return isFound ? "updated" : "added";
+}
+
+function startsRunner(line: string): boolean {
+  return !line.startsWith("#") && /outbox'? run\b/.test(line);
 }
 
 /** Whether the crontab has the entry for this context. False if it cannot be read. */

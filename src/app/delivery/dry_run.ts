@@ -80,7 +80,8 @@ async function dueSchedules(
   context: Context,
 ): Promise<{ readonly request: CheckedRequest; readonly replaced: string | null }[]> {
   if (schedules.length === 0) return [];
-  const [stored, now] = [await store.schedules(), await store.now()];
+  const stored = await store.schedules();
+  const now = await store.now();
   if (stored === null) throw needsMigration(store.path, "a schedule");
   const viewer = { ...scheduleOwner(context), now };
   return schedules.flatMap((schedule) => {

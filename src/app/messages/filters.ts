@@ -64,7 +64,8 @@ function parseValue(
   reader: TimeReader,
   after: number | undefined,
 ): unknown {
-  const [name, first = ""] = [`--${flag}`, texts[0]];
+  const name = `--${flag}`;
+  const first = texts[0] ?? "";
   // PostgreSQL rejects NUL, and no command line can contain it.
   if (texts.some((text) => text.includes("\0")))
     throw new OutboxError("usage", "filters cannot contain NUL characters");

@@ -43,8 +43,9 @@ export async function resolveIds(
   const everywhere = refs.some(isWithoutPlace)
     ? sourcesToLookAt(context, settings).filter(({ path }) => path !== except)
     : [];
-  const isLookedFor = (ref: Given): boolean =>
-    (everywhere.length > 1 || except !== null) && isWithoutPlace(ref);
+  const needsSearch = everywhere.length > 1 || except !== null;
+  const isLookedFor = (ref: Given): boolean => needsSearch && isWithoutPlace(ref);
+
   const pathOf = new Map<Given, string>();
   const sources = new Map<string, Source>();
   for (const ref of refs.filter((each) => !isLookedFor(each))) {
@@ -62,8 +63,10 @@ export async function resolveIds(
   };
   try {
     const [first] = unopened;
-    if (first !== undefined && (sources.size === 1 || opened.length + named.size === 0))
-      throw first.error;
+    const hasOneSource = sources.size === 1;
+    const hasNowhereToLook = opened.length === 0 && named.size === 0;
+    if (first !== undefined && (hasOneSource || hasNowhereToLook)) throw first.error;
+
     const ids: MessageId[] = [];
     const missed = new Set(unopened.filter(({ source }) => named.has(source.path)));
     const errors: OutboxError[] = [];
@@ -71,18 +74,19 @@ export async function resolveIds(
     for (const given of refs) {
       const { text, ref } = given;
       const path = pathOf.get(given);
-      const sources = path === undefined ? searched : [];
+      const isSearched = path === undefined;
+      const sources = isSearched ? searched : [];
       const copy = currentCopy(text, await copiesOf(ref, sources));
       if (copy instanceof OutboxError) {
         errors.push(copy);
         continue;
       }
-      const place = copy ?? opened.find((source) => path === undefined || source.path === path);
+      const place = copy ?? opened.find((source) => isSearched || source.path === path);
       if (place !== undefined)
         ids.push({ text, ref, store: place.store, naming: place.naming, sources });
       // A message that was not found may be in a database that did not open.
-      if (copy === undefined && path === undefined)
-        for (const each of unopened) if (each.error.kind !== "no") missed.add(each);
+      const isNotFound = isSearched && copy === undefined;
+      if (isNotFound) for (const each of unopened) if (each.error.kind !== "no") missed.add(each);
     }
     const failed = Array.from(missed, ({ error }) => error);
     errors.push(...failed);

@@ -195,7 +195,8 @@ export async function* mergeLists<L extends Listing>(
     let first: { readonly at: number; readonly listing: L } | null = null;
     for (const [at, { done, value }] of heads.entries()) {
       if (done === true) continue;
-      const [one, other] = [value.createdAt, first?.listing.createdAt];
+      const one = value.createdAt;
+      const other = first?.listing.createdAt;
       if (other === undefined || (page.oldestFirst ? one < other : one > other))
         first = { at, listing: value };
     }

@@ -44,7 +44,8 @@ export function runSchedule({ schedule, context, settings }: FoundSchedule): Pro
 
 function notFound({ schedules }: Settings, name: string): OutboxError {
   const sources = new Map(schedules.map((each) => [each.name, each.source]));
-  const [source, meant] = [sources.get(name), nearest(name, sources.keys())];
+  const source = sources.get(name);
+  const meant = nearest(name, sources.keys());
   if (source !== undefined) {
     const why = `schedule ${name} belongs to source ${source}, but another database is selected`;
     return new OutboxError("no", why, `use --source ${source}`);

@@ -25,6 +25,30 @@ import { type ScheduleOwner, scheduleOwner, schedulesIn } from "../delivery/plan
 /** How much later than usual cron may start a run. */
 const JITTER_S = 2;
 
+/** A schedule as these settings define it, or as the latest runner with other settings stored it. */
+interface ListedSchedule extends Pick<Served, "timing" | "kind" | "deliver_to" | "owner"> {
+  readonly name: string;
+  readonly paused?: boolean | undefined;
+  readonly isInSettings: boolean;
+  /** The expression as the settings spell it. */
+  readonly writtenCron?: string | undefined;
+}
+
+/** What the states of all schedules in one database depend on. Times are epoch seconds. */
+interface ScheduleSurroundings {
+  readonly source: Source;
+  readonly now: number;
+  readonly here: ScheduleOwner;
+  /** How late a runner may be: two intervals of cron, plus the time that its machine slept. */
+  readonly slackS: number;
+  /** When a runner will first see a new or resumed schedule. */
+  readonly startsAt: number;
+  /** The notices of the schedules that cannot be enqueued, by topic. */
+  readonly failing: ReadonlyMap<string, string>;
+  /** Any entry in which the runner of these settings has recorded its time zone. */
+  readonly ownZoneEntry: Served | undefined;
+}
+
 /**
  * Lists the schedules in the settings, and those that other runners are serving.
  * @param store null if the database does not exist yet
@@ -40,69 +64,113 @@ export async function scheduleStates(
   const stored = (await store?.schedules()) ?? new Map<string, StoredSchedule>();
   const own = schedulesIn(context, settings, source.path);
   if (own.length + stored.size === 0) return [];
+
   const now = (await store?.now()) ?? context.clock.now();
   const here = scheduleOwner(context);
   const once = (await store?.runners())?.once;
   const gapS = once?.gap_s ?? CRON_TICK_S;
   const slackS = 2 * gapS + sleptS;
   // Under cron, a new or resumed schedule starts only at the next run.
-  const nextRunAt = once && now - once.latest.since <= slackS ? once.latest.since + gapS : 0;
+  const isCronActive = once != null && now - once.latest.since <= slackS;
+  const nextRunAt = isCronActive ? once.latest.since + gapS : 0;
   const startsAt = Math.max(now, nextRunAt + JITTER_S);
-  // A schedule that the database refuses is overdue although a runner is serving it.
+
   const failing = (await store?.notices(taskTopic("schedules", ""))) ?? new Map<string, string>();
   const entries = [...stored.values()].flatMap(({ served }) => served);
-  const usual = entries.find((by) => by.owner === here.owner && by.zone);
+  const ownZoneEntry = entries.find((by) => by.owner === here.owner && by.zone);
+  const around = { source, now, here, slackS, startsAt, failing, ownZoneEntry };
+
+  const inSettings = own.map((each) => ({
+    ...each,
+    ...each.request,
+    owner: here.owner,
+    isInSettings: true,
+    writtenCron: each.cron,
+  }));
   const others = [...stored]
     .filter(([name]) => !own.some((each) => each.name === name))
-    .flatMap(([name, { served }]) => served.slice(0, 1).map((by) => ({ ...by, name })));
-  const all = [...own.map((each) => ({ ...each, ...each.request, owner: here.owner })), ...others];
-  const states = all.map((each, index): ScheduleState => {
-    const { name, timing, kind, deliver_to, owner, paused = false } = each;
-    const row = stored.get(name);
-    const { served, last_at } = row ?? NEW;
-    const isLocal = "cron" in timing && timing.timezone === null;
-    const runner = isLocal ? (served.find((by) => by.zone) ?? usual) : undefined;
-    const zone = zoneOf(runner, here);
-    const position = pastPause(each, { served, last_at }, { owner, now, zone, startedAt: 0 });
-    const seenAt = Math.max(...served.map((by) => (isSameTiming(by, each) ? by.at : 0)));
-    const isOverdue = dueOf(timing, position, { now: now - slackS, zone }) !== null;
-    const next = nextOf(timing, position, { now, zone });
-    const isResuming = !paused && served.some((by) => by.paused) && position.last_at === now;
-    const started = seenAt > 0 && !isResuming;
-    const isOwed =
-      started || (!isResuming && dueOf(timing, position, { now: next, zone }) !== null);
-    // The entry of these settings is about to be paused, unless 0.3.0 wrote it, which cannot pause.
-    const unpaused = served
-      .filter((by) => !by.paused && (by.owner !== here.owner || by.paused === undefined))
-      .find((by) => now - by.at <= REFRESH_S + slackS && now - by.next <= slackS);
-    return {
-      name,
-      source: source.name,
-      timezone: null,
-      every_ms: null,
-      ...timing,
-      cron: own[index]?.cron ?? ("cron" in timing ? timing.cron : null),
-      runner_timezone: runner?.zone?.name ?? null,
-      kind,
-      deliver_to,
-      in_settings: index < own.length,
-      served:
-        (paused && index < own.length) ||
-        failing.has(taskTopic("schedules", name)) ||
-        (!isOverdue && now - seenAt <= REFRESH_S + slackS),
-      started,
-      paused,
-      seen_unpaused_at: paused ? (unpaused?.at ?? null) : null,
-      clock_set_back: !paused && next > nextOf(timing, NEW, { now: now + 60, zone }),
-      due_at: dueOf(timing, position, { now, zone }),
-      next_at: isOwed ? next : nextOf(timing, position, { now: startsAt, zone }),
-      last_at,
-      last_result: row?.last_at == null ? null : resultOf(row),
-      last_ref: row?.message ? refOf(row.message.seq, source.naming) : null,
-      last_id: row?.last_id ?? null,
-    };
-  });
-  return states.filter(({ in_settings, served }) => in_settings || served);
+    .flatMap(([name, { served }]) =>
+      served.slice(0, 1).map((by) => ({ ...by, name, isInSettings: false })),
+    );
+  return [...inSettings, ...others]
+    .map((each) => stateOf(each, stored.get(each.name), around))
+    .filter(({ in_settings, served }) => in_settings || served);
+}
+
+function stateOf(
+  schedule: ListedSchedule,
+  row: StoredSchedule | undefined,
+  around: ScheduleSurroundings,
+): ScheduleState {
+  const { name, timing, kind, deliver_to, owner, isInSettings, paused = false } = schedule;
+  const { source, now, slackS, startsAt } = around;
+  const { served, last_at } = row ?? NEW;
+
+  const runner = entryWithZone(schedule, served, around);
+  const zone = zoneOf(runner, around.here);
+  const position = pastPause(schedule, { served, last_at }, { owner, now, zone, startedAt: 0 });
+  const isDueBy = (time: number): boolean => dueOf(timing, position, { now: time, zone }) !== null;
+
+  // A schedule that the database refuses is overdue although a runner is serving it.
+  const isRefused = around.failing.has(taskTopic("schedules", name));
+  const needsNoRunner = paused && isInSettings;
+  const seenAt = Math.max(...served.map((by) => (isSameTiming(by, schedule) ? by.at : 0)));
+  const isServedOnTime = !isDueBy(now - slackS) && isRecent(seenAt, around);
+
+  // A new or resumed schedule owes no occurrence before a runner has seen it.
+  const next = nextOf(timing, position, { now, zone });
+  const isResuming = !paused && served.some((by) => by.paused) && position.last_at === now;
+  const started = seenAt > 0 && !isResuming;
+  const isNextOwed = started || (!isResuming && isDueBy(next));
+
+  return {
+    name,
+    source: source.name,
+    timezone: null,
+    every_ms: null,
+    ...timing,
+    cron: schedule.writtenCron ?? ("cron" in timing ? timing.cron : null),
+    runner_timezone: runner?.zone?.name ?? null,
+    kind,
+    deliver_to,
+    in_settings: isInSettings,
+    served: needsNoRunner || isRefused || isServedOnTime,
+    started,
+    paused,
+    seen_unpaused_at: paused ? seenUnpausedAt(served, around) : null,
+    clock_set_back: !paused && next > nextOf(timing, NEW, { now: now + 60, zone }),
+    due_at: dueOf(timing, position, { now, zone }),
+    next_at: isNextOwed ? next : nextOf(timing, position, { now: startsAt, zone }),
+    last_at,
+    last_result: row?.last_at == null ? null : resultOf(row),
+    last_ref: row?.message ? refOf(row.message.seq, source.naming) : null,
+    last_id: row?.last_id ?? null,
+  };
+}
+
+/** Returns an entry that has the runner's time zone, if the schedule depends on that zone. */
+function entryWithZone(
+  { timing }: ListedSchedule,
+  served: readonly Served[],
+  { ownZoneEntry }: ScheduleSurroundings,
+): Served | undefined {
+  const usesRunnerZone = "cron" in timing && timing.timezone === null;
+  if (!usesRunnerZone) return undefined;
+  return served.find((by) => by.zone) ?? ownZoneEntry;
+}
+
+/** Whether an entry of this time may belong to a runner that is still refreshing it. */
+function isRecent(at: number, { now, slackS }: ScheduleSurroundings): boolean {
+  return now - at <= REFRESH_S + slackS;
+}
+
+/** Returns when a runner that may still be enqueuing last had the schedule unpaused, or null. */
+function seenUnpausedAt(served: readonly Served[], around: ScheduleSurroundings): number | null {
+  const { here, now, slackS } = around;
+  // The runner of these settings will pause its entry, unless it is 0.3.0, which has no `paused`.
+  const willPause = (by: Served): boolean => by.owner === here.owner && by.paused !== undefined;
+  const isActive = (by: Served): boolean => isRecent(by.at, around) && now - by.next <= slackS;
+  return served.find((by) => !by.paused && !willPause(by) && isActive(by))?.at ?? null;
 }
 
 /** Returns the unpaused schedules that other runners have served, whether or not they still do. */

@@ -42,14 +42,15 @@ export async function editSettings(
   const old = bytesOf(file, context);
   // The draft is in the directory of the file, so that relative paths in it mean the same.
   const draft = `${file}.draft`;
-  const isLeft = makeDraft(draft, old);
-  const isStale = isLeft && changedAt(file) > changedAt(draft);
-  if (isLeft) context.warn(`resuming the draft ${draft}; delete it to start over`);
+  const isResumed = makeDraft(draft, old);
+  const isStale = isResumed && changedAt(file) > changedAt(draft);
+  if (isResumed) context.warn(`resuming the draft ${draft}; delete it to start over`);
   const check = (): Problem | null => problemIn(draft, context);
   const failure = await edit(draft, check()?.line ?? null);
   const edited = existsSync(draft) ? bytesOf(draft, context) : null;
   const isSame = edited !== null && edited.equals(old);
-  if (edited === null || edited.length === 0 || isSame) rmSync(draft, { force: true });
+  const isDiscarded = edited === null || edited.length === 0;
+  if (isDiscarded || isSame) rmSync(draft, { force: true });
   if (failure !== null) {
     const kept = existsSync(draft) ? `; your edits are in ${draft}` : "";
     const hint = `set EDITOR to another editor${kept}`;
@@ -59,7 +60,7 @@ export async function editSettings(
     context.warn(`${file} is unchanged`);
     return { file, draft: null, problem: null };
   }
-  if (edited === null || edited.length === 0)
+  if (isDiscarded)
     throw new OutboxError(
       "no",
       `${draft} is ${edited === null ? "missing" : "empty"}, so the settings were not changed`,
@@ -68,12 +69,14 @@ export async function editSettings(
   const problem = check();
   for (const line of problem?.lines ?? []) context.warn(line);
   const isWrong = problem?.isWrong === true;
-  const isOutrun = isStale || !bytesOf(file, context).equals(old);
-  if ((isWrong || isOutrun) && !force)
-    return { file, draft, problem: isWrong ? "invalid" : "conflict" };
+  const hasConflict = isStale || !bytesOf(file, context).equals(old);
+  if (isWrong && !force) return { file, draft, problem: "invalid" };
+  if (hasConflict && !force) return { file, draft, problem: "conflict" };
+
   replaceFile(file, edited, context.entropy.id());
   rmSync(draft, { force: true });
-  return { file, draft: null, problem: problem && (isWrong ? "invalid" : "missing command") };
+  if (problem === null) return { file, draft: null, problem: null };
+  return { file, draft: null, problem: isWrong ? "invalid" : "missing command" };
 }
 
 /** Reads all bytes, because a file that is no valid text has to be edited too. */

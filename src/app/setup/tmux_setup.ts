@@ -76,31 +76,25 @@ export async function setUpTmux(
 ): Promise<TmuxSetup> {
   agents?.forEach(checkAgentName);
   const wanted = prepareSettingsPath(context, path);
-  // A new user file would hide the system's settings.
-  const isDefault = path === undefined && namedFile(context) === null;
-  const file = (isDefault ? locate(context)?.path : undefined) ?? wanted;
+  const file = settingsInUse(context, path) ?? wanted;
   const isShared = context.uid === 0 && (file === SYSTEM_FILE || isReadByOthers(file));
   const script = join(dirname(isShared ? file : wanted), "wake-tmux");
   // Other users have tmux servers of their own.
   if (isShared) context = { ...context, env: { ...context.env, TMUX_TMPDIR: "" } };
   if (isVisible(script)) checkScript(script, isShared, context);
-  else {
-    writeNewFile(script, scriptText(newScript(context, agents)), 0o700);
-    if (isShared) chmodSync(script, 0o755);
-  }
+  else createScript(context, script, agents, isShared);
   if (agents === null) describeScript(context, script, path ?? context.config);
-  const update =
-    (agents && updatedScript(context, script, agents, mayAdd)) ??
-    (watches ? scriptWithThisOutbox(context, script, mayAdd) : null);
-  for (const program of process.platform === "linux" ? ["tmux"] : ["tmux", "ps"])
-    if (lookUp(program, context.env).kind !== "found")
-      context.warn(`${program} is not in your PATH; install it, because outbox wake needs it`);
+  const withAgents = agents === null ? null : updatedScript(context, script, agents, mayAdd);
+  const update = withAgents ?? (watches ? scriptWithThisOutbox(context, script, mayAdd) : null);
+  warnOfMissingPrograms(context);
+
   const values = tmuxSettings(script, context);
   if (watches) for (const [key, value] of WATCHING) values.set(`run.${key}`, value);
   const created = !isVisible(file);
   if (created) await writeSettings(context, file, skeleton(values));
   const existing = { ...context, config: file };
-  const added = !created && mayAdd && (await addToSettings(existing, script, watches));
+  const editsExisting = !created && mayAdd;
+  const added = editsExisting && (await addToSettings(existing, script, watches));
   if (update !== null) replaceScript(context, script, update);
   const add = created ? "" : excerpt(await missingFrom(existing, values, script));
   return {
@@ -112,6 +106,29 @@ export async function setUpTmux(
     ...(update !== null && { updated: true }),
     ...(watches && (await watchedAgents(existing))),
   };
+}
+
+/** Unless a file is named, the existing one is used: a new user file would hide the system's. */
+function settingsInUse(context: Context, path: string | undefined): string | undefined {
+  const isNamed = path !== undefined || namedFile(context) !== null;
+  return isNamed ? undefined : locate(context)?.path;
+}
+
+function createScript(
+  context: Context,
+  path: string,
+  agents: WakeScript["agents"],
+  isShared: boolean,
+): void {
+  writeNewFile(path, scriptText(newScript(context, agents)), 0o700);
+  if (isShared) chmodSync(path, 0o755);
+}
+
+function warnOfMissingPrograms(context: Context): void {
+  const needed = process.platform === "linux" ? ["tmux"] : ["tmux", "ps"];
+  for (const program of needed)
+    if (lookUp(program, context.env).kind !== "found")
+      context.warn(`${program} is not in your PATH; install it, because outbox wake needs it`);
 }
 
 async function watchedAgents(
@@ -248,7 +265,8 @@ function updatedScript(
 /** An older outbox would type the watcher's pings without looking again. Null keeps the script. */
 function scriptWithThisOutbox(context: Context, path: string, mayAdd: boolean): string | null {
   const text = readScript(path);
-  const [old, outbox] = [parseScript(text), programPath(context)];
+  const old = parseScript(text);
+  const outbox = programPath(context);
   if (old.outbox === "" || old.outbox === outbox) return null;
   if (mayAdd && isUnedited(text)) return scriptText({ ...old, outbox });
   context.warn(`kept ${path}, which runs ${old.outbox}; if that is older, make it run ${outbox}`);
@@ -257,7 +275,8 @@ function scriptWithThisOutbox(context: Context, path: string, mayAdd: boolean): 
 
 /** A path that the user has put into the script looks like one that `init` wrote. */
 function replaceScript(context: Context, path: string, text: string): void {
-  const [before, after] = [readScript(path), text].map((each) => parseScript(each).outbox);
+  const before = parseScript(readScript(path)).outbox;
+  const after = parseScript(text).outbox;
   replaceFile(realpathSync(path), text, context.entropy.id());
   if (before && before !== after) context.warn(`${path} now runs ${after} instead of ${before}`);
 }

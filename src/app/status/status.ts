@@ -26,7 +26,7 @@ import {
   problem,
   settingsProblem,
 } from "../../diagnostics/problems.ts";
-import { NEW_DEAD_LETTER_S } from "../../diagnostics/losses.ts";
+import { type DeadLetterGroup, NEW_DEAD_LETTER_S } from "../../diagnostics/losses.ts";
 import { OVERDUE_TOPIC } from "../../diagnostics/overdue.ts";
 import {
   delivererText,
@@ -129,36 +129,34 @@ export async function getStatus(context: Context, options: StatusOptions): Promi
   const looked = await Promise.all(
     all.map((source) => statusOf(source, inspector, all.length === 1, options)),
   );
-  const isMissing = ({ source, error, schedules }: SourceStatus): boolean =>
-    error?.kind === "no" && !isConnectionUrl(source.path) && schedules === undefined;
-  // The default database is not shown beside other sources until somebody uses it.
-  const isUnused = (each: SourceStatus): boolean => each.source.isDefault && isMissing(each);
   const sources = looked.length > 1 ? looked.filter((each) => !isUnused(each)) : looked;
   const view = {
     ...inspector.view,
     naming: all[0]?.naming ?? { source: null, flags: "" },
     now: context.clock.now(),
   };
-  const hasRunner = sources.some(({ content }) => content?.deliverer.is === "running");
-  const runner = !isKnown ? "unknown" : hasRunner ? "at work" : "none";
+
+  const runner = isKnown ? runnerStateIn(sources) : "unknown";
   const common = reading.wrong === null ? [] : [wrongSettings(reading.wrong, runner, view)];
   if (reading.skipped) common.push(skippedProblem(reading.skipped.error, view));
-  const watching =
-    isKnown && watchesAgents(reading.settings, context.source)
-      ? await (await import("../agents/agent_states.ts")).agentReport(context, reading.settings)
-      : undefined;
+
+  const isWatching = isKnown && watchesAgents(reading.settings, context.source);
+  const watching = isWatching
+    ? await (await import("../agents/agent_states.ts")).agentReport(context, reading.settings)
+    : undefined;
   if (typeof watching === "string") common.push(unwatchedProblem(watching));
-  const isUnborn = sources.length > 0 && sources.every(isMissing);
   const report = typeof watching === "object" ? watching : undefined;
   const stranded = report?.stranded.map((it) => strandedProblem(it, report.watchesErrors, view));
-  const isFresh = common.length === 0 && isUnborn && !stranded?.some(needsAttention);
+
+  const hasNoDatabase = sources.length > 0 && sources.every(isMissing);
+  const isFresh = common.length === 0 && hasNoDatabase && !stranded?.some(needsAttention);
   common.push(...(stranded ?? []));
+  const needsFirstRun = isFresh && report !== undefined;
   const awaitsCron =
-    isFresh &&
-    report !== undefined &&
-    (await (await import("../cron/crontab.ts")).hasCronEntry(context));
-  // The first message makes a missing file.
-  const found = isUnborn ? [] : sources.flatMap(({ problems }) => problems);
+    needsFirstRun && (await (await import("../cron/crontab.ts")).hasCronEntry(context));
+
+  // A missing database is no problem yet: the first enqueue creates it.
+  const found = hasNoDatabase ? [] : sources.flatMap(({ problems }) => problems);
   const circuits = sources.reduce((sum, it) => sum + (it.content?.metrics.open_circuits ?? 0), 0);
   return {
     view,
@@ -170,6 +168,20 @@ export async function getStatus(context: Context, options: StatusOptions): Promi
     awaitsCron,
     ...(report && { watching: report }),
   };
+}
+
+/** Whether the source is a SQLite file that does not exist yet, and that no schedule needs. */
+function isMissing({ source, error, schedules }: SourceStatus): boolean {
+  return error?.kind === "no" && !isConnectionUrl(source.path) && schedules === undefined;
+}
+
+/** The default database is not shown beside other sources until somebody uses it. */
+function isUnused(status: SourceStatus): boolean {
+  return status.source.isDefault && isMissing(status);
+}
+
+function runnerStateIn(sources: readonly SourceStatus[]): "at work" | "none" {
+  return sources.some(({ content }) => content?.deliverer.is === "running") ? "at work" : "none";
 }
 
 /** Returns no source if the settings are too broken to identify the database. */
@@ -270,26 +282,31 @@ export async function readDatabase(
   const [seen, recent] = await unseenTimes(store);
   const searcher = await store.searcher();
   const losses = await searcher.lost(seen, recent);
-  const dead = newDeadLetters.length === 0 ? [] : await searcher.deadIfSuperseded(recent);
-  const needsExpiry = dead.length === 0 && newDeadLetters.some((it) => it.expired);
-  const expired = newDeadLetters.reduce((sum, it) => sum + (it.expired ?? 0), 0);
-  const mayProbe = metrics.open_circuits > 0 && losses.groups.length > 0;
-  const hasOneRetry =
-    !mayProbe && dead.length === 0 && [0, countIn(newDeadLetters)].includes(expired);
+  const hasNewDead = newDeadLetters.length > 0;
+  const dead = hasNewDead ? await searcher.deadIfSuperseded(recent) : [];
+
+  const hasSuperseded = dead.length > 0;
+  const needsExpiry = !hasSuperseded && newDeadLetters.some((it) => it.expired);
+  const mayProbeCircuit = metrics.open_circuits > 0 && losses.groups.length > 0;
+  const hasOneRetry = !mayProbeCircuit && !hasSuperseded && !isPartlyExpired(newDeadLetters);
+
   const { configured: runner, handled } = surroundings;
-  const limitS = Math.max(LATE_S, runner.is === "cron" ? 2 * runner.gapS : 0);
-  const late = groups.length === 0 ? [] : await store.late(limitS, handled);
+  const isCron = runner.is === "cron";
+  const hasWaiting = groups.length > 0;
+  const lateAfterS = Math.max(LATE_S, isCron ? 2 * runner.gapS : 0);
+  const late = hasWaiting ? await store.late(lateAfterS, handled) : [];
+
   const lost = losses.groups.flatMap(({ newest }) => newest ?? []);
   const firsts = groups.map(({ first }) => first);
   const here = await surroundings.around([...firsts, ...lost, ...late], groups);
   const { now } = here;
-  const isKept = runner.is !== "none" && firsts.some((row) => isOverdue(row, now));
-  const elsewhere = isKept ? await claimsElsewhere(source, runner, inspector) : [];
+  const mayLackSlots = runner.is !== "none" && firsts.some((row) => isOverdue(row, now));
+  const elsewhere = mayLackSlots ? await claimsElsewhere(source, runner, inspector) : [];
   const around = { ...here, isBusy: here.isBusy || elsewhere.length > 0 };
   const reading = await inspector.reading();
   const { settings, file } = reading;
   const { to } = settings.alerts;
-  const sinceReadS = runner.is === "cron" ? now - runner.since : CRON_TICK_S;
+  const sinceReadS = isCron ? now - runner.since : CRON_TICK_S;
   const isChanged = hasChanged(file, sinceReadS, localNow);
   const limitedPings = [];
   for (const id of (await store.notices(LIMIT_TOPIC)).values())
@@ -300,7 +317,7 @@ export async function readDatabase(
     around,
     groups,
     late,
-    kinds: groups.length === 0 ? [] : await store.waitingKinds(),
+    kinds: hasWaiting ? await store.waitingKinds() : [],
     watched: isWatching ? [{ kind: REVIVAL_KIND }] : [],
     limitedPings: limitedPings.flatMap((found) => found?.row ?? []),
     runners,
@@ -308,14 +325,14 @@ export async function readDatabase(
     elsewhere,
     isForeign: (each: Deliverer) => !usesSettings(each, file) && !isChanged,
     faultsOf: (each: Deliverer, kind: string) => faultsOfKind(each, kind, reading, now, localNow),
-    hasNewSettings: isChanged || (runner.is === "cron" && usesSettings(runner, file)),
+    hasNewSettings: isChanged || (isCron && usesSettings(runner, file)),
     alerts: to === undefined ? null : { kind: ALERT_KIND, deliver_to: to },
     // The runners of a server may be on other machines.
     uptime: isConnectionUrl(source.path) ? null : uptimeOf(context.clock),
     setBackS: groups.some(({ ahead }) => ahead > 0) ? await store.setBackS() : 0,
     seenAt: seen,
     newDeadLetters,
-    deadErrors: newDeadLetters.length === 0 ? [] : await searcher.deadErrors(recent),
+    deadErrors: hasNewDead ? await searcher.deadErrors(recent) : [],
     newestDead: needsExpiry ? await searcher.newestDead(recent) : dead,
     losses,
     keys: await searcher.keyFacts({ seen, recent, losses, hasOneRetry }),
@@ -341,6 +358,12 @@ export async function readDatabase(
     content: { metrics, happened, series, groups, deadLetters, runners, deliverer, now, totals },
     facts,
   };
+}
+
+/** Only expired dead letters get a new expiry, so a mix with others needs two retries. */
+function isPartlyExpired(deadLetters: readonly DeadLetterGroup[]): boolean {
+  const expired = deadLetters.reduce((sum, it) => sum + (it.expired ?? 0), 0);
+  return expired !== 0 && expired !== countIn(deadLetters);
 }
 
 /** Adds up what happened in all sources. */

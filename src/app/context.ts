@@ -27,7 +27,7 @@ export interface Context extends Host {
   readonly allowSharedDir: boolean;
   /** Accepts a database on a network file system. */
   readonly allowNetworkFs: boolean;
-  /** As in the `Choice` of settings. */
+  /** Allows skipping `schedules` in the settings, because checking them slows down an enqueue. */
   readonly skipsSchedules?: boolean;
   /** The author of changes, as recorded in the history and the audit log. */
   readonly actor: string;
@@ -48,8 +48,8 @@ export class Aborted extends Error {}
 /**
  * Makes a path absolute. Also expands `~`: the shell does not do so in `--db=~/a.db`, and cron does
  * not in its variables.
- * @throws OutboxError `data` if bytes of the path were replaced: two files could have the same path
- * then
+ * @throws OutboxError `data` if invalid bytes in the path were replaced by U+FFFD, because two
+ *   different files could then have the same path
  */
 export function pathFrom(context: Pick<Context, "env" | "cwd">, path: string): string {
   const whole = expanded(path, { home: homeOf(context.env), directory: context.cwd });

@@ -41,6 +41,7 @@ export function readReset(text: string, options: TimeOptions): Reset {
       return reader.zone.utcOffsetS(epochS);
     },
   };
+
   const context = {
     now: reader.clock.now(),
     zone,
@@ -50,6 +51,7 @@ export function readReset(text: string, options: TimeOptions): Reset {
     zoneName: () => localZoneName(reader.env["TZ"]),
     warn: (warning: string) => warnOnce(reader, name, `${name} ${warning}`),
   };
+
   const reset = naming(name, () => parseReset(text, context), errorKind);
   if (isLocal) warnOfUnknownZone(reader);
   return reset;

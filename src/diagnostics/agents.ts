@@ -8,7 +8,7 @@ import { editSettings, type View, whenText } from "./causes.ts";
 import { inShell, onMessage } from "./fixes.ts";
 import { type Problem, problem } from "./problems.ts";
 
-/** @param pings the latest pings of limits that have been reported */
+/** @param pings the latest ping of each rate limit that was reported as not lifting */
 export function lastingLimitProblems(pings: readonly Dispatch[], view: View): Problem[] {
   return pings
     .filter(({ status }) => status === "pending" || status === "delivering")
@@ -27,7 +27,7 @@ export function lastingLimitProblems(pings: readonly Dispatch[], view: View): Pr
     });
 }
 
-/** @param watchesErrors without that setting, a stranded agent changes no exit code */
+/** @param watchesErrors `run.watch_errors`; if off, a stranded agent leaves the exit code alone */
 export function strandedProblem(
   stranded: StrandedAgent,
   watchesErrors: boolean,
@@ -37,6 +37,7 @@ export function strandedProblem(
   const shared = { weight: "messages", why: strandedText(stranded), fixes: [attach] } as const;
   if (watchesErrors)
     return problem({ ...shared, then: "It will not continue until you fix this." });
+
   return problem({
     ...shared,
     tone: "waits",

@@ -35,6 +35,7 @@ export interface Attempt {
 export function attemptsOf(history: readonly Transition[], isRunning: boolean): readonly Attempt[] {
   return history.flatMap((claim, at) => {
     if (shortReason(claim.reason_code) !== "attempt") return [];
+
     const { attempt } = reportOf(claim);
     const end = history[at + 1];
     const report = end === undefined ? {} : reportOf(end);
@@ -45,6 +46,7 @@ export function attemptsOf(history: readonly Transition[], isRunning: boolean): 
       head: "",
       tail: "",
     };
+
     if (end === undefined) return { ...begun, tookMs: null, result: isRunning ? RUNNING : UNKNOWN };
     if (typeof report.duration_ms !== "number")
       // A claim that was given back without a report never started.

@@ -24,7 +24,8 @@ export function auditText(event: AdminEvent, name?: string): string {
   const details = objectIn(parseOrText(event.details));
   const verb = VERBS.get(event.action);
   if (verb !== undefined && event.target_id === null) return manyText(verb, details);
-  // The number in the entry of an arrival is the one in the other database.
+
+  // For a message that was moved here, `details.seq` is its number in the other database.
   const own = name ?? ("from" in details ? null : textIn(details["seq"]));
   const message = own === null ? "the message" : `message ${own}`;
   if (verb !== undefined) {
@@ -32,6 +33,7 @@ export function auditText(event: AdminEvent, name?: string): string {
     const was = textIn(status)?.replace("_", " ");
     return `${verb} ${message}${aside([textIn(kind), was, forced === true && "forced"])}`;
   }
+
   switch (event.action) {
     case "dispatch.hold":
       return holdText(details, event.created_at);

@@ -1,7 +1,7 @@
 /**
  * The words for each reason why messages wait: a sentence, what happens next, and the commands that
- * help. `explain.ts` finds the reason for one message. `problems.ts` groups messages with the same
- * reason. Pure.
+ * help. `waiting_cause.ts` finds the reason for one message. `problems.ts` groups messages with the
+ * same reason. Pure.
  */
 import { circuitName } from "../core/circuit_key.ts";
 import type { Zone } from "../core/clock.ts";
@@ -40,7 +40,7 @@ export interface Cause {
   readonly brief: string;
   /** For a sentence about one message: `circuit breaker is open for its destination`. */
   readonly why: string;
-  /** For a sentence about several messages: `circuit breaker is open for https://erp.example.com`. */
+  /** For a sentence about several: `circuit breaker is open for https://erp.example.com`. */
   readonly named: string;
   /** The last error, or the note of a hold. Null if there is none. */
   readonly said: string | null;
@@ -64,7 +64,7 @@ export interface View {
   readonly configFlag: string;
   /** @example personOf("uid 1002") === "mira" */
   readonly personOf: (actor: string) => string;
-  /** Returns the text to show for a destination. Most of a web address may be secret. */
+  /** Returns the text to show for a destination, which may hide the secret parts of a URL. */
   readonly shown: (deliverTo: string) => string;
   readonly service: "systemd" | "launchd";
 }
@@ -95,7 +95,7 @@ export type CommandFault =
       /** Whether this shell finds the command, and cron does not. */
       readonly isOnlyUnderCron?: boolean;
     }
-  /** `file`: the command, whose mode forbids to execute it. */
+  /** The command exists at `file`, but lacks the execute permission. */
   | { readonly is: "locked"; readonly reason: string; readonly file: string }
   | { readonly is: "left to others"; readonly kind: string }
   /** The command exists, but did not start. */
@@ -104,6 +104,7 @@ export type CommandFault =
 export function noCommand(fault: CommandFault, view: View): Cause {
   const input = { is: "no command", tone: "blocked" } as const;
   const correct = [editSettings(view)];
+
   switch (fault.is) {
     case "unset": {
       const why = `no command is configured${fault.kind === null ? "" : ` for kind ${fault.kind}`}`;
@@ -155,6 +156,7 @@ export interface Held {
 
 export function heldBy(hold: Held, view: View): Cause {
   if (hold.moving_to !== null) return onItsWay(hold, view);
+
   const scope = [
     ["to", "to", hold.deliver_to],
     ["kind", "kind", hold.kind],
@@ -163,11 +165,13 @@ export function heldBy(hold: Held, view: View): Cause {
   const given = scope.flatMap(([words, flag, value]) =>
     value === null ? [] : [{ words, flag, value }],
   );
+
   const brief = `on hold since ${whenText(hold.created_at, view)} (by ${view.personOf(hold.actor)})`;
   const names = given.map(({ words, flag, value }) =>
     [words, flag === "to" ? view.shown(value) : value].join(" "),
   );
   const why = [brief, ...names].join(", ");
+
   const params = Object.fromEntries(given.map(({ flag, value }) => [flag, value]));
   // A hold on all messages can be removed only together with the other holds.
   const [flags, name] = given.length === 0 ? [{ all: "" }, "End all holds"] : [params, "End hold"];
@@ -202,6 +206,7 @@ export function behind(seq: number, first: Cause | null, view: View): Cause {
   const name = `Message ${refOf(seq, view.naming)}`;
   const why = `behind message ${refOf(seq, view.naming)} (same ordering key)`;
   if (first === null) return cause({ is: "key", tone: "blocked", why });
+
   // If nothing else delays the earlier message, cancelling it lets the others go.
   const isItsOwn = ["failing", "later", "unacknowledged"].includes(first.is);
   const cancel = onMessage("Cancel", "cancel", seq, view.naming);
@@ -241,6 +246,7 @@ export function cutOff(
   const when = openUntil > view.now ? `in ${ahead(openUntil, view)}` : "now";
   const retryOne = ["Retry one now", (message: string) => `Retry ${message} now`] as const;
   const since = failing_since === null ? "" : `Failing for ${lasting(failing_since, view)}. `;
+
   return cause({
     is: "destination",
     tone: "blocked",

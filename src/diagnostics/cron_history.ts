@@ -9,13 +9,16 @@ interface Period {
   readonly until: number;
 }
 
-/** It reaches from a start to the next one, which came late. */
+/** The time from one start to the next, if that next start came late. */
 interface Outage extends Period {
-  /** The steady interval that it interrupted, and its place in a series. Such an outage is final. */
+  /**
+   * Set if the outage interrupted a steady interval of `gap_s` seconds. `nth` is its number in a
+   * series of outages. Such an outage is never judged again.
+   */
   readonly broke?: { readonly gap_s: number; readonly nth: number };
 }
 
-/** This is JSON, so its keys must stay. A punctual run changes nothing, and so writes nothing. */
+/** Stored as JSON, so keys must not be renamed. A punctual run changes nothing, saving a write. */
 export interface CronHistory {
   /** From this start until the latest one, every outage is listed. */
   readonly since: number;
@@ -48,10 +51,12 @@ export function cronHistory(
   const recent = gapsBetween(starts).filter(
     (gap) => isLate(gap, gapS) && !kept.some(({ until }) => until === gap.until),
   );
+
   // An outage lies in the future if the clock was set back since.
   const outages = [...kept, ...recent]
     .filter(({ until }) => until <= latest)
     .toSorted((one, other) => one.until - other.until);
+
   const forgotten = outages.at(-MOST_OUTAGES - 1);
   return {
     since: forgotten?.until ?? Math.min(earlier?.since ?? first, ...starts),
@@ -60,7 +65,8 @@ export function cronHistory(
 }
 
 /**
- * Adds the new gaps that interrupt a steady interval, before they can be taken for a longer one.
+ * Records the new gaps that interrupt a steady interval as outages, before they can be mistaken for
+ * a new, longer interval.
  * @param gapS the usual time between two starts when the history was written
  */
 export function withInterruptions(
@@ -75,6 +81,7 @@ export function withInterruptions(
     const series = last?.broke && last.broke.nth < LONGEST_SERIES ? last.broke : null;
     const gap_s = Math.min(gapS, series?.gap_s ?? gapS);
     if (gap.until <= punctualSince || !isLate(gap, gap_s)) continue;
+
     const isSteady = Math.round((gap.from - punctualSince) / gap_s) >= STEADY_GAPS;
     const nth = isSteady ? 1 : series && series.nth + 1;
     outages.push(nth === null ? gap : { ...gap, broke: { gap_s, nth } });

@@ -24,20 +24,20 @@ export interface KnownRunner extends Ranking {
   /** Set if its latest sign of life is dated in the future, and so proves nothing. */
   readonly isAhead?: boolean;
   readonly report?: RunnerReport;
-  /** False while nothing is waiting, because a runner then writes nothing. */
+  /** False while it has no waiting messages or schedules, and so writes no signs of life. */
   readonly owesSign?: boolean;
 }
 
-/** What a runner stores about itself. This is JSON, so its keys must stay. */
+/** What a runner stores about itself. It is stored as JSON, so keys must not be renamed. */
 export interface RunnerReport extends Pick<KnownRunner, "version" | "path"> {
   readonly file: string | null;
-  /** What stands for its settings in the topics of its notices. */
+  /** The name that identifies its settings in the topics of its notices. */
   readonly settings?: string | undefined;
   readonly has_schedules?: boolean | undefined;
   readonly faults: readonly RouteFault[];
-  /** For `run --once`: the proven interval, which outlasts the records of the runs that proved it. */
+  /** For `run --once`: the learned interval. It is kept here because old runs are deleted. */
   readonly gap_s?: number;
-  /** For `run --once`: when runs came on time, which outlasts their records too. */
+  /** For `run --once`: when runs came on time. It is kept here for the same reason. */
   readonly history?: CronHistory;
   /** Its latest sign of life, and how long its machine had slept by then. */
   readonly at?: number;
@@ -51,7 +51,7 @@ export interface RouteFault {
   readonly error: string;
   /** Whether the kind of a due message had no route. */
   readonly is_unrouted?: boolean;
-  /** Set if only the start of an attempt shows the fault, so that no check can tell when it ends. */
+  /** Set if the fault shows only when an attempt starts, so no check can tell that it has ended. */
   readonly is_at_start?: true;
 }
 
@@ -77,7 +77,7 @@ export type Deliverer = Ranking & Presence & { readonly evidence?: Evidence };
 
 interface Evidence extends KnownRunner {
   readonly standing: Standing;
-  /** Whether it has shown a sign of life in time. Without one, it may still be excused. */
+  /** Whether its last sign of life is recent. An idle runner, for example, needs none. */
   readonly isFresh: boolean;
   /** For how many seconds its machine has been asleep or off since then. */
   readonly sleptS: number;
@@ -135,16 +135,20 @@ export function activeRunners(
     const isFresh = !runner.isAhead && now - at - sleptS <= limitS;
     return { ...runner, sleptS, isFresh, standing: standingOf(runner.holder) };
   };
-  // An older release gives no signs of life in a file, so only its process can speak against it.
+
+  // On SQLite, an older release writes no signs of life. Such a runner counts as active unless its
+  // process is gone.
   const runs = running.map((each) => judge(each, each.report?.at ?? now, LATE_S));
   const isSilent = (it: Evidence): boolean => !(it.seen?.isFresh ?? (it.isFresh || !it.owesSign));
   const heard = (standing: Standing): Evidence[] =>
     runs.filter((each) => !isSilent(each) && each.standing === standing);
+
   const found = [...heard("alive"), ...heard("unknown").toReversed()].map((evidence): Deliverer => {
     const { holder, since, path, priorities } = evidence;
     const host = parseHolder(holder)?.host ?? null;
     return { is: "running", host, since, path, priorities, evidence };
   });
+
   if (once !== null) {
     const { since, path, priorities, report } = once.latest;
     // Until the interval is proven, it is that of `outbox service cron`.
@@ -165,6 +169,7 @@ export function delivererOf(runners: Runners, now: number, processes: Processes)
   const found = activeRunners(runners, now, processes);
   const best = found.find(({ evidence: it }) => it?.isFresh && !it.report?.faults.length);
   if (found[0] !== undefined) return best ?? found[0];
+
   const known = [
     ...running.map(({ holder, since, path, seen, report }) =>
       (seen?.isFresh ?? processes.standingOf(holder) === "gone")
@@ -198,7 +203,10 @@ export function hostsAtWork(
 /** The default of `run.interval`, in seconds. */
 const INTERVAL_S = 30;
 
-/** Returns how many seconds a message may be due: two looks of the runner, and its sleep. */
+/**
+ * Returns how many seconds a due message may wait to be claimed: two intervals of the runner, plus
+ * the time that its machine has slept.
+ */
 export function pickupTimeoutS(deliverer: Deliverer): number {
   if (deliverer.is === "none") return 0;
   return (

@@ -41,11 +41,13 @@ export interface Explained {
 
 export function explain(row: Explainable, around: ExplainContext): Explained {
   if (row.status !== "pending" && row.status !== "delivering") return ended(row, around);
+
   const found = causeOf(row, around);
   const how = found.is === "running" ? "is being delivered" : "is waiting";
-  // Nothing else shows a note, or the error that opened a circuit.
+  // Include the note of a hold, or the error that opened a circuit: no other line shows them.
   const isOthers = hasNote(found) || found.said !== row.last_error;
   const then = [isOthers && found.said !== null ? errorLine(found.said) : "", found.then];
+
   return {
     ...summaryOf(row, found, around),
     is: found.is,
@@ -84,6 +86,7 @@ function hasNote({ is }: Cause): boolean {
 function outlook(row: Explainable, { is }: Cause, around: ExplainContext): string {
   // If the message is not sent again before it expires, the cause already says so.
   if (expiresFirst(row) && ["failing", "unacknowledged"].includes(is)) return "";
+
   const left = row.max_attempts - row.attempt;
   const isFree = ["no command", "held", "moving", "key", "destination"].includes(is);
   // With `on_config_error: fail`, a message of a kind without a command is tried only once more.
@@ -91,6 +94,7 @@ function outlook(row: Explainable, { is }: Cause, around: ExplainContext): strin
   const ending = isUnresolved
     ? "It will be dead-lettered if its kind still has no command."
     : `It will be dead-lettered after ${count(left, "more failure")}.`;
+
   const expires = row.expires_at !== null && row.expires_at > around.now && is !== "running";
   return [
     row.status === "delivering" && !["running", "vanished"].includes(is)
@@ -118,6 +122,7 @@ function ended(row: Explainable, around: ExplainContext): Explained {
   // A runner may notice a deadline much later.
   const endedAt = Math.min((reason === "deadline" && row.expires_at) || Infinity, row.updated_at);
   const ago = `${lasting(endedAt, around)} ago`;
+
   const over = (what: string, ...then: string[]): Explained => ({
     is: null,
     tone: "over",
@@ -135,6 +140,7 @@ function ended(row: Explainable, around: ExplainContext): Explained {
     ...briefly(undated),
     fixes: [sendAgain(row, around)],
   });
+
   if (row.status === "delivered")
     return over(`was delivered ${ago}`, `Attempt ${row.attempt} succeeded.`);
   if (row.status === "acked")
@@ -144,6 +150,7 @@ function ended(row: Explainable, around: ExplainContext): Explained {
     const said = row.last_error;
     return { ...unsent(`was dead-lettered ${ago}: ${why}`, why), tone: "lost", said };
   }
+
   if (reason === "replaced") {
     const by = briefly("by a newer message");
     return { ...over(`was replaced ${by.brief}`), ...by, status: "replaced" };
@@ -156,6 +163,7 @@ function ended(row: Explainable, around: ExplainContext): Explained {
     const by = `by ${around.personOf(row.actor)}`;
     return { ...unsent(`was cancelled ${by}, ${ago}`, by), status: "cancelled" };
   }
+
   const isCutOff = row.open_until !== null;
   const why = isCutOff ? "circuit breaker open" : "not delivered in time";
   const said = lastErrorOf(row, around);

@@ -4,7 +4,7 @@ import { commandFor, commandIn, type Naming, refOf } from "../core/ref.ts";
 import { copyable, quoted } from "../core/text.ts";
 
 export interface Fix {
-  /** What the command does, in the imperative. On a page it is the text of the button. */
+  /** What the command does, in the imperative. The dashboard uses it as the button's text. */
   readonly label: string;
   /** The whole command line. */
   readonly command: string;
@@ -14,13 +14,13 @@ export interface Fix {
    * The arguments of the operation: `id`, or filters by flag name. A flag without a value has "".
    */
   readonly params: Readonly<Record<string, string>>;
-  /** `runner`: starts or configures a runner. `list`: lists messages. `seen`: marks them as seen. */
+  /** `runner`: starts or configures a runner. `list`: lists messages. `seen`: marks as seen. */
   readonly purpose?: "runner" | "list" | "seen" | undefined;
   /** The label that names its object, such as the message's ID, for a page with many buttons. */
   readonly namedLabel?: string;
   /** For a retry of several messages by ID, which `verb` and `params` alone cannot express. */
   readonly ids?: readonly string[];
-  /** For a list of exactly the messages of its problem: its filters. */
+  /** The filters of an `ls` command that lists exactly the messages of the problem. */
   readonly filter?: Fix["params"];
 }
 
@@ -45,7 +45,10 @@ export function onMessage(
   return { label, command, verb, params: { id, ...flags }, namedLabel: named(`message ${id}`) };
 }
 
-/** @example byFilter("Resume", "resume", { to: "me" }, naming).command === "outbox resume --to me" */
+/**
+ * @example
+ * byFilter("Resume", "resume", { to: "me" }, naming).command === "outbox resume --to me"
+ */
 export function byFilter(
   label: string,
   verb: "retry" | "cancel" | "resume",
@@ -106,7 +109,10 @@ export function hasExpired({ expires_at }: Retryable, now: number): boolean {
   return expires_at !== null && expires_at <= now;
 }
 
-/** `retry` refuses an expired message without a new expiry, which could cut another one short. */
+/**
+ * Returns `--expires-in` only if all of the messages have expired. `retry` refuses an expired
+ * message without that flag, but the flag could shorten the life of an unexpired one.
+ */
 export function expiryFor(messages: readonly Retryable[], now: number): Fix["params"] {
   const isNeeded = messages.length > 0 && messages.every((it) => hasExpired(it, now));
   return isNeeded ? { "expires-in": "1d" } : {};

@@ -1,8 +1,14 @@
 /**
- * Keeps each ordering key in order across the problems of a database. Pure.
+ * Keeps the fixes that `status` suggests from reordering an ordering key. Pure.
  *
- * A lost message no longer blocks its key, so no fix may send a message before the earlier losses
- * of its key are retried. If the usual fixes could do that, one list of steps replaces them.
+ * A lost message (dead-lettered or expired) no longer blocks its key, so a fix could send a later
+ * message of that key before the loss is retried. `inKeyOrder` first predicts the effect of each
+ * fix: which losses it retries, and which it would overtake. It then walks through the fixes in
+ * every order in which they may be shown. If none overtakes a loss that has yet to be retried, the
+ * problems stay as they are. Otherwise the unsafe fixes are removed, and a new problem above them
+ * lists steps that first retry the losses in key order, and then release the waiting messages. The
+ * invariant: for a user who runs the fixes from top to bottom, no fix sends a message before the
+ * earlier losses of its key are retried.
  */
 import { refOf } from "../core/ref.ts";
 import type { View } from "./causes.ts";
@@ -37,7 +43,7 @@ interface Effect {
 
 type EffectOf = (fix: Fix, of: Problem) => Effect;
 
-/** Stands for the losses that were not read. */
+/** A stand-in `seq` for the unread losses. No fix retries it, so overtaking it is never safe. */
 const UNREAD = -1;
 
 /** @param isOnly whether there is no other source */
@@ -48,6 +54,7 @@ export function inKeyOrder(
   view: View,
 ): readonly Problem[] {
   if (facts === null) return problems;
+
   const { losses, dead, queued, unreadFrom } = facts;
   const isPartial = unreadFrom !== undefined;
   const batches = batchesOf(facts, isOnly);
@@ -55,11 +62,13 @@ export function inKeyOrder(
   const effectOf = effectsOn(lost, facts, view);
   if (layoutsOf(problems, isOnly).every((layout) => isSafe(layout, effectOf))) return problems;
 
+  // The steps take over each batch in which a loss may share its key with another message.
   const keys = Map.groupBy([...lost, ...(queued ?? [])], (it) => it.ordering_key);
   const sharesKey = ({ seq, ordering_key: key }: Lost): boolean =>
     key !== null && (queued === null || keys.get(key)?.some((it) => it.seq !== seq) === true);
   const wanted = batches.filter((batch) => isPartial || batch.some(sharesKey)).flat();
   const planned = new Set(wanted.map(({ seq }) => seq));
+
   const isReplaced = (fix: Fix, of: Problem): boolean => {
     const { retries, overtakes } = effectOf(fix, of);
     return overtakes.length > 0 || retries.some((seq) => planned.has(seq));
@@ -69,9 +78,12 @@ export function inKeyOrder(
   const selected = [...losses.read, ...dead].filter(({ status }) => status !== "pending");
   const keepsCooldown = problems.some(isBehindCircuit) && queued?.length !== 0;
   const steps = retryInSteps(wanted, { filter: {}, selected, unreadFrom, keepsCooldown }, view);
-  // Fewer steps than the limit have retried every loss, so the waiting messages may follow.
+
+  // If the retries leave room within `MOST_STEPS`, they cover every loss that was read. The fixes
+  // that release waiting messages may then follow them.
   const all = [...steps, ...(isPartial ? [] : releasesIn(affected, effectOf))];
   const list = `outbox ls --status dead_letter --status expired${sourceFlags(view.naming, isOnly)}`;
+
   const plan = problem({
     weight: "order",
     tone: affected.some(needsAttention) ? "lost" : "waits",
@@ -83,6 +95,7 @@ export function inKeyOrder(
       markSeen(view.naming, isOnly),
     ],
   });
+
   // "Mark as seen" must not become a main fix, because it hides the losses that are left.
   const kept = (fixes: readonly Fix[], of: Problem): readonly Fix[] =>
     fixes.some((fix) => isReplaced(fix, of))
@@ -100,7 +113,10 @@ export function inKeyOrder(
   return [plan, ...others];
 }
 
-/** Divides the messages to retry so that no usual fix, even of a summary, spans two parts. */
+/**
+ * Divides the losses into batches, so that the usual retry of any problem or summary stays within
+ * one batch. The steps can then replace the fixes of one batch, and leave those of the others.
+ */
 function batchesOf({ losses, dead }: KeyFacts, isOnly: boolean): (readonly Lost[])[] {
   const older = [...Map.groupBy(losses.groups, sortOfLoss).values()].flatMap((alike) =>
     isOnly && alike.length <= MOST_APART ? alike.map(toRetry) : [alike.flatMap(toRetry)],
@@ -116,7 +132,10 @@ function layoutsOf(problems: readonly Problem[], isOnly: boolean): (readonly Pro
   return [problems, inOrder(problems), shown, shown.flatMap((it) => it.members ?? it)];
 }
 
-/** A short screen and the dashboard show one fix of a problem, so others rely only on that one. */
+/**
+ * Whether running the fixes from top to bottom keeps every key in order. A short screen and the
+ * dashboard show only the first fix of a problem, so later problems may rely only on that fix.
+ */
 function isSafe(layout: readonly Problem[], effectOf: EffectOf): boolean {
   const above = new Set<number>();
   return layout.every((each) => {
@@ -243,7 +262,10 @@ function isInScope({ params }: Fix, { kind, deliver_to, ordering_key }: Lost | Q
   );
 }
 
-/** A bound that is no number excludes nothing: `--since 1d` selects all new dead letters. */
+/**
+ * Returns the losses that the filter of a fix retries. A bound such as `--since 1d` becomes NaN and
+ * excludes nothing. That is correct, because it selects all new dead letters.
+ */
 function retriedBy(fix: Fix, lost: readonly Lost[], { now }: View): Lost[] {
   const { status, since, before, "expires-in": expiry } = fix.params;
   const from = Number(since);
@@ -271,6 +293,7 @@ function releasesIn(problems: readonly Problem[], effectOf: EffectOf): Fix[] {
     });
     return release ? { ...release, label: `Then ${release.label.toLowerCase()}` } : [];
   });
+
   const distinct = new Map(fixes.map((fix) => [fix.command, fix]));
   return [...distinct.values()].toSorted((a, b) => Number(isById(b)) - Number(isById(a)));
 }

@@ -20,7 +20,7 @@ import { type Failed, type Share, shareOf, sumOf } from "./shares.ts";
 import { restOf, withFixesForAll } from "./summary.ts";
 import { type ExplainContext, type Explainable, lastErrorOf } from "./waiting_cause.ts";
 
-/** For so long a dead letter or an expiry needs attention, unless somebody has seen it. */
+/** How long a dead letter or an expiry needs attention, unless it is marked as seen. */
 export const NEW_DEAD_LETTER_S = 86_400;
 
 /** Dead letters with the same reason and destination. */
@@ -51,12 +51,14 @@ export function deadLetterProblem(
 ): Problem | null {
   const count = sumOf(deadLetters);
   if (count === 0) return null;
+
   const since = seenAt === null ? "1d" : String(seenAt);
   const when =
     seenAt === null ? "in the last day" : `since ${inLocalTime(Math.ceil(seenAt), view)}`;
   const params = { status: "dead_letter", since };
   // A new expiry must not reach a message that is dead-lettered after this.
   const retry = newest.length === 0 ? params : { ...params, before: justAfter(newest) };
+
   const which = sourceFlags(view.naming, isOnly);
   const look = `outbox ls${flagsOf(params)}${which}`;
   const noun = count === 1 ? "dead letter" : "dead letters";
@@ -69,6 +71,7 @@ export function deadLetterProblem(
     { ...inShell("List", look, "list"), filter: params },
     markSeen(view.naming, isOnly),
   ];
+
   return problem({
     weight: "lost",
     tone: "lost",
@@ -111,13 +114,14 @@ function justAfter(messages: readonly Lost[]): string {
   return (Math.max(...messages.map(({ at }) => at)) + 0.002).toFixed(3);
 }
 
-/** Dead letters whose errors were not read are a share of their destination without an error. */
+/** Groups dead letters by destination and error. Those with unread errors get a share too. */
 function deadShares(
   deadLetters: readonly DeadLetterGroup[],
   errors: readonly Failed[],
   view: View,
 ): Share[] {
   if (sumOf(errors) >= sumOf(deadLetters)) return errors.map((each) => shareOf(each, view));
+
   const read = Map.groupBy(errors, ({ deliver_to }) => deliver_to);
   return [...Map.groupBy(deadLetters, ({ deliver_to }) => deliver_to)].flatMap(([to, all]) => {
     const known = read.get(to) ?? [];
@@ -145,7 +149,10 @@ function reasonsOf(deadLetters: readonly DeadLetterGroup[], { shown }: View): st
 export interface Losses {
   /** Those that need attention come first, then the largest. */
   readonly groups: readonly Missed[];
-  /** All that was read, including what was made up for. A filter may select any of them. */
+  /**
+   * Every loss that was read, even if a later delivery made up for it. The filter of a retry may
+   * select any of them.
+   */
   readonly read: readonly Lost[];
   /** Whether there were too many to check. */
   readonly isCapped: boolean;
@@ -185,6 +192,7 @@ export function sortOfLoss({ isUrgent, status }: Missed): string {
 export function lossProblems(losses: Losses, isOnly: boolean, view: ExplainContext): Problem[] {
   const source = sourceFlags(view.naming, isOnly);
   const seen = markSeen(view.naming, isOnly);
+
   const problems = [...Map.groupBy(losses.groups, sortOfLoss).values()].flatMap((alike) => {
     const listed = alike.slice(0, MAX_LISTED).map((group) => ({
       ...groupProblem(group, losses.isCapped, view),
@@ -198,13 +206,14 @@ export function lossProblems(losses: Losses, isOnly: boolean, view: ExplainConte
     return withFixesForAll([...listed, ...rest], () => [...retryLost(all, {}, losses, view), seen]);
   });
   if (!losses.isCapped) return problems;
+
   const list = inShell("List", `outbox ls --status dead_letter --status expired${source}`, "list");
   const why = "Too many messages ended undelivered to check them all";
   const input = { weight: "kept", tone: "waits", flaw: "unchecked", why } as const;
   return [...problems, problem({ ...input, fixes: [list, seen] })];
 }
 
-/** One ping is enough to wake a seat. */
+/** Leaves out superseded messages, and all pings but the newest: one ping wakes a seat. */
 export function toRetry({ messages, seq }: Missed): Lost[] {
   return messages.filter((it) => isCurrent(it) && (it.kind !== "revival_ping" || it.seq === seq));
 }
@@ -215,6 +224,7 @@ function groupProblem(group: Missed, isLowerBound: boolean, view: ExplainContext
   const how = isDead ? `${count === 1 ? "was" : "were"} dead-lettered` : "expired";
   const what = `(${kind} to ${view.shown(to)}) ${how}`;
   const circuit = newest?.open_until == null ? "" : "Its circuit breaker is still open.";
+
   // A runner may notice a deadline much later.
   const times = group.messages.map(({ at, expires_at }) => (isDead ? at : (expires_at ?? at)));
   const ago = `${lasting(Math.max(...times), view)} ago`;
@@ -250,21 +260,27 @@ function retriesOf(group: Missed, losses: Losses, view: View): Fix[] {
   const { kind, deliver_to: to } = group;
   const messages = group.messages.filter(isCurrent);
   if (messages.length === 0) return [];
+
   const seq = Math.max(...messages.map((it) => it.seq));
   const expiry = expiryFor(
     messages.filter((it) => it.seq === seq),
     view.now,
   );
   if (messages.length === 1) return [onMessage("Retry", "retry", seq, view.naming, expiry)];
+
   const labels = ["Retry the newest", (message: string) => `Retry ${message}`] as const;
   const newest = onMessage(labels, "retry", seq, view.naming, expiry);
   if (kind === "revival_ping") return [newest];
+
   const key = messages.find((it) => it.seq === seq)?.ordering_key ?? null;
   const overtakes = key !== null && messages.some((it) => it.ordering_key === key && it.seq < seq);
   return [...retryLost(messages, { kind, to }, losses, view), ...(overtakes ? [] : [newest])];
 }
 
-/** Uses a filter only if it is known to select no other message, such as one that was made up for. */
+/**
+ * Returns the commands that retry the losses in `own`. A filter is used only if it is known to
+ * select no other message, such as a loss that a later delivery made up for.
+ */
 function retryLost(
   own: readonly Lost[],
   scope: { readonly kind?: string; readonly to?: string },

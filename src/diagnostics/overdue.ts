@@ -12,7 +12,7 @@ export const OVERDUE_TOPIC = "overdue handlers ";
 /** The text of that notice, as JSON. The message is the one that has been overdue for longest. */
 export interface OverdueNotice {
   readonly holder: string;
-  /** Epoch seconds. The worker keeps moving this time, so the notice of a killed worker ends. */
+  /** Epoch seconds. The worker keeps extending it, so the notice lapses if the worker is killed. */
   readonly until: number;
   readonly count: number;
   readonly seq: number;
@@ -26,6 +26,7 @@ export function overdueProblems(texts: Iterable<string>, around: ExplainContext)
   );
   const [first] = notices.toSorted((one, other) => one.seq - other.seq);
   if (first === undefined) return [];
+
   const total = notices.reduce((sum, each) => sum + each.count, 0);
   const which = `Message ${refOf(first.seq, around.naming)} (${first.kind})`;
   return [

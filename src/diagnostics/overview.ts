@@ -44,6 +44,7 @@ export function withClaimed(
   );
   const ends = left.map(({ lease_ends_at: endsAt }) => endsAt);
   const next = Math.min(nextDueAt ?? Infinity, ...ends.filter((endsAt) => endsAt > now));
+
   return {
     ...bound,
     waiting: count + left.length,
@@ -66,6 +67,7 @@ export function headline(
   const isStopped = problems.some(({ weight }) => weight === "stops");
   const needed = `${count} ${count === 1 ? "problem needs" : "problems need"} attention.`;
   const first = isStopped ? "Delivery has stopped." : count > 0 ? needed : verdictOn(problems);
+
   const rest = [
     isStopped && count > 1 ? needed : "",
     totals === null ? "" : totalsText(totals, { isStopped, isWell: count === 0 }, view),
@@ -79,7 +81,7 @@ function totalsText(
   { now }: Pick<View, "now">,
 ): string {
   const { waiting: count, held, dead, nextDueAt, sending } = totals;
-  // One more fact is enough. The lines below have the others.
+  // The headline adds at most one fact to the count. The rest of `status` shows the others.
   const isHeld = held > 0 && isWell;
   const fact = isHeld
     ? held === count

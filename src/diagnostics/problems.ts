@@ -38,7 +38,10 @@ const WEIGHTS = ["stops", "all", "order", "lost", "source", "messages", "kept"] 
 
 export interface Problem {
   readonly tone: Tone;
-  /** `stops`: nothing can be sent. `order`: other fixes must follow it. `kept`: messages wait as intended. */
+  /**
+   * `stops`: nothing can be sent. `order`: its fixes must run before those of the problems below
+   * it. `kept`: messages are waiting as intended.
+   */
   readonly weight: (typeof WEIGHTS)[number];
   /** `14 messages are waiting: circuit breaker is open for https://pager.example.com`. */
   readonly why: string;
@@ -51,19 +54,19 @@ export interface Problem {
   /** How many messages it affects. */
   readonly count: number;
   readonly isLowerBound?: boolean;
-  /** Whether it was found in a sample, which cannot tell the largest shares. */
+  /** Whether only a sample of the backlog was read, so that the largest shares are unknown. */
   readonly isSampled?: boolean;
   /** Why these messages wait, and the first of them. Null if no waiting messages are meant. */
   readonly cause: Cause | null;
   readonly first: Explainable | null;
   /** Whether it only says that no runner is sending, which another problem may explain. */
   readonly isSymptom?: boolean;
-  /** Why all is not well, even if this needs no attention. */
+  /** Why the headline cannot be "All is well", even if this problem needs no attention. */
   readonly flaw?:
     "lost" | "stranded" | "late" | "unready" | "unserved" | "unchecked" | Delay | undefined;
-  /** Set if there can be many like it, which people then see as one. */
+  /** Set if there can be many similar problems, which are then shown as one summary. */
   readonly sort?: Sort;
-  /** What its messages consist of. Every problem with a `sort` has some. */
+  /** Its messages by destination and error, or by hold or key. Always set together with `sort`. */
   readonly shares?: readonly Share[];
   /** The fixes for all problems of its sort in its database. */
   readonly fixesForAll?: readonly Fix[];
@@ -109,7 +112,7 @@ export function inOrder(problems: readonly Problem[]): readonly Problem[] {
     (one, other) =>
       Number(needsAttention(other)) - Number(needsAttention(one)) ||
       WEIGHTS.indexOf(one.weight) - WEIGHTS.indexOf(other.weight) ||
-      // A disk or a setting before messages that wait.
+      // A problem with a disk or the settings ranks above one with waiting messages.
       Number(one.cause !== null) - Number(other.cause !== null) ||
       other.count - one.count,
   );
@@ -261,6 +264,7 @@ function retryInProgress(
 ): Problem | null {
   const isUrgent = first.attempt > MANY_FAILURES;
   if (!isUrgent && (first.attempt === 1 || first.last_error === null)) return null;
+
   const named = isUrgent
     ? `retrying ${around.shown(first.deliver_to)} after ${MANY_FAILURES} or more attempts`
     : "retrying after a failed attempt";
@@ -285,6 +289,7 @@ function causeOfAll(cause: Cause, { count, first }: Group, around: ExplainContex
     const oldest = `The oldest has been due for ${lasting(first.next_attempt_at, around)}.`;
     return { ...cause, then: usesCron(around.deliverer) ? `${oldest} ${CHECK_CRON}` : oldest };
   }
+
   const to = around.shown(first.deliver_to);
   const isShared = count > 1 && cause.fixes.some(({ verb }) => verb !== null);
   const then = isShared
@@ -298,6 +303,7 @@ function causeOfAll(cause: Cause, { count, first }: Group, around: ExplainContex
     const fixes = [showMessage(first, around), cancel];
     return { ...cause, then, named: `not acknowledged by ${to}${after}`, fixes };
   }
+
   if (cause.is !== "failing" && cause.is !== "destination") return cause;
   const retryAll = retryFailing(first, cause, around);
   if (count === 1) return { ...cause, fixes: [...cause.fixes, retryAll] };
@@ -305,6 +311,7 @@ function causeOfAll(cause: Cause, { count, first }: Group, around: ExplainContex
   const edits = cause.fixes.filter(({ command }) => command === editSettings(around).command);
   const fixes = [...edits, retryAll, ...cause.fixes.filter((fix) => !edits.includes(fix))];
   if (cause.is === "destination") return { ...cause, fixes };
+
   const isAnywhere = first.attempt < MANY_FAILURES;
   const named = isAnywhere
     ? "the last attempt failed"
@@ -330,11 +337,13 @@ export function merged(problems: readonly Problem[]): readonly Problem[] {
     const { cause } = each;
     const name = problemKey(each);
     const before = found.get(name);
+
     const count = each.count + (before?.count ?? 0);
     const isLowerBound = each.isLowerBound === true || before?.isLowerBound === true;
     const why = cause === null ? each.why : `${waiting(count, isLowerBound)}: ${cause.named}`;
     const flaw = before?.flaw ?? each.flaw;
     const isSampled = each.isSampled === true || before?.isSampled === true;
+
     const all = { ...(before ?? each), count, isLowerBound, isSampled, why, flaw };
     const shares = [...(before?.shares ?? []), ...(each.shares ?? [])];
     found.set(name, before ? { ...all, shares: shares[0]?.to ? shares : [shareIn(all)] } : all);
@@ -363,6 +372,7 @@ export function settingsProblem(
 ): Problem {
   const why = `Invalid settings: ${what}`;
   const correct = editSettings(view);
+
   if (runner === "unknown")
     return problem({ weight: "all", tone: "lost", why, then: MAYBE_REFUSED, fixes: [correct] });
   if (runner === "at work") {
@@ -378,7 +388,7 @@ export function settingsProblem(
   });
 }
 
-/** For a hold that keeps no message yet. A person may have forgotten it. */
+/** Reports a hold that is not delaying any message yet, because it may have been forgotten. */
 export function idleHold(hold: Held, view: View): Problem {
   const { why, said, then, fixes } = heldBy(hold, view);
   const input = { why: `New messages will wait: ${why}`, said, then, fixes };
@@ -386,7 +396,7 @@ export function idleHold(hold: Held, view: View): Problem {
   return { ...idle, shares: [shareIn({ ...idle, why })] };
 }
 
-/** The problem for a clock that was set back. Due times from before are too late now. */
+/** Reports a clock that was set back, which delays the messages that were scheduled before. */
 export function clockProblem(setBackS: number, timeCommand: string): Problem {
   const by = shortDuration(setBackS * 1_000);
   return problem({

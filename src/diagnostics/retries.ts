@@ -25,7 +25,8 @@ export function retryNamed(seqs: readonly number[], flags: Fix["params"], { nami
 }
 
 /**
- * No filter tells expired messages from the others, so a mix gets a command for each sort.
+ * Returns the commands that retry these messages. Only expired ones get a new expiry, and no filter
+ * tells them from the others, so a mix gets two commands.
  * @param all the retry whose filter selects exactly these messages; null if there is none
  */
 export function retryEnded(
@@ -34,6 +35,7 @@ export function retryEnded(
   view: View,
 ): Fix[] {
   if (all === null && messages.length === 0) return [];
+
   const sorts = Map.groupBy(messages, (it) => (hasExpired(it, view.now) ? "expired" : "unexpired"));
   const retry = (some: readonly Retryable[], isByFilter: boolean): Fix => {
     const seqs = some.map(({ seq }) => seq);
@@ -41,6 +43,7 @@ export function retryEnded(
     if (all === null || !isByFilter) return retryNamed(seqs, expiry, view);
     return byFilter(all.label, "retry", { ...all.params, ...expiry }, view.naming, all.namedLabel);
   };
+
   if (sorts.size < 2) return [retry(messages, true)];
   return (["unexpired", "expired"] as const).map((sort) => {
     const some = sorts.get(sort) ?? [];
@@ -79,18 +82,21 @@ export function retryFailing(
   const own = failures.filter(({ seqs }) => seqs !== null);
   const count = sumOf(own);
   const [first] = own;
+
   const to = own.every((it) => it.deliver_to === first?.deliver_to) ? first?.deliver_to : undefined;
-  // Most of a URL may be secret.
+  // A destination that is shown shortened is a URL with possible secrets, so it is not named.
   const there = to !== undefined && view.shown(to) === to ? { ...scope, to } : scope;
   const hasOneKind =
     first !== undefined && "to" in there && own.every((it) => it.kind === first.kind);
   const narrowest = hasOneKind ? { ...there, kind: first.kind } : there;
+
   const retry = (label: string, params: Fix["params"]): Fix[] => [
     byFilter(label, "retry", { failing: "", ...params }, view.naming),
   ];
   if (failing.isSampled) return retry("Retry all failing", scope);
   const exact = [scope, there, narrowest].find((it) => reachOf(it, failing) === count);
   if (exact !== undefined) return retry("Retry failing", exact);
+
   if (!isBehindCircuit && count <= MOST_NAMED) {
     const seqs = own.flatMap((each) => each.seqs?.split(",").map(Number) ?? []);
     return count > 1 ? [retryNamed(seqs, {}, view)] : [];

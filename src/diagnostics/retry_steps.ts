@@ -21,7 +21,7 @@ interface Reach {
   readonly selected: readonly Ended[];
   /** From this time on, it may also select messages that were not read. */
   readonly unreadFrom?: number | undefined;
-  /** Whether only the last step may probe a circuit breaker, behind which later messages wait. */
+  /** Whether only the last step may probe an open circuit, which would release later messages. */
   readonly keepsCooldown?: boolean;
 }
 
@@ -38,9 +38,10 @@ type Predecessors = ReadonlyMap<number, number | null>;
 export function retryInSteps(wanted: readonly Ended[], reach: Reach, view: View): Fix[] {
   const steps: Step[] = [];
   let left = wanted.toSorted((one, other) => one.seq - other.seq);
-  // An urgent expiry was read more than once.
+  // An expiry that needs attention may have been read more than once, so remove duplicates.
   const distinct = new Map(reach.selected.map((it) => [it.seq, it]));
   let selected = [...distinct.values()].toSorted((one, other) => one.at - other.at);
+
   while (left.length > 0 && steps.length < MOST_STEPS) {
     const step = possibleSteps(left, { ...reach, selected }, view).reduce((best, each) =>
       each.messages.length > best.messages.length ? each : best,
@@ -48,10 +49,12 @@ export function retryInSteps(wanted: readonly Ended[], reach: Reach, view: View)
     const done = new Set(step.messages.map(({ seq }) => seq));
     steps.push(step);
     left = left.filter(({ seq }) => !done.has(seq));
-    // A new expiry must not reach a message with time left, even if its step is skipped.
+    // While expired messages remain, later filters must avoid this step's messages too. If the user
+    // skips this step, a later `--expires-in` could otherwise shorten their life.
     if (!left.some((it) => hasExpired(it, view.now)))
       selected = selected.filter(({ seq }) => !done.has(seq));
   }
+
   const isComplete = left.length === 0 && reach.unreadFrom === undefined;
   return steps.map(({ messages, filter }, at) => {
     const next = at === 0 ? "Retry the first" : "Then retry";
@@ -59,8 +62,9 @@ export function retryInSteps(wanted: readonly Ended[], reach: Reach, view: View)
     const label = `${verb} ${count(messages.length, "message")}`;
     const expiry = expiryFor(messages, view.now);
     if (filter !== null) return byFilter(label, "retry", { ...filter, ...expiry }, view.naming);
+
     const seqs = messages.map(({ seq }) => seq);
-    // A retry by ID is a probe, unless it has a delay.
+    // A retry by ID probes an open circuit breaker, unless it has a delay.
     const mayProbe = !reach.keepsCooldown || (isComplete && at === steps.length - 1);
     const flags = mayProbe ? expiry : { ...expiry, delay: "1s" };
     return { ...retryNamed(seqs, flags, view), label, namedLabel: label };
@@ -73,8 +77,9 @@ function possibleSteps(left: readonly Ended[], reach: Reach, view: View): Step[]
   return [...Map.groupBy(left, (it) => hasExpired(it, view.now)).values()].flatMap((alike) => {
     const wanted = new Map(alike.map(({ seq }) => [seq, all.get(seq) ?? null]));
     const byId = oldestById(alike, wanted);
-    // No filter is better if the IDs have not reached their limit.
+    // Below the limit, the IDs already name every message that may go now. No filter has more.
     if (byId.messages.length < MOST_NAMED) return byId;
+
     const wide = [byId, ...timeRanges(reach, wanted)];
     if (wide.some(({ messages }) => messages.length === alike.length)) return wide;
     return [...wide, ...scopesOf(reach, view).flatMap((scope) => timeRanges(scope, wanted))];
@@ -104,12 +109,12 @@ function oldestById(oldestFirst: readonly Ended[], wanted: Predecessors): Step {
   return { messages: [...step.values()], filter: null };
 }
 
-/** Returns the part of a filter for each status, kind and destination. */
+/** Returns the filter narrowed to each single status, kind and destination. */
 function scopesOf(reach: Reach, { shown }: View): Reach[] {
   const by = (flag: string, field: "status" | "kind" | "deliver_to"): Reach[] =>
     [...Map.groupBy(reach.selected, (it) => it[field])]
       .filter(([, { length }]) => length > 1 && length < reach.selected.length)
-      // Most of a URL may be secret.
+      // A command must not spell out a URL with possible secrets.
       .filter(([value]) => flag !== "to" || shown(value) === value)
       .map(([value, selected]) => ({
         ...reach,
@@ -119,7 +124,7 @@ function scopesOf(reach: Reach, { shown }: View): Reach[] {
   return [...by("status", "status"), ...by("kind", "kind"), ...by("to", "deliver_to")];
 }
 
-/** Returns the ranges between the messages that a step must not select. */
+/** Returns a step for each time range in which the filter selects only messages that may go. */
 function timeRanges(
   { filter, selected, unreadFrom = Infinity }: Reach,
   wanted: Predecessors,
@@ -135,6 +140,7 @@ function timeRanges(
       ranges.push([]);
     }
   }
+
   const text = (ms: number): string => (ms / 1_000).toFixed(3);
   return ranges.flatMap((messages) => {
     const first = messages[0];

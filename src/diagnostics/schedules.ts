@@ -85,6 +85,7 @@ export function scheduleProblems(
     (it) => isUnattended || !(it.served || (hasNewSettings && !it.started)),
   );
   const ahead = states.filter((each) => each.clock_set_back);
+
   const found = [
     unserved.length > 0 && {
       why: `No runner is serving ${named(unserved)}`,
@@ -102,8 +103,10 @@ export function scheduleProblems(
   ].filter((each) => each !== false);
   const problems = found.map((each) => problem({ weight: "messages", ...each }));
   if (deliverer.is !== "cron") return problems;
+
   const { since, gapS } = deliverer;
-  // After a sleep, the usual run would have come in time. This one is too late every time.
+  // Report a skip only if a punctual run comes too late for that occurrence every time, and not if
+  // the machine happened to be asleep.
   const skipping = active.filter(
     (it) =>
       it.last_result === "skipped" && (since + 30 - (it.last_at ?? 0)) % gapS > SKIP_AFTER_S + 30,
@@ -118,8 +121,8 @@ export function scheduleProblems(
 export type Foreign = Served & { readonly name: string };
 
 /**
- * Whether a later runner has run without this schedule, which was therefore removed. Only a worker
- * can speak for the schedule of a worker.
+ * Whether a later runner has run without this schedule, which was therefore removed. For the
+ * schedule of a library worker, only later workers count.
  */
 export function isRemoved(
   { owner, at }: Foreign,
@@ -132,9 +135,10 @@ export function isRemoved(
   return [...running, ...earlier, ended, once?.latest].some((runner) => {
     if (runner == null || runner.since <= at) return false;
     if ((runner.kinds !== undefined) !== (owner === null)) return false;
+
     const { since, seen, report, ended_at } = { ended_at: undefined, ...runner };
     const until = isThere(runner) ? now : (ended_at ?? seen?.at ?? report?.at ?? since);
-    // A runner with the schedule would have recorded that by then.
+    // A runner that had the schedule would have refreshed its entry within `REFRESH_S`.
     return (report !== undefined && !report.has_schedules) || until > at + REFRESH_S + CRON_TICK_S;
   });
 }

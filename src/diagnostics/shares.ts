@@ -1,4 +1,4 @@
-/** Says what the messages of a problem consist of: how many go where, and with which error. Pure. */
+/** Breaks down the messages of a problem by destination and error. Pure. */
 import type { Dispatch } from "../core/dispatch.ts";
 import { errorLine } from "../core/error_line.ts";
 import { count as counted } from "../core/format.ts";
@@ -48,7 +48,7 @@ export function sumOf(all: readonly { readonly count: number }[]): number {
   return all.reduce((sum, { count }) => sum + count, 0);
 }
 
-/** Counts the destinations, and each share that has none. */
+/** Counts the distinct destinations. A share without one, such as a hold, counts on its own. */
 export function subjectsIn(shares: readonly Share[]): number {
   return new Set(shares.map(subjectOf)).size;
 }
@@ -69,6 +69,7 @@ export function breakdownOf(shares: readonly Share[], atMost: number, isByError 
   const lines = new Map<string | null, string>([[null, ""]]);
   const lineOf = (said: string | null): string =>
     lines.get(said) ?? lines.set(said, errorLine(said ?? "")).get(said) ?? "";
+
   const sums = new Map<unknown, Share>();
   for (const share of shares) {
     const subject = subjectOf(share);
@@ -77,6 +78,7 @@ export function breakdownOf(shares: readonly Share[], atMost: number, isByError 
     const before = sums.get(key);
     sums.set(key, before === undefined ? share : { ...before, count: before.count + share.count });
   }
+
   const all = [...sums.values()].toSorted((one, other) => other.count - one.count);
   const rest = all.slice(atMost);
   const bound = all.some(({ isLowerBound }) => isLowerBound) ? "at least " : "";

@@ -14,7 +14,7 @@ import {
   OVERDUE_S,
 } from "./waiting_cause.ts";
 
-/** The causes of a due message that only a free slot keeps from starting. */
+/** The causes of a due message that would start now if a slot were free. */
 const READY = new Set(["due", "priority", "failing", "unacknowledged"]);
 
 /**
@@ -33,7 +33,8 @@ export function slotProblems(
     .filter(({ first }) => isOverdue(first, around.now) && claimableS(first, around) >= OVERDUE_S)
     .filter(({ first }) => READY.has(causeOf(first, around).is))
     .toSorted((one, other) => one.first.next_attempt_at - other.first.next_attempt_at);
-  // A drain of the library does not register itself, so its kind stands for it.
+
+  // A drain of the library does not register as a worker, so the kind identifies it instead.
   const workerOf = ({ kind }: Explainable): string | undefined =>
     around.workers?.has(kind) ? (around.workers.get(kind)?.evidence?.holder ?? kind) : undefined;
   return [...Map.groupBy(kept, ({ first }) => workerOf(first))].flatMap(([worker, alike]) => {
@@ -55,11 +56,13 @@ function slotProblem(
   const due = groups.reduce((sum, each) => sum + (each.due ?? each.count), 0);
   const isSampled = groups.some((each) => each.isLowerBound);
   const isLowerBound = isSampled || groups.some((each) => each.unread);
+
   const longest = lasting(Math.min(...claims.map(({ updated_at }) => updated_at)), view);
-  // The attempts may be those of any source.
+  // The running attempts may come from any source, so the text and the command name none.
   const anywhere = { ...view, naming: { ...view.naming, source: null } };
   const behind = `behind ${count(claims.length, "running attempt")} ${destinationsOf(claims, anywhere)}`;
   const why = `${waiting(due, isLowerBound)} for a slot ${behind}, the longest for ${longest}`;
+
   const fixes = [inShell("List running", commandIn("ls --status delivering", anywhere.naming))];
   const input = { weight: "kept", tone: "waits", sort: "slots", count: due, isLowerBound } as const;
   const found = problem({ ...input, why, fixes, first, isSampled });

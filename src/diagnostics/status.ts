@@ -88,19 +88,23 @@ export interface DatabaseFacts extends RunnerFacts {
   /** The notices of overdue handlers and of failing tasks, by topic. */
   readonly overdue: ReadonlyMap<string, string>;
   readonly tasks: ReadonlyMap<string, string>;
-  /** Whether library workers share the database with a runner whose periods they cannot know. */
+  /** Whether library workers share the database with a runner whose retention is unknown. */
   readonly isRetentionUnknown?: boolean;
   readonly schedules: readonly ScheduleState[];
   readonly foreign: readonly Foreign[];
   readonly health: ServerHealth | null;
 }
 
-/** Leaves out that no runner is sending if another problem is the reason for that. */
+/**
+ * Returns the problems of a source. A symptom, such as "no runner is active", is left out if
+ * another problem, such as a full disk, explains it.
+ */
 export function sourceProblems(facts: SourceFacts): readonly Problem[] {
   const { view, disk, denied, found } = facts;
   const isUnwritable = disk?.is === "full" || disk?.is === "read-only";
   const read = "error" in found ? null : found;
   const own = "error" in found ? whyUnread(found, isUnwritable, view) : problemsIn(found, view);
+
   // Little space matters only if it can explain why nothing is sent.
   const isHarmless =
     disk?.is === "almost full" && read !== null && !own.some(({ isSymptom }) => isSymptom);
@@ -109,6 +113,7 @@ export function sourceProblems(facts: SourceFacts): readonly Problem[] {
     denied !== null ||
     read?.health?.missingStandbys != null ||
     (facts.hasWrongSettings && read?.around.deliverer.is !== "running");
+
   return [
     ...(disk === null || isHarmless ? [] : [diskProblem(disk, view)]),
     ...(denied === null ? [] : [unwritableProblem(denied, view)]),
@@ -123,6 +128,7 @@ function readiness(facts: DatabaseFacts, others: readonly Problem[]): Problem[] 
   const isSaid = (it: Problem): boolean =>
     it.isSymptom === true || (it.cause?.is === "no command" && needsAttention(it));
   if (others.some(isSaid)) return [];
+
   const wanted = new Set(wantedIn(facts).map(({ name }) => name));
   const schedules = facts.schedules.filter(
     (it) => !it.paused && (it.in_settings || wanted.has(it.name)),
@@ -134,6 +140,7 @@ function readiness(facts: DatabaseFacts, others: readonly Problem[]): Problem[] 
     const why = `${name ? `Schedule ${name}` : "Alerts"} cannot be delivered: ${fault.why}`;
     return [problem({ weight: "messages", why, then: fault.then, fixes: fault.fixes })];
   }
+
   return unreadyProblems([...facts.kinds, ...(facts.watched ?? []), ...schedules], facts);
 }
 
@@ -155,14 +162,17 @@ function problemsIn(facts: DatabaseFacts, view: DatabaseView): readonly Problem[
   const isOnly = view.source === null;
   const delays = waitingProblems(groups, around, { others: idleHolds(groups, around) });
   const isNoticed = delays.some(({ cause }) => cause?.is === "no runner");
+
   const { newDeadLetters, seenAt, deadErrors, newestDead } = facts;
   const since = seenAt > around.now - NEW_DEAD_LETTER_S ? seenAt : null;
   const dead = deadLetterProblem(newDeadLetters, since, isOnly, around, deadErrors, newestDead);
+
   const served = new Set(facts.schedules.map(({ name }) => name));
   const unserved = wantedIn(facts).filter(({ name }) => !served.has(name));
-  // The dashboard's button marks only messages.
+  // The dashboard's "Mark as seen" covers only messages, so this fix is a plain shell command.
   const inShell = { ...markSeen(around.naming, isOnly), purpose: undefined };
   const abandoned = abandonedProblems(unserved, seenAt, inShell, around);
+
   // Another line may already name the unfinished messages that are past their deadline. But
   // `--seen` marks every loss, so all are listed wherever it is offered.
   const isEnding = isNoticed || delays.some(({ cause }) => cause?.is === "ended");
@@ -172,6 +182,7 @@ function problemsIn(facts: DatabaseFacts, view: DatabaseView): readonly Problem[
     abandoned.length === 0 &&
     losses.groups.every((it) => it.status === "pending");
   const lost = isCovered ? [] : losses.groups;
+
   const timeCommand = view.service === "launchd" ? "sudo sntp -sS time.apple.com" : "timedatectl";
   const migration = health?.pendingMigration;
   const problems = [

@@ -9,7 +9,7 @@ export const MOST_APART = 3;
 
 const OFTEN = `${MANY_FAILURES} or more attempts`;
 
-/** What each sort has many of, and the sentence about them. `#` is their number with that noun. */
+/** For each sort: the noun that is counted, and its sentence. `#` becomes "5 destinations". */
 const WORDS = {
   circuit: ["destination", "circuit breaker is open for #"],
   "failing often": ["destination", `${OFTEN} failed for #`],
@@ -66,10 +66,13 @@ export function summarized(problems: readonly Problem[], openCircuits: number): 
   return inOrder(shown);
 }
 
-/** A screen is drawn several times until it fits, and a problem may have thousands of shares. */
+/** A cache: a screen is redrawn until it fits, and a problem may have thousands of shares. */
 const breakdowns = new WeakMap<object, Breakdown>();
 
-/** Returns the largest shares of a problem, or examples; null if its sentence and its error say all. */
+/**
+ * Returns the largest shares of a problem, or examples if it was sampled. Returns null if they
+ * would add nothing to the problem's sentence and error.
+ */
 export function breakdownIn({ shares = [], members, sort, isSampled }: Problem): Breakdown | null {
   const breakdown = breakdowns.get(shares) ?? breakdownOf(shares, MOST_APART, sort !== "circuit");
   breakdowns.set(shares, breakdown);
@@ -82,7 +85,7 @@ export function breakdownIn({ shares = [], members, sort, isSampled }: Problem):
 function summaryOf(alike: readonly Problem[], reason?: string): Problem[] {
   const members = alike.filter(({ isRest }) => !isRest);
   const fixes = new Map(alike.flatMap((it) => it.fixesForAll ?? []).map((it) => [it.command, it]));
-  // The rest has no errors to show, so it loses every tie.
+  // The entry for unlisted problems has no errors to show, so it goes last and loses every tie.
   const all = [...members, ...alike.filter(({ isRest }) => isRest)];
   return combined(all, "", reason).map((one) => ({ ...one, fixes: [...fixes.values()], members }));
 }
@@ -98,6 +101,7 @@ function combined(alike: readonly Problem[], more = "", reason?: string): Proble
   const count = sumOf(alike);
   const shares = alike.flatMap((each) => each.shares ?? []);
   const isLowerBound = alike.some((each) => each.isLowerBound === true);
+
   const [noun, sentence] = WORDS[first.sort];
   const number = `${isLowerBound ? "at least " : ""}${counted(subjectsIn(shares), more + noun)}`;
   const named = reason ?? sentence.replace("#", number);
@@ -105,6 +109,7 @@ function combined(alike: readonly Problem[], more = "", reason?: string): Proble
   const idle = first.sort === "held" ? `New messages will wait: ${named}` : named;
   const kept = count === 0 ? idle : `${waiting(count, isLowerBound)}: ${named}`;
   const why = first.weight === "lost" ? lost : kept;
+
   const flaw = alike.find((each) => each.flaw !== undefined)?.flaw;
   const cause = first.cause && { ...first.cause, named };
   const sums = { count, shares, isLowerBound, isSampled: alike.some((it) => it.isSampled), flaw };

@@ -26,6 +26,7 @@ export function unattendedProblems(
   const usedCron = last?.how === "run --once";
   // A slow `run --once` is still sending.
   if (once !== null && around.standingOf(once.latest.holder) === "alive") return [];
+
   const learnedS = usedCron ? (once?.gap_s ?? null) : null;
   const rows = groups
     .map(({ first }) => first)
@@ -48,12 +49,14 @@ export function unattendedProblems(
     const why = "Waiting messages will not be sent: no runner is active";
     return [problem({ ...STOPPED, why, then: CHECK_CRON, fixes: [...fixes, FIND_CRON] })];
   }
+
   const fixes = [printCronLine(around), FIND_CRON];
   if (learnedS === null) {
     const why = "Waiting messages will not be sent: outbox run --once has not run again";
     const then = `${CHECK_CRON} A longer interval than a minute is learned from three regular runs.`;
     return [problem({ ...STOPPED, why, then, fixes })];
   }
+
   const usual = `It ran about every ${shortDuration(Math.round(gapS / 60) * 60_000)}.`;
   // For an older release, which stores no report, it is unknown when the machine slept. A message
   // that changed after the missed runs shows that it was awake.
@@ -62,6 +65,7 @@ export function unattendedProblems(
     const why = "outbox run --once has stopped running";
     return [problem({ ...STOPPED, why, then: `${usual} ${CHECK_CRON}`, fixes })];
   }
+
   const why = `outbox run --once has not run for ${lasting(since, around)}; this machine may have been asleep`;
   const then = `${usual} If it does not resume, check that cron is running.`;
   return [

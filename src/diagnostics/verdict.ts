@@ -1,6 +1,7 @@
 /**
- * All is well only if nothing is lost, nothing is late, a runner is ready, and no problem needs
- * attention. Each condition is checked on its own facts, whatever explains its failure. Pure.
+ * Decides whether `status` may say "All is well": nothing is lost, nothing is late, a runner is
+ * ready, and no problem needs attention. Each condition is checked directly against the facts,
+ * whether or not another problem explains why it fails. Pure.
  */
 import { refOf } from "../core/ref.ts";
 import { editSettings, lasting, noRunner, noWorker, printCronLine, type Tone } from "./causes.ts";
@@ -43,7 +44,7 @@ export function verdictOn(problems: readonly Problem[]): string {
   return flaw === undefined ? "All is well." : HEADLINES[flaw];
 }
 
-/** Returns the first of the problems that `verdictOn` speaks of. */
+/** Returns the problem that decides the headline: the first one with the most serious flaw. */
 export function gravestFlawed(problems: readonly Problem[]): Problem | undefined {
   return Object.keys(HEADLINES).flatMap(
     (name) => problems.find(({ flaw }) => flaw === name) ?? [],
@@ -72,6 +73,7 @@ export function lateProblems(
     );
   const [first, ...rest] = others.some(isUnwell) ? late.filter((row) => !isReported(row)) : late;
   if (first === undefined) return [];
+
   const { seq, kind, deliver_to: to } = first;
   const cause = causeOf(first, around);
   const more = `and ${late.length < MOST_LATE ? "" : "at least "}${rest.length} more are`;
@@ -113,6 +115,7 @@ export function unreadyProblems(
     const fix = runner.is === "cron" && isForeign(runner) ? printCronLine : editSettings;
     return problem({ ...calm, tone, why, then, fixes: [fix(around)] });
   };
+
   const needed = needs.flatMap((need) => {
     const runner = delivererFor(need, around);
     const isHandled = around.workers?.has(need.kind) === true;
@@ -126,6 +129,7 @@ export function unreadyProblems(
     const why = `No runner for kind ${need.kind} has shown a recent sign of life`;
     return problem({ ...calm, why, then, fixes });
   });
+
   const idle = active.flatMap((runner) =>
     (runner.evidence?.report?.faults ?? []).flatMap((it) =>
       it.is_unrouted ? [] : faultProblem(runner, it, "waits"),

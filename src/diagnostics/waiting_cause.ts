@@ -1,4 +1,14 @@
-/** Finds the first reason why an unfinished message has not been delivered. Pure. */
+/**
+ * Finds the one reason why an unfinished message has not been delivered. Pure.
+ *
+ * Several reasons may apply at once, so `findCause` checks them in order and returns the first. The
+ * message may be claimed, by a runner that is sending it or has vanished. It may be out of time or
+ * attempts. It may have a blocker: a route that cannot send, a hold, an earlier message of its
+ * ordering key, an open circuit, or another suspect of a crash. It may be due while no runner
+ * claims it. Otherwise its latest transition tells what it is waiting for: an acknowledgement, a
+ * retry, its due time or its turn. Every message gets exactly one cause, and `ls`, `show` and
+ * `status` all take it from here. The facts come only from the row and the `ExplainContext`.
+ */
 import { circuitKey, circuitName } from "../core/circuit_key.ts";
 import type { Standing } from "../core/clock.ts";
 import type { Dispatch } from "../core/dispatch.ts";
@@ -112,7 +122,7 @@ export interface ExplainContext extends View {
 export function causeOf(row: Explainable, around: ExplainContext): Cause {
   const found = findCause(row, around);
   if (around.workers?.has(row.kind) !== true || found.is === "key") return found;
-  // Neither a runner nor its settings can help a handler.
+  // A library handler delivers this kind, so starting or configuring a runner would not help.
   const fixes = found.fixes.filter(({ purpose }) => purpose !== "runner");
   return { ...found, fixes };
 }
@@ -229,6 +239,7 @@ function changeCommand(
     const setting = around.timeoutSettingOf?.(kind) ?? "dispatch.timeout";
     return [inShell(`Increase ${setting}`, edit, "runner")];
   }
+
   // As shells and `env` say it: `sh: 1: /opt/notify: not found`.
   const isMissing =
     /^\S*(?:sh|env): .*: (?:command not found|not found|No such file or directory)$/;
@@ -244,12 +255,14 @@ export function expiresFirst(row: Pick<Explainable, "expires_at" | "next_attempt
 function blocked(row: Explainable, around: ExplainContext): Cause | null {
   const fault = around.faultOf(row.kind, row.deliver_to);
   if (fault?.tone === "blocked") return fault;
+
   if (row.held_by !== null) {
     const hold = around.holds.get(row.held_by);
     return hold === undefined
       ? cause({ is: "held", tone: "waits", why: "on hold" })
       : heldBy(hold, around);
   }
+
   if (row.waits_for !== null) {
     const first = around.firsts.get(row.waits_for);
     // The first message of a key waits for no other message.
@@ -258,13 +271,14 @@ function blocked(row: Explainable, around: ExplainContext): Cause | null {
     const isDelayed = row.next_attempt_at <= around.now && its?.tone !== "waits";
     return isDelayed ? found : { ...found, tone: "waits" };
   }
+
   // An open circuit delays only messages that are due before it lets one through.
   if (row.open_until === null || row.next_attempt_at > Math.max(row.open_until, around.now))
     return null;
   return cutOff(row.seq, row.open_until, circuitOf(row, around), around);
 }
 
-/** For a message whose circuit is open. */
+/** Returns the open circuit of a message: that of its route, or else that of its destination. */
 export function circuitOf(row: Explainable, { destinations }: ExplainContext): FailingDestination {
   const { deliver_to, kind, last_error } = row;
   const found = destinations.get(circuitKey(deliver_to, kind)) ?? destinations.get(deliver_to);
@@ -276,10 +290,13 @@ export function lastErrorOf(row: Explainable, around: ExplainContext): string | 
   return row.last_error ?? (row.open_until === null ? null : circuitOf(row, around).last_error);
 }
 
-/** For how many seconds after a pause that `dispatch.pace` asks for the next start counts as near. */
+/**
+ * For this many seconds after the end of a pause (`paced_until`), a message still counts as rate
+ * limited. A pause of `dispatch.pace` is listed as a problem only if more than this remains.
+ */
 export const PACED_S = 60;
 
-/** A message that is due for so long has waited for more than its turn. */
+/** After being due for this many seconds, a message is no longer just waiting for its turn. */
 export const OVERDUE_S = 60;
 
 /** Whether a message has been due for long, although it has no blocker now. */
@@ -292,10 +309,12 @@ export function isOverdue(row: Explainable, now: number): boolean {
 /** Returns for how many seconds a runner could have claimed a message that has no blocker. */
 export function claimableS(row: Explainable, around: ExplainContext): number {
   const runner = delivererFor(row, around);
-  // The last run could not have claimed it. `unreadyProblems` judges whether that is repaired.
+  // If the last cron run reported a fault for this route, it could not have claimed the message.
+  // `unreadyProblems` judges whether the fault has been repaired since.
   const { faults = [] } = runner.evidence?.report ?? {};
   if (runner.is === "cron" && faults.some(({ route }) => (route ?? row.kind) === row.kind))
     return 0;
+
   const unblockedAt = around.unblockedAt?.get(row.seq) ?? 0;
   return around.now - Math.max(row.next_attempt_at, row.paced_until ?? 0, unblockedAt);
 }
@@ -306,6 +325,7 @@ function due(row: Explainable, around: ExplainContext): Cause {
   const deliverer = delivererFor(row, around);
   const delegated = around.faultOf(row.kind, row.deliver_to);
   if (delegated !== null) return dueElsewhere(row, delegated, around);
+
   const higher = goesFirst(row, around);
   if (higher !== undefined)
     return cause({
@@ -314,12 +334,14 @@ function due(row: Explainable, around: ExplainContext): Cause {
       why: `kind ${higher.kind} has a higher priority than kind ${row.kind}`,
       then: `Due for ${lasting(row.next_attempt_at, around)}. Messages of a higher priority go first.`,
     });
+
   const isHandled = around.workers?.has(row.kind) === true;
   // A drain of the library does not register itself, but its claims show that it is running.
   if (deliverer.is === "none" && !(isHandled && hasClaim(row, around)))
     return isHandled
       ? noWorker(row.kind)
       : noRunner(`It has been due for ${lasting(row.next_attempt_at, around)}.`, around);
+
   if (isPaced(row, now)) return rateLimited(row, around);
   const lateS = now - row.next_attempt_at;
   const why = lateS < 1 ? "due now" : `due for ${lasting(row.next_attempt_at, around)}`;
@@ -339,23 +361,29 @@ export function hasClaim({ kind }: Need, { claimed = [] }: ExplainContext): bool
   return claimed.some((each) => each.kind === kind);
 }
 
-/** Returns a message of a higher priority, if such messages take all slots or this one's turns. */
+/**
+ * Returns a waiting message of a higher priority that goes before this one, if such messages are
+ * taking all slots, or all turns at this message's destination.
+ */
 function goesFirst(row: Explainable, around: ExplainContext): Explainable | undefined {
   const { priorities } = delivererFor(row, around);
   if (priorities === undefined || row.attempt > 0 || row.last_error !== null) return undefined;
+
   const own = new Map(Object.entries(priorities));
   const isRival = (each: Explainable): boolean =>
     delivererFor(each, around).priorities === priorities && around.faultOf(each.kind) === null;
   const isHigher = ({ kind }: Explainable): boolean => rankOf(own, kind) < rankOf(own, row.kind);
   const areHigher = (all: Explainable[]): boolean => all.length > 0 && all.every(isHigher);
   const isHere = ({ deliver_to }: Explainable): boolean => deliver_to === row.deliver_to;
+
   const { claimed = [], waiting = [], now } = around;
   const ready = waiting
     .filter((each) => each.next_attempt_at <= now && isRival(each) && isHigher(each))
     .filter((each) => blocked(each, around) === null);
+
   if (areHigher(claimed.filter(isRival)) && (row.paced_until ?? 0) <= now) return ready[0];
   if (!isPaced(row, now) && !areHigher(claimed.filter(isHere))) return undefined;
-  // Routes that share a rate limit have the same end of it.
+  // Routes that share a rate limit have the same `paced_until`.
   return ready.find((each) => isHere(each) && each.paced_until === row.paced_until);
 }
 
@@ -401,6 +429,7 @@ function keptApart(row: Explainable, around: ExplainContext): Cause | null {
   });
 }
 
+/** For a claimed message: it is running, or its runner has exited or stopped renewing the lease. */
 function underWay(row: Explainable, around: ExplainContext): Cause {
   const hasVanished = row.holder !== null && around.standingOf(row.holder) === "gone";
   if (row.next_attempt_at > around.now && !hasVanished)
@@ -409,22 +438,26 @@ function underWay(row: Explainable, around: ExplainContext): Cause {
       tone: "waits",
       why: `running for ${lasting(row.updated_at, around)}`,
     });
+
   const isLate = hasExpired(row, around.now);
   const isNobodyThere = delivererFor(row, around).is === "none";
   const isAhead = row.next_attempt_at > around.now;
   const leaseEnd = `lease ends in ${ahead(row.next_attempt_at, around)}`;
   const lease = isAhead ? `Its ${leaseEnd}, at ${whenText(row.next_attempt_at, around)}. ` : "";
   const when = isAhead ? " then" : "";
+
   const retryFlags = { ...(isAhead && FORCE), ...expiryFor([row], around.now) };
   const retry = onMessage("Retry", "retry", row.seq, around.naming, retryFlags);
   const cancel = onMessage("Cancel", "cancel", row.seq, around.naming, FORCE);
   const afterLease = isLate || row.attempt >= row.max_attempts ? [retry] : runUnlessRunning(around);
+
   const next = isLate
     ? "It has expired and will not be retried."
     : row.attempt >= row.max_attempts
       ? "It has no attempts left and will not be retried."
       : `A runner will${when} retry it${isNobodyThere ? ", but none is active" : ""}.`;
   const silence = `for ${lasting(row.next_attempt_at, around)}`;
+
   return cause({
     is: "vanished",
     tone: "blocked",

@@ -31,7 +31,9 @@ export function waitingProblems(
   const each = groups.flatMap((group) => problemsOf(group, around));
   const byName = Map.groupBy(each, (it) => (it.isRest ? it : it.cause?.named));
   const found = Array.from(byName.values(), (alike) => oneOf(alike, failing, around));
-  // The problem of an ordering key includes its first message.
+
+  // The problem of an ordering key already describes its failing first message, so drop a problem
+  // that is only about that message.
   const heads = new Set(found.map(({ first }) => first?.waits_for));
   const isReported = ({ cause, count, first }: Problem): boolean =>
     cause?.is === "failing" && count === 1 && first !== null && heads.has(first.seq);
@@ -53,11 +55,13 @@ function failingIn(groups: readonly Group[]): Failing {
 function problemsOf(group: Group, around: ExplainContext): Found[] {
   const own = problemOf(group, around);
   if (own?.cause == null) return [];
+
   const { first, failures = [], unread = [], isLowerBound = false } = group;
   const sort = sortOf(own.cause, first.attempt);
   const found = { ...own, sort, isLowerBound, isSampled: isLowerBound };
-  // Nothing tells whether the unread groups have this very reason.
+  // The sort "other" mixes reasons, so the unread groups only make the count a lower bound.
   if (sort === "other") return [{ ...found, isLowerBound: isLowerBound || unread.length > 0 }];
+
   const whole = shareIn(own);
   const isByError = ["failing", "running"].includes(own.cause.is);
   const sharesOf = (it: Omit<UnreadGroup, "held_by">, said: string | null): Share[] => {
@@ -66,9 +70,11 @@ function problemsOf(group: Group, around: ExplainContext): Found[] {
     const parts = isByError && it.failures.length > 0 ? it.failures : [one];
     return parts.map((part) => shareOf(part, around));
   };
+
   const shares = sharesOf({ ...group, deliver_to: first.deliver_to, failures }, own.said);
   const read = { ...found, shares, failures };
   if (unread.length === 0) return [read];
+
   const rest = {
     ...read,
     count: sumOf(unread),
@@ -86,12 +92,13 @@ function sortOf({ is, tone }: Cause, attempt: number): Sort {
   return is === "unacknowledged" || is === "ended" || is === "held" || is === "key" ? is : "other";
 }
 
-/** Joins problems with the same reason. The one that is due first speaks for all. */
+/** Joins problems with the same reason, using the words and fixes of the one that is due first. */
 function oneOf(alike: readonly Found[], failing: Failing, view: View): Found {
   const dueAt = ({ first }: Problem): number => first?.next_attempt_at ?? Infinity;
   const oldest = alike.reduce((one, other) => (dueAt(one) < dueAt(other) ? one : other));
   const { cause, sort } = oldest;
   if (oldest.isRest || cause === null) return oldest;
+
   const count = sumOf(alike);
   const isLowerBound = alike.some((each) => each.isLowerBound);
   const said = alike.find((each) => each.said !== null)?.said ?? null;
@@ -99,12 +106,14 @@ function oneOf(alike: readonly Found[], failing: Failing, view: View): Found {
   const shares = alike.flatMap((each) => each.shares ?? []);
   const isUnnamed = cause.isAnywhere === true && shares.every(({ to }) => to === shares[0]?.to);
   const named = cause.named + (isUnnamed ? ` for ${view.shown(shares[0]?.to ?? "")}` : "");
+
   const fixes = oldest.fixes.flatMap((fix) => {
     const { failing: isFiltered, ...scope } = fix.params;
     if (isFiltered === undefined) return fix;
     if (!hasPending(alike)) return [];
     return retryFailing(failures, { scope, isBehindCircuit: sort === "circuit" }, failing, view);
   });
+
   const why = `${waiting(count, isLowerBound)}: ${named}`;
   const all = { ...oldest, count, isLowerBound, said, why, fixes, cause: { ...cause, named } };
   const isDivided = sort !== undefined && isByDestination(sort);
@@ -132,6 +141,7 @@ function fixesForAll(alike: readonly Found[], failing: Failing, view: View): rea
     );
     if (retry.length > 0 && hasPending(alike)) return retry;
   }
+
   const listed = alike.filter(({ isRest }) => !isRest);
   const shared = fixes.filter(({ command }) =>
     listed.every((each) => each.fixes.some((fix) => fix.command === command)),

@@ -26,16 +26,19 @@ export function parseCronEntry(line: string): CronEntry | null {
     /^([\d*]\S*(?:[ \t]+\S+){4})[ \t]+(PATH=.*)$/s.exec(line) ?? [];
   const words = wordsOf(command);
   if (schedule === undefined || words === null) return null;
+
   const count = words.findIndex((word) => !/^[A-Z_]+=/.test(word));
   const variables = words.splice(0, count).map((word) => word.split(/=(.*)/s, 2));
   const [program = "", ...run] = words.splice(0, 3);
   if (run.join(" ") !== "run --once") return null;
+
   const flags: Record<string, string> = {};
   while (words[0]?.startsWith("--") === true) {
     const flag = words.shift()?.slice(2) ?? "";
     if (PLACE_FLAGS.some((name) => name === flag)) flags[flag] = words.shift() ?? "";
     else if (!flag.startsWith("allow-")) return null;
   }
+
   const hasPing = /^&& [^\0]*curl -fsS? -m 10 -o \/dev\/null \S+$/.test(words.join(" "));
   if (words.length > 0 && !hasPing) return null;
   return { schedule, env: Object.fromEntries(variables), program, flags, hasPing };

@@ -22,6 +22,7 @@ export async function setCronEntry(context: Context, text: string | null): Promi
   const before = readCrontab(context.env);
   // Latin-1 maps each byte to one character, so lines that are not UTF-8 survive.
   const asBytes = (utf8: string): string => Buffer.from(utf8).toString("latin1");
+
   const lines: string[] = [];
   let isFound = false;
   for (const bytes of before.toString("latin1").split(/(?<=\n)/)) {

@@ -3,8 +3,8 @@ import type { Store } from "../../store/store.ts";
 import type { Context } from "../context.ts";
 
 /**
- * Returns by how many seconds the clock of the database is ahead. The time that the question takes
- * does not count, so the answer for a file is 0 (docs/internals/decisions.md#postgresql).
+ * Returns by how many seconds the clock of the database is ahead. The query's round trip does not
+ * count, so the result for SQLite is 0 (docs/internals/decisions.md#postgresql).
  */
 export async function clockAheadS(
   store: Pick<Store, "now">,
@@ -15,7 +15,7 @@ export async function clockAheadS(
   return now - Math.min(Math.max(now, askedAt), clock.now());
 }
 
-/** Returns what the clock of this machine shows at a time of the database. */
+/** Converts a time by the database's clock to the clock of this machine. */
 export async function byOwnClock(
   epochS: number | null,
   store: Pick<Store, "now">,

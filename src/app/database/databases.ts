@@ -24,7 +24,7 @@ export interface Database {
   readonly path: string;
   /** Whether this is the default path. The program creates a missing directory only there. */
   readonly isDefault: boolean;
-  /** The password that stood in its URL, in `OUTBOX_DB` or in the settings. */
+  /** The password from its connection URL, as given in `OUTBOX_DB` or in the settings. */
   readonly password: string | null;
   /** Whether the command has other databases too, which wait while this one does not answer. */
   readonly isOneOfSeveral?: boolean;
@@ -54,6 +54,7 @@ export function databaseOf(
   idSource: string | null = null,
 ): NamedDatabase {
   if (idSource === null) return selectedDatabase(context, settings);
+
   const database = databaseOfSource(context, settings, idSource);
   const flag = (["db", "source"] as const).find((each) => context[each] !== undefined);
   if (flag === undefined || isSame(selectedDatabase(context, settings).path, database.path))
@@ -107,6 +108,7 @@ export function givenDatabase(context: Context): GivenDatabase | null {
 function namingOf(context: Context, settings: Settings, path: string): Naming {
   const source = sourceAt(settings, path);
   if (source === undefined) return namingByPath(path, context.allowSharedDir);
+
   const config = context.config;
   const flags = config === undefined ? "" : ` --config ${quoted(pathFrom(context, config))}`;
   // If OUTBOX_DB names another database, a number alone would mean a message in that one.
@@ -140,6 +142,7 @@ function databaseOfSource(context: Context, settings: Settings, source: string):
   const path = settings.sources.get(source);
   const isDefault = source === "default" && settings.databaseIsDefault;
   if (path !== undefined) return withAccess({ path, isDefault }, context, settings);
+
   const known = [...settings.sources.keys()];
   // Any part of a malformed URL may be a password.
   if (/[:=]/.test(source))
@@ -148,6 +151,7 @@ function databaseOfSource(context: Context, settings: Settings, source: string):
       "a source is a name from the settings, not a connection URL",
       `put the URL in the settings or OUTBOX_DB; available sources: ${known.join(", ")}`,
     );
+
   const meant = nearest(source, known);
   throw new OutboxError(
     "usage",
@@ -158,7 +162,7 @@ function databaseOfSource(context: Context, settings: Settings, source: string):
   );
 }
 
-/** Adds to a place what is needed to open it and to name its messages. */
+/** Adds the password that opens a database, and the way in which commands name its messages. */
 function withAccess(
   { path, isDefault }: Pick<Database, "path" | "isDefault">,
   context: Context,
@@ -168,7 +172,7 @@ function withAccess(
     path,
     isDefault,
     password: inheritedPassword(context.env, path) ?? settings.passwords?.get(path) ?? null,
-    // Naming looks at every source's file, which `enqueue` seldom needs.
+    // A getter, because `namingOf` looks at every source's file, and `enqueue` seldom needs it.
     get naming() {
       return namingOf(context, settings, path);
     },
@@ -180,6 +184,7 @@ function checkedPath(context: Context, { from, text }: GivenDatabase): string {
   const pasted = pastedProblem(text);
   if (pasted !== null && tryStats(pathOf(context, text)) === null)
     throw new OutboxError("usage", `${from} ${pasted.message}`, pasted.hint);
+
   const what =
     text === ":memory:"
       ? "in-memory databases are not supported"
@@ -204,7 +209,7 @@ export function sourceAt({ sources }: Settings, path: string): string | undefine
   return [...sources].find(([, each]) => isSame(each, path))?.[0];
 }
 
-/** Follows links. */
+/** Whether two paths or URLs name the same database. Follows links. */
 function isSame(one: string, other: string): boolean {
   if (one === other) return true;
   if (isConnectionUrl(one) || isConnectionUrl(other)) return false;
@@ -230,6 +235,7 @@ function fileIdentity(path: string): string {
 export function sourcesOf(context: Context, settings: Settings): readonly Source[] {
   const first = firstSource(context, settings);
   if (context.db !== undefined || context.source !== undefined) return [first];
+
   const others = [...settings.sources.keys()]
     .filter((name) => name !== "default")
     .map((name) => sourceNamed(context, settings, name));

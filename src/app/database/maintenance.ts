@@ -53,6 +53,7 @@ export async function migrateDatabase(
   const database = databaseOf(context, settings);
   const { path } = database;
   const toOpen = openOptions(database, { ...context, inform: context.warn });
+
   if (isConnectionUrl(path))
     return migrateServer(context, toOpen, options, settings.limits.payload);
   if (granted !== undefined || revoked !== undefined)
@@ -61,7 +62,8 @@ export async function migrateDatabase(
       `${granted ? "--grant" : "--revoke"} requires PostgreSQL, but ${path} is a SQLite database`,
       "use --db postgres://USER@HOST/DATABASE",
     );
-  // If the file cannot be read, the migration has the better error.
+
+  // If the file cannot be read, go on: the migration then fails with a clearer error.
   const before = await fileState(toOpen).catch((error: unknown): FileState => {
     if (error instanceof OutboxError && error.kind === "busy") throw error;
     return { revision: SCHEMA_REVISION };
@@ -74,6 +76,7 @@ export async function migrateDatabase(
         `run ${again} again when it is not in use, or let outbox run fix it`,
     );
   }
+
   const hasRegainedWal = before.isWal === false && (await fileState(toOpen)).isWal === true;
   const repaired = [
     ...(before.lacksParts === true ? ["missing parts"] : []),
@@ -100,6 +103,7 @@ async function migrateServer(
   const { grant, revoke } = await import("../../store/postgres/grants.ts");
   const server = await import("../../store/postgres/migrate.ts");
   const client = await postgresClient({ ...options, lockTimeoutMs: MIGRATION_MS });
+
   try {
     const { version, revision, previous, repaired } = await server.migrate(
       client,
@@ -108,6 +112,7 @@ async function migrateServer(
     const isRaised =
       payloadBytes > DEFAULT_LIMITS.payloadBytes &&
       (await server.raiseBodyLimit(client, payloadBytes));
+
     if (granted !== undefined) await grant(client, granted.role, granted.right);
     if (revoked !== undefined && (await revoke(client, revoked.role, revoked.right)))
       context.warn(
@@ -117,6 +122,7 @@ async function migrateServer(
       context.warn(
         "the outbox functions were open to every role; grant access again with outbox migrate --grant",
       );
+
     return {
       path: options.path,
       schema: version,
@@ -138,9 +144,11 @@ export async function pendingSql(context: Context, from?: number): Promise<strin
     const { sqliteInstallSql } = await import("../../store/sqlite/install_sql.ts");
     return sqliteInstallSql(from ?? (await fileState(options)).revision);
   }
+
   const { postgresInstallSql } = await import("../../store/postgres/install_sql.ts");
   const { schema } = parseConnectionUrl(options.path);
   if (from !== undefined) return postgresInstallSql(from, schema);
+
   const { knownRevision } = await import("../../store/postgres/migrate.ts");
   const client = await postgresClient(options);
   try {
@@ -156,16 +164,19 @@ export async function backUpDatabase(
   target: string,
 ): Promise<{ file: string; bytes: number; database: string; restore: string }> {
   const { settings } = await lenientSettings(context);
-  // In a shell without this variable, the command would replace another database.
+  // The restore command spells out OUTBOX_CONFIG as `--config`. Otherwise, in a shell without the
+  // variable, it would replace another database.
   const config = context.config ?? (context.env["OUTBOX_CONFIG"] || undefined);
   const database = databaseOf({ ...context, config }, settings);
   const { path } = database;
   const file = pathFrom(context, target);
+
   if (isConnectionUrl(path)) {
     const { schema } = parseConnectionUrl(path);
     const flags = `--schema ${schema} --file ${quoted(target)} ${quoted(withoutSchema(path))}`;
     throw new OutboxError("usage", "backup supports only SQLite", `use pg_dump ${flags}`);
   }
+
   const bytes = await backUp(openOptions(database, context), file);
   const restore = commandIn(`restore ${quoted(file)}`, database.naming);
   return { file, bytes, database: path, restore };
@@ -184,6 +195,7 @@ export async function restoreDatabase(
       "restore supports only SQLite",
       "load the dump with psql, as docs/backup.md describes",
     );
+
   const { restore } = await import("../../store/sqlite/file/restore.ts");
   const file = pathFrom(context, backup);
   const restored = await restore(createOptions(database, context), file, context);

@@ -85,7 +85,7 @@ export function readOnlyOptions(database: Database, context: Context): OpenOptio
   };
 }
 
-/** Returns the options to open a database for submitting. A missing one is created. */
+/** Returns the options to open a database for enqueueing or delivery. A missing one is created. */
 export function createOptions(database: Database, context: Context): OpenOptions {
   return {
     ...openOptions(database, context),
@@ -120,7 +120,7 @@ export interface Unopened {
   readonly error: OutboxError;
 }
 
-/** An error that looks like our bug may come from a damaged database: then says so. */
+/** If an apparent bug comes from a damaged database, returns an error about the damage instead. */
 export async function errorIn(opened: readonly OpenSource[], error: unknown): Promise<unknown> {
   if (error instanceof OutboxError && error.kind !== "bug") return error;
   for (const { path } of opened) {

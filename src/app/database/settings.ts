@@ -52,12 +52,16 @@ export async function lenientSettings(
   return tolerated(context, await readAndWarn(context), ofIds);
 }
 
-/** Like `lenientSettings`, but accepts weaker evidence, because a refusal loses the message. */
+/**
+ * Like `lenientSettings`, but tries harder to identify the database from invalid settings, because
+ * a refused enqueue loses the message.
+ */
 export async function enqueueSettings(context: Context): Promise<Reading> {
   const reading = await readAndWarn(context);
   const rest =
     reading.wrong && (await import("../../settings/salvage.ts")).salvage(context, reading);
   if (rest === null) return tolerated(context, reading, [null]);
+
   const knowsDatabase =
     isDatabaseKnown(context, rest, null) ||
     (!rest.namesDatabase && (await wasServed(rest, context)));
@@ -121,7 +125,7 @@ async function hasUndelivered(path: string, context: Context): Promise<boolean> 
   return (await peek(path, context, (store) => store.list(page), 200))?.length === 1;
 }
 
-/** Reads a database file. Returns null if that fails, which must not hide the real work's result. */
+/** Reads a database file for a side check. Returns null on any error, so the command goes on. */
 function peek<T>(
   path: string,
   context: Context,

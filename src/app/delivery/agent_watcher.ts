@@ -4,7 +4,7 @@ import type { Context } from "../context.ts";
 
 /** The limits are in docs/reference/limits.md#agents. */
 const EVERY_MS = 60_000;
-/** Deliveries wait this long for the first look, so that a run sends the ping that it finds due. */
+/** Deliveries wait this long for the watcher's first look, so the same run sends a due ping. */
 const HEAD_START_MS = 2_000;
 /** SQLite blocks the thread while it waits for a lock. */
 const BUSY_MS = 1_000;
@@ -23,6 +23,7 @@ export async function whileWatching<T>(
 ): Promise<T> {
   const isOn = (): boolean => watchesAgents(settings(), context.source);
   if (once && !isOn()) return deliver();
+
   const { clock } = context;
   const ended = new AbortController();
   const signal = AbortSignal.any([stop, ended.signal]);
@@ -32,6 +33,7 @@ export async function whileWatching<T>(
     const problem = await watchAgents({ ...context, fileLockTimeoutMs: BUSY_MS }, settings());
     if (problem !== null) warn(problem);
   };
+
   let looking = look();
   const timer = once ? undefined : setInterval(() => void (looking = looking.then(look)), EVERY_MS);
   try {

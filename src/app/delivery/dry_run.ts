@@ -48,6 +48,7 @@ export async function* dryRun(
   const plan = runnerPlan(loaded, context);
   const { options: planned, faults } = dryRunOf(plan);
   for (const { route, error } of faults) yield { kind: "fault", route, error };
+
   const unrouted = new Set<string>();
   for (const source of sources) {
     try {
@@ -57,9 +58,11 @@ export async function* dryRun(
         reserved: new Set(await store.handlerKinds()),
         due: await dueSchedules(schedulesIn(context, loaded.settings, source.path), store, context),
       }));
+
       for (const left of found.left)
         if (left.why === "no route" && lacksRoute(plan, left.kind) && !reserved.has(left.kind))
           unrouted.add(left.kind);
+
       const moves = found.moves.filter(({ id }) => !due.some(({ replaced }) => replaced === id));
       const checked = yield* checkDestinations({ ...found, moves }, plan);
       const scheduled = due.map(({ request }) => request);
@@ -70,6 +73,7 @@ export async function* dryRun(
       yield { kind: "outage", source: source.name, error };
     }
   }
+
   for (const route of unrouted) yield { kind: "fault", route, error: NO_ROUTE };
 }
 
@@ -83,6 +87,7 @@ async function dueSchedules(
   const stored = await store.schedules();
   const now = await store.now();
   if (stored === null) throw needsMigration(store.path, "a schedule");
+
   const viewer = { ...scheduleOwner(context), now };
   return schedules.flatMap((schedule) => {
     const row = stored.get(schedule.name);
@@ -92,7 +97,10 @@ async function dueSchedules(
   });
 }
 
-/** The store predicts by kind. This corrects the moves whose destination has a fault of its own. */
+/**
+ * The store predicts each action by kind alone. This corrects the predictions for destinations that
+ * have a fault of their own, and for the later messages of their ordering keys.
+ */
 function* checkDestinations(found: DryRun, plan: Plan): Generator<DryRunResult, DryRun> {
   const moves: DryMove[] = [];
   const left = [...found.left];
@@ -103,6 +111,7 @@ function* checkDestinations(found: DryRun, plan: Plan): Generator<DryRunResult, 
     const route = move.action === "send" ? routeOf(plan, kind) : null;
     const error = route?.transport.checkDestination?.(deliverTo) ?? null;
     const first = blockedKeys.get(key) ?? Infinity;
+
     if (route !== null && first < seq) left.push({ why: "behind its key", first, count: 1 });
     else if (error === null) moves.push(move);
     else if (route?.policy.onConfigError === "fail") moves.push({ ...move, action: "fail", error });
@@ -117,7 +126,7 @@ function* checkDestinations(found: DryRun, plan: Plan): Generator<DryRunResult, 
   return { ...found, moves, left };
 }
 
-/** Sorts moves, which come by due time. None goes before an earlier one of its ordering key. */
+/** Reorders moves from due time to priority, but keeps each ordering key in order. */
 function byPriority(moves: readonly DryMove[], priorities?: Priorities): readonly DryMove[] {
   if (!priorities?.size) return moves;
   const lastOfKey = new Map<string | null, number>();
@@ -149,6 +158,7 @@ export function dryRunOf(plan: Plan): {
   });
   const errors = new Map(found.map(({ route, error }) => [route, error]));
   const faults = found.filter(({ waits }) => waits);
+
   const outcomeOf = (kind: string): Outcome => {
     if (lacksRoute(plan, kind)) return { kind: "unresolvable", error: NO_ROUTE };
     const error = errors.get(routeName(plan, kind));
@@ -159,6 +169,7 @@ export function dryRunOf(plan: Plan): {
     outcome: outcomeOf(claim.kind),
     policy: policyOf(plan, claim.kind),
   });
+
   const { circuit, perDestination } = plan;
   const leases = leasesOf(plan, (name) => faults.some(({ route }) => route === name));
   const kindsDiffer =

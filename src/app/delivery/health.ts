@@ -13,7 +13,10 @@ export interface Health {
 const STALLED_MS = 30_000;
 /** Short locks and reconnections are normal. */
 const BUSY_MS = 5_000;
-/** A silent server becomes an outage only after several calls in a row have each waited this long. */
+/**
+ * A server is unreachable after this long without a reply. The runner itself reports an outage only
+ * after several calls in a row have each waited this long.
+ */
 const SILENT_MS = 10_000;
 
 export class HealthMonitor {
@@ -39,6 +42,7 @@ export class HealthMonitor {
 
   check(): Health {
     if (this.heartbeatMs === null) return { healthy: false, loop: "starting", sources: [] };
+
     const nowMs = this.clock.monotonicMs();
     const loop = nowMs - this.heartbeatMs < STALLED_MS ? "running" : "stalled";
     const sources = this.sources.map(({ name, outage: { hasAnswered, current }, unansweredMs }) => {
@@ -46,6 +50,7 @@ export class HealthMonitor {
       const isDown = (current !== null && !isBrief) || unansweredMs >= SILENT_MS;
       return { source: name, reachable: hasAnswered && !isDown };
     });
+
     const healthy = loop === "running" && sources.every(({ reachable }) => reachable);
     return { healthy, loop, sources };
   }

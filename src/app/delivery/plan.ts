@@ -50,6 +50,7 @@ export function runnerPlan(loaded: Loaded, host: Host, spawn = createSpawn(host.
           perDestination: policy.per_destination,
           paceS: policy.pace && policy.pace / 1_000,
         };
+
   return {
     settingsFile: loaded.file,
     routes: new Map([...dispatch.routes].map(([kind, policy]) => [kind, route(policy)])),
@@ -81,7 +82,10 @@ export function runnerPlan(loaded: Loaded, host: Host, spawn = createSpawn(host.
   };
 }
 
-/** `--db` and `OUTBOX_DB` replace the default database, unless they name one of the sources. */
+/**
+ * Returns the schedules that enqueue into the database at `path`. `--db` and `OUTBOX_DB` replace
+ * the default database, unless they name one of the sources.
+ */
 export function schedulesIn(context: Context, settings: Settings, path: string): Schedule[] {
   if (settings.schedules.length === 0) return [];
   const named = namedDatabase(context);
@@ -95,7 +99,7 @@ export function schedulesIn(context: Context, settings: Settings, path: string):
 
 export type ScheduleOwner = Required<Pick<Viewer, "owner" | "zone" | "zoneName">>;
 
-/** Returns how a runner with this context signs the schedules that it serves. */
+/** Returns the owner and time zone that a runner with this context records in its schedules. */
 export function scheduleOwner(context: Context): ScheduleOwner {
   const { env, zone } = context;
   const owner = `${hostName()} ${namedFile(context)?.path ?? userFile(env)}`;
@@ -140,6 +144,7 @@ export function transportFor(
       { route: policy.http, env: host.env, outputLimit, userAgent: `outbox/${VERSION}` },
       host.clock,
     );
+
   const options = {
     template: policy.notify_template ?? [],
     stdin: policy.stdin ?? null,

@@ -80,6 +80,7 @@ export class SettingsReloader {
   reload(): void {
     this.mustReadAgain = this.isReading;
     if (this.isReading) return;
+
     this.isReading = true;
     const { promise, resolve } = Promise.withResolvers<void>();
     this.firstLook = promise;
@@ -98,8 +99,10 @@ export class SettingsReloader {
       await this.deps.clock.sleep(SECOND_LOOK_MS);
       fresh = await this.load();
     }
+
     // The file changed while it was read. The next check reads it again.
     if (this.currentSignature() !== this.signature) return;
+
     const { loaded } = this;
     const now =
       fresh.wrong === null
@@ -112,6 +115,7 @@ export class SettingsReloader {
     } catch (error) {
       wrong ??= error;
     }
+
     if (now.file !== loaded.file) this.signature = this.currentSignature();
     if (wrong !== null) return this.complain(wrong);
     this.complaint = "";
@@ -124,6 +128,7 @@ export class SettingsReloader {
     const fresh = await this.deps.load();
     if (fresh.skipped)
       return { ...fresh, wrong: new OutboxError("settings", fresh.skipped.error.message, "") };
+
     const { file, origin } = this.loaded;
     if (fresh.wrong !== null || file === null || RANK[fresh.origin] <= RANK[origin]) return fresh;
     const hint = "restore it, or restart the runner to continue without it";

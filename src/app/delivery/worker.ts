@@ -51,6 +51,7 @@ export function createWorker(context: Context, loaded: Loaded, options: WorkerOp
   const spawn = createSpawn(clock);
   const file = namedFile(context)?.path ?? userFile(env);
   const specOf = sourceOpener(context, options);
+
   const configured = (read: Loaded): [Plan, readonly Source[]] => {
     const all = sourcesOf(context, read.settings);
     const byPath = new Map(
@@ -63,6 +64,7 @@ export function createWorker(context: Context, loaded: Loaded, options: WorkerOp
   let [plan, sources] = configured(loaded);
   let { settings } = loaded;
   let onPlanChange: (() => void) | undefined;
+
   const reloader = new SettingsReloader(loaded, {
     clock,
     load: () => readSettings(context),
@@ -77,6 +79,7 @@ export function createWorker(context: Context, loaded: Loaded, options: WorkerOp
       onPlanChange?.();
     },
   });
+
   const warn = (text: string): void => options.log("warn", text);
   const monitor = new HealthMonitor(clock);
   const run = async (): Promise<RunResult> => {
@@ -104,6 +107,7 @@ export function createWorker(context: Context, loaded: Loaded, options: WorkerOp
       settings: settingsName(file, sources, context),
     });
   };
+
   return {
     sources: () => sources,
     reload: () => reloader.reload(),
@@ -113,8 +117,9 @@ export function createWorker(context: Context, loaded: Loaded, options: WorkerOp
 }
 
 /**
- * Returns the same text for runners that find the same commands. At a terminal, PATH may lead to a
- * command that cron does not find. And of the hosts that share a server, one may lack it.
+ * Returns a name that is equal for runners that find the same commands. It includes PATH, because a
+ * terminal may find a command that cron does not. On PostgreSQL it also includes the host, because
+ * one of the hosts that share the server may lack the command.
  */
 function settingsName(file: string, sources: readonly Source[], { env }: Context): string {
   const isShared = sources.some(({ path }) => isConnectionUrl(path));
@@ -122,7 +127,8 @@ function settingsName(file: string, sources: readonly Source[], { env }: Context
 }
 
 function sourceOpener(context: Context, options: WorkerOptions): (source: Source) => SourceSpec {
-  // If their schema vanishes, somebody may be restoring it. A new one would be in the way.
+  // The servers that were opened before. If the schema of one vanishes, somebody may be restoring
+  // it, so the runner must not install a new one.
   const openedUrls = new Set<string>();
   return (source) => {
     const { name, path, naming } = source;
@@ -137,6 +143,7 @@ function sourceOpener(context: Context, options: WorkerOptions): (source: Source
         isInterrupted: undefined, // the runner decides how long to wait after a signal
       } as const;
       const store = await openStore(opening, context);
+
       if (isConnectionUrl(path) && !openedUrls.has(path)) {
         openedUrls.add(path);
         // This is only advice. If the server fails, the first pass reports why.
@@ -156,9 +163,10 @@ async function reportPendingMigration(
   { once, isWatched, log }: WorkerOptions,
 ): Promise<void> {
   const health = await store.health();
-  // Storing a notice would wait for the standbys too.
+  // While synchronous standbys are missing, storing the notice would block like any commit.
   if (!health?.pendingMigration || health.missingStandbys !== null) return;
   const { pendingMigration: pending } = health;
+
   const isCron = once && !isWatched;
   if (isCron && (await store.beginNotice("migration", `${pending.from}`)) === "quiet") return;
   const { migrateCommand, migrationLine } = await import("../../diagnostics/pending_migration.ts");

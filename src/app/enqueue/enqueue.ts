@@ -46,12 +46,14 @@ export async function enqueue(
 ): Promise<EnqueueResult> {
   const database = databaseOf(context, settings);
   const entry = await openEntry(createOptions(database, context), context);
+
   try {
     const requests = await withScopedKeys(entry, given);
     const now = await entry.now();
     const known = isBatch ? await repeatsOfOwn(entry, requests) : [];
     const rest = requests.filter((_, at) => known[at] === undefined);
     const [conflict] = known.flatMap((answer, at) => (answer ? { answer, at } : []));
+
     const result = mustBeNew
       ? (conflict ?? (await entry.enqueueNew(requests)))
       : { answers: await entry.enqueue(rest, audit) };
@@ -60,6 +62,7 @@ export async function enqueue(
       const refused = { requests: requests.slice(at, at + 1), answers: [answer], conflictAt: at };
       return { ...refused, now, endings: await entry.endings([answer]) };
     }
+
     const stored = result.answers.toReversed();
     const answers = requests.flatMap((_, at) => known[at] ?? stored.pop() ?? []);
     return { requests, answers, conflictAt: null, now, endings: await entry.endings(answers) };
@@ -68,7 +71,10 @@ export async function enqueue(
   }
 }
 
-/** Answers each request that has the key, kind and destination of an occurrence or fallback copy. */
+/**
+ * Finds the requests that repeat a message which outbox itself enqueued, for a schedule or as a
+ * fallback copy. Returns "duplicate" at the index of each with the same key, kind and destination.
+ */
 async function repeatsOfOwn(
   entry: Entry,
   requests: readonly CheckedRequest[],
@@ -77,6 +83,7 @@ async function repeatsOfOwn(
     ({ dedup_key: key }) => key?.match(/^(?:schedule|fallback-of):.*/) ?? [],
   );
   if (keys.length === 0) return [];
+
   const own = new Map<string, Answer>();
   for (const { dedup_key, kind, deliver_to, id, seq, ...state } of await entry.ownMessages(keys))
     own.set(JSON.stringify([dedup_key, kind, deliver_to]), {
@@ -86,7 +93,8 @@ async function repeatsOfOwn(
       ...state,
       differs: [],
     });
-  // A line that asks to replace is stored as always, and leaves our message alone.
+
+  // A request that asks to replace is enqueued as usual, and leaves outbox's own message alone.
   return requests.map((it) =>
     it.replaces ? undefined : own.get(JSON.stringify([it.dedup_key, it.kind, it.deliver_to])),
   );
@@ -123,6 +131,7 @@ function createdWarnings(
   const leftS = lifetimeS(request, now);
   if (leftS !== null && leftS <= 0)
     warnings.push("the expiry time is in the past, so the message will not be sent");
+
   const policy = policyFor(settings, request.kind);
   const isLeftToOthers = settings.dispatch.routes.get(request.kind) === null;
   if (policy === null && !isLeftToOthers && !isHinted)
@@ -130,9 +139,11 @@ function createdWarnings(
       `no command is set for kind "${request.kind}", so the message cannot be delivered yet; ` +
         "set dispatch.routes or dispatch.notify_template",
     );
+
   const problem =
     policy?.http === undefined ? null : undeliverable(policy.http, request.deliver_to);
   if (problem !== null) warnings.push(`${problem}, so the message cannot be delivered`);
+
   const tooLong = overlongElement(policy?.notify_template ?? [], request);
   if (tooLong !== null)
     warnings.push(

@@ -45,20 +45,24 @@ export async function enqueueNow(
     open: () =>
       openStore({ ...options, missing: "refuse", lockTimeoutMs: RUNNER_BUSY_MS }, context),
   };
+
   const plan = runnerPlan(loaded, context);
   const { own: holder } = await hostHolders();
   const beforeClaim = momentOf(clock);
+
   return withStore(options, context, async (store) => {
     const [request = given] = stored === undefined ? await withScopedKeys(store, [given]) : [];
     const isReserved = (await store.handlerKinds()).includes(given.kind);
     const fault = isReserved
       ? "an application's handler owns this kind"
       : faultOf(given, plan, loaded);
+
     const now = await store.now();
     const { claim, ...result } =
       fault === null && stored?.outcome !== "duplicate"
         ? await enqueueClaimed(store, { request, stored }, plan, holder)
         : unclaimed(stored ?? (await store.enqueue([request]))[0]);
+
     const answers = [result.answer];
     const endings = await store.endings(answers);
     const send: EnqueuedNow["send"] =
@@ -88,7 +92,7 @@ async function enqueueClaimed(
   plan: Plan,
   holder: string,
 ): Promise<EnqueuedClaimed> {
-  // Without a runner, nobody else would give the routes their own circuits.
+  // A runner usually records which routes have their own circuit, but there may be no runner.
   if (plan.routes.get(request.kind)?.hasCircuit === true) await publishOnce(store, plan);
   return store.enqueueClaimed(stored ?? request, {
     holder,

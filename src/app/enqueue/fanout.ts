@@ -19,8 +19,9 @@ function scopedKey({ dedup_key: key, deliver_to: to }: CheckedRequest): string {
 }
 
 /**
- * Scopes the dedup keys of a fan-out to their destinations. A destination keeps the form of the key
- * that it already holds, so a repeat is recognized when the list grows from one or shrinks to one.
+ * Scopes the dedup keys of a fan-out to their destinations. If a destination already has a message
+ * with the plain or the scoped key, that form is used again. A repeat is thus recognized even when
+ * `--to` grows from one destination to several, or shrinks to one.
  * @throws OutboxError `data`
  */
 export async function withScopedKeys(
@@ -33,6 +34,7 @@ export async function withScopedKeys(
       : [request.dedup_key, scopedKey(request)],
   );
   if (keys.length === 0) return requests;
+
   const holders = await entry.keyHolders(keys);
   const held = new Map(holders.map(({ dedup_key, deliver_to }) => [dedup_key, deliver_to]));
   return requests.map((request) => {
@@ -44,6 +46,7 @@ export async function withScopedKeys(
         "the dedup key is too long for several destinations; nothing was stored",
         `use at most ${MAX_KEY_BYTES} bytes`,
       );
+
     const scoped = scopedKey(request);
     const isScoped = held.get(scoped) === to || (fanout > 1 && held.get(key) !== to);
     return isScoped ? { ...request, dedup_key: scoped } : request;

@@ -35,7 +35,7 @@ export function* bodyTexts(content: SearchableMessage): Generator<string, undefi
   const body = bodyOf(content);
   const text = textOf(body);
   if (text !== body) yield text;
-  // `--text` adds the JSON around the text, so that is not content.
+  // A body with only `text` is the wrapper that `--text` adds, so its JSON is not searched.
   if (body === "{}" || (text !== body && Object.keys(parseOrText(body) as object).length === 1))
     return;
   yield decoded(body, " ");
@@ -45,7 +45,7 @@ export function* bodyTexts(content: SearchableMessage): Generator<string, undefi
 export function previewOf(content: SearchableMessage): string {
   const ping = content.kind === REVIVAL_KIND ? pingText(bodyOf(content)) : null;
   if (ping !== null) return excerpt(ping, 0);
-  // A body that was cut off within its text is no JSON.
+  // A body that was cut off within its text cannot be parsed, so a pattern extracts the text.
   const [, cutOff] = /^\{"text": ?"((?:[^"\\]|\\.)*)\\?$/.exec(bodyOf(content)) ?? [];
   const text =
     cutOff === undefined ? bodyTexts(content).next().value : decoded(`"${cutOff}`, "").slice(1);

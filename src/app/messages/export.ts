@@ -42,7 +42,10 @@ export async function* exportMessages(
   yield* mergeLists(lists, { oldestFirst: true });
 }
 
-/** The ranges end before the first line is read, so a reader that enqueues cannot prolong them. */
+/**
+ * Fixes the range of each source before the first line is exported. Otherwise an export that is
+ * piped into `enqueue` could go on to export its own copies.
+ */
 async function rangesOf(
   sources: readonly ListSource[],
   options: ListOptions,
@@ -53,6 +56,7 @@ async function rangesOf(
       ranges.set(source, { first: 1, last: await (await source.store.searcher()).top(), limit: 0 });
     return ranges;
   }
+
   for await (const chunk of streamMessages(sources, options))
     for (const { row, naming } of chunk)
       for (const source of sources.filter((each) => each.naming === naming)) {
@@ -70,6 +74,7 @@ async function* exportRange(
 ): AsyncGenerator<Exported, undefined> {
   const searcher = await source.store.searcher();
   const page = { selection, limit, oldestFirst: true, after: { seq: first - 1 } };
+
   for await (const chunk of streamMessages([source], page)) {
     const now = await source.store.now();
     const listings = new Map(chunk.map((listing) => [listing.row.seq, listing]));
@@ -88,10 +93,12 @@ function requestOf(row: Listing["row"], original: Original, now: number): Enqueu
   // After an attempt, the due time is that of a backoff or a lease, which nobody asked for.
   const isScheduled = PENDING_FILTERS.scheduled.some((it) => it === shortReason(row.reason_code));
   const ifAhead = (time: number | null): number | null => ((time ?? 0) > now ? time : null);
+
   return {
     kind: row.kind,
     deliver_to: row.deliver_to,
-    // If both lines had the key, the newer message would be dropped as a duplicate of the older.
+    // A released key is left out. If a newer message has taken it, importing both lines would drop
+    // the newer message as a duplicate of the older.
     dedup_key: [0, RUNNER_KEY].includes(original.dedup_released) ? row.dedup_key : null,
     ordering_key: row.ordering_key,
     ack_required: row.ack_required === 0 ? null : true,
@@ -110,7 +117,7 @@ function requestOf(row: Listing["row"], original: Original, now: number): Enqueu
   };
 }
 
-/** Only the envelope has the role, before the body. */
+/** The role has no column. It precedes the body in the envelope, so the first match is right. */
 function emitterRoleOf({ payload }: Pick<Dispatch, "payload">): string | null {
   const text = /"emitter_role": ?(null|"(?:[^"\\]|\\.)*")/.exec(payload)?.[1];
   const role = parseOrText(text ?? "null");

@@ -10,7 +10,7 @@ export const SHOWN_STATUSES = [...STATUSES, ...WITHDRAWN] as const;
 export const SHORT_REASONS: readonly string[] = [...new Set(REASONS.map(shortReason))];
 
 export interface Guess {
-  /** Tells it from the other guesses. */
+  /** The text that distinguishes this guess from the others, such as "Dead letters". */
   readonly label: string;
   readonly filters: readonly Parameter[];
   /** The word meant held messages, which no filter selects; `filters` selects more. */

@@ -14,7 +14,7 @@ import { guessesFor, SHORT_REASONS, SHOWN_STATUSES, UnknownValue } from "./filte
 import { searchProblem } from "./search.ts";
 import { notUtf8, readTime, type TimeReader } from "../values.ts";
 
-/** A selection as the flags give it. `selectionIn` makes it fit for one database. */
+/** A selection as the flags give it. `selectionIn` adjusts it to the clock of one database. */
 export interface Filter extends Selection {
   /** The times that were given as durations. They are by the clock of this machine. */
   readonly ago?: readonly (keyof Selection)[];
@@ -39,6 +39,7 @@ export function parseFilter(input: readonly Parameter[], reader: TimeReader): Fi
     Object.assign(filter, { [field]: parseValue(definition, texts, reader, filter.since) });
     if (type === "time" && isAgo(texts[0] ?? "")) filter.ago = [...(filter.ago ?? []), field];
   }
+
   const now = reader.clock.now();
   // A range such as `--since 08:00 --before 18:00` is clearly about updates, even at noon.
   const isRange = (filter.since ?? Infinity) <= now && filter.ago === undefined;
@@ -47,6 +48,7 @@ export function parseFilter(input: readonly Parameter[], reader: TimeReader): Fi
       "--before is in the future, but it compares the time of the last update; " +
         "use --due-before to select messages by when they are due",
     );
+
   const contradiction = contradictionIn(filter);
   if (contradiction === null) return filter;
   const [flag, other] = contradiction;
@@ -57,7 +59,7 @@ export function parseFilter(input: readonly Parameter[], reader: TimeReader): Fi
   );
 }
 
-/** @param after the start of the range that a time ends */
+/** @param after the time of `--since`, for reading a time that ends the range */
 function parseValue(
   { flag, type }: FilterDefinition,
   texts: readonly string[],
@@ -69,6 +71,7 @@ function parseValue(
   // PostgreSQL rejects NUL, and no command line can contain it.
   if (texts.some((text) => text.includes("\0")))
     throw new OutboxError("usage", "filters cannot contain NUL characters");
+
   if (type === "statuses") return checked(flag, texts, SHOWN_STATUSES);
   if (type === "reasons") return checked(flag, texts, SHORT_REASONS);
   if (flag === "due-before") {
@@ -76,6 +79,7 @@ function parseValue(
     return readTime(text, { name, reader, past: false, after: undefined });
   }
   if (type === "time") return readTime(first, { name, reader, past: true, after });
+
   if (texts.some((text) => text.includes("\ufffd")))
     throw notUtf8(name, "convert it to UTF-8, or select messages by ID");
   if (isRepeatable(type)) return texts;
@@ -83,6 +87,7 @@ function parseValue(
     if (texts.every((text) => text === "")) return true;
     throw new OutboxError("usage", `${name} does not take a value`, `use just ${name}`);
   }
+
   const problem = searchProblem(first);
   if (problem === null) return first;
   throw new OutboxError("usage", `${flag} ${problem}`, "search for a part of it");
@@ -96,6 +101,7 @@ function checked(
 ): readonly string[] {
   const text = texts.find((each) => !known.includes(each));
   if (text === undefined) return texts;
+
   const guesses = guessesFor(text);
   const flags = guesses.map(({ filters }) =>
     filters.map((each) => `--${each.join(" ").trim()}`).join(" "),

@@ -49,16 +49,18 @@ export function fieldsOf(
     `${formatTime(epochS, view.zone)}, ${relative(epochS, view.now)}`;
   const occurrence = occurrenceOf(row);
   const isOpen = row.status === "pending" || row.status === "delivering";
+
   const text = (label: string, value: string | null, filter?: string): Field[] =>
     value === null ? [] : [{ label, value, filter }];
   const time = (label: string, epochS: number | null): Field[] =>
     epochS === null ? [] : [{ label, value: at(epochS), isTime: true }];
+
   return [
     text("kind", row.kind, "kind"),
     text("to", row.deliver_to, "to"),
     text("attempt", `${row.attempt}/${row.max_attempts}`),
     text("on hold", hold === null ? null : holdText(hold, at)),
-    // The attempt shows every line.
+    // One line is enough here, because the list of attempts shows the whole error.
     text("last error", row.last_error?.includes("\n") ? errorLine(row.last_error) : row.last_error),
     time("created", row.created_at),
     time("updated", row.updated_at),

@@ -40,6 +40,7 @@ export async function resolveIds(
   const refs = texts.map((text) => ({ text, ...readRef(text) }));
   const idSources = refs.map(({ source }) => source);
   const { settings } = await lenientSettings(context, idSources);
+
   const everywhere = refs.some(isWithoutPlace)
     ? sourcesToLookAt(context, settings).filter(({ path }) => path !== except)
     : [];
@@ -61,6 +62,7 @@ export async function resolveIds(
   const close = async (): Promise<void> => {
     for (const { store } of opened) await store.close();
   };
+
   try {
     const [first] = unopened;
     const hasOneSource = sources.size === 1;
@@ -81,6 +83,7 @@ export async function resolveIds(
         errors.push(copy);
         continue;
       }
+
       const place = copy ?? opened.find((source) => isSearched || source.path === path);
       if (place !== undefined)
         ids.push({ text, ref, store: place.store, naming: place.naming, sources });
@@ -88,6 +91,7 @@ export async function resolveIds(
       const isNotFound = isSearched && copy === undefined;
       if (isNotFound) for (const each of unopened) if (each.error.kind !== "no") missed.add(each);
     }
+
     const failed = Array.from(missed, ({ error }) => error);
     errors.push(...failed);
     return { ids, errors, openError: failed[0], [Symbol.asyncDispose]: close };
@@ -132,6 +136,7 @@ export function currentCopy<T extends StoredMessage>(
   const staying = copies.filter(({ found }) => found.hold?.moving_to == null);
   const current = staying.length > 0 ? staying : copies;
   if (current.length <= 1) return current[0];
+
   const refs = current.map(({ found, naming }) => refOf(found.row.seq, naming)).join(" and ");
   return new OutboxError(
     "no",

@@ -55,6 +55,7 @@ export async function listMessages(
   inspector: Inspector,
 ): Promise<readonly ExplainedListing[]> {
   const listings = (await Array.fromAsync(streamMessages(sources, options))).flat();
+
   const known = new Map<
     Naming,
     { around: ExplainContext; previews: ReadonlyMap<number, string> }
@@ -66,6 +67,7 @@ export async function listMessages(
     const isSearch = hasTextFilter(options.selection);
     known.set(naming, { around, previews: await previewsOf(store, isSearch ? [] : rows) });
   }
+
   return listings.flatMap((listing) => {
     const { row, naming } = listing;
     const { around, previews } = known.get(naming) ?? {};
@@ -107,6 +109,7 @@ export async function sourcesOfIds(
       ref !== null && "seq" in ref
         ? (await (await store.searcher()).listed([ref.seq]))[0]
         : ref && (await store.find(ref))?.row;
+
     if (row == null) missing.push(id);
     else if (sources.has(store)) sources.get(store)?.only.push(row.seq);
     else
@@ -134,6 +137,7 @@ export async function* streamMessages(
     yield* chunksOf(only, page);
     return;
   }
+
   let chunk: Listing[] = [];
   let left = page.limit === 0 ? Number.POSITIVE_INFINITY : page.limit;
   const lists = sources.map((source) => rowsOf(source, page));
@@ -154,6 +158,7 @@ async function* chunksOf(
 ): AsyncGenerator<readonly Listing[]> {
   const selection = selectionIn(page.selection, aheadS);
   let after = page.after === null ? null : await seqOf(store, page.after);
+
   for (let left = page.limit === 0 ? Number.POSITIVE_INFINITY : page.limit; left > 0;) {
     const limit = Math.min(left, CHUNK);
     const chunk = { ...page, selection, after, limit };
@@ -166,6 +171,7 @@ async function* chunksOf(
         createdAt: row.created_at - aheadS,
         preview: found?.previews.get(row.seq),
       }));
+
     after = (rows.length < limit ? found?.stoppedAt : rows.at(-1)?.seq) ?? null;
     if (after === null) return;
     left -= rows.length;
@@ -200,6 +206,7 @@ export async function* mergeLists<L extends Listing>(
       if (other === undefined || (page.oldestFirst ? one < other : one > other))
         first = { at, listing: value };
     }
+
     if (first === null) return;
     yield first.listing;
     const next = await lists[first.at]?.next();
@@ -244,6 +251,7 @@ export async function getBacklog(
     counts.pending += status.pending;
     counts.dead_letter += status.dead_letter;
   }
+
   const [first, ...others] = merged(problems);
   const blocksAll = others.length === 0 && first?.count === counts.pending && needsAttention(first);
   for (const { row } of listings)

@@ -47,7 +47,7 @@ function patternOf(text: string | undefined): RegExp | null {
   return new RegExp(`(${text.normalize().replace(/[$()*+.?[\\\]^{|}]/g, "\\$&")})`, "iu");
 }
 
-/** Returns a preview, which shows what `search` has found, or null if the message does not match. */
+/** Returns a preview of what `search` has found, or null if the message does not match. */
 export function matchOf(
   content: SearchableMessage,
   { patterns: { search, error } }: Search,
@@ -74,6 +74,7 @@ function matchInContent(content: SearchableMessage, pattern: RegExp): string | n
     const index = text.search(pattern);
     if (index >= 0) return excerpt(text, index);
   }
+
   const keys = {
     "correlation ID": content.correlation_id,
     "dedup key": content.dedup_key,
@@ -103,6 +104,7 @@ export async function searchMessages(
   const searcher = await store.searcher();
   const search = splitSearch(page.selection);
   const limit = page.limit || Number.POSITIVE_INFINITY;
+
   const previews = new Map<number, string>();
   let { after } = page;
   do {
@@ -116,6 +118,7 @@ export async function searchMessages(
       break;
     }
   } while (after !== null && previews.size < limit && !shouldStop());
+
   // A match may have been purged since it was scanned.
   const rows = previews.size === 0 ? [] : await searcher.listed([...previews.keys()]);
   const stoppedAt = rows.length === limit ? null : after;
@@ -156,6 +159,7 @@ export async function allMatches(
 ): Promise<number[]> {
   const searcher = await store.searcher();
   const search = splitSearch(selection);
+
   const seqs: number[] = [];
   let after: number | null = null;
   do {

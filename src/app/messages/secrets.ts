@@ -5,17 +5,23 @@ import { errorLine } from "../../core/error_line.ts";
 import { escapeControls, hidePasswords } from "../../core/text.ts";
 
 const HIDDEN = "[hidden]";
-/** A token has 32 hex digits, but an output may be cut within it. Nobody can guess 17 of them. */
+/**
+ * A token has 32 hex digits, but output may be cut within it. A run of 15 or fewer is safe to show,
+ * because nobody can guess the other 17.
+ */
 const TOKEN_LIKE = /[0-9a-f]{16,}/g;
 /** SHA-1 and SHA-256, as Git and container registries print them. */
 const HASH_DIGITS = [40, 64];
-/** An id, which is a UUID of version 7, and its token are together as long as a SHA-256. */
+/**
+ * Matches 64 digits of which one half is a message ID (a UUID of version 7). An ID beside its token
+ * would otherwise pass as a SHA-256.
+ */
 const ID_AS_HALF = /^(?=.{64})(?:.{32})?0.{11}7.{3}[89ab]/;
 
 /**
- * Hides what may be a secret in the words of a command. The tokens are not at hand: lists
- * do not read them, and an error may be that of another message.
- * @param id the id of the message, which only looks like a token
+ * Hides possible secrets in the output of a command. Tokens are recognized by their shape, because
+ * lists do not read the real ones, and an error may be that of another message.
+ * @param id the ID of the message, which looks like a token but stays visible
  */
 export function withoutSecrets(text: string, id?: string): string {
   return withoutPasswords(text).replace(TOKEN_LIKE, (digits) =>
@@ -28,7 +34,7 @@ function mayHoldToken(digits: string, id?: string): boolean {
   return digits !== id && !/^\d{1,20}$/.test(digits);
 }
 
-/** This is enough for a text of a message that has no token. */
+/** Hides only passwords, which is enough for a message without an ack token. */
 export function withoutPasswords(text: string): string {
   return hidePasswords(text).replace(/(?<=PGPASSWORD=)[^\n\\]+/g, HIDDEN);
 }

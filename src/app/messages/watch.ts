@@ -61,11 +61,13 @@ export async function* wakeups(
   const paths = new Set(databases.map(({ path }) => path));
   const watchers = Array.from(paths, (path) => ({ path, watcher: watchDatabase(path, wake) }));
   stop.addEventListener("abort", wake);
+
   try {
     while (!stop.aborted) {
       yield;
       await clock.sleep(Math.min(maxWaitMs?.() ?? POLL_MS, POLL_MS), sleeper.signal);
       sleeper = new AbortController();
+
       const replaced = watchers.find(({ watcher }) => watcher.check() !== "same");
       if (replaced === undefined) continue;
       const hint = "run the command again";
@@ -91,11 +93,13 @@ export async function* watchMessages(
       for (let hasMore = true; hasMore;) {
         const page = await tolerate(store, store.moved(search.selection, marks.get(store) ?? null));
         if (page === undefined) break;
+
         const { mark, more } = page;
         const rows = hasTextFilter(filter)
           ? await tolerate(store, keepMatches(store, search, page.rows))
           : page.rows.filter(({ seq }) => only?.includes(seq) ?? true);
         if (rows === undefined) break;
+
         marks.set(store, mark);
         hasMore = more;
         if (rows.length > 0) yield rows.map((row) => ({ row, naming }));
@@ -124,6 +128,7 @@ export async function waitForMessages(
   const maxWaitMs = (): number => Math.max(0, deadlineMs - clock.monotonicMs());
   const stores = ids.map(({ store }) => store);
   const waiting = new Set(ids);
+
   try {
     for await (const _ of wakeups(stores, { clock, stop, maxWaitMs })) {
       for (const id of waiting) {
@@ -133,6 +138,7 @@ export async function waitForMessages(
         if (state === "over") return { outcome: "unreachable" };
         if (state === "reached") waiting.delete(id);
       }
+
       const [first] = waiting;
       if (first === undefined) return { outcome: "reached" };
       if (maxWaitMs() === 0) return { outcome: "timeout", waiting: first };
@@ -149,8 +155,9 @@ function stateOf({ row, history }: Found, goal: WaitOptions["goal"]): "reached" 
   const isOver = row.status !== "pending" && row.status !== "delivering";
   if (row.status === "acked") return "reached";
   if (goal === "acked") return isOver || row.ack_required === 0 ? "over" : "waits";
-  // A message with `ack_required` is pending again after its command took it. So its status is not
-  // enough, and the history tells.
+
+  // A message with `ack_required` is pending again after a successful attempt, so its status is not
+  // enough. Look for a delivery in its history, since the last retry by an operator.
   const again = history.findLastIndex(({ reason_code }) => reason_code.endsWith(".operator_retry"));
   const isTaken = history
     .slice(again + 1)

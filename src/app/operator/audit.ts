@@ -41,6 +41,7 @@ export async function listAudit(
     const events = await (await source.store.searcher()).audit({ id, since, limit });
     lists.push(events.map((event) => ({ event, source, ...described(event, source.naming) })));
   }
+
   const timeOf = ({ event, source }: AuditLine): number => event.created_at - source.aheadS;
   // A single log keeps its order, even if the clock was set back.
   const lines = lists.flat();
@@ -55,6 +56,7 @@ export async function notFoundText(
 ): Promise<string> {
   const notFound = `message ${shortened(text)} not found`;
   if (ref === null) return notFound;
+
   const places = sources.length > 0 ? sources : [{ store, naming }];
   const page = { id: null, since: null, limit: 1 };
   let hint = "";
@@ -66,6 +68,7 @@ export async function notFoundText(
       const what = described(last, place.naming).text;
       return `${notFound}: ${personOf(last.actor)} ${what} at ${formatTime(last.created_at, zone)}`;
     }
+
     if (hint === "" && (await searcher.audit({ ...page, isBulkDeletion: true })).length > 0)
       hint = `; it may have been purged: ${commandIn("audit", place.naming)}`;
   }

@@ -27,7 +27,8 @@ export async function blockerNotes(
 ): Promise<Note[]> {
   const keeps = isForPerson ? KEEPS : KEEPS_FOR_SCRIPTS;
   const inspector = createInspector(context);
-  /** What is said of destinations that keep failing. */
+
+  /** The sentences about destinations whose circuit breaker is open. */
   const failing = new Set<string>();
   const kept = new Map<string, { readonly cause: Cause; readonly names: string[] }>();
   for (const [store, own] of Map.groupBy(ids, (id) => id.store)) {
@@ -39,11 +40,12 @@ export async function blockerNotes(
       const found = ref === null ? null : await store.find(ref);
       if (found !== null) rows.push(found.row);
     }
+
     const found = await (await inspectSource(store, naming, inspector)).around(rows);
     const around = isForPerson ? found : { ...found, faultOf: () => null };
     for (const row of rows) {
       const cause = causeOf(row, around);
-      // Only one message at a time is sent there, so it may be another one than this.
+      // An open circuit lets one message through at a time, which need not be the retried one.
       if (cause.is === "destination" && isForPerson)
         failing.add(`${capitalized(cause.named)}. ${cause.then}`);
       if (!keeps.includes(cause.is)) continue;
@@ -51,6 +53,7 @@ export async function blockerNotes(
       kept.set(cause.why, { cause, names: [...names, refOf(row.seq, naming)] });
     }
   }
+
   const notes = [...kept.values()].slice(0, MOST_REASONS).map(({ cause, names }) => {
     const [name] = names;
     const who =

@@ -31,6 +31,7 @@ export async function changeDatabase(
     changed = earlier + here;
     context.onProgress?.(changed);
   };
+
   const options = { ...openOptions(database, context), lockTimeoutMs: SHORT_BUSY_MS };
   try {
     return await withStore(options, context, async (store) => {

@@ -24,7 +24,7 @@ export async function currentHolds(store: Store): Promise<readonly Hold[]> {
 }
 
 /**
- * Refuses the end of a hold that has passed, by the clock of the database.
+ * Throws if the requested end of a hold is in the past, by the clock of the database.
  * @param what the flag or option, for the error
  */
 export async function requireFuture(
@@ -63,6 +63,7 @@ export async function plannedHold(
 ): Promise<PlannedHold> {
   const now = await store.now();
   const before = (await store.holds()).find((hold) => hasScope(hold, scope));
+
   return {
     id: before?.id ?? null,
     deliver_to: scope.deliverTo,
@@ -118,19 +119,21 @@ async function holdsAny(
     for (const seq of which) if ((await store.find({ seq }))?.hold?.id === hold.id) return true;
     return false;
   }
+
   const narrowed = {
     to: narrow(which.to, hold.deliver_to),
     kind: narrow(which.kind, hold.kind),
     orderingKey: narrow(which.orderingKey, hold.ordering_key),
   };
   if (Object.values(narrowed).some((values) => values?.length === 0)) return false;
+
   const given = Object.fromEntries(Object.entries(narrowed).filter(([, values]) => values));
   const selection: Selection = { ...which, ...given, status: ["pending"] };
   const page = { selection, limit: 1, oldestFirst: true, after: null };
   return (await store.list(page)).length > 0;
 }
 
-/** Returns the values that both allow; undefined allows all, and null does so too. */
+/** Intersects the values of a filter with that of a hold. Undefined and null both mean "any". */
 function narrow(
   values: readonly string[] | undefined,
   value: string | null,

@@ -23,14 +23,17 @@ export async function inChangeOrder<T extends Target>(
 ): Promise<readonly T[]> {
   const hasRate = change.verb === "retry" && change.gapS > 0;
   if (targets.length < 2 || (dryRun && !hasRate)) return targets;
+
   const placed: Placed<T>[] = [];
   for (const target of targets) placed.push(await placeOf(target, actor));
+
   const freesSlots =
     change.verb !== "retry" && change.force === true && placed.some((it) => it.isRunning);
   const queues = Map.groupBy(placed, ({ target, key }) => {
     if (hasRate || freesSlots) return target.store;
     return key === null ? target : JSON.stringify([target.store.path, key]);
   });
+
   return [...queues.values()]
     .map((queue) => queue.toSorted((one, other) => one.seq - other.seq))
     .flatMap((queue) =>
@@ -45,7 +48,7 @@ export async function inChangeOrder<T extends Target>(
     .map(({ target }) => target);
 }
 
-/** A dry run reads only the row, whereas `find` would also read its history. */
+/** Reads the row with a dry run of `cancel`, because `find` would also read its history. */
 async function placeOf<T extends Target>(target: T, actor: string): Promise<Placed<T>> {
   const found = target.ref && (await target.store.cancel(target.ref, { actor, dryRun: true }));
   if (found === null || found.outcome === "not_found")

@@ -34,6 +34,7 @@ export async function moveMessages(
       `the messages are already in ${name}`,
       "choose a different source",
     );
+
   const move = new Transfer(from, into, { route, which, actor, dryRun });
   let step: Moved = { moved: 0, refused: new Map(), done: false };
   options.onProgress?.(0);
@@ -50,6 +51,7 @@ export async function moveMessages(
   } catch (error) {
     if (!forceSignal.aborted || !isBusy(error)) throw error;
   }
+
   const holds = which === null && step.done && !dryRun ? await from.holds() : [];
   const unfinished = holds.flatMap(({ moving_to, note }) =>
     moving_to !== null && moving_to !== route.into && note === name ? [moving_to] : [],

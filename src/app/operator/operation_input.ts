@@ -24,6 +24,7 @@ export function parseChange(
 ): MessageChange {
   const { force, rate, delay, "not-before": time } = input;
   if (verb !== "retry") return { verb, force };
+
   const expiresInS = seconds("--expires-in", input["expires-in"]);
   if (delay !== undefined && time !== undefined)
     throw new OutboxError("usage", "--delay cannot be combined with --not-before", "remove one");
@@ -31,6 +32,7 @@ export function parseChange(
     dueInS: seconds("--delay", delay) ?? 0,
     notBefore: readTime(time, { name: "--not-before", reader, past: false, after: undefined }),
   };
+
   const now = reader.clock.now();
   if (expiresInS !== null && now + expiresInS <= (dueAtOf(start, now) ?? 0))
     throw new OutboxError(
@@ -57,7 +59,7 @@ function secondsAtRate(text: string): number {
   return gap.ms / 1_000;
 }
 
-/** @throws OutboxError `usage` unless messages are selected in exactly one way that fits the command */
+/** @throws OutboxError `usage` unless there is exactly one selection, and it fits the command */
 export function checkSelection(
   command: MessageChange["verb"] | "move",
   filter: Filter,
@@ -68,6 +70,7 @@ export function checkSelection(
     throw seeHelp(command, `IDs cannot be combined with ${all ? "--all" : "a filter"}`);
   if (hasFilter && all)
     throw new OutboxError("usage", "--all cannot be combined with a filter", "remove one");
+
   // Nearly every text has a space, so this is more likely an unset variable than a search.
   const blank = TEXT_FILTERS.find(({ field }) => filter[field]?.toString().trim() === "");
   if (blank !== undefined)
@@ -76,10 +79,12 @@ export function checkSelection(
       `--${blank.flag} cannot be blank`,
       "give the text to find, or use --all",
     );
+
   // Without a selection, `move` continues an interrupted move.
   if (command === "move") return;
   if (!hasIds && !hasFilter && !all)
     throw seeHelp(command, `${command} requires an ID, a filter or --all`);
+
   const pendingFlag = pendingFlagIn(filter);
   if (command === "purge" && pendingFlag !== null && filter.status === undefined)
     throw new OutboxError(
@@ -87,6 +92,7 @@ export function checkSelection(
       `--${pendingFlag} selects messages that are still waiting`,
       "add --status pending to delete them, or use outbox cancel",
     );
+
   const { allowed } = CHANGEABLE[command];
   const wrong = filter.status?.find((each) => !allowed.includes(storedStatus(each)));
   if (wrong !== undefined)

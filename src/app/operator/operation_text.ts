@@ -55,12 +55,14 @@ export function changedText(
     lastDueAt === null || changed < 2 || gapOf(change) === 0
       ? ""
       : `, spread out until ${at(lastDueAt)}`;
+
   // `ls` cannot show purged messages any more, so this line has their statuses.
   const purged = change.verb === "purge" ? STATUSES.filter((status) => statuses[status]) : [];
   const byStatus =
     purged.length === 0
       ? ""
       : `: ${purged.map((status) => `${statuses[status]} ${status}`).join(", ")}`;
+
   const done = start === null ? PARTICIPLE[change.verb] : `rescheduled for ${at(start)}`;
   const text = `${count(changed, "message")} ${dryRun ? "would be " : ""}${done}${spread}${byStatus}`;
   return early === 0 ? text : `${text}. ${earlyText(early, dryRun)}.`;

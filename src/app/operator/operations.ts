@@ -103,6 +103,7 @@ export async function apply(
       outcomes.set(target, outcome);
     return targets.flatMap((target) => outcomes.get(target) ?? []);
   }
+
   if (operation.verb === "hold") {
     const { scope, forS, until, note } = operation;
     const hold = { actor, forS, until, note };
@@ -147,6 +148,7 @@ export async function* applyToEach<T extends Target>(
   const options = { actor, dryRun, force: change.force === true };
   const done = new Set<string>();
   let changed = 0;
+
   for (const target of await inChangeOrder(targets, change, options)) {
     const { store, ref } = target;
     const keyOf = (id: string | number): string => `${id} ${store.path}`;
@@ -160,6 +162,7 @@ export async function* applyToEach<T extends Target>(
             expiresInS: change.expiresInS,
           })
         : store[change.verb](ref, options));
+
       if (result.outcome !== "not_found") done.add(keyOf(result.row.seq)).add(keyOf(result.row.id));
       if (result.outcome === "changed") changed += 1;
       yield [target, result];
@@ -167,7 +170,10 @@ export async function* applyToEach<T extends Target>(
   }
 }
 
-/** A leased message is sent with or without a retry, so that is no refusal unless it should wait. */
+/**
+ * Whether an outcome counts as a refusal. A claimed message is being sent anyway, so its retry
+ * counts as refused only if it was meant to postpone the message.
+ */
 export function isRefused(
   { outcome }: OperatorOutcome,
   change: MessageChange,
@@ -186,6 +192,7 @@ async function applyToFilter(
   const { actor, clock, dryRun = false, signal } = options;
   const aheadS = await clockAheadS(store, options);
   const request = { change, actor, dryRun, selection: selectionIn(filter, aheadS) };
+
   let step = NO_CHANGES;
   try {
     const batches = await whenUnlocked(options, () => beginChange(store, request, options));
@@ -197,6 +204,7 @@ async function applyToFilter(
   } catch (error) {
     if (signal?.aborted !== true || !isBusy(error)) throw error;
   }
+
   if (!dryRun && step.done && step.changed > 0 && leftUnfinished(request) !== null) {
     // A runner may have added fallback copies or alerts since the purge chose its messages.
     const left = await applyToFilter(
@@ -207,6 +215,7 @@ async function applyToFilter(
     const unfinished = left.changed + (left.unfinished ?? 0);
     step = { ...step, done: left.done, ...(unfinished > 0 && { unfinished }) };
   }
+
   return { ...step, lastDueAt: step.lastDueAt === null ? null : step.lastDueAt - aheadS };
 }
 

@@ -46,7 +46,7 @@ export interface Effect {
   readonly resumed?: Resumed;
   /** Whether a destination has a hold and an open circuit, and one of the two would stay. */
   readonly leavesOther?: boolean;
-  /** Whether the operation would still do no more than this. If absent, that is always so. */
+  /** Checks that the operation would still do no more than was previewed. Absent means yes. */
   readonly isCurrent?: (store: Store, options: ApplyOptions) => Promise<boolean>;
 }
 
@@ -78,11 +78,13 @@ async function previewIds(
   const changed = existing.filter(({ outcome }) => outcome === "changed");
   // Refused messages are left out, because they could become eligible before the user confirms.
   const found = changed.length > 0 ? changed : existing;
+
   const counts = new Map<string, number>();
   for (const { row } of changed) counts.set(row.deliver_to, (counts.get(row.deliver_to) ?? 0) + 1);
   const lost = changed.flatMap(({ row }) =>
     operation.verb === "retry" && isLostWithKey(row) ? row.seq : [],
   );
+
   return {
     operation: { ...operation, refs: found.map(({ row }) => ({ seq: row.seq })) },
     changes: counts.size > 0,
@@ -102,7 +104,7 @@ async function previewIds(
   };
 }
 
-/** Fixes the times of the filter, so that it leaves out what is updated while the user reads. */
+/** Freezes the filter's time range, to leave out messages that change while the user reads. */
 async function previewFilter(
   store: Store,
   { filter, ...change }: ChangeByFilter,
@@ -115,6 +117,7 @@ async function previewFilter(
     ...(given.since === undefined ? {} : { since: wholeMs(given.since) }),
     before: wholeMs(Math.min(given.before ?? now, now)),
   };
+
   const shown = await countMatches(store, { change, selection, maySample: true }, options);
   const { refused, changed: counts, unread, early, superseded = 0 } = shown;
   return {
@@ -125,7 +128,7 @@ async function previewFilter(
     early,
     superseded,
     refused,
-    // Old messages can join the filter too: a backup is put back, or what refused them is gone.
+    // Old messages can join the change too: a backup is restored, or a lease or a move ends.
     isCurrent: async (later, laterOptions) =>
       isWithin((await countMatches(later, { change, selection }, laterOptions)).changed, shown),
   };
@@ -136,7 +139,7 @@ function wholeMs(epochS: number): number {
   return Math.trunc(epochS * 1_000) / 1_000;
 }
 
-/** Whether a full count finds no more than was shown. What was not read may go to anybody. */
+/** Whether a full count stays within the preview. Unread messages may have any destination. */
 function isWithin(found: Foreseen["changed"], { changed, unread }: Foreseen): boolean {
   const more = found.entries().map(([to, count]) => Math.max(0, count - (changed.get(to) ?? 0)));
   return more.reduce((sum, each) => sum + each, 0) <= unread;
@@ -151,6 +154,7 @@ async function previewScope(
   const resumed = verb === "resume" ? await plannedResume(store, operation) : null;
   if (resumed?.holds === 0 && resumed.circuit === null)
     return { operation, changes: false, counts: new Map() };
+
   const only = (field: keyof HoldScope): readonly string[] =>
     scope === "all" || scope[field] === null ? [] : [scope[field]];
   const selection: Selection = {
@@ -159,10 +163,11 @@ async function previewScope(
     kind: only("kind"),
     orderingKey: only("orderingKey"),
   };
-  // What waits is what could be cancelled.
+  // Count the waiting messages in the scope by previewing their cancellation.
   const { changed } = await countMatches(store, { change: { verb: "cancel" }, selection }, options);
   const effect = { operation, changes: true, counts: changed };
   if (resumed === null) return effect;
+
   const both = await plannedResume(store, { scope });
   const shown = await holdsIn(store, scope);
   return {
@@ -173,7 +178,7 @@ async function previewScope(
   };
 }
 
-/** Names each hold by all that it says, because a new hold may get the number of an ended one. */
+/** Identifies each hold by all its fields, because a new hold may reuse the ID of an ended one. */
 async function holdsIn(store: Store, scope: HoldScope | "all"): Promise<Set<string>> {
   const holds = (await store.holds()).filter((hold) => scope === "all" || hasScope(hold, scope));
   return new Set(holds.map((hold) => JSON.stringify(hold)));
@@ -214,6 +219,7 @@ async function countMatches(
     const searcher = await store.searcher();
     return whenUnlocked(options, () => searcher.foresee(query, () => pause(options)));
   }
+
   // With a rate or a delay, a message may expire before it is due. A search also decides message
   // by message.
   const counts = new Map<string, number>();
@@ -224,6 +230,7 @@ async function countMatches(
     dryRun: true,
     onWouldChange: (to) => counts.set(to, (counts.get(to) ?? 0) + 1),
   };
+
   const batches = await whenUnlocked(options, () => beginChange(store, request, options));
   for (;;) {
     const step = await whenUnlocked(options, () => batches.next());

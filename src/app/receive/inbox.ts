@@ -46,11 +46,13 @@ export async function beginWork(
     const inbox = await openInbox(openOptions(database, context), context);
     return work(inbox).finally(() => inbox.close());
   };
+
   const begun = await withInbox(async (inbox) => {
     const answer = await inbox.begin(consumer, ref, { holder: ownHolder(), standing: standingOf });
     if (answer?.outcome === "held") throw busyError(answer, { name, consumer }, await inbox.now());
     return answer;
   });
+
   if (begun === null)
     throw new OutboxError(
       "no",
@@ -58,6 +60,7 @@ export async function beginWork(
       `see ${commandIn("ls", database.naming)}`,
     );
   if (begun.outcome === "duplicate") return null;
+
   return {
     path: database.path,
     complete: () => withInbox((inbox) => inbox.complete(begun.claim)),
@@ -102,6 +105,7 @@ export async function findDatabase(
     const naming = namingByPath(path, context.allowSharedDir);
     return { path, isDefault: false, password: null, naming };
   }
+
   const { settings } = await lenientSettings(context, [idSource]);
   return databaseOf(context, settings, idSource);
 }

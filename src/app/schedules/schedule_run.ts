@@ -32,8 +32,8 @@ export async function findSchedule(given: Context, name: string): Promise<FoundS
 }
 
 /**
- * The message has no dedup key and the position stays, so the run neither suppresses nor replaces
- * an occurrence. A paused schedule runs too.
+ * Enqueues the message without a dedup key, and records no occurrence as done. A manual run
+ * therefore neither suppresses nor replaces a scheduled one. A paused schedule runs too.
  */
 export function runSchedule({ schedule, context, settings }: FoundSchedule): Promise<Submitted> {
   const now = context.clock.now();

@@ -25,7 +25,7 @@ import { type ScheduleOwner, scheduleOwner, schedulesIn } from "../delivery/plan
 /** How much later than usual cron may start a run. */
 const JITTER_S = 2;
 
-/** A schedule as these settings define it, or as the latest runner with other settings stored it. */
+/** A schedule as these settings define it, or as another runner last stored it. */
 interface ListedSchedule extends Pick<Served, "timing" | "kind" | "deliver_to" | "owner"> {
   readonly name: string;
   readonly paused?: boolean | undefined;

@@ -52,7 +52,9 @@ export type RouteResult = {
 export async function addRoute(context: Context, options: RouteOptions): Promise<RouteResult> {
   const { recipe, kind } = options;
   if (kind !== null) checkRequest({ kind, deliver_to: DEFAULTS.to }, DEFAULT_LIMITS);
-  // Nobody should enter secrets in vain. Only a repeat of the same command may change nothing.
+
+  // Refuse before asking for secrets, so that nobody types them in vain. If the route already goes
+  // to this service, the command may be a harmless repeat, which only the values can show.
   const first = await openWhole(context);
   const goesToService = ({ settings }: Opened): boolean =>
     filesOfRoute(settings, kind).some((path) => basename(path).startsWith(recipe.name));
@@ -66,6 +68,7 @@ export async function addRoute(context: Context, options: RouteOptions): Promise
   const { file, directory, isNew, settings } = original;
   const secrets = chooseFiles(settings, { service: recipe.name, kind, directory }, values);
   const secretFiles = secrets.map(({ path }) => path);
+
   const http = recipe.http((input) =>
     pathText(secretFiles[[...values.keys()].indexOf(input)] ?? "", original),
   );
@@ -75,6 +78,7 @@ export async function addRoute(context: Context, options: RouteOptions): Promise
     http,
     isSameService: goesToService(original),
   });
+
   const isSame = edited.text === original.text && secrets.every(({ isSaved }) => isSaved);
   if (!isSame) refuseReplacing(original, options);
   const refusal = (error: OutboxError): RouteResult => {
@@ -92,12 +96,14 @@ export async function addRoute(context: Context, options: RouteOptions): Promise
     if (isNew || !(error instanceof OutboxError)) throw error;
     return refusal(new OutboxError(error.kind, error.message));
   }
+
   // The next command would refuse a new file if, for example, others can write to its directory.
   const written = await readSettings(context);
   if (written.wrong !== null) context.warn(errorText(written.wrong));
   const inUse = new Set([...secretFiles, ...filesOfOthers(settings, kind)]);
   for (const path of new Set(filesOfRoute(settings, kind)).difference(inUse))
     context.warn(`the route no longer reads ${path}; delete that file unless something else does`);
+
   const outcome = isNew ? "created" : isSame ? "unchanged" : "changed";
   return { file, secretFiles, outcome, destination: written.settings.defaults.to ?? DEFAULTS.to };
 }
@@ -105,7 +111,7 @@ export async function addRoute(context: Context, options: RouteOptions): Promise
 interface Opened extends Original {
   /** The path with all links followed. */
   readonly file: string;
-  /** Where the secrets go. The target of a symlink is often in a repository, so it is not there. */
+  /** Where the secrets go: beside a symlink, because its target is often in a repository. */
   readonly directory: string;
   readonly isNew: boolean;
 }
@@ -114,7 +120,7 @@ function settingsPath(context: Context): string {
   return namedFile(context)?.path ?? locate(context)?.path ?? userFile(context.env);
 }
 
-/** Waits for a command that is creating the file, which is empty at first. */
+/** Reads the settings under the lock: a file that another command is creating is empty at first. */
 async function openWhole(context: Context): Promise<Opened> {
   using _ = await lockSettings(settingsPath(context), context.clock);
   return openSettings(context);
@@ -128,6 +134,7 @@ function openSettings(context: Context): Opened {
   const directory = isNew ? dirname(path) : realpathSync(dirname(path));
   const place = placeOf(directory, homeOf(env), env);
   const found = isNew ? { file: path, origin: "user" as const, place } : openSource(context);
+
   const file = found.file ?? path;
   const bytes = isNew ? Buffer.from(skeleton()) : attempt(file, () => readFileSync(file));
   const source = { ...found, text: decode(bytes, file) };

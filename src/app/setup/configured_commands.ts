@@ -50,6 +50,7 @@ export function readableDatabases(
       const message = `other users can read ${what}; restrict access with chmod go-r ${files.join(" ")}`;
       return files.length === 0 ? [] : [{ line, message }];
     };
+
     if (!isConnectionUrl(path))
       return warning(`the messages and acknowledgement tokens in ${path}`, path, host.uid);
     if (file === null || settings.passwords?.has(path) !== true) return [];
@@ -58,8 +59,8 @@ export function readableDatabases(
 }
 
 /**
- * Looks for each command and secret as a runner does. A problem that several routes share comes
- * once.
+ * Looks for each command and secret as a runner does. A problem that several routes share is
+ * reported once.
  */
 export function checkCommands(explained: Explained, host: Host & Choice): CommandAdvice {
   const { settings, lineOf } = explained;
@@ -68,11 +69,13 @@ export function checkCommands(explained: Explained, host: Host & Choice): Comman
     const message = "dispatch.notify_template is not set, so nothing can be delivered";
     return { missing: [{ line: null, message }], warnings: [] };
   }
+
   const missing = new Map<string, Advice>();
   const warnings = new Map<string, Advice>();
   for (const [path, { notify_template, env }] of policies) {
     const [program] = notify_template ?? [];
     if (program === undefined) continue;
+
     // A route without its own command may have its own PATH, in `env`.
     const template = [...path, "notify_template"];
     const line = lineOf(template) ?? lineOf([...path, "env"]) ?? lineOf(path);
@@ -80,6 +83,7 @@ export function checkCommands(explained: Explained, host: Host & Choice): Comman
       if (!advice.has(text))
         advice.set(text, { line, message: `${settingName(template)}: ${text}` });
     };
+
     const script = relativeScript(notify_template ?? [], homeOf(host.env));
     if (script !== undefined) {
       const reason = /^[~$]/.test(script)
@@ -87,11 +91,13 @@ export function checkCommands(explained: Explained, host: Host & Choice): Comman
         : "commands run in the home directory";
       add(warnings, `${script} will not be found, because ${reason}; use an absolute path`);
     }
+
     const found = lookUp(program, { ...host.env, ...env });
     if (found.kind === "fault") {
       add(missing, found.error);
       continue;
     }
+
     for (const file of [found.path, ...scriptsOf(notify_template ?? [])]) {
       for (const text of fileWarnings(file, true, host)) add(warnings, text);
       const isOfRoute = file === program && path.at(-1) === REVIVAL_KIND;
@@ -100,6 +106,7 @@ export function checkCommands(explained: Explained, host: Host & Choice): Comman
     if (runsPlainWake(notify_template?.join(" ") ?? ""))
       add(warnings, agentsOnlyAdvice("the command", false));
   }
+
   const http = checkEndpoints(explained, (file, isPublic) => fileWarnings(file, isPublic, host));
   const alerts = alertsProblem(settings);
   return {
@@ -170,6 +177,7 @@ function relativeScript(
 ): string | undefined {
   const isInterpreter = INTERPRETER.test(program);
   if (!isInterpreter && !LAUNCHER.test(program)) return undefined;
+
   // After these options comes inline code or a module name. In a shell, -e means something else.
   const inline = program.endsWith("sh") ? /^-[a-z]*c$/ : /^(?:-[a-z]*[cemp]|--eval|eval)$/;
   const script = rest.find(
@@ -179,6 +187,7 @@ function relativeScript(
       SCRIPT.test(word) ||
       (at === 0 && isInterpreter && !/^-|^(?:run|x|task)$/.test(word)),
   );
+
   if (script === undefined || inline.test(script) || /^\/|[:=]/.test(script)) return undefined;
   return isVisible(`${home}/${script}`) ? undefined : script;
 }

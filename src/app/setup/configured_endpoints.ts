@@ -18,22 +18,26 @@ export function checkEndpoints(
   const add = (list: Map<string, Advice>, { path }: Secret, message: string): void => {
     list.set(message, { line: lineOf(path), message });
   };
+
   for (const endpoint of endpointsOf(settings)) {
     const errors = errorsOf(endpoint);
     for (const { secret, message } of errors)
       if ("problem" in secret && secret.problem !== null)
         add(warnings, secret, `${message} in this shell; make sure that the runner has it`);
       else add(missing, secret, message);
+
     for (const secret of secretsOf(endpoint)) {
       if (!("file" in secret) || errors.some((error) => error.secret === secret)) continue;
       const isPublic = secret === endpoint.tls.ca || secret === endpoint.tls.cert;
       for (const text of aboutFile(secret.file, isPublic)) add(warnings, secret, text);
     }
+
     for (const secret of sentToAnyUrl(endpoint)) {
       const text = "is sent to any URL that a message names; list the receivers in http.to instead";
       add(warnings, secret, `${secret.name} ${text}`);
     }
   }
+
   if (alertsUseOnlyUrl(settings)) {
     const message =
       "alerts.to: alerts are sent to your only URL, so they cannot report that it is down; " +

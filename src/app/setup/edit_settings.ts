@@ -1,7 +1,7 @@
 /**
- * `config edit`: opens the settings in an editor, at the wrong line. The editor gets a draft beside
- * the file. The draft replaces the file in one step, so no runner reads half a change. Without
- * --force it must be right, and nobody else may have changed the file meanwhile.
+ * `config edit`: opens the settings in an editor, at the line of the first mistake. The editor gets
+ * a draft beside the file. The draft replaces the file in one step, so no runner reads half a
+ * change. Without --force, the draft must be valid, and the file must not have changed meanwhile.
  */
 import { existsSync, readFileSync, rmSync, statSync } from "node:fs";
 import { OutboxError } from "../../core/errors.ts";
@@ -38,6 +38,7 @@ export async function editSettings(
       "no settings file found",
       `run outbox init to create ${userFile(context.env)}`,
     );
+
   const file = trustedFile(located.path, context.uid);
   const old = bytesOf(file, context);
   // The draft is in the directory of the file, so that relative paths in it mean the same.
@@ -45,12 +46,14 @@ export async function editSettings(
   const isResumed = makeDraft(draft, old);
   const isStale = isResumed && changedAt(file) > changedAt(draft);
   if (isResumed) context.warn(`resuming the draft ${draft}; delete it to start over`);
+
   const check = (): Problem | null => problemIn(draft, context);
   const failure = await edit(draft, check()?.line ?? null);
   const edited = existsSync(draft) ? bytesOf(draft, context) : null;
   const isSame = edited !== null && edited.equals(old);
   const isDiscarded = edited === null || edited.length === 0;
   if (isDiscarded || isSame) rmSync(draft, { force: true });
+
   if (failure !== null) {
     const kept = existsSync(draft) ? `; your edits are in ${draft}` : "";
     const hint = `set EDITOR to another editor${kept}`;
@@ -66,6 +69,7 @@ export async function editSettings(
       `${draft} is ${edited === null ? "missing" : "empty"}, so the settings were not changed`,
       "run outbox config edit again and save the file",
     );
+
   const problem = check();
   for (const line of problem?.lines ?? []) context.warn(line);
   const isWrong = problem?.isWrong === true;

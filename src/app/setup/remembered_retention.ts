@@ -14,10 +14,12 @@ export async function rememberedRetention(context: Context, settings: Settings):
     (it) => !explicitRetention.includes(RETENTION_NAMES[it]),
   );
   if (defaults.length === 0) return [];
+
   const linesOf = async (source: Source): Promise<string[]> => {
     try {
       const options = noteOptions(source, context);
       const stored = await withStore(options, context, (store) => store.retentionSettings());
+
       // Only periods above the default are stored.
       const longer = defaults.flatMap((period) => {
         const keptS = stored.filter((it) => it.period === period).map((it) => it.keptS);
@@ -25,6 +27,7 @@ export async function rememberedRetention(context: Context, settings: Settings):
         const longest = keptS.includes(0) ? "forever" : formatDuration(Math.max(...keptS) * 1_000);
         return `retention.${RETENTION_NAMES[period]} is ${longest}`;
       });
+
       const remembers = `source ${source.name} remembers a longer retention than the default`;
       return longer.length === 0 ? [] : [`${remembers}: ${longer.join(", ")}`];
     } catch (error) {
@@ -34,5 +37,6 @@ export async function rememberedRetention(context: Context, settings: Settings):
       return [`source ${source.name} is unavailable, and may remember a longer retention`];
     }
   };
+
   return (await Promise.all(sourcesToLookAt(context, settings).map(linesOf))).flat();
 }

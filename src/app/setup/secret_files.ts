@@ -10,7 +10,7 @@ import { hasOwnTransport, type RoutePolicy, type Settings } from "../../settings
 export interface SecretFile {
   readonly path: string;
   readonly value: string;
-  /** Whether the file exists, and then has this value. */
+  /** Whether the file already exists with this value. */
   readonly isSaved: boolean;
 }
 
@@ -43,6 +43,7 @@ export function chooseFiles(
   const own = filesOfRoute(settings, kind);
   const others = filesOfOthers(settings, kind);
   const stem = /^[\w-]{1,64}$/.test(kind ?? "") ? `${service}-${kind}` : service;
+
   const usable = (path: string, value: string): SecretFile[] => {
     const stats = orNull(() => lstatSync(path));
     if (stats === null) return others.includes(path) ? [] : [{ path, value, isSaved: false }];
@@ -50,6 +51,7 @@ export function chooseFiles(
     const old = isPrivate && own.includes(path) ? orNull(() => readFileSync(path, "utf8")) : null;
     return old?.trim() === value ? [{ path, value, isSaved: true }] : [];
   };
+
   for (let number = 1; ; number++) {
     const name = join(directory, number === 1 ? stem : `${stem}-${number}`);
     const files = [...values].flatMap(([extension, value]) =>

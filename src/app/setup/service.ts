@@ -33,12 +33,14 @@ const TO_END_S = 20;
 
 export async function serviceOf(context: Context): Promise<Service> {
   const { settings, file, knowsSources, databases } = await readSettings(context);
-  // Refuses a source that the settings do not name. They may still be missing or wrong.
+  // Called only to throw for an unknown source, unless the settings are missing or too broken.
   if (file !== null && knowsSources) databaseOf(context, settings);
+
   const database = namedDatabase(context);
   const servers = [database ?? "", ...settings.sources.values()].filter(isConnectionUrl);
   if (servers.some((address) => needsShell(address, settings, context)))
     context.warn("a service does not inherit this shell's database password; add it to ~/.pgpass");
+
   const env = environmentOf(context);
   const variables = databases.flatMap((each) => each.variables);
   for (const [name, uses] of Map.groupBy(variables, (each) => each.name)) {
@@ -51,6 +53,7 @@ export async function serviceOf(context: Context): Promise<Service> {
     );
   }
   warnOfHttpVariables(settings, env, context);
+
   return {
     program: programPath(context),
     flags: [
@@ -71,6 +74,7 @@ export async function serviceOf(context: Context): Promise<Service> {
 function warnOfHttpVariables(settings: Settings, env: Service["env"], context: Context): void {
   const endpoints = endpointsOf(settings);
   if (endpoints.length === 0) return;
+
   const secrets = endpoints
     .flatMap(secretsOf)
     .flatMap((secret) => ("variables" in secret ? secret.variables : []))
@@ -81,6 +85,7 @@ function warnOfHttpVariables(settings: Settings, env: Service["env"], context: C
       /^(?:(?:https?|all)_proxy|SSL_CERT_(?:FILE|DIR)|NODE_EXTRA_CA_CERTS)$/i.test(name) &&
       context.env[name] !== "",
   );
+
   for (const name of new Set([...secrets, ...network]))
     context.warn(
       `HTTP routes use ${name}, which a service does not inherit; set it in the crontab or ` +
@@ -88,7 +93,10 @@ function warnOfHttpVariables(settings: Settings, env: Service["env"], context: C
     );
 }
 
-/** Whether the password comes from a variable. Others can read a service, so it holds none. */
+/**
+ * Whether the password comes from a variable of this shell. Other users can read a service
+ * definition, so the password is not copied into it.
+ */
 function needsShell(address: string, { passwords }: Settings, { env }: Context): boolean {
   const password = inheritedPassword(env, address) ?? env["PGPASSWORD"] ?? "";
   return password !== "" && passwords?.has(address) !== true;
@@ -139,6 +147,7 @@ function environmentOf(context: Context): Readonly<Record<string, string>> {
     ["OUTBOX_CONFIG", isNamed("config")],
   ] as const;
   const database = isNamed("db") ? null : namedDatabase(context);
+
   return {
     PATH: [...new Set(directories)].join(":") || "/usr/bin:/bin",
     ...Object.fromEntries(

@@ -71,6 +71,7 @@ function refuseForeignPlace(file: string, { uid }: Context): void {
           : "choose a directory that you own",
       );
     }
+
     if (link?.is === "planted")
       throw new OutboxError(
         "permission",
@@ -98,12 +99,14 @@ export async function checkSettings(context: Context): Promise<SettingsCheck> {
     all
       .toSorted((one, other) => (one.line ?? 0) - (other.line ?? 0))
       .map(({ line, message }) => `${name}${line === null ? "" : `:${line}`}: ${message}`);
+
   const stranded = (await strandedMessages(context, explained)).map(({ path, message }) => ({
     line: lineOf(path),
     message,
   }));
   if (wrong !== null)
     return { file, isValid: false, problems: wrong.problems, warnings: adviceLines(stranded) };
+
   const commands = checkCommands(explained, context);
   const problems = adviceLines(commands.missing);
   const warnings = adviceLines([

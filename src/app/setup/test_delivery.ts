@@ -57,6 +57,7 @@ export async function testDelivery(
     const cause = commandFaults(await reading(), null, context, whole).faultOf(message.kind);
     return cause ?? { why: fault ?? NO_ROUTE, fixes: [] };
   }
+
   const { path: database } = databaseOf(context, loaded.settings);
   const { stop, now } = options.interrupts();
   const sending = { database, timeoutMs: policy.timeout, abort: stop, force: now };
@@ -65,6 +66,7 @@ export async function testDelivery(
       ? testCommand(transport.job(message, sending), policy)
       : transport.preview(message);
   if (typeof input === "string") return { why: input, fixes: [] };
+
   const outcome = await transport.send(message, sending);
   const endpoint = policy.http && endpointFor(policy.http, message.deliver_to);
   const doubt = outcome.kind === "ok" && endpoint && !endpoint.expect && doubtOf(outcome.report);
@@ -79,6 +81,7 @@ function doubtOf({ head, status = 0 }: Report): string | null {
   const top = isMapping(json) ? JSON.stringify(json, ["ok", "errcode"]) : head;
   const warning = (sign: string, fix: string): string =>
     `the response ${sign}, so the service may have refused the message; a runner counts it as delivered unless you set ${fix}`;
+
   if (/^\s*\{[^{]*"ok"\s*:\s*false/.test(top))
     return warning('says "ok": false', "expect: { ok: true } under http");
   if (/^\s*\{[^{]*"errcode"\s*:\s*"?-?0*[1-9]/.test(top))
@@ -118,6 +121,7 @@ function testMessage(
     { payloadBytes: settings.limits.payload, maxAttempts: 1 },
     body,
   );
+
   const id = entropy.id();
   const createdAt = Math.round(clock.now() * 1_000) / 1_000;
   const payload = envelope({

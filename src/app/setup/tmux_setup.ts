@@ -50,7 +50,7 @@ export interface TmuxSetup {
   readonly updated?: true;
   /** Set if watching was asked for, and is on. */
   readonly watching?: AgentReport;
-  /** Set with it: whether alerts take the example route, which only appends to a file. */
+  /** Set with `watching`: whether alerts take the example route, which only appends to a file. */
   readonly alertsToFile?: boolean;
 }
 
@@ -75,12 +75,14 @@ export async function setUpTmux(
   { mayAdd, agents, watches }: TmuxOptions,
 ): Promise<TmuxSetup> {
   agents?.forEach(checkAgentName);
+
   const wanted = prepareSettingsPath(context, path);
   const file = settingsInUse(context, path) ?? wanted;
   const isShared = context.uid === 0 && (file === SYSTEM_FILE || isReadByOthers(file));
   const script = join(dirname(isShared ? file : wanted), "wake-tmux");
-  // Other users have tmux servers of their own.
+  // Shared settings must not get root's TMUX_TMPDIR: other users have their own tmux servers.
   if (isShared) context = { ...context, env: { ...context.env, TMUX_TMPDIR: "" } };
+
   if (isVisible(script)) checkScript(script, isShared, context);
   else createScript(context, script, agents, isShared);
   if (agents === null) describeScript(context, script, path ?? context.config);
@@ -92,10 +94,12 @@ export async function setUpTmux(
   if (watches) for (const [key, value] of WATCHING) values.set(`run.${key}`, value);
   const created = !isVisible(file);
   if (created) await writeSettings(context, file, skeleton(values));
+
   const existing = { ...context, config: file };
   const editsExisting = !created && mayAdd;
   const added = editsExisting && (await addToSettings(existing, script, watches));
   if (update !== null) replaceScript(context, script, update);
+
   const add = created ? "" : excerpt(await missingFrom(existing, values, script));
   return {
     file,
@@ -159,15 +163,20 @@ async function addToSettings(
   return isAdded;
 }
 
-/** Returns false if the file has the route already. Alerts and `catch_up` affect other kinds too. */
+/**
+ * Adds the route for pings, and returns false if the file has it already. Alerts and `catch_up` are
+ * not added, because they affect other kinds too.
+ */
 function addRoute(context: WithFile, script: string): boolean {
   const { dispatch } = loadSettings(context).settings;
   const { routes } = dispatch;
   if (routes.get("revival_ping")?.notify_template?.[0] === script) return false;
+
   const file = trustedFile(context.config, context.uid);
   const byHand = `nothing was changed; ${BY_HAND}`;
   if (routes.has("revival_ping"))
     throw new OutboxError("no", `${file} already has a route for revival_ping`, byHand);
+
   const path = ["dispatch", "routes", "revival_ping"];
   const lines = routeLines(script, context, dispatch);
   const isAdded = addSettings(context, [[path, lines.join("\n")]], (settings) => {
@@ -183,10 +192,11 @@ function addRoute(context: WithFile, script: string): boolean {
   throw new OutboxError("no", `cannot add the route without other changes to ${file}`, byHand);
 }
 
-/** Settings that watch already keep their behaviour, and so does a value that the user has chosen. */
+/** Adds the settings of `--watch`, unless watching is on already. The user's own values stay. */
 function addWatching(context: WithFile): void {
   const { run } = loadSettings(context).settings;
   if (run.watch_agents) return;
+
   const missing = WATCHING.filter(([key]) => key === "watch_agents" || run[key] === undefined);
   const added = missing.map(([key, value]) => [["run", key], value] as const).toReversed();
   const without = (settings: Settings): Settings | false => {
@@ -197,15 +207,16 @@ function addWatching(context: WithFile): void {
     );
     return isSet && isKept && { ...settings, run };
   };
+
   if (addSettings(context, added, without)) return;
   const what = `cannot set run.watch_agents without other changes to ${context.config}`;
   throw new OutboxError("no", what, BY_HAND);
 }
 
 /**
- * Returns false, and writes nothing, if another setting would change too. A new key hides that of a
- * merge, and an anchor carries a value to other places.
- * @param without takes the new values out of the settings again; false if they lack it
+ * Adds values to the settings file. Returns false, and writes nothing, if another setting would
+ * change too: in YAML, a new key hides a merged one, and an anchor carries a value to other places.
+ * @param without takes the new values out of the settings again; false if they are not there
  */
 function addSettings(
   context: WithFile,
@@ -218,6 +229,7 @@ function addSettings(
     (edited, [path, value]) => withSetting(edited, path, value),
     readFileSync(file, "utf8"),
   );
+
   const { wrong, settings } = explain({
     ...openSource(context),
     text: decode(Buffer.from(text), file),
@@ -234,7 +246,7 @@ function newScript(context: Context, agents: WakeScript["agents"]): WakeScript {
 }
 
 /**
- * Returns the text that gives a script the rule and these further names, or null to keep it.
+ * Returns the script's text with `--agents-only` and these further agents, or null to keep it.
  * @throws OutboxError `no` if --add would have to change an edited script
  */
 function updatedScript(
@@ -246,10 +258,12 @@ function updatedScript(
   const text = readScript(path);
   const old = parseScript(text);
   if (old.agents !== null && agents.every((name) => old.agents?.includes(name))) return null;
+
   // The outbox that the script names may be an older one, which lacks the flags.
   const wanted = newScript(context, [...(old.agents ?? []), ...agents]);
   if (mayAdd && isUnedited(text))
     return scriptText({ ...wanted, tmuxDirectory: old.tmuxDirectory ?? wanted.tmuxDirectory });
+
   const wake = `outbox wake ${wakeFlags(wanted.agents).join(" ")}`;
   const byHand = `make it run ${wake} -- "$OUTBOX_DELIVER_TO", or remove it and repeat this command`;
   if (mayAdd)
@@ -262,7 +276,10 @@ function updatedScript(
   return null;
 }
 
-/** An older outbox would type the watcher's pings without looking again. Null keeps the script. */
+/**
+ * Returns the script's text with the path of this outbox, or null to keep it. An older outbox would
+ * type the watcher's pings without checking the screen again.
+ */
 function scriptWithThisOutbox(context: Context, path: string, mayAdd: boolean): string | null {
   const text = readScript(path);
   const old = parseScript(text);
@@ -273,7 +290,7 @@ function scriptWithThisOutbox(context: Context, path: string, mayAdd: boolean): 
   return null;
 }
 
-/** A path that the user has put into the script looks like one that `init` wrote. */
+/** Warns if the path of outbox changes, because the user, not `init`, may have set the old one. */
 function replaceScript(context: Context, path: string, text: string): void {
   const before = parseScript(readScript(path)).outbox;
   const after = parseScript(text).outbox;
@@ -295,7 +312,7 @@ function describeScript(context: Context, path: string, config: string | undefin
     context.warn(agentsOnlyAdvice(path, isUnedited(text), config));
 }
 
-/** Every user may run outbox with a settings file of root that they can read. */
+/** Whether other users can reach and read the file. They may run outbox with root's settings. */
 function isReadByOthers(path: string, bits = 0o044): boolean {
   const mode = statSync(path, { throwIfNoEntry: false })?.mode ?? 0;
   return (mode & bits) !== 0 && (path === "/" || isReadByOthers(dirname(path), 0o011));
@@ -310,6 +327,7 @@ function checkScript(path: string, isShared: boolean, context: Context): void {
       `cannot use ${path}: ${why}`,
       "remove it and repeat this command",
     );
+
   const exposure = exposureOf(way);
   if (exposure !== null) throw refusal(`another user owns or can change ${exposure.path}`);
   if (way.file?.kind !== "file") throw refusal("it is not a regular file");
@@ -366,6 +384,7 @@ async function missingFrom(
     warnOfInvalidSettings(wrong, context);
     return values;
   }
+
   const { dispatch, alerts, run } = settings;
   const isSet: Readonly<Record<string, boolean>> = {
     "dispatch.catch_up": dispatch.catch_up,
@@ -376,6 +395,7 @@ async function missingFrom(
     "alerts.to": alerts.to !== undefined,
     "alerts.on": alerts.on.includes("expired"),
   };
+
   const forWatching = run.watch_agents ? WATCHING : [];
   const routes = ["dispatch.routes", routesText(routeLines(script, context, dispatch))] as const;
   const wanted = [

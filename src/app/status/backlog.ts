@@ -75,7 +75,7 @@ export interface Remaining extends Backlog {
   readonly faultOf: (route: string) => Cause | null;
 }
 
-/** An assumption, in seconds: the time until the next run is unknown here. */
+/** The assumed seconds until the next run, because the real interval is unknown here. */
 const NEXT_RUN_S = 600;
 
 export async function readRemaining(
@@ -85,6 +85,7 @@ export async function readRemaining(
   // This process has just delivered, so no runner is missing. Newer messages wait for the next run.
   const cron = { is: "cron", gapS: NEXT_RUN_S, path: context.env["PATH"] ?? "" } as const;
   const inspector = createInspector(context);
+
   const problems: Problem[] = [];
   let openCircuits = 0;
   let faultOf: Remaining["faultOf"] = () => null;
@@ -102,5 +103,6 @@ export async function readRemaining(
     openCircuits += open_circuits;
     faultOf = found.faults.faultOf;
   });
+
   return { ...backlog, problems: summarized(merged(problems), openCircuits), faultOf };
 }

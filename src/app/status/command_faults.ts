@@ -43,9 +43,11 @@ export async function reportedFaults(
   context: Context,
 ): Promise<ReportedFaults> {
   if (path === null || endpointsOf(settings).length === 0) return NONE_REPORTED;
+
   const file = namedFile(context)?.path ?? userFile(context.env);
   // The runner may know the same file by another name, as through a symlink.
   const name = evidence?.report?.settings ?? JSON.stringify([file, path]);
+
   const read = async (type: string): Promise<ReadonlyMap<string, string>> => {
     // A topic is `TYPE [FILE,PATH] NAME`. On a shared database, the list also has a host name.
     const prefix = `${type} ${name.slice(0, -1)}`;
@@ -57,7 +59,7 @@ export async function reportedFaults(
   return { routes: await read("route"), lanes: await read("lane") };
 }
 
-/** @param runner whose PATH counts. If there never was a runner, that of this shell does */
+/** @param runner commands are looked up in its PATH, or in this shell's if it has none */
 export function commandFaults(
   reading: Reading,
   runner: Deliverer | null,
@@ -69,10 +71,12 @@ export function commandFaults(
   // If the settings are wrong, a runner keeps the previous ones, which are unknown here. With
   // `on_config_error: fail`, a missing command fails the attempt, and no message waits for it.
   if (reading.wrong !== null || on_config_error === "fail") return NO_FAULTS;
+
   const found = new Map<string, Cause | null>();
   const faultOf = (kind: string, deliverTo = ""): Cause | null => {
     const ofLane = httpFault(reported.lanes.get(laneKey({ kind, deliverTo })));
     if (ofLane !== null) return noCommand(ofLane, view);
+
     const known = found.get(kind);
     if (known !== undefined) return known;
     const fault =
@@ -83,6 +87,7 @@ export function commandFaults(
     found.set(kind, cause);
     return cause;
   };
+
   const kinds = Map.groupBy(routes.keys(), (kind) => faultOf(kind)?.tone);
   const groups = {
     faultyKinds: kinds.get("blocked") ?? [],
@@ -114,10 +119,12 @@ function faultIn(
   const [program] = policy?.notify_template ?? [];
   if (program === undefined)
     return { is: "unset", kind: routes.size === 0 ? null : kind, hasFile: file !== null };
+
   const path = runner?.path ?? null;
   const where = { ...env, ...(path === null ? {} : { PATH: path }), ...policy?.env };
   const found = find(program, where);
   if (found.kind === "found") return null;
+
   const { reason, locked } = found;
   if (locked !== null) return { is: "locked", reason, file: locked };
   if (program.includes("/")) return { is: "missing", reason, looked: null };

@@ -41,6 +41,7 @@ export async function readMetrics(
       return { source: source.name, error };
     }
   };
+
   const read = await Promise.all(sources.map(metricsOf));
   return {
     all: read.filter((each) => "metrics" in each),

@@ -131,6 +131,7 @@ export function prometheus(
         ([suffix, labels, value]) => [suffix, { source: each.source, ...labels }, value] as const,
       ),
     );
+
   return [
     section(SOURCE_UP, up),
     section(NEEDS_ATTENTION, flags(verdicts)),
@@ -160,6 +161,7 @@ function section({ name, type, help }: Heading, samples: readonly Sample[]): str
     // labels twice, so their values are added.
     lines.set(line, (lines.get(line) ?? 0) + value);
   }
+
   if (lines.size === 0) return "";
   return (
     `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n` +

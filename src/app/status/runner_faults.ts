@@ -20,13 +20,15 @@ export function faultsOfKind(
 ): KindFault[] {
   const { report, since = now, standing } = runner.evidence ?? {};
   if (report === undefined) return [];
+
   const hasOwnRoute = usesSettings(runner, file) && settings.dispatch.routes.has(kind);
   const own = report.faults.filter(({ route }) => (route === null ? !hasOwnRoute : route === kind));
   return own.map((fault) => {
     const policy = policyFor(settings, kind);
     const command = find(policy?.notify_template?.[0] ?? "", { PATH: report.path, ...policy?.env });
     const files = [report.file ?? file, command.kind === "found" ? command.path : null];
-    // A runner that keeps running repeats its checks, but a start only when a message is due.
+    // A changed file counts as a repair only until the runner checks again. A continuous runner
+    // repeats its checks, but notices a fault at a command's start only when a message is due.
     const ageS = runner.is === "cron" || fault.is_at_start ? now - since : CRON_TICK_S;
     const isRepaired = standing !== "unknown" && files.some((it) => hasChanged(it, ageS, localNow));
     return { ...fault, isRepaired };

@@ -20,12 +20,14 @@ export async function scrape(context: Context, { sources }: ScrapeOptions): Prom
     limits: { connectMs: SCRAPE_TIMEOUT_MS },
     lockTimeoutMs: SCRAPE_TIMEOUT_MS,
   });
+
   const [{ all, unread }, status] = await Promise.all([
     readMetrics(sources, context, optionsOf),
     getStatus(context, {
       read: (source, work) => withStore(optionsOf(source), context, work),
     }),
   ]);
+
   const known = attentionBySource(status);
   const verdicts = sources.map(
     ({ name }) => [name, known.get(name) ?? status.common.some(needsAttention)] as const,

@@ -21,7 +21,7 @@ export interface ShownCircuit extends Omit<Circuit, "kind"> {
   readonly destinations: number;
 }
 
-/** Metrics are more public than messages. So they show only the scheme and host of an address. */
+/** Merges circuits by the scheme and host of a URL: metrics are more public than messages. */
 export function byShownName(circuits: readonly Circuit[]): readonly ShownCircuit[] {
   const byName = Map.groupBy(circuits, ({ deliver_to }) => shownDestination(deliver_to));
   return [...byName].map(([deliver_to, alike]) => ({

@@ -98,7 +98,7 @@ export interface DatabaseState {
   readonly deliverer: Deliverer;
   /** The time of the database, epoch seconds. */
   readonly now: number;
-  /** They are added up over all sources, so their time is by the clock of this machine. */
+  /** Totals are added up over all sources, so `nextDueAt` is by the clock of this machine. */
   readonly totals: Totals;
 }
 
@@ -111,7 +111,7 @@ export interface StatusOptions {
   readonly read?: (source: Source, work: (store: Store) => Promise<Read>) => Promise<Read>;
 }
 
-/** The status of a database that answers. */
+/** The status of a database that could be read. */
 interface Read {
   readonly content: DatabaseState;
   readonly problems: readonly Problem[];
@@ -124,6 +124,7 @@ export async function getStatus(context: Context, options: StatusOptions): Promi
   const inspector =
     shown === undefined ? everybody : { ...everybody, view: { ...everybody.view, shown } };
   const reading = await inspector.reading();
+
   const all = await knownSources(inspector);
   const isKnown = all.length > 0;
   const looked = await Promise.all(
@@ -197,9 +198,10 @@ export function wrongSettings(
 ): Problem {
   if (wrong instanceof SettingsError) return settingsProblem(wrong.first, runner, view);
   const { mistake } = wrong instanceof SettingsFileError ? wrong : {};
-  // `config edit` opens a file that is no valid text too.
+  // Suggest `config edit` even if the file is not valid text, because it can open such a file.
   if (mistake !== undefined)
     return settingsProblem(`${mistake.message} (line ${mistake.line})`, runner, view);
+
   const { then = "", fixes = [] } = hintOf(wrong);
   return problem({
     weight: runner === "none" ? "stops" : "all",
@@ -225,6 +227,7 @@ async function statusOf(
     disk: diskProblemAt(path, context.allowNetworkFs),
     hasWrongSettings: wrong !== null,
   };
+
   // The database is opened read-only, so that a full or read-only disk does not prevent it.
   const usual = openOptions(source, context);
   const options = {
@@ -232,6 +235,7 @@ async function statusOf(
     readOnly: true,
     lockTimeoutMs: lockTimeoutMs ?? usual.lockTimeoutMs,
   } as const;
+
   const work = async (store: Store): Promise<Read> => {
     const { content, facts } = await readDatabase(store, source, inspector);
     const problems = sourceProblems({ ...outside, found: facts, denied: companionError(path) });
@@ -239,6 +243,7 @@ async function statusOf(
     const totals = isLater ? content.totals : { ...content.totals, nextDueAt: null };
     return { content: { ...content, totals }, problems, schedules: facts.schedules };
   };
+
   try {
     return {
       ...(await (read?.(source, work) ?? withStore(options, context, work))),
@@ -278,6 +283,7 @@ export async function readDatabase(
   const { runners, active, deliverer, faults } = surroundings;
   const groups = await store.waitingGroups(faults.groups);
   const metrics = await store.metrics();
+
   const newDeadLetters = await store.newDeadLetters(NEW_DEAD_LETTER_S);
   const [seen, recent] = await unseenTimes(store);
   const searcher = await store.searcher();
@@ -300,19 +306,23 @@ export async function readDatabase(
   const firsts = groups.map(({ first }) => first);
   const here = await surroundings.around([...firsts, ...lost, ...late], groups);
   const { now } = here;
+
   const mayLackSlots = runner.is !== "none" && firsts.some((row) => isOverdue(row, now));
   const elsewhere = mayLackSlots ? await claimsElsewhere(source, runner, inspector) : [];
   const around = { ...here, isBusy: here.isBusy || elsewhere.length > 0 };
+
   const reading = await inspector.reading();
   const { settings, file } = reading;
   const { to } = settings.alerts;
   const sinceReadS = isCron ? now - runner.since : CRON_TICK_S;
   const isChanged = hasChanged(file, sinceReadS, localNow);
+
   const limitedPings = [];
   for (const id of (await store.notices(LIMIT_TOPIC)).values())
     limitedPings.push(await store.find({ id }));
   const isWatching =
     watchesAgents(settings, context.source) && source.path === databaseOf(context, settings).path;
+
   const facts = {
     around,
     groups,
@@ -343,6 +353,7 @@ export async function readDatabase(
     foreign: await foreignSchedules(context, store),
     health: await store.health(),
   };
+
   const { series, ...happened } = await store.samples();
   const coming = withClaimed(await store.waiting(), around);
   const held = groups.filter(({ first }) => around.holds.has(first.held_by ?? 0));
@@ -353,6 +364,7 @@ export async function readDatabase(
     dead: metrics.status.dead_letter,
     nextDueAt: coming.due === 0 ? await byOwnClock(coming.nextDueAt, store, context) : null,
   };
+
   const deadLetters = await store.deadLetters();
   return {
     content: { metrics, happened, series, groups, deadLetters, runners, deliverer, now, totals },
@@ -376,7 +388,7 @@ function sums<K extends string>(all: readonly Record<K, number>[], keys: K[]): R
   return Object.fromEntries(entries) as Record<K, number>;
 }
 
-// Sums up the facts of all sources, in the words that `status` and the page share.
+// The rest sums up all sources, in the words that `status` and the dashboard share.
 
 const AWAITS_CRON =
   "The cron job is installed, but has not run yet. If it does not run within a minute, check that the cron daemon is running.";

@@ -27,7 +27,7 @@ import type { Store } from "../../store/store.ts";
 import type { CommandFaults } from "./command_faults.ts";
 import { type Context, pathFrom } from "../context.ts";
 
-/** What is the same for all databases. */
+/** What a command needs to inspect any of its databases, such as the settings. */
 export interface Inspector {
   readonly context: Context;
   /** Reads the settings at the first call, and keeps them. */
@@ -91,6 +91,7 @@ export async function inspectSource(
   const { context } = inspector;
   const view = { ...inspector.view, naming, now: await store.now() };
   const runners = await store.runners();
+
   const uptime = uptimeOf(context.clock);
   const processes = { standingOf: inspector.standingOf, parseHolder, uptime };
   const among = (some: Runners): Deliverer => delivererOf(some, view.now, processes);
@@ -98,6 +99,7 @@ export async function inspectSource(
   const deliverer = known ?? among(configured);
   const reserved = await store.handlerKinds();
   const workers = new Map(reserved.map((kind) => [kind, among(runnersFor(kind, runners))]));
+
   // Loaded only here, because a list of ended messages does not need it.
   const { commandFaults, NO_FAULTS, reportedFaults } = await import("./command_faults.ts");
   // Other hosts have settings and commands of their own, which cannot be checked from here.
@@ -111,6 +113,7 @@ export async function inspectSource(
     const reported = await reportedFaults(store, reading, deliverer, context);
     found = commandFaults(reading, deliverer, context, view, reported);
   }
+
   const { faultOf, groups: grouping } = exceptKinds(reserved, found);
   const faults: CommandFaults = { faultOf, groups: { ...grouping, isRanked } };
   const { isDefaultRouteFaulty, soundKinds, delegatedKinds = [] } = faults.groups;
@@ -124,11 +127,13 @@ export async function inspectSource(
     timeoutSettingOf: (kind: string) => settingFor(settings, kind, "timeout"),
     hasOwnCircuit: (kind: string) => hasOwnTransport(settings.dispatch.routes.get(kind)),
   };
+
   const around: Surroundings["around"] = async (rows, groups = []) => {
     const { holds, firsts, destinations, apart, isBusy } = await store.blockers(rows);
     const overdue = [...rows, ...firsts].filter((row) => isOverdue(row, view.now));
     const isAsked =
       delegatedKinds.length > 0 || (groups.length > 0 && (isRanked || overdue.length > 0));
+
     return {
       ...common,
       isBusy,
@@ -145,6 +150,7 @@ export async function inspectSource(
       ),
     };
   };
+
   const who = { deliverer: known ?? among(runners), configured: deliverer, handled: reserved };
   const active = activeRunners(runners, view.now, processes);
   return { view, runners, active, ...who, faults, around };
@@ -187,10 +193,12 @@ export async function surroundingsOf(
   const isOpen = ({ status }: Explainable): boolean => ["pending", "delivering"].includes(status);
   if (rows.some((row) => isOpen(row) || row.open_until !== null)) {
     const { around, faults } = await inspectSource(store, naming, inspector);
-    // A list is read in many parts, so only a single message is compared with all others.
+    // Priorities are compared only for a single message. A list is read in many parts, and each
+    // part would have to read all waiting groups again.
     const isCompared = faults.groups.isRanked === true && rows.length === 1;
     return around(rows, isCompared ? await store.waitingGroups(faults.groups) : []);
   }
+
   return {
     ...inspector.view,
     naming,

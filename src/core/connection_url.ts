@@ -44,31 +44,47 @@ export function parseConnectionUrl(text: string): ConnectionUrl {
   if (parts === null || /[\p{Cc}#]|%[01]/u.test(address)) throw invalidUrl("is malformed");
   const [, login = "", authority = "", path = "", query = ""] = parts;
   if (/[&; ]\w+=/.test(path)) throw invalidUrl("has a parameter without a ? before it");
+
   const afterPassword = /[?&]password=(.*)/is.exec(text)?.[1] ?? "";
   const parameters = parseParameters(query, (name) => afterPassword.includes(`&${name}=`));
-  // Logs and screens show a valid URL as it is.
+  // Logs and screens show a valid URL as it is, so no secret may be left in it.
   const decoded = percentDecoded(address);
   if (hideSecretParameters(decoded) !== decoded) throw invalidUrl("has a misplaced password");
+
   const user = parameters["user"] ?? (login === "" ? null : percentDecoded(login));
-  const named = parameters["dbname"] ?? (path === "" ? null : percentDecoded(path));
-  const database = named ?? user;
+  const namedDatabase = parameters["dbname"] ?? (path === "" ? null : percentDecoded(path));
+  const database = namedDatabase ?? user;
   if (database === null) throw invalidUrl("has no database name");
-  const [, names = "", port] = /^(.*?)(?::(\d{1,9}))?$/.exec(authority) ?? [];
-  const hosts =
-    parameters["host"] ?? (names === "" ? parameters["hostaddr"] : percentDecoded(authority));
-  const isReplaced = names === "" || parameters["host"] !== undefined;
-  const ports = parameters["port"] ?? (isReplaced ? port : undefined) ?? DEFAULT_PORT;
+
+  const { hosts, port } = hostListOf(authority, parameters);
+  const ports = parameters["port"] ?? port ?? DEFAULT_PORT;
+
+  const omitted: ("PGHOST" | "PGDATABASE")[] = [];
+  if (hosts === undefined) omitted.push("PGHOST");
+  if (namedDatabase === null) omitted.push("PGDATABASE");
+
   return {
     hosts: hostsOf(hosts ?? DEFAULT_SOCKET, ports.split(","), parameters["hostaddr"]?.split(",")),
     user,
     database,
     schema: schemaOf(parameters),
     parameters: checkFiles(parameters),
-    omitted: [
-      ...(hosts === undefined ? (["PGHOST"] as const) : []),
-      ...(named === null ? (["PGDATABASE"] as const) : []),
-    ],
+    omitted,
   };
+}
+
+/**
+ * Returns the comma-separated hosts of a URL. If they do not come from the authority, its port is
+ * returned too, because it still applies: `postgres://:6432/app?host=db` means `db:6432`.
+ */
+function hostListOf(
+  authority: string,
+  parameters: UrlParameters,
+): { readonly hosts: string | undefined; readonly port?: string | undefined } {
+  const [, names = "", port] = /^(.*?)(?::(\d{1,9}))?$/.exec(authority) ?? [];
+  if (parameters["host"] !== undefined) return { hosts: parameters["host"], port };
+  if (names === "") return { hosts: parameters["hostaddr"], port };
+  return { hosts: percentDecoded(authority) };
 }
 
 /** Returns the same text for URLs that differ only in spelling, user or encryption. */

@@ -100,7 +100,8 @@ export function fill(
     });
   let left = limit.size - sizeOf(MARK, unit);
   return parts.map((part, at) => {
-    const [text = "", available] = [texts[at], left];
+    const text = texts[at] ?? "";
+    const available = left;
     left -= sizes[at] ?? 0;
     if (left >= 0) return text;
     if (available < 0) return "";

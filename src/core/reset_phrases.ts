@@ -78,7 +78,8 @@ type Patterns = Readonly<Record<"duration" | "day" | "clock" | "laterDay", RegEx
 function timePatterns(): Patterns {
   const unit = "(?:(?:milli)?sec(?:ond)?s?|min(?:ute)?s?|h(?:ou)?rs?|days?|weeks?|ms|[smhdw])";
   const part = `\\d+(?:\\.\\d+)?\\s?${unit}(?![a-z])`;
-  const [month, ordinal] = [`(?:${MONTHS})\\b\\.?`, "\\d\\d?(?:st|nd|rd|th)?(?![\\w:])"];
+  const month = `(?:${MONTHS})\\b\\.?`;
+  const ordinal = "\\d\\d?(?:st|nd|rd|th)?(?![\\w:])";
   const named = `(?:${month}\\s${ordinal}|${ordinal}\\s${month})(?:,?\\s20\\d\\d(?![\\d/-]))?`;
   const date = `(?:\\d{4}[-/.]\\d\\d?[-/.]\\d\\d?|\\d\\d?[-/.]\\d\\d?[-/.]\\d{4}|${named})`;
   const weekday = `(?:${WEEKDAYS})\\b`;

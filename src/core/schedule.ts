@@ -178,29 +178,48 @@ export function advance(
   position: Position,
   viewer: Viewer,
 ): Position | null {
-  const { owner, now, zone, zoneName } = viewer;
-  const isEqual = (by: Served): boolean => schedule !== undefined && isSameTiming(by, schedule);
+  const { owner, now, zone } = viewer;
   const own = ownEntry(schedule, position, owner);
-  const others = position.served.filter(
-    (by) => by !== own && now - by.at < KEPT_S[isEqual(by) ? "equal" : "other"],
-  );
-  if (schedule === undefined)
-    return others.length < position.served.length ? { ...position, served: others } : null;
+  const others = position.served.filter((by) => by !== own && isWorthKeeping(by, schedule, now));
+  if (schedule === undefined) {
+    const hasRemovedEntries = others.length < position.served.length;
+    return hasRemovedEntries ? { ...position, served: others } : null;
+  }
+
+  // An entry that is accurate and recent is rewritten only when an occurrence is due.
   const { timing, request, paused = false } = schedule;
   const resumed_at = paused ? undefined : pausedUntil(schedule, position, viewer) || undefined;
-  // A paused runner stays the one that wrote last, for the sake of its successor.
-  const isKnown = paused
-    ? own?.paused && position.served[0]?.paused
+  const isPauseCurrent = paused
+    ? isRecordedAsPaused(own, position)
     : own?.resumed_at === resumed_at;
-  const isFresh = own !== undefined && isKnown && isEqual(own) && now - own.at < REFRESH_S;
+  const isAccurate = own !== undefined && isPauseCurrent && isSameTiming(own, schedule);
+  const isFresh = isAccurate && now - own.at < REFRESH_S;
   if (isFresh && now < own.next) return null;
+
   const due = dueOf(timing, pastPause(schedule, position, viewer), viewer);
   if (isFresh && due === null) return null;
+
+  // `at` never moves back, even if the clock does.
   const at = Math.max(now, own?.at ?? knownSince(position.served));
   const next = recurrenceOf(timing, zone).next(at);
-  const name = "cron" in timing && timing.timezone === null ? zoneName?.() : undefined;
-  const local = name === undefined ? undefined : { name, offset_s: zone.utcOffsetS(at) };
+  const local = zoneToRecord(timing, viewer, at);
   const { kind, deliver_to } = request;
-  const served = [{ owner, timing, kind, deliver_to, at, next, paused, resumed_at, zone: local }];
-  return { last_at: due ?? position.last_at, served: [...served, ...others].slice(0, MOST_OWNERS) };
+  const entry = { owner, timing, kind, deliver_to, at, next, paused, resumed_at, zone: local };
+  return { last_at: due ?? position.last_at, served: [entry, ...others].slice(0, MOST_OWNERS) };
+}
+
+function isWorthKeeping(entry: Served, schedule: Schedule | undefined, now: number): boolean {
+  const hasOurTiming = schedule !== undefined && isSameTiming(entry, schedule);
+  return now - entry.at < (hasOurTiming ? KEPT_S.equal : KEPT_S.other);
+}
+
+/** The latest entry must be paused too, because a new runner takes the pause from that entry. */
+function isRecordedAsPaused(own: Served | undefined, { served: [latest] }: Position): boolean {
+  return Boolean(own?.paused && latest?.paused);
+}
+
+function zoneToRecord(timing: Timing, { zone, zoneName }: Viewer, at: number): Served["zone"] {
+  const usesMachineZone = "cron" in timing && timing.timezone === null;
+  const name = usesMachineZone ? zoneName?.() : undefined;
+  return name === undefined ? undefined : { name, offset_s: zone.utcOffsetS(at) };
 }

@@ -294,7 +294,8 @@ export function firstInstantOf(shown: number, zone: Zone): number {
   if (offset !== undefined) return shown - offset;
   // The clock is put forward between these two instants. The loop finds the exact second.
   const [before, after] = offsetsAround(shown, zone);
-  let [low, high] = [shown - after, shown - before];
+  let low = shown - after;
+  let high = shown - before;
   while (high - low > 1) {
     const middle = Math.floor((low + high) / 2);
     if (zone.utcOffsetS(middle) === before) low = middle;

@@ -103,7 +103,8 @@ function takeNumericDate(take: Take, text: string): WrittenDate | undefined {
   if (month !== undefined && day !== undefined) return { year, month, day };
   const [first, separator, second, lastYear] = take(/\b(\d\d?)([-/.])(\d\d?)\2(\d{4})\b/);
   if (first === undefined) return undefined;
-  const [a, b] = [Number(first), Number(second)];
+  const a = Number(first);
+  const b = Number(second);
   if (separator === "." || a > 12 || a === b) return { year: Number(lastYear), month: b, day: a };
   if (b > 12) return { year: Number(lastYear), month: a, day: b };
   throw new OutboxError(
@@ -114,7 +115,8 @@ function takeNumericDate(take: Take, text: string): WrittenDate | undefined {
 }
 
 function takeNamedDate(take: Take): WrittenDate | undefined {
-  const [month, day] = [`\\b(${MONTHS})\\b\\.?`, "\\b(\\d\\d?)(?:st|nd|rd|th)?\\b\\.?"];
+  const month = `\\b(${MONTHS})\\b\\.?`;
+  const day = "\\b(\\d\\d?)(?:st|nd|rd|th)?\\b\\.?";
   const [name1, day1, day2, name2] = take(new RegExp(`${month} ${day}|${day} ${month}`, "i"));
   const name = name1 ?? name2;
   if (name === undefined) return undefined;
@@ -127,7 +129,9 @@ function takeClock(take: Take): WrittenClock | undefined {
     /\b(\d\d?)(?=:\d\d| ?[ap]\.?m\b)(?::(\d\d)(?::(\d\d)(?:[.,](\d+))?)?)?(?!\d)(?: ?([ap])\.?m\b\.?)?/i,
   );
   if (hours === undefined) return undefined;
-  const [hour, minute, second] = [Number(hours), Number(minutes), Number(seconds ?? 0)];
+  const hour = Number(hours);
+  const minute = Number(minutes);
+  const second = Number(seconds ?? 0);
   const isHour = half === undefined ? hour <= 23 : hour >= 1 && hour <= 12;
   const hour24 = half === undefined ? hour : (hour % 12) + (/p/i.test(half) ? 12 : 0);
   const isValid = isHour && minute <= 59 && second <= 59;

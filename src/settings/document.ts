@@ -271,8 +271,7 @@ function positionsIn(
   aliases: Aliases,
   at: (offset: number) => Position,
 ): Pick<ReadDocument, "positionOf" | "lineOf" | "sourceOf"> {
-  /** The pairs of each mapping that was searched, by name. */
-  const searched = new Map<unknown, ReadonlyMap<string, Pair>>();
+  const stepsTo = pathFinder(document, aliases);
   return {
     /**
      * Returns where to show a problem: at the name or the value that the path leads to. If only a
@@ -282,7 +281,8 @@ function positionsIn(
       const steps = stepsTo(path);
       const last = steps.at(-1);
       if (last === undefined) return START;
-      return at(offsetOf(last, steps.length === path.length ? of : "key") ?? 0);
+      const isWholePath = steps.length === path.length;
+      return at(offsetOf(last, isWholePath ? of : "key") ?? 0);
     },
 
     lineOf(path) {
@@ -297,8 +297,17 @@ function positionsIn(
       return isScalar(node) ? node.source : undefined;
     },
   };
+}
 
-  /** Returns the pairs and items along a path, as far as they exist. */
+/** Returns a function that lists the pairs and items along a path, as far as they exist. */
+function pathFinder(
+  document: Document.Parsed,
+  aliases: Aliases,
+): (path: readonly Key[]) => readonly Step[] {
+  /** The pairs of each mapping that was searched, by name. */
+  const searched = new Map<unknown, ReadonlyMap<string, Pair>>();
+  return stepsTo;
+
   function stepsTo(path: readonly Key[]): readonly Step[] {
     const steps: Step[] = [];
     let node = follow(document.contents, aliases);
@@ -312,16 +321,20 @@ function positionsIn(
   }
 
   function stepIn(node: unknown, key: Key): Step | null {
-    if (isSeq(node)) {
-      const item = typeof key === "number" ? node.items[key] : undefined;
-      return isNode(item) || isPair(item) ? item : null;
-    }
-    if (!isMap(node)) return null;
-    const pairs = searched.get(node) ?? new Map(node.items.map((pair) => [keyOf(pair), pair]));
-    searched.set(node, pairs);
-    const own = pairs.get(String(key));
-    if (own !== undefined) return own;
-    for (const pair of node.items.filter(isMerge)) {
+    if (isSeq(node)) return itemAt(node.items, key);
+    if (isMap(node)) return ownPair(node, key) ?? mergedStep(node, key);
+    return null;
+  }
+
+  function ownPair(map: YAMLMap, key: Key): Pair | undefined {
+    const pairs = searched.get(map) ?? new Map(map.items.map((pair) => [keyOf(pair), pair]));
+    searched.set(map, pairs);
+    return pairs.get(String(key));
+  }
+
+  /** Searches the mappings that `<<` merges into this one. The first that has the key wins. */
+  function mergedStep(map: YAMLMap, key: Key): Step | null {
+    for (const pair of map.items.filter(isMerge)) {
       const merged = follow(pair.value, aliases);
       for (const from of isSeq(merged) ? merged.items : [merged]) {
         const step = stepIn(follow(from, aliases), key);
@@ -330,6 +343,11 @@ function positionsIn(
     }
     return null;
   }
+}
+
+function itemAt(items: readonly unknown[], key: Key): Step | null {
+  const item = typeof key === "number" ? items[key] : undefined;
+  return isNode(item) || isPair(item) ? item : null;
 }
 
 /** A name with its value, or an item of a list. */

@@ -90,7 +90,8 @@ function settingsFor(word: string, section: Candidate, file: unknown): Candidate
       const parent = setting.pattern.slice(0, -1);
       const differs = parent.findIndex((name, at) => name !== section.pattern[at]);
       const shared = differs === -1 ? parent.length : differs;
-      const [up, down] = [section.pattern.length - shared, parent.length - shared];
+      const up = section.pattern.length - shared;
+      const down = parent.length - shared;
       const path = [...section.path.slice(0, shared), ...setting.pattern.slice(shared)];
       // Only these keys show that a schedule is meant.
       if (parent.includes("*", shared) && !["cron", "every", "timezone", "tz"].includes(word))
@@ -138,7 +139,8 @@ const DESTINATIONS = `destinations are not declared; dispatch.pace limits each o
 
 /** @param file the value of the whole file */
 export function guessKey(path: Path, file: unknown): Guess | null {
-  const [key, value] = [String(path.at(-1)), valueAt(file, path)];
+  const key = String(path.at(-1));
+  const value = valueAt(file, path);
   const section = settingAt(path.slice(0, -1));
   if (section === undefined) return null;
   if (plain(key) === "destinations" && !path.includes("http")) return { hint: DESTINATIONS };
@@ -188,25 +190,55 @@ function firstFit(
 /** Returns the hint for a known setting whose value has the wrong shape. */
 export function guessShape(path: Path, file: unknown): string | null {
   const setting = path.length === 0 ? undefined : settingAt(path);
-  const [key, value] = [String(path.at(-1)), valueAt(file, path)];
+  const key = String(path.at(-1));
+  const value = valueAt(file, path);
   if (setting === undefined || value === null) return null;
-  const children = childrenOf(setting.schema);
-  if (key === "database" && isMapping(value)) return "use database: PATH or database: URL";
-  if (key === "pace" && isMapping(value)) return `to limit only one destination, ${BY_KIND}`;
-  if (key === "every" && daysOf(value) !== undefined)
-    return `instead of every, use cron: "0 9 * * ${daysOf(value)}" (at 9:00)`;
-  if (isMapping(value) || (children.size === 0 && key !== "notify_template")) return null;
-  const first = typeof value === "string" ? /^(\w+)(?::\S| ?=)/.exec(value)?.[1] : undefined;
-  if (first !== undefined && children.has(first))
-    return `write ${first}: VALUE, with a colon and a space`;
-  const name = setting.pattern.at(-1) ?? "";
-  if (name === "*" && children.has(key)) {
-    const owner = String(path.at(-2));
+
+  if (isMapping(value)) {
+    if (key === "database") return "use database: PATH or database: URL";
+    if (key === "pace") return `to limit only one destination, ${BY_KIND}`;
+    return null;
+  }
+
+  const days = key === "every" ? daysOf(value) : undefined;
+  if (days !== undefined) return `instead of every, use cron: "0 9 * * ${days}" (at 9:00)`;
+
+  const isSection = childrenOf(setting.schema).size > 0;
+  if (isSection) return guessSection(setting, key, value);
+  if (key === "notify_template") return suggestValue(setting, key, value);
+  return null;
+}
+
+/** Returns the hint for a section that was written as a scalar or a list. */
+function guessSection(section: Candidate, key: string, value: unknown): string | null {
+  const children = childrenOf(section.schema);
+
+  // YAML reads `level:debug` and `level=debug` as strings.
+  const innerKey = typeof value === "string" ? /^(\w+)(?::\S| ?=)/.exec(value)?.[1] : undefined;
+  if (innerKey !== undefined && children.has(innerKey))
+    return `write ${innerKey}: VALUE, with a colon and a space`;
+
+  // For example, `schedules: { every: 1h }` has a setting where the schedule's name belongs.
+  const name = section.pattern.at(-1) ?? "";
+  const isNameMissing = name === "*" && children.has(key);
+  if (isNameMissing) {
+    const owner = String(section.path.at(-2));
     return `a name is missing above it; use ${nested([owner, "*", key], KEPT)}`;
   }
-  const text = rewritten(name, setting.schema, value, {});
-  const example = children.size > 0 ? exampleOf(name, setting.schema) : undefined;
-  const shown = text === KEPT ? undefined : (text ?? example);
+
+  return suggestValue(section, key, value, exampleOf(name, section.schema));
+}
+
+/** Suggests the value in the setting's shape, or `example` if it cannot be converted. */
+function suggestValue(
+  { pattern, schema }: Setting,
+  key: string,
+  value: unknown,
+  example?: string,
+): string | null {
+  const text = rewritten(pattern.at(-1) ?? "", schema, value, {});
+  if (text === KEPT) return null;
+  const shown = text ?? example;
   return shown === undefined ? null : `use ${settingName([key])}: ${shown}`;
 }
 
@@ -238,7 +270,8 @@ function hintFor(
       (rival) => valueAt(file, [...path.slice(0, at), rival]) !== undefined,
     ),
   );
-  const [key, old] = [String(path.at(-1)), valueAt(file, path)];
+  const key = String(path.at(-1));
+  const old = valueAt(file, path);
   if (old !== undefined && old !== null && !isMapping(old)) removed.push(`the other ${key}`);
   const remove = removed.length === 0 ? "" : `remove ${removed.join(" and ")}`;
   const missing = path.findIndex((_, at) => valueAt(file, path.slice(0, at + 1)) === undefined);

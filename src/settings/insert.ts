@@ -67,8 +67,10 @@ export function withoutSetting(text: string, path: readonly string[]): string {
     );
   const pair = isMap(parent) ? pairOf(parent, path.at(-1)) : undefined;
   if (!isMap(parent) || pair === undefined) return text;
-  const [start, end] = [pair.key.range[0], endOf(pair.value ?? pair.key)];
-  const [before, after] = [text.slice(0, start), text.slice(end)];
+  const start = pair.key.range[0];
+  const end = endOf(pair.value ?? pair.key);
+  const before = text.slice(0, start);
+  const after = text.slice(end);
   if (parent.flow === true)
     return /^\s*,/.test(after)
       ? before + after.replace(/^\s*, */, "")

@@ -95,7 +95,8 @@ export function withRoute(original: Original, edit: RouteEdit): EditedRoute {
  * `pace` that stands beside another receiver, and so was meant for that one.
  */
 function changedLimits(settings: Settings, edit: RouteEdit): Limit[] {
-  const [{ kind, isSameService }, { limit }] = [edit, edit.recipe];
+  const { kind, isSameService } = edit;
+  const { limit } = edit.recipe;
   const { dispatch } = settings;
   const route = kind === null ? null : dispatch.routes.get(kind);
   const pace: Limit = limit?.name === "pace" ? limit : { name: "pace", value: 0 };

@@ -12,8 +12,9 @@ import { firstLine } from "./text.ts";
 export const ALERT_KIND = "dead_letter";
 
 /**
- * The correlation ID of an alert that has a tenant or user. Unlike the kind, it passes to a
- * fallback copy. A producer may use it too, so it does not identify an alert by itself.
+ * The correlation ID of an alert that has a tenant or user. A fallback copy of the alert gets
+ * another kind, but keeps this ID. A producer may use the same ID, so it does not identify an alert
+ * by itself.
  */
 export const ALERT_CORRELATION_ID = "outbox:alert";
 
@@ -57,7 +58,10 @@ export function needsAlert(ended: Dead, { on = ["dead_letter"] }: AlertOptions):
   return event === "dead_letter" || isMissed(ended);
 }
 
-/** Makes the alert for a limit that does not lift, with the fields of every other alert. */
+/**
+ * Makes the alert for an agent that is still at its limit after several pings. Its body has the
+ * same fields as that of every other alert.
+ */
 export function limitAlertOf(ping: Dead, limit: Limit, options: AlertOptions): CheckedRequest {
   const { seq, id, kind, deliver_to } = ping;
   const { to, maxAttempts, retryLimit, naming } = options;
@@ -81,7 +85,7 @@ export interface StrandedAgent {
   readonly pane: string;
   readonly agent: string;
   readonly reason: string;
-  /** The ping that does not get through, if it has one. */
+  /** The ping that cannot be delivered to the agent, if there is one. */
   readonly ping?: Dead | undefined;
   /** How to name that ping, which may be in another database than the alert. */
   readonly naming?: Naming | undefined;
@@ -91,7 +95,10 @@ export function strandedText({ agent, pane, reason }: StrandedAgent): string {
   return `${agent} in ${pane} is stranded: ${reason}`;
 }
 
-/** Makes one alert for these agents. Its owner and the usual fields are those of the first. */
+/**
+ * Makes one alert for all these agents. The tenant, the user and body fields such as `ref` come
+ * from the first agent.
+ */
 export function strandedAlertOf(
   all: readonly [StrandedAgent, ...StrandedAgent[]],
   key: string,
@@ -104,7 +111,7 @@ export function strandedAlertOf(
   return watcherAlertOf("stranded", about, key, options);
 }
 
-/** Makes the alert for a watcher whose looks have failed for `forS` seconds. */
+/** Makes the alert for a watcher that has been unable to check the agents for `forS` seconds. */
 export function unwatchedAlertOf(
   { host, forS, error }: { readonly host: string; readonly forS: number; readonly error: string },
   key: string,
@@ -142,6 +149,7 @@ function watcherAlertOf(
     error,
     attempts: ping?.attempt ?? 0,
   };
+
   const dedup_key = `${ALERT_KIND}:${reason}:${key}`;
   return checkRequest(
     { kind: ALERT_KIND, deliver_to: to, body, dedup_key, ...(ping && ownerOf(ping)) },
@@ -149,7 +157,7 @@ function watcherAlertOf(
   );
 }
 
-/** Returns the origin of an alert that quotes this message; null if that has no tenant or user. */
+/** Returns the origin for an alert about this message; null if it has no tenant or user. */
 function ownerOf({ tenant_id = null, user_id = null }: Dead): Partial<Origin> | null {
   return (tenant_id ?? user_id) === null
     ? null
@@ -179,6 +187,7 @@ export function alertsOf(
     deliver_to: dead.deliver_to.toWellFormed(),
     error: dead.last_error?.toWellFormed() ?? null,
   };
+
   const request = (
     text: string,
     key: string,
@@ -202,6 +211,7 @@ export function alertsOf(
       },
       { ...DEFAULT_LIMITS, maxAttempts, retryLimit },
     );
+
   const both = (key: string, first: string, more: string): ReturnType<typeof alertsOf> => ({
     first: {
       ...request(first, key, quoted),
@@ -212,6 +222,7 @@ export function alertsOf(
       not_before: hour + HOUR_S,
     },
   });
+
   const who = `Message ${ref} to ${firstLine(shownDestination(dead.deliver_to))}`;
   if (alertEventOf(dead) === "expired") {
     const retry = `${commandFor("retry", dead.seq, naming)} --expires-in 1h`;
@@ -222,6 +233,7 @@ export function alertsOf(
       `More messages expired in the last hour. List them: ${list}`,
     );
   }
+
   const all = commandIn("ls --status dead_letter --since 1d", naming);
   return both(
     `${ALERT_KIND}:${hour}`,

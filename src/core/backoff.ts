@@ -12,8 +12,8 @@ export interface Backoff {
 export const DEFAULT_BACKOFF: Backoff = { baseMs: 30_000, maxMs: 1_800_000, jitter: 0.2 };
 
 /**
- * The attempts of a message for which neither the caller nor the settings name a number. The
- * library and the SQL view read no settings.
+ * The attempt limit of a message if neither the caller nor the settings choose one. The library and
+ * the SQL view read no settings.
  */
 export const DEFAULT_MAX_ATTEMPTS = 8;
 
@@ -59,6 +59,7 @@ export function attemptsFor(retryForMs: number, backoff: Backoff, subject = "ret
     waited += wait;
     waits += 1;
   }
+
   if (waits >= MAX_ATTEMPTS_LIMIT)
     throw new OutboxError(
       "settings",

@@ -1,9 +1,10 @@
 /**
- * Names circuits. The kinds of a destination share one, except those whose route has a receiver of
- * its own. All are rows of `dispatch_destinations`, so earlier releases count them too.
+ * Names circuit breakers. All kinds of a destination share one circuit, except that a route with
+ * its own command or URL gets a separate one. Every circuit is a row of `dispatch_destinations`, so
+ * earlier releases count those of routes too.
  */
 
-/** Stands between the destination and the kind in the key of a route's circuit. It is stored. */
+/** Separates the destination from the kind in the stored key of a route's circuit. */
 export const ROUTE_MARK = "\u001Froute=";
 
 /** @param route the kind; null for the circuit that the other kinds share */

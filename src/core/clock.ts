@@ -1,6 +1,6 @@
 /**
- * Interfaces to the clock, the time zone and randomness. `host.ts` implements them, and tests pass
- * their own.
+ * Interfaces to the clock, the time zone and randomness. `platform/host.ts` implements them, and
+ * tests pass their own.
  */
 
 /**
@@ -84,7 +84,7 @@ export function hasClockJumped(before: Moment, after: Moment): boolean {
   return Math.abs(wallMs - (after.monotonicMs - before.monotonicMs)) > JUMP_MS;
 }
 
-/** Unlike `instanceof`, this also holds while fake timers have replaced the class. */
+/** Unlike `instanceof Date`, this also works while fake timers have replaced the `Date` class. */
 export function isDate(value: unknown): value is Date {
   return Object.prototype.toString.call(value) === "[object Date]";
 }

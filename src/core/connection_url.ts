@@ -127,7 +127,7 @@ export function isSocket({ name }: Pick<Host, "name">): boolean {
   return name.startsWith("/");
 }
 
-/** Whether the name means another server on each machine. */
+/** Whether the host is a socket or a loopback address, and so differs on each machine. */
 export function isLocal({ name, ip = name }: Pick<Host, "name" | "ip">): boolean {
   return isSocket({ name: ip }) || /^(?:localhost|::1|127(?:\.\d+){3})$/.test(ip);
 }
@@ -138,6 +138,7 @@ function hostsOf(list: string, ports: readonly string[], ips?: readonly string[]
     throw invalidUrl("has different numbers of hosts and ports");
   if (ips !== undefined && ips.length !== names.length)
     throw invalidUrl("requires one hostaddr for each host");
+
   return names.map((name, at) => {
     const port = (ports[at] ?? ports[0]) || DEFAULT_PORT;
     const host = hostOf(name, port);
@@ -148,7 +149,8 @@ function hostsOf(list: string, ports: readonly string[], ips?: readonly string[]
 }
 
 function hostOf(text: string, defaultPort: string): Host {
-  // A socket directory may contain colons, as those of Cloud SQL do.
+  // The forms are a socket directory, IPv6 with and without brackets, and a name or IPv4 address. A
+  // socket directory may contain colons, as those of Cloud SQL do.
   const [, name, written = ""] =
     /^(\/.*?)(?::(\d{1,9}))?$/.exec(text) ??
     /^\[([\da-f:.]+)\](?::(.*))?$/i.exec(text) ??
@@ -156,13 +158,14 @@ function hostOf(text: string, defaultPort: string): Host {
     /^([\w.-]+)(?::(.*))?$/.exec(text) ??
     [];
   if (name === undefined) throw invalidUrl("has no valid host");
+
   const port = written === "" ? defaultPort : written;
   if (!/^[1-9]\d*$/.test(port) || Number(port) > 65_535)
     throw invalidUrl("has an invalid port (must be 1 to 65535)");
   return { name: isSocket({ name }) ? name : name.toLowerCase(), port: Number(port) };
 }
 
-/** The name becomes a part of statements, so it may hold nothing that needs escaping. */
+/** The schema name is inserted into SQL text, so it must contain nothing that needs escaping. */
 function schemaOf({ schema = "public" }: UrlParameters): string {
   if (schema === "public") return "outbox"; // Prisma writes this into every URL
   if (/^(?!pg_)[a-z_][a-z\d_]{0,62}$/.test(schema)) return schema;

@@ -3,12 +3,12 @@ import { type Backoff, backoffMs, DEFAULT_MAX_ATTEMPTS } from "./backoff.ts";
 import { parseOrText } from "./json.ts";
 import type { Claim, TransitionOptions } from "./transition.ts";
 
-/** Whether the `max_attempts` of a message stands for a time. */
+/** Whether the `max_attempts` of a message stands for a `retry_for` duration, not for a count. */
 export function retriesForTime({ claim, policy }: TransitionOptions): boolean {
   if (claim.retry_limit != null && claim.limit_is_default !== 1)
     return claim.retry_limit === "time";
-  // SQL and earlier releases store only the number. One that is below both the kind's and the
-  // default is taken for a count.
+  // Messages from SQL and from earlier releases store only the number. If the kind has `retry_for`,
+  // they follow it, unless their number is below both the kind's limit and the default limit.
   const { retryForAttempts: ofKind } = policy;
   return ofKind !== undefined && claim.max_attempts >= Math.min(ofKind, DEFAULT_MAX_ATTEMPTS);
 }
@@ -16,13 +16,17 @@ export function retriesForTime({ claim, policy }: TransitionOptions): boolean {
 /** A wait that a receiver has set in place of the backoff. */
 interface Wait {
   readonly ms: number;
-  /** Set for a rate limit pause: the time since the previous one, in which a backoff may have ended. */
+  /**
+   * Set for a rate limit pause: the time since the previous pause ended. A backoff may have ended
+   * during that time.
+   */
   readonly sincePauseMs?: number;
 }
 
 /**
- * Each backoff uses one attempt: the one whose wait reaches its end. So short waits do not
- * shorten `retry_for`, yet a receiver that never relents still ends the message.
+ * Whether an attempt that is followed by this wait counts towards the limit. Only one attempt
+ * counts per backoff: the one whose wait reaches the end of that backoff. So short waits do not
+ * shorten `retry_for`, yet the message is still dead-lettered if the receiver never accepts it.
  */
 export function usesAttempt(options: TransitionOptions, { ms, sincePauseMs }: Wait): boolean {
   const restMs =
@@ -42,8 +46,9 @@ export function periodMsOf(attempt: number, backoff: Backoff): number {
 }
 
 /**
- * A pause belongs to the destination, and starts no backoff for the message. So its backoffs are
- * those that ordinary failures since the enqueue would have had.
+ * Estimates the rest of the current backoff from the message's age. A rate limit pause belongs to
+ * the destination, and stores no backoff for the message. So this assumes the backoffs that
+ * ordinary failures since the enqueue would have caused.
  */
 function restByAgeMs({ claim, policy, now }: TransitionOptions, sincePauseMs: number): number {
   const periodMs = periodMsOf(claim.attempt, policy.backoff);

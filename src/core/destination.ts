@@ -1,10 +1,10 @@
 /**
- * Shortens destinations for statistics and audit rows. An address keeps scheme and host only,
+ * Shortens destinations for statistics and audit rows. A URL keeps only its scheme and host,
  * because the rest is often a secret.
  */
 
 const ADDRESS = /^([a-z][a-z0-9+.-]*):\/+(?:[^/\\?#]*@)?([^/\\?#]*)/i;
-/** An address without a scheme, which `curl` also accepts. */
+/** A URL without a scheme, such as `example.com/hook`, which `curl` also accepts. */
 const BARE = /^(?:[\w-]+\.)+[a-z]{2,}(?::\d+)?(?=[/?#])/i;
 
 /**

@@ -42,9 +42,11 @@ export const MAX_DURATION_MS = 36_500 * UNIT_MS.d;
 export function parseDuration(text: string): number {
   const trimmed = text.trim();
   if (trimmed === "0") return 0;
+
   // Every start parses the default settings, and compiling the patterns below would slow it.
   const simple = /^(\d{1,4})(ms|[smhd])$/.exec(trimmed);
   if (simple !== null) return Number(simple[1]) * UNIT_MS[simple[2] as Unit];
+
   if (/^[0-9]+(\.[0-9]+)?$/.test(trimmed))
     throw new OutboxError(
       "usage",
@@ -52,9 +54,11 @@ export function parseDuration(text: string): number {
       `use ${trimmed}s, ${trimmed}m, ${trimmed}h or ${trimmed}d`,
     );
   if (!isDuration(trimmed)) throw notADuration(text);
+
   let ms = 0;
   for (const [, count, unit = ""] of trimmed.matchAll(/(?<![\d.])([\d.]+)\s*(ms|mil|[a-z])/gi))
     ms += Number(count) * UNIT_MS[unit.length > 1 ? "ms" : (unit.toLowerCase() as Unit)];
+
   if (trimmed.includes("M") && /^[^HT]*\d\s*M(?![a-zA-Z])/.test(trimmed))
     throw new OutboxError(
       "usage",
@@ -70,8 +74,8 @@ export function parseDuration(text: string): number {
 export const RATE_PATTERN = `^[1-9][0-9]{0,5} ?/ ?(${UNIT})$`;
 
 /**
- * Returns the milliseconds between two events at a rate, or null if the text is no rate. It also
- * reads forms that are only good for a hint, such as `5 per second` and `100/10s`.
+ * Returns the milliseconds between two events at a rate, or null if the text is not a rate. Forms
+ * such as `5 per second` and `100/10s` are read only for hints, and their `isAccepted` is false.
  */
 export function gapOfRate(
   text: string,
@@ -133,6 +137,7 @@ export function shortDuration(ms: number): string {
   if (abs < UNIT_MS.s) return `${Math.round(abs)}ms`;
   if (abs < 10 * UNIT_MS.s) return `${Math.floor(abs / 100) / 10}s`;
   const seconds = Math.floor(abs / UNIT_MS.s);
+
   if (seconds < 60) return `${seconds}s`;
   const pairs = [
     [86_400, "d", 3_600, "h"],

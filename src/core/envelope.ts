@@ -6,7 +6,7 @@ import { parseOrText, stringEnd } from "./json.ts";
 import type { CheckedRequest } from "./request.ts";
 import { bytesOf } from "./text.ts";
 
-/** Existing receivers choose their class by this name. */
+/** Existing receivers use this name to choose the class that they parse the envelope into. */
 const LION_CLASS = "lionagi.session.signal.DispatchSignal";
 
 export interface EnvelopeParts {
@@ -83,6 +83,7 @@ export function rawBody(payload: string): string | null {
   let key = "";
   let string = "";
   let valueAt = 0;
+
   for (let at = 0; at < payload.length; at += 1) {
     switch (payload.charAt(at)) {
       case '"': {
@@ -113,6 +114,7 @@ export function rawBody(payload: string): string | null {
       default:
     }
   }
+
   return body;
 }
 
@@ -129,8 +131,8 @@ export function withBody<Row extends { readonly payload: string }>(
  * body.
  */
 export function textOf(body: string): string {
-  // The body of a row that did not come through `enqueue` may be no JSON. The command gets it
-  // unchanged.
+  // A row that did not come through `enqueue` may have a body that is not JSON. The command gets
+  // such a body unchanged.
   const { text } = Object(parseOrText(body)) as { text?: unknown };
   return typeof text === "string" ? text : body;
 }

@@ -14,7 +14,7 @@ export type ErrorKind =
   | "permission" // owner, mode, access
   | "settings"; // the settings file, or a schema newer than this binary
 
-/** Why a database cannot be opened, in parts from which `status` makes its own words. */
+/** Why a database cannot be opened, as data from which `status` builds its own message. */
 export type About =
   /**
    * `sudo`: the user, as `sudo -u` needs it. `takeBack`: the command by which the caller becomes
@@ -26,7 +26,7 @@ export type About =
       readonly sudo: string;
       readonly takeBack: string | null;
     }
-  /** `remedy`: the command that keeps others out. Null if there is none without side effects. */
+  /** `remedy` is the command that keeps other users out; null if it would have side effects. */
   | { readonly is: "open to others"; readonly path: string; readonly remedy: string | null }
   /** A database on a server has no outbox. */
   | { readonly is: "not installed" }
@@ -93,14 +93,14 @@ export function isRefusal({ kind, limitedTo }: OutboxError): boolean {
 }
 
 /**
- * Codes of errors that can pass by themselves: the machine lacks room, or a disk fails for a
- * moment.
+ * Codes of system errors that may be transient: the machine is out of space, memory or file
+ * descriptors, or a disk fails for a moment.
  */
 const PASSING = ["EDQUOT", "EIO", "EMFILE", "ENFILE", "ENOMEM", "ENOSPC"];
 
 /**
- * Whether a database stays closed until a person does something. Trying again would give the same
- * error.
+ * Whether the error keeps a database unusable until somebody fixes its cause. A retry would give
+ * the same error.
  */
 export function isLasting({ kind, limitedTo, cause }: OutboxError): boolean {
   if (kind === "permission" || kind === "settings") return true;
@@ -113,8 +113,8 @@ export function invariant(condition: unknown, what: string): asserts condition {
 }
 
 /**
- * The reasons why a system call fails, in words. Most people do not know codes such as ENOTDIR, and
- * the text of the system quotes the call.
+ * Descriptions of system error codes. Most people do not know codes such as ENOTDIR, and the
+ * runtime's own message quotes the system call.
  */
 const WORDS: Readonly<Record<string, string>> = {
   EACCES: "permission denied",
@@ -150,7 +150,7 @@ export function refusedCode(error: unknown): string {
 
 /**
  * Returns the reason of a system error as a part of a sentence.
- * @example refusedWords(error) === "a part of its path is not a directory"
+ * @example refusedWords(error) === "not a directory"
  */
 export function refusedWords(error: unknown): string {
   const code = refusedCode(error);

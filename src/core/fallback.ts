@@ -26,6 +26,7 @@ export interface Fallback extends AttemptLimit {
 export function copyOf(original: Dispatch, fallback: Fallback): CheckedRequest | null {
   const to = fallback.to ?? original.deliver_to;
   if (fallback.sharesTransport && to === original.deliver_to) return null;
+
   const { expires_at, correlation_id, tenant_id, user_id, user_roles, traceparent } = original;
   const body = bodyFor(to, original);
   return {
@@ -50,7 +51,10 @@ export function copyOf(original: Dispatch, fallback: Fallback): CheckedRequest |
   };
 }
 
-/** The limit of a ping is that of its own seat, so a copy for another destination has none. */
+/**
+ * Returns the body of the copy. The `limit` field of a revival ping describes the ping's own seat,
+ * so it is removed from a copy for another destination.
+ */
 function bodyFor(to: string, original: Dispatch): string {
   const body = rawBody(original.payload);
   if (body?.startsWith("{") !== true) return "{}";
@@ -59,7 +63,10 @@ function bodyFor(to: string, original: Dispatch): string {
   return isLimit(limit) ? JSON.stringify(rest) : body;
 }
 
-/** Without a title, `{title}` would be the kind of the copy, which says only how it is sent. */
+/**
+ * Adds the title to a body that has none. Otherwise `{title}` would be the kind of the copy, such
+ * as `sms`, which says only how it is sent.
+ */
 function titled(body: string, title: string): string {
   const fields = members(body);
   const own = fields.findLast(({ name }) => name === "title")?.value ?? "null";

@@ -128,8 +128,8 @@ export function withoutTextFilters<Fields extends FilterFields>(fields: Fields):
 }
 
 /**
- * The filters that select some of the pending messages, with the reasons that those can have. No
- * message matches both.
+ * The filters that select a part of the pending messages, each with the reason codes that its
+ * messages can have. No message matches both filters.
  */
 export const PENDING_FILTERS = {
   failing: ["retry_backoff", "released", "config_fault", "enqueued", "operator_retry"],
@@ -167,7 +167,10 @@ function contradicts(filter: PendingFlag, [name, value]: Parameter): boolean {
   return name !== filter && isPendingFilter(name);
 }
 
-/** Returns a flag for pending messages, and a filter with which it can match none; or null. */
+/**
+ * Finds two filters that no message can match together, such as `--failing` and
+ * `--status delivered`. The first selects only pending messages. Returns null if there are none.
+ */
 export function contradictionIn(fields: FilterFields): readonly [PendingFlag, Parameter] | null {
   const filter = pendingFlagIn(fields);
   if (filter === null) return null;
@@ -188,7 +191,10 @@ export function narrowedTo(filter: PendingFilter, parameters: readonly Parameter
   return [[filter, ""], ...kept];
 }
 
-/** Returns parameters that look for the search text in the last errors; null if there are none. */
+/**
+ * Turns the `search` parameter into `error`, to look for the same text in the last errors. Returns
+ * null if there is no `search`, or if `error` is already set.
+ */
 export function searchInErrors(parameters: readonly Parameter[]): Parameter[] | null {
   const names = parameters.map(([name]) => name);
   if (!names.includes("search") || names.includes("error")) return null;

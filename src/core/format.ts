@@ -19,7 +19,7 @@ export function jsonLine(value: unknown): string {
   return `${jsonText(JSON.stringify(value))}\n`;
 }
 
-/** Does the same with a text that is JSON already. */
+/** Escapes the characters that a terminal does not show, in a text that is already JSON. */
 export function jsonText(json: string): string {
   return replaceControls(json, (character) =>
     character.replace(/[^]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`),

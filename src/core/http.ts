@@ -12,7 +12,7 @@ import {
 export type Secret = {
   readonly path: readonly (string | number)[];
   readonly name: string;
-  /** If the text has placeholders: these and the literals around them, in turn. */
+  /** Set if the text has placeholders: its literals and placeholders, in order. */
   readonly parts?: readonly Part[];
   readonly pieces?: readonly Piece[];
 } & (
@@ -21,7 +21,7 @@ export type Secret = {
       /** The value after variable expansion. */
       readonly text: string;
       readonly variables: readonly SecretVariable[];
-      /** Why `text` is unusable in this process, or null. Continues `name`. */
+      /** Why `text` is unusable in this process, or null. Printed after `name`, as one sentence. */
       readonly problem: string | null;
     }
 );
@@ -54,13 +54,16 @@ export interface Endpoint {
   readonly url: Secret | null;
   readonly method: (typeof METHODS)[number];
   readonly headers: readonly (readonly [name: string, value: Value])[];
-  /** A list is a template: its strings are JSON or form source, and the rest are to be encoded. */
+  /**
+   * A list is a template. Its strings are JSON or form text that is already encoded, and its other
+   * values are encoded for each message.
+   */
   readonly body: BodyFormat | readonly (string | Value)[];
   readonly isForm: boolean;
   /** Set if `body` is one text with placeholders. Unless it is `plain`, values are escaped. */
   readonly textSyntax?: "plain" | "xml" | "html";
   readonly maxText: TextLimit | null;
-  /** Each `{title}` carries this limit too. */
+  /** The `max_title` setting. Each `{title}` field also has it as its own `limit`. */
   readonly maxTitle?: TextLimit;
   readonly sign: readonly Secret[];
   readonly tls: Readonly<Partial<Record<"ca" | "cert" | "key", Secret>>>;
@@ -69,7 +72,7 @@ export interface Endpoint {
   /** The values that the JSON of a successful response must contain. */
   readonly expect?: object;
   readonly allowPrivate: boolean;
-  /** Likely mistakes, for `config check`. Each message continues the name of its setting. */
+  /** Likely mistakes, for `config check`. Each message is printed after its setting's name. */
   readonly warnings: readonly { readonly path: Secret["path"]; readonly message: string }[];
 }
 

@@ -22,7 +22,7 @@ export interface Literal {
   readonly text: string;
   /** What to show instead, if the text contains a variable or comes from a file. */
   readonly shown?: string | undefined;
-  /** The same text, with each variable apart. */
+  /** The same text, split so that each variable is a piece of its own. */
   readonly pieces?: readonly Piece[] | undefined;
 }
 
@@ -35,7 +35,7 @@ export type Part = Literal | MessageField;
 
 export interface TextLimit {
   readonly size: number;
-  /** Characters are UTF-16 units, of which a text has at least as many as it has code points. */
+  /** Characters are counted in UTF-16 units, so a text that fits also fits in code points. */
   readonly unit: "characters" | "bytes";
 }
 
@@ -87,10 +87,12 @@ export function fill(
 ): string[] {
   const texts = parts.map((part) => partText(part, message));
   if (limit === null || !parts.some(isText)) return texts;
+
   const { unit } = limit;
   const sizes = texts.map((text) => sizeOf(text, unit));
   const excess = sizes.reduce((sum, size) => sum + size, 0) - limit.size;
   if (excess <= 0) return texts;
+
   const size = sizes[parts.findIndex(isText)] ?? 0;
   const room = size - Math.ceil(excess / parts.filter(isText).length) - sizeOf(MARK, unit);
   if (room >= 0)
@@ -98,6 +100,7 @@ export function fill(
       const text = texts[at] ?? "";
       return isText(part) ? startOf(text, room, unit) + MARK : text;
     });
+
   let left = limit.size - sizeOf(MARK, unit);
   return parts.map((part, at) => {
     const text = texts[at] ?? "";
@@ -105,7 +108,7 @@ export function fill(
     left -= sizes[at] ?? 0;
     if (left >= 0) return text;
     if (available < 0) return "";
-    // Half of a secret would not be recognized in a response.
+    // A secret is dropped whole: if a response echoed half of it, redaction would miss that half.
     return "text" in part && part.shown !== undefined
       ? MARK
       : startOf(text, available, unit) + MARK;
@@ -121,7 +124,7 @@ const LONGEST_CLUSTER = 64;
 
 let segmenter: Intl.Segmenter | undefined;
 
-/** Returns the longest start that fits in `size`, of a text that does not. */
+/** Cuts a text that exceeds `size` to the longest prefix that fits, between grapheme clusters. */
 function startOf(text: string, size: number, unit: TextLimit["unit"]): string {
   // Whether a cluster ends at a position depends only on the code points up to the next one.
   const head = text.slice(0, size + 2);

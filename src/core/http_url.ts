@@ -10,7 +10,10 @@ import {
 import type { CommandFields } from "./template.ts";
 import { percentDecoded } from "./text.ts";
 
-/** Returns why the placeholders cannot stand where they do, or null. Continues a setting's name. */
+/**
+ * Returns why the placeholders cannot stand where they do, or null. The result is printed after the
+ * setting's name.
+ */
 export function placementProblem(parts: readonly Part[]): string | null {
   const last = parts.findLastIndex((part) => "placeholder" in part);
   const before = parts.slice(0, last).map((part) => ("text" in part ? part.text : ""));
@@ -24,7 +27,10 @@ export function placementProblem(parts: readonly Part[]): string | null {
 /** A path segment, a name or value in the query, or a separator. */
 export interface Component {
   readonly isPath: boolean;
-  /** A literal's `text` is decoded, because that is what a receiver counts. */
+  /**
+   * A literal's `text` is percent-decoded, because a receiver's length limit applies to the decoded
+   * text. `source` is the literal as it was written.
+   */
   readonly parts: (MessageField | (Literal & { readonly source: string }))[];
 }
 
@@ -52,11 +58,11 @@ const DOTS = /(?:^|%2f|%5c)(?:\.|%2e){1,2}(?:$|%2f|%5c)/i;
 
 export interface FilledUrl {
   readonly href: string;
-  /** What the message put into it, before and after encoding. */
+  /** The values that the message put into the URL, each before and after encoding. */
   readonly inserted: readonly string[];
 }
 
-/** Returns the URL for a message, or why the message has none. */
+/** Returns the URL for a message, or a string that says why it cannot be built. */
 export function fillUrl(
   components: readonly Component[],
   message: CommandFields,
@@ -77,6 +83,7 @@ export function fillUrl(
         return `${fieldName(part)} is empty or missing, but the URL's path needs it`;
       inserted.push(text, source);
     }
+
     const field = parts.find((part) => "placeholder" in part);
     if (isPath && field !== undefined && DOTS.test(encoded))
       return `${fieldName(field)} would put "." or ".." into the URL's path`;

@@ -13,6 +13,6 @@ export function rankOf(priorities: Priorities | undefined, kind: string): number
   return PRIORITIES.indexOf(priorities?.get(kind) ?? "normal");
 }
 
-/** For those who try to set the priority of one message. */
+/** The hint for a user who tries to set the priority of a single message. */
 export const PRIORITY_HINT =
   "priority belongs to a kind: set dispatch.routes.KIND.priority to high, normal or low";

@@ -45,7 +45,10 @@ const SYNTAX = { mode: "5-or-6-parts", fixedTimeRule: "no-wildcard" } as const;
 const parser = (): typeof Croner => require("croner") as typeof Croner;
 const parsed = new Map<string, Recurrence>();
 
-/** The readings of a clock that match an expression. In UTC, these are its occurrences. */
+/**
+ * Returns the clock readings that match an expression. A reading is the time that a clock shows, in
+ * seconds, as if its zone were UTC. So in UTC, the readings are the occurrences.
+ */
 function onClock(cron: string): Recurrence {
   const found = parsed.get(cron);
   if (found !== undefined) return found;
@@ -60,24 +63,31 @@ function onClock(cron: string): Recurrence {
 }
 
 /**
- * The parser's own conversion knows only IANA names, and loses a skipped time before midnight.
- * A fixed time fires when the clock first reaches it, and others whenever the clock shows them.
+ * Converts the clock readings of an expression to instants in a zone. Croner's own conversion knows
+ * only IANA names, and loses a skipped time before midnight.
+ *
+ * When daylight saving time begins or ends, a fixed time such as `30 2 * * *` fires once, when the
+ * clock first reaches or passes it. Other expressions fire whenever the clock shows a match.
  */
 function inZone(cron: string, zone: Zone): Recurrence {
   const readings = onClock(cron);
   let isFixed: boolean | undefined;
+
   const instantsOf = (shown: number): number[] => {
     const instants = offsetsOf(shown, zone).map((offset) => shown - offset);
     if (instants.length === 1) return instants;
+
     isFixed ??= new (parser().CronPattern)(cron, undefined, SYNTAX).isFixedTime;
     const first = firstInstantOf(shown, zone);
     if (isFixed) return [first];
     if (instants.length > 0) return instants;
+
     // An expression that names only skipped times would never fire, and the search would not end.
     const afterGap = readings.next(first + zone.utcOffsetS(first) - 1);
     return offsetsOf(afterGap, zone).length === 0 ? [first] : [];
   };
-  /** Steps through the readings from `shown` until one has instants on the wanted side. */
+
+  /** Steps through the readings from `shown`, and returns the first wanted instants. */
   const search = (shown: number, step: Recurrence["next"], isWanted: (at: number) => boolean) => {
     for (let each = step(shown); Number.isFinite(each); each = step(each)) {
       const found = instantsOf(each).filter(isWanted);
@@ -85,10 +95,12 @@ function inZone(cron: string, zone: Zone): Recurrence {
     }
     return [];
   };
-  /** The clock's reading. Within a repeated hour, a search starts from both of its offsets. */
+
+  /** Returns the readings to search from: one, or one for each offset within a repeated hour. */
   const startsAt = (at: number): number[] =>
     offsetsOf(at + zone.utcOffsetS(at), zone).map((offset) => at + offset);
   const previous = (shown: number): number => readings.latest(shown - 1);
+
   return {
     next: remembering((after) => {
       const starts = startsAt(Math.floor(after));
@@ -101,7 +113,7 @@ function inZone(cron: string, zone: Zone): Recurrence {
   };
 }
 
-/** A runner asks for the same next occurrence until it has come. */
+/** Caches the latest result, because a runner asks for the same occurrence until it is due. */
 function remembering(next: Recurrence["next"]): Recurrence["next"] {
   let gap = { from: Infinity, next: 0 };
   return (after) => {
@@ -113,7 +125,10 @@ function remembering(next: Recurrence["next"]): Recurrence["next"] {
 const LONG_NAMES =
   /(?:sun|mon|tues|wednes|thurs|fri|satur)day|(?:jan|febr)uary|march|april|june|july|august|(?:septem|octo|novem|decem)ber/gi;
 
-/** The parser knows only short names, and runners of 0.3.0 parse the timings that others store. */
+/**
+ * Turns `monday` into `mon`, because Croner knows only short names. Timings are also stored in this
+ * form, because runners of 0.3.0 parse what other runners store.
+ */
 export function withShortNames(cron: string): string {
   return cron.replace(LONG_NAMES, (name) => name.slice(0, 3).toLowerCase());
 }
@@ -125,10 +140,12 @@ export function checkCron(cron: string): string {
   const bad = (why: string, hint = FIELDS): Error => new OutboxError("data", why, hint);
   if (cron.length > 255) throw bad("the expression has more than 255 characters");
   if (isPlain(withShortNames(cron))) return cron;
+
   if (/^\s*@every\b/i.test(cron)) throw bad("@every is not supported", "use every instead of cron");
   // The parser takes a text with a colon for a single date.
   if (!/^(?:@\w+|[^\s:]+(?:\s+[^\s:]+){4,5})$/.test(cron.trim()))
     throw bad(`"${cron}" is not a cron expression`);
+
   let first: number;
   try {
     first = onClock(withShortNames(cron)).next(0);
@@ -143,7 +160,7 @@ export function checkCron(cron: string): string {
 }
 
 const WEEKDAYS = ["sun", "mon", "tue", "wed", "thu", "fri", "sat"];
-/** The values of each field that every month has. */
+/** The range of each cron field, limited to values that always exist: days end at 28. */
 const PLAIN = [
   [0, 59],
   [0, 23],
@@ -152,13 +169,17 @@ const PLAIN = [
   [0, 6],
 ] as const;
 
-/** Whether the expression surely fires. Asking the parser costs every run 0.3 ms per schedule. */
+/**
+ * Whether the expression is so simple that it is certainly valid and fires. This avoids Croner,
+ * which would cost every run 0.3 ms per schedule.
+ */
 function isPlain(cron: string): boolean {
   const fields = cron.split(" ");
   fields[4] &&= fields[4].replace(
     /(?<!\/)\b[a-z]{3}\b/g,
     (day) => `${WEEKDAYS.includes(day) ? WEEKDAYS.indexOf(day) : day}`,
   );
+
   return (
     fields.length === 5 &&
     PLAIN.every(([min, max], at) =>
@@ -177,9 +198,11 @@ let zones: readonly string[] | undefined;
 /** @throws OutboxError `data` unless this names a time zone */
 export function checkZone(name: string): string {
   if (name === "UTC" || (zones ??= Intl.supportedValuesOf("timeZone")).includes(name)) return name;
+
   // The runtime accepts some abbreviations, and takes BST for Bangladesh.
   const isAmbiguous = /^(?!UTC|GMT|[CEMW]ET)[a-z]{3}$/i.test(name);
   if (!isAmbiguous && namedZone(name) !== null) return name;
+
   const city = `/${name.toLowerCase().replaceAll(" ", "_")}`;
   const meant =
     colloquialZoneName(name.toUpperCase()) ??

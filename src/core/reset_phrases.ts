@@ -13,9 +13,9 @@ const ANNOUNCEMENTS =
 /** Words that are common in other output, and so need a preposition or a colon before the time. */
 const VERBS = "reset|retry|will refresh|renews|available again|cycle ends|limited";
 
-/** How many characters after these words can belong to the time. */
+/** How many characters after a cue, such as "resets", can belong to the time. */
 const WINDOW = 120;
-/** How many of the line breaks in them may be inside a word. */
+/** How many line breaks in that window may be inside a word. Each doubles the readings to try. */
 const BREAKS = 4;
 
 /**
@@ -29,11 +29,13 @@ export function* resetPhrases(output: string): Generator<Phrase> {
     "gi",
   );
   const patterns = timePatterns();
+
   const seen = new Set<string>();
   for (const { 0: cue, 1: announcement, index } of text.matchAll(cues)) {
     const window = text.slice(index + cue.length, index + cue.length + WINDOW);
     if (seen.has(cue + window)) continue;
     seen.add(cue + window);
+
     const words = cue.replace(/\s/g, "").toLowerCase();
     const [longest] = unwrapped(window, BREAKS)
       .flatMap((rest) => phraseAt(rest, words, announcement !== undefined, patterns) ?? [])
@@ -56,7 +58,10 @@ function plainText(output: string): string {
   );
 }
 
-/** A terminal wraps anywhere, and tmux drops a space at the end of a line. */
+/**
+ * Makes a pattern match across line breaks. A terminal may wrap inside a word, and tmux drops a
+ * space at the end of a line.
+ */
 function wrappable(alternatives: string): string {
   return alternatives.replace(/(?<=\w)(?=\w)/g, "\\n?").replaceAll(" ", "\\s");
 }
@@ -78,14 +83,17 @@ type Patterns = Readonly<Record<"duration" | "day" | "clock" | "laterDay", RegEx
 function timePatterns(): Patterns {
   const unit = "(?:(?:milli)?sec(?:ond)?s?|min(?:ute)?s?|h(?:ou)?rs?|days?|weeks?|ms|[smhdw])";
   const part = `\\d+(?:\\.\\d+)?\\s?${unit}(?![a-z])`;
+
   const month = `(?:${MONTHS})\\b\\.?`;
   const ordinal = "\\d\\d?(?:st|nd|rd|th)?(?![\\w:])";
   const named = `(?:${month}\\s${ordinal}|${ordinal}\\s${month})(?:,?\\s20\\d\\d(?![\\d/-]))?`;
   const date = `(?:\\d{4}[-/.]\\d\\d?[-/.]\\d\\d?|\\d\\d?[-/.]\\d\\d?[-/.]\\d{4}|${named})`;
   const weekday = `(?:${WEEKDAYS})\\b`;
   const day = `(?:(?:${weekday},?\\s)?${date}|${weekday}|today\\b|tomorrow\\b)`;
+
   const digits = "\\d\\d?:\\d\\d(?::\\d\\d(?:[.,]\\d+)?)?(?!\\d)";
   const clock = `(?:(?:${digits}|\\d\\d?)\\s?[ap](?:\\.m\\.|\\.?m\\b)|${digits}|noon\\b|midnight\\b)`;
+
   const start = (pattern: string): RegExp => new RegExp(`^(?:${pattern})`, "i");
   return {
     duration: start(`${part}(?:(?:,?\\s(?:and\\s)?)?${part})*`),
@@ -122,21 +130,26 @@ function phraseAt(text: string, cue: string, isPlain: boolean, patterns: Pattern
     isWait: false,
     length: text.slice(0, text.length - rest.length).replace(/\s/g, "").length,
   });
+
   const link = take(/^[\s_-]?(?:at|on|in|after|until|for)?(?![a-z])["']?\s?[:=]?\s?["']?/i);
   const isWait = /in|after/i.test(link) || cue === "pleasewait";
   if (!isPlain && !/[a-z:]/i.test(link)) return null;
+
   const epoch = take(/^\d{10}(?!\d)/);
   if (epoch !== "") return phrase(`@${epoch}`);
   // "Limit reached at 14:02" says when the limit began.
   if (cue.startsWith("limit") && !/until/i.test(link)) return null;
+
   take(/^(?:about|approximately|around|less\sthan|~)\s?/i);
   const one = isWait ? take(/^an?\s(?:minute|hour)\b/i).replace(/^an?/i, "1") : "";
   const duration = isWait ? one || take(patterns.duration) : "";
-  // The start of a time alone would be too early, so an unknown rest is added and rejected.
+  // Reading only the start of "1h30" would give too early a time. So the unknown rest is appended,
+  // and `parseTime` rejects the whole phrase.
   const withRest = (time: string, unknown: RegExp): Phrase =>
     phrase(time + (unknown.exec(rest)?.[0] ?? ""));
   if (duration !== "")
     return { ...withRest(`in ${duration}`, /^\d+|^,? \d+ (?:month|year)/i), isWait };
+
   const day = take(patterns.day);
   const clock = take(patterns.clock);
   if (day + clock === "") return null;
@@ -156,7 +169,8 @@ function zoneLength(text: string): number {
   const [place = "", name = ""] = /^\s?[([]?([a-z]+(?:\/[a-z][\w+-]*)+)[)\]]?/i.exec(text) ?? [];
   // Looking up a name is slow, and most words with a slash are paths.
   if (REGION.test(name) && namedZone(name) !== null) return place.length;
-  // Words such as "cat" and "GET" are no zones, but a line may end before "EST".
+  // An abbreviation may begin the next line, as "EST" does after wrapping. It must be a known one
+  // in capital letters, so that words such as "cat" and "GET" do not count.
   const [word = "", letters] = /^\s\(?([A-Z]{2,4})\b(?![+-]\d)\)?/.exec(text) ?? [];
   if (letters !== undefined && abbreviatedZone(letters) !== null) return word.length;
   const others = [

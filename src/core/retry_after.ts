@@ -34,7 +34,7 @@ export function parseRetryAfter(value: string, now: number): number | null {
   }
 }
 
-/** The service that printed a time may be anywhere. */
+/** Rejects a time without a zone, because the service that printed it may be in any zone. */
 const UNKNOWN_ZONE: Zone = {
   utcOffsetS: () => {
     throw new OutboxError("usage", "the time has no zone");

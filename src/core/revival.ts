@@ -17,7 +17,10 @@ export const REVIVAL_KIND = "revival_ping";
 
 /** What `wake` types for a ping without a text. */
 export const DEFAULT_PING_TEXT = "go on";
-/** `go on` can pass for the answer to a question that the agent has asked before its limit. */
+/**
+ * Safer than `go on`, which an agent may take for the answer to a question that it asked before it
+ * reached its limit.
+ */
 export const RECOMMENDED_WAKE_TEXT =
   "Automatic message: continue the interrupted work. This does not answer or approve anything.";
 
@@ -26,18 +29,21 @@ export const WAKE_ACTOR = "outbox wake";
 
 /** After so many pings that have not helped, a limit needs attention. */
 export const REFUSALS_TO_REPORT = 3;
-/** Begins the topic of the notice for such a limit. Its text is the ID of the latest ping. */
+/** The topic prefix of the notice about such a limit. The notice's text is the latest ping's ID. */
 export const LIMIT_TOPIC = "agent limit ";
 
 /** The field `limit` in the body of a ping that belongs to one limit of one process. */
 export interface Limit {
   /** The ID of the tmux pane. */
   readonly pane: string;
-  /** In the form of a holder. */
+  /** The agent's process, in the format of a message's `holder`. */
   readonly process: string;
   /** Identifies the boot of its machine, whose host name may change. */
   readonly boot?: string | undefined;
-  /** The reset in the words of the notice and in epoch seconds, and how much later it may be. */
+  /**
+   * `time` is the reset as the notice words it, and `reset` is the same in epoch seconds. The real
+   * reset may be up to `slack` seconds later.
+   */
   readonly time: string | null;
   readonly reset: number;
   readonly slack: number;
@@ -51,7 +57,7 @@ export interface Limit {
   readonly refusals: number;
   /** Set if the agent has stopped on a transient error, which is treated like a limit. */
   readonly isError?: true;
-  /** Set with it: how many letters the user has sent since the last answer. */
+  /** Set with `isError`: how many letters the user has sent since the last answer. */
   readonly unanswered?: number;
   /** Set if only a panel has shown the limit, so that the conversation is unknown. */
   readonly isUnseen?: true;
@@ -59,7 +65,7 @@ export interface Limit {
   readonly isWanted?: true;
 }
 
-/** A producer's own message may have a field `limit` too. */
+/** Checks the shape, because a producer's own message may have an unrelated field `limit`. */
 export function isLimit(field: unknown): field is Limit {
   return typeof (field as Partial<Limit> | null | undefined)?.process === "string";
 }
@@ -120,6 +126,7 @@ export function revivalRequests(
     maxAttempts,
     notBefore,
   } = options;
+
   if (typeof resetEpoch !== "number" || !(resetEpoch >= 0 && resetEpoch <= MAX_TIME))
     throw new OutboxError(
       "data",
@@ -128,11 +135,13 @@ export function revivalRequests(
     );
   if (typeof ttlS !== "number" || !(ttlS > 0 && ttlS <= MAX_TIME))
     throw new OutboxError("data", "the ttl must be a positive number of seconds");
+
   const isKnown = resetEpoch !== 0;
   const due = (isKnown ? resetEpoch : now) + marginS;
   if (!(marginS >= 0 && due <= MAX_TIME))
     throw new OutboxError("data", "the margin must be 0 or more seconds, and end by the year 9999");
   const end = due + ttlS;
+
   return seats.map((seat) => {
     const problem = typeof seat === "string" ? nameProblem(seat, SEAT_LIMIT) : "must be a string";
     if (problem !== null)
@@ -141,6 +150,7 @@ export function revivalRequests(
         `the seat ${problem}`,
         "use the name of the agent or session that receives the heartbeat",
       );
+
     return {
       kind: REVIVAL_KIND,
       deliver_to: seat,

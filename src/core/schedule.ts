@@ -34,7 +34,10 @@ export function conflictIn({ cron, every }: Partial<ScheduleFields>): string | n
   return cron === undefined ? null : "has both cron and every; remove one";
 }
 
-/** The hosts of a server may be in different zones, so its default is UTC. */
+/**
+ * Adds the timing to a schedule. On PostgreSQL the default zone is UTC, because the runners of one
+ * server may be in different zones.
+ */
 export function scheduleIn(fields: ScheduleFields, database: string): Schedule {
   const { cron, every = 0, timezone = isConnectionUrl(database) ? "UTC" : null } = fields;
   const timing =
@@ -42,7 +45,10 @@ export function scheduleIn(fields: ScheduleFields, database: string): Schedule {
   return { ...fields, timing };
 }
 
-/** Who serves a schedule. This is stored as JSON, so its keys must stay. */
+/**
+ * The entry by which a runner records that it serves a schedule. This is stored as JSON, so its
+ * keys must stay.
+ */
 export interface Served {
   /** The host and its settings file; null for library workers. */
   readonly owner: string | null;
@@ -76,7 +82,7 @@ interface Present {
 
 /** The runner that looks at a position. */
 export interface Viewer extends Present, Pick<Served, "owner"> {
-  /** The time of its first look. */
+  /** When this runner first checked its schedules. */
   readonly startedAt?: number;
   readonly zoneName?: () => string;
 }
@@ -86,7 +92,7 @@ export const NEW: Position = { last_at: null, served: [] };
 /** How often a runner records that it still serves a schedule. */
 export const REFRESH_S = 600;
 export const SKIP_AFTER_S = 300;
-/** How long the entry of another runner is kept: beside an equal one, and otherwise. */
+/** How long another runner's entry is kept, by whether its timing equals this runner's. */
 const KEPT_S = { equal: 86_400, other: 90 * 86_400 };
 const MOST_OWNERS = 16;
 
@@ -100,7 +106,8 @@ export function dueOf(timing: Timing, position: Position, { now, zone }: Present
   const since = Math.max(last_at ?? 0, knownSince(served));
   if (served.length === 0 || recurrenceOf(timing, zone).next(since) > now) return null;
   const due = recurrenceOf(timing, zone).latest(now);
-  // A new timing has no past of its own, but takes over an occurrence of the old one.
+  // An occurrence is owed only if a stored entry also expected it. So a changed timing does not
+  // fire for the past, except at a time at which the old timing was due too.
   const isOwed = served.some(
     (by) => !by.paused && by.at < due && recurrenceOf(by.timing, zone).latest(due) === due,
   );
@@ -113,7 +120,10 @@ export function nextOf(timing: Timing, position: Position, { now, zone }: Presen
   return recurrenceOf(timing, zone).next(Math.max(now, knownSince(served), last_at ?? 0));
 }
 
-/** This lies ahead if the clock was set back. It is 0 for a new schedule. */
+/**
+ * Returns the earliest `at` of all entries, or 0 for a new schedule. It is in the future if the
+ * clock was set back.
+ */
 function knownSince(served: readonly Served[]): number {
   return served.length === 0 ? 0 : Math.min(...served.map(({ at }) => at));
 }

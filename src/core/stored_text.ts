@@ -62,8 +62,8 @@ export const FALLBACK_OF = "fallback-of:";
 export const COPY_KEY_LENGTH: number = FALLBACK_OF.length + 32;
 
 /**
- * The `dedup_released` of an occurrence or a fallback copy. Users' messages hold their keys with 0,
- * so the same key can be held once by a user and once by a runner.
+ * The value of the column `dedup_released` for an occurrence or a fallback copy. A user's message
+ * has 0 there while it holds its dedup key, so a user and a runner can each hold the same key once.
  */
 export const RUNNER_KEY = 1e15;
 

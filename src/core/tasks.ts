@@ -2,7 +2,7 @@
 
 export type TaskName = "routes" | "schedules" | "fallbacks" | "retention";
 
-/** Begins the topic. The task and the subject of the failure follow. */
+/** Begins the notice's topic. The task and the subject of the failure follow. */
 export const TASK_TOPIC = "task ";
 
 /** The text of the notice, as JSON. */

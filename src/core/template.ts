@@ -32,9 +32,9 @@ export type StdinContent = (typeof STDIN_CONTENTS)[number];
 export interface MessageSettings extends CommandTemplate {
   /** The environment of the runner. */
   readonly runnerEnv: Readonly<Record<string, string | undefined>>;
-  /** `env` of the settings. That of the route is already merged over the common one. */
+  /** The `env` setting, with the route's variables already merged over those of `dispatch`. */
   readonly settingsEnv: Readonly<Record<string, string>>;
-  /** The database that holds the row: an absolute path, or an address without its password. */
+  /** The database that holds the row: an absolute path, or a URL without its password. */
   readonly database: string;
   /** Absolute path of the settings file; null when there is none. */
   readonly config: string | null;
@@ -68,8 +68,8 @@ export interface Message {
 /**
  * Makes the message for the command from a claimed row. `dispatch.attempt` is the number of the
  * attempt that begins.
- * @throws OutboxError `data` if the ID is not one. A program that shares the database can turn its
- *   checks off, and commands name files after an ID: `../../x` would lead them elsewhere.
+ * @throws OutboxError `data` if the ID is malformed. A program that shares the database can turn
+ *   its checks off, and commands name files after an ID: `../../x` would lead them elsewhere.
  */
 export function messageOf(dispatch: CommandFields, settings: MessageSettings): Message {
   if (!/^[0-9a-f]{32}$/.test(dispatch.id))
@@ -84,7 +84,7 @@ export function messageOf(dispatch: CommandFields, settings: MessageSettings): M
   };
 }
 
-/** A log may contain NUL, which an argument cannot. */
+/** Replaces NUL, which a text such as a log may contain, but a command's argument cannot. */
 function withoutNul(text: string): string {
   return text.replaceAll("\0", "\ufffd");
 }
@@ -169,13 +169,15 @@ export function environmentOf(
     OUTBOX_DB: settings.database,
     OUTBOX_CONFIG: settings.config,
   };
-  // Trace context is the exception: without one of its own, a message joins the runner's trace.
+
+  // The trace variables are not removed: a message without a traceparent joins the runner's trace.
   const traceparent = validTraceparent(dispatch.traceparent);
   if (traceparent !== undefined) {
     ours["TRACEPARENT"] = traceparent;
     if (traceparent !== settings.runnerEnv["TRACEPARENT"])
       ours["TRACESTATE"] = settings.settingsEnv["TRACESTATE"] ?? null;
   }
+
   const env: Record<string, string> = {};
   for (const [name, value] of Object.entries({
     ...inheritedEnv(settings.runnerEnv, settings.database),
@@ -189,8 +191,8 @@ export function environmentOf(
 type Variables = MessageSettings["runnerEnv"];
 
 /**
- * Returns the variables that a command inherits. `OUTBOX_DB` loses its password. If that is the
- * password of the command's database, it goes on as `PGPASSWORD`.
+ * Returns the variables that a command inherits. The password is removed from `OUTBOX_DB`. If it is
+ * the password of the command's database, it is passed as `PGPASSWORD` instead.
  */
 export function inheritedEnv(env: Variables, database: string): Variables {
   const variable = env["OUTBOX_DB"] ?? "";
@@ -238,10 +240,13 @@ export function placeholderOf(element: string): Placeholder | null {
   return PLACEHOLDERS.find((known) => known === name) ?? null;
 }
 
-/** The placeholders that released versions took literally. */
+/** The placeholders that were added later. Earlier releases treated them as literal text. */
 export const WAS_LITERAL: RegExp = /^\{(?:created_at|schedule|scheduled_at|title)\}$/;
 
-/** Whether the settings refuse this text where it is not replaced. */
+/**
+ * Whether this placeholder is a settings error in a place where it is not replaced, such as inside
+ * a longer argument. Those of `WAS_LITERAL` are allowed there, so that old settings stay valid.
+ */
 export function isReserved(braced: string): boolean {
   return placeholderOf(braced) !== null && !WAS_LITERAL.test(braced);
 }
@@ -251,7 +256,7 @@ export function placeholdersIn(template: readonly string[]): readonly (Placehold
   return template.map((element, index) => (index === 0 ? null : placeholderOf(element)));
 }
 
-/** Returns the placeholders by which arguments hold the message. */
+/** Returns the template's placeholders that pass the message itself as an argument. */
 function carriersIn(template: readonly string[]): (typeof CARRIES_MESSAGE)[number][] {
   const names = placeholdersIn(template);
   return CARRIES_MESSAGE.filter((name) => names.includes(name));

@@ -18,12 +18,12 @@ const DAY_S = 86_400;
 const FORMS = "use epoch seconds, 2026-12-24T18:00:00Z, 2026-12-24, 2026-12-24 18:00 or 18:00";
 
 /**
- * When a time ahead is asked for, a clock time that passed less than this many seconds ago still
- * counts. Jobs may start late.
+ * Where a future time is expected, a clock time that passed less than this many seconds ago is not
+ * moved to the next day, because jobs may start late.
  */
 const LATE_S = 3_600;
 
-/** The same for a date without a year: a stale notice must not delay a message by a year. */
+/** Like `LATE_S`, for a date without a year: a stale notice must not delay a message by a year. */
 const LATE_DATE_S = 7 * DAY_S;
 
 /** The longest text in which a reset time is searched, in characters. */
@@ -108,13 +108,14 @@ function covers({ epochS, slackS }: Reset, other: Reset): boolean {
   return laterS >= 0 && (laterS < slackS || laterS + other.slackS === 0);
 }
 
-/** Reads a text that ends with its time. */
+/** Reads a text that is only a time, possibly after the opening words of a rate limit notice. */
 function readWhole(text: string, context: TimeContext, isNotice = false): Reset {
   const exact = readNumber(text.trim(), context) ?? readRelative(text, context);
   const { epochS, slackS } =
     exact === null ? readCalendar(text, context, isNotice) : { epochS: exact, slackS: 0 };
   if (epochS >= 0 && epochS <= MAX_TIME) return { epochS, slackS };
-  // Milliseconds, microseconds or nanoseconds.
+
+  // The number may be an epoch time in milliseconds, microseconds or nanoseconds.
   const seconds = /^@?(\d{9,10})(?:\d{3}){1,3}(?:\.\d+)?$/.exec(text.trim())?.[1];
   throw invalid(
     text,
@@ -139,6 +140,7 @@ function readNumber(text: string, { now, past, warn }: TimeContext): number | nu
   if (/^\d{10} [+-]\d{4}$/.test(text)) return Number.parseInt(text, 10);
   if (!/^@?\d{1,19}(\.\d+)?$/.test(text) || isCompactDate(text)) return null;
   if (text.startsWith("@")) return Number(text.slice(1));
+
   const epochS = Number(text);
   const hint = `use a time such as 18:00 or 2026-12-24T18:00, or @${text} for epoch seconds`;
   // A date with only an hour, or with a mistyped field, is far in the future as epoch seconds.
@@ -147,8 +149,10 @@ function readNumber(text: string, { now, past, warn }: TimeContext): number | nu
     isDistant &&
     text.startsWith("20") &&
     (isCompactDate(`${text}00`) || /^\d{4}(?!0000)\d{8}(\.\d\d)?$/.test(text));
-  // As a filter it would match every message, and a warning would come too late for `purge`.
+  // In a filter such as `--before`, so distant a time would match every message. It is an error
+  // there, because a warning would come too late for `purge`.
   if (resemblesDate && past) throw invalid(text, "looks like an incomplete or invalid date", hint);
+
   // 0 and 1 are common ways to say "long ago".
   const isSmall = epochS < 1e8 && !/^[01](\.0+)?$/.test(text);
   if (isSmall || resemblesDate || (isDistant && isCompactDate(`20${text}`)))
@@ -196,7 +200,7 @@ function readRelative(text: string, { now, past }: TimeContext): number | null {
   const seconds = parseDuration(parts.duration) / 1_000;
   if (parts.sign === null && !past)
     throw invalid(text, "is a duration, not a time", 'use a relative time such as "in 2h"');
-  // To `find -mtime`, +7 means more than seven days ago.
+  // A plus sign is ambiguous here: for `find -mtime`, +7 means more than seven days ago.
   if (past && text.includes("+"))
     throw invalid(text, "could mean the past or the future", 'use "2h ago" or "in 2h"');
   return now + (parts.sign ?? -1) * seconds;
@@ -210,11 +214,14 @@ function readCalendar(text: string, context: TimeContext, isNotice: boolean): Re
       : 'words such as "in 2h", "tomorrow 9am" or "resets 6pm"';
     throw invalid(text, "is not a time", `${FORMS}, or ${other}`);
   }
+
   const { clock, abbreviation = "" } = fields;
   if (Number.isNaN(clock?.seconds)) throw invalid(text, "is not a valid time of day");
   const zone = zoneOf(fields, text, context);
   const epochS = resolve(fields, text, { ...context, zone });
-  // People write PST in summer too. Programs, which print seconds, mean exactly what they print.
+
+  // People write PST in summer too, so warn if the abbreviation is an hour off on that date. A time
+  // with seconds comes from a program, which means exactly what it prints.
   const isExact = clock?.hasSeconds === true && !text.includes("(");
   const meant = isExact ? undefined : colloquialZoneName(abbreviation);
   const meantOffset = meant === undefined ? undefined : namedZone(meant)?.utcOffsetS(epochS);
@@ -223,6 +230,7 @@ function readCalendar(text: string, context: TimeContext, isNotice: boolean): Re
       `"${text}" is read as ${formatTime(epochS, zone)}; ` +
         `to follow daylight saving time, use ${meant} instead of ${abbreviation}`,
     );
+
   const isRough = clock?.hasSeconds === false && (isNotice || NOTICE_START.test(spaced(text)));
   return { epochS: epochS + (clock?.fraction ?? 0), slackS: isRough ? 60 : 0 };
 }
@@ -249,6 +257,7 @@ function resolve(fields: TimeFields, text: string, context: TimeContext): number
   if (dayShift !== undefined)
     return firstInstantOf(startOfDay(now, zone) + dayShift * DAY_S + timeOfDay, zone);
   if (date === undefined) return nearestDay(timeOfDay, weekday, context);
+
   const day = startOfDate(date.year ?? nearestYear(date, context), date.month, date.day);
   if (Number.isNaN(day)) throw invalid(text, "is not a valid date");
   if (!fallsOn(day, weekday))
@@ -288,10 +297,12 @@ function nearestDay(
 /**
  * Returns the first instant at which the local clock shows `shown`. If the clock skips that time,
  * returns the end of the gap.
+ * @param shown wall-clock seconds, as if the zone were UTC
  */
 export function firstInstantOf(shown: number, zone: Zone): number {
   const [offset] = offsetsOf(shown, zone);
   if (offset !== undefined) return shown - offset;
+
   // The clock is put forward between these two instants. The loop finds the exact second.
   const [before, after] = offsetsAround(shown, zone);
   let low = shown - after;
@@ -312,6 +323,7 @@ function instantOf(shown: number, typed: string, zone: Zone): number {
   const found = offsetsOf(shown, zone);
   const [only, second] = found;
   if (only !== undefined && second === undefined) return shown - only;
+
   const [first, other] = (second === undefined ? offsetsAround(shown, zone) : found).map(
     formatOffset,
   );

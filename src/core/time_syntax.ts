@@ -52,6 +52,7 @@ export function timeFields(text: string): TimeFields | null {
   // 9:00-10:00 is more likely a range than a time with an offset.
   const range = /(?:^|[a-z] )\d\d?:\d\d-\d\d(?!\d)|[ap]m-\d/i;
   if (text.length > MAX_LENGTH || range.test(text)) return null;
+
   let rest = normalized(text);
   const take: Take = (pattern) => {
     const match = pattern.exec(rest);
@@ -62,6 +63,7 @@ export function timeFields(text: string): TimeFields | null {
     const [word] = /[a-z]{3}/i.test(rest) ? take(new RegExp(`\\b(${words})\\b\\.?`, "i")) : [];
     return word === undefined ? undefined : indexIn(words, word);
   };
+
   const [zoneName] = take(/\b([a-z]+(?:\/[a-z][\w+-]*)+)/i);
   const numericDate = takeNumericDate(take, text);
   const clock = takeClock(take);
@@ -70,6 +72,7 @@ export function timeFields(text: string): TimeFields | null {
   const weekday = takeWord(WEEKDAYS);
   const nearDay = (date ?? weekday) === undefined ? takeWord(NEAR_DAYS) : undefined;
   const abbreviation = take(/\b(z|[a-z]{1,3}t|utc|msk|wib|wita)\b/i)[0]?.toUpperCase();
+
   if (/[^ ,()[\]]/.test(rest) || (date ?? clock ?? weekday ?? nearDay) === undefined) return null;
   if (abbreviation === "NEXT" || abbreviation === "LAST") return null;
   const dayShift = nearDay === undefined ? undefined : nearDay - 1;
@@ -101,6 +104,7 @@ function normalized(text: string): string {
 function takeNumericDate(take: Take, text: string): WrittenDate | undefined {
   const [year, , month, day] = take(/\b(\d{4})([-/.])(\d\d?)\2(\d\d?)\b/).map(Number);
   if (month !== undefined && day !== undefined) return { year, month, day };
+
   const [first, separator, second, lastYear] = take(/\b(\d\d?)([-/.])(\d\d?)\2(\d{4})\b/);
   if (first === undefined) return undefined;
   const a = Number(first);
@@ -129,6 +133,7 @@ function takeClock(take: Take): WrittenClock | undefined {
     /\b(\d\d?)(?=:\d\d| ?[ap]\.?m\b)(?::(\d\d)(?::(\d\d)(?:[.,](\d+))?)?)?(?!\d)(?: ?([ap])\.?m\b\.?)?/i,
   );
   if (hours === undefined) return undefined;
+
   const hour = Number(hours);
   const minute = Number(minutes);
   const second = Number(seconds ?? 0);

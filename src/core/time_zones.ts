@@ -12,12 +12,14 @@ const namedZones = new Map<string, Zone>();
 export function namedZone(timeZone: string): Zone | null {
   const known = namedZones.get(timeZone);
   if (known !== undefined) return known;
+
   let format: Intl.DateTimeFormat;
   try {
     format = new Intl.DateTimeFormat("en", { timeZone, timeZoneName: "longOffset" });
   } catch {
     return null;
   }
+
   const utcOffsetS = (epochS: number): number => {
     const [, sign, hours = 0, minutes = 0, seconds = 0] =
       /GMT(\D)(\d+):(\d+)(?::(\d+))?/.exec(format.format(epochS * 1_000)) ?? [];

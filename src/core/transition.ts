@@ -28,9 +28,12 @@ export interface Claim extends Pick<Dispatch, "retry_limit" | "limit_is_default"
 
 export interface Policy {
   readonly backoff: Backoff;
-  /** What a fault costs. `wait`: nothing. `fail`: a failed attempt. */
+  /** With `wait`, a configuration error uses no attempt. With `fail`, it is a failed attempt. */
   readonly onConfigError: "wait" | "fail";
-  /** The attempts of the kind's `retry_for`, if it has one. Only for a default or unknown limit. */
+  /**
+   * The number of attempts that the kind's `retry_for` stands for, if it has one. It matters only
+   * for a message whose own limit is the default, or is not recorded as a count or a time.
+   */
   readonly retryForAttempts?: number | undefined;
   /** The name that a program has given its worker. The history keeps it with each outcome. */
   readonly worker?: string | undefined;
@@ -48,11 +51,11 @@ export interface Move extends Pick<Policy, "worker"> {
   readonly report: Report | null;
   /** Set if the receiver is rate limiting: nothing is sent to the destination for this long. */
   readonly pauseS?: number;
-  /** The `Retry-After` of a failure, which a catch-up has to respect. */
+  /** The `Retry-After` of a failure, if shorter than the backoff. `catch_up` must wait for it. */
   readonly askedMs?: number;
   /** Why outbox refused the URL. */
   readonly refusal?: string;
-  /** Set if the message is due before its backoff ends: how long that lasts from now. */
+  /** Set if the message is due before its backoff ends: the seconds from now until that end. */
   readonly backoffS?: number;
 }
 
@@ -74,7 +77,7 @@ export interface LastPause {
   readonly ms: number;
   /** How many messages the receiver has accepted since. */
   readonly accepted: number;
-  /** How long after its end the attempt began. */
+  /** How long after the end of the pause the attempt began. */
   readonly lateMs?: number;
 }
 
@@ -84,13 +87,16 @@ export const LAST_ERROR_LIMIT = 2_000;
 /** Longest wait that a command may ask for with `retry-after`. */
 export const RETRY_AFTER_LIMIT_MS = 86_400_000;
 
-/** The shortest pause that a receiver can ask for, and the first one if it names none. */
+/** The shortest rate limit pause. It is also the first pause if the receiver names no wait. */
 const SHORTEST_PAUSE_MS = 1_000;
 
-/** Bounds the history that requested waits of under a second add during one backoff. */
+/**
+ * Requested waits of under a second are lengthened, up to a second, so that only this many fit in
+ * one backoff. That bounds the history rows that they add.
+ */
 const MOST_WAITS_IN_BACKOFF = 1_800;
 
-/** A drain waits for a rate-limited destination whose pause ends within this many seconds. */
+/** `run --once` waits for a rate-limited destination whose pause ends within this many seconds. */
 export const SHORT_PAUSE_S = 10;
 
 /** After a pause, messages are sent one at a time until the receiver has accepted this many. */
@@ -136,8 +142,10 @@ function afterSuccess(report: Report, options: TransitionOptions): Move {
     unresolved: 0,
     report,
   } as const;
+
   const summary = `attempt ${claim.attempt} succeeded${inApplication ? " in the application" : ""}`;
   if (claim.ack_required === 0) return { ...settled, to: "delivered", summary, nextAttemptAt: now };
+
   // The last send gets its waiting time too, so that the receiver can still acknowledge it.
   const waitMs = backoffMs(claim.attempt, policy.backoff, random);
   return {
@@ -159,7 +167,7 @@ interface Failure {
 
 /**
  * An attempt that began before the end of its backoff is not counted if it fails, and the message
- * returns to its place there. So a flapping receiver cannot use up its attempts.
+ * waits for the rest of that backoff. So a flapping receiver cannot use up the message's attempts.
  * @param earlyMs how long the message waits if the attempt is not counted; 0 counts it
  */
 function afterFailure(
@@ -169,14 +177,17 @@ function afterFailure(
 ): Move {
   const { claim, policy, now, random } = options;
   const { error, report, retryAfterMs, atLeastMs = 0 } = failure;
+
   const result = isTimeout(error)
     ? timeoutSummary(claim.attempt, claim.max_attempts)
     : `attempt ${claim.attempt} of ${claim.max_attempts} failed`;
   const failed =
     earlyMs > 0 ? `${result} before the end of its backoff, and is not counted` : result;
+
   const attempt = claim.attempt - (earlyMs > 0 ? 1 : 0);
   if (attempt >= claim.max_attempts)
     return dead("dispatch.dead_letter.max_attempts", failed, failure, options);
+
   const askedMs = Math.min(retryAfterMs ?? atLeastMs, RETRY_AFTER_LIMIT_MS);
   const ownMs = earlyMs || (retryAfterMs === null ? backoffMs(attempt, policy.backoff, random) : 0);
   const waitMs = Math.max(ownMs, askedMs);
@@ -201,14 +212,15 @@ function afterFailure(
   };
 }
 
-/** Whether the receiver asked for a wait, and the message is to be retried for a time. */
+/** Whether the receiver asked for a wait, and the message's limit is a `retry_for` duration. */
 function keepsBackoff({ retryAfterMs, report }: Failure, options: TransitionOptions): boolean {
   return (retryAfterMs ?? 0) > 0 && report?.isUnanswered !== true && retriesForTime(options);
 }
 
 /**
- * The message is due after the wait, while its backoff runs on. The next backoff follows that one,
- * so the message lasts as long as with ordinary failures, however seldom a runner comes.
+ * Makes the message due after the requested wait, while its backoff keeps running. The next backoff
+ * begins where the current one ends. So the message is retried for as long as with ordinary
+ * failures, however seldom a runner comes.
  */
 function afterRequestedWait(failure: Failure, options: TransitionOptions): Move {
   const { claim, policy } = options;
@@ -216,17 +228,20 @@ function afterRequestedWait(failure: Failure, options: TransitionOptions): Move 
   const shortestMs = Math.min(Math.ceil(periodMs / MOST_WAITS_IN_BACKOFF), SHORTEST_PAUSE_MS);
   const waitMs = Math.min(Math.max(failure.retryAfterMs ?? 0, shortestMs), RETRY_AFTER_LIMIT_MS);
   const asked = { ...failure, retryAfterMs: waitMs };
-  // The last attempt has no wait, so it counts only when the backoff is over.
+
+  // No wait follows the last attempt, so that attempt counts only when the backoff is over.
   const isCounted = usesAttempt(options, { ms: claim.attempt < claim.max_attempts ? waitMs : 0 });
   if (!isCounted) return afterFailure(asked, options, waitMs);
+
   const move = afterFailure(asked, options, 0);
   const restMs = earlyMsOf(claim) + periodMs;
   return move.to === "pending" && restMs > waitMs ? { ...move, backoffS: restMs / 1_000 } : move;
 }
 
 /**
- * The receiver is rate limiting. Without a usable Retry-After, we choose a pause, up to the
- * backoff. A refusal that counts is followed by a whole backoff.
+ * Pauses a destination that is rate limiting. Without a usable Retry-After, outbox chooses the
+ * pause, which is at most the backoff. If the refusal then counts as an attempt, the message waits
+ * for a whole backoff.
  */
 function afterThrottle(failure: Failure, options: TransitionOptions): Move {
   const { claim, policy, random, lastPause } = options;
@@ -235,12 +250,14 @@ function afterThrottle(failure: Failure, options: TransitionOptions): Move {
   const longestMs = backoffMs(claim.attempt, policy.backoff, random);
   const pauseMs = retryAfterMs ?? Math.min(nextPauseMs(lastPause), longestMs);
   const pauseS = pauseMs / 1_000;
+
   const isCounted =
     retryAfterMs === null
       ? pauseMs === longestMs ||
         (lastPause?.accepted === 0 && usesAttempt(options, { ms: pauseMs, sincePauseMs: 0 }))
       : usesAttempt(options, { ms: pauseMs, sincePauseMs: sincePauseMs(failure, options) });
   if (isCounted) return { ...afterFailure({ ...failure, retryAfterMs }, options), pauseS };
+
   const summary = withNextStep(
     `attempt ${claim.attempt} was rate limited and is not counted`,
     `retrying in ${shortDuration(pauseMs)}`,
@@ -250,15 +267,19 @@ function afterThrottle(failure: Failure, options: TransitionOptions): Move {
 }
 
 /**
- * A pause that was too short doubles. One that worked is used again, but a little shorter, and
- * never a long one: the receiver may have been refusing everything for a while.
+ * Doubles the last pause if the receiver has accepted nothing since. Otherwise reuses that pause, a
+ * little shorter. A long pause is capped first, because it may only mean that the receiver was
+ * refusing everything for a while.
  */
 function nextPauseMs({ ms, accepted }: LastPause = { ms: 0, accepted: 0 }): number {
   const next = accepted === 0 ? 2 * ms : 0.8 * Math.min(ms, SHORT_PAUSE_S * 1_000);
   return Math.max(SHORTEST_PAUSE_MS, next);
 }
 
-/** Under cron, most of a period passes between a pause and the next refusal. */
+/**
+ * Returns the time from the end of the last pause to this refusal, or 0 unless it is a repeated
+ * refusal. Under cron, most of a backoff period passes in that gap.
+ */
 function sincePauseMs({ report }: Failure, { claim, lastPause }: TransitionOptions): number {
   const isRepeated = lastPause?.accepted === 0 && claim.last_error != null;
   return isRepeated ? (lastPause.lateMs ?? 0) + (report?.durationMs ?? 0) : 0;
@@ -290,7 +311,10 @@ function dead(
   };
 }
 
-/** The attempt could not start. The runner skips a faulty destination, so its message stays due. */
+/**
+ * The attempt could not start. If only one destination is at fault, the message gets no wait,
+ * because the runner skips that destination anyway.
+ */
 function afterFault(error: string, options: TransitionOptions, destinationOnly = false): Move {
   const { policy } = options;
   if (policy.onConfigError === "fail")

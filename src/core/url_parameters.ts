@@ -5,7 +5,8 @@ import { nearest, percentDecoded } from "./text.ts";
 /** Values by libpq's parameter name. */
 export type UrlParameters = Readonly<Record<string, string | undefined>>;
 
-// The lists are strings because every command loads this module, and few read a URL.
+// The lists are strings, split only when needed, because every command loads this module and few
+// commands read a URL.
 const LIBPQ = `host hostaddr port dbname user passfile options application_name connect_timeout
   fallback_application_name sslmode sslrootcert sslcert sslkey sslcertmode sslcrl sslcrldir
   sslnegotiation ssl_min_protocol_version ssl_max_protocol_version channel_binding require_auth
@@ -44,6 +45,7 @@ export function parseParameters(
     if (name === undefined) throw unknown(mayBePassword(written) ? "" : written, known);
     if (words(UNSUPPORTED).includes(name))
       throw invalidUrl(`has the unsupported parameter ${name}`, alternativeTo(name));
+
     const value = percentDecoded(encoded);
     const earlier = parameters[name] ?? value;
     // SQLAlchemy repeats `host` to list several.
@@ -52,6 +54,7 @@ export function parseParameters(
       throw invalidUrl(`requires exactly one value for ${name}`, "");
     else if (value !== "") parameters[name] = value;
   }
+
   const translated = { ...parameters, sslmode: sslModeIn(parameters) };
   for (const [name, value] of Object.entries(translated)) {
     const hint = value === undefined ? null : valueProblem(name, value);

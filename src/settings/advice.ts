@@ -40,7 +40,7 @@ function sectionsOf({ settings: { dispatch } }: Loaded) {
   return [[["dispatch"], dispatch.default] as const, ...routes];
 }
 
-/** Like other warnings about requests, this shows no value. */
+/** Warns of numbers that YAML rewrites, such as 1.10. It shows no value, which may be a secret. */
 export function aboutNumbers(text: string): Advice[] {
   const { value, sourceOf, lineOf } = readDocument(text);
   return rewrittenNumbers(value, sourceOf).map((path) => ({
@@ -58,6 +58,7 @@ function aboutKinds({ settings }: Loaded, lineOf: LineOf): Advice[] {
       line: null,
       message: "dispatch.notify_template is not set, so kinds without a route are not delivered",
     });
+
   for (const [kind, route] of routes) {
     if (route !== null) continue;
     const path = ["dispatch", "routes", kind];
@@ -74,6 +75,7 @@ function aboutSchedules({ settings }: Loaded, lineOf: LineOf): Advice[] {
     const isRouted = hasTransport(policy) || settings.dispatch.routes.get(kind) === null;
     const problem = policy?.http === undefined ? null : undeliverable(policy.http, deliver_to);
     const why = isRouted ? problem : `no command is set for kind "${excerpt(kind)}"`;
+
     const path = ["schedules", name];
     const usual = lineOf([...path, "to"]) === null && deliver_to === kind && settings.defaults.to;
     const unaddressed = `has no to, so it goes to "${excerpt(kind)}"; defaults.to applies only to enqueue`;
@@ -86,7 +88,10 @@ function aboutSchedules({ settings }: Loaded, lineOf: LineOf): Advice[] {
   });
 }
 
-/** Vixie cron requires both day fields if either starts with `*`. Croner does so for a lone `*`. */
+/**
+ * Warns of an expression that Vixie cron reads differently. Vixie cron requires both the day and
+ * the weekday to match if either field starts with `*`. Croner does so only for a lone `*`.
+ */
 function aboutDays(cron: string): string[] {
   const fields = cron.trim().split(/\s+/);
   const [day = "", month, weekday = ""] = fields.slice(-3);
@@ -112,7 +117,7 @@ function aboutBuiltInKinds({ settings: { dispatch } }: Loaded, lineOf: LineOf): 
     const meant = /^reviv(?:e|al)s?(?:.?pings?)?$/i.test(kind)
       ? "revival_ping"
       : nearest(kind, BUILT_IN_KINDS.keys());
-    // `nearest` also completes a beginning, but `dead` or `rev` is a kind of its own.
+    // `nearest` also matches prefixes, but a short one such as `dead` or `rev` is not a typo.
     if (meant === null || dispatch.routes.has(meant) || kind.length < meant.length / 2) return [];
     const path = ["dispatch", "routes", kind];
     const message = `${settingName(path)} does not apply to ${BUILT_IN_KINDS.get(meant)}; did you mean ${meant}?`;
@@ -120,7 +125,7 @@ function aboutBuiltInKinds({ settings: { dispatch } }: Loaded, lineOf: LineOf): 
   });
 }
 
-/** Warns about `env` values that look as if they were expanded. Values are secret, so none is shown. */
+/** Warns of `env` values that seem to expect expansion. Values are secret, so none is shown. */
 function aboutEnvironment(loaded: Loaded, lineOf: LineOf): Advice[] {
   return sectionsOf(loaded).flatMap(([section, route]) =>
     Object.entries(route?.env ?? {}).flatMap(([name, value]) => {
@@ -171,7 +176,10 @@ function aboutEndpoints({ settings }: Loaded, lineOf: LineOf): Advice[] {
   return Array.from(new Map(all), ([message, line]) => ({ line, message }));
 }
 
-/** A `max_text` beside `to` is useful if any destination that inherits it sends the text. */
+/**
+ * Warns of a `max_text` that has no effect. One that the destinations of `http.to` inherit has an
+ * effect if any of them sends `{text}`.
+ */
 function aboutTextLimits(loaded: Loaded, lineOf: LineOf): Advice[] {
   return sectionsOf(loaded).flatMap(([section, route]) => {
     const found = new Map<string, Advice | null>();

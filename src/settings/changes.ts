@@ -45,7 +45,7 @@ function valueOf(yaml: string | null): unknown {
   return yaml === null ? null : readDocument(yaml).value;
 }
 
-/** Copies what it changes, because the aliases of an anchor share one object. */
+/** Applies a change to a copy of the parsed file, because YAML aliases share one object. */
 function changedValue(file: unknown, { path: [key, ...rest], yaml }: Change): unknown {
   if (key === undefined) return valueOf(yaml);
   const { [key]: old, ...others } = isMapping(file) ? file : {};

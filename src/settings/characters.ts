@@ -9,7 +9,7 @@ interface Stray {
   /** Searched outside comments and quoted strings, unless `isInQuotesToo` is set. */
   readonly pattern: RegExp;
   readonly isInQuotesToo?: true;
-  /** Whether a valid file may well have it on purpose. */
+  /** Set if a valid file may have the character on purpose, so that it causes no warning there. */
   readonly isHarmless?: true;
   readonly repaired: (found: string) => string;
   readonly message: (code: string) => string;
@@ -32,7 +32,8 @@ const STRAYS: readonly Stray[] = [
       `a ${/00A0|202F|2007/.test(code) ? "no-break" : "Unicode"} space (${code}) is not a space in YAML; replace it with a plain one`,
   },
   {
-    // Between other characters they are part of a script or an emoji.
+    // Matches only next to ASCII or at either end of a line. Between other characters, these are
+    // part of a script or an emoji.
     pattern: new RegExp(`(?<=^|[ -~])${INVISIBLE}{1,9}|${INVISIBLE}{1,9}(?=$|[ -~])`, "g"),
     isInQuotesToo: true,
     repaired: () => "",
@@ -91,7 +92,10 @@ function straysIn(text: string): Found[] {
   });
 }
 
-/** Repairs one kind after the other, because one can hide another. Every line keeps its number. */
+/**
+ * Repairs one kind of stray character at a time, because one kind can hide another. Every line
+ * keeps its number.
+ */
 function repair(text: string, strays: readonly Stray[]): string {
   let result = text;
   for (const stray of strays) {
@@ -112,7 +116,7 @@ function repair(text: string, strays: readonly Stray[]): string {
   return result;
 }
 
-/** Returns one mistake for each kind, at its first place. */
+/** Returns one mistake for each kind of stray character, at its first occurrence. */
 function reported(found: readonly Found[]): Mistake[] {
   return [...Map.groupBy(found, ({ stray }) => stray).values()].flatMap((all) => {
     const [first] = all;
@@ -128,8 +132,8 @@ function reported(found: readonly Found[]): Mistake[] {
 }
 
 /**
- * Replaces the mistakes that stray characters cause by these characters. A kind of character is
- * blamed only if repairing it changes the mistakes.
+ * Reports stray characters in place of the mistakes that they cause. A kind of character is blamed
+ * only if repairing it changes the mistakes.
  */
 export function withCauses(
   text: string,
@@ -139,6 +143,7 @@ export function withCauses(
   const found = straysIn(text);
   const present = STRAYS.filter((stray) => found.some((each) => each.stray === stray));
   if (present.length === 0) return mistakes;
+
   const idOf = ({ position, message }: Mistake): string => `${position.line} ${message}`;
   const idsAfter = (strays: readonly Stray[]): string[] =>
     (strays.length === 0 ? mistakes : mistakesIn(repair(text, strays))).map(idOf);
@@ -147,6 +152,7 @@ export function withCauses(
     (stray) => idsAfter(present.filter((each) => each !== stray)).join() !== left.join(),
   );
   if (blamed.length === 0) return mistakes;
+
   const stays = new Set(left);
   return [
     ...reported(found.filter(({ stray }) => blamed.includes(stray))),

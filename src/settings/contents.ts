@@ -28,6 +28,7 @@ export function readText(file: string): string {
         if (count === 0) return decode(buffer.subarray(0, length), file);
         length += count;
       }
+
       throw new OutboxError(
         "settings",
         `the settings file ${escapeControls(file)} is larger than 256 KiB`,
@@ -52,6 +53,7 @@ export function decode(bytes: Uint8Array, file: string): string {
     const mistake = { message, line: lines.length, file, text };
     return new SettingsFileError("settings", `${position}: ${message}`, hint, { ...more, mistake });
   };
+
   try {
     text = new TextDecoder("utf-8", { fatal: true }).decode(bytes);
   } catch (error) {
@@ -60,10 +62,13 @@ export function decode(bytes: Uint8Array, file: string): string {
     const at = Math.max(0, text.indexOf("\ufffd"));
     throw mistakeAt(at, "invalid UTF-8", "save the file as UTF-8", { cause: error });
   }
-  // Only one of the two YAML parsers ends a line at a carriage return without a line feed.
+
+  // A lone carriage return is refused too, because Bun's parser and the `yaml` package disagree on
+  // whether it ends a line.
   const control = text.search(/[\u0000-\u0008\u000b\u000c\u000e-\u001f]|\r(?!\n)/);
   // Bun's parser (1.4.5) folds quoted text wrongly if its lines end with CR LF.
   if (control === -1) return text.replaceAll("\r\n", "\n");
+
   const code = text.charCodeAt(control).toString(16).toUpperCase().padStart(4, "0");
   const hint =
     code === "000D" && !text.includes("\n")
@@ -78,6 +83,7 @@ export function attempt<T>(path: string, act: () => T): T {
     return act();
   } catch (error) {
     if (error instanceof OutboxError) throw error;
+
     const name = escapeControls(path);
     const command = `chmod u+r ${quoted(path)}`;
     if (isDenied(error))

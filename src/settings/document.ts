@@ -1,6 +1,11 @@
 /**
- * Reads a settings file with the `yaml` package: its value, the mistakes in the YAML itself, and
- * the position of each setting.
+ * Reads a settings file with the `yaml` package, to get its value, the mistakes in the YAML itself,
+ * and the position of each setting. First the text is parsed: a syntax error, another YAML version,
+ * too deep nesting or too many aliases make the whole file unreadable. Then the tree is searched
+ * for oddities, such as a repeated key or a tag. Each is reported, and the innermost setting around
+ * it is removed. What remains becomes the value, and positions are looked up in the tree on demand,
+ * through aliases and merges. Bad YAML never throws, and no setting is dropped silently: `lost` has
+ * the path of each removed one. The schema is checked later, by `interpret.ts`.
  */
 import {
   type Document,
@@ -43,14 +48,12 @@ export interface ReadDocument {
   readonly sourceOf: SourceOf;
 }
 
-/**
- * A file with more aliases is no settings file. Aliases of aliases multiply, and each takes time.
- */
+/** No real settings file has more aliases. Aliases of aliases multiply, and each takes time. */
 const MOST_ALIASES = 10_000;
 
 /**
- * Settings have fewer levels. To visit a node takes a time that grows with its depth: some files of
- * 15 kB took a minute.
+ * No real settings file is nested deeper. The time to visit a node grows with its depth, so without
+ * this limit a file of 15 kB can take a minute.
  */
 const MOST_LEVELS = 64;
 
@@ -63,12 +66,15 @@ export function readDocument(text: string): ReadDocument {
     const { line, col } = counter.linePos(offset);
     return { line: Math.max(1, line), column: Math.max(1, col) };
   };
+
   const document = parse(text, counter);
   if (document === null) return unreadable({ position: START, message: TOO_DEEP });
+
   // A single typing error causes many syntax errors. The first of them shows its place.
   const [broken] = document.errors;
   if (broken !== undefined)
     return unreadable({ position: at(broken.pos[0]), message: syntaxMistake(broken, text) });
+
   const { yaml } = document.directives;
   if (yaml.explicit === true && yaml.version !== "1.2") {
     const message = `%YAML ${yaml.version} is not supported; use YAML 1.2`;
@@ -76,10 +82,11 @@ export function readDocument(text: string): ReadDocument {
   }
   if (isDeeper(document.contents, MOST_LEVELS))
     return unreadable({ position: START, message: TOO_DEEP });
+
   return valueOf(document, text, at);
 }
 
-/** Whether collections lie within each other on more levels than this. */
+/** Whether lists and mappings are nested more than `levels` deep. */
 function isDeeper(node: unknown, levels: number): boolean {
   if (!isCollection(node)) return false;
   if (levels === 0) return true;
@@ -98,8 +105,8 @@ function parse(text: string, lineCounter: LineCounter): Document.Parsed | null {
       merge: true,
       prettyErrors: false,
       logLevel: "error",
-      // The parser would compare each name with all names before it. `odditiesIn` finds repeated
-      // ones.
+      // The parser's own check compares each key with all earlier keys, which is slow. `odditiesIn`
+      // finds repeated keys instead.
       uniqueKeys: false,
     });
   } catch (error) {
@@ -128,10 +135,12 @@ function valueOf(
   try {
     const aliases = aliasesIn(document);
     if (aliases.size > MOST_ALIASES) return unreadable({ position: START, message: CIRCLES });
+
     const oddities = odditiesIn(document, text, aliases);
     mistakes.push(...oddities.map(({ offset, message }) => ({ position: at(offset), message })));
     const lost = removeOddities(oddities);
     if (lost.some((path) => path.length === 0)) return unreadable(...mistakes);
+
     const value: unknown = document.toJS({ maxAliasCount: MOST_ALIASES });
     const positions = positionsIn(document, aliases, at);
     return { ...positions, value: withNumbersAsWritten(value, positions.sourceOf), mistakes, lost };
@@ -150,10 +159,12 @@ function syntaxMistake(error: YAMLError, text: string): string {
   if (error.code === "TAB_AS_INDENT") return "tab in the indentation; use spaces";
   if (error.code === "MULTIPLE_DOCS")
     return "a second YAML document starts here; only one is allowed";
+
   const [offset] = error.pos;
   const start =
     Math.max(text.lastIndexOf("\n", offset - 1), text.lastIndexOf("\r", offset - 1)) + 1;
   const line = /^[^\r\n]*/.exec(text.slice(start))?.[0] ?? "";
+
   if (/: [^"'{:]{0,40}(?::\/\/[^\s"'{]{0,200})?\$\{\w+\}/.test(line) && /[:-] [[{]/.test(line))
     return "invalid YAML: inside { } or [ ], a value with ${VARIABLE} must be in quotes";
   if (/\bcron: +[*@]/.test(line)) return "invalid YAML: a cron expression must be in quotes";
@@ -176,14 +187,17 @@ function odditiesIn(document: Document.Parsed, text: string, aliases: Aliases): 
   const note = (node: Node, message: string | null, within: readonly unknown[]): void => {
     if (message !== null) oddities.push({ offset: node.range?.[0] ?? 0, message, within });
   };
+
   visit(document, {
     Node(_, node, within) {
       if (isMap(node)) for (const key of repeatedIn(node)) repeated.add(key);
       if (!isAlias(node) && node.tag !== undefined)
         note(node, `a tag (${excerpt(node.tag)}) is not supported; remove it`, within);
     },
+
     Alias(_, node, within) {
-      // Elsewhere, the schema ends a circle. Under `http`, values may have any depth.
+      // A circular alias must be caught under `http`, where values may have any depth. Elsewhere,
+      // the schema limits the depth.
       const isInHttp = within.some((outer) => isPair(outer) && keyOf(outer) === "http");
       if (isInHttp && within.some((outer) => outer === aliases.get(node)))
         note(node, CIRCLES, within);
@@ -191,6 +205,7 @@ function odditiesIn(document: Document.Parsed, text: string, aliases: Aliases): 
       const name = excerpt(node.source);
       note(node, `*${name} is undefined: no &${name} comes before it`, within);
     },
+
     Pair(_, pair, around) {
       const { key } = pair;
       if (!isNode(key)) return;
@@ -224,7 +239,7 @@ function repeatedIn({ items }: YAMLMap): readonly unknown[] {
 function oddName(key: Node, value: unknown, aliases: Aliases): string | null {
   if (isCollection(key)) return "a key must be a string, not a list or mapping";
   if (!isScalar(key)) return null;
-  // The key of a merge is a symbol. In quotes, `<<` is a name like any other.
+  // The parser turns the merge key `<<` into a symbol. In quotes, `<<` is an ordinary name.
   if (typeof key.value === "symbol" && !isMergeable(value, aliases))
     return "<< requires a mapping (*name) or a list of mappings";
   if (key.value === null) return "YAML reads this key as null; write it in quotes";
@@ -253,6 +268,7 @@ function removeOddities(oddities: readonly Oddity[]): readonly (readonly Key[])[
     if (last !== undefined) names.set(mapping, (names.get(mapping) ?? new Set()).add(keyOf(last)));
     return pairs.map(keyOf);
   });
+
   for (const [mapping, removed] of names)
     if (isMap(mapping)) mapping.items = mapping.items.filter((pair) => !removed.has(keyOf(pair)));
   return paths;

@@ -21,6 +21,7 @@ export function withFallbacks(
     if (path !== undefined) report([...path, "fallback"], found);
     return policy;
   };
+
   const shared = resolve(policies.default, dispatch.fallback, ["dispatch"]);
   const routes = new Map(
     Array.from(policies.routes, ([kind, policy]) => {
@@ -42,8 +43,9 @@ function fallbackOf(
   if (kind === undefined) return "needs a kind, whose route sends the copy";
   const fallback = { kind, to: to ?? null, after, sharesTransport: false };
   const target = routes.has(kind) ? routes.get(kind) : shared;
-  // Another runner delivers the copy.
+  // A null route leaves the copy to another runner, so there is nothing more to check here.
   if (target == null) return fallback;
+
   const meant = routes.has(kind) ? null : nearest(kind, [...routes.keys()]);
   const guess = meant === null ? "" : `; did you mean ${excerpt(meant)}?`;
   const name = excerpt(kind);
@@ -51,6 +53,7 @@ function fallbackOf(
     return `names kind "${name}", which has no route${guess || "; add one"}`;
   if (target.http !== undefined && to !== undefined && endpointFor(target.http, to) === undefined)
     return `names a destination that is not listed in the http.to of kind "${name}"; add it there`;
+
   const receivers = receiversOf(target, to);
   const shares = receiversOf(from).filter(({ id }) => receivers.some((each) => each.id === id));
   if (shares.length === 0) return fallback;
@@ -82,7 +85,10 @@ function receiversOf({ http, notify_template, env }: RoutePolicy, to?: string): 
   });
 }
 
-/** A variable may be unset in this process, so its name stands for its value. */
+/**
+ * Returns an ID for comparing the URLs of endpoints. If a variable is unset in this process, its
+ * name stands for its value.
+ */
 export function urlId({ url }: Endpoint): string {
   if (url === null) return "{deliver_to}";
   if ("file" in url) return `file ${url.file}`;

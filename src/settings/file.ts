@@ -24,15 +24,17 @@ export function openSource(choice: Choice): SettingsFile {
   const located = locate(choice);
   const home = homeOf(choice.env);
   if (located === null) return builtInSource(choice.env);
+
   const { file, text } = readTrusted(located.path, choice.uid);
-  // An empty file is refused because it may have named a database before a write failed. A file
-  // without settings has comments.
+  // An empty file is refused, because a failed write may have truncated a file that named a
+  // database. A file that is meant to have no settings still has comments.
   if (text === "")
     throw new OutboxError(
       "settings",
       `the settings file ${escapeControls(file)} is empty, possibly after an interrupted write`,
       "restore it, or delete it and run `outbox init`",
     );
+
   const directory = file.slice(0, file.lastIndexOf("/")) || "/";
   return { file, origin: located.origin, text, place: placeOf(directory, home, choice.env) };
 }
@@ -87,6 +89,7 @@ export function locate(choice: Choice): { readonly path: string; readonly origin
       fix: { label: "Create it", command, note: "Check the path, or create the file." },
     });
   }
+
   const user = userFile(choice.env);
   if (exists(user)) return { path: user, origin: "user" };
   return exists(SYSTEM_FILE) ? { path: SYSTEM_FILE, origin: "system" } : null;
@@ -101,6 +104,7 @@ export function namedFile(
 ): { readonly path: string; readonly origin: "--config" | "OUTBOX_CONFIG" } | null {
   const value = choice.config ?? (choice.env["OUTBOX_CONFIG"] || undefined);
   if (value === undefined) return null;
+
   const origin = choice.config === undefined ? "OUTBOX_CONFIG" : "--config";
   if (value === "" || value.includes("\0"))
     throw new OutboxError(
@@ -108,13 +112,14 @@ export function namedFile(
       `${origin} needs a file name`,
       "pass the path of a settings file",
     );
-  // Names with different invalid bytes become the same text, so this one could mean another file.
+  // Invalid bytes are all decoded as U+FFFD, so such a name could refer to the wrong file.
   if (value.includes("\ufffd"))
     throw new OutboxError(
       "settings",
       `${origin} contains bytes that are not UTF-8, or the replacement character U+FFFD`,
       "rename the file, or use a symlink to it",
     );
+
   const start =
     value.startsWith("/") || value.startsWith("~/") ? "/" : (choice.cwd ?? process.cwd());
   return { path: absolute(value, { home: homeOf(choice.env), directory: start }), origin };
@@ -158,7 +163,7 @@ export function homeOf(env: Choice["env"]): string {
   return home?.startsWith("/") === true ? home : "/";
 }
 
-/** The directories and the database that complete a settings file. */
+/** What is needed to resolve the paths, variables and default database of a settings file. */
 export interface Place {
   /** The directory of the settings file, absolute. Relative paths start here. */
   readonly directory: string;

@@ -20,12 +20,12 @@ export interface Guess {
 }
 
 interface Setting {
-  /** The names from the top. `*` stands for a name that the user chooses. */
+  /** The keys from the top of the file. `*` stands for a name that the user chooses. */
   readonly pattern: readonly string[];
   readonly schema: v.GenericSchema;
 }
 
-/** A setting, and its place in this file. */
+/** A setting, with the path that it would have in the user's file. */
 interface Candidate extends Setting {
   readonly path: Path;
 }
@@ -49,7 +49,7 @@ interface Vocabulary {
 
 let built: readonly Vocabulary[] | undefined;
 
-/** Every setting with the words for it. `log_level` is one for `log.level`. */
+/** Every setting with the words that may stand for it, such as `log_level` for `log.level`. */
 const vocabulary = (): readonly Vocabulary[] =>
   (built ??= settingsBelow({ pattern: [], schema: FILE })
     .filter(({ pattern }) => pattern.at(-1) !== "*")
@@ -87,17 +87,21 @@ function settingsFor(word: string, section: Candidate, file: unknown): Candidate
   const found = vocabulary()
     .filter(({ words }) => words.has(word))
     .flatMap(({ setting }) => {
+      // The way from the section to the setting leads `up` to a shared ancestor, and then `down`.
       const parent = setting.pattern.slice(0, -1);
       const differs = parent.findIndex((name, at) => name !== section.pattern[at]);
       const shared = differs === -1 ? parent.length : differs;
       const up = section.pattern.length - shared;
       const down = parent.length - shared;
       const path = [...section.path.slice(0, shared), ...setting.pattern.slice(shared)];
-      // Only these keys show that a schedule is meant.
+
+      // A setting below a new user-chosen name is suggested only if the key clearly belongs to a
+      // schedule.
       if (parent.includes("*", shared) && !["cron", "every", "timezone", "tz"].includes(word))
         return [];
       const isBeside = down === 0 || (down === 1 && isMapping(valueAt(file, path.slice(0, -1))));
       if (VAGUE.has(word) && !(up === 0 && isBeside)) return [];
+
       const isSynonym = plain(setting.pattern.at(-1) ?? "") !== word;
       return [{ ...setting, path, distance: up * 100 + down * 10 + Number(isSynonym) }];
     });
@@ -119,10 +123,13 @@ function candidatesFor(
     each === null ? [] : settingsFor(each, section, file);
   const isOwn = ({ pattern }: Setting): boolean =>
     pattern.slice(0, -1).join() === section.pattern.join();
+
   const exact = [word, word.replace(UNIT_SUFFIX, "")].flatMap(named);
   const typo = nearest(key, childrenOf(section.schema).keys());
   const ownWords = vocabulary().flatMap(({ setting, words }) => (isOwn(setting) ? [...words] : []));
   const text = typeof value === "string" ? value : "";
+
+  // The most likely candidates come first.
   return [
     ...(key.includes(".") ? within(...key.split(".")) : []),
     ...(isConnectionUrl(text) && !exact.some(isOwn) ? named("database") : []),
@@ -137,19 +144,25 @@ function candidatesFor(
 const BY_KIND = "give its messages their own kind, and use routes: { KIND: { pace: 5/s } }";
 const DESTINATIONS = `destinations are not declared; dispatch.pace limits each one, and to treat one differently, ${BY_KIND} under dispatch`;
 
-/** @param file the value of the whole file */
+/**
+ * Returns the hint for an unknown key.
+ * @param file the value of the whole file
+ */
 export function guessKey(path: Path, file: unknown): Guess | null {
   const key = String(path.at(-1));
   const value = valueAt(file, path);
   const section = settingAt(path.slice(0, -1));
   if (section === undefined) return null;
+
   if (plain(key) === "destinations" && !path.includes("http")) return { hint: DESTINATIONS };
   if (/^priorit(?:y|ies)$/.test(plain(key)) && !path.includes("routes"))
     return { hint: PRIORITY_HINT };
+
   const candidates = candidatesFor(key, value, section, file);
   const own = firstFit(candidates, key, value, valueAt(file, [...section.path, "every"]));
   if (own !== null) return hintFor(own.setting, own.text, path, file);
-  // A section of another program, such as `retry: { attempts: 5 }`.
+
+  // The key may be a section in another program's style, such as `retry: { attempts: 5 }`.
   const inner = Object.entries(isMapping(value) ? value : {})
     .slice(0, 5)
     .flatMap(([name, each]) => {
@@ -163,6 +176,7 @@ export function guessKey(path: Path, file: unknown): Guess | null {
       return `for ${excerpt(name)}, ${hintFor(fit.setting, fit.text, path, file, true).hint}`;
     });
   if (inner.length > 0) return { hint: inner.join("; ") };
+
   const [first] = candidates;
   if (first === undefined) return null;
   const example = value === null ? undefined : exampleOf(first.pattern.at(-1) ?? "", first.schema);
@@ -242,7 +256,7 @@ function suggestValue(
   return shown === undefined ? null : `use ${settingName([key])}: ${shown}`;
 }
 
-/** The settings that cannot be in one section with a setting. */
+/** For each setting, the settings that cannot be in the same section. */
 const RIVALS: Readonly<Record<string, readonly string[]>> = {
   notify_template: ["http"],
   http: ["notify_template", "stdin"],
@@ -274,11 +288,13 @@ function hintFor(
   const old = valueAt(file, path);
   if (old !== undefined && old !== null && !isMapping(old)) removed.push(`the other ${key}`);
   const remove = removed.length === 0 ? "" : `remove ${removed.join(" and ")}`;
+
   const missing = path.findIndex((_, at) => valueAt(file, path.slice(0, at + 1)) === undefined);
   const present = missing === -1 ? path.length - 1 : missing;
   const isBeside = (section: Path): boolean =>
     settingName(section) === settingName(from.slice(0, -1));
-  // A name with dots would not show what a new `http` section or schedule needs besides.
+
+  // A new `http` section or schedule needs further keys, which a dotted name would not show.
   const isNew = pattern.slice(present, -1).some((name) => ["http", "*"].includes(name));
   if (value !== KEPT || isNew || showsLine) {
     const section = path.slice(0, present);
@@ -286,12 +302,14 @@ function hintFor(
     const line = nested(path.slice(present).map(String), value);
     return { hint: `use ${line}${isBeside(section) ? "" : where}${remove && `, and ${remove}`}` };
   }
+
   if (path.length === 1 && from.length > 1) {
     const what = key === from.at(-1) ? key : `it, as ${key},`;
     return {
       hint: `move ${what} to the top level, without indentation${remove && `, and ${remove}`}`,
     };
   }
+
   const meant = isBeside(path.slice(0, -1)) ? key : settingName(path);
   return { hint: `did you mean ${meant}?${remove && ` If so, ${remove}`}`, meant };
 }

@@ -54,6 +54,7 @@ function buildSchema() {
     ),
     v.metadata({ json: { anyOf: [...json.anyOf, { type: "array", items: json }] } }),
   );
+
   const templates = [
     { type: "string", pattern: "\\{.+\\}" },
     { type: "array" },
@@ -70,7 +71,9 @@ function buildSchema() {
     ),
     v.metadata({ json: { anyOf: [{ enum: BODY_FORMATS }, ...templates] } }),
   );
-  // Bun's parser passes on only numbers that print as they are written, and -0.
+
+  // A numeric header must be sent as it is written. `parsePlain` passes on only numbers that print
+  // as written, with the exception of -0, which is therefore refused here.
   const header = v.pipe(
     v.lazy((input) =>
       typeof input === "number" && !Object.is(input, -0)
@@ -79,6 +82,7 @@ function buildSchema() {
     ),
     v.metadata({ json: { anyOf: [{ type: "number" }, ...json.anyOf] } }),
   );
+
   const formValue = v.pipe(
     v.custom<FormValue>(
       (input) => ["string", "number", "boolean"].includes(typeof input) || isWritten(input),
@@ -86,6 +90,7 @@ function buildSchema() {
     ),
     v.metadata({ json: { anyOf: [{ type: ["string", "number", "boolean"] }, ...files] } }),
   );
+
   const success = v.pipe(
     is.integer(200, 599),
     v.notValue(429, "cannot be 429, which means that the receiver did not accept the message"),
@@ -102,6 +107,7 @@ function buildSchema() {
     ),
     v.metadata({ json: { anyOf: [{ type: "object", minProperties: 1 }] } }),
   );
+
   const optional = v.optional(secret);
   const endpoint = {
     url: optional,
@@ -124,11 +130,13 @@ function buildSchema() {
 
 /** An unset variable is not a problem here, because only the runner needs its value. */
 export function httpRouteOf(http: HttpSettings, path: Path, outer: Omit<Scope, "warn">): HttpRoute {
-  // Destinations share the settings beside `to`, whose problems are reported once.
+  // All destinations inherit the settings beside `to`. Collecting problems by path reports a
+  // mistake in those settings only once.
   const problems = new Map<string, [Path, string]>();
   const report: ReportProblem = (at, message) =>
     void problems.set(JSON.stringify(at), [at, message]);
   if (http.to?.size === 0) report([...path, "to"], "is empty; add a destination or remove it");
+
   const route = new Map<string | null, Endpoint>();
   if (http.form !== undefined && http.body !== undefined) report([...path, "form"], BOTH_BODIES);
   for (const [name, own] of http.to ?? [[null, http] as const]) {
@@ -140,6 +148,7 @@ export function httpRouteOf(http: HttpSettings, path: Path, outer: Omit<Scope, "
     if (merged.url === undefined) report(ownPath, "needs a url");
     else route.set(name, endpointOf({ ...merged, url: merged.url }, pathOf, { ...outer, report }));
   }
+
   for (const [at, message] of problems.values()) outer.report(at, message);
   return route;
 }
@@ -158,6 +167,7 @@ function endpointOf(
     ...title,
     warn: (path, message) => void warnings.push({ path, message }),
   };
+
   const { sign = [] } = http;
   const url = urlOf(http.url, pathOf("url"), scope);
   const headers: Endpoint["headers"] = [...(http.headers ?? [])].map(([name, value]) => [
@@ -165,6 +175,7 @@ function endpointOf(
     valueOf(value, [...pathOf("headers"), name], scope),
   ]);
   const [, type] = headers.findLast(([name]) => name === "content-type") ?? [];
+
   const endpoint: Endpoint = {
     url,
     method: http.method ?? "POST",
@@ -183,6 +194,7 @@ function endpointOf(
     allowPrivate: http.allow_private ?? false,
     warnings,
   };
+
   const both = endpoint.successStatuses.find((each) => endpoint.permanentStatuses.includes(each));
   if (both !== undefined)
     scope.report(

@@ -32,7 +32,7 @@ export type FormValue = Written | number | boolean;
 export interface Scope {
   readonly place: Place;
   readonly report: ReportProblem;
-  /** For a likely mistake that released versions accept. */
+  /** Reports a likely mistake that cannot be an error, because released versions accept it. */
   readonly warn: (path: readonly Key[], message: string) => void;
   /** The endpoint's `max_title`. */
   readonly maxTitle?: TextLimit;
@@ -47,8 +47,9 @@ function limitedField(text: string, { maxTitle }: Scope): MessageField | null {
 }
 
 /**
- * Returns the field of a placeholder inside a longer text. Released versions send {title} literally
- * there, and refuse `max_title`, so only settings with that key can mean the placeholder.
+ * Returns the field of a placeholder inside a longer text. There, {title} is a placeholder only if
+ * `max_title` is set. Earlier releases send it literally and refuse `max_title`, so their settings
+ * keep their meaning.
  */
 function innerField(braced: string, scope: Scope): MessageField | null {
   return braced === TITLE && !scope.maxTitle ? null : limitedField(braced, scope);
@@ -92,7 +93,10 @@ export function hasField(written: string): boolean {
   return bracesIn(written).some(([text]) => fieldOf(text));
 }
 
-/** Splits before it expands, so that the value of a variable cannot add a placeholder. */
+/**
+ * Splits a text into literals and placeholders. Variables are expanded afterwards, so that the
+ * value of a variable cannot add a placeholder.
+ */
 function partsOf(written: string, scope: Scope): Part[] {
   const { place } = scope;
   const parts: Part[] = [];
@@ -102,6 +106,7 @@ function partsOf(written: string, scope: Scope): Part[] {
     const pieces = piecesOf(written.slice(from, end), place);
     parts.push({ text, shown: describeVariables(variables) || undefined, pieces });
   };
+
   for (const { 0: braced, index } of bracesIn(written)) {
     const field = innerField(braced, scope);
     if (field === null) continue;
@@ -117,19 +122,23 @@ export function urlOf(written: Written, path: readonly Key[], scope: Scope): Sec
   if (written === "{deliver_to}") return null;
   const url = secretOf(written, path, scope);
   if (typeof written !== "string") return url;
+
   const parts = partsOf(written.trim(), scope);
   const [unknown] =
     bracesIn(written).find(([text]) => /^\{\w+\}$/.test(text) && !innerField(text, scope)) ?? [];
-  // The runner checks what depends on variables, whose values may differ in this process.
+  // Parts with variables get stand-ins here. The runner checks the real values, which may differ
+  // from those in this process.
   const known = parts.map((part, at) =>
     "shown" in part && part.shown !== undefined ? { text: at === 0 ? "https://host/" : "" } : part,
   );
   const misplaced = parts.length > 1 ? placementProblem(known) : null;
+
   if (unknown === TITLE) scope.report(path, `has ${TITLE}; ${SET_MAX_TITLE}`);
   else if (unknown !== undefined) scope.report(path, is.unknownPlaceholder(unknown));
   else if (misplaced !== null) scope.report(path, misplaced);
   else if (!written.includes("${") && parseHttpUrl(written) === null)
     scope.report(path, 'must be an http(s) URL, "${VARIABLE}", { file: PATH } or "{deliver_to}"');
+
   warnOfBraces(written, parts.length > 1, path, scope);
   return parts.length > 1 ? { ...url, parts } : url;
 }
@@ -139,7 +148,9 @@ export function valueOf(written: Written, path: readonly Key[], scope: Scope): V
   const whole = limitedField(written, scope);
   if (whole !== null) return whole;
   if (is.BRACED_WORD.test(written)) scope.report(path, is.unknownPlaceholder(written));
-  // Released versions send {created_at} literally inside other text, like the later placeholders.
+
+  // Earlier releases send the placeholders of `WAS_LITERAL`, such as {created_at}, literally inside
+  // other text. So these alone do not make it a template. `innerField` decides for {title}.
   const isFilled = bracesIn(written).some(
     ([text]) => (text === TITLE || !WAS_LITERAL.test(text)) && innerField(text, scope),
   );
@@ -173,6 +184,7 @@ function braceMistake(braced: string, isFilled: boolean, isDoubled: boolean): st
     if (!isFilled) return `${literal}; make it the whole value, or add another placeholder`;
     return isDoubled ? `sends the outer braces of {${braced}}; write ${braced}` : null;
   }
+
   const [, word = "", rest] = /^\{\s*([\w-]+)\s*([.[][^]*)?\}$/.exec(braced) ?? [];
   const meant = word === "" ? null : nearest(word, PLACEHOLDERS);
   if (meant !== null && rest !== undefined)
@@ -206,11 +218,13 @@ export function jsonTemplate(
   checkNumber(value, path, scope);
   if (typeof value === "string") return [encoded(valueOf(value, path, scope), JSON.stringify)];
   if (typeof value !== "object" || value === null) return [JSON.stringify(value)];
+
   const isList = Array.isArray(value);
   const entries: [string, unknown][] = Object.entries(value);
   const isPath = isWritten(value) && bracesIn(Object.values(value).join()).length === 0;
   if (isPath || entries.some(([key]) => /^secrets?[-_ ]?(?:file|path)s?$/i.test(key)))
     scope.warn(path, "is sent as JSON; to send a file's content, use KEY: { secret_file: PATH }");
+
   const members = entries.flatMap(([key, member], index) => {
     // YAML reads an unquoted {text} as a mapping from text to null.
     if (entries.length === 1 && member === null && fieldOf(`{${key}}`) !== null)
@@ -219,6 +233,7 @@ export function jsonTemplate(
         `has an unquoted placeholder; write "{${key}}"`,
       );
     checkKey(key, path, scope);
+
     const prefix = (index === 0 ? "" : ",") + (isList ? "" : `${JSON.stringify(key)}:`);
     const at = [...path, isList ? index : key];
     return isMapping(member) && "secret_file" in member && isWritten(member)
@@ -229,7 +244,8 @@ export function jsonTemplate(
 }
 
 /**
- * A body that is text. A message must not be able to change the structure around its values.
+ * Reads a body that is one text with placeholders. Reports formats such as JSON, in which a message
+ * could change the structure around its values.
  * @param header the value of the Content-Type header
  */
 export function textTemplate(
@@ -240,10 +256,12 @@ export function textTemplate(
 ): Pick<Endpoint, "body" | "textSyntax"> {
   const whole = limitedField(written, scope);
   if (whole !== null) return { body: [whole], textSyntax: "plain" };
+
   const type = header && ("text" in header ? header.text.replace(/;.*/s, "").trim() : "unknown");
   const markup = (["xml", "html"] as const).find((it) =>
     RegExp(`[/+]${it}$`, "i").test(type ?? ""),
   );
+
   if (/json/i.test(type ?? "") || /^[\s[]*(?:\{\s*"|\[\s*")/.test(written))
     scope.report(
       path,
@@ -258,6 +276,7 @@ export function textTemplate(
     );
   else if (!markup && !/^text\/(?:plain|markdown)$/i.test(type ?? "text/plain"))
     scope.warn(path, "has values that are not escaped for its Content-Type");
+
   warnOfBraces(written, true, path, scope);
   const text = { ...secretOf(written, path, scope), parts: partsOf(written, scope) };
   return { body: [text], textSyntax: markup ?? "plain" };
@@ -278,7 +297,10 @@ export function formTemplate(
   });
 }
 
-/** Reports what no response would match, because every message would be sent again and again. */
+/**
+ * Reports values of `expect` that no response would match. With such a value, every message would
+ * be sent again and again.
+ */
 export function checkExpected(value: unknown, path: readonly Key[], scope: Scope): void {
   if (value === null && String(path.at(-1)).includes(":"))
     scope.report(path, "needs a space after the colon, as in { ok: true }");

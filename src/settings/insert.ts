@@ -15,6 +15,7 @@ import {
  * @param block the value, as a word, a quoted string or the lines of a YAML mapping
  */
 export function withSetting(text: string, path: readonly string[], block: string): string {
+  // Follow the path as far as the file has it.
   let node: ParsedNode | null = parseDocument(text).contents;
   let missing = path;
   let parent: { readonly keyAt: number; readonly isFlow: boolean } | undefined;
@@ -24,6 +25,7 @@ export function withSetting(text: string, path: readonly string[], block: string
     parent = { keyAt: pair.key.range[0], isFlow: node.flow === true };
     [node, missing] = [pair.value, missing.slice(1)];
   }
+
   const lines = missing
     .map(asKey)
     .reduceRight(
@@ -33,6 +35,7 @@ export function withSetting(text: string, path: readonly string[], block: string
           : `${key}: ${inner}`,
       block,
     );
+
   // JSON is valid in a flow collection, and keeps a JSON file valid too.
   const flow = JSON.stringify(parse(lines), null, 1).replaceAll(/\n */g, " ");
   const [start, end] = node?.range ?? [0, 0];
@@ -42,6 +45,7 @@ export function withSetting(text: string, path: readonly string[], block: string
   }
   if (isScalar(node) && (end > start || parent?.isFlow === true))
     return text.slice(0, start) + flow + text.slice(end);
+
   // The lines go directly below their parent key, or else to the end of the document.
   const indentAt = (at: number): string =>
     /^ */.exec(text.slice(text.lastIndexOf("\n", at) + 1))?.[0] ?? "";
@@ -67,6 +71,7 @@ export function withoutSetting(text: string, path: readonly string[]): string {
     );
   const pair = isMap(parent) ? pairOf(parent, path.at(-1)) : undefined;
   if (!isMap(parent) || pair === undefined) return text;
+
   const start = pair.key.range[0];
   const end = endOf(pair.value ?? pair.key);
   const before = text.slice(0, start);
@@ -75,12 +80,13 @@ export function withoutSetting(text: string, path: readonly string[]): string {
     return /^\s*,/.test(after)
       ? before + after.replace(/^\s*, */, "")
       : before.replace(/,(\s*)$/, "$1") + after;
+
   const column = start - before.lastIndexOf("\n") - 1;
   const indent = RegExp(`\\n {0,${column}}(?=[^\\r\\n])`, "g");
   return `${before}# ${text.slice(start, end).replace(indent, "$&# ")}${after}`;
 }
 
-/** The range of a block mapping also covers the comments after it. */
+/** Returns where a node's last value ends. A block mapping's range also covers later comments. */
 function endOf(node: ParsedNode): number {
   const last = isMap(node) && node.flow !== true ? node.items.at(-1) : undefined;
   return last === undefined ? node.range[1] : endOf(last.value ?? last.key);
@@ -93,7 +99,7 @@ function pairOf(
   return map.items.find(({ key }) => isScalar(key) && String(key.value) === name);
 }
 
-/** A kind can be any text. */
+/** Quotes a key if YAML requires it. The key of a route is a kind, which can be any text. */
 function asKey(name: string): string {
   return /^[a-z][\w.-]*$/i.test(name) && parse(name) === name ? name : JSON.stringify(name);
 }

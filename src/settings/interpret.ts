@@ -40,26 +40,33 @@ export function interpret(raw: unknown, place: Place): Interpreted {
   if (!result.success)
     return { databases, problems: [...problems, ...result.issues.map(problemOf)] };
   if (problems.length > 0) return { databases, problems };
+
   const report: ReportProblem = (path, message, more) =>
     void problems.push({ path, of: "key", message, ...more });
   const { dispatch } = result.output;
   const scope = { place, report };
   const usual = policyOf(dispatch, null, ["dispatch"], scope);
-  // Routes inherit these mistakes, so only those of `dispatch` are reported.
+  // Every route would inherit a mistake in `dispatch`, so stop here to report it only once.
   if (problems.length > 0) return { databases, problems };
+
   const routes = new Map<string, RoutePolicy | null>();
   for (const [kind, route] of dispatch.routes)
     routes.set(kind, route && policyOf(dispatch, route, ["dispatch", "routes", kind], scope));
   if (problems.length > 0) return { databases, problems };
+
   const policies = withFallbacks({ default: usual, routes }, dispatch, report);
   if (problems.length > 0) return { databases, problems };
+
   const settings = settingsOf(result.output, policies, place);
   const schedules = schedulesOf(result.output.schedules, settings, report);
   if (problems.length > 0) return { databases, problems };
   return { settings: { ...settings, schedules, ...explicitRetentionIn(value) }, databases };
 }
 
-/** The schema fills in defaults, which a runner must tell from the same values in the file. */
+/**
+ * Lists the keys of `retention` that the file itself sets. The schema fills in defaults, but a
+ * runner must be able to tell a default from the same value written in the file.
+ */
 function explicitRetentionIn(file: unknown): Pick<Settings, "explicitRetention"> {
   const section = isMapping(file) && isMapping(file["retention"]) ? file["retention"] : {};
   const explicitRetention = Object.keys(section).filter((name) => section[name] != null);
@@ -94,6 +101,7 @@ function expandDatabases(
     problems.push({ path, of: "value", message: problem });
     return place.database; // any valid value, so that the schema does not report this setting again
   };
+
   if (!isMapping(raw)) return { value: raw, databases, problems };
   const database = expand(raw["database"], "database");
   const sources = isMapping(raw["sources"])
@@ -115,7 +123,7 @@ function settingsOf(file: File, policies: Policies, place: Place): Omit<Settings
   return { ...file, ...databasesOf(file.database, file.sources, place), dispatch };
 }
 
-/** Returns some settings of a section. The caller's type says which. */
+/** Returns the settings of a section that `has` accepts. The caller must narrow the type. */
 function partOf<Section extends object>(section: Section, has: (name: string) => boolean): Section {
   return Object.fromEntries(Object.entries(section).filter(([name]) => has(name))) as Section;
 }
@@ -133,6 +141,7 @@ function databasesOf(
     if (password !== null) passwords.set(address, password);
     return address;
   };
+
   const database = name === undefined ? place.database : resolved(name);
   const others = [...sources].map(([source, path]) => [source, resolved(path)] as const);
   return {
@@ -158,12 +167,15 @@ function policyOf(
     const message = `has base ${formatDuration(backoff.base)} above max ${formatDuration(backoff.max)}; raise max or lower base`;
     scope.report([...path, "backoff"], message);
   }
+
   const attempts = attemptsOf(dispatch, route, path, backoffOf(backoff));
   if (typeof attempts !== "number") scope.report(attempts.path, attempts.message);
+
   checkTransport(route ?? dispatch, path, scope.report);
   const own = TRACED.filter((name) => route?.[name] !== undefined);
   const isOwn = route !== null && hasOwnTransport({ own });
   const { notify_template, stdin, http } = isOwn ? route : dispatch;
+
   const inherited: Inherited = partOf(dispatch, isInherited);
   const { retry_for: retryForMs, ...written } = Object.assign(inherited, route);
   return {
@@ -196,8 +208,8 @@ function checkTransport(section: RouteSettings, path: Path, report: ReportProble
 }
 
 /**
- * Returns the number of attempts, or what is wrong. A `retry_for` of `dispatch` asks for a time, so
- * it is counted with the backoff of the route.
+ * Returns the number of attempts, or what is wrong. A `retry_for` that is inherited from `dispatch`
+ * is converted with the route's own backoff, so that the route retries for the same time.
  */
 function attemptsOf(
   dispatch: File["dispatch"],
@@ -212,6 +224,7 @@ function attemptsOf(
     const message = "cannot be combined with max_attempts; remove one";
     return { path: [...path, "retry_for"], of: "key", message };
   }
+
   try {
     return attemptsFor(retryForMs, backoff);
   } catch (error) {

@@ -29,6 +29,7 @@ function typeOf(schema: v.GenericSchema): object {
   const { entries, dictionary, details, json } = metadataOf(schema);
   if (details !== undefined) return typeOf(details());
   if (json?.["anyOf"] !== undefined) return {};
+
   const type = ["object", "null"];
   if (entries !== undefined) {
     const properties = Object.entries(entries).map(
@@ -47,6 +48,7 @@ function typeOf(schema: v.GenericSchema): object {
       propertyNames: convert(dictionary[0]),
       additionalProperties: convert(dictionary[1]),
     };
+
   // The remaining unions are durations and sizes.
   const { $schema: _, anyOf, ...rest } = toJsonSchema(schema, config);
   return anyOf === undefined ? rest : { type: ["string", "integer"], ...rest };

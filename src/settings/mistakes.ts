@@ -1,7 +1,7 @@
 /**
- * Reads settings with the line of each, and gives every mistake its position and words. This file
- * loads the `yaml` package. So a command imports it only if it needs lines, or if the file is
- * wrong.
+ * Reads settings with their line numbers, and gives every mistake a position and a message. This
+ * module loads the slow `yaml` package, so a command imports it only if it needs line numbers, or
+ * if the settings file is wrong.
  */
 import { OutboxError } from "../core/errors.ts";
 import { escapeControls } from "../core/text.ts";
@@ -47,7 +47,9 @@ export function explain({ file, origin, text, place }: SettingsFile): Explained 
 /** Like `explain`, but if only some schedules are wrong, returns all other settings as valid. */
 export function skippingSchedules(source: SettingsFile): Reading {
   const explained = explain(source);
-  // A cron expression that needs quotes spoils the YAML, so it is read as a wrong expression.
+
+  // An unquoted cron expression that starts with * or @ can make the whole YAML unreadable. With an
+  // x in front, it is valid YAML but an invalid expression, so only its schedule is wrong.
   const masked = source.text?.replace(/^schedules:.*(?:\r?\n[ #].*|\r?\n$)*/m, (section) =>
     section.replace(/(?:^|[{,]) *cron: +(?=[*@])/gm, "$&x"),
   );
@@ -55,6 +57,7 @@ export function skippingSchedules(source: SettingsFile): Reading {
   const read = isMasked ? examine(masked ?? "", source.place) : explained;
   const { wrongSchedules: names, settings, knowsDatabase } = read;
   if (explained.wrong === null || names === undefined || !knowsDatabase) return explained;
+
   const hint = `runners that start will skip schedule ${escapeControls(names.join(", "))} until this is fixed`;
   const skipped = { names, error: new OutboxError("settings", explained.wrong.message, hint) };
   const schedules = settings.schedules.filter(({ name }) => !names.includes(name));
@@ -71,7 +74,7 @@ export function examine(
   const described = problems
     .map((problem) => ({ problem, position: positionOf(problem.path, problem.of) }))
     .toSorted(byPosition)
-    // Guessing is slow, so mistakes that are only counted get no hint.
+    // Guessing is slow, so only the first `MOST` mistakes get a hint. The rest are only counted.
     .map(({ problem, position }, at) => ({
       position,
       ...describe(problem, at < MOST ? value : null),
@@ -140,6 +143,7 @@ export class SettingsError extends OutboxError {
       lines[0] ?? `${name}: wrong`,
       others > 0 ? `${others} more: run outbox config check to list them` : "",
     );
+
     this.first = sorted[0] === undefined ? "" : inWords(sorted[0]);
     this.line = sorted[0]?.position.line ?? 1;
     const left = mistakes.length - MOST;

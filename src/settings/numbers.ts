@@ -1,4 +1,4 @@
-/** Handles the numbers that YAML rewrites, such as 1.10 to 1.1 and 007 to 7, where they are sent. */
+/** Handles the numbers that YAML rewrites (1.10 to 1.1, 007 to 7) in headers, forms and bodies. */
 import type { Key } from "./settings.ts";
 import { isMapping } from "./yaml.ts";
 
@@ -29,7 +29,10 @@ function mapAt(
   return patterns.reduce((value, pattern) => copy(value, pattern.split("."), []), file);
 }
 
-/** Keeps the text of any number in a header, and of one with a leading + or zero in a form. */
+/**
+ * Replaces numbers with their text in the file: every number in a header, and in a form those with
+ * a leading + or zero.
+ */
 export function withNumbersAsWritten(file: unknown, sourceOf: SourceOf): unknown {
   return mapAt(file, ["headers.*", "form.*"].flatMap(inEndpoints), (value, path) => {
     if (typeof value !== "number") return value;

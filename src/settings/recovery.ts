@@ -1,7 +1,7 @@
 /**
  * Recovers what can be used of a settings file with mistakes. The smallest setting that contains a
- * mistake gets its built-in value. A command with a mistake is dropped as a whole, because nobody
- * wrote the rest as a command.
+ * mistake gets its built-in value. A command with a mistake is dropped as a whole, because without
+ * the wrong argument it would be a command that nobody wrote.
  */
 import { nearest } from "../core/text.ts";
 import type { Place } from "./file.ts";
@@ -38,6 +38,7 @@ export function recover(raw: unknown, place: Place, lost: readonly Path[]): Reco
       const found = { problems: problems ?? [], wrongSchedules: schedulesAt(wrong), kept: value };
       return { ...answer, databases, ...found, ...certaintyOf(wrong, value) };
     }
+
     problems ??= answer.problems.filter(({ lacks }) => !lost.some((path) => isIn(path, lacks)));
     const paths = answer.problems.map(({ path }) => path);
     const rest = without(value, paths);
@@ -70,7 +71,10 @@ function without(value: unknown, paths: readonly Path[]): unknown {
 
 const KNOWN = Object.keys(metadataOf(FILE).entries ?? {});
 
-/** A wrong schedule with the name of a section is probably that section, wrongly indented. */
+/**
+ * Returns the names of the wrong schedules, if all mistakes are in schedules. A schedule with the
+ * name of a top-level section does not count: it is probably that section, wrongly indented.
+ */
 function schedulesAt(wrong: readonly Path[]): string[] | undefined {
   const isOwn = ([section, name = "schedules"]: Path): boolean =>
     section === "schedules" && !KNOWN.includes(String(name));

@@ -4,7 +4,7 @@ import { FILE } from "./schema.ts";
 import { listed, type SettingMetadata } from "./validators.ts";
 
 export interface Setting {
-  /** The names from the top. `*` stands for a name that the user chooses. */
+  /** The keys from the top of the file. `*` stands for a name that the user chooses. */
   readonly path: readonly string[];
   /** Its type in words: `a duration`. */
   readonly words: string;

@@ -15,11 +15,14 @@ export const KEPT = "...";
 interface From {
   readonly word?: string;
   readonly unit?: string | undefined;
-  /** The weekday field for a time of day. */
+  /** The weekday field to use if a time of day is converted to a cron expression. */
   readonly days?: string | undefined;
 }
 
-/** The settings that a value in place of their section stands for: `log: debug`. */
+/**
+ * The settings that a value may be meant for if it is written in place of their section. For
+ * example, `log: debug` means `log: { level: debug }`.
+ */
 const MAIN = new Set(
   "url http notify_template base failures cron every level format delivered payload to kind".split(
     " ",
@@ -48,10 +51,12 @@ export function rewritten(
   if (children.size > 0 && isMapping(value)) return asMapping(name, children.get("*"), value);
   if (name === "headers") return HEADERS.get(from.word ?? "") ?? null;
   if (children.size > 0) return inSection(children, value, from);
+
   if (name === "notify_template" && typeof value === "string")
     return URL_LIKE.test(value) ? null : commandList(value, schema);
   if (typeof value === "number" && name === "max_attempts" && /retr(?:y|ies)/.test(from.word ?? ""))
     return v.is(schema, value + 1) ? `${value + 1} (retries plus the first attempt)` : null;
+
   if (v.is(schema, value)) return KEPT;
   const text = converted(name, value, from);
   if (text !== null && v.is(schema, text)) return name === "cron" ? `"${text}"` : text;
@@ -77,6 +82,7 @@ function converted(name: string, value: unknown, from: From): string | null {
     const gapMs = name === "pace" ? gapOfRate(value)?.ms : undefined;
     return gapMs === undefined ? null : formatDuration(Math.ceil(gapMs));
   }
+
   if (typeof value !== "number") return null;
   if (name === "pace" && word === "perminute") return `${value}/m`;
   if (name === "pace" && unit === undefined) return `${value}/s`;
@@ -99,7 +105,7 @@ function inSection(
   const text = typeof value === "string" ? value : "";
   for (const [name, child] of children) {
     if (!MAIN.has(name) || (name === "http" && !URL_LIKE.test(text))) continue;
-    // A single word could be anything.
+    // A single word is not enough evidence that a command is meant.
     if (name === "notify_template" && !Array.isArray(value) && !/[ /]/.test(text)) continue;
     const inner = rewritten(name, child, value, from);
     const needed = name === "cron" || name === "every" ? ", kind: KIND" : "";
@@ -108,12 +114,13 @@ function inSection(
   return null;
 }
 
-/** Splits a command line into the list that does the same. */
+/** Writes a shell command line as the equivalent YAML list of arguments. */
 function commandList(line: string, schema: v.GenericSchema): string {
   const anyCommand = "[PROGRAM, ARGUMENT, ...]";
   const shown = line.trim().replace(/\b[a-z]{2,12}:\/\/[^\s"']+/g, "URL");
   if (shown.length > 200 || /token|secret|passw|bearer|key|auth| -u |[\w-]{24}/i.test(shown))
     return anyCommand;
+
   const word = /(?:[^\s"']|"[^"]*"|'[^']*')+/g;
   const unquoted = (text: string): string => text.replace(/"([^"]*)"|'([^']*)'/g, "$1$2");
   const bare = shown.replace(/"([^"]*)"|'[^']*'/g, (_, inner = "") =>
@@ -128,6 +135,7 @@ function commandList(line: string, schema: v.GenericSchema): string {
     );
     list = ["sh", "-c", script, ...(values.length === 0 ? [] : ["sh", ...values])];
   }
+
   if (!v.is(schema, list)) return anyCommand;
   return escapeControls(`[${list.map(asYaml).join(", ")}]`);
 }
@@ -138,7 +146,7 @@ function asYaml(text: string): string {
   return text.includes('"') && !/['\n]/.test(text) ? `'${text}'` : JSON.stringify(text);
 }
 
-/** For settings whose description has no example, and whose default is none. */
+/** Examples for settings that have no example in the schema, and no default worth showing. */
 const EXAMPLES: Readonly<Record<string, string>> = {
   pace: "5/s",
   max_attempts: "5",

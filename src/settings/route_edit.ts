@@ -51,6 +51,7 @@ export function withRoute(original: Original, edit: RouteEdit): EditedRoute {
   const file = parsed(original.text).value;
   const section = kind === null ? ["dispatch"] : ["dispatch", "routes", kind];
   const isUnset = (...path: string[]): boolean => writtenAt(file, path) === null;
+
   const limits = changedLimits(settings, edit);
   const kept = kind === null ? limits.flatMap(({ name }) => keeping(name, settings, file)) : [];
   const changes = missingIn(file, [
@@ -63,13 +64,16 @@ export function withRoute(original: Original, edit: RouteEdit): EditedRoute {
     { path: [...section, "stdin"], yaml: null },
     ...kept,
   ]);
-  // A route's own pace counts its kind apart, so their receiver could get more than before.
+
+  // A route with its own `pace` is limited separately. If several routes each got a copy of the
+  // shared `pace`, their receiver could get more messages than before.
   if (settings.dispatch.pace > 0 && kept.filter(({ path }) => path.at(-1) === "pace").length > 1)
     return {
       text: null,
       problem: "several routes share dispatch.pace, which would change",
       changes,
     };
+
   let result: EditedRoute = attempt(original, changes, kind);
   if (result.text === null) return result;
 
@@ -82,6 +86,7 @@ export function withRoute(original: Original, edit: RouteEdit): EditedRoute {
       ? [{ path: ["dispatch", "catch_up"], yaml: OUTAGE_SETTINGS.catch_up }]
       : []),
   ];
+
   // The route works without these, so each is left out if it would affect another route.
   for (const change of wanted.toReversed()) {
     const better = attempt(original, [change, ...result.changes], kind);
@@ -91,19 +96,21 @@ export function withRoute(original: Original, edit: RouteEdit): EditedRoute {
 }
 
 /**
- * Returns the limits that the route needs and does not have. A stricter one stays, except for a
- * `pace` that stands beside another receiver, and so was meant for that one.
+ * Returns the limits that must be written for the recipe. An existing stricter limit stays, except
+ * for a `pace` that was set beside another receiver's command or URL, and so was meant for that.
  */
 function changedLimits(settings: Settings, edit: RouteEdit): Limit[] {
   const { kind, isSameService } = edit;
   const { limit } = edit.recipe;
   const { dispatch } = settings;
   const route = kind === null ? null : dispatch.routes.get(kind);
+
   const pace: Limit = limit?.name === "pace" ? limit : { name: "pace", value: 0 };
   const paceMs = route?.pace ?? dispatch.pace;
   const isForAnother =
     !isSameService &&
     (route?.pace === undefined ? isWrittenRoute(settings, null) : hasOwnTransport(route));
+
   const slots = route?.per_destination ?? dispatch.per_destination;
   return [
     ...(paceMs < pace.value || (paceMs > pace.value && isForAnother) ? [pace] : []),
@@ -111,7 +118,10 @@ function changedLimits(settings: Settings, edit: RouteEdit): Limit[] {
   ];
 }
 
-/** Gives the old value of a limit of `dispatch` to each other route that would get the new one. */
+/**
+ * Before a limit of `dispatch` changes, copies its old value into each other route that relies on
+ * it, so that those routes behave as before.
+ */
 function keeping(name: Limit["name"], settings: Settings, file: unknown): Change[] {
   const written = writtenAt(file, ["dispatch", name]);
   const yaml =
@@ -127,10 +137,12 @@ function attempt(original: Original, changes: readonly Change[], kind: string | 
   const text = changedText(original.text, changes);
   if (text === null)
     return { text: null, problem: "its layout or its aliases prevent a safe edit", changes };
+
   const { source } = original;
   const read = explain({ ...source, text: decode(Buffer.from(text), source.file ?? "") });
   if (read.wrong !== null)
     return { text: null, problem: `the result would be invalid: ${read.wrong.first}`, changes };
+
   return isDeepStrictEqual(behaviourOf(read.settings, kind), behaviourOf(original.settings, kind))
     ? { text, changes }
     : { text: null, problem: "another route would change too", changes };

@@ -1,4 +1,4 @@
-/** Reads from the words of a broken settings file what is needed to store a message anyway. */
+/** Searches the text of a broken settings file for what is needed to enqueue a message anyway. */
 import { attemptsFor, MAX_ATTEMPTS_LIMIT } from "../core/backoff.ts";
 import { isDuration, parseDuration } from "../core/duration.ts";
 import { nearest } from "../core/text.ts";
@@ -24,6 +24,7 @@ export function salvage(
   const { wrong } = reading;
   const undecoded = wrong instanceof SettingsFileError ? wrong.mistake : undefined;
   if (undecoded === undefined && !(wrong instanceof SettingsError)) return null;
+
   const source: SettingsFile = undecoded
     ? { ...builtInSource(choice.env), ...undecoded }
     : openSource(choice);
@@ -31,20 +32,24 @@ export function salvage(
   const readable = text.replace(/(?:^| )#.*\ufffd.*/gm, "");
   const isSpoilt = undecoded && /\ufffd|[^\P{Cc}\t\n]/u.test(readable);
   const { settings, kept } = examine(isSpoilt ? "" : readable, source.place);
+
   const entries = [...text.replace(/(?:^|\s)#.*/gm, "").matchAll(ENTRY)];
-  // `data` and `source` are common keys in a body.
+  // `data` and `source` resemble `database` and `sources`, but are common keys in a body.
   const namesDatabase = entries.some(
     ([all, key = "", value = ""]) =>
       DATABASE.test(value) || (mayMean([key]) !== null && !/\W(?:data|source)$/.test(all)),
   );
+
   const limitsIn = (all: Iterable<RegExpExecArray>): string[] =>
     [...all].flatMap(([, key = "", value = ""]) =>
       nearest(key, ["retry_for"]) ? value.trim() : [],
     );
   const written = limitsIn(entries);
   const isLost = written.length > limitsIn(JSON.stringify(kept ?? {}).matchAll(ENTRY)).length;
+
   const { default: usual, routes } = settings.dispatch;
-  // Nobody knows whose `retry_for` was lost, so routes without their own limit get the longest.
+  // It is unknown which route lost its `retry_for`. So each route without its own limit gets the
+  // longest `retry_for` in the text.
   const raised = (policy: RoutePolicy): RoutePolicy => {
     if (!isLost || policy.max_attempts !== usual.max_attempts) return policy;
     const wanted = written.map((time) => attemptsIn(time, policy));
@@ -59,6 +64,7 @@ export function salvage(
     default: raised(usual),
     routes: new Map([...routes].map(([kind, policy]) => [kind, policy && raised(policy)])),
   };
+
   const usable = {
     ...reading.settings,
     defaults: settings.defaults,

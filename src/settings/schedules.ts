@@ -1,4 +1,4 @@
-/** The setting `schedules`: its schema, and what follows from it. */
+/** The schema of the setting `schedules`, and the message that each schedule enqueues. */
 import * as v from "valibot";
 import { MAX_DURATION_MS } from "../core/duration.ts";
 import { OutboxError } from "../core/errors.ts";
@@ -60,6 +60,7 @@ export function schedulesOf(
     report(["schedules", ...path], message);
     return [];
   };
+
   if (written.size > MAX_SCHEDULES) refuse(`has more than ${MAX_SCHEDULES} entries`);
   return [...written].flatMap(([name, each]) => {
     const { kind, text, source, ordering_key } = each;
@@ -71,6 +72,7 @@ export function schedulesOf(
       const hint = meant === null ? "add it there" : `did you mean ${meant}?`;
       return refuse(`is not listed under sources; ${hint}`, name, "source");
     }
+
     try {
       const body = text === undefined ? each.body : { ...each.body, text };
       const fields = { kind, deliver_to: each.to ?? kind, body, ordering_key };

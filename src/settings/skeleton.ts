@@ -1,7 +1,7 @@
 /**
- * Writes the settings file for `init`, with every setting and its sentence. The command in it works
- * at once, so the first message arrives before anybody has read the file. All other values are
- * comments.
+ * Writes the settings file for `init`, with every setting and its description. The example command
+ * works at once, so the first message arrives before anybody has read the file. Values that are not
+ * in `IN_FORCE` or given by the caller are commented out.
  */
 import { fill } from "../core/text.ts";
 import { type Setting, SETTINGS } from "./reference.ts";
@@ -16,10 +16,10 @@ const HEAD = `# outbox settings. Commented-out settings show the default or an e
 #   outbox config check     validate this file
 `;
 
-/** The file to which the command of this file adds messages, as a person would write its path. */
+/** The file to which the example command appends messages, as a user would write its path. */
 export const MESSAGES = "~/messages.txt";
 
-/** The section `defaults` of this file. */
+/** The section `defaults` that `init` writes. */
 export const DEFAULTS = { kind: "note", to: "me" } as const;
 
 const EXAMPLE_SCRIPT = `umask 77; awk 1 >> ${MESSAGES}`;
@@ -30,9 +30,9 @@ export function hasExampleRoute(route: RoutePolicy | null): boolean {
 }
 
 /**
- * The values that this file sets. Every system has `sh` and `awk`, and the command needs no desktop
- * or network. `awk 1` ends each text with a line break. It writes both in one call, because
- * commands run at the same time.
+ * The values that `init` sets. Every system has `sh` and `awk`, and the command needs no desktop or
+ * network. `awk 1` ends each text with a line break. It writes the text and the line break in one
+ * call, so that concurrent deliveries do not interleave.
  */
 const IN_FORCE: ReadonlyMap<string, string> = new Map([
   ["defaults.kind", DEFAULTS.kind],
@@ -91,6 +91,7 @@ function entry(setting: Setting, values: ReadonlyMap<string, string>): string {
     .flat()
     .flatMap((sentences) => fill(sentences.split(" "), WIDTH - indent.length - 2))
     .map((line) => `${indent}# ${line}\n`);
+
   const name = setting.path.at(-1) ?? "";
   const value = setting.example ?? setting.unset;
   const inForce = values.get(fullName);

@@ -1,6 +1,6 @@
 /** The words that people try for a setting. They are only suggested, never accepted. */
 
-/** By the end of the setting's name. Each word also stands for its plural. */
+/** Each key is the end of a setting's full name. Each word also stands for its plural. */
 export const SYNONYMS: Readonly<Record<string, string>> = {
   database:
     "db dsn path file store storage sqlite postgres postgresql connection connection_string " +

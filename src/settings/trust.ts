@@ -28,8 +28,9 @@ export function readTrusted(
 }
 
 /**
- * Kubernetes links each file of a volume into a directory such as `..2026_01_31_12_00_00.123`, and
- * deletes that at the next update. Running commands and relative paths need the link.
+ * Returns a path to the file that survives an update of a Kubernetes volume. Kubernetes links each
+ * file into a directory such as `..2026_01_31_12_00_00.123`, and deletes that directory at the next
+ * update. So running commands and relative paths need the symlink, not its target.
  */
 function stablePath(real: string, uid: number): string {
   const link = real.replace(/\/\.\.\d[^/]*(?=\/)/, "");
@@ -42,8 +43,8 @@ function stablePath(real: string, uid: number): string {
  * opens it gets the file that was checked.
  */
 export function trustedFile(path: string, uid: number): string {
-  // Many systems give each user a group whose members may write by default. For root that is not
-  // usual, so for root such a mode counts as a mistake.
+  // Many systems give each user a private group, and make files group-writable by default. That is
+  // unusual for root, so such a mode is accepted only for other users.
   const way = attempt(path, () => follow(path, uid, filesBy(), uid !== 0));
   if (way.file === null && way.link?.is !== "planted")
     throw new OutboxError(
@@ -51,6 +52,7 @@ export function trustedFile(path: string, uid: number): string {
       `the settings file ${escapeControls(path)} does not exist or is a broken symlink`,
       "fix or remove the symlink",
     );
+
   // This check comes before the file is opened. Opening a pipe waits for a writer, and opening a
   // device may do anything.
   if (way.file !== null && way.file.kind !== "file")
@@ -59,17 +61,19 @@ export function trustedFile(path: string, uid: number): string {
       `the settings file ${escapeControls(way.real)} is ${specialKind(process.getBuiltinModule("node:fs").lstatSync(way.real))}`,
       "use a regular file",
     );
+
   const exposure = exposureOf(way);
   if (exposure !== null) throw refusal(exposure, way.file === null ? path : way.real, uid);
-  // In a container whose ids are not those of the machine, the owner of the top may be anybody.
+  // `follow` also trusts the owner of `/`. In a container whose user IDs are not the host's, that
+  // may be anybody, so the file itself must belong to the caller or to root.
   if (way.file !== null && way.file.uid !== uid && way.file.uid !== 0)
     throw refusal({ by: "owner", path: way.real, facts: way.file }, way.real, uid);
   return way.real;
 }
 
 /**
- * Returns the error for a file that others could change. No hint in it takes anything away from
- * another user.
+ * Returns the error for a file that others could change. No hint suggests taking away access that
+ * another user may need.
  */
 function refusal(exposure: Exposure, file: string, uid: number): OutboxError {
   const name = escapeControls(exposure.path);

@@ -58,7 +58,8 @@ export function excerpt(written: string, longest = 60): string {
 export function settingName(path: readonly Key[]): string {
   const parts = path.map((key, index) => {
     if (typeof key === "number") return `[${key}]`;
-    // Without its `: `, a URL or a header becomes a key, together with its secret.
+    // If the `: ` after a key is missing, YAML reads the URL or header value as part of the key.
+    // Such a key is cut, because it may contain a secret.
     const cut = path.slice(0, index).includes("http") ? key.search(/[\s:/=]/) : -1;
     if (cut !== -1 && (path[index - 1] !== "to" || key.includes("/")))
       return `."${excerpt(key.slice(0, cut))}…"`;
@@ -111,7 +112,10 @@ export function parsedBy<Input extends string | number, Output>(parse: (text: st
   });
 }
 
-/** A section with all its lines commented out is null. The message omits a possibly secret value. */
+/**
+ * Accepts null, which is how YAML reads a section whose lines are all commented out. The error
+ * message omits the value, which may be a secret.
+ */
 const mapping = v.nullable(
   v.custom<Readonly<Record<string, unknown>>>(isMapping, "must be a mapping of key: value pairs"),
   {},
@@ -154,9 +158,10 @@ export function section<const Entries extends v.ObjectEntries>(entries: Entries)
       dictionary(knownKey(names), v.unknown()),
       v.transform(() => ({})),
     );
+
   return v.pipe(
     mapping as v.GenericSchema,
-    // Building the schema of the keys for valid files too would slow every start.
+    // `knownKeys` is built only if a key is unknown. Building it always would slow every start.
     v.lazy((input) =>
       Object.keys(input as object).every((name) => names.includes(name))
         ? object
@@ -255,12 +260,13 @@ export function size(min: number, max: number) {
   );
 }
 
-/** A number of characters, or a size with a unit. The least has room for a letter and the mark. */
+/** A number of characters, or a size with a unit. The minimum fits one letter and an ellipsis. */
 export function textLimit(): v.GenericSchema<unknown, TextLimit> {
   const most = 256 * UNITS.MiB;
   const pattern = /^\s*[0-9]+(?:\.[0-9]+)?\s*(?:[KMG]i)?B\s*$/;
   const words = "a number of characters such as 2000, or a size such as 4095B or 4KiB";
   const message = mustBe(words, removeQuotes);
+
   const counted = (unit: TextLimit["unit"]) =>
     v.transform((count: number): TextLimit => ({ size: count, unit }));
   const characters = v.pipe(integer(2, most), counted("characters"));
@@ -270,6 +276,7 @@ export function textLimit(): v.GenericSchema<unknown, TextLimit> {
     size(4, most),
     counted("bytes"),
   );
+
   const anyOf = [
     { type: "integer", minimum: 2, maximum: most },
     { type: "string", pattern: pattern.source },
@@ -373,7 +380,7 @@ export function unknownPlaceholder(input: string): string {
   return `has the unknown placeholder ${excerpt(input)}; ${hint}`;
 }
 
-/** A message must never choose the program. */
+/** The first element of a command. It has no placeholder: a message must not choose the program. */
 const program = v.pipe(
   v.string(),
   v.regex(/\S/, "is empty; the first element is the program to run"),

@@ -6,7 +6,7 @@ export interface Expansion {
   readonly text: string;
   /** The variables that the value refers to. */
   readonly variables: readonly Variable[];
-  /** Why `text` must not be used, or null. Continues the setting's name and contains no value. */
+  /** Why `text` must not be used, or null. It follows the setting's name, and quotes no value. */
   readonly problem: string | null;
 }
 
@@ -21,12 +21,14 @@ export function expandVariables(template: string, env: Choice["env"]): Expansion
   let problem: string | null = null;
   const text = template.replace(/\$?\$\{[^{}]*[{}]/g, (reference) => {
     if (reference.startsWith("$$")) return reference.slice(1);
+
     const [, name, defaultValue] =
       /^\$\{([A-Za-z_]\w{0,127})(?::-([^$]*))?\}$/.exec(reference) ?? [];
     if (name === undefined) {
       problem ??= UNSUPPORTED;
       return reference;
     }
+
     variables.push({ name, hasDefault: defaultValue !== undefined });
     const value = Object.hasOwn(env, name) ? env[name] : undefined;
     if (value !== undefined && value !== "") return value;
@@ -45,10 +47,12 @@ export function expandDatabase(template: string, env: Choice["env"]): Expansion 
   if (isConnectionUrl(template)) return expandVariables(template, env);
   if (/\$\(|\$\{[^{}]*$|^`|^\{\{|^%\w+%/.test(template))
     return { text: template, variables: [], problem: UNSUPPORTED };
+
   const expansion = expandVariables(
     template.replace(/(^|\/)\$([A-Za-z_]\w*)(?=\/|$)/g, "$1$${$2}"),
     env,
   );
+
   // Other tools' connection strings, quotes and stray white space would all become a file name.
   const isMalformed =
     expansion.variables.length > 0 &&

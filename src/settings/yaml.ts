@@ -11,8 +11,9 @@ const MISREAD = /null:|<<|(?:^|[ ,[\]{}]|""|''):|(?:^| ),|^---/m;
 
 /**
  * Returns the value of a text that both parsers read alike, and an empty mapping for an empty file.
- * Returns null if only `yaml` can tell. Then the text is no YAML, or Bun's parser has removed or
- * changed something: a repeated name, a tag, an alias, a number in another form.
+ * Returns null if the `yaml` package must read it instead: the text is not valid YAML, or Bun's
+ * parser has removed or changed something, such as a repeated name, a tag, an alias or the spelling
+ * of a number. Such a change shows when the text is compared with the JSON of its value.
  */
 export function parsePlain(text: string): unknown {
   const uncommented = text.replace(/(^|[ \n])#.*/g, "$1");

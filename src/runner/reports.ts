@@ -45,14 +45,18 @@ export class Reports {
     const facts = { ...program, file, settings, faults, has_schedules };
     const text = JSON.stringify(facts);
     // A server notes the signs of life of a `run` by itself.
-    const signs = isOnce || !isConnectionUrl(store.path);
-    const isNews = this.last?.text !== text || (!signs && this.ageS() >= REPEAT_S);
+    const writesSigns = isOnce || !isConnectionUrl(store.path);
+    const hasChanged = this.last?.text !== text;
+    const needsRepeat = (): boolean => !writesSigns && this.ageS() >= REPEAT_S;
+    const isNews = hasChanged || needsRepeat();
     if (!isNews && this.ageS() < SIGN_EVERY_S) return;
-    this.isIdle = !isNews && (signs ? !has_schedules && (await isEmpty(store)) : !faults.length);
+    this.isIdle =
+      !isNews && (writesSigns ? !has_schedules && (await isEmpty(store)) : !faults.length);
     if (this.isIdle) return;
     // The registration dates a short `run --once`, so the next run has nothing new to write.
-    const isDated = signs && (!isOnce || clock.monotonicMs() - drainSinceMs >= SIGN_EVERY_S * 500);
-    const uptime = signs ? uptimeOf(clock) : null;
+    const isShortDrain = isOnce && clock.monotonicMs() - drainSinceMs < SIGN_EVERY_S * 500;
+    const isDated = writesSigns && !isShortDrain;
+    const uptime = writesSigns ? uptimeOf(clock) : null;
     const once = isOnce ? (await store.runners()).once : null;
     const gap_s = Math.round((once?.gap_s ?? 0) / GAP_STEP_S) * GAP_STEP_S;
     const report: RunnerReport = {

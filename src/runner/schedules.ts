@@ -62,13 +62,16 @@ export class Scheduler implements Task {
     const mine = new Map(byPath.get(path)?.map((each) => [each.name, each]));
     const stored = await store.schedules();
     if (stored === null && mine.size > 0) throw needsMigration(path, "a schedule");
+    const isFirst = this.last === null;
+    const wasRefused = this.refused;
     // Library workers have no owner, so one that is new takes the others for its predecessors.
-    const [isFirst, wasRefused] = [this.last === null, this.refused];
     const isOwn = (by: Served): boolean => by.owner === owner && (owner !== null || isFirst);
+    const hasNoOtherOwner = (name: string): boolean =>
+      (stored?.get(name)?.served ?? []).every(isOwn);
     const isFixed = (name: string): boolean =>
-      !this.refused.has(name) &&
-      (mine.has(name) || wasRefused.has(name) || (stored?.get(name)?.served ?? []).every(isOwn));
-    if (mine.size + (stored?.size ?? 0) === 0) {
+      !this.refused.has(name) && (mine.has(name) || wasRefused.has(name) || hasNoOtherOwner(name));
+    const hasNoSchedules = mine.size + (stored?.size ?? 0) === 0;
+    if (hasNoSchedules) {
       this.refused = new Set();
       this.lookAgain(plans, Infinity);
       return { hasMore: false, isFixed };
@@ -81,13 +84,16 @@ export class Scheduler implements Task {
     let nextAt = Infinity;
     for (const name of new Set([...mine.keys(), ...(stored?.keys() ?? [])])) {
       if (plans.skipped?.includes(name) === true) continue;
-      const [schedule, old] = [mine.get(name), stored?.get(name)];
+      const schedule = mine.get(name);
+      const old = stored?.get(name);
       const next = advance(schedule, old ?? NEW, viewer);
-      if (schedule !== undefined && dueBy === null)
+      const waitsForNext = schedule !== undefined && dueBy === null;
+      if (waitsForNext)
         nextAt = Math.min(nextAt, nextOf(schedule.timing, next ?? old ?? NEW, { now, zone }));
       if (next === null) continue;
       const { last_at } = next;
-      const isDue = schedule !== undefined && last_at !== null && last_at !== old?.last_at;
+      const hasNewOccurrence = last_at !== null && last_at !== old?.last_at;
+      const isDue = schedule !== undefined && hasNewOccurrence;
       if (isDue) fired.set(name, last_at);
       changes.push({
         name,

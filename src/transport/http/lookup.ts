@@ -96,7 +96,8 @@ export class NameLookups {
 
   private begin(name: string): Lookup {
     const { system, clock } = this;
-    const [asked, ended] = [new Set<Family>(), new AbortController()];
+    const asked = new Set<Family>();
+    const ended = new AbortController();
     const lookup: Lookup = { name, asked, ended, requests: 0, ...Promise.withResolvers() };
     this.unfinished.set(name, lookup);
     this.startNext();

@@ -28,7 +28,8 @@ interface ProbeOptions {
 
 export async function probe(name: string, options: ProbeOptions): Promise<void> {
   const { system, clock, signal, onAnswer } = options;
-  if (!signal.aborted && (LOCAL.test(name) || system.isOnHost(name))) {
+  const isLocal = (): boolean => LOCAL.test(name) || system.isOnHost(name);
+  if (!signal.aborted && isLocal()) {
     onAnswer(0);
     await clock.sleep(REPEAT_MS, signal);
   }
@@ -40,14 +41,16 @@ export async function probe(name: string, options: ProbeOptions): Promise<void> 
     REPLIES.find((it) => replies.get(`${candidate} ${version}`)?.byServer.includes(it)) ?? "silent";
   const isSettled = (candidate: string, version: 4 | 6): boolean =>
     !["silent", "failed"].includes(replyTo(candidate, version));
+  const isNameSettled = (): boolean => isSettled(name, 4) && isSettled(name, 6);
 
   /** The system stops at the first search domain that has the name. */
   const report = (candidate: string): void => {
     const both = [replyTo(candidate, 4), replyTo(candidate, 6)];
     const isFound = both.includes("addresses") && !both.includes("silent");
     const sinceIpv4Ms = clock.monotonicMs() - (replies.get(`${candidate} 4`)?.atMs ?? 0);
-    if (isFound || (isSettled(name, 4) && isSettled(name, 6))) onAnswer(0);
-    else if (both[0] === "addresses" && sinceIpv4Ms >= IGNORED_MS) onAnswer(4);
+    const ignoresIpv6 = both[0] === "addresses" && sinceIpv4Ms >= IGNORED_MS;
+    if (isFound || isNameSettled()) onAnswer(0);
+    else if (ignoresIpv6) onAnswer(4);
   };
 
   /** Like the system, it tells the name to further servers only if the first has not helped. */
@@ -60,7 +63,8 @@ export async function probe(name: string, options: ProbeOptions): Promise<void> 
       report(candidate);
     };
     if (isSettled(candidate, version)) return;
-    for (const [server, send] of servers.slice(0, round === 0 ? 1 : undefined).entries())
+    const serversToAsk = servers.slice(0, round === 0 ? 1 : undefined);
+    for (const [server, send] of serversToAsk.entries())
       send(candidate, version, round % 2 === 1).then(
         () => record(server, "addresses"),
         (error: unknown) => record(server, replyOf(errorCode(error))),
@@ -68,8 +72,8 @@ export async function probe(name: string, options: ProbeOptions): Promise<void> 
   };
 
   for (let round = 0; !signal.aborted; round++) {
-    const isOpen = round > 0 && !(isSettled(name, 4) && isSettled(name, 6));
-    const searched = isOpen ? system.searched(name, replyTo(name, 4) === "failed") : [];
+    const triesSearchDomains = round > 0 && !isNameSettled();
+    const searched = triesSearchDomains ? system.searched(name, replyTo(name, 4) === "failed") : [];
     for (const candidate of [name, ...searched]) {
       report(candidate);
       for (const version of [4, 6] as const) query(candidate, version, round);

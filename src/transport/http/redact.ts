@@ -13,6 +13,8 @@ const STEPS_PER_CHARACTER = 8;
 const SPARE_STEPS = 100_000;
 /** A few milliseconds of work. */
 const STEPS_AT_ONCE = 20_000;
+/** ASCII characters that begin no escape, so that each stands only for itself. */
+const TWO_PLAIN_CHARACTERS = /^[^\\%&+\x80-\uffff]{2}/;
 
 /** For short texts. */
 export function redactor(secrets: readonly string[]): Redact {
@@ -36,7 +38,8 @@ export function* redacting(
   });
   const roots = [...new Set(spellings)].map((secret): Prefix => ({ secret, length: 0 }));
   const spans = yield* spansOf(roots, text, isPartial);
-  let [result, from] = ["", 0];
+  let result = "";
+  let from = 0;
   for (const [start, end, mark] of spans.toSorted(([a], [b]) => a - b)) {
     if (start >= from) result += text.slice(from, start) + mark;
     from = Math.max(from, end);
@@ -68,8 +71,10 @@ function* spansOf(
     if (longer.length < longer.secret.length) {
       const later = ahead.get(end) ?? new Map<Prefix, number>();
       ahead.set(end, later.set(longer, Math.min(start, later.get(longer) ?? start)));
-    } else if ((isPartial && end === text.length) || !isInWord(longer.secret, text, start, end))
-      spans.push([start, end, HIDDEN]);
+    } else {
+      const endsAtCut = isPartial && end === text.length;
+      if (endsAtCut || !isInWord(longer.secret, text, start, end)) spans.push([start, end, HIDDEN]);
+    }
   };
   const heads = new Set(roots.map(({ secret }) => secret.slice(0, 2)));
   let steps = SPARE_STEPS + STEPS_PER_CHARACTER * text.length;
@@ -80,15 +85,16 @@ function* spansOf(
     work %= STEPS_AT_ONCE;
     // Most positions show two plain characters with which no secret begins.
     const head = text.slice(at, at + 2);
-    if (open === undefined && /^[^\\%&+\x80-\uffff]{2}/.test(head) && !heads.has(head)) continue;
+    const cannotMatch = open === undefined && TWO_PLAIN_CHARACTERS.test(head) && !heads.has(head);
+    if (cannotMatch) continue;
     for (const [read, end] of readingsAt(text, at)) {
       for (const root of roots) advance(root, at, read, end);
       open?.forEach((start, prefix) => advance(prefix, start, read, end));
     }
     if (open === undefined) continue;
     ahead.delete(at);
-    if (isPartial && UNFINISHED_ESCAPE.test(text.slice(at)))
-      spans.push([Math.min(...open.values()), text.length, ""]);
+    const isCutInsideSecret = isPartial && UNFINISHED_ESCAPE.test(text.slice(at));
+    if (isCutInsideSecret) spans.push([Math.min(...open.values()), text.length, ""]);
     steps -= open.size;
     if (steps < 0) return [[0, text.length, HIDDEN]];
   }

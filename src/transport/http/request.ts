@@ -59,14 +59,18 @@ export function renderBody(
   if (body === "payload") return message.payload;
   if (body === "body") return rawBody(message.payload) ?? "{}";
   if (body === "text") return fill([{ placeholder: "text" }], message, maxText).join("");
+  const isJson = !isForm && !textSyntax;
+  const needsPieces = isShown || Boolean(textSyntax);
   const render = (parts: readonly Part[]): string => {
-    const json = isForm || textSyntax ? null : wholeJson(parts, message);
+    const json = isJson ? wholeJson(parts, message) : null;
     if (json !== null) return json;
     const pieces = fill(parts, message, maxText).flatMap((text, at): readonly Piece[] => {
       const part = parts[at];
-      if (part === undefined || "placeholder" in part) return [{ text, isValue: true }];
+      const isFromMessage = part === undefined || "placeholder" in part;
+      if (isFromMessage) return [{ text, isValue: true }];
       // A literal may have been cut, and only a whole one contains variables.
-      if (text !== part.text || !(isShown || textSyntax)) return [{ text }];
+      const wasCut = text !== part.text;
+      if (wasCut || !needsPieces) return [{ text }];
       return (part.pieces ?? [part]).map((it) =>
         isShown && it.shown ? { ...it, text: it.shown } : it,
       );
@@ -74,7 +78,7 @@ export function renderBody(
     if (textSyntax === "xml") return asXml(pieces);
     if (textSyntax === "html") return asHtml(pieces);
     const texts = pieces.map(({ text, shown }) => (isForm && !shown ? formEncoded(text) : text));
-    return isForm || textSyntax ? texts.join("") : JSON.stringify(texts.join(""));
+    return isJson ? JSON.stringify(texts.join("")) : texts.join("");
   };
   return body.map((part) => (typeof part === "string" ? part : render(part))).join("");
 }

@@ -1,6 +1,7 @@
 /**
- * Work that needs a server. The runner waits a moment for it, and then goes on without it: a server
- * whose link is silent takes seconds to fail, and other databases and signals cannot wait so long.
+ * Runs work that needs a database server. The runner waits briefly, and then lets the work continue
+ * in the background: a server that does not respond takes seconds to fail, and other databases and
+ * signals cannot wait so long.
  */
 import type { Clock } from "../core/clock.ts";
 
@@ -19,16 +20,21 @@ export class BackgroundCall {
     this.onLateEnd = onLateEnd;
   }
 
-  /** Returns the result of the work, or null if it is late. Begins nothing beside late work. */
+  /**
+   * Returns the result of the work, or null if it takes longer than `waitMs`. While earlier work is
+   * still late, returns null without starting the new work.
+   */
   async run<T>(work: () => Promise<T>, waitMs = MOMENT_MS): Promise<T | null> {
     if (this.late !== null) return null;
     if (waitMs === Infinity) return work();
+
     const ended = new AbortController();
     const result = work();
     const end = (): void => ended.abort("ended"); // the default reason captures a stack trace
     result.then(end, end);
     await this.clock.sleep(waitMs, ended.signal);
     if (ended.signal.aborted) return result;
+
     this.late = result.finally(() => {
       this.late = null;
       this.onLateEnd();

@@ -1,8 +1,12 @@
 /**
- * Limits the number of running attempts while the machine is out of processes, memory or file
- * descriptors. When the machine refuses an attempt, the limit becomes the number that runs then. A
- * second later the runner tries one more attempt. Each further refusal doubles this wait, and each
- * success ends it. A refusal costs the message no attempt.
+ * Decides how many more attempts a runner may start, over all of its databases. Normally, the
+ * limits are the `concurrency` of the runner, that of each route, and the slots of each pool. A
+ * shortage begins when the machine refuses an attempt for lack of processes, memory or file
+ * descriptors. The limit then drops to the number of running attempts, and a second later the
+ * runner tries one more. Each further refusal doubles that wait. Each extra attempt that does start
+ * raises the limit, and lets the next one start at once. The shortage ends when the limit is back
+ * at `concurrency`, or when attempts run again and none has been refused for twice the longest
+ * wait. A refusal never costs the message an attempt.
  */
 import { OutboxError } from "../core/errors.ts";
 import type { Dispatch, Outcome } from "../core/dispatch.ts";
@@ -15,7 +19,7 @@ import type { Route } from "./plan.ts";
 const FIRST_WAIT_MS = 1_000;
 /** How long a runner that drains waits for room while the machine refuses every attempt. */
 const TIMEOUT_MS = 30_000;
-/** Topic of the notice. */
+/** The topic of the notice that reports a shortage. */
 const MACHINE = "machine";
 
 export interface CapacityDeps {
@@ -98,8 +102,9 @@ export class Capacity {
   }
 
   /**
-   * How many messages one claim may bring for the sake of this route. Small claims slow all kinds
-   * down, and are needed only if the route has several destinations: the store limits each one.
+   * The limit that this route puts on the size of a claim. Small claims slow all kinds down, so the
+   * route's `concurrency` counts only once a claim has exceeded it. That takes several
+   * destinations, because the store already limits each single one.
    */
   claimRoomIn(route: Route | null): number {
     return route !== null && this.overclaimed.has(route)
@@ -128,8 +133,10 @@ export class Capacity {
     this.long.ended(start);
     if (outcome.kind === "ok" && [...this.limited.keys()].some((it) => this.roomIn(it) <= 0))
       this.long.streamed(start);
+
     if (outcome.kind === "released" && outcome.exhausted) return this.refuse(start, outcome.error);
     if (!("report" in outcome) || outcome.report === null) return;
+
     this.hasRun = true;
     if (this.shortage === null || start.pass <= this.shortage.pass) return;
     this.shortage = { ...this.shortage, hasRunSince: true };
@@ -142,6 +149,7 @@ export class Capacity {
   beginPass(concurrency: number): void {
     this.pass += 1;
     this.growTo(this.deps.running());
+
     if (this.shortage === null) return;
     const { limit, hasRunSince, refusedAtMs } = this.shortage;
     const isQuiet = this.nowMs() - refusedAtMs >= 2 * this.deps.longestWaitMs();
@@ -149,8 +157,8 @@ export class Capacity {
   }
 
   /**
-   * Returns the milliseconds until the runner tries one more attempt. Returns Infinity if nothing
-   * is short, or if the last pass, which began at `sinceMs`, could try already.
+   * Returns the milliseconds until the runner tries one more attempt. Returns Infinity if there is
+   * no shortage, or if that try was already due when the last pass began, at `sinceMs`.
    */
   retryInMs(sinceMs: number): number {
     const retryAtMs = this.shortage?.retryAtMs ?? 0;
@@ -197,6 +205,7 @@ export class Capacity {
     const isRetry = before !== null && start.pass > before.pass;
     const nextWaitMs = (before?.waitMs ?? FIRST_WAIT_MS) * (isRetry ? 2 : 1);
     const waitMs = Math.min(nextWaitMs, this.deps.longestWaitMs());
+
     this.shortage = {
       limit: this.deps.running(),
       error,

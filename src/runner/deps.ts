@@ -34,13 +34,16 @@ export interface RunnerDeps extends RegistrationDeps {
   readonly now: AbortSignal;
   /** For a drain: the time of its start by the clock of the database, if the caller knows it. */
   readonly dueBy?: number | undefined;
-  /** The same for runners whose transports have the same configuration, and so the same faults. */
+  /** Identifies the transports' configuration. Runners with equal values have the same faults. */
   readonly settings: string;
-  /** Whether a person reads along. Problems are then reported at every start, not once an hour. */
+  /**
+   * Whether a user is watching the output. Problems are then reported at every start, not once an
+   * hour.
+   */
   readonly isWatched: boolean;
   /** Sets a function to call when `plan` has changed. */
   readonly onPlanChange?: (listener: () => void) => void;
-  /** Returns the plan once it follows every change of the settings before this call. */
+  /** Returns a plan that includes every change made to the settings before this call. */
   readonly refreshPlan?: () => Promise<Plan>;
   /** Called at the start, and about once a second while the loop is running. */
   readonly onHeartbeat?: (sources: readonly SourceState[]) => void;

@@ -1,4 +1,4 @@
-/** Which messages a run that drains sends: those that were due at its start, each once. */
+/** Tracks what a drain (`run --once`) sends: the messages that were due at its start, each once. */
 import type { Clock } from "../core/clock.ts";
 import type { Store } from "../store/store.ts";
 import { type Lane, type Settlement, staysDue } from "../store/delivery.ts";
@@ -15,7 +15,7 @@ export class Drain {
   /** Lanes that this run no longer waits for. */
   readonly abandoned: Lane[] = [];
 
-  /** By `laneKey`, on the monotonic clock. */
+  /** Since when each lane has been rate limited, by `laneKey` and on the monotonic clock. */
   private readonly throttledSinceMs = new Map<string, number>();
   private readonly clock: Clock;
   /** When the run began, on the monotonic clock. */
@@ -31,7 +31,10 @@ export class Drain {
     this.sinceMs = sinceMs;
   }
 
-  /** The way to a server makes this a little later, never earlier: nothing due is left out. */
+  /**
+   * Returns the start of the run by the database's clock. Network latency makes the result a little
+   * later, never earlier, so no due message is left out.
+   */
   async dueByOf(store: Store): Promise<number> {
     const goneS = (this.clock.monotonicMs() - this.sinceMs) / 1_000;
     return (this.dueBy ??= (await store.now()) - goneS);
@@ -41,6 +44,7 @@ export class Drain {
   learn({ claim, outcome }: Settlement): void {
     const isThrottled = outcome.kind === "failed" && staysDue(outcome);
     if (!isThrottled && this.throttledSinceMs.size === 0) return;
+
     const lane = { kind: claim.kind, deliverTo: claim.deliver_to };
     const key = laneKey(lane);
     const nowMs = this.clock.monotonicMs();

@@ -16,7 +16,7 @@ import {
 import { hasFallbacks, type Plan, type Route, routeOf } from "./plan.ts";
 import type { PublishedRoutes } from "./routes.ts";
 
-/** The shortest time between two searches, and the least multiple of a search's own duration. */
+/** Searches begin at least `ms` apart, and at least `times` the duration of a search apart. */
 const REST = { ms: 1_000, times: 20 };
 
 /** A gap between two passes that exceeds the interval by this much means sleep or an outage. */
@@ -27,7 +27,7 @@ export class Fallbacks implements Task {
 
   private readonly deps: SourceDeps;
   private readonly routes: PublishedRoutes;
-  /** No search begins before this time. Both are on the monotonic clock. */
+  /** No search begins before this time. Like `dueAtMs`, it is on the monotonic clock. */
   private restsUntilMs = 0;
   /** When a search is needed, even if no pass happens. */
   private dueAtMs = Infinity;
@@ -35,15 +35,18 @@ export class Fallbacks implements Task {
   private passedAt = -Infinity;
   /** Since when the runner has been able to send, on the monotonic clock. */
   private awakeSinceMs = 0;
-  /** The holds at the latest search, by their start. */
+  /** The `created_at` of each hold at the latest search, to notice when a hold has ended. */
   private holds: readonly number[] = [];
 
   /** Where an unfinished search continues, and how long it has read without finding anything. */
   private after: LatePlace | null = null;
   private readMs = 0;
-  /** The first copy of each kind that was refused in this search. */
+  /** For each kind, the error of the first copy that the database refused in this search. */
   private failures = new Map<string, OutboxError>();
-  /** Whether the latest run had fallbacks. Without them, one run ends the notices of earlier ones. */
+  /**
+   * Whether the plan had fallbacks at the latest run. A plan without fallbacks still needs one run,
+   * which ends the notices of earlier failures.
+   */
   private wasOn = true;
 
   constructor(deps: SourceDeps, routes: PublishedRoutes) {
@@ -56,13 +59,15 @@ export class Fallbacks implements Task {
     return Math.max(0, Math.max(this.dueAtMs, this.restsUntilMs) - this.deps.clock.monotonicMs());
   }
 
-  /** Also notes that the database has answered a pass. */
+  /** Also records the time of this pass, to notice a gap such as sleep or an outage. */
   isDue(plan: Plan, stage: Stage): boolean {
     if (stage === "before claim" || stage === "idle" || this.routes.isSupported !== true)
       return false;
+
     const { clock } = this.deps;
     this.dueAtMs = hasFallbacks(plan) ? 0 : Infinity;
     if (this.dueAtMs > 0) return this.wasOn;
+
     if (Math.abs(clock.now() - this.passedAt) > plan.intervalMs / 1_000 + BREAK_S)
       this.awakeSinceMs = clock.monotonicMs();
     this.passedAt = clock.now();
@@ -79,17 +84,20 @@ export class Fallbacks implements Task {
     const isDelivered = (kind: string): boolean => kind === "" || routeOf(plan, kind) !== null;
     this.wasOn = hasFallbacks(plan);
     if (!this.wasOn) return { hasMore: false, isFixed: isDelivered };
+
     const beganMs = clock.monotonicMs();
     // The messages of a hold that has just ended get their own attempts first.
     const holds = (await store.holds()).map(({ created_at }) => created_at);
     if (this.holds.some((hold) => !holds.includes(hold))) this.awakeSinceMs = beganMs;
     this.holds = holds;
+
     const { messages, ended, last, nextInS } = await store.lateMessages(this.options(plan, dueBy));
     const tookMs = clock.monotonicMs() - beganMs;
     const copies = messages.flatMap((of) => {
       const fallback = routeOf(plan, of.kind)?.fallsBackTo;
       return fallback === undefined ? [] : [{ of, request: copyOf(of, fallback) }];
     });
+
     const forgotten = ended.length > 0 ? await store.fallBack({ copies: [], ended, dueBy }) : null;
     const { changed, isRefused } = await this.copy(store, copies, turn);
     const hasChanged = changed + (forgotten?.changed ?? 0) > 0;
@@ -97,10 +105,12 @@ export class Fallbacks implements Task {
       this.after = last;
       this.readMs += clock.monotonicMs() - beganMs;
     }
+
     const hasMore = hasChanged || last !== null;
     this.restsUntilMs = hasMore ? 0 : beganMs + Math.max(REST.ms, REST.times * this.readMs);
     this.dueAtMs = beganMs + tookMs + (nextInS ?? Infinity) * 1_000;
     if (hasMore) return { hasMore };
+
     const { failures } = this;
     this.readMs = 0;
     this.failures = new Map();
@@ -120,6 +130,7 @@ export class Fallbacks implements Task {
     const refused = await writeInParts(copies, async (part) => {
       const fellBack = await store.fallBack({ copies: part, ended: [], dueBy });
       changed += fellBack.changed;
+
       for (const { of, request } of part) {
         const copy = fellBack.made.find((each) => each.of === of.seq);
         if (copy !== undefined && request !== null)
@@ -131,6 +142,7 @@ export class Fallbacks implements Task {
           });
       }
     });
+
     for (const [{ of }, error] of refused) {
       const what = `cannot enqueue the fallback copy of message ${refOf(of.seq, naming)}`;
       if (!this.failures.has(of.kind)) this.failures.set(of.kind, failure(what, error));
@@ -145,6 +157,7 @@ export class Fallbacks implements Task {
       const listed = [...plan.routes].filter(([kind, route]) => has(kind, route) !== isInverse);
       return { listed: listed.map(([kind]) => kind), isInverse };
     };
+
     return {
       kinds: kindsWhere((_, route) => route?.fallsBackTo !== undefined),
       faultyKinds: kindsWhere((name) => faults?.isBlocked(name) === true),

@@ -30,15 +30,17 @@ interface Lease {
   readonly renewUntilMs: number;
 }
 
-/** A renewal that met a locked message is tried again after this time. */
+/** If the message's row was locked, its renewal is tried again after this time. */
 const LOCKED_AGAIN_MS = 1_000;
 
 /** Why a claim is given back. */
 export interface Release {
   readonly reason: string;
-  /** Whether the runner or the database was only briefly too busy, so the attempt may start again. */
+  /**
+   * Whether the runner or the database was only briefly too busy, so the attempt may start again.
+   */
   readonly busy: boolean;
-  /** As in `Outcome`. */
+  /** Whether the claim still counts as its destination's turn, so that others go first. */
   readonly usesTurn?: boolean;
 }
 
@@ -53,11 +55,11 @@ export class InFlight {
   private readonly deps: InFlightDeps;
   /** The lease of each claim by the `seq` of its message; null if the lease is lost. */
   private readonly leases = new Map<number, Lease | null>();
-  /** `seq` of the claims among them whose attempts have not started. */
+  /** `seq` of the claims in `leases` whose attempts have not started. */
   private readonly waiting = new Set<number>();
   /** `seq` of the running attempts that may outlive their timeout. */
   private readonly unkillable = new Set<number>();
-  /** When the latest jump of the wall clock was noticed; before the first one, the start. */
+  /** When the latest jump of the wall clock was noticed, or else when this object was created. */
   private steadySince: Moment;
 
   constructor(deps: InFlightDeps) {
@@ -95,6 +97,7 @@ export class InFlight {
       renewUntilMs: nowMs + longestRunMs(route),
     });
     if (route?.transport.mayOutliveTimeout === true) this.unkillable.add(dispatch.seq);
+
     const start = this.deps.capacity?.started(route, dispatch);
     void this.send(dispatch, plan).then((outcome) => {
       this.finish(dispatch, plan, outcome, start);
@@ -123,17 +126,23 @@ export class InFlight {
       for (const [seq, lease] of this.leases)
         if (lease !== null) this.leases.set(seq, { ...lease, renewAtMs: nowMs });
     }
+
     return this.renewable()
       .filter(({ renewAtMs }) => renewAtMs <= nowMs)
       .map(({ renewal }) => renewal);
   }
 
-  /** Notes which of these leases were renewed. A lost lease is never renewed again. */
+  /**
+   * Notes which of these leases were renewed. A lost lease is never renewed again.
+   * @param isRenewed for each renewal: true, false if the lease is lost, or null if the row was
+   *   locked
+   */
   renewed(renewals: readonly Renewal[], isRenewed: readonly (boolean | null)[]): void {
     const nowMs = this.deps.clock.monotonicMs();
     for (const [index, renewal] of renewals.entries()) {
       const lease = this.leases.get(renewal.seq) ?? null;
       if (lease?.renewal.lockToken !== renewal.lockToken) continue;
+
       const isLocked = isRenewed[index] === null;
       const afterMs = isLocked ? LOCKED_AGAIN_MS : renewAfterMs(renewal);
       const next = { ...lease, renewAtMs: nowMs + afterMs };
@@ -153,11 +162,13 @@ export class InFlight {
     try {
       const route = routeOf(plan, dispatch.kind);
       if (route === null) return { kind: "unresolvable", error: NO_ROUTE };
+
       const { transport, timeoutMs } = route;
       const fault = transport.check();
       if (fault !== null) return { kind: "fault", error: fault };
       const error = transport.checkDestination?.(dispatch.deliver_to) ?? null;
       if (error !== null) return { kind: "fault", error, destinationOnly: true };
+
       const options = { database, timeoutMs, abort: signals.kill, force: signals.now };
       return await transport.send(dispatch, options);
     } catch (thrown) {

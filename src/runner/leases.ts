@@ -34,7 +34,10 @@ export function ageS(clock: Clock, { epochS, monotonicMs }: Moment): number {
 /** The lease in seconds for each kind. Null means that the kind is not claimed now. */
 export type Leases = Pick<ClaimLimits, "kinds" | "defaultLeaseS">;
 
-/** @param isBlocked whether messages of this route must not be claimed now; null is the default route */
+/**
+ * @param isBlocked whether messages of this route must not be claimed now; null is the default
+ *   route
+ */
 export function leasesOf(plan: Plan, isBlocked: (route: string | null) => boolean): Leases {
   const leaseOf = (kind: string, route: Route | null): number | null =>
     route === null || isBlocked(kind) ? null : leaseS(route);

@@ -1,10 +1,12 @@
 /**
- * Decides where a runner's own attempts keep the other kinds of their destination waiting. A short
- * attempt may do so, but a long one must not. It looks like one that hangs, however, so the
- * destinations with long attempts get further slots only while enough are left for the others.
- *
- * While a kind is at its `concurrency`, the others start out of turn, and a stream of them can keep
- * a destination busy for ever. Its successes show that it does not hang, so it needs no such limit.
+ * When slots are shared out, a running attempt counts against its destination, and so delays that
+ * destination's other kinds. This module chooses the destinations that are exempt.
+ * - Those with a long attempt: one that is still running after as many further starts as there are
+ *   slots. Such an attempt may be hanging, so these destinations get further slots only while
+ *   enough are left for the others.
+ * - Those with a stream. While one kind is at its `concurrency`, other kinds start out of turn, and
+ *   a stream of them can keep a destination busy for ever. The successes show that this destination
+ *   does not hang, so it needs no such limit.
  */
 import { PRIORITIES } from "../core/priority.ts";
 import type { SharedSlots } from "../store/delivery.ts";
@@ -28,9 +30,9 @@ export interface Attempt {
 }
 
 export class LongAttempts {
-  /** The running attempts, each with the number of starts up to its own. */
+  /** The running attempts, each with the value of `starts` when it started. */
   private readonly running = new Map<Attempt, number>();
-  /** The number of starts up to the latest success of each stream, oldest first. */
+  /** For each destination with a stream, `starts` at its latest success. Oldest first. */
   private readonly streams = new Map<string, number>();
   private starts = 0;
 
@@ -53,6 +55,7 @@ export class LongAttempts {
   /** Returns undefined if the runner has only one kind. */
   sharedSlots(plan: Plan): SharedSlots | undefined {
     if (plan.defaultRoute === null && plan.routes.size < 2) return undefined;
+
     // Only a library worker divides its slots among its pools.
     const poolOf = (route: Route | null): Pool | undefined =>
       plan.runsHandlers ? route?.transport.pool : undefined;
@@ -63,6 +66,7 @@ export class LongAttempts {
       const group = pools.indexOf(poolOf(route)) * PRIORITIES.length + rank;
       if (group !== 0) groups.set(kind, group);
     }
+
     const byPool = Map.groupBy(this.running.keys(), ({ route }) => poolOf(route));
     const except = [...byPool].flatMap(([pool, attempts]) =>
       this.excused(attempts, pool?.slots ?? plan.concurrency),
@@ -75,16 +79,19 @@ export class LongAttempts {
   private excused(attempts: readonly Attempt[], slots: number): string[] {
     const isLong = (it: Attempt): boolean => this.starts - (this.running.get(it) ?? 0) >= slots;
     if (!attempts.some(isLong)) return [];
+
     const slow = [...Map.groupBy(attempts, (it) => it.deliverTo)].filter(([, all]) =>
       all.some(isLong),
     );
     const held = slow.reduce((sum, [, all]) => sum + all.length, 0);
     const share = Math.min(Math.max(slow.length * SHARE.each, SHARE.least), SHARE.most);
     const spare = Math.max(0, Math.floor(slots * share) - held);
+
     const names = slow.flatMap(([to, all]) =>
       new Set(all.map((it) => it.kind)).size < MOST_KINDS ? to : [],
     );
-    // An irrational step falls into no rhythm with the rounds of the destinations.
+    // Rotates who gets the spare slots. The step is irrational, so that it cannot fall into step
+    // with the destinations' turns and always choose the same ones.
     const first = Math.floor(((this.starts * Math.SQRT2) % 1) * names.length);
     return [...names.slice(first), ...names.slice(0, first)].slice(0, spare);
   }

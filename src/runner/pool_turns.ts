@@ -1,7 +1,7 @@
 /**
- * Decides which pools a claim is for. A claim cannot limit a group of kinds, so one for several
- * pools is no larger than the least room among them, and the backlog of one pool can fill it. After
- * a full claim, each pool therefore gets a claim of its own.
+ * Decides which pools a claim is for. A claim has one size, and no separate limit for each pool. So
+ * a claim for several pools must fit into the pool with the least room, and one pool's backlog can
+ * fill it. After a full claim, each pool therefore gets a claim of its own.
  */
 import type { Pool } from "../transport/transport.ts";
 import type { Capacity } from "./capacity.ts";

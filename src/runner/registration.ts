@@ -27,9 +27,12 @@ export class RunnerRegistration {
   private readonly once: boolean;
   /** Whether the open database has the registration. */
   private isThere = false;
-  /** The priorities and periods of the latest attempt to register, as JSON. */
+  /** The priorities and retention periods of the latest attempt to register, as JSON. */
   private settings = "";
-  /** The database of the latest attempt to register. A claim that failed may still be committed. */
+  /**
+   * The database of the latest attempt to register. It is set before the claim, because a claim
+   * that reports an error may still have committed the registration.
+   */
   private path: string | null = null;
 
   constructor(deps: RegistrationDeps, once: boolean) {
@@ -52,6 +55,7 @@ export class RunnerRegistration {
     const text = JSON.stringify([...priorities, retention]);
     this.isThere &&= text === this.settings;
     if (program === null || this.isThere) return null;
+
     this.path = store.path;
     this.settings = text;
     const gone = this.once ? [] : await this.gone(store);

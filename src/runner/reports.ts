@@ -9,9 +9,9 @@ import { needsFix } from "./maintenance.ts";
 import { NO_ROUTE, type Plan } from "./plan.ts";
 
 const SIGN_EVERY_S = 60;
-/** A server forgets a notice that is not written for a week. */
+/** How often to rewrite an unchanged report, because a server deletes a notice after a week. */
 const REPEAT_S = 86_400;
-/** An interval is rounded to this, so that the jitter of cron is nothing new to write. */
+/** The gap between runs is rounded to this, so that cron's jitter does not change the report. */
 const GAP_STEP_S = 15;
 
 export class Reports {
@@ -37,6 +37,7 @@ export class Reports {
   async update(store: Store, plan: Plan): Promise<void> {
     const { clock, program, holder, notices, drainSinceMs, settings } = this.deps;
     if (program === null) return;
+
     const isOnce = drainSinceMs !== null;
     const hasRoutes = plan.defaultRoute !== null || plan.routes.size > 0;
     const faults = hasRoutes ? notices.routeFaults() : [{ route: null, error: NO_ROUTE }];
@@ -44,16 +45,20 @@ export class Reports {
     const file = plan.settingsFile ?? null;
     const facts = { ...program, file, settings, faults, has_schedules };
     const text = JSON.stringify(facts);
-    // A server notes the signs of life of a `run` by itself.
+
+    // On PostgreSQL, the server records the signs of life of a continuous runner.
     const writesSigns = isOnce || !isConnectionUrl(store.path);
     const hasChanged = this.last?.text !== text;
     const needsRepeat = (): boolean => !writesSigns && this.ageS() >= REPEAT_S;
     const isNews = hasChanged || needsRepeat();
     if (!isNews && this.ageS() < SIGN_EVERY_S) return;
+
     this.isIdle =
       !isNews && (writesSigns ? !has_schedules && (await isEmpty(store)) : !faults.length);
     if (this.isIdle) return;
-    // The registration dates a short `run --once`, so the next run has nothing new to write.
+
+    // A short `run --once` leaves the time out, because its registration has one. The next run then
+    // has the same report, and nothing new to write.
     const isShortDrain = isOnce && clock.monotonicMs() - drainSinceMs < SIGN_EVERY_S * 500;
     const isDated = writesSigns && !isShortDrain;
     const uptime = writesSigns ? uptimeOf(clock) : null;
@@ -66,11 +71,13 @@ export class Reports {
       ...(isDated && { at: await store.now() }),
       ...(uptime && { boot: uptime.boot, slept_s: Math.round(uptime.sleptS / 5) * 5 }),
     };
+
     const written = store.beginNotice(
       REPORT_TOPIC + (isOnce ? "once" : holder),
       JSON.stringify(report),
     );
-    // A failure must not close the connection. Only one that may pass is tried again at once.
+    // The error is caught so that the connection stays open. A lasting error counts as a write, so
+    // only a transient one is retried at once.
     if (await written.catch(needsFix)) this.last = { text, at: clock.now() };
   }
 

@@ -28,14 +28,20 @@ export class Retention implements Task {
   readonly name = "retention";
 
   private readonly deps: SourceDeps;
-  /** On the monotonic clock. */
+  /** When the next sweep begins, on the monotonic clock. */
   private dueAtMs = 0;
   /** Dead letters that the current sweep has deleted. */
   private deadLetters = 0;
-  /** After a refused batch, the sweep names its messages. These are left; null before that. */
+  /**
+   * After the database has refused a batch, the sweep deletes messages by `seq`, to isolate the
+   * refused ones. These are still to be tried. Null during an ordinary sweep.
+   */
   private left: number[] | null = null;
   private endsAtMs = 0;
-  /** The first two of them that were refused. A count would change the notice at every sweep. */
+  /**
+   * The first two messages that could not be deleted, which is enough to say "and others". An exact
+   * count would change the notice at every sweep.
+   */
   private refused: (readonly [seq: number, OutboxError])[] = [];
 
   constructor(deps: SourceDeps) {
@@ -66,11 +72,14 @@ export class Retention implements Task {
         this.deps.onEvent({ kind: "copy deleted", source: source.name, file });
       return swept;
     };
+
     const { clock } = this.deps;
-    // If this is refused, a loss may be reported again. That is no reason to keep old messages.
+    // Records which losses a later delivery made up for, before that delivery is deleted. If this
+    // is refused, a loss may be reported again, which is no reason to keep old messages.
     await rememberMadeUp(store, retention.deliveredS).catch((error: unknown) => {
       if (!needsFix(error)) throw error;
     });
+
     if (this.refused.length > 0 && clock.monotonicMs() >= this.endsAtMs) this.left = [];
     if (this.left !== null && this.left.length > 0) {
       const refused = await writeInParts(this.left.splice(0, NAMED_AT_ONCE), async (seqs) => {
@@ -79,16 +88,19 @@ export class Retention implements Task {
       this.refused = [...this.refused, ...refused].slice(0, 2);
       return { hasMore: true };
     }
+
     const swept = await sweep(this.left ?? undefined).catch((error: unknown) => {
       if (this.left !== null || !needsFix(error)) throw error;
       return null;
     });
     if (swept?.more === true) return { hasMore: true };
+
     if (swept === null || (swept.mayHaveKept === true && known !== null && this.left === null)) {
       this.left = inTurn(await store.pastRetention(retention), clock.now());
       this.endsAtMs = clock.monotonicMs() + LONGEST_MS;
       return { hasMore: true };
     }
+
     const [first, second] = this.refused;
     this.rest();
     this.reportDeleted(source.name);
@@ -107,8 +119,8 @@ export class Retention implements Task {
 }
 
 /**
- * Puts the first messages first, so that the notice keeps naming the same one. The others begin at
- * a place that varies with the time, so that sweeps that end early still reach them all.
+ * Orders the messages to delete. The oldest come first, so that the notice keeps naming the same
+ * one. The others are rotated by the time, so that sweeps that end early still reach them all.
  */
 function inTurn(seqs: readonly number[], now: number): number[] {
   const others = seqs.toSorted((one, other) => one - other);

@@ -42,7 +42,7 @@ export class PublishedRetention implements Task {
   private readonly clock: Clock;
   /** The settings of the latest try. */
   private tried: RetentionOptions | null = null;
-  /** On the monotonic clock. */
+  /** When to store the settings again, on the monotonic clock. */
   private dueAtMs = 0;
 
   constructor(clock: Clock) {
@@ -70,7 +70,10 @@ export class PublishedRetention implements Task {
   }
 }
 
-/** Returns the periods to apply. Null if they are those of a runner that has not recorded them. */
+/**
+ * Returns the periods to apply. Null if the worker follows the periods of `outbox run`, and that
+ * runner has not recorded them.
+ */
 export async function periodsFor(store: Store, plan: Plan): Promise<RetentionOptions | null> {
   const retention = plan.followsRunner ? await store.runnerRetention() : "no runner";
   if (retention === "unknown") return null;
@@ -79,7 +82,7 @@ export async function periodsFor(store: Store, plan: Plan): Promise<RetentionOpt
 
 /**
  * Stores the plan's explicit periods, and returns the periods to apply. The database remembers a
- * long period until somebody sets the value of the default.
+ * period that is longer than the default until a runner explicitly sets the default value.
  */
 async function shareRetention(
   store: Store,
@@ -96,6 +99,7 @@ async function shareRetention(
     ({ period }) => explicitRetention.includes(period) && retention[period] === defaultS(period),
   );
   if (added.length + removed.length > 0) await store.changeRetentionSettings(added, removed);
+
   const applied = { ...retention };
   for (const { period, keptS } of stored)
     if (!explicitRetention.includes(period) && isLonger(keptS, applied[period]))

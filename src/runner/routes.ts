@@ -19,10 +19,14 @@ export class PublishedRoutes implements Task {
 
   private readonly clock: Clock;
   private readonly connection: Connection;
-  /** The settings of the latest try, and what the open database was told. */
+  /** The plan's routes at the latest try. */
   private tried: Plan["routes"] | null = null;
+  /** The routes that were last published to the open database, as JSON. */
   private published: string | null = null;
-  /** On the monotonic clock. A restore waits for the next pass, and other work asks for one. */
+  /**
+   * When to restore routes that another runner has removed. This waits for the next pass, whereas
+   * `dueAtMs` asks for a pass. Both are on the monotonic clock.
+   */
   private restoreAtMs = 0;
   private dueAtMs = Infinity;
 
@@ -55,6 +59,7 @@ export class PublishedRoutes implements Task {
   async run(store: ForRoutes, plan: Plan): Promise<Progress> {
     const stored = await store.routes();
     this.isSupported = stored !== null;
+
     const own = withoutWebhooks(plan, stored ?? []);
     const routes = JSON.stringify(
       [["", own.defaultRoute] as const, ...own.routes].map(([kind, route]) => [
@@ -65,8 +70,10 @@ export class PublishedRoutes implements Task {
     const change = stored && changeOf(stored, own, this.published === routes ? "add" : "replace");
     if (change !== null) await store.setRoutes(change);
     this.published = routes;
+
     const isUnapplied = change?.changesFallbacks === true || stored?.some((it) => !it.isApplied);
     const hasMore = isUnapplied === true && (await store.applyRoutes());
+
     this.tried = plan.routes;
     this.restoreAtMs = this.clock.monotonicMs() + RESTORE_EVERY_MS;
     this.dueAtMs = hasMore ? 0 : Infinity;
@@ -114,16 +121,19 @@ function changeOf(
   };
   const others = wanted("", plan.defaultRoute);
   const all = [others, ...Array.from(plan.routes, ([kind, route]) => wanted(kind, route))];
+
   const put = all.filter(({ kind, hasCircuit, fallbackAfterS }) => {
     const old = stored.get(kind) ?? (kind === "" ? undefined : others);
     return (
       hasCircuit !== (old?.hasCircuit ?? false) || fallbackAfterS !== (old?.fallbackAfterS ?? null)
     );
   });
+
   const deliversOthers = mode === "replace" && plan.defaultRoute !== null;
   const remove = rows
     .map(({ kind }) => kind)
     .filter((kind) => deliversOthers && kind !== "" && !plan.routes.has(kind));
+
   if (put.length + remove.length === 0) return null;
   const changesFallbacks = [...rows, ...put].some(({ fallbackAfterS }) => fallbackAfterS !== null);
   return { put, remove, changesFallbacks };

@@ -16,18 +16,22 @@ import {
 } from "./maintenance.ts";
 import type { Plan } from "./plan.ts";
 
-/** The time until the next look: at most, which finds a server's clock change, and after an error. */
+/**
+ * The longest time between two checks of the schedules, which notices a change of the server's
+ * clock, and the time until the next check after an error.
+ */
 const AGAIN_MS = { longest: 30_000, failed: 1_000 };
 
-/** How long all changes wait for another transaction's lock, and then each part of them. */
+/** The lock timeout for writing all changes together, and for each part if that is refused. */
 const LOCK_MS = { all: 50, part: 5 };
 
 export class Scheduler implements Task {
   readonly name = "schedules";
 
   private readonly deps: SourceDeps;
-  /** The latest look, and when the next one is needed, on the monotonic clock. */
+  /** The latest check of the schedules. */
   private last: { readonly plans: Plan["schedules"]; readonly began: Moment } | null = null;
+  /** When the next check is needed, on the monotonic clock. */
   private dueAtMs = Infinity;
   /** The schedules that were refused. They are left out until `retryAtMs`. */
   private refused: ReadonlySet<string> = new Set();
@@ -53,37 +57,44 @@ export class Scheduler implements Task {
     this.lookAgain(plans, AGAIN_MS.failed);
   }
 
-  /** A drain leaves the occurrences after its start alone. */
+  /** A drain enqueues only the occurrences that were due at its start. */
   async run(store: Store, { schedules: plans }: Plan, turn: Turn): Promise<Progress> {
     if (plans === undefined) return { hasMore: false };
+
     const { dueBy } = turn;
     const { path } = turn.source;
     const { owner, zone, byPath } = plans;
     const mine = new Map(byPath.get(path)?.map((each) => [each.name, each]));
     const stored = await store.schedules();
     if (stored === null && mine.size > 0) throw needsMigration(path, "a schedule");
+
     const isFirst = this.last === null;
     const wasRefused = this.refused;
-    // Library workers have no owner, so one that is new takes the others for its predecessors.
+    // Library workers all have the owner null. On its first run, a worker assumes that it replaces
+    // the earlier workers, and treats their schedules as its own.
     const isOwn = (by: Served): boolean => by.owner === owner && (owner !== null || isFirst);
     const hasNoOtherOwner = (name: string): boolean =>
       (stored?.get(name)?.served ?? []).every(isOwn);
     const isFixed = (name: string): boolean =>
       !this.refused.has(name) && (mine.has(name) || wasRefused.has(name) || hasNoOtherOwner(name));
+
     const hasNoSchedules = mine.size + (stored?.size ?? 0) === 0;
     if (hasNoSchedules) {
       this.refused = new Set();
       this.lookAgain(plans, Infinity);
       return { hasMore: false, isFixed };
     }
+
     const now = dueBy ?? (await store.now());
     const viewer = { ...plans, now, startedAt: (this.startedAt ??= now) };
     const began = momentOf(this.deps.clock);
+
     const changes: ScheduleChange[] = [];
     const fired = new Map<string, number>();
     let nextAt = Infinity;
     for (const name of new Set([...mine.keys(), ...(stored?.keys() ?? [])])) {
       if (plans.skipped?.includes(name) === true) continue;
+
       const schedule = mine.get(name);
       const old = stored?.get(name);
       const next = advance(schedule, old ?? NEW, viewer);
@@ -91,6 +102,7 @@ export class Scheduler implements Task {
       if (waitsForNext)
         nextAt = Math.min(nextAt, nextOf(schedule.timing, next ?? old ?? NEW, { now, zone }));
       if (next === null) continue;
+
       const { last_at } = next;
       const hasNewOccurrence = last_at !== null && last_at !== old?.last_at;
       const isDue = schedule !== undefined && hasNewOccurrence;
@@ -104,6 +116,7 @@ export class Scheduler implements Task {
         request: isDue ? requestFor(schedule, last_at, now) : null,
       });
     }
+
     const { hasMore, failures } = await this.write(store, changes, fired, turn);
     const waitMs =
       nextAt < Infinity ? Math.min((nextAt - now) * 1_000, AGAIN_MS.longest) : Infinity;
@@ -123,17 +136,20 @@ export class Scheduler implements Task {
     const beganMs = clock.monotonicMs();
     const resting = beganMs < this.retryAtMs ? this.refused : new Set<string>();
     const tried = changes.filter(({ name }) => !resting.has(name));
+
     let hasMore = false;
     const refused = await writeInParts(tried, async (part) => {
       const lockMs = part === tried ? LOCK_MS.all : LOCK_MS.part;
       const applied = await store.advanceSchedules(part, dueBy, lockMs);
-      // Another runner came first, but it may have had other schedules.
+      // A change is not applied if another runner came first. That runner may have had different
+      // schedules, so check again.
       hasMore ||= applied.length < part.length;
       for (const { name, seq } of applied) {
         const at = fired.get(name);
         if (at !== undefined) onEvent({ kind: "scheduled", source: source.name, name, at, seq });
       }
     });
+
     const failures = new Map(
       refused.map(([{ name }, error]) => [name, failure(`cannot run schedule ${name}`, error)]),
     );

@@ -1,6 +1,6 @@
 /**
- * A source on a server, which may be slow or silent. A call that is late goes on by itself, and the
- * source misses its turns until then (docs/internals/decisions.md#slow-servers).
+ * A source on a server, which may be slow or unresponsive. A late call continues in the background,
+ * and the runner skips this source until it ends (docs/internals/decisions.md#slow-servers).
  */
 import { OutboxError } from "../core/errors.ts";
 import { isConnectionUrl } from "../core/text.ts";
@@ -23,15 +23,15 @@ export class ServerSource extends RunnerSource {
     this.isBack = true;
     this.deps.signals.wake();
   });
-  /** Whether a late call has ended since the latest turn. The runner then owes it another. */
+  /** Whether a late call has ended since the latest pass. The source then needs another pass. */
   private isBack = false;
-  /** Whether the latest pass took more than a moment. The runner does not wait for the next. */
+  /** Whether the latest pass took `MOMENT_MS` or more. If so, the next runs in the background. */
   private isSlow = false;
   /** When the latest pass began, on the monotonic clock. */
   private beganMs = 0;
   /** A slow server gets no claim before this time, on the monotonic clock. */
   private restsUntilMs = 0;
-  /** How long the next claim keeps its slots from other sources; 0 if the latest found nothing. */
+  /** How long other sources leave the next claim's slots free; 0 if the latest found nothing. */
   private keepsSlotsMs = 0;
   /** The slots of the claim that is under way; null if none is. */
   private kept: { readonly slots: number; readonly untilMs: number } | null = null;
@@ -61,6 +61,7 @@ export class ServerSource extends RunnerSource {
       this.maintenance.isDue(plan, "before claim") ||
       this.maintenance.dueInMs() === 0;
     if (!hasWork && this.nowMs < this.restsUntilMs) return { result: "skipped" };
+
     const waitMs = this.isSlow ? 0 : MOMENT_MS;
     const passed = await this.background.run(() => this.timedPass(plan, slots), waitMs);
     return passed ?? { result: "skipped" };
@@ -86,10 +87,11 @@ export class ServerSource extends RunnerSource {
     const isGivenUp =
       this.isLate && running.count === 0 && deps.signals.hasTimedOut(running.lastFinishedMs);
     if (!isGivenUp) return super.ending();
+
     const message = `database ${this.path} is not responding`;
     const error = new OutboxError("busy", message, "check the database server");
     if (this.outage.current === null) this.outage.failed(error, REST_MS, this.silentMs);
-    // A `run` that has written all outcomes ends in order, as it does if the server is gone.
+    // A continuous runner with no unwritten outcome ends cleanly, as it does if the server is down.
     return this.drain === null && this.unwritten.length === 0 ? "done" : error;
   }
 
@@ -109,12 +111,15 @@ export class ServerSource extends RunnerSource {
     const passed = await super.pass(plan, slots);
     this.kept = null;
     if (passed.result === "skipped") return passed;
+
     const tookMs = this.silentMs;
     const isEmpty = passed.result === "idle" && this.hasLooked;
     this.isSlow = tookMs >= MOMENT_MS;
     if (passed.result === "moved" && this.hasLooked) this.keepsSlotsMs = 2 * tookMs + MOMENT_MS;
     if (passed.result === "failed" || isEmpty) this.keepsSlotsMs = 0;
-    // A drain that asked again and again might never see two slow servers done at the same time.
+
+    // A drain asks an idle slow server again only for its pace. If it kept polling two slow
+    // servers, they might never be done at the same time.
     const restMs = this.drain === null ? REST_MS : (this.drain.paceInMs ?? Infinity);
     this.restsUntilMs = this.isSlow && isEmpty ? this.nowMs + restMs : 0;
     return passed;

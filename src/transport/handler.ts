@@ -31,7 +31,10 @@ export interface HandlerHooks {
 
 const OUTCOME = Symbol.for("outbox.outcome");
 
-/** Lets what a handler returns or throws carry the outcome of another transport. */
+/**
+ * Attaches an outcome to the value that a handler returns or throws. This is how a webhook passes
+ * on the outcome of the HTTP transport.
+ */
 export function withOutcome<T extends object>(carrier: T, outcome: Outcome): T {
   return Object.defineProperty(carrier, OUTCOME, { value: outcome });
 }
@@ -56,7 +59,7 @@ interface Attempt {
   readonly controller: AbortController;
   /** Cancels its current timer, or reports that it is no longer overdue. */
   end?: () => void;
-  /** Whether a stop was the first to abort its signal. */
+  /** Whether stopping the worker aborted the signal, before any timeout or lost lease did. */
   isStopped?: boolean;
 }
 
@@ -76,6 +79,7 @@ export function handlerTransport(
       each.isStopped ??= !each.controller.signal.aborted;
       each.controller.abort(shutdown?.reason);
     });
+
   return {
     mayOutliveTimeout: true,
     check: () => null,
@@ -90,9 +94,11 @@ export function handlerTransport(
       const controller = new AbortController();
       const attempt: Attempt = { dispatch, controller };
       running.set(dispatch.lock_token, attempt);
+
       // All attempts share one listener, because Node warns about more than ten.
       if (shutdown !== abort) (shutdown = abort).addEventListener("abort", abortAll);
       if (abort.aborted) abortAll();
+
       let timeout: string | null = null;
       const onTimeout = (): void => {
         timeout = timeoutError(timeoutMs);
@@ -101,6 +107,7 @@ export function handlerTransport(
         controller.abort(new DOMException(timeout, "TimeoutError"));
       };
       if (timeoutMs <= MAX_TIMER_MS) attempt.end = setTimer(onTimeout, timeoutMs);
+
       const startMs = clock.monotonicMs();
       const report = (): Report => plainReport(Math.round(clock.monotonicMs() - startMs));
       try {
@@ -110,6 +117,7 @@ export function handlerTransport(
         onError?.(thrown, dispatch);
         if (isA(thrown, "Snooze"))
           return { kind: "snoozed", error: messageOf(thrown), waitMs: thrown.delay_ms };
+
         const isUnanswered = REQUEST in controller.signal && thrown === controller.signal.reason;
         const details = {
           head: traceOf(thrown),
@@ -136,7 +144,10 @@ function failureOf(thrown: unknown, report: Report, timeout: string | null): Out
   return { ...failure, retryAfterMs, ...(thrown.pause === true && { throttled: true }) };
 }
 
-/** A handler's `Permanent` and the delay or pause of its `RetryAfter` still apply. */
+/**
+ * Turns a failure into an outcome that uses no attempt. A handler's `Permanent`, and the delay or
+ * pause of its `RetryAfter`, still apply.
+ */
 function refunded(failure: Outcome): Outcome {
   if (failure.kind !== "failed" || failure.throttled === true) return failure;
   const error = "the worker was stopped, so the attempt is not counted";

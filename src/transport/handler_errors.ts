@@ -32,6 +32,7 @@ export class RetryAfter extends Error {
     const [message, options] = isOptions(second) ? [undefined, second] : [second, third];
     super(message ?? defaultMessage(delayMs, options), options);
     this.delay_ms = delayMs;
+
     const pause: unknown = options?.pause ?? false;
     if (typeof pause !== "boolean")
       throw new OutboxError("data", "pause of RetryAfter must be a boolean");
@@ -39,10 +40,14 @@ export class RetryAfter extends Error {
   }
 }
 
-/** JavaScript may pass an error as the message, or another object that has a text of its own. */
+/**
+ * Tells options from a message. A JavaScript caller may pass an error as the message, or another
+ * object with its own `toString`.
+ */
 function isOptions(value: unknown): value is RetryAfterOptions {
   if (typeof value !== "object" || value === null) return false;
-  // Compared by its result, because a test runner's objects may come from another realm.
+  // Compares the result of `toString` and not the function, because a test runner's objects may
+  // come from another realm.
   const { toString } = value as { toString?: unknown };
   return typeof toString !== "function" || toString.call(value) === "[object Object]";
 }
@@ -56,7 +61,7 @@ function defaultMessage(delayMs: number, options: RetryAfterOptions | undefined)
 }
 
 /**
- * Throw this from a handler to put the message off without using an attempt. Only the expiry of
+ * Throw this from a handler to postpone the message without using an attempt. Only the expiry of
  * the message limits how often that can happen.
  */
 export class Snooze extends Error {

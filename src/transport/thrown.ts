@@ -23,6 +23,7 @@ export function messageOf(thrown: unknown): string {
 /** Returns the stack of an error and of its causes, where `fetch` puts the actual reason. */
 export function traceOf(thrown: unknown, depth = MAX_CAUSE_DEPTH): string {
   if (!isError(thrown)) return storable(() => messageOf(thrown).slice(0, STACK_LIMIT));
+
   return storable(() => {
     const shown = causesOf(thrown).slice(0, depth);
     const { stack = "" } = thrown;
@@ -31,6 +32,7 @@ export function traceOf(thrown: unknown, depth = MAX_CAUSE_DEPTH): string {
     const codes = Object.entries(codesOf(thrown, 0)).flatMap(([name, value]) =>
       value === undefined ? [] : `\n    ${name}: ${value}`,
     );
+
     return [
       withReason(own, thrown) + codes.join(""),
       ...shown.map((cause) => traceOf(cause, depth - 1)),
@@ -40,7 +42,10 @@ export function traceOf(thrown: unknown, depth = MAX_CAUSE_DEPTH): string {
   });
 }
 
-/** Adds to the first line of a text the reason that the error leaves to its causes, if any. */
+/**
+ * Appends the reason from the error's causes to the first line of `text`, if it is missing there:
+ * "fetch failed" becomes "fetch failed (ECONNREFUSED)".
+ */
 function withReason(text: string, error: Error): string {
   const reason = orNull(() => missingReasonOf(error)) ?? "";
   if (text.includes(reason)) return text;
@@ -48,8 +53,9 @@ function withReason(text: string, error: Error): string {
 }
 
 /**
- * A message lacks its reason if it is empty or repeats a failure of `fetch`. Any other message is
- * the handler's own, which programs may compare with `last_error`.
+ * Returns the reason from the causes if the error's message is empty or repeats a failure of
+ * `fetch`. Any other message is the handler's own, and must stay as it is, because programs may
+ * compare it with `last_error`.
  */
 function missingReasonOf(error: Error): string {
   const { message } = error;
@@ -57,6 +63,7 @@ function missingReasonOf(error: Error): string {
     isFetchFailure(each) && message.includes(each.message);
   const vague = message === "" ? error : chainOf(error).find(isRepeated);
   if (vague === undefined) return "";
+
   const chain = chainOf(vague);
   // A code is preferred, because it has no secret and is the same for every address.
   const codes = chain.map((each) => codesOf(each, 0).code).filter(isText);
@@ -116,6 +123,7 @@ function isError(value: unknown): value is Error {
 }
 
 function storable(text: () => string): string {
-  // An object without `toString` is still only a failed attempt.
+  // Describing a value can throw, as for an object without `toString`. That must still end as an
+  // ordinary failed attempt.
   return orNull(() => text().replaceAll("\0", "").toWellFormed()) ?? "";
 }

@@ -31,7 +31,7 @@ function literal(name: string, text: string): Secret {
   return { path: [], name, text, variables: [], problem: null };
 }
 
-/** @internal The signal also carries the timeout. */
+/** @internal The transport gets no timeout of its own, because `signal` aborts at the handler's. */
 export async function sendWebhook(
   { url, sign = [], headers = {}, ...rules }: WebhookTarget,
   { dispatch, signal }: { readonly dispatch: Dispatch; readonly signal: AbortSignal },
@@ -42,6 +42,7 @@ export async function sendWebhook(
     return rejected("the webhook's url is not an http:// or https:// URL", "invalid");
   const problem = runtimeProblem(headers, rules.allow_private ? undefined : parsed);
   if (problem !== null) return { kind: "fault", error: problem };
+
   const endpoint: Endpoint = {
     url: null,
     method: "POST",
@@ -59,6 +60,7 @@ export async function sendWebhook(
     allowPrivate: rules.allow_private ?? false,
     warnings: [],
   };
+
   const route = new Map([[null, endpoint]]);
   const options = { route, env: {}, outputLimit: OUTPUT_LIMIT, userAgent, isWebhook: true };
   return new HttpTransport(options, hostClock, nodeNetwork).send(

@@ -1,12 +1,12 @@
-/** Opens an address in the user's browser. */
+/** Opens a URL in the user's browser. */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { refusedWords } from "../../core/errors.ts";
 import { find } from "./look_up.ts";
 
 /**
- * Every user of the machine can read the arguments of a process, and the address holds a secret. So
- * the browser gets a private file that leads to the address.
+ * Every user of the machine can read the arguments of a process, and the URL holds a secret. So the
+ * browser gets a private file that redirects to the URL.
  * @param onFailure called with the reason if no browser opens
  * @returns a function that removes the file
  */
@@ -21,12 +21,14 @@ export function openBrowser(
     onFailure(opener.error);
     return () => undefined;
   }
+
   let directory: string | null = null;
   try {
     directory = mkdtempSync(join(env["TMPDIR"] || "/tmp", "outbox-web-"));
     const file = join(directory, "open.html");
     const refresh = `<meta http-equiv="refresh" content="0; url=${Bun.escapeHTML(address)}">`;
     writeFileSync(file, `<!doctype html><title>outbox</title>${refresh}\n`, { mode: 0o600 });
+
     Bun.spawn([opener.path, file], {
       env,
       stdio: ["ignore", "ignore", "ignore"],
@@ -39,6 +41,7 @@ export function openBrowser(
   } catch (error) {
     onFailure(refusedWords(error));
   }
+
   return () => {
     if (directory !== null) rmSync(directory, { recursive: true, force: true });
   };

@@ -7,7 +7,10 @@ type Env = Readonly<Record<string, string | undefined>>;
 /** What Vixie cron and its descendants, and BusyBox, print for a user without a crontab. */
 const NO_CRONTAB = /^(?:crontab: )?(?:no crontab for |can't open '[^'/]*': No such file)/im;
 
-/** @throws OutboxError `io` for any other failure, which must not pass for an empty crontab */
+/**
+ * Returns an empty buffer if the user has no crontab.
+ * @throws OutboxError `io` for any other failure, which must not be mistaken for an empty crontab
+ */
 export function readCrontab(env: Env): Buffer {
   const result = run("-l", "ignore", env);
   if (result.success) return result.stdout;

@@ -19,8 +19,8 @@ const KILL_GRACE_MS = 300;
 const LOOK_MS = 10;
 
 /**
- * When to look for zombies after SIGTERM. A look reads about every process of the machine, so there
- * are few.
+ * When to check whether only zombies are left, counted from SIGTERM. Each check reads the state of
+ * every process on the machine, so there are few.
  */
 const ZOMBIE_LOOKS_MS = [50, 250, 1_000];
 
@@ -34,13 +34,14 @@ export async function endGroup(group: number, hurry: () => boolean, clock: Clock
     signalGroup(group, "SIGTERM");
     // A stopped process handles SIGTERM only after it continues.
     signalGroup(group, "SIGCONT");
+
     const beganMs = clock.monotonicMs();
     const looks = [...ZOMBIE_LOOKS_MS];
     while (groupLives(group) && !hurry() && clock.monotonicMs() - beganMs < TERM_GRACE_MS) {
       if (clock.monotonicMs() - beganMs >= (looks[0] ?? Infinity)) {
         looks.shift();
         if (hasOnlyZombies(group)) {
-          // The look may have missed a process that began meanwhile.
+          // The check may have missed a process that started meanwhile.
           signalGroup(group, "SIGKILL");
           return;
         }
@@ -48,6 +49,7 @@ export async function endGroup(group: number, hurry: () => boolean, clock: Clock
       await clock.sleep(LOOK_MS);
     }
   }
+
   const until = clock.monotonicMs() + KILL_GRACE_MS;
   while (groupLives(group) && clock.monotonicMs() < until) {
     signalGroup(group, "SIGKILL");

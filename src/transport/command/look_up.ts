@@ -39,6 +39,7 @@ export function find(argv0: string, env: Readonly<Record<string, string | undefi
   if (argv0 === "") return missing("the command is an empty string");
   if (argv0.includes("\0"))
     return missing(`the command ${JSON.stringify(argv0)} contains a NUL byte`);
+
   if (argv0.includes("/")) {
     const problem = problemWith(argv0);
     if (problem === null) return { kind: "found", path: argv0 };
@@ -47,6 +48,7 @@ export function find(argv0: string, env: Readonly<Record<string, string | undefi
       ? missing(error, `${argv0} does not exist`)
       : refused(argv0, problem, error);
   }
+
   const path = env["PATH"] || DEFAULT_PATH;
   let near: { readonly path: string; readonly problem: string } | null = null;
   for (const directory of path.split(":")) {
@@ -56,6 +58,7 @@ export function find(argv0: string, env: Readonly<Record<string, string | undefi
     if (problem === null) return { kind: "found", path: candidate };
     if (problem !== MISSING) near ??= { path: candidate, problem };
   }
+
   const error = `command "${argv0}" not found in PATH (${path}${env["PATH"] ? "" : ", the default"})`;
   if (near === null) return missing(error, `command ${argv0} not found in PATH`);
   return refused(near.path, near.problem, `${error}; ${near.path} ${near.problem}`);
@@ -100,6 +103,7 @@ function problemWithText(bytes: Uint8Array | null): string | null {
   // A file with a NUL is a binary: a program, or data for an interpreter that the system has
   // registered.
   if (bytes === null || bytes.indexOf(0) !== -1) return null;
+
   const head = Buffer.from(bytes).toString("latin1");
   if (!head.startsWith("#!")) return NO_SCRIPT;
   const interpreter = /^#![ \t]*(\/[^ \t\n]*)[ \t\n]/.exec(head)?.[1];

@@ -32,7 +32,7 @@ const YIELD_BYTES = 1_048_576;
 /** How many turns of the event loop the exit of a killed command may take to arrive. */
 const EXIT_TURNS = 50;
 
-/** Without a reason, each `abort` creates an exception and its stack trace. */
+/** The reason for `abort`. Without one, each call creates an exception and its stack trace. */
 const DONE = "done";
 
 /**
@@ -58,6 +58,7 @@ export function createSpawn(clock: Clock): Spawn {
     bytes += stdin.length;
     if (commands >= COLLECT_COMMANDS || bytes >= COLLECT_BYTES) collect();
   };
+
   return async (job, kill, now) => {
     if (kill.aborted)
       return {
@@ -65,6 +66,7 @@ export function createSpawn(clock: Clock): Spawn {
         error: "the runner stopped before the command started",
         exhausted: false,
       };
+
     const startedAt = clock.monotonicMs();
     let child = start(job);
     if (lacksRoom(child) && commands > 0) {
@@ -73,6 +75,7 @@ export function createSpawn(clock: Clock): Spawn {
       child = start(job);
     }
     if ("kind" in child) return child;
+
     count(job.stdin);
     return attend({ child, job, startedAt, kill, now }, clock);
   };
@@ -109,6 +112,7 @@ async function attend(running: Running, clock: Clock): Promise<Outcome> {
   if (!drained.signal.aborted)
     for (const reader of [stdout, stderr]) void reader.cancel().catch(() => {});
   child.unref();
+
   return verdict(
     {
       ...captured,
@@ -129,6 +133,7 @@ async function untilEnded(running: Running, clock: Clock): Promise<Stopped | nul
   const wake = (): void => woken.abort(DONE);
   void child.exited.then(wake, wake);
   kill.addEventListener("abort", wake, { once: true });
+
   // A timer may fire early, so the clock decides.
   const left = (): number => startedAt + job.timeoutMs - clock.monotonicMs();
   while (!woken.signal.aborted && left() > 0) await clock.sleep(left(), woken.signal);
@@ -137,6 +142,7 @@ async function untilEnded(running: Running, clock: Clock): Promise<Stopped | nul
   if (!hasEnded(child)) await clock.sleep(1);
   kill.removeEventListener("abort", wake);
   if (hasEnded(child)) return null;
+
   const stopped = kill.aborted ? "kill" : "timeout";
   await endGroup(child.pid, () => now.aborted, clock);
   // The command may be seen as a zombie before the event arrives that says how it ended.
@@ -167,12 +173,13 @@ async function read(
       const { done, value } = await reader.read();
       if (done || value === undefined) return;
       take(value);
+
       bytesSinceYield += value.length;
       if (bytesSinceYield < YIELD_BYTES) continue;
       bytesSinceYield = 0;
       await clock.sleep(0);
     }
   } catch {
-    // The exit code tells what became of the command.
+    // A broken stream is not a failure: the exit code decides the outcome.
   }
 }

@@ -42,6 +42,7 @@ function startFile(path: string, job: Job): Child | Outcome {
   const [name = "", ...rest] = job.argv;
   const refused = unpassable(job);
   if (refused !== null) return refused;
+
   try {
     return Bun.spawn([path, ...rest], {
       argv0: name,
@@ -57,6 +58,7 @@ function startFile(path: string, job: Job): Child | Outcome {
   } catch (error) {
     if (job.cwd === "/" || canEnter(job.cwd)) return notStarted(error, path);
   }
+
   // The system reports a missing directory as a missing command (ENOENT), so try again in `/`.
   return startFile(path, { ...job, cwd: "/" });
 }
@@ -75,6 +77,7 @@ function unpassable(job: Job): Outcome | null {
         `argument ${index} is too long (${size} bytes, limit ${ELEMENT_LIMIT}); ${USE_STDIN}`,
       );
   }
+
   for (const [name, value] of Object.entries(job.env)) {
     const problem = problemWithVariable(name, value);
     if (problem === null) continue;
@@ -108,6 +111,7 @@ export function notStarted(error: unknown, path: string): NotStarted {
   const code = refusedCode(error);
   const cannot = `${path} cannot be started`;
   const fault = (why: string): NotStarted => ({ kind: "fault", error: `${why} (${code})` });
+
   // `lookUp` reports a missing file, so this is about its interpreter.
   if (["ENOENT", "ENOTDIR"].includes(code)) return fault(`${cannot}: #! interpreter not found`);
   if (code === "ENOEXEC") return { kind: "fault", error: `${path} ${NO_SCRIPT}` };
@@ -115,6 +119,7 @@ export function notStarted(error: unknown, path: string): NotStarted {
     return fault(`${cannot}: permission denied for the file or its #! interpreter`);
   if (code === "ETXTBSY") return fault(`${cannot}: the file is open for writing`);
   if (["EISDIR", "ELOOP", "ENAMETOOLONG"].includes(code)) return fault(cannot);
+
   if (code === "E2BIG")
     return rejected(`arguments and environment exceed the system limit (${code}); ${USE_STDIN}`);
   if (["EMFILE", "ENFILE", "EAGAIN", "ENOMEM"].includes(code))

@@ -16,8 +16,8 @@ export interface Ending extends Captured {
   /** Signal name; null if the command exited. */
   readonly signal: string | null;
   /**
-   * Why we ended the command; null if it ended by itself. This counts more than its exit code,
-   * which may be 0 after our signal.
+   * Why we ended the command; null if it ended by itself. This overrides its exit code, which may
+   * be 0 after our signal.
    */
   readonly stopped: Stopped | null;
   readonly durationMs: number;
@@ -44,8 +44,9 @@ export function verdict(ending: Ending, options: VerdictOptions): Outcome {
     error,
     retryAfterMs: retryAfterMs(ending.lastLine, ending.endedAt),
   });
-  // The error is not stderr here, which may hold only a shell's remark about our signal. The report
-  // keeps the output.
+
+  // If we stopped the command, the error says why, because stderr may hold only a shell's remark
+  // about our signal. The report keeps the output.
   switch (ending.stopped) {
     case "timeout":
       return failed(timeoutError(options.timeoutMs));
@@ -56,6 +57,7 @@ export function verdict(ending: Ending, options: VerdictOptions): Outcome {
     default:
       return ending.stopped satisfies never;
   }
+
   if (signal !== null) return failed(stderr || `signal ${signal}`);
   if (exit === 0) return { kind: "ok", report };
   if (exit !== null && options.permanentExitCodes.includes(exit))

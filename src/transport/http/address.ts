@@ -40,6 +40,7 @@ function buildLists(): NonNullable<typeof lists> {
     reserved.addSubnet(NAT64 + network, 96 + bits, "ipv6");
   }
   for (const [network, bits] of RESERVED_IPV6) reserved.addSubnet(network, bits, "ipv6");
+
   const routable = new net.BlockList();
   routable.addSubnet("2000::", 3, "ipv6");
   routable.addSubnet(NAT64, 96, "ipv6");

@@ -1,4 +1,6 @@
-/** Decompresses the start of a response. Requests ask for no compression, but some servers use it. */
+/**
+ * Decompresses the start of a response. Some servers compress although requests ask them not to.
+ */
 import type { Transform } from "node:stream";
 
 export interface Head {
@@ -25,8 +27,9 @@ export async function decompress(head: Head, encoding: string, limit: number): P
     stream.on("error", () => done(true)).on("end", () => done(head.isPartial));
     stream.end(head.bytes);
   });
+
   if (size > 0 || !isPartial) return { bytes: Buffer.concat(chunks), isPartial };
-  // The header may be wrong about a body that is plain text.
+  // Nothing could be decoded. The body may be plain text with a wrong Content-Encoding.
   if (!/[\0-\x08\ufffd]/.test(head.bytes.toString())) return head;
   return { bytes: Buffer.from(`(invalid ${encoding} data)`), isPartial: false };
 }

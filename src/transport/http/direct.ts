@@ -1,9 +1,12 @@
-/** Chooses the address for a request without a proxy, and keeps a guarded one to public ones. */
+/**
+ * Chooses the IP address for a request without a proxy. A guarded request, whose URL is not
+ * trusted, may go only to public addresses.
+ */
 import { ipVersion, isPublicAddress } from "./address.ts";
 import { AGENT_REPLACED, errorCode, NOT_CONNECTED } from "./failures.ts";
 import { hostOf, type Network, type Post, post, type Reply } from "./network.ts";
 
-/** Its message continues the name of the host. */
+/** The caller puts the host before the message: "… resolves to a private or reserved address". */
 export class PrivateAddressError extends Error {}
 
 interface DirectOptions {
@@ -25,6 +28,7 @@ export async function postDirectly(
   const host = hostOf(request.url);
   const { names } = network;
   const wasCached = names?.isCached(host);
+
   try {
     const reply = await postToHost(network, request, options);
     if (!reply.ok) names?.doubt(host);
@@ -43,6 +47,7 @@ async function postToHost(
 ): Promise<Reply> {
   const host = hostOf(request.url);
   if (!isGuarded && !network.needsAddress?.(host)) return post(network, request, false);
+
   const isName = ipVersion(host) === 0;
   const found = isName ? await resolve(network, host, request.signal) : [host];
   if (isGuarded && !found.every(isPublicAddress))
@@ -50,6 +55,7 @@ async function postToHost(
       `${isName ? "resolves to" : "is"} a private or reserved address; set allow_private: true to deliver there`,
     );
   if (!isName) return post(network, request, false);
+
   const first = (attempt - 1) % found.length;
   const addresses = [...found.slice(first), ...found.slice(0, first)];
   const named = { ...request, tls: { ...request.tls, serverName: host.replace(/\.$/, "") } };
@@ -59,6 +65,7 @@ async function postToHost(
     } catch (error) {
       if (errorCode(error) !== AGENT_REPLACED) throw error;
     }
+
   return postByAddress(network, named, addresses, attempt > 1);
 }
 
@@ -76,6 +83,7 @@ async function postByAddress(
     }),
   );
   const best = urls.length > 1 && (await network.reachable?.(urls, request.signal, isRetry));
+
   let failure: unknown = { code: "ENOTFOUND" };
   for (const url of best ? new Set([best, ...urls]) : urls)
     try {
@@ -87,7 +95,7 @@ async function postByAddress(
   throw failure;
 }
 
-/** A lookup that has begun cannot be cancelled, so an aborted one is left behind. */
+/** A lookup cannot be cancelled, so an abort rejects at once and leaves the lookup running. */
 function resolve(network: Network, host: string, signal: AbortSignal): Promise<readonly string[]> {
   return new Promise((succeed, fail) => {
     signal.addEventListener("abort", fail, { once: true });

@@ -50,8 +50,10 @@ function load(endpoint: Endpoint): LoadedEndpoint {
   );
   const url = endpoint.url && loadUrl(endpoint.url, secrets);
   const headers = endpoint.headers.map(([name, value]) => loadHeader(name, value, secrets));
+
   const keys = endpoint.sign.map(loadKey);
   secrets.push(...keys.map((key) => key.toString("base64").replaceAll("=", "")));
+
   const body =
     typeof endpoint.body === "string"
       ? endpoint.body
@@ -60,7 +62,7 @@ function load(endpoint: Endpoint): LoadedEndpoint {
   return { settings: endpoint, url, headers, body, keys, tls, secrets };
 }
 
-/** Like the two functions below, adds what must be hidden to `secrets`. */
+/** Like `loadHeader` and `loadField`, adds the texts that must be hidden to `secrets`. */
 function loadUrl(secret: Secret, secrets: string[]): URL | Component[] {
   const text = readSecret(secret);
   const { parts } = secret;

@@ -1,6 +1,9 @@
 /** Reads the escapes of JSON, HTML and URLs in a text that may use any of them, or none. */
 
-/** The reading of a named entity. HTML has 2,000 of them, so each may mean any symbol. */
+/**
+ * What a named entity such as `&plus;` is read as. HTML has 2,000 of them, so instead of looking
+ * one up, we let it match any symbol.
+ */
 export const ANY_SYMBOL = "&name;";
 
 /** The rest of a text that was cut off within a character or an escape, or just before one. */
@@ -25,6 +28,7 @@ export function readingsAt(text: string, at: number): [char: string, end: number
     if (char === "+") readings.push([" ", end]);
     // Each level of quoting adds backslashes, which mean nothing themselves.
     if (char === "\\") readings.push(["", end]);
+
     const pattern = "\\&%".includes(char) && layer < MOST_LAYERS ? ESCAPES[char] : undefined;
     if (pattern === undefined) break;
     pattern.lastIndex = end;

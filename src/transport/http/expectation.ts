@@ -6,7 +6,7 @@ export const EXPECT_LIMIT = 1_048_576;
 
 /**
  * Returns why the body is not a success, or null.
- * @param signal the request's signal, whose reason says if the attempt was ended
+ * @param signal the request's signal, whose reason explains an incomplete body, such as a timeout
  */
 export function mismatchOf(expected: object, body: Head, signal: AbortSignal): string | null {
   if (body.bytes.length > EXPECT_LIMIT) return "the response is larger than 1 MiB";

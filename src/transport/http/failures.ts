@@ -6,7 +6,10 @@ export const NOT_CONNECTED: RegExp =
 
 export const CLOSED: RegExp = /ECONNRESET|EPIPE/;
 
-/** Nothing has been sent, because the request might not have kept to its `addresses`. */
+/**
+ * Another package replaced the request's agent. Nothing has been sent, because that agent might not
+ * connect to the checked `addresses`.
+ */
 export const AGENT_REPLACED = "AgentReplaced";
 
 export function errorCode(error: unknown): string {

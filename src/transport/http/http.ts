@@ -29,7 +29,7 @@ export interface HttpOptions {
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly outputLimit: number;
   readonly userAgent: string;
-  /** Set for a program's webhook, which has no settings, and whose URL is secret with its host. */
+  /** Set for the library's webhooks. They have no settings file, and even their host is secret. */
   readonly isWebhook?: boolean;
 }
 
@@ -47,10 +47,13 @@ interface CacheEntry {
   readonly loaded: LoadedEndpoint;
 }
 
-/** A first reset is usually a server that restarts, so its retry skips the backoff. */
+/**
+ * The delay after a connection reset on the first attempt. The server is usually just restarting,
+ * so the retry skips the backoff.
+ */
 const RESET_RETRY_MS = 1_000;
 
-/** Bun queues further requests, which would time out without being sent. */
+/** Bun queues any requests beyond this number, and those would time out without being sent. */
 const REQUESTS: Pool = { slots: 256 };
 
 export class HttpTransport implements Transport {
@@ -82,11 +85,13 @@ export class HttpTransport implements Transport {
       return { kind: "fault", error: endpoint, destinationOnly: true };
     if (abort.aborted)
       return { kind: "released", error: "the runner is stopping", exhausted: false };
+
     const request = new AbortController();
     const stop = (): void => request.abort("stopped by the runner before it finished");
     const timeOut = (): void => request.abort(timeoutError(timeoutMs));
     const timer = setTimeout(timeOut, timeoutMs);
     abort.addEventListener("abort", stop);
+
     try {
       return await this.attempt(message, endpoint, request);
     } finally {
@@ -99,6 +104,7 @@ export class HttpTransport implements Transport {
   preview(message: CommandFields): RequestPreview | string {
     const loaded = this.load(message.deliver_to);
     if (typeof loaded === "string") return loaded;
+
     const { settings } = loaded;
     const headers = {
       ...buildContent(loaded, message, this.clock.now(), this.options.userAgent).headers,
@@ -118,17 +124,21 @@ export class HttpTransport implements Transport {
     const { clock, network, options } = this;
     const { signal } = controller;
     const { settings } = endpoint;
+
     const target = targetOf(endpoint, message);
     if (typeof target === "string")
       return rejected(target, endpoint.url === null ? "invalid" : undefined);
     const { url } = target;
+
     if (!/^[0-9a-f]{32}$/.test(message.id)) return rejected("the ID must be 32 hex digits");
     const content = buildContent(endpoint, message, clock.now(), options.userAgent);
     if (content.problem !== null) return rejected(content.problem);
     const { headers, body } = content;
     const request = { method: settings.method, url, headers, body, tls: endpoint.tls, signal };
+
     const isTrusted = endpoint.url !== null || settings.allowPrivate;
     const proxy = isTrusted && proxyFor(url, options.env);
+
     const startMs = clock.monotonicMs();
     const report = (): Report => plainReport(Math.round(clock.monotonicMs() - startMs));
     let response: Reply;
@@ -142,16 +152,19 @@ export class HttpTransport implements Transport {
           `${options.isWebhook ? "the URL's host" : hostOf(url)} ${error.message}`,
           "private",
         );
+
       const tried: Report = { ...report(), isUnanswered: true };
       return signal.aborted
         ? { kind: "failed", report: tried, error: String(signal.reason), retryAfterMs: null }
         : failure(error, tried, message.attempt, proxy !== false);
     }
+
     const secrets = [...endpoint.secrets, ...target.secrets, ...content.secrets];
     if (options.isWebhook) secrets.push(hostOf(url), ...urlSecrets(url, true));
     const redact = redactor(secrets);
     const read = await readBody(response, options.outputLimit, controller, "expect" in settings);
     const head = await storedText(read, options.outputLimit, secrets);
+
     const { isWebhook = false } = options;
     const rules = { settings, url, redact, body: read, signal, now: clock.now(), isWebhook };
     return outcomeOf(response, { ...report(), status: response.status, head }, rules);
@@ -161,11 +174,13 @@ export class HttpTransport implements Transport {
   private load(deliverTo: string): LoadedEndpoint | string {
     const endpoint = endpointFor(this.options.route, deliverTo);
     if (endpoint === undefined) return notListed(deliverTo);
+
     const cached = this.cache.get(endpoint);
     const files =
       cached?.files ?? secretsOf(endpoint).flatMap((each) => ("file" in each ? each.file : []));
     const version = files.map(fileVersion).join();
     if (cached?.version === version) return cached.loaded;
+
     const loaded = loadEndpoint(endpoint);
     if (loaded instanceof SecretError) return loaded.message;
     this.cache.set(endpoint, { files, version, loaded });
@@ -191,6 +206,7 @@ function failure(thrown: unknown, report: Report, attempt: number, hasProxy: boo
       "the proxy must be an http:// or https:// URL (SOCKS is not supported); check HTTPS_PROXY, HTTP_PROXY and ALL_PROXY, or add the host to NO_PROXY";
     return { kind: "fault", error };
   }
+
   const error = describeFailure(code) + (hasProxy ? "; a proxy is set in the environment" : "");
   const retryAfterMs = code === "ECONNRESET" && attempt === 1 ? RESET_RETRY_MS : null;
   // `show` and the dashboard print each attempt's output, but only the latest error.

@@ -1,17 +1,19 @@
 /**
- * Orders the lookups of host names, so that a silent name server delays no other name.
- *
- * Every answer comes from the system's resolver, which alone knows the hosts file, search domains
- * and VPNs. But it cannot be cancelled, and it blocks one of a few threads that the application
- * needs too. So all threads but one take names as they come. The last one is reserved for names
- * whose server has answered a probe, which is a DNS query that needs no thread.
+ * Schedules the lookups of host names, so that a silent name server delays no other name. Every
+ * address comes from the system's resolver, which alone knows the hosts file, search domains and
+ * VPNs. But its lookups cannot be cancelled, and each blocks one of a few threads that the
+ * application needs too. So `resolve` first tries the cache, and requests for the same name share
+ * one lookup. All threads but one take names in the order of arrival. A name that is waiting or
+ * slow is also probed, with DNS queries that need no thread. The last thread is reserved for names
+ * whose probe says that they will not block, the fastest first. A probe only decides when and how
+ * the system is asked, and never supplies an address.
  */
 import type { Clock } from "../../core/clock.ts";
 import { hostClock } from "../../platform/host.ts";
 import { type Family, hostNameSystem, type NameSystem } from "./name_system.ts";
 import { probe } from "./probe.ts";
 
-/** The limits are in docs/reference/limits.md#delivery. */
+/** These limits are documented in docs/reference/limits.md#delivery. */
 const CACHE_MS = 30_000;
 const CACHED_NAMES = 10_000;
 const RECHECK_MS = 1_000;
@@ -20,9 +22,11 @@ const USUAL_MS = 250;
 
 interface Lookup extends PromiseWithResolvers<readonly string[]> {
   readonly name: string;
-  /** The ways in which the system has been asked. */
+  /**
+   * The families that the system has been asked for: 0 is every IP version, and 4 is IPv4 alone.
+   */
   readonly asked: Set<Family>;
-  /** What its name server has answered, and after how many whole seconds. */
+  /** The family that the probe found safe to ask for, and after how many whole seconds. */
   answered?: { readonly family: Family; readonly afterS: number };
   /** How many requests wait for it. */
   requests: number;
@@ -41,7 +45,10 @@ export class NameLookups {
   private readonly clock: Clock;
   /** Oldest first. */
   private readonly cache = new Map<string, Answer>();
-  /** Oldest first. A waiting name leaves with its last request, so the runner's slots bound them. */
+  /**
+   * The lookups that are waiting or running, oldest first. A waiting lookup is removed when its
+   * last request aborts, so the runner's slots limit their number.
+   */
   private readonly unfinished = new Map<string, Lookup>();
   private readonly busyThreads = { ordinary: 0, reserved: 0 };
 
@@ -56,7 +63,9 @@ export class NameLookups {
     const cached = this.cached(name);
     if (cached === undefined) return this.join(name, signal);
     if (!cached.isDoubted) return cached.addresses;
-    // The outage of the receiver may affect its name server too.
+
+    // A request to these addresses has failed. The receiver's outage may affect its name server
+    // too, so the old addresses are used if the new lookup is slow or fails.
     const waiting = new AbortController();
     const found = await Promise.race([
       this.join(name, waiting.signal).catch(() => {}),
@@ -101,6 +110,7 @@ export class NameLookups {
     const lookup: Lookup = { name, asked, ended, requests: 0, ...Promise.withResolvers() };
     this.unfinished.set(name, lookup);
     this.startNext();
+
     const startMs = clock.monotonicMs();
     const onAnswer = (family: Family): void => {
       if (lookup.answered?.family === 0 && !asked.has(0)) return;
@@ -129,6 +139,7 @@ export class NameLookups {
       if (answered === undefined || asked.has(answered.family)) continue;
       if (answered.afterS < (fastest?.answered?.afterS ?? Infinity)) fastest = lookup;
     }
+
     if (this.busyThreads.reserved === 0 && fastest?.answered !== undefined)
       void this.ask(fastest, fastest.answered.family, "reserved");
   }
@@ -140,13 +151,15 @@ export class NameLookups {
   ): Promise<void> {
     lookup.asked.add(family);
     this.busyThreads[thread] += 1;
+
     try {
       const addresses = await this.system.lookup(lookup.name, family);
       if (family === 0 || !lookup.ended.signal.aborted) this.remember(lookup.name, addresses);
       lookup.resolve(addresses);
       this.end(lookup);
     } catch (error) {
-      // It was the probe that chose IPv4 alone, so only a whole lookup may fail.
+      // Asking for IPv4 alone was only the probe's shortcut. If that fails, the requests keep
+      // waiting for the lookup of every IP version.
       if (family !== 0) return;
       lookup.reject(error);
       this.end(lookup);

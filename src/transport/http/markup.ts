@@ -19,6 +19,7 @@ export function asXml(pieces: readonly Piece[]): string {
   const values = pieces.filter(({ isValue }) => isValue).map(legal);
   const next = (): string => values.shift() ?? "";
   const escaped = (text: string): string => text.replaceAll(SLOT, () => Bun.escapeHTML(next()));
+
   const template = pieces.map((piece) => (piece.isValue ? SLOT : legal(piece))).join("");
   return template.replace(CONTEXTS, (slot, data?: string, comment?: string) => {
     if (comment !== undefined) return `<!--${escaped(comment).replace(/-(?=-|$)/g, "- ")}-->`;

@@ -8,8 +8,9 @@ import { errorCode } from "./failures.ts";
 export type Family = 0 | 4;
 
 /**
- * Asks one name server, and rejects unless the name has such addresses. Only a patient query waits
- * for a late answer. It needs its own resolver, because quick answers shorten c-ares's timeout.
+ * Asks one name server, and rejects unless the name has addresses of this IP version. Only a
+ * patient query waits for a late answer. It needs its own resolver, because the DNS library
+ * (c-ares) shortens a resolver's timeout after quick answers.
  */
 type Query = (name: string, version: 4 | 6, isPatient: boolean) => Promise<unknown>;
 
@@ -21,7 +22,7 @@ export interface NameSystem {
   readonly isOnHost: (name: string) => boolean;
   /** The names that `lookup` tries before this one, or after it has failed. */
   readonly searched: (name: string, hasFailed: boolean) => readonly string[];
-  /** Returns one for each name server. The signal says when they are no longer needed. */
+  /** Returns a `Query` for each name server. Abort the signal when they are no longer needed. */
   readonly openQueries: (signal: AbortSignal) => readonly Query[];
 }
 
@@ -53,8 +54,8 @@ const resolvers = renewed(() => {
 export const hostNameSystem: NameSystem = {
   async lookup(name, family) {
     const { promises, ADDRCONFIG } = process.getBuiltinModule("node:dns");
-    // The hint spares the queries for an IP version that the host has only on loopback, but it
-    // also hides the names of that loopback address.
+    // ADDRCONFIG skips the queries for an IP version that the host has only on loopback. But it
+    // also hides names that point to that loopback address, so the host's own names go without it.
     const hints = isOnHost(name) ? 0 : ADDRCONFIG;
     const found = await promises
       .lookup(name, { all: true, family, hints })
@@ -83,6 +84,7 @@ export const hostNameSystem: NameSystem = {
         patient.cancel();
       }
     });
+
     return shared.servers.map(
       ({ hasty, patient }) =>
         async (name, version, isPatient) =>

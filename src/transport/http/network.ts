@@ -1,4 +1,7 @@
-/** What the HTTP transport needs of a network, and that of the executable: Bun's `fetch`. */
+/**
+ * The HTTP transport's interface to the network, and the executable's implementation of it, which
+ * uses Bun's `fetch`.
+ */
 import type { Endpoint } from "../../core/http.ts";
 import { hostClock } from "../../platform/host.ts";
 import { CLOSED, errorCode } from "./failures.ts";
@@ -18,7 +21,7 @@ export interface Reply extends Pick<Response, "ok" | "status"> {
 
 export interface Network {
   readonly resolve: (hostname: string, signal: AbortSignal) => Promise<readonly string[]>;
-  /** The answers that `resolve` keeps. */
+  /** The cache behind `resolve`. */
   readonly names?: Pick<NameLookups, "isCached" | "doubt">;
   readonly fetch: (url: string, init: BunFetchRequestInit) => Promise<Reply>;
   /** Whether `fetch` could delay other lookups if it were given this host. */
@@ -33,7 +36,10 @@ export interface Network {
   ) => Promise<URL | null>;
 }
 
-/** Bun's timer is so coarse that it closes an idle connection after up to 12 seconds. */
+/**
+ * The idle timeout that we ask for, and the longest that a connection may really stay open. Bun's
+ * timer is so coarse that it closes an idle connection after up to 12 seconds.
+ */
 const IDLE = { askedMs: 1_000, longestMs: 13_000 };
 /** The head start of each address over the next one, as in RFC 8305. */
 const HEAD_START_MS = 250;
@@ -41,14 +47,18 @@ const HEAD_START_MS = 250;
 const VERSION_HEAD_START_MS = 20;
 
 let session: Bun.FetchSession | undefined;
-/** When each origin last responded, oldest first. `fetch` does not show its pool. */
+/**
+ * When each origin last responded, oldest first. This tells whether a connection may be reused,
+ * because `fetch` does not expose its pool.
+ */
 const respondedAtMs = new Map<string, number>();
 
 export const hostNetwork: Network = {
   resolve: resolveName,
   names: hostLookups,
   needsAddress: (host) => !/^[\d.]+$|:|(?:^|\.)localhost\.?$/.test(host),
-  // A response of the last second is evidence enough, but must not undo a retry's rotation.
+  // An address that responded within the last second needs no test connection. For a retry, only
+  // the first address gets this shortcut, which would otherwise undo the rotation of addresses.
   reachable: async (urls, signal, isRetry) =>
     urls.slice(0, isRetry ? 1 : undefined).find(({ origin }) => idleMs(origin) < IDLE.askedMs) ??
     firstToConnect(urls, signal, isRetry ? HEAD_START_MS : VERSION_HEAD_START_MS),
@@ -56,6 +66,7 @@ export const hostNetwork: Network = {
     const { fetch } = (session ??= new Bun.FetchSession({
       keepAlive: { idleTimeout: IDLE.askedMs / 1_000 },
     }));
+
     const { origin } = new URL(url);
     const mayReuse = idleMs(origin) < IDLE.longestMs;
     const reply = await fetch(url, init).catch((error: unknown) => {
@@ -82,9 +93,9 @@ function noteResponse(origin: string): void {
 }
 
 /**
- * `fetch` does not say whether it has connected, so this tries connections of its own. The two IP
- * versions go through their addresses side by side.
- * @param headStartMs of the first address over the other version
+ * Returns the first URL that accepts a connection, or null. `fetch` does not say whether it has
+ * connected, so this opens test connections. IPv4 and IPv6 try their addresses in parallel.
+ * @param headStartMs how long the first address is tried before the other IP version begins
  */
 async function firstToConnect(
   urls: readonly URL[],
@@ -102,6 +113,7 @@ async function firstToConnect(
     for (const socket of sockets) socket.destroy();
   };
   signal.addEventListener("abort", () => decide(null));
+
   const tryInTurn = async (ofVersion: readonly URL[], rank: number): Promise<void> => {
     if (rank > 0) await Promise.race([closed[0], hostClock.sleep(headStartMs, decided.signal)]);
     for (const url of ofVersion) {
@@ -113,6 +125,7 @@ async function firstToConnect(
       await Promise.race([closed.at(-1), hostClock.sleep(HEAD_START_MS, decided.signal)]);
     }
   };
+
   const byVersion = Map.groupBy(urls, ({ host }) => host.startsWith("["));
   await Promise.all([...byVersion.values()].map(tryInTurn));
   void Promise.all(closed).then(() => decide(null));

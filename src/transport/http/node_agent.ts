@@ -1,4 +1,6 @@
-/** The library's connections. The application may have given the global agents a proxy. */
+/**
+ * The library's own HTTP agents, because the application may have given the global ones a proxy.
+ */
 import type { Agent, ClientRequest, RequestOptions } from "node:http";
 import type { Socket } from "node:net";
 import type { Post } from "./network.ts";

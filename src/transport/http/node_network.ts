@@ -49,6 +49,7 @@ async function send(post: Post, agent: Agent): Promise<Reply> {
     request.destroy();
     throw Object.assign(new Error("another agent was forced"), { code: AGENT_REPLACED });
   }
+
   const reply = await exchange(request, post);
   if (reply !== "stale") return reply;
   return send(post, new (process.getBuiltinModule(clientOf(post)).Agent)());
@@ -65,7 +66,9 @@ function newRequest(post: Post, agent: Agent): ClientRequest {
     servername,
     ...files,
   };
-  // `node:http` copies its options several times, so an address gets none that only a name needs.
+
+  // These options are left out for an IP address, which does not need them, because `node:http`
+  // copies its options several times.
   if (!IS_OLD_BUN && !/^[\d.]+$|:/.test(url.hostname))
     Object.assign(options, {
       addresses,
@@ -73,6 +76,7 @@ function newRequest(post: Post, agent: Agent): ClientRequest {
       autoSelectFamily: true,
       autoSelectFamilyAttemptTimeout: NEXT_ADDRESS_MS,
     });
+
   const client = process.getBuiltinModule(clientOf(post));
   if (url.username === "" && url.password === "") return client.request(url.href, options);
   // Node would throw for a `%` that begins no escape.
@@ -83,7 +87,8 @@ function newRequest(post: Post, agent: Agent): ClientRequest {
 
 function lookupFor({ addresses, signal }: Post): LookupFunction {
   return (hostname, options, done) => {
-    // A connection can fail at once, which must not happen before the request has its socket.
+    // Answers asynchronously, because a connection can fail at once, and that must not happen
+    // before the request has its socket.
     const answer = (error: Error | null, found: readonly string[] = []): void => {
       const all = found.map((address) => ({ address, family: ipVersion(address) }));
       // An agent that another package has forced may ask for one address.
@@ -106,6 +111,7 @@ function exchange(request: ClientRequest, { body, signal }: Post): Promise<Reply
     const record = (chunk: Buffer): void => {
       received += chunk.toString("latin1", 0, MAX_HEADER_BYTES - received.length);
     };
+
     const end = (reason?: unknown): void => {
       if (reply === null) fail(reason);
       else succeed(reply);
@@ -114,15 +120,18 @@ function exchange(request: ClientRequest, { body, signal }: Post): Promise<Reply
       request.destroy();
     };
     signal.addEventListener("abort", () => end(signal.reason));
+
     request.on("socket", (socket) => {
       if (IS_BUN && !request.reusedSocket) dropUnsentOnDestroy(socket);
       // Node removes its listener after an early response, although the write can still fail.
       socket.off("error", ignore).on("error", ignore).prependListener("data", record);
     });
+
     request.on("response", (response) => {
       const socket = request.socket?.off("data", record);
       const answer = (reply = replyOf(response));
       if (!socket?.writableLength) return succeed(answer);
+
       const uploaded = (): void => {
         socket.off("timeout", end);
         succeed(answer);
@@ -130,19 +139,23 @@ function exchange(request: ClientRequest, { body, signal }: Post): Promise<Reply
       socket.setTimeout(UNREAD_MS).on("timeout", end);
       request.on("finish", uploaded).on("close", uploaded);
     });
+
     request.on("error", (error) => {
       const code = errorCode(error);
       const isMalformed = code.startsWith("HPE_");
       if (isMalformed) reply ??= malformedReply(received);
+
       // Bytes that are no response at all may be left over from the previous one.
       const isStale = (isMalformed || CLOSED.test(code)) && !received.startsWith("HTTP/");
       if (reply === null && isStale && request.reusedSocket) succeed("stale");
       end(error);
     });
+
     request.on("upgrade", (_, socket) => {
       socket.destroy();
       end({ code: "UnrequestedUpgrade" });
     });
+
     request.end(body);
   });
 }
@@ -167,7 +180,7 @@ function proxyVariable(): string | undefined {
   return Object.keys(process.env).find((it) => /^https?_proxy$/i.test(it) && process.env[it]);
 }
 
-/** Such a Bun keeps using a proxy whose variable the program has deleted. */
+/** Before 1.4, Bun keeps using a proxy even if the program has since deleted its variable. */
 const PROXY_AT_START = IS_OLD_BUN ? proxyVariable() : undefined;
 
 /**
@@ -179,12 +192,15 @@ export function runtimeProblem(
   pinned?: URL,
 ): string | null {
   if (!IS_OLD_BUN) return null;
+
   const bun = `Bun ${process.versions["bun"]}`;
   const proxy = PROXY_AT_START ?? proxyVariable();
   if (proxy !== undefined)
     return `${bun} would send webhooks through the proxy in ${proxy}, past the check for private addresses; upgrade to Bun 1.4, or start it without that variable`;
+
   if (pinned?.protocol === "https:" && pinned.port !== "")
     return `${bun} cannot verify a certificate on a port other than 443; upgrade to Bun 1.4`;
+
   const name = Object.keys(headers).find((it) => /\P{ASCII}/u.test(headers[it] ?? ""));
   if (name === undefined) return null;
   return `${bun} would garble the header ${name}, which is not ASCII; upgrade to Bun 1.4`;

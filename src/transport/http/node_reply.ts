@@ -25,6 +25,7 @@ export function malformedReply(received: string): Reply | null {
   const head = heads.find((each) => !/^HTTP\/1\.[01] 1\d\d\b/.test(each)) ?? "";
   const status = Number(/^HTTP\/1\.[01] ([2-5]\d\d)(?:\s|$)/.exec(head)?.[1]);
   if (Number.isNaN(status)) return null;
+
   const lines = head.split("\n");
   const get = (name: string): string | null => {
     const line = lines.find((each) => each.toLowerCase().startsWith(`${name}:`));

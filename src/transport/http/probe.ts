@@ -5,14 +5,17 @@ import type { Family, NameSystem } from "./name_system.ts";
 
 /** A query is repeated, because a packet may be lost, and a resolver caches a late answer. */
 const REPEAT_MS = 500;
-/** A server counts as one that ignores IPv6 if that answer is so much later than the other. */
+/** A server is taken to ignore IPv6 queries once its IPv4 answer has been alone for this long. */
 const IGNORED_MS = 2_000;
-/** Only a search domain or the local network knows these, so no customer's server is asked. */
+/**
+ * Names such as `db` and `printer.local`. Only a search domain or the local network knows them, so
+ * no customer's name server is asked.
+ */
 const LOCAL = /^[^.]*(?:\.local\.?)?$/;
 
 /**
- * The replies of several name servers amount to the first of these among them. A resolver has
- * `failed` if the name's own servers have left it waiting, so it may be slow the next time too.
+ * If name servers disagree, the reply that comes first in this list counts. `failed` (SERVFAIL)
+ * means that the name's own servers left the resolver waiting, so it may be slow the next time too.
  */
 const REPLIES = ["addresses", "none", "silent", "failed", "refused"] as const;
 type Reply = (typeof REPLIES)[number];
@@ -22,7 +25,7 @@ interface ProbeOptions {
   readonly clock: Clock;
   /** Ends the queries. */
   readonly signal: AbortSignal;
-  /** Gets each way of asking the system that would not block. */
+  /** Called with each family that the system could look up without blocking. */
   readonly onAnswer: (family: Family) => void;
 }
 
@@ -34,6 +37,7 @@ export async function probe(name: string, options: ProbeOptions): Promise<void> 
     await clock.sleep(REPEAT_MS, signal);
   }
   if (signal.aborted || system.isOnHost(name)) return;
+
   const servers = system.openQueries(signal);
   const replies = new Map<string, { byServer: Reply[]; atMs: number }>();
 
@@ -43,7 +47,10 @@ export async function probe(name: string, options: ProbeOptions): Promise<void> 
     !["silent", "failed"].includes(replyTo(candidate, version));
   const isNameSettled = (): boolean => isSettled(name, 4) && isSettled(name, 6);
 
-  /** The system stops at the first search domain that has the name. */
+  /**
+   * Calls `onAnswer` if the replies so far allow a lookup. One candidate with addresses is enough,
+   * because the system stops at the first search domain that has the name.
+   */
   const report = (candidate: string): void => {
     const both = [replyTo(candidate, 4), replyTo(candidate, 6)];
     const isFound = both.includes("addresses") && !both.includes("silent");
@@ -53,7 +60,7 @@ export async function probe(name: string, options: ProbeOptions): Promise<void> 
     else if (ignoresIpv6) onAnswer(4);
   };
 
-  /** Like the system, it tells the name to further servers only if the first has not helped. */
+  /** Like the system, asks further servers only if the first has not helped. */
   const query = (candidate: string, version: 4 | 6, round: number): void => {
     const key = `${candidate} ${version}`;
     const record = (server: number, reply: Reply): void => {
@@ -62,6 +69,7 @@ export async function probe(name: string, options: ProbeOptions): Promise<void> 
       replies.set(key, { byServer: before.with(server, reply), atMs: clock.monotonicMs() });
       report(candidate);
     };
+
     if (isSettled(candidate, version)) return;
     const serversToAsk = servers.slice(0, round === 0 ? 1 : undefined);
     for (const [server, send] of serversToAsk.entries())

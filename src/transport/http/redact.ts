@@ -8,26 +8,30 @@ export type Redact = (text: string, isPartial?: boolean) => string;
 
 const HIDDEN = "[hidden]";
 const MIN_SECRET_LENGTH = 4;
-/** Keeps the time linear. Past this, as with a secret like `aaaa…`, the whole text is hidden. */
+/**
+ * A budget that keeps the time linear. If it runs out, as with a secret like `aaaa…`, the whole
+ * text is hidden.
+ */
 const STEPS_PER_CHARACTER = 8;
 const SPARE_STEPS = 100_000;
-/** A few milliseconds of work. */
+/** How many steps run between two yields: a few milliseconds of work. */
 const STEPS_AT_ONCE = 20_000;
 /** ASCII characters that begin no escape, so that each stands only for itself. */
 const TWO_PLAIN_CHARACTERS = /^[^\\%&+\x80-\uffff]{2}/;
 
-/** For short texts. */
+/** Redacts without pausing for other work, so use it only for short texts. */
 export function redactor(secrets: readonly string[]): Redact {
   return (text, isPartial = false) => [...redacting(secrets, text, isPartial)].join("");
 }
 
-/** Yields the result at its end, and empty texts meanwhile, at which other work can go on. */
+/** Yields the redacted text last. Before that, it yields "" whenever other work should run. */
 export function* redacting(
   secrets: readonly string[],
   text: string,
   isPartial: boolean,
 ): Generator<string> {
   if (text === "") return;
+
   const spellings = secrets.flatMap((secret) => {
     if (secret.length < MIN_SECRET_LENGTH || secret === "true" || secret === "false") return [];
     // Most secrets have only one spelling, and this runs for every response.
@@ -36,8 +40,10 @@ export function* redacting(
     // Many servers read the UTF-8 of a header as Latin-1.
     return texts.concat(texts.map((text) => Buffer.from(text).toString("latin1")));
   });
+
   const roots = [...new Set(spellings)].map((secret): Prefix => ({ secret, length: 0 }));
   const spans = yield* spansOf(roots, text, isPartial);
+
   let result = "";
   let from = 0;
   for (const [start, end, mark] of spans.toSorted(([a], [b]) => a - b)) {
@@ -56,7 +62,10 @@ interface Prefix {
 
 type Span = [start: number, end: number, replacement: string];
 
-/** Follows all secrets through all readings of the text at once, so it never backtracks. */
+/**
+ * Finds the spans to hide. It matches all secrets against every way of unescaping the text in a
+ * single scan, so it never backtracks.
+ */
 function* spansOf(
   roots: readonly Prefix[],
   text: string,
@@ -76,6 +85,7 @@ function* spansOf(
       if (endsAtCut || !isInWord(longer.secret, text, start, end)) spans.push([start, end, HIDDEN]);
     }
   };
+
   const heads = new Set(roots.map(({ secret }) => secret.slice(0, 2)));
   let steps = SPARE_STEPS + STEPS_PER_CHARACTER * text.length;
   for (let at = 0, work = 0; at <= text.length; at += 1) {
@@ -83,15 +93,18 @@ function* spansOf(
     work += 1 + (open?.size ?? 0);
     if (work >= STEPS_AT_ONCE) yield "";
     work %= STEPS_AT_ONCE;
+
     // Most positions show two plain characters with which no secret begins.
     const head = text.slice(at, at + 2);
     const cannotMatch = open === undefined && TWO_PLAIN_CHARACTERS.test(head) && !heads.has(head);
     if (cannotMatch) continue;
+
     for (const [read, end] of readingsAt(text, at)) {
       for (const root of roots) advance(root, at, read, end);
       open?.forEach((start, prefix) => advance(prefix, start, read, end));
     }
     if (open === undefined) continue;
+
     ahead.delete(at);
     const isCutInsideSecret = isPartial && UNFINISHED_ESCAPE.test(text.slice(at));
     if (isCutInsideSecret) spans.push([Math.min(...open.values()), text.length, ""]);

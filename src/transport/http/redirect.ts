@@ -26,6 +26,7 @@ function pathChange(from: URL, { pathname }: URL, redact: Redact): string {
   if (pathname === `${from.pathname}/`) return "a trailing slash added";
   if (`${pathname}/` === from.pathname) return "the trailing slash removed";
   if (pathname.toLowerCase() === from.pathname.toLowerCase()) return "the path in another case";
+
   // Only short words that the request did not contain are safe to show.
   const sent = from.href.slice(from.origin.length).toLowerCase();
   const segments = pathname.split("/").map((segment) => {

@@ -33,20 +33,22 @@ export function targetOf(
     const named = parseHttpUrl(message.deliver_to);
     return named === null ? NOT_A_URL : { url: named, secrets: urlSecrets(named, false) };
   }
+
   const filled = fillUrl(url, message, settings.maxText);
   if (typeof filled === "string") return filled;
   const target = new URL(filled.href.trim());
   if (target.href.length > LINE_LIMIT) return tooLong("the URL", target.href.length);
+
   const secrets = urlSecrets(target, settings.url !== null && isExternal(settings.url));
   return { url: target, secrets: notWithin(filled.inserted, secrets) };
 }
 
-/** What a message inserts is not secret. */
+/** Drops the supposed secrets that come from the message, because its values are not secret. */
 function notWithin(inserted: readonly string[], secrets: readonly string[]): string[] {
   return secrets.filter((secret) => !inserted.some((text) => text.includes(secret)));
 }
 
-/** @param isShown whether secrets are replaced by their sources */
+/** @param isShown whether this is a preview, which shows each secret's source, not its value */
 export function renderBody(
   endpoint: LoadedEndpoint,
   message: CommandFields,
@@ -59,31 +61,36 @@ export function renderBody(
   if (body === "payload") return message.payload;
   if (body === "body") return rawBody(message.payload) ?? "{}";
   if (body === "text") return fill([{ placeholder: "text" }], message, maxText).join("");
+
   const isJson = !isForm && !textSyntax;
   const needsPieces = isShown || Boolean(textSyntax);
   const render = (parts: readonly Part[]): string => {
     const json = isJson ? wholeJson(parts, message) : null;
     if (json !== null) return json;
+
     const pieces = fill(parts, message, maxText).flatMap((text, at): readonly Piece[] => {
       const part = parts[at];
       const isFromMessage = part === undefined || "placeholder" in part;
       if (isFromMessage) return [{ text, isValue: true }];
-      // A literal may have been cut, and only a whole one contains variables.
+
+      // A literal's `pieces` mark its variables, and no longer apply once `max_text` has cut it.
       const wasCut = text !== part.text;
       if (wasCut || !needsPieces) return [{ text }];
       return (part.pieces ?? [part]).map((it) =>
         isShown && it.shown ? { ...it, text: it.shown } : it,
       );
     });
+
     if (textSyntax === "xml") return asXml(pieces);
     if (textSyntax === "html") return asHtml(pieces);
     const texts = pieces.map(({ text, shown }) => (isForm && !shown ? formEncoded(text) : text));
     return isJson ? JSON.stringify(texts.join("")) : texts.join("");
   };
+
   return body.map((part) => (typeof part === "string" ? part : render(part))).join("");
 }
 
-/** Returns the source of a value that is one placeholder for JSON, else null. */
+/** Returns the raw JSON if the whole value is `{payload}`, `{body}` or `{body.key}`, else null. */
 function wholeJson([part]: readonly Part[], message: CommandFields): string | null {
   // A value with more parts starts with a literal, which may be empty.
   if (part === undefined || "text" in part) return null;
@@ -117,6 +124,7 @@ export function buildContent(
   };
   const traceparent = validTraceparent(message.traceparent);
   if (traceparent !== undefined) headers["traceparent"] = traceparent;
+
   const secrets: string[] = [];
   let problem: string | null = null;
   for (const { name, value, isSecret } of endpoint.headers) {
@@ -124,10 +132,13 @@ export function buildContent(
       if (value !== "") headers[name] = value;
       continue;
     }
+
     const texts = fill(value, message, endpoint.settings.maxText);
     const text = headerValue(texts.join(""));
     if (text !== "") headers[name] = text;
-    // Released versions send a header that is one plain placeholder at any length.
+
+    // A header that is one plain placeholder has no limit, because released versions send it at any
+    // length.
     const isLimited = value.some((part) => "text" in part || part.keys !== undefined);
     if (isLimited && text.length > LINE_LIMIT) problem = tooLong(`the header ${name}`, text.length);
     else if (isSecret && !literalsOf(value).every(isPunctuation)) {
@@ -136,6 +147,7 @@ export function buildContent(
       secrets.push(...notWithin(inserted, headerSecrets(sent)));
     }
   }
+
   const signatures = endpoint.keys.map(
     (key) => `v1,${hmac(key, `${message.id}.${timestamp}.`, body)}`,
   );

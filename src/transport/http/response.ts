@@ -28,9 +28,11 @@ export async function readBody(
   isNeeded: boolean,
 ): Promise<Head> {
   if (isEmpty(response)) return EMPTY;
+
   const encoding = response.headers.get("content-encoding")?.toLowerCase() ?? "";
   const isCompressed = COMPRESSED.test(encoding);
   const size = isNeeded ? Math.max(limit, EXPECT_LIMIT) : limit;
+
   const timer = isNeeded ? undefined : setTimeout(() => request.abort(), BODY_TIMEOUT_MS);
   const head = await readHead(response, size + (isCompressed ? COMPRESSION_OVERHEAD : 0), request);
   clearTimeout(timer);
@@ -51,7 +53,7 @@ export async function storedText(
 ): Promise<string> {
   const raw = decode(bytes, limit).replaceAll("\0", "");
   let text = "";
-  // The runner has to renew its leases meanwhile.
+  // Redacting can take long, so the event loop gets turns in which the runner renews its leases.
   for (text of redacting(secrets, raw, isPartial || bytes.length > limit))
     if (text === "") await setImmediate();
   // Redaction and replacement characters can make the text longer.
@@ -61,6 +63,7 @@ export async function storedText(
 async function readHead(response: Reply, limit: number, request: AbortController): Promise<Head> {
   const reader = response.body?.getReader();
   if (reader === undefined) return EMPTY;
+
   const chunks: Uint8Array[] = [];
   let size = 0;
   let isPartial = true;
@@ -71,6 +74,7 @@ async function readHead(response: Reply, limit: number, request: AbortController
     chunks.push(next.value);
     size += next.value.length;
   }
+
   if (isPartial) request.abort();
   // The extra byte tells `decode` that the body was cut.
   return { bytes: Buffer.concat(chunks, Math.min(size, limit + 1)), isPartial };
@@ -106,6 +110,7 @@ export function outcomeOf({ ok, status, headers }: Reply, report: Report, rules:
   const mismatch =
     isAccepted && settings.expect ? mismatchOf(settings.expect, rules.body, rules.signal) : null;
   if (isAccepted && mismatch === null) return { kind: "ok", report };
+
   const location = status < 400 && !isAccepted ? headers.get("location") : null;
   const detail =
     location === null
@@ -113,6 +118,7 @@ export function outcomeOf({ ok, status, headers }: Reply, report: Report, rules:
       : redirectText(url, location, redact) + (rules.isWebhook ? "" : acceptAdvice(status));
   const error = [httpError(status), mismatch, detail].filter(Boolean).join(": ");
   if (settings.permanentStatuses.includes(status)) return { kind: "rejected", report, error };
+
   const retryAfter = headers.get("retry-after");
   const askedMs = retryAfter === null ? null : parseRetryAfter(retryAfter, rules.now);
   if (status === 429 || (status === 503 && retryAfter !== null))

@@ -22,6 +22,7 @@ export function readSecret(secret: Secret): string {
     if (secret.problem !== null) throw new SecretError(secret, secret.problem);
     return secret.text.trim();
   }
+
   let problem = "not a regular file of at most 1 MiB";
   try {
     // Reading a pipe would block the runner.
@@ -43,7 +44,7 @@ export function fileVersion(file: string): string {
   return stat === null ? "" : `${stat.ino} ${stat.size} ${stat.ctimeMs}`;
 }
 
-/** Shorter text also occurs in responses by chance. */
+/** The least length of a likely token. A shorter text also occurs in responses by chance. */
 export const TOKEN_LENGTH = 8;
 
 /** Returns the parts of a URL that may be credentials. */

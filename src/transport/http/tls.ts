@@ -6,11 +6,13 @@ export type TlsFiles = Partial<Record<keyof Endpoint["tls"], string>>;
 
 export function loadTls({ ca, cert, key }: Endpoint["tls"]): TlsFiles {
   if (ca === undefined && cert === undefined) return {};
+
   const { X509Certificate, createPrivateKey } = process.getBuiltinModule("node:crypto");
   const certificate = (secret: Secret) =>
     load(secret, "a PEM certificate", (pem) => new X509Certificate(pem));
   const trust = ca === undefined ? {} : { ca: certificate(ca).pem };
   if (cert === undefined || key === undefined) return trust;
+
   const client = certificate(cert);
   const privateKey = load(key, "an unencrypted PEM private key", createPrivateKey);
   if (!client.parsed.checkPrivateKey(privateKey.parsed))

@@ -126,6 +126,7 @@ export function enqueue(
 ): Answer | ClaimedAnswer {
   const checked = requestOf(request);
   if (options !== undefined) checkOptions("enqueue() options", options, CLAIM_OPTIONS);
+
   const answer =
     options?.claim === true
       ? enqueueWithClaim(db, checked, options)
@@ -148,7 +149,7 @@ const REVIVAL_OPTIONS = {
 
 export interface RevivalOptions {
   /**
-   * When the seats may work again, epoch seconds. 0 means unknown: the heartbeats then never
+   * When the seats' rate limit resets, in epoch seconds. 0 means unknown: the heartbeats then never
    * expire.
    */
   readonly reset_epoch: number;
@@ -156,7 +157,7 @@ export interface RevivalOptions {
   readonly ttl_seconds?: number | undefined;
   /** Delays the heartbeats and their expiry. With `reset_epoch` 0 it counts from now. */
   readonly margin_seconds?: number | undefined;
-  /** A text for the seats, besides the time of the reset. */
+  /** A text to send to each seat, along with the time of the reset. */
   readonly text?: string | undefined;
   readonly ack_required?: boolean | undefined;
   readonly max_attempts?: number | undefined;
@@ -178,6 +179,7 @@ export interface RevivalOptions {
 export function revive(db: Database, seats: readonly string[], options: RevivalOptions): Answer[] {
   if (!Array.isArray(seats)) throw bad(`seats must be an array, not ${nameOf(seats)}`);
   checkOptions("revive() options", options, REVIVAL_OPTIONS);
+
   const checked = revivalRequests(seats, {
     resetEpoch: options.reset_epoch,
     ttlS: options.ttl_seconds ?? DEFAULT_REVIVAL_TTL_S,
@@ -189,6 +191,7 @@ export function revive(db: Database, seats: readonly string[], options: RevivalO
     now: hostClock.now(),
   }).map(requestOf);
   warnOf1970([options]);
+
   const replaces = options.replace === true ? "seat" : undefined;
   return withSchema(db, (db) =>
     checked.map((request) =>

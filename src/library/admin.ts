@@ -50,6 +50,7 @@ export function createAdmin(
       if (check) await check(verb, which);
       return write((store) => change(backend, store, verb, which, withoutDates(options)));
     }) as ChangeMessages;
+
   return {
     async get(id) {
       const ref = refOf(id);
@@ -66,6 +67,7 @@ export function createAdmin(
         checkOptions("list() options", options, { bodies: boolean });
         const page = pageOf(withoutDates(filter === undefined ? {} : filter), await store.now());
         await check?.("list", filter);
+
         const rows = await listPage(store, page);
         return options.bodies === true ? withBodies(store, rows) : rows;
       }),
@@ -89,10 +91,12 @@ export function createAdmin(
       const { until, note = null, actor = ACTOR } = options;
       if (until !== undefined && options.for !== undefined)
         throw bad("for cannot be combined with until", "remove one");
+
       const forS = options.for === undefined ? null : seconds(options.for);
       if (check) await check("hold", filter);
       const scope = scopeOf(filter);
       warnOfUndefined(backend, "hold", filter);
+
       return write(async (store) => {
         await requireFuture(store, until, "until", "data");
         return apply(store, { verb: "hold", scope, forS, until, note }, { ...HERE, actor });
@@ -108,6 +112,7 @@ export function createAdmin(
           "keep_holds leaves nothing to resume for this filter",
           "pass only deliver_to, to close its circuit breakers and end its pauses",
         );
+
       warnOfUndefined(backend, "resume", filter);
       const which = isEverything(scope) ? "all" : scope;
       return write((store) => store.resume(which, { actor: options.actor ?? ACTOR, only }));
@@ -147,6 +152,7 @@ async function change(
   });
   checkDelays(options);
   warnOf1970([options]);
+
   const { delay, not_before: notBefore, expires_in: expiresIn } = options;
   const start = { notBefore, dueInS: delay == null ? 0 : seconds(delay) };
   const { actor = ACTOR, dry_run: dryRun = false, force = false, expires_at: expiresAt } = options;
@@ -155,12 +161,14 @@ async function change(
   const operation: MessageChange =
     verb === "retry" ? { verb, force, ...start, gapS: 0, expiresInS } : { verb, force };
   const context = { ...HERE, actor, dryRun };
+
   const which = typeof given === "object" ? withoutDates(given) : given;
   if (isFilter(which)) {
     const filter = selectionToChange(which, verb, await store.now());
     warnOfUndefined(backend, verb, which);
     return changedOf(await apply(store, { ...operation, filter }, context));
   }
+
   const ref = refOf(which);
   const [outcome] = await apply(store, { ...operation, refs: ref === null ? [] : [ref] }, context);
   return outcome ?? { outcome: "not_found" };

@@ -15,8 +15,9 @@ interface Slot {
 }
 
 /**
- * On a server, a change that waits for a lock occupies its connection, so a second one is opened
- * while reads and changes overlap. On SQLite, a change waits between its statements.
+ * On PostgreSQL, a change that waits for a lock occupies its connection, so a second one is opened
+ * while reads and changes overlap. On SQLite, one connection is enough, because a change waits
+ * between its statements.
  */
 export function adminConnections(backend: Backend): Record<Purpose, Use<Store>> {
   const connection = (): Use<Store> => onDemand(() => backend.open("admin"), backend.idleMs);
@@ -25,6 +26,7 @@ export function adminConnections(backend: Backend): Record<Purpose, Use<Store>> 
     const use: Use<Store> = (work) => whenUnlocked(HERE, () => shared(work));
     return { read: use, write: use };
   }
+
   const first: Slot = { use: connection(), calls: 0, purpose: "read" };
   const second: Slot = { ...first, use: connection() };
   const useFor =

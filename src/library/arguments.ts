@@ -10,7 +10,8 @@ import { MAX_TIME } from "../core/time.ts";
 import type { InboxClaim } from "../store/inbox.ts";
 
 /**
- * Names a dispatch: its id of 32 hex digits, or its short number `seq`, as a number or in digits.
+ * Identifies a message: its ID of 32 hex digits, or its short number `seq`, as a number or a
+ * string.
  */
 export type Id = string | number;
 
@@ -57,6 +58,7 @@ export function checkOptions(
 ): void {
   if (typeof given !== "object" || given === null || Array.isArray(given))
     throw bad(`${what} must be an object, not ${nameOf(given)}`);
+
   for (const [name, value] of Object.entries(given)) {
     if (value === undefined) continue;
     const check = Object.hasOwn(checks, name) ? checks[name] : undefined;
@@ -65,6 +67,7 @@ export function checkOptions(
         `unknown key "${name}" in ${what}`,
         hints?.get(name) ?? `valid keys: ${Object.keys(checks).join(", ")}`,
       );
+
     const problem = check(value);
     if (problem !== null) throw bad(`${name} ${problem}`);
   }
@@ -111,6 +114,7 @@ export function inboxRef(consumer: string, id: Id): MessageRef {
       ? consumerProblem(consumer)
       : `must be a string, not ${nameOf(consumer)}`;
   if (problem !== null) throw bad(`consumer ${problem}`);
+
   const ref = refOf(id);
   if (ref === null)
     throw bad(

@@ -4,7 +4,7 @@ import { firstLine } from "../core/text.ts";
 import { attemptsOf, type Attempt as Recorded } from "../diagnostics/attempt_report.ts";
 import { bad, nameOf } from "./arguments.ts";
 
-/** What the receiver did with a request. It never holds an error of the application. */
+/** The result of an HTTP request. It never contains an error that your own code has thrown. */
 export interface HttpAttempt {
   /** Null if no response arrived. */
   readonly status: number | null;
@@ -39,6 +39,7 @@ export function attempts(message: { readonly history: readonly Transition[] } | 
       `attempts() takes a message with its history, but got ${nameOf(message)} without one`,
       "pass the result of await outbox.get(id)",
     );
+
   return attemptsOf(message.history, true).map((attempt) => ({
     started_at: attempt.startedAt,
     duration_ms: attempt.tookMs,

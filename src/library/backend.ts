@@ -44,11 +44,14 @@ export interface Joined {
   ): Answer[] | Promise<Answer[]>;
   cancelByKey(key: string): CancelledByKey | Promise<CancelledByKey>;
   record(consumer: string, id: string): boolean | Promise<boolean>;
-  /** Returns a `Joined` that refuses to enqueue after the end of the transaction that is open now. */
+  /** Returns a `Joined` that refuses to enqueue once the current transaction has ended. */
   pinned?(): Promise<Joined>;
 }
 
-/** A synchronous transaction rolls back only on a throw. Any other expects a rejection. */
+/**
+ * Runs `call`, and fails in the way that the transaction expects. A synchronous transaction rolls
+ * back only on a throw, and any other expects a rejected promise.
+ */
 export function within<T>(tx: Joined, call: (tx: Joined) => T | Promise<T>): T | Promise<T> {
   return tx.isSync ? call(tx) : (async () => call(tx))();
 }
@@ -76,6 +79,7 @@ export function onDemand<C extends { close(): unknown }>(
   let shared: Promise<C> | null = null;
   let users = 0;
   let idle: ReturnType<typeof setTimeout> | undefined;
+
   return async (work) => {
     real.clearTimeout(idle);
     const opening = (shared ??= open());
@@ -84,6 +88,7 @@ export function onDemand<C extends { close(): unknown }>(
       shared = null;
       return connection?.close();
     };
+
     let isKept = idleMs > 0;
     users += 1;
     try {

@@ -6,7 +6,7 @@ import { type Joined, within } from "./backend.ts";
 import type { AsyncTransaction, SyncTransaction } from "./database.ts";
 import type { Changed } from "./filter.ts";
 
-/** @internal A second copy of the package has the same symbol. */
+/** @internal Uses `Symbol.for`, so that a second copy of the package has the same key. */
 export const JOIN: unique symbol = Symbol.for("outbox.join");
 
 /** @internal */

@@ -29,10 +29,10 @@ export const OPERATOR_OPTIONS = { actor: text, dry_run: boolean, force: boolean 
 
 /**
  * Sends a waiting, dead-lettered or expired message now: it becomes pending again, at attempt 0 and
- * without its error (docs/reference/operations.md). With a filter, does so for all dead and
- * expired messages that match, and for pending ones with that `status`, `failing` or `scheduled`;
- * oldest first, in one transaction; they keep their errors. A filter skips cancelled and replaced
- * messages unless its `status` or `reason` asks for them. Writes an audit entry.
+ * without its error (docs/reference/operations.md). A filter retries all matching dead letters and
+ * expired messages, oldest first and in one transaction, and they keep their errors. It includes
+ * pending messages only if it has `status: "pending"`, `failing` or `scheduled`. It skips cancelled
+ * and replaced messages unless its `status` or `reason` asks for them. Writes an audit entry.
  * @returns for an id: `changed` with the row as it was before, or why nothing changed (`live`: it
  *   is being sent); for a filter: how many changed
  * @throws OutboxError `data` if a filter or option is unknown or invalid, or the filter is empty;
@@ -54,6 +54,7 @@ export function retry(
     expires_at: time,
   });
   warnOf1970([options]);
+
   const { not_before: dueAt = null, expires_at: expiresAt = null, force = false } = options;
   return operate(db, which, { verb: "retry", dueAt, gapS: 0, expiresAt, force }, options);
 }
@@ -110,7 +111,7 @@ export function purge(
   return result;
 }
 
-/** Lists and null are no filters: `refOf` refuses them as ids. */
+/** An array or null is not a filter. It is treated as an ID, which `refOf` then refuses. */
 export function isFilter(which: Id | ChangeFilter): which is ChangeFilter {
   return typeof which === "object" && which !== null && !Array.isArray(which);
 }
@@ -122,6 +123,7 @@ function operate(
   options: OperatorOptions,
 ): OperatorOutcome | Changed {
   if (isFilter(which)) return changeBy(db, which, change, options);
+
   const ref = refOf(which);
   const { dueAt = null, expiresAt = null } = change.verb === "retry" ? change : {};
   const times = { ...(dueAt !== null && { dueAt }), expiresAt };

@@ -16,7 +16,7 @@ export interface OpenCircuit {
   readonly open_until: number;
 }
 
-/** @internal A second copy of the package has the same symbol. */
+/** @internal Uses `Symbol.for`, so that a second copy of the package has the same key. */
 export const READ_CIRCUITS: unique symbol = Symbol.for("outbox.circuits");
 
 /** @internal */

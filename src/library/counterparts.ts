@@ -1,4 +1,7 @@
-/** What a program uses in place of a setting of the command line, or of an option in the wrong place. */
+/**
+ * Hints for unknown options. They say what the library has in place of a setting of the command
+ * line, or where a misplaced option belongs.
+ */
 
 function byName(hints: Readonly<Record<string, string>>): ReadonlyMap<string, string> {
   return new Map(

@@ -1,4 +1,4 @@
-/** The clients that the library accepts. The types are structural, so no client must be installed. */
+/** The supported database clients. The types are structural, so none needs to be installed. */
 import { TABLES } from "../store/sqlite/version.ts";
 
 /** The tables that outbox creates in SQLite. Exclude them from your schema tool (docs/orms.md). */

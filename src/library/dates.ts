@@ -10,13 +10,14 @@ import { warn } from "./log.ts";
 /** How a `Date` ends in JSON. A body without this text is not searched. */
 const END_OF_DATE = 'Z"';
 
-/** The names that have had their warning. Several kinds may share one object of options. */
+/** The kinds that have been warned about, by name, because several may share one options object. */
 const warned = new WeakMap<KindOptions, Set<string>>();
 
 export function warnOfDates(declared: KindOptions, request: CheckedRequest, body: unknown): void {
   const { kind } = request;
   if (!isTyped(declared) || !request.body.includes(END_OF_DATE)) return;
   if (warned.get(declared)?.has(kind)) return;
+
   // A getter may throw when it is read again.
   const field = orNull(() => fieldWithDate(body, ""));
   if (field === null) return;

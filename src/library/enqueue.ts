@@ -37,17 +37,20 @@ export function enqueueMany(
   const tooMany = (limit: string): Error =>
     bad(`enqueueMany() takes at most ${limit}`, "make several calls in the same transaction");
   if (messages.length > MAX_MESSAGES) throw tooMany("100,000 messages");
+
   let bytes = 0;
   const count = (request: CheckedRequest): void => {
     const { body, deliver_to, dedup_key, ordering_key } = request;
     bytes += bytesOf([body, deliver_to, dedup_key, ordering_key].join(""));
     if (bytes > MAX_MIB * 2 ** 20) throw tooMany(`${MAX_MIB} MiB`);
   };
+
   const checked = Array.from(messages, (message: Given, index) => {
     const fail = (error: unknown): never => {
       if (!(error instanceof OutboxError)) throw error;
       throw bad(`messages[${index}]: ${error.message}`, error.hint);
     };
+
     try {
       if (object(message) !== null)
         throw bad(`expected { kind, body }, but got ${nameOf(message)}`);
@@ -60,6 +63,7 @@ export function enqueueMany(
       return fail(error);
     }
   });
+
   const isPending = checked.some((each) => each instanceof Promise);
   if (isPending) return store(tx, kinds, Promise.all(checked.map(async (each) => each)));
   return checked.length === 0 ? [] : store(tx, kinds, checked as CheckedRequest[]);
@@ -84,6 +88,7 @@ function check(
   const request = withDefaultExpiry(given, declared.expires_in);
   onRequest?.(request);
   warnOfDates(declared, request, body);
+
   // The stored JSON is checked, because that is what the handler's check will see.
   const checked = schema && validateBody(kind, schema, JSON.parse(request.body), bad);
   if (!(checked instanceof Promise)) return request;
@@ -97,9 +102,11 @@ function store(
   kinds: Kinds | undefined,
   requests: readonly CheckedRequest[] | Promise<CheckedRequest[]>,
 ): Answer[] | Promise<Answer[]> {
-  // The application may roll back during a validation, and the message must not commit alone then.
+  // The application may roll back during an asynchronous validation. Pinning the transaction keeps
+  // the message from then committing on its own.
   if (requests instanceof Promise)
     return Promise.all([tx.pinned?.(), requests]).then(([it = tx, all]) => store(it, kinds, all));
+
   const reserve = [...new Set(requests.map(({ kind }) => kind))].filter(
     (kind) => kinds !== undefined && kinds[kind]?.handler !== false,
   );

@@ -26,22 +26,26 @@ export class Reporter {
   onRunnerEvent(event: Event): void {
     if (event.kind === "outage" || event.kind === "task failed" || event.kind === "outcome refused")
       return this.problem(withLibraryHint(event.error));
-    // `WorkerEvent` has no type for these, so a listener does not replace the log.
+    // `WorkerEvent` has no type for circuit breakers, so they are logged even with a listener.
     if (event.kind === "circuit open" || event.kind === "circuit closed")
       return log(`${shownDestination(event.deliverTo)} ${circuitText(event)}`);
+
     if (!("dispatch" in event)) return;
     const { dispatch } = event;
     if (event.kind === "ended") {
       const type = dispatch.status === "expired" ? "expired" : "dead_letter";
       return this.about(dispatch, type, dispatch.reason_summary);
     }
+
     const attempt = `attempt ${dispatch.attempt} of ${dispatch.max_attempts}`;
     if (event.kind === "outcome lost" || event.result === "lost")
       return this.about(dispatch, "lost", `the result of ${attempt} was not stored, ${MAY_REPEAT}`);
+
     const { outcome, move, result } = event;
     if (outcome.kind === "released" || outcome.kind === "snoozed") return;
     if (outcome.kind === "ok" || result === "acked")
       return this.about(dispatch, "delivered", "", event);
+
     const type = move.to === "dead_letter" || move.to === "expired" ? move.to : "retried";
     const hasNumber = type === "retried" || move.reason === "dispatch.dead_letter.max_attempts";
     const what = hasNumber ? move.summary : `${attempt} failed (${move.summary})`;
@@ -52,13 +56,15 @@ export class Reporter {
     this.about(dispatch, "lost", `attempt ${dispatch.attempt} was abandoned, ${MAY_REPEAT}`);
   }
 
-  /** Reports a problem of the worker itself. A listener replaces the warning, unless it is urgent. */
+  /**
+   * Reports a problem of the worker itself. It also warns if it is urgent, or if nobody listens.
+   */
   problem(error: Error, isUrgent = false): void {
     this.emit({ type: "error", error });
     if (isUrgent || this.listener === undefined) warn(error);
   }
 
-  /** A stopped worker is always printed, because nothing is delivered from then on. */
+  /** Always prints the error, even with a listener, because nothing is delivered from then on. */
   fatal(cause: unknown): void {
     const error = new Error(`the outbox worker has stopped: ${withHint(cause)}`, { cause });
     this.problem(error, true);
@@ -74,6 +80,7 @@ export class Reporter {
     const error = this.thrown.get(dispatch);
     if (this.listener !== undefined)
       return this.emit({ type, dispatch: settled ? withOutcome(settled) : dispatch, error });
+
     if (type === "delivered") return;
     const ending = {
       dead_letter: " was dead-lettered",

@@ -50,7 +50,8 @@ export type ChangeFilter = (Filter & { readonly all?: undefined }) | { readonly 
 export interface Changed {
   readonly changed: number;
   /**
-   * How many matched but did not change: their command is running, or their expiry is too early.
+   * How many messages matched but did not change, because they are being delivered or their expiry
+   * is too early.
    */
   readonly refused: number;
   /** How many scheduled messages a retry has made due before their time. Absent if none. */
@@ -69,7 +70,9 @@ export function changedOf({ changed, refused, early, unfinished = 0 }: ChangeCou
   };
 }
 
-/** @internal A key of a filter: true leaves out a tenant's alerts, and false selects only those. */
+/**
+ * @internal A hidden filter key: true leaves out a tenant's alerts, and false selects only them.
+ */
 export const WITHOUT_ALERTS: unique symbol = Symbol.for("outbox.withoutAlerts");
 
 const CHECK_BY_TYPE: Readonly<Record<FilterType, Check>> = {
@@ -110,6 +113,7 @@ function selectionOf({ due_before: due, ...rest }: Filter, now: number): Selecti
     typeof time === "string" ? now - seconds(withoutAgo(time)) : time,
   );
   const filter = { ...rest, since, before, due_before: dueBefore };
+
   for (const [name, value] of Object.entries(filter))
     if (Array.isArray(value) && value.length === 0)
       throw bad(`${name} must not be empty`, "pass at least one value, or omit it");
@@ -119,6 +123,7 @@ function selectionOf({ due_before: due, ...rest }: Filter, now: number): Selecti
       isRepeatable(type) ? [filter[key]].flat() : filter[key],
     ]),
   );
+
   for (const given of selection.status ?? [])
     if (!STATUSES.includes(storedStatus(given)))
       throw bad(`invalid status "${given}"`, `valid statuses: ${STATUSES.join(", ")}`);
@@ -126,6 +131,7 @@ function selectionOf({ due_before: due, ...rest }: Filter, now: number): Selecti
   for (const given of selection.reason ?? [])
     if (!words.includes(given))
       throw bad(`invalid reason "${given}"`, `valid reasons: ${words.join(", ")}`);
+
   const contradiction = contradictionIn(selection);
   if (contradiction === null)
     return WITHOUT_ALERTS in filter
@@ -167,6 +173,7 @@ export function changeBy(
 ): Changed {
   const selection = selectionToChange(filter, change.verb);
   const { actor = "library", dry_run: dryRun = false } = options;
+
   return withSchema(db, (db) => {
     warnOfUndefined(db, change.verb, filter);
     let options: ChangeBatchOptions = { change, selection, actor, dryRun };
@@ -175,6 +182,7 @@ export function changeBy(
       const rows = listBy(db, { selection: wanted, limit: 0, oldestFirst: true, after: null });
       options = { ...options, matches: rows.map(({ seq }) => seq) };
     }
+
     return changedOf(
       asOperator(db, hostClock, () => changeAll(db, options, hostClock.now()), dryRun),
     );
@@ -196,6 +204,7 @@ export function selectionToChange(
     throw bad("all cannot be combined with other filters", "pass one or the other");
   if (all !== true && given.length === 0)
     throw bad("the filter is empty", "pass { all: true } to select every message");
+
   const selection = selectionOf(rest, now);
   const pendingFlag = pendingFlagIn(selection);
   if (verb === "purge" && pendingFlag !== null && !selection.status)
@@ -203,6 +212,7 @@ export function selectionToChange(
       `${pendingFlag.replace("-", "_")} selects messages that are still waiting`,
       'add status: "pending" to delete them, or use cancel()',
     );
+
   const { allowed } = CHANGEABLE[verb];
   const wrong = selection.status?.find((status) => !allowed.includes(storedStatus(status)));
   if (wrong !== undefined)

@@ -1,12 +1,14 @@
-/** Lets a drain on SQLite behave as usual while a test has stopped `Date`. */
+/** Lets a drain on SQLite behave as usual while a test's fake timers have frozen `Date`. */
 import { hostClock } from "../platform/host.ts";
 import type { Store } from "../store/store.ts";
 import type { Backend } from "./backend.ts";
 
 export function atFrozenTime(backend: Backend): Backend {
-  // Only `Date` may count. The other clocks would put timestamps ahead of it, and keep a pace.
+  // The store may use only `Date`. The other clocks keep running, so they would put timestamps
+  // ahead of it, and keep a pace in force.
   const clock = { ...hostClock, monotonicMs: () => 0, machine: () => null };
   let lastSeq: number | undefined;
+
   return {
     ...backend,
     async open(purpose, options) {
@@ -14,12 +16,14 @@ export function atFrozenTime(backend: Backend): Backend {
       return {
         ...store,
         async settleAndClaim({ claim, ...rest }) {
-          // What the handlers enqueue has the time of the start, but is left to the next drain.
+          // Messages that the handlers enqueue seem to have been due at the start, because time
+          // stands still. Listing them as in flight leaves them to the next drain.
           const newest = await newestSeq(store);
           const since = (lastSeq ??= newest);
           const added = Array.from({ length: newest - since }, (_, at) => since + 1 + at);
           const limits = claim && { ...claim, inFlight: [...claim.inFlight, ...added] };
-          // A pace would never end.
+
+          // The drain must not wait for a pace, which would never end while time is frozen.
           return {
             ...(await store.settleAndClaim({ ...rest, claim: limits })),
             nextInPaceMs: null,

@@ -102,8 +102,9 @@ function translated<T>(db: Handle, body: () => T): T {
 }
 
 /**
- * Whether the outbox tables are at least those of this library. A newer `outbox run` may have
- * upgraded them, and must not stop the program. Migrations only add, so the library can go on.
+ * Whether the outbox tables have this library's revision or a later one. A newer `outbox run` may
+ * have migrated them, which must not stop the program. Migrations only add, so the library still
+ * works.
  */
 export function isComplete(db: Handle): boolean {
   return (translated(db, () => readSchemaState(db))?.revision ?? 0) >= SCHEMA_REVISION;

@@ -53,6 +53,7 @@ export class HandlerRunner {
     this.options = options;
     this.kinds = [...handled.keys()];
     this.reporter = new Reporter(options.on_event);
+
     this.transport = handlerTransport(
       async (input) => {
         const kind = handled.get(input.dispatch.kind);
@@ -82,15 +83,18 @@ export class HandlerRunner {
     const { backend } = this;
     const schedules = await planned;
     this.plan = { ...this.plan, schedules };
+
     const holders = await hostHolders();
     const isWorker = mode === "forever";
     const naming = { source: null, flags: "" };
     const sources = [{ name: "default", path: backend.path, naming, open: () => this.open() }];
     if (isWorker) started += 1;
+
     const { counters, problem } = await (isWorker ? runForever : runOnce)({
       ...holders,
       holder: isWorker && started > 1 ? holders.own + WORKER_NUMBER + started : holders.own,
-      // A drain that registered itself would hide the schedule of `run --once`.
+      // A drain does not register, because that would overwrite the record of when `run --once`
+      // runs.
       program: isWorker ? { version: VERSION, path: workerPath(this.kinds) } : null,
       clock: hostClock,
       dueBy,
@@ -107,17 +111,20 @@ export class HandlerRunner {
       this.hasEnded = true;
       this.cancelStopTimer?.();
     });
+
     if (problem !== null) throw withLibraryHint(problem);
     return counters;
   }
 
   stop(graceMs: number, { abandon, refund }: Parameters<Worker["stop"]>[0] = {}): void {
     if (this.hasEnded) return;
+
     this.shouldAbandon ||= abandon === true;
     this.shouldRefund ||= refund === true;
     this.plan = { ...this.plan, shutdownGraceMs: graceMs };
     this.graceEndsAtMs = hostClock.monotonicMs() + graceMs;
     this.stopper.abort();
+
     const afterReaction = (): void => (this.shouldAbandon ? this.abandon() : this.warnOfRunning());
     // The runner aborts the signals too, but it may be waiting for the database.
     const afterGrace = (): void => {
@@ -154,7 +161,10 @@ export class HandlerRunner {
     return this.overdue.add(dispatch, timeoutMs);
   }
 
-  /** A lease is renewed after a third of its time, so another third is left for the wait. */
+  /**
+   * Whether a write must stop waiting for the application's SQLite transaction. A lease is due for
+   * renewal after a third of its time, and the wait may take the second third.
+   */
   private isLate(waitedMs: number): boolean {
     const nowMs = hostClock.monotonicMs();
     const [oldestMs = Infinity] = this.renewedAtMs.values();
@@ -171,6 +181,7 @@ export class HandlerRunner {
       await store.close();
       throw error;
     }
+
     this.overdue.store = store;
     return {
       ...store,

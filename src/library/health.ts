@@ -6,11 +6,11 @@ import { bad, hasMethods, nameOf } from "./arguments.ts";
 
 export interface WorkerHealth {
   readonly ok: boolean;
-  /** Null if the worker is healthy. It quotes no error, so anybody may see it. */
+  /** Null if the worker is healthy. It contains no error text, so it is safe to expose. */
   readonly reason: "starting" | "database unreachable" | "stalled" | "stopped" | null;
 }
 
-/** @internal A second copy of the package has the same symbol. */
+/** @internal Uses `Symbol.for`, so that a second copy of the package has the same key. */
 export const CHECK_HEALTH: unique symbol = Symbol.for("outbox.health");
 
 /** @internal */
@@ -28,7 +28,8 @@ export async function workerHealth(worker: Worker): Promise<WorkerHealth> {
   if (!hasMethods<ChecksHealth>(worker, CHECK_HEALTH))
     throw bad(`workerHealth() takes the result of outbox.work(), not ${nameOf(worker)}`);
   const health = worker[CHECK_HEALTH]();
-  // The worker gets a turn, or a loop that waits for it to be healthy would keep it from starting.
+  // Yields to the event loop. Otherwise, a loop that polls this would keep the worker from
+  // starting.
   await hostClock.sleep(0);
   return health;
 }

@@ -65,9 +65,11 @@ export function begin(db: Database, consumer: string, id: string | number): Begu
         `message ${id} not found in ${db.filename}`,
         "for a message from another database, pass its 32-digit hex ID",
       );
+
     const own = { ...momentOf(hostClock), holder: ownHolder(), token: hostEntropy.token() };
     const first = beginWork(db, { consumer, id: found }, { ...own, other: null });
     if (first.outcome !== "held") return first;
+
     const other = { holder: first.holder, standing: standingOf(first.holder) };
     return beginWork(db, { consumer, id: found }, { ...own, other });
   });

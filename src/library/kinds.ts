@@ -36,7 +36,7 @@ const KIND_OPTIONS: Readonly<Record<keyof KindOptions, Check>> = {
   handler: boolean,
 };
 
-/** A second copy of the package has the same symbol. */
+/** Uses `Symbol.for`, so that a second copy of the package has the same key. */
 const TYPED = Symbol.for("outbox.typed");
 
 /**
@@ -127,6 +127,7 @@ export function validateBody(
     });
     throw fail(`invalid JSON body for kind ${kind}: ${issues.join("; ")}`);
   };
+
   const result = schema["~standard"].validate(body);
   return result instanceof Promise ? result.then(outputOf) : outputOf(result);
 }

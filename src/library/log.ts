@@ -9,7 +9,7 @@ export function warn(problem: unknown): void {
   process.emitWarning(escapeControls(withHint(problem)), "OutboxWarning");
 }
 
-/** False if Node runs with `--no-warnings`, and the application does not log them itself. */
+/** False if Node runs with `--no-warnings`, and the application has no listener for warnings. */
 export function areWarningsShown(): boolean {
   return process.listenerCount("warning") > 0;
 }
@@ -19,7 +19,7 @@ export function withHint(problem: unknown): string {
   return `${String(problem)}${hint}`;
 }
 
-/** Prints a line, and the stack of an error. Indenting it keeps an error from forging a line. */
+/** Prints a line and an error's stack. The stack is indented, so it cannot forge a log line. */
 export function log(line: string, thrown?: unknown): void {
   const trace = thrown === undefined ? [] : traceOf(thrown).split("\n");
   console.error([`outbox: ${line}`, ...trace].map(escapeControls).join("\n  "));

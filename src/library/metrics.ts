@@ -14,7 +14,7 @@ import { bad, hasMethods, nameOf } from "./arguments.ts";
 import { type Backend, onDemand } from "./backend.ts";
 import { warn, withHint } from "./log.ts";
 
-/** @internal A second copy of the package has the same symbol. */
+/** @internal Uses `Symbol.for`, so that a second copy of the package has the same key. */
 export const SCRAPE: unique symbol = Symbol.for("outbox.metrics");
 
 /** @internal */
@@ -44,8 +44,9 @@ const LONGEST_READ_MS = 8_000;
 const SOURCE = "default";
 
 /**
- * Calls share one read until it has ended, even if it is late, so connections do not pile up at a
- * database that hangs. The read has its own, or a long search of `list` would look like an outage.
+ * Calls share one read until it has ended, even after its timeout, so that connections do not pile
+ * up at a database that hangs. The read has its own connection, because waiting behind a long
+ * search of `list` would look like an outage.
  * @internal
  */
 export function createScraper(backend: Backend): () => Promise<string> {
@@ -53,7 +54,7 @@ export function createScraper(backend: Backend): () => Promise<string> {
   const isServer = isConnectionUrl(backend.path);
   const read = (signal: AbortSignal): Promise<string> =>
     isServer ? use(pageOf) : whenUnlocked({ clock: hostClock, signal }, () => use(pageOf));
-  // A file can only be late because of a lock.
+  // On SQLite, only a lock can delay the read, so the shorter timeout applies.
   const limitMs = isServer ? LONGEST_READ_MS : SCRAPE_TIMEOUT_MS;
   let page: Promise<string> | null = null;
   let isDown = false;
@@ -70,6 +71,7 @@ export function createScraper(backend: Backend): () => Promise<string> {
       late.abort();
       answer(down(`reading the database took more than ${formatDuration(limitMs)}`));
     }, limitMs);
+
     try {
       answer(await read(late.signal));
       isDown &&= late.signal.aborted;
@@ -80,6 +82,7 @@ export function createScraper(backend: Backend): () => Promise<string> {
       page = null;
     }
   };
+
   return () => (page ??= new Promise((resolve) => void scrape(resolve)));
 }
 

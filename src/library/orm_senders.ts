@@ -30,11 +30,11 @@ interface SequelizeTransaction {
 }
 
 /**
- * @param engine that of the outbox
+ * @param engine the engine that the outbox uses
  * @returns null if the client belongs to neither ORM
  */
 export function ormSender(client: unknown, engine: Engine): Send | null {
-  // A QueryRunner, DataSource or Repository has a manager that runs where it does.
+  // A QueryRunner, DataSource or Repository has a manager, which uses the same connection or pool.
   const manager = (client as { manager?: unknown } | undefined)?.manager ?? client;
   if (hasMethods<EntityManager>(manager, "query", "getRepository")) {
     requirePostgres("TypeORM", (manager.dataSource ?? manager.connection).options.type, engine);
@@ -44,10 +44,12 @@ export function ormSender(client: unknown, engine: Engine): Send | null {
       return manager.query(sql, values);
     };
   }
+
   const transaction = hasMethods<SequelizeTransaction>(client, "afterCommit") ? client : undefined;
   const sequelize = transaction?.sequelize ?? client;
   if (!hasMethods<Sequelize>(sequelize, "query", "authenticate")) return null;
   requirePostgres("Sequelize", sequelize.dialect.name, engine);
+
   // These override the application's replicas, search path and defaults for queries.
   const options = { type: "SELECT", plain: false, useMaster: true, supportsSearchPath: false };
   return async (sql, bind) => {

@@ -36,6 +36,7 @@ export function createOutbox<K extends Kinds = Kinds>(
   const { kinds } = options;
   const declared = kinds ?? ({} as K);
   checkKinds(declared);
+
   const backend = backendOf(db, options.schema);
   const reserved = Object.keys(declared).filter((name) => declared[name]?.handler !== false);
 
@@ -46,6 +47,7 @@ export function createOutbox<K extends Kinds = Kinds>(
     });
   const many = (tx: unknown, messages: never): unknown =>
     within(backend.join(tx), (joined) => enqueueMany(joined, kinds, messages));
+
   const warned = new Set<string>();
   const handled = (handlers: object): Handled => handledKinds(kinds, handlers, warned);
   const internals: JoinsTransactions & Scrapes = {
@@ -69,6 +71,7 @@ export function createOutbox<K extends Kinds = Kinds>(
 function backendOf(db: unknown, schema: string | undefined): Backend {
   const server = ownConnections(db, schema);
   if (server !== null) return postgresBackend(server, schema);
+
   const handle = sqliteHandle(db);
   if (handle === null)
     throw bad(

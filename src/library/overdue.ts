@@ -39,7 +39,8 @@ export class OverdueHandlers {
       const { signal } = (this.changed = new AbortController());
       const isWritten = await this.write().then(
         () => true,
-        () => false, // the worker reports the outage, and a notice that is left behind ends
+        // The worker reports the outage itself, and a notice that is left behind expires.
+        () => false,
       );
       if (this.timeoutsMs.size === 0 && !signal.aborted) break;
       await hostClock.sleep(isWritten ? REFRESH_MS : RETRY_MS, signal);

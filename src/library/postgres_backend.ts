@@ -28,7 +28,10 @@ const TIMEOUTS = {
   install: { lockTimeoutMs: 600_000 },
   metrics: { lockTimeoutMs: SCRAPE_TIMEOUT_MS, limits: { connectMs: SCRAPE_TIMEOUT_MS } },
 };
-/** Shorter than the five seconds for which DROP DATABASE waits, as at the end of a test. */
+/**
+ * How long an idle connection stays open. It must close within the five seconds for which DROP
+ * DATABASE waits, as at the end of a test.
+ */
 const IDLE_MS = 1_000;
 
 export function postgresBackend(
@@ -40,6 +43,7 @@ export function postgresBackend(
   const useClient = onDemand(() => postgresClient({ ...options, ...TIMEOUTS.install }));
   const useInbox = onDemand(() => openInbox(options, HERE), IDLE_MS);
   let hasCheckedRevision = false;
+
   return {
     path,
     idleMs: IDLE_MS,
@@ -51,6 +55,7 @@ export function postgresBackend(
     async open(purpose) {
       const store = await openStore({ ...options, ...TIMEOUTS[purpose] }, HERE);
       if (purpose !== "worker" || hasCheckedRevision) return store;
+
       hasCheckedRevision = true;
       // This is only advice. If the server fails, the worker's next call reports why.
       const pending = (await store.health().catch(() => null))?.pendingMigration;
@@ -63,6 +68,7 @@ export function postgresBackend(
       const adapted = adapt(tx, "postgres");
       if (!("query" in adapted))
         throw bad("this outbox uses PostgreSQL, but the transaction uses SQLite");
+
       const db = new Queries(schema, (sql, values) => adapted.query(sql, values).catch(rethrow));
       const joined = (mark: string | null): Joined => ({
         isSync: false,
@@ -95,7 +101,10 @@ export function postgresBackend(
 /** SQLSTATE codes for a missing schema, function and table. */
 const NOT_INSTALLED = ["3F000", "42883", "42P01"];
 
-/** Other errors stay those of the client, so the application can retry a serialization failure. */
+/**
+ * Translates outbox's own errors. Others are rethrown as the client threw them, so that the
+ * application can recognize and retry a serialization failure.
+ */
 function rethrow(error: unknown): never {
   if (!(error instanceof ServerError)) throw error;
   const { sqlState, cause } = error;

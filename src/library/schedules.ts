@@ -36,7 +36,7 @@ const SCHEDULE_OPTIONS: Readonly<Record<keyof ScheduleOptions, Check>> = {
 };
 
 /**
- * Throws at once for a mistake, but rejects if an asynchronous schema refuses a body.
+ * Throws synchronously for invalid options, but rejects if an asynchronous schema refuses a body.
  * @throws OutboxError `data`, with the name of the schedule
  */
 export function schedulePlans(
@@ -47,10 +47,12 @@ export function schedulePlans(
   const entries = Object.entries(given ?? {});
   if (entries.length > MAX_SCHEDULES)
     throw bad(`a worker takes at most ${MAX_SCHEDULES} schedules`);
+
   const validations: unknown[] = [];
   const schedules = entries.map(([name, options]): Schedule => {
     if (!SCHEDULE_NAME.test(name)) throw bad(`schedule "${name}" ${BAD_NAME}`);
     const fail = (why: string, hint?: string): Error => bad(`schedule "${name}": ${why}`, hint);
+
     let schedule: Schedule;
     try {
       schedule = scheduleIn({ ...fieldsOf(options, kinds), name }, path);
@@ -58,6 +60,7 @@ export function schedulePlans(
       if (!(error instanceof OutboxError)) throw error;
       throw fail(error.message, error.libraryHint ?? error.hint);
     }
+
     const schema = kindOf(kinds, options.kind).body;
     const result =
       schema && validateBody(options.kind, schema, JSON.parse(schedule.request.body), fail);
@@ -65,6 +68,7 @@ export function schedulePlans(
     validations.push(result);
     return schedule;
   });
+
   const zoneName = (): string => localZoneName(undefined);
   const plans = { owner: null, zone: hostZone, zoneName, byPath: new Map([[path, schedules]]) };
   return Promise.all(validations).then(() => (schedules.length === 0 ? undefined : plans));
@@ -80,6 +84,7 @@ function fieldsOf(
   const fields = { ...options, every: msOf(options.every), expires_in: msOf(options.expires_in) };
   const conflict = conflictIn(fields);
   if (conflict !== null) throw bad(`it ${conflict}`);
+
   const body = text === undefined ? options.body : { ...options.body, text };
   const declared = kindOf(kinds, kind);
   const deliver_to = options.deliver_to ?? options.to ?? declared.deliver_to ?? kind;

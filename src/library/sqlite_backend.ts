@@ -25,7 +25,10 @@ import * as inbox from "./inbox.ts";
 import { adapt } from "./transaction.ts";
 import { WriteGate } from "./write_gate.ts";
 
-/** The application may be awaiting an admin call inside its transaction, so that waits briefly. */
+/**
+ * An admin call waits only briefly for the application's transaction, because the application may
+ * be awaiting that call inside the transaction.
+ */
 const isAdminLate = (waitedMs: number): boolean => waitedMs >= 1_000;
 
 export function sqliteBackend(db: Handle): Backend {
@@ -38,6 +41,7 @@ export function sqliteBackend(db: Handle): Backend {
   const requireTables = (): void => void reading(db, handlerKinds);
   const gate = new WriteGate(db);
   ensureBusyTimeout(db);
+
   return {
     path,
     idleMs: 0,
@@ -48,9 +52,11 @@ export function sqliteBackend(db: Handle): Backend {
       if (added.length > 0) withSchema(db, () => added.forEach((kind) => reserveKind(db, kind)));
     },
     async open(purpose, { isLate = isAdminLate, clock = HERE.clock } = {}) {
-      // A scrape must not use the application's connection, which blocks the thread for a lock.
+      // A scrape must not use the application's connection, which blocks the thread while it waits
+      // for a lock.
       const isReadOnly = purpose === "metrics" && !isMemory;
       if (!isReadOnly) requireTables();
+
       const options: OpenOptions = {
         ...OPEN_EXISTING,
         path,
@@ -60,6 +66,7 @@ export function sqliteBackend(db: Handle): Backend {
         lockTimeoutMs: 0,
         aroundWrite: (write) => gate.pass(write, isLate),
       };
+
       const deps = { ...HERE, clock };
       if (isMemory) return sharedStore(db, deps);
       return openStore(options, deps).catch((error: unknown) => {
@@ -108,6 +115,7 @@ function join(tx: ReturnType<typeof adapt>): Joined {
       cancelByKey: (key) => cancelKeyThrough(tx.query, key, HERE.clock.now()),
       record: (consumer, id) => recordThrough(tx.query, consumer, id),
     };
+
   return {
     isSync: true,
     enqueue: (requests, reserve) =>

@@ -1,4 +1,7 @@
-/** Refuses filters that reach more or less than they seem to say, for the option `strict`. */
+/**
+ * The option `strict`: refuses a filter with an `undefined` value or an unknown kind, which would
+ * select more or fewer messages than intended.
+ */
 import type { Store } from "../store/store.ts";
 import { bad } from "./arguments.ts";
 import type { Use } from "./backend.ts";
@@ -7,7 +10,7 @@ import { checkKindName } from "./kinds.ts";
 import { refuseUndefined } from "./mistakes.ts";
 import { object } from "./options.ts";
 
-/** A second copy of the package has the same symbol. */
+/** Uses `Symbol.for`, so that a second copy of the package has the same key. */
 export const CHECK_FILTER: unique symbol = Symbol.for("outbox.checkFilter");
 
 export type FilterCheck = (call: string, filter: unknown) => Promise<void>;
@@ -16,12 +19,13 @@ export interface ChecksFilters {
   readonly [CHECK_FILTER]?: FilterCheck | undefined;
 }
 
-/** The call itself reports a filter or a value of the wrong type. */
+/** The check skips a filter or a value of the wrong type, because the call itself reports those. */
 export function strictCheck(declared: readonly string[], read: Use<Store>): FilterCheck {
   return async (call, given) => {
     if (object(given) !== null) return;
     const filter = given as { readonly kind?: unknown };
     refuseUndefined(call, filter, Object.keys(PAGING));
+
     for (const kind of new Set([filter.kind].flat())) {
       if (typeof kind !== "string" || declared.includes(kind)) continue;
       checkKindName(kind);

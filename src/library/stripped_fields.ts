@@ -11,6 +11,7 @@ export function strippedFields(stored: unknown, output: unknown): Set<string> {
     const shape = shapeOf(before);
     // A value that became a Map or a string cannot be compared.
     if (typeof before !== "object" || before === null || shape !== shapeOf(after)) continue;
+
     for (const [name, value] of Object.entries(before)) {
       const kept = Object.getOwnPropertyDescriptor(after, name);
       if (kept !== undefined) pairs.push([value, kept.value]);

@@ -16,19 +16,23 @@ import { refuseUndefined } from "./mistakes.ts";
 import { withoutDates } from "./options.ts";
 import { CHECK_FILTER, type ChecksFilters } from "./strict.ts";
 
-/** The messages of one tenant. To these calls, no other message exists. */
+/** The admin calls, limited to one tenant. They treat all other messages as nonexistent. */
 export interface TenantMessages extends Pick<
   Admin,
   "list" | "get" | "retry" | "cancel" | "purge"
 > {}
 
-/** No message has this ID. A call with it still checks its options. */
+/**
+ * Replaces an ID that the tenant cannot see. No message has it, so the call checks its options and
+ * finds nothing.
+ */
 const UNKNOWN_ID = "";
 
 /**
- * Returns calls that reach only the messages with this `tenant_id`. Their changes throw for a
- * filter value that is `undefined`, and `{ all: true }` selects all of the tenant's messages.
- * Alerts about them are hidden, and only `purge({ all: true })` reaches those.
+ * Returns admin calls that reach only the messages with this `tenant_id`. `retry`, `cancel` and
+ * `purge` throw for a filter value that is `undefined`, and `{ all: true }` selects all of the
+ * tenant's messages. Alerts about these messages are hidden, and only `purge({ all: true })`
+ * reaches them.
  * @throws OutboxError `data` unless `id` is a non-empty string
  * @example await forTenant(outbox, customer.id).list({ kind: "event", limit: 20 })
  */
@@ -44,7 +48,8 @@ export function forTenant(outbox: TenantMessages, id: string): TenantMessages {
       "pass the tenant_id that you enqueue with",
     );
 
-  // The outbox never sees the `tenant_id` of a filter, nor a filter for another tenant.
+  // The check for `strict` also runs here, because the outbox never sees the caller's own
+  // `tenant_id`, nor a filter for another tenant.
   const check = (outbox as ChecksFilters)[CHECK_FILTER];
   const scope = { tenant_id: id, [WITHOUT_ALERTS]: true };
   const alerts = {
@@ -77,19 +82,22 @@ export function forTenant(outbox: TenantMessages, id: string): TenantMessages {
   const changer = (verb: "retry" | "cancel" | "purge"): ChangeMessages =>
     (async (given: Id | MessageFilter, options?: OperatorOptions) => {
       const which: Id | ChangeFilter = typeof given === "object" ? withoutDates(given) : given;
-      // The tenant of a message never changes, so it cannot differ by the time of the change.
+      // Checking the tenant before the change is safe, because a message's tenant never changes.
       if (!isFilter(which)) return outbox[verb]((await get(which))?.id ?? UNKNOWN_ID, options);
+
       refuseUndefined(verb, which);
       await check?.(verb, which);
-      // With the tenant added, an empty filter would be accepted.
+      // Validates the filter before the tenant is added, after which an empty one would pass.
       selectionToChange(which, verb);
+
       const { all, ...filter }: Filter & { readonly all?: true | undefined } = which;
       if (!admitsTenant(filter)) return { changed: 0, refused: 0 };
       const result = await outbox[verb]({ ...filter, ...scope }, options);
       if (verb !== "purge" || all !== true) return result;
+
       // The tenant cannot cancel alerts first, so this deletes the unfinished ones too.
       for (;;) {
-        // A runner may make the fallback copy of an alert meanwhile.
+        // Repeats until none is left, because a runner may make an alert's fallback copy meanwhile.
         const { changed, refused } = await outbox.purge(alerts, options);
         if (changed === 0 || options?.dry_run === true)
           return { ...result, refused: result.refused + refused };

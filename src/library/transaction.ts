@@ -32,6 +32,7 @@ interface Prisma {
 export function adapt(tx: unknown, engine: Engine): { handle: Handle } | { query: Query } {
   const handle = sqliteHandle(tx);
   if (handle !== null) return { handle };
+
   const send = ormSender(tx, engine) ?? senderOf(unwrapDrizzle(tx));
   return {
     async query(sql, values) {
@@ -48,12 +49,14 @@ export function adapt(tx: unknown, engine: Engine): { handle: Handle } | { query
 function senderOf(client: unknown): Send {
   if (hasMethods<Prisma>(client, "$queryRawUnsafe"))
     return (sql, values) => client.$queryRawUnsafe(sql, ...values);
+
   if (hasMethods<Kysely>(client, "executeQuery", "withoutPlugins"))
     return async (sql, parameters) => {
       const query = { kind: "RawNode", sqlFragments: [sql], parameters: [] };
       const compiled = { sql, parameters, query, queryId: { queryId: "outbox" } };
       return (await client.withoutPlugins().executeQuery(compiled)).rows;
     };
+
   if (hasMethods<Knex>(client, "raw", "queryBuilder"))
     return async (sql, values) => {
       // Knex takes only `?`, which the statements for SQLite already use.
@@ -67,12 +70,15 @@ function senderOf(client: unknown): Send {
       );
       return Array.isArray(result) ? result : (result.rows ?? []);
     };
+
   // Bun.SQL and postgres.js
   if (hasMethods<{ unsafe: Send }>(client, "unsafe"))
     return (sql, values) => client.unsafe(sql, values);
+
   // Many clients have `query`. These properties identify a Client and a Pool of pg.
   if (hasMethods<Pg>(client, "query") && ("getTypeParser" in client || "idleCount" in client))
     return async (sql, values) => (await client.query(sql, values)).rows;
+
   throw bad(
     "expected a connection or transaction of pg, Bun.SQL, postgres.js, bun:sqlite, node:sqlite, " +
       "better-sqlite3, Drizzle (on one of those), Kysely, Knex, Prisma, TypeORM or Sequelize, " +
@@ -99,6 +105,7 @@ function translate(error: ClientError): Error {
       "call install() first, and check that both connections use the same file",
       { cause: error },
     );
+
   const inner = error.name.startsWith("Sequelize") ? (error.cause ?? error.original) : null;
   const { severity, errno, code, meta } = (inner ?? error) as ClientError;
   const state =

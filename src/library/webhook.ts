@@ -15,13 +15,16 @@ import type { HandledKind } from "./handler_plan.ts";
 import { warn } from "./log.ts";
 import { strippedFields } from "./stripped_fields.ts";
 
-/** Marks the handler, and each message that it has been called for, with the body that it got. */
+/**
+ * A property that marks a handler as a webhook. Each message that the handler is called for gets it
+ * too, with the body that the handler received as its value.
+ */
 const WEBHOOK = Symbol.for("outbox.webhook");
 
-/** The keys of a body may be data, of which there is no end. */
+/** Limits the warnings, because a body's keys may be data, such as IDs, and never repeat. */
 const MAX_FIELD_WARNINGS = 100;
 
-/** No problem quotes a value, because the error is stored. */
+/** These checks never quote a value, which may be secret, because their error is stored. */
 const TARGET: Readonly<Record<keyof WebhookTarget, Check>> = {
   url: content,
   sign: (value) =>
@@ -45,8 +48,9 @@ const TARGET: Readonly<Record<keyof WebhookTarget, Check>> = {
 };
 
 /**
- * Returns a handler that posts the stored JSON body. Pass it to `work` as it is, so that its kind
- * gets a timeout of 10 seconds, and 4 requests at once and a circuit breaker for each `deliver_to`.
+ * Returns a handler that posts the stored JSON body. Pass it to `work` without wrapping it, so that
+ * its kind gets the defaults for webhooks: a timeout of 10 seconds and, for each `deliver_to`, a
+ * circuit breaker and at most 4 requests at once.
  * @param lookup runs before each attempt, within its timeout, and may throw like any handler
  * @example webhook(async ({ dispatch }) => ({ url: await urlOf(dispatch.deliver_to) }))
  */
@@ -60,32 +64,38 @@ export function webhook<Body = unknown>(
     );
   const problem = runtimeProblem();
   if (problem !== null) throw bad(problem);
+
   const handler: ReturnType<typeof webhook<Body>> = async (message) => {
     Reflect.defineProperty(message.dispatch, WEBHOOK, { value: message.body });
     const target = checkedTarget(await lookup(message));
     const outcome = await sendWebhook(target, message, `outbox/${VERSION}`);
+
     const report = "report" in outcome ? outcome.report : null;
     const status = report?.status;
     if (outcome.kind === "ok") return withOutcome({ status }, outcome);
+
     if (report?.isUnanswered && message.signal.aborted) throwAbortedRequest(message.signal);
     if (status === undefined) message.signal.throwIfAborted();
-    // A fault would wait for new settings. Here, the next attempt may get a better key.
+    // A fault would pause delivery until the settings change. Here it only fails the attempt,
+    // because the next lookup may return a valid key.
     if (outcome.kind === "fault") throw bad(outcome.error);
-    // The frames would all be those of outbox, in the log of every failed request.
+    // Omits the stack frames, which are all outbox's own and would be logged for every failure.
     const stack = `Error: ${outcome.error}`;
     throw withOutcome(Object.assign(new Error(outcome.error), { status, stack }), outcome);
   };
+
   return Object.defineProperty(handler, WEBHOOK, {});
 }
 
 /**
- * Elsewhere `undefined` means that an option is not given. Here it is probably a key that the
- * lookup did not find, so only the fields without a secret may have it.
+ * Checks the result of a lookup. Elsewhere, `undefined` means that an option is not given. For
+ * `url` and `sign` it probably means that the lookup did not find the secret, so it is refused.
  */
 function checkedTarget(given: WebhookTarget): WebhookTarget {
   if (object(given) !== null)
     throw bad(`the webhook's lookup must return an object with a url, not ${nameOf(given)}`);
-  // An instance of a class may have getters.
+
+  // Reads each field by name, because a spread would miss the getters of a class.
   const { url, headers, allow_private, permanent_statuses } = given;
   const target = {
     ...Object.fromEntries(Object.keys(given).map((name) => [name, null])),
@@ -95,6 +105,7 @@ function checkedTarget(given: WebhookTarget): WebhookTarget {
     allow_private,
     permanent_statuses,
   };
+
   try {
     checkOptions("its result", target, TARGET, TARGET_COUNTERPARTS);
     return target;
@@ -116,11 +127,13 @@ export function warnOfWebhook(
   { isWebhook, warned, body: schema, deliver_to }: HandledKind,
 ): void {
   if (!(WEBHOOK in dispatch)) return;
+
   const once = (problem: string): void => {
     const text = `the webhook of kind "${dispatch.kind}" ${problem}`;
     if (!warned.has(text)) warn(text);
     warned.add(text);
   };
+
   if (!isWebhook)
     once(
       "is wrapped in another function, so it lacks its default timeout, its limits and its " +
@@ -132,6 +145,7 @@ export function warnOfWebhook(
       "has a message without deliver_to, so its receivers share one circuit breaker and one " +
         "limit; enqueue with deliver_to set to the ID of the customer or endpoint",
     );
+
   if (schema === undefined) return;
   for (const name of strippedFields(withBody(dispatch).body, dispatch[WEBHOOK]))
     if (warned.size < MAX_FIELD_WARNINGS)

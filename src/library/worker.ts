@@ -29,12 +29,14 @@ export function work(
   checkOptions("work() options", options, WORK_OPTIONS, COUNTERPARTS);
   const runner = new HandlerRunner(backend, handled, options);
   const done = runner.run("forever", schedulePlans(options.schedules, declared, backend.path));
+
   // A worker ends only by `stop` or by a fatal error.
   let isStopped = false;
   done.catch((cause: unknown) => {
     isStopped = true;
     runner.reporter.fatal(cause);
   });
+
   return {
     done,
     [CHECK_HEALTH]: () => healthOf(runner.monitor, isStopped),
@@ -59,12 +61,15 @@ export async function drain(
   const schedules = await schedulePlans(options.schedules, declared, backend.path);
   const skipsWaits = options.skip_waits === true;
   const use = onDemand(() => backend.open("admin"));
+
   const total = newCounters();
   while (options.signal?.aborted !== true) {
-    // Later delays are kept, or a handler that schedules its own next run would never end.
+    // After the first round, only the waits of retries are skipped. Otherwise, a handler that
+    // enqueues its own next run with a delay would keep the drain from ending.
     const waits = total.attempted === 0 ? "all" : "retries";
     if (skipsWaits)
       await whenUnlocked(HERE, () => use((store) => store.skipWaits([...handled.keys()], waits)));
+
     const counts = await drainOnce(
       backend,
       handled,
@@ -88,13 +93,15 @@ async function drainOnce(
 ): Promise<WorkCounts> {
   const before = hostClock.now();
   await hostClock.sleep(hasRealTimers() ? ROUNDING_MS : 0);
-  // A server has a clock of its own.
+  // A test may have frozen `Date`. That matters only on SQLite, because a server has its own clock.
   const isFrozen = hostClock.now() === before && !isConnectionUrl(backend.path);
   const runner = new HandlerRunner(isFrozen ? atFrozenTime(backend) : backend, handled, options);
+
   const { signal: abort, abandon } = options;
   const stop = (): void => runner.stop(0, { abandon });
   if (abort?.aborted === true) stop();
   abort?.addEventListener("abort", stop);
+
   return runner
     .run("once", schedules, isFrozen ? before : undefined)
     .finally(() => abort?.removeEventListener("abort", stop));

@@ -16,7 +16,10 @@ export class WriteGate {
   private readonly db: Handle;
   private readonly sleepers = new Set<AbortController>();
   private looksLeft = 0;
-  /** The `data_version` of the transaction that a write last stopped waiting for. */
+  /**
+   * The `data_version` of the transaction that a write last gave up waiting for. Later writes do
+   * not wait for the same transaction again.
+   */
   private overtaken: number | null = null;
 
   constructor(db: Handle) {
@@ -25,7 +28,7 @@ export class WriteGate {
 
   /**
    * Calls `write` between two transactions of the application.
-   * @param isLate says by the time waited so far whether to write anyway
+   * @param isLate gets the time waited so far, and returns whether to stop waiting and write anyway
    */
   async pass<T>(write: () => Promise<T>, isLate: (waitedMs: number) => boolean): Promise<T> {
     const sinceMs = hostClock.monotonicMs();

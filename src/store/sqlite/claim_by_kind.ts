@@ -83,7 +83,8 @@ const LAST_STARTED = `SELECT d.deliver_to FROM (SELECT DISTINCT o.deliver_to ${R
 export function searchByKind(db: Handle, level: Level, wanted: number): Search<Candidate> {
   const { options, kinds, isLimited } = level;
   const turns = Number(options.takesTurns === true);
-  const isPlain = Number(!(isLimited && options.routeLimits?.size) && options.paceS === 0);
+  const hasRouteLimits = isLimited && Boolean(options.routeLimits?.size);
+  const isPlain = Number(!hasRouteLimits && options.paceS === 0);
   const params = {
     ...claimParams(options),
     ...loadParams(options),
@@ -107,14 +108,17 @@ export function searchByKind(db: Handle, level: Level, wanted: number): Search<C
     const search = (after: string): Candidate[] => candidates(db, own, after, most);
     let after = before.get(kind) ?? "";
     let found = search(after);
-    if (found.length >= enough && !before.has(kind)) {
+    const needsStartingPoint = found.length >= enough && !before.has(kind);
+    if (needsStartingPoint) {
       after = statement<Offer>(db, LAST_STARTED).get(own)?.deliver_to ?? "";
       found = search(after);
     }
-    next.set(kind, found.length < enough ? "" : (found.at(-1)?.deliver_to ?? ""));
-    if (found.length >= enough) return found;
+    const hasReachedEnd = found.length < enough;
+    next.set(kind, hasReachedEnd ? "" : (found.at(-1)?.deliver_to ?? ""));
+    if (!hasReachedEnd) return found;
     const first = after === "" ? [] : search("");
-    if (!hasMoreToWake || first.length >= enough) return found.concat(first);
+    const mustWakeTheRest = hasMoreToWake && first.length < enough;
+    if (!mustWakeTheRest) return found.concat(first);
     wakeLanes(db, own);
     return found.concat(search(""));
   });
@@ -136,10 +140,10 @@ export function searchByKind(db: Handle, level: Level, wanted: number): Search<C
     rowsOf(offer, count) {
       const { deliver_to: to, load, room } = offer;
       const rows = statement<Choice>(db, ROWS).all({ ...params, to, routed, count });
-      const isOpen = rows.length === count && room !== count;
-      if (turns || !isOpen) open.delete(to);
+      const mayOfferMore = rows.length === count && room !== count;
+      if (turns || !mayOfferMore) open.delete(to);
       const rest = { load: load + count, turn: options.now, room: room && room - count };
-      if (isOpen) open.set(to, { ...offer, ...rest });
+      if (mayOfferMore) open.set(to, { ...offer, ...rest });
       return rows;
     },
     rewind: () => void cursors.set(db, before),

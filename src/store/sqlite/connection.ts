@@ -113,7 +113,8 @@ async function openAs(options: OpenOptions): Promise<Handle | null> {
     throw await errorOf(error, path, options);
   }
 }
-const [READONLY, CANTOPEN] = [8, 14];
+const READONLY = 8;
+const CANTOPEN = 14;
 const READONLY_ROLLBACK = READONLY | (3 << 8);
 
 /**

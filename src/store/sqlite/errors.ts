@@ -55,9 +55,14 @@ function limitOf(code: number): OutboxErrorOptions["limitedTo"] {
   return PASSING.includes(code) ? "this moment" : undefined;
 }
 
-const [ERROR, PERM, READONLY, IOERR, CANTOPEN, CONSTRAINT, AUTH, NOTADB] = [
-  1, 3, 8, 10, 14, 19, 23, 26,
-];
+const ERROR = 1;
+const PERM = 3;
+const READONLY = 8;
+const IOERR = 10;
+const CANTOPEN = 14;
+const CONSTRAINT = 19;
+const AUTH = 23;
+const NOTADB = 26;
 
 const CHECK_PERMISSIONS = "check the owner and permissions of the file and its directory";
 

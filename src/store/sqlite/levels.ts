@@ -50,20 +50,17 @@ export function levelsToSearch(db: Handle, options: ClaimNextOptions): Level[] {
     ...routes.flatMap(([kind, { perDestination }]) => (perDestination ? kind : [])),
     ...kindsApart(db),
   ];
+  const hasLaneRules = anyOf([...apart, ...skip.map(({ kind }) => kind)]) || anyOf(apart, RUNNING);
   const needsKinds =
-    anyOf([...apart, ...skip.map(({ kind }) => kind)]) ||
-    anyOf(apart, RUNNING) ||
-    // The search by destination finds no destination that is waiting for the general pace.
-    (isPaced && (options.paceS > 0 || exceeds(db, PACED, { now }))) ||
-    (options.paceS === 0 && exceeds(db, PACED_BY_WORKERS, { now: options.dueBy }));
+    hasLaneRules || (isPaced && hasGeneralPace(db, options)) || isPacedOnlyByWorkers(db, options);
   const isLimited = needsKinds || isPaced;
   const turns = turnState(db, options);
-  const prefersKinds =
-    exceeds(db, PAUSED, { now }, FEW_PAUSES) ||
-    (options.takesTurns === true && turns.kept > FEW_KEPT);
-  const differ = isLimited || prefersKinds || anyOf([...(priorities?.keys() ?? [])]);
+  const hasManyPauses = exceeds(db, PAUSED, { now }, FEW_PAUSES);
+  const hasManyKeptTurns = options.takesTurns === true && turns.kept > FEW_KEPT;
+  const prefersKinds = hasManyPauses || hasManyKeptTurns;
+  const kindsDiffer = isLimited || prefersKinds || anyOf([...(priorities?.keys() ?? [])]);
   const hasUnrouted = [options.defaultLeaseS, ...options.kinds.values()].includes(null);
-  const waiting = differ || hasUnrouted ? waitingKinds(db, options, differ) : null;
+  const waiting = kindsDiffer || hasUnrouted ? waitingKinds(db, options, kindsDiffer) : null;
   if (waiting === null)
     return [{ options, kinds: [], leftOut: [], turns, isByKind: false, isLimited }];
   const { due, asleep } = waiting;
@@ -76,16 +73,30 @@ export function levelsToSearch(db: Handle, options: ClaimNextOptions): Level[] {
     const leases = new Map(kinds.map((kind) => [kind, leaseOf(options, kind)]));
     const leftOut = due.filter((kind) => !leases.has(kind));
     const few = FEW_ROWS + kinds.length * ROWS_PER_KIND;
+    const isHighest = level === levels[0];
+    const isLowest = level === levels.at(-1);
     return {
-      options:
-        level === levels.at(-1) ? options : { ...options, kinds: leases, defaultLeaseS: null },
+      options: isLowest ? options : { ...options, kinds: leases, defaultLeaseS: null },
       kinds,
       leftOut,
-      ...(level === levels[0] && { turns }),
+      ...(isHighest && { turns }),
       isByKind: needsKinds || prefersKinds || anyOf([...leftOut, ...paced], READY_BY_KIND, few),
       isLimited,
     };
   });
+}
+
+/**
+ * The search by destination finds no destination that is waiting for the general pace, so it would
+ * miss the messages of a route with its own pace.
+ */
+function hasGeneralPace(db: Handle, { paceS, now }: ClaimNextOptions): boolean {
+  return paceS > 0 || exceeds(db, PACED, { now });
+}
+
+/** Whether a destination is waiting for a worker's pace, while this runner has no general pace. */
+function isPacedOnlyByWorkers(db: Handle, { paceS, dueBy }: ClaimNextOptions): boolean {
+  return paceS === 0 && exceeds(db, PACED_BY_WORKERS, { now: dueBy });
 }
 
 export function leaseOf({ kinds, defaultLeaseS }: ClaimNextOptions, kind: string): number | null {

@@ -74,7 +74,8 @@ const HINTS: Readonly<Record<string, string>> = {
 };
 
 /** SQLite's codes for an I/O error and a full disk. */
-const [IOERR, FULL] = [10, 13];
+const IOERR = 10;
+const FULL = 13;
 /** I/O errors while reading. Only the database is read, so they are not about the copy. */
 const READ_ERRORS = [IOERR | (1 << 8), IOERR | (2 << 8)];
 

@@ -60,7 +60,8 @@ async function placeFor(target: string, options: OpenOptions): Promise<string> {
   const site = siteOf(target, options.uid);
   const { real, companions } = site;
   checkPlace(site, { ...options, path: target, missing: "make", createDirectory: false });
-  const [there, source] = [look(real, statSync), statSync(options.path)];
+  const there = look(real, statSync);
+  const source = statSync(options.path);
   if (there?.ino === source.ino && there.dev === source.dev)
     throw new OutboxError("no", `${target} is the database itself`, "choose another path");
   const [companion] = companions;

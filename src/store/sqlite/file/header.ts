@@ -5,8 +5,12 @@ import { readSync, writeSync } from "node:fs";
  * Offsets in the header of a database file (sqlite.org/fileformat2.html): two format versions, the
  * change counter, and its value when SQLite last wrote its own version.
  */
-const [WRITE_VERSION, READ_VERSION, CHANGES, VALID_FOR] = [18, 19, 24, 92];
-const [PAGE_SIZE, SCHEMA_COOKIE] = [16, 40];
+const WRITE_VERSION = 18;
+const READ_VERSION = 19;
+const CHANGES = 24;
+const VALID_FOR = 92;
+const PAGE_SIZE = 16;
+const SCHEMA_COOKIE = 40;
 export const HEADER_BYTES = 100;
 
 /**

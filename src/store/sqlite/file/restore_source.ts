@@ -26,7 +26,8 @@ const NOTADB = 26;
  */
 export function findBackup(path: string, options: OpenOptions): string {
   try {
-    const [backup, database] = [statSync(path), tryStats(options.path)];
+    const backup = statSync(path);
+    const database = tryStats(options.path);
     const what = irregular(backup);
     const fix = backup.isDirectory() ? "specify a file in it" : "save the backup to a file first";
     if (what !== null) throw unusable(path, `it ${what}`, fix);

@@ -1,8 +1,11 @@
-/** Reads the audit log. Its only index is by message, so other questions start at its end. */
+/** Reads the audit log. It is indexed only by message, so other queries scan from its end. */
 import type { Audited, AuditPage } from "./search.ts";
 import type { Tables } from "./tables.ts";
 
-/** Matches the entry with which a message left the database. `store/audit.ts` orders the keys. */
+/**
+ * Matches the entry that records the purge of a message, or its move to another database. The
+ * patterns rely on the order in which `store/audit.ts` writes the JSON keys.
+ */
 function deletionOf(seq: string): string {
   return `target_id IS NOT NULL AND (
     action = 'dispatch.purge' AND details LIKE '{"seq":${seq},%'
@@ -18,6 +21,7 @@ export async function audit(tables: Tables, page: AuditPage): Promise<Audited[]>
     ...(id === null ? [] : ["target_id = $id"]),
     ...(since === null ? [] : ["created_at >= CAST($since AS float8)"]),
   ];
+
   const rows = await tables.all<Audited & { deletion: string | null }>(
     `SELECT id, created_at, action, target_id, details, actor,
        (SELECT seq FROM ${tables.schema}.dispatch_outbox o WHERE o.id = e.target_id) AS seq,
@@ -28,6 +32,7 @@ export async function audit(tables: Tables, page: AuditPage): Promise<Audited[]>
      ORDER BY id DESC LIMIT CAST($limit AS bigint)`,
     { id, since, limit: limit || Number.MAX_SAFE_INTEGER },
   );
+
   return rows.map(({ deletion, ...row }) => {
     const seq = /"seq":(\d+)/.exec(deletion ?? "")?.[1];
     return seq === undefined ? row : { ...row, seq: Number(seq) };

@@ -18,7 +18,10 @@ export async function topBelow(tables: Tables, seq: number | null): Promise<numb
   return row?.seq ?? 0;
 }
 
-/** Tries the newest rows, then the indexes. If those lead to too many rows, it walks on a while. */
+/**
+ * Scans the newest rows first, then uses the indexes. If an index leads to too many rows, it scans
+ * a longer part of the table instead, and may stop early.
+ */
 export async function search(tables: Tables, options: SearchOptions): Promise<Searched> {
   const { selection, limit } = options;
   const { where, params } = filterOf(tables, selection);
@@ -33,6 +36,7 @@ export async function search(tables: Tables, options: SearchOptions): Promise<Se
     const isDone = rows.length === limit || (await topBelow(tables, low)) === 0;
     return { rows, stoppedAt: isDone ? null : low };
   };
+
   const near = await walk(tables.reach.near);
   if (near.stoppedAt === null) return near;
 
@@ -45,6 +49,7 @@ export async function search(tables: Tables, options: SearchOptions): Promise<Se
     matching.push(`SELECT seq + 0 AS seq FROM ${part.from} AND ${where}`);
     Object.assign(bound, part.params);
   }
+
   const rows = await tables.listed(
     `SELECT ${LISTED} FROM ${tables.by(null)}
      WHERE seq IN (
@@ -71,6 +76,7 @@ export async function counts(tables: Tables, selection: Selection): Promise<Reco
   const { status: named = [], ...others } = selection;
   const isNarrowed = named.some(isWithdrawn) || filtersIn(others).length > 0;
   const totals = await tables.totals();
+
   const found = new Map<Status, Count>();
   for (const status of STATUSES) {
     const count = statusesOf(selection).includes(status) ? totals[status] : 0;

@@ -1,7 +1,7 @@
 /**
- * Questions about many messages, for a page that asks again and again. Finished messages have
- * no index by kind, destination or key, because each delivery would pay for it. So the answers
- * read a limited number of rows, and say when they stopped early.
+ * Queries over many messages, which the dashboard repeats often. Finished messages have no index by
+ * kind, destination or key, because each delivery would pay for it. So the queries read a limited
+ * number of rows, and report when they stopped early.
  */
 import type { AdminEvent } from "../../core/dispatch.ts";
 import type { KeyFacts } from "../../diagnostics/key_order.ts";
@@ -17,7 +17,9 @@ export interface KnownLosses {
   readonly seen: number;
   readonly recent: number;
   readonly losses: Losses;
-  /** Whether one filter retries all new dead letters, and no retry above it probes a circuit. */
+  /**
+   * Whether one filter retries all new dead letters, and no retry listed before probes a circuit.
+   */
   readonly hasOneRetry: boolean;
 }
 
@@ -69,7 +71,7 @@ export interface Searcher {
   madeUp(seen: number, recent: number): Promise<string>;
   /** Counts the newest dead letters after this time by destination and last error. */
   deadErrors(since: number): Promise<readonly Failed[]>;
-  /** Returns the newest dead letters after this time that have expired, and that have not. */
+  /** Returns the newest dead letters after this time: some past their expiry, and some not. */
   newestDead(since: number): Promise<readonly Lost[]>;
   /** Returns the oldest dead letters after this time if a recent one is superseded, else none. */
   deadIfSuperseded(since: number): Promise<readonly Lost[]>;
@@ -143,7 +145,7 @@ export interface SearchableMessage extends Pick<
   readonly payload: string;
 }
 
-/** What a request gave a message, and lists leave out. */
+/** The fields of a message's original request that lists leave out. */
 export interface Original {
   readonly seq: number;
   readonly payload: string;

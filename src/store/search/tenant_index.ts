@@ -17,6 +17,7 @@ export function prefersTenantIndex(
     (selection.orderingKey ?? []).length > 0 &&
     statuses.every((status) => status === "pending" || status === "delivering");
   const others = isInLine ? [] : statuses.map((status) => partOf(db, status, selection));
+
   const hasMany = ({ from, order }: Pick<Part, "from" | "order">): string =>
     `(SELECT 1 FROM ${from} ORDER BY ${order} LIMIT 1 OFFSET ${REACH.lookedUp}) IS NOT NULL`;
   return {

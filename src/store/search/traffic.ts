@@ -25,8 +25,9 @@ function allUnfinished(tables: Tables): Pick<Part, "from" | "params"> {
 }
 
 /**
- * The pending messages that a list counts, and the sample of `status`. That sample has every
- * running message, and looks up failing and blocked ones, so healthy ones cannot crowd them out.
+ * Selects the pending messages that a list counts, plus the sample that `outbox status` uses. That
+ * sample has every running message, and looks up failing and blocked messages, so healthy ones
+ * cannot crowd them out.
  */
 async function sampleOfUnfinished(tables: Tables): Promise<Pick<Part, "from" | "params">> {
   const pending = byTime(tables, "pending", {});
@@ -40,6 +41,7 @@ async function sampleOfUnfinished(tables: Tables): Promise<Pick<Part, "from" | "
        ORDER BY ${pending.order} LIMIT ${tables.reach.lookedUp}) latest`,
     params,
   );
+
   return {
     from: `${tables.by(null)}
       WHERE ${tables.inSeqs} AND (status IN ('pending', 'delivering')) IS TRUE`,
@@ -55,6 +57,7 @@ export async function destinations(
   const failing = tables.whereOf({ failing: true });
   const isCutOff = `${await tables.circuitKey()} IN (
     SELECT d.${tables.to} FROM ${tables.schema}.dispatch_destinations d WHERE open_until IS NOT NULL)`;
+
   const isSampled = await hasLargeBacklog(tables);
   const unfinished = isSampled ? await sampleOfUnfinished(tables) : allUnfinished(tables);
   const rows = await tables.all<Row>(
@@ -66,6 +69,7 @@ export async function destinations(
      FROM ${unfinished.from} GROUP BY deliver_to`,
     { ...failing.params, ...unfinished.params, since },
   );
+
   for (const status of STATUSES) {
     if (status === "pending" || status === "delivering") continue;
     const { from, order, params } = byTime(tables, status, { since });
@@ -79,6 +83,7 @@ export async function destinations(
     );
     rows.push(...latest);
   }
+
   return Array.from(
     Map.groupBy(rows, ({ deliver_to }) => deliver_to),
     (group) => ({ ...trafficOf(group), ...(isSampled && { isSampled }) }),

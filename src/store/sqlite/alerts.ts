@@ -43,6 +43,7 @@ export function enqueueAlerts(
     dead.filter((each) => alertEventOf(each) === event && needsAlert(each, options)).slice(0, 2),
   );
   if (reported.length === 0) return;
+
   db.run("SAVEPOINT dispatch_alert");
   try {
     for (const each of reported) {

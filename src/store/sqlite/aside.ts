@@ -9,7 +9,10 @@ import { READY_BY_KIND } from "./kinds.ts";
 import { PACED_UNTIL } from "./pace.ts";
 import { type Handle, type Params, statement } from "./sqlite.ts";
 
-/** How many lanes a search may pass before they are set aside, and how many that is at most. */
+/**
+ * A search sets lanes aside once it has passed more than `few` that had nothing to offer. One
+ * statement lists or sets aside at most `atOnce` lanes.
+ */
 export const ASIDE = { few: 16, atOnce: 1_000 };
 
 const LIST = "main.dispatch_aside_lanes";
@@ -17,7 +20,10 @@ const OF_KIND = `FROM ${LIST} a INDEXED BY dispatch_asleep WHERE a.kind = +$kind
 export const AWAKE_LANES: string = `${OF_KIND} AND a.terms IS NULL AND a.wakes_at IS NULL`;
 export const LAST_LISTED = `(SELECT coalesce(max(deliver_to), '') FROM ${LIST} WHERE kind = +$kind)`;
 
-/** Which pace and which circuit apply to the kind. A lane sleeps only under these terms. */
+/**
+ * Bit flags for the pace and the circuit that apply to the kind. They are stored with a sleeping
+ * lane, and a runner with other flags computes the wake time again.
+ */
 const TERMS = `(($own_pace IS NOT NULL) + 2 * ${hasOwnCircuit("$kind")} + 4 * ($pace > 0))`;
 const FIRST_DUE = `(SELECT min(o.next_attempt_at) ${READY_BY_KIND} AND o.kind = a.kind AND o.deliver_to = a.deliver_to)`;
 /** Lane `a` cannot start before this time. The monotonic clock may end a pace 0.1 s early. */
@@ -53,8 +59,10 @@ export function setAside(db: Handle, params: Params, destinations: readonly stri
   if (destinations.length <= ASIDE.few) return;
   const all = { ...params, passed: JSON.stringify(destinations.slice(0, ASIDE.atOnce)) };
   const passed = `kind = +$kind AND deliver_to IN (SELECT value FROM json_each($passed))`;
+
   statement(db, LIST_MORE).run(params);
   statement(db, `DELETE FROM ${LIST} AS a WHERE ${passed} AND ${FIRST_DUE} IS NULL`).run(all);
+
   const sleep = `UPDATE ${LIST} AS a SET terms = ${TERMS}, wakes_at = ${WAKES_AT}
     WHERE ${passed} AND ${WAKES_AT} > $now`;
   statement(db, sleep).run(all);

@@ -5,7 +5,10 @@ import { type Handle, statement } from "./sqlite.ts";
 
 type Query = (sql: string, values: string[]) => Promise<{ readonly rows: object[] }>;
 
-/** The messages that a replacement would end: the holder, and those whose dedup window is over. */
+/**
+ * The messages that a replacement would end: the one that holds the key, and those that lost the
+ * key when their dedup window was over.
+ */
 const OF_KEY = `(
   SELECT seq FROM main.dispatch_outbox INDEXED BY dispatch_dedup
   WHERE dedup_key = $key AND dedup_released = 0 AND status IN ('pending', 'delivering')
@@ -25,7 +28,7 @@ export function cancelKey(db: Handle, key: string, now: number): CancelledByKey 
   return { changed, refused: statement(db, REFUSED).all({ key }).length };
 }
 
-/** The same over an asynchronous client. Those agree only on the placeholder `?`. */
+/** Like `cancelKey`, over an asynchronous client. `?` is the only placeholder that all accept. */
 export async function cancelKeyThrough(
   query: Query,
   key: string,

@@ -36,6 +36,7 @@ export function countMatches(
     sql: `SELECT value AS seq FROM json_each($seqs)`,
     params: { seqs: JSON.stringify(among ?? []) },
   };
+
   let count = 0;
   for (const { sql, params } of among === undefined ? lookUps(db, selection) : [given])
     count +=
@@ -69,10 +70,12 @@ function lookUps(db: Handle, selection: Targeted): readonly LookUp[] {
   const { dedupKey = [], orderingKey = [], kind = [], to = [] } = selection;
   if (dedupKey.length > 0)
     return [{ sql: BY_DEDUP_KEY, params: { keys: JSON.stringify(dedupKey) } }];
+
   if (readsByTenant(db, selection)) {
     const { from, params } = byTenant(SQLITE, selection);
     return [{ sql: `SELECT seq FROM ${from}`, params }];
   }
+
   const byStatus = (status: Status): LookUp => {
     if (status === "pending" && kind.length + to.length > 0) return pendingInLanes(kind, to);
     const { from, params } = byTime(SQLITE, status, selection);
@@ -81,6 +84,7 @@ function lookUps(db: Handle, selection: Targeted): readonly LookUp[] {
   const stored = [...new Set(selection.status.map(storedStatus))];
   const finished = stored.filter((status) => status !== "pending" && status !== "delivering");
   if (orderingKey.length === 0 || finished.length === stored.length) return stored.map(byStatus);
+
   const waiting = { sql: BY_ORDERING_KEY, params: { keys: JSON.stringify(orderingKey) } };
   return [waiting, ...finished.map(byStatus)];
 }

@@ -2,9 +2,11 @@
  * Catches up after an outage: the messages that failed at a circuit become due when it closes. Each
  * takes its creation time as its due time, so the oldest is sent first.
  *
- * A message may be bad itself if its early attempt has failed, or if it is an old one at a doubted
- * circuit. Unless a retry has closed the circuit, those go one at a time as scouts, newest first,
- * and the catch-up stays owed until a retry succeeds. Those that have failed early then go last.
+ * A message may itself be the cause of its failures: if it has failed an early attempt (one before
+ * the end of its backoff), or if it is an old message at a doubted circuit (see `doubts.ts`).
+ * Unless a retry has closed the circuit, such messages are sent one at a time as scouts, newest
+ * first, and the rest of the catch-up stays owed until a retry succeeds. The messages that have
+ * failed an early attempt then go last.
  */
 import { circuitKey } from "../../core/circuit_key.ts";
 import { RETRY_AFTER } from "../../core/stored_text.ts";
@@ -47,13 +49,13 @@ const IS_OWED = `SELECT 1 FROM main.dispatch_destinations
 const OWE = `UPDATE main.dispatch_destinations SET owes_catch_up = $owes WHERE deliver_to = $key`;
 
 interface Settled {
-  /** Whether it has closed the circuit. */
+  /** Whether this outcome has closed the circuit. */
   readonly hasClosed: boolean;
   readonly now: number;
   readonly dueBy: number | null;
 }
 
-/** Call it for each claim whose outcome counts. */
+/** Starts or continues a catch-up. Call it for each settled claim that was not lost. */
 export function catchUp(
   db: Handle,
   { claim, outcome }: Settlement,
@@ -63,9 +65,11 @@ export function catchUp(
   const isProven = outcome.kind === "ok" && claim.attempt > 1;
   const wait = scoutWaitS({ claim, outcome });
   if (!hasClosed && !isProven && wait === null) return;
+
   const route = routeOf(db, claim.kind);
   const key = circuitKey(claim.deliver_to, route);
   if (!hasClosed && statement(db, IS_OWED).get({ key }) === null) return;
+
   const params = {
     now,
     due_by: Math.min(dueBy ?? now, now),
@@ -78,6 +82,7 @@ export function catchUp(
     only: options.onlyKinds === undefined ? null : JSON.stringify(options.onlyKinds),
     at_most: options.atMost,
   };
+
   const hasRoom = wait !== null || statement(db, OLDEST).run(params).changes < options.atMost;
   const owes = !isProven && hasRoom && statement(db, SCOUT).run(params).changes > 0;
   statement(db, OWE).run({ key, owes: Number(owes) });

@@ -41,9 +41,9 @@ const select = (load: string, turn: string): string =>
 const HAS_OFFER = `${unpaused("d")} AND ${ROOM} AND o.seq = ${FIRST} AND ${LASTS}`;
 
 interface Order {
-  /** The first offers in the index. */
+  /** Selects the first offers in the order of the index. */
   readonly first: string;
-  /** Those with a turn up to `$before` whose load is less than their `flight`. */
+  /** Selects the offers with a turn up to `$before` whose load is less than their `flight`. */
   readonly lessLoaded: string;
 }
 
@@ -79,7 +79,10 @@ const ROWS = `SELECT ${CHOICE} FROM main.dispatch_outbox o
     AND ${LASTS}
   ORDER BY o.next_attempt_at, o.seq`;
 
-/** The messages of one batch share a due time, and the index has their destinations by name. */
+/**
+ * How many offers with the same due time are sorted by `seq`. The messages of one batch share a due
+ * time, and the index would order their destinations by name.
+ */
 const MOST_TIES = 100;
 
 type Found = Offer & Choice & { readonly flight: number };
@@ -92,6 +95,7 @@ export function searchByDestination(
 ): Search<Found> {
   const params = Object.assign(claimParams(options), loadParams(options));
   if (!findsAny(db, ANY_DUE, params)) return { offers: () => [], rowsOf: () => [] };
+
   const { now, paceS, takesTurns } = options;
   const { byTurn, byDueTime, withKeptTurns } = paceS > 0 ? PACED : UNPACED;
   const find = (sql: string, count: number, before = now, dueBy = now): Found[] =>
@@ -101,10 +105,13 @@ export function searchByDestination(
       before,
       due_by: Math.min(dueBy, options.dueBy),
     });
-  /** For each destination that this search has served, how many of its claims do not count. */
+  /** For each destination that this search has served, the live claims that add no load. */
   const uncounted = new Map<string, number>();
 
-  /** Adds the destinations that come earlier than the index says. */
+  /**
+   * Merges in the destinations that the index ranks too low: those whose load is less than their
+   * `flight`, and those with a kept turn.
+   */
   const corrected = (found: Found[], { lessLoaded }: Order, count: number): Found[] => {
     const last = found[count - 1];
     const hasRivals = found.length > 1 || last !== undefined;
@@ -115,6 +122,7 @@ export function searchByDestination(
       ...(turns?.kept && takesTurns ? find(withKeptTurns, count) : []),
     ];
     if (earlier.length === 0) return found;
+
     return [...new Map([...found, ...earlier].map((each) => [each.deliver_to, each])).values()]
       .map((it) => ({
         ...it,
@@ -123,16 +131,19 @@ export function searchByDestination(
       .toSorted((a, b) => a.load - b.load || a.turn - b.turn)
       .slice(0, count);
   };
+
   const longestDue = (count: number): Found[] => {
     const found = find(byDueTime.first, count);
     const [first] = found;
     if (first === undefined) return [];
+
     const isTie = ({ load, turn }: Found): boolean => load === first.load && turn === first.turn;
     const ties = find(byDueTime.first, MOST_TIES, now, first.turn).filter(isTie);
     ties.sort((a, b) => a.seq - b.seq);
     const all = [...ties, ...found.filter((each) => !isTie(each))];
     return corrected(all.slice(0, count), byDueTime, count);
   };
+
   return {
     offers(count) {
       const inTurn = takesTurns === true ? find(byTurn.first, count) : [];

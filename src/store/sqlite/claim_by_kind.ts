@@ -1,7 +1,11 @@
 /**
- * Searches beside a backlog that has no route or a lower priority, or is stopped by its own limit
- * or circuit, without reading that backlog. As on PostgreSQL, a pass compares a few more
- * destinations than it needs, and the next pass continues after them.
+ * Finds messages to claim beside a backlog that has no route or a lower priority, or is stopped by
+ * its own limit or circuit, without reading that backlog. For each kind, the search wakes the
+ * sleeping lanes whose time has come, and walks the destinations by name from a cursor, taking the
+ * first row of each lane. If it passes many blocked lanes, it sets them aside (`aside.ts`). It then
+ * merges the lanes of all kinds into one offer for each destination, ordered by load and then by
+ * turn. As on PostgreSQL, a pass compares only a few more destinations than it needs. The next pass
+ * continues after them and wraps around at the end, so that no destination starves.
  */
 import type { Dispatch } from "../../core/dispatch.ts";
 import { ASIDE, AWAKE_LANES, LAST_LISTED, setAside, wakeLanes } from "./aside.ts";
@@ -52,7 +56,7 @@ const destinationAfter = (previous: string): string => `coalesce(
   (SELECT o.deliver_to ${READY_BY_KIND} AND o.kind = +$kind
      AND o.deliver_to > max(${previous}, ${LAST_LISTED}) AND ${IS_VISITED} ORDER BY o.deliver_to LIMIT 1))`;
 
-/** A lane that has nothing to offer has no `seq`. */
+/** Walks the lanes of `$kind` after destination `$after`. `seq` is null if no row can start. */
 const LANES = `WITH RECURSIVE walk (deliver_to) AS (
     SELECT ${destinationAfter("$after")}
     UNION ALL
@@ -74,7 +78,10 @@ const NEXT_ROWS = `FROM main.dispatch_destinations d
 const ROWS = `SELECT ${CHOICE}, c.open_until IS NOT NULL AS is_probe ${NEXT_ROWS}`;
 const LOAD = `SELECT ${loadOf("o.kind")} AS load ${NEXT_ROWS}`;
 
-/** A new runner continues after this destination, or short runs would never reach the last names. */
+/**
+ * The waiting destination that was served last. A new runner has no cursor and continues after this
+ * destination. Otherwise short runs would never reach the end of the alphabet.
+ */
 const LAST_STARTED = `SELECT d.deliver_to FROM (SELECT DISTINCT o.deliver_to ${READY_BY_KIND} AND o.kind = +$kind) waiting
   CROSS JOIN main.dispatch_destinations d ON d.deliver_to = waiting.deliver_to
   WHERE started_at IS NOT NULL ORDER BY coalesce(${keptTurn("$kind")}, started_at) DESC, d.deliver_to DESC LIMIT 1`;
@@ -93,18 +100,22 @@ export function searchByKind(db: Handle, level: Level, wanted: number): Search<C
     is_mixed: level.turns?.is_mixed ?? 1,
   };
   const routed = JSON.stringify(kinds);
+
   const enough = wanted + SPARE_DESTINATIONS;
   // Live claims raise the limit, so that busy destinations cannot crowd out idle ones.
   const most = enough + Number(column(db, `SELECT delivering FROM main.dispatch_figures`)[0]);
   const hasAside = exceeds(db, "FROM main.dispatch_aside_lanes", {});
+
   const before = cursors.get(db) ?? new Map<string, string>();
   const next = new Map(before);
   const all = kinds.flatMap((kind) => {
-    // Only its own entry: reading those of all kinds for each kind would take quadratic time.
+    // `own_pace` lists only this kind: reading the whole list for each kind takes quadratic time.
     const pace = options.routeLimits?.get(kind)?.paceS;
     const own = { ...params, kind, own_pace: pace === undefined ? null : JSON.stringify([kind]) };
-    // If many lanes come due together, the rest wake in later passes, unless this one needs them.
+
+    // If many lanes come due together, only some wake now, unless this pass finds too few offers.
     const hasMoreToWake = hasAside && wakeLanes(db, own, ASIDE.atOnce) === ASIDE.atOnce;
+
     const search = (after: string): Candidate[] => candidates(db, own, after, most);
     let after = before.get(kind) ?? "";
     let found = search(after);
@@ -113,9 +124,12 @@ export function searchByKind(db: Handle, level: Level, wanted: number): Search<C
       after = statement<Offer>(db, LAST_STARTED).get(own)?.deliver_to ?? "";
       found = search(after);
     }
+
     const hasReachedEnd = found.length < enough;
     next.set(kind, hasReachedEnd ? "" : (found.at(-1)?.deliver_to ?? ""));
     if (!hasReachedEnd) return found;
+
+    // Wrap around to the destinations before the cursor.
     const first = after === "" ? [] : search("");
     const mustWakeTheRest = hasMoreToWake && first.length < enough;
     if (!mustWakeTheRest) return found.concat(first);
@@ -123,6 +137,8 @@ export function searchByKind(db: Handle, level: Level, wanted: number): Search<C
     return found.concat(search(""));
   });
   cursors.set(db, next);
+
+  // Each destination makes one offer, from the lane with the earliest turn.
   all.sort((a, b) => a.turn - b.turn || a.next_attempt_at - b.next_attempt_at || a.seq - b.seq);
   const open = new Map<string, Candidate>();
   /** The next message of a destination may be in another lane, which this pass has not visited. */
@@ -135,11 +151,13 @@ export function searchByKind(db: Handle, level: Level, wanted: number): Search<C
     const { deliver_to: to } = each;
     if (!open.has(to)) open.set(to, mayBeLess.has(to) ? { ...each, load: loadAt(each) } : each);
   }
+
   return {
     offers: (count) => [...open.values()].toSorted((a, b) => a.load - b.load).slice(0, count),
     rowsOf(offer, count) {
       const { deliver_to: to, load, room } = offer;
       const rows = statement<Choice>(db, ROWS).all({ ...params, to, routed, count });
+
       const mayOfferMore = rows.length === count && room !== count;
       if (turns || !mayOfferMore) open.delete(to);
       const rest = { load: load + count, turn: options.now, room: room && room - count };
@@ -150,6 +168,7 @@ export function searchByKind(db: Handle, level: Level, wanted: number): Search<C
   };
 }
 
+/** Returns up to `most` lanes that can start a row, and sets aside blocked lanes on the way. */
 function candidates(db: Handle, params: Params, after: string, most: number): Candidate[] {
   const found: Candidate[] = [];
   const passed: string[] = [];
@@ -161,11 +180,13 @@ function candidates(db: Handle, params: Params, after: string, most: number): Ca
       count,
       visits_later: Number(passed.length < ASIDE.atOnce),
     });
+
     for (const lane of lanes)
       if (lane.seq !== null) found.push(lane);
       else if (!lane.flight) passed.push(lane.deliver_to);
     from = lanes[count - 1]?.deliver_to;
   }
+
   setAside(db, params, passed);
   return found.slice(0, most);
 }

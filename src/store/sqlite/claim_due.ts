@@ -1,6 +1,11 @@
 /**
- * Fills the slots of a pass: by priority, then by the loads and the turns of destinations.
- * Most of the cost of a claim is per statement, so it chooses many rows and claims them together.
+ * Fills the slots of a pass. `levels.ts` plans one search for each priority, highest first. A
+ * search offers the destinations that are next, by load and then by turn, and `choose` shares the
+ * slots among them. Most of the cost of a claim is per statement, so one UPDATE claims the whole
+ * batch. This repeats until enough rows are claimed, nothing is left, the time is up, or the next
+ * message must wait for a free slot. If a chosen message must be kept apart after a crash, the
+ * claim starts again without it. The UPDATE checks no conditions, so it must run in the same write
+ * transaction as the search.
  */
 import type { Entropy } from "../../core/clock.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
@@ -38,13 +43,16 @@ const CLAIM_ALL = `${claimWith("$tokens ->> ('$.' || seq)")}
 
 export interface Wanted {
   readonly atMost: number;
-  /** As in `ClaimLimits`. */
+  /** How many claims can start at once; all by default. The others are claimed ahead. */
   readonly freeSlots?: number | undefined;
-  /** How many rows the first statement may claim. Later ones follow from its speed. */
+  /** How many rows the first statement may claim. Later batches are sized by the speed so far. */
   readonly atFirst?: number;
 }
 
-/** Decides everything at one moment, or a low kind could get a paced turn that has just begun. */
+/**
+ * All levels are searched at the same `options.now`. Otherwise a pace could end between two
+ * searches, and the lower priority would get that start.
+ */
 export function claimDue(
   db: Handle,
   options: ClaimNextOptions,
@@ -55,12 +63,14 @@ export function claimDue(
   const claimed: Dispatch[] = [];
   const beganMs = clock.monotonicMs();
   let size = Math.min(atMost, LARGEST_BATCH, atFirst);
+
   for (const level of levels) {
     const before = claimed.length;
     const { turns = turnState(db, options) } = level;
     const search: Search<Offer> = level.isByKind
       ? searchByKind(db, level, atMost - claimed.length)
       : searchByDestination(db, level.options, turns);
+
     for (let offers = search.offers(size); offers.length > 0; offers = search.offers(size)) {
       const chosen = choose(search, offers, size, options).map((row) => probeFor(db, row, options));
       const apart = keptApart(db, chosen, options);
@@ -70,6 +80,7 @@ export function claimDue(
         const rest = { atMost: atMost - claimed.length, freeSlots: freeSlots - claimed.length };
         return [...claimed, ...claimDue(db, without, rest, { clock, entropy })];
       }
+
       const cut = chosen.findIndex((row, at) => row.is_fragile && claimed.length + at >= freeSlots);
       const starting = cut < 0 ? chosen : chosen.slice(0, cut);
       if (level.leftOut.length + turns.kept > 0)
@@ -80,8 +91,11 @@ export function claimDue(
       if (isPaced(options))
         for (const row of rows) noteStart(db, row, { ...options, ...momentOf(clock) });
       claimed.push(...rows);
-      // A message that waits for a free slot is next, unless this search has had that slot.
+
+      // The cursor goes back so that a message that is waiting for a free slot stays next, unless
+      // this search has already claimed something.
       if (rows.length < chosen.length && claimed.length === before) search.rewind?.();
+
       // A batch cannot be interrupted, so it must fit in the time limit at the speed so far.
       const fit = Math.floor((claimed.length * LONGEST_CLAIM_MS) / (clock.monotonicMs() - beganMs));
       if (rows.length > 0) size = Math.min(Math.min(atMost, fit) - claimed.length, LARGEST_BATCH);
@@ -91,16 +105,18 @@ export function claimDue(
   return claimed;
 }
 
-/** Gives each slot to the offer with the least load, which then goes behind its equals. */
+/** Gives each slot to the offer with the least load. Offers with equal loads take turns. */
 function choose(
   search: Search<Offer>,
   offers: readonly Offer[],
   slots: number,
   { takesTurns }: ClaimNextOptions,
 ): Choice[] {
-  // Unless the order of second claims is certain, only those with the least load get one each.
+  // A destination gets several slots at once only if its room and the order are known in advance.
+  // Otherwise the offers with the least load get one slot each, and the caller searches again.
   if (offers.some(({ room }) => room === null) || (takesTurns !== true && offers.length > 1))
     return offers.flatMap((each) => (each.load === offers[0]?.load ? search.rowsOf(each, 1) : []));
+
   const line = offers.map((offer) => ({ offer, share: 0, rows: null as Choice[] | null }));
   const turns: typeof line = [];
   while (turns.length < slots && line.length > 0) {
@@ -110,6 +126,7 @@ function choose(
     if (best.share !== best.offer.room) line.push(best);
     turns.push(best);
   }
+
   return turns.flatMap(
     (each) => (each.rows ??= search.rowsOf(each.offer, each.share)).shift() ?? [],
   );

@@ -20,6 +20,7 @@ export async function openAny(options: OpenOptions): Promise<Handle> {
   const bytes = await checkSite(options);
   const db =
     (bytes !== null && bytes > 0 ? await openAs(options) : null) ?? (await make(options, bytes));
+
   try {
     setUp(db, options);
     return db;
@@ -37,10 +38,12 @@ export async function openAny(options: OpenOptions): Promise<Handle> {
 export async function checkSite(options: OpenOptions): Promise<number | null> {
   const size = options.checkFileSystem ? null : plainSize(options.path, options.uid);
   if (size !== null && size > 0) return size;
+
   const site = siteOf(options.path, options.uid);
   const bytes = site.file?.size ?? null;
   const isNew = bytes === null || bytes === 0;
   if (isSound(site, options.uid) && !isNew && !options.checkFileSystem) return bytes;
+
   const { checkFileSystem, checkPlace } = await import("./file/file.ts");
   checkPlace(site, options);
   if (bytes === null && options.missing === "refuse") throw missing(options.path);
@@ -68,8 +71,10 @@ async function make(options: OpenOptions, bytes: number | null): Promise<Handle>
     makeFile(options.path, options.createDirectory);
     await checkSite(options); // the directory may be new, or another process has created the file
   }
+
   const opened = await openAs(options);
   if (opened !== null) return opened;
+
   throw new OutboxError(
     (await checkSite(options)) === null ? "io" : "permission",
     `database ${options.path} cannot be opened`,
@@ -134,6 +139,7 @@ export async function openReadOnly(
     firstRead(writer, lockTimeoutMs);
     return open();
   };
+
   const plain = await attempt(path, source, () => {
     try {
       return open();
@@ -144,10 +150,12 @@ export async function openReadOnly(
     }
   });
   if (plain !== "no companions") return plain;
+
   // Apple's SQLite does not create the two files for a read-only handle, even where it could. A
   // writer may start there at any time, so a writable handle creates them and the reader has locks.
   const locking = await attempt(path, source, openAfterWriter);
   if (locking !== "no companions") return locking;
+
   const alone = await attempt(path, source, () => open("immutable"));
   return alone === "no companions" ? null : alone;
 }

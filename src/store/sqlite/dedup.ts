@@ -30,13 +30,15 @@ export function releaseKey(
   request: CheckedRequest,
   now: number,
 ): boolean {
-  // A ping that ended undelivered must not leave the seat without one when the reset moves back.
+  // If a seat's reset time changes back to an earlier value, the ping for that time may have ended
+  // undelivered. It gives up its key, so that the seat still gets a ping at that time.
   const isResetBack =
     request.replaces === "seat" &&
     (holder.status === "expired" || holder.status === "dead_letter") &&
     statement(db, `SELECT 1 ${SEAT_PINGS}`).get({ seat: request.deliver_to }) !== null;
   if (request.replaces !== "key" && !isResetBack && holder.created_at > windowStart(request, now))
     return false;
+
   statement(db, `UPDATE main.dispatch_outbox SET dedup_released = seq WHERE seq = $seq`).run({
     seq: holder.seq,
   });

@@ -33,14 +33,17 @@ export function enqueueClaimed(
     if (row?.status !== "pending" || row.attempt > 0)
       return { answer, claim: null, refusal: "taken" };
   }
+
   endHolds(db, options.now);
   applyPace(db, options);
   alignLeases(db, options, options.defaultLeaseS ?? 0);
+
   // The due time is the creation time, rounded to milliseconds. It may lie a little after `now`.
   const now = Math.max(options.now, Math.round(options.now * 1_000) / 1_000);
   const all = { ...options, now, dueBy: now, inFlight: [] };
   const claim = outOfTurn(db, answer.seq, () => claimThis(db, answer.seq, all, entropy.token()));
   if (claim === null) return { answer, claim, refusal: refusalOf(db, answer.seq, all) };
+
   // A program that uses the library knows no pace. Runners that have one must still see this start.
   noteStart(db, claim, all);
   const { status, attempt, next_attempt_at } = claim;

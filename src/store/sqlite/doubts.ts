@@ -1,8 +1,9 @@
 /**
- * Tells a receiver that fails only some messages from one that is down
- * (docs/internals/decisions.md#partly-failing-receivers). A circuit is doubted if an old message is
- * among its failures. Most of its probes then need no cooldown while an untried message is waiting.
- * `waive_cooldown` in ../postgres/schema/circuits.sql has the same rule.
+ * Distinguishes a receiver that fails only some messages from one that is down
+ * (docs/internals/decisions.md#partly-failing-receivers). A circuit is doubted if an old message
+ * (`IS_OLD`) is among its failures, because the message may be to blame. Most of the circuit's
+ * probes then need no cooldown while an untried message is waiting. `waive_cooldown` in
+ * ../postgres/schema/circuits.sql has the same rule.
  */
 import { circuitKey } from "../../core/circuit_key.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
@@ -38,7 +39,7 @@ interface Failure {
   readonly route: string | null;
   readonly hasOpened: boolean;
   readonly cooldownS: number;
-  /** What the same pass claims. */
+  /** The limits of the claim in the same pass, which say what kinds this runner can send. */
   readonly limits: ClaimLimits | null;
   readonly now: number;
   readonly dueBy: number;
@@ -59,6 +60,7 @@ export function waiveCooldown(db: Handle, claim: Dispatch, failure: Failure): bo
     cooldown: failure.cooldownS,
     due_by: failure.dueBy,
   };
+
   if (!statement<{ may_waive: number | null }>(db, DOUBT).get(params)?.may_waive) return false;
   endHolds(db, failure.now);
   return statement(db, WAIVE).get(params) !== null;

@@ -34,9 +34,11 @@ export async function dryRun(
   const machine = clock.machine();
   const now = dueBy + MOMENT_S;
   const still = { ...clock, now: () => now, monotonicMs: () => 0, machine: () => machine };
+
   const kindsDiffer = options.kindsDiffer || (options.routeLimits?.size ?? 0) > 0;
   const bytes = await read(() => whatIsOpen(db, kindsDiffer, dueBy, now));
   if (bytes === null) return { moves: [], left: [] };
+
   const copy = driverOf(db).deserialize(bytes);
   try {
     return inWriteTransaction(copy, () => {
@@ -94,9 +96,9 @@ const LINE = `PARTITION BY ordering_key, iif(ordering_key IS NULL, alike, NULL) 
  * Returns the unfinished messages as the bytes of a database; null if nothing is due or claimed.
  * They are collected in temporary tables, which even a read-only handle can have.
  *
- * `played_as` is the row that is played for this one. Of rows that are alike, only the first is
- * played. Rows with an ordering key must also follow each other in it. So 100,000 rows take a
- * second, not ten.
+ * Of rows that are alike, only the first goes through the simulated run, and `played_as` is the
+ * `seq` of that stand-in. Rows with an ordering key share a stand-in only if they are consecutive
+ * in that key. So 100,000 rows take a second, not ten.
  */
 function whatIsOpen(
   db: Handle,
@@ -108,6 +110,7 @@ function whatIsOpen(
     WHERE ${OURS} AND (status = 'delivering' OR ${DUE})
     LIMIT 1`;
   if (statement(db, isAny).get({ due_by: dueBy }) === null) return null;
+
   statement(
     db,
     `CREATE TEMP TABLE found AS
@@ -121,6 +124,7 @@ function whatIsOpen(
   ).run({ due_by: dueBy, now, kinds_differ: kindsDiffer ? 1 : 0 });
   for (const [table, columns] of WHOLE)
     db.run(`CREATE TEMP TABLE found_${table} AS SELECT ${columns} FROM main.${table}`);
+
   const bytes = db.serialize("temp");
   db.run(`DROP TABLE temp.found`);
   for (const [table] of WHOLE) db.run(`DROP TABLE temp.found_${table}`);
@@ -139,6 +143,7 @@ function fill(copy: Handle): void {
     `SELECT name, sql FROM main.sqlite_schema WHERE type = 'trigger'`,
   ).all({});
   for (const { name } of triggers) copy.run(`DROP TRIGGER main.${name}`);
+
   copy.run(
     `INSERT INTO main.dispatch_outbox (payload, reason_code, ${ROW})
      SELECT '{}', 'dispatch.pending.' || iif(may_catch_up, 'retry_backoff', 'enqueued'), ${ROW}
@@ -146,6 +151,7 @@ function fill(copy: Handle): void {
   );
   for (const [table, columns] of WHOLE)
     copy.run(`INSERT INTO main.${table} (${columns}) SELECT ${columns} FROM main.found_${table}`);
+
   for (const { name, sql } of triggers)
     if (!/^dispatch_(moves|counts_|fallback_)/.test(name)) copy.run(sql);
 }
@@ -153,6 +159,7 @@ function fill(copy: Handle): void {
 function play(copy: Handle, options: DryRunOptions, dueBy: number, deps: SettleAndClaimDeps): void {
   const { circuit, catchUp, settlementOf, kinds, defaultLeaseS, perDestination, backoffs } =
     options;
+
   // A drain waits for paces and short pauses.
   const routeLimits = new Map(
     [...(options.routeLimits ?? [])].map(([kind, limits]) => [kind, { ...limits, paceS: 0 }]),
@@ -161,6 +168,7 @@ function play(copy: Handle, options: DryRunOptions, dueBy: number, deps: SettleA
     copy,
     `UPDATE main.dispatch_destinations SET throttled_until = NULL WHERE throttled_until <= $soon`,
   ).run({ soon: dueBy + SHORT_PAUSE_S });
+
   const claim = {
     routeLimits,
     kinds,
@@ -170,6 +178,7 @@ function play(copy: Handle, options: DryRunOptions, dueBy: number, deps: SettleA
     atMost: 1_000,
     inFlight: [],
   };
+
   let settle: readonly Settlement[] = [];
   for (;;) {
     const pass = { holder: HOLDER, circuit, catchUp, dueBy, settle, renew: [], claim };
@@ -193,9 +202,7 @@ function moves(copy: Handle): readonly DryMove[] {
   ).all({});
 }
 
-/**
- * Whether row `f` waits behind row `o`, which was played for it and stays. Both have the same key.
- */
+/** Whether row `f` waits behind its stand-in `o`, which has the same key and stays unfinished. */
 const FOLLOWS = `(f.ordering_key IS NOT NULL AND f.seq <> o.seq
   AND o.why IN ('moved', 'circuit open', 'rate limited', 'destination full'))`;
 
@@ -210,6 +217,7 @@ function left(copy: Handle, options: DryRunOptions, dueBy: number, now: number):
     inFlight: [],
     machine: null,
   };
+
   return statement<Left>(
     copy,
     `WITH stays AS MATERIALIZED (

@@ -15,7 +15,10 @@ function insertInto(view: string, fields: readonly string[]): string {
   SELECT ${fields.map((field) => `value ->> '${field}'`).join()} FROM json_each(?) ORDER BY key`;
 }
 
-/** Newest first. Such a client cannot migrate the file, so it may be that of an earlier release. */
+/**
+ * The INSERT for each schema, newest first. An asynchronous client cannot migrate the file, so the
+ * schema may be that of an earlier release.
+ */
 const INSERTS = [
   insertInto("dispatch_request", [...FIELDS, "limit_is_default"]),
   insertInto("dispatch_request", FIELDS),
@@ -44,6 +47,7 @@ export async function enqueueThroughView(
     id: hostEntropy.id(),
     on_duplicate: request.replaces === "key" ? "replace" : null,
   }));
+
   const values = [JSON.stringify(given)];
   for (const insert of INSERTS) {
     try {
@@ -54,10 +58,12 @@ export async function enqueueThroughView(
       if (insert === INSERTS.at(-1) || !UNMIGRATED.test(String(cause))) throw error;
     }
   }
+
   const keys = given.map(({ id, dedup_key }) => [id, dedup_key]);
   const { rows } = await query(SELECT, [JSON.stringify(keys)]);
   if (rows.length < given.length)
     throw new OutboxError("no", "a message was purged while enqueuing", "use a transaction");
+
   return given.map((request, at) => {
     const row = JSON.parse(String(Object.values(rows[at] ?? {})[0])) as Existing;
     return row.id === request.id

@@ -63,6 +63,7 @@ export function createEntry(db: Handle, path: string, deps: StoreDeps): Entry {
           outcome === "duplicate" && status !== "pending" && status !== "delivering",
       );
       if (ended.length === 0) return new Map();
+
       try {
         return new Map(
           endings(

@@ -22,6 +22,7 @@ export function asOutboxError(error: unknown, path: string): unknown {
   if (error instanceof OutboxError) return error;
   const code = sqliteCode(error);
   if (code === null || !(error instanceof Error)) return error;
+
   if (TOO_OLD.test(error.message)) {
     const message = `database ${path}: outbox needs SQLite 3.41 or later (${error.message})`;
     const isApple = process.platform === "darwin" && "bun" in process.versions;
@@ -30,11 +31,14 @@ export function asOutboxError(error: unknown, path: string): unknown {
       : "update your SQLite client";
     return new OutboxError("settings", message, hint, { cause: error });
   }
+
   const lost = code === ERROR ? lostPart(error.message) : null;
   if (lost !== null) return (lost.isRepairable ? repairable : invalidSchema)(path, lost.why, error);
+
   const options = { cause: error, limitedTo: limitOf(code) };
   const found = causeIn(extendedCode(error) ?? code, path);
   if (found !== null) return errorOf(found, path, options);
+
   const [kind, what, hint] = isOfTheProgram(error, code)
     ? OF_THE_PROGRAM
     : (situations(path)[code] ?? BUG);
@@ -94,8 +98,8 @@ const OF_THE_PROGRAM = [
 ] as const;
 
 /**
- * Whether the error comes from a constraint or trigger of the program that owns the database.
- * Errors of ours contain the name of a table or constraint of ours, or begin with `dispatch:`.
+ * Whether the error comes from a constraint or trigger of the application that owns the database.
+ * Outbox's own errors name one of its tables or constraints, or begin with `dispatch:`.
  */
 function isOfTheProgram({ message }: Error, code: number): boolean {
   if (code !== CONSTRAINT) return false;
@@ -116,8 +120,10 @@ function lostPart(message: string): { why: string; isRepairable: boolean } | nul
     return isOfOurs(missing)
       ? { why: `${missing} is missing`, isRepairable: isViewOrIndex(missing) }
       : null;
+
   const column = /^table (\S+) has no column named (\S+)$/.exec(message);
   if (column !== null) return { why: `${column[1]}.${column[2]} is missing`, isRepairable: false };
+
   // A migration found something that its schema version should not have yet.
   const extra =
     /^(?:table|index|trigger|view|there is already an? \w+ named) (\S+)(?: already exists)?$/.exec(
@@ -179,10 +185,12 @@ function causeIn(errno: number, path: string): Cause | null {
     const what = irregular(tryStats(path));
     if (what !== null) return ["io", ` ${what}`, NAME_A_FILE];
   }
+
   if (code === IOERR || code === CANTOPEN) {
     const noRoom = outOfRoom(errno, path);
     if (noRoom !== null) return noRoom;
   }
+
   if (![PERM, READONLY, CANTOPEN, AUTH].includes(code)) return null;
   return isReadOnly(dirname(path))
     ? ["io", ": the file system is read-only", "remount it read-write"]
@@ -215,6 +223,7 @@ function companionsDenied(path: string): Cause | null {
   if (!isOpenTo(path)) return null;
   const denied = companions(path).filter((each) => tryStats(each) !== null && !isOpenTo(each));
   if (denied.length === 0) return null;
+
   const user = process.getuid?.();
   const names = denied.map(quoted).join(" ");
   // Files that are not this user's belong to root. Those of other users are refused earlier.

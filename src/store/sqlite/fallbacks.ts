@@ -18,6 +18,7 @@ export function fallBack(
     `UPDATE main.dispatch_fallbacks AS f SET late_at = 1e15 WHERE ${hasEnded}`,
   ])
     changed += statement(db, sql).run({ ended: JSON.stringify(ended) }).changes;
+
   const made = copies.flatMap(({ of: { seq, updated_at }, request }) => {
     const { changes } = statement(
       db,
@@ -27,6 +28,7 @@ export function fallBack(
     ).run({ seq, updated_at });
     changed += changes;
     if (changes === 0 || request === null) return [];
+
     const copy = enqueueOwn(db, request, deps, dueBy);
     const link = `UPDATE main.dispatch_fallbacks SET copy_id = $id WHERE seq = $seq
       RETURNING (SELECT o.seq FROM main.dispatch_outbox o WHERE id = earlier_copy_id) AS stale`;

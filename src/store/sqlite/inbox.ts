@@ -26,8 +26,9 @@ export interface BeginOptions extends Moment {
 }
 
 /**
- * An entry may be taken over after this many seconds if its process cannot be looked for. That
- * process runs on another host, in another PID namespace, or on this machine under an earlier name.
+ * An entry may be taken over after this many seconds if we cannot check whether its process is
+ * alive. Such a process runs on another host, in another PID namespace, or on this machine under an
+ * earlier host name.
  */
 export const TAKE_OVER_UNKNOWN_S = 86_400;
 
@@ -47,8 +48,8 @@ interface Entry {
 }
 
 /**
- * Whether an entry is old enough to be taken from a process that cannot be looked for. Within one
- * boot, the monotonic clock measures the age: it stops while the machine sleeps, as the work does.
+ * Whether an entry is old enough to be taken from a process that we cannot check. Within one boot,
+ * the monotonic clock measures the age: it stops while the machine sleeps, as the work does.
  */
 function isForsaken(
   entry: Pick<Entry, "begun_at" | "begun_boot" | "begun_s">,
@@ -78,6 +79,7 @@ export function begin(
      ON CONFLICT (consumer, dispatch_id) DO NOTHING`,
   ).run({ consumer, id, now, ...machineParams({ machine }), holder, token });
   if (entered.changes === 1) return begun;
+
   const entry = statement<Entry>(
     db,
     `SELECT begun_at, begun_boot, begun_s, holder, token, done_at
@@ -86,11 +88,13 @@ export function begin(
   ).get({ consumer, id });
   invariant(entry !== null, "a conflicting inbox entry exists");
   if (entry.done_at !== null) return { outcome: "duplicate", done_at: entry.done_at };
+
   invariant(entry.holder !== null, "an entry that is not done has a holder");
   const standing = other?.holder === entry.holder ? other.standing : "alive";
   const isAbandoned =
     standing === "gone" || (standing === "unknown" && isForsaken(entry, { now, machine }));
   if (!isAbandoned) return { outcome: "held", holder: entry.holder, begun_at: entry.begun_at };
+
   const taken = statement(
     db,
     `UPDATE main.dispatch_inbox
@@ -174,8 +178,8 @@ export interface ForgetOptions extends OldEntries, Moment {
 
 /**
  * Deletes old entries. It keeps an entry while its message is unfinished in this database, because
- * that message may come again. It also keeps an entry that somebody works on: the process is seen,
- * or it began less than a day ago.
+ * that message may come again. It also keeps an entry that is in progress: its process is running
+ * on this host, or the work began less than a day ago.
  * @returns how many entries were kept, and how many were deleted
  */
 export function forget(
@@ -194,9 +198,11 @@ export function forget(
      FROM ${OLD} AS old CROSS JOIN main.dispatch_inbox i
        ON i.consumer = old.consumer AND i.dispatch_id = old.dispatch_id`,
   ).all({ before, limit, skip });
+
   const isFree = (entry: Entry): boolean =>
     entry.holder === null || (isForsaken(entry, { now, machine }) && unseen.has(entry.holder));
   const free = old.filter((entry) => entry.may_come === 0 && isFree(entry));
+
   const remove = statement(
     db,
     `DELETE FROM main.dispatch_inbox
@@ -226,6 +232,7 @@ export async function openSqliteInbox(
           const own = { holder, token: entropy.token(), ...momentOf(clock), other };
           return id === null ? null : begin(db, { consumer, id }, own);
         });
+
       const first = await attempt(null);
       if (first?.outcome !== "held") return first;
       return attempt({ holder: first.holder, standing: standing(first.holder) });

@@ -27,7 +27,10 @@ function upgradeStatements(from: number): string[] {
   return [...drops, ...plan.changes, ...plan.replaced.map(({ sql }) => sql)];
 }
 
-/** Fails at any other revision. Without the column `revision`, the name resolves to the alias. */
+/**
+ * SQL that fails unless the database is at revision `from`. An old schema has no column `revision`,
+ * and there the name resolves to the alias of `version`.
+ */
 function sqliteGuard(from: number): string {
   return `CREATE TEMP TABLE outbox_migration (
   revision CONSTRAINT "this script upgrades outbox revision ${from}" CHECK (revision = ${from}));

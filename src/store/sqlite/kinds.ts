@@ -41,19 +41,21 @@ export function dueKinds(db: Handle, except: readonly string[], dueBy: number): 
   );
 }
 
-/** With more waiting kinds than this, a search by kind is no faster way past unrouted messages. */
+/**
+ * With more waiting kinds than this, stepping over unrouted messages is as fast as going by kind.
+ */
 const MAX_KINDS = 64;
 /**
- * To find that a kind has nothing due, all its rows are read. If there are more than these, the
- * kind is asleep for these seconds, or until one of its messages is due or enqueued. It is then
- * searched last.
+ * To find that a kind has nothing due, all its rows are read. If it has more than `rows`, the
+ * result is cached: the kind is asleep for `s` seconds, or until one of its messages is due or
+ * enqueued. A sleeping kind is searched last.
  */
 const ASLEEP = { rows: 1_000, s: 1 };
 
 interface Asleep {
   readonly kinds: readonly string[];
   readonly until: number;
-  /** The newest message when they were found. */
+  /** The highest `seq` at the time when these kinds fell asleep. */
   readonly seq: number;
 }
 const lastAsleep = new WeakMap<Handle, Asleep>();
@@ -72,7 +74,7 @@ const WAITING = `${KINDS} SELECT kind, (SELECT max(seq) FROM main.dispatch_outbo
   FROM kinds WHERE kind IS NOT NULL LIMIT $at_most + 0`;
 const NEWER = `FROM main.dispatch_outbox o NOT INDEXED WHERE o.seq > +$seq AND ${AMONG}`;
 
-/** Returns null if there are too many kinds, unless they are `isNeeded`. */
+/** Returns the due and the sleeping kinds; null if there are too many and `isNeeded` is false. */
 export function waitingKinds(
   db: Handle,
   { dueBy, now }: { readonly dueBy: number; readonly now: number },
@@ -83,12 +85,14 @@ export function waitingKinds(
     now < last.until &&
     last.until <= now + ASLEEP.s &&
     !exceeds(db, NEWER, { seq: last.seq, among: JSON.stringify(last.kinds) });
+
   const rows = statement<{ kind: string; seq: number; due_at: number | null }>(db, WAITING).all({
     among: JSON.stringify(isValid ? last.kinds : []),
     due_by: Math.min(dueBy, now),
     at_most: isNeeded ? -1 : MAX_KINDS + 1,
   });
   if (!isNeeded && rows.length > MAX_KINDS) return null;
+
   const due = rows.flatMap(({ kind, due_at }) => (due_at === 0 ? kind : []));
   const found = rows.filter(({ due_at }) => due_at);
   const kinds = found.map(({ kind }) => kind);

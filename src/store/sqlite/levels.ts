@@ -9,20 +9,20 @@ import { FEW_KEPT, type TurnState, turnState } from "./turns.ts";
 export interface Level {
   /** The options of the claim, without the kinds of lower priorities. */
   readonly options: ClaimNextOptions;
-  /** Its due kinds, and those of higher priorities. Empty if they make no difference. */
+  /** The due kinds of this priority and of higher ones. Empty if kinds make no difference. */
   readonly kinds: readonly string[];
-  /** The due kinds that it does not claim. */
+  /** The due kinds that this level does not claim. */
   readonly leftOut: readonly string[];
-  /** Missing if the claims of a higher priority will have changed it. */
+  /** Set only for the first level, because that level's claims change the state. */
   readonly turns?: TurnState;
   readonly isByKind: boolean;
-  /** Whether a kind with its own limits or circuit is among them, or may be running. */
+  /** Whether a kind with its own limits or circuit is waiting, or may be running. */
   readonly isLimited: boolean;
 }
 
-/** The search by destination steps over rows that it cannot claim, which is faster up to this many. */
+/** Up to this many unclaimable rows, stepping over them is faster than the search by kind. */
 const FEW_ROWS = 64;
-/** The search by destination steps over this many rows in the time that one kind takes. */
+/** The search by destination steps over this many rows in the time it takes to search one kind. */
 const ROWS_PER_KIND = 16;
 
 /** A running message that was put on hold is no longer ready, but still counts for its route. */
@@ -30,13 +30,13 @@ const RUNNING = `FROM main.dispatch_outbox o INDEXED BY dispatch_flight WHERE o.
 const PACED = `FROM main.dispatch_destinations INDEXED BY dispatch_paced WHERE paced_until > $now`;
 const PACED_BY_WORKERS = `${PACED} AND paced_kind IS NOT NULL`;
 const PAUSED = `FROM main.dispatch_destinations INDEXED BY dispatch_throttled WHERE throttled_until > $now`;
-/** The search by destination steps over each paused destination, which is faster up to this many. */
+/** Up to this many paused destinations, stepping over them is faster than the search by kind. */
 const FEW_PAUSES = 256;
 
 /**
- * Returns a search for each priority that has due messages, highest first. The last one leaves no
- * kind out, because the others have taken what they could. Only the search by kind knows skipped
- * lanes, and the circuits and `per_destination` of routes.
+ * Returns a search for each priority that has due messages, highest first. The last search leaves
+ * no kind out, because the earlier ones have claimed what they could. Only the search by kind
+ * handles skipped lanes, and routes with their own circuit or `per_destination`.
  */
 export function levelsToSearch(db: Handle, options: ClaimNextOptions): Level[] {
   const { priorities, skip = [], now } = options;
@@ -44,6 +44,7 @@ export function levelsToSearch(db: Handle, options: ClaimNextOptions): Level[] {
   const anyOf = (kinds: readonly string[], rows = READY_BY_KIND, beyond = 0): boolean =>
     kinds.length > 0 &&
     exceeds(db, `${rows} AND ${AMONG}`, { among: JSON.stringify(kinds) }, beyond);
+
   const paced = routes.flatMap(([kind, { paceS }]) => (paceS === undefined ? [] : kind));
   const isPaced = anyOf(paced);
   const apart = [
@@ -54,20 +55,24 @@ export function levelsToSearch(db: Handle, options: ClaimNextOptions): Level[] {
   const needsKinds =
     hasLaneRules || (isPaced && hasGeneralPace(db, options)) || isPacedOnlyByWorkers(db, options);
   const isLimited = needsKinds || isPaced;
+
   const turns = turnState(db, options);
   const hasManyPauses = exceeds(db, PAUSED, { now }, FEW_PAUSES);
   const hasManyKeptTurns = options.takesTurns === true && turns.kept > FEW_KEPT;
   const prefersKinds = hasManyPauses || hasManyKeptTurns;
+
   const kindsDiffer = isLimited || prefersKinds || anyOf([...(priorities?.keys() ?? [])]);
   const hasUnrouted = [options.defaultLeaseS, ...options.kinds.values()].includes(null);
   const waiting = kindsDiffer || hasUnrouted ? waitingKinds(db, options, kindsDiffer) : null;
   if (waiting === null)
     return [{ options, kinds: [], leftOut: [], turns, isByKind: false, isLimited }];
+
   const { due, asleep } = waiting;
   const levelOf = (kind: string): number =>
     asleep.includes(kind) ? PRIORITIES.length : rankOf(priorities, kind);
   const routed = [...due, ...asleep].filter((kind) => leaseOf(options, kind) !== null);
   const levels = [...new Set(routed.map(levelOf))].toSorted((a, b) => a - b);
+
   return levels.map((level) => {
     const kinds = routed.filter((kind) => levelOf(kind) <= level);
     const leases = new Map(kinds.map((kind) => [kind, leaseOf(options, kind)]));

@@ -22,9 +22,11 @@ export function install(db: Handle, migrations: readonly string[] = MIGRATIONS):
     upgradeSchema(db, migrations);
     return;
   }
+
   const texts = [SCHEMA, ...migrations.slice(MIGRATIONS.length)];
   const taken = has(db, namesIn(texts));
   if (taken.length > 0) throw new OutboxError("no", takenText(taken), "use another database file");
+
   // Our CHECKs count bytes of UTF-8. In UTF-16, the 32 digits of an ID have 64 bytes.
   const [encoding = ""] = column<string>(db, `PRAGMA encoding`);
   if (encoding !== "UTF-8")
@@ -33,6 +35,7 @@ export function install(db: Handle, migrations: readonly string[] = MIGRATIONS):
       `the database encoding is ${encoding}, but outbox requires UTF-8`,
       "use another database file",
     );
+
   for (const text of texts) db.run(text);
   setRevision(db, migrations.length);
 }
@@ -58,6 +61,7 @@ export function upgradeSchema(db: Handle, migrations: readonly string[] = MIGRAT
   const owner = ownership(db);
   invariant(owner.whose === "ours", "upgradeSchema on a file that is not ours");
   if (owner.revision >= migrations.length) return;
+
   const missing = migrations.slice(owner.revision);
   const before = new Set(entriesAt(owner.revision).map(({ name }) => name));
   const added = namesIn([SCHEMA, ...missing]).filter((name) => !before.has(name));
@@ -67,13 +71,17 @@ export function upgradeSchema(db: Handle, migrations: readonly string[] = MIGRAT
   if (isNumberWrong || taken.includes("dispatch_schema"))
     throw invalidSchema(db.filename, "dispatch_schema does not match the installed schema");
   if (taken.length > 0) throw new OutboxError("io", takenText(taken), "rename it, then try again");
+
   const stored = new Map(storedParts(db).map((part) => [part.name, part]));
   const plan = upgradePlan(missing, (part) => differs(stored.get(part.name), part));
   replaceDefinitions(db, plan.replaced, plan.changes);
   setRevision(db, migrations.length);
 }
 
-/** Another layout counts, because it makes the sum unknown. It is no reason to rebuild an index. */
+/**
+ * Even different white space counts, because the schema's checksum would no longer be a known one.
+ * An index is the exception: white space is no reason to rebuild it.
+ */
 function differs(stored: Part | undefined, current: Part): boolean {
   // SQLite stores a statement without the name of the database, and without the semicolon.
   const sql = current.sql.replace("main.", "").slice(0, -1);
@@ -96,6 +104,7 @@ export function replaceDefinitions(
     ({ type, name, owner }) =>
       type === "trigger" && !ours.includes(name) && owners.includes(owner.toLowerCase()),
   );
+
   const drops = [...theirs, ...definitions].map(dropSql);
   for (const sql of drops) db.run(sql);
   runChanges(db, changes);

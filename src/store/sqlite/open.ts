@@ -61,6 +61,7 @@ export async function openDatabase(options: OpenOptions): Promise<Handle> {
       if (ready !== db) db.close();
       return ready;
     }
+
     return db;
   } catch (error) {
     db.close();

@@ -1,10 +1,10 @@
 /**
- * Keeps a least time between two starts for one destination, over all runners. Some receivers take
- * only one message a second. Each claim records its start, and the next claim checks it. Without a
- * pace in the settings, nothing is written.
+ * Enforces a minimum time between two starts for one destination, over all runners. Some receivers
+ * take only one message a second. Each claim records its start, and the next claim checks it.
+ * Without a pace in the settings, nothing is written.
  *
- * A wait that a worker began belongs to the workers of that kind, and any other to the runners.
- * Only the settings of its owner shorten or end it.
+ * A wait that a library worker began belongs to the workers of that kind (`paced_kind`). Any other
+ * wait belongs to the runners. Only the owner's settings shorten or end a wait.
  */
 import { claimGapS, type ClaimLimits } from "../delivery.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
@@ -17,7 +17,10 @@ export interface PaceOptions
   readonly paceS: number;
 }
 
-/** SQL for the end of the wait of destination `d`. A worker's wait binds only those with a pace. */
+/**
+ * SQL for the end of the wait of destination `d`. A caller without a pace ignores a wait that a
+ * library worker began.
+ */
 export const PACED_UNTIL = `iif($pace > 0 OR d.paced_kind IS NULL, d.paced_until, NULL)`;
 
 /**
@@ -70,6 +73,7 @@ export function noteStart(
 ): void {
   const paceS = options.routeLimits?.get(kind)?.paceS;
   if (paceS === 0) return;
+
   if (paceS !== undefined) {
     statement(
       db,
@@ -78,6 +82,7 @@ export function noteStart(
     ).run({ kind, to, now: options.now, ...paceParams({ ...options, paceS }) });
     return;
   }
+
   statement(
     db,
     `UPDATE main.dispatch_destinations AS d
@@ -94,6 +99,7 @@ export function noteStart(
 export function applyPace(db: Handle, options: PaceOptions): void {
   if (options.routeLimits?.size) applyLanePaces(db, options);
   if (options.paceS === 0) return;
+
   const own = options.forHandlers ? JSON.stringify([...(options.kinds?.keys() ?? [])]) : null;
   statement(
     db,
@@ -105,8 +111,8 @@ export function applyPace(db: Handle, options: PaceOptions): void {
 }
 
 /**
- * Also corrects `paced_until` after the wall clock was set. Every start follows a call of this, so
- * if the last wait of a kind is right, all of them are.
+ * Like `applyPace`, for routes with their own pace. Also corrects `paced_until` after the wall
+ * clock was set. This runs before every start, so checking the latest wait of each kind is enough.
  */
 function applyLanePaces(db: Handle, options: PaceOptions): void {
   const paces = [...(options.routeLimits ?? [])].map(([kind, { paceS }]) => [
@@ -115,15 +121,18 @@ function applyLanePaces(db: Handle, options: PaceOptions): void {
   ]);
   const params = { now: options.now, ...machineParams(options) };
   const end = (pace: string): string => `min(${nextLaneStart("$now")}, $now + ${pace})`;
+
   const wrong = statement<{ kind: string; pace: number }>(
     db,
     `SELECT key AS kind, value AS pace FROM json_each($paces) WHERE 0.1 < (
        SELECT max(abs(paced_until - ${end("value")}), ${nextLaneStart("$now")} - $now - value)
        FROM main.dispatch_lanes l WHERE l.kind = key ORDER BY paced_until DESC LIMIT 1)`,
   ).all({ ...params, paces: JSON.stringify(Object.fromEntries(paces)) });
+
   const correct = `UPDATE main.dispatch_lanes AS l SET paced_until = ${end("$pace")}, paced_boot = $boot,
     paced_s = $machine_s + ${end("$pace")} - $now WHERE kind = $kind`;
   for (const each of wrong) statement(db, correct).run({ ...params, ...each });
+
   const drop = `DELETE FROM main.dispatch_lanes AS l INDEXED BY dispatch_lane_ends
     WHERE paced_until <= $now AND ${nextLaneStart("$now")} <= $now`;
   statement(db, drop).run(params);

@@ -28,6 +28,7 @@ export async function installInto(
     const wasInstalled = isInstalled(db);
     const loss = needsRepair(db) ? inWriteTransaction(db, () => repair(db)) : null;
     if (loss !== null) warn?.(loss);
+
     if (!wasInstalled) {
       inWriteTransaction(db, () => install(db));
       return "kept";
@@ -37,6 +38,7 @@ export async function installInto(
   } finally {
     db.close();
   }
+
   return migrate(options);
 }
 
@@ -55,6 +57,7 @@ export async function migrate(options: OpenOptions): Promise<"kept" | "in use"> 
         `database ${options.path} is read-only and cannot be migrated`,
         "make the file writable, or migrate a copy",
       );
+
     install(model);
     const has = new Set(parts(db));
     const lost = parts(model).filter((part) => !has.has(part));
@@ -64,6 +67,7 @@ export async function migrate(options: OpenOptions): Promise<"kept" | "in use"> 
         options.path,
         `${lost.join(" and ")} ${lost.length === 1 ? "is" : "are"} missing`,
       );
+
     const damage = damageInOurTables(db);
     if (damage !== null) throw damaged(options.path, damage);
     return keepLog(db);

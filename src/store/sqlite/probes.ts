@@ -1,7 +1,8 @@
 /**
- * Messages that always fail must not take every probe of a circuit. So after each probe by the next
- * due message, the newest untried message gets one. It also takes the place of the first untried
- * probe, if it has arrived since the last failure.
+ * Chooses the message that probes an open circuit. Messages that always fail must not take every
+ * probe, so probes alternate between the next due message and the newest untried one. The newest
+ * also takes the first probe that would go to any untried message, if it has arrived since the last
+ * failure.
  */
 import { keyOf } from "./circuits.ts";
 import {
@@ -17,12 +18,12 @@ import {
 } from "./claim.ts";
 import { type Handle, statement } from "./sqlite.ts";
 
-/** Each failed probe adds one to `failures`. */
+/** True for every second probe, because each failed probe adds one to `failures`. */
 const IS_SECOND = `(probed.failures - $failures) % 2`;
 
 /**
- * A `per_destination` of 1 asks for the usual order, and an operator who retries a message wants
- * that one tried.
+ * Selects the newest untried message, if it should probe instead of row `$seq`. It does not with a
+ * `per_destination` of 1, which asks for the usual order, or if an operator has retried that row.
  */
 const UNTRIED = `SELECT ${CHOICE} FROM main.dispatch_outbox o WHERE o.seq = (
   SELECT (

@@ -33,6 +33,7 @@ export function needsRepair(db: Handle): boolean {
 export function repair(db: Handle): string | null {
   const found = storedNames(db);
   if (!wasInstalled(found)) return null;
+
   if (!TABLES.some((name) => found.has(name))) {
     for (const part of DEFINITIONS) if (part.type === "view") db.run(dropSql(part));
     install(db);
@@ -50,8 +51,9 @@ export function repair(db: Handle): string | null {
       `database ${db.filename} has lost outbox tables: ${lost.join(", ")}`,
       `${restoreHint(db.filename)}, or remove the other tables (docs/reference/sqlite.md) and install again`,
     );
+
   const missing = toReplace(({ name }) => !found.has(name));
-  // Without its triggers, this list has missed changes.
+  // The list of lanes that are set aside may have missed changes while triggers were missing.
   const changes = missing.length > 0 ? ["DELETE FROM main.dispatch_aside_lanes"] : [];
   if (revision === SCHEMA_REVISION) replaceDefinitions(db, missing, changes);
   return null;

@@ -37,7 +37,7 @@ export interface SweepOptions extends Moment {
   readonly unseen: ReadonlySet<string>;
   /** How far the sweep has come; null in its first transaction. */
   readonly progress: SweepProgress | null;
-  /** @see ForRunners.sweep */
+  /** Deletes only these messages, by `seq`. An empty list deletes only inbox entries. */
   readonly only?: readonly number[] | undefined;
 }
 
@@ -100,6 +100,7 @@ export function sweep(
     removed.push(row);
     bytes += row.bytes;
   };
+
   const { only } = options;
   for (const row of only === undefined ? [] : named(db, only, options)) if (!isFull()) take(row);
   for (const [status, window, reason] of only === undefined ? KEPT : []) {
@@ -111,18 +112,21 @@ export function sweep(
       take(row);
     }
   }
+
   const before = options.progress ?? { auditId: null, kept: 0 };
   const entries = isFull() ? null : removeEntries(db, before.kept, options);
   const inbox = entries?.removed ?? 0;
-  // Only if messages were deleted, because only those leave unused destinations. An idle outbox
-  // must not write at each tick.
+
+  // Only deleted messages leave unused destinations. An idle outbox must not write at each tick.
   if (removed.length > 0) forget(db, options.now);
+
   const countOf = (status: Status): number => removed.filter((row) => row.status === status).length;
   const counts = Object.fromEntries(KEPT.map(([status]) => [status, countOf(status)]));
   const auditId =
     removed.length + inbox === 0
       ? before.auditId
       : account(db, before.auditId, { ...counts, inbox }, options.now);
+
   return {
     removed: removed.length + inbox,
     deadLetters: countOf("dead_letter"),
@@ -218,12 +222,15 @@ function forget(db: Handle, now: number): void {
              AND o.deliver_to = substr(d.deliver_to, 1, instr(d.deliver_to, '${ROUTE_MARK}') - 1)))
        LIMIT $at_once + 0)`,
   ).run({ before: now - FORGET_AFTER_S.destination, at_once: AT_ONCE.rows });
+
   statement(db, `DELETE FROM main.dispatch_lanes WHERE paced_until <= $before`).run({
     before: now - FORGET_AFTER_S.destination,
   });
+
   const unlist = `DELETE FROM main.dispatch_aside_lanes
     WHERE kind NOT IN (SELECT kind FROM main.dispatch_aside_lanes WHERE wakes_at > $now)`;
   statement(db, unlist).run({ now });
+
   const forget = `DELETE FROM main.dispatch_told WHERE told_at <= $before
     AND topic NOT IN (SELECT ${TOPIC_OF_RUNNER} FROM main.dispatch_runners)`;
   statement(db, forget).run({ before: now - FORGET_AFTER_S.topic });

@@ -9,7 +9,8 @@ import { WEEK_S } from "../samples.ts";
 import { type Handle, statement } from "./sqlite.ts";
 
 /**
- * How many `run` are kept. Those of other hosts and containers may be dead, and nobody can see it.
+ * How many continuous runners stay listed. A limit is needed because we cannot see whether those of
+ * other hosts and containers have died.
  */
 const RUNNERS = 64;
 
@@ -27,6 +28,7 @@ export function register(
   const retention = periods ? JSON.stringify(periods) : null;
   const run = { holder, now, version, path, priorities, retention };
   if (once) return noteOnce(db, { ...run, claimed: options.claimed ? 1 : 0 });
+
   const { changes } = statement(
     db,
     `INSERT INTO main.dispatch_runners (holder, once, since, version, path, priorities, retention)
@@ -37,6 +39,7 @@ export function register(
        WHERE ended_at IS NOT NULL OR priorities IS NOT $priorities OR retention IS NOT $retention`,
   ).run(run);
   if (changes === 0) return;
+
   statement(
     db,
     `DELETE FROM main.dispatch_runners
@@ -68,6 +71,7 @@ function noteOnce(
      ON CONFLICT (holder) DO UPDATE SET claimed = 1 WHERE excluded.claimed > claimed`,
   ).run({ ...run });
   if (changes === 0) return;
+
   statement(
     db,
     `DELETE FROM main.dispatch_runners
@@ -78,7 +82,9 @@ function noteOnce(
   ).run({});
 }
 
-/** Records the end of a `run`. Earlier ends stay for a week: they tell when nobody ran. */
+/**
+ * Records the end of a `run`. Ended runs are kept for a week, to show when no runner was active.
+ */
 export function leave(db: Handle, holder: string, now: number): void {
   const { changes } = statement(
     db,

@@ -119,8 +119,8 @@ export function partsIn(text: string): Part[] {
 }
 
 /**
- * Selects the definitions to create again. A replaced view loses its triggers, and a replaced
- * trigger takes the later ones of its table along, so that their order stays.
+ * Selects the definitions to create again. A replaced view loses its triggers. If a trigger is
+ * replaced, so are the later triggers of its table, which keeps their firing order.
  */
 export function toReplace(isOutdated: (part: Part) => boolean): Part[] {
   const owners = new Set<string>();

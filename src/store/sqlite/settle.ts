@@ -25,6 +25,7 @@ export interface Held {
 export function settle(db: Handle, claim: Held, move: Move, now: number, holder: string): Settled {
   const successor = move.to === "delivered" ? null : replacedBy(db, claim.seq);
   if (successor === null) return write(db, claim, move, now, holder);
+
   // History and counters record the attempt first. A replaced message is never dead-lettered.
   const reason = move.to === "pending" ? move.reason : "dispatch.pending.retry_backoff";
   const summary = withoutNextStep(move.summary);
@@ -110,6 +111,7 @@ export function settleDelivered(
     `SELECT j.key FROM json_each($claims) j CROSS JOIN main.dispatch_outbox o
      WHERE o.seq = j.value ->> 0 AND o.lock_token = j.value ->> 1`,
   ).all({ claims: JSON.stringify(rows.map((row) => row.slice(0, 2))) });
+
   statement(
     db,
     `UPDATE main.dispatch_outbox
@@ -119,6 +121,7 @@ export function settleDelivered(
        source = 'scheduler', actor = $holder
      FROM json_each($rows) j WHERE seq = j.value ->> 0`,
   ).run({ rows: JSON.stringify(held.map(({ key }) => rows[key])), now, holder });
+
   const written = new Set(held.map(({ key }) => key));
   return all.map(({ claim, move }, at) => ({
     claim,

@@ -67,12 +67,15 @@ export function settleAndClaim(
         now: deps.clock.now(),
         dueBy: options.dueBy,
       });
+
   const renewed = options.renew.map((each) => renew(db, each, each.leaseS, momentOf(deps.clock)));
+
   const owner = ownership(db);
   const outdated = owner.whose !== "ours" || owner.version > SCHEMA_VERSION;
   if (!outdated) report(db, deadLettersOf(options.settle, settled), options, deps);
   const claimed =
     outdated || options.claim === null ? NOTHING : take(db, options, options.claim, deps);
+
   if (options.enter != null && !outdated)
     register(db, options.enter, {
       holder: options.holder,
@@ -89,11 +92,13 @@ function settleSuccesses(
   { clock }: SettleAndClaimDeps,
 ): SettledAndClaimed["settled"] | null {
   if (all.length < SMALLEST_BATCH || !all.every(isDelivered)) return null;
+
   const now = clock.now();
   const moves = all.map(({ claim, outcome, policy }) => ({
     claim,
     move: moveAfter(outcome, { claim, policy, now, random: 0 }),
   }));
+
   const isThrottled = hasThrottled(db);
   const kinds = new Set(all.map(({ claim }) => claim.kind));
   const routes = new Map(Array.from(kinds, (kind) => [kind, routeOf(db, kind)]));
@@ -125,6 +130,7 @@ function settleOne(
   const now = clock.now();
   const { deliver_to, updated_at } = claim;
   const at = { deliver_to, updated_at, route: routeOf(db, claim.kind) };
+
   const paused = isRateLimited(outcome) && { lastPause: lastPause(db, at) };
   const next = moveAfter(outcome, { claim, policy, now, random: entropy.random(), ...paused });
   const nextAttemptAt = (
@@ -133,13 +139,16 @@ function settleOne(
     ? Math.min(next.nextAttemptAt, options.dueBy ?? now)
     : next.nextAttemptAt;
   const move = { ...next, nextAttemptAt };
+
   const held = { seq: claim.seq, attempt: claim.attempt, lockToken: claim.lock_token ?? "" };
   const result = settle(db, held, move, now, options.holder);
+
   if (result === "applied" && keepsTurn(outcome)) returnTurn(db, claim, now);
   if (result !== "lost" && move.report !== null) {
     if (move.pauseS !== undefined) throttle(db, at, move.pauseS, now);
     else if (hasThrottled(db)) unthrottle(db, at, outcome.kind === "ok", now);
   }
+
   return {
     claim,
     outcome,
@@ -162,8 +171,10 @@ function tellCircuit(
   if (outcome.kind === "ok" && result !== "lost")
     return noteSuccess(db, claim.deliver_to, route, now);
   if (outcome.kind !== "failed" || isRateLimited(outcome) || result !== "applied") return null;
+
   const circuit = optionsAt(options.circuit, route);
   const change = noteFailure(db, claim.deliver_to, circuit, now, route);
+
   const dueBy = Math.min(options.dueBy ?? now, now);
   const failure = {
     ...circuit,
@@ -206,6 +217,7 @@ function take(
   const { now } = moment;
   const { failures, ownOnly } = circuit;
   const rules = { ...limits, ...moment, paceS, holder, failures, ownOnly, dueBy: dueBy ?? now };
+
   endHolds(db, now);
   // A worker without circuits leaves those of other runners alone.
   if (limits.forHandlers !== true) applyCircuitOptions(db, circuit, now);
@@ -214,6 +226,7 @@ function take(
   const isThrottled = hasThrottled(db);
   if (isThrottled) alignThrottles(db, now);
   alignLeases(db, moment, longestLeaseS(limits));
+
   const ended: Dispatch[] = [];
   while (ended.length < ENDED_AT_ONCE) {
     const row = endNext(db, rules);
@@ -222,15 +235,18 @@ function take(
   }
   countExpired(db, ended.filter((row) => row.reason_code === "dispatch.expired.deadline").length);
   report(db, ended, options, deps);
-  // This must come after the ends. When a message ends, triggers update the next one of its key
-  // and count its destination's live claims anew. They count by an old time, so leases that have
-  // ended since count as live.
+
+  // This must come after `endNext`. When a message ends, triggers update the next message of its
+  // key and recount the live claims of its destination. The triggers use an old time, so they count
+  // leases that have ended since as live.
   countLive(db, now);
   if (atMost === 0 || !canClaim(limits)) return { taken: ended, nextInPaceMs: null };
-  // The outcomes have just shown how many rows can be written in a short time.
+
+  // Settling has just written this many rows in a short time, so the first batch can be as large.
   const wanted = { atMost, freeSlots, atFirst: Math.max(1, options.settle.length) };
   const levels = levelsToSearch(db, rules);
   const taken = [...ended, ...claimDue(db, rules, wanted, deps, levels)];
+
   if (taken.length > 0 || dueBy === null || !(isThrottled || isPaced(rules)))
     return { taken, nextInPaceMs: null };
   const level = levels.at(-1);

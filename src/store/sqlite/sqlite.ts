@@ -36,8 +36,8 @@ export function column<Value>(db: Handle, sql: string, params: Params = {}): Val
 }
 
 /**
- * Whether a query finds a row. A statement that is slow to prepare, such as a write with triggers,
- * first asks this with its own conditions. An idle `run --once` then never prepares it.
+ * Whether a query finds a row. It guards statements that are slow to prepare, such as writes with
+ * triggers: the caller first checks that a row matches, so an idle `run --once` prepares none.
  */
 export function findsAny(db: Handle, query: string, params: Params = {}): boolean {
   return statement(db, query).get(params) !== null;

@@ -1,4 +1,4 @@
-/** Applies the rule of ../suspects.ts to a claim. */
+/** Keeps messages that may be crashing their runner apart in a claim. See ../suspects.ts. */
 import { periodMsOf } from "../../core/counted_attempts.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
 import { vanishedSummary, WORKER_NUMBER } from "../../core/stored_text.ts";
@@ -38,8 +38,8 @@ const BACK_OFF = `UPDATE main.dispatch_outbox
   WHERE seq = $seq`;
 
 /**
- * Starts the backoff of the chosen messages that keep crashing, and returns them. It lasts at least
- * a lease, by when the other interrupted messages are due.
+ * Starts the backoff of the chosen messages that keep crashing, and returns their `seq`. The
+ * backoff lasts at least one lease, so that the other interrupted messages are due by its end.
  */
 function backOff(db: Handle, chosen: string, options: ClaimNextOptions): number[] {
   const { now, holder, backoffs } = options;
@@ -54,13 +54,15 @@ function backOff(db: Handle, chosen: string, options: ClaimNextOptions): number[
   return rows.map(({ seq }) => seq);
 }
 
-/** Returns the messages to leave out, if some of the chosen ones are among them. */
+/** Returns the suspects that this claim must leave out; none if all chosen messages may start. */
 export function keptApart(db: Handle, chosen: Choice[], options: ClaimNextOptions): number[] {
   if (!chosen.some(({ has_crashed }) => has_crashed)) return [];
+
   const seqs = chosen.map(({ seq }) => seq);
   const params = { now: options.now, holder: options.holder, chosen: JSON.stringify(seqs) };
   const waiting = backOff(db, params.chosen, options);
   if (waiting.length > 0) return waiting;
+
   const apart = column<number>(db, KEPT_APART, params);
   return apart.some((seq) => seqs.includes(seq)) ? apart : [];
 }

@@ -20,6 +20,7 @@ export function listMatching(
   const text = mayContain(page.words, (column) => `lower(${column})`);
   const where = `${filter.where} AND (${text.where})`;
   const params = { ...filter.params, ...text.params };
+
   const rows: Listed[] = [];
   for (let { after } = page; ;) {
     const candidates = listWhere(db, { ...page, after, limit: CHUNK }, { where, params });

@@ -4,7 +4,7 @@ import { circuitKey } from "../../core/circuit_key.ts";
 import { ACCEPTED_TO_RESUME, type LastPause } from "../../core/transition.ts";
 import { type Handle, statement } from "./sqlite.ts";
 
-/** A claim, and its kind if that has its own circuits. */
+/** A claim. `route` is its kind if that kind has its own circuits, otherwise null. */
 type AtCircuit = Pick<Dispatch, "deliver_to" | "updated_at"> & { readonly route: string | null };
 
 const AFTER_PAUSE = `deliver_to = $key AND throttled_until <= $updated_at`;
@@ -22,8 +22,8 @@ export function throttle(db: Handle, at: AtCircuit, pauseS: number, now: number)
 }
 
 /**
- * Records an attempt that was not rate limited. It proves nothing unless it followed the pause. The
- * pause is remembered for the first few successes, unless nothing else is due.
+ * Records an attempt that was not rate limited. The attempt counts only if it began after the pause
+ * ended. The pause is remembered for the first few successes, unless nothing else is due.
  */
 export function unthrottle(db: Handle, at: AtCircuit, isSuccess: boolean, now: number): void {
   const probe = { key: circuitKey(at.deliver_to, at.route), updated_at: at.updated_at };
@@ -37,6 +37,7 @@ export function unthrottle(db: Handle, at: AtCircuit, isSuccess: boolean, now: n
        RETURNING 1`,
     ).get({ ...probe, to: at.deliver_to, now }) !== null;
   if (isResuming) return;
+
   statement(
     db,
     `UPDATE main.dispatch_destinations SET throttled_at = NULL, throttled_until = NULL

@@ -1,7 +1,8 @@
 /**
- * Keeps the turns of lanes that have not used them. A destination's turn is the later of its due
- * time and its last start, whatever the kind. A lane in `kept_turns` has an earlier one: it was
- * left out of the claim that made that start, or its own claim was given back.
+ * Lets a lane keep its place in the rotation if it could not use its turn. A destination's turn is
+ * the later of its due time and its last start, whatever the kind, so any start sends all its lanes
+ * to the back. `kept_turns` stores the earlier turn of a lane that was left out of that claim, or
+ * whose own claim was given back.
  */
 import type { Dispatch } from "../../core/dispatch.ts";
 import type { Choice, ClaimNextOptions, Offer } from "./claim.ts";
@@ -25,7 +26,8 @@ const groupOf = (kind: string): string =>
   `(SELECT g.value FROM json_each($groups) g WHERE g.key = ${kind})`;
 
 /**
- * SQL for the load of destination `d` if its next message has this kind; see `SharedSlots`.
+ * SQL for the load of destination `d` if its next message has this kind: the live claims of that
+ * kind, and this runner's claims of kinds that compete for the same slots (`SharedSlots`).
  * `load_of` in ../postgres/schema/turns.sql has the same rule.
  */
 export const loadOf = (kind: string): string => `(SELECT d.flight - count(*)
@@ -41,9 +43,9 @@ export function loadParams({ sharedSlots: shared }: ClaimNextOptions): Params {
   return { groups, excused: JSON.stringify(shared.except) };
 }
 
-/** Where the order of the index `dispatch_turns` may be wrong. */
+/** The reasons why the index `dispatch_turns` may have destinations in the wrong order. */
 export interface TurnState {
-  /** Whether a live claim may not count towards the load of its destination. */
+  /** Whether some live claims might add no load, so that a destination's `flight` is too high. */
   readonly is_mixed: number;
   /** How many due destinations have kept turns, up to one more than `FEW_KEPT`. */
   readonly kept: number;
@@ -52,7 +54,9 @@ export interface TurnState {
 /** The search by destination reads each destination with kept turns, up to this many. */
 export const FEW_KEPT = 64;
 
-/** A running message that was put on hold is no longer ready. */
+/**
+ * Any hold counts like a second kind, because a held running message is not among the ready rows.
+ */
 const STATE = `SELECT iif((SELECT min(o.kind) ${READY_BY_KIND}) IS NOT (SELECT max(o.kind) ${READY_BY_KIND})
       OR (SELECT max(id) FROM main.dispatch_holds) IS NOT NULL,
     EXISTS (SELECT 1 FROM main.dispatch_outbox INDEXED BY dispatch_due WHERE status IN ('pending', 'delivering')
@@ -73,7 +77,7 @@ const KEPT = `(SELECT nullif(json_group_object(kind, ${turnOf("lane.kind", "lane
 const KEEP = `UPDATE main.dispatch_destinations AS d SET kept_turns = ${KEPT}
   WHERE deliver_to IN (SELECT value FROM json_each($destinations)) AND kept_turns IS NOT ${KEPT}`;
 
-/** Call it before a claim of these rows. Only the kinds that it leaves out keep a turn. */
+/** Saves the turns of the `leftOut` kinds at these rows' destinations. Call it before the claim. */
 export function keepTurns(
   db: Handle,
   rows: readonly Choice[],
@@ -96,14 +100,14 @@ const RETURN = `UPDATE main.dispatch_destinations AS d
   SET kept_turns = json_patch(coalesce(kept_turns, '{}'), json_object($kind, $turn))
   WHERE deliver_to = $to AND coalesce(${keptTurn("$kind")} > $turn, TRUE)`;
 
-/** Returns its turn to the lane of a claim that was given back. */
+/** After a claim was given back, restores the turn that its lane had before. */
 export function returnTurn(db: Handle, claim: Dispatch, now: number): void {
   const turn = turnsUsed.get(claim);
   if (turn !== undefined)
     statement(db, RETURN).run({ to: claim.deliver_to, kind: claim.kind, turn, now });
 }
 
-/** Makes a claim of this message that leaves the turn of its destination to those that wait there. */
+/** Claims this message without using up the turn of earlier messages at its destination. */
 export function outOfTurn(db: Handle, seq: number, claim: () => Dispatch | null): Dispatch | null {
   const before = statement<{ deliver_to: string; started_at: number | null }>(
     db,
@@ -111,6 +115,7 @@ export function outOfTurn(db: Handle, seq: number, claim: () => Dispatch | null)
      CROSS JOIN main.dispatch_destinations d ON d.deliver_to = o.deliver_to
      WHERE o.seq = $seq AND d.due_at < o.next_attempt_at`,
   ).get({ seq });
+
   const claimed = claim();
   if (before !== null && claimed !== null)
     statement(

@@ -30,13 +30,16 @@ export async function prepare(db: Handle, options: OpenOptions): Promise<Handle>
   refuseImpostor(db);
   const owner = ownership(db);
   if (owner.whose === "foreign") throw foreign(options.path);
+
   if (owner.whose === "nobody") await fill(db, options);
   else {
     const wanted = options.migrations?.length ?? SCHEMA_REVISION;
     refuseNewer(owner.version, options.path);
     if (owner.revision >= wanted) return db;
+
     const { readOnly, ...writable } = options;
     if (readOnly === true && sizeOf(db) <= LARGEST_SNAPSHOT) return migratedSnapshot(db, options);
+
     try {
       using writer = readOnly === true ? await openAny(writable) : null;
       upgrade(writer ?? db, options, wanted);
@@ -48,6 +51,7 @@ export async function prepare(db: Handle, options: OpenOptions): Promise<Handle>
       return snapshot;
     }
   }
+
   return prepare(db, options); // checks again: another process may have changed the file first
 }
 

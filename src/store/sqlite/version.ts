@@ -1,6 +1,6 @@
 /**
- * Reads the version of a schema, and checks with one sum whether tables and triggers are as outbox
- * makes them. The schema itself is in another module, because it is large and seldom needed.
+ * Reads the version of a schema, and verifies with one checksum that tables and triggers are as
+ * outbox creates them. The schema is in another module, because it is large and seldom needed.
  */
 import { checksum } from "../../platform/hash.ts";
 import { column, type Handle, statement } from "./sqlite.ts";
@@ -49,7 +49,7 @@ export interface SchemaState {
 export interface SchemaFacts {
   /** Null if `dispatch_schema` is not a table, or holds no version. */
   readonly state: SchemaState | null;
-  /** The sum of the SQL of all tables, views, triggers and indexes that run with our statements. */
+  /** The checksum of all tables, views, triggers and indexes that run with our statements. */
   readonly sum: string;
 }
 
@@ -88,12 +88,13 @@ const PARTS = `
 /** Reads `dispatch_schema`, which must not be a view. Null if it holds no valid numbers. */
 export function readSchemaState(db: Handle): SchemaState | null {
   try {
-    // Before revision 8 there is no such column, and the name resolves to that of the outer query.
+    // Before revision 8 there is no column `revision`, and the name resolves to the outer alias.
     const state = statement<SchemaState>(
       db,
       `SELECT version, (SELECT revision FROM main.dispatch_schema) AS revision
        FROM (SELECT version, version AS revision FROM main.dispatch_schema)`,
     ).get({});
+
     const isValid = Object.values(state ?? {}).every((n) => Number.isInteger(n) && n >= 0);
     if (state === null || !isValid) return null;
     return state.version < BASELINE_REVISION ? { ...state, revision: state.version } : state;

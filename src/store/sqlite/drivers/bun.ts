@@ -27,10 +27,14 @@ export const bunDriver: Driver = {
 
 export const IS_OLDER_BUN: boolean = /^1\.(?:[0-3]|4\.[0-3])\b/.test(process.versions.bun ?? "");
 
-/** Before 1.4.4, Bun needs the `$` of a name unless it is strict, and counts changes by triggers. */
+/**
+ * Adapts a statement of Bun before 1.4.4. There a parameter's name needs its `$` unless the
+ * connection is strict, and `changes` includes the rows that triggers changed.
+ */
 export function asInNewerBun(prepared: Statement<unknown>, db: Handle): Statement<unknown> {
   // In Bun 1.3, a statement that did not fit in the cache keeps the database from closing.
   load().Database.MAX_QUERY_CACHE_SIZE = Math.max(load().Database.MAX_QUERY_CACHE_SIZE, 1_000);
+
   const named = (params: Params): Params => ({
     ...params,
     ...Object.fromEntries(Object.entries(params).map(([name, value]) => [`$${name}`, value])),

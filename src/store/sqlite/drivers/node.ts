@@ -110,6 +110,7 @@ function driverFor(db: Connection): Driver {
   while ("prepare" in Object.getPrototypeOf(prototype))
     prototype = Object.getPrototypeOf(prototype);
   const Class = prototype.constructor as ConnectionClass;
+
   return {
     // Without URI filenames, `immutable` can only be an ordinary read-only connection.
     open(path, mode) {
@@ -133,6 +134,7 @@ function prepare(db: Connection, sql: string): Statement<unknown> {
   prepared.setReadBigInts?.(false);
   prepared.setReturnArrays?.(false);
   prepared.setAllowBareNamedParameters?.(true);
+
   const names = [...sql.matchAll(/'[^']*'|--.*|\$(\w+)/g)].flatMap((match) => match[1] ?? []);
   const run: Statement<unknown>["run"] = (params) =>
     translating(() => prepared.run(bind(names, params)));
@@ -142,6 +144,7 @@ function prepare(db: Connection, sql: string): Statement<unknown> {
     run(params);
     return [];
   };
+
   return {
     run,
     all,

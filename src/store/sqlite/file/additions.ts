@@ -12,6 +12,7 @@ export function dropsOfAdditions(db: Handle): string[] {
   const ours = parts(model);
   const params = { tables: JSON.stringify(TABLES), ours: JSON.stringify(ours) };
   const isAdded = `printf('%s.%s', t.value, c.name) NOT IN (SELECT value FROM json_each($ours))`;
+
   const columns = column<string>(
     db,
     `SELECT printf('ALTER TABLE main.%s DROP "%w"', t.value, c.name)
@@ -19,6 +20,7 @@ export function dropsOfAdditions(db: Handle): string[] {
      WHERE ${isAdded} ORDER BY c.cid DESC`,
     params,
   );
+
   // An expression has no name, so it counts as an added column.
   const indexes = column<string>(
     db,
@@ -27,6 +29,7 @@ export function dropsOfAdditions(db: Handle): string[] {
      WHERE c.key AND (i.partial OR c.coll <> 'BINARY' OR ${isAdded})`,
     params,
   );
+
   // To drop a column, SQLite must be able to compile every view, trigger and index in the file.
   const others = storedParts(db)
     .filter(({ type, name }) => type !== "table" && !ours.includes(name))

@@ -90,6 +90,7 @@ function write(db: Handle, { target, isShared, partial, edit }: CopyOptions): vo
     for (const file of [partial, `${partial}-journal`]) rmSync(file, { force: true });
   };
   remove(); // an interrupted copy may have left them
+
   // VACUUM INTO accepts an empty file, and keeps its mode.
   const made = openSync(partial, "wx+", 0o600);
   try {
@@ -99,6 +100,7 @@ function write(db: Handle, { target, isShared, partial, edit }: CopyOptions): vo
     } else if (edit !== undefined) editFile(db, partial, edit);
     markAsCopy(made);
     fsyncSync(made);
+
     renameSync(partial, target);
     // Another backup of the same user may have taken the name since. That copy is whole too.
     const named = lstatSync(target);
@@ -175,6 +177,7 @@ function* removalSteps(path: string, before: number, removed: string[]): Generat
     }
     removed.push(copy);
   }
+
   if (removed.length > 0) sync(dirname(realpathSync(path)));
 }
 

@@ -1,4 +1,4 @@
-/** Makes the backup that a person asks for. Checks where it may lie and what it may replace. */
+/** Makes the backup that a user asks for, after checking its location and what it would replace. */
 import { OutboxError } from "../../../core/errors.ts";
 import { copyTo } from "./backup.ts";
 import { damaged } from "./damage.ts";
@@ -31,10 +31,12 @@ export async function backUp(options: OpenOptions, target: string): Promise<numb
     const { whose } = ownership(db);
     if (whose === "nobody") throw missing(options.path);
     if (whose === "foreign") throw foreign(options.path);
+
     const real = await placeFor(target, options);
     const partial = `${real}.${process.pid}.partial`;
     checkLength(partial);
     removeInterrupted(real);
+
     const edit = (copy: Handle): void => {
       // A copy that cannot be restored must not replace one that can.
       const damage = damageInFile(copy);
@@ -60,10 +62,12 @@ async function placeFor(target: string, options: OpenOptions): Promise<string> {
   const site = siteOf(target, options.uid);
   const { real, companions } = site;
   checkPlace(site, { ...options, path: target, missing: "make", createDirectory: false });
+
   const there = look(real, statSync);
   const source = statSync(options.path);
   if (there?.ino === source.ino && there.dev === source.dev)
     throw new OutboxError("no", `${target} is the database itself`, "choose another path");
+
   const [companion] = companions;
   // SQLite would read this file as a part of the copy.
   if (companion !== undefined)
@@ -72,6 +76,7 @@ async function placeFor(target: string, options: OpenOptions): Promise<string> {
       `${companion.path} belongs to a database that may be in use`,
       "choose another path for the backup",
     );
+
   if (there !== null && there.size > 0 && !(await isBackup(real, options)))
     throw new OutboxError(
       "no",
@@ -92,6 +97,7 @@ async function isBackup(path: string, options: OpenOptions): Promise<boolean> {
   } finally {
     closeSync(file);
   }
+
   try {
     using db = await openAny({ ...options, path, missing: "refuse", readOnly: true });
     return ownership(db).whose === "ours";
@@ -114,8 +120,8 @@ export function removeInterrupted(target: string): void {
 }
 
 /**
- * Deletes the registered runners from the copy. On another machine nobody could see that they do
- * not run there.
+ * Deletes the registered runners from the copy. If the copy is restored on another machine, outbox
+ * could not find out there that these runners are gone.
  */
 export function forgetRunners(copy: Handle): void {
   // An old schema lacks the table, and an application's trigger may refuse the change.

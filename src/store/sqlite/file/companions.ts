@@ -35,8 +35,8 @@ export class Companions {
   }
 
   /**
-   * Closes the handle. If the companions are lost, SQLite must copy nothing from the old log. It
-   * does so only if it can lock the whole database, and here a second handle reads meanwhile.
+   * Closes the handle. If the companions are lost, SQLite must not checkpoint the old log. That
+   * checkpoint needs a lock on the whole database, so a second handle reads meanwhile to block it.
    */
   async close(): Promise<void> {
     const reader = this.areLost() ? await readerOf(this.db, this.file) : null;

@@ -33,13 +33,16 @@ export function faultOfFile(
     using db = openAside(source, path, BUSY_MS);
     const revision = readSchemaState(db)?.revision;
     const isOurs = revision !== undefined && revision <= SCHEMA_REVISION;
+
     // SQLite may read a damaged page without an error, such as a page with half of a trigger.
     // Later statements then fail.
     const changed = isOurs ? changedPart(db, revision) : null;
     if (changed !== null)
       return damaged(path, `${changed} differs from the expected schema`, error);
+
     const damage = sizeOf(db) > LARGEST ? null : damageInFile(db, "quick_check");
     if (damage !== null) return damaged(path, damage, error);
+
     const foreign = isOurs ? foreignPart(db, revision) : null;
     if (foreign === null || sqliteCode(error) === null || !(error instanceof Error)) return null;
     const what = `database ${path}: a statement failed because ${foreign} was added or modified outside outbox (${error.message})`;

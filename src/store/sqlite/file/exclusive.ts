@@ -27,6 +27,7 @@ export async function openExclusively(real: string, clock: Clock): Promise<numbe
       const file = openLocked(real);
       if (file !== null) return file;
     }
+
     if (clock.monotonicMs() >= deadlineMs) throw inUse(real);
     await clock.sleep(AGAIN_MS);
     const using = processesUsing(real);
@@ -34,7 +35,7 @@ export async function openExclusively(real: string, clock: Clock): Promise<numbe
   }
 }
 
-/** One that the system hides is still safe, because it must take a lock for each transaction. */
+/** Missing a process that the system hides is safe, because each transaction needs a lock. */
 function processesUsing(real: string): Map<number, string> {
   const found = new Map(
     (process.platform === "darwin" ? processesWithPath : processesWithFile)(real),
@@ -43,7 +44,7 @@ function processesUsing(real: string): Map<number, string> {
   return found;
 }
 
-/** The users of a write-ahead log lock its index, which outlasts a deleted database file. */
+/** Processes that use a WAL lock its `-shm` file, which remains if the database is deleted. */
 function isLogInUse(real: string): boolean {
   try {
     const index = openLocked(`${real}-shm`);

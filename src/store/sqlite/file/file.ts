@@ -1,6 +1,7 @@
 /**
- * Checks where a database lies. Nobody else may be able to change it or to put a journal beside it.
- * It must not lie behind a link that others could have made, or on a network file system.
+ * Checks the location of a database. No other user may be able to change the file or to put a
+ * journal beside it. It must not be reached through a symlink that other users could have made, or
+ * be on a network file system.
  */
 import { type About, OutboxError, refusedCode } from "../../../core/errors.ts";
 import { quoted } from "../../../core/text.ts";
@@ -36,20 +37,24 @@ export function checkPlace(site: Site, options: PlaceOptions): void {
   const what = irregular(look(path, statSync));
   if (what !== null) throw new OutboxError("io", `database ${path} ${what}`, NAME_A_FILE);
   if (link !== null) throw badLink(path, link);
+
   if (missing === "make" && (file === null || file.size === 0)) checkName(site.real, path);
   if (file === null && missing === "refuse") return;
+
   if (file !== null && file.uid !== uid) throw ofAnotherUser(site, options, file.uid);
   // If root created the default database in another user's home, that user could not use it.
   const home = file === null && options.createDirectory && uid === 0 ? foreign : null;
   if (home !== null) throw openTo(path, home, uid, true);
   if (open !== null && !allowSharedDir) throw openTo(path, open, uid, false);
+
   checkCompanions(site, options);
   if (site.writable.length > 0 && !allowSharedDir) throw writable(path, site.writable, uid);
 }
 
 /**
- * Returns the error for a database of another user. In a directory of the caller it got there by
- * accident, such as with `sudo`. Then its owner cannot use it either, and the caller takes it back.
+ * Returns the error for a database that another user owns. In the caller's own directory that is an
+ * accident, such as a run with `sudo`. The owner cannot use the file there either, so the hint is
+ * to take it back with `chown`.
  */
 function ofAnotherUser(
   { real, companions }: Site,
@@ -69,8 +74,8 @@ function ofAnotherUser(
 }
 
 /**
- * Refuses a new file with a name that cannot be its own. SQLite keeps files under some names beside
- * a database, and would read the new file as a part of that database, or delete it.
+ * Refuses a new file whose name ends in `/`, `-wal`, `-shm` or `-journal`. SQLite would take a file
+ * with one of those suffixes for a part of another database, and read or delete it.
  */
 function checkName(real: string, path: string): void {
   if (path.endsWith("/")) throw new OutboxError("io", `${path} is a directory path`, NAME_A_FILE);
@@ -136,6 +141,7 @@ function openTo(
       isHome ? asOwner(facts.uid) : `${elsewhere}, ${risk}`,
       { about: isHome ? ownedBy(facts.uid) : openAt(directory, null) },
     );
+
   // Do not suggest chmod if others may need the directory as it is: a sticky one such as /tmp, that
   // of another user, or that of a group.
   const canClose =

@@ -9,8 +9,10 @@ const WRITE_VERSION = 18;
 const READ_VERSION = 19;
 const CHANGES = 24;
 const VALID_FOR = 92;
+
 const PAGE_SIZE = 16;
 const SCHEMA_COOKIE = 40;
+
 export const HEADER_BYTES = 100;
 
 /**

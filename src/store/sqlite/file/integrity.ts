@@ -29,7 +29,9 @@ export function damageInOurTables(db: Handle, check: Check = "integrity_check"):
     firstOf(scopes, (scope) => describe(firstFinding(db, `${check}(${scope})`)));
   const found = unlessSqlFails(find);
   if (found === null) return null;
-  // SQLite checks a table only as a whole, so an application's additions must go for a moment.
+
+  // SQLite checks a table only as a whole, so the check is repeated with the application's added
+  // columns and indexes dropped for a moment.
   const drops = dropsOfAdditions(db);
   if (drops.length === 0) return found ?? find();
   return damageInStorage(db) ?? findAfter(db, drops, find);
@@ -60,6 +62,7 @@ export function damageInTable(db: Handle, table: string): string | null {
   if (found === "ok") return null;
   // SQLite reports these two before it looks at any value.
   if (found.startsWith(HEADING) || found.startsWith("wrong # of entries")) return describe(found);
+
   // The check has ended early. Reading the last stored column throws if a row is malformed.
   const stored = `SELECT name FROM pragma_table_xinfo($table, 'main') WHERE hidden <> 2`;
   const last = identifier(column<string>(db, stored, { table }).at(-1) ?? "");

@@ -4,9 +4,9 @@ import { pageSizeOf } from "./header.ts";
 
 const MAGIC = "d9d505f920a163d7";
 const SECTOR_BYTES = 512;
-/** As the number of pages: the journal has as many as fit in its file. */
+/** In place of a page count, this tells SQLite to derive the count from the journal's size. */
 const ALL_PAGES = 0xffff_ffff;
-/** Checksums reveal a torn journal, but this one gets its name only after it is synced. */
+/** A fixed nonce is safe: checksums detect a torn journal, but ours is renamed only once synced. */
 const NONCE = 0;
 /** The page at this offset holds no data, and SQLite takes its number for the end of a journal. */
 const LOCK_BYTE = 2 ** 30;

@@ -61,6 +61,7 @@ export function closeToOthers(path: string): void {
   // Closing an O_PATH descriptor does not drop SQLite's locks on the file.
   const descriptor = orNull(() => openSync(path, O_PATH));
   if (descriptor === null) return; // The file is gone, and the next write reports that.
+
   const { dev, ino } = fstatSync(descriptor);
   const isOpenHere = readdirSync(DESCRIPTORS).some((name) => {
     if (name === String(descriptor)) return false;

@@ -46,13 +46,14 @@ export function missingTables(old: Contents, backup: Contents): string[] {
 
 /** @throws OutboxError `no` if the backup seems to be of another database */
 export function refuseUnrelated(old: Contents, backup: Contents, real: string, file: string): void {
-  // This restore could not be undone, because its copy would be no outbox database.
+  // Such a restore could not be undone, because the kept copy would not be an outbox database.
   if (old.tables.length > 0 && !old.tables.some((name) => backup.tables.includes(name)))
     throw new OutboxError(
       "no",
       `database ${real} belongs to another application and has none of the backup's tables`,
       "choose another database with --db, or move the existing file",
     );
+
   // Every source has outbox's tables, so only the application's can tell two sources apart.
   const own = old.applicationTables.filter((name) => !OF_TOOLS.test(name));
   const missing = missingTables(old, backup).filter((name) => own.includes(name));

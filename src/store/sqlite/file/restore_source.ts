@@ -33,6 +33,7 @@ export function findBackup(path: string, options: OpenOptions): string {
     if (what !== null) throw unusable(path, `it ${what}`, fix);
     if (backup.ino === database?.ino && backup.dev === database.dev)
       throw new OutboxError("no", `${path} is the database itself`, "specify the path of a backup");
+
     const real = realpathSync(path);
     closeSync(openToRead(real));
     checkCompanions(siteOf(real, backup.uid), { ...options, uid: backup.uid });
@@ -57,6 +58,7 @@ export function loadBackup(backup: string, copy: Scratch): Contents {
       `${backup} changed while it was being read`,
       "try again, or use `outbox backup` to copy a database that is in use",
     );
+
   try {
     using db = openAside({}, copy.path);
     // Leaving WAL mode moves the log into the file.
@@ -81,10 +83,12 @@ function verify(db: Handle, file: number, backup: string): void {
   if (size === 0) throw unusable(backup, "it is empty");
   // SQLite reads the missing end of a page as zeros.
   if (size % pageSizeOf(file) !== 0) throw unusable(backup, "it is truncated");
+
   const hasVersion = isInstalled(db) && tablesOf(db).includes("dispatch_schema");
   const state = hasVersion ? readSchemaState(db) : null;
   if (state === null) throw unusable(backup, "it is not an outbox database");
   refuseNewer(state.version, backup);
+
   const lost = lostTables(db, state.revision);
   if (lost.length > 0) throw unusable(backup, `it has lost outbox tables (${lost.join(", ")})`);
   const damage = damageInFile(db);

@@ -97,6 +97,7 @@ export function readableByOthers(path: string, uid: number): readonly FileAt[] {
   try {
     const site = siteOf(path, uid);
     if (site.file?.kind !== "file" || site.file.uid !== uid) return [];
+
     for (let at = site.real.lastIndexOf("/"); at > 0; at = site.real.lastIndexOf("/", at - 1)) {
       const directory = site.real.slice(0, at);
       const facts = files.facts(directory);

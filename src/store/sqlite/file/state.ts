@@ -23,6 +23,7 @@ export async function fileState(options: OpenOptions): Promise<FileState> {
     const owner = ownership(db);
     if (owner.whose !== "ours") return { revision: 0 };
     refuseNewer(owner.version, options.path);
+
     return {
       revision: Math.min(owner.revision, SCHEMA_REVISION),
       lacksParts: owner.revision === SCHEMA_REVISION && needsRepair(db),

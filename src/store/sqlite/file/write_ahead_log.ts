@@ -25,6 +25,7 @@ export const LOG_LIMIT = 4_194_304;
 export function keepLog(db: Handle): "kept" | "in use" {
   const [mode] = column(db, `PRAGMA main.journal_mode`);
   if (mode !== "delete" || !isOurOwn(db)) return "kept";
+
   const [timeout = 0] = column<number>(db, `PRAGMA busy_timeout`);
   db.run("PRAGMA busy_timeout = 0");
   try {

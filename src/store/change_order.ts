@@ -26,7 +26,8 @@ export function withdrawalOrder<T>(
     newest.set(key, at);
     return previous;
   });
-  const [waiting, running]: [T[], T[]] = [[], []];
+  const waiting: T[] = [];
+  const running: T[] = [];
   keys.forEach((key, oldest) => {
     if (older[oldest] !== NONE) return;
     const start = key === null ? oldest : (newest.get(key) ?? oldest);

@@ -17,7 +17,8 @@ export function* late(db: Sql, limitS: number, handled: readonly string[]): Work
 
 function lateSql(db: Sql, hasColumn: boolean): string {
   const stored = hasColumn ? "first_due_at" : "CAST(NULL AS float8)";
-  const [before, soonest] = ["CAST($before AS float8)", "CAST($soonest AS float8)"];
+  const before = "CAST($before AS float8)";
+  const soonest = "CAST($soonest AS float8)";
   const part = (index: string, where: string, order: string, at = order): string => `SELECT * FROM (
     SELECT seq, ${at} AS first_due_at FROM ${db.by(index, "dispatch_outbox o")}
     WHERE ${where} AND ${order} < ${soonest}

@@ -10,7 +10,8 @@ export const PAST_RETENTION = `status NOT IN ('pending', 'delivering')
 
 export function pastParams(kept: RetentionOptions, now: number): Record<string, number> {
   const before = (keptS: number): number => (keptS === 0 ? -1 : now - keptS);
-  const [delivered, dead] = [before(kept.deliveredS), before(kept.deadLetterS)];
+  const delivered = before(kept.deliveredS);
+  const dead = before(kept.deadLetterS);
   return { delivered, dead, latest: Math.max(delivered, dead) };
 }
 

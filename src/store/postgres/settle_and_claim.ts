@@ -149,22 +149,21 @@ export class Claimant {
     options: SettleAndClaimOptions,
     tokenPrefix: string,
   ): Promise<SettledAndClaimed> {
+    const isDrain = options.dueBy !== null;
     const feature = featureNeedingMigration(options);
     const isSupported = feature === null || (await hasRevision(this.db, "delivery"));
-    const ignoresPriorities =
-      Boolean(options.claim?.priorities?.size) && !(await hasRevision(this.db, "priorities"));
+    const hasPriorities = Boolean(options.claim?.priorities?.size);
+    const ignoresPriorities = hasPriorities && !(await hasRevision(this.db, "priorities"));
     const turns = options.claim === null ? new Turns() : await this.turnsOf(options.claim);
-    for (const each of this.db instanceof Client ? this.turns.values() : [])
+    const commitsEachStatement = this.db instanceof Client;
+    for (const each of commitsEachStatement ? this.turns.values() : [])
       await each.noteOutcomes(this.db, options.settle, options.claim === null);
     await turns.skipNewcomers(this.db, () => claimOptions(options, tokenPrefix));
     const pauses = await this.lastPauses(options.settle);
     const decided = options.settle.map((each) => {
       const move = moveOf(each, this.entropy.random(), isSupported, pauses?.get(each.claim.seq));
       const waitsInPause =
-        isSupported &&
-        options.dueBy !== null &&
-        isRateLimited(each.outcome) &&
-        staysDue(each.outcome, move);
+        isSupported && isDrain && isRateLimited(each.outcome) && staysDue(each.outcome, move);
       return { ...each, move, waitsInPause };
     });
     const keepsBackoffs = await storeBackoffs(this.db, decided);
@@ -174,12 +173,12 @@ export class Claimant {
       .filter((each) => alerts != null && needsAlert(each, alerts));
     const first = await this.call(options, { tokenPrefix, turns, decided, dead });
     let last = first;
-    for (let calls = 1; calls < CALLS && last.has_more && last.taken.length === 0; calls += 1)
+    for (let calls = 1; calls < CALLS && needsAnotherCall(last); calls += 1)
       last = await this.call(
         { ...options, renew: [] },
         { tokenPrefix, turns, decided: [], dead: await this.withOwners(last.dying ?? []) },
       );
-    const nextInS = last.has_more && options.dueBy !== null ? 0 : last.next_in_pace_s;
+    const nextInS = last.has_more && isDrain ? 0 : last.next_in_pace_s;
     const taken = await dispatchesOf(this.db, last, { tokenPrefix, holder: options.holder });
     if (options.claim !== null) turns.noteStarts(taken, options.claim);
     return {
@@ -324,6 +323,11 @@ export class Claimant {
     );
     return { ...events, ...bySeq };
   }
+}
+
+/** Whether a call stopped early, before it had claimed anything. */
+function needsAnotherCall({ has_more, taken }: Reply): boolean {
+  return has_more && taken.length === 0;
 }
 
 /** Names a feature of this pass that schema revision 1 ignores; null if there is none. */

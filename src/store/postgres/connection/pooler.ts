@@ -13,7 +13,8 @@ const LOOK_MS = 10;
  * @param spare a second connection to the same address, which this closes
  */
 export async function hasOwnSession(connection: Connection, spare: Connection): Promise<boolean> {
-  const [own, other] = [new Set<number>(), new Set<number>()];
+  const own = new Set<number>();
+  const other = new Set<number>();
   try {
     for (const to of [connection, connection, spare, connection, spare, spare]) {
       const { rows } = await to.send(`SELECT pg_catalog.pg_backend_pid() AS pid`);

@@ -21,7 +21,8 @@ export interface Limits extends Pick<ServerOptions, "isInterrupted"> {
  */
 export function limitsFor(lockTimeoutMs: number): Limits {
   const lockMs = Math.max(Math.round(lockTimeoutMs), 2_000);
-  const [statementMs, answerMs] = [lockMs + 6_000, lockMs + 8_000];
+  const statementMs = lockMs + 6_000;
+  const answerMs = lockMs + 8_000;
   return { connectMs: 10_000, lockMs, statementMs, answerMs, idleMs: 5_000 };
 }
 

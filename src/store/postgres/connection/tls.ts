@@ -31,7 +31,8 @@ export function tlsChoices(
   );
   // Only SCRAM can be bound to a channel, so a required binding also enforces require_auth.
   const binding = given["require_auth"] === undefined ? given["channel_binding"] : "require";
-  const channelBinding = binding === "require" || binding === "prefer" ? binding : "disable";
+  const wantsBinding = binding === "require" || binding === "prefer";
+  const channelBinding = wantsBinding ? binding : "disable";
   const plain: TlsConfig = { mode: "disable", channelBinding };
   if (isSocket(host)) {
     if (given["requirepeer"] === undefined) return [plain];
@@ -43,17 +44,19 @@ export function tlsChoices(
     url["sslmode"] ?? variable("sslmode", env) ?? sslModeIn({ requiressl: env["PGREQUIRESSL"] });
   if (url["sslmode"] === "disable") return [plain];
   const files = filesOf(given, env, asked);
-  const hasOwnRoot = files.ca !== undefined && files.ca !== "system";
+  const usesSystemRoots = files.ca === "system";
+  const hasOwnRoot = files.ca !== undefined && !usesSystemRoots;
   const hasRootInUrl =
     files.ca !== undefined && [url["sslrootcert"], url["sslcert"]].includes(files.ca);
   const byDefault = hasRootInUrl ? "verify-full" : isLocal(host) ? "allow" : "require";
   const needsTls = hasRootInUrl || binding === "require" || given["sslnegotiation"] === "direct";
+  const namesCertificate = given["sslcert"] !== undefined;
   const wanted = [
     asked,
     url["sslmode"] ?? byDefault,
-    given["sslcert"] !== undefined && "prefer",
+    namesCertificate && "prefer",
     needsTls && "require",
-    files.ca === "system" && "verify-full",
+    usesSystemRoots && "verify-full",
   ];
   let mode = SSL_MODES.findLast((each) => wanted.includes(each)) ?? "disable";
   if (mode === "require" && hasOwnRoot) mode = "verify-ca";
@@ -113,7 +116,8 @@ function identity(files: Files, passphrase = ""): TlsConfig["certificates"] {
   if (files.cert === undefined) return {};
   if (files.key === undefined)
     throw new OutboxError("settings", `client certificate ${files.cert} has no key`, "set sslkey");
-  const [cert, key] = [readPem("sslcert", files.cert), readPem("sslkey", files.key)];
+  const cert = readPem("sslcert", files.cert);
+  const key = readPem("sslkey", files.key);
   // As in libpq, a key that belongs to root may be readable by its group.
   const { mode, uid } = statSync(files.key);
   if ((mode & (uid === 0 ? 0o037 : 0o077)) !== 0) {

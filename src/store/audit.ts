@@ -84,12 +84,12 @@ export function manyEntry(
   return { action: `dispatch.${change.verb}`, target: null, details };
 }
 
-/** The filter by the library's names. The keys that a `Selection` spells differently come last. */
+/** Returns the filter with the library's key names. Keys that a `Selection` renames come last. */
 function filterOf(selection: Selection): object {
   const filter = filtersIn(selection)
     .toSorted((one, other) => Number(one.key !== one.field) - Number(other.key !== other.field))
     .map(({ key, field, type }) => {
-      // The text is a part of the bodies or errors, which a purge must erase.
+      // A search text quotes message bodies or errors, so it must not outlive their purge.
       if (type === "text") return [key, "[hidden]"];
       return [key, field === "to" ? selection.to?.map(shownDestination) : selection[field]];
     });

@@ -31,6 +31,7 @@ export function sampleSql(dialect: Dialect): string {
   const keysOf = (seqs: string): string => `(SELECT DISTINCT (
     SELECT ordering_key FROM ${schema}.dispatch_outbox o WHERE o.seq = s.seq) AS ordering_key
     FROM ${seqs} s) x`;
+
   const found = union([
     `${due} AND status = 'delivering'`,
     `${pending} ORDER BY status, next_attempt_at LIMIT ${MANY}`,
@@ -48,11 +49,13 @@ export function sampleSql(dialect: Dialect): string {
     ),
     ...dialect.lanes.map((lanes) => ofEachKind(dialect, lanes)),
   ]);
+
   const stopped = (until: string): string => `SELECT ${keyOf(dialect.destination)} AS name
     FROM ${schema}.dispatch_destinations WHERE ${until} IS NOT NULL
     ORDER BY ${until} DESC LIMIT ${2 * MOST_GROUPS}`;
   const held = `SELECT ${keyOf("deliver_to")} FROM ${schema}.dispatch_holds WHERE deliver_to IS NOT NULL`;
   const obstructed = [stopped("open_until"), stopped("throttled_until"), held, faultyTo(dialect)];
+
   // The first message of an ordering key explains those behind it.
   return `WITH tried AS MATERIALIZED (${mostTried(dialect)}),
       stopped AS MATERIALIZED (${union(obstructed)}),
@@ -64,7 +67,10 @@ function union(queries: readonly string[]): string {
   return queries.map((query) => `SELECT * FROM (${query}) part`).join(" UNION ");
 }
 
-/** For each reason and number of attempts, highest first: messages to several destinations. */
+/**
+ * Selects retried messages to several destinations, for each reason and each attempt count. The
+ * highest counts come first.
+ */
 function mostTried({ to, by, each }: Dialect): string {
   const from = `FROM ${by("dispatch_tried")}
     WHERE status = 'pending' AND reason_code <> 'dispatch.pending.enqueued'
@@ -72,6 +78,7 @@ function mostTried({ to, by, each }: Dialect): string {
   const alike = `${from} AND attempt = x.tries`;
   // SQLite would sort if the order also named the columns that are fixed.
   const order = `ORDER BY ${to}`;
+
   const reasons = RETRY_REASONS.map((reason) => `('dispatch.${reason}', 2147483647, 0)`);
   return `WITH RECURSIVE levels (reason, tries, step) AS (
       SELECT * FROM (VALUES ${reasons.join(", ")}) reasons
@@ -90,7 +97,10 @@ function mostTried({ to, by, each }: Dialect): string {
     )}`;
 }
 
-/** With `=` and no order, PostgreSQL may walk another index through the whole backlog. */
+/**
+ * Selects ten messages to destination `x.name`. The condition is a range, because with `=` and no
+ * ORDER BY, PostgreSQL may walk another index through the whole backlog.
+ */
 function firstToDestination(from: string, to: string): string {
   return `SELECT seq ${from} AND ${to} >= x.name AND ${to} <= x.name ORDER BY ${to} LIMIT 10`;
 }

@@ -1,6 +1,7 @@
 /**
- * The order of a change that takes several transactions. Runners work between those, and the change
- * may stop after any of them, so none may unblock a message that a later one is to withdraw.
+ * Orders the messages of a cancel or purge that takes several transactions. Runners work between
+ * the transactions, and the change may stop after any of them. So no transaction may unblock a
+ * message that a later one is going to withdraw.
  */
 import { type ChangeBatchOptions, targeted } from "./batches.ts";
 import type { ChangeManyOptions } from "./operations.ts";
@@ -26,6 +27,8 @@ export function withdrawalOrder<T>(
     newest.set(key, at);
     return previous;
   });
+
+  // On reaching the oldest message of a key, add all messages of that key, newest first.
   const waiting: T[] = [];
   const running: T[] = [];
   keys.forEach((key, oldest) => {
@@ -39,7 +42,10 @@ export function withdrawalOrder<T>(
   return waiting.concat(running);
 }
 
-/** Whether a change by filter ends unfinished messages. Any other goes oldest first. */
+/**
+ * Whether a change by filter ends unfinished messages, and so needs `withdrawalOrder`. Other
+ * changes go oldest first.
+ */
 export function withdraws(options: ChangeBatchOptions | ChangeManyOptions): boolean {
   if (options.dryRun || options.change.verb === "retry") return false;
   const { status } = targeted(options);

@@ -2,10 +2,10 @@
 import { fieldsWith, fieldsWithout } from "../core/fields.ts";
 import { REASONS, shortReason } from "../core/lifecycle.ts";
 
-/** Of a `Listed`. */
+/** The columns of a `Listed`. */
 export const LISTED: string = fieldsWithout("unlisted").join(", ");
 
-/** Of an `Explainable`, without its situation. */
+/** The columns of an `Explainable`, without those of its `Situation`. */
 export const EXPLAINABLE: string = fieldsWith("explained").join(", ");
 
 /** Returns the values of `reason_code` with these last words. An unknown word matches no row. */

@@ -12,7 +12,7 @@ export interface SettleAndClaimOptions {
   /** The runner's host, PID namespace, process ID and start time. */
   readonly holder: string;
   readonly circuit: CircuitOptions;
-  /** Set if a success that closes a circuit makes the messages due that failed there. */
+  /** If set, a success that closes a circuit also makes the messages that failed there due. */
   readonly catchUp?: CatchUp | undefined;
   /** How to report dead letters; null or missing means not at all. */
   readonly alerts?: AlertOptions | null;
@@ -106,17 +106,20 @@ export interface ClaimLimits {
   readonly defaultLeaseS: number | null;
   /** Without this, the load of a destination is its live claims with the kind of its next message. */
   readonly sharedSlots?: SharedSlots | undefined;
-  /** How long a message waits that keeps crashing its runners. Without this, it does not wait. */
+  /** The backoff of a message that keeps crashing its runners. Without this, it does not wait. */
   readonly backoffs?: Backoffs | undefined;
   /** `seq` of messages to leave out: this runner is sending them, or has sent them already. */
   readonly inFlight: readonly number[];
 }
 
-/** The caller's own claims of other kinds add to a load if they are in the next message's group. */
+/**
+ * Says which kinds share slots. The load of a destination then includes the caller's own claims of
+ * every kind that is in the same group as the destination's next message.
+ */
 export interface SharedSlots {
-  /** The kinds of a group compete for the same slots. Those that are missing are in group 0. */
+  /** The group of each kind, 0 by default. The kinds of a group compete for the same slots. */
   readonly groups: ReadonlyMap<string, number>;
-  /** The destinations at which they do not. */
+  /** The destinations at which claims of other kinds do not add to the load. */
   readonly except: readonly string[];
 }
 
@@ -195,7 +198,7 @@ export interface CircuitOptions {
   readonly failures: number;
   /** Seconds from the opening to the next attempt. */
   readonly cooldownS: number;
-  /** Set if circuits are off for the kinds that have none of their own. */
+  /** Set if only kinds with their own circuit have a circuit breaker, and shared ones are off. */
   readonly ownOnly?: boolean;
 }
 
@@ -275,8 +278,9 @@ export function circuitTopic(path: string, key: string): string {
 export const NOTICE_AGAIN_S = 3_600;
 
 /**
- * Claims are further apart than starts have to be, by this share of the pace and at most this many
- * seconds. The commit between a claim and its start does not always take the same time.
+ * The margin that is added to a pace between two claims: this share of the pace, up to `atMostS`
+ * seconds. The commit between a claim and its start varies in length, so without a margin two
+ * starts could be too close.
  */
 const MARGIN = { share: 0.1, atMostS: 0.05 };
 
@@ -311,7 +315,7 @@ export function attemptMetadata(
   attempt: number,
   { report, askedMs, lastError, refusal, worker }: Move,
 ): string {
-  // The error of a command only repeats its ending and its output.
+  // A command's error is left out, because it only repeats the exit code or signal and the output.
   const error = (report?.exit ?? report?.signal) == null ? (lastError ?? undefined) : undefined;
   if (report === null) return JSON.stringify({ attempt, error, refusal, worker });
   const { exit, signal, status, durationMs, head, tail, thrown, isUnanswered } = report;

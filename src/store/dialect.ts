@@ -15,7 +15,10 @@ export interface Dialect {
   readonly jsonArray: string;
   /** Ends a SELECT that locks its rows, and leaves out those that others have locked. */
   readonly skipLocked: string;
-  /** Names a table, by default the messages, to be read by this index of SQLite; null is `seq`. */
+  /**
+   * Names a table, by default the messages. SQLite reads it through `index`, or by `seq` if that is
+   * null. PostgreSQL ignores the index.
+   */
   readonly by: (index: string | null, table?: string) => string;
   /** Runs `inner`, which selects `seq`, once for each row of `outer`. */
   readonly each: (outer: string, inner: string) => string;
@@ -27,7 +30,7 @@ export interface Dialect {
 
   /** Shortens a destination or a topic to the form that indexes hold. */
   readonly keyOf: (text: string) => string;
-  /** The columns that have those forms. */
+  /** The columns that hold a destination and a topic as `keyOf` shortens them. */
   readonly to: "deliver_to" | "to_key";
   readonly topic: "topic" | "topic_key";
   /** The destination of a row of `dispatch_destinations`. */
@@ -36,7 +39,7 @@ export interface Dialect {
   readonly seenAt: string;
   /** The table whose one row has `seen_until`, `had_runner` and `runner_retention`. */
   readonly factsTable: string;
-  /** The table of each `Counter`. */
+  /** The table or view whose rows are `Counter`s. */
   readonly counters: string;
   /** Selects from counters how many messages have a status. */
   readonly totalOf: (status: Status) => string;
@@ -59,7 +62,7 @@ export interface Dialect {
   readonly inTenants: string;
   /** It is among the first messages of those tenants that meet a condition. */
   readonly ofTenants: (where: string, direction?: "ASC" | "DESC", limit?: string) => string;
-  /** It was not replaced while running, which its reason would not show yet. */
+  /** It was not replaced during its running attempt. Its `reason_code` would not show that yet. */
   readonly notReplaced: string;
   readonly hasStatus: (statuses: readonly (Status | Withdrawn)[], bind: Bind) => string;
   readonly hasDedupKey: (keys: readonly string[], bind: Bind) => string;

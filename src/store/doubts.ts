@@ -1,13 +1,17 @@
-/** What both engines share of the rules in sqlite/doubts.ts and sqlite/catch_up.ts. */
+/**
+ * Limits for receivers that fail only some messages. Both engines use them, and sqlite/doubts.ts
+ * and sqlite/catch_up.ts explain the rules. A probe is an attempt at an open circuit. A scout is a
+ * possibly bad message that a catch-up sends on its own.
+ */
 import { DEFAULT_MAX_ATTEMPTS } from "../core/backoff.ts";
 import { earlyMsOf } from "../core/counted_attempts.ts";
 import type { Settlement } from "./delivery.ts";
 
 export const DOUBT_LIMITS = {
-  /** A cooldown follows this many untried probes, and then each further `laterProbes`. */
+  /** A cooldown follows this many probes with untried messages, and then every `laterProbes`. */
   quickProbes: 6,
   laterProbes: 3,
-  /** A message that began its attempt with fewer left cannot spare them, and gets `fewProbes`. */
+  /** If the probing message had fewer attempts left than this, the limit is `fewProbes`. */
   ampleAttempts: DEFAULT_MAX_ATTEMPTS as number,
   fewProbes: 2,
   /** After this many failures in a row, a cooldown follows every probe. */
@@ -18,8 +22,8 @@ export const DOUBT_LIMITS = {
 const SCOUT_WAIT_S = 60;
 
 /**
- * Returns how soon an owed catch-up sends its next scout after an early attempt without success.
- * Null for any other attempt.
+ * Returns how many seconds an unfinished catch-up waits before its next scout. Null unless this
+ * attempt was early (made before its backoff ended) and did not succeed.
  */
 export function scoutWaitS({
   claim,

@@ -3,8 +3,9 @@ import type { Failure, UnreadGroup } from "../diagnostics/shares.ts";
 import type { WaitingGroup } from "./view.ts";
 
 /**
- * A sort with up to so many groups has the first message of each read. Larger sorts share this
- * number, down to the least for each. Their other groups are only counted.
+ * If a sort has at most this many groups, the first message of each group is read. All larger sorts
+ * share this many reads, but each gets at least `LEAST_GROUPS`. Their other groups are only
+ * counted.
  */
 export const MOST_GROUPS = 50;
 const LEAST_GROUPS = 10;
@@ -12,7 +13,10 @@ const LEAST_GROUPS = 10;
 /** In the name of a group, separates its sort from its subject. JSON escapes this character. */
 export const SUBJECT = "\t";
 
-/** Messages with the same name. Failed ones also share their destination, kind and error. */
+/**
+ * Counts the messages that wait for the same reason, which is their `name` from `reasonsSql`.
+ * Failed messages in one row also share their destination, kind and error.
+ */
 export interface GroupCountRow extends Pick<WaitingGroup, "count" | "due" | "ahead"> {
   readonly name: string;
   /** The message that comes first, and its rank among those of other rows. */
@@ -20,7 +24,7 @@ export interface GroupCountRow extends Pick<WaitingGroup, "count" | "due" | "ahe
   readonly rank: number;
   readonly deliver_to: string;
   readonly held_by: number | null;
-  /** 1 if its group is reported although others of its sort may not be. */
+  /** 1 if the group must not be crowded out. Such groups count as a sort of their own. */
   readonly is_pressing: number;
   /** The kind, if these messages have failed. */
   readonly kind: string | null;
@@ -41,12 +45,13 @@ interface GroupTotals extends Pick<UnreadGroup, "deliver_to" | "held_by"> {
 }
 
 /**
- * Returns the largest groups of each sort, so that no sort can crowd out another. The largest of a
- * sort carries those that are left out.
+ * Returns the largest groups of each sort, so that no sort can crowd out another. The groups that
+ * are left out are listed in `unread` of their sort's largest group.
  */
 export function largestGroups(rows: readonly GroupCountRow[]): Group[] {
   const byName = new Map<string, GroupTotals>();
   for (const row of rows) add(byName, row);
+
   const sorts = [...Map.groupBy(byName.values(), ({ first }) => sortOf(first)).values()];
   const large = sorts.filter(({ length }) => length > MOST_GROUPS).length;
   const share = Math.max(LEAST_GROUPS, Math.floor(MOST_GROUPS / large));
@@ -57,6 +62,7 @@ export function largestGroups(rows: readonly GroupCountRow[]): Group[] {
       place === 0 && unread[0] ? { ...totals, unread } : totals,
     );
   });
+
   return read.toSorted(largestFirst).map(({ first, deliver_to: _, held_by: __, ...group }) => ({
     ...group,
     seq: first.seq,
@@ -75,6 +81,7 @@ function add(byName: Map<string, GroupTotals>, row: GroupCountRow): void {
     failures: [],
   };
   byName.set(name, totals);
+
   if ((row.rank - totals.first.rank || row.seq - totals.first.seq) < 0) totals.first = row;
   totals.count += count;
   totals.due += row.due;

@@ -25,14 +25,16 @@ function lateSql(db: Sql, hasColumn: boolean): string {
       AND (status = 'delivering' OR coalesce(expires_at > ${NOW}, TRUE))
       AND ${at} < CASE WHEN kind IN (${db.textsIn("handled")}) THEN ${soonest} ELSE ${before} END
     ORDER BY ${order} LIMIT ${MOST_LATE}) part`;
+
   const hasMoved = `(${stored} IS NOT NULL OR source = 'scheduler')`;
   const untouched = `status IN ('pending', 'delivering') AND status = 'pending' AND NOT ${hasMoved}`;
   const inIndex = hasColumn ? hasMoved : "reason_code <> 'dispatch.pending.enqueued'";
   const moved = `status = 'pending' AND ${inIndex}
     AND (source = 'scheduler' OR ${stored} IS NOT NULL AND next_attempt_at <= ${NOW})`;
   const earliest = `coalesce(${stored}, created_at)`;
-  // Older runners do not store the time, so their first attempt stands in for it.
+  // Older runners do not store `first_due_at`, so the time of the first attempt stands in for it.
   const dueAt = `coalesce(${stored}, ${firstAttemptOf(db)})`;
+
   return `${part("dispatch_due", untouched, "next_attempt_at")}
     UNION ALL ${part("dispatch_first_due", moved, earliest, dueAt)}
     UNION ALL ${part("dispatch_flight", "status = 'delivering' AND attempt > 1", earliest, dueAt)}

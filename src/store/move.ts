@@ -130,16 +130,19 @@ export class Transfer {
       this.page = await this.from.movingTo(route);
       return false;
     }
+
     if (this.page.length > 0 && this.decided === null) {
       this.decided = await this.into.importMove(this.page, { ...this.options, dryRun: false });
       return false;
     }
+
     if (this.decided !== null) {
       this.count(await this.from.finishMove(this.decided, { route, actor }));
       this.page = null;
       this.decided = null;
       return false;
     }
+
     return this.beginBatch();
   }
 
@@ -214,6 +217,7 @@ export function sortOut(
   /** By ordering key: the last message that moves. */
   const gone = new Map<string, number>();
   const staying = new Set<string>();
+
   for (const row of candidates) {
     const { seq, ordering_key: key } = row;
     const isMoving = row.moving_to === into;
@@ -225,6 +229,7 @@ export function sortOut(
       if (key !== null && why !== "wrong_status") staying.add(key);
       continue;
     }
+
     if (key !== null) gone.set(key, seq);
     if (!isMoving) leaving.push(row);
   }
@@ -253,7 +258,8 @@ export function fitting(
 }
 
 /**
- * Decides about arriving messages in their order. None overtakes one of its key that stays.
+ * Decides about arriving messages in their order. Once a message stays in the old database, the
+ * later ones of its ordering key stay too.
  * @param earlier the recorded verdicts, by token. They never change.
  * @param admit decides about a message that has no verdict yet and whose turn it is
  */
@@ -275,7 +281,10 @@ export function decideInTurn(
 /** What the new database has already: the arriving message, or another one with its dedup key. */
 export type Twin = Operable & Pick<Candidate, "moving_to">;
 
-/** A twin is in the way, unless it was moving to the database that now sends it back. */
+/**
+ * Decides whether an arriving message may enter. A twin blocks it, unless the twin is the same
+ * message, still pending and marked as moving to the database that now sends it back.
+ */
 export function verdictOn(row: Dispatch, twin: Twin | null, { from }: TransferRoute): Verdict {
   if (twin === null) return "entered";
   const isBack = twin.id === row.id && twin.moving_to === from && twin.status === "pending";
@@ -345,7 +354,8 @@ export function* holdFor(
  * @param host the name of this machine
  */
 export function routeBetween({ from, into, name }: TransferRoute, host: string): TransferRoute {
-  // Other machines use a server too, and each has its own files and its own localhost.
+  // A server is shared between machines, where a file path or `localhost` is ambiguous. So the name
+  // that a server knows a local database by includes the host.
   const nameOf = (database: string, { knownTo }: { knownTo: string }): string => {
     const plain = isConnectionUrl(database) ? connectionIdentity(database) : database;
     const isHere = !isConnectionUrl(database) || parseConnectionUrl(database).hosts.some(isLocal);

@@ -18,6 +18,7 @@ export function* beginNotice(
 ): Work<"report" | "quiet"> {
   const [column, value] =
     db.topic === "topic" ? ["", ""] : [`${db.topic},`, `${db.keyOf("$topic")},`];
+
   // abs(): after the clock was set back, `told_at` may lie in the future. Then it is logged again.
   const changed = yield* db.run(
     `INSERT INTO ${db.schema}.dispatch_told AS told (${column} topic, text, since, told_at)

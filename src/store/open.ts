@@ -49,7 +49,7 @@ async function openServer(options: OpenOptions): Promise<Client> {
   return openClient(await postgresClient(options), options.missing);
 }
 
-/** An error that looks like our bug may come from a damaged file. Returns one that says so then. */
+/** Returns the error to report. If damage to the file caused what looks like a bug, it says so. */
 export async function errorOf(error: unknown, path: string): Promise<unknown> {
   return isConnectionUrl(path) ? error : errorOfFile(error, path);
 }

@@ -13,7 +13,7 @@ export interface CommonOptions {
 
 /** What a server needs for a login, beside the URL. */
 export interface Credentials {
-  /** The password that stood in the URL. */
+  /** The password that was removed from the connection URL. */
   readonly password?: string | null | undefined;
   /** For HOME, USER, and libpq's password and TLS variables. */
   readonly env?: Readonly<Record<string, string | undefined>>;
@@ -22,7 +22,7 @@ export interface Credentials {
 export interface ServerOptions extends Credentials {
   /** The PostgreSQL client library. The default is the one built into Bun. */
   readonly postgresDriver?: PostgresDriver;
-  /** How long a login and the wait for a lock may take, if not as long as usual. */
+  /** Overrides the timeouts for a login and for a lock. */
   readonly limits?: { readonly connectMs?: number; readonly lockMs?: number };
   /** While this returns true, a server has only a few seconds for each answer. */
   readonly isInterrupted?: (() => boolean) | undefined;

@@ -56,10 +56,12 @@ export function* waiting(db: Sql): Work<Waiting> {
      FROM (${side(">")}) later`,
     { now: yield* db.now() },
   );
+
   const claimed = yield* db.all<Claimed>(
     `SELECT holder, next_attempt_at AS lease_ends_at
      FROM ${unfinished} AND status = 'delivering' ORDER BY next_attempt_at, seq`,
   );
+
   const { due = 0, later = 0, next = null } = found ?? {};
   const isCapped = Math.max(due, later) >= EXACT_BACKLOG;
   const total = isCapped
@@ -76,7 +78,7 @@ export function* setBackS(db: Sql): Work<number> {
   return Math.max(0, latest?.ahead ?? 0);
 }
 
-/** Takes the kind from the key, because an older schema has no column for it. */
+/** Parses each circuit's kind out of its key, because an older schema has no column for it. */
 export function openCircuits(db: Sql, atMost = Number.MAX_SAFE_INTEGER): Work<Circuit[]> {
   const kindStart = `length(${db.keyOf(db.destination)}) + ${ROUTE_MARK.length + 1}`;
   return db.all(
@@ -98,8 +100,9 @@ export function failing(db: Sql): Work<Failing[]> {
 }
 
 /**
- * Reads counters, so that many dead letters cost no more. Only dispatch_dead has this order. With
- * `=`, PostgreSQL may walk past all other reasons.
+ * Counts dead letters by reason. It reads counters, so its cost does not grow with their number.
+ * The subquery uses `<=` and an order that only the index `dispatch_dead` has, because with `=`
+ * PostgreSQL may walk past the messages of all other reasons.
  */
 export function* deadLetters(db: Sql): Work<DeadLetters[]> {
   const rows = yield* db.all<DeadLetters>(
@@ -113,7 +116,7 @@ export function* deadLetters(db: Sql): Work<DeadLetters[]> {
   return rows.map((each) => ({ ...each, reason: shortReason(each.reason) }));
 }
 
-/** The messages come last, because no index has them all by kind. */
+/** Searches the messages last, because no index covers all of them by kind. */
 export function* knowsKind(db: Sql, kind: string): Work<boolean> {
   const tables = [
     ...((yield* db.has("handlers")) ? ["handler_kinds"] : []),

@@ -1,4 +1,4 @@
-/** What retention asks both engines: which messages are past it, and what to remember first. */
+/** The retention queries of both engines: which messages to delete, and what to record first. */
 import type { RetentionOptions } from "./delivery.ts";
 import type { Sql, Work } from "./sql.ts";
 
@@ -19,8 +19,9 @@ export function pastParams(kept: RetentionOptions, now: number): Record<string, 
 export const MADE_UP_TOPIC = "made up";
 
 /**
- * Whether messages have been lost, and that notice is missing or older than this. While no message
- * ends, it lasts a day, so that an idle runner seldom writes.
+ * Whether messages have been lost, and the `MADE_UP_TOPIC` notice is missing or older than
+ * `withinS`. If no message has ended since it was written, the notice stays valid for a day, so
+ * that an idle runner seldom writes.
  */
 export function* isMadeUpStale(db: Sql, withinS: number): Work<boolean> {
   const found = yield* db.get(

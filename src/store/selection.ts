@@ -21,9 +21,10 @@ type Conditions = {
 };
 
 /**
- * An attempt that was rate limited or could not start is not counted, but leaves its error. One
- * that a stopping runner gave back leaves none. An earlier attempt must then have failed, unless it
- * may have been sent for an acknowledgement.
+ * SQL: whether a pending message has failed. An attempt that was rate limited or could not start is
+ * not counted, but leaves its error. A claim that a stopping runner gave back leaves no error. In
+ * that case `attempt > 0` proves an earlier failure, unless the message needs an acknowledgement,
+ * and so stays pending after a success too.
  */
 const HAS_FAILED = `reason_code IN ('dispatch.pending.retry_backoff', 'dispatch.pending.config_fault')
   OR reason_code = 'dispatch.pending.released'
@@ -33,8 +34,10 @@ const HAS_FAILED = `reason_code IN ('dispatch.pending.retry_backoff', 'dispatch.
 export const UNTRIED: string = `reason_code IN ('${reasonCodes(PENDING_FILTERS.scheduled).join("', '")}')`;
 
 /**
- * An alert has a kind and a dedup key of its own, and a fallback copy is what its original is. If
- * that has been deleted, a copy with this correlation ID stays hidden from its tenant.
+ * SQL: whether a message is an alert with a tenant or user, or the fallback copy of one. An alert
+ * is recognized by its correlation ID, kind and dedup key, and a copy by its original. If the
+ * original has been deleted, a copy with that correlation ID counts as an alert, and so stays
+ * hidden from its tenant.
  */
 function ownedAlert({ schema }: Dialect): string {
   const isAlert = `kind = '${ALERT_KIND}' AND coalesce(dedup_key, '') LIKE '${ALERT_KIND}:%'`;
@@ -68,6 +71,7 @@ export function whereIn(
     params[name] = value;
     return `$${name}`;
   };
+
   const time = (at: number): string => `CAST(${bind(at)} AS float8)`;
   const isDue = (): string => `next_attempt_at <= ${now === undefined ? dialect.clock : time(now)}`;
   // A circuit breaker counts as open even if its cooldown is over.
@@ -85,12 +89,14 @@ export function whereIn(
     failing: () => `status = 'pending'
       AND (${HAS_FAILED} OR attempt = 0 AND ${isDue()} AND ${behindCircuit})`,
   };
+
   const parts = filtersIn(selection).map(({ key, field, type }) => {
     // Skipping the text would select too many messages.
     invariant(type !== "text", "a search text is matched outside the database");
     if (type === "column") return anyOf(key, selection[field] as readonly string[], bind);
     return conditions[field as keyof Conditions](selection[field] as never);
   });
+
   const { status = [], exceptReason = [], isOwnedAlert } = selection;
   if (isOwnedAlert !== undefined) parts.push(`${ownedAlert(dialect)} = ${isOwnedAlert}`);
   if (exceptReason.length > 0)

@@ -1,9 +1,12 @@
-/** Recognizes the lost messages whose retry would send old news after the new. */
+/** Recognizes lost messages that a newer one has superseded, so that a retry would be outdated. */
 import type { Dispatch } from "../core/dispatch.ts";
 import { RUNNER_KEY } from "../core/stored_text.ts";
 import type { Dialect } from "./dialect.ts";
 
-/** Whether a message may be superseded. Whoever retries a withdrawn one has asked for it. */
+/**
+ * Whether a message may be superseded. Cancelled and replaced messages do not count, because they
+ * are retried only on explicit request.
+ */
 export function isLostWithKey(
   row: Pick<Dispatch, "status" | "reason_code" | "dedup_key">,
 ): boolean {

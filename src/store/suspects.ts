@@ -1,17 +1,18 @@
 /**
- * A message may be what kills its runner, and must not take others with it. A suspect is a message
- * that lost its previous attempt in a crash. Suspects run together until their attempts run short,
- * or until they have lost many in a row. A process then runs such a suspect beside no other one.
- * One that goes on crashing then waits for its backoff after each crash.
+ * A message may be what crashes its runner, and must not use up the attempts of other messages. A
+ * suspect is a message that lost its previous attempt in a crash. Suspects run together until their
+ * attempts run short, or until they have lost many in a row. From then on, a process runs such a
+ * suspect with no other suspect beside it. If it goes on crashing, it also waits for its backoff
+ * after each crash.
  */
 import type { Dialect } from "./dialect.ts";
 
-/** A suspect shares no more crashes in a row than it would with the default of eight attempts. */
+/** After this many crashes in a row a suspect runs apart, as with the default of eight attempts. */
 const MOST_SHARED_CRASHES = 6;
 
 /**
- * After this many crashes in a row, a suspect waits for its backoff. The first one that it does not
- * share may still be an ordinary kill.
+ * After this many crashes in a row, a suspect waits for its backoff. That is its second crash apart
+ * from other suspects, because the first may still be an ordinary kill.
  */
 export const CRASHES_BEFORE_BACKOFF: number = MOST_SHARED_CRASHES + 2;
 

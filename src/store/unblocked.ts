@@ -6,8 +6,9 @@ import type { Sql, Work } from "./sql.ts";
 const LATEST = 100;
 
 /**
- * Returns by `seq` the latest end of a hold or a circuit. For a message with an ordering key, it
- * includes the latest end of a message that no runner has brought about. Epoch seconds.
+ * Returns, by `seq`, when a hold or a circuit last ended, in epoch seconds. For a message with an
+ * ordering key, the latest acknowledgement, expiry or purge counts too, because those can end the
+ * message ahead of it without a runner.
  */
 export function* unblockedAt(db: Sql, seqs: readonly number[]): Work<ReadonlyMap<number, number>> {
   const ended = (status: string): string => `SELECT 1, max(updated_at)

@@ -5,7 +5,10 @@ import type { Store } from "./store.ts";
 
 const REMEMBER_EVERY_S = 3_600;
 
-/** Returns since when losses are not marked as seen, and since when they are also new. */
+/**
+ * Returns two times: losses after `seen` are not marked as seen, and those after `recent` are also
+ * new.
+ */
 export async function unseenTimes(store: Store): Promise<readonly [seen: number, recent: number]> {
   const seen = (await store.seenAt()) ?? 0;
   return [seen, Math.max((await store.now()) - NEW_DEAD_LETTER_S, seen)];

@@ -5,8 +5,8 @@ import type { Queries } from "./queries.ts";
 import { hasRevision } from "./version.ts";
 
 /**
- * Call it before the outcomes are written, so that no claim comes between. It skips a locked row,
- * whose outcome then has to wait too.
+ * Call this before the outcomes are written, so that no runner claims a message without its
+ * backoff. A locked row is skipped; its outcome has to wait for the lock too.
  * @returns false if the database needs a migration for this
  */
 export async function storeBackoffs(
@@ -16,6 +16,7 @@ export async function storeBackoffs(
   const early = outcomes.filter(({ move }) => move.backoffS !== undefined);
   if (early.length === 0) return true;
   if (!(await hasRevision(db, "routes"))) return false;
+
   await db.run(
     `UPDATE outbox.dispatch_outbox SET backoff_until = outbox.clock() + b.rest_s
      FROM unnest($tokens::text[], $rests::float8[]) b (token, rest_s)

@@ -27,7 +27,7 @@ import { circuitKeyOf } from "./circuits.ts";
 import { IN_LANE, IS_PARKED, POSTGRES, whereOf } from "./dialect.ts";
 import { hasRevision } from "./version.ts";
 
-/** Sampling needs the indexes of a migration. */
+/** Whether to sample the backlog. An old revision lacks the indexes for that, and is read whole. */
 async function isLarge(db: Queries): Promise<boolean> {
   const sql = `SELECT ((${POSTGRES.totalOf("pending")}) > ${EXACT_BACKLOG}) IS TRUE`;
   return (await hasRevision(db, "delivery")) && db.value<boolean>(sql);
@@ -61,7 +61,7 @@ const named = (failing: string): string => `SELECT seq, ordering_key, next_attem
     (${strong}) COLLATE "C" AS strong, (${weak}) COLLATE "C" AS weak
   FROM placed`;
 
-/** Messages behind the first one of their key count with the reason of that one. */
+/** A message that waits behind the first of its ordering key is grouped by that first message. */
 const SHARED = `SELECT *, false AS follows, 0 AS first_attempt, coalesce(strong, weak) AS name
   FROM named WHERE ordering_key IS NULL
   UNION ALL
@@ -80,6 +80,7 @@ export async function groupsOf(db: Queries, options: GroupOptions): Promise<Grou
   const read = isSampled
     ? `seq = ANY (ARRAY(${sampleSql(POSTGRES)}))`
     : `status IN ('pending', 'delivering')`;
+
   const recent = `> $now::float8 - ${PACED_S}`;
   const paced = `SELECT to_key FROM outbox.dispatch_destinations WHERE paced_until ${recent}`;
   const limited = (await hasRevision(db, "delivery"))
@@ -87,9 +88,11 @@ export async function groupsOf(db: Queries, options: GroupOptions): Promise<Grou
        SELECT ' ' || to_key FROM outbox.dispatch_destinations WHERE throttled_until ${recent} UNION ALL
        SELECT kind || ' ' || to_key FROM outbox.dispatch_lanes WHERE paced_until ${recent}`
     : paced;
+
   const isApart = (await hasRevision(db, "suspects"))
     ? `${apartFrom(POSTGRES, "$now::float8", await hasRevision(db, "crashCounts"))} IS NOT NULL`
     : "false";
+
   const now = await db.now();
   const { where, params } = (await whereOf(db))({ failing: true });
   const isRefused = "refused AND name LIKE 'paced %'";
@@ -116,7 +119,8 @@ export async function groupsOf(db: Queries, options: GroupOptions): Promise<Grou
 
 /**
  * Selects the messages of the `lanes` that may have failed last: those that are running, backing
- * off, or at either end of their queue. With `=` for BETWEEN, another index might be walked.
+ * off, or at either end of their queue. BETWEEN stands for `=`, with which the planner might walk
+ * another index.
  */
 function likelyFailed(columns: string): string {
   const select = `SELECT ${columns} FROM outbox.dispatch_outbox`;
@@ -129,6 +133,7 @@ function likelyFailed(columns: string): string {
   const backingOff = `SELECT o.* FROM levels, LATERAL (${select}
     WHERE ${BACKING_OFF} AND attempt = tries AND to_key BETWEEN l.to_key AND l.to_key
     ORDER BY to_key LIMIT $most::bigint) o`;
+
   const parts = [
     backingOff,
     ...ends(IN_LANE, "to_key", "kind"),
@@ -151,6 +156,7 @@ export async function failing(
     : `SELECT ${columns} FROM outbox.dispatch_outbox
        WHERE status IN ('pending', 'delivering') AND to_key = ANY (ARRAY(SELECT to_key FROM lanes))`;
   const ended = endedSince("outbox.dispatch_outbox", columns, "d.failed_at", "$most::bigint");
+
   return db.all(
     `WITH lanes AS (
        SELECT outbox.short_key(whole) COLLATE "C" AS to_key, kind COLLATE "C" AS kind, place

@@ -7,7 +7,7 @@ import type { Queries } from "./queries.ts";
 import { shortKey, type Turns } from "./turns.ts";
 import { WHOLE } from "./whole.ts";
 
-/** Draws the beginning of the lock tokens of one call. */
+/** Returns a random prefix, which all lock tokens of one call share. */
 export function newTokenPrefix(entropy: Entropy): string {
   return entropy.token().slice(-24);
 }
@@ -68,7 +68,10 @@ function byKind<T>(kinds: readonly [string, T][], valueOf: (each: T) => unknown)
 /** What a call has claimed or ended. */
 export interface Taken {
   readonly taken: readonly number[];
-  /** Null if there are none, or if they were too long to be sent under the lock of all claims. */
+  /**
+   * The rows of `taken`. Null if there are none, or if they were too large to send while holding
+   * the claim lock; `dispatchesOf` then reads them.
+   */
   readonly dispatches: readonly Dispatch[] | null;
 }
 

@@ -30,8 +30,8 @@ export async function checkDedupSupport(
 }
 
 /**
- * Before revision 12, a schedule would withdraw the waiting messages of users that have its key.
- * Returns those of these keys under which it must not replace anything.
+ * Returns the keys under which a schedule must not replace anything, because a user's unfinished
+ * message has them. Before revision 12, the replacement would withdraw that message.
  */
 export async function sharedKeys(
   db: Queries,
@@ -58,6 +58,7 @@ export async function withFinalMoves(
     .filter(({ claim }) => claim.dedup_key !== null || claim.kind === "revival_ping")
     .map(({ claim }) => claim.seq);
   if (seqs.length === 0) return settled;
+
   // Read as JSON, because revisions before 3 lack the column `replaced_by`.
   const replaced = await db.all<{ seq: number; successor: string; updated_at: number }>(
     `SELECT seq, to_jsonb(o) ->> 'replaced_by' AS successor, updated_at FROM outbox.dispatch_outbox o
@@ -66,6 +67,7 @@ export async function withFinalMoves(
        THEN to_jsonb(o) ->> 'replaced_by' IS NOT NULL END`,
     { seqs },
   );
+
   return settled.map((each, at) => {
     const row = replaced.find(({ seq }) => seq === settlements[at]?.claim.seq);
     return row ? { ...each, move: asReplaced(each.move, row.successor, row.updated_at) } : each;

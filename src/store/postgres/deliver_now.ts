@@ -23,10 +23,12 @@ export async function enqueueClaimed(
   if (isStored && request.outcome === "duplicate")
     return { answer: request, claim: null, refusal: "duplicate" };
   if (!isStored) await checkDedupSupport(db, [request]);
+
   const entering = isStored ? null : jsonOf(prepareRequest(request, entropy));
   const tokenPrefix = newTokenPrefix(entropy);
   const one = { ...limits, atMost: 1, kinds: new Map(), defaultLeaseS: leaseS, inFlight: [] };
   const options = jsonOf(claimOptions({ holder, circuit, dueBy: null, claim: one }, tokenPrefix));
+
   const reply = isStored
     ? claimStored(db, request, options)
     : db.value<Reply>(`SELECT outbox.enqueue_claimed($entering::jsonb, $options::jsonb)`, {
@@ -37,6 +39,7 @@ export async function enqueueClaimed(
     throw isCut(error) ? mayBeStored(error) : error;
   });
   if (refusal !== null) return { answer, claim: null, refusal };
+
   const taken = { taken: [answer.seq], dispatches };
   const [claim] = await dispatchesOf(db, taken, { tokenPrefix, holder }).catch((error: unknown) => {
     throw mayBeStored(error);

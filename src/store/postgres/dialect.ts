@@ -46,7 +46,7 @@ export const POSTGRES: Dialect = {
   inSeqs: `seq = ANY (ARRAY(SELECT json_array_elements_text($seqs::json)::bigint))`,
   inTenants: `tenant_id = ANY (ARRAY(SELECT json_array_elements_text($tenants::json)))
     AND tenant_id IS NOT NULL`,
-  // With `=` in place of ANY, the primary key would have this order too, and might be walked.
+  // ANY forces the tenant index. With `=`, the planner might walk the primary key for this order.
   ofTenants: (where, direction = "ASC", limit = "ALL") =>
     `seq = ANY (ARRAY(
       SELECT seq FROM (SELECT DISTINCT json_array_elements_text($tenants::json)) given (tenant),

@@ -28,7 +28,10 @@ export function dryRun(client: Client, options: DryRunOptions, entropy: Entropy)
   });
 }
 
-/** Claims and settles until nothing moves, or too much has. Returns the `seq` of what moved. */
+/**
+ * Claims and settles until no message is left, or more than `AT_MOST` have been taken. Returns the
+ * `seq` of each message that was claimed or ended.
+ */
 async function play(
   db: Queries,
   options: DryRunOptions,
@@ -43,6 +46,7 @@ async function play(
     dueBy,
     renew: [],
   };
+
   const moved: number[] = [];
   let settle: readonly Settlement[] = [];
   for (;;) {
@@ -72,7 +76,7 @@ function resultsOf(db: Queries, seqs: readonly number[]): Promise<Result[]> {
   );
 }
 
-/** Adds to each result its message as it really is. */
+/** Adds to each result its message as it is after the rollback. */
 function moves(db: Queries, results: readonly Result[]): Promise<DryMove[]> {
   return db.all(
     `SELECT o.seq, o.id, o.kind, o.deliver_to, o.ordering_key, o.status, o.attempt, o.max_attempts,
@@ -86,7 +90,10 @@ function moves(db: Queries, results: readonly Result[]): Promise<DryMove[]> {
   );
 }
 
-/** Counts what stays, by cause. It asks once for each group that must share its cause. */
+/**
+ * Counts the messages that would stay, by cause. Messages that must have the same cause are grouped
+ * first, so that `outbox.obstacle` runs once for each group.
+ */
 async function left(db: Queries, options: DryRunOptions, dueBy: number): Promise<readonly Left[]> {
   const claim = { ...withoutPaces(options), atMost: 1, inFlight: [] };
   const asked = claimOptions({ holder: HOLDER, circuit: options.circuit, dueBy, claim }, "");

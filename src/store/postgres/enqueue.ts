@@ -30,8 +30,9 @@ export function prepareRequest(request: CheckedRequest, entropy: Entropy): Prepa
 }
 
 /**
- * Prepares an occurrence or a fallback copy. Before revision 12 these share their dedup keys with
- * users, and the shortest window keeps them from being duplicates. Later revisions ignore it.
+ * Prepares an occurrence of a schedule, or a fallback copy. Before revision 12 these share their
+ * dedup keys with users' messages, so a tiny dedup window keeps them from counting as duplicates.
+ * Later revisions ignore the window.
  */
 export function prepareOwn(request: CheckedRequest, entropy: Entropy): PreparedRequest {
   const window = request.replaces === undefined && request.dedup_key !== null;
@@ -51,7 +52,10 @@ export function enqueueAll(db: Queries, requests: readonly PreparedRequest[]): P
 const TIDY_LOCKS = `SET CONSTRAINTS outbox.dispatch_unlocks IMMEDIATE;
   SET CONSTRAINTS outbox.dispatch_unlocks DEFERRED`;
 
-/** In requests. Each tidying leaves index entries that later requests of the same key must read. */
+/**
+ * How many requests lie between two runs of `TIDY_LOCKS`. Each run leaves index entries that later
+ * requests of the same key must read.
+ */
 const TIDY_EVERY = 20_000;
 
 /**
@@ -71,6 +75,7 @@ export function enqueueBatch(
       await db.run(`SELECT outbox.lock_keys($keys::text[])`, { keys });
       await db.run(TIDY_LOCKS);
     }
+
     const answers: Answer[] = [];
     let tidied = 0;
     for (const portion of portions(requests, ({ body }) => body.length)) {
@@ -80,6 +85,7 @@ export function enqueueBatch(
       await db.run(TIDY_LOCKS);
       tidied = answers.length;
     }
+
     if (!isKept(answers)) await db.run(`ROLLBACK TO batch`);
     return answers;
   });

@@ -19,6 +19,7 @@ export function createEntry(client: Client, { entropy, onBatchProgress }: StoreD
     await checkDedupSupport(client, requests);
     const entering = requests.map((request) => prepareRequest(request, entropy));
     if (audit) return askAgainIfCut(() => enqueueAudited(client, entering, audit), mayBeStored);
+
     const write = (): Promise<Answer[]> =>
       entering.length <= 1
         ? enqueueAll(client, entering)
@@ -30,6 +31,7 @@ export function createEntry(client: Client, { entropy, onBatchProgress }: StoreD
           );
     return askAgainIfCut(write, mayBeStored);
   };
+
   return {
     enqueue: (requests, audit) => enter(requests, false, audit),
     enqueueNew: async (requests) => allNew(await enter(requests, true)),
@@ -51,7 +53,7 @@ export function createEntry(client: Client, { entropy, onBatchProgress }: StoreD
   };
 }
 
-/** A role that may only enqueue cannot write the audit log. The message records that role. */
+/** Skips the audit row if the role may only enqueue. The message itself still records that role. */
 function enqueueAudited(client: Client, all: PreparedRequest[], audit: Audit): Promise<Answer[]> {
   return client.write(async (db) => {
     const answers = await enqueueAll(db, all);

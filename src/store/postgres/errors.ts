@@ -16,7 +16,7 @@ interface Meaning extends Pick<OutboxErrorOptions, "libraryHint" | "fix" | "limi
   readonly hint: string;
 }
 
-/** A role that the application sets is the likely reason why only the library is denied. */
+/** A hint for when only the library is denied access. The application has probably set a role. */
 export const OWN_CONNECTIONS =
   'outbox opens its own connections, which a SET ROLE in pool.on("connect") does not reach; ' +
   'set the role with the pool option `options: "-c role=NAME"`';
@@ -37,7 +37,7 @@ const REFUSED: Omit<Meaning, "codes"> = {
   limitedTo: "this write",
 };
 
-/** The first one that matches counts. */
+/** The first entry that matches an error's code applies. */
 const MEANINGS: readonly Meaning[] = [
   AWAY,
   {
@@ -173,11 +173,15 @@ export function asOutboxError(error: unknown, address: string): OutboxError {
   return new OutboxError(kind, `${gist} (${said})`, hint, { ...options, cause: error, gist });
 }
 
-/** PgBouncer has one SQLSTATE for all errors, and a server one for most rejected logins. */
+/**
+ * Returns the code to look up in `MEANINGS`. It also reads the message, because PgBouncer uses one
+ * SQLSTATE for all errors, and a server uses one for most rejected logins.
+ */
 function codeOf(error: unknown): string {
   // Bun names a TLS alert only in the message.
   if (!(error instanceof ServerError))
     return /_ALERT_\w+/.exec(String(error))?.[0] ?? refusedCode(error);
+
   const { sqlState: state, message } = error;
   const isSeqTaken =
     message.includes(RAISED.sequenceBehind) ||
@@ -185,6 +189,7 @@ function codeOf(error: unknown): string {
   if (isSeqTaken && ["OX001", "23505"].includes(state)) return "SEQUENCE_BEHIND";
   if (state === "OX001" && message.includes(RAISED.bodyLimit)) return "BODY_LIMIT";
   if (state === "42501" && message.includes(RAISED.otherRole)) return "OTHER_ROLE";
+
   if (state !== "08P01" && state !== "28000") return state;
   if (/no encryption|SSL (?:off|required|connection is required)|is insecure/.test(message))
     return "TLS_REQUIRED";

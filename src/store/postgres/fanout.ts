@@ -62,12 +62,14 @@ export function claimStored(
     await db.run(`SELECT outbox.end_holds(t.now), outbox.apply_terms(t) FROM ${OPTIONS} t`, {
       options,
     });
+
     const params = { options, seq: answer.seq };
     const row = await db.get<Pick<EnqueuedClaimed, "refusal">>(
       `SELECT outbox.obstacle(${OPTIONS}, o) AS refusal FROM outbox.dispatch_outbox o
        WHERE seq = $seq::bigint AND status = 'pending' AND attempt = 0 FOR UPDATE SKIP LOCKED`,
       params,
     );
+
     const refusal = row === null ? "taken" : row.refusal;
     if (refusal === null)
       await db.run(`SELECT outbox.claim(${OPTIONS}, ARRAY[$seq::bigint])`, params);

@@ -9,8 +9,9 @@ import { readSchemaState } from "./version.ts";
 
 const OLD_S = 300;
 /**
- * The server has no time for a standby or a slot, and hides that of other roles. Their age is then
- * the number of transactions that have begun since, at this rate.
+ * The server has no start time for the snapshot of a standby or a slot, and hides that of other
+ * roles' sessions. Their age is estimated from the transactions that have begun since, at this
+ * rate.
  */
 const TRANSACTIONS_PER_S = 100_000 / OLD_S;
 
@@ -48,6 +49,7 @@ export async function serverHealth(client: Client, oldS = OLD_S): Promise<Server
            WHERE a.datid IS NULL AND r.application_name <> 'pg_basebackup'))
      FROM pg_settings`,
   );
+
   return {
     ...settings,
     isPooled: client.isPooled,
@@ -64,6 +66,7 @@ async function pendingMigration(db: Queries): Promise<PendingMigration | null> {
   if (!(await db.value<boolean>(`SELECT ${schema} IS NOT NULL`))) return null;
   const from = (await readSchemaState(db))?.revision ?? to;
   if (from >= to) return null;
+
   // The owner may be a group, which cannot log in.
   const other = await db.get<{ login: string }>(
     `SELECT rolname::text AS login FROM pg_class c, pg_roles r
@@ -76,8 +79,9 @@ async function pendingMigration(db: Queries): Promise<PendingMigration | null> {
 
 /**
  * Returns the oldest holder of a snapshot. A writer counts in any database, because every snapshot
- * on the server reaches back to it. Others that seem just as old may therefore be new. A vacuum
- * keeps no rows with its snapshot, and a logical slot keeps only those of the catalogs.
+ * on the server reaches back to it. A reader that seems exactly as old as a writer may therefore be
+ * new. Vacuums and logical slots are left out: a vacuum's snapshot retains no rows, and a logical
+ * slot retains only those of the catalogs.
  */
 function oldSnapshot(db: Queries, oldS: number): Promise<OldSnapshot | null> {
   return db.get(

@@ -50,6 +50,7 @@ function begin(client: Client, claim: InboxClaim, options: BeginOptions): Promis
       { ...claim, ...options },
     );
     if (written === 1) return { outcome: "begun", claim };
+
     return db.value(
       `SELECT CASE WHEN done_at IS NULL
          THEN json_build_object('outcome', 'held', 'holder', holder, 'begun_at', begun_at)

@@ -1,6 +1,7 @@
 /**
- * Tells a locked message from a locked database. Somebody may leave a transaction open on one row
- * for hours. Only its outcome is then refused, and the runner goes on with the others.
+ * Distinguishes a locked message from a locked database. Somebody may leave a transaction open on
+ * one row for hours. Only that message's outcome is then refused, and the runner goes on with the
+ * others.
  */
 import { OutboxError } from "../../core/errors.ts";
 import type { Settlement } from "../delivery.ts";
@@ -9,7 +10,7 @@ import { sqlState } from "./errors.ts";
 
 const LOCK_TIMEOUT = "55P03";
 
-/** Outcomes that have waited for a lock in vain. They do not wait for their rows again. */
+/** Outcomes whose write has had a lock timeout. Next time, they fail at once if still locked. */
 const WAITED = new WeakSet<Settlement>();
 
 /**
@@ -40,7 +41,7 @@ async function refuseLocked(db: Client, outcomes: readonly Settlement[]): Promis
   if (locked !== null) throw lockedError(db, "a message");
 }
 
-/** Limits the timeout of a lock to this write, so that a task goes on with its other work. */
+/** Reports a lock timeout as an error of only this write, so that a task goes on with the rest. */
 export function limitingLocks<T>(db: Client, write: Promise<T>): Promise<T> {
   return write.catch((error: unknown) => {
     throw sqlState(error) === LOCK_TIMEOUT ? lockedError(db, "a key or row") : error;

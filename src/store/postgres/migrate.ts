@@ -25,7 +25,10 @@ export interface Migrated extends Prepared {
   readonly repaired: readonly string[];
 }
 
-/** Installs or upgrades the schema beside any others. On a current one, it reads no messages. */
+/**
+ * Installs or upgrades the schema, even beside other tables. If the schema is already current, no
+ * messages are read.
+ */
 export async function install(client: Client): Promise<void> {
   await migrate(client, "install", "if changed");
 }
@@ -38,10 +41,12 @@ export async function migrate(
 ): Promise<Migrated> {
   const rows = await asOwner(client, (db) => db.run(RESTORE_VERSION));
   const restored = rows ? ["schema version"] : [];
+
   const state = await prepare(client, missing);
   const has = new Set(await namesIn(client));
   const lost = SCHEMA.match(PART)?.find((name) => !has.has(name));
   if (lost !== undefined) throw invalidSchema(client.address, `${lost} is missing`);
+
   const hasChanged = restored.length > 0 || state.previous < state.revision;
   const repaired = await asOwner(client, (db) => repair(db, hasChanged || repairData === "always"));
   return { ...state, repaired: [...restored, ...(repaired ?? [])] };
@@ -90,6 +95,7 @@ export function prepare(
     if (found === null) await checkInstall(db, address, missing);
     else if (found.revision >= migrations.length) return { ...found, previous: found.revision };
     else await requireOwner(db, address, "run migrations");
+
     const previous = found?.revision ?? 0;
     await db.run(migrationScript(db.schema, previous, migrations));
     return { version: SCHEMA_VERSION, revision: migrations.length, previous };
@@ -111,6 +117,7 @@ async function stateOf(db: Queries, address: string): Promise<SchemaState | null
     if (state.version > SCHEMA_VERSION) throw newerSchema(address, state.version, SCHEMA_VERSION);
     return state;
   }
+
   throw new OutboxError(
     "io",
     `database ${address}: schema "${db.schema}" is used by another application (found ${names[0]})`,
@@ -137,6 +144,7 @@ async function checkInstall(db: Queries, address: string, missing: IfMissing): P
   const hint = `check the connection URL, or run: outbox migrate --install --db ${quoted(address)}`;
   const libraryHint = "call outbox.install() first, and check the schema option";
   const why = { about: { is: "not installed" }, libraryHint } as const;
+
   if (missing !== "install" && (await hasTablesOfOthers(db)))
     throw new OutboxError(
       "io",
@@ -146,6 +154,7 @@ async function checkInstall(db: Queries, address: string, missing: IfMissing): P
     );
   if (missing === "refuse")
     throw new OutboxError("no", `outbox is not installed in database ${address}`, hint, why);
+
   const sql = `SELECT 1 FROM pg_namespace WHERE nspname = $schema`;
   if ((await db.get(sql, { schema: db.schema })) === null) await checkMayCreate(db, address);
 }

@@ -30,7 +30,10 @@ END $MIGRATION$;
   return inSchema(script, schema);
 }
 
-/** IF NOT EXISTS needs the right to create schemas. An owner who was given one may lack that. */
+/**
+ * Avoids CREATE SCHEMA IF NOT EXISTS, which needs the right to create schemas. An owner whose
+ * schema an administrator created may lack that right.
+ */
 function createSchema(schema: string): string {
   return `DO $$ BEGIN
   IF getdatabaseencoding() <> 'UTF8' THEN

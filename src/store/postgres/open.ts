@@ -1,4 +1,4 @@
-/** Opens an outbox on a server. The schema as text loads only if it must be installed. */
+/** Opens an outbox on a server. The schema's SQL is loaded only if no usable schema is found. */
 import type { CommonOptions } from "../options.ts";
 import type { Client } from "./connection/client.ts";
 import { sqlState } from "./errors.ts";

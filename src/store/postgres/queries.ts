@@ -64,7 +64,7 @@ export function inSchema(sql: string, schema: string): string {
   return sql.replace(/\boutbox\.(?=[a-z])/g, `"${schema}".`);
 }
 
-/** Replaces what no text of PostgreSQL can hold: NUL, and halves of characters. */
+/** Replaces the characters that PostgreSQL cannot store: NUL and lone surrogates. */
 function storable(text: string): string {
   return text.replaceAll("\0", "\uFFFD").toWellFormed();
 }

@@ -43,6 +43,7 @@ async function advanceSequences(db: Queries): Promise<boolean> {
      ORDER BY relname <> 'dispatch_outbox', c.oid`,
     { schema: db.schema },
   );
+
   let hasAdvanced = false;
   for (const { table, column, sequence } of identities) {
     const lagging = `FROM (SELECT max(${column}) AS used FROM ${table}) t, ${sequence}

@@ -1,11 +1,11 @@
-/** Keeps the tables small: deletes what is old enough, and aggregates moves into the metrics. */
+/** Keeps the tables small: deletes old data, and aggregates transitions into the metrics. */
 import type { RetentionOptions, Swept } from "../delivery.ts";
 import { keptByTrigger } from "../operations.ts";
 import { PAST_RETENTION, pastParams } from "../retention.ts";
 import type { Client } from "./connection/client.ts";
 import { indexedRead } from "./planner.ts";
 
-/** A runner aggregates after this many messages. Each has made about three moves. */
+/** A runner aggregates after this many messages. Each has made about three transitions. */
 export const AGGREGATE_EVERY = 1_000;
 
 /** Only a row trigger that fires before a DELETE can keep the row without an error. */
@@ -30,8 +30,10 @@ export class Retention {
     only?: readonly number[],
   ): Promise<Swept> {
     if (only !== undefined && only.length > 0) return this.sweepOnly(kept, only);
-    // This comes first, so that an error in it loses no count.
+
+    // Aggregate first: an error after the deletion would lose the count of what was deleted.
     const hasMoreMoves = await this.aggregate();
+
     const holders = kept.inboxS === 0 ? [] : await this.oldHolders(kept.inboxS);
     const { auditId, ...batch } = await this.db.value<Swept & { auditId: number | null }>(
       `SELECT json_build_object(
@@ -46,6 +48,7 @@ export class Retention {
         auditId: this.auditId,
       },
     );
+
     const more = batch.more || hasMoreMoves;
     this.auditId = more ? auditId : null;
     return { ...batch, more };
@@ -61,13 +64,14 @@ export class Retention {
   }
 
   /**
-   * Aggregates between sweeps. A failure must not keep outcomes back; the next sweep reports it.
+   * Aggregates between sweeps. An error is ignored, so that outcomes are still written; the next
+   * sweep reports it.
    */
   async aggregateIfDue(): Promise<void> {
     if (this.taken >= AGGREGATE_EVERY) await this.aggregate().catch(() => undefined);
   }
 
-  /** Deletes all of these messages that are not locked, or none. It hardly waits for other locks. */
+  /** Deletes all of these messages that are not locked, or none. It waits 5 ms for other locks. */
   private async sweepOnly(kept: RetentionOptions, seqs: readonly number[]): Promise<Swept> {
     const { auditId, ...swept } = await this.db.write(async (db) => {
       const now = await db.value<number>(
@@ -78,6 +82,7 @@ export class Retention {
          WHERE seq = ANY ($seqs::bigint[]) AND (${PAST_RETENTION}) IS TRUE FOR UPDATE SKIP LOCKED`,
         { ...pastParams(kept, now), seqs },
       );
+
       const gone = await db.value<number[]>(
         `SELECT to_json(outbox.remove_dispatches($seqs::bigint[]))`,
         { seqs: rows.map(({ seq }) => seq) },
@@ -87,6 +92,7 @@ export class Retention {
         if (!gone.includes(seq)) throw keptByTrigger(seq);
         counts[status as keyof typeof counts] += 1;
       }
+
       const account = `SELECT outbox.account_sweep($id::bigint, $counts::jsonb, $now::float8)`;
       const params = { id: this.auditId, counts: JSON.stringify(counts), now };
       const id = gone.length === 0 ? this.auditId : await db.value<number>(account, params);
@@ -96,7 +102,7 @@ export class Retention {
     return swept;
   }
 
-  /** Returns whether more moves wait. Then the next batch is due at once. */
+  /** Returns whether more transitions are waiting. If so, the next batch is due at once. */
   private async aggregate(): Promise<boolean> {
     this.taken = 0;
     const hasMore = await this.db.value<boolean>(`SELECT outbox.count_moves()`);
@@ -104,7 +110,7 @@ export class Retention {
     return hasMore;
   }
 
-  /** The processes that began an entry of an inbox at least so long ago, and never finished it. */
+  /** Returns the processes that began an inbox entry at least `ageS` ago, and never finished it. */
   private oldHolders(ageS: number): Promise<string[]> {
     return this.db.value(
       `SELECT coalesce(json_agg(DISTINCT holder), '[]') FROM outbox.dispatch_inbox

@@ -1,6 +1,9 @@
 /** The turns of destinations within one priority, as one runner sees them. */
 
-/** Twice the number of destinations among which `outbox.walk_lanes` goes by their last starts. */
+/**
+ * How many destinations have their latest start remembered. `outbox.walk_lanes` orders up to half
+ * as many by those starts. More destinations than that take their turns by name.
+ */
 const STARTS_KEPT = 32;
 /** After this many starts, a search by name skips the destinations that are new in this round. */
 const SKIP_EVERY = 64;
@@ -20,7 +23,10 @@ interface Round {
   skipped: number;
 }
 
-/** The search continues after the latest start that `is_position`, or at it if it was given back. */
+/**
+ * A start as it is stored for the next runner. That runner's search continues after the latest
+ * start with `is_position`, or at that start if its claim was given back.
+ */
 export interface StoredStart extends Start {
   readonly is_position: boolean;
   readonly is_given_back: boolean | null;
@@ -37,7 +43,7 @@ export class Rotation {
   /** The latest start at each destination whose attempt has ended. */
   private readonly served = new Map<string, Start>();
   private round: Round | null = null;
-  /** The search last returned to this claim, from the one that was made at `from`. */
+  /** The latest rewind: the search went back to the start `to`, from the start at time `from`. */
   private rewound: { readonly to: Start; readonly from: number } | null = null;
   private latest = 0;
 
@@ -59,6 +65,7 @@ export class Rotation {
     const givenBack = new Set([...this.givenBack.values(), ...(next ? [next] : [])]);
     const leadsThere = (start: Start): boolean =>
       start === next || (!givenBack.has(start) && start.at < (next?.at ?? Infinity));
+
     return [...this.served.values(), ...givenBack].map((start) => ({
       seq: start.seq,
       at: start.at,
@@ -68,7 +75,7 @@ export class Rotation {
     }));
   }
 
-  /** Follows the search. A round begins when it returns to an earlier name. */
+  /** Records how far the search has come. A round begins when it wraps to an earlier name. */
   moveTo(position: string, now: number): void {
     if (position === "") this.round = null;
     else if (this.round === null || position < this.position) this.beginRound(now);
@@ -103,20 +110,27 @@ export class Rotation {
     remember(this.served, start.to_key, start);
   }
 
-  /** Returns the turn of a claim that never started. The search goes back to the first of those. */
+  /**
+   * Gives a destination its turn back after a claim that never started. If there are several such
+   * claims, the search goes back to the earliest.
+   */
   giveBack(start: Start): void {
     const { to_key, at, previous = 0 } = start;
     if (at <= (this.starts.get(to_key) ?? 0)) {
       this.starts.set(to_key, previous);
       remember(this.givenBack, to_key, start);
     }
+
     const { rewound } = this;
     if (this.position === "" || (rewound && rewound.to.at <= at && at <= rewound.from)) return;
     this.rewound = { to: start, from: this.latest };
     this.position = justBefore(to_key);
   }
 
-  /** A destination whose message keeps being replaced always looks new, so none is skipped twice. */
+  /**
+   * Delays the next skip by as many starts as the last round skipped, so that no destination is
+   * skipped twice. A destination whose message keeps being replaced always looks new.
+   */
   private beginRound(now: number): void {
     const startsUntilSkip = SKIP_EVERY + (this.round?.skipped ?? 0);
     this.round = { beganAt: now, startsUntilSkip, skipped: 0 };

@@ -1,6 +1,13 @@
 /**
- * The pass of a runner. `outbox.settle_and_claim` does the work, so that hosts with different
- * programs claim by one rule. Waits travel as durations, because only the server's clock counts.
+ * Runs the pass of a runner on PostgreSQL. The server function `outbox.settle_and_claim` does the
+ * work, so that hosts with different releases claim by one rule. A pass first checks which features
+ * the schema supports, and updates the turns of destinations. It then turns each outcome into a
+ * move, and prepares the alerts for dead letters. Waits are sent as durations, because only the
+ * server's clock counts. One call settles, renews and claims. If it stops early with nothing taken,
+ * further calls continue the claim. While runners queue for the claim lock, a call commits without
+ * waiting for the disk, and is confirmed afterwards: no reply is used before it is durable. A pass
+ * that throws may still have committed, so the next one sends its token prefix, and the server
+ * releases the claims that the runner never received.
  */
 import { alertsOf, type AlertOptions, type Dead, needsAlert } from "../../core/alert.ts";
 import type { Entropy } from "../../core/clock.ts";
@@ -38,7 +45,10 @@ interface Call {
   readonly terms: object;
   readonly settle: readonly object[];
   readonly renew: readonly object[];
-  /** The alerts for endings that may be recorded, by `seq`, and `on`; null if alerts are off. */
+  /**
+   * The prepared alerts by the `seq` of each message that this call may end, and under `on` the
+   * events that cause alerts. Null if alerts are off.
+   */
   readonly alerts: object | null;
   readonly catch_up: (CatchUp & { readonly dueBy: number | null }) | undefined;
   readonly enter: Registration | null;
@@ -49,7 +59,7 @@ interface Call {
   readonly skip_sync: boolean;
 }
 
-/** Its result. An empty list may be null. */
+/** The result of `outbox.settle_and_claim`. An empty list may be null. */
 interface Reply extends Taken {
   readonly settled_at: number;
   readonly results: readonly Settled[] | null;
@@ -59,12 +69,12 @@ interface Reply extends Taken {
   readonly is_outdated: boolean | null;
   readonly claimed_at: number;
   readonly walked_to: string;
-  /** Messages that the next call ends, if it brings their alerts. */
+  /** Messages that need an alert before they can end. The next call brings it, and ends them. */
   readonly dying: readonly Dead[] | null;
   /** Whether another call may find more at once. */
   readonly has_more: boolean;
   readonly next_in_pace_s: number | null;
-  /** How long the call waited for the lock of all claims; null if that was free. */
+  /** How long the call waited for the claim lock, which all runners share; null if it was free. */
   readonly waited_ms?: number | null;
   /** How long it then worked under the lock. */
   readonly held_ms?: number | null;
@@ -72,7 +82,10 @@ interface Reply extends Taken {
   readonly unconfirmed?: string | null;
 }
 
-/** A settlement with its move. The time in the move counts from 0, so it is the wait. */
+/**
+ * A settlement with its move. The move is computed with `now = 0`, so its `nextAttemptAt` is a
+ * delay in seconds.
+ */
 type Decided = Settlement & {
   readonly move: Move;
   /** Whether the message stays due for this drain, and only its destination waits. */
@@ -81,7 +94,7 @@ type Decided = Settlement & {
 
 /** How many calls one pass makes at most, so that the runner gets to renew its leases. */
 const CALLS = 16;
-/** How many unanswered calls are remembered. The leases of the others run out. */
+/** How many unanswered calls are remembered. Claims of further ones last until their leases end. */
 const MOST_UNANSWERED = 64;
 /** For how many sets of kinds the turns are remembered. */
 const MOST_TURNS = 1_024;
@@ -91,9 +104,12 @@ const MOST_TURNS = 1_024;
  */
 const CONTENDED_CALLS = 32;
 
-/** The longest time for which an outcome waits for others. */
+/** The longest time for which an outcome waits for others to share its pass. */
 const LONGEST_GATHER_MS = 30;
-/** The mean wait for the lock that gathering aims at, in passes. Less would leave the lock idle. */
+/**
+ * The mean wait for the claim lock that gathering aims at, as a share of the time that a pass holds
+ * the lock. Less would leave the lock idle.
+ */
 const BEST_WAIT = 2 / 3;
 
 export class Claimant {
@@ -104,9 +120,7 @@ export class Claimant {
 
   private readonly db: Queries & { readonly address?: string };
   private readonly entropy: Entropy;
-  /**
-   * The token prefixes of calls that may have claimed something of which the runner does not know.
-   */
+  /** The token prefixes of failed calls, which may have claimed messages unknown to the runner. */
   private readonly unanswered: Set<string>;
   private readonly turns = new Map<string, Turns>();
   /** How many more calls count as contended. */
@@ -119,25 +133,27 @@ export class Claimant {
     this.unanswered = unanswered;
   }
 
-  /** Whether a recent call had to wait for the lock of all claims, and none has failed since. */
+  /** Whether a recent call had to wait for the claim lock, and no call has failed since. */
   get isContended(): boolean {
     return this.contendedCalls > 0;
   }
 
-  /** If this throws, the outcomes may be written. Asking again is safe. */
+  /** If this throws, the outcomes may have been written anyway. Calling it again is safe. */
   async settleAndClaim(options: SettleAndClaimOptions): Promise<SettledAndClaimed> {
     const tokenPrefix = newTokenPrefix(this.entropy);
     try {
       const unsupported = workerFeatureIn(options);
       if (unsupported === null || (await hasRevision(this.db, "webhooks")))
         return await this.pass(options, tokenPrefix);
+
       // An older revision would catch up the kinds of other runners, and count every failure.
       const circuit = optionsAt(options.circuit, null);
       const passed = await this.pass({ ...options, circuit, catchUp: undefined }, tokenPrefix);
       return { unsupported, ...passed };
     } catch (error) {
-      // While a synchronous standby is away, every confirmation would leave a session waiting on
-      // the server. A synchronous pass waits with the lock, which keeps further ones out.
+      // Stop skipping the sync. While a synchronous standby is away, every confirmation would leave
+      // a session waiting on the server. A pass that syncs holds the claim lock while it waits,
+      // which keeps further passes out.
       this.contendedCalls = 0;
       if (options.claim !== null && this.unanswered.size < MOST_UNANSWERED)
         this.unanswered.add(tokenPrefix);
@@ -154,11 +170,13 @@ export class Claimant {
     const isSupported = feature === null || (await hasRevision(this.db, "delivery"));
     const hasPriorities = Boolean(options.claim?.priorities?.size);
     const ignoresPriorities = hasPriorities && !(await hasRevision(this.db, "priorities"));
+
     const turns = options.claim === null ? new Turns() : await this.turnsOf(options.claim);
     const commitsEachStatement = this.db instanceof Client;
     for (const each of commitsEachStatement ? this.turns.values() : [])
       await each.noteOutcomes(this.db, options.settle, options.claim === null);
     await turns.skipNewcomers(this.db, () => claimOptions(options, tokenPrefix));
+
     const pauses = await this.lastPauses(options.settle);
     const decided = options.settle.map((each) => {
       const move = moveOf(each, this.entropy.random(), isSupported, pauses?.get(each.claim.seq));
@@ -167,6 +185,7 @@ export class Claimant {
       return { ...each, move, waitsInPause };
     });
     const keepsBackoffs = await storeBackoffs(this.db, decided);
+
     const { alerts } = options;
     const dead = decided
       .flatMap(deadLetterOf)
@@ -178,9 +197,11 @@ export class Claimant {
         { ...options, renew: [] },
         { tokenPrefix, turns, decided: [], dead: await this.withOwners(last.dying ?? []) },
       );
+
     const nextInS = last.has_more && isDrain ? 0 : last.next_in_pace_s;
     const taken = await dispatchesOf(this.db, last, { tokenPrefix, holder: options.holder });
     if (options.claim !== null) turns.noteStarts(taken, options.claim);
+
     return {
       settled: await withFinalMoves(
         this.db,
@@ -238,14 +259,16 @@ export class Claimant {
       // Only a client commits each statement. Other `Queries` belong to their caller's transaction.
       skip_sync: this.isContended && this.db instanceof Client,
     };
+
     const reply = await this.db.value<Reply>(`SELECT outbox.settle_and_claim($call::jsonb)`, {
       call: jsonOf(call),
     });
     if (reply.is_outdated === null) throw missingVersion(this.db.address ?? this.db.schema);
     if (reply.unconfirmed != null) await this.confirm(reply.unconfirmed);
+
     this.noteWait(reply);
     if (options.claim !== null) {
-      // This call has had the lock of all claims, so the earlier ones have ended.
+      // This call has held the claim lock, so the unanswered calls have ended and been released.
       for (const tokenPrefix of call.unanswered) this.unanswered.delete(tokenPrefix);
       this.claimedAt = reply.claimed_at;
       work.turns.moveTo(reply.walked_to, reply.claimed_at);
@@ -254,7 +277,10 @@ export class Claimant {
     return reply;
   }
 
-  /** Time in the queue for the lock is better spent gathering outcomes, which shortens the queue. */
+  /**
+   * Adjusts how long the runner gathers outcomes before a pass. Time in the queue for the claim
+   * lock is better spent gathering, because fewer passes shorten the queue.
+   */
   private noteWait({ waited_ms: waited = null, held_ms: held = null }: Reply): void {
     this.contendedCalls = waited === null ? Math.max(0, this.contendedCalls - 1) : CONTENDED_CALLS;
     const next = this.gatherMs + (waited ?? 0) - (held ?? 0) * BEST_WAIT;
@@ -276,14 +302,15 @@ export class Claimant {
   }
 
   /**
-   * Returns the pause that each refused attempt followed, by `seq`. An older revision does not
-   * record it, so there every pause is as long as the backoff.
+   * Returns, by `seq`, the pause that preceded each rate-limited attempt. An older revision does
+   * not record it, so there every pause is as long as the backoff.
    */
   private async lastPauses(all: readonly Settlement[]): Promise<Map<number, LastPause> | null> {
     const seqs = all.filter(({ outcome }) => isRateLimited(outcome)).map(({ claim }) => claim.seq);
     if (seqs.length === 0) return null;
     if (!(await hasRevision(this.db, "routes")))
       return new Map(seqs.map((seq) => [seq, { ms: Infinity, accepted: 0 }]));
+
     // Read as JSON, because revisions before 13 lack the column `accepted`.
     const rows = await this.db.all<LastPause & { seq: number }>(
       `SELECT seq, round((throttled_until - throttled_at) * 1000) AS ms,
@@ -311,6 +338,7 @@ export class Claimant {
     // With the default events, an empty object lets the server skip alerts altogether.
     const events = options.on?.join() === "dead_letter" ? {} : { on: options.on };
     if (dead.length === 0) return events;
+
     const now = await this.db.now();
     const bySeq: object = Object.fromEntries(
       dead.map((each) => {
@@ -325,7 +353,7 @@ export class Claimant {
   }
 }
 
-/** Whether a call stopped early, before it had claimed anything. */
+/** Whether a call stopped early, before it had claimed or ended any message. */
 function needsAnotherCall({ has_more, taken }: Reply): boolean {
   return has_more && taken.length === 0;
 }
@@ -345,7 +373,10 @@ function workerFeatureIn({ circuit, catchUp }: SettleAndClaimOptions): string | 
   return catchUp?.onlyKinds === undefined ? null : "catch_up";
 }
 
-/** Without pauses, a rate-limited attempt counts like any failure, and only its message waits. */
+/**
+ * Computes the move with `now = 0`. Unless the schema `canPause` a destination, a rate-limited
+ * attempt counts like any failure, and only its message waits.
+ */
 function moveOf(
   { claim, outcome, policy }: Settlement,
   random: number,
@@ -354,6 +385,7 @@ function moveOf(
 ): Move {
   const options = { claim: { ...claim, expires_at: null }, policy, now: 0, random, lastPause };
   if (outcome.kind !== "failed" || outcome.throttled !== true) return moveAfter(outcome, options);
+  // Make the creation time relative too, with the end of the attempt as 0.
   options.claim.created_at -= claim.updated_at + outcome.report.durationMs / 1_000;
   const retryAfterMs = (outcome.retryAfterMs ?? 0) > 0 ? outcome.retryAfterMs : null;
   return moveAfter({ ...outcome, retryAfterMs, throttled: canPause }, options);

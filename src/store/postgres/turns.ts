@@ -11,10 +11,13 @@ import { jsonOf, type Queries } from "./queries.ts";
 import { Rotation, type Start, type StoredStart } from "./rotation.ts";
 import { hasRevision } from "./version.ts";
 
-/** A runner may be killed, so it also stores after its first outcomes, and after each so many. */
+/**
+ * The turns are stored about once in this many outcomes, because a runner may be killed before its
+ * last pass. At first they are stored more often.
+ */
 const STORE_EVERY = 256;
 
-/** Begins the `search` of these rows. Those of runners before 0.7.0 hold destinations. */
+/** The prefix of `search` in rows that store `seq`. Runners before 0.7.0 stored destinations. */
 const BY_SEQ = "seq ";
 
 export class Turns {
@@ -42,7 +45,7 @@ export class Turns {
     return new Turns(search, (await hasRevision(db, "turns")) ? await db.all(sql, { search }) : []);
   }
 
-  /** Where the next claim begins to look, as `outbox.claim_level` describes it. */
+  /** Where the next claim begins to look: one position per priority, for `outbox.claim_level`. */
   get walkedTo(): string {
     const positions = this.rotations.map(({ position }) => position);
     return positions.slice(0, positions.findLastIndex(Boolean) + 1).join("\x1f");
@@ -53,7 +56,7 @@ export class Turns {
     for (const [rank, each] of this.rotations.entries()) each.moveTo(positions[rank] ?? "", now);
   }
 
-  /** Returns its part of `outbox.claim_terms`. */
+  /** Returns the attributes of `outbox.claim_terms` that describe the turns. */
   toOptions(): object {
     const givenBack = this.rotations.flatMap((each) => [...each.givenBack.keys()]);
     return {
@@ -62,7 +65,10 @@ export class Turns {
     };
   }
 
-  /** Without this, ever later names such as order numbers keep the search from coming round. */
+  /**
+   * Moves the search past the destinations that are new in this round. Otherwise ever-increasing
+   * names, such as order numbers, would keep it from wrapping around to the earlier ones.
+   */
   async skipNewcomers(db: Queries, terms: () => object): Promise<void> {
     for (const [rank, rotation] of this.rotations.entries()) {
       const { position, skipsSince: since } = rotation;
@@ -94,9 +100,11 @@ export class Turns {
       else rotation.noteEnd(start);
       this.outcomes += 1;
     }
+
     if (this.outcomes - this.stored <= (isEnding ? 0 : Math.min(this.stored, STORE_EVERY))) return;
     this.stored = this.outcomes;
     if (!(await hasRevision(db, "turns"))) return;
+
     const starts = this.rotations.flatMap((rotation, rank) =>
       rotation.toStored().map((start) => ({ ...start, rank })),
     );
@@ -121,7 +129,7 @@ export async function forgetTurns(db: Queries, destinations: readonly string[]):
   );
 }
 
-/** Returns what `outbox.short_key` does. */
+/** Computes the same key as the SQL function `outbox.short_key`. */
 export function shortKey(whole: string): string {
   if (Buffer.byteLength(whole) <= 256) return whole;
   return Array.from(whole).slice(0, 256).join("") + sha256(whole);

@@ -43,8 +43,8 @@ const lastSeen = new WeakMap<Queries, number>();
 
 /** Returns null if `dispatch_schema` holds no version. */
 export async function readSchemaState(db: Queries): Promise<SchemaState | null> {
-  // As JSON, the result keeps its type when a migration adds a column. The cast fails without
-  // dispatch_marks: another program may have a table dispatch_schema too.
+  // As JSON, the result keeps its type when a migration adds a column. The cast checks that
+  // `dispatch_marks` exists, because another program may have a table `dispatch_schema` too.
   const row = await db.get<{ state: string }>(
     `SELECT to_json(s)::text AS state, 'outbox.dispatch_marks'::regclass::text
      FROM outbox.dispatch_schema s`,

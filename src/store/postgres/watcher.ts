@@ -1,6 +1,6 @@
 /**
- * Watches an outbox on a server by LISTEN. Whenever it cannot hear the server, it reports a change
- * four times a second, so that its caller looks.
+ * Watches an outbox on a server with LISTEN. Whenever notifications do not arrive, it reports a
+ * change four times a second, so that its caller polls.
  */
 import { parseConnectionUrl } from "../../core/connection_url.ts";
 import type { ListenOptions } from "../watcher.ts";
@@ -12,9 +12,11 @@ import { within } from "./connection/timeouts.ts";
 
 const LOOK_MS = 250;
 const RECONNECT_MS = 1_000;
-/** How long a notification to oneself may take. */
+/** The timeout of an echo: a notification that the watcher sends to itself. */
 const ECHO_MS = 2_000;
-/** How often the echo is tried again. Nothing else tells a dead link from a quiet one. */
+/**
+ * How often the echo is repeated. Nothing else distinguishes a dead connection from a quiet one.
+ */
 const ECHO_AGAIN_MS = 30_000;
 
 export class ServerWatcher {
@@ -26,7 +28,10 @@ export class ServerWatcher {
   private connection: Connection | null = null;
   private hasEcho = false;
   private onEcho = (): void => {};
-  /** The time until the next check of the connection. Infinite during one, and once deaf. */
+  /**
+   * The time until the next check of the connection. Infinite during a check, and after a pooler
+   * has turned out to swallow notifications.
+   */
   private checkInMs = 0;
 
   /** @param options null for a watcher that does not listen */
@@ -47,7 +52,7 @@ export class ServerWatcher {
     return this.hasEcho && this.connection?.isOpen === true;
   }
 
-  /** The caller has connected anew, perhaps to another host. So this connection is in doubt. */
+  /** The caller has reconnected, perhaps to another host, so this connection is checked again. */
   opened(): void {
     this.hasEcho = false;
     if (this.checkInMs !== Infinity) this.checkInMs = 0;
@@ -72,9 +77,11 @@ export class ServerWatcher {
     // The store of the caller meets the same errors, and reports them.
     const result = await this.echo(options).catch(() => "away");
     if (this.closing.signal.aborted) return;
+
     if (!this.hasEcho) this.onChange(); // for what happened since the latest look
     this.hasEcho = result === "heard";
     if (!this.hasEcho) this.connection?.close();
+
     if (result === "swallowed")
       options.onSwitchToPolling?.(
         `database ${this.address} is behind a pooler without LISTEN/NOTIFY support; ` +
@@ -96,6 +103,7 @@ export class ServerWatcher {
       const open = (): Promise<Connection> => connect(server, this.closing.signal);
       this.connection = await open();
       if (!this.connection.takesWrites) return "away";
+
       // A LISTEN in a shared session would outlive us, and send notifications to other clients.
       if (this.connection.isPooled && !(await hasOwnSession(this.connection, await open())))
         return "swallowed";
@@ -104,6 +112,7 @@ export class ServerWatcher {
         else this.onEcho(); // another runner's echo also proves that notifications arrive
       });
     }
+
     const echo = new Promise<"heard">((resolve) => {
       this.onEcho = () => resolve("heard");
     });

@@ -18,6 +18,7 @@ export async function askAgainIfCut<T>(
     wasCut = isCut(error);
     if (!wasCut && !isReadOnly(error)) throw error;
   }
+
   try {
     return await write(wasCut);
   } catch (error) {
@@ -25,7 +26,7 @@ export async function askAgainIfCut<T>(
   }
 }
 
-/** Rewords the error of an enqueue that may be committed. To try again could send it twice. */
+/** Rewords the error of an enqueue that may have committed, as a retry could send it twice. */
 export function mayBeStored(error: unknown): unknown {
   if (!(error instanceof OutboxError)) return error;
   const hint = "the message may have been stored; without a dedup key, check before retrying";

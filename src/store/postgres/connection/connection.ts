@@ -16,13 +16,16 @@ export interface LoginConfig extends Omit<SessionConfig, "prepare" | "onClose"> 
 }
 
 /**
- * The application name during a login. It becomes the session's default only on a direct
- * connection, because a pooler applies it with SET. PgBouncer would refuse a custom parameter.
+ * The application name during a login, which detects a pooler. On a direct connection this name
+ * becomes the session's default, while a pooler applies it with SET. A custom parameter would not
+ * do, because PgBouncer refuses those.
  */
 const PROBE_NAME = "outbox session";
 const OLDEST_SERVER = 15;
 
-/** It runs before the search path is ours. So it qualifies its functions, and has no operator. */
+/**
+ * This query runs before `search_path` is set, so it qualifies its functions and uses no operator.
+ */
 const GREETING = `
   SELECT pg_catalog.set_config('application_name', NULL, true) AS default_name,
     pg_catalog.current_setting('transaction_read_only') AS read_only,
@@ -86,7 +89,8 @@ export class Connection {
 
   private async logIn(login: LoginConfig): Promise<void> {
     this.isPooled = login.isPooled || !(await this.greet(login, "direct"));
-    // A prepared statement belongs to a session, as a setting does.
+    // Behind a pooler, reconnect without prepared statements: like settings, they belong to one
+    // session.
     if (this.isPooled) await this.greet(login, "pooled");
     else
       await this.send(
@@ -98,6 +102,7 @@ export class Connection {
   private async greet(login: LoginConfig, assumed: "direct" | "pooled"): Promise<boolean> {
     this.hangUp();
     if (this.isClosed) throw this.lost();
+
     const session = this.driver.connect({
       ...login,
       parameters: {
@@ -110,6 +115,7 @@ export class Connection {
       },
     });
     this.session = session;
+
     await session.ready.catch((error: Error) => {
       if (!/^(?:22023|42601|42704|55P02)/.test(sqlState(error) ?? "")) throw error;
       const gist = `database ${this.address} rejected a startup option`;
@@ -117,6 +123,7 @@ export class Connection {
       throw new OutboxError("settings", `${gist} (${error.message})`, hint, { gist });
     });
     this.isOpen = this.session === session;
+
     const [server = {}] = (await this.send(GREETING)).rows;
     const encoding = String(server["encoding"]);
     const version = Math.floor(Number(server["version"]) / 10_000);
@@ -130,6 +137,7 @@ export class Connection {
         `runs on PostgreSQL ${version}`,
         `upgrade to PostgreSQL ${OLDEST_SERVER} or later`,
       );
+
     this.takesWrites = server["read_only"] === "off";
     return server["default_name"] === PROBE_NAME;
   }
@@ -144,15 +152,16 @@ export class Connection {
       // No other limit ends a statement whose frozen client does not read a large answer.
       tcp_user_timeout: `'${idleMs}'`,
       default_transaction_isolation: `'read committed'`,
-      // The other values are durable, and say how long a commit waits for standbys.
+      // Only `off` is replaced. Other values are durable, and say how to wait for standbys.
       synchronous_commit: `pg_catalog.replace(
         pg_catalog.current_setting('synchronous_commit'), 'off', 'on')`,
       extra_float_digits: `'3'`, // fewer would round times
-      // A function that somebody put into `public` could run in place of one of the system.
+      // Otherwise a function in `public` could run in place of a built-in one.
       search_path: `'pg_catalog, pg_temp'`,
       standard_conforming_strings: `'on'`,
       jit: `'off'`, // compiling takes longer than our statements do
     };
+
     const calls = Object.entries(settings).map(
       ([name, value]) => `pg_catalog.set_config('${name}', ${value}, ${this.isPooled}) AS ${name}`,
     );
@@ -183,7 +192,7 @@ export class Connection {
   }
 }
 
-/** Quotes a string whatever `standard_conforming_strings` is. A parameter costs a round trip. */
+/** Quotes a string for any `standard_conforming_strings`, to save a parameter's round trip. */
 function literal(text: string): string {
   return `E'${text.replace(/['\\]/g, "$&$&")}'`;
 }

@@ -22,8 +22,8 @@ export interface ClientOptions extends Omit<ServerOptions, "postgresDriver"> {
 const HEAD_START_MS = 500;
 
 /**
- * Tries the hosts in turn. If none takes writes, returns one that can be read. The first write
- * closes that connection, so the search begins again.
+ * Tries the hosts in turn, and returns a connection to one that accepts writes, or else to a
+ * read-only one. The first write closes a read-only connection, so the search then begins again.
  * @param stop ends the search
  * @throws OutboxError
  */
@@ -38,6 +38,7 @@ export async function connect(options: ClientOptions, stop: AbortSignal): Promis
     ...options.limits,
     isInterrupted: options.isInterrupted,
   };
+
   const tried: Connection[] = [];
   const errors: OutboxError[] = [];
   const found = Promise.withResolvers<void>();
@@ -80,6 +81,7 @@ function loginFor(
   { password, env = {} }: Credentials,
 ): LoginConfig {
   const { database, parameters, omitted } = address;
+
   // A URL must mean the same database in every shell, in cron and in psql.
   const variable = omitted.find(
     (name) => env[name] && ![listed.name, database].includes(env[name]),
@@ -88,11 +90,13 @@ function loginFor(
     const message = `the connection URL relies on ${variable}, which outbox does not use`;
     throw new OutboxError("usage", message, "write its value into the URL");
   }
+
   const isMacSocket = omitted.includes("PGHOST") && process.platform === "darwin";
   const host = isMacSocket ? { ...listed, name: "/tmp" } : listed;
   const user = address.user ?? env["USER"] ?? systemUser();
   const { passfile = env["PGPASSFILE"], options, pgbouncer } = parameters;
   const [tls, secondChoiceTls] = tlsChoices(host, parameters, env);
+
   return {
     host,
     database,

@@ -15,6 +15,7 @@ type Login = Pick<SessionConfig, "host" | "database" | "user">;
 export function passwordFor(login: Login, { password, env = {} }: Credentials): string {
   const given = password ?? env["PGPASSWORD"] ?? "";
   if (given !== "") return given;
+
   const named = env["PGPASSFILE"] ?? "";
   const path = named === "" ? `${env["HOME"] ?? ""}/.pgpass` : named;
   const { readFileSync, statSync } = process.getBuiltinModule("node:fs");
@@ -25,6 +26,7 @@ export function passwordFor(login: Login, { password, env = {} }: Credentials): 
   } catch {
     return "";
   }
+
   const message = `password file ${path} is accessible to other users`;
   const fix = { label: "Fix permissions", command: `chmod 600 ${quoted(path)}` };
   throw new OutboxError("permission", message, `run: ${fix.command}`, { fix });

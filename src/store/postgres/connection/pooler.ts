@@ -23,8 +23,11 @@ export async function hasOwnSession(connection: Connection, spare: Connection): 
   } finally {
     spare.close();
   }
+
   const [pid = 0] = other;
   if (own.size > 1 || other.size > 1 || own.has(pid)) return false;
+
+  // Wait for the pooler to reset the session that `spare` has left.
   for (let look = 0; look < LOOKS; look += 1) {
     const { rows } = await connection.send(
       `SELECT query FROM pg_catalog.pg_stat_get_activity(${pid})`,

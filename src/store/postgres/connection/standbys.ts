@@ -25,11 +25,14 @@ export async function missingStandbys(db: Queries): Promise<MissingStandbys | nu
        AND NOT pg_is_in_recovery()`,
   );
   if (found === null) return null;
+
+  // The setting is a plain list, or has a count, as in `ANY 2 (a, b, c)`.
   const [, number = "1", list = found.names] =
     /^(?:first|any)?\s*(\d+)\s*\((.*)\)$/is.exec(found.names.trim()) ?? [];
   const names = Array.from(list.matchAll(/"((?:[^"]|"")*)"|[^\s,]+/g), ([bare, quoted]) =>
     (quoted?.replaceAll('""', '"') ?? bare).toLowerCase(),
   );
+
   const connected = found.senders.filter(
     ({ name, isSynchronous }) =>
       isSynchronous ?? (names.includes("*") || names.includes(name.toLowerCase())),
@@ -37,7 +40,7 @@ export async function missingStandbys(db: Queries): Promise<MissingStandbys | nu
   return connected < Number(number) ? { required: Number(number), connected } : null;
 }
 
-/** A server that is silent altogether delays its error by this much. */
+/** The timeout of the diagnosis. If the server is silent, the original error is this much later. */
 const DIAGNOSIS_MS = 1_000;
 
 /**
@@ -53,6 +56,7 @@ export async function explainTimeout(
   const isTimeout =
     refusedCode(error.cause) === NO_RESPONSE || /^(?:55P03|57014)/.test(sqlState(error) ?? "");
   if (!isTimeout || stop.aborted) return error;
+
   const done = new AbortController();
   const connecting = connect(options, done.signal);
   const asked = connecting.then(async (to) => {
@@ -65,6 +69,7 @@ export async function explainTimeout(
   done.abort();
   connecting.then((to) => to.close()).catch(() => {});
   if (missing === null) return error;
+
   const gist = `database ${options.url} cannot commit without a synchronous standby`;
   return new OutboxError(
     "busy",

@@ -16,7 +16,8 @@ export interface Limits extends Pick<ServerOptions, "isInterrupted"> {
 }
 
 /**
- * A runner waits briefly for locks, and so gives up a silent server within a usual lease of 15 s.
+ * Derives the timeouts from the wait for a lock. A runner's wait is short, so it gives up on a
+ * silent server within the usual lease of 15 s.
  * @param lockTimeoutMs how long the caller wants to wait for a lock
  */
 export function limitsFor(lockTimeoutMs: number): Limits {
@@ -32,7 +33,7 @@ const AFTER_SIGNAL_S = 3;
 /** The `code` of the error for an answer that took too long. */
 export const NO_RESPONSE = "NO_RESPONSE";
 
-/** Rejects if the answer takes longer. A driver alone would wait for ever. */
+/** Rejects if the answer takes longer than `ms`. A driver alone would wait for ever. */
 export async function within<T>(
   ms: number,
   answer: Promise<T>,
@@ -42,12 +43,14 @@ export async function within<T>(
   const timer = real.setTimeout(() => {
     reject(Object.assign(new Error(`no response within ${ms / 1_000}s`), { code: NO_RESPONSE }));
   }, ms);
+
   let leftS = AFTER_SIGNAL_S;
   const countDown = (): void => {
     if (isInterrupted?.() === true) leftS -= 1;
     if (leftS === 0) reject(new Error("interrupted while waiting for a response"));
   };
   const seconds = isInterrupted && setInterval(countDown, 1_000);
+
   try {
     return await Promise.race([answer, late]);
   } finally {

@@ -9,7 +9,7 @@ import { orNull } from "../../../platform/system.ts";
 
 type Env = NonNullable<Credentials["env"]>;
 
-/** The parameters that default to a variable. `sslmode` has its own rule. */
+/** The URL parameters that default to a PG* environment variable. `sslmode` has its own rule. */
 const FROM_ENV = `sslrootcert sslcert sslkey sslpassword sslcertmode sslcrl sslcrldir sslnegotiation
   ssl_min_protocol_version ssl_max_protocol_version channel_binding require_auth requirepeer
   gssencmode`.split(/\s+/);
@@ -29,11 +29,13 @@ export function tlsChoices(
   const given = Object.fromEntries(
     FROM_ENV.map((name) => [name, url[name] ?? variable(name, env)]),
   );
+
   // Only SCRAM can be bound to a channel, so a required binding also enforces require_auth.
   const binding = given["require_auth"] === undefined ? given["channel_binding"] : "require";
   const wantsBinding = binding === "require" || binding === "prefer";
   const channelBinding = wantsBinding ? binding : "disable";
   const plain: TlsConfig = { mode: "disable", channelBinding };
+
   if (isSocket(host)) {
     if (given["requirepeer"] === undefined) return [plain];
     const hint = "remove it from the connection URL, or unset PGREQUIREPEER";
@@ -43,11 +45,14 @@ export function tlsChoices(
   const asked =
     url["sslmode"] ?? variable("sslmode", env) ?? sslModeIn({ requiressl: env["PGREQUIRESSL"] });
   if (url["sslmode"] === "disable") return [plain];
+
   const files = filesOf(given, env, asked);
   const usesSystemRoots = files.ca === "system";
   const hasOwnRoot = files.ca !== undefined && !usesSystemRoots;
   const hasRootInUrl =
     files.ca !== undefined && [url["sslrootcert"], url["sslcert"]].includes(files.ca);
+
+  // The strongest mode that any setting asks for wins.
   const byDefault = hasRootInUrl ? "verify-full" : isLocal(host) ? "allow" : "require";
   const needsTls = hasRootInUrl || binding === "require" || given["sslnegotiation"] === "direct";
   const namesCertificate = given["sslcert"] !== undefined;
@@ -60,7 +65,7 @@ export function tlsChoices(
   ];
   let mode = SSL_MODES.findLast((each) => wanted.includes(each)) ?? "disable";
   if (mode === "require" && hasOwnRoot) mode = "verify-ca";
-  // Anyone can get a certificate from a public CA, so only the name proves anything.
+  // Anyone can get a certificate from a public CA, so the host name must be verified too.
   if (mode === "verify-ca" && !hasOwnRoot) mode = "verify-full";
 
   const secure = (chosen: TlsConfig["mode"]): TlsConfig => ({
@@ -73,7 +78,8 @@ export function tlsChoices(
       ...identity(files, given["sslpassword"]),
     },
   });
-  // This is libpq's `allow`. Only the URL can rule TLS out.
+
+  // Only the URL can rule TLS out, so `disable` here acts as libpq's `allow`: plain, then TLS.
   if (mode === "disable") return [plain, () => secure("require")];
   return mode === "prefer" ? [secure(mode), () => plain] : [secure(mode)];
 }
@@ -85,6 +91,7 @@ function filesOf(given: UrlParameters, env: Env, sslMode = ""): Files {
     const path = `${env["HOME"]}/.postgresql/${name}`;
     return env["HOME"] !== undefined && existsSync(path) ? path : undefined;
   };
+
   const { sslrootcert, sslcert, sslcertmode, sslkey: key = inHome("postgresql.key") } = given;
   const crl = given["sslcrl"] ?? inHome("root.crl");
   // Prisma names the CA in sslcert.
@@ -116,6 +123,7 @@ function identity(files: Files, passphrase = ""): TlsConfig["certificates"] {
   if (files.cert === undefined) return {};
   if (files.key === undefined)
     throw new OutboxError("settings", `client certificate ${files.cert} has no key`, "set sslkey");
+
   const cert = readPem("sslcert", files.cert);
   const key = readPem("sslkey", files.key);
   // As in libpq, a key that belongs to root may be readable by its group.
@@ -125,6 +133,7 @@ function identity(files: Files, passphrase = ""): TlsConfig["certificates"] {
     const fix = { label: "Fix permissions", command: `chmod 600 ${quoted(files.key)}` };
     throw new OutboxError("permission", message, `run: ${fix.command}`, { fix });
   }
+
   const pair = { cert, key, passphrase };
   if (orNull(() => process.getBuiltinModule("node:tls").createSecureContext(pair))) return pair;
   throw new OutboxError(

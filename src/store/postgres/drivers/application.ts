@@ -31,6 +31,7 @@ export function ownConnections(handle: unknown, schema?: string): OwnConnections
     const path = urlOf({ host, port, user, database }, schema);
     return { path, postgresDriver: bunDriverLike(handle.options) };
   }
+
   const pool = isPgClient(handle) ? asPool(handle) : handle;
   if (!isPgPool(pool)) return null;
   const { Client, options } = pool;
@@ -50,7 +51,10 @@ function isPgClient(handle: unknown): handle is PgClient & { constructor: PgClie
   return typeof handle === "object" && handle !== null && "connectionParameters" in handle;
 }
 
-/** A client that has already connected holds the result of its password function instead. */
+/**
+ * Describes a single client as a pool. If its password was a function and it has already connected,
+ * it holds only that function's result.
+ */
 function asPool(client: PgClient & { constructor: PgClientClass }): PgPool {
   const { connectionParameters: given, enableChannelBinding } = client;
   const options = { ...given, password: given.password, enableChannelBinding };

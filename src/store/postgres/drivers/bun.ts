@@ -42,14 +42,17 @@ export function isBunPostgres(handle: unknown): handle is { readonly options: Re
 export function bunDriverLike(options: ResolvedOptions): PostgresDriver {
   const { hostname, port, path, username, database, channelBinding, query = "" } = options;
   const password = options.password === "" ? () => "" : options.password;
+
   const words = query.split("\0").slice(0, -1);
   const connection = Object.fromEntries(
     words.flatMap((name, at) => (at % 2 === 0 ? [[name, words[at + 1] ?? ""]] : [])),
   );
+
   const sslMode = SSL_MODES[options.sslMode] ?? "verify-full";
   // Passing an object would make TLS mandatory. Bun 1.3 takes a mode only from the URL.
   const isOptional = sslMode === "prefer" || sslMode === "disable";
   const tls = isOptional && !Bun.version.startsWith("1.3.") ? sslMode : options.tls;
+
   const login = { hostname, port, path, username, password, database, tls, channelBinding };
   return { connect: (config) => openSession(config, sslMode, { ...login, connection }) };
 }
@@ -66,6 +69,7 @@ function openSession(config: SessionConfig, sslMode: string, login: Options): Se
     bigint: true,
     onclose: config.onClose,
   });
+
   const ready = pool.reserve().then(queryOver, rethrow);
   return {
     ready,

@@ -40,8 +40,9 @@ export function pgDriver(
   return {
     connect({ parameters, prepare, onClose }) {
       const client = createClient();
-      // As constructor options, these would lose against a connection string.
+      // These are set afterwards, because a connection string would override constructor options.
       Object.assign(client.connectionParameters, parameters, { query_timeout: 0 });
+
       // pg leaves connect() pending when a client is ended during the login.
       const login = Promise.withResolvers<unknown>();
       client.connect().then(login.resolve, login.reject);
@@ -52,8 +53,10 @@ export function pgDriver(
           return onConnect?.(client);
         })
         .catch(rethrow);
+
       client.on("error", onClose);
       client.on("end", onClose);
+
       const query = queryOver(client, prepare ? MAX_PREPARED : 0);
       return {
         ready,
@@ -95,7 +98,10 @@ const NUMBER_ARRAYS = new Set([1005, 1007, 1016, 1021, 1022]);
 const NAME_ARRAY = 1003;
 const TEXT_ARRAY = 1009;
 
-/** pg returns `bigint` as text, and applications replace its parsers for the whole process. */
+/**
+ * Chooses our own parsers, because pg returns `bigint` as text, and an application may have
+ * replaced pg's parsers for the whole process.
+ */
 function parserFor(oid: number, client: PgClient): Parser {
   if (oid === BOOLEAN) return (text) => text === "t";
   if (NUMBERS.has(oid)) return Number;

@@ -73,7 +73,8 @@ export class ChangePlans {
   /** @throws OutboxError if the request is wrong, or if none of its sources answers */
   async preview(query: URLSearchParams, stop: AbortSignal): Promise<Preview> {
     if (query.get("verb") === "run") return this.previewRun(scheduleIn(query));
-    const [context, isReadOnly] = [this.context, this.options.readOnly];
+    const { context } = this;
+    const isReadOnly = this.options.readOnly;
     const all = await currentSources(context);
     const notes: string[] = [];
     const warn = (text: string): void => void notes.push(escapeControls(capitalized(text)));

@@ -56,7 +56,8 @@ interface Part extends Candidates, Pick<Messages, "blockers" | "isHeld"> {
 /** @throws OutboxError `usage` for a filter that `ls` refuses too */
 export async function messagesView(reader: Reader, query: URLSearchParams): Promise<Messages> {
   const filter = parseFilter([...query].filter(setsFilter), reader.context);
-  const [after, upto] = [new Cursor(query.get("after")), new Cursor(query.get("upto"))];
+  const after = new Cursor(query.get("after"));
+  const upto = new Cursor(query.get("upto"));
   const suggestFor = query.get("after") ? undefined : filter.search;
   const inspector = createInspector(reader.context);
   const sources = await knownSources(inspector);

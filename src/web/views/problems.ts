@@ -79,7 +79,8 @@ function groupsIn(
   const groups = breakdown.largest.map((share) => {
     const own = sources.find(({ source }) => source.naming.source === share.source);
     const look = share.to === null ? null : { to: share.to, ...(own && scopeOf(own.source)) };
-    const [name, said] = [escapeControls(share.name), shownError(share.said)];
+    const name = escapeControls(share.name);
+    const said = shownError(share.said);
     return { count: sizeOf(share), name, said, look };
   });
   return { groups, more: breakdown.more };

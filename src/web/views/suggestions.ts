@@ -36,7 +36,8 @@ export async function matchingErrors(
   for (const selection of WITH_ERRORS) {
     const { rows } = await searcher.search({ selection, limit: MOST_READ, after: null });
     for (const row of rows) {
-      const [id, text] = [refOf(row.seq, naming), shownError(row.last_error, row.id)];
+      const id = refOf(row.seq, naming);
+      const text = shownError(row.last_error, row.id);
       if (text === null || !contains(text, search)) continue;
       found.push({ label: `Error of message ${id}`, text, look: { id } });
       if (found.length === MOST_OF_EACH) return found;

@@ -17,10 +17,8 @@ export function Table({ rows: latest, now, selection }: Messages & { selection: 
   const urls = shortUrls(rows.map(({ row }) => row.to));
   const longest = (textOf: (row: ListRow) => string) =>
     Math.max(...rows.flatMap(({ row }) => textOf(row).split("\n")).map(({ length }) => length));
-  const [bodyLength, detailsLength] = [
-    longest((row) => row.preview),
-    longest((row) => row.undated),
-  ];
+  const bodyLength = longest((row) => row.preview);
+  const detailsLength = longest((row) => row.undated);
   const isBodyWide = bodyLength > detailsLength && rows.every(({ row }) => row.said === null);
   const selectable = latest.filter((row) => row.mayChange);
   const canSelect = selectable.length > 0;
@@ -91,27 +89,16 @@ function MessageRow({ row, isGone, now, isAiming, url, selection }: RowProps) {
   const hasErrorLine = useRef(row.said !== null);
   if (!isAiming) hasErrorLine.current = row.said !== null;
   const hasDetails = isGone || row.undated !== "" || hasErrorLine.current;
+  const isDimmed = isGone || row.tone === "over";
   const address = urlOf({ id: row.ref });
   const open = (event: MouseEvent) => {
-    const isSelecting = getSelection()?.isCollapsed === false;
-    if (!event.defaultPrevented && !hasModifier(event) && !isSelecting) go(address);
+    const isSelectingText = getSelection()?.isCollapsed === false;
+    const isPlainClick = !event.defaultPrevented && !hasModifier(event);
+    if (isPlainClick && !isSelectingText) go(address);
   };
   return (
-    <tr class={isGone || row.tone === "over" ? "soft" : undefined} onClick={open}>
-      {selection !== null && (
-        <td class="select" onClick={(event) => event.stopPropagation()}>
-          {row.mayChange && !isGone && (
-            <label>
-              <input
-                type="checkbox"
-                aria-label={`Select message ${row.ref}`}
-                checked={selection.rows.includes(row)}
-                onChange={(event) => selection.set([row], event.currentTarget.checked)}
-              />
-            </label>
-          )}
-        </td>
-      )}
+    <tr class={isDimmed ? "soft" : undefined} onClick={open}>
+      {selection !== null && <CheckboxCell row={row} isGone={isGone} selection={selection} />}
       <th scope="row" class="ref numeric">
         <Link to={address}>{row.ref}</Link>
       </th>
@@ -119,13 +106,7 @@ function MessageRow({ row, isGone, now, isAiming, url, selection }: RowProps) {
       <td class="kind">
         <Clipped text={row.kind} />
       </td>
-      <td class="to">
-        {url === undefined ? (
-          <Clipped text={row.to} />
-        ) : (
-          <Text as="span" class="url" title={row.to} text={url} />
-        )}
-      </td>
+      <DestinationCell to={row.to} url={url} />
       <td class="attempt numeric">
         {row.attempt}
         <span class="soft">/{row.maxAttempts}</span>
@@ -135,17 +116,52 @@ function MessageRow({ row, isGone, now, isAiming, url, selection }: RowProps) {
           <Clipped key={index} text={line} />
         ))}
       </td>
-      {hasDetails && (
-        <td class="brief" title={`${row.brief}\n${row.said ?? ""}`.trim()}>
-          <Stored text={isGone ? "no longer in this list" : row.undated} />
-          {hasErrorLine.current && (
-            <Text as="span" class="output soft clipped" text={isGone ? "" : (row.said ?? "")} />
-          )}
-        </td>
-      )}
+      {hasDetails && <DetailsCell row={row} isGone={isGone} hasErrorLine={hasErrorLine.current} />}
       <td class="age numeric">
         <Time at={row.updatedAt} text={age(now - row.updatedAt)} />
       </td>
     </tr>
+  );
+}
+
+function CheckboxCell({ row, isGone, selection }: Placed<ListRow> & { selection: RowSelection }) {
+  const isSelectable = row.mayChange && !isGone;
+  return (
+    <td class="select" onClick={(event) => event.stopPropagation()}>
+      {isSelectable && (
+        <label>
+          <input
+            type="checkbox"
+            aria-label={`Select message ${row.ref}`}
+            checked={selection.rows.includes(row)}
+            onChange={(event) => selection.set([row], event.currentTarget.checked)}
+          />
+        </label>
+      )}
+    </td>
+  );
+}
+
+function DestinationCell({ to, url }: { to: string; url: string | undefined }) {
+  return (
+    <td class="to">
+      {url === undefined ? (
+        <Clipped text={to} />
+      ) : (
+        <Text as="span" class="url" title={to} text={url} />
+      )}
+    </td>
+  );
+}
+
+function DetailsCell({ row, isGone, hasErrorLine }: Placed<ListRow> & { hasErrorLine: boolean }) {
+  const lastError = row.said ?? "";
+  return (
+    <td class="brief" title={`${row.brief}\n${lastError}`.trim()}>
+      <Stored text={isGone ? "no longer in this list" : row.undated} />
+      {hasErrorLine && (
+        <Text as="span" class="output soft clipped" text={isGone ? "" : lastError} />
+      )}
+    </td>
   );
 }

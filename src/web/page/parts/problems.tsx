@@ -25,7 +25,8 @@ function Item({ problem }: { problem: Problem }) {
   const { tone, why, then, said, look, lookLabel, groups, more = "", members = [] } = problem;
   // Beside "6 messages wait", "Cancel it" would not say which one.
   const fixes = fixesOn(null, problem);
-  const [main, others] = [fixes.slice(0, 1), fixes.slice(1)];
+  const main = fixes.slice(0, 1);
+  const others = fixes.slice(1);
   const id = useId();
   return (
     <li class={tone}>

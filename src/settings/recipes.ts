@@ -33,6 +33,8 @@ export function limitText({ name, value, comment }: Limit): string {
 export interface Recipe {
   readonly name: string;
   readonly title: string;
+  /** Replaces `title` where the help lists all services. */
+  readonly shortTitle?: string;
   /** The first one is the URL. */
   readonly inputs: readonly RecipeInput[];
   readonly limit?: Limit;
@@ -106,6 +108,7 @@ max_title: 250`,
   {
     name: "teams",
     title: "Microsoft Teams",
+    shortTitle: "Teams",
     inputs: [
       {
         name: "url",

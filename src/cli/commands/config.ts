@@ -24,6 +24,9 @@ import { printNotes } from "../screens/problem_text.ts";
 import type { Io } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";
 
+const SERVICE_TITLES = RECIPES.map(({ title, shortTitle }) => shortTitle ?? title);
+const SERVICE_LIST = `${SERVICE_TITLES.slice(0, -1).join(", ")} or ${SERVICE_TITLES.at(-1)}`;
+
 export default defineCommand<Arguments>({
   meta: {
     name: "config",
@@ -56,8 +59,7 @@ export default defineCommand<Arguments>({
       {
         name: "route",
         argument: "[SERVICE [URL]]",
-        description:
-          "Send messages to ntfy, Slack, Discord, Teams, Telegram or Pushover. Creates the settings if there are none",
+        description: `Send messages to ${SERVICE_LIST}. Creates the settings if there are none`,
         flags: ["kind", "force", "json"],
       },
       { name: "path", description: "Print the location of the settings file", flags: ["json"] },

@@ -1,5 +1,6 @@
 /** The words that users of other programs type, and what outbox calls the same things. */
 import { PRIORITY_HINT } from "../../core/priority.ts";
+import { RECIPES } from "../../settings/recipes.ts";
 
 export interface Meaning {
   /** A command line without the program's name. Its flags choose the example. */
@@ -43,6 +44,8 @@ const RETRIES = "the settings max_attempts, retry_for and backoff under dispatch
 const TUNING = "the settings control concurrency, backoff and logging";
 const REQUEST = "a route in the settings describes the request";
 const FILTERS = "select messages by ID, or with filters such as --to, --kind and --search";
+
+const SERVICE_NAMES = RECIPES.map(({ name }) => name).join(" ");
 
 const SAME_COMMANDS: Rows = [
   ["send add push publish pub put post create new submit produce emit notify mail", "enqueue"],
@@ -116,7 +119,7 @@ export const COMMANDS = table(SAME_COMMANDS, [
   ["schedule every beat schedule+add schedule+create schedule+edit", "help schedules", RECURRING],
   ["schedule+delete schedule+remove schedule+rm schedule+cancel", "help schedules", PAUSE],
   ["webhook webhooks hook http curl", "help webhooks"],
-  ["route connect ntfy slack discord teams telegram pushover", "config route"],
+  [`route connect ${SERVICE_NAMES}`, "config route"],
   ["limit rate ratelimit rate-limit throttle pace", "help settings", PACE],
   ["retries attempts backoff", "help settings", RETRIES],
   ["default defaults", "help settings", "defaults in the settings has the kind and to for enqueue"],

@@ -4,7 +4,7 @@
  */
 import { parseHttpUrl } from "../core/http.ts";
 
-/** Some pages show a URL without its scheme, as in ntfy.sh/TOPIC. */
+/** Parses a URL whose path must match. `https://` is optional, as in ntfy.sh/TOPIC. */
 function urlWith(path: RegExp, text: string): URL | null {
   const url = /\s/.test(text) ? null : parseHttpUrl(text.replace(/^(?=[\w-]+\.)/, "https://"));
   if (url === null) return null;
@@ -20,7 +20,10 @@ export function ntfyUrl(text: string): string | null {
   return urlWith(/\/[\w-]{1,64}$/, text)?.href ?? null;
 }
 
-/** Version 10 gives Retry-After in seconds, and only `wait` confirms that the message is saved. */
+/**
+ * Selects version 10 of the API, which gives Retry-After in seconds, and adds `wait=true`, without
+ * which Discord does not confirm that the message is saved.
+ */
 export function discordUrl(text: string): string | null {
   const api = /\/api(?:\/v\d+)?(?=\/webhooks\/\w+\/[\w-]+$)/;
   const url = urlWith(api, text);
@@ -30,7 +33,7 @@ export function discordUrl(text: string): string | null {
   return url.href;
 }
 
-/** A shell cuts an unquoted URL at its first `&`, which loses the signature of a workflow. */
+/** Refuses a workflow URL without `sig`, as when a shell has cut an unquoted URL at its `&`. */
 export function teamsUrl(text: string): string | null {
   const url = urlWith(/^\/./, text);
   const isUnsigned = url?.pathname.includes("/workflows/") && !url.searchParams.get("sig");

@@ -7,9 +7,9 @@ export interface RecipeInput {
   /** The extension of its file. */
   readonly name: "url" | "token" | "user" | "chat";
   readonly label: string;
-  /** What the file contains, with a reserved host and words in capitals. */
+  /** Sample content of the file, with a host in `.example` and placeholders in capitals. */
   readonly example: string;
-  /** What a valid value looks like, as the end of a sentence. */
+  /** The hint that follows the error for an invalid value. It starts in lower case. */
   readonly hint: string;
   /** A value with a default is never asked for. */
   readonly byDefault?: string;

@@ -1,10 +1,10 @@
-/** Decides who gets an answer. */
+/** Decides which requests the server accepts, by their host, origin and token. */
 import { OutboxError } from "../core/errors.ts";
 
 export interface Access {
-  /** Null on a socket: whoever may open it may look. */
+  /** Null on a Unix socket, where the file's permissions control access. */
   readonly token: string | null;
-  /** The address of the page at a proxy. Its path ends with a slash. */
+  /** The dashboard's public URL behind a proxy. Its path ends with a slash. */
   readonly origin: URL | null;
   /** The host that the server listens on, if the user named one. */
   readonly host?: string | undefined;
@@ -21,7 +21,10 @@ export class Refusal extends OutboxError {
   }
 }
 
-/** Every answer has these. They keep stored text from running, and other sites from looking. */
+/**
+ * Sent with every response, so that stored text cannot run as a script, and other sites cannot read
+ * or embed the dashboard.
+ */
 export const SAFE_HEADERS: Readonly<Record<string, string>> = {
   "content-security-policy": [
     "default-src 'none'",
@@ -44,7 +47,7 @@ export const SAFE_HEADERS: Readonly<Record<string, string>> = {
 
 const PROXY_HINT = "behind a proxy or DNS name, pass the public URL to outbox web --origin";
 
-/** Any port is right, because `ssh -L` and container runtimes change it. */
+/** Hosts are compared without the port, because `ssh -L` and container runtimes change it. */
 function withoutPort(host: string): string {
   return host.toLowerCase().replace(/:\d{1,5}$/, "");
 }
@@ -65,8 +68,8 @@ function isOwnHost(host: string, listening: Access["host"]): boolean {
 }
 
 /**
- * Checks Host and Origin. Any site can make its own name lead to the loopback, and can make a
- * browser send a request there.
+ * Checks Host and Origin. Any website can make its own name resolve to the loopback (DNS
+ * rebinding), and can make a browser send a request there.
  * @throws Refusal
  */
 export function checkSite({ headers, method }: Request, { origin, host: listening }: Access): void {
@@ -75,6 +78,7 @@ export function checkSite({ headers, method }: Request, { origin, host: listenin
   // Some proxies pass the name on without its port.
   if (!isOwn && host !== origin?.host && host !== origin?.hostname)
     throw new Refusal(421, "host not allowed", PROXY_HINT);
+
   const from = headers.get("origin");
   const fits =
     from === null
@@ -100,7 +104,7 @@ function notFromPage(): Refusal {
   return new Refusal(403, "origin not allowed", PROXY_HINT);
 }
 
-/** Compares in a time that does not tell how much of the secret was right. */
+/** Compares in constant time, so that timing does not reveal how much of the secret was right. */
 function isSame(given: string, secret: string): boolean {
   return crypto.timingSafeEqual(Bun.SHA256.hash(given), Bun.SHA256.hash(secret));
 }

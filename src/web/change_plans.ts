@@ -1,6 +1,7 @@
 /**
- * Makes the dashboard's changes. A preview leaves a plan: an operation for each source. A change
- * applies that plan, so it can do nothing that was not shown.
+ * Previews and applies the dashboard's changes. A preview stores a plan, with an operation for each
+ * source, and gives the browser its random name. Confirming applies that stored plan, so a change
+ * can do nothing that was not shown.
  */
 import { changeDatabase } from "../app/operator/bulk_change.ts";
 import type { Context } from "../app/context.ts";
@@ -44,7 +45,9 @@ import type { ChangeReport, Preview } from "./change_shapes.ts";
 import { notesOf, summaryOf } from "./preview.ts";
 import { runPreview, runShown } from "./schedule_plan.ts";
 
-/** Most dialogs are closed without a change, so the oldest plans make room. */
+/**
+ * Most dialogs are closed without using their plan, so the oldest plans beyond this are dropped.
+ */
 export const MAX_PLANS = 100;
 
 /** What a plan does in one source. */
@@ -78,10 +81,12 @@ export class ChangePlans {
     const all = await currentSources(context);
     const notes: string[] = [];
     const warn = (text: string): void => void notes.push(escapeControls(capitalized(text)));
+
     const targets = splitBySource(query).flatMap((part) => {
       const { operation, sources } = readChangeRequest(part, all, { ...context, warn });
       return sources.map((source) => ({ source, operation, ids: part.getAll("id") }));
     });
+
     const effects: (Effect & Part)[] = [];
     const errors: OutboxError[] = [];
     for (const { source, operation, ids } of targets) {
@@ -103,6 +108,7 @@ export class ChangePlans {
           notes.push(sentence(source, `skipped: ${errorText(error)}`));
       }
     }
+
     const [first] = effects;
     if (first === undefined) throw errors[0];
     const parts = effects.filter(({ changes }) => changes);
@@ -126,6 +132,7 @@ export class ChangePlans {
     const plan = this.plans.get(name);
     if (plan === undefined)
       throw new Refusal(409, "this confirmation has expired or was already used", "try again");
+
     this.plans.delete(name);
     const report = plan().finally(() => this.running.delete(report));
     this.running.add(report);
@@ -143,6 +150,7 @@ export class ChangePlans {
     const target = await findSchedule(context, name);
     const isFile = !isConnectionUrl(target.source.path);
     if (!isFile && !isReadOnly) await inDatabase(target.source, context, checkRole);
+
     const run = (): Promise<ChangeReport> => runShown(target, context);
     const plan = isReadOnly ? null : this.keep(isFile ? () => whenUnlocked(context, run) : run);
     return { ...runPreview(target, context), isReadOnly, plan };
@@ -196,7 +204,7 @@ async function checkRole(store: Store): Promise<void> {
   throw new OutboxError("permission", "this database role has read-only access", hint);
 }
 
-/** The settings may change while the server runs. */
+/** Reads the settings again, because they may change while the server runs. */
 async function currentSources(context: Context): Promise<readonly Source[]> {
   return sourcesOf(context, (await lenientSettings(context)).settings);
 }
@@ -217,6 +225,7 @@ async function applyPart(
     if (!step.done) say(INTERRUPTED);
     return step.done && countRefused(step.refused) === 0;
   }
+
   if ("refs" in operation) {
     const outcomes = await applyIfCurrent(part, operation, context);
     for (const each of outcomes)
@@ -224,6 +233,7 @@ async function applyPart(
         say(
           `cannot ${operation.verb} ${"row" in each ? each.row.seq : "the message"}: ${refusalOf(each, operation)}`,
         );
+
     const totals = totalsOf(outcomes, operation, context.clock.now());
     say(changedText(totals, operation, context));
     if (isRetryNow(operation, context.clock.now()) && totals.changed > 0)
@@ -233,6 +243,7 @@ async function applyPart(
       });
     return !outcomes.some((each) => isRefused(each, operation, context.clock.now()));
   }
+
   if (operation.verb === "resume") {
     const resumed = await applyIfCurrent(part, operation, context);
     const isDone = resumed.holds > 0 || resumed.circuit !== null;
@@ -242,6 +253,7 @@ async function applyPart(
     else say(notHeldText(operation.scope, naming));
     return isDone;
   }
+
   if (operation.verb === "hold")
     say(heldText(operation.scope, await applyIfCurrent(part, operation, context), context));
   else {
@@ -251,7 +263,10 @@ async function applyPart(
   return true;
 }
 
-/** Applies an operation of one transaction. The check is repeated after each wait for a lock. */
+/**
+ * Applies an operation that takes one transaction, unless its preview is out of date. On SQLite,
+ * that check is repeated after each wait for a lock.
+ */
 function applyIfCurrent<O extends Operation>(
   part: Part,
   operation: O,
@@ -265,6 +280,7 @@ function applyIfCurrent<O extends Operation>(
       ? applyInThread(source, operation, context)
       : inDatabase(source, context, (store) => apply(store, operation, context));
   };
+
   // A database server waits for locks by itself.
   return isFile ? whenUnlocked(context, attempt) : attempt();
 }

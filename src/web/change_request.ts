@@ -42,7 +42,10 @@ const FILTERS = FILTER_LIST.map(
 );
 const MESSAGES = { id: LIST, all: SWITCH, ...Object.fromEntries(FILTERS) };
 
-/** Strict, because a request with `db` or `config` must not seem to reach another file. */
+/**
+ * Unknown parameters are refused. If `db` or `config` were ignored, a request would seem to have
+ * acted on another file.
+ */
 const REQUEST = v.variant("verb", [
   v.strictObject({
     verb: v.literal("retry"),
@@ -66,6 +69,7 @@ function validate(query: URLSearchParams): v.InferOutput<typeof REQUEST> {
   const fields = Object.fromEntries(names.map((name) => [name, query.getAll(name)]));
   const result = v.safeParse(REQUEST, { ...fields, verb });
   if (result.success) return result.output;
+
   const [{ type, path, message }] = result.issues;
   const name = String(path?.[0].key);
   const verbs = REQUEST.options.map(({ entries }) => entries.verb.literal).join(", ");
@@ -101,6 +105,7 @@ export function readChangeRequest(
   context: Context,
 ): { readonly operation: Operation; readonly sources: readonly Source[] } {
   const input = validate(query);
+
   const ids = query.getAll("id");
   const [id] = ids.map(readRef);
   const refs = ids.map((text) => {
@@ -108,10 +113,12 @@ export function readChangeRequest(
     if (ref !== null && source === id?.source && !text.startsWith("-")) return ref;
     throw new OutboxError("usage", `invalid message ID "${text}"`);
   });
+
   const sources = named(id?.source == null ? query.getAll("source") : [id.source], all);
-  // A number without a source means the first one. A long id may be in any, or in two.
+  // A number without a source means the first source. A full ID may be in any, or in two.
   if (refs.some((ref) => "id" in ref) && sources.length > 1)
     throw new OutboxError("usage", `ID ${ids.join(" ")} requires a source`, "use SOURCE:NUMBER");
+
   const operation = operationOf(input, refs, query, context);
   return { operation, sources: id ? sources.slice(0, 1) : sources };
 }
@@ -130,13 +137,17 @@ function operationOf(
       ? { verb: "hold", scope, forS: parseHoldDuration(input.for), note: input.note ?? null }
       : { verb: "resume", scope: input.all ? "all" : scope, only: input.only };
   }
+
   const change = parseChange(input.verb, { force: false, ...input }, context);
   const filter = parseFilter([...query], context);
   checkSelection(input.verb, filter, { hasIds: refs.length > 0, all: input.all });
   return refs.length === 0 ? { ...change, filter } : { ...change, refs };
 }
 
-/** A page that was started for one source reaches no other. */
+/**
+ * Returns the sources with these names, or all if none is named. A dashboard that was started for
+ * one source has only that one in `all`, so it reaches no other.
+ */
 function named(names: readonly string[], all: readonly Source[]): readonly Source[] {
   const unknown = names.find((name) => !all.some((source) => source.name === name));
   if (unknown !== undefined) throw new OutboxError("usage", `unknown source "${unknown}"`);
@@ -160,13 +171,15 @@ export function commandOf(
       if (typeof at === "number") flags.set(flag, new Date(Math.round(at * 1_000)).toISOString());
     }
   }
+
   const rest = Array.from(flags, ([name, value]) => flagsOf({ [name]: value })).join("");
   if ("refs" in operation) {
     const ids = operation.refs.map((ref) => ("seq" in ref ? refOf(ref.seq, naming) : ref.id));
     return copyable(`outbox ${verb} ${ids.join(" ")}${naming.flags}${rest}`);
   }
+
   if (verb !== "seen") return copyable(commandIn(verb + rest, naming));
-  // Without a source, `status` takes all of them.
+  // Without a source, `status --seen` would act on all sources, so even the default is named.
   const name = naming.flags.startsWith(" --db") ? null : (naming.source ?? "default");
   return copyable(commandIn(`status --seen${rest}`, { ...naming, source: name }));
 }

@@ -1,5 +1,5 @@
 /**
- * What travels when the page steps in, and while it waits for news.
+ * The dashboard's API for making changes, and for learning that a database has changed.
  *
  * `GET api/preview?verb=VERB&...` returns a `Preview`. The other parameters are `id`, or flags of
  * the command by their names; `all` has no value. Without `source`, a filter means every source.
@@ -7,35 +7,38 @@
  *
  * `POST api/change?plan=PLAN` does what the preview said, and returns a `ChangeReport`.
  *
- * `GET api/events` never ends. It says `data: changed` after a change, at most twice a second, and
- * `data: tick` at once and every five seconds, because time alone changes what is true.
+ * `GET api/events` never ends. It sends `data: changed` after a change, at most twice a second.
+ * It also sends `data: tick` at once and every five seconds, because a view ages without any write.
  */
 
 /** `seen` is `outbox status --seen`. `run` is `outbox schedules run`, and takes only `schedule`. */
 export type Verb = "retry" | "cancel" | "purge" | "hold" | "resume" | "seen" | "run";
 
 export interface Preview {
-  /** @example "40 messages would be sent again" */
+  /** @example "40 messages will be retried" */
   readonly title: string;
-  /** What becomes of them. */
+  /** The consequences of the change, in sentences. */
   readonly what: string;
   /** How many messages would change. For a hold, how many wait in its scope now. */
   readonly count: number;
-  /** To whom these go: the five most frequent destinations. A note says if they are a sample. */
+  /** The five destinations with the most of these messages. A note says if they are a sample. */
   readonly destinations: readonly { readonly to: string; readonly count: number }[];
   readonly moreDestinations: number;
-  /** How many messages match, but cannot be changed so. */
+  /** How many messages match, but do not allow this change. */
   readonly refused: number;
   /** How many scheduled messages a retry would send before their time. A note says so too. */
   readonly sentEarly: number;
   /** Sentences: why they are refused, and which source does not answer. */
   readonly notes: readonly string[];
-  /** Does the same in a shell: a line for each source, if it has one. No character is hidden. */
+  /** The equivalent shell command: a line for each source that has one. No character is hidden. */
   readonly command: string;
   /** Whether nothing can undo it. */
   readonly isFinal: boolean;
   readonly isReadOnly: boolean;
-  /** It works once. Null if nothing would change, or if the server is read-only. */
+  /**
+   * The name to pass to `api/change`, which works once. Null if nothing would change, or if the
+   * server is read-only.
+   */
   readonly plan: string | null;
 }
 

@@ -1,4 +1,4 @@
-/** Tells open pages when to ask again. While no page listens, no database is open. */
+/** Tells open dashboards when to refresh. While none is listening, no database is open. */
 import type { Context } from "../app/context.ts";
 import type { Source } from "../app/database/databases.ts";
 import { inDatabase } from "../app/database/open.ts";
@@ -10,7 +10,10 @@ import { Refusal } from "./access.ts";
 
 /** The least time between two events. A busy runner commits thousands of times a second. */
 export const GAP_MS = 500;
-/** A killed runner or a mistake in the settings changes no database. */
+/**
+ * Dashboards also refresh on a timer, because a killed runner or a mistake in the settings changes
+ * no database.
+ */
 export const TICK_MS = 5_000;
 export const MAX_LISTENERS = 200;
 const MAX_UNREAD = 8;
@@ -39,6 +42,7 @@ export class Events {
         `too many open dashboards (limit ${MAX_LISTENERS})`,
         "close some tabs",
       );
+
     let listener: Listener;
     const stream = new ReadableStream<string>(
       {
@@ -47,6 +51,7 @@ export class Events {
       },
       { highWaterMark: MAX_UNREAD },
     );
+
     // Without the second header, nginx collects the events instead of passing them on.
     const headers = { "content-type": "text/event-stream", "x-accel-buffering": "no" };
     return new Response(stream, { headers });
@@ -73,24 +78,26 @@ export class Events {
   private async watchAll(stop: AbortSignal): Promise<void> {
     const watched = new Map<string, AbortController>();
     while (!stop.aborted) {
-      // The views say what is wrong with the settings.
+      // An error in the settings is ignored here, because the views report it.
       const sources = await knownSources(createInspector(this.context)).catch(() => []);
       for (const [path, watch] of watched) {
         if (sources.some((source) => source.path === path)) continue;
         watch.abort();
         watched.delete(path);
       }
+
       for (const source of sources.filter(({ path }) => !watched.has(path))) {
         const watch = new AbortController();
         watched.set(source.path, watch);
         void this.watch(source, AbortSignal.any([stop, watch.signal]));
       }
+
       await this.context.clock.sleep(TICK_MS, stop);
       if (!stop.aborted) send(this.listeners, "tick");
     }
   }
 
-  /** Tries again if the database is missing, replaced or out of reach. The views say why. */
+  /** Tries again if the database is missing, replaced or unreachable. The views report why. */
   private async watch(source: Source, stop: AbortSignal): Promise<void> {
     while (!stop.aborted) {
       await this.watchOpen(source, stop).catch(() => undefined);
@@ -107,10 +114,11 @@ export class Events {
     });
   }
 
-  /** Tells of a change at once, or at the end of the gap. */
+  /** Sends `changed` at once, or as soon as `GAP_MS` has passed since the last one. */
   private async report(): Promise<void> {
     this.hasNews = true;
     if (this.isResting) return;
+
     this.isResting = true;
     while (this.hasNews) {
       this.hasNews = false;
@@ -121,7 +129,7 @@ export class Events {
   }
 }
 
-/** A listener with many unread events needs no further one. */
+/** Skips a listener that has `MAX_UNREAD` events queued, because it will refresh anyway. */
 function send(listeners: Iterable<Listener>, event: "changed" | "tick"): void {
   for (const listener of listeners)
     if ((listener.desiredSize ?? 0) > 0) listener.enqueue(`data: ${event}\n\n`);

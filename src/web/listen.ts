@@ -30,6 +30,7 @@ export async function listen(endpoint: Endpoint, uid: number, fetch: Fetch): Pro
       const hostname = endpoint.host?.replaceAll(/[[\]]/g, "") ?? "127.0.0.1";
       return Bun.serve({ ...options, port: endpoint.port, hostname, reusePort: false });
     }
+
     await freeSocket(endpoint.socket, uid);
     // A chmod afterwards would leave a moment in which others can connect.
     const mask = process.umask(0o177);
@@ -51,16 +52,21 @@ const IN_USE = "address already in use";
 async function freeSocket(socket: string, uid: number): Promise<void> {
   if (Buffer.byteLength(socket) > MAX_SOCKET_BYTES)
     throw cannotListen({ socket }, "usage", `path is longer than ${MAX_SOCKET_BYTES} bytes`);
+
   const found = lstatSync(socket, { throwIfNoEntry: false });
   if (found === undefined) return;
   if (!found.isSocket()) throw cannotListen({ socket }, "io", "file exists and is not a socket");
   if (found.uid !== uid)
     throw cannotListen({ socket }, "permission", "socket is owned by another user");
   if (!(await isAbandoned(socket))) throw cannotListen({ socket }, "busy", IN_USE);
+
   rmSync(socket, { force: true });
 }
 
-/** The bytecode of node:net would add a third of a megabyte to the executable. */
+/**
+ * Whether nothing is listening on the socket. It uses `Bun.connect`, because the bytecode of
+ * node:net would add a third of a megabyte to the executable.
+ */
 async function isAbandoned(unix: string): Promise<boolean> {
   try {
     (await Bun.connect({ unix, socket: { data: () => undefined } })).end();

@@ -19,18 +19,21 @@ export function serveMonitoring(
 ): Promise<Bun.Server<undefined>> {
   const scrape = createScraper(context);
   return listen(endpoint, context.uid, async (request, server) => {
-    // Any website can make its own name resolve to the loopback.
+    // Prevents DNS rebinding: any website can make its own name resolve to the loopback.
     if (endpoint.host === undefined && !isLoopback(request.headers.get("host") ?? "localhost"))
       return respond(421, "host not allowed; use --listen HOST:PORT\n");
+
     const path = URL.parse(request.url, "http://localhost")?.pathname;
     if (path !== "/metrics" && path !== "/healthz")
       return respond(404, "not found; use /metrics or /healthz\n");
     if (!["GET", "HEAD"].includes(request.method))
       return respond(405, "method not allowed\n", { allow: "GET, HEAD" });
+
     if (path === "/healthz") {
       const health = worker.health();
       return Response.json(health, { status: health.healthy ? 200 : 503, headers: SAFE_HEADERS });
     }
+
     server.timeout(request, 60);
     try {
       const page = await scrape({ sources: worker.sources() });

@@ -16,14 +16,14 @@ export async function pageFiles(): Promise<ReadonlyMap<string, Blob>> {
   return files;
 }
 
-/** The executable contains the bundle. A program that runs from its sources makes it now. */
+/** The executable contains the bundle. When outbox runs from its sources, it is built here. */
 async function bundled(): Promise<readonly (readonly [path: string, file: Blob])[]> {
   if (page.files !== undefined) return page.files.map(({ path }) => [path, Bun.file(path)]);
   const { outputs } = await Bun.build({ entrypoints: [page.index], minify: true });
   return outputs.map((output) => [output.path, output]);
 }
 
-/** A proxy may serve the page under any path. */
+/** Makes the links relative, because a proxy may serve the page under any path. */
 function withRelativeLinks(html: string): string {
   return html.replaceAll(/ (src|href)="[./][^"]*"/g, (link, name: string) => {
     return ` ${name}="./${basename(link)}`;

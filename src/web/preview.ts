@@ -18,7 +18,7 @@ import type { Preview } from "./change_shapes.ts";
 
 const MOST_DESTINATIONS = 5;
 
-/** `done` ends "2 messages would be ...". `what` fits any number of them. */
+/** `done` completes "2 messages will be ...". `what` gives the consequences, for any count. */
 const WORDS: Readonly<Record<Operation["verb"], { readonly done: string; readonly what: string }>> =
   {
     retry: {
@@ -47,7 +47,10 @@ const WORDS: Readonly<Record<Operation["verb"], { readonly done: string; readonl
     },
   };
 
-/** The two halves of `resume`. `other` is for a destination that has both. */
+/**
+ * The words for a `resume` that ends only a hold, or only resets a circuit breaker. `other` is the
+ * note for a destination that has both.
+ */
 const ONLY = {
   hold: {
     what: "Held messages can be sent again, unless another hold or a backoff delays them.",
@@ -72,6 +75,7 @@ export function summaryOf(
     .toSorted(([, one], [, other]) => other - one)
     .slice(0, MOST_DESTINATIONS)
     .map(([to, number]) => ({ to: escapeControls(to), count: number }));
+
   const { verb } = operation;
   const only = verb === "resume" ? operation.only : undefined;
   const { done, what } = { ...WORDS[verb], ...(only && ONLY[only]) };
@@ -82,6 +86,7 @@ export function summaryOf(
     circuit: "The circuit breaker will be reset",
     messages: `${which} will be ${done}`,
   };
+
   return {
     title: effects.some(({ changes }) => changes)
       ? titles[only ?? "messages"]
@@ -122,6 +127,7 @@ export function notesOf(effect: Effect, ids: readonly string[], now: number): re
     ...(effect.superseded ? [supersededText(effect.superseded, true)] : []),
     ...(effect.kept ?? []).map((file) => keptCopyText(file, true)),
   ];
+
   if ("refs" in operation) {
     const notes = outcomes.flatMap((result, at) =>
       result.outcome === "changed"
@@ -131,6 +137,7 @@ export function notesOf(effect: Effect, ids: readonly string[], now: number): re
     if (operation.refs.length === 0) throw new OutboxError("no", notes.join("; "));
     return [...warnings, ...notes];
   }
+
   if ("filter" in operation && refused !== undefined) {
     const read = counts.values().reduce((sum, each) => sum + each, 0);
     const sample = `the total is exact; destination counts are based on a sample of ${count(read, "message")}`;
@@ -140,6 +147,7 @@ export function notesOf(effect: Effect, ids: readonly string[], now: number): re
       ...refusalLines(refused, operation, true),
     ];
   }
+
   if (operation.verb === "resume" && operation.only !== undefined)
     return effect.leavesOther === true ? [ONLY[operation.only].other] : [];
   return resumed === undefined ? [] : [`${resumedParts(resumed).join(" and ")} will end`];

@@ -1,4 +1,4 @@
-/** What the page can ask. `shapes.ts` and `change_shapes.ts` describe the answers. */
+/** The routes of the API. `shapes.ts` and `change_shapes.ts` describe the responses. */
 import type { Context } from "../app/context.ts";
 import { ChangePlans, type PlanOptions } from "./change_plans.ts";
 import { Events } from "./events.ts";
@@ -23,9 +23,11 @@ export class Routes implements AsyncDisposable {
       warn: () => undefined,
       inform: undefined,
     };
+
     this.events = new Events(context);
     this.plans = new ChangePlans(context, options);
     const reader = new Reader(context, options);
+
     this.byName = new Map<string, Handler>([
       ["GET api/overview", (query) => overviewView(reader, query)],
       ["GET api/messages", (query) => messagesView(reader, query)],

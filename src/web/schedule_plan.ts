@@ -34,6 +34,7 @@ export async function runShown(shown: FoundSchedule, context: Context): Promise<
   const found = await findSchedule(context, name);
   if (!Bun.deepEquals([found.schedule, found.source], [shown.schedule, shown.source]))
     throw new OutboxError("no", "no changes made: the preview is out of date", "try again");
+
   const run = await runSchedule(found);
   const [id] = run.answers.map(({ seq }) => refOf(seq, found.source.naming));
   const warnings = [...enqueueWarnings(run, found.settings, false)].map(capitalized);

@@ -1,15 +1,15 @@
-/** Answers the requests of a browser: checks who asks, and finds the file or the route. */
+/** Handles the requests of a browser: checks the caller, and finds the file or the route. */
 import { errorText } from "../core/format.ts";
 import { OutboxError } from "../core/errors.ts";
 import { escapeControls } from "../core/text.ts";
 import { type Access, checkCaller, checkSite, Refusal, SAFE_HEADERS } from "./access.ts";
 
-/** Returns a response, or a value that travels as JSON. */
+/** Returns a response, or a value to be sent as JSON. */
 export type Handler = (query: URLSearchParams, request: Request) => Promise<unknown>;
 
 export interface Site {
   readonly access: Access;
-  /** By name. They hold no data, so they need no token. */
+  /** The static files, by name. They contain no data, so they need no token. */
   readonly files: ReadonlyMap<string, Blob>;
   /** By method and path: `GET api/overview`. Each path begins with `api/`. */
   readonly routes: ReadonlyMap<string, Handler>;
@@ -32,6 +32,7 @@ async function find(
   server: Bun.Server<undefined>,
 ): Promise<Response> {
   checkSite(request, access);
+
   const url = URL.parse(request.url, "http://localhost");
   if (url === null) throw new Refusal(400, "invalid URL");
   const { pathname, search, searchParams } = url;
@@ -39,15 +40,18 @@ async function find(
   // The links of the page are relative, so its address must end with a slash.
   if (`${pathname}/` === base)
     return new Response(null, { status: 308, headers: { location: base + search } });
+
   // Some proxies remove their part of the path, and others pass it on.
   const path = pathname.slice(pathname.startsWith(base) ? base.length : 1);
   const file = files.get(path);
   if (file !== undefined && ["GET", "HEAD"].includes(request.method))
     return new Response(file, { headers: { "content-type": file.type } });
+
   if (path.startsWith("api/")) checkCaller(request, access);
   const route = routes.get(`${request.method} ${path}`);
   if (route === undefined) throw new Refusal(404, "not found");
-  // Events and large changes are silent for longer than Bun's ten seconds.
+
+  // Disable Bun's idle timeout of ten seconds, which events and large changes can exceed.
   server.timeout(request, 0);
   const result = await route(searchParams, request);
   return result instanceof Response ? result : Response.json(result);

@@ -1,5 +1,5 @@
 /**
- * What the server answers when the page looks at something.
+ * The responses of the dashboard's API for reading.
  *
  *     GET api/overview?range=hour|day|week|auto         Overview
  *     GET api/messages?FILTER&after=CURSOR&upto=CURSOR  Messages
@@ -27,9 +27,9 @@ export type Params = Readonly<Record<string, string>>;
 export interface Fix {
   readonly label: string;
   readonly command: string;
-  /** False if a character of the command was written out, so that a copy would differ. */
+  /** False if a character of the command had to be escaped, so that a copy would differ. */
   readonly isCopyable: boolean;
-  /** Null if only a person at a shell can do it. */
+  /** Null if the fix can only be run in a shell. */
   readonly verb: Verb | null;
   readonly terms: Params;
   /** The messages that it acts on, if it names several. Each is a further parameter `id`. */
@@ -42,11 +42,11 @@ export interface Fix {
 
 export interface Problem {
   readonly tone: Tone;
-  /** Whether it is of the sort that the headline counts. */
+  /** Whether the headline counts it among the problems that need attention. */
   readonly needsAttention: boolean;
   /** Set for the item that the headline is about, while no problem needs attention. */
   readonly explainsHeadline?: boolean;
-  /** `14 messages wait: nothing gets through to https://pager.example.com`. */
+  /** `14 messages are waiting: circuit breaker is open for https://pager.example.com`. */
   readonly why: string;
   /** What happens without any action. May be empty. */
   readonly then: string;
@@ -54,7 +54,7 @@ export interface Problem {
   readonly said: string | null;
   /** The message or the filter that shows it. Null if it concerns no messages. */
   readonly look: Params | null;
-  /** Set if `look` may show other messages than `why` counts: the text of a separate link. */
+  /** The text of a separate link. Set if `look` may select other messages than `why` counts. */
   readonly lookLabel: string | null;
   readonly remedies: readonly Fix[];
   /** Closes the circuit breaker that it reports. A hold has its fix in `remedies`. */
@@ -91,7 +91,7 @@ export interface Overview extends Frame {
   readonly state: "fresh" | "stopped" | "troubled" | "well";
   /** `5 problems need attention.` */
   readonly headline: string;
-  /** What waits, and who delivers. */
+  /** A sentence on the waiting messages, and on the runners that deliver them. */
   readonly line: string;
   /** The commands that lead to a first delivery. Empty unless the state is `fresh`. */
   readonly firstSteps: readonly Fix[];
@@ -140,7 +140,10 @@ export interface Metrics {
   readonly stepS: number;
   /** Null is a gap: nothing was recorded, and no runner is known to have been active. */
   readonly buckets: readonly (Bucket | null)[];
-  /** In a gap that lasts until now: how many of the waiting messages were there, if known. */
+  /**
+   * For each bucket after the last recorded one: how many of the messages that are waiting now had
+   * been enqueued by then. Null elsewhere, or if unknown.
+   */
   readonly backlog: readonly (number | null)[];
   /** What `status` prints for this range, and how many wait now. */
   readonly totals: Bucket & { readonly waiting: number };
@@ -167,7 +170,7 @@ export interface Destination {
   /** False if the dashboard, or its role in this source, is read-only. */
   readonly mayChange: boolean;
   readonly running: number;
-  /** Among its latest messages in the range. */
+  /** Counted among the destination's latest messages in the range. */
   readonly delivered: number;
   readonly failed: number;
   /** The usual time from enqueueing to delivery: `297ms`. */
@@ -203,7 +206,7 @@ export interface Row {
   readonly maxAttempts: number;
   readonly createdAt: number;
   readonly updatedAt: number;
-  /** `failed 6 of 8 times; again in 9m23s`. */
+  /** `attempt 6/8 failed; retrying in 9m23s`. */
   readonly brief: string;
   /** The first line of the last error. */
   readonly said: string | null;
@@ -275,7 +278,7 @@ export interface Attempt {
   /** Null while it runs, or if its runner vanished. */
   readonly tookMs: number | null;
   readonly tone: Tone;
-  /** `exit 7`, `runs`. */
+  /** `exit 7`, `running`. */
   readonly result: string;
   /** Its output, with line breaks. If `tail` is not empty, something between the two is missing. */
   readonly head: string;
@@ -292,7 +295,7 @@ export interface Field {
 }
 
 export interface Message extends Frame, Row {
-  /** `Message 2871 waits: nothing gets through to its destination`. */
+  /** `Message 2871 is waiting: circuit breaker is open for its destination`. */
   readonly why: string;
   readonly then: readonly string[];
   readonly remedies: readonly Fix[];
@@ -304,7 +307,7 @@ export interface Message extends Frame, Row {
   readonly attempts: readonly Attempt[];
   /** How many of them came before the last `retry`, which resets `attempt`. */
   readonly attemptsBeforeRetry: number;
-  /** Both are indented, with line breaks. */
+  /** The body and the envelope are indented JSON, with line breaks. */
   readonly body: string;
   readonly envelope: string;
   /** The strings in the body that have several lines. */

@@ -124,6 +124,7 @@ async function run(args: Args, io: Io): Promise<number> {
     );
   if (args.text("kind") !== undefined && question !== "route")
     throw new OutboxError("usage", "--kind only applies to config route", "remove the flag");
+
   if (["show", "edit", "path"].includes(question))
     warnOfIgnoredFiles(locate(context)?.origin ?? "built-in", context);
   return ACTIONS[question](args, io);
@@ -169,6 +170,7 @@ function printSettings(
     { title: "VALUE", elastic: true },
     { title: "FROM", elastic: true },
   ] as const;
+
   const terminal = io.terminal();
   // On a terminal, the path of the file in each row would leave no room for the values.
   const place = (from: string): string =>
@@ -176,6 +178,7 @@ function printSettings(
   const rows = settings.map(({ name, value, from }) => [name, valueText(value), place(from)]);
   const text = table(columns, rows, terminal);
   io.out(text);
+
   const lines = text.split("\n").slice(1);
   const isCut = rows.some((row, n) => row.some((it) => !lines[n]?.includes(escapeControls(it))));
   if (isCut && terminal.stderr) {
@@ -200,6 +203,7 @@ async function path(args: Args, io: Io): Promise<number> {
       "no settings file was found, so the defaults apply",
       `run outbox init to create ${userFile(io.env)}`,
     );
+
   const { wrong, file } = await readSettings(context);
   if (wrong !== null) warnOfInvalidSettings(wrong, context);
   const name = file ?? located.path;
@@ -217,12 +221,17 @@ async function edit(args: Args, io: Io): Promise<number> {
   return problem === null ? OK : exitCode(problem === "invalid" ? "settings" : "no");
 }
 
-/** @param outrun the settings file, if it was changed after the draft was made */
+/**
+ * Says why the draft was not saved, and what the user can do with it.
+ * @param outrun the settings file if it was changed after the draft was made; null if the draft has
+ *   errors
+ */
 function printRefusal(outrun: string | null, draft: string, args: Args, io: Io): void {
   const config = args.text("config");
   const command = `outbox config edit${config === undefined ? "" : ` --config ${quoted(config)}`}`;
   const why =
     outrun === null ? "the draft has errors" : `${outrun} was modified while you were editing`;
+
   const fixes = [
     outrun === null
       ? inShell("Keep editing", command)
@@ -242,11 +251,13 @@ async function runEditor(file: string, line: number | null, io: Io): Promise<str
   const editor = named.find((each) => each !== "") ?? "vi";
   const name = basename(editor.split(" ")[0] ?? "");
   const place = line !== null && TAKE_LINE.test(name) ? [`+${line}`] : [];
+
   const { onSignal, ignoresHangup } = io.interrupts();
-  // The variable may contain flags, as in `code --wait`. With `exec` no shell stands between this
-  // process and the editor: it would end at a ^C that the editor handles.
+  // The variable may contain flags, as in `code --wait`, so a shell has to split it. `exec` then
+  // replaces that shell, which would otherwise exit at a Ctrl-C that the editor handles.
   const argv = ["/bin/sh", "-c", `exec env ${editor} "$@"`, editor, ...place, file];
   const ran = await runForeground({ argv, env: io.env, onSignal, ignoresHangup });
+
   if (ran.kind === "ended" && ran.code === 0) return null;
   const what = ran.kind === "ended" ? `exited with code ${ran.code}` : ran.error;
   return `the editor (${editor}) ${what}`;

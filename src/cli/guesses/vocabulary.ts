@@ -3,17 +3,20 @@ import { PRIORITY_HINT } from "../../core/priority.ts";
 import { RECIPES } from "../../settings/recipes.ts";
 
 export interface Meaning {
-  /** A command line without the program's name. Its flags choose the example. */
+  /** A command line without the program's name. Its flags decide which example a hint shows. */
   readonly line: string;
   readonly note?: string | undefined;
   /** Whether the word means just the same, so that a hint may repeat the user's arguments. */
   readonly isSame: boolean;
 }
 
-/** Each row lists its words with spaces between them. `+` joins two words that are typed apart. */
+/** Each row lists its words with spaces between them. `hold+rm` stands for `hold rm`. */
 type Rows = readonly (readonly [words: string, line: string, note?: string])[];
 
-/** Returns the meanings of each word. `same` has plain synonyms, and `related` is only named. */
+/**
+ * Returns the meanings of each word. `same` has plain synonyms. For a word in `related`, a hint
+ * names the command or flag without repeating the user's arguments.
+ */
 function table(same: Rows, related: Rows): ReadonlyMap<string, readonly Meaning[]> {
   const meanings = [same, related].flatMap((rows) =>
     rows.flatMap(([words, line, note]) =>
@@ -23,7 +26,7 @@ function table(same: Rows, related: Rows): ReadonlyMap<string, readonly Meaning[
   return Map.groupBy(meanings, ({ word }) => (word.includes("+") ? pair(word.split("+")) : word));
 }
 
-/** Returns the key of two words in any order and number: `list holds` is `hold list`. */
+/** Returns a key that ignores word order and plurals: `list holds` is `hold list`. */
 export function pair(words: readonly string[]): string {
   const singular = words.map((word) => word.replace(/s$/, ""));
   return singular.toSorted().join("+");
@@ -125,7 +128,8 @@ export const COMMANDS = table(SAME_COMMANDS, [
   ["default defaults", "help settings", "defaults in the settings has the kind and to for enqueue"],
   ["db+restore", "help restore"],
   ["duration durations times date", "help time"],
-  // A flag whose work is done elsewhere counts wherever it stands. `--d` is also `-d`.
+  // Flags whose job another command or a setting does. They match anywhere in the command line, and
+  // `--d` also matches `-d`.
   ["run+--d run+--daemon run+--detach run+--background", "help service", DAEMON],
   ["run+--name run+--overdue run+--grace run+--always", "exec"],
   ["run+--exec run+--command run+--cmd enqueue+--exec enqueue+--command enqueue+--cmd", "exec"],
@@ -163,7 +167,7 @@ export const WITH_ID = table(
   ],
 );
 
-/** What to say if a command gets words that it has no place for, or none that it needs. */
+/** The hint for a command that gets unexpected arguments, or lacks a required one. */
 export const WITH_WORDS: Readonly<Record<string, string>> = {
   hold: `a hold pauses delivery by --to, --kind or --ordering-key; ${PAUSE}`,
   resume: UNPAUSE,
@@ -173,7 +177,7 @@ export const WITH_WORDS: Readonly<Record<string, string>> = {
   ...Object.fromEntries(["ls", "retry", "cancel", "purge", "move"].map((name) => [name, FILTERS])),
 };
 
-/** Of the flags with `|` between them, the first that the command has is meant. */
+/** `--text|--note` means the first of these flags that the command has. */
 const SAME_FLAGS: Rows = [
   ["to dest destination deliver-to recipient", "--to"],
   ["k type topic event", "--kind"],
@@ -205,7 +209,10 @@ const SAME_FLAGS: Rows = [
   ["q silent", "--quiet"],
 ];
 
-/** A related word names each of its flags that the command has. Without any, its note applies. */
+/**
+ * For a related word, the hint names each listed flag that the command has. A row that lists no
+ * flags fits every command, and gives only its note.
+ */
 export const FLAGS = table(SAME_FLAGS, [
   ["t target channel queue seat", "--to|--into|--timeout"],
   ["name route", "--kind"],

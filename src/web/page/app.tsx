@@ -1,4 +1,6 @@
-/** Chooses the view that the URL names, and puts around it what all views share. */
+/**
+ * Renders the view that the URL names, with the header, banners and dialog that all views share.
+ */
 import { useLayoutEffect, useState } from "preact/hooks";
 import { type Place, placeOf } from "./url.ts";
 import { Dialog, type Done } from "./dialog.tsx";
@@ -26,7 +28,7 @@ export function App() {
   const closeDialog = (result: Done | null) => {
     setStep(null);
     setDone(result);
-    // The button that opened the dialog may go away with its messages.
+    // The button that opened the dialog may disappear with its messages, so move the focus.
     if (result !== null) focusContent();
   };
   const closeBanner = () => {

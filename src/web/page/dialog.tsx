@@ -32,9 +32,9 @@ export function Dialog({ step, onClose }: { step: Step; onClose: (done: Done | n
   const [error, setError] = useState<string | null>(null);
   const stopPreview = useRef<(() => void) | undefined>(undefined);
 
-  // The preview does not follow the news, so its number does not change while somebody reads it.
+  // The preview is not refreshed live, so its count does not change while the user is reading it.
   useLayoutEffect(() => void previewOf(step).then(setStage), [step]);
-  // Whoever opens the dialog with Enter and presses Enter again has changed nothing.
+  // The confirming button never gets the first focus, so pressing Enter twice changes nothing.
   useLayoutEffect(() => {
     if (dialog.current?.open === false) dialog.current.showModal();
     const first = error === null ? "[name=count], .buttons button" : "input";
@@ -64,20 +64,22 @@ export function Dialog({ step, onClose }: { step: Step; onClose: (done: Done | n
     onClose(done);
   };
   const leave = () => close(null);
-  // Escape cannot call back a change that has begun, and must not hide how it ends.
+  // Escape is ignored during a change: it cannot stop the change, and would hide the result.
   const escape = (event: Event) => {
     event.preventDefault();
     if (stage.is !== "working") leave();
   };
+
   const confirm = async (shown: Preview) => {
     stopPreview.current?.();
     setStage({ is: "working", preview: shown });
-    // The shown plan may be older than the last key that was typed.
+    // Preview a hold's options again, because the shown plan may predate the last keystroke.
     const latest = options === null ? stage : await previewWith(options);
     if (!("preview" in latest)) {
       setStage({ is: "asking", preview: shown });
       return show(latest);
     }
+
     const { preview } = latest;
     const path = `api/change?${queryOf([["plan", preview.plan ?? ""]])}`;
     const { value, failure } = await connection.ask<ChangeReport>(path, "POST");
@@ -163,10 +165,12 @@ function Question({ step, preview, isWorking, onConfirm, onLeave, children }: Qu
   const hasPlan = preview.plan !== null;
   const mustType = hasPlan && needsNumber(preview);
   const isReady = !isWorking && (!mustType || isNumberOf(typed, preview.count));
+
   const submit = (event: Event) => {
     event.preventDefault();
     if (isReady) onConfirm();
   };
+
   return (
     <form onSubmit={submit}>
       <Text as="h2" id="question" text={preview.title} />

@@ -32,6 +32,7 @@ function Search() {
     go(searchUrl(typed.trim()));
     setTyped("");
   };
+
   return (
     <form role="search" onSubmit={find}>
       <input

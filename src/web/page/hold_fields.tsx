@@ -1,7 +1,7 @@
 /** The duration and the note in the dialog of a hold. */
 import type { Filter } from "./url.ts";
 
-/** By the names of the flags of `outbox hold`. */
+/** The keys are the flags of `outbox hold`. */
 export type HoldOptions = Readonly<Record<"for" | "note", string>>;
 
 export function holdParams(options: HoldOptions): Filter {
@@ -12,7 +12,7 @@ export function holdParams(options: HoldOptions): Filter {
 
 interface Props {
   readonly options: HoldOptions;
-  /** Why the server refuses them; null if it does not. */
+  /** Why the server has refused these options; null if it has not. */
   readonly error: string | null;
   readonly onChange: (options: HoldOptions) => void;
 }

@@ -16,15 +16,18 @@ function press(event: KeyboardEvent): void {
   const target = event.target as Element;
   if (target.matches("select, input:not([type=checkbox])")) return;
   if (document.querySelector("dialog[open]") !== null) return;
-  // Many keyboards need Shift for the slash.
+
+  // Shift is allowed, because many keyboards need it for the slash.
   if (event.key === "/" && !event.metaKey && !event.ctrlKey && !event.altKey) {
     event.preventDefault();
     return document.querySelector<HTMLElement>("[type=search]")?.focus();
   }
+
   const step = ROW_STEPS[event.key];
   const isInRows = target.closest(ROWS) !== null;
   // Outside the rows, the arrows scroll.
   if (step === undefined || hasModifier(event) || (!isInRows && event.key.length > 1)) return;
+
   event.preventDefault();
   const stops = rowStops(isInRows && target.matches("input") ? "input" : "a");
   stops[isInRows ? stops.findIndex((stop) => stop === target) + step : 0]?.focus();
@@ -34,7 +37,9 @@ function rowStops(tag: "a" | "input"): readonly HTMLElement[] {
   return [...document.querySelectorAll<HTMLElement>(`${ROWS} ${tag}`)];
 }
 
-/** This is no link, because whatever stands behind the # counts as a token. */
+/**
+ * A button instead of the usual skip link, because the URL's fragment is reserved for the token.
+ */
 export function Skip({ toRows }: { toRows: boolean }) {
   const skip = () => {
     const [first] = rowStops("a");

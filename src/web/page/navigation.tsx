@@ -2,7 +2,7 @@
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
 
-/** Remembers how far the reader had scrolled, for the way back. */
+/** Opens a view, and saves the scroll position for the Back button. */
 export function go(address: string, { keepsScroll = false } = {}): void {
   if (new URL(address, location.href).href === location.href) return;
   history.replaceState({ top: scrollY }, "");
@@ -16,7 +16,10 @@ export function redirect(address: string): void {
   dispatchEvent(new PopStateEvent("popstate"));
 }
 
-/** Does what a browser does after loading. It cannot know when our content has come. */
+/**
+ * Restores the scroll position and focus, as a browser does after loading a page. The browser
+ * cannot know when a view's data has arrived.
+ */
 export function arrive(): void {
   const state = history.state as { top: number } | null;
   if (state === null) return;
@@ -28,7 +31,7 @@ export function focusContent(): void {
   document.querySelector("main")?.focus({ preventScroll: true });
 }
 
-/** Returns the query of the URL, and follows it. */
+/** Returns the query of the URL, and renders the component again when it changes. */
 export function useSearch(): string {
   const [search, setSearch] = useState(location.search);
   useLayoutEffect(() => {
@@ -39,7 +42,7 @@ export function useSearch(): string {
   return search;
 }
 
-/** With a modifier, a key or a click belongs to the browser. */
+/** With a modifier, a key or a click is left to the browser, as with Ctrl-click for a new tab. */
 export function hasModifier(event: MouseEvent | KeyboardEvent): boolean {
   return event.metaKey || event.ctrlKey || event.shiftKey || event.altKey;
 }

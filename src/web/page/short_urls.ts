@@ -33,6 +33,7 @@ function labelOf(url: string): Label {
   const text = hidePasswords(url.replace(/^(\w+:\/\/)[^/?#]*@/, "$1"));
   const [{ length: end } = "", { length: start } = "", host = ""] = URL_PARTS.exec(text) ?? [];
   if (end - start <= SHORT_LENGTH) return { url, text, ranges: [[start, end]] };
+
   const last = Math.max(start, text.lastIndexOf("/", end - 2));
   const ranges: Label["ranges"] = [
     [start, start + Math.min(host.length + 1, SHORT_LENGTH)],
@@ -45,6 +46,7 @@ function labelOf(url: string): Label {
 function distinguish(alike: readonly Label[]): void {
   const first = alike[0]?.text ?? "";
   if (alike.every(({ text }) => text === first)) return;
+
   let at = 0;
   while (alike.every(({ text }) => text[at] === first[at])) at += 1;
   for (const { text, ranges } of alike) ranges.push(rangeAround(text, at));

@@ -1,4 +1,4 @@
-/** What the page says about itself: it lacks its token or its server, or it has made a change. */
+/** The dashboard's own notices: a missing token, a lost connection and a completed change. */
 import type { Done } from "./dialog.tsx";
 import { Command } from "./parts/command.tsx";
 import { Lines, Linked } from "./parts/text.tsx";

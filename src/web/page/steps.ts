@@ -44,6 +44,7 @@ function stepsByStatus(filter: Filter, counts: Messages["counts"]): readonly Ste
       ...holdOf(filter),
       { label: "Cancel", verb: "cancel", params: filter },
     ];
+
   const onFilter = (steps: readonly Step[]): Step[] =>
     steps.map(({ label, verb, params }) => ({ label, verb, params: [...filter, ...params] }));
   // Cancelled and replaced messages are stored as expired, but may have time left.
@@ -53,6 +54,7 @@ function stepsByStatus(filter: Filter, counts: Messages["counts"]): readonly Ste
   const shown = status === "expired" ? (withdrawn?.[1] ?? status) : status;
   const steps = ROW_STEPS.filter(({ statuses }) => statuses.includes(shown));
   if (steps.length > 0) return onFilter(steps);
+
   if (!isSearch(filter) || filter.some(([name]) => name === "status"))
     return filter.some(([name]) => HOLD_SCOPES.includes(name)) ? holdOf(filter) : [];
   const mayHave = (each: string) => counts[each]?.isMore === true || (counts[each]?.count ?? 0) > 0;
@@ -62,7 +64,10 @@ function stepsByStatus(filter: Filter, counts: Messages["counts"]): readonly Ste
 /** A step with the statuses that it applies to. */
 type StatusStep = Step & { readonly statuses: readonly string[] };
 
-/** No change applies to every status. So above a search of all, each button names its part. */
+/**
+ * The buttons above a search across all statuses. No change applies to every status, so each label
+ * names the messages that it acts on.
+ */
 const MIXED_STEPS: readonly StatusStep[] = [
   {
     label: "Retry dead letters",
@@ -112,7 +117,7 @@ export function stepsForRows(rows: readonly Row[]): readonly Step[] {
   });
 }
 
-/** A hold knows fewer flags than a filter. There is none if it would have to ignore one. */
+/** Returns the Hold button, or none if the filter has a condition that a hold cannot express. */
 function holdOf(filter: Filter): readonly Step[] {
   const params = filter.filter(([name]) => name !== "status");
   const scope = params.filter(([name]) => name !== "source");
@@ -123,7 +128,10 @@ function holdOf(filter: Filter): readonly Step[] {
   ];
 }
 
-/** A fix may act on the message that goes first. "Cancel it" would then mislead. */
+/**
+ * Uses the label that names its message, unless the fix acts on message `ref` itself. A fix may act
+ * on an earlier message that blocks this one, and "Cancel it" would then mislead.
+ */
 export function labelOn(
   ref: string | null,
   { label, namedLabel, terms: params }: Pick<Fix, "label" | "namedLabel" | "terms">,
@@ -144,12 +152,12 @@ export function fixesOn(
   return fixes.map((each) => ({ ...each, label: labelOn(ref, each) }));
 }
 
-/** Whoever purges several messages types their number, and so has read it. */
+/** To purge several messages, the user must type their count, which proves that it was read. */
 export function needsNumber({ isFinal, count }: Pick<Preview, "isFinal" | "count">): boolean {
   return isFinal && count > 1;
 }
 
-/** Accepts the number with or without the marks between its thousands. */
+/** Accepts the number with or without thousands separators. */
 export function isNumberOf(typed: string, count: number): boolean {
   return typed.replaceAll(/[\s,]/g, "") === String(count);
 }

@@ -1,6 +1,6 @@
 /** Keeps values across reloads of this tab. */
 
-/** A browser that blocks all cookies also throws here. A value then lasts until a reload. */
+/** Returns null in a browser that blocks all cookies. Values then last only until a reload. */
 export function storage(): Storage | null {
   try {
     return sessionStorage;

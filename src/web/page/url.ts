@@ -19,13 +19,15 @@ export function placeOf(search: string): Place {
   const query = new URLSearchParams(search);
   const id = query.get("id");
   if (id) return { view: "message", id, orSearch: query.get("or") === "search" };
+
   if (query.get("view") === "messages") {
-    // Only these pass from the URL to a change, so a link cannot smuggle in another flag.
+    // The buttons pass this filter to a change, so a link must not smuggle in any other flag.
     const filter = [...query].filter(
       ([name, value]) => setsFilter([name, value]) || (name === "source" && value !== ""),
     );
     return { view: "messages", filter, after: query.get("after") || null };
   }
+
   if (!query.has("range")) return { view: "overview", range: "auto" };
   return { view: "overview", range: RANGES.find((range) => range === query.get("range")) ?? "day" };
 }

@@ -35,7 +35,7 @@ export function statusWord(status: string): string {
   return status.replace("_", " ");
 }
 
-/** Leaves out the seconds after a minute, or a column of ages would never stand still. */
+/** Leaves out the seconds after a minute, or a column of ages would change at every refresh. */
 export function age(seconds: number): string {
   if (seconds < 1) return "0s";
   return shortDuration((seconds - (seconds % (seconds < 60 ? 1 : 60))) * 1_000);
@@ -69,7 +69,9 @@ export function momentOf(at: number, now: number): string {
   return `${Math.abs(now - at) > HALF_YEAR_S ? dateOf(at) : dayOf(at)} ${secondOf(at)}`;
 }
 
-/** Rewrites the time that begins a text of the server, so that a view has one zone. */
+/**
+ * Converts the time at the start of a server's text to the browser's zone, like all other times.
+ */
 export function inOwnZone(text: string, now: number): string {
   return text.replace(
     /^([\d-]{10}) ([\d:]{8}) ([+-]\d\d:\d\d)/,

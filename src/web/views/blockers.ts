@@ -11,7 +11,10 @@ import type { Messages } from "../shapes.ts";
 import { resumeFix, scopeOf, shownFix, shownProblem } from "./problems.ts";
 import type { ViewedSource } from "./reader.ts";
 
-/** @param rows a page of the list. For a destination, their holds count whatever their scope. */
+/**
+ * @param rows a page of the list. If the list selects a destination, every hold on these rows is
+ *   included, whatever its scope.
+ */
 export async function blockersOf(
   source: ViewedSource,
   { selection, rows }: { readonly selection: Selection; readonly rows: readonly Explainable[] },
@@ -20,6 +23,7 @@ export async function blockersOf(
   const { store, naming, mayChange } = source;
   const { to = [] } = selection;
   const view = { ...inspector.view, naming, now: await store.now() };
+
   const listed = new Set(to.length === 0 ? [] : rows.map(({ held_by }) => held_by));
   const holds = (await currentHolds(store)).filter(
     (hold) => hold.moving_to === null && (listed.has(hold.id) || concerns(hold, selection)),
@@ -29,6 +33,7 @@ export async function blockersOf(
     const input = { why: capitalized(why), said, then, fixes };
     return shownProblem(problem({ ...input, weight: "kept", tone: "waits" }), scopeOf(source));
   });
+
   const circuits = to.length === 0 ? [] : await store.circuits();
   const destinations = circuits.length === 0 ? [] : (await store.blockers(rows)).destinations;
   const open = [...new Set(to)].flatMap((name) => {
@@ -41,6 +46,7 @@ export async function blockersOf(
     const retry = byFilter("Retry failing", "retry", { failing: "", to: name }, source.naming);
     return { ...shown, remedies: [shownFix(retry, scopeOf(source)), resumeFix(name, source)] };
   });
+
   const prefix = source.isOneOfSeveral === true ? `${source.name}: ` : "";
   return {
     blockers: [...open, ...held].map(({ why, remedies, ...rest }) => ({

@@ -5,7 +5,7 @@ import { escapeControls } from "../../core/text.ts";
 import type { Selection } from "../../store/view.ts";
 import type { Choice } from "../shapes.ts";
 
-/** Nobody finds a name among more than these. */
+/** With more names than this, a menu is of no use, and the dashboard shows a text field. */
 const MOST_CHOICES = 200;
 
 type Word<R> = R extends `dispatch.${infer To}.${infer Last}`

@@ -1,4 +1,4 @@
-/** The table of destinations: what waits for each, and whether anything gets through. */
+/** The table of destinations: the backlog of each, and whether its deliveries succeed. */
 import type { OpenSource } from "../../app/database/open.ts";
 import type { DatabaseState } from "../../app/status/status.ts";
 import { type Inspector, surroundingsOf } from "../../app/status/surroundings.ts";
@@ -31,6 +31,7 @@ export async function destinationsOf(
   const traffic = await searcher.destinations({ withinS, atMost: MOST_DESTINATIONS + 1 });
   const stateOf = await statesIn(source, content, inspector);
   const abandoned = await abandonedIn(source, content, inspector);
+
   return traffic.map((row) => {
     const { deliver_to: to, waiting, failing, running, delivered, failed, delay_s } = row;
     const left = Math.min(running, abandoned.filter((each) => each === to).length);
@@ -54,7 +55,7 @@ export async function destinationsOf(
   });
 }
 
-/** Chooses among the destinations of all sources. */
+/** Returns the destinations of all sources that most need attention, as many as the table shows. */
 export function worst(
   all: readonly Ranked[],
 ): Pick<Overview, "destinations" | "hasMoreDestinations"> {
@@ -80,6 +81,7 @@ async function statesIn(
   const circuits = await store.circuits();
   const failing = await store.failing();
   const unacknowledged = await unacknowledgedIn(store, groups);
+
   return ({ deliver_to: to, delivered, dead, rejected }) => {
     const hold =
       holds.find(({ deliver_to }) => deliver_to === to) ??
@@ -87,9 +89,10 @@ async function statesIn(
     const [fix] = hold === undefined ? [] : heldBy(hold, { ...view, naming, now }).fixes;
     if (fix !== undefined)
       return { tone: "waits", state: "on hold", resume: shownFix(fix, scopeOf(source)) };
+
     const circuit = circuits.find(({ deliver_to }) => deliver_to === to);
     const failure = circuit ?? failing.find(({ deliver_to }) => deliver_to === to);
-    // A rejection is not a failure to the circuit breaker.
+    // The circuit breaker does not count rejections as failures, so look at the dead letters too.
     if (failure === undefined && dead > 0 && (dead > delivered || !unacknowledged.has(to)))
       return {
         tone: dead > delivered ? "lost" : "waits",
@@ -97,6 +100,7 @@ async function statesIn(
       };
     if (failure === undefined)
       return { tone: "waits", state: unacknowledged.has(to) ? "awaiting ack" : "" };
+
     const how = circuit === undefined ? "failing" : "circuit breaker open";
     const resume = circuit === undefined ? null : resumeFix(to, source);
     const since = circuit?.opened_at ?? failure.failing_since;
@@ -104,7 +108,10 @@ async function statesIn(
   };
 }
 
-/** Returns who owes an acknowledgement. That is no problem yet, so nothing else points to it. */
+/**
+ * Returns the destinations that owe an acknowledgement. That is no problem yet, so nothing else in
+ * the overview shows it.
+ */
 async function unacknowledgedIn(
   store: Store,
   groups: DatabaseState["groups"],

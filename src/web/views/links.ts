@@ -1,4 +1,4 @@
-/** Finds the list behind a count. A count is a link only if that list has as many messages. */
+/** Finds the filter for a count's link. A count is a link only if its list has as many messages. */
 import type { Source } from "../../app/database/databases.ts";
 import { parseFilter, selectionIn } from "../../app/messages/filters.ts";
 import type { OpenSource } from "../../app/database/open.ts";
@@ -54,12 +54,14 @@ export async function exactLooks(
 ): Promise<ReadonlyMap<string, Params>> {
   let checks = Math.min(MOST_CHECKS, Math.ceil(MOST_ROWS / content.metrics.status.pending));
   const found = new Map<string, Params>();
+
   for (const problem of problems) {
     const looks = problem.isRest ? [] : looksOf(problem, source, content.groups);
-    // An ordering key leads to its first message, which is not among those that wait behind it.
+    // This problem links to the first message of its key, which is not among those that it counts.
     if (problem.cause?.is === "key") continue;
+
     for (const look of looks) {
-      // New dead letters were counted by this very filter.
+      // New dead letters need no check, because they were counted with this same filter.
       const isExact =
         "id" in look
           ? problem.count === 1
@@ -81,6 +83,7 @@ export function looksOf(
 ): readonly Params[] {
   const listed = fixes.find((it) => it.filter)?.filter;
   if (listed !== undefined) return [listed];
+
   const flags = Object.entries(fixes[0]?.params ?? {});
   const filter = Object.fromEntries(
     flags.filter(([flag]) => flag !== "all" && flag !== "expires-in"),
@@ -89,6 +92,7 @@ export function looksOf(
   if (first === null) return count === 0 || fixes[0]?.ids ? [] : [filter];
   if (cause?.is === "key") return [{ id: refOf(first.waits_for ?? first.seq, naming) }];
   if (cause === null || count === 1) return [{ id: refOf(first.seq, naming) }];
+
   const { status, kind, deliver_to: to } = first;
   const isOneGroup = groups.some((group) => group.first === first && group.count === count);
   if (cause.is === "held") return [{ ...filter, status }];

@@ -1,4 +1,4 @@
-/** The view of one message: what `show` prints, without the token. */
+/** The view of one message: what `show` prints, without the ack token. */
 import { shownSummary } from "../../core/stored_text.ts";
 import { multilineTexts } from "../../app/messages/content.ts";
 import type { Source } from "../../app/database/databases.ts";
@@ -26,7 +26,7 @@ import type { Reader } from "./reader.ts";
 import { rowOf } from "./row.ts";
 import { resumeFix, scopeOf, shownFix } from "./problems.ts";
 
-/** @throws OutboxError `no` if there is no such message; another kind if its source is away */
+/** @throws OutboxError `no` if there is no such message; another kind if a source cannot be read */
 export async function messageView(reader: Reader, query: URLSearchParams): Promise<Message> {
   const text = query.get("id")?.trim() ?? "";
   const given = readRef(text);
@@ -34,6 +34,7 @@ export async function messageView(reader: Reader, query: URLSearchParams): Promi
   const sources = await knownSources(inspector);
   const { wrong } = await inspector.reading();
   if (sources.length === 0 && wrong !== null) throw wrong;
+
   const { answers, unopened } = await reader.readAll(
     sources.filter((source) => mayHave(source, given)),
     async (source) => {
@@ -43,9 +44,11 @@ export async function messageView(reader: Reader, query: URLSearchParams): Promi
         : [];
     },
   );
+
   const place = currentCopy(text, answers.flat());
   if (place instanceof OutboxError) throw place;
   if (place !== undefined) return { ...reader.frame(sources, [place.source]), ...place.message };
+
   const away = unopened.find(({ error }) => error.kind !== "no");
   throw away?.error ?? new OutboxError("no", `message ${shortened(text)} not found`, "");
 }
@@ -69,15 +72,18 @@ async function messageOf(
   const row = { ...found.row, ack_token: null };
   const around = await explainMessage({ ...source, found: { ...found, row } }, inspector);
   const { explained } = around;
+
   const hide = secretsHiderOf(row);
   const shown = (text: string): string => escapeControls(hide(text));
   const shownLines = (text: string): string =>
     hide(text).split(/\r?\n/).map(escapeControls).join("\n");
+
   const last_error = row.last_error === null ? null : errorLine(hide(row.last_error));
   const payload = redactedPayload(row);
   const lastRetry = found.history.findLastIndex(
     ({ reason_code }) => shortReason(reason_code) === "operator_retry",
   );
+
   return {
     ...rowOf(row, explained, source),
     why: escapeControls(explained.why),
@@ -131,10 +137,13 @@ function fixesOf(
     verb: "purge",
     params: { id: refOf(seq, naming) },
   } as const;
-  // Behind another message, the fixes act on that one. A page has no shell to cancel this one.
+
+  // The fixes of a message that waits behind another act on that other one. The dashboard has no
+  // shell, so it needs a button to cancel this message too.
   const cancel = onMessage("Cancel this message", "cancel", seq, naming);
   const lacksCancel =
     status === "pending" && fixes.every(({ command }) => command !== cancel.command);
+
   return [
     ...(is === "unacknowledged" ? [show] : []),
     ...fixes,
@@ -156,6 +165,7 @@ function linkedFields(found: Found, source: Source, view: View): readonly Field[
           : { [filter]: value, ...scopeOf(source) },
     isTime,
   }));
+
   const first = row.waits_for === null ? null : refOf(row.waits_for, source.naming);
   return [
     ...fields,

@@ -30,7 +30,7 @@ import { rowOf } from "./row.ts";
 import { shownProblem } from "./problems.ts";
 import { type Candidates, matchingErrors, suggestionsOf } from "./suggestions.ts";
 
-/** How long one request scans for content, and how much of that may go to newer messages. */
+/** How long one request scans for content. `NEWER_MS` of that may go to counting newer messages. */
 const SEARCH_MS = 50;
 const NEWER_MS = 20;
 
@@ -59,12 +59,14 @@ export async function messagesView(reader: Reader, query: URLSearchParams): Prom
   const after = new Cursor(query.get("after"));
   const upto = new Cursor(query.get("upto"));
   const suggestFor = query.get("after") ? undefined : filter.search;
+
   const inspector = createInspector(reader.context);
   const sources = await knownSources(inspector);
   const shown = chosen(sources, query.getAll("source").filter(Boolean));
   const { answers: parts, unopened } = await reader.readAll(shown, (source) =>
     partOf(source, { filter, after, upto, suggestFor }, inspector),
   );
+
   for (const { source, top } of parts) upto.set(source, top);
   const counts = Object.fromEntries(
     STATUSES.map((status) => [status, sum(parts.map((part) => part.counts[status]))]),
@@ -106,9 +108,11 @@ async function partOf(source: ViewedSource, asked: Asked, inspector: Inspector):
   const top = asked.upto.get(source) ?? (await searcher.top());
   const after = asked.after.get(source) ?? top + 1;
   const page = { selection, limit: PAGE_ROWS + 1, after, oldestFirst: false };
+
   const { matches, ...numbers } = await (hasTextFilter(selection)
     ? byContent(store, { ...page, top }, inspector.context.clock)
     : byFilter(store, page, top));
+
   return {
     source,
     top,
@@ -122,7 +126,7 @@ async function partOf(source: ViewedSource, asked: Asked, inspector: Inspector):
   };
 }
 
-/** A search has no index, so it looks only as far as for a page. */
+/** A text search has no index, so it looks for a failing message for at most `SEARCH_MS`. */
 async function hasFailingIn(store: Store, page: Page, clock: Clock): Promise<boolean> {
   const selection: Selection = { ...page.selection, failing: true };
   const { pending } = await (await store.searcher()).counts(withoutTextFilters(selection));
@@ -140,6 +144,7 @@ async function byFilter(store: Store, page: Page, top: number): Promise<Results>
   const { selection } = page;
   const searcher = await store.searcher();
   const matches = await withPreviews(store, await searcher.search(page));
+
   const { status = STATUSES, failing, scheduled, dueBefore, ...others } = selection;
   const counts = await searcher.counts(others);
   // These filters select only a part of a stored status, so they need their own count.
@@ -161,8 +166,10 @@ async function byContent(
     searchMessages(store, range, () => clock.monotonicMs() - startMs >= limitMs);
   const isPartial = ({ rows, stoppedAt }: Matches): boolean =>
     stoppedAt !== null || rows.length === page.limit;
+
   const newer = await within(NEWER_MS, { ...page, after: top, oldestFirst: true });
   const matches = await within(SEARCH_MS, page);
+
   const isMore = isPartial(matches) || page.after !== top + 1;
   const counts = STATUSES.map((status) => {
     const count = matches.rows.filter((row) => row.status === status).length;
@@ -170,6 +177,7 @@ async function byContent(
       pendingFlagIn(page.selection) !== null || page.selection.status?.includes(status) === false;
     return [status, { count, isMore: isMore || isNarrowed }];
   });
+
   return {
     matches,
     total: { count: matches.rows.length, isMore },
@@ -187,6 +195,7 @@ async function entriesOf(
   const around = await surroundingsOf(rows, store, naming, inspector);
   const unreached =
     after === null ? [] : await store.list({ selection: {}, limit: 1, oldestFirst: false, after });
+
   return [...rows, ...unreached].map((row, at) => ({
     row,
     naming,
@@ -218,8 +227,9 @@ async function whyIncomplete(
   const { wrong } = await inspector.reading();
   if (sources.length === 0 && wrong !== null)
     return [shownProblem(wrongSettings(wrong, "unknown", view))];
+
   const isOnly = sources.length === 1;
-  // The first message makes this file.
+  // A missing database file is no problem yet: the first enqueue creates it.
   const isUnused = ({ source, error }: Unopened): boolean =>
     error.kind === "no" && !isConnectionUrl(source.path) && (isOnly || source.isDefault);
   return unopened

@@ -1,4 +1,4 @@
-/** Lays what happened in all sources on one time axis. */
+/** Combines the metrics of all sources on one time axis, for the chart. */
 import { type DatabaseState, sumOf, totalsOf } from "../../app/status/status.ts";
 import { punctualPeriods } from "../../diagnostics/cron_history.ts";
 import { COARSE_S, MINUTE_S, samplesOf } from "../../store/samples.ts";
@@ -45,10 +45,12 @@ export function metricsOf(read: readonly Timed[], range: Range, now: number): Me
   // The first and the last bucket lie only partly in the range.
   const length = spanS / stepS + 1;
   const axis = { range, from, stepS, length };
+
   const strips = read.map((content) => bucketsOf(content, axis));
   const buckets = Array.from({ length }, (_, at) =>
     added(strips.flatMap((strip) => strip[at] ?? [])),
   );
+
   const lastRecorded = buckets.findLastIndex((bucket) => bucket !== null);
   const totals = totalsIn(read, range);
   const isKnown = read.every((it) => it.arrivals !== null || it.deliverer.is !== "none");
@@ -57,11 +59,13 @@ export function metricsOf(read: readonly Timed[], range: Range, now: number): Me
       ? Math.max(0, totals.waiting - arrivedAfter(at, read, axis))
       : null,
   );
+
   const isOlder = read.some((content) => {
     const starts = attendedPeriods(content).map((period) => period.from);
     return Math.min(content.series[0]?.at ?? Infinity, ...starts) - content.aheadS < from;
   });
   const first = buckets.findIndex((bucket, at) => bucket !== null || (backlog[at] ?? 0) > 0);
+
   return {
     range,
     from,
@@ -101,6 +105,7 @@ function bucketsOf(content: Timed, axis: Axis): (Bucket | null)[] {
   const samples = Map.groupBy(content.series, ({ at }) =>
     Math.max(0, Math.min(placeOf(at), length - 1)),
   );
+
   const { now, totals } = content;
   const shifts = attendedPeriods(content);
   // The next sample caps this count, because a retried message has not waited since its arrival.
@@ -109,7 +114,9 @@ function bucketsOf(content: Timed, axis: Axis): (Bucket | null)[] {
       content.arrivals === null ? 0 : totals.waiting - arrivedAfter(place, [content], axis),
       content.series.find(({ at }) => placeOf(at) > place)?.waiting ?? Infinity,
     );
-  // An idle runner records no sample, so the last value stands until a gap, or until more arrive.
+
+  // An idle runner records no sample, so the last count of waiting messages is carried forward
+  // until a gap, or until more messages arrive.
   let waiting: number | null = null;
   return Array.from({ length }, (_, at) => {
     const own = samples.get(at) ?? [];
@@ -117,6 +124,7 @@ function bucketsOf(content: Timed, axis: Axis): (Bucket | null)[] {
     const hasRun =
       Object.values(happened).some((count) => count !== 0) ||
       shifts.some((shift) => placeOf(shift.from) <= at && at <= placeOf(shift.until));
+
     const least = stillWaiting(at);
     if (least > (waiting ?? 0)) waiting = least;
     waiting = hasRun ? (own.at(-1)?.waiting ?? waiting) : null;

@@ -36,6 +36,7 @@ export async function overviewView(reader: Reader, query: URLSearchParams): Prom
     const hint = "use hour, day, week or auto";
     throw new OutboxError("usage", `invalid range "${shortened(range)}"`, hint);
   }
+
   const overview = await overviewOf(reader, range === "auto" ? "day" : range);
   if (range !== "auto" || overview.figures === null) return overview;
   const { from, firstBucket, stepS } = overview.figures;
@@ -47,6 +48,7 @@ async function overviewOf(reader: Reader, range: Range): Promise<Overview> {
   const { context } = reader;
   const looks = looksIn(range, context.clock.now());
   const inspector = createInspector(context);
+
   const details = new Map<DatabaseState | null, Detailed>();
   const facts = await getStatus(context, {
     read: (source, work) =>
@@ -67,6 +69,7 @@ async function overviewOf(reader: Reader, range: Range): Promise<Overview> {
         return found;
       }),
   });
+
   const read = facts.sources.flatMap(({ content }) => details.get(content) ?? []);
   const frame = reader.frame(facts.sources.map(({ source }) => source));
   const [headline, rest] = headlineOf(facts);

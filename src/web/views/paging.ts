@@ -14,8 +14,8 @@ export interface Entry extends Listing {
 }
 
 /**
- * Takes the newest entries of all lists, and moves `after` behind them.
- * @param lists of each source more entries than a page, or all that its search found
+ * Takes the newest entries of all lists, and advances the cursor `after` past them.
+ * @param lists one for each source, with more entries than a page, or all that its search found
  */
 export async function pageOf(
   lists: readonly (readonly Entry[])[],
@@ -38,7 +38,7 @@ export async function pageOf(
 
 /** A place in the merged list: one number for each source, written `417,shop:12`. */
 export class Cursor {
-  /** By the source as IDs name it. */
+  /** The key is the source's prefix in message IDs, or null if it has none. */
   private readonly seqs = new Map<string | null, number>();
 
   /** @throws OutboxError `usage` */

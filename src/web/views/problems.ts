@@ -1,4 +1,4 @@
-/** Gives the problems of `status` what a page has and a terminal lacks: links and buttons. */
+/** Adds the dashboard's links and buttons to the problems of `status`. */
 import type { Source } from "../../app/database/databases.ts";
 import { shownError } from "../../app/messages/secrets.ts";
 import type { DatabaseState, StatusReport } from "../../app/status/status.ts";
@@ -23,14 +23,17 @@ export function problemsOf(
 ): readonly Shape.Problem[] {
   const groups = sources.flatMap(({ content }) => content?.groups ?? []);
   const keys = sources.map((each) => new Set(each.problems.map(problemKey)));
+
   const single = (problem: Problem): Shape.Problem => {
     const key = problemKey(problem);
     const [own, ...others] = sources.filter((_, at) => keys[at]?.has(key) === true);
     if (own === undefined) return shownProblem(problem);
+
     const scope = others.length === 0 ? scopeOf(own.source) : {};
-    // The sum of several sources has not been compared with any list.
+    // `exactLooks` checks one source at a time, so a problem of several sources has no exact link.
     const exact = others.length === 0 ? exactIn(own.content)?.get(key) : undefined;
     const look = exact ?? looksOf(problem, own.source, groups)[0];
+
     const { cause, first } = problem;
     const isCircuit = cause?.is === "destination" && first !== null;
     const shown = {
@@ -40,9 +43,11 @@ export function problemsOf(
       lookLabel: look === undefined || look === exact ? null : labelOf(look),
       resume: isCircuit && !problem.usualFixes ? resumeFix(first.deliver_to, own.source) : null,
     };
+
     if (!reader.isDenied([own, ...others].map(({ source }) => source))) return shown;
     return { ...shown, remedies: shown.remedies.map(inShellOnly), resume: null };
   };
+
   /** Each fix of a summary acts on one source. */
   const ofSummary = (fix: Fix): Shape.Fix => {
     const own = sources.find((each) => each.problems.some((it) => it.fixesForAll?.includes(fix)));
@@ -51,6 +56,7 @@ export function problemsOf(
     const where = own.source.isOneOfSeveral === true ? ` in ${own.source.name}` : "";
     return { ...shown, namedLabel: shown.namedLabel + escapeControls(where) };
   };
+
   const headlined = problems.some(needsAttention) ? undefined : gravestFlawed(problems);
   return problems.map((problem) => {
     const mark = problem === headlined && { explainsHeadline: true };
@@ -76,6 +82,7 @@ function groupsIn(
 ): Pick<Shape.Problem, "groups" | "more"> {
   const breakdown = breakdownIn(problem);
   if (breakdown === null) return {};
+
   const groups = breakdown.largest.map((share) => {
     const own = sources.find(({ source }) => source.naming.source === share.source);
     const look = share.to === null ? null : { to: share.to, ...(own && scopeOf(own.source)) };
@@ -104,7 +111,7 @@ export function shownProblem(
     lookLabel: null,
     resume: null,
     remedies: fixes
-      // A problem that counts its messages is itself the link to that list.
+      // A problem that counts its messages already links to them, and needs no fix that lists them.
       .filter(({ purpose }) => count === 0 || purpose !== "list")
       .map((fix) => shownFix(fix, scope)),
   };
@@ -146,7 +153,7 @@ export function scopeOf({ name, isOneOfSeveral }: Source): Shape.Params {
   return isOneOfSeveral === true ? { source: name } : {};
 }
 
-/** An ID names its source itself. */
+/** Limits a filter to a source. An ID needs no scope, because it includes its source. */
 function within(scope: Shape.Params, params: Shape.Params): Shape.Params {
   return "id" in params ? params : { ...params, ...scope };
 }

@@ -30,7 +30,7 @@ interface ReaderOptions {
 export class Reader {
   readonly context: Context;
   readonly options: ReaderOptions;
-  /** The last error of each silent server, by its address, and whether it is being asked again. */
+  /** The last error of each silent server, by connection URL, and whether a retry is under way. */
   private readonly silent = new Map<string, { readonly error: OutboxError; isAsked: boolean }>();
   /** Whether the role could change each source at its latest read, by path. */
   private readonly mayChange = new Map<string, boolean>();
@@ -40,7 +40,7 @@ export class Reader {
     this.options = options;
   }
 
-  /** Whether the role may change none of these sources. Those that never answered do not count. */
+  /** Whether the database role is read-only in all these sources, ignoring those never read. */
   isDenied(sources: readonly Source[]): boolean {
     const known = sources.flatMap(({ path }) => this.mayChange.get(path) ?? []);
     return known.length > 0 && !known.includes(true);
@@ -70,6 +70,7 @@ export class Reader {
         }
       }),
     );
+
     return {
       answers: all.filter((each) => "answer" in each).map(({ answer }) => answer),
       unopened: all.filter((each) => "error" in each),
@@ -97,6 +98,7 @@ export class Reader {
       readOnly: true,
       lockTimeoutMs: Math.min(usual.lockTimeoutMs, BUSY_MS),
     } as const;
+
     const askedAtMs = context.clock.monotonicMs();
     try {
       const answer = await withStore(options, context, async (store) => {

@@ -26,7 +26,7 @@ function contains(shown: string, search: string): boolean {
   return parts.every((part) => text.includes(part));
 }
 
-/** Returns the matching errors of one source. It sees only their shown text, so no secrets. */
+/** Returns the matching errors of one source. It searches their redacted text, never a secret. */
 export async function matchingErrors(
   { store, naming }: OpenSource,
   search: string,
@@ -52,7 +52,7 @@ export interface Candidates {
   readonly errors: readonly Suggestion[];
 }
 
-/** Chooses among what all sources have. The shortest names come first, as the closest matches. */
+/** Merges the candidates of all sources. The shortest names come first, as the closest matches. */
 export function suggestionsOf(search: string, found: readonly Candidates[]): readonly Suggestion[] {
   const named = (label: string, flag: string, of: "destinations" | "kinds"): Suggestion[] =>
     [...new Set(found.flatMap((each) => each[of]))]

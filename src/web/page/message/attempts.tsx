@@ -10,6 +10,7 @@ import { age, attemptsText, counted, isUnderWay, lastLine, momentOf } from "../w
 export function Attempts({ message }: { message: Message }) {
   const { attempts, attempt, now } = message;
   if (attempt === 0 && attempts.length === 0) return null;
+
   // A single attempt that ended the message has no gaps to show.
   const hasTimeLine = attempts.length > 1 || isUnderWay(message.status);
   return (
@@ -35,7 +36,7 @@ export function Attempts({ message }: { message: Message }) {
   );
 }
 
-/** The scale is true, because the growing gaps explain the backoff better than words. */
+/** Drawn to scale, because the growing gaps explain the backoff better than words. */
 function TimeLine({ message }: { message: Message }) {
   const { status, createdAt, updatedAt, dueAt, attempts, now } = message;
   const reached = isUnderWay(status) ? now : updatedAt;
@@ -43,6 +44,7 @@ function TimeLine({ message }: { message: Message }) {
   const spanS = Math.max(0.001, (next ?? reached) - createdAt);
   const x = (at: number) => `${Math.min(1, Math.max(0, (at - createdAt) / spanS)) * 100}%`;
   const ending = isUnderWay(status) ? "now" : momentOf(reached, now);
+
   return (
     <svg
       class="time-line"
@@ -69,13 +71,15 @@ function TimeLine({ message }: { message: Message }) {
 
 function Item({ attempt, isLatest, now }: { attempt: Attempt; isLatest: boolean; now: number }) {
   const { number, startedAt, tookMs, tone, result, head, tail } = attempt;
-  // An output that somebody reads stays open when the next attempt begins.
+  // Only the initial state depends on `isLatest`, so an open output stays open when the next
+  // attempt begins.
   const [isOpen, setOpen] = useState(isLatest && head.trim().includes("\n"));
   const output = useRef<HTMLPreElement>(null);
-  // What went wrong stands at the end of an output.
+  // Scroll to the end of the output, where the error usually is.
   useLayoutEffect(() => {
     if (output.current !== null) output.current.scrollTop = output.current.scrollHeight;
   }, [isOpen]);
+
   return (
     <li>
       <details open={isOpen} onToggle={(event) => setOpen(event.currentTarget.open)}>

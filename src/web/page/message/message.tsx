@@ -1,4 +1,4 @@
-/** One message: why it is where it is, what was tried, and what is in it. */
+/** The view of one message: the reason for its status, its attempts and its content. */
 import { useLayoutEffect } from "preact/hooks";
 import { capitalized, escapeControls } from "../../../core/text.ts";
 import type { Message } from "../../shapes.ts";
@@ -23,6 +23,7 @@ export function MessageView({ id, orSearch }: { id: string; orSearch: boolean })
   useLayoutEffect(() => {
     if (orSearch && live.failure?.status === 404) redirect(search);
   }, [live.path]);
+
   return (
     <View title={`Message ${escapeControls(id)}`} live={live}>
       {(message) => (

@@ -30,7 +30,7 @@ const PENDING: readonly Choice[] = [
   { label: "Scheduled", value: "scheduled" },
 ];
 
-/** A browser makes an open list as wide as its longest entry. */
+/** Labels are cut, because a browser makes a dropdown as wide as its longest entry. */
 const MAX_LABEL_LENGTH = 80;
 
 export function StatusTabs({ filter, counts }: { filter: Filter; counts: Messages["counts"] }) {
@@ -58,18 +58,20 @@ interface Control {
 }
 
 export function Filters({ filter, list }: { filter: Filter; list: Messages }) {
-  // A control that says "Any" must not stand beside a chip that says otherwise.
+  // A control that cannot show its filter's value would say "Any", so a chip replaces it.
   const controls = controlsOf(filter, list).filter((control) => canShow(control, filter));
   const isShown = (name: string) =>
     name === "status"
       ? STATUSES.includes(onlyValue(filter, name))
       : isPendingFilter(name) || controls.some((control) => control.name === name);
   const chips = filter.filter(([name]) => !isShown(name));
+
   const statuses = filter.filter(([name]) => name === "status");
   const mayBePending = statuses.length === 0 || statuses.some(([, value]) => value === "pending");
   const anyPending = withValue(withValue(filter, pendingFilterOf(filter), ""), "status", "pending");
   const narrow = (value: string) =>
     go(listUrl(isPendingFilter(value) ? narrowedTo(value, filter) : anyPending));
+
   return (
     <div class="filters">
       {controls.map((control) => {
@@ -156,7 +158,7 @@ function ChoiceField({ name, choices, value, onChange }: FieldProps) {
   );
 }
 
-/** Keeps what is typed to itself until Enter, so that news from the server cannot erase it. */
+/** Keeps the typed text in its own state until Enter, so that a refresh cannot erase it. */
 function TextField({ name, value, onChange }: FieldProps) {
   const [typed, setTyped] = useState(value);
   useLayoutEffect(() => setTyped(value), [value]);

@@ -1,4 +1,4 @@
-/** Lists messages by the filters of `ls`. They stand in the URL, so a view can be sent. */
+/** Lists messages by the filters of `ls`. The filters are in the URL, so a view can be shared. */
 import { useRef } from "preact/hooks";
 import type { Messages } from "../../shapes.ts";
 import { type Filter, isSearch, listUrl, onlyValue, withValue } from "../url.ts";
@@ -24,6 +24,7 @@ export function MessagesView({ filter, after }: { filter: Filter; after: string 
     else go(listUrl(filter));
     focusContent();
   };
+
   return (
     <View title="Messages" live={live}>
       {(list) => (
@@ -74,9 +75,11 @@ function Results({
   const { total, newer } = list;
   const selection = useRowSelection(list.rows);
   const selected = selection.rows.length;
+
   // Rows must not move when the first one is checked, even if its buttons need fewer lines.
   const actions = useRef<HTMLDivElement>(null);
   const minHeight = selected > 0 ? actions.current?.offsetHeight : undefined;
+
   return (
     <>
       <div class={selected > 0 ? "title summary selecting" : "title summary"}>

@@ -3,20 +3,22 @@ import type { Messages } from "../../shapes.ts";
 import { type Filter, isSearch, queryOf, withValue } from "../url.ts";
 import type { Answer, Ask, Reader } from "../server/answer.ts";
 
-/** These fill a screen. */
+/** A search stops once it has this many rows, which fill a screen. */
 const ENOUGH_ROWS = 25;
-/** After so many requests, a link lets the reader search on. */
+/** A search stops after this many requests, and a link lets the user continue it. */
 const MAX_REQUESTS = 20;
 /** A content search covers fewer messages per request, so it gets more until its first match. */
 const MAX_SEARCH_REQUESTS = 60;
-/** For so long, old messages among which nothing matched are not searched again. */
+/** A range of old messages without a match is skipped for this many seconds. */
 const SKIP_S = 30;
 
 export function listPath(page: Filter): string {
   return `api/messages?${queryOf(page)}`;
 }
 
-/** While there are rows, newer messages stay out, so that they do not push those rows down. */
+/**
+ * Once the list has rows, a refresh leaves out newer messages, which would push those rows down.
+ */
 export function listReader(page: Filter): Reader<Messages> {
   let upto = "";
   const empty = new EmptyStretches();
@@ -31,7 +33,7 @@ export function listReader(page: Filter): Reader<Messages> {
   return read;
 }
 
-/** The server looks through a limited number of messages for each request. */
+/** Fills a page with several requests, because each scans only a limited number of messages. */
 async function search(
   page: Filter,
   ask: Ask<Messages>,
@@ -39,6 +41,7 @@ async function search(
 ): Promise<Answer<Messages>> {
   const first = await ask(listPath(page));
   if (first.value === null) return first;
+
   let { rows } = first.value;
   let next = empty.begin(first.value);
   const limit = (): number =>
@@ -54,7 +57,8 @@ async function search(
     rows = rows.concat(more.value.rows);
     next = empty.record(next, more.value);
   }
-  // The search may have got further than the count.
+
+  // Later requests may have found more messages than the first response counted.
   const { total } = first.value;
   const isWhole = next === null && page.every(([name]) => name !== "after");
   const found = { count: Math.max(total.count, rows.length), isMore: total.isMore && !isWhole };
@@ -69,13 +73,15 @@ class EmptyStretches {
   private first: Messages | null = null;
 
   /**
-   * Forgets the stretches if they are old, or if the first answer of a search hints at a change.
-   * @returns where to search on. New messages move that place, so the remembered one is kept.
+   * Forgets the stretches if they are old, or if the first response of a search suggests a change.
+   * @returns the cursor from which to continue. New messages move that cursor, so the remembered
+   *   one is used, which the known stretches start from.
    */
   begin(first: Messages): string | null {
     const known = this.first;
     const isRecent = known !== null && Math.abs(first.now - known.now) < SKIP_S;
     if (isRecent && findingsOf(known) === findingsOf(first)) return known.next;
+
     this.ends.clear();
     this.answers.clear();
     this.first = first;

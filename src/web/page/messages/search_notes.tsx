@@ -1,4 +1,4 @@
-/** Says what a search covers, and offers what matches its text elsewhere. */
+/** Says which fields a search covers, and links to matching destinations, kinds and errors. */
 import { searchInErrors } from "../../../core/filters.ts";
 import type { Suggestion } from "../../shapes.ts";
 import { type Filter, listUrl } from "../url.ts";

@@ -12,17 +12,20 @@ import type { RowSelection } from "./selection.ts";
 
 export function Table({ rows: latest, now, selection }: Messages & { selection: RowSelection }) {
   const { rows, handlers, isAiming } = useSteadyRows(latest, (row) => row.ref);
-  // A colour that every row has points at nothing.
+  // If every row is a loss, the colour would highlight nothing, so it is left out.
   const isAlike = latest.every(({ tone }) => tone === "lost");
+
   const urls = shortUrls(rows.map(({ row }) => row.to));
   const longest = (textOf: (row: ListRow) => string) =>
     Math.max(...rows.flatMap(({ row }) => textOf(row).split("\n")).map(({ length }) => length));
   const bodyLength = longest((row) => row.preview);
   const detailsLength = longest((row) => row.undated);
   const isBodyWide = bodyLength > detailsLength && rows.every(({ row }) => row.said === null);
+
   const selectable = latest.filter((row) => row.mayChange);
   const canSelect = selectable.length > 0;
   const isAll = selection.rows.length === selectable.length;
+
   return (
     <table
       class={`messages${isAlike ? " alike" : ""}${canSelect ? " selectable" : ""}${isBodyWide ? " wide-body" : ""}`}
@@ -85,17 +88,19 @@ interface RowProps extends Placed<ListRow> {
 }
 
 function MessageRow({ row, isGone, now, isAiming, url, selection }: RowProps) {
-  // An error has a line of its own, but a row must keep its height while somebody aims.
+  // An error adds a line, but a row must keep its height while the user is pointing at the table.
   const hasErrorLine = useRef(row.said !== null);
   if (!isAiming) hasErrorLine.current = row.said !== null;
   const hasDetails = isGone || row.undated !== "" || hasErrorLine.current;
   const isDimmed = isGone || row.tone === "over";
+
   const address = urlOf({ id: row.ref });
   const open = (event: MouseEvent) => {
     const isSelectingText = getSelection()?.isCollapsed === false;
     const isPlainClick = !event.defaultPrevented && !hasModifier(event);
     if (isPlainClick && !isSelectingText) go(address);
   };
+
   return (
     <tr class={isDimmed ? "soft" : undefined} onClick={open}>
       {selection !== null && <CheckboxCell row={row} isGone={isGone} selection={selection} />}

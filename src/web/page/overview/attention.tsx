@@ -13,9 +13,11 @@ export function ProblemsByAttention({ of }: { of: readonly Problem[] }) {
     setOpen(open);
     storage()?.setItem(UNFOLDED, String(open));
   };
+
   const shown = of.filter((it) => it.needsAttention || it.explainsHeadline === true);
   const others = of.filter((it) => !shown.includes(it));
   const items = counted(others.length, shown.length === 0 ? "item" : "other item");
+
   return (
     <>
       <Problems of={shown} />

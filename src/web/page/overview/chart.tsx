@@ -29,6 +29,7 @@ export function Chart({ metrics }: { metrics: Metrics }) {
     chosen === null ? metrics.totals[series] : countAt(metrics, series, chosen);
   const hint =
     "Move across the chart for counts. Select a time to list the messages last updated then.";
+
   return (
     <div class="chart">
       <ul class="totals">
@@ -77,6 +78,7 @@ function Plot({ metrics, chosen, onChoose }: PlotProps) {
     const { left, width } = (event.currentTarget as Element).getBoundingClientRect();
     return within(Math.floor(((event.clientX - left) / width) * buckets.length));
   };
+
   const open = (index: number) => {
     const since = Math.round(from + index * stepS);
     go(urlOf({ since: String(since), before: String(since + stepS) }));
@@ -89,6 +91,7 @@ function Plot({ metrics, chosen, onChoose }: PlotProps) {
     event.preventDefault();
     onChoose(within((chosen ?? buckets.length) + step));
   };
+
   return (
     <div
       class="plot"
@@ -119,11 +122,12 @@ const HEADROOM = 12;
 function Strip({ metrics, series, chosen }: Omit<PlotProps, "onChoose"> & { series: Series }) {
   const { buckets, firstBucket } = metrics;
   const column = { y: -HEADROOM, height: 100 + HEADROOM };
-  // What waits is a level, so its bars join to an area.
+  // Pending messages are a level rather than events, so their bars join to form an area.
   const inset = series === "waiting" ? 0 : 0.1;
   const bars = heightsOf(metrics, series).map((height, index) =>
     height === 0 ? "" : `M${index + inset} 100v${-height}H${index + 1 - inset}V100Z`,
   );
+
   return (
     <svg
       class={`strip ${series}`}
@@ -145,6 +149,7 @@ function Axis({ range, from, stepS, buckets }: Metrics) {
   const write = range === "week" ? weekdayOf : minuteOf;
   // A label at the very end would reach beyond the chart.
   const ticks = ticksOf(range, { from, to: from + spanS * 0.98 });
+
   return (
     <svg class="axis" aria-hidden="true">
       {ticks.map((tick) => {
@@ -162,7 +167,7 @@ function Axis({ range, from, stepS, buckets }: Metrics) {
   );
 }
 
-/** Most outboxes let nothing expire, and need no strip for it. */
+/** Returns the series to draw. `expired` is left out at zero, as it is in most outboxes. */
 function seriesOf({ totals }: Metrics): readonly Series[] {
   return (Object.keys(LABELS) as Series[]).filter(
     (each) => each !== "expired" || totals.expired > 0,

@@ -1,4 +1,4 @@
-/** The first view. It says whether a person is needed, and what for. */
+/** The first view. It says whether anything needs attention, and why. */
 import type { Metrics, Overview, Range, Fix } from "../../shapes.ts";
 import { RANGES } from "../url.ts";
 import { Link } from "../navigation.tsx";

@@ -3,7 +3,7 @@ import type { Bucket, Metrics, Range } from "../../shapes.ts";
 
 export type Series = keyof Bucket;
 
-/** With a lower top, a single message on a quiet day would fill its strip. */
+/** The scale reaches at least this count, or a single message would fill its strip. */
 const LOWEST_TOP = 10;
 const LOWEST_MARK = 8;
 
@@ -65,10 +65,10 @@ const TICK_MINUTES: Readonly<Record<Range, readonly number[]>> = {
   week: [1_440],
 };
 const MOST_TICKS = 9;
-/** Every zone differs from UTC by a multiple of this. */
+/** The step in the search for ticks. Every time zone differs from UTC by a multiple of it. */
 const PROBE_S = 300;
 
-/** Returns the round times of the reader's clock, also where summer time begins or ends. */
+/** Returns round times in the browser's time zone, even across a daylight saving change. */
 export function ticksOf(
   range: Range,
   { from, to }: { from: number; to: number },

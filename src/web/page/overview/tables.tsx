@@ -1,4 +1,4 @@
-/** The two tables below the chart: who gets the messages, and the dead letters. */
+/** The two tables below the chart: the destinations and the dead letters. */
 import { useId } from "preact/hooks";
 import type { Dead, Destination, Params } from "../../shapes.ts";
 import { StepButtons } from "../parts/fixes.tsx";
@@ -20,6 +20,7 @@ export function Destinations({ of, hasMore }: { of: readonly Destination[]; hasM
         <p class="soft">No activity in this period.</p>
       </Section>
     );
+
   const isSampled = of.some((row) => row.isSampled);
   const aside = isSampled ? counted(of.length, "example") : `${hasMore ? "top " : ""}${of.length}`;
   return (
@@ -61,11 +62,13 @@ function DestinationRow({ row, url }: { row: Destination; url: string | undefine
     return <Linked text={cappedCount({ count, isMore: true })} look={look} />;
   };
   const lookOf = (status: string) => (row.hasAbandoned ? null : { ...row.look, status });
+
   const retry = row.failing > 0 ? [retryFailing(Object.entries(row.look))] : [];
   const steps =
     row.resume && !(row.resume.only === "circuit" && row.failing > 0)
       ? stepsOfFixes([{ ...row.resume, label: row.resume.namedLabel }])
       : retry;
+
   const id = useId();
   return (
     <tr>

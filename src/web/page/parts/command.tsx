@@ -18,6 +18,7 @@ export function Command({ text, isCopyable = true }: { text: string; isCopyable?
     }
     setTimeout(() => setLabel("Copy"), FEEDBACK_MS);
   };
+
   return (
     <span class="command">
       <code ref={code}>

@@ -8,7 +8,7 @@ import { Text } from "./text.tsx";
 
 export const Steering = createContext<{
   readonly isReadOnly: boolean;
-  /** Opens the dialog. Null while the server is away. */
+  /** Opens the dialog. Null while the dashboard is disconnected from its server. */
   readonly propose: ((step: Step) => void) | null;
 }>({ isReadOnly: true, propose: null });
 
@@ -16,6 +16,7 @@ export const Steering = createContext<{
 export function StepButtons({ of, subject }: { of: readonly Step[]; subject: string }) {
   const { isReadOnly, propose } = useContext(Steering);
   if (isReadOnly || of.length === 0) return null;
+
   return (
     <div class="buttons">
       {of.map((step) => (
@@ -38,6 +39,7 @@ export function FixCommands({ of }: { of: readonly Fix[] }) {
   const { isReadOnly } = useContext(Steering);
   const fixes = of.filter(({ verb }) => isReadOnly || verb === null);
   if (fixes.length === 0) return null;
+
   return (
     <ul class="commands">
       {fixes.map(({ label, command, isCopyable }) => (

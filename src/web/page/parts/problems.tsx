@@ -1,4 +1,4 @@
-/** Lists what is in the way, each with its reason, one main fix, and the others folded away. */
+/** Lists problems, each with its reason and its main fix. The other fixes are collapsed. */
 import { useId, useState } from "preact/hooks";
 import type { Group, Problem } from "../../shapes.ts";
 import { fixesOn, stepsOfFixes } from "../steps.ts";
@@ -16,18 +16,22 @@ export function Problems({ of, label = "Problems" }: { of: readonly Problem[]; l
   );
 }
 
-/** The sentence changes with its numbers. If it were the key, a button would lose the focus. */
+/**
+ * Returns a problem's key, without the numbers in its sentence. If the key changed with them, the
+ * item would be rebuilt and its button would lose the focus.
+ */
 function identityOf({ look, why }: Problem): string {
   return JSON.stringify([look, why.replaceAll(/\d[\w.]*/g, "")]);
 }
 
 function Item({ problem }: { problem: Problem }) {
   const { tone, why, then, said, look, lookLabel, groups, more = "", members = [] } = problem;
-  // Beside "6 messages wait", "Cancel it" would not say which one.
+  // Each label names its message: beside "6 messages are waiting", "Cancel it" would be unclear.
   const fixes = fixesOn(null, problem);
   const main = fixes.slice(0, 1);
   const others = fixes.slice(1);
   const id = useId();
+
   return (
     <li class={tone}>
       <div class="reason">
@@ -73,7 +77,7 @@ function Groups({ of, more }: { of: readonly Group[]; more: string }) {
   );
 }
 
-/** They are drawn only while they show, because a page may have hundreds. */
+/** The problems in a summary. They are rendered only when expanded, as there may be hundreds. */
 function Members({ of, subject }: { of: readonly Problem[]; subject: string }) {
   const [isOpen, setOpen] = useState(false);
   return (

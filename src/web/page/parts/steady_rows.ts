@@ -1,8 +1,10 @@
-/** Keeps the rows of a table in their places while somebody aims at them. */
+/** Keeps the rows of a table from moving while the user is aiming at one by pointer or keyboard. */
 import { useRef, useState } from "preact/hooks";
 import { inPlace, type Placed } from "./in_place.ts";
 
-/** A pointer that rests for so long aims at nothing, and must not freeze a screen on a wall. */
+/**
+ * Rows may move again after this long, so that a resting pointer does not freeze a wall display.
+ */
 const AIM_MS = 4_000;
 
 /** Returns the rows to show, and the handlers for the element around them. */

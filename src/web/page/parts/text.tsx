@@ -1,14 +1,16 @@
-/** Shows text that others have written, and times. */
+/** Shows untrusted text from the database, and times. */
 import { createElement, type HTMLAttributes } from "preact";
 import type { Params } from "../../shapes.ts";
 import { urlOf } from "../url.ts";
 import { Link } from "../navigation.tsx";
 import { fullTimeOf } from "../words.ts";
 
-/** How the server writes out a control character. */
+/** Matches a control character as the server escapes it, such as `\x1b`. */
 const ESCAPE = /(\\x[\da-f]{2}|\\u\{[\da-f]{1,6}\})/;
 
-/** Keeps the direction of a stored text from reordering its neighbours, or its own escapes. */
+/**
+ * Isolates stored text, so that right-to-left text cannot reorder its neighbours or its escapes.
+ */
 export function Stored({ text }: { text: string }) {
   const parts = text.split(ESCAPE).map((part, index) =>
     index % 2 === 0 ? (
@@ -37,13 +39,13 @@ export function Clipped({ text }: { text: string }) {
   return <Text as="span" class="clipped" title={text} text={text} />;
 }
 
-/** Leads to the messages that the text speaks of, if there are any. */
+/** Links the text to the message or list that `look` selects. Without `look`, it is plain text. */
 export function Linked({ text, look }: { text: string; look: Params | null }) {
   const stored = <Stored text={text} />;
   return look === null ? stored : <Link to={urlOf(look)}>{stored}</Link>;
 }
 
-/** Names a source before a text. As in the number of a message, the default one goes unnamed. */
+/** Names a source before a text. The default source is left out, as it is in message IDs. */
 export function Source({ name }: { name: string | null }) {
   return name === null || name === "default" ? null : <span class="source soft">{name}: </span>;
 }

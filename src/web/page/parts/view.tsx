@@ -1,4 +1,4 @@
-/** The frame of a view: its title, its sections, and what stands there if it has no content. */
+/** The frame of a view: its title, its sections, and its loading and error states. */
 import type { ComponentChildren } from "preact";
 import { useId, useLayoutEffect } from "preact/hooks";
 import { capitalized } from "../../../core/text.ts";
@@ -25,6 +25,7 @@ export function View<T>({ title, live, children }: ViewProps<T>) {
   const isOpen = useConnection().state === "open";
   useTitle(title);
   useLayoutEffect(arrive, [path]);
+
   return (
     <main tabIndex={-1} aria-label={title} aria-busy={isLoading}>
       {value !== null && failure !== null && isOpen && (
@@ -39,6 +40,7 @@ export function View<T>({ title, live, children }: ViewProps<T>) {
 
 function NoContent({ failure }: { failure: Failure | null }) {
   if (failure === null) return <p class="loading soft">Loading…</p>;
+
   const reason = <Stored text={capitalized(failure.text)} />;
   const isMissing = failure.status === 404;
   return (

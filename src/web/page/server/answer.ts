@@ -1,7 +1,7 @@
-/** What comes of a request to the server. */
+/** The result of a request to the server. */
 
 export interface Failure {
-  /** The HTTP status. Null if no answer of our server has come. */
+  /** The HTTP status. Null if our server has not responded. */
   readonly status: number | null;
   readonly text: string;
 }
@@ -12,5 +12,5 @@ export type Answer<T> =
 
 export type Ask<T> = (path: string) => Promise<Answer<T>>;
 
-/** Reads one view again and again. It may take several requests, and remember the last time. */
+/** Loads a view at each refresh. It may make several requests, and keep state between refreshes. */
 export type Reader<T> = (ask: Ask<T>) => Promise<Answer<T>>;

@@ -1,10 +1,13 @@
-/** Asks the server, and listens to it while somebody looks. */
+/** Sends requests to the server, and listens for its events while the tab is visible. */
 import type { Frame } from "../../shapes.ts";
 import type { Answer } from "./answer.ts";
 import { Token } from "./token.ts";
 
 const RETRY_MS = 2_000;
-/** The server speaks every five seconds. A tunnel that has died just stays silent. */
+/**
+ * Silence for this long counts as a lost connection. The server sends an event every five seconds,
+ * and a dead tunnel reports no error.
+ */
 const SILENCE_MS = 30_000;
 
 /** Dispatches `state` when a public field changes, and `news` when the views should ask again. */
@@ -54,22 +57,25 @@ class Connection extends EventTarget {
     this.listening.abort();
     clearTimeout(this.timer);
     if (document.hidden) return;
+
     this.listening = new AbortController();
     const { signal } = this.listening;
     const ending = await this.readEvents(signal).catch(() => "stopped" as const);
     if (signal.aborted) return;
+
     clearTimeout(this.timer);
     this.enter(ending);
     if (ending === "refused") this.token.noteRefused();
     else this.listenAgainAfter(RETRY_MS);
   }
 
-  /** Uses `fetch`, because an EventSource cannot send the token. Every event means the same. */
+  /** Uses `fetch`, because an EventSource cannot send the token. Any event refreshes the views. */
   private async readEvents(signal: AbortSignal): Promise<"stopped" | "refused"> {
     this.listenAgainAfter(SILENCE_MS);
     const response = await fetch("api/events", { headers: this.token.headers(), signal });
     if (response.status === 401) return "refused";
     if (!response.ok || response.body === null) return "stopped";
+
     this.token.noteAccepted();
     this.enter("open");
     const events = response.body.getReader();

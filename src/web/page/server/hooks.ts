@@ -1,4 +1,4 @@
-/** Gives components what the server says, and keeps it fresh. */
+/** Hooks that give components the server's data, and keep it up to date. */
 import { useLayoutEffect, useState } from "preact/hooks";
 import type { Frame } from "../../shapes.ts";
 import type { Answer, Ask, Failure, Reader } from "./answer.ts";
@@ -17,9 +17,9 @@ export function useConnection(): Pick<typeof connection, "state" | "isReadOnly">
 }
 
 interface Loaded<T> {
-  /** What was asked for. Empty before the first answer. */
+  /** The path that was requested. Empty before the first response. */
   readonly path: string;
-  /** It stays while the next answer is on its way, and if asking for it again fails. */
+  /** The last value is kept during the next request, and if a refresh fails other than with 404. */
   readonly value: T | null;
   readonly failure: Failure | null;
 }
@@ -27,7 +27,7 @@ interface Loaded<T> {
 export interface Live<T> extends Loaded<T> {
   /** Whether the answer to the current path has yet to come. */
   readonly isLoading: boolean;
-  /** Asks as if for the first time. */
+  /** Loads the view again with a new reader, as if it had just been opened. */
   readonly restart: () => void;
 }
 
@@ -37,8 +37,8 @@ const NOT_ASKED: Answer<never> = {
 };
 
 /**
- * Asks for a view, and again after every change.
- * @param read the one that comes with a new path, or with a restart, stays in use
+ * Loads a view, and loads it again after every change.
+ * @param read is taken only when the path changes or on a restart, so it can keep state
  */
 export function useLive<T extends Frame>(
   path: string,
@@ -52,16 +52,19 @@ export function useLive<T extends Frame>(
     let latest: T | null = null;
     const ask: Ask<T> = async (each) =>
       isWanted && !document.hidden ? connection.ask<T>(each) : NOT_ASKED;
+
     const load = oneAtATime(async () => {
       const answer = await read(ask);
       if (!isWanted || answer === NOT_ASKED) return;
       const { value, failure } = answer;
-      // The connection finds a wrong token too, and the whole page then says so.
+      // The event stream also detects a wrong token, and the whole page then reports it.
       if (failure?.status === 401) return;
+
       if (value !== null) connection.noteFrame(value);
       if (failure === null || failure.status === 404) latest = value;
       setLoaded({ path, value: latest, failure });
     });
+
     load();
     connection.addEventListener("news", load);
     return () => {

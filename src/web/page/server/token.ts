@@ -7,7 +7,7 @@ import { storage } from "../tab_storage.ts";
 const NAME = `outbox token ${location.pathname}`;
 /** A tab posts this to ask for a token. Everything else on the channel is a token. */
 const REQUEST = "?";
-/** A new tab waits so long for the others. A later answer still counts. */
+/** How long a new tab waits for a token from other tabs. A later reply is still accepted. */
 const TIMEOUT_MS = 250;
 
 export class Token {
@@ -15,15 +15,16 @@ export class Token {
   private value: string | null = null;
   /** Only a token that has worked goes to other tabs. */
   private hasWorked = false;
-  /** A hidden tab may still offer the token of an earlier server. */
+  /** Tokens that the server has refused. A hidden tab may still offer one of an earlier server. */
   private readonly refused = new Set<string | null>();
   private readonly channel = new BroadcastChannel(NAME);
   private onNew = () => {};
 
-  /** Looks in the URL, in this tab and in the others. `onNew` tells of each later token. */
+  /** Looks in the URL, in this tab and in other tabs. `onNew` is called for each later token. */
   async find(onNew: () => void): Promise<void> {
     this.channel.addEventListener("message", ({ data }) => this.hear(String(data)));
     addEventListener("hashchange", () => this.takeFromUrl());
+
     this.value = storage()?.getItem(NAME) ?? null;
     this.takeFromUrl();
     if (this.value === null)
@@ -55,7 +56,7 @@ export class Token {
     const given = location.hash.slice(1);
     if (given === "") return;
     history.replaceState(history.state, "", location.pathname + location.search);
-    // A link with any other anchor must not cost the tab its token.
+    // Any other fragment is ignored, so that a link with an anchor cannot overwrite the token.
     if (/^[0-9a-f]{32}$/.test(given)) this.keep(given);
   }
 

@@ -106,14 +106,16 @@ export function terminalProcesses(): Process[] {
     const stat = /^\d+$/.test(pid) ? statOf(pid) : null;
     const [state = "Z", parent = "", group = "", session = "", tty, front, flags] = stat ?? [];
     if (/[ZT]/.test(state)) return [];
-    const [device, stdin] = [Number(tty), linkIn(`/proc/${pid}/fd/0`)];
+    const device = Number(tty);
+    const stdin = linkIn(`/proc/${pid}/fd/0`);
     const minor = (device & 0xff) | ((device >> 12) & 0xfff00);
     const controlling = ((device >> 8) & 0xfff) === PTS_MAJOR ? `/dev/pts/${minor}` : "";
     const path = stdin?.match(PTS)?.[0] ?? controlling;
     const [name = "", line = ""] = (path === "" ? [] : ["comm", "cmdline"]).map((file) =>
       readText(`/proc/${pid}/${file}`)?.trim(),
     );
-    const [args, argv] = [line.replaceAll("\0", " ").trim(), line.split("\0").filter(Boolean)];
+    const args = line.replaceAll("\0", " ").trim();
+    const argv = line.split("\0").filter(Boolean);
     // A pager reads a pipe, and opens the terminal next.
     const inputs = [stdin, linkIn(`/proc/${pid}/fd/3`)];
     const hasInput = stdin ? inputs.includes(path) || inputs.includes("/dev/tty") : undefined;

@@ -14,7 +14,8 @@ export function bootSession(): string | null {
     const c = ffi().dlopen(LIBSYSTEM, {
       sysctlbyname: { args: ["ptr", "ptr", "ptr", "ptr", "usize"], returns: "i32" },
     }).symbols;
-    const [answer, size] = [new Uint8Array(64), new BigUint64Array([64n])];
+    const answer = new Uint8Array(64);
+    const size = new BigUint64Array([64n]);
     return c.sysctlbyname(cText("kern.bootsessionuuid"), answer, size, null, 0) === 0
       ? textIn(answer, 0)
       : null;
@@ -25,7 +26,8 @@ export function bootSession(): string | null {
 
 // The layout of `struct statfs` in sys/mount.h, with inodes of 64 bits.
 const STATFS_BYTES = 2_168;
-const [FLAGS, TYPE_NAME] = [64, 72];
+const FLAGS = 64;
+const TYPE_NAME = 72;
 const MNT_LOCAL = 0x1000;
 
 /**
@@ -53,7 +55,8 @@ export function networkNameIn(statfs: Uint8Array): string | null {
 }
 
 // From sys/proc_info.h and libproc.h. The flag leaves out processes that only watch the file.
-const [PROC_ALL_PIDS, EXCLUDE_EVTONLY] = [1, 2];
+const PROC_ALL_PIDS = 1;
+const EXCLUDE_EVTONLY = 2;
 
 /** Returns the names of the processes that have a file open, by their IDs. */
 export function processesWithPath(path: string): Map<number, string> | null {
@@ -62,7 +65,8 @@ export function processesWithPath(path: string): Map<number, string> | null {
       proc_listpidspath: { args: ["u32", "u32", "ptr", "u32", "ptr", "i32"], returns: "i32" },
       proc_name: { args: ["i32", "ptr", "u32"], returns: "i32" },
     }).symbols;
-    const [file, pids] = [cText(path), new Int32Array(1_024)];
+    const file = cText(path);
+    const pids = new Int32Array(1_024);
     if (c.proc_listpidspath(PROC_ALL_PIDS, 0, file, EXCLUDE_EVTONLY, pids, pids.byteLength) < 0)
       return null;
     const nameOf = (pid: number): string => {

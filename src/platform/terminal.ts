@@ -32,7 +32,8 @@ const c = fromLoaded({
 /** Returns null if the terminal has closed, or belongs to another user. */
 export function terminalState(path: string): TerminalState | null {
   return withTerminal(path, (descriptor) => {
-    const [termios, asked] = [new Uint32Array(32), Int32Array.of(descriptor, POLLIN)];
+    const termios = new Uint32Array(32);
+    const asked = Int32Array.of(descriptor, POLLIN);
     if (c === null || c.tcgetattr(descriptor, termios) !== 0) return null;
     const modes = termios[TERMIOS.lflag] ?? 0;
     return {

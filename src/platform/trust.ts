@@ -116,7 +116,9 @@ class Walk {
   }
 
   #way(end: Pick<Way, "file" | "isShared" | "link">): Way {
-    const [exchangeable, open, foreign] = [this.#exchangeable, this.#open, this.#foreign];
+    const exchangeable = this.#exchangeable;
+    const open = this.#open;
+    const foreign = this.#foreign;
     return { real: this.#real || "/", ...end, exchangeable, open, foreign };
   }
 

@@ -18,7 +18,8 @@ interface Orders {
   /** What to print before the process ends. */
   readonly words: string;
 }
-const [BEATS, LONGEST_S] = [0, 1];
+const BEATS = 0;
+const LONGEST_S = 1;
 
 let guarded: Int32Array | null = null;
 

@@ -38,7 +38,8 @@ export function localZoneName(tz: string | undefined): string {
 const NAMES_OF_UTC: ReadonlySet<string> = new Set(["", "UTC", "Etc/UTC"]);
 
 /** A zone that equals UTC in January and in July equals it all year. */
-const [JANUARY, JULY] = [1_704_067_200, 1_719_792_000];
+const JANUARY = 1_704_067_200;
+const JULY = 1_719_792_000;
 
 export function isUtc(zone: Zone): boolean {
   return zone.utcOffsetS(JANUARY) === 0 && zone.utcOffsetS(JULY) === 0;

@@ -29,7 +29,11 @@ export async function readBatch(
   splitter.end();
 }
 
-const [LINE_FEED, QUOTE, BACKSLASH, OPEN_BRACE, CLOSE_BRACE] = [0x0a, 0x22, 0x5c, 0x7b, 0x7d];
+const LINE_FEED = 0x0a;
+const QUOTE = 0x22;
+const BACKSLASH = 0x5c;
+const OPEN_BRACE = 0x7b;
+const CLOSE_BRACE = 0x7d;
 
 /** White space, the separator of `jq --seq`, and the byte order marks of concatenated files. */
 const PADDING = " \t\r\u001e\u00ef\u00bb\u00bf";

@@ -54,7 +54,8 @@ const DEFAULT_LIMIT = 50;
 
 async function run(args: Args, io: Io): Promise<number> {
   const context = contextOf(args, io);
-  const [[word], since] = [args.words, args.text("since")];
+  const [word] = args.words;
+  const since = args.text("since");
   const { source = null, ref: message = null } = word === undefined ? {} : givenId(word);
   const filter = parseFilter(since === undefined ? [] : [["since", since]], context);
   const limit = wholeNumber(args, "limit", 0) ?? DEFAULT_LIMIT;

@@ -10,7 +10,7 @@ import { heldText, scopeText } from "../../app/operator/operation_text.ts";
 import { apply } from "../../app/operator/operations.ts";
 import { personOf } from "../../app/status/surroundings.ts";
 import { count, jsonLine, relative, shortened } from "../../core/format.ts";
-import { commandIn } from "../../core/ref.ts";
+import { commandIn, type Naming } from "../../core/ref.ts";
 import { nearest } from "../../core/text.ts";
 import type { Note } from "../../diagnostics/fixes.ts";
 import type { Store } from "../../store/store.ts";
@@ -71,7 +71,8 @@ function run(args: Args, io: Io): Promise<number> {
   const note = freeText(args, "note", io) ?? null;
   const dryRun = args.on("dry-run");
   const hasEnd = forS !== null || until !== undefined;
-  if (scope === null && (hasEnd || note !== null || dryRun)) throw missingScope("hold");
+  const needsScope = hasEnd || note !== null || dryRun;
+  if (scope === null && needsScope) throw missingScope("hold");
   const context = { ...contextOf(args, io), dryRun };
   return withDatabase(context, async (store, naming) => {
     if (scope === null) {
@@ -91,13 +92,8 @@ function run(args: Args, io: Io): Promise<number> {
     const hold = await apply(store, { verb: "hold", scope, forS, until, note }, context);
     if (args.on("json")) io.out(jsonLine(hold));
     else io.out(`${heldText(scope, hold, context)}${await sourceSuffix(context)}\n`);
-    if (before !== undefined && (hold.ends_at ?? Infinity) < (before.ends_at ?? Infinity)) {
-      const end =
-        before.ends_at === null ? undefined : new Date(before.ends_at * 1_000).toISOString();
-      const why = `This shortens the hold by ${personOf(before.actor)}, which ${end ? `was to end at ${end}` : "had no end"}.`;
-      const command = scopeCommand("hold", scope, naming, { until: end });
-      printNotes([{ why, fixes: dryRun ? [] : [{ label: "Restore it", command }] }], io);
-    }
+    const isShortened = before !== undefined && endOf(hold) < endOf(before);
+    if (isShortened) printNotes([shortenedNote(before, scope, naming, dryRun)], io);
     const more = { for: args.text("for"), until: args.text("until"), note: args.text("note") };
     const ending = dryRun ? "--dry-run" : `&& ${scopeCommand("resume", scope, naming)}`;
     const correction = (meant: HoldScope): string =>
@@ -120,6 +116,19 @@ function run(args: Args, io: Io): Promise<number> {
     );
     return OK;
   });
+}
+
+function endOf(hold: Pick<Hold, "ends_at">): number {
+  return hold.ends_at ?? Infinity;
+}
+
+/** Returns the warning that a hold now ends sooner, with the command that restores its end. */
+function shortenedNote(before: Hold, scope: HoldScope, naming: Naming, dryRun: boolean): Note {
+  const end = before.ends_at === null ? undefined : new Date(before.ends_at * 1_000).toISOString();
+  const endText = end ? `was to end at ${end}` : "had no end";
+  const why = `This shortens the hold by ${personOf(before.actor)}, which ${endText}.`;
+  const command = scopeCommand("hold", scope, naming, { until: end });
+  return { why, fixes: dryRun ? [] : [{ label: "Restore it", command }] };
 }
 
 /**

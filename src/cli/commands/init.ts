@@ -99,7 +99,8 @@ async function initTmux(args: Args, io: Io): Promise<number> {
     agents,
     watches: args.on("watch"),
   });
-  const [file, script] = [escapeControls(setup.file), escapeControls(setup.script)];
+  const file = escapeControls(setup.file);
+  const script = escapeControls(setup.script);
   const flag = (args.words[0] ?? args.text("config")) ? ` --config ${quoted(file)}` : "";
   const toFile = `Alerts and other messages are appended to ${MESSAGES}. To get them on your phone or in a chat, run: outbox config route${flag}`;
   const { watching, alertsToFile, ...files } = setup;

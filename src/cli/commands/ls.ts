@@ -105,7 +105,8 @@ async function run(args: Args, io: Io): Promise<number> {
   const context = contextOf(args, io);
   const selection = parseFilter(filterInput(args), context);
   const hasIds = args.words.length > 0;
-  const limit = wholeNumber(args, "limit", 0) ?? (hasIds || args.on("export") ? 0 : DEFAULT_LIMIT);
+  const listsAllByDefault = hasIds || args.on("export");
+  const limit = wholeNumber(args, "limit", 0) ?? (listsAllByDefault ? 0 : DEFAULT_LIMIT);
   const afterText = args.text("after");
   const after = afterText === undefined ? null : givenId(afterText, "--after");
   if (args.on("watch")) checkWatch(args, io);
@@ -117,7 +118,8 @@ async function run(args: Args, io: Io): Promise<number> {
     after?.source == null
       ? sourcesToLookAt(context, settings)
       : [sourceOfId(context, settings, after.source)];
-  if (after !== null && sources.length > 1)
+  const isAfterAmbiguous = after !== null && sources.length > 1;
+  if (isAfterAmbiguous)
     throw new OutboxError(
       "usage",
       "--after requires --source when there are several sources",
@@ -132,7 +134,9 @@ async function run(args: Args, io: Io): Promise<number> {
     const { printed, table } = await print(list, args, io);
     if (printed > 0) {
       const { stdout, stderr } = io.terminal();
-      if (table !== undefined && !isFiltered && stdout && stderr)
+      const isUnfilteredTable = table !== undefined && !isFiltered;
+      const isOnTerminal = stdout && stderr;
+      if (isUnfilteredTable && isOnTerminal)
         printRest(await getBacklog(table, opened, inspector), opened, io);
     } else if (after !== null) printNotes([{ why: "No more messages.", fixes: [] }], io);
     else if (isFiltered) await printNoMatch(selection, filterInput(args), opened, io);

@@ -87,7 +87,8 @@ async function run(args: Args, io: Io): Promise<number> {
 }
 
 function accessOf(args: Args): Pick<MigrateOptions, "granted" | "revoked"> {
-  const [grant, revoke] = [args.text("grant"), args.text("revoke")];
+  const grant = args.text("grant");
+  const revoke = args.text("revoke");
   const right = args.words[0] as Granted["right"] | undefined;
   if ([grant !== undefined, revoke !== undefined, args.on("sql")].filter(Boolean).length > 1)
     throw new OutboxError(

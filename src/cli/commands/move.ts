@@ -89,7 +89,8 @@ async function run(given: Args, io: Io): Promise<number> {
   const args = withSource(given, source);
   const context = contextOf(args, io);
   const filter = parseFilter(filterInput(args), context);
-  const [hasIds, all] = [args.words.length > 0, args.on("all")];
+  const hasIds = args.words.length > 0;
+  const all = args.on("all");
   checkSelection("move", filter, { hasIds, all });
   const wrong = filter.status?.find((each) => each !== "pending" && each !== "delivering");
   if (wrong !== undefined)
@@ -163,7 +164,10 @@ async function moveAll(
   const options = { ...contextOf(args, io), dryRun, signal: stop, forceSignal: now };
   const label = `${dryRun ? "Counting" : "Moving"} messages`;
   const progress = await io.progress?.(label);
-  let [changed, refused, isDone, isUnfinished] = [0, missing, true, false];
+  let changed = 0;
+  let refused = missing;
+  let isDone = true;
+  let isUnfinished = false;
   for (const { from, naming, which } of parts) {
     const lost = which === null ? [] : await holdsLostByMove(from, into, which);
     const notes = lost.map((scope) => ({

@@ -82,7 +82,8 @@ async function list(args: Args, io: Io): Promise<number> {
   let code: number = OK;
   for (const source of sourcesToLookAt(context, settings)) {
     const { opened, unopened } = await openSources([source], context);
-    const [store = null, error] = [opened[0]?.store, unopened[0]?.error];
+    const store = opened[0]?.store ?? null;
+    const error = unopened[0]?.error;
     // The first runner creates a missing database.
     if (error === undefined || error.kind === "no") {
       await using _ = store && { [Symbol.asyncDispose]: () => store.close() };

@@ -116,7 +116,8 @@ function greeting(hasToken: boolean, isReadOnly: boolean): string {
 function endpointOf(args: Args, io: Io): Endpoint {
   const socket = exactText(args, "socket", "use another path");
   if (socket === undefined) {
-    const [host, port] = [args.text("host"), wholeNumber(args, "port", 0, 65_535) ?? 0];
+    const host = args.text("host");
+    const port = wholeNumber(args, "port", 0, 65_535) ?? 0;
     if (host === undefined) return { port };
     const hint = "choose a free --port, and a --host that is an address of this machine";
     return { port, host: parseHost(host, "host"), hint };

@@ -85,35 +85,58 @@ function typoOf(word: string, names: readonly string[], dashes = ""): Meaning | 
 /** A flag, with hyphens or with the dashes that a word processor makes of them. */
 const FLAG = /^(?:--?|-?[–—−－]{1,2}-?)([a-z][\w-]*)(=.*)?$/is;
 
+/** Consumes `tokens`, and adds each word and flag to `reading`. */
 function readArguments(reading: Reading, tokens: string[], commands: readonly Command[]): void {
-  const { command, args, flags, words, meanings, unknown } = reading;
   for (let token; (token = tokens.shift()) !== undefined;) {
-    const [, name, attached = ""] = FLAG.exec(token) ?? [];
     if (["--", "--help", "-h"].includes(token)) {
-      if (token === "--" && command.rest === undefined) words.push(...tokens);
-      args.push(token, ...tokens.splice(0));
-    } else if (name === undefined) {
-      const place = placesFor(command, words)[words.length];
-      const isWrong = place?.choices?.includes(token) === false;
-      const meant = isWrong ? typoOf(token, choicesOf(command, place)) : undefined;
-      if (meant !== undefined) meanings.push(meant);
-      args.push(meant?.line ?? token);
-      words.push(meant?.line ?? token);
-    } else {
-      const hasNext = attached === "" && !couldBeFlag(tokens[0] ?? "--");
-      const isAlone = attached === "" && !hasNext;
-      const meant = flagMeant(command, name, isAlone) ?? flagTypo(command, name, commands);
-      const right = meant?.isSame === true ? meant.line.slice(2) : "";
-      const isSwitch = flagOf(command, right)?.type === "boolean";
-      // The 5 of `--tail 5` is a value, and must not become the ID of a message.
-      const isForeign = isSwitch && hasNext && right !== name && FLAGS.has(name);
-      const value = hasNext && (!isSwitch || isForeign) ? tokens.splice(0, 1) : [];
-      if (meant !== undefined && meant.line + attached !== token) meanings.push(meant);
-      if (right === "" || isForeign) unknown.push(name);
-      flags.push([right, value[0] ?? attached.slice(1)]);
-      args.push(`--${right}${attached}`, ...value);
-    }
+      // The rest of the line stays as it was typed.
+      const onlyWordsFollow = token === "--" && reading.command.rest === undefined;
+      if (onlyWordsFollow) reading.words.push(...tokens);
+      reading.args.push(token, ...tokens.splice(0));
+    } else if (FLAG.test(token)) readFlag(reading, token, tokens, commands);
+    else readWord(reading, token);
   }
+}
+
+/** Adds a positional argument. If it must be one of some choices, a typo is corrected. */
+function readWord({ command, args, words, meanings }: Reading, token: string): void {
+  const place = placesFor(command, words)[words.length];
+  const isWrong = place?.choices?.includes(token) === false;
+  const meant = isWrong ? typoOf(token, choicesOf(command, place)) : undefined;
+  if (meant !== undefined) meanings.push(meant);
+
+  const word = meant?.line ?? token;
+  args.push(word);
+  words.push(word);
+}
+
+/** Adds a flag under its right name. If the next token is its value, removes that from `rest`. */
+function readFlag(
+  { command, args, flags, meanings, unknown }: Reading,
+  token: string,
+  rest: string[],
+  commands: readonly Command[],
+): void {
+  const [, name = "", attached = ""] = FLAG.exec(token) ?? [];
+  const nextCouldBeValue = attached === "" && !couldBeFlag(rest[0] ?? "--");
+  const isAlone = attached === "" && !nextCouldBeValue;
+
+  const meant = flagMeant(command, name, isAlone) ?? flagTypo(command, name, commands);
+  const isCorrected = meant !== undefined && meant.line + attached !== token;
+  if (isCorrected) meanings.push(meant);
+
+  // Empty if the flag has no plain synonym.
+  const rightName = meant?.isSame === true ? meant.line.slice(2) : "";
+  const isSwitch = flagOf(command, rightName)?.type === "boolean";
+  const isSynonym = rightName !== name && FLAGS.has(name);
+  // The 5 of `--tail 5` is a value, and must not become the ID of a message.
+  const isSwitchWithValue = isSwitch && isSynonym && nextCouldBeValue;
+  if (rightName === "" || isSwitchWithValue) unknown.push(name);
+
+  const takesNext = isSwitch ? isSwitchWithValue : nextCouldBeValue;
+  const value = takesNext ? rest.splice(0, 1) : [];
+  flags.push([rightName, value[0] ?? attached.slice(1)]);
+  args.push(`--${rightName}${attached}`, ...value);
 }
 
 /**

@@ -63,11 +63,6 @@ export async function printDryRun(
   const sources = sourcesOf(context, loaded.settings);
   const log = runnerLog("cron", io);
   const print = args.on("json") ? printJson : printTable();
-  const commandOf = ({ kind, deliver_to: to }: Move): string | null => {
-    const policy = policyFor(loaded.settings, kind);
-    if (policy?.http === undefined) return policy?.notify_template?.[0] ?? null;
-    return `HTTP ${endpointFor(policy.http, to)?.method ?? "POST"}`;
-  };
   const left = new Map<Skipped, number>();
   const rollbacks: string[] = [];
   let listed = 0;
@@ -80,23 +75,22 @@ export async function printDryRun(
       log(lineFor(found, sources));
       continue;
     }
-    const { source } = found;
-    const isDelegated = (kind: string): boolean =>
-      found.reserved.has(kind) || loaded.settings.dispatch.routes.get(kind) === null;
+    const { source, rolledBack } = found;
     for (const each of found.left) {
-      const why = each.why === "no route" && isDelegated(each.kind) ? "delegated" : each.why;
+      const why = whySkipped(each, found.reserved, loaded);
       left.set(why, (left.get(why) ?? 0) + each.count);
     }
-    // A script must learn that a list is cut, too.
-    if (found.rolledBack !== undefined && (found.rolledBack.isCut || !args.on("json")))
-      rollbacks.push(rollbackText(found.rolledBack, sources.length > 1 ? source.name : null));
+    // Even with --json, a script must learn that the list is incomplete.
+    const reportsRollback = rolledBack !== undefined && (rolledBack.isCut || !args.on("json"));
+    if (reportsRollback)
+      rollbacks.push(rollbackText(rolledBack, sources.length > 1 ? source.name : null));
     const moves = [...found.moves, ...found.scheduled.map(enqueueOf)];
     listed += moves.length;
     const shownOf = (move: Move): Shown => ({
       move,
       source: source.name,
       ref: move.seq === null ? null : refOf(move.seq, source.naming),
-      command: commandOf(move),
+      command: commandOf(move, loaded),
     });
     for (let from = 0; from < moves.length; from += PAGE)
       print(moves.slice(from, from + PAGE).map(shownOf), io);
@@ -106,6 +100,19 @@ export async function printDryRun(
   for (const line of rollbacks) warn(io, line);
   if (firstError !== null) return exitCode(firstError.kind);
   return hasFault ? exitCode("settings") : OK;
+}
+
+function commandOf({ kind, deliver_to: to }: Move, { settings }: Loaded): Shown["command"] {
+  const policy = policyFor(settings, kind);
+  if (policy?.http === undefined) return policy?.notify_template?.[0] ?? null;
+  return `HTTP ${endpointFor(policy.http, to)?.method ?? "POST"}`;
+}
+
+/** Distinguishes a kind that is left to other runners from one whose route is missing. */
+function whySkipped(left: Left, reserved: ReadonlySet<string>, { settings }: Loaded): Skipped {
+  if (left.why !== "no route") return left.why;
+  const isDelegated = reserved.has(left.kind) || settings.dispatch.routes.get(left.kind) === null;
+  return isDelegated ? "delegated" : "no route";
 }
 
 /** @param source null if there is only one */

@@ -13,7 +13,8 @@ export type Step = readonly [paragraph: string, ...code: string[]];
  * The limits for the width of a page. Wider lines are hard to read. Narrower ones have no room for
  * a flag and its sentence.
  */
-const [NARROWEST, WIDEST] = [40, 80];
+const NARROWEST = 40;
+const WIDEST = 80;
 export const INDENT = "  ";
 /** The sentence of a longer label starts on the next line. */
 const WIDEST_LABEL = 24;

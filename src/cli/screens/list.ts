@@ -67,7 +67,9 @@ function layoutsOf(shown: readonly ExplainedListing[]): readonly (readonly ListC
     cell: ({ row }) => row.deliver_to.replace(/^https?:\/\/(?=.{10})/, ""),
   };
   const wide = [elastic(DESTINATION, 30), elastic(KIND, 16), ATTEMPT, AGE, elastic(TEXT, 24)];
-  const [to, kind, text] = [elastic(host, 18), elastic(KIND, 12), elastic(TEXT, 16)];
+  const to = elastic(host, 18);
+  const kind = elastic(KIND, 12);
+  const text = elastic(TEXT, 16);
   return [
     [ID, STATUS, elastic(REASON_AND_ERROR, reasonWidth), ...wide],
     [ID, STATUS, REASON, ...wide],
@@ -82,7 +84,8 @@ export function listTable(
   { selection }: ListOptions,
   io: Io,
 ): string {
-  const [now, terminal] = [io.clock.now(), io.terminal()];
+  const now = io.clock.now();
+  const terminal = io.terminal();
   // On a terminal, the matches of a search get their own lines instead of the last column.
   const isSearch = selection.search !== undefined;
   const rowsOf = (layout: readonly ListColumn[]): string[][] =>

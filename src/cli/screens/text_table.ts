@@ -104,7 +104,8 @@ function fitted(
     for (; surplus > 0; surplus--) {
       let widest = -1;
       for (const [at, column] of columns.entries()) {
-        const [own, least] = [widths[at] ?? 0, floor ?? column.least ?? USUAL_LEAST];
+        const own = widths[at] ?? 0;
+        const least = floor ?? column.least ?? USUAL_LEAST;
         if (column.elastic === true && own > least && own > (widths[widest] ?? 0)) widest = at;
       }
       if (widest === -1) break;

@@ -12,9 +12,12 @@ const MAX_TEXT_BYTES = 200;
 
 const ERASE = "\r\u001b[K";
 /** A line that wraps in a narrow window could not be erased. */
-const [NO_WRAP, WRAP] = ["\u001b[?7l", "\u001b[?7h"];
+const NO_WRAP = "\u001b[?7l";
+const WRAP = "\u001b[?7h";
 
-const [LOCK, TEXT_BYTES, IS_DRAWN] = [0, 1, 2];
+const LOCK = 0;
+const TEXT_BYTES = 1;
+const IS_DRAWN = 2;
 
 interface Shared {
   readonly state: Int32Array;

@@ -1,4 +1,4 @@
-/** Reads files and what the system knows about them. */
+/** Reads files and their metadata. */
 import type { Stats } from "node:fs";
 import { type FileFacts, type Files } from "./trust.ts";
 import { type User, usersIn } from "./users.ts";
@@ -19,8 +19,8 @@ export function filesBy(): Files {
 }
 
 /**
- * Whether a path is safe in the usual way: no directory on it is a link, or can be written by
- * another user, sticky or not. Every enqueue checks this, so it takes the fewest possible steps.
+ * Whether a path is plainly safe: none of its directories is a symlink or is writable by another
+ * user, even with the sticky bit. Every enqueue checks this, so it does as little as possible.
  */
 export function isPlainWay(path: string, uid: number): boolean {
   for (let at = 0; at !== -1; at = path.indexOf("/", at + 1))
@@ -82,7 +82,7 @@ export function isReadOnly(directory: string): boolean {
   }
 }
 
-/** The error for a call that the system refused. Its reason follows `what`. */
+/** Returns the error for a failed system call, with the message `WHAT: REASON`. */
 export function fileError(what: string, cause: unknown, hint: string): OutboxError {
   const kind = isDenied(cause) ? "permission" : "io";
   return new OutboxError(kind, `${what}: ${refusedWords(cause)}`, hint, { cause });

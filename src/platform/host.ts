@@ -88,7 +88,7 @@ export function ownHolder(): string {
   return holderOf(String(process.pid), start);
 }
 
-/** Names a process of this host in the same way. Without /proc, its start is unknown. */
+/** Names another process of this host as a holder. Without /proc, its start time is "0". */
 export function holderOf(pid: string, start: string = startOf(pid) ?? "0"): string {
   return [hostName(), ownNamespace(), pid, start].filter((part) => part !== null).join(" ");
 }
@@ -109,7 +109,7 @@ export interface Holders {
   readonly own: string;
   /** Whether this holder is a process of this host that may still be alive. */
   isAlive(holder: string): boolean;
-  /** Whether this holder is known to live no more. One that cannot be seen from here is not. */
+  /** Whether this holder is known to have exited. False if it cannot be seen from here. */
   isGone(holder: string): boolean;
 }
 
@@ -132,15 +132,18 @@ export async function hostHolders(): Promise<Holders> {
 export function standingOf(holder: string): Standing {
   const found = parseHolder(holder);
   if (found === null || !isWithinSight(found)) return "unknown";
+
   const seesProcesses = hasOwnProc();
   const start = seesProcesses ? startOf(found.pid) : null;
   if (start !== null) return start === found.start ? "alive" : "gone";
+
   const refusal = signalRefusal(found.pid);
-  // /proc may hide the processes of other users. It shows our own, so one of those is a zombie.
+  // /proc may hide other users' processes, but not ours. So a process that we may signal, but for
+  // which /proc gave no start time, is a zombie.
   return refusal === "EPERM" || (refusal === null && !seesProcesses) ? "unknown" : "gone";
 }
 
-/** Whether the holder's process ID means the same process here. */
+/** Whether the holder is on this host and in this PID namespace, so that its PID is valid here. */
 function isWithinSight({ host, namespace }: Holder): boolean {
   return host === hostName() && (namespace === null || namespace === ownNamespace());
 }

@@ -1,5 +1,5 @@
 /**
- * Reads what only Linux tells, in /proc. No other file reads there. On other systems, and where
+ * Reads process and system facts from Linux's /proc. No other file does. Elsewhere, and where
  * /proc is missing, the functions return null, and `hasOwnProc` returns false. `macos.ts` is the
  * counterpart.
  */
@@ -106,17 +106,20 @@ export function terminalProcesses(): Process[] {
     const stat = /^\d+$/.test(pid) ? statOf(pid) : null;
     const [state = "Z", parent = "", group = "", session = "", tty, front, flags] = stat ?? [];
     if (/[ZT]/.test(state)) return [];
+
     const device = Number(tty);
     const stdin = linkIn(`/proc/${pid}/fd/0`);
     const minor = (device & 0xff) | ((device >> 12) & 0xfff00);
     const controlling = ((device >> 8) & 0xfff) === PTS_MAJOR ? `/dev/pts/${minor}` : "";
     const path = stdin?.match(PTS)?.[0] ?? controlling;
+
     const [name = "", line = ""] = (path === "" ? [] : ["comm", "cmdline"]).map((file) =>
       readText(`/proc/${pid}/${file}`)?.trim(),
     );
     const args = line.replaceAll("\0", " ").trim();
     const argv = line.split("\0").filter(Boolean);
-    // A pager reads a pipe, and opens the terminal next.
+
+    // A pager has a pipe as stdin and opens the terminal next, which makes that descriptor 3.
     const inputs = [stdin, linkIn(`/proc/${pid}/fd/3`)];
     const hasInput = stdin ? inputs.includes(path) || inputs.includes("/dev/tty") : undefined;
     const isForeground = group === front || path !== controlling;
@@ -124,6 +127,7 @@ export function terminalProcesses(): Process[] {
     const terminal = isForeign ? `/proc/${session}/root${path}` : path;
     const isFork = (Number(flags) & FORKED_WITHOUT_EXEC) !== 0;
     const isWaiting = path !== "" && waitsForChild(pid, name);
+
     return {
       pid,
       parent,
@@ -140,7 +144,7 @@ export function terminalProcesses(): Process[] {
   });
 }
 
-/** Whether a process sleeps until a child ends or prints. Some kernels do not tell. */
+/** Whether a process is waiting for a child's exit or output. Some kernels do not report this. */
 function waitsForChild(pid: string, name: string): boolean {
   const waits = name === "fish" ? /futex|pipe_read/ : /do_wait|wait4|sigsuspend|pipe_read/;
   return waits.test(readText(`/proc/${pid}/wchan`) ?? "");
@@ -157,6 +161,7 @@ function hasForeignTerminal(pid: string): boolean {
       ?.split("\n")
       .map((line) => line.split(" "))
       .findLast((fields) => fields[4] === "/dev/pts")?.[2] ?? null;
+
   const stdin = `/proc/${pid}/fd/0`;
   const path = linkIn(stdin) ?? "";
   const [its, ours] = PTS.test(path) ? [stdin, path].map(deviceOf) : [pid, "self"].map(mountOf);
@@ -191,13 +196,16 @@ export function processesWithFile(real: string): Map<number, string> | null {
   const { readdirSync, statSync } = nodeFs();
   const file = orNull(() => statSync(real));
   const name = real.slice(real.lastIndexOf("/"));
+
   const isOfFile = (descriptor: string): boolean => {
     const target = linkIn(descriptor) ?? "";
     if (target === `${real} (deleted)`) return true;
-    // A container has the file in another directory. Other files may be on a disk that hangs.
+    // A container may have the file in another directory, so inodes are compared. Only files with
+    // the same name are examined, because others may be on a disk that hangs.
     const open = target.endsWith(name) ? orNull(() => statSync(descriptor)) : null;
     return open !== null && open.ino === file?.ino && open.dev === file.dev;
   };
+
   const pids = readdirSync("/proc").filter((pid) => {
     const descriptors = /^\d+$/.test(pid) ? orNull(() => readdirSync(`/proc/${pid}/fd`)) : null;
     return (descriptors ?? []).some((each) => isOfFile(`/proc/${pid}/fd/${each}`));

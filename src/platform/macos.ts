@@ -24,7 +24,7 @@ export function bootSession(): string | null {
   }
 }
 
-// The layout of `struct statfs` in sys/mount.h, with inodes of 64 bits.
+// The size and field offsets of `struct statfs` in sys/mount.h, with 64-bit inodes.
 const STATFS_BYTES = 2_168;
 const FLAGS = 64;
 const TYPE_NAME = 72;
@@ -48,7 +48,7 @@ export function networkFileSystem(path: string): string | null {
   }
 }
 
-/** Returns the same from a `struct statfs` that the system has filled. */
+/** Returns the file system's type from a filled `struct statfs`, or null if it is local. */
 export function networkNameIn(statfs: Uint8Array): string | null {
   const flags = new DataView(statfs.buffer, statfs.byteOffset).getUint32(FLAGS, true);
   return (flags & MNT_LOCAL) === 0 ? textIn(statfs, TYPE_NAME) : null;
@@ -65,10 +65,12 @@ export function processesWithPath(path: string): Map<number, string> | null {
       proc_listpidspath: { args: ["u32", "u32", "ptr", "u32", "ptr", "i32"], returns: "i32" },
       proc_name: { args: ["i32", "ptr", "u32"], returns: "i32" },
     }).symbols;
+
     const file = cText(path);
     const pids = new Int32Array(1_024);
     if (c.proc_listpidspath(PROC_ALL_PIDS, 0, file, EXCLUDE_EVTONLY, pids, pids.byteLength) < 0)
       return null;
+
     const nameOf = (pid: number): string => {
       const name = new Uint8Array(256);
       c.proc_name(pid, name, name.length);

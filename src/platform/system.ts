@@ -1,4 +1,7 @@
-/** The basis of calls to the system. Modules load on first use: they are slow, or not in Node. */
+/**
+ * Helpers for system calls. Built-in modules are loaded on first use, because they are slow to load
+ * or missing in Node.
+ */
 
 type Ffi = typeof import("bun:ffi");
 

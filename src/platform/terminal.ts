@@ -6,7 +6,7 @@ import { fromLoaded, POLLIN } from "./libc.ts";
 export interface TerminalState {
   /** Whether input is waiting that a program could read. */
   readonly hasUnread: boolean;
-  /** Whether a program is blocked in a read. Only Linux tells. */
+  /** Whether a program is blocked in a read. Only Linux reveals this. */
   readonly hasReader: boolean;
   /** Whether the terminal collects and echoes each line itself. */
   readonly isLineMode: boolean;
@@ -38,7 +38,7 @@ export function terminalState(path: string): TerminalState | null {
     const modes = termios[TERMIOS.lflag] ?? 0;
     return {
       hasUnread: c.poll(asked, 1, 0) > 0 && (asked[1] ?? 0) >> 16 === POLLIN,
-      // Readers take turns, so a read of no bytes fails while another one waits.
+      // The kernel serializes readers, so even a zero-byte read fails while another read waits.
       hasReader: c.read(descriptor, termios, 0) < 0,
       isLineMode: (modes & TERMIOS.ICANON) !== 0,
       hasSignals: (modes & TERMIOS.ISIG) !== 0,
@@ -55,12 +55,14 @@ const TCSANOW = 0;
 /** Returns the switch for the echo of our own terminal. `hide` throws OutboxError `io` if it fails. */
 export function echoOf(descriptor: number): { hide(): void; restore(): void } {
   const before = new Uint32Array(32);
-  // A job in the background stops here, and so does not take the modes of the shell's prompt.
+  // `tcdrain` stops a background job until it is in the foreground. Otherwise the job would save
+  // the modes of the shell's prompt.
   c?.tcdrain(descriptor);
   const isKnown = c?.tcgetattr(descriptor, before) === 0;
   const hidden = before.with(TERMIOS.lflag, (before[TERMIOS.lflag] ?? 0) & ~TERMIOS.ECHO);
   const set = (modes: Uint32Array): boolean =>
     isKnown && c?.tcsetattr(descriptor, TCSANOW, modes) === 0;
+
   return {
     hide() {
       if (!set(hidden))

@@ -1,7 +1,7 @@
 /**
- * Finds out who else could change the file at the end of a path. A directory, a link or the file
- * itself can be exchanged before it is opened. So only root and the caller may be able to change
- * any of them. The caller passes in what is known of the files.
+ * Finds out whether another user could change the file that a path leads to. Any directory or link
+ * on the path, or the file itself, could be replaced before the file is opened. So a path is safe
+ * only if nobody but root and the caller can change them. All file access goes through `Files`.
  */
 import { usersIn } from "./users.ts";
 
@@ -14,7 +14,7 @@ export interface FileFacts {
   readonly size: number;
 }
 
-/** What this machine can say about its files. */
+/** The file system queries that the checks need. */
 export interface Files {
   /** Facts of the name itself, without following a link. Null: nothing has this name. */
   facts(path: string): FileFacts | null;
@@ -51,12 +51,12 @@ export interface FileAt {
 }
 
 export type BadLink =
-  /** The link leads nowhere, or in a circle. */
+  /** The link's target is missing, or the links form a loop. */
   | { readonly is: "dangling" }
   /** Somebody else could have made or exchanged the link. */
   | { readonly is: "planted"; readonly path: string; readonly directory: string };
 
-/** A path with more links than this is taken for a circle, as in the kernel. */
+/** A path with more links than this counts as a loop, as in the kernel. */
 const MOST_LINKS = 40;
 
 /**
@@ -71,7 +71,7 @@ export function follow(path: string, uid: number, files: Files, mayShareWithGrou
 /** A name between two slashes. */
 interface Name {
   readonly name: string;
-  /** Whether the target of a link has this name, and not the path itself. */
+  /** Whether this name comes from a link's target, and not from the original path. */
   readonly isOfLink: boolean;
 }
 
@@ -84,7 +84,7 @@ class Walk {
   readonly #files: Files;
   readonly #mayShareWithGroup: boolean;
   readonly #top: FileFacts | null;
-  /** The names that the walk has not reached. A link puts those of its target in front. */
+  /** The names that remain to be visited. Following a link prepends the names of its target. */
   readonly #ahead: Name[] = [];
   /** The path up to here, with all links followed; empty at `/`. */
   #real = "";
@@ -130,12 +130,14 @@ class Walk {
       this.#here = this.#files.facts(this.#real || "/");
       return null;
     }
+
     const path = `${this.#real}/${name}`;
     const found = this.#files.facts(path);
     const directory = this.#place();
     this.#noteOwner(directory);
     const isOpen = directory !== null && this.#isOpen(directory);
     const isExchangeable = isOpen && !this.#isKept(found, directory);
+
     if (found?.kind === "link") {
       this.#links += 1;
       if (this.#links > MOST_LINKS) return { is: "dangling" };
@@ -143,10 +145,13 @@ class Walk {
       this.#followLink(path);
       return null;
     }
+
     if (isExchangeable) this.#exchangeable ??= directory;
-    // SQLite believes the files beside a database, so others may not even add a name there.
+    // SQLite trusts the files beside a database, such as its WAL, so other users must not even be
+    // able to add files to the last directory.
     const isLast = this.#ahead.every((each) => each.name === "" || each.name === ".");
     if (isExchangeable || (isOpen && isLast)) this.#open ??= directory;
+
     this.#real = path;
     this.#here = found;
     return found === null && isOfLink ? { is: "dangling" } : null;
@@ -168,8 +173,8 @@ class Walk {
   }
 
   /**
-   * The owner of `/` can exchange everything, so there is no point in distrust. In a container with
-   * user ids of its own, that owner may not be root.
+   * The owner of `/` is trusted, because that user could replace anything anyway. In a container
+   * with its own user IDs, that owner may not be root.
    */
   #isTrusted(owner: number): boolean {
     return owner === this.#uid || owner === 0 || owner === this.#top?.uid;
@@ -185,11 +190,12 @@ class Walk {
   }
 
   /**
-   * Whether a directory is sticky (/tmp) and so protects this name. Anybody may add a name there;
-   * only its owner or the directory's may remove it. The owner of `/` is not trusted here: in a
-   * container, all users that it does not know have the same number.
+   * Whether an entry is safe from replacement although others may write to its directory. In a
+   * sticky directory such as /tmp, anybody may add an entry, but only its owner or the directory's
+   * may remove it. An entry of the owner of `/` is not trusted here, because all unmapped users of
+   * a container share one ID.
    *
-   * A read-only mount, such as a ConfigMap, counts like a sticky directory. A name that belongs to
+   * A read-only mount, such as a ConfigMap, counts as a sticky directory. An entry that belongs to
    * another user shows that they can write through a second mount.
    */
   #isKept(found: FileFacts | null, directory: FileAt): boolean {
@@ -251,16 +257,19 @@ function isAlone(uid: number, gid: number, files: Files): boolean {
   // On macOS the file's header says that users are in Open Directory. The files list only system
   // accounts, so root would seem to be the only member of `staff` and `admin`.
   if (/^#.*Open Directory/m.test(passwd ?? "")) return false;
+
   const users = usersIn(passwd);
-  // A number may have several names, each with members of its own.
+  // A group ID may have several entries, each with its own members.
   const groups = (files.text("/etc/group") ?? "")
     .split("\n")
     .map((line) => line.split(":"))
     .filter(([, , id]) => id === String(gid));
-  // Who is not in these files has users and groups elsewhere too.
+
+  // If the group or the caller is missing from these files, accounts are also kept elsewhere.
   if (groups.length === 0 || !users.some((user) => user.uid === uid)) return false;
   const isOwn = users.some((user) => user.uid === uid && user.gid === gid);
   if (!isOwn && hasUsersElsewhere(files.text("/etc/nsswitch.conf"))) return false;
+
   const members = groups
     .flatMap(([, , , names = ""]) => names.split(","))
     .filter((name) => name !== "");
@@ -272,20 +281,20 @@ function isAlone(uid: number, gid: number, files: Files): boolean {
   );
 }
 
-/** What of `/etc/nsswitch.conf` says who is in a group. */
+/** The databases in `/etc/nsswitch.conf` that decide group membership. */
 const MEMBERSHIP = ["passwd", "group", "initgroups"];
-/** These know no more members than the files of this machine. */
+/** The services that add no members to those in this machine's files. */
 const LOCAL = ["files", "compat", "systemd"];
 
 /**
- * Whether the system also asks others who is in a group, such as the directory of a company.
+ * Whether group membership also comes from another service, such as a company's LDAP directory.
  * @param sources the text of `/etc/nsswitch.conf`; null: there is none, and only files are read
  * @example hasUsersElsewhere("group: files [SUCCESS=merge] sss") === true
  */
 function hasUsersElsewhere(sources: string | null): boolean {
   return (sources ?? "").split("\n").some((line) => {
     const [database = "", asked = ""] = line.replace(/#.*/, "").split(":");
-    // In brackets stands what to do after an answer.
+    // Brackets hold actions, such as `[SUCCESS=merge]`, and not names of services.
     const names = asked.replaceAll(/\[[^[\]]*\]/g, " ").match(/\S+/g) ?? [];
     return MEMBERSHIP.includes(database.trim()) && names.some((name) => !LOCAL.includes(name));
   });

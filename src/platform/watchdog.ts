@@ -35,6 +35,7 @@ export async function guard(words: string, longestS: number): Promise<() => void
   Atomics.store(shared, LONGEST_S, longestS);
   const beat = (): void => void Atomics.add(shared, BEATS, 1);
   if (!isFirst) return beat;
+
   // This is not the Worker of node:worker_threads, which adds 190 kB to the executable.
   const watcher = new Worker(new URL("./watchdog.ts", import.meta.url));
   watcher.postMessage({ shared, words } satisfies Orders, []);

@@ -38,12 +38,14 @@ export function replaceFile(path: string, text: string | Uint8Array, suffix: str
     const before = statSync(path, { throwIfNoEntry: false });
     if (before !== undefined && !before.isFile())
       throw new OutboxError("io", `cannot replace ${path}: not a regular file`, "specify a file");
+
     const fresh = `${path}.${suffix}`;
     makeFile(fresh, before === undefined ? 0o644 : 0o600, (descriptor) => {
       writeFileSync(descriptor, text);
       if (before !== undefined) {
         const isKept = keepGroup(descriptor, before.gid) && copyAcl(path, descriptor);
-        // Otherwise, the group's bits would apply to different users.
+        // If the group or ACL was not kept, the group bits apply to different users, so they may
+        // grant no more than the bits for others.
         fchmodSync(descriptor, before.mode & (isKept ? 0o777 : 0o707 | ((before.mode & 0o7) << 3)));
       }
       fsyncSync(descriptor);
@@ -52,7 +54,10 @@ export function replaceFile(path: string, text: string | Uint8Array, suffix: str
   });
 }
 
-/** Only root and members of a group may give a file to it. For others the file changes its group. */
+/**
+ * Gives the file to `group`. Returns false if that is denied: only root and the group's members may
+ * do it.
+ */
 function keepGroup(descriptor: number, group: number): boolean {
   const { uid, gid } = fstatSync(descriptor);
   try {

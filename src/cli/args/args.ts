@@ -41,6 +41,7 @@ export function argsOf(
     invariant(actual === type, `--${name} is not a ${type} flag of this command`);
     return name;
   };
+
   return {
     words: parsed._,
     rest,

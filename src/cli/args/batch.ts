@@ -92,6 +92,7 @@ class Splitter {
       const expected = Object.keys(GRAMMAR[this.state]).join('" or "');
       throw batchError(`line ${this.line}`, `expected "${expected}", found "${char}"`);
     }
+
     this.state = next;
     if (char !== "{") return;
     this.depth = 1;

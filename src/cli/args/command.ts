@@ -101,7 +101,10 @@ export function maybeSecret(word: string, places: Command["words"]): boolean {
   return places.some(({ isSecret }) => isSecret) && !/^[a-z_-]{0,12}$/i.test(word);
 }
 
-/** Loads every command. Help and completion receive it, because importing it would be a cycle. */
+/**
+ * Loads every command. Help and completion receive this function as an argument, because importing
+ * the list of commands would form a cycle.
+ */
 export type LoadCommands = () => Promise<readonly Command[]>;
 
 /** The `data` that citty passes to a handler. */

@@ -57,6 +57,7 @@ export function checkDatabaseUrl(args: Args, io: Io): void {
       "--db contains a password, which other users can see with ps",
       "use ~/.pgpass or PGPASSWORD, or put the connection URL in the settings file or OUTBOX_DB",
     );
+
   try {
     parseConnectionUrl(resolveFiles(text, (path) => `${io.cwd}/${path}`));
   } catch (error) {

@@ -47,10 +47,12 @@ function printGuesses(
       return [name, value];
     })
     .filter((flag) => isRight(...flag));
+
   const tried = guesses.map((guess) => {
     const parameters = [...filtersOf(guess, command), ...flags];
     return { guess, parameters, problem: problemOf(command, parameters, words, io) };
   });
+
   const start = ["outbox", command, ...words.map(quoted)].join(" ");
   const fixes = tried
     .filter(({ guess, problem }) => problem === null && (!guess.isHeld || command === "ls"))
@@ -59,9 +61,11 @@ function printGuesses(
     const common = flags.filter(([name]) => Object.hasOwn(COMMON, name));
     fixes.push(inShell("List holds", `outbox hold${typed(common)}`));
   }
+
   const problem = tried[0]?.problem;
   if (fixes.length === 0 && problem != null)
     throw new OutboxError("usage", `${message}; ${problem.message}`, problem.hint);
+
   if (!io.terminal().stderr) {
     const hints = fixes.map((fix) => `${fix.label.toLowerCase()}: ${copyable(fix.command)}`);
     throw new OutboxError("usage", message, hints.join("; "));
@@ -76,7 +80,10 @@ function filtersOf({ filters }: Guess, command: FilterCommand): readonly Paramet
   return command === "purge" && isSwitch ? [...filters, ["status", "pending"]] : filters;
 }
 
-/** Returns why the command would refuse these flags. Another wrong value gets its own hint. */
+/**
+ * Returns the error with which the command would refuse these flags, or null. A second unknown
+ * value does not count, because it gets its own hint when the corrected command is run.
+ */
 function problemOf(
   command: FilterCommand,
   parameters: readonly Parameter[],
@@ -89,6 +96,7 @@ function problemOf(
     const hasIds = words.length > 0;
     if (command !== "ls") checkSelection(command, filter, { hasIds, all });
     else if (hasIds) checkIdsAlone(filter);
+
     const ended = filter.status?.find((each) => each !== "pending" && each !== "delivering");
     return command === "move" && ended !== undefined
       ? new OutboxError("usage", "only pending messages can be moved", "use --status pending")

@@ -1,4 +1,4 @@
-/** The flags of the filters. They are apart from `flags.ts`, which `enqueue` loads. */
+/** The filter flags. They are not in `flags.ts`, so that `enqueue` need not load them. */
 import type { MessageRef } from "../../core/dispatch.ts";
 import { OutboxError } from "../../core/errors.ts";
 import {

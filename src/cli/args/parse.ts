@@ -1,7 +1,7 @@
 /**
  * The strict check in front of citty, which accepts unknown flags, missing values, repeats and
  * surplus arguments. Each is an error here, because a typing mistake could send a wrong message.
- * `../guesses` replaces the hint if it can tell what was meant.
+ * `../guesses` replaces an error's hint if it can tell what the user meant.
  */
 import { OutboxError } from "../../core/errors.ts";
 import { quoted } from "../../core/text.ts";
@@ -46,12 +46,14 @@ export function parse(argv: readonly string[], commands: readonly Command[]): Pa
     refuseCommandFlag(flagName(word), commands);
     at += readFlag(argv, at, { flags: COMMON, command: "", given });
   }
+
   const name = argv[at];
   if (name === undefined) return { what: "nothing" };
   const family = commands.filter((each) => each.name.startsWith(`${name} `));
   const [first] = family;
   if (first === undefined)
     return parseCommand(findCommand(name, commands), argv.slice(at + 1), given);
+
   const second = argv[at + 1];
   if (second !== undefined && isHelp(second)) return { what: "help", command: first };
   if (second !== undefined && !isOption(second))
@@ -85,9 +87,11 @@ function parseCommand(command: Command, argv: readonly string[], given: Given): 
     const hasStrayWord = words.length > 0 && command.words.length === 0;
     if (hasStrayWord && !argv.includes("--")) checkRest(null, command);
   }
+
   checkRest(rest, command);
   checkWords(words, command);
   checkExclusions(given, [["db", "source"], ...(command.excludes ?? [])]);
+
   const rawArgs = [...[...given.values()].flat(), "--", ...words];
   const used = Object.fromEntries(Object.entries(flags).filter(([name]) => given.has(name)));
   return { what: "run", command, line: { rawArgs, flags, given: used, rest: rest ?? [] } };
@@ -138,16 +142,19 @@ function readFlag(argv: readonly string[], at: number, scope: FlagScope): number
   const { flags, given } = scope;
   const flag = word.startsWith("--") && Object.hasOwn(flags, name) ? flags[name] : undefined;
   if (flag === undefined) throw unknownFlag(word, scope);
+
   const equals = word.indexOf("=");
   const before = given.get(name);
   if (flag.type === "boolean" && equals !== -1)
     throw new OutboxError("usage", `--${name} does not take a value`, `use just --${name}`);
   if (flag.multiple !== true && before !== undefined)
     throw new OutboxError("usage", `--${name} cannot be repeated`, "remove one");
+
   if (flag.type === "boolean") {
     given.set(name, [word]);
     return 0;
   }
+
   const value = equals === -1 ? nextWord(name, flag, argv[at + 1], scope) : word.slice(equals + 1);
   if (value === "" && flag.allowEmpty !== true)
     throw new OutboxError(
@@ -179,7 +186,7 @@ function nextWord(
   return word;
 }
 
-/** Never advises to omit the flag: it may be required, or be all that limits a purge. */
+/** Never advises omitting the flag, which may be required or be the only filter of a purge. */
 function unsetHint(name: string, { valueHint }: Flag): string {
   return `check for an unset shell variable, and use --${name} ${valueHint}`;
 }
@@ -190,7 +197,7 @@ function unknownFlag(word: string, { command }: FlagScope): OutboxError {
   return new OutboxError("usage", `unknown flag ${shown}${where}`, `see outbox ${help}`);
 }
 
-/** Refuses a flag before the command's name if only commands have this flag. */
+/** Refuses a command's own flag if it comes before the command, as in `outbox --limit 5 ls`. */
 function refuseCommandFlag(name: string, commands: readonly Command[]): void {
   if (Object.hasOwn(COMMON, name)) return;
   if (commands.some((command) => Object.hasOwn(command.flags, name)))
@@ -219,6 +226,7 @@ function checkWords(words: readonly string[], command: Command): void {
   const surplus = words[most];
   if (surplus !== undefined)
     throw new OutboxError("usage", `unexpected argument ${shown(surplus)}`, help);
+
   let at = 0;
   for (const word of places) {
     const value = words[at];

@@ -1,4 +1,7 @@
-/** Gets the values of a recipe from the command line, the terminal or stdin. No error quotes one. */
+/**
+ * Reads a recipe's values from the command line, the terminal or stdin. They may be secrets, so
+ * errors never quote them.
+ */
 import { OutboxError } from "../../core/errors.ts";
 import { count } from "../../core/format.ts";
 import type { Recipe, RecipeInput } from "../../settings/recipes.ts";
@@ -33,9 +36,11 @@ export async function recipeValues(
       throw new OutboxError("data", `invalid ${input.label} for ${recipe.title}`, input.hint);
     values.set(input.name, value);
   };
+
   const [first] = recipe.inputs;
   const given = url ?? first?.byDefault;
   if (given !== undefined) add(first, given);
+
   const missing = recipe.inputs.slice(values.size);
   if (missing.length === 0) return values;
   const answers =
@@ -52,7 +57,7 @@ async function linesOfStdin(
   missing: readonly RecipeInput[],
   io: Io,
 ): Promise<string[]> {
-  // A terminal would show what is typed.
+  // If stdin is a terminal, it is not read here, because it would echo the secrets.
   const pieces = io.isStdinRedirected?.() === false ? [] : readUnicode(io, "-", STDIN_LIMIT);
   const text = decode(Buffer.concat(await Array.fromAsync(pieces)), "stdin");
   const lines = text.split("\n").filter((line) => line.trim() !== "");

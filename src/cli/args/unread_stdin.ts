@@ -18,7 +18,8 @@ export function warnOfUnreadStdin(
   settings: Settings,
 ): void {
   if (BODY_FLAGS.some((flag) => args.text(flag) !== undefined)) return;
-  // Cron gives every job a closed pipe and mails each warning, so a script needs more evidence.
+  // Cron gives every job a closed pipe as stdin, and mails each warning. So a script is warned only
+  // if input is waiting and the route sends the message's text.
   const isMistake =
     isPipedByPerson(io) ||
     (requests.some((request) => sendsText(settings, request)) && io.hasUnreadStdin?.() === true);

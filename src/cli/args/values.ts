@@ -73,9 +73,8 @@ export function time(args: Args, flag: string, io: Io, after?: number): number |
 }
 
 /**
- * Returns when a message may first be sent: `--not-before T`, or `--delay D` from now. For a delay
- * of 0 it returns 0 and not the current time. So every expiry is allowed, as it is without the
- * flag.
+ * Returns when a message may first be sent: `--not-before T`, or `--delay D` from now. `--delay 0`
+ * returns 0 instead of the current time, so that it allows any expiry, as omitting the flag does.
  */
 export function startTime(args: Args, io: Io): number | undefined {
   const delayMs = duration(args, "delay");
@@ -100,7 +99,7 @@ export function durationS(args: Args, flag: string): number | undefined {
   return ms === undefined ? undefined : ms / 1_000;
 }
 
-/** Returns `--delay` in seconds. A delay of 0 is none, as in `startTime`. */
+/** Returns `--delay` in seconds. `--delay 0` counts as no delay, and returns undefined. */
 export function delayS(args: Args): number | undefined {
   const seconds = durationS(args, "delay");
   return seconds === 0 ? undefined : seconds;

@@ -58,7 +58,8 @@ async function run(args: Args, io: Io): Promise<number> {
   const { source, ref } = readRef(id);
   const ack = async (store: Store): Promise<number> =>
     print(args, io, id, ref === null ? "not_found" : await store.ack(ref, token));
-  // A delivered command has OUTBOX_DB, so it can acknowledge without the settings.
+
+  // A delivery command inherits OUTBOX_DB, so it can acknowledge without the settings.
   const isNamed = source !== null || args.text("source") !== undefined;
   if (!isNamed && namedDatabase(context) === null)
     return withMessageIds(args, io, async ([found]) => (found ? ack(found.store) : OK), {
@@ -75,7 +76,7 @@ function print(args: Args, io: Io, id: string, outcome: AckOutcome): number {
 }
 
 /**
- * Reads the command line, otherwise the environment of a delivered command.
+ * Returns the ID and token from the arguments, or else from a delivery command's environment.
  * @throws OutboxError `usage`
  */
 function idAndToken(args: Args, io: Io): { readonly id: string; readonly token: string } {
@@ -87,6 +88,7 @@ function idAndToken(args: Args, io: Io): { readonly id: string; readonly token: 
       "ack requires TOKEN after ID",
       "pass both, or neither in a delivery command",
     );
+
   const fromEnv = { id: io.env["OUTBOX_ID"] ?? "", token: io.env["OUTBOX_ACK_TOKEN"] ?? "" };
   if (fromEnv.id === "")
     throw new OutboxError(

@@ -59,11 +59,13 @@ async function run(args: Args, io: Io): Promise<number> {
   const { source = null, ref: message = null } = word === undefined ? {} : givenId(word);
   const filter = parseFilter(since === undefined ? [] : [["since", since]], context);
   const limit = wholeNumber(args, "limit", 0) ?? DEFAULT_LIMIT;
+
   const { settings } = await lenientSettings(context, [source]);
   const all =
     source === null ? sourcesToLookAt(context, settings) : [sourceOfId(context, settings, source)];
   // A number without a prefix is in the first source.
   const sources = message !== null && "seq" in message ? all.slice(0, 1) : all;
+
   const reporting = { command: "audit", reportAt: "after" } as const;
   return withSources(sources, context, io, reporting, async (opened) => {
     const lines = await listAudit(opened, { message, filter, limit });
@@ -81,7 +83,7 @@ function lineJson({ event: { seq: _, ...event }, source, ref, text }: AuditLine)
   return jsonLine({ ...auditJson(event), source: source.name, ref, text });
 }
 
-/** No cell is cut, because no other command shows the rest of it. */
+/** Cells are never truncated, because no other command shows their full text. */
 function auditTable(lines: readonly AuditLine[], opened: readonly OpenSource[], io: Io): string {
   const ifSeveral = (cell: string): string[] => (opened.length > 1 ? [cell] : []);
   const { stdout, color } = io.terminal();

@@ -44,6 +44,7 @@ async function run(args: Args, io: Io): Promise<number> {
   const [word = ""] = args.words;
   if (word === "" || word === "-")
     throw new OutboxError("usage", "backup requires a file name", "use outbox backup FILE");
+
   const { file, bytes, database, restore } = await backUpDatabase(contextOf(args, io), word);
   if (args.on("json")) io.out(jsonLine({ file, bytes, database }));
   else if (!args.on("quiet")) {

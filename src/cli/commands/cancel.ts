@@ -1,4 +1,4 @@
-/** `outbox cancel`: ends messages that wait, or whose runner vanished. They are `expired` then. */
+/** `outbox cancel`: marks pending messages, or those whose runner vanished, as `expired`. */
 import { defineCommand } from "citty";
 import { changeHandler } from "../screens/change.ts";
 import type { Arguments } from "../args/command.ts";

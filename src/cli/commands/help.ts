@@ -44,12 +44,14 @@ async function run(args: Args, io: Io, loadCommands: LoadCommands): Promise<numb
     io.out(overview(commands, terminal));
     return OK;
   }
+
   const commandFor = (words: string): Command | undefined =>
     commands.find((each) => helpNames(each).includes(words));
   const names = commands.map((each) => each.name);
   const subject = commandFor(name) === undefined ? (topicNear(name, names) ?? name) : name;
   const topic = TOPICS.get(subject);
   const command = commandFor(subject) ?? (topic ? undefined : findCommand(name, commands));
+
   // A name such as `schedules` is both a topic and a command, and gets both pages.
   const pages = [topic?.(terminal), command && commandHelp(command, terminal)];
   io.out(pages.filter((page) => page !== undefined).join("\n"));

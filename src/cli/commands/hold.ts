@@ -73,6 +73,7 @@ function run(args: Args, io: Io): Promise<number> {
   const hasEnd = forS !== null || until !== undefined;
   const needsScope = hasEnd || note !== null || dryRun;
   if (scope === null && needsScope) throw missingScope("hold");
+
   const context = { ...contextOf(args, io), dryRun };
   return withDatabase(context, async (store, naming) => {
     if (scope === null) {
@@ -87,21 +88,26 @@ function run(args: Args, io: Io): Promise<number> {
       );
       return OK;
     }
+
     await requireFuture(store, until, `--until ${args.text("until")}`);
     const before = (await currentHolds(store)).find((each) => hasScope(each, scope));
     const hold = await apply(store, { verb: "hold", scope, forS, until, note }, context);
     if (args.on("json")) io.out(jsonLine(hold));
     else io.out(`${heldText(scope, hold, context)}${await sourceSuffix(context)}\n`);
+
     const isShortened = before !== undefined && endOf(hold) < endOf(before);
     if (isShortened) printNotes([shortenedNote(before, scope, naming, dryRun)], io);
+
     const more = { for: args.text("for"), until: args.text("until"), note: args.text("note") };
     const ending = dryRun ? "--dry-run" : `&& ${scopeCommand("resume", scope, naming)}`;
     const correction = (meant: HoldScope): string =>
       `${scopeCommand("hold", meant, naming, more)} ${ending}`;
     const notes = await unknownNames(store, scope, correction);
-    // Cron repeats a hold with an end, as for quiet hours, and would mail the warning every time.
+    // A cron job may repeat a timed hold, for example for quiet hours, and would mail the warning
+    // every time. So such a hold warns only if there is a correction to suggest.
     const isRoutine = hasEnd && !io.terminal().stderr && notes[0]?.fixes.length === 0;
     if (!isRoutine) printNotes(notes, io);
+
     await reportOtherSources(
       context,
       io,
@@ -147,13 +153,15 @@ async function unknownNames(
     const known = typed === null ? [] : await store.names(field);
     if (typed === null || known.includes(typed)) continue;
     unknown.push(`the ${noun} "${shortened(typed)}"`);
-    // One letter is near any other, and `seat-2` is no typo for `seat-1`.
+
+    // `seat-2` is not a typo for `seat-1`, and a very short name would resemble any other.
     const others = known.filter((name) => name.replace(/\d+/g, "0") !== typed.replace(/\d+/g, "0"));
     const near = typed.length > 2 ? nearest(typed, others) : null;
     if (near !== null) meant[key] = near;
     else if (scope.kind === null && (await store.names("kind")).includes(typed))
       Object.assign(meant, { deliverTo: null, kind: typed });
   }
+
   if (unknown.length === 0) return [];
   const isSame = NAMED.every(([key]) => meant[key] === scope[key]);
   const fixes = isSame ? [] : [{ label: "Did you mean", command: correction(meant) }];

@@ -1,7 +1,8 @@
 /** The list of commands. Each is loaded on demand. */
 import type { CommandDef } from "citty";
 import { type Arguments, type Command, commandOf } from "../args/command.ts";
-// Imported lazily, `enqueue` would start 5% later, and other commands need most of its code too.
+// A static import: with a lazy one, `enqueue` would start 5% later. The other commands need most of
+// its code anyway.
 import enqueue from "./enqueue.ts";
 
 /** By the first word of the name, in the order of `outbox --help`. */

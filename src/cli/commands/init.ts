@@ -67,6 +67,7 @@ async function run(args: Args, io: Io): Promise<number> {
     throw new OutboxError("usage", "--watch requires --agents", "use outbox init --agents --watch");
   if (args.on("add") && wakeFlag === undefined)
     throw new OutboxError("usage", "--add requires --agents", "use outbox init --agents --add");
+
   if (word === "-") {
     if (wakeFlag !== undefined)
       throw new OutboxError(
@@ -77,6 +78,7 @@ async function run(args: Args, io: Io): Promise<number> {
     io.out(skeleton());
     return OK;
   }
+
   if (word === "")
     throw new OutboxError(
       "usage",
@@ -84,6 +86,7 @@ async function run(args: Args, io: Io): Promise<number> {
       "pass a path, or omit it for the default location",
     );
   if (wakeFlag !== undefined) return initTmux(args, io);
+
   const file = await createSettings(contextOf(args, io), word);
   io.out(args.on("json") ? jsonLine({ file }) : `${escapeControls(file)}\n`);
   if (io.terminal().stderr)
@@ -99,11 +102,13 @@ async function initTmux(args: Args, io: Io): Promise<number> {
     agents,
     watches: args.on("watch"),
   });
+
   const file = escapeControls(setup.file);
   const script = escapeControls(setup.script);
   const flag = (args.words[0] ?? args.text("config")) ? ` --config ${quoted(file)}` : "";
   const toFile = `Alerts and other messages are appended to ${MESSAGES}. To get them on your phone or in a chat, run: outbox config route${flag}`;
   const { watching, alertsToFile, ...files } = setup;
+
   if (args.on("json")) io.out(jsonLine({ ...files, agents: watching?.agents }));
   else if (setup.created) io.out(`${file}\n${script}\n`);
   else if (/^ +(?:routes|watch_agents):/m.test(setup.add))
@@ -116,6 +121,7 @@ async function initTmux(args: Args, io: Io): Promise<number> {
     if (setup.updated) io.out(`Updated ${script}, which types only into agents\n`);
     if (setup.add !== "") io.out(`These settings are recommended too:\n${setup.add}`);
   }
+
   if (watching !== undefined && !args.on("json")) {
     const { agentLines } = await import("../screens/agents.ts");
     const lines = agentLines(watching, { now: io.clock.now(), zone: io.zone }, io.terminal());
@@ -124,6 +130,7 @@ async function initTmux(args: Args, io: Io): Promise<number> {
     );
     if (alertsToFile) io.out(`${toFile}\n`);
   }
+
   if (setup.created && io.terminal().stderr) {
     if (watching === undefined) io.err(toFile);
     io.err(`Start delivery with: outbox service cron --install${flag}`);

@@ -112,6 +112,7 @@ async function run(args: Args, io: Io): Promise<number> {
   if (args.on("watch")) checkWatch(args, io);
   const options = { selection, limit, oldestFirst: args.on("oldest"), after: after?.ref ?? null };
   if (hasIds) return listByIds(args, options, io);
+
   const reading = await lenientSettings(context, [after?.source ?? null]);
   const { settings } = reading;
   const sources =
@@ -125,11 +126,13 @@ async function run(args: Args, io: Io): Promise<number> {
       "--after requires --source when there are several sources",
       `use one of ${sources.map(({ name }) => name).join(", ")}`,
     );
+
   const inspector = createInspector(context, reading);
   const reportAt = args.on("watch") ? "before" : "after";
   return withSources(sources, context, io, { command: "ls", reportAt }, async (opened) => {
     const list = { sources: opened, options, inspector };
     if (args.on("watch")) return watch(list, args, io);
+
     const isFiltered = Object.keys(selection).length > 0;
     const { printed, table } = await print(list, args, io);
     if (printed > 0) {
@@ -155,6 +158,7 @@ async function listByIds(args: Args, options: ListOptions, io: Io): Promise<numb
   checkIdsAlone(options.selection);
   if (options.after !== null)
     throw new OutboxError("usage", "IDs cannot be combined with --after", "remove one");
+
   return withMessageIds(args, io, async (ids) => {
     const { sources, missing } = await sourcesOfIds(ids, context);
     for (const id of missing) warn(io, await notFoundText(id, io));
@@ -179,7 +183,7 @@ async function watch({ sources, options, inspector }: List, args: Args, io: Io):
       ? watchJson(sources, options, io)
       : watchTable(sources, options, inspector, io));
   } catch (error) {
-    // If nobody reads the output, only a signal ends the wait for a reader.
+    // If nobody reads stdout, a write waits until a signal makes it throw. That is a normal stop.
     if (!stop.aborted) throw error;
   }
   return interruptedCode(stop);

@@ -65,9 +65,11 @@ async function run(args: Args, io: Io): Promise<number> {
     return OK;
   }
   if (from !== undefined) throw new OutboxError("usage", "--from requires --sql", "add --sql");
+
   const install = args.on("install");
   await io.progress?.("Migrating the database");
   const result = await migrateDatabase(contextOf(args, io), { install, granted, revoked });
+
   const { revision, previous_revision: previous, repaired, max_body_bytes: bytes } = result;
   const changes = [
     previous < revision && (previous === 0 ? "installed" : `migrated from revision ${previous}`),
@@ -75,6 +77,7 @@ async function run(args: Args, io: Io): Promise<number> {
     bytes !== undefined && `raised the body limit to ${bytes} bytes`,
   ].filter((change) => change !== false);
   const changed = changes.length > 0;
+
   const parts = [
     `${result.path} is at schema ${result.schema}, revision ${revision}`,
     ...(changed ? changes : ["already up to date"]),
@@ -96,6 +99,7 @@ function accessOf(args: Args): Pick<MigrateOptions, "granted" | "revoked"> {
       "--grant, --revoke and --sql cannot be combined",
       "run migrate once for each",
     );
+
   if (revoke !== undefined) return { revoked: { role: revoke, right } };
   if (grant === undefined && right === undefined) return {};
   if (grant !== undefined && right !== undefined) return { granted: { role: grant, right } };

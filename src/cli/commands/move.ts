@@ -75,7 +75,7 @@ export default defineCommand<Arguments>({
 interface Part {
   readonly from: Store;
   readonly naming: Naming;
-  /** Null for the messages that an interrupted move left. */
+  /** Null selects only the messages of an interrupted move, to finish it. */
   readonly which: readonly number[] | Selection | null;
 }
 
@@ -86,6 +86,7 @@ async function run(given: Args, io: Io): Promise<number> {
   const [source, another] = given.list("source");
   if (another !== undefined)
     throw new OutboxError("usage", "move accepts only one --source", "run it once per source");
+
   const args = withSource(given, source);
   const context = contextOf(args, io);
   const filter = parseFilter(filterInput(args), context);
@@ -95,15 +96,18 @@ async function run(given: Args, io: Io): Promise<number> {
   const wrong = filter.status?.find((each) => each !== "pending" && each !== "delivering");
   if (wrong !== undefined)
     throw new OutboxError("usage", `--status ${wrong}: ${WHY.wrong_status}`, "omit --status");
+
   const { settings } = await lenientSettings(context);
   const target = sourceNamed(context, settings, name);
   const open = (database: Database, work: (store: Store) => Promise<number>): Promise<number> =>
     withStore({ ...openOptions(database, context), lockTimeoutMs: SHORT_BUSY_MS }, context, work);
+
   return open(target, (into) => {
     const move = (selected: Selected): Promise<number> =>
       moveAll(args, io, { ...target, into }, selected);
     const moveIds = (ids: readonly MessageId[]): Promise<number> => partsOf(ids, io).then(move);
     if (hasIds) return withMessageIds(args, io, moveIds, { except: target.path });
+
     const database = databaseOf(context, settings);
     const { naming } = database;
     return open(database, async (from) => {
@@ -164,6 +168,7 @@ async function moveAll(
   const options = { ...contextOf(args, io), dryRun, signal: stop, forceSignal: now };
   const label = `${dryRun ? "Counting" : "Moving"} messages`;
   const progress = await io.progress?.(label);
+
   let changed = 0;
   let refused = missing;
   let isDone = true;
@@ -175,6 +180,7 @@ async function moveAll(
       fixes: [{ label: "Add a hold", command: scopeCommand("hold", scope, target.naming) }],
     }));
     printNotes(notes, io);
+
     let soFar: string | undefined;
     const onProgress = (moved: number): void => {
       soFar = count(changed + moved, "message");
@@ -186,6 +192,7 @@ async function moveAll(
         warn(io, `${soFar} moved before the error; run the same command again to continue`);
       throw error;
     });
+
     changed += result.moved;
     refused += result.refused.size;
     for (const line of refusalLines(result, naming)) warn(io, line);
@@ -198,6 +205,7 @@ async function moveAll(
     isDone = result.done;
     if (!isDone) break;
   }
+
   const text = `${count(changed, "message")} ${dryRun ? "would be moved" : "moved"} to ${name}\n`;
   await io.outAsync(args.on("json") ? jsonLine({ changed, refused }) : text);
   if (isDone) return refused > 0 || isUnfinished ? exitCode("no") : OK;
@@ -208,7 +216,7 @@ async function moveAll(
 /** The most messages that a line names. The others are counted. */
 const MOST_NUMBERS = 5;
 
-/** Returns a line for each reason, with the messages that stay. */
+/** Returns one line for each reason for a refusal, naming the messages that were not moved. */
 function refusalLines({ refused }: Moved, naming: Naming): readonly string[] {
   const byReason = Map.groupBy(refused, ([, why]) => why);
   return [...byReason].map(([why, messages]) => {

@@ -44,6 +44,7 @@ async function run(args: Args, io: Io): Promise<number> {
   const [word = ""] = args.words;
   if (word === "" || word === "-")
     throw new OutboxError("usage", "restore requires a file name", "use outbox restore FILE");
+
   const { file, database, kept, losses } = await restoreDatabase(contextOf(args, io), word);
   const missing = { missing_tables: losses.tables, missing_unfinished: losses.unfinished };
   if (args.on("json")) io.out(jsonLine({ file, database, kept, ...missing }));

@@ -53,15 +53,18 @@ function run(args: Args, io: Io): Promise<number> {
   const scope = args.on("all") ? "all" : named;
   const dryRun = args.on("dry-run");
   const context = { ...contextOf(args, io), dryRun };
+
   return withDatabase(context, async (store, naming) => {
     const resumed = await apply(store, { verb: "resume", scope }, context);
     const changed = resumed.holds + (resumed.circuit === null ? 0 : 1);
+
     if (changed === 0) warn(io, notHeldText(scope, naming));
     if (args.on("json"))
       io.out(jsonLine({ changed, refused: changed === 0 && scope !== "all" ? 1 : 0 }));
     else
       for (const what of resumedParts(resumed))
         io.out(`${what} ${dryRun ? "would be " : ""}ended\n`);
+
     await reportOtherSources(context, io, ({ name, naming }, holds) =>
       !holds.some((hold) => scope === "all" || hasScope(hold, scope))
         ? null

@@ -78,13 +78,14 @@ async function run(args: Args, io: Io): Promise<number> {
 async function list(args: Args, io: Io): Promise<number> {
   const context = contextOf(args, io);
   const { settings } = await lenientSettings(context);
+
   const states: ScheduleState[] = [];
   let code: number = OK;
   for (const source of sourcesToLookAt(context, settings)) {
     const { opened, unopened } = await openSources([source], context);
     const store = opened[0]?.store ?? null;
     const error = unopened[0]?.error;
-    // The first runner creates a missing database.
+    // A missing database (error kind `no`) is not a failure: the first runner will create it.
     if (error === undefined || error.kind === "no") {
       await using _ = store && { [Symbol.asyncDispose]: () => store.close() };
       states.push(...(await scheduleStates(context, settings, source, store)));
@@ -93,6 +94,7 @@ async function list(args: Args, io: Io): Promise<number> {
     warn(io, errorText(error));
     code = exitCode(error.kind);
   }
+
   if (args.on("json")) io.out(states.map((state) => jsonLine(state)).join(""));
   else if (args.on("quiet")) return code;
   else if (states.length > 0) printTable(states, io);
@@ -121,6 +123,7 @@ function printTable(states: readonly ScheduleState[], io: Io): void {
     ];
   });
   io.out(table(COLUMNS, rows, io.terminal()));
+
   for (const [note, all] of Map.groupBy(states, (state) => scheduleWords(state, view.now).note))
     if (note !== null) warn(io, `${all.map(({ name }) => name).join(", ")}: ${note}`);
   const unserved = states.filter(({ served }) => !served).map(({ name }) => name);

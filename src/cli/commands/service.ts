@@ -103,11 +103,13 @@ async function run(args: Args, io: Io): Promise<number> {
       `--${change} only applies to cron`,
       `outbox service ${manager} shows the installation commands in a terminal`,
     );
+
   const context = contextOf(args, io);
   if (change === "uninstall") {
     io.out(`${CHANGES[await setCronEntry(context, null)]}\n`);
     return OK;
   }
+
   const service = await serviceOf(context);
   const text = textFor(manager, service, pingOf(args, io, manager), io);
   if (change === "install") {
@@ -119,6 +121,7 @@ async function run(args: Args, io: Io): Promise<number> {
       );
     return OK;
   }
+
   io.out(text);
   if (io.terminal().stdout && io.terminal().stderr)
     for (const line of howToInstall(manager, args, service)) io.err(line);

@@ -65,18 +65,21 @@ async function run(args: Args, io: Io): Promise<number> {
   return withMessageIds(args, io, async (ids) => {
     let code = wait === null ? OK : await waitFor(ids, wait, io);
     if (wait !== null && io.interrupts().stop.aborted) return code;
-    // With a wait, signals no longer end the program, so printing must not block it.
+
+    // `--wait` has installed signal handlers, which could not run during a blocking write.
     const print = async (text: string): Promise<void> =>
       wait === null ? io.out(text) : io.outAsync(text);
     let isFirst = true;
     for (const id of ids) {
       const message = await findMessage(id);
       if (message === null) {
-        // For a single word that cannot be an ID, `explainIds` prints this with a hint.
+        // If the only argument is not a valid ID, `explainIds` in `command_line.ts` prints this
+        // error instead, with a hint.
         if (id.ref !== null || args.words.length > 1) warn(io, await notFoundText(id, io));
         code = exitCode("no");
         continue;
       }
+
       const { found, naming } = message;
       if (args.on("body")) await print(`${isFirst ? "" : "\n"}${bodyText(found, io)}`);
       else if (args.on("json")) await print(jsonLine(dispatchJson(found, naming)));
@@ -114,6 +117,7 @@ function waitOptions(args: Args): WaitOptions | null {
     if (args.text("timeout") === undefined) return null;
     throw new OutboxError("usage", "--timeout requires --wait", "add --wait delivered");
   }
+
   const goal = GOALS.find((each) => each === text);
   if (goal !== undefined) return { goal, timeoutMs };
   const meant = nearest(text, GOALS);

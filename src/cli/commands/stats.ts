@@ -1,6 +1,6 @@
 /**
- * `outbox stats`: the old name of `status`. Its exit code is 0 even if a person is needed, as
- * scripts expect, unless a database cannot be read.
+ * `outbox stats`: the old name of `status`. As existing scripts expect, it exits 0 even if a
+ * problem needs attention, unless a database cannot be read.
  */
 import { defineCommand } from "citty";
 import type { Args } from "../args/args.ts";

@@ -74,6 +74,7 @@ async function run(args: Args, io: Io): Promise<number> {
   if (destination.includes("\ufffd")) throw notUtf8("the destination", "convert it to UTF-8");
   if (args.text("body") === "-")
     throw new OutboxError("data", "--body - does not read stdin", 'use --body "$(cat)"');
+
   const isSchedule = loaded.settings.schedules.some(
     ({ name, request }) => name === destination && request.deliver_to !== name,
   );
@@ -81,6 +82,7 @@ async function run(args: Args, io: Io): Promise<number> {
     context.warn(
       `${destination} is used as a destination; to test the schedule, use outbox schedules run ${destination}`,
     );
+
   const text = freeText(args, "text", io) ?? "Test message from outbox";
   const test = await testDelivery(context, loaded, {
     destination,
@@ -92,6 +94,7 @@ async function run(args: Args, io: Io): Promise<number> {
     printNotes([{ why: `Nothing was run: ${test.why}`, fixes: test.fixes }], io);
     return exitCode("no");
   }
+
   try {
     await io.outAsync(args.on("json") ? jsonLine(testJson(test)) : testText(test, io.terminal()));
   } catch (error) {

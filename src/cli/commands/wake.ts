@@ -53,11 +53,13 @@ async function run(args: Args, io: Io): Promise<number> {
   const agents = args.on("agents-only") ? args.list("agent") : null;
   if (agents === null && args.list("agent").length > 0)
     throw new OutboxError("usage", "--agent requires --agents-only", "add --agents-only");
+
   const input =
     io.isStdinRedirected?.() === false ? "" : await readFreeText(io, "-", MAX_TEXT_BYTES);
-  // Without --text, a ping's text is its body.
+  // A ping without --text arrives on stdin as its JSON body, which must not be typed.
   const isMissing = input.trim() === "" || input.startsWith('{"reset_epoch":');
   const text = isMissing ? DEFAULT_PING_TEXT : input.replace(/(?<!\n)\n+$/, "");
+
   // Under a runner, this line becomes the message's error, which needs no program name.
   const prefix = io.env["OUTBOX_DELIVER_TO"] === undefined ? "outbox: " : "";
   const fail = (kind: ErrorKind, error: string): number => {
@@ -66,11 +68,13 @@ async function run(args: Args, io: Io): Promise<number> {
   };
   if (/(?![\t\n])\p{Cc}/u.test(text))
     return fail("data", `tmux ${target}: the text has control characters, which would act as keys`);
+
   try {
     const ping = { seat: target, text, hasLimit: isMissing && input.includes('"limit":{') };
     const woken = await wake(contextOf(args, io), ping, agents);
     if (woken.is === "unneeded") io.out(`Nothing was typed, because ${woken.why}\n`);
     if (!("until" in woken)) return OK;
+
     const note = `limited again; the next ping is due at ${formatTime(woken.until, io.zone)}`;
     const waitS = Math.ceil(woken.until - io.clock.now());
     io.out(woken.is === "limited" ? `The agent is ${note}\n` : `retry-after: ${waitS}\n`);

@@ -1,4 +1,4 @@
-/** `outbox web`: serves the page until a signal comes. */
+/** `outbox web`: serves the dashboard until a signal stops it. */
 import { defineCommand } from "citty";
 import { resolve } from "node:path";
 import type { Context } from "../../app/context.ts";
@@ -68,6 +68,7 @@ async function run(args: Args, io: Io): Promise<number> {
   const origin = originOf(args);
   const context = contextOf(args, io);
   await checkSources(context);
+
   const { stop } = io.interrupts();
   const stopped = new Promise((done) => stop.addEventListener("abort", done));
   const token = "port" in endpoint ? io.entropy.token() : null;
@@ -78,6 +79,7 @@ async function run(args: Args, io: Io): Promise<number> {
   const host = "port" in endpoint ? endpoint.host : undefined;
   const site = { access: { token, origin, host }, files: await pageFiles(), routes: routes.byName };
   const server = await listen(endpoint, io.uid, (request, self) => answer(site, request, self));
+
   using cleanUp = new DisposableStack();
   try {
     const shownHost = host === undefined || isAllInterfaces(host) ? "127.0.0.1" : host;
@@ -88,11 +90,13 @@ async function run(args: Args, io: Io): Promise<number> {
     if (host !== undefined && !isLoopback(host))
       warn(io, `listening on ${host} without TLS; use a trusted network or a TLS proxy`);
     if (io.terminal().stderr) io.err(greeting(token !== null, args.on("read-only")));
+
     const report = (why: string): void =>
       warn(io, `cannot open a browser: ${why}; open the URL manually`);
     if (args.on("open")) cleanUp.defer(openBrowser(address, io.env, report));
+
     await stopped;
-    // A page that waits for a change must still hear how far it came.
+    // If the dashboard is waiting for a change to finish, it must still be told how far that got.
     await routes.settled();
     await io.clock.sleep(0);
     return OK;
@@ -101,7 +105,10 @@ async function run(args: Args, io: Io): Promise<number> {
   }
 }
 
-/** Refuses an unknown source. Wrong settings stop nothing: the page says how to correct them. */
+/**
+ * Refuses an unknown source. Invalid settings only cause a warning, because the dashboard explains
+ * how to fix them.
+ */
 async function checkSources(context: Context): Promise<void> {
   const reading = await readAndWarn(context);
   if (reading.wrong !== null) warnOfInvalidSettings(reading.wrong, context);
@@ -122,6 +129,7 @@ function endpointOf(args: Args, io: Io): Endpoint {
     const hint = "choose a free --port, and a --host that is an address of this machine";
     return { port, host: parseHost(host, "host"), hint };
   }
+
   if (args.on("open") && args.text("origin") === undefined)
     throw new OutboxError(
       "usage",

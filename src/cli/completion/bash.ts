@@ -69,11 +69,13 @@ export function bashCompletion(commands: readonly Command[]): string {
       return `    '${command.name}') flags='${marked(flagsOf(command))}' words='${words}' ;;`;
     }),
   ];
+
   const values = (patternStart: string, flags: Command["flags"]): string[] =>
     Object.entries(flags).flatMap(([name, flag]) => {
       const words = listed(offerOf(name, flag));
       return words === "" ? [] : [`    ${patternStart} --${name}') words='${words}' ;;`];
     });
+
   return [
     `# bash completion for outbox. Add to ~/.bashrc: eval "$(outbox completion bash)"`,
     "_outbox_command() {",

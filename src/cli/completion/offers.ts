@@ -13,7 +13,7 @@ export function firstWords(commands: readonly Command[]): readonly string[] {
   return [...new Set(commands.map((command) => command.name.split(" ")[0] ?? ""))];
 }
 
-/** Returns the first words of all commands that have two, each with its second words. */
+/** Groups the two-word commands by their first word, as in `["inbox", ["run"]]`. */
 export function families(
   commands: readonly Command[],
 ): readonly (readonly [name: string, seconds: readonly string[]])[] {
@@ -30,7 +30,7 @@ const BY_PLACEHOLDER: Readonly<Record<string, Offer>> = {
   REASON: [...new Set(REASONS.map(shortReason))].toSorted(),
 };
 
-/** Describes the values that have a description of their own. fish shows it beside the value. */
+/** The descriptions that fish shows beside these values. */
 export const MEANINGS: Readonly<Record<string, string>> = {
   pending: "Waiting for delivery",
   delivering: "Delivery in progress",

@@ -12,6 +12,7 @@ export function zshCompletion(commands: readonly Command[]): string {
     ...single.map((command) => choice(command, commands)),
     ...families(commands).map((family) => familyChoice(family, commands)),
   ];
+
   return `#compdef outbox
 # zsh completion for outbox. Add to ~/.zshrc: eval "$(outbox completion zsh)"
 _outbox_sources() {
@@ -85,6 +86,7 @@ function specs(
       .filter((other) => other !== name && Object.hasOwn(flags, other));
     const begin =
       flag.multiple === true ? "*" : others.length === 0 ? "" : `(--${others.join(" --")})`;
+
     const description = flag.description.replaceAll(/[\\[\]:]/g, "\\$&");
     if (flag.type === "boolean") return quoted(`${begin}--${name}[${description}]`);
     return quoted(

@@ -24,7 +24,7 @@ const REQUIRED: Readonly<Record<string, readonly string[]>> = {
   resume: SCOPE,
 };
 
-/** A flag, and the flag that it needs. */
+/** Pairs of the form `flag:needed`. For example, `--timeout` needs `--wait`. */
 const NEEDS = "timeout:wait dedup-window:dedup-key max-age:check max-dead:check max-pending:check";
 
 /** Whether the line has what its command needs, and no more. */
@@ -33,7 +33,7 @@ export function isComplete(reading: Reading): boolean {
   const hasAny = (group: string): boolean => group.split(" ").some((name) => has(reading, name));
   const pairs = NEEDS.split(" ").map((each) => each.split(":"));
   if (pairs.some(([flag = "", needed = ""]) => hasAny(flag) && !hasAny(needed))) return false;
-  // These arguments are optional, but not in every combination.
+  // `ack ID TOKEN` and `schedules run NAME` take both arguments or neither.
   if (["ack", "schedules"].includes(command.name) && words.length === 1) return false;
   if (command.name === "help") return words.length === 0;
   if ("prometheus" in command.flags && words.length > 0 && !hasAny("prometheus")) return false;
@@ -48,6 +48,7 @@ export function remainingError(reading: Reading, io: Io): OutboxError | null {
     const isLive = command.name === "ls" && has(reading, "watch");
     if (isLive && !has(reading, "json") && !io.terminal().stdout)
       refuse("--watch requires a terminal or --json");
+
     if (!("status" in command.flags)) return;
     const filter = parseFilter(flags, { ...io, warn: () => undefined });
     const verb = (["retry", "cancel", "purge", "move"] as const).find((is) => is === command.name);
@@ -61,10 +62,10 @@ function has({ flags }: Reading, name: string): boolean {
   return flags.some(([each]) => each === name);
 }
 
-/** Returns the arguments for which the command has no place. */
+/** Returns the surplus arguments, and those that should be message IDs but are not. */
 export function freeWords({ command, words }: Reading): readonly string[] {
   const [place] = command.words;
-  // The later places belong to a subcommand.
+  // Without a valid subcommand, every argument after the first is surplus.
   const isAstray = command.subcommands?.every(({ name }) => name !== words[0]) === true;
   const most = isAstray ? 1 : placesFor(command, words).reduce((sum, { max }) => sum + max, 0);
   return words.filter(
@@ -86,7 +87,7 @@ export function wrongValue({ command, flags }: Reading, io: Io): [OutboxError, s
   return [];
 }
 
-/** A doubtful time counts as an error. */
+/** Returns why a flag's value is invalid, or null. A warning about a time counts as an error. */
 function valueError(command: Command, name: string, value: string, io: Io): OutboxError | null {
   const { valueHint = "", group } = flagOf(command, name) ?? {};
   return errorOf(() => {
@@ -98,6 +99,7 @@ function valueError(command: Command, name: string, value: string, io: Io): Outb
       const reader = { clock: io.clock, zone: io.zone, env: {}, warn: refuse };
       readTime(value, { name: `--${name}`, reader, past: group === "Filters", after: undefined });
     }
+
     if (name === "after") givenId(value, "--after");
     if (valueHint === "N" && !/^\d{1,9}$/.test(value)) refuse(`--${name} requires a number`);
     if (valueHint === "JSON" && value.trim() !== "null" && objectProblem(value) !== null)

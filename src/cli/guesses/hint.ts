@@ -31,11 +31,14 @@ function hintFor(error: OutboxError, reading: Reading, { commands, io }: Attempt
   const help = `see outbox ${command.name} --help`;
   const [wrong, accepting = []] = wrongValue(reading, io);
   const others = accepting.length > 0 ? [`or use ${accepting.join(" or ")}`] : [];
+
   // An error's own hint says more than the usage would.
   if (meanings.length === 0 && error.hint !== help && command.name !== "help")
     return [error.hint, ...others].filter(Boolean).join("; ");
+
   const notes = [...flagNotes(reading, commands), ...(wrong ? [errorText(wrong)] : [])];
   if (meanings.length + notes.length === 0 && unknown.length > 0) return null;
+
   const isSame = meanings.length > 0 && meanings.every((meaning) => meaning.isSame);
   if (isSame && unknown.length + notes.length === 0 && isComplete(reading)) {
     const remaining = remainingError(reading, io);
@@ -46,7 +49,7 @@ function hintFor(error: OutboxError, reading: Reading, { commands, io }: Attempt
   return usageHint(reading, [...notes, ...others], commands);
 }
 
-/** Nobody reads a longer command before pasting it. */
+/** The maximum length of a suggested command. Nobody would read a longer one before pasting it. */
 const LONGEST = 1_000;
 
 /** Returns the line for a shell. Null if it is too long, has lost bytes or contains a secret. */
@@ -57,10 +60,11 @@ function shellLine({ command, args, words }: Reading): string | null {
   return [line, ...args].every((text) => hidePasswords(text) === text) ? line : null;
 }
 
-/** Joins what was meant, the notes on it, and the other parts. */
+/** Builds a hint: "did you mean ...?", then the notes of the meanings, then `parts`. */
 function sentence(meanings: readonly Meaning[], parts: readonly (string | undefined)[]): string {
   const rest = [...meanings.map(({ note }) => note), ...parts].filter(Boolean).join("; ");
-  // The flags that were typed for another command mean little to this one.
+  // If the first guess is not a plain synonym, it is named alone: flags that were typed for another
+  // command mean little to this one.
   const named = meanings[0]?.isSame === false ? meanings.slice(0, 1) : meanings;
   const lines = [...new Set(named.map(({ line }) => line))].filter(Boolean);
   if (lines.length === 0) return rest;
@@ -76,14 +80,17 @@ function usageHint(
 ): string | null {
   const { command, args, flags, words } = reading;
   if (command.name === "help") return helpHint(reading, commands);
+
   const [word, next] = freeWords(reading);
   // The word may be the name of a flag, as in `run once` and `retry failed`.
   const named = word?.[1] === undefined ? undefined : flagMeant(command, word, next === undefined);
   const meanings = [...reading.meanings, ...(named === undefined ? [] : [named])];
+
   const isBare = args.length === 0 && meanings.every(({ isSame }) => isSame);
   const advice = isBare || (word !== undefined && !named) ? WITH_WORDS[command.name] : undefined;
   const before = word === undefined ? "" : (args[args.indexOf(word) - 2] ?? "");
   const isSplit = /TEXT|TIME|DURATION|JSON/.test(flagOf(command, before.slice(2))?.valueHint ?? "");
+
   const example = exampleOf(command, [
     ...meanings.flatMap(({ line }) => line.split(" ")),
     ...flags.flatMap(([name]) => (name in command.flags ? [`--${name}`] : [])),
@@ -100,7 +107,7 @@ function withoutId(word: string): string {
   return readRef(word).ref === null ? word : "ID";
 }
 
-/** Returns the first example with the wanted words, of which the earlier ones matter more. */
+/** Returns the example that best matches the wanted words. Earlier words take precedence. */
 function exampleOf({ examples }: Command, wanted: readonly string[]): string {
   // An example with --all could be taken for advice.
   let lines = examples.map(({ line }) => line).filter((line) => !line.includes("--all"));
@@ -111,17 +118,21 @@ function exampleOf({ examples }: Command, wanted: readonly string[]): string {
   return lines[0] ?? "";
 }
 
-/** Says where a flag without an equivalent belongs. */
+/**
+ * Explains the first unknown flag that has no equivalent, such as by naming the commands with it.
+ */
 function flagNotes(reading: Reading, commands: readonly Command[]): readonly string[] {
   const { command, words, meanings, unknown } = reading;
   const flag = unknown.find((name) => flagMeant(command, name) === undefined);
   if (flag === undefined) return [];
+
   const owners = commands.filter(({ flags }) => Object.hasOwn(flags, flag)).map(({ name }) => name);
   if (owners.length > 0)
     return [`--${flag} is a flag of ${new Intl.ListFormat("en").format(owners)}`];
   if (meanings.length > 0) return [`there is no flag like "${shortened(flag)}"`];
+
   const place = command.words.find(({ name }) => /^(?:DEST|SEAT|FILE)$/.test(name));
-  // A chat's ID may be negative, so a destination gets the note even where it is optional.
+  // A chat ID may be negative and look like a flag, so even an optional DEST gets the note.
   const isLikely = place !== undefined && (place.required !== false || place.name === "DEST");
   return isLikely && words.length === 0 ? [`a ${place.name} that starts with - goes after --`] : [];
 }

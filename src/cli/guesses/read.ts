@@ -15,10 +15,10 @@ export interface Reading {
   readonly command: Command;
   /** What follows the command's name, with the right names of flags. */
   readonly args: string[];
-  /** The value of a switch is empty. */
+  /** The corrected flags with their values. A boolean flag has the value "". */
   readonly flags: (readonly [name: string, value: string])[];
   readonly words: string[];
-  /** What a wrong command meant, and then each wrong flag. */
+  /** The corrections: first that of the command, if it was wrong, and then those of arguments. */
   readonly meanings: Meaning[];
   /** The flags that have no plain synonym. */
   readonly unknown: string[];
@@ -28,24 +28,28 @@ export interface Reading {
 export function readLine(argv: readonly string[], commands: readonly Command[]): Reading | null {
   const at = commandAt(argv.map((word) => (word === "-c" ? "--config" : word)));
   const [first = "", second = ""] = argv.slice(at);
-  // `--list` may be a command, but the parser explains the flag of `--limit 5 ls`.
+  // `--list` alone may mean a command. For `--limit 5 ls`, the parser's own hint is kept.
   if (couldBeFlag(first) && second !== "") return null;
+
   // A pasted line may repeat the program's name.
   const byPair =
     first === "outbox" ? meaningOf(second, commands) : COMMANDS.get(pair([first, second]))?.[0];
-  // A longer number is more likely a chat or a phone.
+  // A number of 9 to 15 digits is more likely a chat ID or a phone number than a message.
   const isId = readRef(second).ref !== null && !/^\d{9,15}$/.test(second);
   const byId = isId ? WITH_ID.get(first)?.[0] : undefined;
   const byCommand = argv.slice(0, -1).includes("--") ? WITH_COMMAND.get(first)?.[0] : undefined;
   const meaning = byCommand ?? byPair ?? byId ?? meaningOf(first, commands);
   const reading = meaning === undefined ? null : readingOf(meaning, commands);
   if (meaning === undefined || reading === null) return null;
+
   const isPair = byPair !== undefined || (meaning.line === "inbox run" && /^ru.$/.test(second));
   const count = isPair ? 2 : 1;
   if (meaning.line === argv.slice(at, at + count).join(" ")) reading.meanings.pop();
-  // The words of a synonym, such as the `--once` for `flush`, count as typed.
+
+  // A synonym may add words, which count as typed: `flush` means `run --once`.
   const own = meaning.isSame ? meaning.line.slice(reading.command.name.length).split(" ") : [];
   readArguments(reading, [...own.slice(1), ...argv.toSpliced(at, count)], commands);
+
   const [elsewhere] = reading.unknown.flatMap(
     (flag) => COMMANDS.get(pair([reading.command.name, `--${flag}`])) ?? [],
   );
@@ -78,7 +82,7 @@ function filterMeant(word: string, command = ""): Meaning | undefined {
 
 function typoOf(word: string, names: readonly string[], dashes = ""): Meaning | undefined {
   const near = nearest(word, names);
-  // `unpurge` and `--reinstall` are near a name, but they are other words.
+  // A word with two extra letters is not a typo: `unpurge` and `--reinstall` mean something else.
   return near === null ? undefined : { line: dashes + near, isSame: word.length < near.length + 2 };
 }
 
@@ -149,6 +153,7 @@ export function flagMeant(command: Command, word: string, isAlone = false): Mean
   const flag = flagOf(command, name);
   if (status !== undefined && isAlone && flag?.type === "string") return status;
   if (flag !== undefined) return { line: `--${name}`, isSame: true };
+
   for (const meaning of FLAGS.get(name) ?? []) {
     const own = meaning.line.split("|").filter((flag) => flagOf(command, flag.split(/--| /)[1]));
     if (own.length > 0 || meaning.line === "")

@@ -73,6 +73,7 @@ async function changeMessages(args: Args, io: Io, verb: Verb): Promise<number> {
   if (change.verb === "retry" && !hasIds) await refuseSent(call);
   const filter = parseFilter(filterInput(args), context);
   checkSelection(change.verb, filter, { hasIds, all: args.on("all") });
+
   if (!hasIds) return changeByFilter(call, { ...change, filter });
   if (another === undefined)
     return withMessageIds(withSource(args, source), io, (ids) => changeByIds(call, change, ids));
@@ -111,14 +112,17 @@ async function changeByIds(
   const changed: MessageId[] = [];
   const lost: (readonly [Store, number])[] = [];
   const distinct = [...new Map(ids.map((id) => [id.text, id])).values()];
+
   const onProgress = await showProgress(call, change);
   const perStore = new Map(verb === "cancel" ? ids.map((id) => [id.store, id]) : []).values();
   const starts = await Promise.all(perStore.map(async (id) => [id, await id.store.now()] as const));
+
   for await (const [id, result] of applyToEach(distinct, change, context)) {
     outcomes.push(result);
     onProgress(outcomes.length);
     if (verb === "retry" && result.outcome === "changed" && isLostWithKey(result.row))
       lost.push([id.store, result.row.seq]);
+
     const cannot = `cannot ${verb} ${shortened(id.text)}:`;
     if (result.outcome === "changed") changed.push(id);
     else if (result.outcome === "live") {
@@ -134,6 +138,7 @@ async function changeByIds(
       warn(io, `${cannot} its status is ${status}; ${hint}`);
     } else warn(io, `${cannot} ${refusalOf(result, change)}`);
   }
+
   const refused = outcomes.filter((each) => isRefused(each, change, io.clock.now())).length;
   const left: Left[] = [];
   for (const [{ store, naming }, since] of starts)
@@ -141,9 +146,11 @@ async function changeByIds(
   const kept: string[] = [];
   for (const store of new Set(verb === "purge" ? changed.map((id) => id.store) : []))
     kept.push(...warnOfKept(call, await store.keptCopies()));
+
   let superseded = 0;
   for (const [store, own] of Map.groupBy(lost, ([each]) => each))
     superseded += (await (await store.searcher()).superseded(own.map(([, seq]) => seq))).size;
+
   const totals = { ...totalsOf(outcomes, change, io.clock.now()), superseded };
   await printResult(call, change, totals, refused, { left, kept });
   if (isRetryNow(change, io.clock.now()) && !context.dryRun)
@@ -176,9 +183,11 @@ async function refuseSent(call: Call): Promise<void> {
   );
   const statuses = input.filter(([flag]) => flag === "status").map(([, status]) => status);
   if (statuses.length === 0 || !statuses.every(isSent)) return;
+
   parseFilter(input, context);
   const { settings } = await lenientSettings(context);
   const { naming } = databaseOf(context, settings);
+
   // Without a flag, `ls` would read all sources.
   const isOnly = sourcesToLookAt({ ...context, source: undefined }, settings).length === 1;
   const scope = sourceFlags(naming, isOnly);
@@ -195,7 +204,9 @@ function warnOfKept({ io, context }: Call, files: readonly string[]): readonly s
   return files;
 }
 
-/** The fallback copies that a cancel has left in one database. */
+/**
+ * The fallback copies in one database that will still be sent after their originals' cancellation.
+ */
 type Left = readonly [Naming, readonly Copied[]];
 
 async function printResult(
@@ -217,6 +228,7 @@ async function printResult(
     fallback_copies: ids.length > 0 ? ids : undefined,
     deleted_copies: kept.length > 0 ? kept : undefined,
   };
+
   await io.outAsync(args.on("json") ? jsonLine(json) : `${changedText(totals, change, context)}\n`);
   if (totals.superseded) warn(io, supersededText(totals.superseded, context.dryRun));
   if (totals.unfinished)
@@ -225,6 +237,7 @@ async function printResult(
       `${count(totals.unfinished, "unfinished message")} ${context.dryRun ? "would be " : ""}left unchanged; ` +
         "to purge unfinished messages, repeat with --status pending --status delivering",
     );
+
   for (const [naming, copies] of left.filter(([, each]) => each.length > 0)) {
     const refs = copies.map(({ seq }) => refOf(seq, naming)).join(" ");
     const what = copies.length > 1 ? `${copies.length} fallback copies` : `fallback copy ${refs}`;
@@ -239,6 +252,7 @@ async function changeByFilter(call: Call, operation: ChangeByFilter): Promise<nu
   const options = { ...context, signal: io.interrupts().stop };
   const reporting = { ...options, onProgress: await showProgress(call, operation) };
   const chosen = names.size === 0 ? [undefined] : [...names];
+
   let result = NO_CHANGES;
   const left: Left[] = [];
   const kept: string[] = [];
@@ -250,6 +264,7 @@ async function changeByFilter(call: Call, operation: ChangeByFilter): Promise<nu
     result = sum(result, step);
     if (!result.done) break;
   }
+
   for (const line of refusalLines(result.refused, operation, context.dryRun)) warn(io, line);
   const refused = countRefused(result.refused);
   await printResult(call, operation, result, refused, { left, kept });
@@ -257,6 +272,7 @@ async function changeByFilter(call: Call, operation: ChangeByFilter): Promise<nu
     warn(io, INTERRUPTED);
     return interruptedCode(options.signal);
   }
+
   if (names.size === 0)
     await reportOthers(sourcesToLookAt(context, settings).slice(1), operation, options);
   if (result.changed === 0) {
@@ -287,7 +303,7 @@ async function suggestFailing(
   }
 }
 
-/** Prints the command that lists errors with the text of `--search`, if the change would find any. */
+/** Suggests `ls --error TEXT` if the text of `--search` matches in the last errors instead. */
 async function suggestErrors(
   { args, io, context }: Call,
   sources: readonly Source[],
@@ -365,6 +381,7 @@ async function reportOthers(
     if (found === null) matches.push(`unknown in ${source.name} (unavailable)`);
     else if (number > 0) matches.push(`${number} in ${source.name}${waiting}`);
   }
+
   if (matches.length > 0)
     context.warn(
       `${count(all, "matching message")} in other sources left unchanged: ` +

@@ -19,6 +19,7 @@ export async function configRoute(args: Args, io: Io): Promise<number> {
   const [, service, url] = args.words;
   const recipe = RECIPES.find(({ name }) => name === service);
   if (recipe === undefined) return listServices(args, io);
+
   const kind = exactText(args, "kind") ?? null;
   const values = () => recipeValues(recipe, url, io);
   const options = { recipe, kind, force: args.on("force"), values };
@@ -27,6 +28,7 @@ export async function configRoute(args: Args, io: Io): Promise<number> {
     throw error;
   });
   if (result === null) return SIGNALLED.SIGINT;
+
   const { file, secretFiles } = result;
   if (result.outcome === "refused") {
     const add = linesToAdd(recipe, result);
@@ -34,6 +36,7 @@ export async function configRoute(args: Args, io: Io): Promise<number> {
     const hint = "nothing was changed; merge the printed lines into the settings yourself";
     throw new OutboxError(result.error.kind, result.error.message, hint);
   }
+
   const { outcome, destination } = result;
   const flags = flagsOf({ ...(kind !== null && { kind }), ...placeFlags(args) });
   // Without an argument, the test goes to defaults.to.
@@ -42,6 +45,7 @@ export async function configRoute(args: Args, io: Io): Promise<number> {
     io.out(jsonLine({ file, outcome, service, kind, secret_files: secretFiles, test }));
     return OK;
   }
+
   const route = kind === null ? "The default route" : `The route for ${kind}`;
   const lines = [
     ...(outcome === "created" ? [`Created ${file}`] : []),
@@ -59,6 +63,7 @@ function listServices(args: Args, io: Io): number {
       "config route requires SERVICE",
       "outbox config route lists them",
     );
+
   const services = RECIPES.map(({ name, inputs }) => ({
     service: name,
     needs: neededText(inputs),

@@ -1,6 +1,6 @@
 /**
  * Prints the result of `run --once` for a person at a terminal: what was dead-lettered, what was
- * sent, and why due messages still wait. Cron gets less.
+ * sent, and why due messages are still waiting. Under cron, only warnings and errors are logged.
  */
 import { ahead } from "../../diagnostics/causes.ts";
 import { deadLetterReason, shortReason } from "../../core/lifecycle.ts";
@@ -14,7 +14,7 @@ import type { Io, Progress } from "../terminal/io.ts";
 import { printNotes, saidLine } from "./problem_text.ts";
 import { affected } from "./run.ts";
 
-/** The most reasons to print. The messages of the others are counted in one line. */
+/** The maximum number of reasons to print. One more line counts the remaining messages. */
 const MOST_REASONS = 5;
 
 export class DrainReport {
@@ -41,10 +41,12 @@ export class DrainReport {
       else if (kind !== "released" && kind !== "fault") this.failed += 1;
       this.showProgress();
     }
+
     if (event.kind === "fault")
       this.faults.set(JSON.stringify([event.route, event.deliverTo]), event);
     // The end of a fault needs no line: the sent messages show it.
     if (event.kind === "fault" || event.kind === "fault over") return true;
+
     const isDeadLetter =
       (event.kind === "ended" && event.dispatch.status === "dead_letter") ||
       (event.kind === "settled" && event.result === "applied" && event.move.to === "dead_letter");
@@ -70,7 +72,10 @@ export class DrainReport {
     this.progress?.(`Delivering messages: ${this.sent} sent, ${this.failed} failed`);
   }
 
-  /** Returns the faults for which no due message waits. The exit code depends on them too. */
+  /**
+   * Returns the route faults that were not already reported as a reason for waiting messages. They
+   * affect the exit code too, so they must be shown.
+   */
   private faultNotes({ problems, faultOf }: Remaining): readonly Note[] {
     const reported = new Set(
       problems.flatMap((it) => it.members ?? it).map(({ cause }) => cause?.why),
@@ -92,6 +97,7 @@ export class DrainReport {
       event.kind === "settled"
         ? [event.move.reason, event.move.lastError]
         : [dispatch.reason_code, dispatch.last_error];
+
     this.io.err(
       `Message ${refOf(dispatch.seq, naming)} was dead-lettered: ${deadLetterReason(shortReason(reason))}`,
     );

@@ -63,6 +63,7 @@ export async function printDryRun(
   const sources = sourcesOf(context, loaded.settings);
   const log = runnerLog("cron", io);
   const print = args.on("json") ? printJson : printTable();
+
   const left = new Map<Skipped, number>();
   const rollbacks: string[] = [];
   let listed = 0;
@@ -75,15 +76,18 @@ export async function printDryRun(
       log(lineFor(found, sources));
       continue;
     }
+
     const { source, rolledBack } = found;
     for (const each of found.left) {
       const why = whySkipped(each, found.reserved, loaded);
       left.set(why, (left.get(why) ?? 0) + each.count);
     }
+
     // Even with --json, a script must learn that the list is incomplete.
     const reportsRollback = rolledBack !== undefined && (rolledBack.isCut || !args.on("json"));
     if (reportsRollback)
       rollbacks.push(rollbackText(rolledBack, sources.length > 1 ? source.name : null));
+
     const moves = [...found.moves, ...found.scheduled.map(enqueueOf)];
     listed += moves.length;
     const shownOf = (move: Move): Shown => ({
@@ -95,9 +99,11 @@ export async function printDryRun(
     for (let from = 0; from < moves.length; from += PAGE)
       print(moves.slice(from, from + PAGE).map(shownOf), io);
   }
+
   const hasOutput = listed > 0 || firstError !== null;
   if (!args.on("json")) for (const line of remarks(hasOutput, left)) warn(io, line);
   for (const line of rollbacks) warn(io, line);
+
   if (firstError !== null) return exitCode(firstError.kind);
   return hasFault ? exitCode("settings") : OK;
 }
@@ -165,6 +171,7 @@ function printTable(): (shown: readonly Shown[], io: Io) => void {
         inWords(move, command),
       ]),
     );
+
     const text = table(picked(COLUMNS), rows, io.terminal());
     io.out(isFirst ? text : text.slice(text.indexOf("\n") + 1));
   };
@@ -204,6 +211,7 @@ function remarks(hasOutput: boolean, left: ReadonlyMap<Skipped, number>): readon
     ["behind its key", "blocked by an ordering key"],
     [null, "in flight"],
   ];
+
   const parts = reasons.flatMap(([why, words]) => {
     const count = left.get(why) ?? 0;
     return count === 0 ? [] : [`${count} ${words}`];

@@ -24,7 +24,7 @@ interface View {
   readonly now: number;
   readonly naming: Naming;
   /**
-   * Whether a person reads the notes. A program gets no note if the first message was delivered.
+   * Whether stderr is a terminal. A script gets no note about a duplicate of a delivered message.
    */
   readonly isForPerson: boolean;
 }
@@ -76,10 +76,12 @@ function reasonFor(
   const ago = `${shortDuration(Math.max(0, now - endedAt) * 1_000)} ago`;
   const why = `Not enqueued: message ${refOf(seq, naming)} has the same dedup key and ${end} ${ago}`;
   if (status === "delivered" || status === "acked") return isForPerson ? { why, fixes: [] } : null;
+
   const askedS = lifetimeS(request, now);
   const isRequestExpired = askedS !== null && askedS <= 0;
   // The new message has expired too, so it would not be sent either.
   if (end === "expired" && isRequestExpired) return null;
+
   const command = commandFor("retry", seq, naming);
   const isLive = ending.expires_at === null || ending.expires_at > now;
   // An expired message needs a new expiry: that of the request, otherwise a day from now.

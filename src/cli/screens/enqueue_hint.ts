@@ -26,9 +26,11 @@ export async function printEnqueueHint(
 ): Promise<void> {
   const created = answers.filter(({ outcome }) => outcome === "created");
   if (created.length === 0) return;
+
   const inspector = createInspector(context);
   const { wrong, settings } = await inspector.reading();
   if (wrong !== null) return; // already printed
+
   const database = databaseOf(context, settings);
   const note = await inDatabase(database, context, async (store) =>
     noteOf(store, created, await inspectSource(store, database.naming, inspector)),
@@ -45,11 +47,13 @@ async function noteOf(
   const [first] = created;
   const found = first === undefined ? null : await store.find(first);
   if (found === null) return null;
+
   const { row } = found;
   const fault = faults.faultOf(row.kind);
   const hasNeverRun = deliverer.is === "none" && deliverer.last === null;
   const cause = fault?.isUnset === true ? fault : hasNeverRun ? noRunner("", view) : null;
   if (cause === null) return null;
+
   const who =
     created.length === 1
       ? `Message ${refOf(row.seq, view.naming)} is waiting`

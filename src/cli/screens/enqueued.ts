@@ -41,6 +41,7 @@ export async function printDueTime(
     .filter(({ status, next_attempt_at }) => status === "pending" && next_attempt_at > now)
     .map(({ next_attempt_at }) => next_attempt_at);
   if (times.length === 0) return;
+
   const { dueText } = await import("./agents.ts");
   const first = times.reduce((earliest, time) => Math.min(earliest, time));
   const subject =
@@ -66,7 +67,7 @@ export function refuseDuplicate(request: CheckedRequest, answer: Answer, io: Io)
 }
 
 /**
- * Prints the ids and the warnings. The warnings do not wait until the ids are read.
+ * Prints the IDs and the warnings. The warnings do not wait for an asynchronous `write`.
  * @param write writes the ids; by default it blocks until they are written
  * @returns the exit code, once the ids are written
  */
@@ -79,7 +80,7 @@ export function printAnswers(
   const code = args.on("quiet")
     ? Promise.resolve(OK)
     : printIds(lines.join(""), answers, io, write);
-  // On a terminal, the hint says the same about a single message.
+  // For a single message on a terminal, the hint that follows reports a missing route instead.
   const isHinted = io.terminal().stderr && requests.length === 1;
   for (const text of enqueueWarnings({ requests, answers, now }, settings, isHinted))
     warn(io, text);
@@ -121,7 +122,7 @@ export async function printEndings(
 ): Promise<boolean> {
   const endings = [...submitted.endings.values()];
   const isUnsent = endings.some(({ status }) => status === "dead_letter" || status === "expired");
-  // A heartbeat is often a duplicate of a delivered message. Only a person wants to read that.
+  // Heartbeats often duplicate a delivered message, so that is reported only on a terminal.
   if (!isUnsent && (endings.length === 0 || !io.terminal().stderr)) return false;
   const { printEndedDuplicates } = await import("./ended_duplicates.ts");
   const context = contextOf(args, io);

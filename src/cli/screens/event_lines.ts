@@ -91,6 +91,7 @@ function settledLine(event: EventOf<"settled">, sources: Sources): Line {
   });
   const came = outcomeText(outcome);
   const error = errorLine(move.lastError ?? move.summary);
+
   if (result === "acked") return line("info", `was acknowledged during delivery (${came})`);
   if (result === "lost")
     return line("info", `attempt ${dispatch.attempt} (${came}) was ignored: the lease was lost`);
@@ -102,6 +103,7 @@ function settledLine(event: EventOf<"settled">, sources: Sources): Line {
     );
   if (move.to === "dead_letter")
     return line("error", `was dead-lettered (${shortReason(move.reason)}): ${error}; see ${show}`);
+
   if (outcome.kind === "unresolvable")
     return line("warn", `failed: ${outcome.error}; retrying once before dead-lettering`);
   if (outcome.kind === "ok") {
@@ -146,6 +148,7 @@ function faultLine(event: EventOf<"fault" | "fault over">): Line {
       text: `${subject}${event.isLeft ? "now handled by other runners" : "delivery resumed"}`,
       fields,
     };
+
   // Without a command in the settings, the line says how to get a settings file.
   const hint = event.error === NO_TEMPLATE ? "; create a settings file with outbox init" : "";
   return {
@@ -170,6 +173,7 @@ function databaseLine(
   const { source } = event;
   const fields = { source };
   const subject = sourcePrefix(source, sources);
+
   if (event.kind === "outage over")
     return { level: "warn", text: `source ${source} is available again`, fields };
   if (event.kind === "outage") {
@@ -206,6 +210,7 @@ function sourceLine(event: EventOf<"source added" | "source removed">, sources: 
     const text = `source added: delivering messages from ${path}`;
     return { level: "info", text, fields: { source, path } };
   }
+
   const { waiting } = event;
   const left = waiting === null ? "backlog unknown" : `${count(waiting, "message")} waiting`;
   const text = `source removed: ${source} (${left})`;
@@ -226,6 +231,7 @@ function circuitLine(event: EventOf<"circuit open" | "circuit closed">, sources:
       text: `${subject} recovered: circuit breaker is closed`,
       fields,
     };
+
   const error = errorLine(event.error ?? "unknown");
   const text =
     `${subject} keeps failing: circuit breaker is open for ` +
@@ -251,8 +257,8 @@ function scheduledLine({ source, name, at, seq }: EventOf<"scheduled">, sources:
 }
 
 /**
- * Returns a short text. A web address keeps only scheme and host. `outbox show` prints the whole
- * destination.
+ * Shortens a destination for the log. A URL keeps only its scheme and host; `outbox show` prints
+ * all of it.
  */
 function loggedDestination(deliverTo: string): string {
   return shortened(shownDestination(deliverTo));
@@ -279,6 +285,7 @@ function subjectOf(
   const destination = loggedDestination(dispatch.deliver_to);
   const naming = namingOf(source, sources);
   const ref = refOf(seq, naming);
+
   return {
     name: `message ${ref} (${kind} to ${destination})`,
     show: commandFor("show", seq, naming),
@@ -297,15 +304,12 @@ function subjectOf(
   };
 }
 
-/** A database that the settings no longer name has its path as its name. */
+/** A database that was removed from the settings is identified by its path. */
 export function namingOf(source: string, sources: Sources): Naming {
   return sources.find(({ name }) => name === source)?.naming ?? namingByPath(source);
 }
 
-/**
- * Returns the beginning of a line that is about no message. It is empty if there is only one
- * source.
- */
+/** Returns `source NAME: ` for a line that is not about a message, or "" for the only source. */
 function sourcePrefix(source: string, sources: Sources): string {
   return sources.length > 1 || sources[0]?.name !== source ? `source ${source}: ` : "";
 }

@@ -16,16 +16,19 @@ export async function printExport(messages: AsyncIterable<Exported>, io: Io): Pr
   const total = { messages: 0, bytes: 0, expired: 0, keyed: 0, withdrawn: 0 };
   const others = { status: new Set<string>(), reason: new Set<string>() };
   const isShown = io.terminal().stdout;
+
   let unwritten = "";
   const write = (): void => {
     io.out(unwritten);
     total.bytes += Buffer.byteLength(unwritten);
     unwritten = "";
   };
+
   for await (const { row, request, line } of messages) {
     // Escapes would change the stored bytes of a body, so only a terminal gets them.
     unwritten += `${isShown ? jsonText(line) : line}\n`;
     if (unwritten.length >= WRITE_LENGTH) write();
+
     total.messages += 1;
     const reason = shortReason(row.reason_code);
     if (isWithdrawn(reason)) total.withdrawn += 1;
@@ -34,10 +37,12 @@ export async function printExport(messages: AsyncIterable<Exported>, io: Io): Pr
       others.reason.add(reason);
     }
     if (row.expires_at !== null && request.expires_at === null) total.expired += 1;
-    // `enqueue` reports the duplicates of other endings, but not these.
+    // `enqueue` warns of a duplicate of a dead or expired message, but does not warn a script of a
+    // duplicate of a delivered one.
     if (request.dedup_key !== null && isSent(row.status)) total.keyed += 1;
   }
   write();
+
   if (total.withdrawn > 0)
     warn(
       io,
@@ -64,7 +69,10 @@ export async function printExport(messages: AsyncIterable<Exported>, io: Io): Pr
   return total.messages;
 }
 
-/** Withdrawn messages are stored as expired, so only a reason tells them from the others. */
+/**
+ * Suggests a filter that omits cancelled and replaced messages. Those are stored as expired, so the
+ * filter needs `--reason` if other expired messages are wanted.
+ */
 function adviceFor(wanted: Readonly<Record<"status" | "reason", ReadonlySet<string>>>): string {
   const flag = wanted.status.has("expired") ? "reason" : "status";
   const filter = Array.from(wanted[flag], (value) => `--${flag} ${value}`).join(" ");

@@ -78,6 +78,7 @@ export function commandHelp(spec: Command, terminal: Pick<Terminal, "columns" | 
   const words = argumentLines(spec);
   const widest = labelWidth([...words, ...flagLines(flags)]);
   const usage = wrapped(`outbox ${spec.usage}`, page.width - 2 * INDENT.length);
+
   return page.text([
     page.paragraph(`${spec.description}.`),
     `${page.title("Usage")}\n${INDENT}${usage.join(`\n${INDENT}${INDENT}`)}`,

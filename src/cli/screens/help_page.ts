@@ -16,7 +16,7 @@ export type Step = readonly [paragraph: string, ...code: string[]];
 const NARROWEST = 40;
 const WIDEST = 80;
 export const INDENT = "  ";
-/** The sentence of a longer label starts on the next line. */
+/** If a label is longer than this, its sentence starts on the next line. */
 const WIDEST_LABEL = 24;
 /** If sentences have less room beside their labels, they start on the next line. */
 const NARROWEST_SENTENCE = 30;
@@ -42,9 +42,11 @@ export class Page {
   /** Returns a heading, and the lines with their sentences in one column. Empty without lines. */
   section(heading: string, lines: readonly Line[], widest = labelWidth(lines)): string {
     if (lines.length === 0) return "";
+
     const isNarrow = this.width - (INDENT.length + widest + 2) < NARROWEST_SENTENCE;
     const width = isNarrow ? Math.min(widest, 2) : widest;
     const indent = " ".repeat(INDENT.length + width + 2);
+
     const laidOut = lines.flatMap(([label, sentence]) => {
       const [first = "", ...more] = wrapped(sentence, this.width - indent.length);
       // A label that is one letter too long uses one of the two spaces after it.
@@ -92,6 +94,6 @@ export function labelWidth(lines: readonly Line[]): number {
 }
 
 export function wrapped(text: string, width: number): readonly string[] {
-  // A brace stays with the word inside it.
+  // Never breaks a line after `{` or before `}`, as in `{ file: PATH }`.
   return fill(text.split(/(?<!\{) (?!\})/), width);
 }

@@ -48,7 +48,7 @@ export async function sourceSuffix(context: Context): Promise<string> {
 /**
  * Tells a person at a terminal about the sources that the command left alone.
  * @param noteOf returns the note for a source with these holds; null if it needs none
- * @param claimsAll whether the result speaks of all messages. A source that cannot be read is then
+ * @param claimsAll whether the command was for all messages. A source that cannot be read is then
  *   named too.
  */
 export async function reportOtherSources(
@@ -59,16 +59,18 @@ export async function reportOtherSources(
 ): Promise<void> {
   if (!io.terminal().stderr) return;
   const { settings } = await readSettings(context);
+
   const noteFor = async (source: Source): Promise<Note | null> => {
     try {
       return noteOf(source, await withStore(noteOptions(source, context), context, currentHolds));
     } catch (error) {
       if (!(error instanceof OutboxError)) throw error;
-      // Without a database it has no messages.
+      // A source whose database does not exist (error kind `no`) has no messages to mention.
       if (!claimsAll || error.kind === "no") return null;
       return { why: `Source ${source.name} is unavailable, and was not changed`, fixes: [] };
     }
   };
+
   const notes = await Promise.all(sourcesToLookAt(context, settings).slice(1).map(noteFor));
   printNotes(
     notes.filter((note) => note !== null),

@@ -1,6 +1,6 @@
 /**
- * Formats the table of `ls`. Destination, kind and text are cut to fit a terminal. The reason for a
- * status is not: where it would crowd them out, it goes below its row, like the last error.
+ * Formats the table of `ls`. Destination, kind and text are truncated to fit a terminal. If the
+ * reason for a status would crowd them out, it moves below its row instead, like the last error.
  */
 import type { ExplainedListing, ListOptions } from "../../app/messages/messages.ts";
 import { errorLine } from "../../core/error_line.ts";
@@ -61,11 +61,13 @@ function layoutsOf(shown: readonly ExplainedListing[]): readonly (readonly ListC
     const error = said === null ? 0 : ": ".length + MIN_ERROR_WIDTH;
     return Math.max(widest, Bun.stringWidth(brief) + error);
   }, 0);
-  // The host tells more than the scheme.
+
+  // Narrow layouts drop a URL's scheme, to leave more room for its host.
   const host: ListColumn = {
     ...DESTINATION,
     cell: ({ row }) => row.deliver_to.replace(/^https?:\/\/(?=.{10})/, ""),
   };
+
   const wide = [elastic(DESTINATION, 30), elastic(KIND, 16), ATTEMPT, AGE, elastic(TEXT, 24)];
   const to = elastic(host, 18);
   const kind = elastic(KIND, 12);
@@ -90,6 +92,7 @@ export function listTable(
   const isSearch = selection.search !== undefined;
   const rowsOf = (layout: readonly ListColumn[]): string[][] =>
     shown.map((listing) => layout.map(({ cell }) => cell(listing, now)));
+
   const { columns } = terminal;
   const layouts =
     columns === null
@@ -99,6 +102,7 @@ export function listTable(
     layouts.slice(0, -1).find((each) => leastWidth(each, rowsOf(each)) <= (columns ?? 0)) ??
     layouts.at(-1) ??
     PIPED;
+
   const [head = "", ...lines] = table(layout, rowsOf(layout), terminal).trimEnd().split("\n");
   const body = shown.flatMap(({ explained, preview }, at) => [
     toned(lines[at] ?? "", explained.tone, terminal),
@@ -112,7 +116,7 @@ export function listTable(
 
 type Summary = ExplainedListing["explained"];
 
-/** Returns the reason and the last error, as far as the row lacks them. */
+/** Returns the lines below a row: its reason and last error, unless a column shows them. */
 function linesBelow(
   { tone, brief, undated, said }: Summary,
   above: Summary | undefined,
@@ -123,6 +127,7 @@ function linesBelow(
   const error = said === null ? [] : [saidLine(said, terminal)];
   // A delivered message needs no reason.
   if (layout.includes(REASON) || undated === "") return error;
+
   const width = terminal.columns ?? Infinity;
   const line = (text: string): string => toned(cut(text, width), tone, terminal);
   const reason = INDENT + escapeControls(brief);

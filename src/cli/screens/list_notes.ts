@@ -20,6 +20,7 @@ export function printRest(
   io: Io,
 ): void {
   if (only !== null) printBelow(only.why, only.fixes, io);
+
   const status = (["pending", "dead_letter"] as const).filter((each) => counts[each] > 0);
   if (status.length === 0) return;
   const words = { pending: "pending", dead_letter: "dead-lettered" };
@@ -74,6 +75,7 @@ export async function printNoMatch(
       io,
     );
   }
+
   const isByName = Object.keys(others).length === 0 && to.length + kind.length === 1;
   if (!isByName)
     return printNotes(
@@ -85,6 +87,7 @@ export async function printNoMatch(
       ],
       io,
     );
+
   const [flag, name] = kind[0] === undefined ? ["to", to[0] ?? ""] : ["kind", kind[0]];
   const known: string[] = [];
   for (const { store } of opened)
@@ -97,12 +100,16 @@ export async function printNoMatch(
   printNotes([{ why: `No messages match${flagsOf({ [flag]: name })}.`, fixes }], io);
 }
 
-/** During an outage there are no dead letters yet, so whoever looks for them wants these. */
+/**
+ * Suggests `ls --failing` if a search for dead letters finds none. During an outage, the messages
+ * that the user is looking for are still being retried.
+ */
 async function failingFix(
   { status, to = [], kind = [], ...others }: Selection,
   opened: readonly OpenSource[],
 ): Promise<readonly Fix[]> {
   if (status?.join() !== "dead_letter" || Object.keys(others).length > 0) return [];
+
   const selection = {
     failing: true,
     ...(to.length > 0 && { to }),
@@ -112,6 +119,7 @@ async function failingFix(
     ...to.map((each) => flagsOf({ to: each })),
     ...kind.map((each) => flagsOf({ kind: each })),
   ];
+
   for (const { store } of opened) {
     const rows = await store.list({ selection, limit: 1, oldestFirst: false, after: null });
     if (rows.length > 0)

@@ -32,6 +32,7 @@ export function messageScreen(found: Found, view: PageView): string {
   const output = attempts.slice(-1).flatMap(linesOf);
   const end = output.length > 1 ? output.slice(-OUTPUT_LINES) : [];
   const blocks = [[...explanationLines(view.explained, terminal)], fieldLines(found, view)];
+
   const taken = blocks.reduce((sum, lines) => sum + lines.length + 1, 0) - 1;
   const forOutput = end.length === 0 ? 0 : end.length + 2;
   const room =
@@ -42,12 +43,14 @@ export function messageScreen(found: Found, view: PageView): string {
     forOutput -
     ATTEMPT_HEAD_LINES;
   const shown = attempts.slice(-Math.max(1, room));
+
   if (shown.length > 0) blocks.push(attemptLines(shown, view));
   if (end.length > 0)
     blocks.push([
       "Output of the last attempt ends with:",
       ...end.map((line) => saidLine(line, terminal)),
     ]);
+
   const hidden = attempts.length - shown.length;
   const lines = attempts.reduce((sum, each) => sum + linesOf(each).length, 0);
   // The table has one line of output for each attempt.
@@ -81,6 +84,7 @@ function fieldLines(found: Found, view: PageView): string[] {
     ["id", row.id],
     ["ack token", row.ack_token],
   ];
+
   return fields.flatMap(([name, value]) => {
     if (value === null) return [];
     const line = escapeControls(`${name.padEnd(13)}${value}`);

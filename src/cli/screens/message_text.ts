@@ -66,7 +66,7 @@ function rowLines(found: Found, view: PageView): readonly string[] {
   );
 }
 
-/** Returns the attempt that ended with this transition, and its output. Empty if none did. */
+/** Returns the lines for the attempt that ended with this transition, if any, with its output. */
 function attemptLines(transition: Transition, view: PageView): readonly string[] {
   const report = reportOf(transition);
   const time = formatTime(transition.created_at, view.zone);
@@ -74,6 +74,7 @@ function attemptLines(transition: Transition, view: PageView): readonly string[]
     const attempt = vanishedAttempt(transition, report);
     return attempt === null ? [] : [`attempt ${attempt}: runner lost, ${time}`];
   }
+
   const { attempt, duration_ms, head, tail } = report;
   const result = resultOf(report, transition);
   const end = result.is === "signal" ? `signal ${result.text}` : result.text;

@@ -42,6 +42,7 @@ export async function printMetrics(args: Args, io: Io, status?: StatusReport): P
   const limits = limitsOf(args);
   const file = fileOf(args, io);
   const { all, unread } = await getMetrics(contextOf(args, io));
+
   // If the only source cannot be read, there is nothing to print, except for Prometheus.
   const onlyFailure = all.length + unread.length === 1 ? unread[0] : undefined;
   if (onlyFailure !== undefined && !args.on("prometheus"))
@@ -49,6 +50,7 @@ export async function printMetrics(args: Args, io: Io, status?: StatusReport): P
   if (onlyFailure === undefined)
     for (const { source, error } of unread)
       warn(io, `skipped source ${source}: ${errorText(error)}`);
+
   const exceeded = all.flatMap(({ source, metrics }) =>
     exceededLimits(metrics, limits ?? {}).map(
       (line) => `${escapeControls(`${source}: ${line}`)}\n`,
@@ -59,6 +61,7 @@ export async function printMetrics(args: Args, io: Io, status?: StatusReport): P
     : (limits === null ? all.map((each) => jsonOf(each, status)) : exceeded).join("");
   if (file === null) printReport(text, io);
   else replaceFile(file, text, io.entropy.id());
+
   if (onlyFailure !== undefined) throw unreadableError(onlyFailure.error);
   if (unread.length > 0) return exitCode("io");
   return exceeded.length > 0 ? exitCode("no") : OK;
@@ -74,8 +77,8 @@ function fileOf(args: Args, io: Io): string | null {
 }
 
 /**
- * For a monitor, exit 1 means that a limit is exceeded. So a missing database has another exit
- * code.
+ * Turns a missing database into an I/O error. It would otherwise exit 1, which tells a monitor that
+ * a limit is exceeded.
  */
 export function unreadableError(error: OutboxError): OutboxError {
   return error.kind === "no" ? new OutboxError("io", error.message, error.hint) : error;

@@ -24,19 +24,21 @@ export async function printPingNotes(
     if (status === "pending") pending.set(requests[at]?.deliver_to ?? "", next_attempt_at);
   for (const [seat, dueAt] of args.on("quiet") ? [] : pending)
     io.err(`The ping to ${escapeControls(seat)} is due ${dueText(dueAt, view)}.`);
+
   const context = contextOf(args, io);
   for (const problem of await seatProblems(context, settings, [...pending.keys()]))
     context.warn(`the ping would not reach an agent now: ${problem}`);
   sayWherePingsGo(settings, args, io);
 }
 
-/** The default route usually leads to a person, and wakes no agent. */
+/** Warns if pings use the default route, which usually reaches a person and wakes no agent. */
 function sayWherePingsGo(settings: Settings, args: Args, io: Io): void {
   const policy = policyFor(settings, REVIVAL_KIND);
   if (policy === null || hasOwnTransport(policy)) return;
   const endpoint = policy.http && endpointFor(policy.http, args.words[0] ?? "");
   const receiver = endpoint ? describeUrl(endpoint) : policy.notify_template?.map(quoted).join(" ");
   if (receiver === undefined || /wake-tmux|outbox wake /.test(receiver)) return;
+
   const why = `${REVIVAL_KIND} has no route of its own, so the ping will go to the default route: ${receiver}`;
   const config = args.text("config");
   // --add does not change a route. Without it, init prints the lines to merge.

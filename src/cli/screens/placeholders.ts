@@ -1,4 +1,4 @@
-/** Lists what a command gets of its message. Help and the documentation print this list. */
+/** The placeholders and variables that a delivery command receives, for the help and the docs. */
 import type { Placeholder } from "../../core/template.ts";
 
 export interface Given {

@@ -24,7 +24,7 @@ export interface Parts {
 
 export const INDENT = "    ";
 
-/** @param style its width cuts only the errors */
+/** @param style only error lines are truncated to its width */
 export function problemLines(
   problems: readonly Problem[],
   style: TableStyle,
@@ -43,10 +43,14 @@ export function problemLines(
   ]);
 }
 
-/** Returns the last error, or the largest shares with theirs. In brief, that is one line. */
+/**
+ * Returns a problem's last error. If the problem is broken down, for example by destination,
+ * returns its largest shares with their errors: only one share unless `isWhole`.
+ */
 function errorLines(problem: Problem, isWhole: boolean, style: TableStyle): readonly string[] {
   const breakdown = breakdownIn(problem);
   if (breakdown === null) return problem.said === null ? [] : [saidLine(problem.said, style)];
+
   const largest = breakdown.largest.slice(0, isWhole ? undefined : 1);
   const width = Math.max(...largest.map((share) => sizeOf(share).length));
   const label = problem.isSampled ? "Example" : "Largest";

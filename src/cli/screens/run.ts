@@ -46,11 +46,13 @@ export function eventLines(event: Event, sources: Sources, io: Io): readonly str
   const { columns, color } = io.terminal();
   const fitted = (line: string): string => (columns === null ? line : cut(line, columns));
   const time = inLocalTime(view.now, view);
+
   const reported = reportOf(event, view.now);
   if (reported === null || !("dispatch" in event)) {
     const { level, text } = lineFor(event, sources);
     return level === "debug" ? [] : [screenLine({ level, text: sentenceOf(event) ?? text }, io)];
   }
+
   const { dispatch } = event;
   const naming = namingOf(event.source, sources);
   const line =
@@ -64,7 +66,7 @@ export function eventLines(event: Event, sources: Sources, io: Io): readonly str
   ];
 }
 
-/** Returns the words for an event without a message. Null if those of the log are used. */
+/** Returns the terminal's wording for a circuit or fault event, or null to use the log's. */
 function sentenceOf(event: Event): string | null {
   if (event.kind === "circuit open") {
     const again = shortDuration(event.cooldownMs);
@@ -89,7 +91,7 @@ interface Reported {
   readonly said: string | null;
 }
 
-/** Returns null if the words of the log are used. */
+/** Returns the terminal's wording for a message's outcome, or null to use the log's. */
 function reportOf(event: Event, now: number): Reported | null {
   if (event.kind === "ended") {
     const isDead = event.dispatch.status === "dead_letter";
@@ -98,6 +100,7 @@ function reportOf(event: Event, now: number): Reported | null {
       : "expired: not delivered in time";
     return { what: why, tone: isDead ? "lost" : "blocked", said: null };
   }
+
   if (event.kind !== "settled" || event.result === "lost") return null;
   const { move, outcome, dispatch } = event;
   const again = `retrying in ${ahead(move.nextAttemptAt, { now: event.at ?? now })}`;
@@ -107,6 +110,7 @@ function reportOf(event: Event, now: number): Reported | null {
       tone: "lost",
       said: move.lastError,
     };
+
   if (outcome.kind === "ok") {
     const took = shortDuration(outcome.report.durationMs);
     const what =
@@ -115,6 +119,7 @@ function reportOf(event: Event, now: number): Reported | null {
         : `sent, awaiting ack; ${again}`;
     return { what, tone: "waits", said: null };
   }
+
   if (move.pauseS !== undefined) {
     const what = `rate limited; retrying in ${shortDuration(move.pauseS * 1_000)}`;
     return { what, tone: "waits", said: move.lastError };

@@ -63,10 +63,10 @@ function cronCommand({ program, flags, env }: Service, ping: Ping | null): strin
 }
 
 /**
- * Quotes a word for the shell that cron starts. Cron ends a command at `%`, unless a backslash
- * stands before it, and removes that backslash. Some crons also turn two backslashes into one. So
- * `''` follows each backslash of the word. BusyBox keeps the backslash before `%`, so both stand
- * outside the quotes, where the shell removes it.
+ * Quotes a word for the shell that cron starts. Cron ends a command at `%` unless it is written as
+ * `\%`, and then removes the backslash. BusyBox keeps that backslash, so `\%` goes outside the
+ * quotes, where the shell removes it. Some crons also turn two backslashes into one, so `''`
+ * follows each backslash of the word.
  */
 function cronWord(word: string): string {
   if (/[\n\r\0]/.test(word))

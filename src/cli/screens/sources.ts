@@ -28,12 +28,14 @@ export async function withSources(
   try {
     const [first] = unopened;
     if (opened.length === 0 && first !== undefined) throw first.error;
+
     // The built-in database does not exist until somebody enqueues into it. That is no error if
     // another source opens.
     const left = unopened.filter(({ source, error }) => !source.isDefault || error.kind !== "no");
     const report = (): void => {
       for (const { source, error } of left) printUnopened(source, error, command, io);
     };
+
     if (reportAt === "before") report();
     const code = await work(opened).catch(async (error: unknown) => {
       throw await errorIn(opened, error);
@@ -45,7 +47,7 @@ export async function withSources(
   }
 }
 
-/** Prints which source does not answer, and the command that asks it again. */
+/** Reports an unavailable source, with the command that tries it again. */
 function printUnopened(source: Source, error: OutboxError, command: string, io: Io): void {
   const { stdout, stderr } = io.terminal();
   if (stdout && stderr) io.err(""); // a list stands above it

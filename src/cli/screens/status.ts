@@ -41,13 +41,16 @@ export function statusScreen(facts: StatusReport, terminal: Terminal, command: s
     problems: facts.problems.length,
     detailed: facts.problems.length,
   };
+
   let lines = screen(facts, parts, terminal, command);
   const cutIfLong = (less: Partial<Parts>): void => {
     const fits = terminal.rows === null || heightOf(lines, terminal) <= terminal.rows - 2;
     if (fits && lines.length <= MOST_LINES) return;
     lines = screen(facts, Object.assign(parts, less), terminal, command);
   };
-  // Who is failing and why matters most, so the errors go last.
+
+  // Parts are dropped until the screen fits. Errors say who is failing and why, so they are the
+  // last detail to go.
   for (let detailed = parts.problems - 1; detailed >= 1; detailed--) cutIfLong({ detailed });
   for (const less of [
     { metrics: false },
@@ -58,6 +61,7 @@ export function statusScreen(facts: StatusReport, terminal: Terminal, command: s
   ])
     cutIfLong(less);
   for (let problems = parts.problems - 1; problems >= 1; problems--) cutIfLong({ problems });
+
   return lines.map((line) => `${line}\n`).join("");
 }
 
@@ -80,6 +84,7 @@ function screen(
     const steps = [headlineOf(facts).join(" "), "", ...fixLines(firstSteps(facts))];
     return facts.watching ? [...steps, "", ...agents] : steps;
   }
+
   const { problems } = facts;
   const read = facts.sources.flatMap(({ content }) => content ?? []);
   const [first, rest] = headlineOf(facts);
@@ -108,6 +113,7 @@ function metricLines(sources: readonly SourceStatus[], terminal: Terminal): read
   const [read] = sources.flatMap(({ content }) => content ?? []);
   if (read === undefined) return [];
   if (sources.length > 1) return metricsBySource(sources, terminal);
+
   const spans = (["hour", "day", "week"] as const).map((span) => read.happened[span]);
   const rows = [
     ["delivered", ...spans.map(({ delivered }) => formatCount(delivered))],
@@ -151,7 +157,7 @@ function leftOut(
   command: string,
 ): readonly string[] {
   const more = problems.slice(parts.problems);
-  // Held messages are no problem, so they are named separately.
+  // Entries that need no attention, such as holds, are called notices instead of problems.
   const urgent = more.filter(needsAttention).length;
   const left = [
     urgent > 0 && count(urgent, "more problem"),

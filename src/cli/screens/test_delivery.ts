@@ -70,6 +70,7 @@ function headingOf({ input, outcome, stoppedBy }: TestResult): string {
     const error = outcome.kind === "ok" ? "" : outcome.error;
     return escapeControls(`Nothing was ${"job" in input ? "run" : "sent"}: ${error}`);
   }
+
   const after = `after ${shortDuration(report.durationMs)}`;
   if (stoppedBy !== null) return `Test delivery was interrupted ${after}`;
   const end = resultText(report);
@@ -107,6 +108,7 @@ function outputLines(
   const report = reportOf(outcome);
   const text = report === null ? "" : outputOf(report).trimEnd();
   if (text === "" || ("url" in input && report?.status === undefined)) return [];
+
   const lines = text.split(/\r?\n/).map(escapeControls);
   const shown = columns === null ? lines : lines.slice(0, MOST_LINES);
   const left = lines.length - shown.length;

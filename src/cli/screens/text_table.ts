@@ -43,6 +43,7 @@ export function table(columns: readonly Column[], rows: Rows, style: TableStyle)
     style.columns === null
       ? natural.map((width) => Math.min(width, WIDEST))
       : fitted(natural, columns, style.columns);
+
   const line = (row: readonly string[]): string =>
     columns
       .map(({ right }, at) => {
@@ -54,6 +55,7 @@ export function table(columns: readonly Column[], rows: Rows, style: TableStyle)
       })
       .join(GAP)
       .trimEnd();
+
   const header = line(columns.map((column) => column.title));
   return [style.color ? dim(header) : header, ...cells.map(line)]
     .map((text) => `${text}\n`)
@@ -99,6 +101,7 @@ function fitted(
   const widths = natural.map((own, at) =>
     columns[at]?.elastic === true ? Math.min(own, width) : own,
   );
+
   let surplus = widths.reduce((sum, each) => sum + each, GAP.length * (widths.length - 1)) - width;
   for (const floor of LEAST_WIDTHS) {
     for (; surplus > 0; surplus--) {

@@ -21,6 +21,7 @@ export async function watchTable(
   const { stop } = io.interrupts();
   const empty =
     Object.keys(options.selection).length > 0 ? "No messages match.\n" : "No messages yet.\n";
+
   let before = "";
   let width = 0;
   let drawnAtMs = Number.NEGATIVE_INFINITY;
@@ -28,6 +29,7 @@ export async function watchTable(
   io.interrupts().onContinue(() => {
     before = "";
   });
+
   try {
     for await (const _ of wakeups(opened, { clock: io.clock, stop })) {
       // One change may wake this several times. Without a new change, only the ages are redrawn.
@@ -37,6 +39,7 @@ export async function watchTable(
       const nowMs = io.clock.monotonicMs();
       if (!changes.includes(true) && nowMs - drawnAtMs < REDRAWN_MS) continue;
       drawnAtMs = nowMs;
+
       const { rows, columns } = io.terminal();
       // One row is left for the cursor.
       const height = Math.max(2, (rows ?? 24) - 1);
@@ -46,6 +49,7 @@ export async function watchTable(
         unavailable,
       );
       const text = all.split(/(?<=\n)/, height).join("");
+
       // In a window that got narrower, the old lines may have been wrapped into more lines.
       const isNarrower = (columns ?? 0) < width;
       width = columns ?? 0;
@@ -54,7 +58,7 @@ export async function watchTable(
       before = text;
     }
   } finally {
-    // Ctrl-C makes the terminal forget what it has not shown yet, which may end with `PLAIN`.
+    // Ctrl-C discards the terminal's pending output, which may include the codes that reset it.
     if (stop.aborted) await io.outAsync(PLAIN).catch(() => undefined);
   }
 }
@@ -71,8 +75,8 @@ const CLEAR = "\u001b[H\u001b[J";
 const PLAIN = "\u001b[m\u001b[?7h";
 
 /**
- * Returns the text with the escape codes that draw it over the text before. Each line clears only
- * its own rest. A line that is too wide is cut instead of wrapped.
+ * Adds the escape codes that draw `text` over the previous frame, `before`. Each line erases only
+ * what remains to its right. A line that is too wide is truncated instead of wrapped.
  */
 function redrawn(before: string, text: string): string {
   const lines = before.split("\n").length - 1;

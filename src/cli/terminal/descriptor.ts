@@ -51,9 +51,9 @@ export function bulkWriter(descriptor: Standard): (bytes: Uint8Array) => number 
 }
 
 /**
- * Opens a terminal again, so that it can be non-blocking. If nobody reads the other side, as after
- * a connection hangs, the terminal still reports room. A write of a hundred bytes then blocks
- * (Linux 6.18).
+ * Opens a terminal a second time, as non-blocking. Polling alone is not enough: if nobody reads the
+ * other side, as when a connection hangs, the terminal still reports room, but a write of a hundred
+ * bytes blocks (Linux 6.18).
  */
 function reopened(descriptor: Standard): number {
   try {

@@ -27,10 +27,12 @@ export async function* askHidden(
     echo.hide();
     writeAll(2, Buffer.from(before + question));
   };
-  // The shell has turned the echo on, and the terminal has dropped the unfinished line.
+  // After Ctrl-Z and `fg`, the question is asked again: the shell has turned the echo back on, and
+  // the terminal has dropped the unfinished line.
   onContinue(() => {
     if (question !== "") ask("\r");
   });
+
   const reader = createInterface({ input: process.stdin, terminal: false });
   const lines = reader[Symbol.asyncIterator]();
   try {

@@ -13,7 +13,7 @@ export interface LogStyle {
 
 /**
  * @param now returns epoch seconds
- * @param write writes a line to stderr; `gapLine` returns the line that replaces lines without room
+ * @param write writes a line to stderr; `gapLine` formats the warning about dropped lines
  */
 export function createLog(
   style: LogStyle,

@@ -53,7 +53,10 @@ export class ProgressLine {
   }
 }
 
-/** The wait is limited, so that a stuck terminal cannot stop the command. */
+/**
+ * Runs `work` under the lock that both threads share. The wait for the lock times out, so that a
+ * stuck terminal cannot block the command.
+ */
 function locked(state: Int32Array, work: () => void): void {
   while (Atomics.exchange(state, LOCK, 1) === 1)
     if (Atomics.wait(state, LOCK, 1, DELAY_MS) === "timed-out") break;

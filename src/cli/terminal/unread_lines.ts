@@ -6,7 +6,7 @@
 import type { Clock } from "../../core/clock.ts";
 import { count } from "../../core/format.ts";
 
-/** Returns the line that replaces so many dropped lines. */
+/** Formats the warning that says how many lines were dropped. */
 export type GapLine = (lines: number) => string;
 
 /** @example gapText(12) === "12 lines dropped because the output was blocked" */
@@ -40,7 +40,7 @@ export class UnreadLines {
     this.flush();
     const bytes = new TextEncoder().encode(`${line}\n`);
     const fits = this.waiting.length === 0 || this.waitingBytes + bytes.length <= LIMIT_BYTES;
-    // After a dropped line, all further lines are dropped until the line about the gap is kept.
+    // Once a line is dropped, so are all further lines, until the warning about the gap is queued.
     if (fits && this.gap === null) this.keep(bytes);
     else this.gap = { lines: (this.gap?.lines ?? 0) + 1, line: gapLine };
     if (!this.flush() && !this.isRetrying) void this.retry();

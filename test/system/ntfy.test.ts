@@ -143,11 +143,11 @@ test("under cron, the README's job reports its failure, recovery and absence acr
   );
   try {
     await until(() => place.lines("job").length === 0 || daemon.exitCode !== null);
-    await until(() => place.rows().some(({ payload }) => payload.includes("recovered")));
+    await place.sh("flock lock true"); // waits for the end of that run
     expect(place.row(1).status).not.toBe("delivered");
 
     await ntfy.start(null);
-    await until(async () => (await ntfy.published()).length >= 3);
+    await until(() => place.rows().filter(({ status }) => status === "delivered").length >= 3);
     expect(await ntfy.published()).toMatchObject([
       { title: "backup failed", message: expect.stringMatching(/Exit code 3[^]*disk full$/) },
       { title: "backup recovered" },

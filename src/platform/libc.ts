@@ -72,7 +72,8 @@ function openErrno(): () => number | null {
 }
 
 // struct tm with 64-bit longs: nine ints, then tm_gmtoff, of which 32 bits are enough.
-const [TM_BYTES, TM_GMTOFF] = [56, 40];
+const TM_BYTES = 56;
+const TM_GMTOFF = 40;
 
 /**
  * The clock that all processes of a machine share, and that stops while the machine sleeps:
@@ -152,7 +153,8 @@ export function copyAcl(from: string, descriptor: number): boolean {
     fremovexattr: { args: ["i32", "ptr"], returns: "i32" },
   });
   if (c === null) return false;
-  const [name, list] = [cText(ACL), new Uint8Array(65_536)];
+  const name = cText(ACL);
+  const list = new Uint8Array(65_536);
   // A new file inherits the default list of its directory.
   if (aclCall(() => c.fremovexattr(descriptor, name)) < 0) return false;
   const length = aclCall(() => c.getxattr(cText(from), name, list, list.length));

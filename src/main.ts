@@ -28,6 +28,7 @@ function handleSignals(): Interrupts {
   const ignoresHangup = ignoredAmong(["SIGHUP"]).length > 0;
   const hadTerminal = hasTerminal();
   let reload: (() => void) | null = null;
+
   for (const signal of ["SIGINT", "SIGTERM"] as const) {
     process.on(signal, () => (stop.signal.aborted ? now : stop).abort(signal));
   }
@@ -37,6 +38,7 @@ function handleSignals(): Interrupts {
     // SIGHUP never aborts `now`: if a terminal is closed, both the system and the shell send one.
     else if (!ignoresHangup) stop.abort("SIGTERM");
   });
+
   return {
     stop: stop.signal,
     now: now.signal,

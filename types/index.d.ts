@@ -73,7 +73,7 @@ export declare function enqueue(db: Database, request: EnqueueRequest & Delays):
 export declare function enqueue(db: Database, request: EnqueueRequest & Delays, options: ClaimOptions): ClaimedAnswer;
 export interface RevivalOptions {
     /**
-     * When the seats may work again, epoch seconds. 0 means unknown: the heartbeats then never
+     * When the seats' rate limit resets, in epoch seconds. 0 means unknown: the heartbeats then never
      * expire.
      */
     readonly reset_epoch: number;
@@ -81,7 +81,7 @@ export interface RevivalOptions {
     readonly ttl_seconds?: number | undefined;
     /** Delays the heartbeats and their expiry. With `reset_epoch` 0 it counts from now. */
     readonly margin_seconds?: number | undefined;
-    /** A text for the seats, besides the time of the reset. */
+    /** A text to send to each seat, along with the time of the reset. */
     readonly text?: string | undefined;
     readonly ack_required?: boolean | undefined;
     readonly max_attempts?: number | undefined;

@@ -50,6 +50,7 @@ async function explainIds(
   if (first?.name !== "ID" || name === "ls" || rest !== undefined) return;
   const words = rawArgs.slice(rawArgs.indexOf("--") + 1).slice(0, first.max);
   if (words.every((word) => readRef(word).ref !== null)) return;
+
   const { idHint } = await import("./guesses/hint.ts");
   const hint = idHint(name, words, { argv, commands: await loadCommands(), io });
   if (hint !== null) warn(io, hint);
@@ -62,6 +63,7 @@ async function runParsed(argv: readonly string[], io: Io): Promise<number> {
   const name = commandName(argv);
   const commands = await loadCommands(name === "--version" ? "version" : name);
   const parsed = parse(argv, commands);
+
   switch (parsed.what) {
     case "run": {
       const { command, line } = parsed;

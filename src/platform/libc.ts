@@ -36,6 +36,7 @@ function load(): Libc | null {
     isatty: { args: ["i32"], returns: "i32" },
     localtime_r: { args: ["ptr", "ptr"], returns: "ptr" },
   }).symbols;
+
   return {
     hasAcl: (path) => aclCall(() => c.getxattr(cText(path), cText(ACL), null, 0)) !== 0,
     isTerminal: (descriptor) => c.isatty(descriptor) === 1,
@@ -133,7 +134,9 @@ export function mayHaveInput(descriptor: number): boolean {
     poll: { args: ["ptr", "usize", "i32"], returns: "i32" },
     ioctl: { args: ["i32", "usize", "ptr"], returns: "i32" },
   });
-  // No event means neither data nor its end. Asked second, this would miss a write in between.
+
+  // No event means that a writer is still open and has sent nothing. This check must come before
+  // the count of bytes, or a write between the two would be missed.
   if (c?.poll(Int32Array.of(descriptor, POLLIN), 1, 0) === 0) return true;
   // macOS gives a pipe the size of its unread bytes, and passes ioctl's arguments in another way.
   if (process.platform !== "linux") return nodeFs().fstatSync(descriptor).size > 0;
@@ -153,6 +156,7 @@ export function copyAcl(from: string, descriptor: number): boolean {
     fremovexattr: { args: ["i32", "ptr"], returns: "i32" },
   });
   if (c === null) return false;
+
   const name = cText(ACL);
   const list = new Uint8Array(65_536);
   // A new file inherits the default list of its directory.

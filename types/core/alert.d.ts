@@ -5,8 +5,9 @@ import { type Limit } from "./revival.js";
 /** The kind of these messages. It selects their route. */
 export declare const ALERT_KIND = "dead_letter";
 /**
- * The correlation ID of an alert that has a tenant or user. Unlike the kind, it passes to a
- * fallback copy. A producer may use it too, so it does not identify an alert by itself.
+ * The correlation ID of an alert that has a tenant or user. A fallback copy of the alert gets
+ * another kind, but keeps this ID. A producer may use the same ID, so it does not identify an alert
+ * by itself.
  */
 export declare const ALERT_CORRELATION_ID = "outbox:alert";
 /** The final statuses that can cause an alert. */
@@ -28,7 +29,10 @@ export declare function alertEventOf({ reason_code: reason }: Dead): AlertEvent 
 export declare function isMissed(row: Pick<Dispatch, "kind" | "attempt" | "last_error">): boolean;
 /** An expiry counts only for a revival ping or after an attempt. Alerts never cause alerts. */
 export declare function needsAlert(ended: Dead, { on }: AlertOptions): boolean;
-/** Makes the alert for a limit that does not lift, with the fields of every other alert. */
+/**
+ * Makes the alert for an agent that is still at its limit after several pings. Its body has the
+ * same fields as that of every other alert.
+ */
 export declare function limitAlertOf(ping: Dead, limit: Limit, options: AlertOptions): CheckedRequest;
 /** An agent that outbox cannot resume. */
 export interface StrandedAgent {
@@ -36,15 +40,18 @@ export interface StrandedAgent {
     readonly pane: string;
     readonly agent: string;
     readonly reason: string;
-    /** The ping that does not get through, if it has one. */
+    /** The ping that cannot be delivered to the agent, if there is one. */
     readonly ping?: Dead | undefined;
     /** How to name that ping, which may be in another database than the alert. */
     readonly naming?: Naming | undefined;
 }
 export declare function strandedText({ agent, pane, reason }: StrandedAgent): string;
-/** Makes one alert for these agents. Its owner and the usual fields are those of the first. */
+/**
+ * Makes one alert for all these agents. The tenant, the user and body fields such as `ref` come
+ * from the first agent.
+ */
 export declare function strandedAlertOf(all: readonly [StrandedAgent, ...StrandedAgent[]], key: string, options: AlertOptions): CheckedRequest;
-/** Makes the alert for a watcher whose looks have failed for `forS` seconds. */
+/** Makes the alert for a watcher that has been unable to check the agents for `forS` seconds. */
 export declare function unwatchedAlertOf({ host, forS, error }: {
     readonly host: string;
     readonly forS: number;

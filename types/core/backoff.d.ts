@@ -7,8 +7,8 @@ export interface Backoff {
 /** Without jitter, waits are 1, 2, 4, 8, 16 and 30 min (docs/internals/decisions.md#backoff). */
 export declare const DEFAULT_BACKOFF: Backoff;
 /**
- * The attempts of a message for which neither the caller nor the settings name a number. The
- * library and the SQL view read no settings.
+ * The attempt limit of a message if neither the caller nor the settings choose one. The library and
+ * the SQL view read no settings.
  */
 export declare const DEFAULT_MAX_ATTEMPTS = 8;
 /** A larger number of attempts is refused as a typing error. */

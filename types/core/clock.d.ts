@@ -1,6 +1,6 @@
 /**
- * Interfaces to the clock, the time zone and randomness. `host.ts` implements them, and tests pass
- * their own.
+ * Interfaces to the clock, the time zone and randomness. `platform/host.ts` implements them, and
+ * tests pass their own.
  */
 /**
  * A moment of a monotonic clock that all processes of a machine share. The clock stops while the
@@ -60,5 +60,5 @@ export interface Moment {
 export declare function momentOf(clock: Clock): Moment;
 /** Whether somebody set the wall clock, or the machine slept, between two moments. */
 export declare function hasClockJumped(before: Moment, after: Moment): boolean;
-/** Unlike `instanceof`, this also holds while fake timers have replaced the class. */
+/** Unlike `instanceof Date`, this also works while fake timers have replaced the `Date` class. */
 export declare function isDate(value: unknown): value is Date;

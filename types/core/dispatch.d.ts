@@ -91,7 +91,7 @@ export type MessageRef = {
  * @example parseRef("417") // { seq: 417 }
  */
 export declare function parseRef(text: string): MessageRef | null;
-/** What `enqueue` answers, in the library and as `enqueue --json`. */
+/** What `enqueue` returns in the library, and what `enqueue --json` prints. */
 export interface Answer {
     readonly id: string;
     readonly seq: number;
@@ -102,8 +102,8 @@ export interface Answer {
     readonly expires_at: number | null;
     readonly ack_token: string | null;
     /**
-     * Names of the fields in which a duplicate asks for something else than the first row has. Empty
-     * when created.
+     * For a duplicate, the names of the fields in which the request differs from the existing
+     * message. Empty if the message was created.
      */
     readonly differs: readonly string[];
 }
@@ -150,8 +150,8 @@ export type Outcome =
     readonly throttled?: boolean;
 }
 /**
- * No attempt can ever succeed. With a report: the exit code is a permanent one. Without: the
- * arguments can never be executed.
+ * No attempt can ever succeed, for example because the exit code is a permanent one. The report
+ * is null if nothing ran, as with arguments that can never be executed.
  */
  | {
     readonly kind: "rejected";
@@ -167,7 +167,7 @@ export type Outcome =
     /** The route's other destinations are not affected. */
     readonly destinationOnly?: boolean;
 }
-/** A handler put its message off. The attempt is not counted. */
+/** A handler postponed its message. The attempt is not counted. */
  | {
     readonly kind: "snoozed";
     readonly error: string;
@@ -188,6 +188,9 @@ export type Outcome =
     readonly exhausted: boolean;
     /** The runner or the database was briefly too busy to start the attempt. */
     readonly busy?: boolean;
-    /** The attempt had begun, or its message is the reason, so other destinations go first. */
+    /**
+     * The destination loses its turn, so that others go first. Set if the attempt had begun, or
+     * if the message itself is the reason for the release.
+     */
     readonly usesTurn?: boolean;
 };

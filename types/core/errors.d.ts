@@ -4,7 +4,7 @@
  * code.
  */
 export type ErrorKind = "no" | "usage" | "data" | "bug" | "io" | "busy" | "permission" | "settings";
-/** Why a database cannot be opened, in parts from which `status` makes its own words. */
+/** Why a database cannot be opened, as data from which `status` builds its own message. */
 export type About = 
 /**
  * `sudo`: the user, as `sudo -u` needs it. `takeBack`: the command by which the caller becomes
@@ -16,7 +16,7 @@ export type About =
     readonly sudo: string;
     readonly takeBack: string | null;
 }
-/** `remedy`: the command that keeps others out. Null if there is none without side effects. */
+/** `remedy` is the command that keeps other users out; null if it would have side effects. */
  | {
     readonly is: "open to others";
     readonly path: string;
@@ -59,8 +59,8 @@ export declare class OutboxError extends Error {
  */
 export declare function isRefusal({ kind, limitedTo }: OutboxError): boolean;
 /**
- * Whether a database stays closed until a person does something. Trying again would give the same
- * error.
+ * Whether the error keeps a database unusable until somebody fixes its cause. A retry would give
+ * the same error.
  */
 export declare function isLasting({ kind, limitedTo, cause }: OutboxError): boolean;
 /** States what must always hold. If it does not hold, the program has a bug. */
@@ -69,7 +69,7 @@ export declare function invariant(condition: unknown, what: string): asserts con
 export declare function refusedCode(error: unknown): string;
 /**
  * Returns the reason of a system error as a part of a sentence.
- * @example refusedWords(error) === "a part of its path is not a directory"
+ * @example refusedWords(error) === "not a directory"
  */
 export declare function refusedWords(error: unknown): string;
 /** Whether the owner or the mode of a file caused the error, and not the disk or its mount. */

@@ -77,8 +77,8 @@ export declare const TEXT_FILTERS: readonly FilterDefinition[];
 export declare function hasTextFilter(fields: FilterFields): boolean;
 export declare function withoutTextFilters<Fields extends FilterFields>(fields: Fields): Fields;
 /**
- * The filters that select some of the pending messages, with the reasons that those can have. No
- * message matches both.
+ * The filters that select a part of the pending messages, each with the reason codes that its
+ * messages can have. No message matches both filters.
  */
 export declare const PENDING_FILTERS: {
     readonly failing: readonly ["retry_backoff", "released", "config_fault", "enqueued", "operator_retry"];
@@ -93,11 +93,17 @@ type PendingFlag = PendingFilter | "due-before";
 export declare function pendingFlagIn({ failing, scheduled, dueBefore }: FilterFields): PendingFlag | null;
 /** A flag or query parameter with one of its values. A switch has "". */
 export type Parameter = readonly [name: string, value: string];
-/** Returns a flag for pending messages, and a filter with which it can match none; or null. */
+/**
+ * Finds two filters that no message can match together, such as `--failing` and
+ * `--status delivered`. The first selects only pending messages. Returns null if there are none.
+ */
 export declare function contradictionIn(fields: FilterFields): readonly [PendingFlag, Parameter] | null;
 /** Adds `failing` or `scheduled`, and removes the parameters that it implies or contradicts. */
 export declare function narrowedTo(filter: PendingFilter, parameters: readonly Parameter[]): Parameter[];
-/** Returns parameters that look for the search text in the last errors; null if there are none. */
+/**
+ * Turns the `search` parameter into `error`, to look for the same text in the last errors. Returns
+ * null if there is no `search`, or if `error` is already set.
+ */
 export declare function searchInErrors(parameters: readonly Parameter[]): Parameter[] | null;
 /** Whether a query parameter sets a filter. An empty form field does not, but a switch does. */
 export declare function setsFilter([name, value]: Parameter): boolean;

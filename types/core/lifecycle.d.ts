@@ -1,7 +1,7 @@
 /**
- * The statuses of a message and the moves between them, as data. The database holds the same
- * moves, and a trigger refuses all others. docs/reference/guarantees.md is printed from here.
- * `move.ts` decides which move follows an outcome.
+ * The statuses of a message and the moves between them, as data. The database holds the same moves,
+ * and a trigger refuses all others. docs/reference/guarantees.md is printed from here.
+ * `transition.ts` decides which move follows an outcome.
  */
 export declare const STATUSES: readonly ["pending", "delivering", "delivered", "acked", "dead_letter", "expired"];
 export type Status = (typeof STATUSES)[number];

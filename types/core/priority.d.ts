@@ -6,5 +6,5 @@ export type Priority = (typeof PRIORITIES)[number];
 export type Priorities = ReadonlyMap<string, Priority>;
 /** Returns 0 for a high kind, 1 for a normal one and 2 for a low one. */
 export declare function rankOf(priorities: Priorities | undefined, kind: string): number;
-/** For those who try to set the priority of one message. */
+/** The hint for a user who tries to set the priority of a single message. */
 export declare const PRIORITY_HINT = "priority belongs to a kind: set dispatch.routes.KIND.priority to high, normal or low";

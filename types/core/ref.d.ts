@@ -18,8 +18,8 @@ export interface Naming {
     /** The source to write before each number; null if the bare number is enough. */
     readonly source: string | null;
     /**
-     * Flags that a command needs besides, such as ` --db /srv/o.db`. Empty if the settings name the
-     * database.
+     * Extra flags that a suggested command needs, such as ` --db /srv/o.db`. Empty if the settings
+     * name the database.
      */
     readonly flags: string;
 }

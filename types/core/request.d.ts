@@ -71,13 +71,13 @@ export interface CheckedRequest extends Origin {
     readonly schedule_run_id: string | null;
     readonly emitter_role: string | null;
     readonly traceparent?: string | undefined;
-    /** The fields that the caller set. A duplicate is compared by these. */
+    /** The fields that the caller set. A duplicate is compared with the existing message by these. */
     readonly asked: ReadonlySet<string>;
 }
 /** The limit that a route gives its new messages. */
 export interface AttemptLimit {
     readonly maxAttempts: number;
-    /** What that number stands for. It is absent if nobody chose the number. */
+    /** Whether `maxAttempts` is a count or stands for `retry_for`. Absent for the default limit. */
     readonly retryLimit?: "count" | "time" | undefined;
 }
 /** Limits of a request. The settings may change them; the library uses the defaults. */

@@ -7,23 +7,29 @@ export declare const DEFAULT_REVIVAL_TTL_S = 3600;
 export declare const REVIVAL_KIND = "revival_ping";
 /** What `wake` types for a ping without a text. */
 export declare const DEFAULT_PING_TEXT = "go on";
-/** `go on` can pass for the answer to a question that the agent has asked before its limit. */
+/**
+ * Safer than `go on`, which an agent may take for the answer to a question that it asked before it
+ * reached its limit.
+ */
 export declare const RECOMMENDED_WAKE_TEXT = "Automatic message: continue the interrupted work. This does not answer or approve anything.";
 /** The actor that cancels a ping which is no longer needed. */
 export declare const WAKE_ACTOR = "outbox wake";
 /** After so many pings that have not helped, a limit needs attention. */
 export declare const REFUSALS_TO_REPORT = 3;
-/** Begins the topic of the notice for such a limit. Its text is the ID of the latest ping. */
+/** The topic prefix of the notice about such a limit. The notice's text is the latest ping's ID. */
 export declare const LIMIT_TOPIC = "agent limit ";
 /** The field `limit` in the body of a ping that belongs to one limit of one process. */
 export interface Limit {
     /** The ID of the tmux pane. */
     readonly pane: string;
-    /** In the form of a holder. */
+    /** The agent's process, in the format of a message's `holder`. */
     readonly process: string;
     /** Identifies the boot of its machine, whose host name may change. */
     readonly boot?: string | undefined;
-    /** The reset in the words of the notice and in epoch seconds, and how much later it may be. */
+    /**
+     * `time` is the reset as the notice words it, and `reset` is the same in epoch seconds. The real
+     * reset may be up to `slack` seconds later.
+     */
     readonly time: string | null;
     readonly reset: number;
     readonly slack: number;
@@ -37,14 +43,14 @@ export interface Limit {
     readonly refusals: number;
     /** Set if the agent has stopped on a transient error, which is treated like a limit. */
     readonly isError?: true;
-    /** Set with it: how many letters the user has sent since the last answer. */
+    /** Set with `isError`: how many letters the user has sent since the last answer. */
     readonly unanswered?: number;
     /** Set if only a panel has shown the limit, so that the conversation is unknown. */
     readonly isUnseen?: true;
     /** Set if the user asked for the ping after cancelling the agent's own plan to continue. */
     readonly isWanted?: true;
 }
-/** A producer's own message may have a field `limit` too. */
+/** Checks the shape, because a producer's own message may have an unrelated field `limit`. */
 export declare function isLimit(field: unknown): field is Limit;
 export type Unlifted = Pick<Limit, "refusals" | "isError">;
 export declare function stillLimitedText(seat: string, { refusals, isError }: Unlifted): string;

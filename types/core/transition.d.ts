@@ -16,9 +16,12 @@ export interface Claim extends Pick<Dispatch, "retry_limit" | "limit_is_default"
 }
 export interface Policy {
     readonly backoff: Backoff;
-    /** What a fault costs. `wait`: nothing. `fail`: a failed attempt. */
+    /** With `wait`, a configuration error uses no attempt. With `fail`, it is a failed attempt. */
     readonly onConfigError: "wait" | "fail";
-    /** The attempts of the kind's `retry_for`, if it has one. Only for a default or unknown limit. */
+    /**
+     * The number of attempts that the kind's `retry_for` stands for, if it has one. It matters only
+     * for a message whose own limit is the default, or is not recorded as a count or a time.
+     */
     readonly retryForAttempts?: number | undefined;
     /** The name that a program has given its worker. The history keeps it with each outcome. */
     readonly worker?: string | undefined;
@@ -35,11 +38,11 @@ export interface Move extends Pick<Policy, "worker"> {
     readonly report: Report | null;
     /** Set if the receiver is rate limiting: nothing is sent to the destination for this long. */
     readonly pauseS?: number;
-    /** The `Retry-After` of a failure, which a catch-up has to respect. */
+    /** The `Retry-After` of a failure, if shorter than the backoff. `catch_up` must wait for it. */
     readonly askedMs?: number;
     /** Why outbox refused the URL. */
     readonly refusal?: string;
-    /** Set if the message is due before its backoff ends: how long that lasts from now. */
+    /** Set if the message is due before its backoff ends: the seconds from now until that end. */
     readonly backoffS?: number;
 }
 /** The values that decide a move, besides the outcome. */
@@ -59,14 +62,14 @@ export interface LastPause {
     readonly ms: number;
     /** How many messages the receiver has accepted since. */
     readonly accepted: number;
-    /** How long after its end the attempt began. */
+    /** How long after the end of the pause the attempt began. */
     readonly lateMs?: number;
 }
 /** Longest error that a row keeps, in characters (docs/reference/limits.md#delivery). */
 export declare const LAST_ERROR_LIMIT = 2000;
 /** Longest wait that a command may ask for with `retry-after`. */
 export declare const RETRY_AFTER_LIMIT_MS = 86400000;
-/** A drain waits for a rate-limited destination whose pause ends within this many seconds. */
+/** `run --once` waits for a rate-limited destination whose pause ends within this many seconds. */
 export declare const SHORT_PAUSE_S = 10;
 /** After a pause, messages are sent one at a time until the receiver has accepted this many. */
 export declare const ACCEPTED_TO_RESUME = 8;

@@ -14,7 +14,7 @@ export interface Cause {
     readonly brief: string;
     /** For a sentence about one message: `circuit breaker is open for its destination`. */
     readonly why: string;
-    /** For a sentence about several messages: `circuit breaker is open for https://erp.example.com`. */
+    /** For a sentence about several: `circuit breaker is open for https://erp.example.com`. */
     readonly named: string;
     /** The last error, or the note of a hold. Null if there is none. */
     readonly said: string | null;
@@ -37,7 +37,7 @@ export interface View {
     readonly configFlag: string;
     /** @example personOf("uid 1002") === "mira" */
     readonly personOf: (actor: string) => string;
-    /** Returns the text to show for a destination. Most of a web address may be secret. */
+    /** Returns the text to show for a destination, which may hide the secret parts of a URL. */
     readonly shown: (deliverTo: string) => string;
     readonly service: "systemd" | "launchd";
 }
@@ -61,7 +61,7 @@ export type CommandFault = {
     /** Whether this shell finds the command, and cron does not. */
     readonly isOnlyUnderCron?: boolean;
 }
-/** `file`: the command, whose mode forbids to execute it. */
+/** The command exists at `file`, but lacks the execute permission. */
  | {
     readonly is: "locked";
     readonly reason: string;

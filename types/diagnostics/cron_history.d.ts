@@ -7,15 +7,18 @@ interface Period {
     readonly from: number;
     readonly until: number;
 }
-/** It reaches from a start to the next one, which came late. */
+/** The time from one start to the next, if that next start came late. */
 interface Outage extends Period {
-    /** The steady interval that it interrupted, and its place in a series. Such an outage is final. */
+    /**
+     * Set if the outage interrupted a steady interval of `gap_s` seconds. `nth` is its number in a
+     * series of outages. Such an outage is never judged again.
+     */
     readonly broke?: {
         readonly gap_s: number;
         readonly nth: number;
     };
 }
-/** This is JSON, so its keys must stay. A punctual run changes nothing, and so writes nothing. */
+/** Stored as JSON, so keys must not be renamed. A punctual run changes nothing, saving a write. */
 export interface CronHistory {
     /** From this start until the latest one, every outage is listed. */
     readonly since: number;
@@ -31,7 +34,8 @@ export declare const STEADY_GAPS = 10;
  */
 export declare function cronHistory(starts: readonly number[], gapS: number, earlier?: CronHistory): CronHistory;
 /**
- * Adds the new gaps that interrupt a steady interval, before they can be taken for a longer one.
+ * Records the new gaps that interrupt a steady interval as outages, before they can be mistaken for
+ * a new, longer interval.
  * @param gapS the usual time between two starts when the history was written
  */
 export declare function withInterruptions(history: CronHistory, starts: readonly number[], gapS: number): CronHistory;

@@ -25,19 +25,19 @@ export interface KnownRunner extends Ranking {
     /** Set if its latest sign of life is dated in the future, and so proves nothing. */
     readonly isAhead?: boolean;
     readonly report?: RunnerReport;
-    /** False while nothing is waiting, because a runner then writes nothing. */
+    /** False while it has no waiting messages or schedules, and so writes no signs of life. */
     readonly owesSign?: boolean;
 }
-/** What a runner stores about itself. This is JSON, so its keys must stay. */
+/** What a runner stores about itself. It is stored as JSON, so keys must not be renamed. */
 export interface RunnerReport extends Pick<KnownRunner, "version" | "path"> {
     readonly file: string | null;
-    /** What stands for its settings in the topics of its notices. */
+    /** The name that identifies its settings in the topics of its notices. */
     readonly settings?: string | undefined;
     readonly has_schedules?: boolean | undefined;
     readonly faults: readonly RouteFault[];
-    /** For `run --once`: the proven interval, which outlasts the records of the runs that proved it. */
+    /** For `run --once`: the learned interval. It is kept here because old runs are deleted. */
     readonly gap_s?: number;
-    /** For `run --once`: when runs came on time, which outlasts their records too. */
+    /** For `run --once`: when runs came on time. It is kept here for the same reason. */
     readonly history?: CronHistory;
     /** Its latest sign of life, and how long its machine had slept by then. */
     readonly at?: number;
@@ -50,7 +50,7 @@ export interface RouteFault {
     readonly error: string;
     /** Whether the kind of a due message had no route. */
     readonly is_unrouted?: boolean;
-    /** Set if only the start of an attempt shows the fault, so that no check can tell when it ends. */
+    /** Set if the fault shows only when an attempt starts, so no check can tell that it has ended. */
     readonly is_at_start?: true;
 }
 type EndedRunner = KnownRunner & {
@@ -76,7 +76,7 @@ export type Deliverer = Ranking & Presence & {
 };
 interface Evidence extends KnownRunner {
     readonly standing: Standing;
-    /** Whether it has shown a sign of life in time. Without one, it may still be excused. */
+    /** Whether its last sign of life is recent. An idle runner, for example, needs none. */
     readonly isFresh: boolean;
     /** For how many seconds its machine has been asleep or off since then. */
     readonly sleptS: number;
@@ -129,6 +129,9 @@ export declare function delivererOf(runners: Runners, now: number, processes: Pr
 export declare function usesCron(deliverer: Deliverer): boolean;
 /** Returns the host of each runner that gives signs of life. Only a server records those. */
 export declare function hostsAtWork({ running }: Runners, { standingOf, parseHolder }: Processes): readonly string[];
-/** Returns how many seconds a message may be due: two looks of the runner, and its sleep. */
+/**
+ * Returns how many seconds a due message may wait to be claimed: two intervals of the runner, plus
+ * the time that its machine has slept.
+ */
 export declare function pickupTimeoutS(deliverer: Deliverer): number;
 export {};

@@ -2,7 +2,7 @@
 import type { Dispatch } from "../core/dispatch.js";
 import { type Naming } from "../core/ref.js";
 export interface Fix {
-    /** What the command does, in the imperative. On a page it is the text of the button. */
+    /** What the command does, in the imperative. The dashboard uses it as the button's text. */
     readonly label: string;
     /** The whole command line. */
     readonly command: string;
@@ -12,13 +12,13 @@ export interface Fix {
      * The arguments of the operation: `id`, or filters by flag name. A flag without a value has "".
      */
     readonly params: Readonly<Record<string, string>>;
-    /** `runner`: starts or configures a runner. `list`: lists messages. `seen`: marks them as seen. */
+    /** `runner`: starts or configures a runner. `list`: lists messages. `seen`: marks as seen. */
     readonly purpose?: "runner" | "list" | "seen" | undefined;
     /** The label that names its object, such as the message's ID, for a page with many buttons. */
     readonly namedLabel?: string;
     /** For a retry of several messages by ID, which `verb` and `params` alone cannot express. */
     readonly ids?: readonly string[];
-    /** For a list of exactly the messages of its problem: its filters. */
+    /** The filters of an `ls` command that lists exactly the messages of the problem. */
     readonly filter?: Fix["params"];
 }
 /** A label, and its form that names the message: `Retry now` and `Retry message 417 now`. */
@@ -28,7 +28,10 @@ type Labels = readonly [plain: string, named: (message: string) => string];
  * @example onMessage("Retry", "retry", 417, naming).command === "outbox retry 417"
  */
 export declare function onMessage(labels: string | Labels, verb: "retry" | "cancel", seq: number, naming: Naming, flags?: Fix["params"]): Fix;
-/** @example byFilter("Resume", "resume", { to: "me" }, naming).command === "outbox resume --to me" */
+/**
+ * @example
+ * byFilter("Resume", "resume", { to: "me" }, naming).command === "outbox resume --to me"
+ */
 export declare function byFilter(label: string, verb: "retry" | "cancel" | "resume", params: Fix["params"], naming: Naming, namedLabel?: string): Fix;
 export declare function inShell(label: string, command: string, purpose?: Fix["purpose"]): Fix;
 /** @example flagsOf({ to: "my seat", all: "" }) === " --to 'my seat' --all" */
@@ -51,7 +54,10 @@ export declare function sourceFlags({ source, flags }: Naming, isOnly: boolean):
 export declare function markSeen(naming: Naming, isOnly: boolean): Fix;
 export type Retryable = Pick<Dispatch, "seq" | "expires_at">;
 export declare function hasExpired({ expires_at }: Retryable, now: number): boolean;
-/** `retry` refuses an expired message without a new expiry, which could cut another one short. */
+/**
+ * Returns `--expires-in` only if all of the messages have expired. `retry` refuses an expired
+ * message without that flag, but the flag could shorten the life of an unexpired one.
+ */
 export declare function expiryFor(messages: readonly Retryable[], now: number): Fix["params"];
 /** Returns the command that sends an ended message again. */
 export declare function sendAgain(row: Retryable, { now, naming }: {

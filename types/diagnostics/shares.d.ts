@@ -1,4 +1,4 @@
-/** Says what the messages of a problem consist of: how many go where, and with which error. Pure. */
+/** Breaks down the messages of a problem by destination and error. Pure. */
 import type { Dispatch } from "../core/dispatch.js";
 import type { View } from "./causes.js";
 /** Messages to one destination with the same last error. */
@@ -32,7 +32,7 @@ export declare function shareOf({ deliver_to: to, last_error: said, count }: Fai
 export declare function sumOf(all: readonly {
     readonly count: number;
 }[]): number;
-/** Counts the destinations, and each share that has none. */
+/** Counts the distinct destinations. A share without one, such as a hold, counts on its own. */
 export declare function subjectsIn(shares: readonly Share[]): number;
 /** The largest shares of a problem. */
 export interface Breakdown {

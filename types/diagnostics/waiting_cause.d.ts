@@ -74,13 +74,16 @@ export declare function causeOf(row: Explainable, around: ExplainContext): Cause
 export declare function delivererFor({ kind }: Need, { workers, deliverer }: ExplainContext): Deliverer;
 /** Whether a message expires before it can be sent again. Its due time is then its expiry. */
 export declare function expiresFirst(row: Pick<Explainable, "expires_at" | "next_attempt_at">): boolean;
-/** For a message whose circuit is open. */
+/** Returns the open circuit of a message: that of its route, or else that of its destination. */
 export declare function circuitOf(row: Explainable, { destinations }: ExplainContext): FailingDestination;
 /** Returns the message's own error, or else that of its open circuit. */
 export declare function lastErrorOf(row: Explainable, around: ExplainContext): string | null;
-/** For how many seconds after a pause that `dispatch.pace` asks for the next start counts as near. */
+/**
+ * For this many seconds after the end of a pause (`paced_until`), a message still counts as rate
+ * limited. A pause of `dispatch.pace` is listed as a problem only if more than this remains.
+ */
 export declare const PACED_S = 60;
-/** A message that is due for so long has waited for more than its turn. */
+/** After being due for this many seconds, a message is no longer just waiting for its turn. */
 export declare const OVERDUE_S = 60;
 /** Whether a message has been due for long, although it has no blocker now. */
 export declare function isOverdue(row: Explainable, now: number): boolean;

@@ -43,13 +43,13 @@ export interface KindOptions {
      * the attempt fails, so that a newer worker can handle the message during a rolling deploy.
      */
     readonly on_invalid?: "dead_letter" | "retry" | undefined;
-    /** The destination of messages that name none, also in a schedule; the kind by default. */
+    /** The default destination of this kind's messages and schedules. If unset, the kind's name. */
     readonly deliver_to?: string | undefined;
-    /** 8 by default. */
+    /** How many attempts a message gets before it is dead-lettered; 8 by default. */
     readonly max_attempts?: number | undefined;
     /** Keeps retrying for about this long. It becomes the message's `max_attempts` at enqueue. */
     readonly retry_for?: Duration | undefined;
-    /** For messages without an expiry of their own. It counts from when the message is first due. */
+    /** The expiry of messages that set none of their own, counted from when they are first due. */
     readonly expires_in?: Duration | undefined;
     /** When the handler's signal aborts; 5 minutes by default, or 10 seconds for a webhook. */
     readonly timeout?: Duration | undefined;
@@ -59,13 +59,19 @@ export interface KindOptions {
         readonly max?: Duration;
         readonly jitter?: number;
     } | undefined;
-    /** Due messages of a higher priority start first; `normal` by default. A lower one can starve. */
+    /**
+     * Due messages of a higher priority start first; `normal` by default. Lower priorities can
+     * starve.
+     */
     readonly priority?: "high" | "normal" | "low" | undefined;
     /** How many handlers of this kind run at once: in each worker, and for each destination. */
     readonly concurrency?: number | undefined;
-    /** How many run at once for each destination, across all workers; 4 for a webhook by default. */
+    /**
+     * How many handlers of this kind run at once for each destination, across all workers; 4 for a
+     * webhook by default.
+     */
     readonly per_destination?: number | undefined;
-    /** Replaces the worker's `pace`, and counts only this kind. `"0"` means no limit. */
+    /** A rate limit for this kind alone, which replaces the worker's `pace`. `"0"` means no limit. */
     readonly pace?: Duration | undefined;
     /** Set to false for a kind that `outbox run` delivers. */
     readonly handler?: boolean | undefined;
@@ -90,9 +96,9 @@ type OutputOf<Kind> = Kind extends {
 } ? Output : Record<string, unknown>;
 /** Both durations count from now, by the clock of the database. */
 export interface Delays {
-    /** When the message is due. It replaces `not_before`. */
+    /** How long until the message is due. Use it instead of `not_before`. */
     readonly delay?: Duration | null | undefined;
-    /** When the message expires. It replaces `expires_at`. */
+    /** How long until the message expires. Use it instead of `expires_at`. */
     readonly expires_in?: Duration | null | undefined;
 }
 export interface EnqueueOptions extends Delays, WithDates<Omit<EnqueueRequest, "kind" | "body" | "deliver_to">, "not_before" | "expires_at"> {
@@ -120,8 +126,9 @@ export interface Message<Body = unknown> {
     readonly signal: AbortSignal;
     /** The producer's W3C trace context. The message can serve as an OpenTelemetry carrier. */
     readonly traceparent?: string | undefined;
-    /** For the message of a schedule: its name, and the time that it stands for in epoch seconds. */
+    /** The name of the schedule that enqueued this message, if any. */
     readonly schedule?: string | undefined;
+    /** For the message of a schedule: the time of its occurrence, in epoch seconds. */
     readonly scheduled_at?: number | undefined;
     /** The stored row, with the destination, keys and origin. */
     readonly dispatch: Dispatch;
@@ -137,7 +144,10 @@ export type Handlers<O extends {
 export type WorkerEvent = {
     /** `lost`: the outcome could not be recorded, so the message may be handled again. */
     readonly type: "delivered" | "retried" | "dead_letter" | "expired" | "lost";
-    /** Has the committed status, reason, error and next attempt, unless the outcome was lost. */
+    /**
+     * The message with its committed status, reason, error and next attempt time, unless the
+     * outcome was lost.
+     */
     readonly dispatch: Dispatch;
     /** What the handler threw, if anything. */
     readonly error?: unknown;
@@ -149,7 +159,9 @@ export type WorkerEvent = {
 };
 /** A recurring message. It needs either `cron` or `every`. */
 export interface ScheduleOptions {
-    /** Five fields such as `"0 9 * * mon-fri"`, six with seconds first, or `"@daily"` and the like. */
+    /**
+     * Five fields such as `"0 9 * * mon-fri"`, six with seconds first, or `"@daily"` and the like.
+     */
     readonly cron?: string | undefined;
     /** The zone of `cron`. By default it is the machine's on SQLite, and UTC on PostgreSQL. */
     readonly timezone?: string | undefined;
@@ -159,16 +171,20 @@ export interface ScheduleOptions {
     readonly body?: object | undefined;
     /** The destination; by default the kind's `deliver_to`, or else its name. */
     readonly deliver_to?: string | undefined;
-    /** As in the settings file: short for `deliver_to`, and for the field `text` of the body. */
+    /** Short for `deliver_to`, as in the settings file. */
     readonly to?: string | undefined;
+    /** Sets the field `text` of the body, as in the settings file. */
     readonly text?: string | undefined;
-    /** After downtime, `latest` (the default) sends one message; `skip` none that is over 5m late. */
+    /**
+     * What to do after downtime. `latest` (the default) sends one message for all missed occurrences.
+     * `skip` sends no message that is more than 5 minutes late.
+     */
     readonly missed?: "latest" | "skip" | undefined;
-    /** Enqueues nothing. The times that pass meanwhile are not made up. */
+    /** Pauses the schedule. Occurrences during the pause are not sent later. */
     readonly paused?: boolean | undefined;
     /** Keeps only the newest waiting message. */
     readonly replace?: boolean | undefined;
-    /** Counts from the enqueue. */
+    /** How long after its enqueue each message expires. */
     readonly expires_in?: Duration | undefined;
     readonly ordering_key?: string | undefined;
 }
@@ -182,7 +198,10 @@ export interface WorkOptions {
      * of which the other kinds use at most 8.
      */
     readonly concurrency?: number | undefined;
-    /** The same limit per destination, across all workers. By default, only webhooks have one. */
+    /**
+     * How many handlers run at once for each destination, across all workers. By default, only
+     * webhooks have such a limit.
+     */
     readonly per_destination?: number | undefined;
     /**
      * A rate such as `"5/s"`, or the least time between two starts, for each destination and across
@@ -195,8 +214,8 @@ export interface WorkOptions {
      */
     readonly prefetch?: number | undefined;
     /**
-     * Pauses a destination after consecutive failures. `{}` means 5 and 1m.
-     * If this is unset, only webhooks have circuit breakers.
+     * A circuit breaker, which pauses a destination after consecutive failures. `{}` means 5 failures
+     * and a cooldown of 1 minute. If this is unset, only webhooks have circuit breakers.
      */
     readonly circuit?: {
         readonly failures?: number;
@@ -207,16 +226,20 @@ export interface WorkOptions {
     /** How soon after a crash another worker takes over; 15 seconds by default. */
     readonly lease?: Duration | undefined;
     /**
-     * How long finished messages of any kind are kept: 7d, 30d and 30d by default; "0" is forever.
-     * A default yields to a longer period that any worker or runner has set on this database.
-     * If this is unset and `outbox run` also uses the database, the worker deletes nothing.
+     * How long finished messages of any kind are kept; "0" is forever. The defaults are 7d for
+     * `delivered`, and 30d for `dead_letter` and `inbox`. A longer period that any worker or runner
+     * has set on this database overrides a default. If this is unset and `outbox run` also uses the
+     * database, the worker deletes nothing.
      */
     readonly retention?: {
         readonly delivered?: Duration;
         readonly dead_letter?: Duration;
         readonly inbox?: Duration;
     } | undefined;
-    /** Without this, failed attempts are logged, and errors of the worker become warnings. */
+    /**
+     * Receives the worker's events. Without it, failed attempts are logged, and errors of the worker
+     * become process warnings.
+     */
     readonly on_event?: ((event: WorkerEvent) => unknown) | undefined;
     /** Wraps every handler call, for example in a tracing span. It must call `run`. */
     readonly around?: ((message: Message, run: () => Promise<unknown>) => unknown) | undefined;
@@ -226,7 +249,7 @@ export interface DrainOptions extends WorkOptions {
     readonly skip_waits?: boolean | undefined;
     /** Ends the drain early: nothing more is claimed, and running handlers are aborted. */
     readonly signal?: AbortSignal | undefined;
-    /** Once `signal` has aborted, returns without the handlers that ignore it. */
+    /** Once `signal` has aborted, returns without waiting for handlers that ignore it. */
     readonly abandon?: boolean | undefined;
 }
 export type WorkCounts = Record<"attempted" | "delivered" | "retried" | "dead_letter" | "expired", number>;
@@ -241,7 +264,7 @@ export interface Worker {
     stop(options?: {
         readonly grace?: Duration | undefined;
         readonly abandon?: boolean | undefined;
-        /** Gives back the attempts that fail after this stop has aborted them. */
+        /** Does not count the attempts that fail after this stop has aborted them. */
         readonly refund?: boolean | undefined;
     }): Promise<WorkCounts>;
 }

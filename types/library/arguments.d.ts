@@ -6,7 +6,8 @@ import { type MessageRef } from "../core/dispatch.js";
 import { OutboxError } from "../core/errors.js";
 import type { InboxClaim } from "../store/inbox.js";
 /**
- * Names a dispatch: its id of 32 hex digits, or its short number `seq`, as a number or in digits.
+ * Identifies a message: its ID of 32 hex digits, or its short number `seq`, as a number or a
+ * string.
  */
 export type Id = string | number;
 /** Says what is wrong with a value; null if it is valid. */

@@ -1,6 +1,6 @@
 /** Reads the attempts of a message from its history, for a program. */
 import type { Transition } from "../core/dispatch.js";
-/** What the receiver did with a request. It never holds an error of the application. */
+/** The result of an HTTP request. It never contains an error that your own code has thrown. */
 export interface HttpAttempt {
     /** Null if no response arrived. */
     readonly status: number | null;

@@ -24,10 +24,10 @@ export declare const OPERATOR_OPTIONS: {
 };
 /**
  * Sends a waiting, dead-lettered or expired message now: it becomes pending again, at attempt 0 and
- * without its error (docs/reference/operations.md). With a filter, does so for all dead and
- * expired messages that match, and for pending ones with that `status`, `failing` or `scheduled`;
- * oldest first, in one transaction; they keep their errors. A filter skips cancelled and replaced
- * messages unless its `status` or `reason` asks for them. Writes an audit entry.
+ * without its error (docs/reference/operations.md). A filter retries all matching dead letters and
+ * expired messages, oldest first and in one transaction, and they keep their errors. It includes
+ * pending messages only if it has `status: "pending"`, `failing` or `scheduled`. It skips cancelled
+ * and replaced messages unless its `status` or `reason` asks for them. Writes an audit entry.
  * @returns for an id: `changed` with the row as it was before, or why nothing changed (`live`: it
  *   is being sent); for a filter: how many changed
  * @throws OutboxError `data` if a filter or option is unknown or invalid, or the filter is empty;
@@ -68,5 +68,5 @@ export interface PurgeOptions extends OperatorOptions {
  */
 export declare function purge(db: Database, id: Id, options?: PurgeOptions): OperatorOutcome;
 export declare function purge(db: Database, filter: ChangeFilter, options?: PurgeOptions): Changed;
-/** Lists and null are no filters: `refOf` refuses them as ids. */
+/** An array or null is not a filter. It is treated as an ID, which `refOf` then refuses. */
 export declare function isFilter(which: Id | ChangeFilter): which is ChangeFilter;

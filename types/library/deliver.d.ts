@@ -27,8 +27,8 @@ export interface DeliverOptions {
     readonly name?: string | undefined;
 }
 /**
- * What became of the delivery. `replaced` overrides `status`: a newer message or `cancelByKey`
- * withdrew this one while the handler ran, so it has ended and is not sent again.
+ * The result of `deliver`. `replaced` overrides `status`: a newer message or `cancelByKey` withdrew
+ * this one while the handler ran, so it has ended and is not sent again.
  */
 export type Delivery = 
 /**
@@ -39,7 +39,8 @@ export type Delivery =
     readonly outcome: "not_ours";
 }
 /**
- * The handler did not run, because the caller's signal had aborted. A runner may send it at once.
+ * The handler did not run, because the caller's signal had aborted. A runner may send the message
+ * at once.
  */
  | {
     readonly outcome: "released";

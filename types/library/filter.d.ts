@@ -20,7 +20,8 @@ export type ChangeFilter = (Filter & {
 export interface Changed {
     readonly changed: number;
     /**
-     * How many matched but did not change: their command is running, or their expiry is too early.
+     * How many messages matched but did not change, because they are being delivered or their expiry
+     * is too early.
      */
     readonly refused: number;
     /** How many scheduled messages a retry has made due before their time. Absent if none. */

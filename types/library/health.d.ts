@@ -1,7 +1,7 @@
 import type { Worker } from "./api.js";
 export interface WorkerHealth {
     readonly ok: boolean;
-    /** Null if the worker is healthy. It quotes no error, so anybody may see it. */
+    /** Null if the worker is healthy. It contains no error text, so it is safe to expose. */
     readonly reason: "starting" | "database unreachable" | "stalled" | "stopped" | null;
 }
 /**

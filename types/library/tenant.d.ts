@@ -1,11 +1,12 @@
 import type { Admin } from "./api.js";
-/** The messages of one tenant. To these calls, no other message exists. */
+/** The admin calls, limited to one tenant. They treat all other messages as nonexistent. */
 export interface TenantMessages extends Pick<Admin, "list" | "get" | "retry" | "cancel" | "purge"> {
 }
 /**
- * Returns calls that reach only the messages with this `tenant_id`. Their changes throw for a
- * filter value that is `undefined`, and `{ all: true }` selects all of the tenant's messages.
- * Alerts about them are hidden, and only `purge({ all: true })` reaches those.
+ * Returns admin calls that reach only the messages with this `tenant_id`. `retry`, `cancel` and
+ * `purge` throw for a filter value that is `undefined`, and `{ all: true }` selects all of the
+ * tenant's messages. Alerts about these messages are hidden, and only `purge({ all: true })`
+ * reaches them.
  * @throws OutboxError `data` unless `id` is a non-empty string
  * @example await forTenant(outbox, customer.id).list({ kind: "event", limit: 20 })
  */

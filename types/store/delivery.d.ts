@@ -11,7 +11,7 @@ export interface SettleAndClaimOptions {
     /** The runner's host, PID namespace, process ID and start time. */
     readonly holder: string;
     readonly circuit: CircuitOptions;
-    /** Set if a success that closes a circuit makes the messages due that failed there. */
+    /** If set, a success that closes a circuit also makes the messages that failed there due. */
     readonly catchUp?: CatchUp | undefined;
     /** How to report dead letters; null or missing means not at all. */
     readonly alerts?: AlertOptions | null;
@@ -100,16 +100,19 @@ export interface ClaimLimits {
     readonly defaultLeaseS: number | null;
     /** Without this, the load of a destination is its live claims with the kind of its next message. */
     readonly sharedSlots?: SharedSlots | undefined;
-    /** How long a message waits that keeps crashing its runners. Without this, it does not wait. */
+    /** The backoff of a message that keeps crashing its runners. Without this, it does not wait. */
     readonly backoffs?: Backoffs | undefined;
     /** `seq` of messages to leave out: this runner is sending them, or has sent them already. */
     readonly inFlight: readonly number[];
 }
-/** The caller's own claims of other kinds add to a load if they are in the next message's group. */
+/**
+ * Says which kinds share slots. The load of a destination then includes the caller's own claims of
+ * every kind that is in the same group as the destination's next message.
+ */
 export interface SharedSlots {
-    /** The kinds of a group compete for the same slots. Those that are missing are in group 0. */
+    /** The group of each kind, 0 by default. The kinds of a group compete for the same slots. */
     readonly groups: ReadonlyMap<string, number>;
-    /** The destinations at which they do not. */
+    /** The destinations at which claims of other kinds do not add to the load. */
     readonly except: readonly string[];
 }
 export interface Backoffs {
@@ -176,7 +179,7 @@ export interface CircuitOptions {
     readonly failures: number;
     /** Seconds from the opening to the next attempt. */
     readonly cooldownS: number;
-    /** Set if circuits are off for the kinds that have none of their own. */
+    /** Set if only kinds with their own circuit have a circuit breaker, and shared ones are off. */
     readonly ownOnly?: boolean;
 }
 /** Returns the options of one circuit. @param route as in `circuitKey` */

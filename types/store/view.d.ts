@@ -81,7 +81,7 @@ export interface WaitingGroup {
     readonly first: Explainable;
     /** Those of its messages that have failed. */
     readonly failures: readonly Failure[];
-    /** The groups of its sort that were only counted. */
+    /** The groups of the same sort that were only counted, without reading their first messages. */
     readonly unread?: readonly UnreadGroup[];
 }
 /** Dead letters with the same reason. */

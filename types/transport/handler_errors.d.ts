@@ -20,7 +20,7 @@ export declare class RetryAfter extends Error {
     constructor(when: string | Date, message?: string, options?: RetryAfterOptions);
 }
 /**
- * Throw this from a handler to put the message off without using an attempt. Only the expiry of
+ * Throw this from a handler to postpone the message without using an attempt. Only the expiry of
  * the message limits how often that can happen.
  */
 export declare class Snooze extends Error {

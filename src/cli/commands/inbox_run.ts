@@ -69,11 +69,12 @@ async function run(args: Args, io: Io): Promise<number> {
   const { onSignal, ignoresHangup } = io.interrupts();
   const first: { signal: Signal | null } = { signal: null };
   onSignal((signal) => (first.signal ??= signal));
+
   const context = contextOf(args, io);
   const work = await beginWork(context, message, consumer);
   if (work === null) return OK;
-  // The command may take long. The database is closed meanwhile, because an open one counts as in
-  // use.
+
+  // `beginWork` has closed the database, so that a long command does not keep it in use.
   await io.clock.sleep(0); // lets pending signals arrive
   const env = inheritedEnv(context.env, work.path);
   const isEnvChanged = args.on("allow-shared-dir") || env["OUTBOX_DB"] !== io.env["OUTBOX_DB"];
@@ -88,7 +89,7 @@ async function run(args: Args, io: Io): Promise<number> {
 }
 
 /**
- * Returns the message on the command line, otherwise that of the delivered command around this one.
+ * Returns the message that the command line names, or else the one being delivered (`OUTBOX_ID`).
  * @throws OutboxError `usage`
  */
 function messageOf(args: Args, io: Io): NamedMessage {
@@ -131,8 +132,8 @@ async function record(work: Work, code: number, io: Io): Promise<number> {
     if (recorded === "completed") return OK;
     warn(io, "the command succeeded but may run again: its inbox claim was lost");
   } catch (error) {
-    // The exit code of a failed command matters more than this error. Its entry may stay, because
-    // it has no effect after this process ends.
+    // The exit code of a failed command matters more than this error. Its inbox entry may stay,
+    // because it has no effect after this process ends.
     if (code !== OK) return code;
     warn(
       io,

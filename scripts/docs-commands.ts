@@ -4,7 +4,7 @@ import { FILTER_FLAGS } from "../src/cli/args/filters.ts";
 import { loadCommands } from "../src/cli/commands/index.ts";
 import { EXIT_CODES } from "../src/cli/exit.ts";
 import { argumentLines, exitCodesOf, flagLines, GLOBAL_FLAGS } from "../src/cli/screens/help.ts";
-import type { Line } from "../src/cli/screens/help_page.ts";
+import type { HelpEntry } from "../src/cli/screens/help_page.ts";
 import { CRON_SHORTHANDS, SCHEDULE_KEYS } from "../src/cli/screens/help_schedules.ts";
 import { DURATION_FORMATS, TIME_FORMATS, TIME_RULES } from "../src/cli/screens/help_topics.ts";
 import { STATUSES } from "../src/core/lifecycle.ts";
@@ -103,7 +103,10 @@ function flagTable({ flags, excludes = [] }: Command, names: readonly string[]):
       .filter((group) => group.includes(name))
       .flatMap((group) => group.filter((other) => other !== name).map((other) => `--${other}`));
     const note = excluded.length === 0 ? "" : `. Cannot be combined with ${listed(excluded, "or")}`;
-    return flagLines({ [name]: flag }).map(([label, sentence]): Line => [label, sentence + note]);
+    return flagLines({ [name]: flag }).map(([label, sentence]): HelpEntry => [
+      label,
+      sentence + note,
+    ]);
   });
   return definitions("Flag", lines);
 }
@@ -118,7 +121,7 @@ function codeBlock(code: string): string {
   return `\`\`\`text\n${code}\n\`\`\``;
 }
 
-function definitions(heading: string, lines: readonly Line[]): string {
+function definitions(heading: string, lines: readonly HelpEntry[]): string {
   if (lines.length === 0) return "";
   const rows = lines.map(([label, sentence]) => [
     `\`${label.replaceAll(", ", "`, `")}\``,

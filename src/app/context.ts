@@ -4,7 +4,7 @@ import { OutboxError } from "../core/errors.ts";
 import { expanded, homeOf } from "../settings/file.ts";
 
 /** The process that an operation runs in. */
-export interface Host {
+export interface HostProcess {
   readonly env: Readonly<Record<string, string | undefined>>;
   /** The absolute directory against which relative paths are resolved. */
   readonly cwd: string;
@@ -16,7 +16,7 @@ export interface Host {
   readonly isInterrupted?: (() => boolean) | undefined;
 }
 
-export interface Context extends Host {
+export interface Context extends HostProcess {
   /** The settings file. Overrides `OUTBOX_CONFIG`. */
   readonly config?: string | undefined;
   /** A database path or connection URL. Overrides `OUTBOX_DB` and the settings. */

@@ -5,12 +5,12 @@
 import { OutboxError } from "../core/errors.ts";
 import { hostClock, hostEntropy, hostZone } from "../platform/host.ts";
 import { type Context, PLACE_FLAGS } from "./context.ts";
-import type { Database } from "./database/databases.ts";
+import type { DatabaseLocation } from "./database/databases.ts";
 import { inDatabase } from "./database/open.ts";
 import { apply, type Operation, type ResultOf } from "./operator/operations.ts";
 import { scrape, type ScrapeOptions } from "./status/scrape.ts";
 
-type Task = { readonly database: Database; readonly operation: Operation } | ScrapeOptions;
+type Task = { readonly database: DatabaseLocation; readonly operation: Operation } | ScrapeOptions;
 
 /** The parts of a context that can be sent to a thread. */
 const COPIED = [
@@ -30,7 +30,7 @@ interface Job extends Pick<Context, "env" | (typeof COPIED)[number]> {
 type Reply = { readonly result: unknown } | Pick<OutboxError, "kind" | "message" | "hint">;
 
 export async function applyInThread<O extends Operation>(
-  database: Database,
+  database: DatabaseLocation,
   operation: O,
   context: Context,
 ): Promise<ResultOf<O>> {

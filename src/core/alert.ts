@@ -2,10 +2,10 @@
 import { shownDestination } from "./destination.ts";
 import type { Dispatch } from "./dispatch.ts";
 import { deadLetterReason, shortReason } from "./lifecycle.ts";
-import type { Origin } from "./origin.ts";
+import type { MessageOrigin } from "./origin.ts";
 import { commandFor, commandIn, type Naming, refOf } from "./ref.ts";
 import { type AttemptLimit, type CheckedRequest, checkRequest, DEFAULT_LIMITS } from "./request.ts";
-import { type Limit, REVIVAL_KIND, stillLimitedText } from "./revival.ts";
+import { type AgentStop, REVIVAL_KIND, stillLimitedText } from "./revival.ts";
 import { firstLine } from "./text.ts";
 
 /** The kind of these messages. It selects their route. */
@@ -32,7 +32,7 @@ export interface AlertOptions extends AttemptLimit {
 }
 
 /** What an alert needs to know of the message that was dead-lettered or expired. */
-export type Dead = Pick<
+export type AlertSubject = Pick<
   Dispatch,
   "seq" | "id" | "kind" | "deliver_to" | "attempt" | "reason_code" | "last_error"
 > &
@@ -41,7 +41,7 @@ export type Dead = Pick<
 const HOUR_S = 3_600;
 
 /** Returns null for other endings, such as a cancelled or replaced message. */
-export function alertEventOf({ reason_code: reason }: Dead): AlertEvent | null {
+export function alertEventOf({ reason_code: reason }: AlertSubject): AlertEvent | null {
   if (reason === "dispatch.expired.deadline") return "expired";
   return reason.startsWith("dispatch.dead_letter.") ? "dead_letter" : null;
 }
@@ -52,7 +52,7 @@ export function isMissed(row: Pick<Dispatch, "kind" | "attempt" | "last_error">)
 }
 
 /** An expiry counts only for a revival ping or after an attempt. Alerts never cause alerts. */
-export function needsAlert(ended: Dead, { on = ["dead_letter"] }: AlertOptions): boolean {
+export function needsAlert(ended: AlertSubject, { on = ["dead_letter"] }: AlertOptions): boolean {
   const event = alertEventOf(ended);
   if (event === null || !on.includes(event) || ended.kind === ALERT_KIND) return false;
   return event === "dead_letter" || isMissed(ended);
@@ -62,7 +62,11 @@ export function needsAlert(ended: Dead, { on = ["dead_letter"] }: AlertOptions):
  * Makes the alert for an agent that is still at its limit after several pings. Its body has the
  * same fields as that of every other alert.
  */
-export function limitAlertOf(ping: Dead, limit: Limit, options: AlertOptions): CheckedRequest {
+export function limitAlertOf(
+  ping: AlertSubject,
+  limit: AgentStop,
+  options: AlertOptions,
+): CheckedRequest {
   const { seq, id, kind, deliver_to } = ping;
   const { to, maxAttempts, retryLimit, naming } = options;
   const text = `${stillLimitedText(deliver_to, limit)}. Details: ${commandIn("status", naming)}`;
@@ -86,7 +90,7 @@ export interface StrandedAgent {
   readonly agent: string;
   readonly reason: string;
   /** The ping that cannot be delivered to the agent, if there is one. */
-  readonly ping?: Dead | undefined;
+  readonly ping?: AlertSubject | undefined;
   /** How to name that ping, which may be in another database than the alert. */
   readonly naming?: Naming | undefined;
 }
@@ -126,7 +130,7 @@ export function unwatchedAlertOf(
 interface WatcherNews {
   readonly title: string;
   readonly lines: readonly string[];
-  readonly ping?: Dead | undefined;
+  readonly ping?: AlertSubject | undefined;
   readonly ref: string;
   readonly pane: string;
   readonly error: string;
@@ -158,7 +162,10 @@ function watcherAlertOf(
 }
 
 /** Returns the origin for an alert about this message; null if it has no tenant or user. */
-function ownerOf({ tenant_id = null, user_id = null }: Dead): Partial<Origin> | null {
+function ownerOf({
+  tenant_id = null,
+  user_id = null,
+}: AlertSubject): Partial<MessageOrigin> | null {
   return (tenant_id ?? user_id) === null
     ? null
     : { tenant_id, user_id, correlation_id: ALERT_CORRELATION_ID };
@@ -175,7 +182,7 @@ function ownerOf({ tenant_id = null, user_id = null }: Dead): Partial<Origin> | 
  * @param now epoch seconds
  */
 export function alertsOf(
-  dead: Dead,
+  dead: AlertSubject,
   now: number,
   { to, maxAttempts, retryLimit, naming }: AlertOptions,
 ): { readonly first: CheckedRequest; readonly more: CheckedRequest } {

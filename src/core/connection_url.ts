@@ -11,7 +11,7 @@ import {
 
 export interface ConnectionUrl {
   /** In the order in which they are tried. */
-  readonly hosts: readonly Host[];
+  readonly hosts: readonly ServerAddress[];
   /** Null means the name of the user who runs this process. */
   readonly user: string | null;
   readonly database: string;
@@ -21,7 +21,7 @@ export interface ConnectionUrl {
   readonly omitted: readonly ("PGHOST" | "PGDATABASE")[];
 }
 
-export interface Host {
+export interface ServerAddress {
   /** A host name, an IP address without brackets, or the directory of a socket. */
   readonly name: string;
   readonly port: number;
@@ -123,16 +123,16 @@ export function withoutFiles(address: string): string {
   );
 }
 
-export function isSocket({ name }: Pick<Host, "name">): boolean {
+export function isSocket({ name }: Pick<ServerAddress, "name">): boolean {
   return name.startsWith("/");
 }
 
 /** Whether the host is a socket or a loopback address, and so differs on each machine. */
-export function isLocal({ name, ip = name }: Pick<Host, "name" | "ip">): boolean {
+export function isLocal({ name, ip = name }: Pick<ServerAddress, "name" | "ip">): boolean {
   return isSocket({ name: ip }) || /^(?:localhost|::1|127(?:\.\d+){3})$/.test(ip);
 }
 
-function hostsOf(list: string, ports: readonly string[], ips?: readonly string[]): Host[] {
+function hostsOf(list: string, ports: readonly string[], ips?: readonly string[]): ServerAddress[] {
   const names = list.split(",");
   if (ports.length > 1 && ports.length !== names.length)
     throw invalidUrl("has different numbers of hosts and ports");
@@ -148,7 +148,7 @@ function hostsOf(list: string, ports: readonly string[], ips?: readonly string[]
   });
 }
 
-function hostOf(text: string, defaultPort: string): Host {
+function hostOf(text: string, defaultPort: string): ServerAddress {
   // The forms are a socket directory, IPv6 with and without brackets, and a name or IPv4 address. A
   // socket directory may contain colons, as those of Cloud SQL do.
   const [, name, written = ""] =

@@ -1,7 +1,7 @@
 /** Decides which failed attempts count towards the limit of a message. */
 import { type Backoff, backoffMs, DEFAULT_MAX_ATTEMPTS } from "./backoff.ts";
 import { parseOrText } from "./json.ts";
-import type { Claim, TransitionOptions } from "./transition.ts";
+import type { ClaimedRowFields, TransitionOptions } from "./transition.ts";
 
 /** Whether the `max_attempts` of a message stands for a `retry_for` duration, not for a count. */
 export function retriesForTime({ claim, policy }: TransitionOptions): boolean {
@@ -35,7 +35,7 @@ export function usesAttempt(options: TransitionOptions, { ms, sincePauseMs }: Wa
 }
 
 /** Returns how long before the stored end of its backoff an attempt began. */
-export function earlyMsOf({ metadata = "{}" }: Claim): number {
+export function earlyMsOf({ metadata = "{}" }: ClaimedRowFields): number {
   const { early_ms: earlyMs }: { early_ms?: unknown } = Object(parseOrText(metadata));
   return typeof earlyMs === "number" ? earlyMs : 0;
 }

@@ -3,7 +3,7 @@ import { shownDestination } from "./destination.ts";
 import {
   fieldName,
   type MessageField,
-  type Part,
+  type TextTemplatePart,
   type Piece,
   type TextLimit,
 } from "./http_text.ts";
@@ -13,7 +13,7 @@ export type Secret = {
   readonly path: readonly (string | number)[];
   readonly name: string;
   /** Set if the text has placeholders: its literals and placeholders, in order. */
-  readonly parts?: readonly Part[];
+  readonly parts?: readonly TextTemplatePart[];
   readonly pieces?: readonly Piece[];
 } & (
   | { readonly file: string }
@@ -49,7 +49,7 @@ export const BODY_FORMATS = ["body", "text", "payload"] as const;
 export type BodyFormat = (typeof BODY_FORMATS)[number];
 
 /** Where and how to send a request. */
-export interface Endpoint {
+export interface HttpEndpoint {
   /** Null if the message's destination is the URL. */
   readonly url: Secret | null;
   readonly method: (typeof METHODS)[number];
@@ -77,9 +77,9 @@ export interface Endpoint {
 }
 
 /** Endpoints by destination. The only key is null if one endpoint serves every destination. */
-export type HttpRoute = ReadonlyMap<string | null, Endpoint>;
+export type HttpRoute = ReadonlyMap<string | null, HttpEndpoint>;
 
-export function endpointFor(route: HttpRoute, deliverTo: string): Endpoint | undefined {
+export function endpointFor(route: HttpRoute, deliverTo: string): HttpEndpoint | undefined {
   return route.get(null) ?? route.get(deliverTo);
 }
 
@@ -96,14 +96,14 @@ export function undeliverable(route: HttpRoute, deliverTo: string): string | nul
   return endpoint.url === null && parseHttpUrl(deliverTo) === null ? NOT_A_URL : null;
 }
 
-export function secretsOf({ url, headers, body, sign, tls }: Endpoint): Secret[] {
+export function secretsOf({ url, headers, body, sign, tls }: HttpEndpoint): Secret[] {
   return [url, headers.map(([, value]) => value), body, sign, Object.values(tls)]
     .flat()
     .filter((value) => typeof value === "object" && value !== null && "name" in value);
 }
 
 /** Returns the placeholders that an endpoint sends. A body such as `text` counts as one. */
-export function sentFields({ url, headers, body }: Endpoint): MessageField[] {
+export function sentFields({ url, headers, body }: HttpEndpoint): MessageField[] {
   const values: (string | Value)[] = [
     url ?? { placeholder: "deliver_to" },
     ...headers.map(([, value]) => value),
@@ -130,7 +130,7 @@ export function describeValue(value: Value): string {
 
 const HIDDEN = "[hidden]";
 
-function describePart(part: Part): string {
+function describePart(part: TextTemplatePart): string {
   if ("placeholder" in part) return fieldName(part);
   return part.shown ?? (isPunctuation(part.text) ? part.text : HIDDEN);
 }
@@ -144,7 +144,7 @@ export function describeVariables(variables: readonly { readonly name: string }[
   return variables.map(({ name }) => `\${${name}}`).join(" ");
 }
 
-export function describeUrl({ url }: Endpoint): string {
+export function describeUrl({ url }: HttpEndpoint): string {
   if (url === null) return "{deliver_to}";
   const literal = "text" in url && !isExternal(url) ? parseHttpUrl(url.text) : null;
   return literal === null ? describeValue(url) : `${literal.origin}/…`;

@@ -31,7 +31,7 @@ export interface Piece extends Pick<Literal, "text" | "shown"> {
   readonly isValue?: boolean;
 }
 
-export type Part = Literal | MessageField;
+export type TextTemplatePart = Literal | MessageField;
 
 export interface TextLimit {
   readonly size: number;
@@ -53,7 +53,7 @@ export function fieldName({ placeholder, keys = [] }: MessageField): string {
   return `{${[placeholder, ...keys].join(".")}}`;
 }
 
-export function isText(part: Part): boolean {
+export function isText(part: TextTemplatePart): boolean {
   return "placeholder" in part && part.placeholder === "text";
 }
 
@@ -62,7 +62,7 @@ export function bodyField({ payload }: CommandFields, keys: readonly string[]): 
   return valueAt(rawBody(payload) ?? "{}", keys);
 }
 
-function partText(part: Part, message: CommandFields): string {
+function partText(part: TextTemplatePart, message: CommandFields): string {
   if ("text" in part) return part.text;
   if (part.keys === undefined) return cut(placeholderValue(message, part.placeholder), part.limit);
   const json = bodyField(message, part.keys) ?? "";
@@ -81,7 +81,7 @@ function cut(text: string, limit: TextLimit | undefined): string {
  * together. If the other parts leave no room for it, the whole value is cut at its end.
  */
 export function fill(
-  parts: readonly Part[],
+  parts: readonly TextTemplatePart[],
   message: CommandFields,
   limit: TextLimit | null,
 ): string[] {

@@ -4,7 +4,7 @@ import {
   fill,
   type Literal,
   type MessageField,
-  type Part,
+  type TextTemplatePart,
   type TextLimit,
 } from "./http_text.ts";
 import type { CommandFields } from "./template.ts";
@@ -14,7 +14,7 @@ import { percentDecoded } from "./text.ts";
  * Returns why the placeholders cannot stand where they do, or null. The result is printed after the
  * setting's name.
  */
-export function placementProblem(parts: readonly Part[]): string | null {
+export function placementProblem(parts: readonly TextTemplatePart[]): string | null {
   const last = parts.findLastIndex((part) => "placeholder" in part);
   const before = parts.slice(0, last).map((part) => ("text" in part ? part.text : ""));
   if (!/^\s*https?:\/\/[^/\\?#]+[/?]/i.test(before[0] ?? "") || before.join("").includes("#"))
@@ -34,7 +34,7 @@ export interface Component {
   readonly parts: (MessageField | (Literal & { readonly source: string }))[];
 }
 
-export function componentsOf(parts: readonly Part[]): Component[] {
+export function componentsOf(parts: readonly TextTemplatePart[]): Component[] {
   const components: Component[] = [{ isPath: true, parts: [] }];
   let separators = "/\\?#";
   for (const part of parts) {

@@ -7,7 +7,7 @@ import { firstInstantOf, offsetsOf } from "./time.ts";
 import { colloquialZoneName, namedZone } from "./time_zones.ts";
 
 /** A null `timezone` is the machine's. This is stored as JSON, so its keys must stay. */
-export type Timing =
+export type ScheduleTiming =
   { readonly cron: string; readonly timezone: string | null } | { readonly every_ms: number };
 
 export interface Recurrence {
@@ -20,7 +20,7 @@ export interface Recurrence {
 const known = new WeakMap<Zone, Map<string, Recurrence>>();
 
 /** @param local the machine's zone */
-export function recurrenceOf(timing: Timing, local: Zone): Recurrence {
+export function recurrenceOf(timing: ScheduleTiming, local: Zone): Recurrence {
   if ("every_ms" in timing) return byInterval(timing.every_ms);
   const { cron, timezone } = timing;
   if (timezone === "UTC") return onClock(cron);

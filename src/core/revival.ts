@@ -33,7 +33,7 @@ export const REFUSALS_TO_REPORT = 3;
 export const LIMIT_TOPIC = "agent limit ";
 
 /** The field `limit` in the body of a ping that belongs to one limit of one process. */
-export interface Limit {
+export interface AgentStop {
   /** The ID of the tmux pane. */
   readonly pane: string;
   /** The agent's process, in the format of a message's `holder`. */
@@ -66,11 +66,11 @@ export interface Limit {
 }
 
 /** Checks the shape, because a producer's own message may have an unrelated field `limit`. */
-export function isLimit(field: unknown): field is Limit {
-  return typeof (field as Partial<Limit> | null | undefined)?.process === "string";
+export function isLimit(field: unknown): field is AgentStop {
+  return typeof (field as Partial<AgentStop> | null | undefined)?.process === "string";
 }
 
-export type Unlifted = Pick<Limit, "refusals" | "isError">;
+export type Unlifted = Pick<AgentStop, "refusals" | "isError">;
 
 export function stillLimitedText(seat: string, { refusals, isError }: Unlifted): string {
   const state = isError ? "still stops on an error" : "is still at its limit";

@@ -1,6 +1,6 @@
 /** Decides which occurrence becomes a message (docs/internals/decisions.md#schedules). */
 import type { Zone } from "./clock.ts";
-import { recurrenceOf, type Timing, withShortNames } from "./recurrence.ts";
+import { recurrenceOf, type ScheduleTiming, withShortNames } from "./recurrence.ts";
 import type { CheckedRequest } from "./request.ts";
 import { scheduleRunId } from "./stored_text.ts";
 import { isConnectionUrl } from "./text.ts";
@@ -25,7 +25,7 @@ export interface ScheduleFields {
 }
 
 export interface Schedule extends ScheduleFields {
-  readonly timing: Timing;
+  readonly timing: ScheduleTiming;
 }
 
 /** Returns what is wrong with the timing, or null. */
@@ -52,7 +52,7 @@ export function scheduleIn(fields: ScheduleFields, database: string): Schedule {
 export interface Served {
   /** The host and its settings file; null for library workers. */
   readonly owner: string | null;
-  readonly timing: Timing;
+  readonly timing: ScheduleTiming;
   readonly kind: string;
   readonly deliver_to: string;
   /** The occurrences up to this time are done, or came before the schedule was known. */
@@ -96,12 +96,19 @@ export const SKIP_AFTER_S = 300;
 const KEPT_S = { equal: 86_400, other: 90 * 86_400 };
 const MOST_OWNERS = 16;
 
-export function isSameTiming(one: { timing: Timing }, other: { timing: Timing }): boolean {
+export function isSameTiming(
+  one: { timing: ScheduleTiming },
+  other: { timing: ScheduleTiming },
+): boolean {
   return JSON.stringify(one.timing) === JSON.stringify(other.timing);
 }
 
 /** Returns the latest occurrence that still needs a message; null if there is none. */
-export function dueOf(timing: Timing, position: Position, { now, zone }: Present): number | null {
+export function dueOf(
+  timing: ScheduleTiming,
+  position: Position,
+  { now, zone }: Present,
+): number | null {
   const { last_at, served } = position;
   const since = Math.max(last_at ?? 0, knownSince(served));
   if (served.length === 0 || recurrenceOf(timing, zone).next(since) > now) return null;
@@ -115,7 +122,7 @@ export function dueOf(timing: Timing, position: Position, { now, zone }: Present
 }
 
 /** Returns the first occurrence after now that will need a message. */
-export function nextOf(timing: Timing, position: Position, { now, zone }: Present): number {
+export function nextOf(timing: ScheduleTiming, position: Position, { now, zone }: Present): number {
   const { last_at, served } = position;
   return recurrenceOf(timing, zone).next(Math.max(now, knownSince(served), last_at ?? 0));
 }
@@ -228,7 +235,11 @@ function isRecordedAsPaused(own: Served | undefined, { served: [latest] }: Posit
   return Boolean(own?.paused && latest?.paused);
 }
 
-function zoneToRecord(timing: Timing, { zone, zoneName }: Viewer, at: number): Served["zone"] {
+function zoneToRecord(
+  timing: ScheduleTiming,
+  { zone, zoneName }: Viewer,
+  at: number,
+): Served["zone"] {
   const usesMachineZone = "cron" in timing && timing.timezone === null;
   const name = usesMachineZone ? zoneName?.() : undefined;
   return name === undefined ? undefined : { name, offset_s: zone.utcOffsetS(at) };

@@ -7,7 +7,7 @@ import { withoutFiles } from "./connection_url.ts";
 import { compactJson } from "./json.ts";
 import type { Dispatch } from "./dispatch.ts";
 import { envelopeBytes, rawBody, textOf, titleOf } from "./envelope.ts";
-import type { Origin } from "./origin.ts";
+import type { MessageOrigin } from "./origin.ts";
 import { OutboxError } from "./errors.ts";
 import type { CheckedRequest } from "./request.ts";
 import { occurrenceOf } from "./stored_text.ts";
@@ -41,7 +41,7 @@ export interface MessageSettings extends CommandTemplate {
 }
 
 /** The fields of a message that its command can get. */
-export type CommandFields = Origin &
+export type CommandFields = MessageOrigin &
   Pick<
     Dispatch,
     | "id"
@@ -59,7 +59,7 @@ export type CommandFields = Origin &
   >;
 
 /** Arguments, environment and stdin of one command. */
-export interface Message {
+export interface CommandInput {
   readonly argv: readonly string[];
   readonly env: Readonly<Record<string, string>>;
   readonly stdin: Uint8Array;
@@ -71,7 +71,7 @@ export interface Message {
  * @throws OutboxError `data` if the ID is malformed. A program that shares the database can turn
  *   its checks off, and commands name files after an ID: `../../x` would lead them elsewhere.
  */
-export function messageOf(dispatch: CommandFields, settings: MessageSettings): Message {
+export function messageOf(dispatch: CommandFields, settings: MessageSettings): CommandInput {
   if (!/^[0-9a-f]{32}$/.test(dispatch.id))
     throw new OutboxError("data", "the ID must be 32 hex digits");
   return {

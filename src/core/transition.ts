@@ -14,7 +14,7 @@ import {
 import { prefix } from "./text.ts";
 
 /** The fields of a claimed row that decide the move. Times are epoch seconds. */
-export interface Claim extends Pick<Dispatch, "retry_limit" | "limit_is_default"> {
+export interface ClaimedRowFields extends Pick<Dispatch, "retry_limit" | "limit_is_default"> {
   readonly attempt: number;
   readonly max_attempts: number;
   readonly ack_required: number;
@@ -61,7 +61,7 @@ export interface Move extends Pick<Policy, "worker"> {
 
 /** The values that decide a move, besides the outcome. */
 export interface TransitionOptions {
-  readonly claim: Claim;
+  readonly claim: ClaimedRowFields;
   readonly policy: Policy;
   /** Epoch seconds. */
   readonly now: number;
@@ -370,7 +370,7 @@ function givenBack(
  * Returns the due time, but never one after the expiry. So the row expires on time and frees its
  * ordering key.
  */
-function dueBy(now: number, waitMs: number, claim: Claim): number {
+function dueBy(now: number, waitMs: number, claim: ClaimedRowFields): number {
   const due = now + waitMs / 1_000;
   return claim.expires_at === null ? due : Math.min(due, claim.expires_at);
 }

@@ -17,7 +17,7 @@ const RUNNING: Result = { is: "running", isSuccess: false, text: "running" };
 const UNKNOWN: Result = { is: "unknown", isSuccess: false, text: "unknown" };
 
 /** One delivery attempt. */
-export interface Attempt {
+export interface RecordedAttempt {
   readonly number: string;
   /** Epoch seconds. */
   readonly startedAt: number;
@@ -32,7 +32,10 @@ export interface Attempt {
 }
 
 /** Each claim begins an attempt, and the next transition has its result. */
-export function attemptsOf(history: readonly Transition[], isRunning: boolean): readonly Attempt[] {
+export function attemptsOf(
+  history: readonly Transition[],
+  isRunning: boolean,
+): readonly RecordedAttempt[] {
   return history.flatMap((claim, at) => {
     if (shortReason(claim.reason_code) !== "attempt") return [];
 

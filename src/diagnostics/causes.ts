@@ -140,7 +140,7 @@ export function editSettings({ configFlag }: Pick<View, "configFlag">): Fix {
   return inShell("Edit settings", `outbox config edit${configFlag}`, "runner");
 }
 
-export interface Held {
+export interface BlockingHold {
   readonly deliver_to: string | null;
   readonly kind: string | null;
   readonly ordering_key: string | null;
@@ -154,7 +154,7 @@ export interface Held {
   readonly moving_to: string | null;
 }
 
-export function heldBy(hold: Held, view: View): Cause {
+export function heldBy(hold: BlockingHold, view: View): Cause {
   if (hold.moving_to !== null) return onItsWay(hold, view);
 
   const scope = [
@@ -187,7 +187,7 @@ export function heldBy(hold: Held, view: View): Cause {
 }
 
 /** For messages that an interrupted `outbox move` began to move to another source. */
-function onItsWay({ note, created_at }: Held, view: View): Cause {
+function onItsWay({ note, created_at }: BlockingHold, view: View): Cause {
   const goOn = commandIn(`move --into ${quoted(note ?? "")}`, view.naming);
   return cause({
     is: "moving",

@@ -20,7 +20,7 @@ import {
 } from "./waiting_cause.ts";
 
 /** The explanation of one message. */
-export interface Explained {
+export interface MessageExplanation {
   /** What delays it, or that it is running. Null if the message has ended. */
   readonly is: Cause["is"] | null;
   readonly tone: Tone;
@@ -39,7 +39,7 @@ export interface Explained {
   readonly fixes: readonly Fix[];
 }
 
-export function explain(row: Explainable, around: ExplainContext): Explained {
+export function explain(row: Explainable, around: ExplainContext): MessageExplanation {
   if (row.status !== "pending" && row.status !== "delivering") return ended(row, around);
 
   const found = causeOf(row, around);
@@ -58,7 +58,7 @@ export function explain(row: Explainable, around: ExplainContext): Explained {
 }
 
 /** The part of an explanation that a table shows. */
-export type Summary = Pick<Explained, "tone" | "status" | "brief" | "undated" | "said">;
+export type Summary = Pick<MessageExplanation, "tone" | "status" | "brief" | "undated" | "said">;
 
 export function summarize(row: Explainable, around: ExplainContext): Summary {
   if (row.status !== "pending" && row.status !== "delivering") return ended(row, around);
@@ -116,14 +116,14 @@ function withCancel(row: Explainable, { is, fixes }: Cause, { naming, now }: Vie
   return cannot ? fixes : [...fixes, onMessage("Cancel", "cancel", row.seq, naming)];
 }
 
-function ended(row: Explainable, around: ExplainContext): Explained {
+function ended(row: Explainable, around: ExplainContext): MessageExplanation {
   const name = `Message ${refOf(row.seq, around.naming)}`;
   const reason = shortReason(row.reason_code);
   // A runner may notice a deadline much later.
   const endedAt = Math.min((reason === "deadline" && row.expires_at) || Infinity, row.updated_at);
   const ago = `${lasting(endedAt, around)} ago`;
 
-  const over = (what: string, ...then: string[]): Explained => ({
+  const over = (what: string, ...then: string[]): MessageExplanation => ({
     is: null,
     tone: "over",
     status: row.status,
@@ -135,7 +135,7 @@ function ended(row: Explainable, around: ExplainContext): Explained {
     then,
   });
   const briefly = (undated: string) => ({ brief: `${undated}, ${ago}`, undated });
-  const unsent = (what: string, undated: string, ...errors: string[]): Explained => ({
+  const unsent = (what: string, undated: string, ...errors: string[]): MessageExplanation => ({
     ...over(what, ...errors, "It will not be retried automatically."),
     ...briefly(undated),
     fixes: [sendAgain(row, around)],

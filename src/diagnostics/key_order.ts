@@ -13,7 +13,7 @@
 import { refOf } from "../core/ref.ts";
 import type { View } from "./causes.ts";
 import { type Fix, hasExpired, inShell, markSeen, sourceFlags } from "./fixes.ts";
-import { isCurrent, type Losses, type Lost, sortOfLoss, toRetry } from "./losses.ts";
+import { isCurrent, type LostMessages, type Lost, sortOfLoss, toRetry } from "./losses.ts";
 import { inOrder, needsAttention, type Problem, problem } from "./problems.ts";
 import { MOST_STEPS, predecessorsIn, retryInSteps } from "./retry_steps.ts";
 import { MOST_APART, summarized } from "./summary.ts";
@@ -25,7 +25,7 @@ export interface Queued extends Pick<Lost, "seq" | "kind" | "deliver_to" | "orde
 }
 
 export interface KeyFacts {
-  readonly losses: Losses;
+  readonly losses: LostMessages;
   /** The new dead letters, which `losses` omits. */
   readonly dead: readonly Lost[];
   /** Set if only the first losses by `seq` were read: when the earliest of the others ended. */

@@ -24,7 +24,7 @@ import { type ExplainContext, type Explainable, lastErrorOf } from "./waiting_ca
 export const NEW_DEAD_LETTER_S = 86_400;
 
 /** Dead letters with the same reason and destination. */
-export interface DeadLetterGroup {
+export interface DeadLetterCount {
   /** The last word of the reason code. */
   readonly reason: string;
   readonly deliver_to: string;
@@ -42,7 +42,7 @@ export interface DeadLetterGroup {
  *   that have and the newest that have not.
  */
 export function deadLetterProblem(
-  deadLetters: readonly DeadLetterGroup[],
+  deadLetters: readonly DeadLetterCount[],
   seenAt: number | null,
   isOnly: boolean,
   view: View,
@@ -116,7 +116,7 @@ function justAfter(messages: readonly Lost[]): string {
 
 /** Groups dead letters by destination and error. Those with unread errors get a share too. */
 function deadShares(
-  deadLetters: readonly DeadLetterGroup[],
+  deadLetters: readonly DeadLetterCount[],
   errors: readonly Failed[],
   view: View,
 ): Share[] {
@@ -132,7 +132,7 @@ function deadShares(
 }
 
 /** @example "never acknowledged by seat-5" */
-function reasonsOf(deadLetters: readonly DeadLetterGroup[], { shown }: View): string {
+function reasonsOf(deadLetters: readonly DeadLetterCount[], { shown }: View): string {
   const reasons = Map.groupBy(deadLetters, ({ reason }) => reason);
   const [first] = deadLetters;
   if (reasons.size === 1 && first !== undefined) {
@@ -146,7 +146,7 @@ function reasonsOf(deadLetters: readonly DeadLetterGroup[], { shown }: View): st
     .join(", ");
 }
 
-export interface Losses {
+export interface LostMessages {
   /** Those that need attention come first, then the largest. */
   readonly groups: readonly Missed[];
   /**
@@ -189,7 +189,11 @@ export function sortOfLoss({ isUrgent, status }: Missed): string {
 }
 
 /** @param isOnly whether there is no other source */
-export function lossProblems(losses: Losses, isOnly: boolean, view: ExplainContext): Problem[] {
+export function lossProblems(
+  losses: LostMessages,
+  isOnly: boolean,
+  view: ExplainContext,
+): Problem[] {
   const source = sourceFlags(view.naming, isOnly);
   const seen = markSeen(view.naming, isOnly);
 
@@ -256,7 +260,7 @@ function sharesOf({ messages, deliver_to, newest }: Missed, view: ExplainContext
   );
 }
 
-function retriesOf(group: Missed, losses: Losses, view: View): Fix[] {
+function retriesOf(group: Missed, losses: LostMessages, view: View): Fix[] {
   const { kind, deliver_to: to } = group;
   const messages = group.messages.filter(isCurrent);
   if (messages.length === 0) return [];
@@ -284,7 +288,7 @@ function retriesOf(group: Missed, losses: Losses, view: View): Fix[] {
 function retryLost(
   own: readonly Lost[],
   scope: { readonly kind?: string; readonly to?: string },
-  { groups, read, isCapped }: Losses,
+  { groups, read, isCapped }: LostMessages,
   view: View,
 ): Fix[] {
   const status = own[0]?.status ?? "pending";

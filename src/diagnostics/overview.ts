@@ -6,7 +6,7 @@ import { needsAttention, type Problem, waiting } from "./problems.ts";
 import { verdictOn } from "./verdict.ts";
 
 /** Counts of messages. */
-export interface Totals {
+export interface MessageTotals {
   readonly waiting: number;
   /** How many of them are due. */
   readonly due: number;
@@ -21,10 +21,13 @@ export interface Totals {
 }
 
 /** What will be sent, and when. */
-export type Coming = Pick<Totals, "waiting" | "due" | "isDueLowerBound" | "nextDueAt" | "sending">;
+export type Coming = Pick<
+  MessageTotals,
+  "waiting" | "due" | "isDueLowerBound" | "nextDueAt" | "sending"
+>;
 
 /** The messages of a database that are pending or claimed. */
-interface Unfinished extends Pick<Totals, "due" | "isDueLowerBound" | "nextDueAt"> {
+interface Unfinished extends Pick<MessageTotals, "due" | "isDueLowerBound" | "nextDueAt"> {
   /** How many are pending. */
   readonly count: number;
   /** Who claimed a message, and when the lease ends, in epoch seconds. */
@@ -60,7 +63,7 @@ export function withClaimed(
  */
 export function headline(
   problems: readonly Problem[],
-  totals: Totals | null,
+  totals: MessageTotals | null,
   view: Pick<View, "now">,
 ): readonly [first: string, rest: string] {
   const count = problems.filter(needsAttention).length;
@@ -76,7 +79,7 @@ export function headline(
 }
 
 function totalsText(
-  totals: Totals,
+  totals: MessageTotals,
   { isStopped, isWell }: { readonly isStopped: boolean; readonly isWell: boolean },
   { now }: Pick<View, "now">,
 ): string {

@@ -21,7 +21,7 @@ import {
   CHECK_CRON,
   cutOff,
   editSettings,
-  type Held,
+  type BlockingHold,
   heldBy,
   lasting,
   noRunner,
@@ -30,8 +30,8 @@ import {
 } from "./causes.ts";
 import { usesCron } from "./deliverer.ts";
 import { byFilter, inShell, onMessage, type Fix, runnerFlags } from "./fixes.ts";
-import type { Failure, Share, UnreadGroup } from "./shares.ts";
-import type { Sort } from "./summary.ts";
+import type { FailuresOfKind, Share, UnreadGroup } from "./shares.ts";
+import type { ProblemSort } from "./summary.ts";
 
 /** What a problem affects, the most important first. */
 const WEIGHTS = ["stops", "all", "order", "lost", "source", "messages", "kept"] as const;
@@ -65,7 +65,7 @@ export interface Problem {
   readonly flaw?:
     "lost" | "stranded" | "late" | "unready" | "unserved" | "unchecked" | Delay | undefined;
   /** Set if there can be many similar problems, which are then shown as one summary. */
-  readonly sort?: Sort;
+  readonly sort?: ProblemSort;
   /** Its messages by destination and error, or by hold or key. Always set together with `sort`. */
   readonly shares?: readonly Share[];
   /** The fixes for all problems of its sort in its database. */
@@ -125,14 +125,14 @@ export function waiting(count: number, isLowerBound = false): string {
 }
 
 /** Messages that wait for the same reason. */
-export interface Group {
+export interface ExplainableGroup {
   readonly count: number;
   /** How many of them are due. */
   readonly due?: number;
   readonly isLowerBound?: boolean;
   /** The message that is due first. */
   readonly first: Explainable;
-  readonly failures?: readonly Failure[];
+  readonly failures?: readonly FailuresOfKind[];
   /** The groups of its sort that were only counted. */
   readonly unread?: readonly UnreadGroup[];
 }
@@ -141,7 +141,10 @@ export interface Group {
 export const MANY_FAILURES = 4;
 
 /** Returns null if there is nothing to say about these messages. */
-export function problemOf({ count, first }: Group, around: ExplainContext): Problem | null {
+export function problemOf(
+  { count, first }: ExplainableGroup,
+  around: ExplainContext,
+): Problem | null {
   const own = withCircuit(causeOf(first, around), first, around);
   if (own.is === "running") return retryInProgress({ count, first }, own, around);
 
@@ -258,7 +261,7 @@ function withCircuit(own: Cause, row: Explainable, around: ExplainContext): Caus
 
 /** Keeps a failing message on the list while its next attempt is running. */
 function retryInProgress(
-  { count, first }: Group,
+  { count, first }: ExplainableGroup,
   running: Cause,
   around: ExplainContext,
 ): Problem | null {
@@ -284,7 +287,11 @@ export function showMessage({ seq }: Pick<Explainable, "seq">, { naming }: View)
 }
 
 /** Returns the cause of the first message in words that are true for the whole group. */
-function causeOfAll(cause: Cause, { count, first }: Group, around: ExplainContext): Cause {
+function causeOfAll(
+  cause: Cause,
+  { count, first }: ExplainableGroup,
+  around: ExplainContext,
+): Cause {
   if (cause.is === "no runner") {
     const oldest = `The oldest has been due for ${lasting(first.next_attempt_at, around)}.`;
     return { ...cause, then: usesCron(around.deliverer) ? `${oldest} ${CHECK_CRON}` : oldest };
@@ -389,7 +396,7 @@ export function settingsProblem(
 }
 
 /** Reports a hold that is not delaying any message yet, because it may have been forgotten. */
-export function idleHold(hold: Held, view: View): Problem {
+export function idleHold(hold: BlockingHold, view: View): Problem {
   const { why, said, then, fixes } = heldBy(hold, view);
   const input = { why: `New messages will wait: ${why}`, said, then, fixes };
   const idle = problem({ ...input, weight: "kept", tone: "waits", sort: "held" });

@@ -10,7 +10,7 @@ import {
   inShell,
   type Retryable,
 } from "./fixes.ts";
-import { type Failure, sumOf } from "./shares.ts";
+import { type FailuresOfKind, sumOf } from "./shares.ts";
 
 /** The most messages that a command names one by one. */
 export const MOST_NAMED = 20;
@@ -54,9 +54,9 @@ export function retryEnded(
 }
 
 /** What the filter `failing` selects in a database. */
-export interface Failing {
+export interface FailingMessages {
   readonly count: number;
-  readonly byDestination: ReadonlyMap<string, readonly Failure[]>;
+  readonly byDestination: ReadonlyMap<string, readonly FailuresOfKind[]>;
   /** Whether these are only the messages of a sample. */
   readonly isSampled: boolean;
 }
@@ -74,9 +74,9 @@ export interface FailingOptions {
  * that no filter selects, because that has a retry of its own.
  */
 export function retryFailing(
-  failures: readonly Failure[],
+  failures: readonly FailuresOfKind[],
   { scope, isBehindCircuit }: FailingOptions,
-  failing: Failing,
+  failing: FailingMessages,
   view: View,
 ): Fix[] {
   const own = failures.filter(({ seqs }) => seqs !== null);
@@ -104,7 +104,7 @@ export function retryFailing(
   return retry(`Retry all ${reachOf(there, failing)} failing`, there);
 }
 
-function reachOf({ to, kind }: Fix["params"], { count, byDestination }: Failing): number {
+function reachOf({ to, kind }: Fix["params"], { count, byDestination }: FailingMessages): number {
   if (to === undefined) return count;
   return sumOf((byDestination.get(to) ?? []).filter((it) => (kind ?? it.kind) === it.kind));
 }

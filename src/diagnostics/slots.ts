@@ -3,7 +3,7 @@ import { count } from "../core/format.ts";
 import { commandIn } from "../core/ref.ts";
 import { lasting, type View } from "./causes.ts";
 import { inShell } from "./fixes.ts";
-import { type Group, type Problem, problem, shareIn, waiting } from "./problems.ts";
+import { type ExplainableGroup, type Problem, problem, shareIn, waiting } from "./problems.ts";
 import { breakdownOf, shareOf } from "./shares.ts";
 import {
   causeOf,
@@ -22,7 +22,7 @@ const READY = new Set(["due", "priority", "failing", "unacknowledged"]);
  * @param elsewhere what the runners of this database are sending from other databases
  */
 export function slotProblems(
-  groups: readonly Group[],
+  groups: readonly ExplainableGroup[],
   elsewhere: readonly Explainable[],
   around: ExplainContext,
 ): Problem[] {
@@ -48,7 +48,7 @@ export function slotProblems(
 }
 
 function slotProblem(
-  groups: readonly Group[],
+  groups: readonly ExplainableGroup[],
   claims: readonly Explainable[],
   view: View,
 ): Problem {

@@ -12,9 +12,9 @@ import {
 } from "./database_problems.ts";
 import { MOST_SKEW_S, type Runners } from "./deliverer.ts";
 import {
-  type DeadLetterGroup,
+  type DeadLetterCount,
   deadLetterProblem,
-  type Losses,
+  type LostMessages,
   lossProblems,
   type Lost,
   NEW_DEAD_LETTER_S,
@@ -29,7 +29,7 @@ import { overdueProblems } from "./overdue.ts";
 import { migrationProblem } from "./pending_migration.ts";
 import {
   clockProblem,
-  type Group,
+  type ExplainableGroup,
   idleHold,
   needsAttention,
   problem,
@@ -62,7 +62,7 @@ interface Unopened extends Pick<DatabaseFacts, "schedules"> {
 }
 
 export interface DatabaseFacts extends RunnerFacts {
-  readonly groups: readonly Group[];
+  readonly groups: readonly ExplainableGroup[];
   readonly late: readonly LateMessage[];
   readonly runners: Runners;
   /** What these runners are sending from other databases, if a message here is overdue. */
@@ -79,10 +79,10 @@ export interface DatabaseFacts extends RunnerFacts {
   readonly setBackS: number;
   /** When somebody last ran `status --seen`; 0 if never. */
   readonly seenAt: number;
-  readonly newDeadLetters: readonly DeadLetterGroup[];
+  readonly newDeadLetters: readonly DeadLetterCount[];
   readonly deadErrors: readonly Failed[];
   readonly newestDead: readonly Lost[];
-  readonly losses: Losses;
+  readonly losses: LostMessages;
   /** Null if no fix can reorder an ordering key. */
   readonly keys: KeyFacts | null;
   /** The notices of overdue handlers and of failing tasks, by topic. */
@@ -205,7 +205,7 @@ function problemsIn(facts: DatabaseFacts, view: DatabaseView): readonly Problem[
   return inKeyOrder(problems, facts.keys, isOnly, around);
 }
 
-function idleHolds(groups: readonly Group[], around: ExplainContext): Problem[] {
+function idleHolds(groups: readonly ExplainableGroup[], around: ExplainContext): Problem[] {
   const all = groups.flatMap(({ first, unread = [] }) => [first, ...unread]);
   const keeping = new Set(all.map(({ held_by }) => held_by));
   return [...around.holds]

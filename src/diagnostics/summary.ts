@@ -28,9 +28,9 @@ const WORDS = {
   task: ["background task", "# are failing"],
 } as const;
 
-export type Sort = keyof typeof WORDS;
+export type ProblemSort = keyof typeof WORDS;
 
-export function isByDestination(sort: Sort): boolean {
+export function isByDestination(sort: ProblemSort): boolean {
   return WORDS[sort][0] === "destination";
 }
 

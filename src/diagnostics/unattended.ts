@@ -5,7 +5,7 @@ import { CHECK_CRON, lasting, noRunner, printCronLine } from "./causes.ts";
 import { CRON_TICK_S, type Runners } from "./deliverer.ts";
 import type { ExplainContext, Explainable } from "./waiting_cause.ts";
 import { inShell } from "./fixes.ts";
-import { type Group, type Problem, problem } from "./problems.ts";
+import { type ExplainableGroup, type Problem, problem } from "./problems.ts";
 
 const STOPPED = { weight: "stops", tone: "lost", isSymptom: true } as const;
 const FIND_CRON = inShell("Look for the cron daemon", "pgrep -l cron");
@@ -15,7 +15,7 @@ const FIND_CRON = inShell("Look for the cron daemon", "pgrep -l cron");
  * @param uptime null if unknown
  */
 export function unattendedProblems(
-  groups: readonly Group[],
+  groups: readonly ExplainableGroup[],
   { once, running }: Runners,
   uptime: Uptime | null,
   around: ExplainContext,

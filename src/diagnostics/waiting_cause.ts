@@ -23,7 +23,7 @@ import {
   cause,
   cutOff,
   type FailingDestination,
-  type Held,
+  type BlockingHold,
   heldBy,
   lasting,
   noRunner,
@@ -107,7 +107,7 @@ export interface ExplainContext extends View {
   /** Returns the name of the timeout setting that applies to a kind. */
   readonly timeoutSettingOf?: (kind: string) => string;
   readonly hasOwnCircuit?: (kind: string) => boolean;
-  readonly holds: ReadonlyMap<number, Held>;
+  readonly holds: ReadonlyMap<number, BlockingHold>;
   /** The first message of each ordering key, by `seq`. */
   readonly firsts: ReadonlyMap<number, Explainable>;
   /** By `seq`. */

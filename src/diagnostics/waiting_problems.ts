@@ -3,29 +3,32 @@ import { commandIn } from "../core/ref.ts";
 import type { Cause, View } from "./causes.ts";
 import { byFilter, type Fix, inShell } from "./fixes.ts";
 import {
-  type Group,
+  type ExplainableGroup,
   MANY_FAILURES,
   type Problem,
   problemOf,
   shareIn,
   waiting,
 } from "./problems.ts";
-import { type Failing, retryFailing } from "./retries.ts";
-import { type Failure, type Share, shareOf, sumOf, type UnreadGroup } from "./shares.ts";
-import { isByDestination, restOf, type Sort, withFixesForAll } from "./summary.ts";
+import { type FailingMessages, retryFailing } from "./retries.ts";
+import { type FailuresOfKind, type Share, shareOf, sumOf, type UnreadGroup } from "./shares.ts";
+import { isByDestination, restOf, type ProblemSort, withFixesForAll } from "./summary.ts";
 import type { ExplainContext } from "./waiting_cause.ts";
 
 /** A problem with the failed messages that it counts. */
-type Found = Problem & { readonly failures?: readonly Failure[] };
+type Found = Problem & { readonly failures?: readonly FailuresOfKind[] };
 
 /**
  * @param others further problems that share their sort with these, such as holds without messages
  * @param all every group of the database, if only some are to be reported
  */
 export function waitingProblems(
-  groups: readonly Group[],
+  groups: readonly ExplainableGroup[],
   around: ExplainContext,
-  { others = [], all = groups }: { others?: readonly Problem[]; all?: readonly Group[] } = {},
+  {
+    others = [],
+    all = groups,
+  }: { others?: readonly Problem[]; all?: readonly ExplainableGroup[] } = {},
 ): readonly Problem[] {
   const failing = failingIn(all);
   const each = groups.flatMap((group) => problemsOf(group, around));
@@ -42,8 +45,8 @@ export function waitingProblems(
   );
 }
 
-function failingIn(groups: readonly Group[]): Failing {
-  const all: Failure[] = [];
+function failingIn(groups: readonly ExplainableGroup[]): FailingMessages {
+  const all: FailuresOfKind[] = [];
   for (const group of groups)
     for (const { failures = [] } of [group, ...(group.unread ?? [])])
       for (const each of failures) if (each.seqs !== null) all.push(each);
@@ -52,7 +55,7 @@ function failingIn(groups: readonly Group[]): Failing {
 }
 
 /** Returns the problem of a group, and one for the unread groups of its sort. */
-function problemsOf(group: Group, around: ExplainContext): Found[] {
+function problemsOf(group: ExplainableGroup, around: ExplainContext): Found[] {
   const own = problemOf(group, around);
   if (own?.cause == null) return [];
 
@@ -84,7 +87,7 @@ function problemsOf(group: Group, around: ExplainContext): Found[] {
   return [read, ...restOf([rest]).map((it) => ({ ...it, failures: failed }))];
 }
 
-function sortOf({ is, tone }: Cause, attempt: number): Sort {
+function sortOf({ is, tone }: Cause, attempt: number): ProblemSort {
   if (is === "failing") return attempt >= MANY_FAILURES ? "failing often" : is;
   if (is === "due") return tone === "waits" ? "rate limited" : "other";
   if (is === "destination") return "circuit";
@@ -93,7 +96,7 @@ function sortOf({ is, tone }: Cause, attempt: number): Sort {
 }
 
 /** Joins problems with the same reason, using the words and fixes of the one that is due first. */
-function oneOf(alike: readonly Found[], failing: Failing, view: View): Found {
+function oneOf(alike: readonly Found[], failing: FailingMessages, view: View): Found {
   const dueAt = ({ first }: Problem): number => first?.next_attempt_at ?? Infinity;
   const oldest = alike.reduce((one, other) => (dueAt(one) < dueAt(other) ? one : other));
   const { cause, sort } = oldest;
@@ -127,7 +130,11 @@ function hasPending(alike: readonly Found[]): boolean {
   );
 }
 
-function fixesForAll(alike: readonly Found[], failing: Failing, view: View): readonly Fix[] {
+function fixesForAll(
+  alike: readonly Found[],
+  failing: FailingMessages,
+  view: View,
+): readonly Fix[] {
   const { sort, first, fixes = [] } = alike[0] ?? {};
   if (sort === "held")
     return [byFilter("Resume all", "resume", { all: "" }, view.naming, "End all holds")];

@@ -1,7 +1,7 @@
 /** Reads the attempts of a message from its history, for a program. */
 import type { Transition } from "../core/dispatch.ts";
 import { firstLine } from "../core/text.ts";
-import { attemptsOf, type Attempt as Recorded } from "../diagnostics/attempt_report.ts";
+import { attemptsOf, type RecordedAttempt } from "../diagnostics/attempt_report.ts";
 import { bad, nameOf } from "./arguments.ts";
 
 /** The result of an HTTP request. It never contains an error that your own code has thrown. */
@@ -50,14 +50,14 @@ export function attempts(message: { readonly history: readonly Transition[] } | 
 }
 
 /** Commands and earlier releases store no error with an attempt. */
-function errorOf({ report, result, head }: Recorded): string | null {
+function errorOf({ report, result, head }: RecordedAttempt): string | null {
   if (typeof report.error === "string") return report.error;
   if (result.isSuccess || result.is === "running") return null;
   if (result.is === "unknown") return "the result of this attempt was not recorded";
   return result.is === "handler" && head !== "" ? firstLine(head) : result.text;
 }
 
-function httpOf(attempt: Recorded): HttpAttempt | null {
+function httpOf(attempt: RecordedAttempt): HttpAttempt | null {
   const { status, unanswered } = attempt.report;
   if (typeof status === "number") return { status, body: attempt.head, error: errorOf(attempt) };
   return unanswered === true ? { status: null, body: null, error: errorOf(attempt) } : null;

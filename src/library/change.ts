@@ -3,7 +3,7 @@ import type { Database } from "./database.ts";
 import { hostClock } from "../platform/host.ts";
 import { changeOne } from "../store/sqlite/sync.ts";
 import { erasePurged } from "../store/sqlite/file/erase.ts";
-import type { Change, OperatorOutcome } from "../store/operations.ts";
+import type { BulkAction, OperatorOutcome } from "../store/operations.ts";
 import { boolean, checkOptions, type Id, refOf, text, time } from "./arguments.ts";
 import { handleOf, withSchema } from "./handle.ts";
 import { changeBy, type Changed, type ChangeFilter } from "./filter.ts";
@@ -119,7 +119,7 @@ export function isFilter(which: Id | ChangeFilter): which is ChangeFilter {
 function operate(
   db: Database,
   which: Id | ChangeFilter,
-  change: Change,
+  change: BulkAction,
   options: OperatorOptions,
 ): OperatorOutcome | Changed {
   if (isFilter(which)) return changeBy(db, which, change, options);

@@ -15,7 +15,7 @@ import { REASONS, shortReason, STATUSES } from "../core/lifecycle.ts";
 import { hostClock } from "../platform/host.ts";
 import { type ChangeBatchOptions, toSearch } from "../store/batches.ts";
 import {
-  type Change,
+  type BulkAction,
   CHANGEABLE,
   countRefused,
   storedStatus,
@@ -26,7 +26,7 @@ import { list } from "../store/sqlite/read.ts";
 import type { Handle } from "../store/sqlite/sqlite.ts";
 import { asOperator } from "../store/sqlite/sync.ts";
 import { listMatching } from "../store/sqlite/text_search.ts";
-import type { Listed, Page, Selection } from "../store/view.ts";
+import type { Listed, PageQuery, Selection } from "../store/view.ts";
 import { bad, boolean, type Check, checkOptions, number, texts, wholeNumber } from "./arguments.ts";
 import { withSchema } from "./handle.ts";
 import { warnOfUndefined } from "./mistakes.ts";
@@ -145,7 +145,7 @@ function selectionOf({ due_before: due, ...rest }: Filter, now: number): Selecti
 }
 
 /** @internal Lists a page in the caller's transaction, with or without text filters. */
-export function listBy(db: Handle, page: Page): Listed[] {
+export function listBy(db: Handle, page: PageQuery): Listed[] {
   if (!hasTextFilter(page.selection)) return list(db, page, hostClock.now());
   const search = splitSearch(page.selection);
   return listMatching(
@@ -168,7 +168,7 @@ export interface ChangeOptions {
 export function changeBy(
   db: Database,
   filter: ChangeFilter,
-  change: Change,
+  change: BulkAction,
   options: ChangeOptions,
 ): Changed {
   const selection = selectionToChange(filter, change.verb);
@@ -192,7 +192,7 @@ export function changeBy(
 /** @throws OutboxError `data` if the filter is empty, invalid or unsuitable for the change */
 export function selectionToChange(
   filter: ChangeFilter,
-  verb: Change["verb"],
+  verb: BulkAction["verb"],
   now: number = hostClock.now(),
 ): Selection {
   checkOptions("the filters", filter, { ...FILTERS, all: boolean });
@@ -235,7 +235,7 @@ export interface ListFilter extends Filter {
 /** @internal The keys of a `ListFilter` that select no messages. */
 export const PAGING = { limit: wholeNumber, oldest_first: boolean, after: wholeNumber };
 
-export function pageOf(filter: ListFilter, now: number = hostClock.now()): Page {
+export function pageOf(filter: ListFilter, now: number = hostClock.now()): PageQuery {
   checkOptions("the filters", filter, { ...FILTERS, ...PAGING });
   const { limit = 50, oldest_first: oldestFirst = false, after, ...rest } = filter;
   return { selection: selectionOf(rest, now), limit, oldestFirst, after: after ?? null };

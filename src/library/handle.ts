@@ -12,11 +12,11 @@ import { ownership } from "../store/sqlite/file/ownership.ts";
 import { upgradeSchema, install } from "../store/sqlite/migrate.ts";
 import { needsRepair, repair } from "../store/sqlite/repair.ts";
 import { withSecureDelete } from "../store/sqlite/secure_delete.ts";
-import { type Connection, NodeHandle } from "../store/sqlite/drivers/node.ts";
+import { type NodeSqliteConnection, NodeHandle } from "../store/sqlite/drivers/node.ts";
 import { bad, hasMethods, nameOf } from "./arguments.ts";
 import type { Database } from "./database.ts";
 
-const adapters = new WeakMap<Connection, Handle>();
+const adapters = new WeakMap<NodeSqliteConnection, Handle>();
 
 /** Returns the client that a Drizzle database or transaction runs on, and other values as is. */
 export function unwrapDrizzle(db: unknown): unknown {
@@ -28,7 +28,7 @@ export function unwrapDrizzle(db: unknown): unknown {
 export function sqliteHandle(database: unknown): Handle | null {
   const db = unwrapDrizzle(database);
   if (hasMethods<Handle>(db, "query", "run")) return db;
-  if (!hasMethods<Connection>(db, "prepare", "exec")) return null;
+  if (!hasMethods<NodeSqliteConnection>(db, "prepare", "exec")) return null;
   // Asynchronous clients have those methods too. These identify better-sqlite3 and node:sqlite.
   if (!("pragma" in db || "createSession" in db)) return null;
   const handle = adapters.get(db) ?? new NodeHandle(db);
@@ -124,11 +124,11 @@ function needsMigration(db: Handle): boolean {
 }
 
 /** The process in which the library runs: its clock, its randomness, its name as a holder. */
-export interface Place {
+export interface LibraryHost {
   readonly clock: Clock;
   readonly entropy: Entropy;
   readonly holder: () => string;
 }
 
 /** This process. Tests pass another place. */
-export const HERE: Place = { clock: hostClock, entropy: hostEntropy, holder: ownHolder };
+export const HERE: LibraryHost = { clock: hostClock, entropy: hostEntropy, holder: ownHolder };

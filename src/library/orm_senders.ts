@@ -2,8 +2,8 @@
 import { bad, hasMethods } from "./arguments.ts";
 
 export type Rows = Record<string, unknown>[];
-export type Values = (string | null)[];
-export type Send = (sql: string, values: Values) => PromiseLike<Rows>;
+export type PositionalSqlValues = (string | null)[];
+export type Send = (sql: string, values: PositionalSqlValues) => PromiseLike<Rows>;
 export type Engine = "postgres" | "sqlite";
 
 interface EntityManager {

@@ -4,10 +4,16 @@ import { type Query, ServerError } from "../store/postgres/driver.ts";
 import type { Handle } from "../store/sqlite/driver.ts";
 import { bad, hasMethods, nameOf } from "./arguments.ts";
 import { sqliteHandle, unwrapDrizzle } from "./handle.ts";
-import { type Engine, ormSender, type Rows, type Send, type Values } from "./orm_senders.ts";
+import {
+  type Engine,
+  ormSender,
+  type Rows,
+  type Send,
+  type PositionalSqlValues,
+} from "./orm_senders.ts";
 
 interface Pg {
-  query(sql: string, values: Values): Promise<{ rows: Rows }>;
+  query(sql: string, values: PositionalSqlValues): Promise<{ rows: Rows }>;
 }
 
 interface Kysely {
@@ -16,12 +22,12 @@ interface Kysely {
 }
 
 interface Knex {
-  raw(sql: string, values: Values): PromiseLike<Rows | { rows?: Rows }>;
+  raw(sql: string, values: PositionalSqlValues): PromiseLike<Rows | { rows?: Rows }>;
   queryBuilder(): unknown;
 }
 
 interface Prisma {
-  $queryRawUnsafe(sql: string, ...values: Values): PromiseLike<Rows>;
+  $queryRawUnsafe(sql: string, ...values: PositionalSqlValues): PromiseLike<Rows>;
 }
 
 /**

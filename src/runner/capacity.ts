@@ -12,7 +12,7 @@ import { OutboxError } from "../core/errors.ts";
 import type { Dispatch, Outcome } from "../core/dispatch.ts";
 import type { Clock } from "../core/clock.ts";
 import type { Pool } from "../transport/transport.ts";
-import { type Attempt, LongAttempts } from "./long_attempts.ts";
+import { type RoutedAttempt, LongAttempts } from "./long_attempts.ts";
 import type { Notices } from "./notices.ts";
 import type { Route } from "./plan.ts";
 
@@ -32,7 +32,7 @@ export interface CapacityDeps {
 }
 
 /** The start of an attempt. */
-export interface Start extends Attempt {
+export interface AttemptStart extends RoutedAttempt {
   /** The pass that started the attempt. A refusal arrives before the next pass begins. */
   readonly pass: number;
   /** How many attempts ran after the start, this one included. */
@@ -120,7 +120,7 @@ export class Capacity {
   }
 
   /** Notes the start of an attempt. Call it when `running` includes the attempt. */
-  started(route: Route | null, { kind, deliver_to: deliverTo }: Dispatch): Start {
+  started(route: Route | null, { kind, deliver_to: deliverTo }: Dispatch): AttemptStart {
     this.count(route, 1);
     const start = { pass: this.pass, running: this.deps.running(), route, kind, deliverTo };
     this.long.started(start);
@@ -128,7 +128,7 @@ export class Capacity {
   }
 
   /** Notes the outcome of an attempt. Call it when `running` no longer includes the attempt. */
-  ended(start: Start, outcome: Outcome): void {
+  ended(start: AttemptStart, outcome: Outcome): void {
     this.count(start.route, -1);
     this.long.ended(start);
     if (outcome.kind === "ok" && [...this.limited.keys()].some((it) => this.roomIn(it) <= 0))
@@ -198,7 +198,7 @@ export class Capacity {
       this.limited.set(route, (this.limited.get(route) ?? 0) + change);
   }
 
-  private refuse(start: Start, error: string): void {
+  private refuse(start: AttemptStart, error: string): void {
     const before = this.shortage;
     const nowMs = this.nowMs();
     // Refusals of the same pass count as one.

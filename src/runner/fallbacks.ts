@@ -2,15 +2,15 @@
 import type { OutboxError } from "../core/errors.ts";
 import { copyOf } from "../core/fallback.ts";
 import { refOf } from "../core/ref.ts";
-import type { FallBackOptions, Kinds, LateOptions, LatePlace } from "../store/fallbacks.ts";
+import type { FallBackOptions, KindSet, LateOptions, LatePlace } from "../store/fallbacks.ts";
 import type { Store } from "../store/store.ts";
 import type { SourceDeps } from "./deps.ts";
 import {
   failure,
-  type Progress,
+  type TaskProgress,
   type Stage,
   type Task,
-  type Turn,
+  type TaskContext,
   writeInParts,
 } from "./maintenance.ts";
 import { hasFallbacks, type Plan, type Route, routeOf } from "./plan.ts";
@@ -78,7 +78,7 @@ export class Fallbacks implements Task {
     this.restsUntilMs = this.deps.clock.monotonicMs() + REST.ms;
   }
 
-  async run(store: Store, plan: Plan, turn: Turn): Promise<Progress> {
+  async run(store: Store, plan: Plan, turn: TaskContext): Promise<TaskProgress> {
     const { clock } = this.deps;
     const { dueBy, stage } = turn;
     const isDelivered = (kind: string): boolean => kind === "" || routeOf(plan, kind) !== null;
@@ -124,7 +124,7 @@ export class Fallbacks implements Task {
   private async copy(
     store: Store,
     copies: FallBackOptions["copies"],
-    { source: { name: source, naming }, dueBy }: Turn,
+    { source: { name: source, naming }, dueBy }: TaskContext,
   ): Promise<{ readonly changed: number; readonly isRefused: boolean }> {
     let changed = 0;
     const refused = await writeInParts(copies, async (part) => {
@@ -152,7 +152,7 @@ export class Fallbacks implements Task {
 
   private options(plan: Plan, dueBy: number | null): LateOptions {
     const { clock, faults } = this.deps;
-    const kindsWhere = (has: (name: string | null, route: Route | null) => boolean): Kinds => {
+    const kindsWhere = (has: (name: string | null, route: Route | null) => boolean): KindSet => {
       const isInverse = has(null, plan.defaultRoute);
       const listed = [...plan.routes].filter(([kind, route]) => has(kind, route) !== isInverse);
       return { listed: listed.map(([kind]) => kind), isInverse };

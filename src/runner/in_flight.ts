@@ -8,7 +8,7 @@ import { type Clock, hasClockJumped, type Moment, momentOf } from "../core/clock
 import type { Renewal, Settlement } from "../store/delivery.ts";
 import { leaseS, longestRunMs } from "./leases.ts";
 import { NO_ROUTE, policyOf, routeOf, type Routing } from "./plan.ts";
-import type { Capacity, Start } from "./capacity.ts";
+import type { Capacity, AttemptStart } from "./capacity.ts";
 import type { Signals } from "./signals.ts";
 
 export interface InFlightDeps {
@@ -179,7 +179,7 @@ export class InFlight {
     }
   }
 
-  private finish(claim: Dispatch, plan: Routing, outcome: Outcome, start?: Start): void {
+  private finish(claim: Dispatch, plan: Routing, outcome: Outcome, start?: AttemptStart): void {
     this.leases.delete(claim.seq);
     this.waiting.delete(claim.seq);
     this.unkillable.delete(claim.seq);

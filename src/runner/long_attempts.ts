@@ -23,7 +23,7 @@ const MOST_KINDS = 3;
 /** How many destinations with a stream are remembered. */
 const MOST_STREAMS = 16;
 
-export interface Attempt {
+export interface RoutedAttempt {
   readonly kind: string;
   readonly deliverTo: string;
   readonly route: Route | null;
@@ -31,21 +31,21 @@ export interface Attempt {
 
 export class LongAttempts {
   /** The running attempts, each with the value of `starts` when it started. */
-  private readonly running = new Map<Attempt, number>();
+  private readonly running = new Map<RoutedAttempt, number>();
   /** For each destination with a stream, `starts` at its latest success. Oldest first. */
   private readonly streams = new Map<string, number>();
   private starts = 0;
 
-  started(attempt: Attempt): void {
+  started(attempt: RoutedAttempt): void {
     this.running.set(attempt, (this.starts += 1));
   }
 
-  ended(attempt: Attempt): void {
+  ended(attempt: RoutedAttempt): void {
     this.running.delete(attempt);
   }
 
   /** Notes a success while another kind is at its `concurrency`. */
-  streamed({ deliverTo }: Attempt): void {
+  streamed({ deliverTo }: RoutedAttempt): void {
     this.streams.delete(deliverTo);
     this.streams.set(deliverTo, this.starts);
     if (this.streams.size > MOST_STREAMS)
@@ -76,8 +76,9 @@ export class LongAttempts {
   }
 
   /** Returns the destinations that may start another kind beside a long attempt. */
-  private excused(attempts: readonly Attempt[], slots: number): string[] {
-    const isLong = (it: Attempt): boolean => this.starts - (this.running.get(it) ?? 0) >= slots;
+  private excused(attempts: readonly RoutedAttempt[], slots: number): string[] {
+    const isLong = (it: RoutedAttempt): boolean =>
+      this.starts - (this.running.get(it) ?? 0) >= slots;
     if (!attempts.some(isLong)) return [];
 
     const slow = [...Map.groupBy(attempts, (it) => it.deliverTo)].filter(([, all]) =>

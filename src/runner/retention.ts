@@ -8,10 +8,10 @@ import type { SourceDeps } from "./deps.ts";
 import {
   failure,
   needsFix,
-  type Progress,
+  type TaskProgress,
   type Stage,
   type Task,
-  type Turn,
+  type TaskContext,
   writeInParts,
 } from "./maintenance.ts";
 import type { Plan } from "./plan.ts";
@@ -62,7 +62,7 @@ export class Retention implements Task {
     this.refused = [];
   }
 
-  async run(store: Store, plan: Plan, { source }: Turn): Promise<Progress> {
+  async run(store: Store, plan: Plan, { source }: TaskContext): Promise<TaskProgress> {
     const known = await periodsFor(store, plan);
     const retention = known ?? KEEP_FOREVER;
     const sweep = async (only?: readonly number[]): Promise<Swept> => {

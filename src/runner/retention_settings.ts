@@ -9,7 +9,7 @@ import {
   type RetentionPeriod,
 } from "../store/retention_settings.ts";
 import type { Store } from "../store/store.ts";
-import type { Progress, Stage, Task } from "./maintenance.ts";
+import type { TaskProgress, Stage, Task } from "./maintenance.ts";
 import type { Plan } from "./plan.ts";
 
 const AGAIN_MS = 60_000;
@@ -63,7 +63,7 @@ export class PublishedRetention implements Task {
     this.dueAtMs = this.clock.monotonicMs() + forMs;
   }
 
-  async run(store: Store, plan: Plan): Promise<Progress> {
+  async run(store: Store, plan: Plan): Promise<TaskProgress> {
     await shareRetention(store, plan);
     this.rest(plan, AGAIN_MS);
     return { hasMore: false };

@@ -5,7 +5,7 @@
 import type { Clock } from "../core/clock.ts";
 import type { ForRoutes, ReadRoute, RouteChange, StoredRoute } from "../store/routes.ts";
 import type { Connection } from "./connection.ts";
-import type { Progress, Stage, Task } from "./maintenance.ts";
+import type { TaskProgress, Stage, Task } from "./maintenance.ts";
 import { hasFallbacks, type Plan, type Route } from "./plan.ts";
 
 /** How often a runner restores what a runner with other settings has removed. */
@@ -56,7 +56,7 @@ export class PublishedRoutes implements Task {
   }
 
   /** Writes only if the database has other routes than the plan. */
-  async run(store: ForRoutes, plan: Plan): Promise<Progress> {
+  async run(store: ForRoutes, plan: Plan): Promise<TaskProgress> {
     const stored = await store.routes();
     this.isSupported = stored !== null;
 

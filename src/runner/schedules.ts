@@ -8,10 +8,10 @@ import type { Store } from "../store/store.ts";
 import type { SourceDeps } from "./deps.ts";
 import {
   failure,
-  type Progress,
+  type TaskProgress,
   type Stage,
   type Task,
-  type Turn,
+  type TaskContext,
   writeInParts,
 } from "./maintenance.ts";
 import type { Plan } from "./plan.ts";
@@ -58,7 +58,7 @@ export class Scheduler implements Task {
   }
 
   /** A drain enqueues only the occurrences that were due at its start. */
-  async run(store: Store, { schedules: plans }: Plan, turn: Turn): Promise<Progress> {
+  async run(store: Store, { schedules: plans }: Plan, turn: TaskContext): Promise<TaskProgress> {
     if (plans === undefined) return { hasMore: false };
 
     const { dueBy } = turn;
@@ -130,7 +130,7 @@ export class Scheduler implements Task {
     store: Store,
     changes: readonly ScheduleChange[],
     fired: ReadonlyMap<string, number>,
-    { source, dueBy }: Turn,
+    { source, dueBy }: TaskContext,
   ): Promise<{ readonly hasMore: boolean; readonly failures: Map<string, OutboxError> }> {
     const { clock, onEvent } = this.deps;
     const beganMs = clock.monotonicMs();

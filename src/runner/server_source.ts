@@ -8,7 +8,7 @@ import type { Store } from "../store/store.ts";
 import { BackgroundCall, MOMENT_MS } from "./background_call.ts";
 import type { Plan } from "./plan.ts";
 import type { PassResult } from "./pass.ts";
-import { type Ending, RunnerSource } from "./source.ts";
+import { type SourceResult, RunnerSource } from "./source.ts";
 import type { SourceDeps, SourceSpec } from "./deps.ts";
 
 /** A slow server that had nothing to send is asked again after this time. */
@@ -82,7 +82,7 @@ export class ServerSource extends RunnerSource {
     return untilMs > sinceMs ? Math.max(0, untilMs - this.nowMs) : Infinity;
   }
 
-  override ending(): Ending | null {
+  override ending(): SourceResult | null {
     const { running, deps } = this;
     const isGivenUp =
       this.isLate && running.count === 0 && deps.signals.hasTimedOut(running.lastFinishedMs);

@@ -10,7 +10,7 @@ import { rewrittenNumbers } from "./numbers.ts";
 import { endpointsOf, hasTransport, type Loaded, type Path, policyFor } from "./settings.ts";
 import { excerpt, settingName } from "./validators.ts";
 
-export interface Advice {
+export interface SettingsWarning {
   /** The line of the setting; null if the warning is about a missing one. */
   readonly line: number | null;
   readonly message: string;
@@ -19,7 +19,7 @@ export interface Advice {
 type LineOf = (path: Path) => number | null;
 
 /** Returns all warnings, in the order of the file. */
-export function advice(loaded: Loaded, lineOf: LineOf): Advice[] {
+export function advice(loaded: Loaded, lineOf: LineOf): SettingsWarning[] {
   return [
     ...aboutKinds(loaded, lineOf),
     ...aboutBuiltInKinds(loaded, lineOf),
@@ -41,7 +41,7 @@ function sectionsOf({ settings: { dispatch } }: Loaded) {
 }
 
 /** Warns of numbers that YAML rewrites, such as 1.10. It shows no value, which may be a secret. */
-export function aboutNumbers(text: string): Advice[] {
+export function aboutNumbers(text: string): SettingsWarning[] {
   const { value, sourceOf, lineOf } = readDocument(text);
   return rewrittenNumbers(value, sourceOf).map((path) => ({
     line: lineOf(path),
@@ -50,9 +50,9 @@ export function aboutNumbers(text: string): Advice[] {
 }
 
 /** Warns of kinds whose messages wait because no command is set for them. */
-function aboutKinds({ settings }: Loaded, lineOf: LineOf): Advice[] {
+function aboutKinds({ settings }: Loaded, lineOf: LineOf): SettingsWarning[] {
   const { default: defaultRoute, routes } = settings.dispatch;
-  const warnings: Advice[] = [];
+  const warnings: SettingsWarning[] = [];
   if (!hasTransport(defaultRoute) && [...routes.values()].some(hasTransport))
     warnings.push({
       line: null,
@@ -68,7 +68,7 @@ function aboutKinds({ settings }: Loaded, lineOf: LineOf): Advice[] {
   return warnings;
 }
 
-function aboutSchedules({ settings }: Loaded, lineOf: LineOf): Advice[] {
+function aboutSchedules({ settings }: Loaded, lineOf: LineOf): SettingsWarning[] {
   return settings.schedules.flatMap(({ name, cron = "", every, timezone, request }) => {
     const { kind, deliver_to } = request;
     const policy = policyFor(settings, kind);
@@ -112,7 +112,7 @@ const BUILT_IN_KINDS: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** Warns about a route that is nearly a built-in kind, unless that kind has a route too. */
-function aboutBuiltInKinds({ settings: { dispatch } }: Loaded, lineOf: LineOf): Advice[] {
+function aboutBuiltInKinds({ settings: { dispatch } }: Loaded, lineOf: LineOf): SettingsWarning[] {
   return [...dispatch.routes.keys()].flatMap((kind) => {
     const meant = /^reviv(?:e|al)s?(?:.?pings?)?$/i.test(kind)
       ? "revival_ping"
@@ -126,7 +126,7 @@ function aboutBuiltInKinds({ settings: { dispatch } }: Loaded, lineOf: LineOf): 
 }
 
 /** Warns of `env` values that seem to expect expansion. Values are secret, so none is shown. */
-function aboutEnvironment(loaded: Loaded, lineOf: LineOf): Advice[] {
+function aboutEnvironment(loaded: Loaded, lineOf: LineOf): SettingsWarning[] {
   return sectionsOf(loaded).flatMap(([section, route]) =>
     Object.entries(route?.env ?? {}).flatMap(([name, value]) => {
       const path = [...section, "env", name];
@@ -140,7 +140,7 @@ function aboutEnvironment(loaded: Loaded, lineOf: LineOf): Advice[] {
 }
 
 /** Warns about a `database` key that is indented into a mapping where any key is valid. */
-function aboutIndentation(lineOf: LineOf): Advice[] {
+function aboutIndentation(lineOf: LineOf): SettingsWarning[] {
   if (lineOf(["database"]) !== null) return [];
   return [["sources"], ["dispatch", "env"]].flatMap((section) => {
     const line = lineOf([...section, "database"]);
@@ -149,7 +149,7 @@ function aboutIndentation(lineOf: LineOf): Advice[] {
   });
 }
 
-function aboutTemplates(loaded: Loaded, lineOf: LineOf): Advice[] {
+function aboutTemplates(loaded: Loaded, lineOf: LineOf): SettingsWarning[] {
   return sectionsOf(loaded).flatMap(([section, route]) => {
     const path = [...section, "notify_template"];
     const template = route?.notify_template;
@@ -169,7 +169,7 @@ function aboutPaths(template: readonly string[]): string[] {
 }
 
 /** Routes and destinations share settings, so each warning is returned once. */
-function aboutEndpoints({ settings }: Loaded, lineOf: LineOf): Advice[] {
+function aboutEndpoints({ settings }: Loaded, lineOf: LineOf): SettingsWarning[] {
   const all = endpointsOf(settings)
     .flatMap(({ warnings }) => warnings)
     .map(({ path, message }) => [`${settingName(path)} ${message}`, lineOf(path)] as const);
@@ -180,9 +180,9 @@ function aboutEndpoints({ settings }: Loaded, lineOf: LineOf): Advice[] {
  * Warns of a `max_text` that has no effect. One that the destinations of `http.to` inherit has an
  * effect if any of them sends `{text}`.
  */
-function aboutTextLimits(loaded: Loaded, lineOf: LineOf): Advice[] {
+function aboutTextLimits(loaded: Loaded, lineOf: LineOf): SettingsWarning[] {
   return sectionsOf(loaded).flatMap(([section, route]) => {
-    const found = new Map<string, Advice | null>();
+    const found = new Map<string, SettingsWarning | null>();
     for (const [name, endpoint] of route?.http ?? []) {
       const path = [["to", name ?? ""], []]
         .map((own) => [...section, "http", ...own, "max_text"])

@@ -4,7 +4,7 @@ import { readDocument } from "./document.ts";
 import { withoutSetting, withSetting } from "./insert.ts";
 import { isMapping } from "./yaml.ts";
 
-export interface Change {
+export interface SettingChange {
   readonly path: readonly string[];
   /** The new value as YAML. Null removes the setting. */
   readonly yaml: string | null;
@@ -18,14 +18,14 @@ export function writtenAt(file: unknown, path: readonly string[]): unknown {
 }
 
 /** Leaves out the changes that the file has already. */
-export function missingIn(file: unknown, changes: readonly Change[]): Change[] {
+export function missingIn(file: unknown, changes: readonly SettingChange[]): SettingChange[] {
   return changes.filter(
     ({ path, yaml }) => !isDeepStrictEqual(writtenAt(file, path), valueOf(yaml)),
   );
 }
 
 /** Returns null if the result would not be the old settings with exactly these changes. */
-export function changedText(text: string, changes: readonly Change[]): string | null {
+export function changedText(text: string, changes: readonly SettingChange[]): string | null {
   // A new setting goes to the top of its section, so the last one is added first.
   const result = changes.reduceRight((current, { path, yaml }) => {
     const rest = withoutSetting(current, path);
@@ -46,7 +46,7 @@ function valueOf(yaml: string | null): unknown {
 }
 
 /** Applies a change to a copy of the parsed file, because YAML aliases share one object. */
-function changedValue(file: unknown, { path: [key, ...rest], yaml }: Change): unknown {
+function changedValue(file: unknown, { path: [key, ...rest], yaml }: SettingChange): unknown {
   if (key === undefined) return valueOf(yaml);
   const { [key]: old, ...others } = isMapping(file) ? file : {};
   if (rest.length === 0 && yaml === null) return others;

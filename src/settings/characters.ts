@@ -2,7 +2,7 @@
  * Finds what copying from a web page, a chat or a word processor leaves in a settings file. YAML
  * reads these characters as text, so its own errors point to something that looks right.
  */
-import type { Advice } from "./advice.ts";
+import type { SettingsWarning } from "./advice.ts";
 import type { Mistake } from "./document.ts";
 
 interface Stray {
@@ -161,7 +161,7 @@ export function withCauses(
 }
 
 /** Returns the stray characters of a valid file, which have become part of its values. */
-export function strayWarnings(text: string): readonly Advice[] {
+export function strayWarnings(text: string): readonly SettingsWarning[] {
   const found = straysIn(text).filter(({ stray }) => stray.isHarmless !== true);
   return reported(found).map(({ position, message }) => ({ line: position.line, message }));
 }

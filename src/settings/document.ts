@@ -25,7 +25,7 @@ import {
   type YAMLMap,
 } from "yaml";
 import { type SourceOf, withNumbersAsWritten } from "./numbers.ts";
-import type { Key, Problem } from "./settings.ts";
+import type { Key, SettingProblem } from "./settings.ts";
 import { excerpt } from "./validators.ts";
 
 export interface Mistake {
@@ -42,7 +42,7 @@ export interface ReadDocument {
   /** Paths of the settings that contain the mistakes. An empty path means the whole file. */
   readonly lost: readonly (readonly Key[])[];
   /** Returns the position to show for a problem. */
-  readonly positionOf: (path: readonly Key[], of: Problem["of"]) => Position;
+  readonly positionOf: (path: readonly Key[], of: SettingProblem["of"]) => Position;
   /** Returns the line that sets this, or null. */
   readonly lineOf: (path: readonly Key[]) => number | null;
   readonly sourceOf: SourceOf;
@@ -373,7 +373,7 @@ type Step = Pair | Node;
  * Returns the offset of a name or a value. A value that begins on a later line is shown at its
  * name.
  */
-function offsetOf(step: Step, of: Problem["of"]): number | undefined {
+function offsetOf(step: Step, of: SettingProblem["of"]): number | undefined {
   if (!isPair(step)) return step.range?.[0];
   const byName = isNode(step.key) ? step.key.range?.[0] : undefined;
   const value = step.value;

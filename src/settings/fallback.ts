@@ -1,5 +1,5 @@
 /** Gives each route its `fallback`, and refuses one that cannot reach the user another way. */
-import { type Endpoint, endpointFor, sentFields } from "../core/http.ts";
+import { type HttpEndpoint, endpointFor, sentFields } from "../core/http.ts";
 import { nearest } from "../core/text.ts";
 import type { File, RouteSettings } from "./schema.ts";
 import { hasTransport, type ReportProblem, type RoutePolicy, type Settings } from "./settings.ts";
@@ -89,14 +89,14 @@ function receiversOf({ http, notify_template, env }: RoutePolicy, to?: string): 
  * Returns an ID for comparing the URLs of endpoints. If a variable is unset in this process, its
  * name stands for its value.
  */
-export function urlId({ url }: Endpoint): string {
+export function urlId({ url }: HttpEndpoint): string {
   if (url === null) return "{deliver_to}";
   if ("file" in url) return `file ${url.file}`;
   if (url.problem !== null) return `unset ${url.text.trim()}`;
   return URL.parse(url.text.trim())?.href ?? url.text;
 }
 
-function sendsDestination(endpoint: Endpoint): boolean {
+function sendsDestination(endpoint: HttpEndpoint): boolean {
   return sentFields(endpoint).some(({ placeholder }) =>
     ["deliver_to", "payload"].includes(placeholder),
   );

@@ -3,16 +3,16 @@ import { isDenied, OutboxError, refusedWords } from "../core/errors.ts";
 import { copyable, escapeControls, quoted } from "../core/text.ts";
 import { filesBy, users } from "../platform/files.ts";
 import { orNull } from "../platform/system.ts";
-import type { Choice, Origin } from "./settings.ts";
+import type { SettingsLookup, SettingsOrigin } from "./settings.ts";
 import { readTrusted } from "./trust.ts";
 
 /** The settings file as it was found. Nothing in it is interpreted yet. */
 export interface SettingsFile {
   readonly file: string | null;
-  readonly origin: Origin;
+  readonly origin: SettingsOrigin;
   /** Null if there is no file. Then the built-in settings hold. */
   readonly text: string | null;
-  readonly place: Place;
+  readonly place: SettingsContext;
 }
 
 /**
@@ -20,7 +20,7 @@ export interface SettingsFile {
  * @throws OutboxError `settings` (a named one is missing, no regular file, empty, not text),
  *   `permission` (others could change it)
  */
-export function openSource(choice: Choice): SettingsFile {
+export function openSource(choice: SettingsLookup): SettingsFile {
   const located = locate(choice);
   const home = homeOf(choice.env);
   if (located === null) return builtInSource(choice.env);
@@ -39,7 +39,7 @@ export function openSource(choice: Choice): SettingsFile {
   return { file, origin: located.origin, text, place: placeOf(directory, home, choice.env) };
 }
 
-export function builtInSource(env: Choice["env"]): SettingsFile {
+export function builtInSource(env: SettingsLookup["env"]): SettingsFile {
   const home = homeOf(env);
   // Without a file no setting has a relative path, so any directory will do.
   return { file: null, origin: "built-in", text: null, place: placeOf(home, home, env) };
@@ -56,7 +56,7 @@ const MISNAMED = [
 ];
 
 /** Returns a warning for each misnamed settings file in the directories that were searched. */
-export function ignoredFiles(origin: Origin, env: Choice["env"]): string[] {
+export function ignoredFiles(origin: SettingsOrigin, env: SettingsLookup["env"]): string[] {
   if (origin === "--config" || origin === "OUTBOX_CONFIG") return [];
   return [userFile(env), ...(origin === "user" ? [] : [SYSTEM_FILE])].flatMap((expected) =>
     MISNAMED.map((name) => expected.replace(/[^/]+$/, name))
@@ -78,7 +78,9 @@ export function isVisible(path: string): boolean {
  * exists.
  * @throws OutboxError `settings` if the named file is missing
  */
-export function locate(choice: Choice): { readonly path: string; readonly origin: Origin } | null {
+export function locate(
+  choice: SettingsLookup,
+): { readonly path: string; readonly origin: SettingsOrigin } | null {
   const named = namedFile(choice);
   if (named !== null) {
     if (exists(named.path)) return named;
@@ -100,7 +102,7 @@ export function locate(choice: Choice): { readonly path: string; readonly origin
  * counts as unset.
  */
 export function namedFile(
-  choice: Choice,
+  choice: SettingsLookup,
 ): { readonly path: string; readonly origin: "--config" | "OUTBOX_CONFIG" } | null {
   const value = choice.config ?? (choice.env["OUTBOX_CONFIG"] || undefined);
   if (value === undefined) return null;
@@ -126,7 +128,7 @@ export function namedFile(
 }
 
 /** Returns the path of the user's own settings file, whether it exists or not. */
-export function userFile(env: Choice["env"]): string {
+export function userFile(env: SettingsLookup["env"]): string {
   return `${baseDirectory(env, "XDG_CONFIG_HOME", `${homeOf(env)}/.config`)}/outbox/settings.yaml`;
 }
 
@@ -151,7 +153,7 @@ function exists(path: string): boolean {
  * Returns the user's home: HOME if that is absolute, else what the system says. Bun's `homedir`
  * (1.4.5) also returns a relative HOME, and then /etc/passwd decides.
  */
-export function homeOf(env: Choice["env"]): string {
+export function homeOf(env: SettingsLookup["env"]): string {
   if (env["HOME"]?.startsWith("/") === true) return env["HOME"];
   try {
     const known = process.getBuiltinModule("node:os").homedir();
@@ -164,7 +166,7 @@ export function homeOf(env: Choice["env"]): string {
 }
 
 /** What is needed to resolve the paths, variables and default database of a settings file. */
-export interface Place {
+export interface SettingsContext {
   /** The directory of the settings file, absolute. Relative paths start here. */
   readonly directory: string;
   /** The user's home, absolute. `~/` stands for it. */
@@ -172,16 +174,20 @@ export interface Place {
   /** The database if no setting names one. Absolute. */
   readonly database: string;
   /** The environment from which `${VAR}` is expanded. */
-  readonly env: Choice["env"];
+  readonly env: SettingsLookup["env"];
 }
 
 /** Returns the place for a settings file in this directory. */
-export function placeOf(directory: string, home: string, env: Choice["env"]): Place {
+export function placeOf(
+  directory: string,
+  home: string,
+  env: SettingsLookup["env"],
+): SettingsContext {
   return { directory, home, database: `${stateDirectory(home, env)}/outbox.db`, env };
 }
 
 /** Returns the directory of the default database and of the state of jobs. */
-export function stateDirectory(home: string, env: Choice["env"]): string {
+export function stateDirectory(home: string, env: SettingsLookup["env"]): string {
   return `${baseDirectory(env, "XDG_STATE_HOME", `${home}/.local/state`)}/outbox`;
 }
 
@@ -189,7 +195,7 @@ export function stateDirectory(home: string, env: Choice["env"]): string {
  * Returns a base directory. The XDG specification says to ignore a variable with a relative path.
  */
 function baseDirectory(
-  env: Choice["env"],
+  env: SettingsLookup["env"],
   variable: "XDG_CONFIG_HOME" | "XDG_STATE_HOME",
   otherwise: string,
 ): string {
@@ -198,7 +204,7 @@ function baseDirectory(
 }
 
 /** Returns the absolute path for a path in the settings file. */
-export function absolute(path: string, place: Pick<Place, "directory" | "home">): string {
+export function absolute(path: string, place: Pick<SettingsContext, "directory" | "home">): string {
   return normal(expanded(path, place));
 }
 
@@ -208,7 +214,7 @@ export function absolute(path: string, place: Pick<Place, "directory" | "home">)
  */
 export function expanded(
   path: string,
-  { directory, home }: Pick<Place, "directory" | "home">,
+  { directory, home }: Pick<SettingsContext, "directory" | "home">,
 ): string {
   if (path.startsWith("~/")) return joined(home, path.slice(2));
   return path.startsWith("/") ? path : joined(directory, path.replace(/^(\.\/+)+/, ""));

@@ -13,7 +13,7 @@ import { SYNONYMS, VAGUE } from "./synonyms.ts";
 import { excerpt, settingName } from "./validators.ts";
 import { isMapping } from "./yaml.ts";
 
-export interface Guess {
+export interface SettingGuess {
   readonly hint: string;
   /** The name of the setting, if the key only has to be renamed or moved. */
   readonly meant?: string;
@@ -148,7 +148,7 @@ const DESTINATIONS = `destinations are not declared; dispatch.pace limits each o
  * Returns the hint for an unknown key.
  * @param file the value of the whole file
  */
-export function guessKey(path: Path, file: unknown): Guess | null {
+export function guessKey(path: Path, file: unknown): SettingGuess | null {
   const key = String(path.at(-1));
   const value = valueAt(file, path);
   const section = settingAt(path.slice(0, -1));
@@ -278,7 +278,7 @@ function hintFor(
   from: Path,
   file: unknown,
   showsLine = String(from.at(-1)).includes("."),
-): Guess {
+): SettingGuess {
   const removed = pattern.flatMap((name, at) =>
     (RIVALS[name] ?? []).filter(
       (rival) => valueAt(file, [...path.slice(0, at), rival]) !== undefined,

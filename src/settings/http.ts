@@ -2,7 +2,7 @@
 import * as v from "valibot";
 import {
   BODY_FORMATS,
-  type Endpoint,
+  type HttpEndpoint,
   HEADER_NAME,
   type HttpRoute,
   METHODS,
@@ -137,7 +137,7 @@ export function httpRouteOf(http: HttpSettings, path: Path, outer: Omit<Scope, "
     void problems.set(JSON.stringify(at), [at, message]);
   if (http.to?.size === 0) report([...path, "to"], "is empty; add a destination or remove it");
 
-  const route = new Map<string | null, Endpoint>();
+  const route = new Map<string | null, HttpEndpoint>();
   if (http.form !== undefined && http.body !== undefined) report([...path, "form"], BOTH_BODIES);
   for (const [name, own] of http.to ?? [[null, http] as const]) {
     const ownPath = name === null ? path : [...path, "to", name];
@@ -159,8 +159,8 @@ function endpointOf(
   http: HttpSettings & { readonly url: Written },
   pathOf: (key: string) => Key[],
   outer: Omit<Scope, "warn">,
-): Endpoint {
-  const warnings: Endpoint["warnings"][number][] = [];
+): HttpEndpoint {
+  const warnings: HttpEndpoint["warnings"][number][] = [];
   const title = http.max_title && { maxTitle: http.max_title };
   const scope: Scope = {
     ...outer,
@@ -170,13 +170,13 @@ function endpointOf(
 
   const { sign = [] } = http;
   const url = urlOf(http.url, pathOf("url"), scope);
-  const headers: Endpoint["headers"] = [...(http.headers ?? [])].map(([name, value]) => [
+  const headers: HttpEndpoint["headers"] = [...(http.headers ?? [])].map(([name, value]) => [
     name.toLowerCase(),
     valueOf(value, [...pathOf("headers"), name], scope),
   ]);
   const [, type] = headers.findLast(([name]) => name === "content-type") ?? [];
 
-  const endpoint: Endpoint = {
+  const endpoint: HttpEndpoint = {
     url,
     method: http.method ?? "POST",
     headers,
@@ -211,14 +211,14 @@ function bodyOf(
   type: Value | undefined,
   pathOf: (key: string) => Key[],
   scope: Scope,
-): Pick<Endpoint, "body" | "textSyntax"> {
+): Pick<HttpEndpoint, "body" | "textSyntax"> {
   if (form !== undefined) return { body: formTemplate(form, pathOf("form"), scope) };
   if (typeof body !== "string") return { body: jsonTemplate(body, pathOf("body"), scope) };
   const format = BODY_FORMATS.find((name) => body === name || body === `{${name}}`);
   return format ? { body: format } : textTemplate(body, type, pathOf("body"), scope);
 }
 
-function warnOfContentType(endpoint: Endpoint, type: Value | undefined, { warn }: Scope): void {
+function warnOfContentType(endpoint: HttpEndpoint, type: Value | undefined, { warn }: Scope): void {
   const { body, isForm, textSyntax } = endpoint;
   if (type === undefined || !("text" in type) || body === "text" || textSyntax) return;
   if (!isForm && /form-(?:urlencoded|data)/i.test(type.text))
@@ -231,7 +231,7 @@ function tlsOf(
   tls: NonNullable<HttpSettings["tls"]>,
   path: readonly Key[],
   scope: Scope,
-): Endpoint["tls"] {
+): HttpEndpoint["tls"] {
   if ((tls.cert === undefined) !== (tls.key === undefined))
     scope.report(path, "needs both cert and key for a client certificate");
   const entries = Object.entries(tls).flatMap(([name, written]) => {

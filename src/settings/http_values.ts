@@ -4,7 +4,7 @@
  */
 import {
   describeVariables,
-  type Endpoint,
+  type HttpEndpoint,
   parseHttpUrl,
   type Secret,
   type Value,
@@ -13,14 +13,14 @@ import {
   fieldOf,
   formEncoded,
   type MessageField,
-  type Part,
+  type TextTemplatePart,
   type Piece,
   type TextLimit,
 } from "../core/http_text.ts";
 import { placementProblem } from "../core/http_url.ts";
 import { isReserved, PLACEHOLDERS, WAS_LITERAL } from "../core/template.ts";
 import { nearest } from "../core/text.ts";
-import { absolute, type Place } from "./file.ts";
+import { absolute, type SettingsContext } from "./file.ts";
 import type { Key, ReportProblem } from "./settings.ts";
 import * as is from "./validators.ts";
 import { expandVariables, UNSUPPORTED } from "./variables.ts";
@@ -30,7 +30,7 @@ export type Written = string | { readonly file: string } | { readonly secret_fil
 export type FormValue = Written | number | boolean;
 
 export interface Scope {
-  readonly place: Place;
+  readonly place: SettingsContext;
   readonly report: ReportProblem;
   /** Reports a likely mistake that cannot be an error, because released versions accept it. */
   readonly warn: (path: readonly Key[], message: string) => void;
@@ -75,7 +75,7 @@ export function secretOf(written: Written, path: readonly Key[], scope: Scope): 
   return { ...setting, text, variables: values, problem, pieces: piecesOf(template.trim(), place) };
 }
 
-function piecesOf(written: string, { env }: Place): Piece[] {
+function piecesOf(written: string, { env }: SettingsContext): Piece[] {
   return written.split(/(\$?\$\{[^{}]*[{}])/).map((piece) => {
     const { text, variables } = expandVariables(piece, env);
     const isValue = variables.some(({ name }) => env[name] === text);
@@ -97,9 +97,9 @@ export function hasField(written: string): boolean {
  * Splits a text into literals and placeholders. Variables are expanded afterwards, so that the
  * value of a variable cannot add a placeholder.
  */
-function partsOf(written: string, scope: Scope): Part[] {
+function partsOf(written: string, scope: Scope): TextTemplatePart[] {
   const { place } = scope;
-  const parts: Part[] = [];
+  const parts: TextTemplatePart[] = [];
   let from = 0;
   const addLiteral = (end: number): void => {
     const { text, variables } = expandVariables(written.slice(from, end), place.env);
@@ -253,7 +253,7 @@ export function textTemplate(
   header: Value | undefined,
   path: readonly Key[],
   scope: Scope,
-): Pick<Endpoint, "body" | "textSyntax"> {
+): Pick<HttpEndpoint, "body" | "textSyntax"> {
   const whole = limitedField(written, scope);
   if (whole !== null) return { body: [whole], textSyntax: "plain" };
 

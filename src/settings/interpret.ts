@@ -9,7 +9,7 @@ import { OutboxError } from "../core/errors.ts";
 import { isConnectionUrl, pastedProblem, splitPassword } from "../core/text.ts";
 import { tryStats } from "../platform/files.ts";
 import { type Policies, withFallbacks } from "./fallback.ts";
-import { absolute, type Place } from "./file.ts";
+import { absolute, type SettingsContext } from "./file.ts";
 import { httpRouteOf } from "./http.ts";
 import type { Scope } from "./http_values.ts";
 import { schedulesOf } from "./schedules.ts";
@@ -19,8 +19,8 @@ import {
   type DatabaseSetting,
   hasOwnTransport,
   type Path,
-  type Problem,
-  type Reading,
+  type SettingProblem,
+  type SettingsReadResult,
   type ReportProblem,
   type RoutePolicy,
   type Settings,
@@ -30,11 +30,11 @@ import { isUnknownKey } from "./validators.ts";
 import { expandDatabase } from "./variables.ts";
 import { isMapping } from "./yaml.ts";
 
-export type Interpreted = Pick<Reading, "databases"> &
-  (Pick<Reading, "settings"> | { readonly problems: readonly Problem[] });
+export type Interpreted = Pick<SettingsReadResult, "databases"> &
+  (Pick<SettingsReadResult, "settings"> | { readonly problems: readonly SettingProblem[] });
 
 /** @param raw the result of a YAML parser; null or undefined for an empty or missing file */
-export function interpret(raw: unknown, place: Place): Interpreted {
+export function interpret(raw: unknown, place: SettingsContext): Interpreted {
   const { value, databases, problems } = expandDatabases(raw ?? {}, place);
   const result = v.safeParse(FILE, value, { abortPipeEarly: true });
   if (!result.success)
@@ -73,7 +73,7 @@ function explicitRetentionIn(file: unknown): Pick<Settings, "explicitRetention">
   return explicitRetention.length === 0 ? {} : { explicitRetention };
 }
 
-function problemOf(issue: v.BaseIssue<unknown>): Problem {
+function problemOf(issue: v.BaseIssue<unknown>): SettingProblem {
   const { path, message } = issue;
   const keys = (path ?? []).map(({ key }) => (typeof key === "number" ? key : String(key)));
   const problem = { path: keys, of: path?.at(-1)?.origin ?? "value", message };
@@ -83,10 +83,10 @@ function problemOf(issue: v.BaseIssue<unknown>): Problem {
 /** Expands `database` and `sources` first, so that the schema validates the values in effect. */
 function expandDatabases(
   raw: unknown,
-  place: Place,
-): { value: unknown; databases: DatabaseSetting[]; problems: Problem[] } {
+  place: SettingsContext,
+): { value: unknown; databases: DatabaseSetting[]; problems: SettingProblem[] } {
   const databases: DatabaseSetting[] = [];
-  const problems: Problem[] = [];
+  const problems: SettingProblem[] = [];
   const expand = (written: unknown, ...path: string[]): unknown => {
     if (typeof written !== "string") return written;
     const { text, variables, ...expansion } = expandDatabase(written, place.env);
@@ -112,13 +112,17 @@ function expandDatabases(
   return { value: { ...raw, database, sources }, databases, problems };
 }
 
-function nameProblem(text: string, place: Place): string | null {
+function nameProblem(text: string, place: SettingsContext): string | null {
   const pasted = pastedProblem(text);
   if (pasted === null || tryStats(absolute(text, place)) !== null) return null;
   return `${pasted.message}; ${pasted.hint}`;
 }
 
-function settingsOf(file: File, policies: Policies, place: Place): Omit<Settings, "schedules"> {
+function settingsOf(
+  file: File,
+  policies: Policies,
+  place: SettingsContext,
+): Omit<Settings, "schedules"> {
   const dispatch = { ...partOf(file.dispatch, (name) => !isInherited(name)), ...policies };
   return { ...file, ...databasesOf(file.database, file.sources, place), dispatch };
 }
@@ -132,7 +136,7 @@ function partOf<Section extends object>(section: Section, has: (name: string) =>
 function databasesOf(
   name: string | undefined,
   sources: Iterable<readonly [string, string]>,
-  place: Place,
+  place: SettingsContext,
 ): Pick<Settings, "database" | "databaseIsDefault" | "sources" | "passwords"> {
   const passwords = new Map<string, string>();
   const resolved = (text: string): string => {
@@ -216,7 +220,7 @@ function attemptsOf(
   route: RouteSettings | null,
   path: readonly string[],
   backoff: Backoff,
-): number | Problem {
+): number | SettingProblem {
   const isOwn = route?.max_attempts !== undefined || route?.retry_for !== undefined;
   const { max_attempts: attempts, retry_for: retryForMs } = isOwn ? route : dispatch;
   if (retryForMs === undefined) return attempts ?? DEFAULT_MAX_ATTEMPTS;
@@ -237,7 +241,7 @@ function attemptsOf(
 }
 
 /** Makes the path of the command absolute. A command without a slash is looked up in PATH. */
-function commandIn(template: readonly string[], place: Place): [string, ...string[]] {
+function commandIn(template: readonly string[], place: SettingsContext): [string, ...string[]] {
   const [command = "", ...rest] = template;
   return [command.includes("/") ? absolute(command, place) : command, ...rest];
 }

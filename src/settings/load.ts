@@ -2,11 +2,11 @@
 import { OutboxError } from "../core/errors.ts";
 import { builtInSource, openSource, type SettingsFile } from "./file.ts";
 import { interpret } from "./interpret.ts";
-import type { Choice, Reading } from "./settings.ts";
+import type { SettingsLookup, SettingsReadResult } from "./settings.ts";
 import { isMapping, parsePlain } from "./yaml.ts";
 
 /** Does not throw for a bad file: `wrong` has the error, and the caller decides if it matters. */
-export async function readSettings(choice: Choice): Promise<Reading> {
+export async function readSettings(choice: SettingsLookup): Promise<SettingsReadResult> {
   try {
     return await read(openSource(choice), choice.skipsSchedules);
   } catch (error) {
@@ -16,7 +16,7 @@ export async function readSettings(choice: Choice): Promise<Reading> {
   }
 }
 
-async function read(source: SettingsFile, skipsSchedules = false): Promise<Reading> {
+async function read(source: SettingsFile, skipsSchedules = false): Promise<SettingsReadResult> {
   const { file, origin, text, place } = source;
   const value = text === null ? {} : parsePlain(text);
   const needed = skipsSchedules && isMapping(value) ? { ...value, schedules: null } : value;

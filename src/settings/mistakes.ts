@@ -7,14 +7,14 @@ import { OutboxError } from "../core/errors.ts";
 import { escapeControls } from "../core/text.ts";
 import { withCauses } from "./characters.ts";
 import { type Mistake, type ReadDocument, readDocument } from "./document.ts";
-import { openSource, type Place, type SettingsFile } from "./file.ts";
+import { openSource, type SettingsContext, type SettingsFile } from "./file.ts";
 import { guessKey, guessShape } from "./guesses.ts";
 import { recover, type Recovered } from "./recovery.ts";
-import type { Choice, Key, Problem, Reading } from "./settings.ts";
+import type { SettingsLookup, Key, SettingProblem, SettingsReadResult } from "./settings.ts";
 import { settingName } from "./validators.ts";
 
 /** Settings with the line of each. */
-export interface Explained extends Reading, Pick<Recovered, "wrongSchedules"> {
+export interface SettingsWithLines extends SettingsReadResult, Pick<Recovered, "wrongSchedules"> {
   readonly wrong: SettingsError | null;
   /** Returns the line that sets this, or null. */
   readonly lineOf: (path: readonly Key[]) => number | null;
@@ -25,7 +25,7 @@ export interface Explained extends Reading, Pick<Recovered, "wrongSchedules"> {
  * @throws SettingsError for all mistakes in the file, with their positions
  * @throws OutboxError `settings` (missing, no text file), `permission` (others could change it)
  */
-export function loadSettings(choice: Choice): Explained {
+export function loadSettings(choice: SettingsLookup): SettingsWithLines {
   const explained = explain(openSource(choice));
   if (explained.wrong !== null) throw explained.wrong;
   return explained;
@@ -34,7 +34,7 @@ export function loadSettings(choice: Choice): Explained {
 /**
  * Explains a settings file that has been read already. Mistakes do not throw: they are in `wrong`.
  */
-export function explain({ file, origin, text, place }: SettingsFile): Explained {
+export function explain({ file, origin, text, place }: SettingsFile): SettingsWithLines {
   const { mistakes, kept: _, ...read } = examine(text ?? "", place);
   const all =
     mistakes.length === 0
@@ -45,7 +45,7 @@ export function explain({ file, origin, text, place }: SettingsFile): Explained 
 }
 
 /** Like `explain`, but if only some schedules are wrong, returns all other settings as valid. */
-export function skippingSchedules(source: SettingsFile): Reading {
+export function skippingSchedules(source: SettingsFile): SettingsReadResult {
   const explained = explain(source);
 
   // An unquoted cron expression that starts with * or @ can make the whole YAML unreadable. With an
@@ -67,7 +67,7 @@ export function skippingSchedules(source: SettingsFile): Reading {
 
 export function examine(
   text: string,
-  place: Place,
+  place: SettingsContext,
 ): Omit<Recovered, "problems"> & Pick<ReadDocument, "mistakes" | "lineOf"> {
   const { value, mistakes, lost, positionOf, lineOf } = readDocument(text);
   const { problems, ...recovered } = recover(value, place, lost);
@@ -93,7 +93,7 @@ function byPosition({ position: a }: Placed, { position: b }: Placed): number {
  * @param file the value of the whole file; null for no hint
  */
 function describe(
-  { path, of, message, isUnknown }: Problem,
+  { path, of, message, isUnknown }: SettingProblem,
   file: unknown,
 ): Omit<Mistake, "position"> {
   const sentence = `${path.length === 0 ? "the file" : settingName(path)} ${message}`;

@@ -17,7 +17,7 @@ export interface RecipeInput {
   readonly read: (text: string) => string | null;
 }
 
-export interface Limit {
+export interface RecipeLimit {
   readonly name: "pace" | "per_destination";
   /** In milliseconds for `pace`. */
   readonly value: number;
@@ -25,7 +25,7 @@ export interface Limit {
 }
 
 /** Returns the value of a limit as YAML. */
-export function limitText({ name, value, comment }: Limit): string {
+export function limitText({ name, value, comment }: RecipeLimit): string {
   const text = name === "pace" ? formatDuration(value) : String(value);
   return comment === undefined ? text : `${text}   # ${comment}`;
 }
@@ -37,7 +37,7 @@ export interface Recipe {
   readonly shortTitle?: string;
   /** The first one is the URL. */
   readonly inputs: readonly RecipeInput[];
-  readonly limit?: Limit;
+  readonly limit?: RecipeLimit;
   /** Returns the YAML below `http`. `file` returns the path of an input, as YAML. */
   readonly http: (file: (input: RecipeInput["name"]) => string) => string;
 }

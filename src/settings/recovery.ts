@@ -4,33 +4,33 @@
  * the wrong argument it would be a command that nobody wrote.
  */
 import { nearest } from "../core/text.ts";
-import type { Place } from "./file.ts";
+import type { SettingsContext } from "./file.ts";
 import { interpret } from "./interpret.ts";
 import { metadataOf } from "./reference.ts";
 import { FILE } from "./schema.ts";
-import type { Path, Problem, Reading } from "./settings.ts";
+import type { Path, SettingProblem, SettingsReadResult } from "./settings.ts";
 import { isMapping } from "./yaml.ts";
 
-export interface Recovered extends Certainty, Pick<Reading, "settings" | "databases"> {
+export interface Recovered extends Certainty, Pick<SettingsReadResult, "settings" | "databases"> {
   /** The mistakes that a person has to correct. Those that only follow from them are left out. */
-  readonly problems: readonly Problem[];
+  readonly problems: readonly SettingProblem[];
   /** The names of the wrong schedules, if there are some and nothing else is wrong. */
   readonly wrongSchedules?: readonly string[] | undefined;
   /** The value of the file without its mistakes. */
   readonly kept: unknown;
 }
 
-type Certainty = Pick<Reading, "knowsDatabase" | "knowsSources">;
+type Certainty = Pick<SettingsReadResult, "knowsDatabase" | "knowsSources">;
 
 /**
  * @param raw the value that a YAML parser returned
  * @param lost paths of the settings that `raw` lacks because of mistakes in the YAML itself; an
  *   empty path means the whole file
  */
-export function recover(raw: unknown, place: Place, lost: readonly Path[]): Recovered {
+export function recover(raw: unknown, place: SettingsContext, lost: readonly Path[]): Recovered {
   const wrong = [...lost];
-  let problems: readonly Problem[] | null = null;
-  let databases: Reading["databases"] | undefined;
+  let problems: readonly SettingProblem[] | null = null;
+  let databases: SettingsReadResult["databases"] | undefined;
   for (let value = raw; ;) {
     const answer = interpret(value, place);
     databases ??= answer.databases; // later rounds lack the invalid ones

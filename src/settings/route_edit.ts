@@ -1,10 +1,10 @@
 /** Decides what a recipe changes in the settings, so that all other routes behave as before. */
 import { isDeepStrictEqual } from "node:util";
-import { type Change, changedText, missingIn, parsed, writtenAt } from "./changes.ts";
+import { type SettingChange, changedText, missingIn, parsed, writtenAt } from "./changes.ts";
 import { decode } from "./contents.ts";
 import type { SettingsFile } from "./file.ts";
 import { explain } from "./mistakes.ts";
-import { type Limit, limitText, OUTAGE_SETTINGS, type Recipe } from "./recipes.ts";
+import { type RecipeLimit, limitText, OUTAGE_SETTINGS, type Recipe } from "./recipes.ts";
 import { hasOwnTransport, hasTransport, type RoutePolicy, type Settings } from "./settings.ts";
 import { DEFAULTS, hasExampleRoute } from "./skeleton.ts";
 
@@ -19,13 +19,13 @@ export interface RouteEdit {
 }
 
 /** Valid settings, with the text of their file as it is on disk. */
-export interface Original {
+export interface OriginalSettings {
   readonly source: SettingsFile;
   readonly text: string;
   readonly settings: Settings;
 }
 
-export type EditedRoute = { readonly changes: readonly Change[] } & (
+export type EditedRoute = { readonly changes: readonly SettingChange[] } & (
   { readonly text: string } | { readonly text: null; readonly problem: string }
 );
 
@@ -45,7 +45,7 @@ export function otherRoutes({ dispatch }: Settings, kind: string | null): [strin
 }
 
 /** Returns the new text of the file, or why it has to be changed by hand. */
-export function withRoute(original: Original, edit: RouteEdit): EditedRoute {
+export function withRoute(original: OriginalSettings, edit: RouteEdit): EditedRoute {
   const { settings } = original;
   const { kind } = edit;
   const file = parsed(original.text).value;
@@ -99,13 +99,13 @@ export function withRoute(original: Original, edit: RouteEdit): EditedRoute {
  * Returns the limits that must be written for the recipe. An existing stricter limit stays, except
  * for a `pace` that was set beside another receiver's command or URL, and so was meant for that.
  */
-function changedLimits(settings: Settings, edit: RouteEdit): Limit[] {
+function changedLimits(settings: Settings, edit: RouteEdit): RecipeLimit[] {
   const { kind, isSameService } = edit;
   const { limit } = edit.recipe;
   const { dispatch } = settings;
   const route = kind === null ? null : dispatch.routes.get(kind);
 
-  const pace: Limit = limit?.name === "pace" ? limit : { name: "pace", value: 0 };
+  const pace: RecipeLimit = limit?.name === "pace" ? limit : { name: "pace", value: 0 };
   const paceMs = route?.pace ?? dispatch.pace;
   const isForAnother =
     !isSameService &&
@@ -122,7 +122,7 @@ function changedLimits(settings: Settings, edit: RouteEdit): Limit[] {
  * Before a limit of `dispatch` changes, copies its old value into each other route that relies on
  * it, so that those routes behave as before.
  */
-function keeping(name: Limit["name"], settings: Settings, file: unknown): Change[] {
+function keeping(name: RecipeLimit["name"], settings: Settings, file: unknown): SettingChange[] {
   const written = writtenAt(file, ["dispatch", name]);
   const yaml =
     typeof written === "string"
@@ -133,7 +133,11 @@ function keeping(name: Limit["name"], settings: Settings, file: unknown): Change
     .map(([kind]) => ({ path: ["dispatch", "routes", kind, name], yaml }));
 }
 
-function attempt(original: Original, changes: readonly Change[], kind: string | null): EditedRoute {
+function attempt(
+  original: OriginalSettings,
+  changes: readonly SettingChange[],
+  kind: string | null,
+): EditedRoute {
   const text = changedText(original.text, changes);
   if (text === null)
     return { text: null, problem: "its layout or its aliases prevent a safe edit", changes };

@@ -6,7 +6,12 @@ import { builtInSource, openSource, type SettingsFile } from "./file.ts";
 import { SettingsFileError } from "./file_error.ts";
 import { examine, SettingsError } from "./mistakes.ts";
 import { mayMean } from "./recovery.ts";
-import { backoffOf, type Choice, type Reading, type RoutePolicy } from "./settings.ts";
+import {
+  backoffOf,
+  type SettingsLookup,
+  type SettingsReadResult,
+  type RoutePolicy,
+} from "./settings.ts";
 
 /** A word where a key can stand, with or without its colon, and the value behind it. */
 const ENTRY =
@@ -18,9 +23,9 @@ const UNKNOWN_RETRY = "30d";
 
 /** Returns null if the file is missing, empty or unsafe. */
 export function salvage(
-  choice: Choice,
-  reading: Reading,
-): (Reading & { readonly namesDatabase: boolean }) | null {
+  choice: SettingsLookup,
+  reading: SettingsReadResult,
+): (SettingsReadResult & { readonly namesDatabase: boolean }) | null {
   const { wrong } = reading;
   const undecoded = wrong instanceof SettingsFileError ? wrong.mistake : undefined;
   if (undecoded === undefined && !(wrong instanceof SettingsError)) return null;

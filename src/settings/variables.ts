@@ -1,6 +1,6 @@
 /** Expands environment variables in the value of a setting. */
 import { isConnectionUrl } from "../core/text.ts";
-import type { Choice, Variable } from "./settings.ts";
+import type { SettingsLookup, Variable } from "./settings.ts";
 
 export interface Expansion {
   readonly text: string;
@@ -16,7 +16,7 @@ export const UNSUPPORTED = "uses an unsupported substitution; write ${NAME} or $
  * Expands `${NAME}` and `${NAME:-default}`. `$${NAME}` is a literal `${NAME}`. An empty variable
  * counts as unset, and the value of a variable is not expanded again.
  */
-export function expandVariables(template: string, env: Choice["env"]): Expansion {
+export function expandVariables(template: string, env: SettingsLookup["env"]): Expansion {
   const variables: Variable[] = [];
   let problem: string | null = null;
   const text = template.replace(/\$?\$\{[^{}]*[{}]/g, (reference) => {
@@ -43,7 +43,7 @@ export function expandVariables(template: string, env: Choice["env"]): Expansion
  * Expands a database path or URL. A path may also have `$NAME` as a whole segment. In a URL that
  * could be part of a password, so it stays literal.
  */
-export function expandDatabase(template: string, env: Choice["env"]): Expansion {
+export function expandDatabase(template: string, env: SettingsLookup["env"]): Expansion {
   if (isConnectionUrl(template)) return expandVariables(template, env);
   if (/\$\(|\$\{[^{}]*$|^`|^\{\{|^%\w+%/.test(template))
     return { text: template, variables: [], problem: UNSUPPORTED };

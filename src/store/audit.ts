@@ -3,7 +3,7 @@ import { shownDestination } from "../core/destination.ts";
 import type { Dispatch } from "../core/dispatch.ts";
 import { filtersIn } from "../core/filters.ts";
 import type { ChangeBatchOptions } from "./batches.ts";
-import { type Change, countRefused, type Resumed, type ChangeCounts } from "./operations.ts";
+import { type BulkAction, countRefused, type Resumed, type ChangeCounts } from "./operations.ts";
 import type { Hold, HoldScope, Selection } from "./view.ts";
 
 /** A row of `admin_events`, without its time and its actor. */
@@ -14,7 +14,7 @@ export interface AuditEntry {
   readonly details: object;
 }
 
-type Forcible = Pick<Change, "force">;
+type Forcible = Pick<BulkAction, "force">;
 
 function forcedMark({ force }: Forcible): object {
   return force === true ? { forced: true } : {};
@@ -96,7 +96,7 @@ function filterOf(selection: Selection): object {
   return filter.length === 0 ? { all: true } : { filter: Object.fromEntries(filter) };
 }
 
-function how(change: Change): object {
+function how(change: BulkAction): object {
   if (change.verb !== "retry") return {};
   const { dueAt, gapS, expiresAt } = change;
   return {

@@ -50,7 +50,7 @@ export interface Audit extends Omit<AuditEntry, "target"> {
 }
 
 /** A database that is open to enqueue into. */
-export interface Entry {
+export interface EnqueueStore {
   /** Enqueues all requests or none. Returns one answer for each, in order. */
   enqueue(requests: readonly CheckedRequest[], audit?: Audit): Promise<readonly Answer[]>;
   /** Enqueues all requests if all are new, else none. */

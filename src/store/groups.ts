@@ -1,5 +1,5 @@
 /** Adds up the rows that an engine has counted, and chooses the groups that are read in full. */
-import type { Failure, UnreadGroup } from "../diagnostics/shares.ts";
+import type { FailuresOfKind, UnreadGroup } from "../diagnostics/shares.ts";
 import type { WaitingGroup } from "./view.ts";
 
 /**
@@ -29,11 +29,11 @@ export interface GroupCountRow extends Pick<WaitingGroup, "count" | "due" | "ahe
   /** The kind, if these messages have failed. */
   readonly kind: string | null;
   readonly last_error: string | null;
-  readonly seqs: Failure["seqs"];
+  readonly seqs: FailuresOfKind["seqs"];
 }
 
 /** A group with only the `seq` of its first message. */
-export type Group = Omit<WaitingGroup, "first"> & { readonly seq: number };
+export type WaitingGroupRow = Omit<WaitingGroup, "first"> & { readonly seq: number };
 
 /** A group while its rows are added up. */
 interface GroupTotals extends Pick<UnreadGroup, "deliver_to" | "held_by"> {
@@ -41,14 +41,14 @@ interface GroupTotals extends Pick<UnreadGroup, "deliver_to" | "held_by"> {
   count: number;
   due: number;
   ahead: number;
-  readonly failures: Failure[];
+  readonly failures: FailuresOfKind[];
 }
 
 /**
  * Returns the largest groups of each sort, so that no sort can crowd out another. The groups that
  * are left out are listed in `unread` of their sort's largest group.
  */
-export function largestGroups(rows: readonly GroupCountRow[]): Group[] {
+export function largestGroups(rows: readonly GroupCountRow[]): WaitingGroupRow[] {
   const byName = new Map<string, GroupTotals>();
   for (const row of rows) add(byName, row);
 

@@ -29,7 +29,7 @@ export type Begun =
 /**
  * The process that asks to begin, and its way to find out whether another process is still alive.
  */
-export interface Worker {
+export interface ConsumerProcess {
   /** The host, PID namespace, process ID and start time of the process that asks. */
   readonly holder: string;
   /** Says whether this holder is alive. Called outside of transactions. */
@@ -38,7 +38,7 @@ export interface Worker {
 
 export interface Inbox {
   /** Begins the work for a message. Returns null if no message has this number. */
-  begin(consumer: string, ref: MessageRef, worker: Worker): Promise<Begun | null>;
+  begin(consumer: string, ref: MessageRef, worker: ConsumerProcess): Promise<Begun | null>;
   /**
    * Records that the work succeeded. This is durable when the promise resolves. `lost` means that
    * the claim is no longer valid, and nothing changed.

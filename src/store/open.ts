@@ -1,6 +1,6 @@
 /** Chooses the engine for a file path or a connection URL, and loads only the part that is needed. */
 import { isConnectionUrl } from "../core/text.ts";
-import type { Entry, StoreDeps } from "./entry.ts";
+import type { EnqueueStore, StoreDeps } from "./entry.ts";
 import type { Inbox } from "./inbox.ts";
 import type { Client } from "./postgres/connection/client.ts";
 import type { PostgresDriver } from "./postgres/driver.ts";
@@ -19,7 +19,7 @@ export async function openStore(options: OpenOptions, deps: StoreDeps): Promise<
 }
 
 /** Opens a database for enqueuing. */
-export async function openEntry(options: OpenOptions, deps: StoreDeps): Promise<Entry> {
+export async function openEntry(options: OpenOptions, deps: StoreDeps): Promise<EnqueueStore> {
   return isConnectionUrl(options.path)
     ? (await import("./postgres/entry.ts")).createEntry(await openServer(options), deps)
     : openSqliteEntry(options, deps);

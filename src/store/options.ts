@@ -1,6 +1,6 @@
 /** How a database is opened, whatever its engine is. */
 import type { PostgresDriver } from "./postgres/driver.ts";
-import type { OpenOptions as FileOptions } from "./sqlite/open.ts";
+import type { SqliteOpenOptions } from "./sqlite/open.ts";
 
 export interface CommonOptions {
   /** The absolute path of a file, or the URL of a server without its password. */
@@ -29,4 +29,4 @@ export interface ServerOptions extends Credentials {
 }
 
 /** Each engine ignores the options of the other. */
-export type OpenOptions = FileOptions & ServerOptions;
+export type OpenOptions = SqliteOpenOptions & ServerOptions;

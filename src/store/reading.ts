@@ -6,11 +6,18 @@ import { dueCount, EXACT_BACKLOG } from "./blockers.ts";
 import { fallbackLinks } from "./fallbacks.ts";
 import { holds } from "./holds.ts";
 import type { Sql, Work } from "./sql.ts";
-import type { Circuit, Claimed, DeadLetters, Failing, Found, Waiting } from "./view.ts";
+import type {
+  Circuit,
+  Claimed,
+  DeadLetters,
+  FailingCircuit,
+  MessageWithHistory,
+  Waiting,
+} from "./view.ts";
 
 const UNFINISHED = `status IN ('pending', 'delivering')`;
 
-export function* find(db: Sql, ref: MessageRef): Work<Found | null> {
+export function* find(db: Sql, ref: MessageRef): Work<MessageWithHistory | null> {
   const which = "id" in ref ? "id = $id" : "seq = CAST($seq AS bigint)";
   const rows = yield* db.all<Dispatch>(`SELECT * FROM ${db.whole} o WHERE ${which}`, ref);
   const [row] = yield* db.situated(rows);
@@ -92,7 +99,7 @@ export function openCircuits(db: Sql, atMost = Number.MAX_SAFE_INTEGER): Work<Ci
 }
 
 /** Returns the destinations whose latest attempt failed, even if their circuits are closed. */
-export function failing(db: Sql): Work<Failing[]> {
+export function failing(db: Sql): Work<FailingCircuit[]> {
   return db.all(
     `SELECT ${db.destination} AS deliver_to, failing_since FROM ${db.schema}.dispatch_destinations
      WHERE failing_since IS NOT NULL ORDER BY failing_since, deliver_to`,

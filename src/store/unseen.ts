@@ -1,5 +1,5 @@
 /** Decides which dead letters and expiries are still reported. */
-import { type Losses, NEW_DEAD_LETTER_S } from "../diagnostics/losses.ts";
+import { type LostMessages, NEW_DEAD_LETTER_S } from "../diagnostics/losses.ts";
 import { MADE_UP_TOPIC } from "./retention.ts";
 import type { Store } from "./store.ts";
 
@@ -15,7 +15,7 @@ export async function unseenTimes(store: Store): Promise<readonly [seen: number,
 }
 
 /** Returns the losses that are not marked as seen, apart from the new dead letters. */
-export async function unseenLosses(store: Store): Promise<Losses> {
+export async function unseenLosses(store: Store): Promise<LostMessages> {
   return (await store.searcher()).lost(...(await unseenTimes(store)));
 }
 

@@ -2,7 +2,7 @@
 import type { AdminEvent, Dispatch, Transition } from "../core/dispatch.ts";
 import type { FilterFields } from "../core/filters.ts";
 import type { FailingDestination } from "../diagnostics/causes.ts";
-import type { Failure, UnreadGroup } from "../diagnostics/shares.ts";
+import type { FailuresOfKind, UnreadGroup } from "../diagnostics/shares.ts";
 import type { Apart, Explainable, Situation } from "../diagnostics/waiting_cause.ts";
 import type { Status } from "../core/lifecycle.ts";
 
@@ -23,7 +23,7 @@ export interface Selection extends FilterFields {
 }
 
 /** One page of a list. Messages are in the order in which they were committed. */
-export interface Page {
+export interface PageQuery {
   readonly selection: Selection;
   /** The most rows of the page; 0 means all. */
   readonly limit: number;
@@ -92,7 +92,7 @@ export interface WaitingGroup {
   /** The message that is due first; in a rate limit pause, the first that was refused. */
   readonly first: Explainable;
   /** Those of its messages that have failed. */
-  readonly failures: readonly Failure[];
+  readonly failures: readonly FailuresOfKind[];
   /** The groups of the same sort that were only counted, without reading their first messages. */
   readonly unread?: readonly UnreadGroup[];
 }
@@ -120,7 +120,7 @@ export interface Blockers {
 }
 
 /** Everything that is known about one message. */
-export interface Found {
+export interface MessageWithHistory {
   readonly row: Dispatch & Situation;
   /** The hold that keeps it back; null if there is none. */
   readonly hold: Hold | null;
@@ -261,7 +261,7 @@ export interface Samples {
 }
 
 /** A destination whose latest attempt failed. */
-export type Failing = Pick<Circuit, "deliver_to" | "failing_since">;
+export type FailingCircuit = Pick<Circuit, "deliver_to" | "failing_since">;
 
 /** Dead letters with the same reason and the same destination. */
 export interface DeadLetterGroup {

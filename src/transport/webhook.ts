@@ -1,6 +1,6 @@
 /** Sends one message with the HTTP transport, to an endpoint that a program has just looked up. */
 import type { Dispatch, Outcome } from "../core/dispatch.ts";
-import { type Endpoint, parseHttpUrl, PERMANENT_STATUSES, type Secret } from "../core/http.ts";
+import { type HttpEndpoint, parseHttpUrl, PERMANENT_STATUSES, type Secret } from "../core/http.ts";
 import { hostClock } from "../platform/host.ts";
 import { MAX_TIMER_MS } from "../platform/timers.ts";
 import { HttpTransport, rejected } from "./http/http.ts";
@@ -43,7 +43,7 @@ export async function sendWebhook(
   const problem = runtimeProblem(headers, rules.allow_private ? undefined : parsed);
   if (problem !== null) return { kind: "fault", error: problem };
 
-  const endpoint: Endpoint = {
+  const endpoint: HttpEndpoint = {
     url: null,
     method: "POST",
     headers: Object.entries(headers).map(([name, value]) => [

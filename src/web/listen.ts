@@ -12,7 +12,7 @@ export interface TcpEndpoint {
 }
 
 /** The path of a socket is absolute. */
-export type Endpoint = TcpEndpoint | { readonly socket: string };
+export type ListenEndpoint = TcpEndpoint | { readonly socket: string };
 
 type Server = Bun.Server<undefined>;
 type Fetch = (request: Request, server: Server) => Promise<Response>;
@@ -23,7 +23,7 @@ const MAX_BODY_BYTES = 1_024;
 const MAX_SOCKET_BYTES = 103;
 
 /** @throws OutboxError `usage`, `busy`, `permission`, `io` */
-export async function listen(endpoint: Endpoint, uid: number, fetch: Fetch): Promise<Server> {
+export async function listen(endpoint: ListenEndpoint, uid: number, fetch: Fetch): Promise<Server> {
   const options = { fetch, development: false, maxRequestBodySize: MAX_BODY_BYTES };
   try {
     if ("port" in endpoint) {
@@ -76,7 +76,11 @@ async function isAbandoned(unix: string): Promise<boolean> {
   }
 }
 
-function cannotListen(endpoint: Endpoint, kind: OutboxError["kind"], why: string): OutboxError {
+function cannotListen(
+  endpoint: ListenEndpoint,
+  kind: OutboxError["kind"],
+  why: string,
+): OutboxError {
   const [where, hint] =
     "port" in endpoint
       ? [

@@ -1,7 +1,7 @@
 /** Serves `/metrics` and `/healthz` for a runner. */
 import type { Context } from "../app/context.ts";
 import { createScraper } from "../app/thread.ts";
-import type { Worker } from "../app/delivery/worker.ts";
+import type { ReloadableRunner } from "../app/delivery/worker.ts";
 import { isLoopback, SAFE_HEADERS } from "./access.ts";
 import { listen, type TcpEndpoint } from "./listen.ts";
 
@@ -14,7 +14,7 @@ const PROMETHEUS_TEXT = "text/plain; version=0.0.4; charset=utf-8";
 
 export function serveMonitoring(
   context: Context,
-  worker: Worker,
+  worker: ReloadableRunner,
   { endpoint, onError }: MonitoringOptions,
 ): Promise<Bun.Server<undefined>> {
   const scrape = createScraper(context);

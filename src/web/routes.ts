@@ -2,7 +2,7 @@
 import type { Context } from "../app/context.ts";
 import { ChangePlans, type PlanOptions } from "./change_plans.ts";
 import { Events } from "./events.ts";
-import type { Handler } from "./server.ts";
+import type { ApiHandler } from "./server.ts";
 import { messageView } from "./views/message.ts";
 import { messagesView } from "./views/messages.ts";
 import { overviewView } from "./views/overview.ts";
@@ -10,7 +10,7 @@ import { Reader } from "./views/reader.ts";
 
 export class Routes implements AsyncDisposable {
   /** By method and path. */
-  readonly byName: ReadonlyMap<string, Handler>;
+  readonly byName: ReadonlyMap<string, ApiHandler>;
   private readonly events: Events;
   private readonly plans: ChangePlans;
 
@@ -28,7 +28,7 @@ export class Routes implements AsyncDisposable {
     this.plans = new ChangePlans(context, options);
     const reader = new Reader(context, options);
 
-    this.byName = new Map<string, Handler>([
+    this.byName = new Map<string, ApiHandler>([
       ["GET api/overview", (query) => overviewView(reader, query)],
       ["GET api/messages", (query) => messagesView(reader, query)],
       ["GET api/message", (query) => messageView(reader, query)],

@@ -5,19 +5,19 @@ import { escapeControls } from "../core/text.ts";
 import { type Access, checkCaller, checkSite, Refusal, SAFE_HEADERS } from "./access.ts";
 
 /** Returns a response, or a value to be sent as JSON. */
-export type Handler = (query: URLSearchParams, request: Request) => Promise<unknown>;
+export type ApiHandler = (query: URLSearchParams, request: Request) => Promise<unknown>;
 
-export interface Site {
+export interface WebSite {
   readonly access: Access;
   /** The static files, by name. They contain no data, so they need no token. */
   readonly files: ReadonlyMap<string, Blob>;
   /** By method and path: `GET api/overview`. Each path begins with `api/`. */
-  readonly routes: ReadonlyMap<string, Handler>;
+  readonly routes: ReadonlyMap<string, ApiHandler>;
 }
 
 /** Never rejects. */
 export async function answer(
-  site: Site,
+  site: WebSite,
   request: Request,
   server: Bun.Server<undefined>,
 ): Promise<Response> {
@@ -27,7 +27,7 @@ export async function answer(
 }
 
 async function find(
-  { access, files, routes }: Site,
+  { access, files, routes }: WebSite,
   request: Request,
   server: Bun.Server<undefined>,
 ): Promise<Response> {

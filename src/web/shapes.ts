@@ -3,7 +3,7 @@
  *
  *     GET api/overview?range=hour|day|week|auto         Overview
  *     GET api/messages?FILTER&after=CURSOR&upto=CURSOR  Messages
- *     GET api/message?id=shop:12                        Message; 404 if there is none
+ *     GET api/message?id=shop:12                        ShownMessage; 404 if there is none
  *
  * The range `auto` is the day, or the hour while the outbox has no older history.
  *
@@ -22,16 +22,16 @@ export type Range = "hour" | "day" | "week";
 /** `lost` is red and `blocked` is amber. `waits` is as intended, and `over` has ended. */
 export type Tone = "lost" | "blocked" | "waits" | "over";
 /** `id` for one message, or flags by name. A flag without a value has "". */
-export type Params = Readonly<Record<string, string>>;
+export type QueryParams = Readonly<Record<string, string>>;
 
-export interface Fix {
+export interface ShownFix {
   readonly label: string;
   readonly command: string;
   /** False if a character of the command had to be escaped, so that a copy would differ. */
   readonly isCopyable: boolean;
   /** Null if the fix can only be run in a shell. */
   readonly verb: Verb | null;
-  readonly terms: Params;
+  readonly terms: QueryParams;
   /** The messages that it acts on, if it names several. Each is a further parameter `id`. */
   readonly ids?: readonly string[];
   /** The label that names what it acts on: `Retry message 417`, `End hold`. */
@@ -40,7 +40,7 @@ export interface Fix {
   readonly only?: "circuit";
 }
 
-export interface Problem {
+export interface ShownProblem {
   readonly tone: Tone;
   /** Whether the headline counts it among the problems that need attention. */
   readonly needsAttention: boolean;
@@ -53,40 +53,40 @@ export interface Problem {
   /** The last error, or the note of a hold. */
   readonly said: string | null;
   /** The message or the filter that shows it. Null if it concerns no messages. */
-  readonly look: Params | null;
+  readonly look: QueryParams | null;
   /** The text of a separate link. Set if `look` may select other messages than `why` counts. */
   readonly lookLabel: string | null;
-  readonly remedies: readonly Fix[];
+  readonly remedies: readonly ShownFix[];
   /** Closes the circuit breaker that it reports. A hold has its fix in `remedies`. */
-  readonly resume: Fix | null;
+  readonly resume: ShownFix | null;
   /** The largest parts of its messages, if there are several. They replace `said`. */
-  readonly groups?: readonly Group[];
+  readonly groups?: readonly ShownProblemGroup[];
   /** `and 37 more with 111 messages`, or that they are examples. Empty if `groups` has all. */
   readonly more?: string;
   /** For a summary: the largest of the problems that it stands for. */
-  readonly members?: readonly Problem[];
+  readonly members?: readonly ShownProblem[];
 }
 
 /** Messages of a problem that share their destination and error, or a hold. */
-export interface Group {
+export interface ShownProblemGroup {
   /** `12`, `at least 12`. Empty for an example from a sample, or a hold without messages. */
   readonly count: string;
   /** `to nas`. */
   readonly name: string;
   readonly said: string | null;
   /** The messages of its destination, which may be more than `count`. */
-  readonly look: Params | null;
+  readonly look: QueryParams | null;
 }
 
 /** What every view has. */
-export interface Frame {
+export interface CommonViewFields {
   readonly now: number;
   readonly isReadOnly: boolean;
   /** The names of all sources. */
   readonly sources: readonly string[];
 }
 
-export interface Overview extends Frame {
+export interface Overview extends CommonViewFields {
   /** `fresh`: there is no database yet. `stopped`: nothing is being sent. */
   readonly state: "fresh" | "stopped" | "troubled" | "well";
   /** `5 problems need attention.` */
@@ -94,18 +94,18 @@ export interface Overview extends Frame {
   /** A sentence on the waiting messages, and on the runners that deliver them. */
   readonly line: string;
   /** The commands that lead to a first delivery. Empty unless the state is `fresh`. */
-  readonly firstSteps: readonly Fix[];
-  readonly troubles: readonly Problem[];
+  readonly firstSteps: readonly ShownFix[];
+  readonly troubles: readonly ShownProblem[];
   /** Null if no database could be read. */
-  readonly figures: Metrics | null;
+  readonly figures: ShownMetrics | null;
   /** Those that need attention come first, then the failing ones, then the busiest. */
   readonly destinations: readonly Destination[];
   readonly hasMoreDestinations: boolean;
-  readonly dead: readonly Dead[];
-  readonly schedules: readonly Schedule[];
+  readonly dead: readonly ShownDeadLetters[];
+  readonly schedules: readonly ShownSchedule[];
 }
 
-export interface Schedule {
+export interface ShownSchedule {
   readonly name: string;
   /** Null if there is only one source. */
   readonly source: string | null;
@@ -121,7 +121,7 @@ export interface Schedule {
   /** `delivered, 2h ago`. Empty before the first occurrence. */
   readonly last: string;
   /** Its latest message, if that still exists. */
-  readonly look: Params | null;
+  readonly look: QueryParams | null;
 }
 
 export interface Bucket {
@@ -133,7 +133,7 @@ export interface Bucket {
   readonly expired: number;
 }
 
-export interface Metrics {
+export interface ShownMetrics {
   readonly range: Range;
   /** When the first bucket begins. */
   readonly from: number;
@@ -148,7 +148,7 @@ export interface Metrics {
   /** What `status` prints for this range, and how many wait now. */
   readonly totals: Bucket & { readonly waiting: number };
   /** The filter that comes closest to each total. */
-  readonly looks: Readonly<Record<keyof Bucket, Params>>;
+  readonly looks: Readonly<Record<keyof Bucket, QueryParams>>;
   /** The totals whose filter selects exactly what they count. */
   readonly linked: readonly (keyof Bucket)[];
   /** The first bucket with any history. It is 0 unless the outbox is known to be younger. */
@@ -159,7 +159,7 @@ export interface Destination {
   readonly to: string;
   /** Null if there is only one source. */
   readonly source: string | null;
-  readonly look: Params;
+  readonly look: QueryParams;
   /** Whether `waiting` includes messages of a vanished runner, whose status is `delivering`. */
   readonly hasAbandoned: boolean;
   /** Set if its source has a large backlog: `waiting`, `failing` and `failed` are lower bounds. */
@@ -179,11 +179,11 @@ export interface Destination {
   /** `failing 2h`, `on hold`. May be empty. */
   readonly state: string;
   /** Ends the hold, or closes the circuit breaker, that `state` reports. */
-  readonly resume: Fix | null;
+  readonly resume: ShownFix | null;
 }
 
 /** Dead letters with the same reason. */
-export interface Dead {
+export interface ShownDeadLetters {
   /** `every attempt failed`. */
   readonly why: string;
   readonly count: number;
@@ -191,10 +191,10 @@ export interface Dead {
   readonly newest: string;
   /** The destination and the last error of one of them. */
   readonly example: string | null;
-  readonly look: Params;
+  readonly look: QueryParams;
 }
 
-export interface Row {
+export interface ShownMessageRow {
   /** `417` or `shop:417`. */
   readonly ref: string;
   /** As `ls` prints it: the stored status, or cancelled or replaced. */
@@ -214,7 +214,7 @@ export interface Row {
   readonly undated: string;
 }
 
-export interface ListRow extends Row {
+export interface ListRow extends ShownMessageRow {
   /** A few lines of content. In a search, they show the match. */
   readonly preview: string;
   /** False if the dashboard, or its role in this source, is read-only. */
@@ -228,7 +228,7 @@ export interface Count {
 }
 
 /** A value that a filter offers. */
-export interface Choice {
+export interface FilterChoice {
   readonly label: string;
   readonly value: string;
 }
@@ -238,10 +238,10 @@ export interface Suggestion {
   /** `Destination`, `Kind`, `Error of message 417`. */
   readonly label: string;
   readonly text: string;
-  readonly look: Params;
+  readonly look: QueryParams;
 }
 
-export interface Messages extends Frame {
+export interface Messages extends CommonViewFields {
   /** The newest first. */
   readonly rows: readonly ListRow[];
   readonly total: Count;
@@ -258,21 +258,21 @@ export interface Messages extends Frame {
   /** Send it as `after` for the next page. Null on the last. A long search has short pages. */
   readonly next: string | null;
   /** Null if there are too many to offer. */
-  readonly kinds: readonly Choice[] | null;
-  readonly destinations: readonly Choice[] | null;
+  readonly kinds: readonly FilterChoice[] | null;
+  readonly destinations: readonly FilterChoice[] | null;
   /** The reasons that a message with the selected status can have. */
-  readonly reasons: readonly Choice[];
+  readonly reasons: readonly FilterChoice[];
   /** The holds and open circuit breakers of the selected destination, kind or ordering key. */
-  readonly blockers: readonly Problem[];
+  readonly blockers: readonly ShownProblem[];
   /** Whether holds already cover everything that a hold with this filter would. */
   readonly isHeld: boolean;
   /** On the first page of a search: matches in what `search` does not cover. */
   readonly suggestions: readonly Suggestion[];
   /** Why the list may be incomplete: sources that do not answer, wrong settings. */
-  readonly troubles: readonly Problem[];
+  readonly troubles: readonly ShownProblem[];
 }
 
-export interface Attempt {
+export interface ShownAttempt {
   readonly number: string;
   readonly startedAt: number;
   /** Null while it runs, or if its runner vanished. */
@@ -289,22 +289,22 @@ export interface Field {
   readonly label: string;
   readonly value: string;
   /** The message that it names, or the filter for messages with the same value. */
-  readonly look: Params | null;
+  readonly look: QueryParams | null;
   /** Whether the value begins with a time, which the page converts to the reader's zone. */
   readonly isTime?: boolean | undefined;
 }
 
-export interface Message extends Frame, Row {
+export interface ShownMessage extends CommonViewFields, ShownMessageRow {
   /** `Message 2871 is waiting: circuit breaker is open for its destination`. */
   readonly why: string;
   readonly then: readonly string[];
-  readonly remedies: readonly Fix[];
+  readonly remedies: readonly ShownFix[];
   /** Closes the circuit breaker that it waits for. A hold has its fix in `remedies`. */
-  readonly resume: Fix | null;
+  readonly resume: ShownFix | null;
   readonly fields: readonly Field[];
   readonly dueAt: number | null;
   readonly expiresAt: number | null;
-  readonly attempts: readonly Attempt[];
+  readonly attempts: readonly ShownAttempt[];
   /** How many of them came before the last `retry`, which resets `attempt`. */
   readonly attemptsBeforeRetry: number;
   /** The body and the envelope are indented JSON, with line breaks. */

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { attemptsFor } from "../../src/core/backoff.ts";
-import type { Endpoint } from "../../src/core/http.ts";
+import type { HttpEndpoint } from "../../src/core/http.ts";
 import type { Route } from "../../src/runner/plan.ts";
 import { HttpTransport } from "../../src/transport/http/http.ts";
 import { enqueueOne, T0 } from "../support/basics.ts";
@@ -20,7 +20,7 @@ interface Hit {
   readonly status: number;
 }
 
-function endpoint(to: string): [string, Endpoint] {
+function endpoint(to: string): [string, HttpEndpoint] {
   const url = {
     path: [],
     name: "url",

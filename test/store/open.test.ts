@@ -17,7 +17,7 @@ import { upgradeSchema, install } from "../../src/store/sqlite/migrate.ts";
 import { closeToOthers } from "../../src/store/sqlite/file/make_file.ts";
 import { ownership } from "../../src/store/sqlite/file/ownership.ts";
 import { openDatabase } from "../fixtures/store/open.ts";
-import type { OpenOptions } from "../../src/store/sqlite/open.ts";
+import type { SqliteOpenOptions } from "../../src/store/sqlite/open.ts";
 import { installInto } from "../../src/store/sqlite/prepare.ts";
 import { SCHEMA_REVISION, SCHEMA_VERSION, TABLES } from "../../src/store/sqlite/version.ts";
 import { checkFileSystem } from "../../src/store/sqlite/file/file.ts";
@@ -34,7 +34,7 @@ const NEXT =
 
 const open = (
   path: string,
-  otherwise: Partial<OpenOptions> = {},
+  otherwise: Partial<SqliteOpenOptions> = {},
   steps?: readonly string[],
 ): Promise<Database> => openDatabase(openOptions(path, { ...otherwise, migrations: steps }));
 

@@ -1,7 +1,7 @@
 /** Every count that is a link leads to a list with exactly that many messages. */
 import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
-import type { Params } from "../../src/web/shapes.ts";
+import type { QueryParams } from "../../src/web/shapes.ts";
 import { withStatus } from "../../src/web/page/url.ts";
 import { DISPATCH, sh, Workstation } from "../support/workstation.ts";
 import { build, NOW, STATES } from "../cli/states.ts";
@@ -9,7 +9,7 @@ import { freshSchema } from "../fixtures/postgres/database.ts";
 import { homeIn } from "../fixtures/web/week.ts";
 import { Looking, STOPPED } from "./looking.ts";
 
-type Link = readonly [name: string, count: number, look: Params];
+type Link = readonly [name: string, count: number, look: QueryParams];
 
 /** Returns the counts that the overview shows as links. */
 async function linksOn(page: Looking, range: string): Promise<Link[]> {

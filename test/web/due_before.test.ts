@@ -1,12 +1,12 @@
 /** A list with `due-before` in its URL has the counts and the buttons of pending messages. */
 import { expect, test } from "bun:test";
 import { stepsFor } from "../../src/web/page/steps.ts";
-import { type Filter, queryOf, withStatus } from "../../src/web/page/url.ts";
+import { type FilterParameters, queryOf, withStatus } from "../../src/web/page/url.ts";
 import { Workstation } from "../support/workstation.ts";
 import { Looking } from "./looking.ts";
 import { Serving } from "./serving.ts";
 
-const TOMORROW: Filter = [["due-before", "1d"]];
+const TOMORROW: FilterParameters = [["due-before", "1d"]];
 
 /** 1 is due in an hour and 2 in a week. 3 is cancelled. */
 async function reminders(): Promise<Workstation> {

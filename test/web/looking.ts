@@ -2,7 +2,7 @@
 import { parseArgs } from "node:util";
 import type { Io } from "../../src/cli/terminal/io.ts";
 import { hostClock } from "../../src/platform/host.ts";
-import type { Message, Messages, Overview, Params } from "../../src/web/shapes.ts";
+import type { ShownMessage, Messages, Overview, QueryParams } from "../../src/web/shapes.ts";
 import { messageView } from "../../src/web/views/message.ts";
 import { messagesView } from "../../src/web/views/messages.ts";
 import { overviewView } from "../../src/web/views/overview.ts";
@@ -42,16 +42,16 @@ export class Looking {
     return overviewView(this.reader, new URLSearchParams({ range }));
   }
 
-  messages(query: Params | string = {}): Promise<Messages> {
+  messages(query: QueryParams | string = {}): Promise<Messages> {
     return messagesView(this.reader, new URLSearchParams(query));
   }
 
-  message(id: string): Promise<Message> {
+  message(id: string): Promise<ShownMessage> {
     return messageView(this.reader, new URLSearchParams({ id }));
   }
 
   /** Returns the rows of all pages. */
-  async rows(query: Params | string = {}): Promise<Messages["rows"]> {
+  async rows(query: QueryParams | string = {}): Promise<Messages["rows"]> {
     const { rows, next, top } = await this.messages(query);
     if (next === null) return rows;
     const further = new URLSearchParams(query);

@@ -3,7 +3,7 @@ import { describe, expect, test } from "bun:test";
 import { onMessage } from "../../src/diagnostics/fixes.ts";
 import fc from "fast-check";
 import { formatTime } from "../../src/core/time.ts";
-import { urlOf, type Filter, listUrl, placeOf, queryOf } from "../../src/web/page/url.ts";
+import { urlOf, type FilterParameters, listUrl, placeOf, queryOf } from "../../src/web/page/url.ts";
 import { listReader } from "../../src/web/page/messages/reader.ts";
 import { gapsOf, heightsOf, ticksOf } from "../../src/web/page/overview/scale.ts";
 import { inPlace } from "../../src/web/page/parts/in_place.ts";
@@ -20,7 +20,7 @@ describe("a dashboard URL", () => {
     const through = (address: string) => placeOf(new URL(address, "http://localhost/a/").search);
     fc.assert(
       fc.property(text, text, (one, other) => {
-        const filter: Filter = [
+        const filter: FilterParameters = [
           ["to", one],
           ["to", other],
         ];

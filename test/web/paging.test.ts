@@ -1,10 +1,10 @@
 /** A search that stops early neither loses messages nor changes their order. */
 import { expect, test } from "bun:test";
-import { type Entry, pageOf, Cursor } from "../../src/web/views/paging.ts";
+import { type PageEntry, pageOf, Cursor } from "../../src/web/views/paging.ts";
 
-function entry(source: string, seq: number, createdAt: number, isReached = true): Entry {
+function entry(source: string, seq: number, createdAt: number, isReached = true): PageEntry {
   const shown = isReached ? { ref: `${source}:${seq}` } : null;
-  return { naming: { source, flags: "" }, row: { seq }, createdAt, shown } as Entry;
+  return { naming: { source, flags: "" }, row: { seq }, createdAt, shown } as PageEntry;
 }
 
 test("a page ends where the search of one source stopped, and the next goes on there", async () => {

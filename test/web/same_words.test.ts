@@ -1,6 +1,6 @@
 /** The page says what `status`, `ls` and `show` say, in the states of their screens. */
 import { expect, test } from "bun:test";
-import type { Fix } from "../../src/web/shapes.ts";
+import type { ShownFix } from "../../src/web/shapes.ts";
 import { inProcess } from "../support/in_process.ts";
 import type { TestHome } from "../support/home.ts";
 import { build, NOW, STATES } from "../cli/states.ts";
@@ -13,7 +13,7 @@ const statesOf = (command: string): string[] =>
 const words = (...texts: readonly unknown[]): string =>
   texts.flat(3).join(" ").replace(/\s+/g, " ").trim();
 
-const lines = (fixes: readonly Fix[]): string[] =>
+const lines = (fixes: readonly ShownFix[]): string[] =>
   fixes.map(({ label, command }) => `${label}: ${command}`);
 
 const total = (counts: readonly number[]): number => counts.reduce((sum, each) => sum + each, 0);

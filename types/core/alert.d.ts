@@ -1,7 +1,7 @@
 import type { Dispatch } from "./dispatch.js";
 import { type Naming } from "./ref.js";
 import { type AttemptLimit, type CheckedRequest } from "./request.js";
-import { type Limit } from "./revival.js";
+import { type AgentStop } from "./revival.js";
 /** The kind of these messages. It selects their route. */
 export declare const ALERT_KIND = "dead_letter";
 /**
@@ -22,18 +22,18 @@ export interface AlertOptions extends AttemptLimit {
     readonly naming: Naming;
 }
 /** What an alert needs to know of the message that was dead-lettered or expired. */
-export type Dead = Pick<Dispatch, "seq" | "id" | "kind" | "deliver_to" | "attempt" | "reason_code" | "last_error"> & Partial<Pick<Dispatch, "tenant_id" | "user_id">>;
+export type AlertSubject = Pick<Dispatch, "seq" | "id" | "kind" | "deliver_to" | "attempt" | "reason_code" | "last_error"> & Partial<Pick<Dispatch, "tenant_id" | "user_id">>;
 /** Returns null for other endings, such as a cancelled or replaced message. */
-export declare function alertEventOf({ reason_code: reason }: Dead): AlertEvent | null;
+export declare function alertEventOf({ reason_code: reason }: AlertSubject): AlertEvent | null;
 /** Whether the expiry of this message needs attention: it is a revival ping, or it was tried. */
 export declare function isMissed(row: Pick<Dispatch, "kind" | "attempt" | "last_error">): boolean;
 /** An expiry counts only for a revival ping or after an attempt. Alerts never cause alerts. */
-export declare function needsAlert(ended: Dead, { on }: AlertOptions): boolean;
+export declare function needsAlert(ended: AlertSubject, { on }: AlertOptions): boolean;
 /**
  * Makes the alert for an agent that is still at its limit after several pings. Its body has the
  * same fields as that of every other alert.
  */
-export declare function limitAlertOf(ping: Dead, limit: Limit, options: AlertOptions): CheckedRequest;
+export declare function limitAlertOf(ping: AlertSubject, limit: AgentStop, options: AlertOptions): CheckedRequest;
 /** An agent that outbox cannot resume. */
 export interface StrandedAgent {
     /** Such as `work:0.1`. */
@@ -41,7 +41,7 @@ export interface StrandedAgent {
     readonly agent: string;
     readonly reason: string;
     /** The ping that cannot be delivered to the agent, if there is one. */
-    readonly ping?: Dead | undefined;
+    readonly ping?: AlertSubject | undefined;
     /** How to name that ping, which may be in another database than the alert. */
     readonly naming?: Naming | undefined;
 }
@@ -67,7 +67,7 @@ export declare function unwatchedAlertOf({ host, forS, error }: {
  * messages of every owner, so it has none, and quotes nothing that an erasure would have to delete.
  * @param now epoch seconds
  */
-export declare function alertsOf(dead: Dead, now: number, { to, maxAttempts, retryLimit, naming }: AlertOptions): {
+export declare function alertsOf(dead: AlertSubject, now: number, { to, maxAttempts, retryLimit, naming }: AlertOptions): {
     readonly first: CheckedRequest;
     readonly more: CheckedRequest;
 };

@@ -1,5 +1,5 @@
 /** The user for whom a message is sent, and the operation that it belongs to. */
-export interface Origin {
+export interface MessageOrigin {
     readonly tenant_id: string | null;
     readonly user_id: string | null;
     /** Separated by commas. */
@@ -11,7 +11,7 @@ export declare const ORIGIN_FIELDS: readonly ["tenant_id", "user_id", "user_role
  * Returns what is wrong with the value of a field, or null. Only the first role must fit, because
  * longer lists are cut.
  */
-export declare function originProblem(field: keyof Origin, text: string): string | null;
+export declare function originProblem(field: keyof MessageOrigin, text: string): string | null;
 /**
  * Returns the roles that are stored: whole names, at most 512 characters together. Empty if the
  * first role is too long.
@@ -24,10 +24,10 @@ type Environment = Readonly<Record<string, string | undefined>>;
  * An empty variable counts as unset.
  * @throws OutboxError `data`, naming the variable
  */
-export declare function inherited(field: keyof Origin, env: Environment): string | undefined;
+export declare function inherited(field: keyof MessageOrigin, env: Environment): string | undefined;
 /**
  * Returns the fields that this process inherits.
  * @throws OutboxError `data`, naming the variable
  */
-export declare function inheritedOrigin(env: Environment): Partial<Origin>;
+export declare function inheritedOrigin(env: Environment): Partial<MessageOrigin>;
 export {};

@@ -1,5 +1,5 @@
 import type { Answer } from "./dispatch.js";
-import { type Origin } from "./origin.js";
+import { type MessageOrigin } from "./origin.js";
 export interface EnqueueRequest {
     readonly kind: string;
     readonly deliver_to: string;
@@ -43,7 +43,7 @@ export interface EnqueueRequest {
     readonly traceparent?: string | null | undefined;
 }
 /** A request that can be stored as it is. `body` is JSON text. */
-export interface CheckedRequest extends Origin {
+export interface CheckedRequest extends MessageOrigin {
     readonly kind: string;
     readonly deliver_to: string;
     readonly body: string;

@@ -19,7 +19,7 @@ export declare const REFUSALS_TO_REPORT = 3;
 /** The topic prefix of the notice about such a limit. The notice's text is the latest ping's ID. */
 export declare const LIMIT_TOPIC = "agent limit ";
 /** The field `limit` in the body of a ping that belongs to one limit of one process. */
-export interface Limit {
+export interface AgentStop {
     /** The ID of the tmux pane. */
     readonly pane: string;
     /** The agent's process, in the format of a message's `holder`. */
@@ -51,8 +51,8 @@ export interface Limit {
     readonly isWanted?: true;
 }
 /** Checks the shape, because a producer's own message may have an unrelated field `limit`. */
-export declare function isLimit(field: unknown): field is Limit;
-export type Unlifted = Pick<Limit, "refusals" | "isError">;
+export declare function isLimit(field: unknown): field is AgentStop;
+export type Unlifted = Pick<AgentStop, "refusals" | "isError">;
 export declare function stillLimitedText(seat: string, { refusals, isError }: Unlifted): string;
 export interface RevivalRequestOptions {
     /**

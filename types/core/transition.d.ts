@@ -3,7 +3,7 @@ import { type Backoff } from "./backoff.js";
 import type { Dispatch, Outcome, Report } from "./dispatch.js";
 import type { Reason, Status } from "./lifecycle.js";
 /** The fields of a claimed row that decide the move. Times are epoch seconds. */
-export interface Claim extends Pick<Dispatch, "retry_limit" | "limit_is_default"> {
+export interface ClaimedRowFields extends Pick<Dispatch, "retry_limit" | "limit_is_default"> {
     readonly attempt: number;
     readonly max_attempts: number;
     readonly ack_required: number;
@@ -47,7 +47,7 @@ export interface Move extends Pick<Policy, "worker"> {
 }
 /** The values that decide a move, besides the outcome. */
 export interface TransitionOptions {
-    readonly claim: Claim;
+    readonly claim: ClaimedRowFields;
     readonly policy: Policy;
     /** Epoch seconds. */
     readonly now: number;

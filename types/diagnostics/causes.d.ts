@@ -78,7 +78,7 @@ export type CommandFault = {
 export declare function noCommand(fault: CommandFault, view: View): Cause;
 /** Returns the command that opens the settings at the wrong line. */
 export declare function editSettings({ configFlag }: Pick<View, "configFlag">): Fix;
-export interface Held {
+export interface BlockingHold {
     readonly deliver_to: string | null;
     readonly kind: string | null;
     readonly ordering_key: string | null;
@@ -91,7 +91,7 @@ export interface Held {
      */
     readonly moving_to: string | null;
 }
-export declare function heldBy(hold: Held, view: View): Cause;
+export declare function heldBy(hold: BlockingHold, view: View): Cause;
 /**
  * For a message that waits for an earlier one with the same ordering key.
  * @param seq the earlier message

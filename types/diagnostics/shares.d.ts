@@ -6,7 +6,7 @@ export interface Failed extends Pick<Dispatch, "deliver_to" | "last_error"> {
     readonly count: number;
 }
 /** Unfinished messages of one kind that have failed. */
-export interface Failure extends Failed, Pick<Dispatch, "kind"> {
+export interface FailuresOfKind extends Failed, Pick<Dispatch, "kind"> {
     /** Their `seq`, separated by commas. Null if they are running, so that no retry reaches them. */
     readonly seqs: string | null;
 }
@@ -14,7 +14,7 @@ export interface Failure extends Failed, Pick<Dispatch, "kind"> {
 export interface UnreadGroup extends Pick<Dispatch, "deliver_to"> {
     readonly count: number;
     readonly held_by: number | null;
-    readonly failures: readonly Failure[];
+    readonly failures: readonly FailuresOfKind[];
 }
 /** A part of the messages of a problem. */
 export interface Share {

@@ -1,6 +1,6 @@
 import type { Standing } from "../core/clock.js";
 import type { Dispatch } from "../core/dispatch.js";
-import { type Cause, type FailingDestination, type Held, type View } from "./causes.js";
+import { type Cause, type FailingDestination, type BlockingHold, type View } from "./causes.js";
 import { type Deliverer } from "./deliverer.js";
 import type { FieldWith } from "../core/fields.js";
 /**
@@ -59,7 +59,7 @@ export interface ExplainContext extends View {
     /** Returns the name of the timeout setting that applies to a kind. */
     readonly timeoutSettingOf?: (kind: string) => string;
     readonly hasOwnCircuit?: (kind: string) => boolean;
-    readonly holds: ReadonlyMap<number, Held>;
+    readonly holds: ReadonlyMap<number, BlockingHold>;
     /** The first message of each ordering key, by `seq`. */
     readonly firsts: ReadonlyMap<number, Explainable>;
     /** By `seq`. */

@@ -1,8 +1,8 @@
 /** Filters as programs write them: named like the columns, each with one value or several. */
 import type { Database } from "./database.js";
 import { type Filters, type FilterValues } from "../core/filters.js";
-import { type Change } from "../store/operations.js";
-import type { Page, Selection } from "../store/view.js";
+import { type BulkAction } from "../store/operations.js";
+import type { PageQuery, Selection } from "../store/view.js";
 type OneOrMany<T> = T extends readonly (infer Each)[] ? Each | T : T;
 type FilterKeys = {
     readonly [K in keyof Filters]?: OneOrMany<FilterValues[Filters[K]["type"]]> | (Filters[K]["type"] extends "time" ? string : never) | undefined;
@@ -37,9 +37,9 @@ export interface ChangeOptions {
  * Changes all that match, oldest first, in the caller's transaction or one of its own.
  * @throws OutboxError as `retry`
  */
-export declare function changeBy(db: Database, filter: ChangeFilter, change: Change, options: ChangeOptions): Changed;
+export declare function changeBy(db: Database, filter: ChangeFilter, change: BulkAction, options: ChangeOptions): Changed;
 /** @throws OutboxError `data` if the filter is empty, invalid or unsuitable for the change */
-export declare function selectionToChange(filter: ChangeFilter, verb: Change["verb"], now?: number): Selection;
+export declare function selectionToChange(filter: ChangeFilter, verb: BulkAction["verb"], now?: number): Selection;
 /** Which messages `list` returns, and how many. */
 export interface ListFilter extends Filter {
     /** The most messages to return; 50 by default. 0 means all. */
@@ -48,5 +48,5 @@ export interface ListFilter extends Filter {
     /** Continues after this `seq`: the last one of the previous page. */
     readonly after?: number | undefined;
 }
-export declare function pageOf(filter: ListFilter, now?: number): Page;
+export declare function pageOf(filter: ListFilter, now?: number): PageQuery;
 export {};

@@ -2,7 +2,7 @@
 import type { AdminEvent, Dispatch, Transition } from "../core/dispatch.js";
 import type { FilterFields } from "../core/filters.js";
 import type { FailingDestination } from "../diagnostics/causes.js";
-import type { Failure, UnreadGroup } from "../diagnostics/shares.js";
+import type { FailuresOfKind, UnreadGroup } from "../diagnostics/shares.js";
 import type { Apart, Explainable, Situation } from "../diagnostics/waiting_cause.js";
 import type { Status } from "../core/lifecycle.js";
 /** A message as lists show it: without payload and tokens. */
@@ -17,7 +17,7 @@ export interface Selection extends FilterFields {
     readonly isOwnedAlert?: boolean;
 }
 /** One page of a list. Messages are in the order in which they were committed. */
-export interface Page {
+export interface PageQuery {
     readonly selection: Selection;
     /** The most rows of the page; 0 means all. */
     readonly limit: number;
@@ -80,7 +80,7 @@ export interface WaitingGroup {
     /** The message that is due first; in a rate limit pause, the first that was refused. */
     readonly first: Explainable;
     /** Those of its messages that have failed. */
-    readonly failures: readonly Failure[];
+    readonly failures: readonly FailuresOfKind[];
     /** The groups of the same sort that were only counted, without reading their first messages. */
     readonly unread?: readonly UnreadGroup[];
 }
@@ -105,7 +105,7 @@ export interface Blockers {
     readonly isBusy: boolean;
 }
 /** Everything that is known about one message. */
-export interface Found {
+export interface MessageWithHistory {
     readonly row: Dispatch & Situation;
     /** The hold that keeps it back; null if there is none. */
     readonly hold: Hold | null;
@@ -243,7 +243,7 @@ export interface Samples {
     })[];
 }
 /** A destination whose latest attempt failed. */
-export type Failing = Pick<Circuit, "deliver_to" | "failing_since">;
+export type FailingCircuit = Pick<Circuit, "deliver_to" | "failing_since">;
 /** Dead letters with the same reason and the same destination. */
 export interface DeadLetterGroup {
     /** The last word of the reason, such as `max_attempts`. */

@@ -4,7 +4,7 @@ import type { Dispatch } from "../../core/dispatch.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { errorText } from "../../core/format.ts";
 import type { Settings } from "../../settings/settings.ts";
-import type { Found } from "../../store/view.ts";
+import type { MessageWithHistory } from "../../store/view.ts";
 import { agentNamed } from "../../transport/screen/agents.ts";
 import type { Activity } from "../../transport/screen/conversation.ts";
 import { Tmux } from "../../transport/tmux/client.ts";
@@ -15,7 +15,7 @@ import { openOptions, withStore } from "../database/open.ts";
 import { isOpen } from "./pane_record.ts";
 import { checksumOf } from "./pings.ts";
 import { asUnderCron, routeEnv } from "./route.ts";
-import { type Step, stepFor } from "./steps.ts";
+import { type WatcherStep, stepFor } from "./steps.ts";
 import { findingFor } from "./stranded.ts";
 import { withOutcome } from "./taken.ts";
 import { timingFor } from "./timing.ts";
@@ -63,7 +63,10 @@ export async function agentReport(
   if (failed !== null) return `the runner's latest look failed: ${failed.error}`;
 
   const [panes, outside] = looked;
-  const pings = new Map<Watched, { readonly found: Found | null; readonly database: string }>();
+  const pings = new Map<
+    Watched,
+    { readonly found: MessageWithHistory | null; readonly database: string }
+  >();
   const pinged = panes.filter(({ agent, latest }) => latest !== null && (agent || isOpen(latest)));
   await inEachDatabase(context, settings, pinged, (database, group) =>
     withStore({ ...openOptions(database, context), readOnly: true }, context, async (store) => {
@@ -95,7 +98,7 @@ export async function agentReport(
   };
 }
 
-function stateOf(pane: Watched, row: Dispatch | undefined, step: Step): AgentState {
+function stateOf(pane: Watched, row: Dispatch | undefined, step: WatcherStep): AgentState {
   const { withdraws, ends, ping, elsewhereAt, isDeclined } = step;
   const isPending = row?.status === "pending" && withdraws === undefined;
   const runningAt = row?.status === "delivering" ? row.updated_at : null;

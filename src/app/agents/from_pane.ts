@@ -1,7 +1,7 @@
 /** Reads the limit in a seat's pane, for `revive --from-pane`. */
 import type { Answer } from "../../core/dispatch.ts";
 import { OutboxError } from "../../core/errors.ts";
-import { type Limit, REVIVAL_KIND } from "../../core/revival.ts";
+import { type AgentStop, REVIVAL_KIND } from "../../core/revival.ts";
 import { policyFor, type Settings } from "../../settings/settings.ts";
 import { Pane } from "../../transport/tmux/pane.ts";
 import { ONLY_A_SHELL } from "../../transport/tmux/receiver.ts";
@@ -13,7 +13,7 @@ import { checksumOf, keyAfter } from "./pings.ts";
 import { resetOf } from "./timing.ts";
 
 export interface LimitInPane {
-  readonly limit: Limit;
+  readonly limit: AgentStop;
   /** How many seconds ago the limit reset; 0 if that is more than `STALE_S`. */
   readonly lateS: number;
   /** Replaces the usual dedup key, which is made of the seat and the reset time. */
@@ -45,7 +45,7 @@ export async function limitInPane(
   if (notice === undefined)
     throw refusal("the pane shows no rate limit notice after its last answer");
 
-  const lateS = ({ reset }: Limit): number => (now - reset <= STALE_S ? now - reset : 0);
+  const lateS = ({ reset }: AgentStop): number => (now - reset <= STALE_S ? now - reset : 0);
   if (latest && (progress === "waiting" || progress === "unclear")) {
     const { limit, key } = latest;
     const isCurrent = namesSameTime(limit, seen.conversation) && now - limit.reset <= STALE_S;
@@ -55,7 +55,7 @@ export async function limitInPane(
 
   const reset = resetOf(context, notice.time, seen.agent, STALE_S);
   if (reset === null) throw refusal("the pane has a rate limit notice without a time");
-  const limit: Limit = { ...limitOf(seen, reset), ...(isDeclined && { isWanted: true }) };
+  const limit: AgentStop = { ...limitOf(seen, reset), ...(isDeclined && { isWanted: true }) };
   const database = checksumOf(databaseOf(context, settings));
   return {
     limit,

@@ -6,7 +6,7 @@ import type { Dispatch } from "../../core/dispatch.ts";
 import { inheritedOrigin } from "../../core/origin.ts";
 import { DEFAULT_PING_TEXT, REVIVAL_KIND } from "../../core/revival.ts";
 import type { Settings } from "../../settings/settings.ts";
-import type { Pane, Seen } from "../../transport/tmux/pane.ts";
+import type { Pane, AgentScreen } from "../../transport/tmux/pane.ts";
 import type { Context } from "../context.ts";
 import { nextPing, progressSince } from "./limits.ts";
 import { isOpen, latestIn, recordPing } from "./pane_record.ts";
@@ -19,7 +19,7 @@ interface Refused {
   readonly text: string;
   readonly row: Dispatch | undefined;
   readonly pane: Pane;
-  readonly seen: Seen;
+  readonly seen: AgentScreen;
 }
 
 /** Returns when the watcher's ping is due, or null if the watcher would not ping this agent. */

@@ -1,5 +1,5 @@
 /** Decides whether an agent is still waiting at the limit of its ping, and when to ping next. */
-import type { Limit } from "../../core/revival.ts";
+import type { AgentStop } from "../../core/revival.ts";
 import type { Reset } from "../../core/time.ts";
 import {
   awaitsPing,
@@ -9,8 +9,8 @@ import {
 } from "../../transport/screen/conversation.ts";
 import type { Notice } from "../../transport/screen/limit_words.ts";
 import { holderToday } from "../../transport/tmux/agent_process.ts";
-import type { Seen } from "../../transport/tmux/pane.ts";
-import type { Latest } from "./pane_record.ts";
+import type { AgentScreen } from "../../transport/tmux/pane.ts";
+import type { LatestPing } from "./pane_record.ts";
 
 /** A notice stays on the screen, so a time of day up to this long ago is not read as tomorrow. */
 export const STALE_S = 6 * 3_600;
@@ -23,16 +23,20 @@ const OVERDUE_S = 3_600;
 /** A day on which the clocks are set back. */
 const LONGEST_DAY_S = 25 * 3_600;
 
-export interface Timing {
+export interface ResetClock {
   readonly now: number;
   /** Reads the time of a notice, which may be `lateS` ago. Returns null if it is missing or invalid. */
   readonly read: (time: string | null | undefined, lateS?: number) => Reset | null;
 }
 
 /** What has become of an agent since its limit. */
-export type Progress = "waiting" | "unclear" | "answered" | "working" | "replaced";
+export type AgentProgress = "waiting" | "unclear" | "answered" | "working" | "replaced";
 
-export function progressSince(limit: Limit, { agent, conversation }: Seen, now: number): Progress {
+export function progressSince(
+  limit: AgentStop,
+  { agent, conversation }: AgentScreen,
+  now: number,
+): AgentProgress {
   const { state, activity, failure, said, printed = "" } = conversation;
   if (agent.holder !== limit.process) return "replaced";
   if (state === "working") return state;
@@ -65,7 +69,7 @@ export function hasAnsweredSince(mark: string, { answered }: Conversation): bool
  * Whether the user has sent a message since the error. A repeated message leaves the end of the
  * text unchanged, so the length is compared too.
  */
-export function hasSpokenSince(limit: Limit, conversation: Conversation): boolean {
+export function hasSpokenSince(limit: AgentStop, conversation: Conversation): boolean {
   const hasGrown = unansweredIn(conversation) > (limit.unanswered ?? Infinity);
   return hasGrown || endsAt(conversation.said, limit.said) === false;
 }
@@ -83,16 +87,23 @@ export function noticeIn({ notice, panel, activity }: Conversation): Notice | un
 }
 
 /** Updates the host name in a stored limit, in case this machine has been renamed. */
-export function asOfToday(limit: Limit): Limit {
+export function asOfToday(limit: AgentStop): AgentStop {
   return { ...limit, process: holderToday(limit.process, limit.boot) };
 }
 
 /** A relative time such as "in 2h" is the same time only if it comes from the same notice. */
-export function namesSameTime({ time, notice: mark }: Limit, { notice }: Conversation): boolean {
+export function namesSameTime(
+  { time, notice: mark }: AgentStop,
+  { notice }: Conversation,
+): boolean {
   return notice?.time === time && time !== null && (!notice.isWait || notice.mark === mark);
 }
 
-export function limitOf({ pane, agent, conversation }: Seen, reset: Reset, refusals = 0): Limit {
+export function limitOf(
+  { pane, agent, conversation }: AgentScreen,
+  reset: Reset,
+  refusals = 0,
+): AgentStop {
   const notice = noticeIn(conversation);
   return {
     pane,
@@ -131,12 +142,12 @@ export function waitAfter(refusals: number, named: Reset | null, isError = false
  * @param refusedAt when the agent printed this notice, if that was in answer to a ping
  */
 export function nextPing(
-  timing: Timing,
-  seen: Seen,
-  before: Limit | null,
+  timing: ResetClock,
+  seen: AgentScreen,
+  before: AgentStop | null,
   refusals: number,
   refusedAt = 0,
-): Pick<Latest, "limit" | "dueAt"> {
+): Pick<LatestPing, "limit" | "dueAt"> {
   const now = Math.floor(timing.now);
   const notice = noticeIn(seen.conversation);
   const read = (lateS: number): Reset | null => timing.read(notice?.time, lateS);

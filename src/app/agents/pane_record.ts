@@ -3,25 +3,25 @@
  * ends with its pane, and survives a rename.
  */
 import { parseOrText } from "../../core/json.ts";
-import type { Limit } from "../../core/revival.ts";
+import type { AgentStop } from "../../core/revival.ts";
 import type { Tmux } from "../../transport/tmux/client.ts";
 import { type ListedPane, listPanes } from "../../transport/tmux/pane_list.ts";
 import { asOfToday } from "./limits.ts";
 
 /** The latest ping for a limit in a pane. 0.8.0 has the same format. */
-export interface Latest {
+export interface LatestPing {
   readonly id: string;
   readonly key: string;
   /** A checksum of the path of its database. */
   readonly database: string;
   readonly dueAt: number;
-  readonly limit: Limit;
+  readonly limit: AgentStop;
   /** `cancelled` by the user, or `over` because the agent has gone on. */
   readonly ended?: "cancelled" | "over";
 }
 
 /** The last ping of any sort that an agent has taken. */
-export interface Taken {
+export interface TakenPing {
   readonly pid: string;
   readonly at: number;
   /** The checksum of its answers before that ping. */
@@ -49,8 +49,8 @@ export interface Alerted {
 
 /** `wake` and the watcher may write at the same time, so each record has its own pane option. */
 export interface Records {
-  readonly latest: Latest | null;
-  readonly taken: Taken | null;
+  readonly latest: LatestPing | null;
+  readonly taken: TakenPing | null;
   readonly sighting: Sighting | null;
   readonly alerted: Alerted | null;
 }
@@ -67,18 +67,18 @@ function parse(option = ""): unknown {
   return typeof value === "object" ? value : null;
 }
 
-function parseLatest(option?: string): Latest | null {
-  const latest = parse(option) as Latest | null;
+function parseLatest(option?: string): LatestPing | null {
+  const latest = parse(option) as LatestPing | null;
   if (latest?.id === undefined || latest.limit === undefined) return null;
   return { ...latest, limit: asOfToday(latest.limit) };
 }
 
-export function isOpen(latest: Latest | null): latest is Latest {
+export function isOpen(latest: LatestPing | null): latest is LatestPing {
   return latest !== null && latest.ended !== "over";
 }
 
 /** Whether the user has asked for a ping, or retried it, after declining to continue. */
-export function isWantedAnyway(limit: Limit, latest: Latest | null): boolean {
+export function isWantedAnyway(limit: AgentStop, latest: LatestPing | null): boolean {
   return limit.isWanted === true || latest?.ended === "cancelled";
 }
 
@@ -96,14 +96,14 @@ export async function recordedPanes(
     return {
       ...pane,
       latest: parseLatest(latest),
-      taken: parse(taken) as Taken | null,
+      taken: parse(taken) as TakenPing | null,
       sighting: parse(sighting) as Sighting | null,
       alerted: parse(alerted) as Alerted | null,
     };
   });
 }
 
-export async function latestIn({ tmux, id }: Place): Promise<Latest | null> {
+export async function latestIn({ tmux, id }: Place): Promise<LatestPing | null> {
   return parseLatest(await tmux.format(id, `#{${OPTIONS.latest}}`));
 }
 
@@ -118,14 +118,14 @@ export async function record<Name extends keyof Records>(
     await pane.tmux.set(pane.id, OPTIONS[name], value === null ? null : text);
 }
 
-export function recordPing(pane: Place, latest: Latest): Promise<void> {
+export function recordPing(pane: Place, latest: LatestPing): Promise<void> {
   return record(pane, "latest", latest);
 }
 
 export async function recordEnd(
   pane: Place,
-  latest: Latest,
-  ended: NonNullable<Latest["ended"]>,
+  latest: LatestPing,
+  ended: NonNullable<LatestPing["ended"]>,
 ): Promise<void> {
   if (latest.ended !== ended) await recordPing(pane, { ...latest, ended });
 }

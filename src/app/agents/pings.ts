@@ -3,12 +3,12 @@ import { ALERT_KIND, limitAlertOf } from "../../core/alert.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
 import { withBody } from "../../core/envelope.ts";
 import { invariant } from "../../core/errors.ts";
-import { type Origin, ORIGIN_FIELDS } from "../../core/origin.ts";
+import { type MessageOrigin, ORIGIN_FIELDS } from "../../core/origin.ts";
 import { checkRequest } from "../../core/request.ts";
 import {
   DEFAULT_REVIVAL_TTL_S,
   isLimit,
-  type Limit,
+  type AgentStop,
   LIMIT_TOPIC,
   REFUSALS_TO_REPORT,
   REVIVAL_KIND,
@@ -20,7 +20,7 @@ import { attemptLimitFor, limitsFor, type Settings } from "../../settings/settin
 import type { Store } from "../../store/store.ts";
 import type { NamedDatabase } from "../database/databases.ts";
 import { asOfToday } from "./limits.ts";
-import type { Latest } from "./pane_record.ts";
+import type { LatestPing } from "./pane_record.ts";
 
 /** A ping for a limit does no harm if it is late, so it outlasts a machine's sleep overnight. */
 const TTL_S = 24 * 3_600;
@@ -44,7 +44,7 @@ export interface Pings {
 interface Body {
   readonly reset_epoch?: number;
   readonly text?: string;
-  readonly limit?: Limit;
+  readonly limit?: AgentStop;
 }
 
 export function bodyOf(row: Dispatch | undefined): Body {
@@ -65,13 +65,13 @@ export function checksumOf({ path }: Pick<NamedDatabase, "path">): string {
 }
 
 /** Returns the dedup key of a ping's successor. All processes derive the same, so one wins. */
-export function keyAfter(previousId: string | undefined, { process }: Limit): string {
+export function keyAfter(previousId: string | undefined, { process }: AgentStop): string {
   return `revival:${sha256(`${process} ${previousId}`).slice(0, 24)}`;
 }
 
 interface Content {
   readonly text: string | undefined;
-  readonly origin: Partial<Origin> | undefined;
+  readonly origin: Partial<MessageOrigin> | undefined;
 }
 
 /**
@@ -80,10 +80,15 @@ interface Content {
  */
 export async function enqueuePing(
   { store, database, settings }: Pings,
-  { seat, key, limit, dueAt }: Pick<Latest, "key" | "limit" | "dueAt"> & { readonly seat: string },
+  {
+    seat,
+    key,
+    limit,
+    dueAt,
+  }: Pick<LatestPing, "key" | "limit" | "dueAt"> & { readonly seat: string },
   previous: Dispatch | undefined,
   { text, origin }: Content = { text: bodyOf(previous).text, origin: previous },
-): Promise<Latest> {
+): Promise<LatestPing> {
   const ping = {
     ...Object.fromEntries(ORIGIN_FIELDS.map((field) => [field, origin?.[field]])),
     kind: REVIVAL_KIND,

@@ -1,16 +1,16 @@
 /** Decides whether an agent has answered a ping with a limit. */
-import type { Limit } from "../../core/revival.ts";
+import type { AgentStop } from "../../core/revival.ts";
 import { awaitsPing, conversationOn } from "../../transport/screen/conversation.ts";
 import type { Notice } from "../../transport/screen/limit_words.ts";
 import { newNotice } from "../../transport/screen/notices.ts";
 import type { Screen } from "../../transport/screen/screen.ts";
-import type { Seen } from "../../transport/tmux/pane.ts";
+import type { AgentScreen } from "../../transport/tmux/pane.ts";
 import { progressSince } from "./limits.ts";
 
 /** How long an agent has to answer a ping with a limit notice. */
 export const REFUSAL_MS = 5_000;
 
-interface After extends Seen {
+interface After extends AgentScreen {
   readonly screen: Screen;
 }
 
@@ -36,7 +36,7 @@ export function refusalIn(
 }
 
 /** Whether an agent has met a limit or a transient error again after the ping for a limit. */
-export function isStillLimited(limit: Limit, after: After, typed: Typed, now: number): boolean {
+export function isStillLimited(limit: AgentStop, after: After, typed: Typed, now: number): boolean {
   const { said } = after.conversation;
   if (!awaitsPing(after.conversation)) return false;
   if (!["waiting", "unclear"].includes(progressSince(limit, after, now))) return false;

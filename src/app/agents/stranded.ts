@@ -3,12 +3,12 @@ import type { StrandedAgent } from "../../core/alert.ts";
 import type { Transition } from "../../core/dispatch.ts";
 import { parseOrText } from "../../core/json.ts";
 import { firstLine } from "../../core/text.ts";
-import type { Found } from "../../store/view.ts";
+import type { MessageWithHistory } from "../../store/view.ts";
 import { agentNamed } from "../../transport/screen/agents.ts";
 import { sumOf } from "../../transport/screen/reading.ts";
 import { progressSince } from "./limits.ts";
 import { isOpen, type Sighting } from "./pane_record.ts";
-import type { Step } from "./steps.ts";
+import type { WatcherStep } from "./steps.ts";
 import type { Watched } from "./watch.ts";
 
 /**
@@ -26,7 +26,12 @@ export interface Finding {
 }
 
 /** @param found the pane's latest ping, as it was before this step */
-export function findingFor(pane: Facts, found: Found | null, step: Step, now: number): Finding {
+export function findingFor(
+  pane: Facts,
+  found: MessageWithHistory | null,
+  step: WatcherStep,
+  now: number,
+): Finding {
   const { name, seen, latest } = pane;
   const agent = agentNamed(seen?.agent.program)?.name ?? "The agent";
   const isUnfinished = found?.row.status === "pending" || found?.row.status === "delivering";
@@ -45,7 +50,11 @@ export function findingFor(pane: Facts, found: Found | null, step: Step, now: nu
 }
 
 /** Returns null until the ping has been due. */
-function sightingOf({ seen, sighting }: Facts, { row }: Found, now: number): Sighting | null {
+function sightingOf(
+  { seen, sighting }: Facts,
+  { row }: MessageWithHistory,
+  now: number,
+): Sighting | null {
   const before = sighting?.ping === row.id ? sighting : null;
   const dueAt = Math.max(row.next_attempt_at, row.open_until ?? 0, row.paced_until ?? 0);
   const isDue = row.status === "pending" && row.held_by === null && dueAt <= now;
@@ -71,7 +80,7 @@ function isWithUser({ seen, latest }: Facts, now: number): boolean {
 
 /** Says what has kept a ping from its agent for too long; null if nothing has. */
 function blockerOf(
-  { row, history }: Found,
+  { row, history }: MessageWithHistory,
   { typedAt = 0, overdue }: Sighting,
   now: number,
 ): string | null {

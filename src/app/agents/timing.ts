@@ -4,7 +4,7 @@ import { type AgentProcess, zoneOf } from "../../transport/tmux/agent_process.ts
 import { nullIfRefused } from "../../transport/tmux/client.ts";
 import type { Context } from "../context.ts";
 import { readReset } from "../values.ts";
-import type { Timing } from "./limits.ts";
+import type { ResetClock } from "./limits.ts";
 
 /**
  * Reads the time of a notice, in the zone of the agent that has printed it.
@@ -24,7 +24,7 @@ export function resetOf(
   return { epochS: Math.ceil(epochS), slackS };
 }
 
-export function timingFor(context: Context, agent: AgentProcess | null): Timing {
+export function timingFor(context: Context, agent: AgentProcess | null): ResetClock {
   return {
     now: context.clock.now(),
     read(time, lateS) {

@@ -2,14 +2,14 @@
 import type { Clock } from "../../core/clock.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
 import { originalOf } from "../../core/fallback.ts";
-import { DEFAULT_PING_TEXT, type Limit } from "../../core/revival.ts";
+import { DEFAULT_PING_TEXT, type AgentStop } from "../../core/revival.ts";
 import { standingOf } from "../../platform/host.ts";
 import { conversationOn } from "../../transport/screen/conversation.ts";
 import { nullIfRefused } from "../../transport/tmux/client.ts";
-import type { Pane, Seen } from "../../transport/tmux/pane.ts";
+import type { Pane, AgentScreen } from "../../transport/tmux/pane.ts";
 import { Typist } from "../../transport/tmux/typist.ts";
 import type { Context } from "../context.ts";
-import { limitOf, nextPing, type Progress, progressSince } from "./limits.ts";
+import { limitOf, nextPing, type AgentProgress, progressSince } from "./limits.ts";
 import { isWantedAnyway, latestIn, recordEnd, recordPing } from "./pane_record.ts";
 import { bodyOf, enqueuePing, keyAfter, type Pings, type Unneeded, withdraw } from "./pings.ts";
 import { isStillLimited, REFUSAL_MS } from "./refusals.ts";
@@ -30,7 +30,7 @@ export type Woken =
 
 interface Attempt {
   readonly row: Dispatch;
-  readonly limit: Limit;
+  readonly limit: AgentStop;
   readonly text: string;
   /** @throws OutboxError `no` */
   readonly findPane: () => Promise<Pane>;
@@ -56,7 +56,7 @@ export async function wakeAtLimit(
   };
   if (pane === null) return end("replaced");
 
-  const look = async (): Promise<Progress | "declined"> => {
+  const look = async (): Promise<AgentProgress | "declined"> => {
     const seen = await agentOf(pane, limit);
     const progress = seen ? progressSince(limit, seen, clock.now()) : "replaced";
     const isDeclined = seen?.conversation.isDeclined && !isWantedAnyway(limit, latest);
@@ -127,7 +127,7 @@ function isUnfinished({ status }: Dispatch): boolean {
  * Closes a panel that covers the conversation. Escape is pressed only once, because a second one
  * would cancel the agent's own plan to continue.
  */
-async function uncovered(pane: Pane, limit: Limit, clock: Clock): Promise<Seen | null> {
+async function uncovered(pane: Pane, limit: AgentStop, clock: Clock): Promise<AgentScreen | null> {
   const seen = await agentOf(pane, limit);
   if (seen?.conversation.panel === undefined) return seen;
   await using _ = await pane.lock();
@@ -139,7 +139,7 @@ async function uncovered(pane: Pane, limit: Limit, clock: Clock): Promise<Seen |
 }
 
 /** Returns null if the agent of this limit has ended. */
-async function agentOf(pane: Pane, limit: Limit): Promise<Seen | null> {
+async function agentOf(pane: Pane, limit: AgentStop): Promise<AgentScreen | null> {
   const seen = await pane.see();
   if (seen?.agent.holder === limit.process) return seen;
   if (standingOf(limit.process) === "gone") return null;

@@ -31,7 +31,7 @@ import {
 } from "./pane_record.ts";
 import { bodyOf, checksumOf, enqueuePing, keyAfter, type Pings, withdraw } from "./pings.ts";
 import { routeEnv } from "./route.ts";
-import { type PaneFacts, type Step, stepFor } from "./steps.ts";
+import { type PaneFacts, type WatcherStep, stepFor } from "./steps.ts";
 import { findingFor } from "./stranded.ts";
 import {
   alertOfStranded,
@@ -196,7 +196,7 @@ async function changePing(
   pings: Pings,
   pane: Watched,
   row: Dispatch | undefined,
-  { withdraws, ends, ping, isFollowUp, isDeclined }: Step,
+  { withdraws, ends, ping, isFollowUp, isDeclined }: WatcherStep,
 ): Promise<void> {
   const { store } = pings;
   const { latest } = pane;

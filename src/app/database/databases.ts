@@ -19,7 +19,7 @@ import { tryStats } from "../../platform/files.ts";
 import type { Settings } from "../../settings/settings.ts";
 import { type Context, pathFrom } from "../context.ts";
 
-export interface Database {
+export interface DatabaseLocation {
   /** The absolute path of a file, or the URL of a server without its password. */
   readonly path: string;
   /** Whether this is the default path. The program creates a missing directory only there. */
@@ -30,7 +30,7 @@ export interface Database {
   readonly isOneOfSeveral?: boolean;
 }
 
-export interface NamedDatabase extends Database {
+export interface NamedDatabase extends DatabaseLocation {
   readonly naming: Naming;
 }
 
@@ -164,7 +164,7 @@ function databaseOfSource(context: Context, settings: Settings, source: string):
 
 /** Adds the password that opens a database, and the way in which commands name its messages. */
 function withAccess(
-  { path, isDefault }: Pick<Database, "path" | "isDefault">,
+  { path, isDefault }: Pick<DatabaseLocation, "path" | "isDefault">,
   context: Context,
   settings: Settings,
 ): NamedDatabase {

@@ -6,12 +6,16 @@ import type { Store } from "../../store/store.ts";
 import type { OpenOptions } from "../../store/options.ts";
 import { Aborted, type Context } from "../context.ts";
 import { clockAheadS } from "./database_clock.ts";
-import type { Database, Source } from "./databases.ts";
+import type { DatabaseLocation, Source } from "./databases.ts";
 
 type Work<T> = (store: Store) => Promise<T>;
 
 /** Opens an existing database, and closes it after the work. */
-export function inDatabase<T>(database: Database, context: Context, work: Work<T>): Promise<T> {
+export function inDatabase<T>(
+  database: DatabaseLocation,
+  context: Context,
+  work: Work<T>,
+): Promise<T> {
   return withStore(openOptions(database, context), context, work);
 }
 
@@ -37,7 +41,7 @@ const BUSY_MS = 30_000;
 const BRIEF_CONNECT_MS = 3_000;
 
 /** Returns the options to open an existing database. They never create one. */
-export function openOptions(database: Database, context: Context): OpenOptions {
+export function openOptions(database: DatabaseLocation, context: Context): OpenOptions {
   return {
     path: database.path,
     password: database.password,
@@ -66,7 +70,7 @@ export function openOptions(database: Database, context: Context): OpenOptions {
 const NOTE_BUSY_MS = 1_000;
 
 /** Returns the options to read a database for a note, which is not worth a long wait. */
-export function noteOptions(database: Database, context: Context): OpenOptions {
+export function noteOptions(database: DatabaseLocation, context: Context): OpenOptions {
   return {
     ...openOptions(database, context),
     limits: { connectMs: BRIEF_CONNECT_MS, lockMs: NOTE_BUSY_MS },
@@ -76,7 +80,7 @@ export function noteOptions(database: Database, context: Context): OpenOptions {
 }
 
 /** Returns the options to open a database read-only, if a runner would accept its file system. */
-export function readOnlyOptions(database: Database, context: Context): OpenOptions {
+export function readOnlyOptions(database: DatabaseLocation, context: Context): OpenOptions {
   return {
     ...openOptions(database, context),
     checkFileSystem: true,
@@ -86,7 +90,7 @@ export function readOnlyOptions(database: Database, context: Context): OpenOptio
 }
 
 /** Returns the options to open a database for enqueueing or delivery. A missing one is created. */
-export function createOptions(database: Database, context: Context): OpenOptions {
+export function createOptions(database: DatabaseLocation, context: Context): OpenOptions {
   return {
     ...openOptions(database, context),
     limits: {}, // a runner serves its other sources meanwhile

@@ -6,14 +6,19 @@ import { escapeControls, quoted } from "../../core/text.ts";
 import type { KnownRunner } from "../../diagnostics/deliverer.ts";
 import { ignoredFiles, isVisible } from "../../settings/file.ts";
 import { readSettings } from "../../settings/load.ts";
-import type { Loaded, Origin, Problem, Reading } from "../../settings/settings.ts";
+import type {
+  Loaded,
+  SettingsOrigin,
+  SettingProblem,
+  SettingsReadResult,
+} from "../../settings/settings.ts";
 import type { Store } from "../../store/store.ts";
 import type { Context } from "../context.ts";
 import { databaseOf, namedDatabase, sourceAt } from "./databases.ts";
 import { inDatabase, openOptions, withStore } from "./open.ts";
 
 /** Reads the settings, and warns if messages may be in another database than the user expects. */
-export async function readAndWarn(context: Context): Promise<Reading> {
+export async function readAndWarn(context: Context): Promise<SettingsReadResult> {
   const reading = await readSettings(context);
   const { origin, wrong } = reading;
   // A misnamed file beside the user's own is probably a spare copy: only `config check` names it.
@@ -23,7 +28,7 @@ export async function readAndWarn(context: Context): Promise<Reading> {
   return reading;
 }
 
-export function warnOfIgnoredFiles(origin: Origin, context: Context): void {
+export function warnOfIgnoredFiles(origin: SettingsOrigin, context: Context): void {
   for (const warning of ignoredFiles(origin, context.env)) context.warn(warning);
 }
 
@@ -48,7 +53,7 @@ export async function strictSettings(context: Context): Promise<Loaded> {
 export async function lenientSettings(
   context: Context,
   ofIds: readonly (string | null)[] = [null],
-): Promise<Reading> {
+): Promise<SettingsReadResult> {
   return tolerated(context, await readAndWarn(context), ofIds);
 }
 
@@ -56,7 +61,7 @@ export async function lenientSettings(
  * Like `lenientSettings`, but tries harder to identify the database from invalid settings, because
  * a refused enqueue loses the message.
  */
-export async function enqueueSettings(context: Context): Promise<Reading> {
+export async function enqueueSettings(context: Context): Promise<SettingsReadResult> {
   const reading = await readAndWarn(context);
   const rest =
     reading.wrong && (await import("../../settings/salvage.ts")).salvage(context, reading);
@@ -69,7 +74,10 @@ export async function enqueueSettings(context: Context): Promise<Reading> {
 }
 
 /** Whether the last runner of the default database had this settings file. */
-async function wasServed({ file, settings }: Reading, context: Context): Promise<boolean> {
+async function wasServed(
+  { file, settings }: SettingsReadResult,
+  context: Context,
+): Promise<boolean> {
   const all = await peek(settings.database, context, (store) => store.runners());
   const runners = [...(all?.running ?? []), all?.ended ?? [], all?.once?.latest ?? []].flat();
   const lastAt = (it: KnownRunner): number => it.report?.at ?? it.since;
@@ -77,7 +85,11 @@ async function wasServed({ file, settings }: Reading, context: Context): Promise
   return last?.report?.file === file;
 }
 
-function tolerated(context: Context, reading: Reading, ofIds: readonly (string | null)[]): Reading {
+function tolerated(
+  context: Context,
+  reading: SettingsReadResult,
+  ofIds: readonly (string | null)[],
+): SettingsReadResult {
   if (reading.skipped) context.warn(errorText(reading.skipped.error));
   if (reading.wrong === null) return reading;
   if (!ofIds.every((ofId) => isDatabaseKnown(context, reading, ofId))) throw reading.wrong;
@@ -93,7 +105,7 @@ export function warnOfInvalidSettings(wrong: OutboxError, context: Context): voi
 /** Whether the database of the command is known, even if the settings are wrong. */
 export function isDatabaseKnown(
   context: Context,
-  { settings, knowsDatabase, knowsSources }: Reading,
+  { settings, knowsDatabase, knowsSources }: SettingsReadResult,
   ofId: string | null,
 ): boolean {
   if (ofId === null && namedDatabase(context) !== null) return true;
@@ -107,8 +119,8 @@ export function isDatabaseKnown(
  */
 export async function strandedMessages(
   context: Context,
-  { databases, settings }: Reading,
-): Promise<readonly Pick<Problem, "path" | "message">[]> {
+  { databases, settings }: SettingsReadResult,
+): Promise<readonly Pick<SettingProblem, "path" | "message">[]> {
   const warnings = [];
   for (const { path, unexpandedPath: file } of databases) {
     if (file === null || !isVisible(file) || sourceAt(settings, file) !== undefined) continue;

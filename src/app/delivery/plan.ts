@@ -24,7 +24,7 @@ import {
 import { CommandTransport } from "../../transport/command/command.ts";
 import { createSpawn } from "../../transport/command/spawn.ts";
 import { HttpTransport } from "../../transport/http/http.ts";
-import { type Context, type Host, pathFrom } from "../context.ts";
+import { type Context, type HostProcess, pathFrom } from "../context.ts";
 import { identityOf, namedDatabase, sourceAt } from "../database/databases.ts";
 import { VERSION } from "../version.ts";
 
@@ -34,7 +34,11 @@ import { VERSION } from "../version.ts";
  */
 export const RUNNER_BUSY_MS = 100;
 
-export function runnerPlan(loaded: Loaded, host: Host, spawn = createSpawn(host.clock)): Plan {
+export function runnerPlan(
+  loaded: Loaded,
+  host: HostProcess,
+  spawn = createSpawn(host.clock),
+): Plan {
   const { settings } = loaded;
   const { dispatch, run, retention, explicitRetention = [] } = settings;
   const route = (policy: RoutePolicy | null): Route | null =>
@@ -135,7 +139,7 @@ function policyOf(policy: RoutePolicy, { settings }: Loaded): Policy {
 export function transportFor(
   policy: RoutePolicy,
   { file, settings }: Loaded,
-  host: Host,
+  host: HostProcess,
   spawn = createSpawn(host.clock),
 ): CommandTransport | HttpTransport {
   const outputLimit = settings.limits.output;
@@ -163,7 +167,7 @@ export function transportFor(
  * Returns the directory in which commands run: the user's home, or `/` if there is none. It does
  * not depend on where the runner was started.
  */
-function workingDirectory({ env }: Host): string {
+function workingDirectory({ env }: HostProcess): string {
   const home = homeOf(env);
   return tryStats(home)?.isDirectory() ? home : "/";
 }

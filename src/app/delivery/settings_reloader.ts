@@ -7,11 +7,16 @@ import { statSync } from "node:fs";
 import type { Clock } from "../../core/clock.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { namedFile, SYSTEM_FILE, userFile } from "../../settings/file.ts";
-import type { Choice, Loaded, Reading, Settings } from "../../settings/settings.ts";
+import type {
+  SettingsLookup,
+  Loaded,
+  SettingsReadResult,
+  Settings,
+} from "../../settings/settings.ts";
 
 export interface ReloaderDeps {
   readonly clock: Clock;
-  readonly load: () => Promise<Reading>;
+  readonly load: () => Promise<SettingsReadResult>;
   /**
    * The path of the settings file before links are followed, or the path where one may appear.
    * Changes there count too.
@@ -122,7 +127,7 @@ export class SettingsReloader {
     this.deps.log("info", `settings reloaded${now.file === null ? "" : ` from ${now.file}`}`);
   }
 
-  private async load(): Promise<Reading> {
+  private async load(): Promise<SettingsReadResult> {
     // The signature is taken before the file is read, so that a change in between is noticed.
     this.signature = this.currentSignature();
     const fresh = await this.deps.load();
@@ -159,7 +164,7 @@ export class SettingsReloader {
  * Returns the old settings with the databases of the new file, as far as that file names them
  * clearly.
  */
-function withDatabasesOf(fresh: Reading, before: Settings): Settings {
+function withDatabasesOf(fresh: SettingsReadResult, before: Settings): Settings {
   const { database, databaseIsDefault } = fresh.knowsDatabase ? fresh.settings : before;
   const others = fresh.knowsSources ? [] : before.sources;
   const sources = new Map([...others, ...fresh.settings.sources]).set("default", database);
@@ -167,7 +172,7 @@ function withDatabasesOf(fresh: Reading, before: Settings): Settings {
 }
 
 /** Returns a function that says whether a settings file has changed since this call. */
-export function changesFromNow(choice: Choice): () => boolean {
+export function changesFromNow(choice: SettingsLookup): () => boolean {
   const files = [namedFile(choice)?.path ?? userFile(choice.env), SYSTEM_FILE];
   const before = files.map(signatureOf);
   return () => files.some((file, at) => signatureOf(file) !== before[at]);

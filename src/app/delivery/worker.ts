@@ -37,7 +37,7 @@ export interface WorkerOptions extends Pick<RunnerDeps, "stop" | "now" | "isWatc
   ) => void;
 }
 
-export interface Worker {
+export interface ReloadableRunner {
   /** The databases in the current settings. */
   readonly sources: () => readonly Source[];
   /** Reads the settings again, even if their file has not changed. */
@@ -46,7 +46,11 @@ export interface Worker {
   readonly run: () => Promise<RunResult>;
 }
 
-export function createWorker(context: Context, loaded: Loaded, options: WorkerOptions): Worker {
+export function createWorker(
+  context: Context,
+  loaded: Loaded,
+  options: WorkerOptions,
+): ReloadableRunner {
   const { clock, env } = context;
   const spawn = createSpawn(clock);
   const file = namedFile(context)?.path ?? userFile(env);

@@ -4,7 +4,7 @@ import { undeliverable } from "../../core/http.ts";
 import { type CheckedRequest, duplicateWarnings, lifetimeS } from "../../core/request.ts";
 import { ELEMENT_LIMIT, overlongElement } from "../../core/template.ts";
 import { policyFor, type Settings } from "../../settings/settings.ts";
-import { type Audit, type Ending, type Entry, type StoreDeps } from "../../store/entry.ts";
+import { type Audit, type Ending, type EnqueueStore, type StoreDeps } from "../../store/entry.ts";
 import { openEntry } from "../../store/open.ts";
 import type { Context } from "../context.ts";
 import { databaseOf } from "../database/databases.ts";
@@ -76,7 +76,7 @@ export async function enqueue(
  * fallback copy. Returns "duplicate" at the index of each with the same key, kind and destination.
  */
 async function repeatsOfOwn(
-  entry: Entry,
+  entry: EnqueueStore,
   requests: readonly CheckedRequest[],
 ): Promise<(Answer | undefined)[]> {
   const keys = requests.flatMap(

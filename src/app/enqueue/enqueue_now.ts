@@ -9,7 +9,7 @@ import type { RunnerDeps, SourceSpec } from "../../runner/deps.ts";
 import { publishOnce } from "../../runner/routes.ts";
 import { leaseS } from "../../runner/leases.ts";
 import { lacksRoute, NO_ROUTE, type Plan, routeLimitsOf, routeOf } from "../../runner/plan.ts";
-import type { Reading } from "../../settings/settings.ts";
+import type { SettingsReadResult } from "../../settings/settings.ts";
 import type { EnqueuedClaimed } from "../../store/delivery.ts";
 import { openStore } from "../../store/open.ts";
 import type { Store } from "../../store/store.ts";
@@ -31,7 +31,7 @@ export interface EnqueuedNow extends Submitted, Omit<EnqueuedClaimed, "claim"> {
 /** @param stored the answer to the request, if it is already stored and only needs a claim */
 export async function enqueueNow(
   context: Context,
-  loaded: Reading,
+  loaded: SettingsReadResult,
   given: AddressedRequest,
   stored?: Answer,
 ): Promise<EnqueuedNow> {
@@ -75,7 +75,7 @@ export async function enqueueNow(
 function faultOf(
   { kind, deliver_to }: CheckedRequest,
   plan: Plan,
-  { wrong }: Reading,
+  { wrong }: SettingsReadResult,
 ): string | null {
   // The mistake itself has been printed.
   if (wrong !== null) return "the settings are invalid";

@@ -2,7 +2,7 @@
 import { OutboxError } from "../../core/errors.ts";
 import type { CheckedRequest } from "../../core/request.ts";
 import { sha256 } from "../../platform/hash.ts";
-import type { Entry } from "../../store/entry.ts";
+import type { EnqueueStore } from "../../store/entry.ts";
 import { SCOPE } from "../../store/fanout.ts";
 
 export interface AddressedRequest extends CheckedRequest {
@@ -25,7 +25,7 @@ function scopedKey({ dedup_key: key, deliver_to: to }: CheckedRequest): string {
  * @throws OutboxError `data`
  */
 export async function withScopedKeys(
-  entry: Entry,
+  entry: EnqueueStore,
   requests: readonly AddressedRequest[],
 ): Promise<readonly CheckedRequest[]> {
   const keys = requests.flatMap((request) =>

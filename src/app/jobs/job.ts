@@ -4,7 +4,7 @@ import { sha256 } from "../../platform/hash.ts";
 import { hostName } from "../../platform/host.ts";
 import { nameOf } from "../../platform/users.ts";
 import type { JobRun } from "../../transport/command/job.ts";
-import type { Host } from "../context.ts";
+import type { HostProcess } from "../context.ts";
 
 export interface JobFlags {
   readonly name: string | undefined;
@@ -35,7 +35,7 @@ export function monitoredJob(
   flags: JobFlags,
   command: readonly string[],
   run: JobRun,
-  { cwd, uid }: Host,
+  { cwd, uid }: HostProcess,
 ): MonitoredJob {
   const host = hostName();
   const id = sha256(JSON.stringify([host, uid, flags.name ?? [cwd, ...command]])).slice(0, 16);

@@ -10,8 +10,8 @@
 import type { Answer } from "../../core/dispatch.ts";
 import { errorText } from "../../core/format.ts";
 import type { CheckedRequest } from "../../core/request.ts";
-import type { Reading } from "../../settings/settings.ts";
-import type { Entry } from "../../store/entry.ts";
+import type { SettingsReadResult } from "../../settings/settings.ts";
+import type { EnqueueStore } from "../../store/entry.ts";
 import { openEntry } from "../../store/open.ts";
 import type { JobRun } from "../../transport/command/job.ts";
 import type { Context } from "../context.ts";
@@ -25,7 +25,7 @@ import { type JobReport, type JobState, JobStateFile, type OverdueAlert } from "
 import { addressOf, type StoredState, withStoredMessages } from "./stored_state.ts";
 
 export interface RecordedRun {
-  readonly loaded: Reading;
+  readonly loaded: SettingsReadResult;
   readonly kind: string;
   readonly to: string;
   /** The report, which is stored but has not been attempted; undefined if none was due. */
@@ -83,7 +83,10 @@ class RunRecorder {
       this.save({ ...this.before, failingSince });
   }
 
-  async enqueueMessages(entry: Entry, requests: JobRequests): Promise<RecordedRun["report"]> {
+  async enqueueMessages(
+    entry: EnqueueStore,
+    requests: JobRequests,
+  ): Promise<RecordedRun["report"]> {
     const { context, job } = this;
     let state = await withStoredMessages(this.before, job, entry, context);
     const report = this.reportFor(state);
@@ -130,7 +133,7 @@ class RunRecorder {
 
   /** Arms, moves or disarms the overdue alert. Returns the alert that counts from now on. */
   private async updateAlert(
-    entry: Entry,
+    entry: EnqueueStore,
     requests: JobRequests,
     state: StoredState,
     report: JobReport | undefined,

@@ -7,7 +7,7 @@ import { refusedCode } from "../../core/errors.ts";
 import { fileError } from "../../platform/files.ts";
 import { nodeFs, orNull } from "../../platform/system.ts";
 import { homeOf, stateDirectory } from "../../settings/file.ts";
-import type { Host } from "../context.ts";
+import type { HostProcess } from "../context.ts";
 
 export interface JobState {
   /** When the first of the runs that have failed in a row ended. */
@@ -63,9 +63,9 @@ function stateSchema(): v.GenericSchema<JobState> {
 export class JobStateFile {
   private readonly directory: string;
   private readonly path: string;
-  private readonly host: Host;
+  private readonly host: HostProcess;
 
-  constructor(jobId: string, host: Host) {
+  constructor(jobId: string, host: HostProcess) {
     this.directory = `${stateDirectory(homeOf(host.env), host.env)}/jobs`;
     this.path = `${this.directory}/${jobId}.json`;
     this.host = host;

@@ -4,8 +4,8 @@
  */
 import { rawBody } from "../../core/envelope.ts";
 import { sha256 } from "../../platform/hash.ts";
-import type { Entry, KeyedMessage } from "../../store/entry.ts";
-import type { Host } from "../context.ts";
+import type { EnqueueStore, KeyedMessage } from "../../store/entry.ts";
+import type { HostProcess } from "../context.ts";
 import type { MonitoredJob } from "./job.ts";
 import { type JobState, type OverdueAlert, parseReport } from "./state.ts";
 
@@ -17,8 +17,8 @@ export interface StoredState extends JobState {
 export async function withStoredMessages(
   fromFile: JobState,
   job: MonitoredJob,
-  entry: Entry,
-  { clock }: Host,
+  entry: EnqueueStore,
+  { clock }: HostProcess,
 ): Promise<StoredState> {
   const messages = await entry.messagesByKey([job.reportKey, job.alertKey]);
   if (messages === null) return { ...fromFile, mayHaveWaitingAlert: job.name !== undefined };

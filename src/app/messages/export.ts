@@ -7,7 +7,7 @@ import { compactJson, parseOrText } from "../../core/json.ts";
 import { shortReason } from "../../core/lifecycle.ts";
 import type { EnqueueRequest } from "../../core/request.ts";
 import { RUNNER_KEY } from "../../core/stored_text.ts";
-import type { Original } from "../../store/search/search.ts";
+import type { OriginalRequestFields } from "../../store/search/search.ts";
 import {
   type Listing,
   type ListOptions,
@@ -89,7 +89,11 @@ async function* exportRange(
   }
 }
 
-function requestOf(row: Listing["row"], original: Original, now: number): EnqueueRequest {
+function requestOf(
+  row: Listing["row"],
+  original: OriginalRequestFields,
+  now: number,
+): EnqueueRequest {
   // After an attempt, the due time is that of a backoff or a lease, which nobody asked for.
   const isScheduled = PENDING_FILTERS.scheduled.some((it) => it === shortReason(row.reason_code));
   const ifAhead = (time: number | null): number | null => ((time ?? 0) > now ? time : null);
@@ -124,7 +128,7 @@ function emitterRoleOf({ payload }: Pick<Dispatch, "payload">): string | null {
   return typeof role === "string" ? role : null;
 }
 
-function lineOf(request: EnqueueRequest, { payload }: Original): string {
+function lineOf(request: EnqueueRequest, { payload }: OriginalRequestFields): string {
   const fields = jsonText(JSON.stringify(request, (_, value: unknown) => value ?? undefined));
   const body = rawBody(payload) ?? "{}";
   return `${fields.slice(0, -1)},"body":${/[\r\n]/.test(body) ? compactJson(body) : body}}`;

@@ -9,7 +9,7 @@ import { WITHDRAWN } from "../../store/operations.ts";
 export const SHOWN_STATUSES = [...STATUSES, ...WITHDRAWN] as const;
 export const SHORT_REASONS: readonly string[] = [...new Set(REASONS.map(shortReason))];
 
-export interface Guess {
+export interface FilterGuess {
   /** The text that distinguishes this guess from the others, such as "Dead letters". */
   readonly label: string;
   readonly filters: readonly Parameter[];
@@ -21,7 +21,7 @@ export interface Guess {
 export class UnknownValue extends OutboxError {
   /** The flag and its value. */
   readonly given: readonly Parameter[];
-  readonly guesses: readonly Guess[];
+  readonly guesses: readonly FilterGuess[];
 
   constructor(message: string, hint: string, found: Pick<UnknownValue, "given" | "guesses">) {
     super("usage", message, hint);
@@ -30,16 +30,16 @@ export class UnknownValue extends OutboxError {
   }
 }
 
-function meant(...filters: readonly Parameter[]): Guess {
+function meant(...filters: readonly Parameter[]): FilterGuess {
   return { label: "Did you mean", filters };
 }
 
-const FAILING: Guess = { label: "Still being retried", filters: [["failing", ""]] };
-const DEAD: Guess = { label: "Dead letters", filters: [["status", "dead_letter"]] };
-const status = (name: string): Guess[] => [meant(["status", name])];
+const FAILING: FilterGuess = { label: "Still being retried", filters: [["failing", ""]] };
+const DEAD: FilterGuess = { label: "Dead letters", filters: [["status", "dead_letter"]] };
+const status = (name: string): FilterGuess[] => [meant(["status", name])];
 
 /** Other words for a status or a reason. */
-const WORDS: readonly (readonly [words: string, guesses: readonly Guess[]])[] = [
+const WORDS: readonly (readonly [words: string, guesses: readonly FilterGuess[]])[] = [
   ["failed fail failure error errored broken stuck unsuccessful", [FAILING, DEAD]],
   ["failing retrying retry backoff", [meant(["failing", ""])]],
   ["scheduled delayed deferred future later", [meant(["scheduled", ""])]],
@@ -64,7 +64,7 @@ const WORDS: readonly (readonly [words: string, guesses: readonly Guess[]])[] = 
 ];
 
 /** Ignores case, a plural, and the way in which words are joined. Does not correct typos. */
-export function exactGuesses(text: string): readonly Guess[] {
+export function exactGuesses(text: string): readonly FilterGuess[] {
   const word = text.trim().toLowerCase().replace(/[ -]/g, "_");
   for (const each of [word, word.replace(/s$/, "")]) {
     if (SHOWN_STATUSES.some((name) => name === each)) return status(each);
@@ -76,7 +76,7 @@ export function exactGuesses(text: string): readonly Guess[] {
 }
 
 /** Also reads typos, whole reason codes, and lists such as `pending,expired`. */
-export function guessesFor(text: string): readonly Guess[] {
+export function guessesFor(text: string): readonly FilterGuess[] {
   const exact = exactGuesses(REASONS.some((code) => code === text) ? shortReason(text) : text);
   if (exact.length > 0) return exact;
   const parts = text.split(",").map((part) => exactGuesses(part).at(-1)?.filters);

@@ -15,13 +15,13 @@ import { searchProblem } from "./search.ts";
 import { notUtf8, readTime, type TimeReader } from "../values.ts";
 
 /** A selection as the flags give it. `selectionIn` adjusts it to the clock of one database. */
-export interface Filter extends Selection {
+export interface FlagFilter extends Selection {
   /** The times that were given as durations. They are by the clock of this machine. */
   readonly ago?: readonly (keyof Selection)[];
 }
 
 /** @param aheadS how far the clock of the database is ahead */
-export function selectionIn({ ago = [], ...selection }: Filter, aheadS: number): Selection {
+export function selectionIn({ ago = [], ...selection }: FlagFilter, aheadS: number): Selection {
   const times = ago.map((name) => [name, Number(selection[name]) + aheadS] as const);
   return { ...selection, ...Object.fromEntries(times) };
 }
@@ -30,8 +30,8 @@ export function selectionIn({ ago = [], ...selection }: Filter, aheadS: number):
  * @param input flags or query parameters with their values; those that are no filters are skipped
  * @throws OutboxError `usage`; `data` for text that was not UTF-8
  */
-export function parseFilter(input: readonly Parameter[], reader: TimeReader): Filter {
-  const filter: { -readonly [K in keyof Filter]: Filter[K] } = {};
+export function parseFilter(input: readonly Parameter[], reader: TimeReader): FlagFilter {
+  const filter: { -readonly [K in keyof FlagFilter]: FlagFilter[K] } = {};
   for (const definition of FILTER_LIST) {
     const { flag, field, type } = definition;
     const texts = input.filter(([name]) => name === flag).map(([, text]) => text);

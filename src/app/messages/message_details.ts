@@ -7,18 +7,18 @@ import { occurrenceOf } from "../../core/stored_text.ts";
 import { escapeControls } from "../../core/text.ts";
 import { formatTime } from "../../core/time.ts";
 import type { View } from "../../diagnostics/causes.ts";
-import { explain, type Explained } from "../../diagnostics/explain.ts";
+import { explain, type MessageExplanation } from "../../diagnostics/explain.ts";
 import { inShell } from "../../diagnostics/fixes.ts";
-import type { Found, Hold } from "../../store/view.ts";
-import type { StoredMessage } from "./message_ids.ts";
+import type { MessageWithHistory, Hold } from "../../store/view.ts";
+import type { LocatedMessage } from "./message_ids.ts";
 import { isSent, resendCommand } from "./resend.ts";
 import { type Inspector, surroundingsOf } from "../status/surroundings.ts";
 
 /** Returns why a message has its status, what happens next, and the commands that help. */
 export async function explainMessage(
-  { found, store, naming }: StoredMessage,
+  { found, store, naming }: LocatedMessage,
   inspector: Inspector,
-): Promise<View & { readonly explained: Explained }> {
+): Promise<View & { readonly explained: MessageExplanation }> {
   const { row } = found;
   const around = await surroundingsOf([row], store, naming, inspector);
   const explained = explain(row, around);
@@ -41,7 +41,7 @@ interface Field {
 
 /** Returns the fields of a message that have a value. */
 export function fieldsOf(
-  found: Found,
+  found: MessageWithHistory,
   view: Pick<View, "now" | "zone" | "naming">,
 ): readonly Field[] {
   const { row, hold } = found;
@@ -84,7 +84,10 @@ export function fieldsOf(
 }
 
 /** Names a message's fallback copy, or the original of a copy. */
-export function linksOf({ copy, original }: Found, { naming }: Pick<View, "naming">): Field[] {
+export function linksOf(
+  { copy, original }: MessageWithHistory,
+  { naming }: Pick<View, "naming">,
+): Field[] {
   const links = [
     ["fallback", copy],
     ["fallback of", original],

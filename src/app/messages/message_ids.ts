@@ -2,7 +2,7 @@
 import type { MessageRef } from "../../core/dispatch.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { type GivenRef, readRef, refOf } from "../../core/ref.ts";
-import type { Found } from "../../store/view.ts";
+import type { MessageWithHistory } from "../../store/view.ts";
 import type { Context } from "../context.ts";
 import { databaseOf, type Source, sourcesToLookAt } from "../database/databases.ts";
 import { type OpenSource, openSources } from "../database/open.ts";
@@ -109,15 +109,15 @@ function isWithoutPlace({ source, ref }: GivenRef): boolean {
 type Location = Pick<OpenSource, "store" | "naming">;
 
 /** A message with its history, and the database that holds it. */
-export interface StoredMessage extends Location {
-  readonly found: Found;
+export interface LocatedMessage extends Location {
+  readonly found: MessageWithHistory;
 }
 
 export async function copiesOf(
   ref: MessageRef | null,
   sources: readonly Location[],
-): Promise<StoredMessage[]> {
-  const copies: StoredMessage[] = [];
+): Promise<LocatedMessage[]> {
+  const copies: LocatedMessage[] = [];
   for (const { store, naming } of sources) {
     const found = ref === null ? null : await store.find(ref);
     if (found !== null) copies.push({ store, naming, found });
@@ -129,7 +129,7 @@ export async function copiesOf(
  * Chooses among the copies of a message. During a move, or after an interrupted one, only the new
  * copy counts. Returns an error if several remain, because one database is a copy of another.
  */
-export function currentCopy<T extends StoredMessage>(
+export function currentCopy<T extends LocatedMessage>(
   id: string,
   copies: readonly T[],
 ): T | OutboxError | undefined {
@@ -146,6 +146,6 @@ export function currentCopy<T extends StoredMessage>(
 }
 
 /** Reads a message where it was, or else in the source to which it has been moved. */
-export async function findMessage(id: MessageId): Promise<StoredMessage | null> {
+export async function findMessage(id: MessageId): Promise<LocatedMessage | null> {
   return (await copiesOf(id.ref, [id]))[0] ?? (await copiesOf(id.ref, id.sources))[0] ?? null;
 }

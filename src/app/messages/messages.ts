@@ -11,11 +11,11 @@ import type { ExplainContext } from "../../diagnostics/waiting_cause.ts";
 import { merged, needsAttention, type Problem } from "../../diagnostics/problems.ts";
 import { waitingProblems } from "../../diagnostics/waiting_problems.ts";
 import type { Store } from "../../store/store.ts";
-import type { Page } from "../../store/view.ts";
+import type { PageQuery } from "../../store/view.ts";
 import { previewOf } from "./content.ts";
 import type { Context } from "../context.ts";
 import { clockAheadS } from "../database/database_clock.ts";
-import { type Filter, selectionIn } from "./filters.ts";
+import { type FlagFilter, selectionIn } from "./filters.ts";
 import type { MessageId } from "./message_ids.ts";
 import type { OpenSource } from "../database/open.ts";
 import { searchMessages } from "./search.ts";
@@ -42,8 +42,8 @@ export interface ExplainedListing extends Listing {
   readonly explained: Summary;
 }
 
-export interface ListOptions extends Pick<Page, "limit" | "oldestFirst"> {
-  readonly selection: Filter;
+export interface ListOptions extends Pick<PageQuery, "limit" | "oldestFirst"> {
+  readonly selection: FlagFilter;
   /** The message after which the page begins. Requires a single source. */
   readonly after: MessageRef | null;
 }
@@ -181,7 +181,7 @@ async function* chunksOf(
 async function listNamed(
   store: Store,
   seqs: readonly number[],
-  { oldestFirst, after, limit }: Page,
+  { oldestFirst, after, limit }: PageQuery,
 ): Promise<readonly Row[]> {
   const rest = seqs.filter((seq) => after === null || (oldestFirst ? seq > after : seq < after));
   const rows = await (await store.searcher()).listed(rest);
@@ -194,7 +194,7 @@ async function listNamed(
  */
 export async function* mergeLists<L extends Listing>(
   lists: readonly (AsyncIterator<L, undefined> | Iterator<L, undefined>)[],
-  page: Pick<Page, "oldestFirst">,
+  page: Pick<PageQuery, "oldestFirst">,
 ): AsyncGenerator<L> {
   const heads = await Promise.all(lists.map(async (list) => list.next()));
   for (;;) {
@@ -229,7 +229,7 @@ async function seqOf(store: Store, ref: MessageRef): Promise<number> {
   );
 }
 
-export interface Backlog {
+export interface ListingBacklog {
   /** The problem that blocks every waiting message, if they all share one. */
   readonly problem: Problem | null;
   readonly counts: { readonly pending: number; readonly dead_letter: number };
@@ -240,7 +240,7 @@ export async function getBacklog(
   listings: readonly Listing[],
   sources: readonly OpenSource[],
   inspector: Inspector,
-): Promise<Backlog> {
+): Promise<ListingBacklog> {
   const problems: Problem[] = [];
   const counts = { pending: 0, dead_letter: 0 };
   for (const { store, naming } of sources) {

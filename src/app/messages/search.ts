@@ -11,7 +11,7 @@ import { toSearch } from "../../store/batches.ts";
 import type { BulkChange, ChangeManyOptions } from "../../store/operations.ts";
 import type { SearchableMessage, ScanOptions, Searched, Words } from "../../store/search/search.ts";
 import type { Store } from "../../store/store.ts";
-import type { Listed, Page, Selection } from "../../store/view.ts";
+import type { Listed, PageQuery, Selection } from "../../store/view.ts";
 import { bodyTexts, excerpt, previewOf } from "./content.ts";
 import { secretsHiderOf } from "./secrets.ts";
 
@@ -98,7 +98,7 @@ export interface Matches extends Searched {
  */
 export async function searchMessages(
   store: Store,
-  page: Page,
+  page: PageQuery,
   shouldStop: () => boolean = () => false,
 ): Promise<Matches> {
   const searcher = await store.searcher();
@@ -126,7 +126,7 @@ export async function searchMessages(
 }
 
 /** Lists a page like `store.list`, but also accepts text filters. */
-export async function listPage(store: Store, page: Page): Promise<Searched["rows"]> {
+export async function listPage(store: Store, page: PageQuery): Promise<Searched["rows"]> {
   if (!hasTextFilter(page.selection)) return store.list(page);
   const { rows, stoppedAt: after } = await searchMessages(store, page);
   if (after === null) return rows;

@@ -5,8 +5,8 @@ import { hasTextFilter } from "../../core/filters.ts";
 import { isConnectionUrl } from "../../core/text.ts";
 import { watchDatabase } from "../../store/open.ts";
 import type { Store } from "../../store/store.ts";
-import type { Found, Mark } from "../../store/view.ts";
-import { type Filter, selectionIn } from "./filters.ts";
+import type { MessageWithHistory, Mark } from "../../store/view.ts";
+import { type FlagFilter, selectionIn } from "./filters.ts";
 import { findMessage, type MessageId } from "./message_ids.ts";
 import type { Listing, ListSource } from "./messages.ts";
 import { keepMatches, splitSearch } from "./search.ts";
@@ -82,7 +82,7 @@ export async function* wakeups(
 /** Yields batches of the messages that change, in their current state. */
 export async function* watchMessages(
   sources: readonly ListSource[],
-  filter: Filter,
+  filter: FlagFilter,
   options: WatchOptions,
 ): AsyncGenerator<readonly Pick<Listing, "row" | "naming">[]> {
   const marks = new Map<Store, Mark>();
@@ -151,7 +151,10 @@ export async function waitForMessages(
 }
 
 /** Returns `over` if the message can reach the goal only after somebody retries it. */
-function stateOf({ row, history }: Found, goal: WaitOptions["goal"]): "reached" | "over" | "waits" {
+function stateOf(
+  { row, history }: MessageWithHistory,
+  goal: WaitOptions["goal"],
+): "reached" | "over" | "waits" {
   const isOver = row.status !== "pending" && row.status !== "delivering";
   if (row.status === "acked") return "reached";
   if (goal === "acked") return isOver || row.ack_required === 0 ? "over" : "waits";

@@ -7,7 +7,7 @@ import { auditText } from "../../diagnostics/audit_text.ts";
 import type { Audited } from "../../store/search/search.ts";
 import type { Store } from "../../store/store.ts";
 import type { Context } from "../context.ts";
-import { type Filter, selectionIn } from "../messages/filters.ts";
+import { type FlagFilter, selectionIn } from "../messages/filters.ts";
 import type { MessageId } from "../messages/message_ids.ts";
 import type { OpenSource } from "../database/open.ts";
 import { personOf } from "../status/surroundings.ts";
@@ -23,7 +23,7 @@ export interface AuditLine {
 export interface AuditOptions {
   /** The message may have been purged or moved. Null lists all entries. */
   readonly message: MessageRef | null;
-  readonly filter: Pick<Filter, "since" | "ago">;
+  readonly filter: Pick<FlagFilter, "since" | "ago">;
   /** 0 means all. */
   readonly limit: number;
 }

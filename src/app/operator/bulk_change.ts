@@ -1,14 +1,14 @@
 /** Opens a database for a change by filter. */
 import type { Copied } from "../../store/fallbacks.ts";
-import type { Step } from "../../store/operations.ts";
+import type { BulkChangeProgress } from "../../store/operations.ts";
 import type { Context } from "../context.ts";
-import type { Database } from "../database/databases.ts";
+import type { DatabaseLocation } from "../database/databases.ts";
 import { openOptions, withStore } from "../database/open.ts";
 import { keptCopyText, partlyChangedText } from "./operation_text.ts";
 import {
   apply,
   type ApplyOptions,
-  type ChangeByFilter,
+  type MessageChangeByFilter,
   isBusy,
   NO_CHANGES,
   SHORT_BUSY_MS,
@@ -20,11 +20,13 @@ import {
  * @param earlier how many were changed in other databases
  */
 export async function changeDatabase(
-  database: Database,
-  operation: ChangeByFilter,
+  database: DatabaseLocation,
+  operation: MessageChangeByFilter,
   context: Context & ApplyOptions,
   earlier = 0,
-): Promise<Step & { readonly copies?: readonly Copied[]; readonly kept?: readonly string[] }> {
+): Promise<
+  BulkChangeProgress & { readonly copies?: readonly Copied[]; readonly kept?: readonly string[] }
+> {
   let changed = earlier;
   let kept: readonly string[] = [];
   const onProgress = (here: number): void => {

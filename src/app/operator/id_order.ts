@@ -3,7 +3,7 @@ import { withdrawalOrder } from "../../store/change_order.ts";
 import type { ChangeManyOptions, OperationOptions } from "../../store/operations.ts";
 import type { MessageId } from "../messages/message_ids.ts";
 
-export type Target = Pick<MessageId, "store" | "ref">;
+export type MessageInStore = Pick<MessageId, "store" | "ref">;
 
 interface Placed<T> {
   readonly target: T;
@@ -16,7 +16,7 @@ interface Placed<T> {
  * Keeps the given order, except where a runner could otherwise reorder a key, or send a message
  * that is about to be withdrawn. A retry at a rate takes each store oldest first.
  */
-export async function inChangeOrder<T extends Target>(
+export async function inChangeOrder<T extends MessageInStore>(
   targets: readonly T[],
   change: ChangeManyOptions["change"],
   { actor, dryRun }: OperationOptions,
@@ -49,7 +49,7 @@ export async function inChangeOrder<T extends Target>(
 }
 
 /** Reads the row with a dry run of `cancel`, because `find` would also read its history. */
-async function placeOf<T extends Target>(target: T, actor: string): Promise<Placed<T>> {
+async function placeOf<T extends MessageInStore>(target: T, actor: string): Promise<Placed<T>> {
   const found = target.ref && (await target.store.cancel(target.ref, { actor, dryRun: true }));
   if (found === null || found.outcome === "not_found")
     return { target, seq: 0, key: null, isRunning: false };

@@ -4,7 +4,7 @@ import { OutboxError } from "../../core/errors.ts";
 import { pendingFlagIn, TEXT_FILTERS } from "../../core/filters.ts";
 import { CHANGEABLE, dueAtOf, storedStatus } from "../../store/operations.ts";
 import type { HoldScope } from "../../store/view.ts";
-import type { Filter } from "../messages/filters.ts";
+import type { FlagFilter } from "../messages/filters.ts";
 import { WRONG_STATUS } from "./operation_text.ts";
 import type { MessageChange } from "./operations.ts";
 import { naming, notUtf8, readTime, type TimeReader } from "../values.ts";
@@ -62,7 +62,7 @@ function secondsAtRate(text: string): number {
 /** @throws OutboxError `usage` unless there is exactly one selection, and it fits the command */
 export function checkSelection(
   command: MessageChange["verb"] | "move",
-  filter: Filter,
+  filter: FlagFilter,
   { hasIds, all }: { readonly hasIds: boolean; readonly all: boolean },
 ): void {
   const hasFilter = Object.keys(filter).length > 0;

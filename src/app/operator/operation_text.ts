@@ -6,7 +6,7 @@ import { commandIn, type Naming } from "../../core/ref.ts";
 import { escapeControls } from "../../core/text.ts";
 import { formatTime } from "../../core/time.ts";
 import type { Note } from "../../diagnostics/fixes.ts";
-import type { OperatorOutcome, Step } from "../../store/operations.ts";
+import type { OperatorOutcome, BulkChangeProgress } from "../../store/operations.ts";
 import type { HoldScope } from "../../store/view.ts";
 import type { Context } from "../context.ts";
 import { isEverything, type PlannedHold } from "./holds.ts";
@@ -24,8 +24,8 @@ export const INTERRUPTED = "interrupted; run the same command again to continue"
 
 type TextOptions = Pick<Context, "clock" | "zone"> & { readonly dryRun?: boolean };
 
-export type Totals = Pick<
-  Step,
+export type ChangeTotals = Pick<
+  BulkChangeProgress,
   "changed" | "statuses" | "early" | "unfinished" | "superseded" | "lastDueAt"
 >;
 
@@ -34,7 +34,7 @@ export function totalsOf(
   outcomes: readonly OperatorOutcome[],
   change: MessageChange,
   now: number,
-): Totals {
+): ChangeTotals {
   const rows = outcomes.flatMap((each) => (each.outcome === "changed" ? [each.row] : []));
   const statuses: Partial<Record<Status, number>> = {};
   for (const { status } of rows) statuses[status] = (statuses[status] ?? 0) + 1;
@@ -44,7 +44,7 @@ export function totalsOf(
 }
 
 export function changedText(
-  { changed, statuses, early, lastDueAt }: Totals,
+  { changed, statuses, early, lastDueAt }: ChangeTotals,
   change: MessageChange,
   { clock, zone, dryRun = false }: TextOptions,
 ): string {
@@ -96,7 +96,7 @@ export function keptCopyText(file: string, dryRun: boolean): string {
 
 /** Returns a line for each reason. */
 export function refusalLines(
-  refused: Step["refused"],
+  refused: BulkChangeProgress["refused"],
   change: MessageChange,
   dryRun: boolean,
 ): readonly string[] {
@@ -131,7 +131,11 @@ export function refusalOf(
 }
 
 /** Returns why messages were refused, and what to do about it. */
-function refusalText(why: keyof Step["refused"], number: number, change: MessageChange): string {
+function refusalText(
+  why: keyof BulkChangeProgress["refused"],
+  number: number,
+  change: MessageChange,
+): string {
   const isOne = number === 1;
   switch (why) {
     case "wrong_status":

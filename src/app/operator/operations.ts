@@ -8,20 +8,20 @@ import {
   type OperatorOutcome,
   type Resumed,
   type ResumeOptions,
-  type Step,
+  type BulkChangeProgress,
 } from "../../store/operations.ts";
 import type { Store } from "../../store/store.ts";
 import type { HoldScope } from "../../store/view.ts";
 import type { Context } from "../context.ts";
-import { type Filter, selectionIn } from "../messages/filters.ts";
+import { type FlagFilter, selectionIn } from "../messages/filters.ts";
 import { type PlannedHold, plannedHold, plannedResume } from "./holds.ts";
 import { clockAheadS } from "../database/database_clock.ts";
-import { inChangeOrder, type Target } from "./id_order.ts";
+import { inChangeOrder, type MessageInStore } from "./id_order.ts";
 import { beginChange } from "../messages/search.ts";
 
 export type MessageChange = ChangeManyOptions["change"];
-export type ChangeByIds = MessageChange & { readonly refs: readonly MessageRef[] };
-export type ChangeByFilter = MessageChange & { readonly filter: Filter };
+export type MessageChangeByIds = MessageChange & { readonly refs: readonly MessageRef[] };
+export type MessageChangeByFilter = MessageChange & { readonly filter: FlagFilter };
 
 export interface HoldOperation {
   readonly verb: "hold";
@@ -39,17 +39,21 @@ export interface ResumeOperation extends Pick<ResumeOptions, "only"> {
 }
 
 export type Operation =
-  ChangeByIds | ChangeByFilter | HoldOperation | ResumeOperation | { readonly verb: "seen" };
+  | MessageChangeByIds
+  | MessageChangeByFilter
+  | HoldOperation
+  | ResumeOperation
+  | { readonly verb: "seen" };
 
 export interface ResumeResult extends Resumed {
   /** Set if `circuit` was paused by the receiver's rate limit, and no circuit breaker was open. */
   readonly wasRateLimited?: true;
 }
 
-export type ResultOf<O extends Operation> = O extends ChangeByIds
+export type ResultOf<O extends Operation> = O extends MessageChangeByIds
   ? OperatorOutcome[]
-  : O extends ChangeByFilter
-    ? Step
+  : O extends MessageChangeByFilter
+    ? BulkChangeProgress
     : O extends HoldOperation
       ? PlannedHold
       : O extends ResumeOperation
@@ -75,7 +79,7 @@ const RETRY_MS = 50;
  */
 export const PAUSE_MS = 25;
 
-export const NO_CHANGES: Step = {
+export const NO_CHANGES: BulkChangeProgress = {
   changed: 0,
   statuses: {},
   refused: { wrong_status: 0, live: 0, past_expiry: 0, expires_first: 0, moving: 0 },
@@ -98,7 +102,7 @@ export async function apply(
   if ("filter" in operation) return applyToFilter(store, operation, options);
   if ("refs" in operation) {
     const targets = operation.refs.map((ref) => ({ store, ref }));
-    const outcomes = new Map<Target, OperatorOutcome>();
+    const outcomes = new Map<MessageInStore, OperatorOutcome>();
     for await (const [target, outcome] of applyToEach(targets, operation, options))
       outcomes.set(target, outcome);
     return targets.flatMap((target) => outcomes.get(target) ?? []);
@@ -140,7 +144,7 @@ export function isRetryNow(change: MessageChange, now: number): boolean {
 }
 
 /** Changes messages one by one, in any number of stores. A message named twice is changed once. */
-export async function* applyToEach<T extends Target>(
+export async function* applyToEach<T extends MessageInStore>(
   targets: readonly T[],
   change: MessageChange,
   { actor, dryRun = false }: ApplyOptions,
@@ -186,9 +190,9 @@ export function isRefused(
 /** Works in batches, so that others can write in between. `lastDueAt` is by the local clock. */
 async function applyToFilter(
   store: Store,
-  { filter, ...change }: ChangeByFilter,
+  { filter, ...change }: MessageChangeByFilter,
   options: ApplyOptions,
-): Promise<Step> {
+): Promise<BulkChangeProgress> {
   const { actor, clock, dryRun = false, signal } = options;
   const aheadS = await clockAheadS(store, options);
   const request = { change, actor, dryRun, selection: selectionIn(filter, aheadS) };

@@ -1,7 +1,12 @@
 /** Finds what an operation would do, so that a user can confirm it before it is applied. */
 import { hasTextFilter } from "../../core/filters.ts";
 import { type Missed, NEW_DEAD_LETTER_S } from "../../diagnostics/losses.ts";
-import type { ChangeManyOptions, OperatorOutcome, Resumed, Step } from "../../store/operations.ts";
+import type {
+  ChangeManyOptions,
+  OperatorOutcome,
+  Resumed,
+  BulkChangeProgress,
+} from "../../store/operations.ts";
 import type { Foreseen, ForeseeOptions } from "../../store/search/search.ts";
 import type { Store } from "../../store/store.ts";
 import { isLostWithKey } from "../../store/superseded.ts";
@@ -13,8 +18,8 @@ import { clockAheadS } from "../database/database_clock.ts";
 import {
   apply,
   type ApplyOptions,
-  type ChangeByFilter,
-  type ChangeByIds,
+  type MessageChangeByFilter,
+  type MessageChangeByIds,
   gapOf,
   type HoldOperation,
   type Operation,
@@ -34,7 +39,7 @@ export interface Effect {
   /** How many more would change, whose destinations were not read. */
   readonly unread?: number;
   /** For a filter: how many matches would be refused, by reason. */
-  readonly refused?: Step["refused"];
+  readonly refused?: BulkChangeProgress["refused"];
   /** How many scheduled messages a retry would send early. */
   readonly early?: number;
   /** How many superseded messages a retry would send. */
@@ -68,7 +73,7 @@ function effectOf(store: Store, operation: Operation, options: ApplyOptions): Pr
 
 async function previewIds(
   store: Store,
-  operation: ChangeByIds,
+  operation: MessageChangeByIds,
   options: ApplyOptions,
 ): Promise<Effect> {
   const outcomes = await whenUnlocked(options, () =>
@@ -107,7 +112,7 @@ async function previewIds(
 /** Freezes the filter's time range, to leave out messages that change while the user reads. */
 async function previewFilter(
   store: Store,
-  { filter, ...change }: ChangeByFilter,
+  { filter, ...change }: MessageChangeByFilter,
   options: ApplyOptions,
 ): Promise<Effect> {
   const given = selectionIn(filter, await clockAheadS(store, options));

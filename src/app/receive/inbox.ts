@@ -26,7 +26,7 @@ export interface NamedMessage {
 }
 
 /** A consumer's claim on a message. The database stays closed until the outcome is recorded. */
-export interface Work {
+export interface ConsumerClaim {
   readonly path: string;
   complete(): ReturnType<Inbox["complete"]>;
   abandon(): ReturnType<Inbox["abandon"]>;
@@ -40,7 +40,7 @@ export async function beginWork(
   context: Context,
   { ref, source, name }: NamedMessage,
   consumer: string,
-): Promise<Work | null> {
+): Promise<ConsumerClaim | null> {
   const database = await findDatabase(context, source);
   const withInbox = async <T>(work: (inbox: Inbox) => Promise<T>): Promise<T> => {
     const inbox = await openInbox(openOptions(database, context), context);

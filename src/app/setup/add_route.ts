@@ -5,7 +5,7 @@ import { OutboxError } from "../../core/errors.ts";
 import { errorText } from "../../core/format.ts";
 import { checkRequest, DEFAULT_LIMITS } from "../../core/request.ts";
 import { replaceFile, writeNewFile } from "../../platform/write_file.ts";
-import type { Change } from "../../settings/changes.ts";
+import type { SettingChange } from "../../settings/changes.ts";
 import { attempt, decode } from "../../settings/contents.ts";
 import {
   homeOf,
@@ -19,7 +19,7 @@ import {
 import { readSettings } from "../../settings/load.ts";
 import { explain } from "../../settings/mistakes.ts";
 import type { Recipe } from "../../settings/recipes.ts";
-import { isWrittenRoute, type Original, withRoute } from "../../settings/route_edit.ts";
+import { isWrittenRoute, type OriginalSettings, withRoute } from "../../settings/route_edit.ts";
 import { DEFAULTS, skeleton } from "../../settings/skeleton.ts";
 import type { Context } from "../context.ts";
 import { chooseFiles, filesOfOthers, filesOfRoute, withFilesSaved } from "./secret_files.ts";
@@ -45,7 +45,7 @@ export type RouteResult = {
   | {
       readonly outcome: "refused";
       readonly error: OutboxError;
-      readonly changes: readonly Change[];
+      readonly changes: readonly SettingChange[];
     }
 );
 
@@ -108,7 +108,7 @@ export async function addRoute(context: Context, options: RouteOptions): Promise
   return { file, secretFiles, outcome, destination: written.settings.defaults.to ?? DEFAULTS.to };
 }
 
-interface Opened extends Original {
+interface Opened extends OriginalSettings {
   /** The path with all links followed. */
   readonly file: string;
   /** Where the secrets go: beside a symlink, because its target is often in a repository. */

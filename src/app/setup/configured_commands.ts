@@ -5,11 +5,11 @@ import { REVIVAL_KIND } from "../../core/revival.ts";
 import { isConnectionUrl, quoted } from "../../core/text.ts";
 import { filesBy } from "../../platform/files.ts";
 import { exposureOf, follow } from "../../platform/trust.ts";
-import type { Advice } from "../../settings/advice.ts";
+import type { SettingsWarning } from "../../settings/advice.ts";
 import { homeOf, isVisible } from "../../settings/file.ts";
-import type { Explained } from "../../settings/mistakes.ts";
+import type { SettingsWithLines } from "../../settings/mistakes.ts";
 import {
-  type Choice,
+  type SettingsLookup,
   hasTransport,
   type Key,
   policyFor,
@@ -27,12 +27,12 @@ import {
   readScript,
   runsPlainWake,
 } from "../agents/wake_script.ts";
-import type { Host } from "../context.ts";
+import type { HostProcess } from "../context.ts";
 
 export interface CommandAdvice {
   /** Commands that are missing or cannot start. Their messages cannot be sent. */
-  readonly missing: readonly Advice[];
-  readonly warnings: readonly Advice[];
+  readonly missing: readonly SettingsWarning[];
+  readonly warnings: readonly SettingsWarning[];
 }
 
 /**
@@ -40,12 +40,12 @@ export interface CommandAdvice {
  * such a database, because the database of another program is often readable.
  */
 export function readableDatabases(
-  { settings, file, lineOf }: Explained,
-  host: Host,
-): readonly Advice[] {
+  { settings, file, lineOf }: SettingsWithLines,
+  host: HostProcess,
+): readonly SettingsWarning[] {
   return [...settings.sources].flatMap(([name, path]) => {
     const line = lineOf(name === "default" ? ["database"] : ["sources", name]);
-    const warning = (what: string, holder: string, owner: number): readonly Advice[] => {
+    const warning = (what: string, holder: string, owner: number): readonly SettingsWarning[] => {
       const files = readableByOthers(holder, owner).map((each) => quoted(each.path));
       const message = `other users can read ${what}; restrict access with chmod go-r ${files.join(" ")}`;
       return files.length === 0 ? [] : [{ line, message }];
@@ -62,7 +62,10 @@ export function readableDatabases(
  * Looks for each command and secret as a runner does. A problem that several routes share is
  * reported once.
  */
-export function checkCommands(explained: Explained, host: Host & Choice): CommandAdvice {
+export function checkCommands(
+  explained: SettingsWithLines,
+  host: HostProcess & SettingsLookup,
+): CommandAdvice {
   const { settings, lineOf } = explained;
   const policies = [...policiesOf(settings)];
   if (!policies.some(([, policy]) => hasTransport(policy))) {
@@ -70,8 +73,8 @@ export function checkCommands(explained: Explained, host: Host & Choice): Comman
     return { missing: [{ line: null, message }], warnings: [] };
   }
 
-  const missing = new Map<string, Advice>();
-  const warnings = new Map<string, Advice>();
+  const missing = new Map<string, SettingsWarning>();
+  const warnings = new Map<string, SettingsWarning>();
   for (const [path, { notify_template, env }] of policies) {
     const [program] = notify_template ?? [];
     if (program === undefined) continue;
@@ -79,7 +82,7 @@ export function checkCommands(explained: Explained, host: Host & Choice): Comman
     // A route without its own command may have its own PATH, in `env`.
     const template = [...path, "notify_template"];
     const line = lineOf(template) ?? lineOf([...path, "env"]) ?? lineOf(path);
-    const add = (advice: Map<string, Advice>, text: string): void => {
+    const add = (advice: Map<string, SettingsWarning>, text: string): void => {
       if (!advice.has(text))
         advice.set(text, { line, message: `${settingName(template)}: ${text}` });
     };
@@ -123,7 +126,7 @@ export function checkCommands(explained: Explained, host: Host & Choice): Comman
 function wakeScriptWarnings(
   path: string,
   isOfRoute: boolean,
-  { config }: Choice,
+  { config }: SettingsLookup,
 ): readonly string[] {
   const text = readScript(path);
   if (isOldWakeScript(text)) {
@@ -138,7 +141,7 @@ function wakeScriptWarnings(
   ];
 }
 
-function fileWarnings(file: string, isPublic: boolean, { uid }: Host): readonly string[] {
+function fileWarnings(file: string, isPublic: boolean, { uid }: HostProcess): readonly string[] {
   const exposure = exposureText(file, uid);
   if (exposure !== null) return [`other users can modify ${file}, because ${exposure}`];
   return isPublic || readableByOthers(file, uid).length === 0

@@ -1,21 +1,27 @@
 /** Checks the secrets and URLs of HTTP routes for `config check`. Sends nothing. */
 import { ALERT_KIND } from "../../core/alert.ts";
-import { type Endpoint, endpointFor, isExternal, type Secret, secretsOf } from "../../core/http.ts";
-import type { Advice } from "../../settings/advice.ts";
+import {
+  type HttpEndpoint,
+  endpointFor,
+  isExternal,
+  type Secret,
+  secretsOf,
+} from "../../core/http.ts";
+import type { SettingsWarning } from "../../settings/advice.ts";
 import { urlId } from "../../settings/fallback.ts";
-import type { Explained } from "../../settings/mistakes.ts";
+import type { SettingsWithLines } from "../../settings/mistakes.ts";
 import { endpointsOf, policyFor, type Settings } from "../../settings/settings.ts";
 import { loadEndpoint } from "../../transport/http/endpoint.ts";
 import { readSecret, SecretError } from "../../transport/http/secrets.ts";
 
 /** @param aboutFile returns warnings about the permissions of a secret's file */
 export function checkEndpoints(
-  { settings, lineOf }: Explained,
+  { settings, lineOf }: SettingsWithLines,
   aboutFile: (file: string, isPublic: boolean) => readonly string[],
-): Record<"missing" | "warnings", readonly Advice[]> {
-  const missing = new Map<string, Advice>();
-  const warnings = new Map<string, Advice>();
-  const add = (list: Map<string, Advice>, { path }: Secret, message: string): void => {
+): Record<"missing" | "warnings", readonly SettingsWarning[]> {
+  const missing = new Map<string, SettingsWarning>();
+  const warnings = new Map<string, SettingsWarning>();
+  const add = (list: Map<string, SettingsWarning>, { path }: Secret, message: string): void => {
     list.set(message, { line: lineOf(path), message });
   };
 
@@ -59,7 +65,7 @@ function alertsUseOnlyUrl(settings: Settings): boolean {
 }
 
 /** Loading stops at the first problem, so each secret is also read on its own. */
-function errorsOf(endpoint: Endpoint): SecretError[] {
+function errorsOf(endpoint: HttpEndpoint): SecretError[] {
   const results: unknown[] = [loadEndpoint(endpoint)];
   for (const secret of secretsOf(endpoint))
     try {
@@ -70,7 +76,7 @@ function errorsOf(endpoint: Endpoint): SecretError[] {
   return results.filter((result) => result instanceof SecretError);
 }
 
-function sentToAnyUrl(endpoint: Endpoint): Secret[] {
+function sentToAnyUrl(endpoint: HttpEndpoint): Secret[] {
   if (endpoint.url !== null) return [];
   return secretsOf({ ...endpoint, sign: [], tls: {} }).filter(
     (secret) =>

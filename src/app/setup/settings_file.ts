@@ -7,7 +7,7 @@ import { filesBy, users } from "../../platform/files.ts";
 import { follow } from "../../platform/trust.ts";
 import { nameOf, sudoName } from "../../platform/users.ts";
 import { explainingRefusal, writeNewFile } from "../../platform/write_file.ts";
-import { aboutNumbers, advice, type Advice } from "../../settings/advice.ts";
+import { aboutNumbers, advice, type SettingsWarning } from "../../settings/advice.ts";
 import { strayWarnings } from "../../settings/characters.ts";
 import {
   type EffectiveSetting,
@@ -16,7 +16,7 @@ import {
 } from "../../settings/effective.ts";
 import { ignoredFiles, locate, namedFile, openSource, userFile } from "../../settings/file.ts";
 import { readSettings } from "../../settings/load.ts";
-import { explain, type Explained, loadSettings } from "../../settings/mistakes.ts";
+import { explain, type SettingsWithLines, loadSettings } from "../../settings/mistakes.ts";
 import { skeleton } from "../../settings/skeleton.ts";
 import { settingName } from "../../settings/validators.ts";
 import { checkCommands, readableDatabases } from "./configured_commands.ts";
@@ -95,7 +95,7 @@ export async function checkSettings(context: Context): Promise<SettingsCheck> {
   const { file, lineOf, wrong } = explained;
   const name = file ?? "built-in settings";
   /** Returns the lines in the order of the file. */
-  const adviceLines = (all: readonly Advice[]): readonly string[] =>
+  const adviceLines = (all: readonly SettingsWarning[]): readonly string[] =>
     all
       .toSorted((one, other) => (one.line ?? 0) - (other.line ?? 0))
       .map(({ line, message }) => `${name}${line === null ? "" : `:${line}`}: ${message}`);
@@ -123,7 +123,10 @@ export async function checkSettings(context: Context): Promise<SettingsCheck> {
 }
 
 /** @param located the path of the settings file before symlinks are followed */
-function symlinkWarnings({ file, databases, lineOf }: Explained, located?: string): Advice[] {
+function symlinkWarnings(
+  { file, databases, lineOf }: SettingsWithLines,
+  located?: string,
+): SettingsWarning[] {
   if (file === null || located === undefined) return [];
   if (realpathSync(dirname(located)) === dirname(file)) return [];
   return databases
@@ -138,7 +141,7 @@ function symlinkWarnings({ file, databases, lineOf }: Explained, located?: strin
 export function listSettings(context: Context): {
   file: string | null;
   settings: readonly EffectiveSetting[];
-  values: Explained["settings"];
+  values: SettingsWithLines["settings"];
 } {
   const explained = loadSettings(context);
   const settings = effectiveSettings(explained, databaseOverride(context, explained));
@@ -149,7 +152,7 @@ export function listSettings(context: Context): {
  * Returns the database that a flag or variable sets in place of the setting `database`. Null if
  * none does.
  */
-function databaseOverride(context: Context, { settings }: Explained): Override | null {
+function databaseOverride(context: Context, { settings }: SettingsWithLines): Override | null {
   const hasSource = context.source !== undefined;
   if (!hasSource && namedDatabase(context) === null) return null;
   const named = context.db === undefined ? "OUTBOX_DB" : "--db";

@@ -15,7 +15,7 @@ import { byOwnClock } from "../database/database_clock.ts";
 import { readOnlyOptions, withStore } from "../database/open.ts";
 import { inspectSource, createInspector, type Inspector, liveClaims } from "./surroundings.ts";
 
-export interface Backlog {
+export interface BacklogCounts {
   waiting: number;
   due: number;
   isDueLowerBound?: boolean;
@@ -31,8 +31,14 @@ export async function readBacklog(
   context: Context,
   sources: readonly Source[],
   inspect?: (store: Store, source: Source) => Promise<void>,
-): Promise<Backlog> {
-  const total: Backlog = { waiting: 0, due: 0, sending: 0, nextDueAt: null, isComplete: true };
+): Promise<BacklogCounts> {
+  const total: BacklogCounts = {
+    waiting: 0,
+    due: 0,
+    sending: 0,
+    nextDueAt: null,
+    isComplete: true,
+  };
   for (const source of sources) {
     try {
       await withStore(readOnlyOptions(source, context), context, async (store) => {
@@ -68,7 +74,7 @@ export async function claimsElsewhere(
 }
 
 /** The backlog after a drain. */
-export interface Remaining extends Backlog {
+export interface Remaining extends BacklogCounts {
   /** Why due messages are still waiting. */
   readonly problems: readonly Problem[];
   /** Returns why a route cannot send. The default route has an empty name. */

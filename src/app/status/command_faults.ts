@@ -6,7 +6,7 @@ import { type Cause, type CommandFault, noCommand, type View } from "../../diagn
 import { type Deliverer, usesCron } from "../../diagnostics/deliverer.ts";
 import { laneKey } from "../../runner/plan.ts";
 import { namedFile, userFile } from "../../settings/file.ts";
-import { endpointsOf, policyFor, type Reading } from "../../settings/settings.ts";
+import { endpointsOf, policyFor, type SettingsReadResult } from "../../settings/settings.ts";
 import type { Store } from "../../store/store.ts";
 import type { GroupOptions } from "../../store/view.ts";
 import { find } from "../../transport/command/look_up.ts";
@@ -38,7 +38,7 @@ const NONE_REPORTED: ReportedFaults = { routes: new Map(), lanes: new Map() };
  */
 export async function reportedFaults(
   store: Store,
-  { settings }: Reading,
+  { settings }: SettingsReadResult,
   { path, evidence }: Deliverer,
   context: Context,
 ): Promise<ReportedFaults> {
@@ -61,7 +61,7 @@ export async function reportedFaults(
 
 /** @param runner commands are looked up in its PATH, or in this shell's if it has none */
 export function commandFaults(
-  reading: Reading,
+  reading: SettingsReadResult,
   runner: Deliverer | null,
   { env }: Pick<Context, "env">,
   view: View,
@@ -108,7 +108,7 @@ function httpFault(error: string | undefined): CommandFault | null {
 }
 
 function faultIn(
-  { settings, file }: Reading,
+  { settings, file }: SettingsReadResult,
   kind: string,
   runner: Deliverer | null,
   env: Context["env"],

@@ -66,7 +66,7 @@ export function runnerBySource({ sources }: StatusReport): ReadonlyMap<string, b
 }
 
 /** The limits of `--check`. A metric may be equal to its limit. */
-export interface Limits {
+export interface MetricThresholds {
   /** How long a message may have been due. */
   readonly ageMs?: number | undefined;
   /** Dead letters. */
@@ -78,7 +78,7 @@ export interface Limits {
 /** Returns a sentence for each limit that is exceeded. */
 export function exceededLimits(
   { depth, oldest_due_age: ageS, status }: Metrics,
-  { ageMs, dead, pending }: Limits,
+  { ageMs, dead, pending }: MetricThresholds,
 ): readonly string[] {
   const lines: string[] = [];
   if (ageMs !== undefined && ageS * 1_000 > ageMs)

@@ -2,7 +2,7 @@
 import { lstatSync, statSync } from "node:fs";
 import { CRON_TICK_S, type Deliverer } from "../../diagnostics/deliverer.ts";
 import type { KindFault } from "../../diagnostics/verdict.ts";
-import { policyFor, type Reading } from "../../settings/settings.ts";
+import { policyFor, type SettingsReadResult } from "../../settings/settings.ts";
 import { find } from "../../transport/command/look_up.ts";
 
 /** Whether a runner is on this machine, and has read this settings file. */
@@ -14,7 +14,7 @@ export function usesSettings({ evidence }: Deliverer, file: string | null): bool
 export function faultsOfKind(
   runner: Deliverer,
   kind: string,
-  { file, settings }: Reading,
+  { file, settings }: SettingsReadResult,
   now: number,
   localNow: number,
 ): KindFault[] {

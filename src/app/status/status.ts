@@ -26,13 +26,13 @@ import {
   problem,
   settingsProblem,
 } from "../../diagnostics/problems.ts";
-import { type DeadLetterGroup, NEW_DEAD_LETTER_S } from "../../diagnostics/losses.ts";
+import { type DeadLetterCount, NEW_DEAD_LETTER_S } from "../../diagnostics/losses.ts";
 import { OVERDUE_TOPIC } from "../../diagnostics/overdue.ts";
 import {
   delivererText,
   headline,
   runnersText,
-  type Totals,
+  type MessageTotals,
   withClaimed,
 } from "../../diagnostics/overview.ts";
 import { type ScheduleState, skippedProblem } from "../../diagnostics/schedules.ts";
@@ -99,7 +99,7 @@ export interface DatabaseState {
   /** The time of the database, epoch seconds. */
   readonly now: number;
   /** Totals are added up over all sources, so `nextDueAt` is by the clock of this machine. */
-  readonly totals: Totals;
+  readonly totals: MessageTotals;
 }
 
 export interface StatusOptions {
@@ -373,7 +373,7 @@ export async function readDatabase(
 }
 
 /** Only expired dead letters get a new expiry, so a mix with others needs two retries. */
-function isPartlyExpired(deadLetters: readonly DeadLetterGroup[]): boolean {
+function isPartlyExpired(deadLetters: readonly DeadLetterCount[]): boolean {
   const expired = deadLetters.reduce((sum, it) => sum + (it.expired ?? 0), 0);
   return expired !== 0 && expired !== countIn(deadLetters);
 }
@@ -418,7 +418,7 @@ export function firstSteps({
   ];
 }
 
-export function totalsOf(read: readonly DatabaseState[]): Totals {
+export function totalsOf(read: readonly DatabaseState[]): MessageTotals {
   const all = read.map(({ totals }) => totals);
   const nextDueAt = all.filter(({ waiting }) => waiting > 0).map((totals) => totals.nextDueAt);
   const isLater = nextDueAt.length > 0 && nextDueAt.every((at) => at !== null);

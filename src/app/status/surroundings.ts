@@ -15,13 +15,13 @@ import {
   type Explainable,
   isOverdue,
 } from "../../diagnostics/waiting_cause.ts";
-import type { Group } from "../../diagnostics/problems.ts";
+import type { ExplainableGroup } from "../../diagnostics/problems.ts";
 import { users } from "../../platform/files.ts";
 import { parseHolder, standingOf } from "../../platform/host.ts";
 import { nameOf } from "../../platform/users.ts";
 import { readSettings } from "../../settings/load.ts";
 import { settingFor } from "../../settings/overrides.ts";
-import { hasOwnTransport, type Reading } from "../../settings/settings.ts";
+import { hasOwnTransport, type SettingsReadResult } from "../../settings/settings.ts";
 import { runnersFor } from "../../store/runners.ts";
 import type { Store } from "../../store/store.ts";
 import type { CommandFaults } from "./command_faults.ts";
@@ -31,15 +31,15 @@ import { type Context, pathFrom } from "../context.ts";
 export interface Inspector {
   readonly context: Context;
   /** Reads the settings at the first call, and keeps them. */
-  readonly reading: () => Promise<Reading>;
+  readonly reading: () => Promise<SettingsReadResult>;
   readonly view: Omit<View, "naming" | "now">;
   readonly standingOf: ExplainContext["standingOf"];
 }
 
 /** @param known the settings, if the caller has read them already */
-export function createInspector(context: Context, known?: Reading): Inspector {
+export function createInspector(context: Context, known?: SettingsReadResult): Inspector {
   const { config } = context;
-  let reading: Promise<Reading> | undefined;
+  let reading: Promise<SettingsReadResult> | undefined;
   return {
     context,
     standingOf,
@@ -74,7 +74,7 @@ export interface Surroundings {
   /** Reads what delays these messages. With all `groups`, that includes higher priorities. */
   readonly around: (
     rows: readonly Explainable[],
-    groups?: readonly Group[],
+    groups?: readonly ExplainableGroup[],
   ) => Promise<ExplainContext>;
 }
 

@@ -1,5 +1,5 @@
 /** Turns the guesses about a wrong filter into commands that keep the rest of the command line. */
-import { type Guess, UnknownValue } from "../../app/messages/filter_guesses.ts";
+import { type FilterGuess, UnknownValue } from "../../app/messages/filter_guesses.ts";
 import { parseFilter } from "../../app/messages/filters.ts";
 import { checkSelection } from "../../app/operator/operation_input.ts";
 import { OutboxError } from "../../core/errors.ts";
@@ -75,7 +75,7 @@ function printGuesses(
 }
 
 /** `purge` deletes pending messages only if `--status` says so. */
-function filtersOf({ filters }: Guess, command: FilterCommand): readonly Parameter[] {
+function filtersOf({ filters }: FilterGuess, command: FilterCommand): readonly Parameter[] {
   const isSwitch = filters.some(([, value]) => value === "");
   return command === "purge" && isSwitch ? [...filters, ["status", "pending"]] : filters;
 }

@@ -3,7 +3,7 @@
  * recorded for this message and consumer.
  */
 import { defineCommand } from "citty";
-import { beginWork, type NamedMessage, type Work } from "../../app/receive/inbox.ts";
+import { beginWork, type NamedMessage, type ConsumerClaim } from "../../app/receive/inbox.ts";
 import { notUtf8 } from "../../app/values.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { errorText } from "../../core/format.ts";
@@ -122,7 +122,7 @@ async function runCommand(options: ForegroundOptions, io: Io): Promise<number> {
 }
 
 /** Records whether the command succeeded. A success is on disk before the exit code reports it. */
-async function record(work: Work, code: number, io: Io): Promise<number> {
+async function record(work: ConsumerClaim, code: number, io: Io): Promise<number> {
   try {
     if (code !== OK) {
       await work.abandon();

@@ -4,7 +4,7 @@
  */
 import { defineCommand } from "citty";
 import {
-  type Database,
+  type DatabaseLocation,
   databaseOf,
   type Source,
   sourceNamed,
@@ -99,7 +99,10 @@ async function run(given: Args, io: Io): Promise<number> {
 
   const { settings } = await lenientSettings(context);
   const target = sourceNamed(context, settings, name);
-  const open = (database: Database, work: (store: Store) => Promise<number>): Promise<number> =>
+  const open = (
+    database: DatabaseLocation,
+    work: (store: Store) => Promise<number>,
+  ): Promise<number> =>
     withStore({ ...openOptions(database, context), lockTimeoutMs: SHORT_BUSY_MS }, context, work);
 
   return open(target, (into) => {

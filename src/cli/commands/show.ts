@@ -12,7 +12,7 @@ import { rawBody } from "../../core/envelope.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { jsonLine, jsonText, shortened } from "../../core/format.ts";
 import { nearest } from "../../core/text.ts";
-import type { Found } from "../../store/view.ts";
+import type { MessageWithHistory } from "../../store/view.ts";
 import type { Args } from "../args/args.ts";
 import { type Arguments, handler, valueFlag } from "../args/command.ts";
 import { contextOf } from "../args/context.ts";
@@ -99,7 +99,7 @@ async function run(args: Args, io: Io): Promise<number> {
  * Returns the exact body, so that it can be enqueued again. On a terminal, control characters are
  * escaped.
  */
-function bodyText({ row }: Found, io: Io): string {
+function bodyText({ row }: MessageWithHistory, io: Io): string {
   const body = rawBody(row.payload) ?? "{}";
   return io.terminal().stdout ? `${jsonText(body)}\n` : body;
 }

@@ -13,7 +13,7 @@ import { shortened } from "../../core/format.ts";
 import { escapeControls } from "../../core/text.ts";
 import { openBrowser } from "../../transport/command/browser.ts";
 import { isAllInterfaces, isLoopback } from "../../web/access.ts";
-import { type Endpoint, listen } from "../../web/listen.ts";
+import { type ListenEndpoint, listen } from "../../web/listen.ts";
 import { pageFiles } from "../../web/page_files.ts";
 import { Routes } from "../../web/routes.ts";
 import { answer } from "../../web/server.ts";
@@ -120,7 +120,7 @@ function greeting(hasToken: boolean, isReadOnly: boolean): string {
   return `Anyone with ${who} can ${isReadOnly ? "read" : "read and change"} messages. Press Ctrl-C to stop.`;
 }
 
-function endpointOf(args: Args, io: Io): Endpoint {
+function endpointOf(args: Args, io: Io): ListenEndpoint {
   const socket = exactText(args, "socket", "use another path");
   if (socket === undefined) {
     const host = args.text("host");

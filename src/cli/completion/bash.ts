@@ -5,7 +5,7 @@ import {
   FIRST,
   firstWords,
   flagsOf,
-  type Offer,
+  type CompletionOffer,
   offerOf,
   offerOfWord,
 } from "./offers.ts";
@@ -102,6 +102,6 @@ function marked(flags: Readonly<Record<string, Flag>>): string {
     .join(" ");
 }
 
-function listed(offer: Offer): string {
+function listed(offer: CompletionOffer): string {
   return offer === null ? "" : typeof offer === "string" ? `:${offer}` : offer.join(" ");
 }

@@ -1,6 +1,6 @@
 /** The completion script for fish, which shows a description of each flag. */
 import type { Command, Flag } from "../args/command.ts";
-import { families, FIRST, MEANINGS, type Offer, offerOf, offerOfWord } from "./offers.ts";
+import { families, FIRST, MEANINGS, type CompletionOffer, offerOf, offerOfWord } from "./offers.ts";
 
 const SCRIPT = `# fish completion for outbox. To install:
 #   mkdir -p ~/.config/fish/completions
@@ -73,7 +73,7 @@ function flagLine(at: string, name: string, flag: Flag): string {
   return line(at, ["-l", name, ...value, "-d", quoted(flag.description)]);
 }
 
-function values(offer: Offer): readonly string[] {
+function values(offer: CompletionOffer): readonly string[] {
   if (offer === null) return [];
   if (offer === "files") return ["-F"];
   return [

@@ -6,7 +6,7 @@ import { COMMON } from "../args/flags.ts";
 import type { Command, Flag } from "../args/command.ts";
 
 /** Known values, names of files, names of sources in the settings, or nothing (null). */
-export type Offer = readonly string[] | "files" | "sources" | null;
+export type CompletionOffer = readonly string[] | "files" | "sources" | null;
 
 /** The first words of the commands. */
 export function firstWords(commands: readonly Command[]): readonly string[] {
@@ -23,7 +23,7 @@ export function families(
 }
 
 /** What is offered for each placeholder in the command definitions. */
-const BY_PLACEHOLDER: Readonly<Record<string, Offer>> = {
+const BY_PLACEHOLDER: Readonly<Record<string, CompletionOffer>> = {
   FILE: "files",
   PATH: "files",
   STATUS: [...STATUSES, ...WITHDRAWN],
@@ -42,7 +42,7 @@ export const MEANINGS: Readonly<Record<string, string>> = {
   replaced: "Superseded by a newer message",
 };
 
-export function offerOf(name: string, { valueHint }: Flag): Offer {
+export function offerOf(name: string, { valueHint }: Flag): CompletionOffer {
   if (valueHint === undefined) return null;
   if (name === "source" || name === "into") return "sources";
   // A placeholder such as `keep|fail` lists all values.
@@ -52,7 +52,7 @@ export function offerOf(name: string, { valueHint }: Flag): Offer {
 export function offerOfWord(
   { name, choices }: Command["words"][number],
   commands: readonly Command[],
-): Offer {
+): CompletionOffer {
   if (name === "COMMAND") return [...firstWords(commands), ...TOPICS.keys()];
   return choices ?? BY_PLACEHOLDER[name] ?? null;
 }

@@ -1,6 +1,6 @@
 /** The completion script for zsh, which shows a description of each flag. */
 import type { Command, Flag } from "../args/command.ts";
-import { families, FIRST, flagsOf, type Offer, offerOf, offerOfWord } from "./offers.ts";
+import { families, FIRST, flagsOf, type CompletionOffer, offerOf, offerOfWord } from "./offers.ts";
 
 export function zshCompletion(commands: readonly Command[]): string {
   const single = commands.filter((command) => !command.name.includes(" "));
@@ -104,7 +104,7 @@ function wordSpecs({ words }: Command, commands: readonly Command[]): readonly s
 }
 
 /** Returns the action that zsh runs to complete a value. A blank offers nothing. */
-function action(offer: Offer): string {
+function action(offer: CompletionOffer): string {
   if (offer === null) return " ";
   if (offer === "files") return "_files";
   return offer === "sources" ? "_outbox_sources" : `(${offer.join(" ")})`;

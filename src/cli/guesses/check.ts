@@ -11,7 +11,7 @@ import { checkIdsAlone, givenId } from "../args/filters.ts";
 import { placesFor } from "../args/command.ts";
 import { parse } from "../args/parse.ts";
 import type { Io } from "../terminal/io.ts";
-import { flagOf, type Reading } from "./read.ts";
+import { flagOf, type GuessedCommandLine } from "./read.ts";
 
 const SCOPE = ["to kind ordering-key all"];
 
@@ -28,7 +28,7 @@ const REQUIRED: Readonly<Record<string, readonly string[]>> = {
 const NEEDS = "timeout:wait dedup-window:dedup-key max-age:check max-dead:check max-pending:check";
 
 /** Whether the line has what its command needs, and no more. */
-export function isComplete(reading: Reading): boolean {
+export function isComplete(reading: GuessedCommandLine): boolean {
   const { command, words } = reading;
   const hasAny = (group: string): boolean => group.split(" ").some((name) => has(reading, name));
   const pairs = NEEDS.split(" ").map((each) => each.split(":"));
@@ -41,7 +41,7 @@ export function isComplete(reading: Reading): boolean {
 }
 
 /** Returns the error that a complete line would cause, as far as that shows without running it. */
-export function remainingError(reading: Reading, io: Io): OutboxError | null {
+export function remainingError(reading: GuessedCommandLine, io: Io): OutboxError | null {
   const { command, args, flags, words } = reading;
   return errorOf(() => {
     parse([...command.name.split(" "), ...args], [command]);
@@ -58,12 +58,12 @@ export function remainingError(reading: Reading, io: Io): OutboxError | null {
   });
 }
 
-function has({ flags }: Reading, name: string): boolean {
+function has({ flags }: GuessedCommandLine, name: string): boolean {
   return flags.some(([each]) => each === name);
 }
 
 /** Returns the surplus arguments, and those that should be message IDs but are not. */
-export function freeWords({ command, words }: Reading): readonly string[] {
+export function freeWords({ command, words }: GuessedCommandLine): readonly string[] {
   const [place] = command.words;
   // Without a valid subcommand, every argument after the first is surplus.
   const isAstray = command.subcommands?.every(({ name }) => name !== words[0]) === true;
@@ -74,7 +74,10 @@ export function freeWords({ command, words }: Reading): readonly string[] {
 }
 
 /** Returns the first invalid value's error, and the flags that would accept that value. */
-export function wrongValue({ command, flags }: Reading, io: Io): [OutboxError, string[]] | [] {
+export function wrongValue(
+  { command, flags }: GuessedCommandLine,
+  io: Io,
+): [OutboxError, string[]] | [] {
   for (const [name, value] of flags) {
     const error = value === "" ? null : valueError(command, name, value, io);
     if (error === null) continue;

@@ -10,7 +10,14 @@ import { copyable, hidePasswords, quoted } from "../../core/text.ts";
 import { type Command, maybeSecret, placesFor } from "../args/command.ts";
 import type { Io } from "../terminal/io.ts";
 import { freeWords, isComplete, remainingError, wrongValue } from "./check.ts";
-import { flagMeant, flagOf, meaningOf, type Reading, readingOf, readLine } from "./read.ts";
+import {
+  flagMeant,
+  flagOf,
+  meaningOf,
+  type GuessedCommandLine,
+  readingOf,
+  readLine,
+} from "./read.ts";
 import { type Meaning, WITH_WORDS } from "./vocabulary.ts";
 
 interface Attempt {
@@ -26,7 +33,11 @@ export function withGuess(error: OutboxError, attempt: Attempt): OutboxError {
   return hint === null ? error : new OutboxError(error.kind, error.message, hint);
 }
 
-function hintFor(error: OutboxError, reading: Reading, { commands, io }: Attempt): string | null {
+function hintFor(
+  error: OutboxError,
+  reading: GuessedCommandLine,
+  { commands, io }: Attempt,
+): string | null {
   const { command, meanings, unknown } = reading;
   const help = `see outbox ${command.name} --help`;
   const [wrong, accepting = []] = wrongValue(reading, io);
@@ -53,7 +64,7 @@ function hintFor(error: OutboxError, reading: Reading, { commands, io }: Attempt
 const LONGEST = 1_000;
 
 /** Returns the line for a shell. Null if it is too long, has lost bytes or contains a secret. */
-function shellLine({ command, args, words }: Reading): string | null {
+function shellLine({ command, args, words }: GuessedCommandLine): string | null {
   if (words.some((word) => maybeSecret(word, placesFor(command, words)))) return null;
   const line = copyable(["outbox", command.name, ...args.map(quoted)].join(" "));
   if (line.length > LONGEST || line.includes("\ufffd")) return null;
@@ -74,7 +85,7 @@ function sentence(meanings: readonly Meaning[], parts: readonly (string | undefi
 
 /** Names what was meant, and shows the usage and the example that fits best. */
 function usageHint(
-  reading: Reading,
+  reading: GuessedCommandLine,
   notes: readonly string[],
   commands: readonly Command[],
 ): string | null {
@@ -121,7 +132,7 @@ function exampleOf({ examples }: Command, wanted: readonly string[]): string {
 /**
  * Explains the first unknown flag that has no equivalent, such as by naming the commands with it.
  */
-function flagNotes(reading: Reading, commands: readonly Command[]): readonly string[] {
+function flagNotes(reading: GuessedCommandLine, commands: readonly Command[]): readonly string[] {
   const { command, words, meanings, unknown } = reading;
   const flag = unknown.find((name) => flagMeant(command, name) === undefined);
   if (flag === undefined) return [];
@@ -138,7 +149,10 @@ function flagNotes(reading: Reading, commands: readonly Command[]): readonly str
 }
 
 /** Names the help page for a word such as `webhook`, or for the `send` of `help send`. */
-function helpHint({ words, meanings }: Reading, commands: readonly Command[]): string | null {
+function helpHint(
+  { words, meanings }: GuessedCommandLine,
+  commands: readonly Command[],
+): string | null {
   const isTopic = words[0] === undefined || meanings[0]?.isSame === false;
   const meaning = isTopic ? meanings[0] : meaningOf(words[0] ?? "", commands);
   const name = meaning && readingOf(meaning, commands)?.command.name;

@@ -11,7 +11,7 @@ import { COMMON } from "../args/flags.ts";
 import { choicesOf, commandAt, couldBeFlag } from "../args/parse.ts";
 import { COMMANDS, FLAGS, type Meaning, pair, WITH_COMMAND, WITH_ID } from "./vocabulary.ts";
 
-export interface Reading {
+export interface GuessedCommandLine {
   readonly command: Command;
   /** What follows the command's name, with the right names of flags. */
   readonly args: string[];
@@ -25,7 +25,10 @@ export interface Reading {
 }
 
 /** Returns null if no command is recognisable. */
-export function readLine(argv: readonly string[], commands: readonly Command[]): Reading | null {
+export function readLine(
+  argv: readonly string[],
+  commands: readonly Command[],
+): GuessedCommandLine | null {
   const at = commandAt(argv.map((word) => (word === "-c" ? "--config" : word)));
   const [first = "", second = ""] = argv.slice(at);
   // `--list` alone may mean a command. For `--limit 5 ls`, the parser's own hint is kept.
@@ -57,7 +60,10 @@ export function readLine(argv: readonly string[], commands: readonly Command[]):
 }
 
 /** Returns the reading of a command without arguments. */
-export function readingOf(meaning: Meaning, commands: readonly Command[]): Reading | null {
+export function readingOf(
+  meaning: Meaning,
+  commands: readonly Command[],
+): GuessedCommandLine | null {
   const command = commands.find(({ name }) => `${meaning.line} `.startsWith(`${name} `));
   if (command === undefined) return null;
   return { command, args: [], flags: [], words: [], meanings: [meaning], unknown: [] };
@@ -90,7 +96,11 @@ function typoOf(word: string, names: readonly string[], dashes = ""): Meaning | 
 const FLAG = /^(?:--?|-?[–—−－]{1,2}-?)([a-z][\w-]*)(=.*)?$/is;
 
 /** Consumes `tokens`, and adds each word and flag to `reading`. */
-function readArguments(reading: Reading, tokens: string[], commands: readonly Command[]): void {
+function readArguments(
+  reading: GuessedCommandLine,
+  tokens: string[],
+  commands: readonly Command[],
+): void {
   for (let token; (token = tokens.shift()) !== undefined;) {
     if (["--", "--help", "-h"].includes(token)) {
       // The rest of the line stays as it was typed.
@@ -103,7 +113,7 @@ function readArguments(reading: Reading, tokens: string[], commands: readonly Co
 }
 
 /** Adds a positional argument. If it must be one of some choices, a typo is corrected. */
-function readWord({ command, args, words, meanings }: Reading, token: string): void {
+function readWord({ command, args, words, meanings }: GuessedCommandLine, token: string): void {
   const place = placesFor(command, words)[words.length];
   const isWrong = place?.choices?.includes(token) === false;
   const meant = isWrong ? typoOf(token, choicesOf(command, place)) : undefined;
@@ -116,7 +126,7 @@ function readWord({ command, args, words, meanings }: Reading, token: string): v
 
 /** Adds a flag under its right name. If the next token is its value, removes that from `rest`. */
 function readFlag(
-  { command, args, flags, meanings, unknown }: Reading,
+  { command, args, flags, meanings, unknown }: GuessedCommandLine,
   token: string,
   rest: string[],
   commands: readonly Command[],

@@ -17,14 +17,14 @@ import {
   refusalLines,
   refusalOf,
   supersededText,
-  type Totals,
+  type ChangeTotals,
   totalsOf,
   WRONG_STATUS,
 } from "../../app/operator/operation_text.ts";
 import {
   type ApplyOptions,
   applyToEach,
-  type ChangeByFilter,
+  type MessageChangeByFilter,
   isRefused,
   isRetryNow,
   type MessageChange,
@@ -40,7 +40,11 @@ import { commandFor, commandIn, type Naming, refOf } from "../../core/ref.ts";
 import { copyable } from "../../core/text.ts";
 import { sourceFlags } from "../../diagnostics/fixes.ts";
 import type { Copied } from "../../store/fallbacks.ts";
-import { countRefused, type OperatorOutcome, type Step } from "../../store/operations.ts";
+import {
+  countRefused,
+  type OperatorOutcome,
+  type BulkChangeProgress,
+} from "../../store/operations.ts";
 import type { Store } from "../../store/store.ts";
 import { isLostWithKey } from "../../store/superseded.ts";
 import { type Args, withSource } from "../args/args.ts";
@@ -212,7 +216,7 @@ type Left = readonly [Naming, readonly Copied[]];
 async function printResult(
   { args, io, context }: Call,
   change: MessageChange,
-  totals: Totals,
+  totals: ChangeTotals,
   refused: number,
   { left, kept }: { readonly left: readonly Left[]; readonly kept: readonly string[] },
 ): Promise<void> {
@@ -245,7 +249,7 @@ async function printResult(
   }
 }
 
-async function changeByFilter(call: Call, operation: ChangeByFilter): Promise<number> {
+async function changeByFilter(call: Call, operation: MessageChangeByFilter): Promise<number> {
   const { args, io, context } = call;
   const names = new Set(args.list("source"));
   const { settings } = await lenientSettings(context);
@@ -307,7 +311,7 @@ async function suggestFailing(
 async function suggestErrors(
   { args, io, context }: Call,
   sources: readonly Source[],
-  { filter: { search, ...filter }, ...change }: ChangeByFilter,
+  { filter: { search, ...filter }, ...change }: MessageChangeByFilter,
 ): Promise<void> {
   if (search === undefined || filter.error !== undefined) return;
   for (const source of sources) {
@@ -325,7 +329,7 @@ async function suggestErrors(
   }
 }
 
-function sum(one: Step, other: Step): Step {
+function sum(one: BulkChangeProgress, other: BulkChangeProgress): BulkChangeProgress {
   const add = <T extends Readonly<Record<string, number>>>(some: T, more: T): T => {
     const sums = Object.entries(more).map(([key, number]) => [key, (some[key] ?? 0) + number]);
     return { ...some, ...Object.fromEntries(sums) };
@@ -349,7 +353,7 @@ function sum(one: Step, other: Step): Step {
  */
 async function countIn(
   source: Source,
-  operation: ChangeByFilter,
+  operation: MessageChangeByFilter,
   context: Context & ApplyOptions,
 ): Promise<{ readonly matching: number; readonly unfinished: number } | null> {
   try {
@@ -368,7 +372,7 @@ async function countIn(
 /** Prints how many messages match in the sources that this command did not change. */
 async function reportOthers(
   others: readonly Source[],
-  operation: ChangeByFilter,
+  operation: MessageChangeByFilter,
   context: Context & ApplyOptions,
 ): Promise<void> {
   const matches: string[] = [];

@@ -7,7 +7,7 @@ import { parseOrText } from "../../core/json.ts";
 import { type Naming, refOf } from "../../core/ref.ts";
 import { occurrenceOf } from "../../core/stored_text.ts";
 import type { Situation } from "../../diagnostics/waiting_cause.ts";
-import type { Found, Listed } from "../../store/view.ts";
+import type { MessageWithHistory, Listed } from "../../store/view.ts";
 
 /** `ref` is the ID that commands accept. The column `source` says who moved the message last. */
 export function listedJson(row: Listed & Situation, naming: Naming): object {
@@ -15,7 +15,7 @@ export function listedJson(row: Listed & Situation, naming: Naming): object {
 }
 
 export function dispatchJson(
-  { row, history, audit, copy, original }: Found,
+  { row, history, audit, copy, original }: MessageWithHistory,
   naming: Naming,
 ): object {
   return {

@@ -10,7 +10,7 @@ import { waiting } from "../../diagnostics/problems.ts";
 import type { Counters, Event } from "../../runner/events.ts";
 import type { Source } from "../../app/database/databases.ts";
 import type { Remaining } from "../../app/status/backlog.ts";
-import type { Io, Progress } from "../terminal/io.ts";
+import type { Io, ShowProgress } from "../terminal/io.ts";
 import { printNotes, saidLine } from "./problem_text.ts";
 import { affected } from "./run.ts";
 
@@ -22,11 +22,11 @@ export class DrainReport {
   private readonly io: Io;
   /** The latest fault of each route, or of one of its destinations. */
   private readonly faults = new Map<string, Extract<Event, { kind: "fault" }>>();
-  private readonly progress: Progress | undefined;
+  private readonly progress: ShowProgress | undefined;
   private sent = 0;
   private failed = 0;
 
-  constructor(sources: readonly Source[], io: Io, progress?: Progress) {
+  constructor(sources: readonly Source[], io: Io, progress?: ShowProgress) {
     this.progress = progress;
     this.showProgress();
     this.sources = sources;

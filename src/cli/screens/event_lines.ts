@@ -17,7 +17,7 @@ import { NO_TEMPLATE } from "../../transport/command/command.ts";
 import type { Io } from "../terminal/io.ts";
 import { createLog, type LogStyle } from "../terminal/log.ts";
 
-export interface Line {
+export interface LogLine {
   readonly level: "error" | "warn" | "info" | "debug";
   readonly text: string;
   /** For programs that read the log as JSON. */
@@ -30,7 +30,7 @@ export type Sources = readonly Pick<Source, "name" | "naming">[];
 export type EventOf<Kind extends Event["kind"]> = Extract<Event, { readonly kind: Kind }>;
 
 /** @param style `cron` logs only warnings and errors, because cron mails every line */
-export function runnerLog(style: LogStyle | "cron", io: Io): (line: Line) => void {
+export function runnerLog(style: LogStyle | "cron", io: Io): (line: LogLine) => void {
   return createLog(
     style === "cron" ? { level: "warn", format: "plain" } : style,
     () => io.clock.now(),
@@ -38,7 +38,7 @@ export function runnerLog(style: LogStyle | "cron", io: Io): (line: Line) => voi
   );
 }
 
-export function lineFor(event: Event, sources: Sources): Line {
+export function lineFor(event: Event, sources: Sources): LogLine {
   switch (event.kind) {
     case "settled":
       return settledLine(event, sources);
@@ -76,10 +76,10 @@ export function lineFor(event: Event, sources: Sources): Line {
   }
 }
 
-function settledLine(event: EventOf<"settled">, sources: Sources): Line {
+function settledLine(event: EventOf<"settled">, sources: Sources): LogLine {
   const { dispatch, outcome, move, result } = event;
   const { name, show, fields } = subjectOf(event, sources);
-  const line = (level: Line["level"], text: string): Line => ({
+  const line = (level: LogLine["level"], text: string): LogLine => ({
     level,
     text: `${name} ${text}`,
     fields: {
@@ -117,7 +117,7 @@ function settledLine(event: EventOf<"settled">, sources: Sources): Line {
   return line("info", `${move.summary}: ${errorLine(move.lastError ?? "")}`);
 }
 
-function endedLine(event: EventOf<"ended">, sources: Sources): Line {
+function endedLine(event: EventOf<"ended">, sources: Sources): LogLine {
   const { name, show, fields } = subjectOf(event, sources);
   const { status, reason_summary: why, reason_code: reason } = event.dispatch;
   if (reason === "dispatch.expired.replaced" || reason === "dispatch.expired.cancelled")
@@ -127,7 +127,10 @@ function endedLine(event: EventOf<"ended">, sources: Sources): Line {
     : { level: "info", text: `${name} expired: ${why}`, fields };
 }
 
-function unwrittenLine(event: EventOf<"outcome refused" | "outcome lost">, sources: Sources): Line {
+function unwrittenLine(
+  event: EventOf<"outcome refused" | "outcome lost">,
+  sources: Sources,
+): LogLine {
   const { name, fields } = subjectOf(event, sources);
   const what = `${name}: cannot record attempt ${event.dispatch.attempt} (${outcomeText(event.outcome)})`;
   const text =
@@ -137,7 +140,7 @@ function unwrittenLine(event: EventOf<"outcome refused" | "outcome lost">, sourc
   return { level: "error", text, fields };
 }
 
-function faultLine(event: EventOf<"fault" | "fault over">): Line {
+function faultLine(event: EventOf<"fault" | "fault over">): LogLine {
   const { route, deliverTo } = event;
   const to = deliverTo === undefined ? "" : `destination ${shownDestination(deliverTo)}: `;
   const subject = `${route === null ? "" : `route "${route}": `}${to}`;
@@ -158,7 +161,7 @@ function faultLine(event: EventOf<"fault" | "fault over">): Line {
   };
 }
 
-function exhaustedLine(event: EventOf<"exhausted" | "exhausted over">): Line {
+function exhaustedLine(event: EventOf<"exhausted" | "exhausted over">): LogLine {
   const text =
     event.kind === "exhausted"
       ? `out of system resources: ${event.error}; reducing concurrency (no attempts are used)`
@@ -169,7 +172,7 @@ function exhaustedLine(event: EventOf<"exhausted" | "exhausted over">): Line {
 function databaseLine(
   event: EventOf<"outage" | "outage over" | "swept" | "copy deleted">,
   sources: Sources,
-): Line {
+): LogLine {
   const { source } = event;
   const fields = { source };
   const subject = sourcePrefix(source, sources);
@@ -193,7 +196,7 @@ function databaseLine(
   };
 }
 
-function taskLine(event: EventOf<"task failed" | "task recovered">, sources: Sources): Line {
+function taskLine(event: EventOf<"task failed" | "task recovered">, sources: Sources): LogLine {
   const { source, task } = event;
   const text =
     event.kind === "task failed"
@@ -203,7 +206,7 @@ function taskLine(event: EventOf<"task failed" | "task recovered">, sources: Sou
   return { level, text: sourcePrefix(source, sources) + text, fields: { source, task } };
 }
 
-function sourceLine(event: EventOf<"source added" | "source removed">, sources: Sources): Line {
+function sourceLine(event: EventOf<"source added" | "source removed">, sources: Sources): LogLine {
   const { source } = event;
   if (event.kind === "source added") {
     const { path } = event;
@@ -220,7 +223,7 @@ function sourceLine(event: EventOf<"source added" | "source removed">, sources: 
   return { level: "warn", text: `${text}; to deliver its messages, use ${command}`, fields };
 }
 
-function circuitLine(event: EventOf<"circuit open" | "circuit closed">, sources: Sources): Line {
+function circuitLine(event: EventOf<"circuit open" | "circuit closed">, sources: Sources): LogLine {
   const { source, route } = event;
   const destination = loggedDestination(event.deliverTo);
   const subject = `${sourcePrefix(source, sources)}${circuitName(destination, route)}`;
@@ -239,7 +242,7 @@ function circuitLine(event: EventOf<"circuit open" | "circuit closed">, sources:
   return { level: "warn", text, fields: { ...fields, error } };
 }
 
-function fallbackLine({ source, original, copy }: EventOf<"fallback">, sources: Sources): Line {
+function fallbackLine({ source, original, copy }: EventOf<"fallback">, sources: Sources): LogLine {
   const { name, fields } = subjectOf({ source, dispatch: original }, sources);
   const why = original.status === "dead_letter" ? "was dead-lettered" : "is late";
   const ref = refOf(copy.seq, namingOf(source, sources));
@@ -248,7 +251,7 @@ function fallbackLine({ source, original, copy }: EventOf<"fallback">, sources: 
   return { level: "warn", text, fields: { ...fields, fallback_copy: copy.id } };
 }
 
-function scheduledLine({ source, name, at, seq }: EventOf<"scheduled">, sources: Sources): Line {
+function scheduledLine({ source, name, at, seq }: EventOf<"scheduled">, sources: Sources): LogLine {
   const time = new Date(at * 1_000).toISOString();
   const ref = seq === null ? null : refOf(seq, namingOf(source, sources));
   const what = ref === null ? "skipped its missed occurrence at" : `enqueued message ${ref} for`;
@@ -274,7 +277,7 @@ interface Subject {
   readonly name: string;
   /** The command that shows the message. */
   readonly show: string;
-  readonly fields: Line["fields"];
+  readonly fields: LogLine["fields"];
 }
 
 function subjectOf(

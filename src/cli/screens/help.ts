@@ -4,7 +4,7 @@
  */
 import { EXIT_CODES } from "../exit.ts";
 import type { Terminal } from "../terminal/io.ts";
-import { INDENT, labelWidth, type Line, Page, wrapped } from "./help_page.ts";
+import { INDENT, labelWidth, type HelpEntry, Page, wrapped } from "./help_page.ts";
 import { COMMON } from "../args/flags.ts";
 import type { Command } from "../args/command.ts";
 
@@ -23,7 +23,7 @@ export const FIRST_STEPS = [
 ] as const;
 const WHEN_NOTHING_ARRIVES = "Not delivered? Run `outbox status`.";
 
-const TOPICS: readonly Line[] = [
+const TOPICS: readonly HelpEntry[] = [
   ["outbox help COMMAND", "Flags and examples for a command"],
   ["outbox help transport", "How to write a delivery command"],
   ["outbox help webhooks", "How to send messages to a URL"],
@@ -34,12 +34,12 @@ const TOPICS: readonly Line[] = [
 ];
 
 /** Summarises `outbox help time` for the commands that take such a value. */
-const FORMATS: readonly Line[] = [
+const FORMATS: readonly HelpEntry[] = [
   ["DURATION", "90s, 1h30m, 2d, '5 minutes', PT1H"],
   ["TIME", "18:00, 6pm, 2026-12-24, 2026-12-24T18:00:00Z, 'in 2h', Unix seconds"],
 ];
 
-export const GLOBAL_FLAGS: readonly Line[] = [
+export const GLOBAL_FLAGS: readonly HelpEntry[] = [
   ...flagLines(COMMON),
   ["-h, --help", "Show help"],
   ["--version", "Print the version"],
@@ -101,7 +101,7 @@ export function commandHelp(spec: Command, terminal: Pick<Terminal, "columns" | 
  */
 function flagGroups(
   flags: Command["flags"],
-): readonly (readonly [group: string, lines: readonly Line[]])[] {
+): readonly (readonly [group: string, lines: readonly HelpEntry[]])[] {
   const byGroup = Map.groupBy(Object.entries(flags), ([, flag]) => flag.group ?? "Flags");
   const rank = (group: string): number => ["Flags", "Common"].indexOf(group);
   return [...byGroup]
@@ -114,11 +114,11 @@ function flagGroups(
     });
 }
 
-function described({ name, description }: Pick<Command, "name" | "description">): Line {
+function described({ name, description }: Pick<Command, "name" | "description">): HelpEntry {
   return [name, description];
 }
 
-export function subcommandLines({ subcommands = [] }: Command): Line[] {
+export function subcommandLines({ subcommands = [] }: Command): HelpEntry[] {
   return subcommands.map(({ name, argument, description }) => [
     argument === undefined ? name : `${name} ${argument}`,
     description,
@@ -126,12 +126,12 @@ export function subcommandLines({ subcommands = [] }: Command): Line[] {
 }
 
 /** Leaves out the argument that selects a subcommand. */
-export function argumentLines({ words, rest, subcommands }: Command): Line[] {
+export function argumentLines({ words, rest, subcommands }: Command): HelpEntry[] {
   const own = subcommands === undefined ? words : words.slice(1);
   return [...own, ...(rest === undefined ? [] : [rest])].map(described);
 }
 
-export function flagLines(flags: Command["flags"]): Line[] {
+export function flagLines(flags: Command["flags"]): HelpEntry[] {
   return Object.entries(flags).map(([name, { valueHint, description, multiple }]) => [
     valueHint === undefined ? `--${name}` : `--${name} ${valueHint}`,
     multiple === true ? `${description} (repeatable)` : description,
@@ -142,7 +142,7 @@ export function exitCodesOf({ exits }: Command): number[] {
   return [0, 2, ...exits].toSorted((one, other) => one - other);
 }
 
-function exitLines(codes: readonly number[]): Line[] {
+function exitLines(codes: readonly number[]): HelpEntry[] {
   return EXIT_CODES.filter(({ code }) => codes.includes(code)).map(({ code, sentence }) => [
     String(code),
     sentence,

@@ -1,8 +1,8 @@
 /** `outbox help agents`. */
 import type { Terminal } from "../terminal/io.ts";
-import { Page, type Step } from "./help_page.ts";
+import { Page, type HelpStep } from "./help_page.ts";
 
-const STEPS: readonly Step[] = [
+const STEPS: readonly HelpStep[] = [
   [
     "outbox can watch Claude Code, Codex and Gemini CLI in tmux, and wake each agent when its rate limit resets. The agents then continue unattended. If you already have settings, add --add to the first command:",
     `outbox init --agents --watch

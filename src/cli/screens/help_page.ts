@@ -4,10 +4,10 @@ import type { Terminal } from "../terminal/io.ts";
 import { bold } from "../terminal/output.ts";
 
 /** A flag, word, command or code, and the sentence that explains it. */
-export type Line = readonly [label: string, sentence: string];
+export type HelpEntry = readonly [label: string, sentence: string];
 
 /** A paragraph, and the settings or commands to copy. */
-export type Step = readonly [paragraph: string, ...code: string[]];
+export type HelpStep = readonly [paragraph: string, ...code: string[]];
 
 /**
  * The limits for the width of a page. Wider lines are hard to read. Narrower ones have no room for
@@ -40,7 +40,7 @@ export class Page {
   }
 
   /** Returns a heading, and the lines with their sentences in one column. Empty without lines. */
-  section(heading: string, lines: readonly Line[], widest = labelWidth(lines)): string {
+  section(heading: string, lines: readonly HelpEntry[], widest = labelWidth(lines)): string {
     if (lines.length === 0) return "";
 
     const isNarrow = this.width - (INDENT.length + widest + 2) < NARROWEST_SENTENCE;
@@ -67,7 +67,7 @@ export class Page {
   }
 
   /** Returns a block for each paragraph and each piece of code. Code is never wrapped. */
-  steps(steps: readonly Step[]): string[] {
+  steps(steps: readonly HelpStep[]): string[] {
     return steps.flatMap(([paragraph, ...code]) => [
       this.paragraph(paragraph),
       ...code.map((text) => text.replace(/^/gm, INDENT)),
@@ -88,7 +88,7 @@ export class Page {
   }
 }
 
-export function labelWidth(lines: readonly Line[]): number {
+export function labelWidth(lines: readonly HelpEntry[]): number {
   const widths = lines.map(([label]) => label.length);
   return Math.max(0, ...widths.filter((width) => width <= WIDEST_LABEL));
 }

@@ -1,9 +1,9 @@
 /** `outbox help schedules`. */
 import type { WrittenSchedule } from "../../settings/schedules.ts";
 import type { Terminal } from "../terminal/io.ts";
-import { type Line, Page, type Step } from "./help_page.ts";
+import { type HelpEntry, Page, type HelpStep } from "./help_page.ts";
 
-export const SCHEDULE_STEPS: readonly Step[] = [
+export const SCHEDULE_STEPS: readonly HelpStep[] = [
   [
     "A schedule enqueues a message at set times. Create the settings with `outbox init`, open them with `outbox config edit`, and add an entry under schedules. This complete settings file appends a line to ~/messages.txt every day at 9:00:",
     `dispatch:
@@ -31,7 +31,7 @@ outbox schedules`,
   ],
 ];
 
-const WHEN: readonly Line[] = [
+const WHEN: readonly HelpEntry[] = [
   ['cron: "0 9 * * *"', "Every day at 9:00"],
   ['cron: "30 8 * * 1-5"', "Monday to Friday at 8:30"],
   ['cron: "@monthly"', "At the start of each month"],
@@ -57,7 +57,7 @@ export const SCHEDULE_KEYS: Readonly<Record<keyof WrittenSchedule, string>> = {
   source: "The database that gets the messages; by default the main one",
 };
 
-export const CRON_SHORTHANDS: readonly Line[] = [
+export const CRON_SHORTHANDS: readonly HelpEntry[] = [
   ["@hourly", "At the start of each hour"],
   ["@daily, @midnight", "Every day at 0:00"],
   ["@weekly", "Every Sunday at 0:00"],

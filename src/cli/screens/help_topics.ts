@@ -2,7 +2,7 @@
 import { nearest } from "../../core/text.ts";
 import { type Setting, SETTINGS } from "../../settings/reference.ts";
 import { MESSAGES } from "../../settings/skeleton.ts";
-import { type Line, Page } from "./help_page.ts";
+import { type HelpEntry, Page } from "./help_page.ts";
 import { agents } from "./help_agents.ts";
 import { schedules } from "./help_schedules.ts";
 import { webhooks } from "./help_webhooks.ts";
@@ -47,13 +47,13 @@ export function topicNear(word: string, commands: readonly string[]): string | n
 }
 
 /** What the command gets on stdin, by the value of the setting `stdin`. */
-const STDIN: readonly Line[] = [
+const STDIN: readonly HelpEntry[] = [
   ["stdin: body", "The message body, as JSON"],
   ["stdin: text", "The body's text field, or the body if it has none"],
   ["(default)", "The full envelope, or nothing if an argument is {payload}, {body} or {text}"],
 ];
 
-const ANSWERS: readonly Line[] = [
+const ANSWERS: readonly HelpEntry[] = [
   ["exit 0", "The message is delivered"],
   ["any other exit", "The attempt failed and is retried; stderr is recorded as the error"],
   ["permanent_exit_codes", "These exit codes dead-letter the message immediately"],
@@ -81,10 +81,10 @@ export const TRANSPORTS: readonly (readonly [about: string, yaml: string])[] = [
 
 function transport(terminal: Style): string {
   const page = new Page(terminal);
-  const placeholders = GIVEN.flatMap(({ placeholder, about }): readonly Line[] =>
+  const placeholders = GIVEN.flatMap(({ placeholder, about }): readonly HelpEntry[] =>
     placeholder === null ? [] : [[`{${placeholder}}`, about]],
   );
-  const variables = GIVEN.flatMap(({ variable, about }): readonly Line[] =>
+  const variables = GIVEN.flatMap(({ variable, about }): readonly HelpEntry[] =>
     variable === null ? [] : [[variable, about]],
   );
   return page.text([
@@ -105,14 +105,14 @@ function transport(terminal: Style): string {
   ]);
 }
 
-export const DURATION_FORMATS: readonly Line[] = [
+export const DURATION_FORMATS: readonly HelpEntry[] = [
   ["250ms, 90s, 5m, 2h, 7d", "A number and a unit"],
   ["1h30m, 1.5h", "Combined units or fractions"],
   ["5 minutes, 2 weeks", "Units in words"],
   ["PT1H30M", "ISO 8601"],
 ];
 
-export const TIME_FORMATS: readonly Line[] = [
+export const TIME_FORMATS: readonly HelpEntry[] = [
   ["18:00, 6pm", "Time of day"],
   ["2026-12-24", "Midnight at the start of that date"],
   ["2026-12-24 18:00", "Date and time"],
@@ -161,7 +161,7 @@ function isNamed(path: readonly string[]): boolean {
 }
 
 /** @example settingLine(timeout)[0] === "timeout" */
-function settingLine({ path, about, unset }: Setting): Line {
+function settingLine({ path, about, unset }: Setting): HelpEntry {
   const name = path.length === 1 ? path : path.slice(1);
   const isNothing = unset === null || unset === "[]" || unset === "{}";
   const byDefault = isNothing ? "" : ` Default: ${unset}.`;

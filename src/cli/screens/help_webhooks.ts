@@ -1,9 +1,9 @@
 /** `outbox help webhooks`. */
 import type { Terminal } from "../terminal/io.ts";
-import { type Line, Page, type Step } from "./help_page.ts";
+import { type HelpEntry, Page, type HelpStep } from "./help_page.ts";
 
 /** Each piece of YAML is a whole settings file. */
-export const WEBHOOK_STEPS: readonly Step[] = [
+export const WEBHOOK_STEPS: readonly HelpStep[] = [
   [
     "To POST the JSON body of each message to a URL, set dispatch.http. Create the settings with `outbox init`, open them with `outbox config edit`, and put http in place of notify_template and stdin. Each example is also a complete settings file.",
     `dispatch:
@@ -54,14 +54,14 @@ outbox run --once`,
   ],
 ];
 
-const RESPONSES: readonly Line[] = [
+const RESPONSES: readonly HelpEntry[] = [
   ["2xx", "The message is delivered, unless the response fails expect"],
   ["400, 410, 413, 415, 422", "The message is dead-lettered"],
   ["429", "Delivery to the destination pauses, then resumes"],
   ["anything else", "The attempt failed and is retried; redirects are not followed"],
 ];
 
-const KEYS: readonly Line[] = [
+const KEYS: readonly HelpEntry[] = [
   ["url", 'A URL, "${VAR}", { file: PATH } or "{deliver_to}"'],
   ["method", "POST (default), PUT or PATCH"],
   [

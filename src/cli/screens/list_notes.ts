@@ -2,7 +2,7 @@
  * Prints the notes below the table of `ls` on a terminal: how many messages are not in it, and what
  * to do.
  */
-import type { Backlog } from "../../app/messages/messages.ts";
+import type { ListingBacklog } from "../../app/messages/messages.ts";
 import type { OpenSource } from "../../app/database/open.ts";
 import { type Parameter, searchInErrors } from "../../core/filters.ts";
 import { hidePasswords, nearest } from "../../core/text.ts";
@@ -15,7 +15,7 @@ import { printNotes } from "./problem_text.ts";
 
 /** Prints how many waiting and dead messages the page does not show. */
 export function printRest(
-  { problem: only, counts }: Backlog,
+  { problem: only, counts }: ListingBacklog,
   opened: readonly OpenSource[],
   io: Io,
 ): void {

@@ -10,9 +10,9 @@ import { count } from "../../core/format.ts";
 import { compactJson } from "../../core/json.ts";
 import { commandFor } from "../../core/ref.ts";
 import { escapeControls, firstLine } from "../../core/text.ts";
-import { type Attempt, attemptsOf, workerOf } from "../../diagnostics/attempt_report.ts";
+import { type RecordedAttempt, attemptsOf, workerOf } from "../../diagnostics/attempt_report.ts";
 import { ahead, inLocalTime, lasting, whenText } from "../../diagnostics/causes.ts";
-import type { Found } from "../../store/view.ts";
+import type { MessageWithHistory } from "../../store/view.ts";
 import type { PageView } from "./message_text.ts";
 import { type Column, cut, tableLines } from "./text_table.ts";
 import { explanationLines, fixLines, saidLine } from "./problem_text.ts";
@@ -25,7 +25,7 @@ const OTHER_LINES = 2;
 const END_LINES = 3;
 const USUAL_ROWS = 24;
 
-export function messageScreen(found: Found, view: PageView): string {
+export function messageScreen(found: MessageWithHistory, view: PageView): string {
   const { row, history } = found;
   const { terminal } = view;
   const attempts = attemptsOf(history, view.explained.is === "running");
@@ -69,7 +69,7 @@ export function messageScreen(found: Found, view: PageView): string {
   return `${blocks.map((each) => each.join("\n")).join("\n\n")}\n`;
 }
 
-function fieldLines(found: Found, view: PageView): string[] {
+function fieldLines(found: MessageWithHistory, view: PageView): string[] {
   const { row } = found;
   const body = rawBody(row.payload);
   const fields: readonly (readonly [name: string, value: string | null])[] = [
@@ -93,13 +93,16 @@ function fieldLines(found: Found, view: PageView): string[] {
 }
 
 /** Returns null if the message never expires or has ended. */
-function expiryText({ expires_at, status }: Found["row"], view: PageView): string | null {
+function expiryText(
+  { expires_at, status }: MessageWithHistory["row"],
+  view: PageView,
+): string | null {
   if (expires_at === null || (status !== "pending" && status !== "delivering")) return null;
   const when = whenText(expires_at, view);
   return expires_at > view.now ? `${when}, in ${ahead(expires_at, view)}` : when;
 }
 
-function linesOf({ head, tail }: Pick<Attempt, "head" | "tail">): readonly string[] {
+function linesOf({ head, tail }: Pick<RecordedAttempt, "head" | "tail">): readonly string[] {
   return `${head}\n${tail}`.split(/\r?\n/).filter((line) => line.trim() !== "");
 }
 
@@ -114,7 +117,7 @@ const COLUMNS: readonly Column[] = [
 const WORKER: Column = { title: "WORKER", elastic: true };
 const OUTPUT: Column = { title: "OUTPUT", elastic: true };
 
-function attemptLines(attempts: readonly Attempt[], view: PageView): string[] {
+function attemptLines(attempts: readonly RecordedAttempt[], view: PageView): string[] {
   const isToday = attempts.every(({ startedAt }) => whenText(startedAt, view).length === 8);
   const isNamed = attempts.some(({ report }) => workerOf(report) !== null);
   const rows = attempts.map(({ number, startedAt, tookMs, result, report, ...output }) => [

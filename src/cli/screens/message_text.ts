@@ -22,15 +22,15 @@ import {
   workerOf,
 } from "../../diagnostics/attempt_report.ts";
 import { auditText } from "../../diagnostics/audit_text.ts";
-import type { Explained } from "../../diagnostics/explain.ts";
-import type { Found } from "../../store/view.ts";
+import type { MessageExplanation } from "../../diagnostics/explain.ts";
+import type { MessageWithHistory } from "../../store/view.ts";
 import type { Terminal } from "../terminal/io.ts";
 import { tableLines } from "./text_table.ts";
 import { explanationLines } from "./problem_text.ts";
 
 /** What the text depends on, besides the message. */
 export interface PageView {
-  readonly explained: Explained;
+  readonly explained: MessageExplanation;
   readonly naming: Naming;
   /** Epoch seconds. */
   readonly now: number;
@@ -40,7 +40,7 @@ export interface PageView {
 
 const INDENT = "  ";
 
-export function messageText(found: Found, view: PageView): string {
+export function messageText(found: MessageWithHistory, view: PageView): string {
   const { row, history, audit } = found;
   const heading = `${refOf(row.seq, view.naming)}  ${row.id}  ${row.status}`;
   const attempts = history.flatMap((transition) => attemptLines(transition, view));
@@ -60,7 +60,7 @@ function section(title: string, lines: readonly string[]): string {
   return [title, ...lines.map((line) => INDENT + line)].join("\n");
 }
 
-function rowLines(found: Found, view: PageView): readonly string[] {
+function rowLines(found: MessageWithHistory, view: PageView): readonly string[] {
   return fieldsOf(found, view).map(
     ({ label, value }) => `${INDENT}${label.padEnd(13)}${escapeControls(value)}`,
   );

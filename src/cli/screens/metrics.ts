@@ -2,7 +2,7 @@
 import { pathFrom } from "../../app/context.ts";
 import {
   getMetrics,
-  type Limits,
+  type MetricThresholds,
   attentionBySource,
   exceededLimits,
   runnerBySource,
@@ -85,10 +85,10 @@ export function unreadableError(error: OutboxError): OutboxError {
 }
 
 /** The limits of `stats --check` without flags. They suit a runner that cron starts each minute. */
-const DEFAULT_LIMITS: Limits = { ageMs: 15 * 60_000 };
+const DEFAULT_LIMITS: MetricThresholds = { ageMs: 15 * 60_000 };
 
 /** Returns null without `--check`. */
-function limitsOf(args: Args): Limits | null {
+function limitsOf(args: Args): MetricThresholds | null {
   const given = LIMIT_FLAGS.find((flag) => args.text(flag) !== undefined);
   if (!args.on("check")) {
     if (given === undefined) return null;

@@ -5,7 +5,7 @@
 import { errorLine } from "../../core/error_line.ts";
 import { copyable, escapeControls } from "../../core/text.ts";
 import type { Tone } from "../../diagnostics/causes.ts";
-import type { Explained } from "../../diagnostics/explain.ts";
+import type { MessageExplanation } from "../../diagnostics/explain.ts";
 import { type Note, noteLine, type Fix } from "../../diagnostics/fixes.ts";
 import type { Problem } from "../../diagnostics/problems.ts";
 import { sizeOf } from "../../diagnostics/shares.ts";
@@ -65,7 +65,7 @@ function errorLines(problem: Problem, isWhole: boolean, style: TableStyle): read
 
 /** Returns the lines that explain a message. */
 export function explanationLines(
-  { tone, why, then, fixes }: Explained,
+  { tone, why, then, fixes }: MessageExplanation,
   style: Pick<TableStyle, "color">,
 ): readonly string[] {
   const isToned = tone !== "over" && tone !== "waits";

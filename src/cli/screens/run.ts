@@ -11,14 +11,14 @@ import { escapeControls } from "../../core/text.ts";
 import { waiting } from "../../diagnostics/problems.ts";
 import type { Event } from "../../runner/events.ts";
 import type { Loaded } from "../../settings/settings.ts";
-import type { Backlog } from "../../app/status/backlog.ts";
-import { type EventOf, type Line, lineFor, namingOf, type Sources } from "./event_lines.ts";
+import type { BacklogCounts } from "../../app/status/backlog.ts";
+import { type EventOf, type LogLine, lineFor, namingOf, type Sources } from "./event_lines.ts";
 import type { Io } from "../terminal/io.ts";
 import { cut } from "./text_table.ts";
 import { toned } from "./problem_text.ts";
 
 /** Returns what is waiting, and how to end the program. */
-export function startLine(backlog: Backlog, now: number): string {
+export function startLine(backlog: BacklogCounts, now: number): string {
   const count = backlog.waiting === 0 ? "No messages are waiting" : waiting(backlog.waiting);
   return `${[count, dueText(backlog, { now })].filter(Boolean).join(", ")}. Press Ctrl-C to stop.`;
 }
@@ -30,7 +30,7 @@ export function isOnScreen({ settings }: Loaded, io: Io): boolean {
 }
 
 /** Returns a line that is not about a message. */
-export function screenLine({ level, text }: Pick<Line, "level" | "text">, io: Io): string {
+export function screenLine({ level, text }: Pick<LogLine, "level" | "text">, io: Io): string {
   const tone = level === "error" ? "lost" : level === "warn" ? "blocked" : "waits";
   const time = inLocalTime(io.clock.now(), io);
   return toned(`${time}  ${escapeControls(text)}`, tone, io.terminal());

@@ -2,9 +2,9 @@
  * The interface of a command to its process: environment, streams, terminal, clock, signals.
  * `stdio.ts` implements it, and tests pass their own.
  */
-import { Aborted, type Host } from "../../app/context.ts";
+import { Aborted, type HostProcess } from "../../app/context.ts";
 
-export interface Io extends Host {
+export interface Io extends HostProcess {
   /**
    * Writes the whole text to stdout, and blocks until a reader has taken it.
    * @throws StdoutClosed if nobody reads any more
@@ -41,7 +41,7 @@ export interface Io extends Host {
    * Starts a progress line on stderr, which appears after a second. Writing to stdout removes it.
    * @returns a function that changes its text, or undefined if stderr is not a terminal
    */
-  progress?(text?: string): Promise<Progress | undefined>;
+  progress?(text?: string): Promise<ShowProgress | undefined>;
   /**
    * Handles SIGINT, SIGTERM and SIGHUP from the first call on. Before it, a signal ends the program
    * at once. The first signal aborts `stop`, and the second one aborts `now`. The abort reason is
@@ -59,7 +59,7 @@ export interface RawSignals {
   readonly dieOf: (signal: NodeJS.Signals) => void;
 }
 
-export type Progress = (text: string) => void;
+export type ShowProgress = (text: string) => void;
 
 /** Which streams are terminals, and what stdout can show. */
 export interface Terminal {

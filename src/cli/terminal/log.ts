@@ -1,12 +1,12 @@
 /** Diagnostics and runner logs: one line per event on stderr, as text or JSON. */
 import { createConsola, LogLevels } from "consola/core";
 import { escapeControls } from "../../core/text.ts";
-import type { Line } from "../screens/event_lines.ts";
+import type { LogLine } from "../screens/event_lines.ts";
 import { jsonLine } from "../../core/format.ts";
 import { type GapLine, gapText } from "./unread_lines.ts";
 
 export interface LogStyle {
-  readonly level: Line["level"];
+  readonly level: LogLine["level"];
   /** `plain`: like the errors of other commands, for the mail that cron sends. */
   readonly format: "plain" | "text" | "json";
 }
@@ -19,19 +19,23 @@ export function createLog(
   style: LogStyle,
   now: () => number,
   write: (line: string, gapLine: GapLine) => void,
-): (line: Line) => void {
-  const format = (line: Line): string => formatted(line, new Date(now() * 1_000), style.format);
+): (line: LogLine) => void {
+  const format = (line: LogLine): string => formatted(line, new Date(now() * 1_000), style.format);
   const gapLine: GapLine = (lines) =>
     format({ level: "warn", text: gapText(lines), fields: { lines } });
   const log = createConsola({
     level: LogLevels[style.level],
     throttle: 0, // otherwise consola drops the sixth equal line within a second
-    reporters: [{ log: ({ args }) => write(format(args[0] as Line), gapLine) }],
+    reporters: [{ log: ({ args }) => write(format(args[0] as LogLine), gapLine) }],
   });
   return (line) => log[line.level](line);
 }
 
-function formatted({ level, text, fields }: Line, date: Date, format: LogStyle["format"]): string {
+function formatted(
+  { level, text, fields }: LogLine,
+  date: Date,
+  format: LogStyle["format"],
+): string {
   switch (format) {
     case "plain":
       return escapeControls(`outbox: ${text}`);

@@ -66,7 +66,7 @@ function byKind<T>(kinds: readonly [string, T][], valueOf: (each: T) => unknown)
 }
 
 /** What a call has claimed or ended. */
-export interface Taken {
+export interface TakenMessages {
   readonly taken: readonly number[];
   /**
    * The rows of `taken`. Null if there are none, or if they were too large to send while holding
@@ -78,7 +78,7 @@ export interface Taken {
 /** Returns the messages of a call in their order, except those that others have taken since. */
 export async function dispatchesOf(
   db: Queries,
-  { taken, dispatches }: Taken,
+  { taken, dispatches }: TakenMessages,
   { tokenPrefix, holder }: { readonly tokenPrefix: string; readonly holder: string },
 ): Promise<readonly Dispatch[]> {
   if (taken.length === 0) return [];

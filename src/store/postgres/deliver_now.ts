@@ -4,14 +4,14 @@ import type { Answer } from "../../core/dispatch.ts";
 import type { CheckedRequest } from "../../core/request.ts";
 import type { EnqueueClaimedOptions, EnqueuedClaimed } from "../delivery.ts";
 import { isCut, mayBeStored } from "./connection/ask_again.ts";
-import { claimOptions, dispatchesOf, newTokenPrefix, type Taken } from "./claim.ts";
+import { claimOptions, dispatchesOf, newTokenPrefix, type TakenMessages } from "./claim.ts";
 import type { Client } from "./connection/client.ts";
 import { checkDedupSupport } from "./dedup.ts";
 import { prepareRequest } from "./enqueue.ts";
 import { claimStored } from "./fanout.ts";
 import { jsonOf } from "./queries.ts";
 
-type Reply = Omit<EnqueuedClaimed, "claim"> & Pick<Taken, "dispatches">;
+type Reply = Omit<EnqueuedClaimed, "claim"> & Pick<TakenMessages, "dispatches">;
 
 export async function enqueueClaimed(
   db: Client,

@@ -2,7 +2,7 @@
  * What the engine needs from a PostgreSQL client library. Host selection, timeouts, transactions
  * and reconnection belong to the engine, so a driver only connects and sends statements.
  */
-import type { Host } from "../../core/connection_url.ts";
+import type { ServerAddress } from "../../core/connection_url.ts";
 
 export interface PostgresDriver {
   /** Starts to connect. Returns at once, so that the engine can abandon a slow login. */
@@ -29,7 +29,7 @@ export interface TlsConfig {
  * driver made from an application's client logs in like that client instead.
  */
 export interface SessionConfig {
-  readonly host: Host;
+  readonly host: ServerAddress;
   readonly database: string;
   readonly user: string;
   /** Empty if there is none. */

@@ -1,7 +1,13 @@
 /** Enqueues into PostgreSQL. One request is one statement, and a batch is one transaction. */
 import type { Answer } from "../../core/dispatch.ts";
 import type { CheckedRequest } from "../../core/request.ts";
-import { type AllNew, type Audit, type Ending, type Entry, type StoreDeps } from "../entry.ts";
+import {
+  type AllNew,
+  type Audit,
+  type Ending,
+  type EnqueueStore,
+  type StoreDeps,
+} from "../entry.ts";
 import { record } from "./audit.ts";
 import { askAgainIfCut, mayBeStored } from "./connection/ask_again.ts";
 import type { Client } from "./connection/client.ts";
@@ -10,7 +16,7 @@ import { enqueueAll, enqueueBatch, type PreparedRequest, prepareRequest } from "
 import { keyHolders, messagesByKey, ownMessages } from "./fanout.ts";
 import { cancelKey } from "./handlers.ts";
 
-export function createEntry(client: Client, { entropy, onBatchProgress }: StoreDeps): Entry {
+export function createEntry(client: Client, { entropy, onBatchProgress }: StoreDeps): EnqueueStore {
   const enter = async (
     requests: readonly CheckedRequest[],
     onlyNew: boolean,

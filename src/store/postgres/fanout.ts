@@ -4,7 +4,7 @@ import { RUNNER_KEY } from "../../core/stored_text.ts";
 import type { EnqueuedClaimed } from "../delivery.ts";
 import { KEYED_COLUMNS, type KeyedMessage, type KeyHolder, type OwnMessage } from "../entry.ts";
 import { OWN_MESSAGE } from "../fanout.ts";
-import type { Taken } from "./claim.ts";
+import type { TakenMessages } from "./claim.ts";
 import type { Client } from "./connection/client.ts";
 import { holdsKey } from "./dedup.ts";
 import type { Queries } from "./queries.ts";
@@ -55,7 +55,7 @@ export function claimStored(
   client: Client,
   answer: Answer,
   given: string,
-): Promise<Omit<EnqueuedClaimed, "claim"> & Pick<Taken, "dispatches">> {
+): Promise<Omit<EnqueuedClaimed, "claim"> & Pick<TakenMessages, "dispatches">> {
   return client.write(async (db) => {
     const begin = `SELECT to_json(outbox.begin_claim(${OPTIONS}))::text`;
     const options = await db.value<string>(begin, { options: given });

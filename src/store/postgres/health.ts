@@ -1,5 +1,5 @@
 /** Asks a server for what `status` should say about it. Any role may ask. */
-import type { Advice, ServerHealth } from "../../diagnostics/database_problems.ts";
+import type { DiagnosticSql, ServerHealth } from "../../diagnostics/database_problems.ts";
 import type { OldSnapshot } from "../../diagnostics/old_snapshot.ts";
 import type { PendingMigration } from "../../diagnostics/pending_migration.ts";
 import type { Client } from "./connection/client.ts";
@@ -15,7 +15,7 @@ const OLD_S = 300;
  */
 const TRANSACTIONS_PER_S = 100_000 / OLD_S;
 
-const ADVICE: Advice = {
+const ADVICE: DiagnosticSql = {
   commitDurably: `ALTER ROLE CURRENT_USER SET synchronous_commit = on`,
   readCommitted: `ALTER ROLE CURRENT_USER SET default_transaction_isolation = "read committed"`,
   standbys: `SELECT application_name, client_addr, sync_state FROM pg_stat_replication`,

@@ -8,7 +8,7 @@ const STARTS_KEPT = 32;
 /** After this many starts, a search by name skips the destinations that are new in this round. */
 const SKIP_EVERY = 64;
 
-export interface Start {
+export interface DestinationStart {
   readonly seq: number;
   readonly to_key: string;
   readonly at: number;
@@ -27,7 +27,7 @@ interface Round {
  * A start as it is stored for the next runner. That runner's search continues after the latest
  * start with `is_position`, or at that start if its claim was given back.
  */
-export interface StoredStart extends Start {
+export interface StoredStart extends DestinationStart {
   readonly is_position: boolean;
   readonly is_given_back: boolean | null;
   readonly round: Round | null;
@@ -39,12 +39,12 @@ export class Rotation {
   /** The time of the latest claim by `to_key`, oldest first. */
   readonly starts: Map<string, number> = new Map();
   /** The first claim that was given back at each destination since its latest claim. */
-  readonly givenBack: Map<string, Start> = new Map();
+  readonly givenBack: Map<string, DestinationStart> = new Map();
   /** The latest start at each destination whose attempt has ended. */
-  private readonly served = new Map<string, Start>();
+  private readonly served = new Map<string, DestinationStart>();
   private round: Round | null = null;
   /** The latest rewind: the search went back to the start `to`, from the start at time `from`. */
-  private rewound: { readonly to: Start; readonly from: number } | null = null;
+  private rewound: { readonly to: DestinationStart; readonly from: number } | null = null;
   private latest = 0;
 
   /** @param stored oldest first */
@@ -63,7 +63,7 @@ export class Rotation {
   toStored(): Omit<StoredStart, "to_key">[] {
     const next = this.rewound?.from === this.latest ? this.rewound.to : undefined;
     const givenBack = new Set([...this.givenBack.values(), ...(next ? [next] : [])]);
-    const leadsThere = (start: Start): boolean =>
+    const leadsThere = (start: DestinationStart): boolean =>
       start === next || (!givenBack.has(start) && start.at < (next?.at ?? Infinity));
 
     return [...this.served.values(), ...givenBack].map((start) => ({
@@ -96,7 +96,7 @@ export class Rotation {
     this.position = justBefore(nextKey ?? "");
   }
 
-  noteStart(seq: number, to_key: string, now: number): Start {
+  noteStart(seq: number, to_key: string, now: number): DestinationStart {
     // The starts of one claim have the same time, but must keep their order.
     this.latest = Math.max(now, this.latest) + 1e-6;
     const start = { seq, to_key, at: this.latest, previous: this.starts.get(to_key) };
@@ -106,7 +106,7 @@ export class Rotation {
     return start;
   }
 
-  noteEnd(start: Start): void {
+  noteEnd(start: DestinationStart): void {
     remember(this.served, start.to_key, start);
   }
 
@@ -114,7 +114,7 @@ export class Rotation {
    * Gives a destination its turn back after a claim that never started. If there are several such
    * claims, the search goes back to the earliest.
    */
-  giveBack(start: Start): void {
+  giveBack(start: DestinationStart): void {
     const { to_key, at, previous = 0 } = start;
     if (at <= (this.starts.get(to_key) ?? 0)) {
       this.starts.set(to_key, previous);

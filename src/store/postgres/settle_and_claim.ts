@@ -9,7 +9,7 @@
  * that throws may still have committed, so the next one sends its token prefix, and the server
  * releases the claims that the runner never received.
  */
-import { alertsOf, type AlertOptions, type Dead, needsAlert } from "../../core/alert.ts";
+import { alertsOf, type AlertOptions, type AlertSubject, needsAlert } from "../../core/alert.ts";
 import type { Entropy } from "../../core/clock.ts";
 import { type LastPause, type Move, moveAfter, SHORT_PAUSE_S } from "../../core/transition.ts";
 import {
@@ -29,7 +29,7 @@ import {
 import { scoutWaitS } from "../doubts.ts";
 import { missingVersion } from "../schema_errors.ts";
 import { storeBackoffs } from "./backoffs.ts";
-import { claimOptions, dispatchesOf, newTokenPrefix, type Taken } from "./claim.ts";
+import { claimOptions, dispatchesOf, newTokenPrefix, type TakenMessages } from "./claim.ts";
 import { withFinalMoves } from "./dedup.ts";
 import { prepareRequest } from "./enqueue.ts";
 import { jsonOf, type Queries } from "./queries.ts";
@@ -60,7 +60,7 @@ interface Call {
 }
 
 /** The result of `outbox.settle_and_claim`. An empty list may be null. */
-interface Reply extends Taken {
+interface Reply extends TakenMessages {
   readonly settled_at: number;
   readonly results: readonly Settled[] | null;
   readonly circuits: readonly CircuitChange[] | null;
@@ -70,7 +70,7 @@ interface Reply extends Taken {
   readonly claimed_at: number;
   readonly walked_to: string;
   /** Messages that need an alert before they can end. The next call brings it, and ends them. */
-  readonly dying: readonly Dead[] | null;
+  readonly dying: readonly AlertSubject[] | null;
   /** Whether another call may find more at once. */
   readonly has_more: boolean;
   readonly next_in_pace_s: number | null;
@@ -239,7 +239,12 @@ export class Claimant {
 
   private async call(
     options: SettleAndClaimOptions,
-    work: { tokenPrefix: string; turns: Turns; decided: readonly Decided[]; dead: readonly Dead[] },
+    work: {
+      tokenPrefix: string;
+      turns: Turns;
+      decided: readonly Decided[];
+      dead: readonly AlertSubject[];
+    },
   ): Promise<Reply> {
     const call: Call = {
       version: SCHEMA_VERSION,
@@ -325,16 +330,16 @@ export class Claimant {
   }
 
   /** Adds the tenant and user, which `outbox.unannounced` does not return. */
-  private async withOwners(dying: readonly Dead[]): Promise<readonly Dead[]> {
+  private async withOwners(dying: readonly AlertSubject[]): Promise<readonly AlertSubject[]> {
     if (dying.length === 0) return dying;
-    const owners = await this.db.all<Pick<Dead, "seq" | "tenant_id" | "user_id">>(
+    const owners = await this.db.all<Pick<AlertSubject, "seq" | "tenant_id" | "user_id">>(
       `SELECT seq, tenant_id, user_id FROM outbox.dispatch_outbox WHERE seq = ANY ($seqs::bigint[])`,
       { seqs: dying.map(({ seq }) => seq) },
     );
     return dying.map((each) => ({ ...each, ...owners.find(({ seq }) => seq === each.seq) }));
   }
 
-  private async alertsFor(dead: readonly Dead[], options: AlertOptions): Promise<object> {
+  private async alertsFor(dead: readonly AlertSubject[], options: AlertOptions): Promise<object> {
     // With the default events, an empty object lets the server skip alerts altogether.
     const events = options.on?.join() === "dead_letter" ? {} : { on: options.on };
     if (dead.length === 0) return events;
@@ -402,7 +407,7 @@ function dueAtOf(
   return Math.min(now + move.nextAttemptAt, claim.expires_at ?? Infinity, latest ?? Infinity);
 }
 
-function deadLetterOf({ claim, move }: Decided): readonly Dead[] {
+function deadLetterOf({ claim, move }: Decided): readonly AlertSubject[] {
   if (move.to !== "dead_letter") return [];
   return [{ ...claim, reason_code: move.reason, last_error: move.lastError }];
 }

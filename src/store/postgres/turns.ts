@@ -8,7 +8,7 @@ import { PRIORITIES, rankOf } from "../../core/priority.ts";
 import { sha256 } from "../../platform/hash.ts";
 import { type ClaimLimits, keepsTurn, type Settlement } from "../delivery.ts";
 import { jsonOf, type Queries } from "./queries.ts";
-import { Rotation, type Start, type StoredStart } from "./rotation.ts";
+import { Rotation, type DestinationStart, type StoredStart } from "./rotation.ts";
 import { hasRevision } from "./version.ts";
 
 /**
@@ -23,7 +23,7 @@ const BY_SEQ = "seq ";
 export class Turns {
   /** One for each priority. */
   private readonly rotations: readonly Rotation[];
-  private readonly running = new WeakMap<Dispatch, readonly [Rotation, Start]>();
+  private readonly running = new WeakMap<Dispatch, readonly [Rotation, DestinationStart]>();
   private readonly search: string;
   private outcomes = 0;
   private stored = 0;

@@ -5,18 +5,18 @@
  */
 import type { AdminEvent } from "../../core/dispatch.ts";
 import type { KeyFacts } from "../../diagnostics/key_order.ts";
-import type { Losses, Lost } from "../../diagnostics/losses.ts";
+import type { LostMessages, Lost } from "../../diagnostics/losses.ts";
 import type { Failed } from "../../diagnostics/shares.ts";
 import type { Situation } from "../../diagnostics/waiting_cause.ts";
 import type { Status } from "../../core/lifecycle.ts";
 import type { ChangeManyOptions, ChangeCounts } from "../operations.ts";
-import type { Listed, Page, Selection } from "../view.ts";
+import type { Listed, PageQuery, Selection } from "../view.ts";
 
 /** What `lost` returned for these times. */
 export interface KnownLosses {
   readonly seen: number;
   readonly recent: number;
-  readonly losses: Losses;
+  readonly losses: LostMessages;
   /**
    * Whether one filter retries all new dead letters, and no retry listed before probes a circuit.
    */
@@ -34,7 +34,7 @@ export interface Searcher {
     extent: "head" | "whole",
   ): Promise<readonly SearchableMessage[]>;
   /** Yields these messages, oldest first. Only a few payloads are in memory at a time. */
-  originals(seqs: readonly number[]): AsyncIterable<Original>;
+  originals(seqs: readonly number[]): AsyncIterable<OriginalRequestFields>;
   /** Returns entries of the audit log, newest first. */
   audit(page: AuditPage): Promise<readonly Audited[]>;
   /** Returns the ID of a message that was purged by ID or moved away; null for any other. */
@@ -66,7 +66,7 @@ export interface Searcher {
    */
   shifts(): Promise<readonly Shift[]>;
   /** Returns what was lost after `seen`. Only a loss after `recent` can need attention. */
-  lost(seen: number, recent: number): Promise<Losses>;
+  lost(seen: number, recent: number): Promise<LostMessages>;
   /** Returns the text of the notice by which `lost` remembers the losses that were made up for. */
   madeUp(seen: number, recent: number): Promise<string>;
   /** Counts the newest dead letters after this time by destination and last error. */
@@ -113,7 +113,7 @@ export interface Searched {
   readonly stoppedAt: number | null;
 }
 
-export interface ScanOptions extends Omit<Page, "limit"> {
+export interface ScanOptions extends Omit<PageQuery, "limit"> {
   readonly words: Words;
 }
 
@@ -146,7 +146,7 @@ export interface SearchableMessage extends Pick<
 }
 
 /** The fields of a message's original request that lists leave out. */
-export interface Original {
+export interface OriginalRequestFields {
   readonly seq: number;
   readonly payload: string;
   readonly traceparent: string | null;

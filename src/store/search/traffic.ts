@@ -3,7 +3,7 @@ import { STATUSES } from "../../core/lifecycle.ts";
 import { MANY_FAILURES } from "../../diagnostics/problems.ts";
 import { sampleSql } from "../backlog_sample.ts";
 import type { Arrivals, Searcher, Traffic } from "./search.ts";
-import { byTime, type Part, type Tables } from "./tables.ts";
+import { byTime, type StatusSubquery, type Tables } from "./tables.ts";
 
 /** SQL for the failed attempts of a row. The last attempt may have succeeded, or still run. */
 const FAILED = `CASE
@@ -19,7 +19,7 @@ async function hasLargeBacklog(tables: Tables): Promise<boolean> {
   return (await tables.totals()).pending > tables.reach.lookedUp;
 }
 
-function allUnfinished(tables: Tables): Pick<Part, "from" | "params"> {
+function allUnfinished(tables: Tables): Pick<StatusSubquery, "from" | "params"> {
   const from = `${tables.by("dispatch_due")} WHERE status IN ('pending', 'delivering')`;
   return { from, params: {} };
 }
@@ -29,7 +29,9 @@ function allUnfinished(tables: Tables): Pick<Part, "from" | "params"> {
  * sample has every running message, and looks up failing and blocked messages, so healthy ones
  * cannot crowd them out.
  */
-async function sampleOfUnfinished(tables: Tables): Promise<Pick<Part, "from" | "params">> {
+async function sampleOfUnfinished(
+  tables: Tables,
+): Promise<Pick<StatusSubquery, "from" | "params">> {
   const pending = byTime(tables, "pending", {});
   const [notable, params] = (await tables.hasSampleIndexes())
     ? [sampleSql(tables), { now: await tables.now(), faulty_to: "[]" }]

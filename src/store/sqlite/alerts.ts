@@ -7,7 +7,7 @@ import {
   alertEventOf,
   alertsOf,
   type AlertOptions,
-  type Dead,
+  type AlertSubject,
   needsAlert,
 } from "../../core/alert.ts";
 import type { SettledAndClaimed, Settlement } from "../delivery.ts";
@@ -19,7 +19,7 @@ import type { Handle } from "./sqlite.ts";
 export function deadLettersOf(
   settlements: readonly Settlement[],
   settled: SettledAndClaimed["settled"],
-): readonly Dead[] {
+): readonly AlertSubject[] {
   return settlements.flatMap(({ claim }, at) => {
     const { move, result } = settled[at] ?? {};
     if (result !== "applied" || move?.to !== "dead_letter") return [];
@@ -34,7 +34,7 @@ export function deadLettersOf(
  */
 export function enqueueAlerts(
   db: Handle,
-  dead: readonly Dead[],
+  dead: readonly AlertSubject[],
   { options, dueBy }: { readonly options: AlertOptions; readonly dueBy: number | null },
   { clock, entropy }: SettleAndClaimDeps,
 ): void {

@@ -9,7 +9,7 @@
 import {
   ANY_DUE,
   CHOICE,
-  type Choice,
+  type ClaimableRow,
   claimParams,
   type ClaimNextOptions,
   DUE_ROWS,
@@ -17,7 +17,7 @@ import {
   HEALTHY,
   LASTS,
   LIVE,
-  type Offer,
+  type ClaimableDestination,
   ROOM,
   type Search,
   unpaused,
@@ -85,7 +85,7 @@ const ROWS = `SELECT ${CHOICE} FROM main.dispatch_outbox o
  */
 const MOST_TIES = 100;
 
-type Found = Offer & Choice & { readonly flight: number };
+type Found = ClaimableDestination & ClaimableRow & { readonly flight: number };
 
 /** @param turns without it, the order is that of the index */
 export function searchByDestination(
@@ -153,7 +153,9 @@ export function searchByDestination(
     rowsOf(first, count) {
       const { deliver_to: to, flight, load } = first;
       uncounted.set(to, flight - load);
-      return count === 1 ? [first] : statement<Choice>(db, ROWS).all({ ...params, to, count });
+      return count === 1
+        ? [first]
+        : statement<ClaimableRow>(db, ROWS).all({ ...params, to, count });
     },
   };
 }

@@ -12,7 +12,7 @@ import { ASIDE, AWAKE_LANES, LAST_LISTED, setAside, wakeLanes } from "./aside.ts
 import { joinCircuit } from "./circuits.ts";
 import {
   CHOICE,
-  type Choice,
+  type ClaimableRow,
   claimParams,
   DUE,
   FIRST_OF_KIND,
@@ -20,7 +20,7 @@ import {
   LANE_MAY_START,
   LASTS,
   LIVE,
-  type Offer,
+  type ClaimableDestination,
   ROWS_OF_KIND,
   type Search,
 } from "./claim.ts";
@@ -32,7 +32,7 @@ import { keptTurn, loadOf, loadParams, turnOf } from "./turns.ts";
 /** For each connection and kind, the destination after which the next search starts. */
 const cursors = new WeakMap<Handle, ReadonlyMap<string, string>>();
 
-interface Candidate extends Offer, Pick<Dispatch, "next_attempt_at" | "seq"> {
+interface Candidate extends ClaimableDestination, Pick<Dispatch, "next_attempt_at" | "seq"> {
   /** All live claims of the destination. */
   readonly flight: number;
 }
@@ -121,7 +121,7 @@ export function searchByKind(db: Handle, level: Level, wanted: number): Search<C
     let found = search(after);
     const needsStartingPoint = found.length >= enough && !before.has(kind);
     if (needsStartingPoint) {
-      after = statement<Offer>(db, LAST_STARTED).get(own)?.deliver_to ?? "";
+      after = statement<ClaimableDestination>(db, LAST_STARTED).get(own)?.deliver_to ?? "";
       found = search(after);
     }
 
@@ -144,7 +144,8 @@ export function searchByKind(db: Handle, level: Level, wanted: number): Search<C
   /** The next message of a destination may be in another lane, which this pass has not visited. */
   const loadAt = ({ deliver_to: to, load, flight }: Candidate): number =>
     kinds.length > 1
-      ? (statement<Offer>(db, LOAD).get({ ...params, to, routed, count: 1 })?.load ?? flight)
+      ? (statement<ClaimableDestination>(db, LOAD).get({ ...params, to, routed, count: 1 })?.load ??
+        flight)
       : load;
   const mayBeLess = new Set(all.flatMap((it) => (it.load < it.flight ? it.deliver_to : [])));
   for (const each of all) {
@@ -156,7 +157,7 @@ export function searchByKind(db: Handle, level: Level, wanted: number): Search<C
     offers: (count) => [...open.values()].toSorted((a, b) => a.load - b.load).slice(0, count),
     rowsOf(offer, count) {
       const { deliver_to: to, load, room } = offer;
-      const rows = statement<Choice>(db, ROWS).all({ ...params, to, routed, count });
+      const rows = statement<ClaimableRow>(db, ROWS).all({ ...params, to, routed, count });
 
       const mayOfferMore = rows.length === count && room !== count;
       if (turns || !mayOfferMore) open.delete(to);

@@ -11,11 +11,11 @@ import type { Entropy } from "../../core/clock.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
 import type { StoreDeps } from "../entry.ts";
 import {
-  type Choice,
+  type ClaimableRow,
   type ClaimNextOptions,
   claimParams,
   claimWith,
-  type Offer,
+  type ClaimableDestination,
   type Search,
 } from "./claim.ts";
 import { searchByDestination } from "./claim_by_destination.ts";
@@ -67,7 +67,7 @@ export function claimDue(
   for (const level of levels) {
     const before = claimed.length;
     const { turns = turnState(db, options) } = level;
-    const search: Search<Offer> = level.isByKind
+    const search: Search<ClaimableDestination> = level.isByKind
       ? searchByKind(db, level, atMost - claimed.length)
       : searchByDestination(db, level.options, turns);
 
@@ -107,17 +107,17 @@ export function claimDue(
 
 /** Gives each slot to the offer with the least load. Offers with equal loads take turns. */
 function choose(
-  search: Search<Offer>,
-  offers: readonly Offer[],
+  search: Search<ClaimableDestination>,
+  offers: readonly ClaimableDestination[],
   slots: number,
   { takesTurns }: ClaimNextOptions,
-): Choice[] {
+): ClaimableRow[] {
   // A destination gets several slots at once only if its room and the order are known in advance.
   // Otherwise the offers with the least load get one slot each, and the caller searches again.
   if (offers.some(({ room }) => room === null) || (takesTurns !== true && offers.length > 1))
     return offers.flatMap((each) => (each.load === offers[0]?.load ? search.rowsOf(each, 1) : []));
 
-  const line = offers.map((offer) => ({ offer, share: 0, rows: null as Choice[] | null }));
+  const line = offers.map((offer) => ({ offer, share: 0, rows: null as ClaimableRow[] | null }));
   const turns: typeof line = [];
   while (turns.length < slots && line.length > 0) {
     const best = line.reduce((a, b) => (b.offer.load + b.share < a.offer.load + a.share ? b : a));
@@ -134,7 +134,7 @@ function choose(
 
 function claimAll(
   db: Handle,
-  chosen: readonly Choice[],
+  chosen: readonly ClaimableRow[],
   options: ClaimNextOptions,
   entropy: Entropy,
 ): Dispatch[] {

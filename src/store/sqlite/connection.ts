@@ -2,7 +2,7 @@
 import { OutboxError } from "../../core/errors.ts";
 import type { DriverOption } from "./driver.ts";
 import { isSound, plainSize, siteOf } from "./file/site.ts";
-import type { OpenOptions } from "./open.ts";
+import type { SqliteOpenOptions } from "./open.ts";
 import {
   driverOf,
   extendedCode,
@@ -13,7 +13,7 @@ import {
 } from "./sqlite.ts";
 
 /** Opens or creates a file, whatever its tables are, and sets the pragmas. @throws OutboxError */
-export async function openAny(options: OpenOptions): Promise<Handle> {
+export async function openAny(options: SqliteOpenOptions): Promise<Handle> {
   // SQLite does not get to open a missing file. When it cannot open a file for writing, it tries
   // again for reading. If another process creates the file between the two, the handle can never
   // write.
@@ -35,7 +35,7 @@ export async function openAny(options: OpenOptions): Promise<Handle> {
  * @returns the size of the file in bytes; null if it does not exist and may be created
  * @throws OutboxError
  */
-export async function checkSite(options: OpenOptions): Promise<number | null> {
+export async function checkSite(options: SqliteOpenOptions): Promise<number | null> {
   const size = options.checkFileSystem ? null : plainSize(options.path, options.uid);
   if (size !== null && size > 0) return size;
 
@@ -64,7 +64,7 @@ export function missing(path: string): OutboxError {
  * Creates the file if it is missing, and opens it.
  * @throws OutboxError with the reason if it cannot be opened
  */
-async function make(options: OpenOptions, bytes: number | null): Promise<Handle> {
+async function make(options: SqliteOpenOptions, bytes: number | null): Promise<Handle> {
   const { checkLength, makeFile } = await import("./file/make_file.ts");
   checkLength(options.path);
   if (bytes === null) {
@@ -87,7 +87,7 @@ async function make(options: OpenOptions, bytes: number | null): Promise<Handle>
  * They belong to the handle and change nothing in the file. Handles that a program opened keep
  * their own.
  */
-function setUp(db: Handle, { lockTimeoutMs }: OpenOptions): void {
+function setUp(db: Handle, { lockTimeoutMs }: SqliteOpenOptions): void {
   // A single call: one for each pragma would take longer than the pragmas themselves.
   db.run(`PRAGMA busy_timeout = ${Math.round(lockTimeoutMs)};${PRAGMAS}`);
 }
@@ -108,7 +108,7 @@ const PRAGMAS = [
   .join("");
 
 /** Opens the file for the given options. Null if SQLite cannot open it. */
-async function openAs(options: OpenOptions): Promise<Handle | null> {
+async function openAs(options: SqliteOpenOptions): Promise<Handle | null> {
   const { path, readOnly, lockTimeoutMs } = options;
   if (readOnly === true) return openReadOnly(path, lockTimeoutMs, options);
   try {

@@ -1,7 +1,7 @@
 /** Enqueues into SQLite. Each method is one transaction. */
 import { RUNNER_KEY } from "../../core/stored_text.ts";
 import {
-  type Entry,
+  type EnqueueStore,
   KEYED_COLUMNS,
   type KeyedMessage,
   type KeyHolder,
@@ -15,13 +15,16 @@ import { cancelKey } from "./cancel_by_key.ts";
 import { endings, enqueue, enqueueAll } from "./enqueue.ts";
 import { type Handle, statement } from "./sqlite.ts";
 import { errorOf, writerOf } from "./connection.ts";
-import { openDatabase, type OpenOptions } from "./open.ts";
+import { openDatabase, type SqliteOpenOptions } from "./open.ts";
 
 /**
  * Opens a database to enqueue into, and creates it if needed.
  * @throws OutboxError
  */
-export async function openSqliteEntry(options: OpenOptions, deps: StoreDeps): Promise<Entry> {
+export async function openSqliteEntry(
+  options: SqliteOpenOptions,
+  deps: StoreDeps,
+): Promise<EnqueueStore> {
   return createEntry(await openDatabase(options), options.path, deps);
 }
 
@@ -29,7 +32,7 @@ export async function openSqliteEntry(options: OpenOptions, deps: StoreDeps): Pr
 const KNOWN = new Error("the batch contains a duplicate");
 
 /** Creates the entry for an open handle of an outbox database that has the current schema. */
-export function createEntry(db: Handle, path: string, deps: StoreDeps): Entry {
+export function createEntry(db: Handle, path: string, deps: StoreDeps): EnqueueStore {
   const { clock, entropy, onBatchProgress } = deps;
   const transact = writerOf(db, path);
   return {

@@ -11,12 +11,12 @@ import type { StoreDeps } from "../entry.ts";
 import type { Standing } from "../../core/clock.ts";
 import type { MessageRef } from "../../core/dispatch.ts";
 import { invariant } from "../../core/errors.ts";
-import { machineParams, type Moment, momentOf } from "./lease_clock.ts";
-import { openDatabase, type OpenOptions } from "./open.ts";
+import { machineParams, type LeaseMoment, momentOf } from "./lease_clock.ts";
+import { openDatabase, type SqliteOpenOptions } from "./open.ts";
 import { column, type Handle, type Params, statement } from "./sqlite.ts";
 import { writerOf } from "./connection.ts";
 
-export interface BeginOptions extends Moment {
+export interface BeginOptions extends LeaseMoment {
   /** Host, process ID and start time of this process. */
   readonly holder: string;
   /** A fresh token. */
@@ -53,7 +53,7 @@ interface Entry {
  */
 function isForsaken(
   entry: Pick<Entry, "begun_at" | "begun_boot" | "begun_s">,
-  { now, machine }: Moment,
+  { now, machine }: LeaseMoment,
 ): boolean {
   const isOfThisBoot =
     machine !== null && entry.begun_boot === machine.boot && entry.begun_s !== null;
@@ -171,7 +171,7 @@ export function holdersOf(db: Handle, { before, skip, limit }: OldEntries): stri
   );
 }
 
-export interface ForgetOptions extends OldEntries, Moment {
+export interface ForgetOptions extends OldEntries, LeaseMoment {
   /** Holders whose process does not run on this host. */
   readonly unseen: ReadonlySet<string>;
 }
@@ -219,7 +219,7 @@ export function forget(
 
 /** Each method is one transaction. @throws OutboxError */
 export async function openSqliteInbox(
-  options: OpenOptions,
+  options: SqliteOpenOptions,
   { clock, entropy }: StoreDeps,
 ): Promise<Inbox> {
   const db = await openDatabase(options);

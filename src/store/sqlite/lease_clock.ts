@@ -9,16 +9,16 @@ import type { Clock, MachineTime } from "../../core/clock.ts";
 import { findsAny, type Handle, type Params, statement } from "./sqlite.ts";
 
 /** The same moment on the wall clock, in epoch seconds, and on the machine's monotonic clock. */
-export interface Moment {
+export interface LeaseMoment {
   readonly now: number;
   readonly machine: MachineTime | null;
 }
 
-export function momentOf(clock: Clock): Moment {
+export function momentOf(clock: Clock): LeaseMoment {
   return { now: clock.now(), machine: clock.machine() };
 }
 
-export function machineParams({ machine }: Pick<Moment, "machine">): Params {
+export function machineParams({ machine }: Pick<LeaseMoment, "machine">): Params {
   return { boot: machine?.boot ?? null, machine_s: machine?.s ?? null };
 }
 
@@ -34,7 +34,7 @@ const MISALIGNED = `SELECT s.seq FROM main.dispatch_outbox s INDEXED BY dispatch
  * @param usualS how long a lease usually lasts. A lease that ends within this time from now is
  *   skipped, so that usually no row is read.
  */
-export function alignLeases(db: Handle, { now, machine }: Moment, usualS = 0): void {
+export function alignLeases(db: Handle, { now, machine }: LeaseMoment, usualS = 0): void {
   const params = { now, usual: usualS, ...machineParams({ machine }) };
   if (machine === null || !findsAny(db, MISALIGNED, params)) return;
   statement(

@@ -6,7 +6,7 @@ import { invariant, OutboxError } from "../../core/errors.ts";
 import { invalidSchema } from "../schema_errors.ts";
 import { ownership } from "./file/ownership.ts";
 import { codeOf, entriesAt, storedParts } from "./revisions.ts";
-import { dropSql, MIGRATIONS, type Part, partsIn, SCHEMA, upgradePlan } from "./schema.ts";
+import { dropSql, MIGRATIONS, type SchemaObject, partsIn, SCHEMA, upgradePlan } from "./schema.ts";
 import { column, type Handle, statement } from "./sqlite.ts";
 import { SCHEMA_VERSION } from "./version.ts";
 
@@ -82,7 +82,7 @@ export function upgradeSchema(db: Handle, migrations: readonly string[] = MIGRAT
  * Even different white space counts, because the schema's checksum would no longer be a known one.
  * An index is the exception: white space is no reason to rebuild it.
  */
-function differs(stored: Part | undefined, current: Part): boolean {
+function differs(stored: SchemaObject | undefined, current: SchemaObject): boolean {
   // SQLite stores a statement without the name of the database, and without the semicolon.
   const sql = current.sql.replace("main.", "").slice(0, -1);
   if (stored?.type !== "index") return stored?.sql !== sql;
@@ -95,7 +95,7 @@ function differs(stored: Part | undefined, current: Part): boolean {
  */
 export function replaceDefinitions(
   db: Handle,
-  definitions: readonly Part[],
+  definitions: readonly SchemaObject[],
   changes: readonly string[] = [],
 ): void {
   const ours = namesIn([SCHEMA]);

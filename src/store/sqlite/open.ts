@@ -12,7 +12,7 @@ import knownSums from "./schema/sums.json" with { type: "json" };
 import { column, type Handle, type inWriteTransaction, openAside, statement } from "./sqlite.ts";
 import { SCHEMA_REVISION, SCHEMA_VERSION, schemaOf, type SchemaState } from "./version.ts";
 
-export interface OpenOptions extends CommonOptions, DriverOption {
+export interface SqliteOpenOptions extends CommonOptions, DriverOption {
   /** Whether the directory may be created too: only at the default path. */
   readonly createDirectory: boolean;
   /**
@@ -50,7 +50,7 @@ export interface OpenOptions extends CommonOptions, DriverOption {
  * Opens an outbox database, or creates it.
  * @throws OutboxError
  */
-export async function openDatabase(options: OpenOptions): Promise<Handle> {
+export async function openDatabase(options: SqliteOpenOptions): Promise<Handle> {
   const db = await openAny(options);
   try {
     const state = await checkSchema(db, options);
@@ -80,7 +80,7 @@ const checked = new WeakMap<Handle, number>();
  */
 export async function checkedTransaction<T>(
   db: Handle,
-  options: OpenOptions,
+  options: SqliteOpenOptions,
   transaction: typeof inWriteTransaction,
   body: () => T,
 ): Promise<T> {
@@ -103,7 +103,7 @@ function changeOfSchema(db: Handle): number {
  * Checks the schema before any table is read.
  * @returns null if the file has no outbox schema
  */
-async function checkSchema(db: Handle, options: OpenOptions): Promise<SchemaState | null> {
+async function checkSchema(db: Handle, options: SqliteOpenOptions): Promise<SchemaState | null> {
   // Read first: a change during the check then leads to another check.
   checked.set(db, changeOfSchema(db));
   const seen = schemaOf(db);

@@ -8,11 +8,11 @@
  */
 import { claimGapS, type ClaimLimits } from "../delivery.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
-import { machineParams, type Moment } from "./lease_clock.ts";
+import { machineParams, type LeaseMoment } from "./lease_clock.ts";
 import { type Handle, type Params, statement } from "./sqlite.ts";
 
 export interface PaceOptions
-  extends Moment, Partial<Pick<ClaimLimits, "routeLimits" | "forHandlers" | "kinds">> {
+  extends LeaseMoment, Partial<Pick<ClaimLimits, "routeLimits" | "forHandlers" | "kinds">> {
   /** The least time between two starts, in seconds. 0: there is no pace. */
   readonly paceS: number;
 }
@@ -61,7 +61,7 @@ export const LIMIT_ENDS = `
   SELECT (SELECT ${nextLaneStart("$present")} AS at FROM main.dispatch_lanes l INDEXED BY dispatch_lane_ends
     WHERE at > $now ORDER BY paced_until LIMIT 1)`;
 
-export function isPaced({ paceS, routeLimits }: Omit<PaceOptions, keyof Moment>): boolean {
+export function isPaced({ paceS, routeLimits }: Omit<PaceOptions, keyof LeaseMoment>): boolean {
   return paceS > 0 || [...(routeLimits?.values() ?? [])].some((each) => each.paceS);
 }
 

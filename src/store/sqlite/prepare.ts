@@ -8,7 +8,7 @@ import { damageInOurTables } from "./file/integrity.ts";
 import { refuseImpostor } from "./file/ownership.ts";
 import { keepLog } from "./file/write_ahead_log.ts";
 import { install, isInstalled, parts } from "./migrate.ts";
-import { openDatabase, type OpenOptions } from "./open.ts";
+import { openDatabase, type SqliteOpenOptions } from "./open.ts";
 import { needsRepair, repair, repairable } from "./repair.ts";
 import { inWriteTransaction, openAside } from "./sqlite.ts";
 
@@ -19,7 +19,7 @@ import { inWriteTransaction, openAside } from "./sqlite.ts";
  * @throws OutboxError
  */
 export async function installInto(
-  options: OpenOptions,
+  options: SqliteOpenOptions,
   warn?: (text: string) => void,
 ): Promise<"kept" | "in use"> {
   const db = await openAny(options);
@@ -47,7 +47,7 @@ export async function installInto(
  * @returns what `keepLog` returns
  * @throws OutboxError
  */
-export async function migrate(options: OpenOptions): Promise<"kept" | "in use"> {
+export async function migrate(options: SqliteOpenOptions): Promise<"kept" | "in use"> {
   const db = await openDatabase(options);
   const model = openAside(db);
   try {

@@ -7,7 +7,7 @@
 import { keyOf } from "./circuits.ts";
 import {
   CHOICE,
-  type Choice,
+  type ClaimableRow,
   claimParams,
   type ClaimNextOptions,
   ignored,
@@ -40,15 +40,15 @@ const UNTRIED = `SELECT ${CHOICE} FROM main.dispatch_outbox o WHERE o.seq = (
     AND due.reason_code <> 'dispatch.pending.operator_retry')`;
 
 /** Returns the row to claim in place of the next due one, which as a rule is that row itself. */
-export function probeFor(db: Handle, due: Choice, options: ClaimNextOptions): Choice {
+export function probeFor(db: Handle, due: ClaimableRow, options: ClaimNextOptions): ClaimableRow {
   if (!due.is_probe) return due;
   const params = { ...claimParams(options), seq: due.seq, failures: options.failures };
-  return { ...due, ...statement<Choice>(db, UNTRIED).get(params) };
+  return { ...due, ...statement<ClaimableRow>(db, UNTRIED).get(params) };
 }
 
 const COUNT = `UPDATE main.dispatch_destinations SET probes = probes + 1 WHERE deliver_to = (
   SELECT ${keyOf("o.kind", "o.deliver_to")} FROM main.dispatch_outbox o WHERE o.seq = $seq AND o.attempt = 1)`;
 
-export function countProbes(db: Handle, claimed: readonly Choice[]): void {
+export function countProbes(db: Handle, claimed: readonly ClaimableRow[]): void {
   for (const { seq, is_probe } of claimed) if (is_probe) statement(db, COUNT).run({ seq });
 }

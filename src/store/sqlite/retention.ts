@@ -10,7 +10,7 @@ import { TOPIC_OF_RUNNER } from "../runners.ts";
 import { record } from "./audit.ts";
 import { removeDispatch } from "./change.ts";
 import { forget as forgetEntries, type OldEntries } from "./inbox.ts";
-import type { Moment } from "./lease_clock.ts";
+import type { LeaseMoment } from "./lease_clock.ts";
 import { ROUTE_MARK } from "../../core/circuit_key.ts";
 import { READY_BY_KIND } from "./kinds.ts";
 import { column, type Handle, type Params, payloadBytes, statement } from "./sqlite.ts";
@@ -29,7 +29,7 @@ export function noteRemoved(db: Handle, copies: readonly string[], now: number):
   record(db, entry, { now, actor: "retention" });
 }
 
-export interface SweepOptions extends Moment {
+export interface SweepOptions extends LeaseMoment {
   readonly windows: RetentionOptions;
   /** Whether the transaction has lasted so long that it should end. */
   readonly isLate: () => boolean;

@@ -4,11 +4,11 @@
  */
 import { sha256 } from "../../platform/hash.ts";
 import recorded from "./schema/revisions.json" with { type: "json" };
-import type { Part } from "./schema.ts";
+import type { SchemaObject } from "./schema.ts";
 import { type Handle, statement } from "./sqlite.ts";
 
-export interface Entry {
-  /** That of a `Part`, or `rows`. */
+export interface SchemaChecksum {
+  /** That of a `SchemaObject`, or `rows`. */
   readonly type: string;
   readonly name: string;
   readonly checksum: string;
@@ -18,7 +18,7 @@ export interface Entry {
 const REVISIONS: readonly object[] = recorded;
 
 /** Returns the parts of an unmodified database. With `since`, only those changed after that. */
-export function entriesAt(revision: number, since = 0): Entry[] {
+export function entriesAt(revision: number, since = 0): SchemaChecksum[] {
   const merged: Record<string, string> = Object.assign({}, ...REVISIONS.slice(since, revision));
   return Object.entries(merged).map(([key, checksum]) => {
     const [type = "", name = ""] = key.split(" ");
@@ -27,15 +27,15 @@ export function entriesAt(revision: number, since = 0): Entry[] {
 }
 
 /** Lists the schema of a database in the order of creation, including an application's parts. */
-export function storedParts(db: Handle): Part[] {
-  return statement<Part>(
+export function storedParts(db: Handle): SchemaObject[] {
+  return statement<SchemaObject>(
     db,
     `SELECT type, name, tbl_name AS owner, sql FROM main.sqlite_schema
      WHERE sql IS NOT NULL ORDER BY rowid`,
   ).all({});
 }
 
-export function checksumOf(part: Part): string {
+export function checksumOf(part: SchemaObject): string {
   return sha256(codeOf(part)).slice(0, 16);
 }
 
@@ -49,7 +49,7 @@ export function checksumOfEdges(db: Handle): string {
  * of columns and constraints. In a table that order has no effect, because a table contains no
  * query.
  */
-export function codeOf({ type, sql }: Part): string {
+export function codeOf({ type, sql }: SchemaObject): string {
   const words = (sql.match(WORDS) ?? []).filter((word) => !/^(?:--|\/\*)/.test(word));
   return (type === "table" ? words.filter((word) => word !== ",").toSorted() : words).join(" ");
 }

@@ -38,7 +38,7 @@ import tables from "./schema/tables.sql" with { type: "text" };
 import views from "./schema/views.sql" with { type: "text" };
 
 /** A table, index, view or trigger. */
-export interface Part {
+export interface SchemaObject {
   readonly type: string;
   readonly name: string;
   /** The table or view that it belongs to; for a table or view, its own name. */
@@ -101,13 +101,13 @@ const TRIGGERS = [
 ];
 
 /** Every index, view and trigger. They hold no data, so an upgrade or a repair can replace them. */
-export const DEFINITIONS: readonly Part[] = [indexes, views, ...TRIGGERS].flatMap(partsIn);
+export const DEFINITIONS: readonly SchemaObject[] = [indexes, views, ...TRIGGERS].flatMap(partsIn);
 
 /** What a new database gets. */
 export const SCHEMA: string = [tables, edges, ...DEFINITIONS.map(({ sql }) => sql)].join("\n");
 
 /** Lists what an SQL text creates. Each statement must begin on a line of its own. */
-export function partsIn(text: string): Part[] {
+export function partsIn(text: string): SchemaObject[] {
   const statements = text.replace(/^--.*\n/gm, "").split(/^(?=CREATE )/m);
   return statements.flatMap((sql) => {
     const [, type, name] = /^CREATE (?:UNIQUE )?(\w+) main\.(\w+)/.exec(sql) ?? [];
@@ -122,7 +122,7 @@ export function partsIn(text: string): Part[] {
  * Selects the definitions to create again. A replaced view loses its triggers. If a trigger is
  * replaced, so are the later triggers of its table, which keeps their firing order.
  */
-export function toReplace(isOutdated: (part: Part) => boolean): Part[] {
+export function toReplace(isOutdated: (part: SchemaObject) => boolean): SchemaObject[] {
   const owners = new Set<string>();
   return DEFINITIONS.filter((part) => {
     if (!isOutdated(part)) return part.type === "trigger" && owners.has(part.owner);
@@ -134,8 +134,8 @@ export function toReplace(isOutdated: (part: Part) => boolean): Part[] {
 /** What an upgrade does to tables and their rows, and the definitions that it then creates. */
 export function upgradePlan(
   migrations: readonly string[],
-  isOutdated: (part: Part) => boolean,
-): { readonly changes: readonly string[]; readonly replaced: readonly Part[] } {
+  isOutdated: (part: SchemaObject) => boolean,
+): { readonly changes: readonly string[]; readonly replaced: readonly SchemaObject[] } {
   return {
     changes: [...migrations.filter((sql) => sql !== ""), edges],
     // The triggers of this table refuse every change to its rows.
@@ -143,6 +143,6 @@ export function upgradePlan(
   };
 }
 
-export function dropSql({ type, name }: Part): string {
+export function dropSql({ type, name }: SchemaObject): string {
   return `DROP ${type.toUpperCase()} IF EXISTS main."${name.replaceAll('"', '""')}";`;
 }

@@ -7,11 +7,11 @@ import type { Dispatch } from "../../core/dispatch.ts";
 import { withoutNextStep } from "../../core/stored_text.ts";
 import { asReplaced, type Move } from "../../core/transition.ts";
 import { endReplaced, replacedBy } from "./dedup.ts";
-import { machineParams, type Moment } from "./lease_clock.ts";
+import { machineParams, type LeaseMoment } from "./lease_clock.ts";
 import { column, type Handle, statement } from "./sqlite.ts";
 
 /** Identifies a claim: the message, the attempt, and the lock token as proof. */
-export interface Held {
+export interface ClaimProof {
   readonly seq: number;
   readonly attempt: number;
   readonly lockToken: string;
@@ -22,7 +22,13 @@ export interface Held {
  * still settles if nobody else has claimed the message. The next attempt is never due after
  * `expires_at`, which an operator may have changed meanwhile.
  */
-export function settle(db: Handle, claim: Held, move: Move, now: number, holder: string): Settled {
+export function settle(
+  db: Handle,
+  claim: ClaimProof,
+  move: Move,
+  now: number,
+  holder: string,
+): Settled {
   const successor = move.to === "delivered" ? null : replacedBy(db, claim.seq);
   if (successor === null) return write(db, claim, move, now, holder);
 
@@ -62,7 +68,7 @@ function dueAt(db: Handle, seq: number, move: Move, now: number): number {
   return statement<{ at: number }>(db, OLD_PLACE).get({ seq, next })?.at ?? next;
 }
 
-function write(db: Handle, claim: Held, move: Move, now: number, holder: string): Settled {
+function write(db: Handle, claim: ClaimProof, move: Move, now: number, holder: string): Settled {
   const changed = statement(
     db,
     `UPDATE main.dispatch_outbox
@@ -130,7 +136,7 @@ export function settleDelivered(
   }));
 }
 
-function whyNotWritten(db: Handle, { seq }: Pick<Held, "seq">): Settled {
+function whyNotWritten(db: Handle, { seq }: Pick<ClaimProof, "seq">): Settled {
   const [status] = column(db, `SELECT status FROM main.dispatch_outbox WHERE seq = $seq`, { seq });
   return status === "acked" ? "acked" : "lost";
 }
@@ -141,9 +147,9 @@ function whyNotWritten(db: Handle, { seq }: Pick<Held, "seq">): Settled {
  */
 export function renew(
   db: Handle,
-  claim: Pick<Held, "seq" | "lockToken">,
+  claim: Pick<ClaimProof, "seq" | "lockToken">,
   leaseS: number,
-  at: Moment,
+  at: LeaseMoment,
 ): boolean {
   const { changes } = statement(
     db,

@@ -2,7 +2,7 @@
  * The transaction that a runner makes in each pass: it settles finished attempts, renews leases,
  * and claims what may be sent.
  */
-import type { Dead } from "../../core/alert.ts";
+import type { AlertSubject } from "../../core/alert.ts";
 import type { Clock, Entropy } from "../../core/clock.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
 import { type Move, moveAfter } from "../../core/transition.ts";
@@ -193,7 +193,7 @@ function tellCircuit(
  */
 function report(
   db: Handle,
-  dead: readonly Dead[],
+  dead: readonly AlertSubject[],
   { alerts = null, dueBy }: SettleAndClaimOptions,
   deps: SettleAndClaimDeps,
 ): void {

@@ -3,7 +3,7 @@ import { periodMsOf } from "../../core/counted_attempts.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
 import { vanishedSummary, WORKER_NUMBER } from "../../core/stored_text.ts";
 import { CRASHES_BEFORE_BACKOFF, runsAlone } from "../suspects.ts";
-import type { Choice, ClaimNextOptions } from "./claim.ts";
+import type { ClaimableRow, ClaimNextOptions } from "./claim.ts";
 import { leaseOf } from "./levels.ts";
 import { column, type Handle, statement } from "./sqlite.ts";
 
@@ -55,7 +55,7 @@ function backOff(db: Handle, chosen: string, options: ClaimNextOptions): number[
 }
 
 /** Returns the suspects that this claim must leave out; none if all chosen messages may start. */
-export function keptApart(db: Handle, chosen: Choice[], options: ClaimNextOptions): number[] {
+export function keptApart(db: Handle, chosen: ClaimableRow[], options: ClaimNextOptions): number[] {
   if (!chosen.some(({ has_crashed }) => has_crashed)) return [];
 
   const seqs = chosen.map(({ seq }) => seq);

@@ -1,7 +1,7 @@
 /** Searches text synchronously, because the library may be in the caller's transaction. */
 import { mayContain } from "../search/content.ts";
 import type { SearchableMessage, ScanOptions } from "../search/search.ts";
-import type { Listed, Page } from "../view.ts";
+import type { Listed, PageQuery } from "../view.ts";
 import { byRef, listWhere } from "./read.ts";
 import { whereOf } from "./dialect.ts";
 import type { Handle } from "./sqlite.ts";
@@ -11,7 +11,7 @@ const CHUNK = 500;
 /** Lists the messages of a page that match. Payloads can be large, so it reads one at a time. */
 export function listMatching(
   db: Handle,
-  page: Page & ScanOptions,
+  page: PageQuery & ScanOptions,
   now: number,
   isMatch: (content: SearchableMessage) => boolean,
 ): Listed[] {

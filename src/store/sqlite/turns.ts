@@ -5,7 +5,7 @@
  * whose own claim was given back.
  */
 import type { Dispatch } from "../../core/dispatch.ts";
-import type { Choice, ClaimNextOptions, Offer } from "./claim.ts";
+import type { ClaimableRow, ClaimNextOptions, ClaimableDestination } from "./claim.ts";
 import { READY_BY_KIND } from "./kinds.ts";
 import { type Handle, type Params, statement } from "./sqlite.ts";
 
@@ -80,7 +80,7 @@ const KEEP = `UPDATE main.dispatch_destinations AS d SET kept_turns = ${KEPT}
 /** Saves the turns of the `leftOut` kinds at these rows' destinations. Call it before the claim. */
 export function keepTurns(
   db: Handle,
-  rows: readonly Choice[],
+  rows: readonly ClaimableRow[],
   leftOut: readonly string[],
   now: number,
 ): void {
@@ -89,7 +89,10 @@ export function keepTurns(
 }
 
 /** Remembers that the first claim at each destination has used the turn of its offer. */
-export function noteTurns(claims: readonly Dispatch[], offers: readonly Offer[]): void {
+export function noteTurns(
+  claims: readonly Dispatch[],
+  offers: readonly ClaimableDestination[],
+): void {
   for (const { deliver_to: to, turn } of offers) {
     const first = claims.find(({ deliver_to }) => deliver_to === to);
     if (first !== undefined) turnsUsed.set(first, turn);

@@ -9,7 +9,7 @@ import { sizeOf } from "./file/foreign_code.ts";
 import { withoutLog } from "./file/header.ts";
 import { closeToOthers } from "./file/make_file.ts";
 import { upgradeSchema, install } from "./migrate.ts";
-import type { OpenOptions } from "./open.ts";
+import type { SqliteOpenOptions } from "./open.ts";
 import { foreign, isOurOwn, ownership, refuseImpostor, refuseNewer } from "./file/ownership.ts";
 import {
   driverOf,
@@ -26,7 +26,7 @@ import { SCHEMA_REVISION } from "./version.ts";
  * @returns `db`, or a migrated snapshot in memory if the file must not or cannot be written
  * @throws OutboxError, or a SQLite error
  */
-export async function prepare(db: Handle, options: OpenOptions): Promise<Handle> {
+export async function prepare(db: Handle, options: SqliteOpenOptions): Promise<Handle> {
   refuseImpostor(db);
   const owner = ownership(db);
   if (owner.whose === "foreign") throw foreign(options.path);
@@ -59,7 +59,7 @@ export async function prepare(db: Handle, options: OpenOptions): Promise<Handle>
 const LARGEST_SNAPSHOT = 64 * 2 ** 20;
 const READONLY = 8;
 
-function migratedSnapshot(db: Handle, { migrations }: OpenOptions): Handle {
+function migratedSnapshot(db: Handle, { migrations }: SqliteOpenOptions): Handle {
   const snapshot = driverOf(db).deserialize(withoutLog(db.serialize()));
   try {
     snapshot.run("PRAGMA trusted_schema = OFF");
@@ -72,7 +72,7 @@ function migratedSnapshot(db: Handle, { migrations }: OpenOptions): Handle {
 }
 
 /** Sets the WAL mode of an empty file, and creates the tables in one transaction. */
-async function fill(db: Handle, options: OpenOptions): Promise<void> {
+async function fill(db: Handle, options: SqliteOpenOptions): Promise<void> {
   if (options.missing === "refuse") throw missing(options.path);
   await checkSite({ ...options, checkFileSystem: true });
   closeToOthers(options.path);
@@ -103,7 +103,7 @@ const WAL_AGAIN_MS = 20;
 const BUSY = 5;
 
 /** Upgrades an outbox database. If it has no tables but ours, a copy is made first. */
-function upgrade(db: Handle, options: OpenOptions, wanted: number): void {
+function upgrade(db: Handle, options: SqliteOpenOptions, wanted: number): void {
   const copy = inWriteTransaction(db, () => {
     const found = ownership(db);
     // Another process has upgraded it.
@@ -121,7 +121,7 @@ function upgrade(db: Handle, options: OpenOptions, wanted: number): void {
  * because SQLite cannot copy from a handle that is in a transaction.
  * @returns the name of the copy
  */
-function copyBeside(options: OpenOptions, version: number): string {
+function copyBeside(options: SqliteOpenOptions, version: number): string {
   const copy = copyName(options.path, version);
   using reader = openAside(options, options.path, 30_000);
   copyTo(reader, { target: copy, isShared: options.allowSharedDir, partial: `${copy}.partial` });

@@ -23,7 +23,7 @@ export function lookUp(argv0: string, env: Readonly<Record<string, string | unde
 }
 
 /** Like `LookUp`, but tells a missing program from a file that cannot be executed. */
-export type Found =
+export type ProgramSearchResult =
   | { readonly kind: "found"; readonly path: string }
   | {
       readonly kind: "missing" | "refused";
@@ -35,7 +35,10 @@ export type Found =
       readonly locked: string | null;
     };
 
-export function find(argv0: string, env: Readonly<Record<string, string | undefined>>): Found {
+export function find(
+  argv0: string,
+  env: Readonly<Record<string, string | undefined>>,
+): ProgramSearchResult {
   if (argv0 === "") return missing("the command is an empty string");
   if (argv0.includes("\0"))
     return missing(`the command ${JSON.stringify(argv0)} contains a NUL byte`);
@@ -67,11 +70,11 @@ export function find(argv0: string, env: Readonly<Record<string, string | undefi
 const MISSING = "does not exist (ENOENT)";
 const LOCKED = "is not executable by this user (EACCES)";
 
-function missing(error: string, reason = error): Found {
+function missing(error: string, reason = error): ProgramSearchResult {
   return { kind: "missing", error, reason, locked: null };
 }
 
-function refused(path: string, problem: string, error: string): Found {
+function refused(path: string, problem: string, error: string): ProgramSearchResult {
   const isLocked = problem === LOCKED;
   return {
     kind: "refused",

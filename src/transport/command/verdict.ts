@@ -10,7 +10,7 @@ import type { Captured } from "./capture.ts";
 import type { Job } from "./start.ts";
 
 /** How a command ended. */
-export interface Ending extends Captured {
+export interface CommandExit extends Captured {
   /** Exit code; null if a signal ended it. */
   readonly exit: number | null;
   /** Signal name; null if the command exited. */
@@ -34,7 +34,7 @@ type VerdictOptions = Pick<Job, "timeoutMs" | "permanentExitCodes">;
  * Makes the outcome of a command that started. The error is its stderr, or says how the command
  * ended.
  */
-export function verdict(ending: Ending, options: VerdictOptions): Outcome {
+export function verdict(ending: CommandExit, options: VerdictOptions): Outcome {
   const { exit, signal, durationMs, head, tail } = ending;
   const stderr = truncateError(ending.stderr, LAST_ERROR_LIMIT);
   const report: Report = { exit, signal, durationMs, head, tail };

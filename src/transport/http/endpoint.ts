@@ -2,24 +2,24 @@
 import {
   type BodyFormat,
   describeValue,
-  type Endpoint,
+  type HttpEndpoint,
   isExternal,
   parseHttpUrl,
   type Secret,
   secretsOf,
   type Value,
 } from "../../core/http.ts";
-import type { Part } from "../../core/http_text.ts";
+import type { TextTemplatePart } from "../../core/http_text.ts";
 import { type Component, componentsOf, placementProblem } from "../../core/http_url.ts";
 import { headerSecrets, readSecret, SecretError, tokensIn, urlSecrets } from "./secrets.ts";
 import { loadTls, type TlsFiles } from "./tls.ts";
 
 export interface LoadedEndpoint {
-  readonly settings: Endpoint;
+  readonly settings: HttpEndpoint;
   /** A list if the URL has placeholders. */
   readonly url: URL | Component[] | null;
   readonly headers: readonly LoadedHeader[];
-  readonly body: BodyFormat | readonly (string | readonly Part[])[];
+  readonly body: BodyFormat | readonly (string | readonly TextTemplatePart[])[];
   readonly keys: readonly Uint8Array[];
   readonly tls: TlsFiles;
   /** The secrets that are the same in every request. */
@@ -29,13 +29,13 @@ export interface LoadedEndpoint {
 interface LoadedHeader {
   readonly name: string;
   /** A string is ready to be sent. */
-  readonly value: string | readonly Part[];
+  readonly value: string | readonly TextTemplatePart[];
   /** Whether the text around its placeholders must be hidden. */
   readonly isSecret: boolean;
 }
 
 /** Returns the first problem if a secret is missing or malformed. */
-export function loadEndpoint(endpoint: Endpoint): LoadedEndpoint | SecretError {
+export function loadEndpoint(endpoint: HttpEndpoint): LoadedEndpoint | SecretError {
   try {
     return load(endpoint);
   } catch (error) {
@@ -44,7 +44,7 @@ export function loadEndpoint(endpoint: Endpoint): LoadedEndpoint | SecretError {
   }
 }
 
-function load(endpoint: Endpoint): LoadedEndpoint {
+function load(endpoint: HttpEndpoint): LoadedEndpoint {
   const secrets = secretsOf(endpoint).flatMap((secret) =>
     "variables" in secret ? secret.variables.map(({ value }) => value.trim()) : [],
   );
@@ -86,14 +86,14 @@ function loadHeader(name: string, value: Value, secrets: string[]): LoadedHeader
   return { name, value: parts ?? headerValue(text), isSecret };
 }
 
-function loadField(value: Value, secrets: string[]): readonly Part[] {
+function loadField(value: Value, secrets: string[]): readonly TextTemplatePart[] {
   if ("placeholder" in value) return [value];
   const text = readSecret(value);
   if ("file" in value) secrets.push(text);
   return value.parts ?? [{ text, shown: describeValue(value), pieces: value.pieces }];
 }
 
-export function literalsOf(parts: readonly Part[]): string[] {
+export function literalsOf(parts: readonly TextTemplatePart[]): string[] {
   return parts.flatMap((part) => ("text" in part ? part.text : []));
 }
 

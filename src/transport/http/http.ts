@@ -6,7 +6,7 @@ import { timeoutError } from "../../core/stored_text.ts";
 import {
   describeUrl,
   describeValue,
-  type Endpoint,
+  type HttpEndpoint,
   endpointFor,
   type HttpRoute,
   notListed,
@@ -62,7 +62,7 @@ export class HttpTransport implements Transport {
   private readonly options: HttpOptions;
   private readonly clock: Clock;
   private readonly network: Network;
-  private readonly cache = new Map<Endpoint, CacheEntry>();
+  private readonly cache = new Map<HttpEndpoint, CacheEntry>();
 
   constructor(options: HttpOptions, clock: Clock, network: Network = hostNetwork) {
     this.options = options;

@@ -2,7 +2,7 @@
  * The HTTP transport's interface to the network, and the executable's implementation of it, which
  * uses Bun's `fetch`.
  */
-import type { Endpoint } from "../../core/http.ts";
+import type { HttpEndpoint } from "../../core/http.ts";
 import { hostClock } from "../../platform/host.ts";
 import { CLOSED, errorCode } from "./failures.ts";
 import { hostLookups, type NameLookups, resolveName } from "./lookup.ts";
@@ -134,7 +134,7 @@ async function firstToConnect(
 
 export interface Post extends Pick<Content, "headers" | "body"> {
   readonly url: URL;
-  readonly method: Endpoint["method"];
+  readonly method: HttpEndpoint["method"];
   readonly tls: TlsFiles & { readonly serverName?: string };
   readonly signal: AbortSignal;
   /** The checked addresses of the URL's host, for a network that `takesAddresses`. */

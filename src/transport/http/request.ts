@@ -1,7 +1,13 @@
 /** Builds the request for a message, as Standard Webhooks specifies. */
 import { rawBody } from "../../core/envelope.ts";
 import { isExternal, isPunctuation, NOT_A_URL, parseHttpUrl } from "../../core/http.ts";
-import { bodyField, fill, formEncoded, type Part, type Piece } from "../../core/http_text.ts";
+import {
+  bodyField,
+  fill,
+  formEncoded,
+  type TextTemplatePart,
+  type Piece,
+} from "../../core/http_text.ts";
 import { fillUrl } from "../../core/http_url.ts";
 import type { CommandFields } from "../../core/template.ts";
 import { validTraceparent } from "../../core/traceparent.ts";
@@ -17,7 +23,7 @@ function tooLong(what: string, bytes: number): string {
   return `${what} would have ${bytes} bytes, but the limit is ${LINE_LIMIT}; set max_text, or send the value in the body`;
 }
 
-export interface Target {
+export interface RequestTarget {
   readonly url: URL;
   /** The secrets that only this request contains. */
   readonly secrets: readonly string[];
@@ -27,7 +33,7 @@ export interface Target {
 export function targetOf(
   { url, settings }: LoadedEndpoint,
   message: CommandFields,
-): Target | string {
+): RequestTarget | string {
   if (url instanceof URL) return { url, secrets: [] };
   if (url === null) {
     const named = parseHttpUrl(message.deliver_to);
@@ -64,7 +70,7 @@ export function renderBody(
 
   const isJson = !isForm && !textSyntax;
   const needsPieces = isShown || Boolean(textSyntax);
-  const render = (parts: readonly Part[]): string => {
+  const render = (parts: readonly TextTemplatePart[]): string => {
     const json = isJson ? wholeJson(parts, message) : null;
     if (json !== null) return json;
 
@@ -91,7 +97,7 @@ export function renderBody(
 }
 
 /** Returns the raw JSON if the whole value is `{payload}`, `{body}` or `{body.key}`, else null. */
-function wholeJson([part]: readonly Part[], message: CommandFields): string | null {
+function wholeJson([part]: readonly TextTemplatePart[], message: CommandFields): string | null {
   // A value with more parts starts with a literal, which may be empty.
   if (part === undefined || "text" in part) return null;
   if (part.placeholder === "payload") return message.payload;

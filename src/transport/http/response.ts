@@ -2,7 +2,7 @@
 import { setImmediate } from "node:timers/promises";
 import { httpError } from "../../core/stored_text.ts";
 import type { Outcome, Report } from "../../core/dispatch.ts";
-import type { Endpoint } from "../../core/http.ts";
+import type { HttpEndpoint } from "../../core/http.ts";
 import { parseRetryAfter } from "../../core/retry_after.ts";
 import { COMPRESSED, decompress, type Head } from "./compression.ts";
 import { EXPECT_LIMIT, mismatchOf } from "./expectation.ts";
@@ -87,7 +87,7 @@ function decode(bytes: Buffer, limit: number): string {
 }
 
 interface Rules {
-  readonly settings: Endpoint;
+  readonly settings: HttpEndpoint;
   /** The URL of the request. */
   readonly url: URL;
   readonly redact: Redact;

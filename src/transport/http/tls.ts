@@ -1,10 +1,10 @@
 /** Validates certificates and keys. Given a bad one, `fetch` would report a bad URL. */
-import type { Endpoint, Secret } from "../../core/http.ts";
+import type { HttpEndpoint, Secret } from "../../core/http.ts";
 import { readSecret, SecretError } from "./secrets.ts";
 
-export type TlsFiles = Partial<Record<keyof Endpoint["tls"], string>>;
+export type TlsFiles = Partial<Record<keyof HttpEndpoint["tls"], string>>;
 
-export function loadTls({ ca, cert, key }: Endpoint["tls"]): TlsFiles {
+export function loadTls({ ca, cert, key }: HttpEndpoint["tls"]): TlsFiles {
   if (ca === undefined && cert === undefined) return {};
 
   const { X509Certificate, createPrivateKey } = process.getBuiltinModule("node:crypto");

@@ -19,10 +19,10 @@ import {
   isQuestion,
   isSelected,
   MARKER,
-  type Page,
+  type ParsedScreen,
   pageOf,
 } from "./questions.ts";
-import { type Cell, type Reading, type Screen, squash, textOf } from "./screen.ts";
+import { type Cell, type PromptState, type Screen, squash, textOf } from "./screen.ts";
 
 const COLLAPSED = /\[paste[^[\]]*\](?:#\d+)?$/i;
 const SHELL_MODE = /^!|^shell mode/i;
@@ -40,7 +40,7 @@ interface PastedPing {
 }
 
 /** @param before the state before the ping was pasted; empty if it was not */
-export function readAnyProgram(screen: Screen, text: string, before: string): Reading {
+export function readAnyProgram(screen: Screen, text: string, before: string): PromptState {
   const page = pageOf(screen);
   const { at } = page;
   const caret = caretOf(screen, page);
@@ -69,7 +69,12 @@ export function readAnyProgram(screen: Screen, text: string, before: string): Re
 }
 
 /** Some programs leave the cursor below their input box, and draw no cursor inside the box. */
-function isParkedBelowInput(screen: Screen, page: Page, caret: Place, prompt: number): boolean {
+function isParkedBelowInput(
+  screen: Screen,
+  page: ParsedScreen,
+  caret: Place,
+  prompt: number,
+): boolean {
   if (caret.x !== 0 || screen.isLineMode) return false;
   return prompt < caret.y && (!screen.cursor.isVisible || isFramed(page, prompt));
 }
@@ -77,11 +82,11 @@ function isParkedBelowInput(screen: Screen, page: Page, caret: Place, prompt: nu
 /** Returns null unless the prompt holds only the ping, ending at the caret or at another end. */
 function readTypedPing(
   screen: Screen,
-  page: Page,
+  page: ParsedScreen,
   caret: Place,
   otherEnds: readonly Place[],
   ping: PastedPing,
-): Reading | null {
+): PromptState | null {
   const { at } = page;
   for (const end of [caret, ...otherEnds.toReversed()]) {
     const head = standsAlone(screen, page, end, ping);
@@ -99,10 +104,10 @@ function readTypedPing(
 }
 
 /** Looks for a draft in front of the caret, above it, below it and under it, in that order. */
-function readAtCaret(screen: Screen, page: Page, caret: Place): Reading {
+function readAtCaret(screen: Screen, page: ParsedScreen, caret: Place): PromptState {
   const { x, y } = caret;
   const cells = screen.cells[y - 1] ?? [];
-  const draftAt = (row: number): Reading => ({ state: "draft", quote: page.at(row).text });
+  const draftAt = (row: number): PromptState => ({ state: "draft", quote: page.at(row).text });
 
   const front = frontOf(screen, caret);
   const kind = promptIn(front);
@@ -141,7 +146,7 @@ export function hasInputBehindCursor(screen: Screen): boolean {
 }
 
 /** A program may draw a cursor of its own, and leave that of the terminal behind its output. */
-function caretOf({ cursor, carets }: Screen, { at }: Page): Place {
+function caretOf({ cursor, carets }: Screen, { at }: ParsedScreen): Place {
   const isInRow = cursor.isVisible || GLYPH.test(at(cursor.y + 1).text);
   const drawn = carets.findLast(({ y }) => y === cursor.y) ?? (isInRow ? cursor : carets.at(-1));
   const { x, y } = drawn !== undefined && (drawn.x > 0 || drawn.y === cursor.y) ? drawn : cursor;
@@ -158,7 +163,7 @@ function inked(cells: readonly Cell[] = []): string {
   return cells.map(({ text, isFaint }) => (isFaint ? " " : text)).join("");
 }
 
-function isFramed(page: Page, y: number): boolean {
+function isFramed(page: ParsedScreen, y: number): boolean {
   return tightFrame(page, y) !== null;
 }
 
@@ -166,7 +171,7 @@ function isFramed(page: Page, y: number): boolean {
  * Returns the row of a draft that the row `y` continues, or 0. In line mode, the rows above have
  * already been sent, unless the line has wrapped.
  */
-function continued(screen: Screen, page: Page, y: number, front: string): number {
+function continued(screen: Screen, page: ParsedScreen, y: number, front: string): number {
   const frame = frameAround(page, y);
   if (frame !== null) return draftInFrame(page, frame, y, front);
   const isWrapped = front !== "" && screen.cells[y - 2]?.length === screen.width;
@@ -179,7 +184,12 @@ function continued(screen: Screen, page: Page, y: number, front: string): number
  * Plain text in a box may be a placeholder or a draft. Only a paste can tell them apart, so the
  * state is `unsure` until the screen shows a paste.
  */
-function stateWithoutCursor(screen: Screen, page: Page, y: number, text: string): Reading["state"] {
+function stateWithoutCursor(
+  screen: Screen,
+  page: ParsedScreen,
+  y: number,
+  text: string,
+): PromptState["state"] {
   const input = squash(inked(screen.cells[y - 1])).replace(GLYPH, "");
   if (input === "") return "ready";
   const isPasted = squash(screen.rows.slice(y - 1).join("")).includes(squash(text).slice(-20));
@@ -187,7 +197,12 @@ function stateWithoutCursor(screen: Screen, page: Page, y: number, text: string)
 }
 
 /** Returns the row of the prompt if it holds only the ping, ending at `end`; otherwise 0. */
-function standsAlone(screen: Screen, page: Page, end: Place, { text, before }: PastedPing): number {
+function standsAlone(
+  screen: Screen,
+  page: ParsedScreen,
+  end: Place,
+  { text, before }: PastedPing,
+): number {
   const isPasted = before !== "";
   const rows = rowsUpTo(screen, end);
   if (!endsInText(screen, rows, isPasted) || hasTextBehind(screen, page, end)) return 0;
@@ -255,7 +270,7 @@ function endsInText(screen: Screen, rows: readonly string[], isPasted: boolean):
  * Whether more input follows this position. Hints do not count: they are fainter than the input,
  * name a command's arguments, or stand far to the right.
  */
-function hasTextBehind(screen: Screen, page: Page, { x, y }: Place): boolean {
+function hasTextBehind(screen: Screen, page: ParsedScreen, { x, y }: Place): boolean {
   const row = screen.cells[y - 1] ?? [];
   const read = row[x - 1]?.isFaint === true ? textOf : inked;
   const hasHint =
@@ -268,7 +283,7 @@ function hasTextBehind(screen: Screen, page: Page, { x, y }: Place): boolean {
 /** Returns the first row below `y` that has input, in the box around `y`; else 0. */
 function inputBelow(
   { cells }: Screen,
-  page: Page,
+  page: ParsedScreen,
   y: number,
   read: (cells: readonly Cell[]) => string,
 ): number {
@@ -277,7 +292,7 @@ function inputBelow(
 }
 
 /** Returns the row that separates the history above it from what is open below it, or 0. */
-function lowestPrompt(page: Page, caret: Place): number {
+function lowestPrompt(page: ParsedScreen, caret: Place): number {
   for (let y = page.height; y > 0; y--) {
     const row = page.at(y);
     const above = page.at(y - 1);
@@ -291,7 +306,7 @@ function lowestPrompt(page: Page, caret: Place): number {
 }
 
 /** Returns the first row that can belong to an open question. */
-function findStart(page: Page, prompt: number): number {
+function findStart(page: ParsedScreen, prompt: number): number {
   const { at, height } = page;
 
   // A line-based program asks its question directly above a bare prompt.

@@ -11,14 +11,14 @@
 import { sha256 } from "../../platform/hash.ts";
 import type { Agent } from "./agent.ts";
 import { agentNamed, boxOf, recognise } from "./agents.ts";
-import { type Ending, endingOf } from "./ending.ts";
+import { type ConversationEnding, endingOf } from "./ending.ts";
 import { isTransient } from "./error_words.ts";
 import type { Box } from "./input_box.ts";
 import { type Notice, timeIn } from "./limit_words.ts";
 import { historyEnd, isAnswered, latestNotice, promptLabel } from "./notices.ts";
 import { readWithoutBox } from "./reading.ts";
-import { type Line, type Reading, type Screen, textOf } from "./screen.ts";
-import { type Layout, rowsOf, type Transcript, type Turn, turnsIn } from "./turns.ts";
+import { type ScreenLine, type PromptState, type Screen, textOf } from "./screen.ts";
+import { type Layout, rowsOf, type Transcript, type ConversationTurn, turnsIn } from "./turns.ts";
 
 export type Activity = "working" | "idle" | "asking" | "limited" | "failed" | "unknown";
 
@@ -82,13 +82,13 @@ function ofAgent(screen: Screen, agent: Agent, transcript: Transcript): Conversa
 /** An agent's screen, divided at its prompt. */
 interface ScreenParts {
   /** `ready` if the input box is shown. Otherwise it says, for example, which menu is open. */
-  readonly view: Reading["state"];
+  readonly view: PromptState["state"];
   readonly layout: Layout;
   readonly isAtPrompt: boolean;
   /** The index of the first row below the conversation. */
   readonly end: number;
   /** The visible rows of the conversation, which include an open menu. */
-  readonly shown: readonly Line[];
+  readonly shown: readonly ScreenLine[];
   readonly footer: readonly string[];
 }
 
@@ -162,8 +162,8 @@ function ofTurns(
 
 function howToResume(
   transcript: Transcript,
-  turns: readonly Turn[],
-  ending: Ending,
+  turns: readonly ConversationTurn[],
+  ending: ConversationEnding,
   footer: readonly string[],
 ): Pick<Conversation, "resumeCommand" | "hasLostReply"> {
   return {
@@ -172,12 +172,15 @@ function howToResume(
   };
 }
 
-function endsInUnfinishedAnswer(turns: readonly Turn[], { last, at }: Ending): boolean {
+function endsInUnfinishedAnswer(
+  turns: readonly ConversationTurn[],
+  { last, at }: ConversationEnding,
+): boolean {
   return last === "model" && !turns.slice(at).some(({ is }) => is === "done");
 }
 
 /** Whether only the user has spoken since an answer that asks a question. */
-function endsInReply({ talk }: Ending): boolean {
+function endsInReply({ talk }: ConversationEnding): boolean {
   const answer = talk.findLast(({ is }) => is === "model");
   return (
     answer !== undefined && answer !== talk.at(-1) && /[?？](?!\w)/.test(rowsOf(answer).join("\n"))
@@ -224,13 +227,13 @@ function ofAnyProgram(screen: Screen): Conversation {
   };
 }
 
-function wordsOf({ talk }: Ending, transcript: Transcript): Words {
+function wordsOf({ talk }: ConversationEnding, transcript: Transcript): Words {
   const answers = talk.slice(0, talk.findLastIndex(({ is }) => is === "model") + 1);
   return { said: lettersOf(talk, transcript), answered: lettersOf(answers, transcript) };
 }
 
 /** Leaves out what a redraw changes: the wrapping, and the hints that come and go. */
-function lettersOf(turns: readonly Turn[], { hint }: Transcript): string {
+function lettersOf(turns: readonly ConversationTurn[], { hint }: Transcript): string {
   return turns
     .flatMap(rowsOf)
     .filter((row) => !/^(?: {6}|$)/.test(row) && !hint?.test(row))

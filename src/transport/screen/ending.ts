@@ -8,11 +8,11 @@
  */
 import { namesLimit, timeIn } from "./limit_words.ts";
 import { squash } from "./screen.ts";
-import { isDone, rowsOf, type Sort, type Transcript, type Turn } from "./turns.ts";
+import { isDone, rowsOf, type RowType, type Transcript, type ConversationTurn } from "./turns.ts";
 
-export interface Ending {
+export interface ConversationEnding {
   /** What the user and the model have said. */
-  readonly talk: Turn[];
+  readonly talk: ConversationTurn[];
   /** Whose turn came last. A limit counts, but any other error leaves this unchanged. */
   last: "user" | "model" | "limit" | null;
   /** The error at which the agent has stopped. */
@@ -28,8 +28,11 @@ interface Stop {
   readonly isLimit: boolean;
 }
 
-export function endingOf(turns: readonly Turn[], transcript: Transcript): Ending {
-  const ending: Ending = {
+export function endingOf(
+  turns: readonly ConversationTurn[],
+  transcript: Transcript,
+): ConversationEnding {
+  const ending: ConversationEnding = {
     talk: [],
     last: null,
     stop: null,
@@ -69,10 +72,10 @@ export function endingOf(turns: readonly Turn[], transcript: Transcript): Ending
  * look alike, so it matters whether a request is open, and whether a `done` turn follows.
  */
 function sortInPlace(
-  turn: Turn,
+  turn: ConversationTurn,
   { mayBeReport }: Transcript,
   around: Readonly<Record<"isOpen" | "isDone" | "mayHideStop", boolean>>,
-): Sort {
+): RowType {
   const isAnswer = (): boolean => around.isDone || !mayBeReport?.(rowsOf(turn).join("\n"));
   const { is } = turn;
   if (is === "model") return around.isOpen || !around.mayHideStop || isAnswer() ? is : "report";
@@ -88,7 +91,7 @@ function sortInPlace(
  * Collects the text of an error: its first paragraph, and any further rows in a warm colour. A hint
  * that is indented far to the right ends it.
  */
-function stopAt({ lines }: Turn): Stop {
+function stopAt({ lines }: ConversationTurn): Stop {
   const rows: string[] = [];
   let isFirst = true;
   for (const { text, tone } of lines) {

@@ -1,5 +1,5 @@
 /** Finds and reads the input box of an agent. Whatever else an agent shows is no place to type. */
-import { type Cell, type Reading, type Screen, squash, textOf } from "./screen.ts";
+import { type Cell, type PromptState, type Screen, squash, textOf } from "./screen.ts";
 
 export interface Profile {
   /** Whether this agent draws the screen, with or without its input box. */
@@ -30,7 +30,7 @@ export function readBox(
   { placeholder, undecorated }: Profile,
   box: Box,
   { text, isPasted }: { readonly text: string; readonly isPasted: boolean },
-): Reading {
+): PromptState {
   const rows = cells.slice(box.top, box.bottom).map((row) => row.slice(box.left, box.right));
   const x = cursor.x - box.left;
   const y = cursor.y - box.top;

@@ -1,5 +1,5 @@
 /** Tells a prompt from a draft by its shape, on the screen of any program. */
-import { GLYPH, type Page, type Row } from "./questions.ts";
+import { GLYPH, type ParsedScreen, type ParsedScreenRow } from "./questions.ts";
 
 const MAX_LENGTH = 40;
 const FRAME = /^ *(?:[│┃║▌▍▎▏▐|] *)?/;
@@ -53,7 +53,12 @@ export function promptIn(front: string): Prompt | null {
  * @param front the start of that row
  * @param isWrapped whether the row above is full
  */
-export function draftAbove({ at }: Page, y: number, front: string, isWrapped: boolean): number {
+export function draftAbove(
+  { at }: ParsedScreen,
+  y: number,
+  front: string,
+  isWrapped: boolean,
+): number {
   const margin = FRAME.exec(front)?.[0] ?? "";
   const label = front.slice(margin.length).trim();
   const isMarked = promptIn(front) === "marked";
@@ -95,7 +100,7 @@ export function draftAbove({ at }: Page, y: number, front: string, isWrapped: bo
 }
 
 /** The rows of the two rules around an input box. */
-export interface Frame {
+export interface InputBoxFrame {
   readonly top: number;
   readonly bottom: number;
 }
@@ -105,7 +110,7 @@ const MIN_RULE = 10;
 const RULE_REST = /^[\u2500-\u259f-]+$/;
 
 /** Returns the rules that directly enclose the block of text around a row. */
-export function tightFrame({ at }: Page, y: number): Frame | null {
+export function tightFrame({ at }: ParsedScreen, y: number): InputBoxFrame | null {
   let top = y - 1;
   let bottom = y + 1;
   while (at(top).text !== "") top--;
@@ -117,7 +122,7 @@ export function tightFrame({ at }: Page, y: number): Frame | null {
  * Returns the rules above and below a row. A draft can contain empty rows, so two rules of equal
  * width count at any distance.
  */
-export function frameAround(page: Page, y: number): Frame | null {
+export function frameAround(page: ParsedScreen, y: number): InputBoxFrame | null {
   const { at, height } = page;
   // A rule with a bottom corner closes another box, so it cannot be the top of this one.
   const isOpening = (row: number): boolean => !/^ *[╰└╚]/.test(at(row).raw);
@@ -144,8 +149,13 @@ export function frameAround(page: Page, y: number): Frame | null {
  * everything but a glyph is input.
  * @param front the start of that row
  */
-export function draftInFrame({ at }: Page, { top }: Frame, y: number, front: string): number {
-  const textIn = ({ isRule, raw, text }: Row): string => (isRule ? raw : text);
+export function draftInFrame(
+  { at }: ParsedScreen,
+  { top }: InputBoxFrame,
+  y: number,
+  front: string,
+): number {
+  const textIn = ({ isRule, raw, text }: ParsedScreenRow): string => (isRule ? raw : text);
   for (let row = top + 1; row <= y; row++)
     if (!BOX_GLYPH.test(row < y ? textIn(at(row)) : front.replace(FRAME, "").trim())) return row;
   return 0;

@@ -1,5 +1,5 @@
 /** Recognises open questions and menus by their shape, on the screen of any program. */
-import { type Reading, type Screen, squash } from "./screen.ts";
+import { type PromptState, type Screen, squash } from "./screen.ts";
 
 /** The beginning of a prompt. */
 export const GLYPH = /^(?:>+|[❯›»*]|[A-Za-z][\w.-]*[>$]|(?:[Yy]ou|[Uu]ser):)/;
@@ -29,7 +29,7 @@ const LIKELY_OPTION =
 const OTHER_OPTION = /;(?:yes|no[,;(]|allow|approve|deny|typesomething|chataboutthis)/;
 const LIMIT_HEADING = /(?:usage|rate|your[a-z]*)limit|limitreached|quota/;
 
-export interface Row {
+export interface ParsedScreenRow {
   readonly raw: string;
   /** Without frame and indentation. Empty for a rule. */
   readonly text: string;
@@ -44,17 +44,17 @@ export interface Row {
 }
 
 /** The rows of a screen, counted from 1. Those outside it are empty. */
-export interface Page {
-  readonly at: (y: number) => Row;
+export interface ParsedScreen {
+  readonly at: (y: number) => ParsedScreenRow;
   readonly height: number;
   /** The cursor's row, or -1 if it is hidden. */
   readonly cursor: number;
   readonly column: number;
 }
 
-export function pageOf({ rows, cursor }: Screen): Page {
+export function pageOf({ rows, cursor }: Screen): ParsedScreen {
   const parsed = rows.map(rowOf);
-  const at = (y: number): Row => parsed[y - 1] ?? rowOf("");
+  const at = (y: number): ParsedScreenRow => parsed[y - 1] ?? rowOf("");
   return {
     at,
     height: rows.length,
@@ -63,7 +63,7 @@ export function pageOf({ rows, cursor }: Screen): Page {
   };
 }
 
-function rowOf(raw: string): Row {
+function rowOf(raw: string): ParsedScreenRow {
   const isRule = /^ *[╭╰┌└╔╚+]?[─━═╌▄▀-]{3}/.test(raw);
   const inner = raw
     .replaceAll("\u00a0", " ")
@@ -82,7 +82,7 @@ export function isQuestion(text: string): boolean {
 }
 
 /** Whether an unanswered question ends in this row. It may have wrapped. */
-export function asks({ at }: Page, y: number): boolean {
+export function asks({ at }: ParsedScreen, y: number): boolean {
   const before = at(y - 1).text;
   const text = at(y).text;
   if (/[\])?:] *(?:y|n|yes|no)$/i.test(text)) return false;
@@ -93,7 +93,11 @@ export function asks({ at }: Page, y: number): boolean {
  * Returns the question or menu that is open from the row `start` on; null if there is none.
  * @param isInFrame whether a framed prompt is above, whose footer may look like a menu
  */
-export function findQuestion(page: Page, start: number, isInFrame: boolean): Reading | null {
+export function findQuestion(
+  page: ParsedScreen,
+  start: number,
+  isInFrame: boolean,
+): PromptState | null {
   const { at, height } = page;
   let bottom = height;
   while (bottom > 0 && at(bottom).text === "") bottom--;
@@ -119,7 +123,7 @@ interface ScannedMenu {
   readonly top: number;
   /** The squashed labels with their wrapped rows, each after a semicolon. */
   labels: string;
-  options: Row[];
+  options: ParsedScreenRow[];
   /** Whether a hint about keys has followed the options. */
   hasEnded: boolean;
 }
@@ -133,7 +137,7 @@ interface ScannedRows {
 
 /** Finds the last menu and the last question. A question discards the options above it. */
 function scanRows(
-  page: Page,
+  page: ParsedScreen,
   start: number,
   bottom: number,
   isInFrame: boolean,
@@ -168,22 +172,25 @@ function scanRows(
   return { menu, asked, flatText };
 }
 
-function looksLikeOption({ option, isNumbered, text }: Row, isInFrame: boolean): boolean {
+function looksLikeOption(
+  { option, isNumbered, text }: ParsedScreenRow,
+  isInFrame: boolean,
+): boolean {
   return option !== undefined || isNumbered || (RADIO.test(text) && !isInFrame);
 }
 
-function isSurelyOption({ option, label }: Row): boolean {
+function isSurelyOption({ option, label }: ParsedScreenRow): boolean {
   return option === "selected" || ANSWER.test(label);
 }
 
 /** A question mark alone counts only in an indented row, or in the last row. */
-function looksLikeQuestion(page: Page, y: number, bottom: number): boolean {
+function looksLikeQuestion(page: ParsedScreen, y: number, bottom: number): boolean {
   if (asks(page, y)) return true;
   const { text, indent } = page.at(y);
   return /[^ ]\?$/.test(text) && (indent > 0 || y === bottom);
 }
 
-function headingAbove({ at }: Page, top: number): ScannedRows {
+function headingAbove({ at }: ParsedScreen, top: number): ScannedRows {
   let asked = 0;
   let flatText = "";
   for (let y = top - 1; y > 0 && flatText.length < 300; y--) {
@@ -203,7 +210,7 @@ function isLimitMenu({ labels, options }: ScannedMenu, heading: string): boolean
 }
 
 /** Whether a row is the selected option of a menu, and no prompt or bullet. Marks its siblings. */
-export function isSelected(page: Page, y: number): boolean {
+export function isSelected(page: ParsedScreen, y: number): boolean {
   const { at, cursor, column } = page;
   const { text, label, indent, isNumbered } = at(y);
   const hasMarkedText = MARKER.test(text) && text.replace(MARKER, "") !== "";
@@ -229,7 +236,7 @@ export function isSelected(page: Page, y: number): boolean {
 }
 
 /** Marks the rows around `y` that line up with its label as options. Returns whether any do. */
-function markSiblings({ at }: Page, y: number): boolean {
+function markSiblings({ at }: ParsedScreen, y: number): boolean {
   const labelIndent = at(y).indent + 2;
   let hasAny = false;
   for (const step of [-1, 1]) {

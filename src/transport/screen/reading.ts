@@ -4,7 +4,7 @@ import type { Agent } from "./agent.ts";
 import { boxOf, recognise } from "./agents.ts";
 import { readAnyProgram } from "./any_program.ts";
 import { readBox } from "./input_box.ts";
-import { type Reading, type Screen, squash } from "./screen.ts";
+import { type PromptState, type Screen, squash } from "./screen.ts";
 
 export interface Pasted {
   /** The state before the paste; empty if there was no paste. */
@@ -19,9 +19,9 @@ export function readScreen(
   agent: Agent | null,
   text: string,
   { before, shown }: Pasted,
-): Reading {
+): PromptState {
   const box = boxOf(agent, screen);
-  const read = (before: string): Reading => {
+  const read = (before: string): PromptState => {
     if (agent?.profile && box)
       return readBox(screen, agent.profile, box, { text, isPasted: before !== "" });
     const { state, quote } = readWithoutBox(screen, agent, text, before);
@@ -44,7 +44,7 @@ export function readWithoutBox(
   agent: Agent | null,
   text: string,
   before: string,
-): Reading {
+): PromptState {
   const reading = readAnyProgram(screen, text, before);
   const isLimit =
     reading.state === "question" && agent?.limitMenu?.test(squash(screen.rows.join("")));

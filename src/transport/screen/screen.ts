@@ -1,5 +1,5 @@
 /** A picture of a tmux pane, as the rules for agents, other programs and limit notices read it. */
-import { isFaint, restyled, type Style, type Tone, toneOf, UNSTYLED } from "./styles.ts";
+import { isFaint, restyled, type Style, type ColorGroup, toneOf, UNSTYLED } from "./styles.ts";
 
 /** One column of a row. The second column of a wide character has no text. */
 export interface Cell {
@@ -12,11 +12,11 @@ export interface Cell {
 }
 
 /** A row with its colours, which help to tell an answer from an error or a status line. */
-export interface Line {
+export interface ScreenLine {
   readonly text: string;
   /** The tones of its first visible character, and of its first letter or digit. */
-  readonly glyphTone: Tone;
-  readonly tone: Tone;
+  readonly glyphTone: ColorGroup;
+  readonly tone: ColorGroup;
 }
 
 export interface Screen {
@@ -29,14 +29,14 @@ export interface Screen {
   /** Whether the terminal collects and echoes each line, and not the program. */
   readonly isLineMode?: boolean | undefined;
   readonly rows: readonly string[];
-  readonly lines: readonly Line[];
+  readonly lines: readonly ScreenLine[];
   /** The rows that have scrolled off its top. */
-  readonly history: readonly Line[];
+  readonly history: readonly ScreenLine[];
   readonly cells: readonly (readonly Cell[])[];
 }
 
 /** What a screen means for a ping. `quote` is the row that says most about it. */
-export interface Reading {
+export interface PromptState {
   /**
    * `ready`: the prompt is empty. `typed`: it holds the ping. `draft`: it holds other text.
    * `unsure`: it holds a placeholder or a draft. `shell`: input would run as a command.
@@ -114,8 +114,8 @@ function runsOf(lines: readonly string[]): Run[][] {
   });
 }
 
-function lineOf(runs: readonly Run[]): Line {
-  const toneAt = (first: RegExp): Tone =>
+function lineOf(runs: readonly Run[]): ScreenLine {
+  const toneAt = (first: RegExp): ColorGroup =>
     toneOf(runs.find(({ text }) => first.test(text))?.style ?? UNSTYLED);
   return { text: textOf(runs), glyphTone: toneAt(/\S/), tone: toneAt(/[\p{L}\p{N}]/u) };
 }

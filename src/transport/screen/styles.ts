@@ -1,7 +1,7 @@
 /** Tracks the styles in a terminal's output, and groups colours into tones that fit any theme. */
 
 /** `default` is the terminal's own colour, and `warm` any red, orange or yellow. */
-export type Tone = "default" | "grey" | "warm" | "other";
+export type ColorGroup = "default" | "grey" | "warm" | "other";
 
 export interface Style {
   /** The code that has set it, such as `31` or `38;5;211`. Empty for the default. */
@@ -35,12 +35,12 @@ export function isFaint({ color, isDim }: Style): boolean {
   return isDim || FAINT.test(color);
 }
 
-export function toneOf({ color, isDim }: Style): Tone {
+export function toneOf({ color, isDim }: Style): ColorGroup {
   const tone = toneOfColor(color);
   return isDim && tone !== "warm" ? "grey" : tone;
 }
 
-function toneOfColor(color: string): Tone {
+function toneOfColor(color: string): ColorGroup {
   if (color === "") return "default";
   const [code = 0, form, ...values] = color.split(";").map(Number);
   if (form === 2) return toneOfRgb(values);
@@ -59,7 +59,7 @@ function rgbOf(index: number): number[] {
   });
 }
 
-function toneOfRgb([red = 0, green = 0, blue = 0]: readonly number[]): Tone {
+function toneOfRgb([red = 0, green = 0, blue = 0]: readonly number[]): ColorGroup {
   if (red >= green && red - blue >= 50) return "warm";
   const least = Math.min(red, green, blue);
   const most = Math.max(red, green, blue);

@@ -2,9 +2,9 @@
  * Splits a conversation into turns, by the place and colour of the row with which each begins.
  * Quoted output is indented further, so it begins no turn.
  */
-import { type Line, squash } from "./screen.ts";
+import { type ScreenLine, squash } from "./screen.ts";
 
-export type Sort =
+export type RowType =
   | "user"
   /** A message of the user that may never have been sent. */
   | "queued"
@@ -28,9 +28,9 @@ export type Sort =
   /** A status line, a task list, a hint. */
   | "other";
 
-export interface Turn {
-  readonly is: Sort;
-  readonly lines: Line[];
+export interface ConversationTurn {
+  readonly is: RowType;
+  readonly lines: ScreenLine[];
 }
 
 export interface Layout {
@@ -41,17 +41,17 @@ export interface Layout {
 }
 
 /** A row in its surroundings. */
-export interface Place {
-  readonly line: Line;
+export interface RowContext {
+  readonly line: ScreenLine;
   /** The turn that it would continue. */
-  readonly within: Turn;
+  readonly within: ConversationTurn;
   readonly layout: Layout;
   /** Returns the text of so many rows, beginning with this one. */
   readonly ahead: (rows: number) => string;
 }
 
 /** A row that fits the pattern begins a turn of this sort, or of the one that a function returns. */
-export type Beginning = readonly [Sort | ((place: Place) => Sort | undefined), RegExp];
+export type Beginning = readonly [RowType | ((place: RowContext) => RowType | undefined), RegExp];
 
 /** How an agent draws its conversation. */
 export interface Transcript {
@@ -90,13 +90,20 @@ export interface Transcript {
   /** Whether the rows below a notice show that the user does not want the work to be resumed. */
   readonly isDeclined?: (rows: readonly string[]) => boolean;
   /** Returns the command that resumes what the last error has paused, if a message does not. */
-  readonly resumeCommand?: (turns: readonly Turn[], footer: string) => string | undefined;
+  readonly resumeCommand?: (
+    turns: readonly ConversationTurn[],
+    footer: string,
+  ) => string | undefined;
 }
 
-export function turnsIn(all: readonly Line[], transcript: Transcript, layout: Layout): Turn[] {
+export function turnsIn(
+  all: readonly ScreenLine[],
+  transcript: Transcript,
+  layout: Layout,
+): ConversationTurn[] {
   const rows = all.map(({ text }) => text);
   const banner = rows.findLastIndex(transcript.isBanner);
-  let within: Turn = { is: banner === -1 ? "cut" : "banner", lines: [] };
+  let within: ConversationTurn = { is: banner === -1 ? "cut" : "banner", lines: [] };
   const turns = [within];
   for (const [y, line] of all.entries()) {
     if (y <= banner) continue;
@@ -108,7 +115,7 @@ export function turnsIn(all: readonly Line[], transcript: Transcript, layout: La
   return withCutTurn(turns, transcript);
 }
 
-function sortOf(place: Place, { beginnings }: Transcript): Sort | undefined {
+function sortOf(place: RowContext, { beginnings }: Transcript): RowType | undefined {
   for (const [sort, pattern] of beginnings) {
     if (!pattern.test(place.line.text)) continue;
     const is = typeof sort === "string" ? sort : sort(place);
@@ -118,7 +125,7 @@ function sortOf(place: Place, { beginnings }: Transcript): Sort | undefined {
 }
 
 /** What the user's commands can put between an answer and the mark of its end. */
-const DURING_ANSWER: readonly Sort[] = ["report", "interruption", "queued"];
+const DURING_ANSWER: readonly RowType[] = ["report", "interruption", "queued"];
 
 /**
  * Classifies the text at the top of the screen, whose beginning has scrolled off. It is the end of
@@ -126,7 +133,7 @@ const DURING_ANSWER: readonly Sort[] = ["report", "interruption", "queued"];
  * is pinned above it looks like an open request. That request also counts as over if the end of an
  * error, or the result of a command, follows the message.
  */
-function withCutTurn(turns: Turn[], { pinsMessage }: Transcript): Turn[] {
+function withCutTurn(turns: ConversationTurn[], { pinsMessage }: Transcript): ConversationTurn[] {
   const [first, second] = turns;
   if (first?.is !== "cut") return turns;
 
@@ -148,19 +155,23 @@ function withCutTurn(turns: Turn[], { pinsMessage }: Transcript): Turn[] {
 }
 
 /** Whether the agent marks the end of its work after this turn, with at most these sorts between. */
-export function isDone(turns: readonly Turn[], at: number, between: readonly Sort[] = []): boolean {
+export function isDone(
+  turns: readonly ConversationTurn[],
+  at: number,
+  between: readonly RowType[] = [],
+): boolean {
   return (
     turns.slice(at + 1).find(({ is }) => is !== "other" && !between.includes(is))?.is === "done"
   );
 }
 
 /** Returns how a row begins, squashed and in small letters, because a narrow pane wraps its words. */
-export function wordsAt({ ahead }: Place): string {
+export function wordsAt({ ahead }: RowContext): string {
   return squash(ahead(3).split("\n\n")[0] ?? "")
     .replace(/^\W/, "")
     .toLowerCase();
 }
 
-export function rowsOf({ lines }: Turn): string[] {
+export function rowsOf({ lines }: ConversationTurn): string[] {
   return lines.map(({ text }) => text);
 }

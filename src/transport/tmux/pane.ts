@@ -13,7 +13,7 @@ import { type Env, nullIfRefused, Tmux } from "./client.ts";
 import { ONLY_A_SHELL, type Receiver, receiverOf, SHELL } from "./receiver.ts";
 
 /** An agent at one moment. */
-export interface Seen {
+export interface AgentScreen {
   readonly pane: string;
   readonly agent: AgentProcess;
   readonly conversation: Conversation;
@@ -110,7 +110,7 @@ export class Pane {
   }
 
   /** Returns the program in the pane with its conversation; null if there is none. */
-  async see(): Promise<(Seen & Pick<Sight, "screen">) | null> {
+  async see(): Promise<(AgentScreen & Pick<Sight, "screen">) | null> {
     const { agent, screen } = await this.sight();
     return (
       agent && { pane: this.id, agent, screen, conversation: conversationOn(screen, agent.program) }

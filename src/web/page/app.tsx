@@ -2,7 +2,7 @@
  * Renders the view that the URL names, with the header, banners and dialog that all views share.
  */
 import { useLayoutEffect, useState } from "preact/hooks";
-import { type Place, placeOf } from "./url.ts";
+import { type PageLocation, placeOf } from "./url.ts";
 import { Dialog, type Done } from "./dialog.tsx";
 import { Header } from "./header.tsx";
 import { useKeys } from "./keys.tsx";
@@ -13,13 +13,13 @@ import { OverviewView } from "./overview/overview.tsx";
 import { Steering } from "./parts/fixes.tsx";
 import { useConnection } from "./server/hooks.ts";
 import { DoneBanner, NeedsToken, StoppedBanner } from "./states.tsx";
-import type { Step } from "./steps.ts";
+import type { OperatorStep } from "./steps.ts";
 
 export function App() {
   const search = useSearch();
   const place = placeOf(search);
   const { state, isReadOnly } = useConnection();
-  const [step, setStep] = useState<Step | null>(null);
+  const [step, setStep] = useState<OperatorStep | null>(null);
   const [done, setDone] = useState<Done | null>(null);
 
   useKeys();
@@ -52,7 +52,7 @@ export function App() {
   );
 }
 
-function ViewOf({ place }: { place: Place }) {
+function ViewOf({ place }: { place: PageLocation }) {
   if (place.view === "overview") return <OverviewView range={place.range} />;
   if (place.view === "message") return <MessageView key={place.id} {...place} />;
   return <MessagesView filter={place.filter} after={place.after} />;

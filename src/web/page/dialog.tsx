@@ -7,9 +7,9 @@ import { HoldFields, type HoldOptions, holdParams } from "./hold_fields.tsx";
 import { queryOf } from "./url.ts";
 import { Command } from "./parts/command.tsx";
 import { Clipped, Lines, Text } from "./parts/text.tsx";
-import type { Failure } from "./server/answer.ts";
+import type { RequestFailure } from "./server/answer.ts";
 import { connection } from "./server/connection.ts";
-import { isNumberOf, needsNumber, type Step } from "./steps.ts";
+import { isNumberOf, needsNumber, type OperatorStep } from "./steps.ts";
 import { counted, formatCount } from "./words.ts";
 
 export interface Done extends ChangeReport {
@@ -24,7 +24,13 @@ type Stage =
 /** The options of a hold are previewed once the typing has paused for this long. */
 const TYPING_MS = 400;
 
-export function Dialog({ step, onClose }: { step: Step; onClose: (done: Done | null) => void }) {
+export function Dialog({
+  step,
+  onClose,
+}: {
+  step: OperatorStep;
+  onClose: (done: Done | null) => void;
+}) {
   const dialog = useRef<HTMLDialogElement>(null);
   const [stage, setStage] = useState<Stage>({ is: "counting" });
 
@@ -140,18 +146,18 @@ export function Dialog({ step, onClose }: { step: Step; onClose: (done: Done | n
   );
 }
 
-async function previewOf({ verb, params }: Step): Promise<Stage> {
+async function previewOf({ verb, params }: OperatorStep): Promise<Stage> {
   const path = `api/preview?${queryOf([["verb", verb], ...params])}`;
   const { value, failure } = await connection.ask<Preview>(path);
   return failure ? failed("Could not load the preview", failure) : { is: "asking", preview: value };
 }
 
-function failed(title: string, { text }: Failure): Stage {
+function failed(title: string, { text }: RequestFailure): Stage {
   return { is: "failed", title, says: [capitalized(text)] };
 }
 
 interface QuestionProps {
-  readonly step: Step;
+  readonly step: OperatorStep;
   readonly preview: Preview;
   readonly isWorking: boolean;
   readonly onConfirm: () => void;
@@ -233,7 +239,7 @@ function Recipients({ destinations, moreDestinations }: Preview) {
 }
 
 /** A hold also covers messages that come later, so its button names no number. */
-function confirmation({ verb, label }: Step, count: number): string {
+function confirmation({ verb, label }: OperatorStep, count: number): string {
   const isCounted = verb === "retry" || verb === "cancel" || verb === "purge";
   return isCounted ? `${capitalized(verb)} ${counted(count, "message")}` : label;
 }

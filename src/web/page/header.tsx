@@ -1,10 +1,10 @@
 /** The line above every view. */
 import { useState } from "preact/hooks";
-import { listUrl, type Place, searchUrl } from "./url.ts";
+import { listUrl, type PageLocation, searchUrl } from "./url.ts";
 import { Skip } from "./keys.tsx";
 import { focusContent, go, Link } from "./navigation.tsx";
 
-export function Header({ view, isReadOnly }: { view: Place["view"]; isReadOnly: boolean }) {
+export function Header({ view, isReadOnly }: { view: PageLocation["view"]; isReadOnly: boolean }) {
   return (
     <header class="top">
       <Skip toRows={view === "messages"} />

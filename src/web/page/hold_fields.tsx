@@ -1,10 +1,10 @@
 /** The duration and the note in the dialog of a hold. */
-import type { Filter } from "./url.ts";
+import type { FilterParameters } from "./url.ts";
 
 /** The keys are the flags of `outbox hold`. */
 export type HoldOptions = Readonly<Record<"for" | "note", string>>;
 
-export function holdParams(options: HoldOptions): Filter {
+export function holdParams(options: HoldOptions): FilterParameters {
   return Object.entries(options)
     .map(([name, value]) => [name, value.trim()] as const)
     .filter(([, value]) => value !== "");

@@ -1,23 +1,23 @@
 /** The changes that the page proposes. The server decides what each of them would do. */
 import { narrowedTo } from "../../core/filters.ts";
 import type { Preview, Verb } from "../change_shapes.ts";
-import type { Fix, Messages, Problem, Row } from "../shapes.ts";
-import { type Filter, isSearch, onlyValue, pendingFilterOf, statusOf } from "./url.ts";
+import type { ShownFix, Messages, ShownProblem, ShownMessageRow } from "../shapes.ts";
+import { type FilterParameters, isSearch, onlyValue, pendingFilterOf, statusOf } from "./url.ts";
 
-export interface Step {
+export interface OperatorStep {
   readonly label: string;
   readonly verb: Verb;
-  readonly params: Filter;
+  readonly params: FilterParameters;
 }
 
 const HOLD_SCOPES = ["to", "kind", "ordering-key"];
 
-export function retryFailing(filter: Filter): Step {
+export function retryFailing(filter: FilterParameters): OperatorStep {
   return { label: "Retry failing", verb: "retry", params: narrowedTo("failing", filter) };
 }
 
 /** Returns a button for each fix that the page can apply. */
-export function stepsOfFixes(fixes: readonly Fix[]): readonly Step[] {
+export function stepsOfFixes(fixes: readonly ShownFix[]): readonly OperatorStep[] {
   return fixes.flatMap(({ label, verb, terms, ids = [], only = "hold" }) => {
     if (verb === null) return [];
     const params = Object.entries(verb === "resume" ? { ...terms, only } : terms);
@@ -27,16 +27,19 @@ export function stepsOfFixes(fixes: readonly Fix[]): readonly Step[] {
 
 /** Returns the buttons above a list. Each acts on the whole filter, not on the rows that show. */
 export function stepsFor(
-  filter: Filter,
+  filter: FilterParameters,
   { hasFailing = false, isHeld = false, counts = {} }: Partial<Messages> = {},
-): readonly Step[] {
+): readonly OperatorStep[] {
   if (pendingFilterOf(filter) === "failing")
     return [retryFailing(filter), { label: "Cancel", verb: "cancel", params: filter }];
   const steps = stepsByStatus(filter, counts).filter(({ verb }) => !isHeld || verb !== "hold");
   return [...(hasFailing ? [retryFailing(filter)] : []), ...steps];
 }
 
-function stepsByStatus(filter: Filter, counts: Messages["counts"]): readonly Step[] {
+function stepsByStatus(
+  filter: FilterParameters,
+  counts: Messages["counts"],
+): readonly OperatorStep[] {
   const status = statusOf(filter);
   if (status === "pending")
     return [
@@ -45,7 +48,7 @@ function stepsByStatus(filter: Filter, counts: Messages["counts"]): readonly Ste
       { label: "Cancel", verb: "cancel", params: filter },
     ];
 
-  const onFilter = (steps: readonly Step[]): Step[] =>
+  const onFilter = (steps: readonly OperatorStep[]): OperatorStep[] =>
     steps.map(({ label, verb, params }) => ({ label, verb, params: [...filter, ...params] }));
   // Cancelled and replaced messages are stored as expired, but may have time left.
   const withdrawn = filter.find(
@@ -62,7 +65,7 @@ function stepsByStatus(filter: Filter, counts: Messages["counts"]): readonly Ste
 }
 
 /** A step with the statuses that it applies to. */
-type StatusStep = Step & { readonly statuses: readonly string[] };
+type StatusStep = OperatorStep & { readonly statuses: readonly string[] };
 
 /**
  * The buttons above a search across all statuses. No change applies to every status, so each label
@@ -107,7 +110,7 @@ const ROW_STEPS: readonly StatusStep[] = [
 ];
 
 /** Returns the buttons for selected rows. Each names the rows that it applies to by ID. */
-export function stepsForRows(rows: readonly Row[]): readonly Step[] {
+export function stepsForRows(rows: readonly ShownMessageRow[]): readonly OperatorStep[] {
   return ROW_STEPS.flatMap(({ label, verb, params, statuses }) => {
     const ids = rows
       .filter(({ status }) => statuses.includes(status))
@@ -118,7 +121,7 @@ export function stepsForRows(rows: readonly Row[]): readonly Step[] {
 }
 
 /** Returns the Hold button, or none if the filter has a condition that a hold cannot express. */
-function holdOf(filter: Filter): readonly Step[] {
+function holdOf(filter: FilterParameters): readonly OperatorStep[] {
   const params = filter.filter(([name]) => name !== "status");
   const scope = params.filter(([name]) => name !== "source");
   if (!scope.every(([name]) => HOLD_SCOPES.includes(name) && onlyValue(scope, name) !== ""))
@@ -134,7 +137,7 @@ function holdOf(filter: Filter): readonly Step[] {
  */
 export function labelOn(
   ref: string | null,
-  { label, namedLabel, terms: params }: Pick<Fix, "label" | "namedLabel" | "terms">,
+  { label, namedLabel, terms: params }: Pick<ShownFix, "label" | "namedLabel" | "terms">,
 ): string {
   return params["id"] === ref ? label : namedLabel;
 }
@@ -142,9 +145,9 @@ export function labelOn(
 /** Returns the named fixes of a problem, or of the message with this ID. The main one is first. */
 export function fixesOn(
   ref: string | null,
-  { remedies, resume }: Pick<Problem, "remedies" | "resume">,
-): readonly Fix[] {
-  const isFailing = ({ terms }: Fix): number => Number("failing" in terms);
+  { remedies, resume }: Pick<ShownProblem, "remedies" | "resume">,
+): readonly ShownFix[] {
+  const isFailing = ({ terms }: ShownFix): number => Number("failing" in terms);
   const fixes =
     resume === null
       ? remedies

@@ -3,19 +3,19 @@
  * the page under any path.
  */
 import { isPendingFilter, type Parameter, setsFilter, TEXT_FILTERS } from "../../core/filters.ts";
-import type { Range, Params } from "../shapes.ts";
+import type { Range, QueryParams } from "../shapes.ts";
 
 /** Flags of `ls` with their values. A flag may repeat. */
-export type Filter = readonly Parameter[];
+export type FilterParameters = readonly Parameter[];
 
-export type Place =
+export type PageLocation =
   | { readonly view: "overview"; readonly range: Range | "auto" }
-  | { readonly view: "messages"; readonly filter: Filter; readonly after: string | null }
+  | { readonly view: "messages"; readonly filter: FilterParameters; readonly after: string | null }
   | { readonly view: "message"; readonly id: string; readonly orSearch: boolean };
 
 export const RANGES: readonly Range[] = ["hour", "day", "week"];
 
-export function placeOf(search: string): Place {
+export function placeOf(search: string): PageLocation {
   const query = new URLSearchParams(search);
   const id = query.get("id");
   if (id) return { view: "message", id, orSearch: query.get("or") === "search" };
@@ -32,12 +32,12 @@ export function placeOf(search: string): Place {
   return { view: "overview", range: RANGES.find((range) => range === query.get("range")) ?? "day" };
 }
 
-export function listUrl(filter: Filter): string {
+export function listUrl(filter: FilterParameters): string {
   return `?${queryOf([["view", "messages"], ...filter])}`;
 }
 
 /** Whether the filter has a text, for which the server reads the messages step by step. */
-export function isSearch(filter: Filter): boolean {
+export function isSearch(filter: FilterParameters): boolean {
   return filter.some(([name]) => TEXT_FILTERS.some(({ flag }) => flag === name));
 }
 
@@ -48,31 +48,31 @@ export function searchUrl(text: string): string {
 }
 
 /** Returns the URL of the message or the list that the parameters name. */
-export function urlOf(params: Params): string {
+export function urlOf(params: QueryParams): string {
   const id = params["id"];
   return id === undefined ? listUrl(Object.entries(params)) : `?${queryOf([["id", id]])}`;
 }
 
 /** Leaves colons and slashes as they are, because people read these URLs. */
-export function queryOf(filter: Filter): string {
+export function queryOf(filter: FilterParameters): string {
   const query = new URLSearchParams();
   for (const [name, value] of filter) query.append(name, value);
   return query.toString().replaceAll(/%3A|%2F/g, decodeURIComponent);
 }
 
 /** Returns the value of a flag, or "" unless it has exactly one. */
-export function onlyValue(filter: Filter, name: string): string {
+export function onlyValue(filter: FilterParameters, name: string): string {
   const [first, second] = filter.filter(([each]) => each === name);
   return first !== undefined && second === undefined ? first[1] : "";
 }
 
 /** Returns `failing` or `scheduled` if the filter has it, and else "". */
-export function pendingFilterOf(filter: Filter): string {
+export function pendingFilterOf(filter: FilterParameters): string {
   return filter.find(([name]) => isPendingFilter(name))?.[0] ?? "";
 }
 
 /** Returns the status that the filter implies or names, or "" unless it has exactly one. */
-export function statusOf(filter: Filter): string {
+export function statusOf(filter: FilterParameters): string {
   return filter.some(impliesPending) ? "pending" : onlyValue(filter, "status");
 }
 
@@ -81,13 +81,13 @@ function impliesPending([name]: Parameter): boolean {
 }
 
 /** Replaces the status, and the filters that imply one. The empty value allows all. */
-export function withStatus(filter: Filter, status: string): Filter {
+export function withStatus(filter: FilterParameters, status: string): FilterParameters {
   const others = filter.filter((each) => !impliesPending(each));
   return withValue(others, "status", status);
 }
 
 /** Replaces all values of a flag. The empty value removes it. */
-export function withValue(filter: Filter, name: string, value: string): Filter {
+export function withValue(filter: FilterParameters, name: string, value: string): FilterParameters {
   const others = filter.filter(([each]) => each !== name);
   return value === "" ? others : [...others, [name, value]];
 }

@@ -1,6 +1,6 @@
 /** Formats counts and times. Times are epoch seconds, and show in the reader's own zone. */
 import { shortDuration } from "../../core/duration.ts";
-import type { Count, Message } from "../shapes.ts";
+import type { Count, ShownMessage } from "../shapes.ts";
 
 /** Formats a count with thousands separators. */
 export function formatCount(count: number): string {
@@ -23,7 +23,7 @@ export function totalOf({ count, isMore }: Count): string {
 }
 
 /** Accounts for every listed attempt, although only some of them count toward the limit. */
-export function attemptsText(message: Message): string {
+export function attemptsText(message: ShownMessage): string {
   const { attempt, maxAttempts, attempts, attemptsBeforeRetry: earlier } = message;
   const used = `${attempt} of ${maxAttempts}`;
   const uncounted = attempts.length - earlier - attempt;

@@ -3,7 +3,7 @@ import { contradictionIn, statusesIn } from "../../core/filters.ts";
 import { deadLetterReason, EDGES, type Reason, shortReason } from "../../core/lifecycle.ts";
 import { escapeControls } from "../../core/text.ts";
 import type { Selection } from "../../store/view.ts";
-import type { Choice } from "../shapes.ts";
+import type { FilterChoice } from "../shapes.ts";
 
 /** With more names than this, a menu is of no use, and the dashboard shows a text field. */
 const MOST_CHOICES = 200;
@@ -30,7 +30,7 @@ const REASON_WORDS: Readonly<Record<string, string>> = {
 } satisfies Record<Word<Reason>, string>;
 
 /** Returns the reasons that a message can have if it matches the other filters. */
-export function reasonChoices(selection: Selection): readonly Choice[] {
+export function reasonChoices(selection: Selection): readonly FilterChoice[] {
   const statuses: readonly string[] = statusesIn(selection);
   // `cancelled` and `replaced` are statuses in a filter, and reasons in the lifecycle.
   const edges = EDGES.filter(
@@ -42,7 +42,7 @@ export function reasonChoices(selection: Selection): readonly Choice[] {
     .map((value) => ({ label: REASON_WORDS[value] ?? deadLetterReason(value), value }));
 }
 
-export function nameChoices(names: readonly string[]): readonly Choice[] | null {
+export function nameChoices(names: readonly string[]): readonly FilterChoice[] | null {
   const values = [...new Set(names)];
   if (values.length > MOST_CHOICES) return null;
   return values.toSorted().map((value) => ({ label: escapeControls(value), value }));

@@ -7,7 +7,7 @@ import type { TimeReader } from "../../app/values.ts";
 import { refOf } from "../../core/ref.ts";
 import { MANY_FAILURES, type Problem, problemKey } from "../../diagnostics/problems.ts";
 import { REACH } from "../../store/search/tables.ts";
-import type { Bucket, Metrics, Params } from "../shapes.ts";
+import type { Bucket, ShownMetrics, QueryParams } from "../shapes.ts";
 
 /** A check may read every pending message, so a long backlog allows fewer checks. */
 const MOST_CHECKS = 20;
@@ -16,7 +16,7 @@ const MOST_ROWS = 20_000;
 /** Whether a filter is known to select this many messages. */
 async function selects(
   count: number,
-  look: Params,
+  look: QueryParams,
   { store, aheadS }: OpenSource,
   reader: TimeReader,
 ): Promise<boolean> {
@@ -31,11 +31,11 @@ async function selects(
  * since been acknowledged, retried or purged. No list shows failed attempts.
  */
 export async function linkedTotals(
-  totals: Metrics["totals"],
-  looks: Metrics["looks"],
+  totals: ShownMetrics["totals"],
+  looks: ShownMetrics["looks"],
   source: OpenSource,
   reader: TimeReader,
-): Promise<Metrics["linked"]> {
+): Promise<ShownMetrics["linked"]> {
   const linked: (keyof Bucket)[] = [];
   for (const name of ["waiting", "delivered", "died", "expired"] as const) {
     const total = totals[name];
@@ -51,9 +51,9 @@ export async function exactLooks(
   content: DatabaseState,
   source: OpenSource,
   reader: TimeReader,
-): Promise<ReadonlyMap<string, Params>> {
+): Promise<ReadonlyMap<string, QueryParams>> {
   let checks = Math.min(MOST_CHECKS, Math.ceil(MOST_ROWS / content.metrics.status.pending));
-  const found = new Map<string, Params>();
+  const found = new Map<string, QueryParams>();
 
   for (const problem of problems) {
     const looks = problem.isRest ? [] : looksOf(problem, source, content.groups);
@@ -80,7 +80,7 @@ export function looksOf(
   { cause, first, count, fixes: shown, usualFixes: fixes = shown }: Problem,
   { naming }: Source,
   groups: DatabaseState["groups"],
-): readonly Params[] {
+): readonly QueryParams[] {
   const listed = fixes.find((it) => it.filter)?.filter;
   if (listed !== undefined) return [listed];
 

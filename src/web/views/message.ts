@@ -18,16 +18,16 @@ import { escapeControls } from "../../core/text.ts";
 import { attemptsOf, type Result } from "../../diagnostics/attempt_report.ts";
 import { auditText } from "../../diagnostics/audit_text.ts";
 import type { View } from "../../diagnostics/causes.ts";
-import type { Explained } from "../../diagnostics/explain.ts";
+import type { MessageExplanation } from "../../diagnostics/explain.ts";
 import { inShell, onMessage } from "../../diagnostics/fixes.ts";
-import type { Found } from "../../store/view.ts";
-import type { Field, Frame, Message, Fix, Tone } from "../shapes.ts";
+import type { MessageWithHistory } from "../../store/view.ts";
+import type { Field, CommonViewFields, ShownMessage, ShownFix, Tone } from "../shapes.ts";
 import type { Reader } from "./reader.ts";
 import { rowOf } from "./row.ts";
 import { resumeFix, scopeOf, shownFix } from "./problems.ts";
 
 /** @throws OutboxError `no` if there is no such message; another kind if a source cannot be read */
-export async function messageView(reader: Reader, query: URLSearchParams): Promise<Message> {
+export async function messageView(reader: Reader, query: URLSearchParams): Promise<ShownMessage> {
   const text = query.get("id")?.trim() ?? "";
   const given = readRef(text);
   const inspector = createInspector(reader.context);
@@ -64,10 +64,10 @@ function toneOf({ is, isSuccess }: Result): Tone {
 }
 
 async function messageOf(
-  found: Found,
+  found: MessageWithHistory,
   source: OpenSource,
   inspector: Inspector,
-): Promise<Omit<Message, keyof Frame>> {
+): Promise<Omit<ShownMessage, keyof CommonViewFields>> {
   const { aheadS } = source;
   const row = { ...found.row, ack_token: null };
   const around = await explainMessage({ ...source, found: { ...found, row } }, inspector);
@@ -124,10 +124,10 @@ async function messageOf(
 }
 
 function fixesOf(
-  { seq, status }: Found["row"],
-  { is, fixes }: Explained,
+  { seq, status }: MessageWithHistory["row"],
+  { is, fixes }: MessageExplanation,
   source: Source,
-): readonly Fix[] {
+): readonly ShownFix[] {
   const { naming } = source;
   // The command that acknowledges has the token in it, so only a terminal shows it.
   const show = inShell("Show the ack command", commandFor("show", seq, naming));
@@ -152,7 +152,7 @@ function fixesOf(
   ].map((fix) => shownFix(fix, scopeOf(source)));
 }
 
-function linkedFields(found: Found, source: Source, view: View): readonly Field[] {
+function linkedFields(found: MessageWithHistory, source: Source, view: View): readonly Field[] {
   const { row } = found;
   const fields = fieldsOf(found, view).map(({ label, value, filter, isTime, ref }) => ({
     label,

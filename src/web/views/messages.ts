@@ -1,6 +1,6 @@
 /** The list of messages: what `ls` prints, page by page, with counts. */
 import { namingByPath, type Source } from "../../app/database/databases.ts";
-import { type Filter, parseFilter, selectionIn } from "../../app/messages/filters.ts";
+import { type FlagFilter, parseFilter, selectionIn } from "../../app/messages/filters.ts";
 import type { Unopened } from "../../app/database/open.ts";
 import { type Matches, searchMessages, withPreviews } from "../../app/messages/search.ts";
 import { knownSources, wrongSettings } from "../../app/status/status.ts";
@@ -20,11 +20,11 @@ import { unopenedProblem } from "../../diagnostics/database_problems.ts";
 import { summarize } from "../../diagnostics/explain.ts";
 import { isWithdrawn } from "../../store/operations.ts";
 import type { Store } from "../../store/store.ts";
-import type { Page, Selection } from "../../store/view.ts";
-import type { Count, Messages, Problem } from "../shapes.ts";
+import type { PageQuery, Selection } from "../../store/view.ts";
+import type { Count, Messages, ShownProblem } from "../shapes.ts";
 import { blockersOf } from "./blockers.ts";
 import { nameChoices, reasonChoices } from "./choices.ts";
-import { Cursor, type Entry, PAGE_ROWS, pageOf } from "./paging.ts";
+import { Cursor, type PageEntry, PAGE_ROWS, pageOf } from "./paging.ts";
 import type { Reader, ViewedSource } from "./reader.ts";
 import { rowOf } from "./row.ts";
 import { shownProblem } from "./problems.ts";
@@ -35,7 +35,7 @@ const SEARCH_MS = 50;
 const NEWER_MS = 20;
 
 interface Asked {
-  readonly filter: Filter;
+  readonly filter: FlagFilter;
   readonly after: Cursor;
   readonly upto: Cursor;
   /** The text of a search, on its first page. */
@@ -46,7 +46,7 @@ interface Asked {
 interface Part extends Candidates, Pick<Messages, "blockers" | "isHeld"> {
   readonly source: Source;
   readonly top: number;
-  readonly entries: readonly Entry[];
+  readonly entries: readonly PageEntry[];
   readonly total: Count;
   readonly counts: Readonly<Record<Status, Count>>;
   readonly newer: Count;
@@ -127,7 +127,7 @@ async function partOf(source: ViewedSource, asked: Asked, inspector: Inspector):
 }
 
 /** A text search has no index, so it looks for a failing message for at most `SEARCH_MS`. */
-async function hasFailingIn(store: Store, page: Page, clock: Clock): Promise<boolean> {
+async function hasFailingIn(store: Store, page: PageQuery, clock: Clock): Promise<boolean> {
   const selection: Selection = { ...page.selection, failing: true };
   const { pending } = await (await store.searcher()).counts(withoutTextFilters(selection));
   if (pending.count === 0 || !hasTextFilter(selection)) return pending.count > 0;
@@ -140,7 +140,7 @@ interface Results extends Pick<Part, "total" | "counts" | "newer"> {
   readonly matches: Matches;
 }
 
-async function byFilter(store: Store, page: Page, top: number): Promise<Results> {
+async function byFilter(store: Store, page: PageQuery, top: number): Promise<Results> {
   const { selection } = page;
   const searcher = await store.searcher();
   const matches = await withPreviews(store, await searcher.search(page));
@@ -158,11 +158,11 @@ async function byFilter(store: Store, page: Page, top: number): Promise<Results>
 /** Counts only what it has found, so the numbers are exact only if it read every message. */
 async function byContent(
   store: Store,
-  { top, ...page }: Page & { readonly top: number },
+  { top, ...page }: PageQuery & { readonly top: number },
   clock: Clock,
 ): Promise<Results> {
   const startMs = clock.monotonicMs();
-  const within = (limitMs: number, range: Page): Promise<Matches> =>
+  const within = (limitMs: number, range: PageQuery): Promise<Matches> =>
     searchMessages(store, range, () => clock.monotonicMs() - startMs >= limitMs);
   const isPartial = ({ rows, stoppedAt }: Matches): boolean =>
     stoppedAt !== null || rows.length === page.limit;
@@ -190,7 +190,7 @@ async function entriesOf(
   { rows, previews, stoppedAt: after }: Matches,
   source: ViewedSource,
   inspector: Inspector,
-): Promise<readonly Entry[]> {
+): Promise<readonly PageEntry[]> {
   const { store, naming, aheadS, mayChange } = source;
   const around = await surroundingsOf(rows, store, naming, inspector);
   const unreached =
@@ -222,7 +222,7 @@ async function whyIncomplete(
   sources: readonly Source[],
   unopened: readonly Unopened[],
   inspector: Inspector,
-): Promise<readonly Problem[]> {
+): Promise<readonly ShownProblem[]> {
   const view = { ...inspector.view, naming: namingByPath(""), now: inspector.context.clock.now() };
   const { wrong } = await inspector.reading();
   if (sources.length === 0 && wrong !== null)

@@ -3,7 +3,7 @@ import { type DatabaseState, sumOf, totalsOf } from "../../app/status/status.ts"
 import { punctualPeriods } from "../../diagnostics/cron_history.ts";
 import { COARSE_S, MINUTE_S, samplesOf } from "../../store/samples.ts";
 import type { Arrivals, Shift } from "../../store/search/search.ts";
-import type { Bucket, Metrics, Range } from "../shapes.ts";
+import type { Bucket, ShownMetrics, Range } from "../shapes.ts";
 
 /** A total includes the whole sample, of length `sampleS`, in which its range begins. */
 export const RANGES = {
@@ -18,16 +18,16 @@ export interface Timed extends DatabaseState {
   readonly shifts: readonly Shift[];
   /** When the waiting messages were enqueued. Null if they are too many to read. */
   readonly arrivals: readonly Arrivals[] | null;
-  readonly linked: Metrics["linked"];
+  readonly linked: ShownMetrics["linked"];
 }
 
-type Axis = Pick<Metrics, "range" | "from" | "stepS"> & { readonly length: number };
+type Axis = Pick<ShownMetrics, "range" | "from" | "stepS"> & { readonly length: number };
 
-export function totalsIn(read: readonly DatabaseState[], range: Range): Metrics["totals"] {
+export function totalsIn(read: readonly DatabaseState[], range: Range): ShownMetrics["totals"] {
   return { waiting: totalsOf(read).waiting, ...sumOf(read.map(({ happened }) => happened[range])) };
 }
 
-export function looksIn(range: Range, now: number): Metrics["looks"] {
+export function looksIn(range: Range, now: number): ShownMetrics["looks"] {
   const { spanS, sampleS } = RANGES[range];
   const since = String(Math.floor((now - spanS) / sampleS) * sampleS);
   return {
@@ -39,7 +39,7 @@ export function looksIn(range: Range, now: number): Metrics["looks"] {
   };
 }
 
-export function metricsOf(read: readonly Timed[], range: Range, now: number): Metrics {
+export function metricsOf(read: readonly Timed[], range: Range, now: number): ShownMetrics {
   const { spanS, stepS } = RANGES[range];
   const from = Math.floor((now - spanS) / stepS) * stepS;
   // The first and the last bucket lie only partly in the range.

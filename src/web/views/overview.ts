@@ -16,7 +16,7 @@ import { escapeControls } from "../../core/text.ts";
 import { needsAttention } from "../../diagnostics/problems.ts";
 import { scheduleWords } from "../../diagnostics/schedules.ts";
 import type { DeadExample } from "../../store/search/search.ts";
-import type { Dead, Overview, Params, Range } from "../shapes.ts";
+import type { ShownDeadLetters, Overview, QueryParams, Range } from "../shapes.ts";
 import { destinationsOf, type Ranked, worst } from "./destinations.ts";
 import { exactLooks, linkedTotals } from "./links.ts";
 import { looksIn, metricsOf, RANGES, type Timed, totalsIn } from "./metrics.ts";
@@ -27,7 +27,7 @@ import { shownFix, problemsOf } from "./problems.ts";
 interface Detailed extends Timed {
   readonly destinations: readonly Ranked[];
   readonly examples: readonly DeadExample[];
-  readonly exact: ReadonlyMap<string, Params>;
+  readonly exact: ReadonlyMap<string, QueryParams>;
 }
 
 export async function overviewView(reader: Reader, query: URLSearchParams): Promise<Overview> {
@@ -109,7 +109,7 @@ function stateOf({ isFresh, problems }: StatusReport): Overview["state"] {
   return problems.some(needsAttention) ? "troubled" : "well";
 }
 
-function deadOf(read: readonly Detailed[]): readonly Dead[] {
+function deadOf(read: readonly Detailed[]): readonly ShownDeadLetters[] {
   const examples = read.flatMap((each) => each.examples);
   return deadByReason(read).map(({ reason, why, count, newest }) => {
     const row = examples.find((each) => each.reason === reason);

@@ -8,7 +8,7 @@ import type { ListRow } from "../shapes.ts";
 
 export const PAGE_ROWS = 50;
 
-export interface Entry extends Listing {
+export interface PageEntry extends Listing {
   /** Null for the first message that a search did not reach. A page must end before it. */
   readonly shown: ListRow | null;
 }
@@ -18,7 +18,7 @@ export interface Entry extends Listing {
  * @param lists one for each source, with more entries than a page, or all that its search found
  */
 export async function pageOf(
-  lists: readonly (readonly Entry[])[],
+  lists: readonly (readonly PageEntry[])[],
   after: Cursor,
 ): Promise<{ readonly rows: readonly ListRow[]; readonly next: string | null }> {
   const rows: ListRow[] = [];

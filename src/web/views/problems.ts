@@ -19,12 +19,12 @@ const MOST_MEMBERS = 50;
 export function problemsOf(
   { problems, sources }: StatusReport,
   reader: Reader,
-  exactIn: (content: DatabaseState | null) => ReadonlyMap<string, Shape.Params> | undefined,
-): readonly Shape.Problem[] {
+  exactIn: (content: DatabaseState | null) => ReadonlyMap<string, Shape.QueryParams> | undefined,
+): readonly Shape.ShownProblem[] {
   const groups = sources.flatMap(({ content }) => content?.groups ?? []);
   const keys = sources.map((each) => new Set(each.problems.map(problemKey)));
 
-  const single = (problem: Problem): Shape.Problem => {
+  const single = (problem: Problem): Shape.ShownProblem => {
     const key = problemKey(problem);
     const [own, ...others] = sources.filter((_, at) => keys[at]?.has(key) === true);
     if (own === undefined) return shownProblem(problem);
@@ -49,7 +49,7 @@ export function problemsOf(
   };
 
   /** Each fix of a summary acts on one source. */
-  const ofSummary = (fix: Fix): Shape.Fix => {
+  const ofSummary = (fix: Fix): Shape.ShownFix => {
     const own = sources.find((each) => each.problems.some((it) => it.fixesForAll?.includes(fix)));
     const shown = shownFix(fix, own && scopeOf(own.source));
     if (own === undefined || reader.isDenied([own.source])) return inShellOnly(shown);
@@ -72,14 +72,14 @@ export function problemsOf(
   });
 }
 
-function inShellOnly(fix: Shape.Fix): Shape.Fix {
+function inShellOnly(fix: Shape.ShownFix): Shape.ShownFix {
   return { ...fix, verb: null, terms: {} };
 }
 
 function groupsIn(
   problem: Problem,
   sources: StatusReport["sources"],
-): Pick<Shape.Problem, "groups" | "more"> {
+): Pick<Shape.ShownProblem, "groups" | "more"> {
   const breakdown = breakdownIn(problem);
   if (breakdown === null) return {};
 
@@ -93,14 +93,14 @@ function groupsIn(
   return { groups, more: breakdown.more };
 }
 
-function labelOf({ id }: Shape.Params): string {
+function labelOf({ id }: Shape.QueryParams): string {
   return id === undefined ? "Show related messages" : `Show message ${id}`;
 }
 
 export function shownProblem(
   { tone, why, then, said, fixes, count }: Problem,
-  scope: Shape.Params = {},
-): Shape.Problem {
+  scope: Shape.QueryParams = {},
+): Shape.ShownProblem {
   return {
     tone,
     needsAttention: needsAttention({ tone }),
@@ -126,9 +126,9 @@ export function shownFix(
     params,
     purpose,
     ids,
-  }: Omit<Fix, "verb"> & Pick<Shape.Fix, "verb">,
-  scope: Shape.Params = {},
-): Shape.Fix {
+  }: Omit<Fix, "verb"> & Pick<Shape.ShownFix, "verb">,
+  scope: Shape.QueryParams = {},
+): Shape.ShownFix {
   const shown = copyable(command);
   const offered = purpose === "seen" ? "seen" : ids ? "retry" : verb;
   return {
@@ -143,17 +143,17 @@ export function shownFix(
 }
 
 /** Returns the fix that closes the circuit breakers of a destination. */
-export function resumeFix(to: string, source: Source): Shape.Fix {
+export function resumeFix(to: string, source: Source): Shape.ShownFix {
   const fix = byFilter("Reset circuit breaker", "resume", { to }, source.naming);
   return { ...shownFix(fix, scopeOf(source)), only: "circuit" };
 }
 
 /** Returns the parameters that keep a filter to one source. Without them it means all sources. */
-export function scopeOf({ name, isOneOfSeveral }: Source): Shape.Params {
+export function scopeOf({ name, isOneOfSeveral }: Source): Shape.QueryParams {
   return isOneOfSeveral === true ? { source: name } : {};
 }
 
 /** Limits a filter to a source. An ID needs no scope, because it includes its source. */
-function within(scope: Shape.Params, params: Shape.Params): Shape.Params {
+function within(scope: Shape.QueryParams, params: Shape.QueryParams): Shape.QueryParams {
   return "id" in params ? params : { ...params, ...scope };
 }

@@ -9,7 +9,7 @@ import { openOptions, type OpenSource, type Unopened, withStore } from "../../ap
 import { unmounted } from "../../app/status/status.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { isConnectionUrl } from "../../core/text.ts";
-import type { Frame } from "../shapes.ts";
+import type { CommonViewFields } from "../shapes.ts";
 
 /** A server that takes this long to fail counts as silent. */
 const SILENT_MS = 1_000;
@@ -47,7 +47,7 @@ export class Reader {
   }
 
   /** @param shown the sources that the buttons of the view would change */
-  frame(sources: readonly Source[], shown: readonly Source[] = sources): Frame {
+  frame(sources: readonly Source[], shown: readonly Source[] = sources): CommonViewFields {
     return {
       now: this.context.clock.now(),
       isReadOnly: this.options.readOnly || this.isDenied(shown),

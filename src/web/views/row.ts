@@ -5,9 +5,13 @@ import { refOf } from "../../core/ref.ts";
 import { escapeControls } from "../../core/text.ts";
 import type { Summary } from "../../diagnostics/explain.ts";
 import type { Listed } from "../../store/view.ts";
-import type { Row } from "../shapes.ts";
+import type { ShownMessageRow } from "../shapes.ts";
 
-export function rowOf(row: Listed, summary: Summary, { naming, aheadS }: OpenSource): Row {
+export function rowOf(
+  row: Listed,
+  summary: Summary,
+  { naming, aheadS }: OpenSource,
+): ShownMessageRow {
   return {
     ref: refOf(row.seq, naming),
     status: summary.status,

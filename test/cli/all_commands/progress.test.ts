@@ -2,7 +2,7 @@
 import { Database } from "bun:sqlite";
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { runCommandLine } from "../../../src/cli/command_line.ts";
-import type { Progress } from "../../../src/cli/terminal/io.ts";
+import type { ShowProgress } from "../../../src/cli/terminal/io.ts";
 import { freshSchema } from "../../fixtures/postgres/database.ts";
 import { ioIn } from "../../support/in_process.ts";
 import { BINARY } from "../../support/home.ts";
@@ -31,7 +31,7 @@ test.each(["default", "server"])("each long command reports its progress in %s",
     ["migrate", /./],
   ] as const) {
     const texts: string[] = [];
-    const progress = async (first = ""): Promise<Progress> => {
+    const progress = async (first = ""): Promise<ShowProgress> => {
       texts.push(first);
       return (text) => void texts.push(text);
     };

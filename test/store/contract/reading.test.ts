@@ -1,7 +1,7 @@
 /** Finding, listing and following messages. */
 import { expect, test } from "bun:test";
 import { FREE } from "../../../src/diagnostics/waiting_cause.ts";
-import type { Page, Selection } from "../../../src/store/view.ts";
+import type { PageQuery, Selection } from "../../../src/store/view.ts";
 import { forEachEngine } from "../../support/engines.ts";
 import {
   attempt,
@@ -16,7 +16,7 @@ import {
 import { FAILED, only } from "../../support/world.ts";
 import { T0 } from "../../support/basics.ts";
 
-const ALL: Page = { selection: {}, limit: 0, oldestFirst: true, after: null };
+const ALL: PageQuery = { selection: {}, limit: 0, oldestFirst: true, after: null };
 
 forEachEngine((open) => {
   test("a message is found by id and by number, with its hold, history and audit", async () => {

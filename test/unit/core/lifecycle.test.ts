@@ -1,7 +1,12 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { EDGES, REASONS, shortReason } from "../../../src/core/lifecycle.ts";
-import { type Claim, cutError, moveAfter, type Policy } from "../../../src/core/transition.ts";
+import {
+  type ClaimedRowFields,
+  cutError,
+  moveAfter,
+  type Policy,
+} from "../../../src/core/transition.ts";
 import type { Outcome, Report } from "../../../src/core/dispatch.ts";
 
 const NOW = 1_767_225_600;
@@ -12,14 +17,14 @@ const POLICY: Policy = {
 };
 const FAIL: Policy = { ...POLICY, onConfigError: "fail" };
 
-const CLAIM: Claim = {
+const CLAIM: ClaimedRowFields = {
   attempt: 1,
   max_attempts: 3,
   ack_required: 0,
   expires_at: null,
   unresolved: 0,
 };
-const LAST: Claim = { ...CLAIM, attempt: 3 };
+const LAST: ClaimedRowFields = { ...CLAIM, attempt: 3 };
 const OK: Outcome = { kind: "ok", report: { ...REPORT, exit: 0 } };
 const FAILED: Outcome = { kind: "failed", report: REPORT, error: "exit 1", retryAfterMs: null };
 const ASKED: Outcome = { ...FAILED, retryAfterMs: 5_000 };
@@ -35,7 +40,7 @@ const RELEASED: Outcome = { kind: "released", error: "shutting down", exhausted:
 type Row = readonly [
   string,
   Outcome,
-  Claim,
+  ClaimedRowFields,
   Policy,
   readonly [string, string, number, number, string | null, number],
 ];
@@ -308,7 +313,7 @@ describe("moveAfter()", () => {
     UNRESOLVABLE,
     RELEASED,
   );
-  const claims: fc.Arbitrary<Claim> = fc.record({
+  const claims: fc.Arbitrary<ClaimedRowFields> = fc.record({
     attempt: fc.integer({ min: 1, max: 5_000 }),
     max_attempts: fc.integer({ min: 1, max: 5_000 }),
     ack_required: fc.constantFrom(0, 1),

@@ -2,14 +2,19 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { errorText } from "../../../src/core/format.ts";
-import { checkCron, checkZone, recurrenceOf, type Timing } from "../../../src/core/recurrence.ts";
+import {
+  checkCron,
+  checkZone,
+  recurrenceOf,
+  type ScheduleTiming,
+} from "../../../src/core/recurrence.ts";
 import { occurrenceOf, scheduleRunId } from "../../../src/core/stored_text.ts";
 import { fixedZone } from "../../../src/core/time_zones.ts";
 
 const LOCAL = fixedZone(5.5 * 3_600);
 const at = (time: string) => Date.parse(`${time}Z`) / 1_000;
 
-function upcoming(timing: Timing, from: string, count: number): string[] {
+function upcoming(timing: ScheduleTiming, from: string, count: number): string[] {
   let time = at(from);
   return Array.from({ length: count }, () => {
     time = recurrenceOf(timing, LOCAL).next(time);

@@ -7,7 +7,7 @@ import { explain } from "../../../src/settings/mistakes.ts";
 import { homeOf, openSource, placeOf, userFile } from "../../../src/settings/file.ts";
 import { interpret } from "../../../src/settings/interpret.ts";
 import { readSettings } from "../../../src/settings/load.ts";
-import type { Choice, Reading } from "../../../src/settings/settings.ts";
+import type { SettingsLookup, SettingsReadResult } from "../../../src/settings/settings.ts";
 import { directory, removeAll, UID, write } from "./scratch.ts";
 
 afterAll(removeAll);
@@ -25,7 +25,7 @@ function home(): {
 }
 
 /** Reads a file that is right. The shorter ways and the one with lines must find the same. */
-async function read(choice: Omit<Choice, "uid">): Promise<Reading> {
+async function read(choice: Omit<SettingsLookup, "uid">): Promise<SettingsReadResult> {
   const { lineOf: _, ...careful } = explain(openSource({ ...choice, uid: UID }));
   const reading = await readSettings({ ...choice, uid: UID });
   expect(reading).toEqual(careful);
@@ -34,7 +34,7 @@ async function read(choice: Omit<Choice, "uid">): Promise<Reading> {
 }
 
 /** What keeps the file from being read. */
-async function refused(choice: Omit<Choice, "uid">): Promise<OutboxError | null> {
+async function refused(choice: Omit<SettingsLookup, "uid">): Promise<OutboxError | null> {
   const { wrong, file, knowsDatabase, knowsSources } = await readSettings({ ...choice, uid: UID });
   expect({ file, knowsDatabase, knowsSources }).toEqual({
     file: null,

@@ -6,7 +6,7 @@ import { CONTROLS } from "../../../src/core/text.ts";
 import { explain, SettingsError } from "../../../src/settings/mistakes.ts";
 import { openSource } from "../../../src/settings/file.ts";
 import { readSettings } from "../../../src/settings/load.ts";
-import type { Choice, Reading } from "../../../src/settings/settings.ts";
+import type { SettingsLookup, SettingsReadResult } from "../../../src/settings/settings.ts";
 import { documents } from "../../fixtures/settings/documents.ts";
 import { directory, removeAll, UID, write } from "./scratch.ts";
 
@@ -16,12 +16,12 @@ afterAll(removeAll);
 const MOST_MS = 5_000;
 
 const file = join(directory(), "settings.yaml");
-const choice: Choice = { config: file, env: { HOME: "/home/me" }, uid: UID };
+const choice: SettingsLookup = { config: file, env: { HOME: "/home/me" }, uid: UID };
 
-type Reader = (choice: Choice) => Promise<Reading>;
+type Reader = (choice: SettingsLookup) => Promise<SettingsReadResult>;
 
 /** What a reader answers, without what only the whole way knows. */
-const facts = ({ settings, wrong, knowsDatabase, knowsSources }: Reading) => ({
+const facts = ({ settings, wrong, knowsDatabase, knowsSources }: SettingsReadResult) => ({
   settings,
   said: wrong?.message,
   knowsDatabase,
@@ -29,7 +29,7 @@ const facts = ({ settings, wrong, knowsDatabase, knowsSources }: Reading) => ({
 });
 
 /** Never by a shorter way. */
-const whole = (asked: Choice): Reading => explain(openSource(asked));
+const whole = (asked: SettingsLookup): SettingsReadResult => explain(openSource(asked));
 
 /** What is wrong with how this text is read; null when nothing is. */
 async function flaw(text: string, read: Reader): Promise<string | null> {

@@ -3,7 +3,7 @@ import { chmodSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { OutboxError } from "../../../src/core/errors.ts";
-import { explain, type Explained, SettingsError } from "../../../src/settings/mistakes.ts";
+import { explain, type SettingsWithLines, SettingsError } from "../../../src/settings/mistakes.ts";
 import { placeOf } from "../../../src/settings/file.ts";
 import { decode } from "../../../src/settings/contents.ts";
 import { interpret } from "../../../src/settings/interpret.ts";
@@ -45,12 +45,12 @@ function decoded(text: string): string {
 }
 
 /** The text as the `yaml` package reads it, whatever is wrong with it. */
-export function explained(text: string): Explained {
+export function explained(text: string): SettingsWithLines {
   return explain({ file: "F", origin: "--config", text: decoded(text), place: PLACE });
 }
 
 /** The same of a text that is right. @throws SettingsError */
-export function careful(text: string): Explained {
+export function careful(text: string): SettingsWithLines {
   const answer = explained(text);
   if (answer.wrong !== null) throw answer.wrong;
   return answer;

@@ -4,7 +4,7 @@
  */
 import { OutboxError, refusedCode } from "../../../core/errors.ts";
 import { asOutboxError, endsConnection, rejectsEncryption, sqlState } from "../errors.ts";
-import { type Limits, within } from "./timeouts.ts";
+import { type ConnectionTimeouts, within } from "./timeouts.ts";
 import type { PostgresDriver, QueryResult, Session, SessionConfig, TlsConfig } from "../driver.ts";
 
 export interface LoginConfig extends Omit<SessionConfig, "prepare" | "onClose"> {
@@ -40,11 +40,11 @@ export class Connection {
 
   private readonly driver: PostgresDriver;
   private readonly address: string;
-  private readonly limits: Limits;
+  private readonly limits: ConnectionTimeouts;
   private session: Session | null = null;
   private isClosed = false;
 
-  constructor(driver: PostgresDriver, address: string, limits: Limits) {
+  constructor(driver: PostgresDriver, address: string, limits: ConnectionTimeouts) {
     this.driver = driver;
     this.address = address;
     this.limits = limits;

@@ -1,11 +1,15 @@
 /** Connects to the host of a connection URL that takes writes. */
-import { type ConnectionUrl, type Host, parseConnectionUrl } from "../../../core/connection_url.ts";
+import {
+  type ConnectionUrl,
+  type ServerAddress,
+  parseConnectionUrl,
+} from "../../../core/connection_url.ts";
 import { isLasting, OutboxError } from "../../../core/errors.ts";
 import type { Credentials, ServerOptions } from "../../options.ts";
 import type { PostgresDriver } from "../driver.ts";
 import { Connection, type LoginConfig } from "./connection.ts";
 import { asOutboxError } from "../errors.ts";
-import { type Limits, limitsFor, within } from "./timeouts.ts";
+import { type ConnectionTimeouts, limitsFor, within } from "./timeouts.ts";
 import { passwordFor } from "./password.ts";
 import { tlsChoices } from "./tls.ts";
 
@@ -15,7 +19,7 @@ export interface ClientOptions extends Omit<ServerOptions, "postgresDriver"> {
   /** How long to wait for a lock, in milliseconds. */
   readonly lockTimeoutMs: number;
   /** Replaces limits that follow from `lockTimeoutMs`. */
-  readonly limits?: Partial<Limits>;
+  readonly limits?: Partial<ConnectionTimeouts>;
 }
 
 /** If a host is silent for this long, the next one is tried beside it. */
@@ -76,7 +80,7 @@ export async function connect(options: ClientOptions, stop: AbortSignal): Promis
 }
 
 function loginFor(
-  listed: Host,
+  listed: ServerAddress,
   address: ConnectionUrl,
   { password, env = {} }: Credentials,
 ): LoginConfig {

@@ -2,7 +2,7 @@
 import { real } from "../../../platform/timers.ts";
 import type { ServerOptions } from "../../options.ts";
 
-export interface Limits extends Pick<ServerOptions, "isInterrupted"> {
+export interface ConnectionTimeouts extends Pick<ServerOptions, "isInterrupted"> {
   /** For a host to accept a login. */
   readonly connectMs: number;
   /** For a lock that another transaction holds. */
@@ -20,7 +20,7 @@ export interface Limits extends Pick<ServerOptions, "isInterrupted"> {
  * silent server within the usual lease of 15 s.
  * @param lockTimeoutMs how long the caller wants to wait for a lock
  */
-export function limitsFor(lockTimeoutMs: number): Limits {
+export function limitsFor(lockTimeoutMs: number): ConnectionTimeouts {
   const lockMs = Math.max(Math.round(lockTimeoutMs), 2_000);
   const statementMs = lockMs + 6_000;
   const answerMs = lockMs + 8_000;

@@ -1,5 +1,5 @@
 /** Decides how to secure a connection, from the URL, libpq's variables and its default files. */
-import { type Host, isLocal, isSocket } from "../../../core/connection_url.ts";
+import { type ServerAddress, isLocal, isSocket } from "../../../core/connection_url.ts";
 import { OutboxError, refusedWords } from "../../../core/errors.ts";
 import { quoted } from "../../../core/text.ts";
 import { sslModeIn, type UrlParameters, valueProblem } from "../../../core/url_parameters.ts";
@@ -22,7 +22,7 @@ const { existsSync, readdirSync, readFileSync, statSync } = process.getBuiltinMo
  * @throws OutboxError `settings` or `permission`
  */
 export function tlsChoices(
-  host: Host,
+  host: ServerAddress,
   url: UrlParameters,
   env: Env,
 ): [TlsConfig, (() => TlsConfig)?] {

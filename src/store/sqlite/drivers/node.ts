@@ -6,7 +6,7 @@ import { existsSync } from "node:fs";
 import { OutboxError } from "../../../core/errors.ts";
 import type { Driver, Handle, Params, Statement } from "../driver.ts";
 
-export interface Connection {
+export interface NodeSqliteConnection {
   prepare(sql: string): Prepared;
   exec(sql: string): unknown;
   close(): unknown;
@@ -28,7 +28,7 @@ interface Prepared {
   setAllowBareNamedParameters?(enabled: boolean): void;
 }
 
-type ConnectionClass = new (source: string | Buffer, options?: object) => Connection;
+type ConnectionClass = new (source: string | Buffer, options?: object) => NodeSqliteConnection;
 
 /** SQLite's primary result codes, in numerical order. better-sqlite3 reports only the name. */
 const RESULT_CODES = `OK ERROR INTERNAL PERM ABORT BUSY LOCKED NOMEM READONLY INTERRUPT IOERR
@@ -40,10 +40,10 @@ const CACHED_STATEMENTS = 200;
 export class NodeHandle implements Handle {
   readonly filename: string;
   readonly driver: Driver;
-  readonly #db: Connection;
+  readonly #db: NodeSqliteConnection;
   readonly #statements = new Map<string, Statement<unknown>>();
 
-  constructor(db: Connection, filename?: string) {
+  constructor(db: NodeSqliteConnection, filename?: string) {
     this.#db = db;
     this.driver = driverFor(db);
     this.filename = filename ?? (databaseFile(this) || ":memory:");
@@ -100,11 +100,11 @@ export function databaseFile(db: Handle): string {
   return (db.query("PRAGMA database_list").get({}) as { file: string }).file;
 }
 
-function isBetterSqlite(db: Connection): boolean {
+function isBetterSqlite(db: NodeSqliteConnection): boolean {
   return "pragma" in db;
 }
 
-function driverFor(db: Connection): Driver {
+function driverFor(db: NodeSqliteConnection): Driver {
   // An application's subclass may take other arguments, so find the class of the package.
   let prototype: object = db;
   while ("prepare" in Object.getPrototypeOf(prototype))
@@ -127,7 +127,7 @@ function driverFor(db: Connection): Driver {
   };
 }
 
-function prepare(db: Connection, sql: string): Statement<unknown> {
+function prepare(db: NodeSqliteConnection, sql: string): Statement<unknown> {
   const prepared = db.prepare(sql);
   // The application may have changed these defaults on its connection.
   prepared.safeIntegers?.(false);

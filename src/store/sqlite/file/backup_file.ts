@@ -7,7 +7,7 @@ import { isMarkedAsCopy } from "./header.ts";
 import { damageInFile } from "./integrity.ts";
 import { checkLength } from "./make_file.ts";
 import { missing, openAny, errorOf } from "../connection.ts";
-import type { OpenOptions } from "../open.ts";
+import type { SqliteOpenOptions } from "../open.ts";
 import { foreign, ownership, refuseImpostor } from "./ownership.ts";
 import { siteOf } from "./site.ts";
 import { type Handle, unlessSqlFails } from "../sqlite.ts";
@@ -24,7 +24,7 @@ import { basename, dirname } from "node:path";
  * @returns the size of the copy in bytes
  * @throws OutboxError
  */
-export async function backUp(options: OpenOptions, target: string): Promise<number> {
+export async function backUp(options: SqliteOpenOptions, target: string): Promise<number> {
   const db = await openAny({ ...options, missing: "refuse", readOnly: true });
   try {
     refuseImpostor(db);
@@ -56,7 +56,7 @@ export async function backUp(options: OpenOptions, target: string): Promise<numb
  * Returns the path for the copy, with all links followed.
  * @throws OutboxError if others could change the copy there, or if it would destroy something
  */
-async function placeFor(target: string, options: OpenOptions): Promise<string> {
+async function placeFor(target: string, options: SqliteOpenOptions): Promise<string> {
   const what = irregular(look(target, statSync));
   if (what !== null) throw new OutboxError("io", `${target} ${what}`, "back up to a file instead");
   const site = siteOf(target, options.uid);
@@ -90,7 +90,7 @@ async function placeFor(target: string, options: OpenOptions): Promise<string> {
  * @param path not of a database that this process has open: closing it here would drop SQLite's
  *   locks
  */
-async function isBackup(path: string, options: OpenOptions): Promise<boolean> {
+async function isBackup(path: string, options: SqliteOpenOptions): Promise<boolean> {
   const file = openSync(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
   try {
     if (!isMarkedAsCopy(file)) return false;

@@ -9,7 +9,7 @@ import { type FileAt } from "../../../platform/trust.ts";
 import { nameOf, sudoName } from "../../../platform/users.ts";
 import { specialKind, users } from "../../../platform/files.ts";
 import { networkFileSystem } from "../../../platform/macos.ts";
-import { cannotLook, isStrange, type Site } from "./site.ts";
+import { cannotLook, isStrange, type DatabasePathFacts } from "./site.ts";
 import { statfsSync, type Stats, statSync } from "node:fs";
 import { basename, dirname } from "node:path";
 
@@ -29,7 +29,7 @@ interface PlaceOptions {
  * Refuses a place where others could change the database.
  * @throws OutboxError `permission` (77); `io` (74) if it is not a regular file
  */
-export function checkPlace(site: Site, options: PlaceOptions): void {
+export function checkPlace(site: DatabasePathFacts, options: PlaceOptions): void {
   const { file, open, foreign, link } = site;
   const { path, uid, allowSharedDir, missing } = options;
   if (link !== null && link.is !== "dangling") throw badLink(path, link);
@@ -57,7 +57,7 @@ export function checkPlace(site: Site, options: PlaceOptions): void {
  * to take it back with `chown`.
  */
 function ofAnotherUser(
-  { real, companions }: Site,
+  { real, companions }: DatabasePathFacts,
   { path, uid }: PlaceOptions,
   owner: number,
 ): OutboxError {
@@ -88,7 +88,7 @@ function checkName(real: string, path: string): void {
   );
 }
 
-function badLink(path: string, link: NonNullable<Site["link"]>): OutboxError {
+function badLink(path: string, link: NonNullable<DatabasePathFacts["link"]>): OutboxError {
   if (link.is === "dangling")
     return new OutboxError(
       "permission",
@@ -107,7 +107,10 @@ function badLink(path: string, link: NonNullable<Site["link"]>): OutboxError {
  * Checks the files that SQLite keeps beside the database. If one were a link, SQLite would write
  * elsewhere. If one were a pipe, SQLite would wait for ever.
  */
-export function checkCompanions({ companions }: Site, { uid, allowSharedDir }: PlaceOptions): void {
+export function checkCompanions(
+  { companions }: DatabasePathFacts,
+  { uid, allowSharedDir }: PlaceOptions,
+): void {
   for (const { path, facts } of companions) {
     if (facts.kind !== "file")
       throw new OutboxError(

@@ -2,7 +2,7 @@
  * Finds triggers, views, constraints and indexes that differ from those that outbox creates. They
  * run with our statements.
  */
-import type { OpenOptions } from "../open.ts";
+import type { SqliteOpenOptions } from "../open.ts";
 import { checksumOf, checksumOfEdges, entriesAt, storedParts } from "../revisions.ts";
 import { refuseImpostor } from "./ownership.ts";
 import { column, type Handle, onProgress, statement } from "../sqlite.ts";
@@ -16,7 +16,7 @@ import { SCHEMA_REVISION, TABLES } from "../version.ts";
 export async function watchForeignCode(
   db: Handle,
   revision: number,
-  found: OpenOptions["onForeignCode"],
+  found: SqliteOpenOptions["onForeignCode"],
 ): Promise<void> {
   refuseImpostor(db);
   if (found === undefined || revision === 0) return;

@@ -13,7 +13,7 @@ const OF_TOOLS =
   /^_litestream_|(?:^|_)migrations?(?:_lock)?$|^(?:alembic_version|ar_internal_metadata|flyway_schema_history|goose_db_version|SequelizeMeta)$/i;
 
 /** What only the replaced database has. A member is null if that could not be read. */
-export interface Losses {
+export interface RestoreLosses {
   /** The names of an application's tables. */
   readonly tables: readonly string[] | null;
   /** The number of unfinished messages. */

@@ -3,7 +3,7 @@ import { closeSync, fstatSync, realpathSync, statSync } from "node:fs";
 import { OutboxError } from "../../../core/errors.ts";
 import { fileError, tryStats } from "../../../platform/files.ts";
 import { isInstalled } from "../migrate.ts";
-import type { OpenOptions } from "../open.ts";
+import type { SqliteOpenOptions } from "../open.ts";
 import { lostTables } from "../repair.ts";
 import { column, type Handle, openAside, sqliteCode } from "../sqlite.ts";
 import { readSchemaState } from "../version.ts";
@@ -24,7 +24,7 @@ const NOTADB = 26;
  * Returns the path of a backup without links.
  * @throws OutboxError unless it is a readable file other than the database
  */
-export function findBackup(path: string, options: OpenOptions): string {
+export function findBackup(path: string, options: SqliteOpenOptions): string {
   try {
     const backup = statSync(path);
     const database = tryStats(options.path);

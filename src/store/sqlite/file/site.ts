@@ -14,7 +14,7 @@ import {
 import { fileError, filesBy, isPlainWay, plainFacts, tryFacts } from "../../../platform/files.ts";
 import { orNull } from "../../../platform/system.ts";
 
-export interface Site extends Way {
+export interface DatabasePathFacts extends Way {
   /** The files that SQLite keeps beside the database. SQLite trusts them, whoever created them. */
   readonly companions: readonly FileAt[];
   /** Those of the database and its companions that other users may write to. */
@@ -26,7 +26,7 @@ export interface Site extends Way {
  * @param uid the user ID of this process
  * @throws OutboxError if a file or directory cannot be checked
  */
-export function siteOf(path: string, uid: number): Site {
+export function siteOf(path: string, uid: number): DatabasePathFacts {
   const files = filesBy();
   try {
     const way = follow(path, uid, files);
@@ -44,7 +44,10 @@ export function siteOf(path: string, uid: number): Site {
 }
 
 /** Whether only this user and root can change the database. */
-export function isSound({ file, open, link, companions, writable }: Site, uid: number): boolean {
+export function isSound(
+  { file, open, link, companions, writable }: DatabasePathFacts,
+  uid: number,
+): boolean {
   return (
     file?.kind === "file" &&
     file.uid === uid &&
@@ -113,7 +116,7 @@ function filesAt({
   real,
   file,
   companions,
-}: Pick<Site, "real" | "file" | "companions">): readonly FileAt[] {
+}: Pick<DatabasePathFacts, "real" | "file" | "companions">): readonly FileAt[] {
   return file === null ? companions : [{ path: real, facts: file }, ...companions];
 }
 

@@ -1,7 +1,7 @@
 /** Reads what `migrate` could change in a file, without changing it. */
 import { existsSync, statSync } from "node:fs";
 import { errorOf, openAny } from "../connection.ts";
-import type { OpenOptions } from "../open.ts";
+import type { SqliteOpenOptions } from "../open.ts";
 import { needsRepair } from "../repair.ts";
 import { column } from "../sqlite.ts";
 import { SCHEMA_REVISION } from "../version.ts";
@@ -15,7 +15,7 @@ export interface FileState {
   readonly isWal?: boolean;
 }
 
-export async function fileState(options: OpenOptions): Promise<FileState> {
+export async function fileState(options: SqliteOpenOptions): Promise<FileState> {
   if (!existsSync(options.path) || statSync(options.path).size === 0) return { revision: 0 };
   using db = await openAny({ ...options, readOnly: true });
   try {

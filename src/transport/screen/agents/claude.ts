@@ -2,7 +2,7 @@
 import type { Agent } from "../agent.ts";
 import { hasRule, isRule, type Profile } from "../input_box.ts";
 import { squash } from "../screen.ts";
-import { type Place, rowsOf, type Sort, type Transcript, wordsAt } from "../turns.ts";
+import { type RowContext, rowsOf, type RowType, type Transcript, wordsAt } from "../turns.ts";
 
 const TRANSCRIPT_OR_SESSIONS_FOOTER =
   /Showing detailed transcript|^ {2}enter to (?:return|create|open) · /m;
@@ -67,7 +67,7 @@ const STATUS =
   /^(?:usagelimitre\w+·(?:setto)?continu|automaticcontinue|goalpaused·|(?:argsfrom)?unknown(?:slash)?(?:command|skill):)/;
 
 /** A row at the margin is an answer, unless it has the colour of an error or of a status line. */
-function atMargin(place: Place): Sort {
+function atMargin(place: RowContext): RowType {
   const { text, tone, glyphTone } = place.line;
   const words = wordsAt(place);
 
@@ -87,7 +87,7 @@ function atMargin(place: Place): Sort {
  * A row with `⎿` hangs below a message, a command or a tool call. Below the last two, it may be
  * their output rather than an error of the agent.
  */
-function asResult(place: Place): Sort | undefined {
+function asResult(place: RowContext): RowType | undefined {
   const { line, within } = place;
   const words = wordsAt(place);
   const above = rowsOf(within);
@@ -110,7 +110,7 @@ function asResult(place: Place): Sort | undefined {
 }
 
 /** The layout for screen readers has neither glyphs nor colours. */
-function withoutGlyph(place: Place): Sort | undefined {
+function withoutGlyph(place: RowContext): RowType | undefined {
   const { layout, within } = place;
   if (!layout.isPlain || within.is === "shell" || within.is === "error" || isAside(place))
     return undefined;
@@ -118,12 +118,12 @@ function withoutGlyph(place: Place): Sort | undefined {
   return OWN_WORDS.some((it) => it.test(words)) ? "error" : undefined;
 }
 
-function isAside({ within }: Place): boolean {
+function isAside({ within }: RowContext): boolean {
   return ASIDE.test(within.lines[0]?.text ?? "");
 }
 
 /** A message is grey until it is sent, and a limit menu holds it back. */
-function asMessage({ line, layout, ahead }: Place): Sort {
+function asMessage({ line, layout, ahead }: RowContext): RowType {
   if (layout.hasMenu && SELECTED_OPTION.test(line.text)) return "other";
   const isQueued = line.tone === "grey" || layout.hasLimitMenu || /⎿\s+Queued/.test(ahead(2));
   return isQueued ? "queued" : "user";

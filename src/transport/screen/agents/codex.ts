@@ -1,7 +1,13 @@
 /** All that outbox knows of Codex. */
 import type { Agent } from "../agent.ts";
 import { boxBehindPrompt, isBlank, type Profile } from "../input_box.ts";
-import { type Place, type Sort, type Transcript, type Turn, wordsAt } from "../turns.ts";
+import {
+  type RowContext,
+  type RowType,
+  type Transcript,
+  type ConversationTurn,
+  wordsAt,
+} from "../turns.ts";
 
 const BRAILLE_SPINNER = /^[\u2801-\u28ff] /;
 const OWN_NAME_OR_GLYPH = /Codex|^[•■─]| ↑$/;
@@ -50,7 +56,7 @@ const OF_REQUEST = [
 ];
 
 /** A square of any colour marks an error, which may also come from a slash command. */
-function asError(place: Place): Sort {
+function asError(place: RowContext): RowType {
   const words = wordsAt(place);
   return OF_REQUEST.some((it) => it.test(words)) ? "error" : "complaint";
 }
@@ -59,7 +65,7 @@ function asError(place: Place): Sort {
  * Every message counts as queued: one that was typed to steer the work looks like any other, even
  * if an error came before it was sent. The selected option of a menu has the same glyph.
  */
-function asMessage({ line, layout, ahead }: Place): Sort {
+function asMessage({ line, layout, ahead }: RowContext): RowType {
   if (!/^› \d+\. /.test(line.text)) return "queued";
   return layout.hasMenu || /^ {2}Press a number|esc to dismiss/m.test(ahead(9))
     ? "other"
@@ -67,7 +73,7 @@ function asMessage({ line, layout, ahead }: Place): Sort {
 }
 
 /** A change of the goal shows its status. Only an active goal makes requests. */
-function asGoal(place: Place): Sort | undefined {
+function asGoal(place: RowContext): RowType | undefined {
   if (place.line.text === "• Goal cleared") return "interruption";
   // `• Goal active Objective: ship the release`
   const status = /^goal([a-z]+?)objective:/.exec(wordsAt(place))?.[1];
@@ -91,7 +97,7 @@ function mayBeReport(text: string): boolean {
  * The footer keeps its remark until the goal is resumed, so the user may have left the goal since.
  * The model can stall a goal too, so a stalled one counts only if no message led to the error.
  */
-function resumeCommand(turns: readonly Turn[], footer: string): string | undefined {
+function resumeCommand(turns: readonly ConversationTurn[], footer: string): string | undefined {
   // `Goal hit usage limits (/goal resume)`, `Goal stalled (/goal resume)`
   const remark = /Goal (hit usage|stalled)/.exec(footer)?.[1];
   const start = turns.findLastIndex(({ lines }) => lines[0]?.text.startsWith("• Goal active"));

@@ -2,7 +2,7 @@
 import type { Agent } from "../agent.ts";
 import { boxBehindPrompt, hasRule, type Profile } from "../input_box.ts";
 import { squash } from "../screen.ts";
-import { type Place, rowsOf, type Sort, type Transcript, wordsAt } from "../turns.ts";
+import { type RowContext, rowsOf, type RowType, type Transcript, wordsAt } from "../turns.ts";
 
 /** Samples: ` >   Type your message or @path/to/file`, ` Shift+Tab to accept edits` */
 const OWN_PROMPT_OR_HINT =
@@ -25,7 +25,7 @@ const TOP_OF_DIALOG = /^╭[─╮│ ]*$/;
 const EMPTY_PROMPT = /^(?: ?>|User:)\s+$/;
 
 /** After a failed request, a dialog without colours gives the reason, and offers ways to go on. */
-function inDialog(place: Place): Sort | undefined {
+function inDialog(place: RowContext): RowType | undefined {
   const { line, within, layout, ahead } = place;
   const isShown = line.text.startsWith("│") ? layout.hasLimitMenu : layout.isPlain;
   if (!isShown && !layout.hasMenu) return undefined;

@@ -1,13 +1,13 @@
 /** The attempts of a message on a time line, and what each of them printed. */
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { shortDuration } from "../../../core/duration.ts";
-import type { Attempt, Message } from "../../shapes.ts";
+import type { ShownAttempt, ShownMessage } from "../../shapes.ts";
 import { Clipped, Stored, Text, Time } from "../parts/text.tsx";
 import { Section } from "../parts/view.tsx";
 import { findError } from "../../../core/error_line.ts";
 import { age, attemptsText, counted, isUnderWay, lastLine, momentOf } from "../words.ts";
 
-export function Attempts({ message }: { message: Message }) {
+export function Attempts({ message }: { message: ShownMessage }) {
   const { attempts, attempt, now } = message;
   if (attempt === 0 && attempts.length === 0) return null;
 
@@ -37,7 +37,7 @@ export function Attempts({ message }: { message: Message }) {
 }
 
 /** Drawn to scale, because the growing gaps explain the backoff better than words. */
-function TimeLine({ message }: { message: Message }) {
+function TimeLine({ message }: { message: ShownMessage }) {
   const { status, createdAt, updatedAt, dueAt, attempts, now } = message;
   const reached = isUnderWay(status) ? now : updatedAt;
   const next = status === "pending" && dueAt !== null && dueAt > now ? dueAt : null;
@@ -69,7 +69,15 @@ function TimeLine({ message }: { message: Message }) {
   );
 }
 
-function Item({ attempt, isLatest, now }: { attempt: Attempt; isLatest: boolean; now: number }) {
+function Item({
+  attempt,
+  isLatest,
+  now,
+}: {
+  attempt: ShownAttempt;
+  isLatest: boolean;
+  now: number;
+}) {
   const { number, startedAt, tookMs, tone, result, head, tail } = attempt;
   // Only the initial state depends on `isLatest`, so an open output stays open when the next
   // attempt begins.

@@ -1,7 +1,7 @@
 /** The view of one message: the reason for its status, its attempts and its content. */
 import { useLayoutEffect } from "preact/hooks";
 import { capitalized, escapeControls } from "../../../core/text.ts";
-import type { Message } from "../../shapes.ts";
+import type { ShownMessage } from "../../shapes.ts";
 import { urlOf, queryOf } from "../url.ts";
 import { Link, redirect } from "../navigation.tsx";
 import { FixCommands, StepButtons } from "../parts/fixes.tsx";
@@ -13,11 +13,11 @@ import { counted, inOwnZone, momentOf, statusWord } from "../words.ts";
 import { Attempts } from "./attempts.tsx";
 
 interface Props {
-  readonly message: Message;
+  readonly message: ShownMessage;
 }
 
 export function MessageView({ id, orSearch }: { id: string; orSearch: boolean }) {
-  const live = useLive<Message>(`api/message?${queryOf([["id", id]])}`);
+  const live = useLive<ShownMessage>(`api/message?${queryOf([["id", id]])}`);
   const search = urlOf({ search: id });
   // Only the first response counts: a message that is purged later does not start a search.
   useLayoutEffect(() => {

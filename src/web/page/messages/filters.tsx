@@ -2,9 +2,9 @@
 import { useLayoutEffect, useState } from "preact/hooks";
 import { isPendingFilter, narrowedTo } from "../../../core/filters.ts";
 import { capitalized, escapeControls } from "../../../core/text.ts";
-import type { Choice, Messages } from "../../shapes.ts";
+import type { FilterChoice, Messages } from "../../shapes.ts";
 import {
-  type Filter,
+  type FilterParameters,
   listUrl,
   onlyValue,
   pendingFilterOf,
@@ -19,13 +19,13 @@ import { cappedCount, momentOf, statusWord } from "../words.ts";
 
 const STATUSES = ["pending", "delivering", "delivered", "acked", "dead_letter", "expired"];
 
-const SPANS: readonly Choice[] = [
+const SPANS: readonly FilterChoice[] = [
   { label: "Last hour", value: "1h" },
   { label: "Last day", value: "1d" },
   { label: "Last week", value: "7d" },
 ];
 
-const PENDING: readonly Choice[] = [
+const PENDING: readonly FilterChoice[] = [
   { label: "Failing", value: "failing" },
   { label: "Scheduled", value: "scheduled" },
 ];
@@ -33,7 +33,13 @@ const PENDING: readonly Choice[] = [
 /** Labels are cut, because a browser makes a dropdown as wide as its longest entry. */
 const MAX_LABEL_LENGTH = 80;
 
-export function StatusTabs({ filter, counts }: { filter: Filter; counts: Messages["counts"] }) {
+export function StatusTabs({
+  filter,
+  counts,
+}: {
+  filter: FilterParameters;
+  counts: Messages["counts"];
+}) {
   const current = statusOf(filter) || (filter.some(([name]) => name === "status") ? "" : "all");
   return (
     <nav class="tabs statuses" aria-label="Status">
@@ -54,10 +60,10 @@ interface Control {
   readonly name: string;
   readonly label: string;
   /** Null if the value must be typed, because it is free text or has too many choices. */
-  readonly choices: readonly Choice[] | null;
+  readonly choices: readonly FilterChoice[] | null;
 }
 
-export function Filters({ filter, list }: { filter: Filter; list: Messages }) {
+export function Filters({ filter, list }: { filter: FilterParameters; list: Messages }) {
   // A control that cannot show its filter's value would say "Any", so a chip replaces it.
   const controls = controlsOf(filter, list).filter((control) => canShow(control, filter));
   const isShown = (name: string) =>
@@ -108,7 +114,7 @@ export function Filters({ filter, list }: { filter: Filter; list: Messages }) {
 }
 
 function controlsOf(
-  filter: Filter,
+  filter: FilterParameters,
   { sources, kinds, destinations, reasons }: Messages,
 ): Control[] {
   const controls: Control[] = [
@@ -126,13 +132,13 @@ function controlsOf(
   return controls;
 }
 
-function canShow({ name, choices }: Control, filter: Filter): boolean {
+function canShow({ name, choices }: Control, filter: FilterParameters): boolean {
   const value = onlyValue(filter, name);
   if (value === "") return filter.every(([each]) => each !== name);
   return choices?.some((choice) => choice.value === value) ?? escapeControls(value) === value;
 }
 
-function paramText([name, value]: Filter[number], { now }: Messages): string {
+function paramText([name, value]: FilterParameters[number], { now }: Messages): string {
   const label = name === "to" ? "destination" : name.replace("-", " ");
   if (value === "") return label;
   const isEpoch =

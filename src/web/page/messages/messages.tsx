@@ -1,7 +1,7 @@
 /** Lists messages by the filters of `ls`. The filters are in the URL, so a view can be shared. */
 import { useRef } from "preact/hooks";
 import type { Messages } from "../../shapes.ts";
-import { type Filter, isSearch, listUrl, onlyValue, withValue } from "../url.ts";
+import { type FilterParameters, isSearch, listUrl, onlyValue, withValue } from "../url.ts";
 import { Skip } from "../keys.tsx";
 import { focusContent, go, Link } from "../navigation.tsx";
 import { StepButtons } from "../parts/fixes.tsx";
@@ -16,7 +16,13 @@ import { SearchNotes } from "./search_notes.tsx";
 import { useRowSelection } from "./selection.ts";
 import { Table } from "./table.tsx";
 
-export function MessagesView({ filter, after }: { filter: Filter; after: string | null }) {
+export function MessagesView({
+  filter,
+  after,
+}: {
+  filter: FilterParameters;
+  after: string | null;
+}) {
   const page = withValue(filter, "after", after ?? "");
   const live = useLive(listPath(page), listReader(page));
   const showNewer = () => {
@@ -68,7 +74,7 @@ function Results({
   list,
   onNewer,
 }: {
-  filter: Filter;
+  filter: FilterParameters;
   list: Messages;
   onNewer: () => void;
 }) {
@@ -104,7 +110,7 @@ function Results({
   );
 }
 
-function NoMatch({ filter }: { filter: Filter }) {
+function NoMatch({ filter }: { filter: FilterParameters }) {
   if (filter.length === 0) return <p class="no-match">No messages.</p>;
   const isOnlySearch = onlyValue(filter, "search") !== "" && filter.length === 1;
   return (

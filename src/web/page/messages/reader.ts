@@ -1,7 +1,7 @@
 /** Reads a page of the list. */
 import type { Messages } from "../../shapes.ts";
-import { type Filter, isSearch, queryOf, withValue } from "../url.ts";
-import type { Answer, Ask, Reader } from "../server/answer.ts";
+import { type FilterParameters, isSearch, queryOf, withValue } from "../url.ts";
+import type { ServerAnswer, Ask, ViewLoader } from "../server/answer.ts";
 
 /** A search stops once it has this many rows, which fill a screen. */
 const ENOUGH_ROWS = 25;
@@ -12,17 +12,17 @@ const MAX_SEARCH_REQUESTS = 60;
 /** A range of old messages without a match is skipped for this many seconds. */
 const SKIP_S = 30;
 
-export function listPath(page: Filter): string {
+export function listPath(page: FilterParameters): string {
   return `api/messages?${queryOf(page)}`;
 }
 
 /**
  * Once the list has rows, a refresh leaves out newer messages, which would push those rows down.
  */
-export function listReader(page: Filter): Reader<Messages> {
+export function listReader(page: FilterParameters): ViewLoader<Messages> {
   let upto = "";
   const empty = new EmptyStretches();
-  const read: Reader<Messages> = async (ask) => {
+  const read: ViewLoader<Messages> = async (ask) => {
     const answer = await search(withValue(page, "upto", upto), ask, empty);
     if (answer.value === null) return answer;
     const { rows, top } = answer.value;
@@ -35,10 +35,10 @@ export function listReader(page: Filter): Reader<Messages> {
 
 /** Fills a page with several requests, because each scans only a limited number of messages. */
 async function search(
-  page: Filter,
+  page: FilterParameters,
   ask: Ask<Messages>,
   empty: EmptyStretches,
-): Promise<Answer<Messages>> {
+): Promise<ServerAnswer<Messages>> {
   const first = await ask(listPath(page));
   if (first.value === null) return first;
 

@@ -1,7 +1,7 @@
 /** Says which fields a search covers, and links to matching destinations, kinds and errors. */
 import { searchInErrors } from "../../../core/filters.ts";
 import type { Suggestion } from "../../shapes.ts";
-import { type Filter, listUrl } from "../url.ts";
+import { type FilterParameters, listUrl } from "../url.ts";
 import { Link } from "../navigation.tsx";
 import { Linked } from "../parts/text.tsx";
 
@@ -9,7 +9,7 @@ export function SearchNotes({
   filter,
   suggestions,
 }: {
-  filter: Filter;
+  filter: FilterParameters;
   suggestions: readonly Suggestion[];
 }) {
   const inErrors = searchInErrors(filter);

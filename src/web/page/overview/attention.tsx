@@ -1,13 +1,13 @@
 /** Shows the problems that the headline is about, and folds everything else into one line. */
 import { useState } from "preact/hooks";
-import type { Problem } from "../../shapes.ts";
+import type { ShownProblem } from "../../shapes.ts";
 import { Problems } from "../parts/problems.tsx";
 import { storage } from "../tab_storage.ts";
 import { counted } from "../words.ts";
 
 const UNFOLDED = `outbox unfolded ${location.pathname}`;
 
-export function ProblemsByAttention({ of }: { of: readonly Problem[] }) {
+export function ProblemsByAttention({ of }: { of: readonly ShownProblem[] }) {
   const [isOpen, setOpen] = useState(() => storage()?.getItem(UNFOLDED) === "true");
   const remember = (open: boolean): void => {
     setOpen(open);

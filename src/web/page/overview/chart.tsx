@@ -1,6 +1,6 @@
 /** Draws the metrics as strips over one time axis. The pointer or the arrow keys choose a time. */
 import { useState } from "preact/hooks";
-import type { Metrics } from "../../shapes.ts";
+import type { ShownMetrics } from "../../shapes.ts";
 import { urlOf } from "../url.ts";
 import { go, hasModifier, Link } from "../navigation.tsx";
 import { formatCount, minuteOf, weekdayOf } from "../words.ts";
@@ -23,7 +23,7 @@ const KEY_STEPS: Readonly<Record<string, number>> = {
   End: Infinity,
 };
 
-export function Chart({ metrics }: { metrics: Metrics }) {
+export function Chart({ metrics }: { metrics: ShownMetrics }) {
   const [chosen, setChosen] = useState<number | null>(null);
   const shown = (series: Series) =>
     chosen === null ? metrics.totals[series] : countAt(metrics, series, chosen);
@@ -64,7 +64,7 @@ function Total({ count }: { count: number | null }) {
 }
 
 interface PlotProps {
-  readonly metrics: Metrics;
+  readonly metrics: ShownMetrics;
   /** The index of a bucket. */
   readonly chosen: number | null;
   readonly onChoose: (index: number | null) => void;
@@ -144,7 +144,7 @@ function Strip({ metrics, series, chosen }: Omit<PlotProps, "onChoose"> & { seri
   );
 }
 
-function Axis({ range, from, stepS, buckets }: Metrics) {
+function Axis({ range, from, stepS, buckets }: ShownMetrics) {
   const spanS = buckets.length * stepS;
   const write = range === "week" ? weekdayOf : minuteOf;
   // A label at the very end would reach beyond the chart.
@@ -168,19 +168,19 @@ function Axis({ range, from, stepS, buckets }: Metrics) {
 }
 
 /** Returns the series to draw. `expired` is left out at zero, as it is in most outboxes. */
-function seriesOf({ totals }: Metrics): readonly Series[] {
+function seriesOf({ totals }: ShownMetrics): readonly Series[] {
   return (Object.keys(LABELS) as Series[]).filter(
     (each) => each !== "expired" || totals.expired > 0,
   );
 }
 
-function periodOf({ range, from, stepS }: Metrics, index: number): string {
+function periodOf({ range, from, stepS }: ShownMetrics, index: number): string {
   const start = from + index * stepS;
   const day = range === "hour" ? "" : `${weekdayOf(start)}, `;
   return `${day}${minuteOf(start)} to ${minuteOf(start + stepS)}`;
 }
 
-function spoken(metrics: Metrics, index: number): string {
+function spoken(metrics: ShownMetrics, index: number): string {
   const bucket = metrics.buckets[index];
   const waiting = countAt(metrics, "waiting", index);
   const counts = bucket

@@ -1,5 +1,5 @@
 /** The first view. It says whether anything needs attention, and why. */
-import type { Metrics, Overview, Range, Fix } from "../../shapes.ts";
+import type { ShownMetrics, Overview, Range, ShownFix } from "../../shapes.ts";
 import { RANGES } from "../url.ts";
 import { Link } from "../navigation.tsx";
 import { Command } from "../parts/command.tsx";
@@ -45,7 +45,7 @@ function Content(overview: Overview) {
   );
 }
 
-function MetricsByTime({ metrics }: { metrics: Metrics }) {
+function MetricsByTime({ metrics }: { metrics: ShownMetrics }) {
   const ranges = (
     <nav class="ranges" aria-label="Time range">
       {RANGES.map((range) => (
@@ -62,7 +62,7 @@ function MetricsByTime({ metrics }: { metrics: Metrics }) {
   );
 }
 
-function FirstSteps({ of }: { of: readonly Fix[] }) {
+function FirstSteps({ of }: { of: readonly ShownFix[] }) {
   return (
     <ol class="first-steps">
       {of.map(({ label, command, isCopyable }) => (

@@ -1,5 +1,5 @@
 /** The geometry of the chart. A bucket is 1 wide, and a strip is 100 high. */
-import type { Bucket, Metrics, Range } from "../../shapes.ts";
+import type { Bucket, ShownMetrics, Range } from "../../shapes.ts";
 
 export type Series = keyof Bucket;
 
@@ -7,7 +7,7 @@ export type Series = keyof Bucket;
 const LOWEST_TOP = 10;
 const LOWEST_MARK = 8;
 
-type Drawn = Pick<Metrics, "buckets" | "backlog">;
+type Drawn = Pick<ShownMetrics, "buckets" | "backlog">;
 
 /** Returns the value of a strip at one time; null if it is unknown. */
 export function countAt({ buckets, backlog }: Drawn, series: Series, index: number): number | null {
@@ -31,7 +31,7 @@ export function heightsOf(metrics: Drawn, series: Series): readonly number[] {
 const FEWEST_BUCKETS = 12;
 
 /** Leaves out the time before the outbox was first used, so a short history fills the chart. */
-export function cropped(metrics: Metrics): Metrics {
+export function cropped(metrics: ShownMetrics): ShownMetrics {
   const { from, stepS, buckets, backlog, firstBucket } = metrics;
   const start = Math.min(firstBucket, buckets.length - FEWEST_BUCKETS);
   return {
@@ -49,7 +49,7 @@ export interface Gap {
 }
 
 /** Returns each run of buckets in which nothing was recorded, since the outbox was first used. */
-export function gapsOf(buckets: Metrics["buckets"], firstBucket: number): readonly Gap[] {
+export function gapsOf(buckets: ShownMetrics["buckets"], firstBucket: number): readonly Gap[] {
   return buckets.flatMap((bucket, start) => {
     if (bucket !== null || start < firstBucket) return [];
     if (start > firstBucket && buckets[start - 1] === null) return [];

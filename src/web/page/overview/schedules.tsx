@@ -1,11 +1,11 @@
 /** The table of schedules. It is left out if there are none. */
-import type { Schedule } from "../../shapes.ts";
+import type { ShownSchedule } from "../../shapes.ts";
 import { StepButtons } from "../parts/fixes.tsx";
 import { Linked, Source, Time } from "../parts/text.tsx";
 import { Section } from "../parts/view.tsx";
 import { momentOf } from "../words.ts";
 
-export function Schedules({ of, now }: { of: readonly Schedule[]; now: number }) {
+export function Schedules({ of, now }: { of: readonly ShownSchedule[]; now: number }) {
   if (of.length === 0) return null;
   return (
     <Section title="Schedules" aside={String(of.length)}>

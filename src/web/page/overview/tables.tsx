@@ -1,6 +1,6 @@
 /** The two tables below the chart: the destinations and the dead letters. */
 import { useId } from "preact/hooks";
-import type { Dead, Destination, Params } from "../../shapes.ts";
+import type { ShownDeadLetters, Destination, QueryParams } from "../../shapes.ts";
 import { StepButtons } from "../parts/fixes.tsx";
 import { useSteadyRows } from "../parts/steady_rows.ts";
 import { Linked, Source, Stored, Text } from "../parts/text.tsx";
@@ -54,9 +54,9 @@ export function Destinations({ of, hasMore }: { of: readonly Destination[]; hasM
 function DestinationRow({ row, url }: { row: Destination; url: string | undefined }) {
   // Zero is a dash, so that the other numbers stand out.
   const dash = <span class="soft">–</span>;
-  const cell = (count: number, look: Params | null = null) =>
+  const cell = (count: number, look: QueryParams | null = null) =>
     count === 0 ? dash : <Linked text={formatCount(count)} look={look} />;
-  const sampledCell = (count: number, look: Params | null = null) => {
+  const sampledCell = (count: number, look: QueryParams | null = null) => {
     if (!row.isSampled) return cell(count, look);
     if (count === 0) return <span class="soft">?</span>;
     return <Linked text={cappedCount({ count, isMore: true })} look={look} />;
@@ -89,7 +89,7 @@ function DestinationRow({ row, url }: { row: Destination; url: string | undefine
   );
 }
 
-export function DeadLetters({ of }: { of: readonly Dead[] }) {
+export function DeadLetters({ of }: { of: readonly ShownDeadLetters[] }) {
   if (of.length === 0)
     return (
       <Section title="Dead letters">

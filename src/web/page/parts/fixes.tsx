@@ -1,19 +1,19 @@
 /** Shows a fix as a button if the page can apply it, and else as a command. */
 import { createContext } from "preact";
 import { useContext } from "preact/hooks";
-import type { Fix } from "../../shapes.ts";
-import type { Step } from "../steps.ts";
+import type { ShownFix } from "../../shapes.ts";
+import type { OperatorStep } from "../steps.ts";
 import { Command } from "./command.tsx";
 import { Text } from "./text.tsx";
 
 export const Steering = createContext<{
   readonly isReadOnly: boolean;
   /** Opens the dialog. Null while the dashboard is disconnected from its server. */
-  readonly propose: ((step: Step) => void) | null;
+  readonly propose: ((step: OperatorStep) => void) | null;
 }>({ isReadOnly: true, propose: null });
 
 /** @param subject the id of the element that tells a screen reader what the buttons are about */
-export function StepButtons({ of, subject }: { of: readonly Step[]; subject: string }) {
+export function StepButtons({ of, subject }: { of: readonly OperatorStep[]; subject: string }) {
   const { isReadOnly, propose } = useContext(Steering);
   if (isReadOnly || of.length === 0) return null;
 
@@ -35,7 +35,7 @@ export function StepButtons({ of, subject }: { of: readonly Step[]; subject: str
   );
 }
 
-export function FixCommands({ of }: { of: readonly Fix[] }) {
+export function FixCommands({ of }: { of: readonly ShownFix[] }) {
   const { isReadOnly } = useContext(Steering);
   const fixes = of.filter(({ verb }) => isReadOnly || verb === null);
   if (fixes.length === 0) return null;

@@ -1,11 +1,17 @@
 /** Lists problems, each with its reason and its main fix. The other fixes are collapsed. */
 import { useId, useState } from "preact/hooks";
-import type { Group, Problem } from "../../shapes.ts";
+import type { ShownProblemGroup, ShownProblem } from "../../shapes.ts";
 import { fixesOn, stepsOfFixes } from "../steps.ts";
 import { FixCommands, StepButtons } from "./fixes.tsx";
 import { Linked, Source, Text } from "./text.tsx";
 
-export function Problems({ of, label = "Problems" }: { of: readonly Problem[]; label?: string }) {
+export function Problems({
+  of,
+  label = "Problems",
+}: {
+  of: readonly ShownProblem[];
+  label?: string;
+}) {
   if (of.length === 0) return null;
   return (
     <ul class="problems" aria-label={label}>
@@ -20,11 +26,11 @@ export function Problems({ of, label = "Problems" }: { of: readonly Problem[]; l
  * Returns a problem's key, without the numbers in its sentence. If the key changed with them, the
  * item would be rebuilt and its button would lose the focus.
  */
-function identityOf({ look, why }: Problem): string {
+function identityOf({ look, why }: ShownProblem): string {
   return JSON.stringify([look, why.replaceAll(/\d[\w.]*/g, "")]);
 }
 
-function Item({ problem }: { problem: Problem }) {
+function Item({ problem }: { problem: ShownProblem }) {
   const { tone, why, then, said, look, lookLabel, groups, more = "", members = [] } = problem;
   // Each label names its message: beside "6 messages are waiting", "Cancel it" would be unclear.
   const fixes = fixesOn(null, problem);
@@ -60,7 +66,7 @@ function Item({ problem }: { problem: Problem }) {
   );
 }
 
-function Groups({ of, more }: { of: readonly Group[]; more: string }) {
+function Groups({ of, more }: { of: readonly ShownProblemGroup[]; more: string }) {
   return (
     <ul class="groups">
       {of.map(({ count, name, said, look }) => (
@@ -78,7 +84,7 @@ function Groups({ of, more }: { of: readonly Group[]; more: string }) {
 }
 
 /** The problems in a summary. They are rendered only when expanded, as there may be hundreds. */
-function Members({ of, subject }: { of: readonly Problem[]; subject: string }) {
+function Members({ of, subject }: { of: readonly ShownProblem[]; subject: string }) {
   const [isOpen, setOpen] = useState(false);
   return (
     <details onToggle={(event) => setOpen(event.currentTarget.open)}>

@@ -1,6 +1,6 @@
 /** Shows untrusted text from the database, and times. */
 import { createElement, type HTMLAttributes } from "preact";
-import type { Params } from "../../shapes.ts";
+import type { QueryParams } from "../../shapes.ts";
 import { urlOf } from "../url.ts";
 import { Link } from "../navigation.tsx";
 import { fullTimeOf } from "../words.ts";
@@ -40,7 +40,7 @@ export function Clipped({ text }: { text: string }) {
 }
 
 /** Links the text to the message or list that `look` selects. Without `look`, it is plain text. */
-export function Linked({ text, look }: { text: string; look: Params | null }) {
+export function Linked({ text, look }: { text: string; look: QueryParams | null }) {
   const stored = <Stored text={text} />;
   return look === null ? stored : <Link to={urlOf(look)}>{stored}</Link>;
 }

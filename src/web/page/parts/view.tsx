@@ -4,7 +4,7 @@ import { useId, useLayoutEffect } from "preact/hooks";
 import { capitalized } from "../../../core/text.ts";
 import { listUrl } from "../url.ts";
 import { arrive, Link } from "../navigation.tsx";
-import type { Failure } from "../server/answer.ts";
+import type { RequestFailure } from "../server/answer.ts";
 import { type Live, useConnection } from "../server/hooks.ts";
 import { Stored } from "./text.tsx";
 
@@ -38,7 +38,7 @@ export function View<T>({ title, live, children }: ViewProps<T>) {
   );
 }
 
-function NoContent({ failure }: { failure: Failure | null }) {
+function NoContent({ failure }: { failure: RequestFailure | null }) {
   if (failure === null) return <p class="loading soft">Loading…</p>;
 
   const reason = <Stored text={capitalized(failure.text)} />;

@@ -1,6 +1,6 @@
 /** Sends requests to the server, and listens for its events while the tab is visible. */
-import type { Frame } from "../../shapes.ts";
-import type { Answer } from "./answer.ts";
+import type { CommonViewFields } from "../../shapes.ts";
+import type { ServerAnswer } from "./answer.ts";
 import { Token } from "./token.ts";
 
 const RETRY_MS = 2_000;
@@ -29,7 +29,7 @@ class Connection extends EventTarget {
   }
 
   /** Never rejects. */
-  async ask<T>(path: string, method = "GET"): Promise<Answer<T>> {
+  async ask<T>(path: string, method = "GET"): Promise<ServerAnswer<T>> {
     try {
       const response = await fetch(path, { method, headers: this.token.headers() });
       const body = (await response.json()) as T & { error?: string };
@@ -47,7 +47,7 @@ class Connection extends EventTarget {
     this.dispatchEvent(new Event("news"));
   }
 
-  noteFrame({ isReadOnly }: Frame): void {
+  noteFrame({ isReadOnly }: CommonViewFields): void {
     if (isReadOnly === this.isReadOnly) return;
     this.isReadOnly = isReadOnly;
     this.dispatchEvent(new Event("state"));

@@ -1,7 +1,7 @@
 /** Hooks that give components the server's data, and keep it up to date. */
 import { useLayoutEffect, useState } from "preact/hooks";
-import type { Frame } from "../../shapes.ts";
-import type { Answer, Ask, Failure, Reader } from "./answer.ts";
+import type { CommonViewFields } from "../../shapes.ts";
+import type { ServerAnswer, Ask, RequestFailure, ViewLoader } from "./answer.ts";
 import { connection } from "./connection.ts";
 import { oneAtATime } from "./one_at_a_time.ts";
 
@@ -21,7 +21,7 @@ interface Loaded<T> {
   readonly path: string;
   /** The last value is kept during the next request, and if a refresh fails other than with 404. */
   readonly value: T | null;
-  readonly failure: Failure | null;
+  readonly failure: RequestFailure | null;
 }
 
 export interface Live<T> extends Loaded<T> {
@@ -31,7 +31,7 @@ export interface Live<T> extends Loaded<T> {
   readonly restart: () => void;
 }
 
-const NOT_ASKED: Answer<never> = {
+const NOT_ASKED: ServerAnswer<never> = {
   value: null,
   failure: { status: null, text: "updates are paused" },
 };
@@ -40,9 +40,9 @@ const NOT_ASKED: Answer<never> = {
  * Loads a view, and loads it again after every change.
  * @param read is taken only when the path changes or on a restart, so it can keep state
  */
-export function useLive<T extends Frame>(
+export function useLive<T extends CommonViewFields>(
   path: string,
-  read: Reader<T> = (ask) => ask(path),
+  read: ViewLoader<T> = (ask) => ask(path),
 ): Live<T> {
   const [loaded, setLoaded] = useState<Loaded<T>>({ path: "", value: null, failure: null });
   const [restarts, setRestarts] = useState(0);

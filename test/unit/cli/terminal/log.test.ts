@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import type { Line } from "../../../../src/cli/screens/event_lines.ts";
+import type { LogLine } from "../../../../src/cli/screens/event_lines.ts";
 import { createLog, type LogStyle } from "../../../../src/cli/terminal/log.ts";
 
 /** 2026-01-01T00:00:00.250Z */
@@ -8,7 +8,7 @@ const NOW = 1_767_225_600.25;
 function logged(
   format: LogStyle["format"],
   text: string,
-  fields: Line["fields"] = {},
+  fields: LogLine["fields"] = {},
 ): readonly string[] {
   const lines: string[] = [];
   createLog(

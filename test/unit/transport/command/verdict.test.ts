@@ -1,9 +1,9 @@
 import { describe, expect, test } from "bun:test";
-import { type Ending, verdict } from "../../../../src/transport/command/verdict.ts";
+import { type CommandExit, verdict } from "../../../../src/transport/command/verdict.ts";
 
 const OPTIONS = { timeoutMs: 10_000, permanentExitCodes: [64, 77] };
 
-function ending(change: Partial<Ending> = {}): Ending {
+function ending(change: Partial<CommandExit> = {}): CommandExit {
   return {
     exit: 0,
     signal: null,
@@ -19,7 +19,7 @@ function ending(change: Partial<Ending> = {}): Ending {
 }
 
 describe("verdict()", () => {
-  const table: readonly [string, Partial<Ending>, string, string | null][] = [
+  const table: readonly [string, Partial<CommandExit>, string, string | null][] = [
     ["exit 0", {}, "ok", null],
     ["exit 0 with stderr", { stderr: "warning" }, "ok", null],
     ["exit 3", { exit: 3 }, "failed", "exit 3"],

@@ -12,7 +12,7 @@ const agentsOf = (desk) => JSON.parse(desk.run("outbox status --json | head -n 1
 
 test("refused pings by hand leave one ping, whose waits grow until one alert", async () => {
   using desk = new WatchedDesk();
-  desk.write("~/work.reply", notice(inHours(-1)));
+  desk.write("~/work.reply", notice(inHours(-0.5)));
   await desk.start(QUESTION);
   desk.run(BY_HAND);
   for (const minutes of [10, 20]) {
@@ -64,7 +64,7 @@ test.each([
   using desk = new WatchedDesk("--agents");
   const route = `{ notify_template: ["false"], fallback: { kind: tmux, to: ${to}, after: 1s } }`;
   desk.edit("    revival_ping:\n", `    revival_ping: ${route}\n    tmux:\n`);
-  const limited = `❯ work\n${notice(inHours(-1))}`;
+  const limited = `❯ work\n${notice(inHours(-0.5))}`;
   await desk.start(limited);
   await desk.start(QUESTION, "boss");
   desk.run("outbox revive work --from-pane --text 'take over'");

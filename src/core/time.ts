@@ -144,6 +144,7 @@ function readNumber(text: string, { now, past, warn }: TimeContext): number | nu
   const epochS = Number(text);
   const hint = `use a time such as 18:00 or 2026-12-24T18:00, or @${text} for epoch seconds`;
   // A date with only an hour, or with a mistyped field, is far in the future as epoch seconds.
+  // The two forms are YYYYMMDDhh, and YYYYMMDDhhmm[.ss] with any MMDD but 0000.
   const isDistant = epochS > now + 365 * DAY_S;
   const resemblesDate =
     isDistant &&
@@ -166,6 +167,7 @@ function isCompactDate(text: string): boolean {
   return year >= 1970 && !Number.isNaN(startOfDate(year, month, day));
 }
 
+/** The words before the time in a notice, such as `5-hour limit reached, resets `. */
 const NOTICE_START = /^(?:\d+-)?\D*\b(?:resets?|try again) /i;
 
 function spaced(text: string): string {
@@ -189,7 +191,7 @@ function relativeParts(text: string): { sign: number | null; duration: string } 
   return { sign: behind === undefined ? null : -1, duration };
 }
 
-/** Whether a time is relative to the current time, such as `2h`, `2 hours ago` or `now`. */
+/** Whether a time is relative to the current time, such as `2h`, `2h ago`, `in 2h` or `now`. */
 export function isAgo(text: string): boolean {
   return relativeParts(text) !== null;
 }

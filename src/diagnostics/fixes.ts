@@ -1,4 +1,4 @@
-/** Commands that help: as text to copy, and in parts for programs without a shell. */
+/** Commands that fix a problem: as text to copy, and in parts for programs without a shell. */
 import type { Dispatch } from "../core/dispatch.ts";
 import { commandFor, commandIn, type Naming, refOf } from "../core/ref.ts";
 import { copyable, quoted } from "../core/text.ts";
@@ -28,6 +28,7 @@ export interface Fix {
 type Labels = readonly [plain: string, named: (message: string) => string];
 
 /**
+ * Returns a fix that retries or cancels one message.
  * @param labels a plain label, if the name of the message can simply follow it
  * @example onMessage("Retry", "retry", 417, naming).command === "outbox retry 417"
  */
@@ -75,7 +76,8 @@ export function flagsOf(params: Fix["params"]): string {
 }
 
 /**
- * Returns the flags for a runner of a database. It needs the settings even with `--db`.
+ * Returns the flags for a runner of a database. A runner reads the settings even with `--db`, so
+ * `--config` is added unless `naming.flags` already has it.
  * @param options `configFlag`: ` --config FILE`, or empty
  */
 export function runnerFlags({

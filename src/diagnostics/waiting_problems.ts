@@ -1,4 +1,10 @@
-/** Turns the groups of waiting messages into one problem for each reason. Pure. */
+/**
+ * Turns the groups of waiting messages into one problem for each reason. Pure.
+ *
+ * A problem's `sort` is its category, such as "held". Its `shares` break its messages down, mostly
+ * by destination, and `said` is the last error or the note of a hold. Unread groups were counted
+ * but not loaded. They become an entry such as "5 more destinations", which has `isRest` set.
+ */
 import { commandIn } from "../core/ref.ts";
 import type { Cause, View } from "./causes.ts";
 import { byFilter, type Fix, inShell } from "./fixes.ts";
@@ -32,6 +38,7 @@ export function waitingProblems(
 ): readonly Problem[] {
   const failing = failingIn(all);
   const each = groups.flatMap((group) => problemsOf(group, around));
+  // `named` is the reason in words. An `isRest` entry is its own key, so it is never merged.
   const byName = Map.groupBy(each, (it) => (it.isRest ? it : it.cause?.named));
   const found = Array.from(byName.values(), (alike) => oneOf(alike, failing, around));
 
@@ -45,6 +52,7 @@ export function waitingProblems(
   );
 }
 
+/** Collects the failed messages that a retry can reach. `seqs` is null for running ones. */
 function failingIn(groups: readonly ExplainableGroup[]): FailingMessages {
   const all: FailuresOfKind[] = [];
   for (const group of groups)
@@ -107,9 +115,11 @@ function oneOf(alike: readonly Found[], failing: FailingMessages, view: View): F
   const said = alike.find((each) => each.said !== null)?.said ?? null;
   const failures = alike.flatMap((each) => each.failures ?? []);
   const shares = alike.flatMap((each) => each.shares ?? []);
+  // With `isAnywhere`, the reason names no destination. Add it if all messages have the same one.
   const isUnnamed = cause.isAnywhere === true && shares.every(({ to }) => to === shares[0]?.to);
   const named = cause.named + (isUnnamed ? ` for ${view.shown(shares[0]?.to ?? "")}` : "");
 
+  // Rebuild a `retry --failing` fix, so that it covers the messages of all the merged problems.
   const fixes = oldest.fixes.flatMap((fix) => {
     const { failing: isFiltered, ...scope } = fix.params;
     if (isFiltered === undefined) return fix;
@@ -123,13 +133,14 @@ function oneOf(alike: readonly Found[], failing: FailingMessages, view: View): F
   return { ...all, failures, shares: isDivided ? shares : [shareIn(all)] };
 }
 
-/** The filter `failing` selects no message that is running or was interrupted. */
+/** Whether `--failing` could select a message: it skips running and interrupted ones. */
 function hasPending(alike: readonly Found[]): boolean {
   return alike.some(
     (it) => it.first?.status === "pending" || it.failures?.some(({ seqs }) => seqs),
   );
 }
 
+/** Returns the fixes that apply to all problems of one sort, or else a command to list messages. */
 function fixesForAll(
   alike: readonly Found[],
   failing: FailingMessages,

@@ -7,7 +7,7 @@ import type { Libc } from "./libc.ts";
 
 /**
  * Returns the zone of the C library, or `runtimeZone` if the library is missing or does not know
- * the zone. The library reads more than Date does, such as `EST5EDT,M3.2.0,M11.1.0` or the path of
+ * the zone. The library accepts more values of TZ, such as `EST5EDT,M3.2.0,M11.1.0` or the path of
  * a file. But it silently uses UTC for an unknown name, and for every name on small images without
  * zone files. So if a zone seems to be UTC under another name, `runtimeZone` is used.
  * @param tz the variable TZ
@@ -37,10 +37,11 @@ export function localZoneName(tz: string | undefined): string {
 
 const NAMES_OF_UTC: ReadonlySet<string> = new Set(["", "UTC", "Etc/UTC"]);
 
-/** A zone that equals UTC in January and in July equals it all year. */
+/** The first days of these months in 2024, in epoch seconds. */
 const JANUARY = 1_704_067_200;
 const JULY = 1_719_792_000;
 
+/** A zone that equals UTC in January and in July equals it all year. */
 export function isUtc(zone: Zone): boolean {
   return zone.utcOffsetS(JANUARY) === 0 && zone.utcOffsetS(JULY) === 0;
 }

@@ -2,13 +2,19 @@
 import { fieldsWith, fieldsWithout } from "../core/fields.ts";
 import { REASONS, shortReason } from "../core/lifecycle.ts";
 
-/** The columns of a `Listed`. */
+/** The columns of a message as lists show it (`Listed`), without payload and tokens. */
 export const LISTED: string = fieldsWithout("unlisted").join(", ");
 
-/** The columns of an `Explainable`, without those of its `Situation`. */
+/**
+ * The stored columns that explain why a message is waiting (`Explainable`). Its blockers, such as a
+ * hold, are computed separately (`Situation`).
+ */
 export const EXPLAINABLE: string = fieldsWith("explained").join(", ");
 
-/** Returns the values of `reason_code` with these last words. An unknown word matches no row. */
+/**
+ * Expands short reasons to values of `reason_code`: `max_attempts` becomes
+ * `dispatch.dead_letter.max_attempts`. An unknown word becomes "", which matches no row.
+ */
 export function reasonCodes(words: readonly string[] = []): string[] {
   return words.map((word) => REASONS.find((code) => shortReason(code) === word) ?? "");
 }

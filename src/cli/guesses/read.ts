@@ -1,6 +1,9 @@
 /**
  * Finds the command and the flags that a wrong command line meant. Only their names are replaced:
  * no argument is added, dropped or moved to a flag.
+ *
+ * Each guess is a `Meaning`, whose `line` is what to type instead. `isSame` marks a plain synonym
+ * (`list` for `ls`), which can keep the user's arguments. Any other guess is only related.
  */
 import { exactGuesses } from "../../app/messages/filter_guesses.ts";
 import { readRef } from "../../core/ref.ts";
@@ -17,6 +20,7 @@ export interface GuessedCommandLine {
   readonly args: string[];
   /** The corrected flags with their values. A boolean flag has the value "". */
   readonly flags: (readonly [name: string, value: string])[];
+  /** The positional arguments. */
   readonly words: string[];
   /** The corrections: first that of the command, if it was wrong, and then those of arguments. */
   readonly meanings: Meaning[];
@@ -34,11 +38,12 @@ export function readLine(
   // `--list` alone may mean a command. For `--limit 5 ls`, the parser's own hint is kept.
   if (couldBeFlag(first) && second !== "") return null;
 
-  // A pasted line may repeat the program's name.
+  // Two words may name one command: `hold rm`, or a pasted `outbox ls` with the program's name.
   const byPair =
     first === "outbox" ? meaningOf(second, commands) : COMMANDS.get(pair([first, second]))?.[0];
   // A number of 9 to 15 digits is more likely a chat ID or a phone number than a message.
   const isId = readRef(second).ref !== null && !/^\d{9,15}$/.test(second);
+  // Arguments can change the meaning: `get 417` means `show`, and `run -- CMD` means `exec`.
   const byId = isId ? WITH_ID.get(first)?.[0] : undefined;
   const byCommand = argv.slice(0, -1).includes("--") ? WITH_COMMAND.get(first)?.[0] : undefined;
   const meaning = byCommand ?? byPair ?? byId ?? meaningOf(first, commands);
@@ -53,6 +58,7 @@ export function readLine(
   const own = meaning.isSame ? meaning.line.slice(reading.command.name.length).split(" ") : [];
   readArguments(reading, [...own.slice(1), ...argv.toSpliced(at, count)], commands);
 
+  // An unknown flag may point to another command: `run --daemon` leads to `help service`.
   const [elsewhere] = reading.unknown.flatMap(
     (flag) => COMMANDS.get(pair([reading.command.name, `--${flag}`])) ?? [],
   );
@@ -79,7 +85,10 @@ export function meaningOf(text: string, commands: readonly Command[]): Meaning |
   return meaning?.line === "inbox" ? { ...meaning, line: "inbox run" } : meaning;
 }
 
-/** Returns the filters for a word such as `dead` or `failed`. */
+/**
+ * Returns the filters for a word such as `dead` or `failed`. No filter selects just held messages.
+ * @param command `"ls "` if the word was typed as a command; only then can it be a plain synonym
+ */
 function filterMeant(word: string, command = ""): Meaning | undefined {
   const guesses = exactGuesses(word).filter(({ isHeld }) => !isHeld);
   const line = guesses.map(({ filters }) => command + typed(filters).trim()).join(" or ");
@@ -164,6 +173,8 @@ export function flagMeant(command: Command, word: string, isAlone = false): Mean
   if (status !== undefined && isAlone && flag?.type === "string") return status;
   if (flag !== undefined) return { line: `--${name}`, isSame: true };
 
+  // A `line` lists alternatives, such as `--all|--limit 0`. A plain synonym means the first that
+  // the command has; a related word means any of them. An empty `line` (`--yes`) has only a note.
   for (const meaning of FLAGS.get(name) ?? []) {
     const own = meaning.line.split("|").filter((flag) => flagOf(command, flag.split(/--| /)[1]));
     if (own.length > 0 || meaning.line === "")

@@ -3,6 +3,7 @@ import { refusedCode } from "../../core/errors.ts";
 import { libc, openPoll } from "../../platform/libc.ts";
 import { DESCRIPTORS } from "../../platform/linux.ts";
 
+/** The file descriptor of stdout or stderr. */
 export type Standard = 1 | 2;
 
 /**
@@ -31,6 +32,7 @@ const PIECE_BYTES = process.platform === "linux" ? 4_096 : 512;
 export function nonblocking(descriptor: Standard): (bytes: Uint8Array) => number {
   const poll = openPoll();
   const target = isTerminal(descriptor) ? reopened(descriptor) : descriptor;
+  // If the C library's `poll` is unavailable, assume that there is room. The write may then block.
   const hasRoom = (): boolean => poll === null || poll(target);
   return (bytes) => {
     let at = 0;

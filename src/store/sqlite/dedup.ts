@@ -1,6 +1,13 @@
 /**
  * Passes a dedup key on to a newer message, and replaces older ones. The view
  * `dispatch_enqueue_dedup` applies the same rules to SQL callers.
+ *
+ * `dedup_key` and `dedup_released` are unique together. While a message holds its key,
+ * `dedup_released` is 0, or `RUNNER_KEY` if a runner enqueued it. Setting the column to the
+ * message's own `seq` frees the key.
+ *
+ * An insert into the view `dispatch_replace` fires a trigger that ends a pending message at once.
+ * A running attempt may finish, but is not retried.
  */
 import type { Dispatch } from "../../core/dispatch.ts";
 import type { CheckedRequest } from "../../core/request.ts";
@@ -9,11 +16,15 @@ import { column, findsAny, type Handle, statement } from "./sqlite.ts";
 
 type Holder = Pick<Dispatch, "seq" | "status" | "created_at">;
 
+/** The unfinished pings that wake `$seat`, an agent that waits for its rate limit to reset. */
 const SEAT_PINGS = `FROM main.dispatch_outbox INDEXED BY dispatch_pings
   WHERE kind = 'revival_ping' AND status IN ('pending', 'delivering') AND deliver_to = $seat
     AND replaced_by IS NULL`;
 
-/** The unfinished messages that lost dedup key `$key` when their dedup window was over. */
+/**
+ * The unfinished messages that lost dedup key `$key` when their dedup window was over. `<> 0`
+ * repeats the condition of the partial index, so that SQLite can use it.
+ */
 const FORMER_HOLDERS = `FROM main.dispatch_outbox INDEXED BY dispatch_released
   WHERE dedup_key = $key AND dedup_released <> 0 AND status IN ('pending', 'delivering')
     AND dedup_released = seq AND replaced_by IS NULL`;
@@ -45,7 +56,10 @@ export function releaseKey(
   return true;
 }
 
-/** Takes a dedup key from the messages that runners made with it, and returns their `seq`. */
+/**
+ * Takes a dedup key from a schedule's messages or from fallback copies, and returns their `seq`.
+ * @param id the schedule's previous message, which has 0 instead of `RUNNER_KEY` if 0.3.0 made it
+ */
 export function releaseRunnerKey(db: Handle, key: string | null, id: string | null): number[] {
   return column(
     db,

@@ -11,7 +11,10 @@
 /** True if nothing holds the message, and no earlier one of its key is unfinished. */
 export const ITS_TURN = `(SELECT t.may_go FROM main.dispatch_turn t WHERE t.seq = o.seq)`;
 
-/** Selects a live message `p` with the same key. */
+/**
+ * Selects another message `p` with the same key that is live: it is being delivered, and its lease,
+ * which ends at `next_attempt_at`, is not over.
+ */
 export const BESIDE = `FROM main.dispatch_outbox p INDEXED BY dispatch_key_flight
   WHERE p.ordering_key = o.ordering_key
     AND p.status = 'delivering'
@@ -20,7 +23,7 @@ export const BESIDE = `FROM main.dispatch_outbox p INDEXED BY dispatch_key_fligh
     AND p.seq <> o.seq`;
 
 /**
- * True if no other message of its key is live. An operator may put back a message while a later
+ * True if no other message of its key is live. An operator may retry a message while a later
  * one of its key runs; the two must not run side by side. A claim whose lease is over does not
  * count, or the two would wait for each other for ever.
  */

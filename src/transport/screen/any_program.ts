@@ -2,6 +2,16 @@
  * Reads the screen of a program that has no profile. The program is `ready` only if nothing but a
  * prompt is in front of the cursor, and no question is open. The ping counts as `typed` only if it
  * is the only text at that prompt.
+ *
+ * - profile: the description of a known agent's screen
+ * - ping: the text that we paste to wake the program; any other input is the user's draft
+ * - caret: where input would appear; the terminal's cursor, or one that the program draws
+ * - glyph: the start of a prompt, such as `>`
+ * - rule: a horizontal line, such as the edge of an input box
+ * - line mode: the terminal collects and echoes each line, not the program
+ *
+ * "In front of" is to the left, and "behind" is to the right. Row numbers, such as `prompt`, count
+ * from 1, and 0 means none. Only the fields of `Screen` count rows from 0.
  */
 import {
   draftAbove,
@@ -24,6 +34,7 @@ import {
 } from "./questions.ts";
 import { type Cell, type PromptState, type Screen, squash, textOf } from "./screen.ts";
 
+/** The label that replaces a long paste, such as `[Pasted text #1]`, with its spaces removed. */
 const COLLAPSED = /\[paste[^[\]]*\](?:#\d+)?$/i;
 const SHELL_MODE = /^!|^shell mode/i;
 
@@ -35,11 +46,11 @@ interface Place {
 
 interface PastedPing {
   readonly text: string;
-  /** The state before the ping was pasted; empty if it was not. */
+  /** The prompt's `state` before the ping was pasted; empty if it was not. */
   readonly before: string;
 }
 
-/** @param before the state before the ping was pasted; empty if it was not */
+/** @param before the prompt's `state` before the ping was pasted; empty if it was not */
 export function readAnyProgram(screen: Screen, text: string, before: string): PromptState {
   const page = pageOf(screen);
   const { at } = page;
@@ -97,13 +108,14 @@ function readTypedPing(
     if (mayBeLookalike) continue;
 
     const isShell = SHELL_MODE.test(at(head).text) && !SHELL_MODE.test(ping.text);
+    // A fresh page lacks the menu options that `lowestPrompt` has marked.
     const question = findQuestion(pageOf(screen), end.y + 1, at(head - 1).isRule);
     return question ?? { state: isShell ? "shell" : "typed", quote: at(end.y).text };
   }
   return null;
 }
 
-/** Looks for a draft in front of the caret, above it, below it and under it, in that order. */
+/** Looks for a draft in front of the caret, in the rows above, in those below, then at it. */
 function readAtCaret(screen: Screen, page: ParsedScreen, caret: Place): PromptState {
   const { x, y } = caret;
   const cells = screen.cells[y - 1] ?? [];
@@ -145,7 +157,11 @@ export function hasInputBehindCursor(screen: Screen): boolean {
   return frameAround(page, y) !== null && !behind.some(({ hasColor }) => hasColor);
 }
 
-/** A program may draw a cursor of its own, and leave that of the terminal behind its output. */
+/**
+ * A program may draw a cursor of its own, and leave that of the terminal after its output. A drawn
+ * cursor in the row of the terminal's cursor wins. Next comes the terminal's, if it is visible or
+ * at a prompt. Otherwise the last drawn cursor counts, unless it is in the first column.
+ */
 function caretOf({ cursor, carets }: Screen, { at }: ParsedScreen): Place {
   const isInRow = cursor.isVisible || GLYPH.test(at(cursor.y + 1).text);
   const drawn = carets.findLast(({ y }) => y === cursor.y) ?? (isInRow ? cursor : carets.at(-1));
@@ -291,7 +307,10 @@ function inputBelow(
   return cells.findIndex((row, at) => at >= y && at + 1 < bottom && squash(read(row)) !== "") + 1;
 }
 
-/** Returns the row that separates the history above it from what is open below it, or 0. */
+/**
+ * Returns the row that separates the history above it from what is open below it, or 0. Also marks
+ * the menu options that it passes in `page`, where `findQuestion` reads them.
+ */
 function lowestPrompt(page: ParsedScreen, caret: Place): number {
   for (let y = page.height; y > 0; y--) {
     const row = page.at(y);
@@ -313,6 +332,7 @@ function findStart(page: ParsedScreen, prompt: number): number {
   if (prompt > 0 && !at(prompt).text.includes(" ")) {
     let y = prompt - (/^[^a-z]+$/i.test(at(prompt - 1).text) ? 2 : 1);
     if (at(y).text !== "" && asks(page, y)) return y;
+    // Or it lists at least two numbered options between a heading and the prompt.
     for (y = prompt - 1; at(y).isNumbered && !MARKER.test(at(y).text);) y--;
     const isHeading = /\?$|choose|select/i.test(at(y).text) || ANSWER.test(at(y + 1).label);
     if (y < prompt - 2 && isHeading && !MARKER.test(at(y).text)) return y;

@@ -4,7 +4,8 @@ import { endsConnection, sqlState } from "../errors.ts";
 
 /**
  * Runs a write, and once more on a new connection if the first one broke or was read-only.
- * @param write must do no harm when it has been committed before
+ * @param write must do no harm when it has been committed before. `isRepeat` says that it may have
+ * been, so it is false after a read-only server refused the first try.
  * @param inDoubt rewords the error of the second try, after which nobody knows what was written
  */
 export async function askAgainIfCut<T>(
@@ -33,6 +34,10 @@ export function mayBeStored(error: unknown): unknown {
   return new OutboxError(error.kind, error.message, hint, error);
 }
 
+/**
+ * Whether the connection broke, so that the write may have committed. `endsConnection` is also true
+ * for a read-only server, but that has certainly written nothing.
+ */
 export function isCut(error: unknown): boolean {
   return (
     error instanceof OutboxError &&

@@ -35,7 +35,7 @@ export function ownConnections(handle: unknown, schema?: string): OwnConnections
   const pool = isPgClient(handle) ? asPool(handle) : handle;
   if (!isPgPool(pool)) return null;
   const { Client, options } = pool;
-  // pg makes the password non-enumerable.
+  // pg makes the password non-enumerable. Our parsers need results as text, not binary.
   const create = () => new Client({ ...options, password: options.password, binary: false });
   return {
     path: urlOf(create().connectionParameters, schema),
@@ -70,6 +70,6 @@ function urlOf(
   const server = /^[\da-f]*:/i.test(String(host)) ? `[${host}]` : encode(host);
   const query = schema === undefined ? "" : `?schema=${encode(schema)}`;
   const url = `postgres://${encode(user)}@${server}:${port}/${encode(database)}${query}`;
-  parseConnectionUrl(url);
+  parseConnectionUrl(url); // throws if the schema name is invalid
   return url;
 }

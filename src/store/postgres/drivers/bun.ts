@@ -41,6 +41,7 @@ export function isBunPostgres(handle: unknown): handle is { readonly options: Re
 /** Returns a driver that logs in like an existing client, without its hooks and row transforms. */
 export function bunDriverLike(options: ResolvedOptions): PostgresDriver {
   const { hostname, port, path, username, database, channelBinding, query = "" } = options;
+  // Bun would treat an empty string as missing, and take the password from the environment.
   const password = options.password === "" ? () => "" : options.password;
 
   const words = query.split("\0").slice(0, -1);
@@ -49,7 +50,7 @@ export function bunDriverLike(options: ResolvedOptions): PostgresDriver {
   );
 
   const sslMode = SSL_MODES[options.sslMode] ?? "verify-full";
-  // Passing an object would make TLS mandatory. Bun 1.3 takes a mode only from the URL.
+  // An object as `tls` would make TLS mandatory. Bun 1.3 takes a mode only from the URL.
   const isOptional = sslMode === "prefer" || sslMode === "disable";
   const tls = isOptional && !Bun.version.startsWith("1.3.") ? sslMode : options.tls;
 
@@ -61,9 +62,10 @@ function openSession(config: SessionConfig, sslMode: string, login: Options): Se
   const pool = createPool({
     ...login,
     adapter: "postgres",
+    // The URL only carries the TLS mode. The host in `login` overrides `localhost`.
     url: `postgres://localhost?sslmode=${sslMode}`,
     connection: { ...login.connection, ...config.parameters },
-    connectionTimeout: 0, // the engine has its own
+    connectionTimeout: 0, // the store applies `connect_timeout` itself
     prepare: config.prepare,
     max: 1,
     bigint: true,
@@ -106,6 +108,7 @@ function withNumbers(row: Row): Row {
   return row;
 }
 
+/** Wraps an error from the server, whose SQLSTATE Bun puts in `errno`. Others pass unchanged. */
 function rethrow(error: unknown): never {
   throw error instanceof Error && "errno" in error && typeof error.errno === "string"
     ? new ServerError(error.errno, error)

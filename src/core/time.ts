@@ -105,7 +105,9 @@ function findReset(text: string, context: TimeContext): Reset | null {
 /** Whether both name the same time, or the first names the minute that the second falls in. */
 function covers({ epochS, slackS }: Reset, other: Reset): boolean {
   const laterS = other.epochS - epochS;
-  return laterS >= 0 && (laterS < slackS || laterS + other.slackS === 0);
+  const isWithinSlack = laterS >= 0 && laterS < slackS;
+  const isSameExactTime = laterS === 0 && other.slackS === 0;
+  return isWithinSlack || isSameExactTime;
 }
 
 /** Reads a text that is only a time, possibly after the opening words of a rate limit notice. */
@@ -156,7 +158,8 @@ function readNumber(text: string, { now, past, warn }: TimeContext): number | nu
 
   // 0 and 1 are common ways to say "long ago".
   const isSmall = epochS < 1e8 && !/^[01](\.0+)?$/.test(text);
-  if (isSmall || resemblesDate || (isDistant && isCompactDate(`20${text}`)))
+  const isDateWithoutCentury = isDistant && isCompactDate(`20${text}`);
+  if (isSmall || resemblesDate || isDateWithoutCentury)
     warn?.(`"${text}" is read as epoch seconds (${formatWallClock(epochS)} UTC); ${hint}`);
   return epochS;
 }
@@ -242,8 +245,8 @@ function zoneOf(fields: TimeFields, text: string, context: TimeContext): Zone {
   if (offsetS !== undefined) return fixedZone(offsetS);
   const name = abbreviation ?? zoneName;
   if (name === undefined) return context.zone;
-  const place = zoneName === undefined ? context.zoneName : () => zoneName;
-  const zone = abbreviation === undefined ? namedZone(name) : abbreviatedZone(name, place);
+  const getZoneName = zoneName === undefined ? context.zoneName : () => zoneName;
+  const zone = abbreviation === undefined ? namedZone(name) : abbreviatedZone(name, getZoneName);
   if (zone !== null) return zone;
   throw invalid(
     text,

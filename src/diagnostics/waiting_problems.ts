@@ -30,17 +30,17 @@ type Found = Problem & { readonly failures?: readonly FailuresOfKind[] };
  */
 export function waitingProblems(
   groups: readonly ExplainableGroup[],
-  around: ExplainContext,
+  context: ExplainContext,
   {
     others = [],
     all = groups,
   }: { others?: readonly Problem[]; all?: readonly ExplainableGroup[] } = {},
 ): readonly Problem[] {
   const failing = failingIn(all);
-  const each = groups.flatMap((group) => problemsOf(group, around));
+  const each = groups.flatMap((group) => problemsOf(group, context));
   // `named` is the reason in words. An `isRest` entry is its own key, so it is never merged.
   const byName = Map.groupBy(each, (it) => (it.isRest ? it : it.cause?.named));
-  const found = Array.from(byName.values(), (alike) => oneOf(alike, failing, around));
+  const found = Array.from(byName.values(), (alike) => mergeProblems(alike, failing, context));
 
   // The problem of an ordering key already describes its failing first message, so drop a problem
   // that is only about that message.
@@ -48,7 +48,7 @@ export function waitingProblems(
   const isReported = ({ cause, count, first }: Problem): boolean =>
     cause?.is === "failing" && count === 1 && first !== null && heads.has(first.seq);
   return withFixesForAll([...found.filter((it) => !isReported(it)), ...others], (alike) =>
-    fixesForAll(alike, failing, around),
+    fixesForAll(alike, failing, context),
   );
 }
 
@@ -63,8 +63,8 @@ function failingIn(groups: readonly ExplainableGroup[]): FailingMessages {
 }
 
 /** Returns the problem of a group, and one for the unread groups of its sort. */
-function problemsOf(group: ExplainableGroup, around: ExplainContext): Found[] {
-  const own = problemOf(group, around);
+function problemsOf(group: ExplainableGroup, context: ExplainContext): Found[] {
+  const own = problemOf(group, context);
   if (own?.cause == null) return [];
 
   const { first, failures = [], unread = [], isLowerBound = false } = group;
@@ -79,7 +79,7 @@ function problemsOf(group: ExplainableGroup, around: ExplainContext): Found[] {
     if (!isByDestination(sort)) return [{ ...whole, count: it.count, said }];
     const one = { deliver_to: it.deliver_to, count: it.count, last_error: said };
     const parts = isByError && it.failures.length > 0 ? it.failures : [one];
-    return parts.map((part) => shareOf(part, around));
+    return parts.map((part) => shareOf(part, context));
   };
 
   const shares = sharesOf({ ...group, deliver_to: first.deliver_to, failures }, own.said);
@@ -104,11 +104,11 @@ function sortOf({ is, tone }: Cause, attempt: number): ProblemSort {
 }
 
 /** Joins problems with the same reason, using the words and fixes of the one that is due first. */
-function oneOf(alike: readonly Found[], failing: FailingMessages, view: View): Found {
+function mergeProblems(alike: readonly Found[], failing: FailingMessages, view: View): Found {
   const dueAt = ({ first }: Problem): number => first?.next_attempt_at ?? Infinity;
-  const oldest = alike.reduce((one, other) => (dueAt(one) < dueAt(other) ? one : other));
-  const { cause, sort } = oldest;
-  if (oldest.isRest || cause === null) return oldest;
+  const firstDue = alike.reduce((one, other) => (dueAt(one) < dueAt(other) ? one : other));
+  const { cause, sort } = firstDue;
+  if (firstDue.isRest || cause === null) return firstDue;
 
   const count = sumOf(alike);
   const isLowerBound = alike.some((each) => each.isLowerBound);
@@ -116,19 +116,20 @@ function oneOf(alike: readonly Found[], failing: FailingMessages, view: View): F
   const failures = alike.flatMap((each) => each.failures ?? []);
   const shares = alike.flatMap((each) => each.shares ?? []);
   // With `isAnywhere`, the reason names no destination. Add it if all messages have the same one.
-  const isUnnamed = cause.isAnywhere === true && shares.every(({ to }) => to === shares[0]?.to);
-  const named = cause.named + (isUnnamed ? ` for ${view.shown(shares[0]?.to ?? "")}` : "");
+  const addsDestination =
+    cause.isAnywhere === true && shares.every(({ to }) => to === shares[0]?.to);
+  const named = cause.named + (addsDestination ? ` for ${view.shown(shares[0]?.to ?? "")}` : "");
 
   // Rebuild a `retry --failing` fix, so that it covers the messages of all the merged problems.
-  const fixes = oldest.fixes.flatMap((fix) => {
-    const { failing: isFiltered, ...scope } = fix.params;
-    if (isFiltered === undefined) return fix;
+  const fixes = firstDue.fixes.flatMap((fix) => {
+    const { failing: failingFlag, ...scope } = fix.params;
+    if (failingFlag === undefined) return fix;
     if (!hasPending(alike)) return [];
     return retryFailing(failures, { scope, isBehindCircuit: sort === "circuit" }, failing, view);
   });
 
   const why = `${waiting(count, isLowerBound)}: ${named}`;
-  const all = { ...oldest, count, isLowerBound, said, why, fixes, cause: { ...cause, named } };
+  const all = { ...firstDue, count, isLowerBound, said, why, fixes, cause: { ...cause, named } };
   const isDivided = sort !== undefined && isByDestination(sort);
   return { ...all, failures, shares: isDivided ? shares : [shareIn(all)] };
 }

@@ -50,13 +50,16 @@ export function readLine(
   const reading = meaning === undefined ? null : readingOf(meaning, commands);
   if (meaning === undefined || reading === null) return null;
 
-  const isPair = byPair !== undefined || (meaning.line === "inbox run" && /^ru.$/.test(second));
+  const resemblesRun = /^ru.$/.test(second);
+  const isPair = byPair !== undefined || (meaning.line === "inbox run" && resemblesRun);
   const count = isPair ? 2 : 1;
-  if (meaning.line === argv.slice(at, at + count).join(" ")) reading.meanings.pop();
+  const needsNoCorrection = meaning.line === argv.slice(at, at + count).join(" ");
+  if (needsNoCorrection) reading.meanings.pop();
 
   // A synonym may add words, which count as typed: `flush` means `run --once`.
-  const own = meaning.isSame ? meaning.line.slice(reading.command.name.length).split(" ") : [];
-  readArguments(reading, [...own.slice(1), ...argv.toSpliced(at, count)], commands);
+  const afterName = meaning.line.slice(reading.command.name.length);
+  const addedWords = meaning.isSame ? afterName.split(" ").slice(1) : [];
+  readArguments(reading, [...addedWords, ...argv.toSpliced(at, count)], commands);
 
   // An unknown flag may point to another command: `run --daemon` leads to `help service`.
   const [elsewhere] = reading.unknown.flatMap(

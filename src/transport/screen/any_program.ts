@@ -100,16 +100,17 @@ function readTypedPing(
 ): PromptState | null {
   const { at } = page;
   for (const end of [caret, ...otherEnds.toReversed()]) {
-    const head = standsAlone(screen, page, end, ping);
-    if (head === 0) continue;
+    const pingRow = rowOfLonePing(screen, page, end, ping);
+    if (pingRow === 0) continue;
 
     // Away from the caret, the same text may be an earlier message or an option such as "yes".
-    const mayBeLookalike = end !== caret && (ping.before === "" || ANSWER.test(at(head).label));
+    const mayBeLookalike = end !== caret && (ping.before === "" || ANSWER.test(at(pingRow).label));
     if (mayBeLookalike) continue;
 
-    const isShell = SHELL_MODE.test(at(head).text) && !SHELL_MODE.test(ping.text);
+    const isShell = SHELL_MODE.test(at(pingRow).text) && !SHELL_MODE.test(ping.text);
+    const isInFrame = at(pingRow - 1).isRule;
     // A fresh page lacks the menu options that `lowestPrompt` has marked.
-    const question = findQuestion(pageOf(screen), end.y + 1, at(head - 1).isRule);
+    const question = findQuestion(pageOf(screen), end.y + 1, isInFrame);
     return question ?? { state: isShell ? "shell" : "typed", quote: at(end.y).text };
   }
   return null;
@@ -125,7 +126,7 @@ function readAtCaret(screen: Screen, page: ParsedScreen, caret: Place): PromptSt
   const kind = promptIn(front);
   if (kind === null) return draftAt(y);
 
-  const above = continued(screen, page, y, front);
+  const above = rowOfContinuedDraft(screen, page, y, front);
   if (above > 0) return draftAt(above);
 
   // A drawn cursor in front of a placeholder is as good as a visible one.
@@ -146,7 +147,8 @@ function readAtCaret(screen: Screen, page: ParsedScreen, caret: Place): PromptSt
 export function hasFramedInput(screen: Screen): boolean {
   const page = pageOf(screen);
   const { y } = caretOf(screen, page);
-  return isFramed(page, page.at(y).text === "" && !page.at(y - 1).isRule ? y - 1 : y);
+  const isBelowInput = page.at(y).text === "" && !page.at(y - 1).isRule;
+  return isFramed(page, isBelowInput ? y - 1 : y);
 }
 
 /** Whether the text behind the cursor is in a box, and lacks the colour of a placeholder. */
@@ -187,7 +189,7 @@ function isFramed(page: ParsedScreen, y: number): boolean {
  * Returns the row of a draft that the row `y` continues, or 0. In line mode, the rows above have
  * already been sent, unless the line has wrapped.
  */
-function continued(screen: Screen, page: ParsedScreen, y: number, front: string): number {
+function rowOfContinuedDraft(screen: Screen, page: ParsedScreen, y: number, front: string): number {
   const frame = frameAround(page, y);
   if (frame !== null) return draftInFrame(page, frame, y, front);
   const isWrapped = front !== "" && screen.cells[y - 2]?.length === screen.width;
@@ -213,7 +215,7 @@ function stateWithoutCursor(
 }
 
 /** Returns the row of the prompt if it holds only the ping, ending at `end`; otherwise 0. */
-function standsAlone(
+function rowOfLonePing(
   screen: Screen,
   page: ParsedScreen,
   end: Place,
@@ -223,8 +225,10 @@ function standsAlone(
   const rows = rowsUpTo(screen, end);
   if (!endsInText(screen, rows, isPasted) || hasTextBehind(screen, page, end)) return 0;
 
+  const isOnlyEmoji = squash(text.slice(0, 999)) === "";
+  const flatten = (words: string): string => squash(words, isOnlyEmoji);
+
   // A program may collapse a long paste into a label, or scroll its beginning out of view.
-  const flatten = (words: string): string => squash(words, squash(text.slice(0, 999)) === "");
   const isLongPaste = isPasted && (text.includes("\n") || Bun.stringWidth(text) > 20);
   const mayScroll = isLongPaste && before !== "unsure";
   const collapsed = isLongPaste ? COLLAPSED.exec(squash(rows.slice(-3).join(""))) : null;
@@ -258,7 +262,7 @@ function standsAlone(
       const input = flatten(row.slice(x));
       const splitsHere = input !== "" && rest.endsWith(input) && allowed.includes(promptIn(front));
       if (!splitsHere) continue;
-      if (input === rest) return continued(screen, page, y, front) === 0 ? y : 0;
+      if (input === rest) return rowOfContinuedDraft(screen, page, y, front) === 0 ? y : 0;
 
       const isStartScrolledOff = mayScroll && !flat.endsWith(rest) && promptIn(front) === "marked";
       if (isStartScrolledOff) return y;
@@ -330,7 +334,8 @@ function findStart(page: ParsedScreen, prompt: number): number {
 
   // A line-based program asks its question directly above a bare prompt.
   if (prompt > 0 && !at(prompt).text.includes(" ")) {
-    let y = prompt - (/^[^a-z]+$/i.test(at(prompt - 1).text) ? 2 : 1);
+    const hasSeparatorAbove = /^[^a-z]+$/i.test(at(prompt - 1).text);
+    let y = prompt - (hasSeparatorAbove ? 2 : 1);
     if (at(y).text !== "" && asks(page, y)) return y;
     // Or it lists at least two numbered options between a heading and the prompt.
     for (y = prompt - 1; at(y).isNumbered && !MARKER.test(at(y).text);) y--;

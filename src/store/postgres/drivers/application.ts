@@ -67,7 +67,8 @@ function urlOf(
 ): string {
   const { host = "localhost", port = 5432, user = "postgres", database = user } = login;
   const encode = encodeURIComponent;
-  const server = /^[\da-f]*:/i.test(String(host)) ? `[${host}]` : encode(host);
+  const isIpv6 = /^[\da-f]*:/i.test(String(host));
+  const server = isIpv6 ? `[${host}]` : encode(host);
   const query = schema === undefined ? "" : `?schema=${encode(schema)}`;
   const url = `postgres://${encode(user)}@${server}:${port}/${encode(database)}${query}`;
   parseConnectionUrl(url); // throws if the schema name is invalid

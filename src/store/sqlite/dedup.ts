@@ -47,6 +47,7 @@ export function releaseKey(
     request.replaces === "seat" &&
     (holder.status === "expired" || holder.status === "dead_letter") &&
     statement(db, `SELECT 1 ${SEAT_PINGS}`).get({ seat: request.deliver_to }) !== null;
+  // Otherwise the holder keeps the key during the dedup window, unless the request replaces by key.
   if (request.replaces !== "key" && !isResetBack && holder.created_at > windowStart(request, now))
     return false;
 

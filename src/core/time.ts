@@ -226,7 +226,8 @@ function readCalendar(text: string, context: TimeContext, isNotice: boolean): Re
   const epochS = resolve(fields, text, { ...context, zone });
 
   // People write PST in summer too, so warn if the abbreviation is an hour off on that date. A time
-  // with seconds comes from a program, which means exactly what it prints.
+  // with seconds comes from a program, which means exactly what it prints, unless it has its zone
+  // in brackets, as rate limit notices do.
   const isExact = clock?.hasSeconds === true && !text.includes("(");
   const meant = isExact ? undefined : colloquialZoneName(abbreviation);
   const meantOffset = meant === undefined ? undefined : namedZone(meant)?.utcOffsetS(epochS);

@@ -1,4 +1,4 @@
-/** Commands that help: as text to copy, and in parts for programs without a shell. */
+/** Commands that fix a problem: as text to copy, and in parts for programs without a shell. */
 import type { Dispatch } from "../core/dispatch.js";
 import { type Naming } from "../core/ref.js";
 export interface Fix {
@@ -24,6 +24,7 @@ export interface Fix {
 /** A label, and its form that names the message: `Retry now` and `Retry message 417 now`. */
 type Labels = readonly [plain: string, named: (message: string) => string];
 /**
+ * Returns a fix that retries or cancels one message.
  * @param labels a plain label, if the name of the message can simply follow it
  * @example onMessage("Retry", "retry", 417, naming).command === "outbox retry 417"
  */
@@ -37,7 +38,8 @@ export declare function inShell(label: string, command: string, purpose?: Fix["p
 /** @example flagsOf({ to: "my seat", all: "" }) === " --to 'my seat' --all" */
 export declare function flagsOf(params: Fix["params"]): string;
 /**
- * Returns the flags for a runner of a database. It needs the settings even with `--db`.
+ * Returns the flags for a runner of a database. A runner reads the settings even with `--db`, so
+ * `--config` is added unless `naming.flags` already has it.
  * @param options `configFlag`: ` --config FILE`, or empty
  */
 export declare function runnerFlags({ naming, configFlag, }: {

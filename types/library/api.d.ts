@@ -229,7 +229,7 @@ export interface WorkOptions {
      * How long finished messages of any kind are kept; "0" is forever. The defaults are 7d for
      * `delivered`, and 30d for `dead_letter` and `inbox`. A longer period that any worker or runner
      * has set on this database overrides a default. If this is unset and `outbox run` also uses the
-     * database, the worker deletes nothing.
+     * database, the worker follows that runner's periods.
      */
     readonly retention?: {
         readonly delivered?: Duration;

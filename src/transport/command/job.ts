@@ -1,6 +1,6 @@
 /**
- * Runs the command of `outbox exec`. Like that of `inbox run`, it has our stdin, descriptors,
- * terminal and process group. Its output goes through a relay, so that a report can quote it.
+ * Runs the command of `outbox exec`. The job shares the stdin, descriptors, terminal and process
+ * group of outbox. Its output goes through a relay, so that a report can quote it.
  */
 import type { Clock } from "../../core/clock.ts";
 import { refusedWords } from "../../core/errors.ts";
@@ -45,7 +45,7 @@ export interface JobRun extends RelayedOutput {
 
 const NOT_RELAYED: RelayedOutput = { tails: () => [], writeError: null, isReaderGone: false };
 
-/** Runs the job until it exits. Call it before this process opens any file of its own. */
+/** Runs the job until it exits. Call it before opening any file, or the job would inherit it. */
 export async function runJob(options: JobOptions): Promise<JobRun> {
   const { argv, clock } = options;
   const inherited = passedOn(inheritedDescriptors());
@@ -58,6 +58,7 @@ export async function runJob(options: JobOptions): Promise<JobRun> {
   for (const signal of FORWARDED.filter((each) => !ignored.includes(each)))
     options.onSignal(signal, () => {
       received.add(signal);
+      // A terminal sends Ctrl-C to the job too, and many programs abort at a second one.
       const isKeyPress = (signal === "SIGINT" || signal === "SIGQUIT") && terminalSentIt();
       if (!isKeyPress) child?.kill(signal);
     });
@@ -74,8 +75,8 @@ export async function runJob(options: JobOptions): Promise<JobRun> {
   const endedAt = await ended;
   await clock.sleep(0); // lets pending signals arrive
 
-  // sudo gives its command a terminal of its own, so that Ctrl-C reaches only the job.
   const signal = child?.signalCode?.toString() ?? null;
+  // sudo gives its command a terminal of its own, so that Ctrl-C reaches only the job.
   const isInterrupted = received.has("SIGINT") || (signal === "SIGINT" && terminalSentIt());
   const durationS = Math.max(0, endedAt - startedAt);
   return { ...output, code: await exited, signal, startError, durationS, endedAt, isInterrupted };

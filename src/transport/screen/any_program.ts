@@ -228,7 +228,8 @@ function rowOfLonePing(
   const isOnlyEmoji = squash(text.slice(0, 999)) === "";
   const flatten = (words: string): string => squash(words, isOnlyEmoji);
 
-  // A program may collapse a long paste into a label, or scroll its beginning out of view.
+  // A program may collapse a long paste into a label, or scroll its beginning out of view. A
+  // text of up to 20 columns is assumed to fit, and a label to wrap over at most three rows.
   const isLongPaste = isPasted && (text.includes("\n") || Bun.stringWidth(text) > 20);
   const mayScroll = isLongPaste && before !== "unsure";
   const collapsed = isLongPaste ? COLLAPSED.exec(squash(rows.slice(-3).join(""))) : null;
@@ -281,7 +282,8 @@ function rowsUpTo(screen: Screen, end: Place): string[] {
 function endsInText(screen: Screen, rows: readonly string[], isPasted: boolean): boolean {
   if (squash(rows.at(-1) ?? "", true) !== "") return true;
 
-  // The cursor moves on to an empty row when the ping fills the row above.
+  // The cursor moves on to an empty row when the ping fills the row above. A frame and its padding
+  // may take a few columns of that row.
   const isRowAboveFull = (rows.at(-2)?.length ?? 0) > screen.width - 6;
   return isPasted && isRowAboveFull && !screen.isLineMode;
 }
@@ -345,7 +347,7 @@ function findStart(page: ParsedScreen, prompt: number): number {
 
   if (isQuestion(at(prompt).text)) return prompt;
 
-  // Without a prompt, a question is history once enough output has followed it.
+  // Without a prompt, a question is history once eight rows of plain output have followed it.
   let y = height;
   for (let plain = 0; y > prompt + 1 && plain < 8; y--)
     if (at(y).text !== "" && at(y).indent === 0 && !at(y).isNumbered) plain++;

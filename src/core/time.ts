@@ -195,7 +195,7 @@ function relativeParts(text: string): { sign: number | null; duration: string } 
 }
 
 /** Whether a time is relative to the current time, such as `2h`, `2h ago`, `in 2h` or `now`. */
-export function isAgo(text: string): boolean {
+export function isRelativeTime(text: string): boolean {
   return relativeParts(text) !== null;
 }
 

@@ -5,7 +5,7 @@ import { withBody } from "../core/envelope.ts";
 import { stillLimitedText, type Unlifted } from "../core/revival.ts";
 import { quoted } from "../core/text.ts";
 import { editSettings, type View, whenText } from "./causes.ts";
-import { inShell, onMessage } from "./fixes.ts";
+import { inShell, fixForMessage } from "./fixes.ts";
 import { type Problem, problem } from "./problems.ts";
 
 /** @param pings the latest ping of each rate limit that was reported as not lifting */
@@ -20,8 +20,8 @@ export function lastingLimitProblems(pings: readonly Dispatch[], view: View): Pr
         why: stillLimitedText(ping.deliver_to, limit),
         then: `Check ${check}. The next ping is due at ${whenText(ping.next_attempt_at, view)}.`,
         fixes: [
-          onMessage("Ping it now", "retry", ping.seq, view.naming),
-          onMessage("Stop until its next limit", "cancel", ping.seq, view.naming),
+          fixForMessage("Ping it now", "retry", ping.seq, view.naming),
+          fixForMessage("Stop until its next limit", "cancel", ping.seq, view.naming),
         ],
       });
     });

@@ -8,7 +8,7 @@ import type { Zone } from "../core/clock.ts";
 import { type Deliverer, usesCron } from "./deliverer.ts";
 import { shortDuration } from "../core/duration.ts";
 import { commandIn, type Naming, refOf } from "../core/ref.ts";
-import { byFilter, inShell, onMessage, type Fix, runnerFlags } from "./fixes.ts";
+import { byFilter, inShell, fixForMessage, type Fix, runnerFlags } from "./fixes.ts";
 import { quoted } from "../core/text.ts";
 import { formatTime } from "../core/time.ts";
 
@@ -209,7 +209,7 @@ export function behind(seq: number, first: Cause | null, view: View): Cause {
 
   // If nothing else delays the earlier message, cancelling it lets the others go.
   const isItsOwn = ["failing", "later", "unacknowledged"].includes(first.is);
-  const cancel = onMessage("Cancel", "cancel", seq, view.naming);
+  const cancel = fixForMessage("Cancel", "cancel", seq, view.naming);
   return cause({
     is: "key",
     tone: "blocked",
@@ -255,7 +255,7 @@ export function cutOff(
     named: `circuit breaker is open for ${circuitName(view.shown(deliver_to), route)}`,
     said: last_error,
     then: `${since}Retrying one message ${when}; the rest follow on success.`,
-    fixes: [onMessage(retryOne, "retry", next, view.naming)],
+    fixes: [fixForMessage(retryOne, "retry", next, view.naming)],
   });
 }
 

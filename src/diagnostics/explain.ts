@@ -9,7 +9,7 @@ import { deadLetterReason, shortReason } from "../core/lifecycle.ts";
 import { refOf } from "../core/ref.ts";
 import { WAKE_ACTOR } from "../core/revival.ts";
 import { ahead, type Cause, lasting, type Tone, type View, whenText } from "./causes.ts";
-import { onMessage, type Fix, sendAgain } from "./fixes.ts";
+import { fixForMessage, type Fix, sendAgain } from "./fixes.ts";
 import { count } from "../core/format.ts";
 import {
   type ExplainContext,
@@ -113,7 +113,7 @@ function withCancel(row: Explainable, { is, fixes }: Cause, { naming, now }: Vie
   // The command of a vanished runner may still be running, until its lease is over.
   const isClaimed = row.status === "delivering" && row.next_attempt_at > now;
   const cannot = isClaimed || ["ended", "no runner", "key", "moving"].includes(is);
-  return cannot ? fixes : [...fixes, onMessage("Cancel", "cancel", row.seq, naming)];
+  return cannot ? fixes : [...fixes, fixForMessage("Cancel", "cancel", row.seq, naming)];
 }
 
 function ended(row: Explainable, around: ExplainContext): MessageExplanation {

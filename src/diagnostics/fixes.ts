@@ -30,9 +30,9 @@ type Labels = readonly [plain: string, named: (message: string) => string];
 /**
  * Returns a fix that retries or cancels one message.
  * @param labels a plain label, if the name of the message can simply follow it
- * @example onMessage("Retry", "retry", 417, naming).command === "outbox retry 417"
+ * @example fixForMessage("Retry", "retry", 417, naming).command === "outbox retry 417"
  */
-export function onMessage(
+export function fixForMessage(
   labels: string | Labels,
   verb: "retry" | "cancel",
   seq: number,
@@ -125,7 +125,7 @@ export function sendAgain(
   row: Retryable,
   { now, naming }: { readonly now: number; readonly naming: Naming },
 ): Fix {
-  return onMessage("Retry", "retry", row.seq, naming, expiryFor([row], now));
+  return fixForMessage("Retry", "retry", row.seq, naming, expiryFor([row], now));
 }
 
 /** A hint beside the output of a command. */

@@ -10,7 +10,7 @@ import {
   hasExpired,
   inShell,
   markSeen,
-  onMessage,
+  fixForMessage,
   sourceFlags,
 } from "./fixes.ts";
 import { type Problem, problem } from "./problems.ts";
@@ -270,10 +270,10 @@ function retriesOf(group: Missed, losses: LostMessages, view: View): Fix[] {
     messages.filter((it) => it.seq === seq),
     view.now,
   );
-  if (messages.length === 1) return [onMessage("Retry", "retry", seq, view.naming, expiry)];
+  if (messages.length === 1) return [fixForMessage("Retry", "retry", seq, view.naming, expiry)];
 
   const labels = ["Retry the newest", (message: string) => `Retry ${message}`] as const;
-  const newest = onMessage(labels, "retry", seq, view.naming, expiry);
+  const newest = fixForMessage(labels, "retry", seq, view.naming, expiry);
   if (kind === "revival_ping") return [newest];
 
   const key = messages.find((it) => it.seq === seq)?.ordering_key ?? null;

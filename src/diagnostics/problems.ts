@@ -29,7 +29,7 @@ import {
   type View,
 } from "./causes.ts";
 import { usesCron } from "./deliverer.ts";
-import { byFilter, inShell, onMessage, type Fix, runnerFlags } from "./fixes.ts";
+import { byFilter, inShell, fixForMessage, type Fix, runnerFlags } from "./fixes.ts";
 import type { FailuresOfKind, Share, UnreadGroup } from "./shares.ts";
 import type { ProblemSort } from "./summary.ts";
 
@@ -306,7 +306,7 @@ function causeOfAll(
   if (cause.is === "ended") return { ...cause, then, named: `${cause.why} (to ${to})` };
   if (cause.is === "unacknowledged") {
     const after = first.attempt >= MANY_FAILURES ? ` after ${MANY_FAILURES} or more attempts` : "";
-    const cancel = onMessage("Cancel", "cancel", first.seq, around.naming);
+    const cancel = fixForMessage("Cancel", "cancel", first.seq, around.naming);
     const fixes = [showMessage(first, around), cancel];
     return { ...cause, then, named: `not acknowledged by ${to}${after}`, fixes };
   }

@@ -33,7 +33,7 @@ import {
   whenText,
 } from "./causes.ts";
 import { CRON_TICK_S, type Deliverer, pickupTimeoutS } from "./deliverer.ts";
-import { expiryFor, hasExpired, inShell, onMessage, type Fix, sendAgain } from "./fixes.ts";
+import { expiryFor, hasExpired, inShell, fixForMessage, type Fix, sendAgain } from "./fixes.ts";
 import type { FieldWith } from "../core/fields.ts";
 import { count } from "../core/format.ts";
 import { isTimeout } from "../core/stored_text.ts";
@@ -214,7 +214,7 @@ function notYetDue(row: Explainable, around: ExplainContext): Cause {
 function sendNow({ attempt, seq }: Explainable, { naming }: View): Fix {
   const action = attempt === 0 ? "Deliver" : "Retry";
   const labels = [`${action} now`, (message: string) => `${action} ${message} now`] as const;
-  return onMessage(labels, "retry", seq, naming);
+  return fixForMessage(labels, "retry", seq, naming);
 }
 
 /** Whether a claim has lapsed, and a blocker keeps every runner from taking the message over. */
@@ -447,8 +447,8 @@ function underWay(row: Explainable, around: ExplainContext): Cause {
   const when = isAhead ? " then" : "";
 
   const retryFlags = { ...(isAhead && FORCE), ...expiryFor([row], around.now) };
-  const retry = onMessage("Retry", "retry", row.seq, around.naming, retryFlags);
-  const cancel = onMessage("Cancel", "cancel", row.seq, around.naming, FORCE);
+  const retry = fixForMessage("Retry", "retry", row.seq, around.naming, retryFlags);
+  const cancel = fixForMessage("Cancel", "cancel", row.seq, around.naming, FORCE);
   const afterLease = isLate || row.attempt >= row.max_attempts ? [retry] : runUnlessRunning(around);
 
   const next = isLate

@@ -1,6 +1,6 @@
 /** The parts of the page that need no browser. */
 import { describe, expect, test } from "bun:test";
-import { onMessage } from "../../src/diagnostics/fixes.ts";
+import { fixForMessage } from "../../src/diagnostics/fixes.ts";
 import fc from "fast-check";
 import { formatTime } from "../../src/core/time.ts";
 import { urlOf, type FilterParameters, listUrl, placeOf, queryOf } from "../../src/web/page/url.ts";
@@ -86,7 +86,7 @@ describe("making changes", () => {
   ] as const)(
     "%s names its message unless that is the one on the screen",
     (label, named, labels) => {
-      const fix = shownFix(onMessage(labels, "cancel", 7, { source: "shop", flags: "" }));
+      const fix = shownFix(fixForMessage(labels, "cancel", 7, { source: "shop", flags: "" }));
       expect([labelOn("shop:7", fix), labelOn("shop:9", fix)]).toEqual([label, named]);
     },
   );

@@ -26,9 +26,9 @@ type Labels = readonly [plain: string, named: (message: string) => string];
 /**
  * Returns a fix that retries or cancels one message.
  * @param labels a plain label, if the name of the message can simply follow it
- * @example onMessage("Retry", "retry", 417, naming).command === "outbox retry 417"
+ * @example fixForMessage("Retry", "retry", 417, naming).command === "outbox retry 417"
  */
-export declare function onMessage(labels: string | Labels, verb: "retry" | "cancel", seq: number, naming: Naming, flags?: Fix["params"]): Fix;
+export declare function fixForMessage(labels: string | Labels, verb: "retry" | "cancel", seq: number, naming: Naming, flags?: Fix["params"]): Fix;
 /**
  * @example
  * byFilter("Resume", "resume", { to: "me" }, naming).command === "outbox resume --to me"

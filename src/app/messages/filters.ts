@@ -8,7 +8,7 @@ import {
   isRepeatable,
   type Parameter,
 } from "../../core/filters.ts";
-import { isAgo } from "../../core/time.ts";
+import { isRelativeTime } from "../../core/time.ts";
 import type { Selection } from "../../store/view.ts";
 import { guessesFor, SHORT_REASONS, SHOWN_STATUSES, UnknownValue } from "./filter_guesses.ts";
 import { searchProblem } from "./search.ts";
@@ -37,7 +37,8 @@ export function parseFilter(input: readonly Parameter[], reader: TimeReader): Fl
     const texts = input.filter(([name]) => name === flag).map(([, text]) => text);
     if (texts.length === 0) continue;
     Object.assign(filter, { [field]: parseValue(definition, texts, reader, filter.since) });
-    if (type === "time" && isAgo(texts[0] ?? "")) filter.ago = [...(filter.ago ?? []), field];
+    if (type === "time" && isRelativeTime(texts[0] ?? ""))
+      filter.ago = [...(filter.ago ?? []), field];
   }
 
   const now = reader.clock.now();

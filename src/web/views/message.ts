@@ -19,7 +19,7 @@ import { attemptsOf, type Result } from "../../diagnostics/attempt_report.ts";
 import { auditText } from "../../diagnostics/audit_text.ts";
 import type { View } from "../../diagnostics/causes.ts";
 import type { MessageExplanation } from "../../diagnostics/explain.ts";
-import { inShell, onMessage } from "../../diagnostics/fixes.ts";
+import { inShell, fixForMessage } from "../../diagnostics/fixes.ts";
 import type { MessageWithHistory } from "../../store/view.ts";
 import type { Field, CommonViewFields, ShownMessage, ShownFix, Tone } from "../shapes.ts";
 import type { Reader } from "./reader.ts";
@@ -140,7 +140,7 @@ function fixesOf(
 
   // The fixes of a message that waits behind another act on that other one. The dashboard has no
   // shell, so it needs a button to cancel this message too.
-  const cancel = onMessage("Cancel this message", "cancel", seq, naming);
+  const cancel = fixForMessage("Cancel this message", "cancel", seq, naming);
   const lacksCancel =
     status === "pending" && fixes.every(({ command }) => command !== cancel.command);
 

@@ -20,7 +20,7 @@ import {
 import { diskProblem, unopenedProblem } from "../../../../src/diagnostics/database_problems.ts";
 import type { Deliverer } from "../../../../src/diagnostics/deliverer.ts";
 import { OutboxError } from "../../../../src/core/errors.ts";
-import { onMessage } from "../../../../src/diagnostics/fixes.ts";
+import { fixForMessage } from "../../../../src/diagnostics/fixes.ts";
 import { deadLetterProblem } from "../../../../src/diagnostics/losses.ts";
 import {
   inOrder,
@@ -188,7 +188,7 @@ function everything(): readonly Problem[] {
     is: "failing",
     tone: "blocked",
     why: "attempt 6/8 failed",
-    fixes: [onMessage("Retry now", "retry", 2867, VIEW.naming)],
+    fixes: [fixForMessage("Retry now", "retry", 2867, VIEW.naming)],
   });
   const hold = {
     deliver_to: "bank.example.com",

@@ -168,9 +168,9 @@ function hasForeignTerminal(pid: string): boolean {
   return its !== null && ours !== null && its !== ours;
 }
 
-/** Whether this process is in the foreground of its terminal. */
-export function isInForeground(): boolean | null {
-  const fields = statOf("self");
+/** Whether a process is in the foreground of its terminal. */
+export function isInForeground(pid: string = "self"): boolean | null {
+  const fields = statOf(pid);
   return fields === null ? null : fields[2] === fields[5];
 }
 
@@ -222,10 +222,16 @@ export const DESCRIPTORS = "/proc/self/fd";
  */
 export function inheritedDescriptors(): readonly number[] {
   const open = (orNull(() => nodeFs().readdirSync(DESCRIPTORS)) ?? []).map(Number);
-  return open.filter((descriptor) => {
+  const inherited = open.filter((descriptor) => {
     const target = descriptor > 2 ? linkIn(`${DESCRIPTORS}/${descriptor}`) : null;
     return target !== null && !/^(?:anon_inode:|\/proc\/\d)/.test(target);
   });
+  if (inherited.length === 0) return [];
+
+  // To pass descriptors on, Bun copies them above the highest one. That must fit within the limit
+  // on open files, or the command would not start at all.
+  const limit = /^Max open files\s+(\d+)/m.exec(readText("/proc/self/limits") ?? "")?.[1];
+  return inherited.filter((descriptor) => descriptor + open.length < Number(limit ?? Infinity));
 }
 
 /** Returns the arguments of this process, with one character for each byte. */

@@ -47,6 +47,7 @@ export async function recordRun(
   const entry = await openEntry(createOptions(database, context), context);
   try {
     const report = await recorder.enqueueMessages(entry, requests);
+    if (report === undefined) await entry.checkWritable();
     return { loaded, kind: requests.kind, to: requests.to, report };
   } finally {
     await entry.close();

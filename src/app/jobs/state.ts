@@ -3,8 +3,8 @@
  * never had a failure or a message has no file. Times are epoch seconds by this host's clock.
  */
 import * as v from "valibot";
-import { refusedCode } from "../../core/errors.ts";
-import { fileError } from "../../platform/files.ts";
+import { OutboxError, refusedCode } from "../../core/errors.ts";
+import { fileError, tryStats } from "../../platform/files.ts";
 import { nodeFs, orNull } from "../../platform/system.ts";
 import { homeOf, stateDirectory } from "../../settings/file.ts";
 import type { HostProcess } from "../context.ts";
@@ -60,6 +60,12 @@ function stateSchema(): v.GenericSchema<JobState> {
   });
 }
 
+/** Returns the owner of a directory, or of its nearest parent that exists. */
+function ownerOf(directory: string): number {
+  if (directory === "") return 0;
+  return tryStats(directory)?.uid ?? ownerOf(directory.slice(0, directory.lastIndexOf("/")));
+}
+
 export class JobStateFile {
   private readonly directory: string;
   private readonly path: string;
@@ -84,6 +90,14 @@ export class JobStateFile {
    * @throws OutboxError
    */
   write(state: JobState): void {
+    // Under `sudo -E`, a private directory of root would lock the user out of their own state.
+    if (this.host.uid === 0 && ownerOf(this.directory) !== 0)
+      throw new OutboxError(
+        "permission",
+        `${this.directory} belongs to another user`,
+        "use sudo -H",
+      );
+
     const { mkdirSync, renameSync, unlinkSync, writeFileSync } = nodeFs();
     const fresh = `${this.path}.${this.host.entropy.token()}`;
     try {

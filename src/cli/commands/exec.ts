@@ -62,14 +62,14 @@ export default defineCommand<Arguments>({
 async function run(args: Args, io: Io): Promise<number> {
   const flags = flagsOf(args);
 
-  let lastSignal: NodeJS.Signals | undefined;
+  const received = new Set<NodeJS.Signals>();
   const finished = await runJob({
     argv: args.rest,
     clock: io.clock,
     openWriter: bulkWriter,
     onSignal: (signal, listener) =>
       io.rawSignals?.on(signal, () => {
-        lastSignal = signal;
+        received.add(signal);
         listener();
       }),
     warn: (text) => warn(io, text),
@@ -92,7 +92,7 @@ async function run(args: Args, io: Io): Promise<number> {
   await reportRun(job, { ...finished, code }, args, io);
 
   await io.clock.sleep(0); // lets pending signals arrive
-  if (lastSignal === "SIGINT") io.rawSignals?.dieOf("SIGINT");
+  if (received.has("SIGINT")) io.rawSignals?.dieOf("SIGINT");
   return code;
 }
 

@@ -1,5 +1,6 @@
 /** Enqueues into PostgreSQL. One request is one statement, and a batch is one transaction. */
 import type { Answer } from "../../core/dispatch.ts";
+import { OutboxError } from "../../core/errors.ts";
 import type { CheckedRequest } from "../../core/request.ts";
 import {
   type AllNew,
@@ -52,6 +53,12 @@ export function createEntry(client: Client, { entropy, onBatchProgress }: StoreD
     },
     keyHolders: (keys) => keyHolders(client, keys),
     messagesByKey: (keys) => messagesByKey(client, keys),
+    checkWritable: async () => {
+      const sql = `SELECT has_function_privilege('outbox.enter_all'::regproc, 'EXECUTE')`;
+      if (await client.value<boolean>(sql)) return;
+      const hint = "as the schema owner, run: outbox migrate --grant ROLE enqueue";
+      throw new OutboxError("permission", "this database role may not enqueue", hint);
+    },
     cancelByKey: async (key) => void (await cancelKey(client, key)),
     ownMessages: (keys) => ownMessages(client, keys),
     now: () => client.now(),

@@ -9,6 +9,8 @@ import {
   type StoreDeps,
 } from "../entry.ts";
 import type { Answer } from "../../core/dispatch.ts";
+import { fileError } from "../../platform/files.ts";
+import { nodeFs } from "../../platform/system.ts";
 import { OWN_MESSAGE } from "../fanout.ts";
 import { record } from "./audit.ts";
 import { cancelKey } from "./cancel_by_key.ts";
@@ -95,6 +97,13 @@ export function createEntry(db: Handle, path: string, deps: StoreDeps): EnqueueS
         return keys.flatMap((key) => statement<KeyedMessage>(db, sql).all({ key }));
       } catch (error) {
         throw await errorOf(error, path, db);
+      }
+    },
+    checkWritable: async () => {
+      try {
+        nodeFs().accessSync(path, nodeFs().constants.W_OK);
+      } catch (error) {
+        throw fileError(`cannot write to ${path}`, error, "check its mode and its file system");
       }
     },
     cancelByKey: (key) => transact(() => void cancelKey(db, key, clock.now())),

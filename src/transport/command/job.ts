@@ -5,7 +5,7 @@
 import type { Clock } from "../../core/clock.ts";
 import { refusedWords } from "../../core/errors.ts";
 import { ignoredAmong } from "../../platform/libc.ts";
-import { inheritedDescriptors } from "../../platform/linux.ts";
+import { inheritedDescriptors, isInForeground } from "../../platform/linux.ts";
 import { type ChildDescriptors, passedOn, terminalSentIt } from "./foreground.ts";
 import { startLikeShell } from "./like_shell.ts";
 import { type OpenWriter, Relay, type RelayedOutput } from "./relay.ts";
@@ -49,6 +49,10 @@ const NOT_RELAYED: RelayedOutput = { tails: () => [], writeError: null, isReader
 export async function runJob(options: JobOptions): Promise<JobRun> {
   const { argv, clock } = options;
   const inherited = passedOn(inheritedDescriptors());
+
+  // While SIGCHLD is ignored, the system discards the exit code of every child.
+  if (ignoredAmong(["SIGCHLD"]).length > 0) options.onSignal("SIGCHLD", () => undefined);
+
   const relay = openRelay(options);
   const [stdout, stderr] = relay?.jobDescriptors ?? (["inherit", "inherit"] as const);
 
@@ -60,7 +64,9 @@ export async function runJob(options: JobOptions): Promise<JobRun> {
       received.add(signal);
       // A terminal sends Ctrl-C to the job too, and many programs abort at a second one.
       const isKeyPress = (signal === "SIGINT" || signal === "SIGQUIT") && terminalSentIt();
-      if (!isKeyPress) child?.kill(signal);
+      // It misses a job that has made a process group of its own, as `timeout` does.
+      const hasReachedJob = isKeyPress && isInForeground(String(child?.pid)) !== false;
+      if (!hasReachedJob) child?.kill(signal);
     });
 
   const startedAt = clock.now();

@@ -176,3 +176,27 @@ test("inbox run passes on inherited descriptors, and none of its own", async () 
   const line = `echo in > f; $X sh -c 'cat <&9; ls /proc/self/fd' 9< f`;
   expect(await home.sh(`X='outbox inbox run 1 --'; ${line}`)).toEqual(await home.sh(line));
 });
+
+test("Ctrl-C reaches a job in a process group of its own", async () => {
+  using home = routed();
+  const job = ["timeout", "600", "sh", "-c", "echo run > runs; exec sleep 600"];
+  const outbox = home.spawn(["exec", "--", ...job], { terminal: { data: () => undefined } });
+  await until(() => home.lines("runs").length === 1);
+  outbox.terminal?.write("\u0003");
+  expect(await outbox.exited).toBe(130);
+  outbox.terminal?.close();
+});
+
+test("an ignored SIGCHLD loses neither the exit code nor the report", async () => {
+  using home = routed();
+  const line = `bash -c 'trap "" CHLD; exec outbox exec -- sh -c "exit 3"'`;
+  expect(await home.sh(line)).toMatchObject({ code: 3, stderr: "" });
+  expect(bodies(home)).toMatchObject([{ exit_code: 3 }]);
+});
+
+test.each(["exec", "inbox run 1"])("%s runs with descriptors at the limit", async (command) => {
+  using home = routed();
+  await home.enqueue({});
+  const line = `bash -c 'exec 63> a 251> b; ulimit -n 64; outbox ${command} -- echo ran'`;
+  expect(await home.sh(line)).toEqual({ code: 0, stdout: "ran\n", stderr: "" });
+});

@@ -242,3 +242,12 @@ test("a job is its name, or else its arguments, and has a private file", async (
   );
   expect(modes).toEqual([0o600, 0o600, 0o600]);
 });
+
+test("a successful run warns if its role may only read", async () => {
+  await using schema = await reusedSchema();
+  using home = new Workstation().settings({ database: schema.address });
+  const role = await freshRole();
+  await home.runLine(`migrate --grant ${role} look`);
+  const stderr = /could not have been reported: this database role may not enqueue/;
+  await home.run(["exec", "--db", asUser(role, schema.address), "--", "true"], { stderr });
+});

@@ -79,7 +79,8 @@ describe("an echo", () => {
         const http = transport({ url: server.url, [key]: { a: { secret_file } } });
         const stored = JSON.stringify([await http.send(message(), SEND), http.preview(message())]);
         expect(stored).toContain("[hidden]");
-        expect(stored).not.toContain("QQ");
+        // The preview names the file, whose random directory may have these letters too.
+        expect(stored.replaceAll(secret_file, "")).not.toContain("QQ");
       }),
     );
   });

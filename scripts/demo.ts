@@ -41,7 +41,7 @@ async function demo(): Promise<void> {
 
   console.log("The drive is not mounted, so the first attempt fails and the message waits.\n");
   await show(
-    "outbox enqueue --kind alert --to ops --text 'backup failed' --dedup-key backup --dedup-window 1h",
+    "echo 'backup failed' | tail -c 900 | outbox enqueue --kind alert --to ops --text-file - --dedup-key backup --dedup-window 1h",
   );
   await show("outbox run --once");
   await show("outbox ls --failing");

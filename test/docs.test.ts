@@ -405,7 +405,7 @@ test("every command that prints data takes --json", () => {
     COMMANDS.filter((command) => !Object.hasOwn(command.flags, "json")).map(
       (command) => command.name,
     ),
-  ).toEqual(["wake", "web", "inbox run", "service", "completion", "help"]);
+  ).toEqual(["exec", "wake", "web", "inbox run", "service", "completion", "help"]);
 });
 
 describe("the warnings in the manual are true:", () => {

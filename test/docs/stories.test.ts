@@ -42,6 +42,7 @@ async function follow(reader: Reader, page: string) {
   const text = textOf(page)
     // Here the README's outage follows its push, whereas `npm start` has a new database.
     .replace(" 1  pending", " 3  pending")
+    .replace("1 delivered.\n", "1 delivered. Next due in 1d3h.\n")
     .replace("restic backup ~", "$& || test $? = 10")
     .replace(', sign: "whsec_', ", allow_private: true$&")
     .replaceAll(/https:\/\/(?:\w+\.example|ntfy\.sh)/g, origin);

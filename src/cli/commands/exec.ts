@@ -33,7 +33,7 @@ export default defineCommand<Arguments>({
     examples: [
       { line: "outbox exec -- make test", description: "Report if a command fails" },
       {
-        line: "outbox exec --name backup --overdue 25h -- restic backup /home",
+        line: "outbox exec --name backup --overdue 25h -- restic backup data",
         description: "Also report if a daily backup stops running",
       },
       {

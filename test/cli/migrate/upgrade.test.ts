@@ -60,6 +60,7 @@ const OPENS: Readonly<Record<string, readonly (readonly string[])[] | null>> = {
   resume: [["resume", "--all"]],
   migrate: [["migrate"], ["migrate", "--install"]],
   web: [], // it starts anyway, and its page tells of the schema
+  exec: [], // its job runs anyway, and decides the exit code
   wake: null, // it opens one only after a limit notice
   test: null,
   init: null,
@@ -140,6 +141,21 @@ describe("a database with a newer schema", () => {
     await (isFirstOf(name, args) ? place.run(args, expected) : place.runInProcess(args, expected));
     expect(files(place)).toEqual(before);
   });
+
+  test.concurrent.each([0, 3])(
+    "does not stop a job that exits %d, and stays untouched",
+    async (code) => {
+      using place = workstation();
+      place.sql(`UPDATE dispatch_schema SET version = ${SCHEMA_VERSION + 1}`);
+      const before = files(place);
+      const job = ["exec", "--", "sh", "-c", `echo ran; exit ${code}`];
+      const expected = { code, stdout: "ran\n", stderr: /reported: .*schema version.*upgrade/ };
+      await place.run(job, expected, {
+        env: { XDG_STATE_HOME: place.file("state"), OUTBOX_DB: place.database },
+      });
+      expect(files(place)).toEqual(before);
+    },
+  );
 
   test.concurrent("is a problem on the page, and stays untouched", async () => {
     using place = workstation();
@@ -226,6 +242,12 @@ test.each(
   }
   expect(codes[0]).toBe(codes[1]);
   expect(codes[0]).toBeLessThan(2);
+});
+
+test.each(OLDER)("a job's failure is reported from a database of schema %d", async (version) => {
+  using place = workstation(version);
+  await place.run(["exec", "--", "false"], { code: 1, stderr: "" });
+  expect(place.rows().at(-1)).toMatchObject({ kind: "note", status: "delivered" });
 });
 
 test("status, a dry run and the dashboard read an older file without changing it", async () => {

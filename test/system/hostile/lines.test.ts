@@ -26,6 +26,16 @@ function ends(argv: readonly string[]): boolean {
   }
 }
 
+/** Such a command exits 126 or 127, as a shell does, if its program cannot start. */
+function startsProgram(argv: readonly string[]): boolean {
+  try {
+    const parsed = parse(argv);
+    return parsed.what === "run" && ["inbox run", "exec"].includes(parsed.command.name);
+  } catch {
+    return false;
+  }
+}
+
 test(`60 random lines, seed ${seed}`, async () => {
   using place = new Workstation().settings({ dispatch: { notify_template: ["/bin/true"] } });
   await place.enqueue({}, { ack_required: true }, { dedup_key: "k" });
@@ -35,7 +45,7 @@ test(`60 random lines, seed ${seed}`, async () => {
     });
     const said = { argv, code, stderr: stderr.slice(0, 500) };
     expect(
-      [...EXIT_CODES.map((each) => each.code), ...(argv[0] === "inbox" ? [126, 127] : [])],
+      [...EXIT_CODES.map((each) => each.code), ...(startsProgram(argv) ? [126, 127] : [])],
       JSON.stringify(said),
     ).toContain(code ?? -1);
     expect([code === 70, TRACE.test(stderr)], JSON.stringify(said)).toEqual([false, false]);

@@ -1,0 +1,45 @@
+/** `outbox exec` as other users and under other host names, which needs root. */
+import { expect, test } from "bun:test";
+import { chmodSync, readdirSync } from "node:fs";
+import { ALICE, Machine, MALLORY } from "../fixtures/system/users.ts";
+import { Workstation } from "../support/workstation.ts";
+
+const FAILING_JOB = ["exec", "--name", "backup", "--", "false"];
+
+test("root stores the report, but leaves no file in another user's home", () => {
+  using machine = new Machine();
+  const HOME = machine.directory("alice", ALICE, 0o700);
+  const env = { HOME, OUTBOX_DB: `${machine.directory("root", 0, 0o700)}/outbox.db` };
+  expect(machine.outbox(0, FAILING_JOB, env).stderr).toContain("use sudo -H");
+  expect(readdirSync(HOME)).toEqual([]);
+  expect(machine.outbox(0, ["show", "1", "--body"], env).stdout).toContain("backup failed");
+});
+
+test("a successful run warns of a read-only database", () => {
+  using machine = new Machine();
+  const HOME = machine.directory("alice", ALICE, 0o700);
+  const env = { HOME, OUTBOX_DB: `${HOME}/outbox.db` };
+  machine.outbox(ALICE, FAILING_JOB, env);
+  chmodSync(env.OUTBOX_DB, 0o400);
+  expect(machine.outbox(ALICE, ["exec", "--", "true"], env)).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining("could not have been reported: cannot write to"),
+  });
+});
+
+test("a name means another job for another user", () => {
+  using machine = new Machine();
+  const [first, other, again] = [ALICE, MALLORY, ALICE].map((uid, at) => {
+    const HOME = machine.directory(`home-${at}`, uid, 0o700);
+    machine.outbox(uid, FAILING_JOB, { HOME });
+    return JSON.parse(machine.outbox(uid, ["show", "1", "--json"], { HOME }).stdout).ordering_key;
+  });
+  expect([again === first, other === first]).toEqual([true, false]);
+});
+
+test("a name means another job on another host", async () => {
+  using home = new Workstation().settings({ dispatch: { notify_template: ["true"] } });
+  for (const host of ["a", "b", "a"])
+    await home.sh(`unshare --uts sh -ec 'hostname ${host}; outbox ${FAILING_JOB.join(" ")}'`);
+  expect(home.rows().map(({ payload }) => JSON.parse(payload).body.host)).toEqual(["a", "b"]);
+});

@@ -88,6 +88,7 @@ async function run(args: Args, io: Io): Promise<number> {
   }
 
   // From here on, a signal ends the wait for a server or for the reader of stderr.
+  received.clear();
   io.interrupts();
   await reportRun(job, { ...finished, code }, args, io);
 

@@ -43,6 +43,9 @@ export interface JobRun extends RelayedOutput {
   readonly isInterrupted: boolean;
 }
 
+/** 128 plus the number of SIGINT. */
+const INTERRUPTED_CODE = 130;
+
 const NOT_RELAYED: RelayedOutput = { tails: () => [], writeError: null, isReaderGone: false };
 
 /** Runs the job until it exits. Call it before opening any file, or the job would inherit it. */
@@ -82,10 +85,21 @@ export async function runJob(options: JobOptions): Promise<JobRun> {
   await clock.sleep(0); // lets pending signals arrive
 
   const signal = child?.signalCode?.toString() ?? null;
-  // sudo gives its command a terminal of its own, so that Ctrl-C reaches only the job.
-  const isInterrupted = received.has("SIGINT") || (signal === "SIGINT" && terminalSentIt());
+  const code = await exited;
+  const isInterrupted = isCtrlC(received.has("SIGINT"), code, signal);
   const durationS = Math.max(0, endedAt - startedAt);
-  return { ...output, code: await exited, signal, startError, durationS, endedAt, isInterrupted };
+  return { ...output, code, signal, startError, durationS, endedAt, isInterrupted };
+}
+
+/**
+ * In the foreground of a terminal, SIGINT is a key press. Elsewhere it may come from a supervisor,
+ * or be a Ctrl-C that `docker run` passes on, so it counts only if the job ends as interrupted.
+ */
+function isCtrlC(hasReceivedSigint: boolean, jobCode: number, jobSignal: string | null): boolean {
+  if (hasReceivedSigint) return terminalSentIt() || jobCode === INTERRUPTED_CODE;
+
+  // sudo gives its command a terminal of its own, so that Ctrl-C reaches only the job.
+  return jobSignal === "SIGINT" && terminalSentIt();
 }
 
 /** Returns null if there can be no relay. The job then writes directly to our streams. */

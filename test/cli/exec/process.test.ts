@@ -200,3 +200,44 @@ test.each(["exec", "inbox run 1"])("%s runs with descriptors at the limit", asyn
   const line = `bash -c 'exec 63> a 251> b; ulimit -n 64; outbox ${command} -- echo ran'`;
   expect(await home.sh(line)).toEqual({ code: 0, stdout: "ran\n", stderr: "" });
 });
+
+test.each([
+  ["is reported if it then fails", "trap 'exit 3' INT", 3, [{ exit_code: 3 }]],
+  ["is interrupted if it exits 130", "trap 'exit 130' INT", 130, []],
+  ["is interrupted if it dies", ":", 130, []],
+])("a job that gets SIGINT without a terminal %s", async (_, trap, code, reports) => {
+  using home = routed();
+  const job = `${trap}; kill -INT $PPID; while sleep 0.02; do :; done`;
+  const outbox = home.spawn(["exec", "--", "sh", "-c", job], { detached: true });
+  expect([await outbox.exited, bodies(home)]).toMatchObject([code, reports]);
+});
+
+test("a job that answers Ctrl-C with an exit code of its own reports nothing", async () => {
+  using home = routed();
+  const job = "trap 'exit 3' INT; echo run > runs; while :; do sleep 0.02; done";
+  const outbox = home.spawn(["exec", "--", "sh", "-c", job], {
+    terminal: { data: () => undefined },
+  });
+  await until(() => home.lines("runs").length === 1);
+  outbox.terminal?.write("\u0003");
+  expect([await outbox.exited, bodies(home)]).toEqual([3, []]);
+  outbox.terminal?.close();
+});
+
+test("--kind and --to overrule the defaults, for the report and the alert", async () => {
+  const defaults = { kind: "job", to: "ops" };
+  using home = new Workstation().settings({ defaults, dispatch: { notify_template: ["true"] } });
+  await home.sh("outbox exec --name a -- false");
+  await home.sh("outbox exec --name b --overdue 1h --kind page --to dba -- false");
+  const addresses = home.rows().map(({ kind, deliver_to }) => `${kind} ${deliver_to}`);
+  expect(addresses).toEqual(["job ops", "page dba", "page dba"]);
+});
+
+test.each([
+  ["", 2],
+  ["--name a", 1],
+])("exec %s in two directories counts as %d jobs", async (flags, jobs) => {
+  using home = routed();
+  await home.sh(`mkdir a b; for d in a b a; do (cd $d; outbox exec ${flags} -- false); done`);
+  expect(bodies(home)).toHaveLength(jobs);
+});

@@ -13,11 +13,11 @@ import { fixForMessage, type Fix, sendAgain } from "./fixes.ts";
 import { count } from "../core/format.ts";
 import {
   type ExplainContext,
-  causeOf,
   type Explainable,
   expiresFirst,
   lastErrorOf,
-} from "./waiting_cause.ts";
+} from "./explain_context.ts";
+import { causeOf } from "./waiting_cause.ts";
 
 /** The explanation of one message. */
 export interface MessageExplanation {

@@ -18,7 +18,7 @@ import { retryEnded } from "./retries.ts";
 import { retryInSteps } from "./retry_steps.ts";
 import { type Failed, type Share, shareOf, sumOf } from "./shares.ts";
 import { restOf, withFixesForAll } from "./summary.ts";
-import { type ExplainContext, type Explainable, lastErrorOf } from "./waiting_cause.ts";
+import { type ExplainContext, type Explainable, lastErrorOf } from "./explain_context.ts";
 
 /** How long a dead letter or an expiry needs attention, unless it is marked as seen. */
 export const NEW_DEAD_LETTER_S = 86_400;

@@ -3,7 +3,7 @@ import { formatDuration } from "../core/duration.ts";
 import { count } from "../core/format.ts";
 import { parseOrText } from "../core/json.ts";
 import { refOf } from "../core/ref.ts";
-import type { ExplainContext } from "./waiting_cause.ts";
+import type { ExplainContext } from "./explain_context.ts";
 import { type Problem, problem, showMessage } from "./problems.ts";
 
 /** Begins the topic of the notice that a worker keeps while it has overdue handlers. */

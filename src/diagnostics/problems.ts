@@ -8,13 +8,8 @@ import { circuitKey } from "../core/circuit_key.ts";
 import { shortDuration } from "../core/duration.ts";
 import { shortReason } from "../core/lifecycle.ts";
 import { commandFor, refOf } from "../core/ref.ts";
-import {
-  type ExplainContext,
-  causeOf,
-  circuitOf,
-  type Explainable,
-  PACED_S,
-} from "./waiting_cause.ts";
+import { type ExplainContext, circuitOf, type Explainable } from "./explain_context.ts";
+import { causeOf, PACED_S } from "./waiting_cause.ts";
 import {
   ahead,
   type Cause,

@@ -5,14 +5,8 @@ import { lasting, type View } from "./causes.ts";
 import { inShell } from "./fixes.ts";
 import { type ExplainableGroup, type Problem, problem, shareIn, waiting } from "./problems.ts";
 import { breakdownOf, shareOf } from "./shares.ts";
-import {
-  causeOf,
-  claimableS,
-  type Explainable,
-  type ExplainContext,
-  isOverdue,
-  OVERDUE_S,
-} from "./waiting_cause.ts";
+import type { Explainable, ExplainContext } from "./explain_context.ts";
+import { causeOf, claimableS, isOverdue, OVERDUE_S } from "./waiting_cause.ts";
 
 /** The causes of a due message that would start now if a slot were free. */
 const READY = new Set(["due", "priority", "failing", "unacknowledged"]);

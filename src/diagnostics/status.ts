@@ -24,7 +24,7 @@ import { lastingLimitProblems } from "./agents.ts";
 import type { Dispatch } from "../core/dispatch.ts";
 import { inKeyOrder, type KeyFacts } from "./key_order.ts";
 import { markSeen } from "./fixes.ts";
-import type { Explainable, ExplainContext, Need } from "./waiting_cause.ts";
+import type { Explainable, ExplainContext, Need } from "./explain_context.ts";
 import { overdueProblems } from "./overdue.ts";
 import { migrationProblem } from "./pending_migration.ts";
 import {

@@ -3,7 +3,7 @@ import type { Uptime } from "../core/clock.ts";
 import { shortDuration } from "../core/duration.ts";
 import { CHECK_CRON, lasting, noRunner, printCronLine } from "./causes.ts";
 import { CRON_TICK_S, type Runners } from "./deliverer.ts";
-import type { ExplainContext, Explainable } from "./waiting_cause.ts";
+import type { ExplainContext, Explainable } from "./explain_context.ts";
 import { inShell } from "./fixes.ts";
 import { type ExplainableGroup, type Problem, problem } from "./problems.ts";
 

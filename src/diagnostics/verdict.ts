@@ -16,12 +16,11 @@ import {
 } from "./problems.ts";
 import {
   type ExplainContext,
-  causeOf,
   delivererFor,
   type Explainable,
-  hasClaim,
   type Need,
-} from "./waiting_cause.ts";
+} from "./explain_context.ts";
+import { causeOf, hasClaim } from "./waiting_cause.ts";
 
 /** The headlines for what is not well but needs no attention, the most important first. */
 const HEADLINES = {

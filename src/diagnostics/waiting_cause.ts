@@ -9,114 +9,41 @@
  * retry, its due time or its turn. Every message gets exactly one cause, and `ls`, `show` and
  * `status` all take it from here. The facts come only from the row and the `ExplainContext`.
  */
-import { circuitKey, circuitName } from "../core/circuit_key.ts";
-import type { Standing } from "../core/clock.ts";
-import type { Dispatch } from "../core/dispatch.ts";
+import { circuitName } from "../core/circuit_key.ts";
 import { errorLine } from "../core/error_line.ts";
 import { shortReason } from "../core/lifecycle.ts";
 import { rankOf } from "../core/priority.ts";
 import { refOf } from "../core/ref.ts";
+import {
+  awaitingAck,
+  awaitingRetry,
+  ending,
+  lastSent,
+  sendNow,
+  underWay,
+} from "./attempt_causes.ts";
 import {
   ahead,
   behind,
   type Cause,
   cause,
   cutOff,
-  type FailingDestination,
-  type BlockingHold,
   heldBy,
   lasting,
   noRunner,
   noWorker,
   runOnce,
-  type View,
   whenText,
 } from "./causes.ts";
-import { CRON_TICK_S, type Deliverer, pickupTimeoutS } from "./deliverer.ts";
-import { expiryFor, hasExpired, inShell, fixForMessage, type Fix, sendAgain } from "./fixes.ts";
-import type { FieldWith } from "../core/fields.ts";
-import { count } from "../core/format.ts";
-import { isTimeout } from "../core/stored_text.ts";
-
-/**
- * The blockers that keep a row from being claimed, apart from its due time. Null: no such
- * blocker.
- */
-export interface Situation {
-  /** `seq` of the earlier row with the same ordering key that has to finish first. */
-  readonly waits_for: number | null;
-  /** Number of the hold that stops the row. */
-  readonly held_by: number | null;
-  /**
-   * When the circuit of its destination ends its cooldown, in epoch seconds. After that, one row at
-   * a time may try. An expired row has it only if it expired behind that circuit.
-   */
-  readonly open_until: number | null;
-  /**
-   * When `pace` and the receiver's rate limit allow the next start, in epoch seconds. Null if
-   * there is neither.
-   */
-  readonly paced_until: number | null;
-}
-
-/** No blocker. */
-export const FREE: Situation = {
-  waits_for: null,
-  held_by: null,
-  open_until: null,
-  paced_until: null,
-};
-
-export type Explainable = Situation &
-  Pick<Dispatch, FieldWith<"explained">> &
-  // Not every list selects these.
-  Partial<Pick<Dispatch, "ack_token" | "unresolved" | "reason_summary">>;
-
-/** A message that waits until another one, which was interrupted too, is no longer running. */
-export interface Apart {
-  readonly seq: number;
-  /** The `seq` of the other message, and its runner. */
-  readonly running: number;
-  readonly holder: string;
-}
-
-/** What needs a runner: a waiting message, or a schedule. */
-export type Need = Pick<Explainable, "kind">;
-
-/** What the explanation depends on, besides the message. */
-export interface ExplainContext extends View {
-  /** Who delivers the kinds that have no handler. */
-  readonly deliverer: Deliverer;
-  /** For each kind that belongs to a handler, the library worker that delivers it. */
-  readonly workers?: ReadonlyMap<string, Deliverer>;
-  /** Whether a command can start for at least one kind. */
-  readonly canSend: boolean;
-  /** Whether commands are running. Then a due message only waits for its turn. */
-  readonly isBusy: boolean;
-  /**
-   * The messages that are being sent, if kinds have priorities or are left to other runners, or if
-   * a message is overdue.
-   */
-  readonly claimed?: readonly Explainable[];
-  /** The first message of each group of unfinished messages. */
-  readonly waiting?: readonly Explainable[];
-  /** Whether the process that claimed a message is still alive. */
-  readonly standingOf: (holder: string) => Standing;
-  /** Returns why no command can start for a kind; null if one can. */
-  readonly faultOf: (kind: string, deliverTo?: string) => Cause | null;
-  /** Returns the name of the timeout setting that applies to a kind. */
-  readonly timeoutSettingOf?: (kind: string) => string;
-  readonly hasOwnCircuit?: (kind: string) => boolean;
-  readonly holds: ReadonlyMap<number, BlockingHold>;
-  /** The first message of each ordering key, by `seq`. */
-  readonly firsts: ReadonlyMap<number, Explainable>;
-  /** By `seq`. */
-  readonly apart?: ReadonlyMap<number, Apart>;
-  /** When a blocker of an overdue message may last have ended, by `seq`. */
-  readonly unblockedAt?: ReadonlyMap<number, number>;
-  /** By `circuitKey`. */
-  readonly destinations: ReadonlyMap<string, FailingDestination>;
-}
+import { CRON_TICK_S, pickupTimeoutS } from "./deliverer.ts";
+import {
+  circuitOf,
+  delivererFor,
+  type Explainable,
+  type ExplainContext,
+  type Need,
+} from "./explain_context.ts";
+import { hasExpired } from "./fixes.ts";
 
 /** Returns why the message waits, or that its command is running. */
 export function causeOf(row: Explainable, around: ExplainContext): Cause {
@@ -125,10 +52,6 @@ export function causeOf(row: Explainable, around: ExplainContext): Cause {
   // A library handler delivers this kind, so starting or configuring a runner would not help.
   const fixes = found.fixes.filter(({ purpose }) => purpose !== "runner");
   return { ...found, fixes };
-}
-
-export function delivererFor({ kind }: Need, { workers, deliverer }: ExplainContext): Deliverer {
-  return workers?.get(kind) ?? deliverer;
 }
 
 function findCause(row: Explainable, around: ExplainContext): Cause {
@@ -152,47 +75,6 @@ function findCause(row: Explainable, around: ExplainContext): Cause {
   return dueCause ?? notYetDue(row, around);
 }
 
-/** For a message that was sent, is not acknowledged yet, and has attempts left. */
-function awaitingAck(row: Explainable, around: ExplainContext): Cause {
-  const dueIn = ahead(row.next_attempt_at, around);
-  if (expiresFirst(row)) return unacknowledged(row, `expires in ${dueIn}`, around);
-
-  const left = row.max_attempts - row.attempt;
-  const again = row.next_attempt_at > around.now ? `in ${dueIn}` : "now";
-  return cause({
-    is: "unacknowledged",
-    tone: "waits",
-    brief: `awaiting ack; resending ${again}`,
-    why: "sent but not acknowledged",
-    then: `Resending ${again} unless it is acknowledged (${count(left, "attempt")} left).`,
-    fixes: [...acknowledge(row, around), sendNow(row, around)],
-  });
-}
-
-/** For a message whose last attempt failed. */
-function awaitingRetry(row: Explainable, around: ExplainContext): Cause {
-  const failed = `attempt ${row.attempt}/${row.max_attempts} failed`;
-  const when = retryTimeText(row, around);
-  // `retry` does not start a message that is due already.
-  const send = row.next_attempt_at > around.now ? [sendNow(row, around)] : runUnlessRunning(around);
-
-  return cause({
-    is: "failing",
-    tone: "blocked",
-    brief: `${failed}; ${expiresFirst(row) ? "expires" : "retrying"} ${when}`,
-    why: failed,
-    named: `${failed} for ${around.shown(row.deliver_to)}`,
-    said: row.last_error,
-    then: `${expiresFirst(row) ? "It expires" : "Retrying"} ${when}.`,
-    fixes: [...changeCommand(row, around), ...send],
-  });
-}
-
-function retryTimeText(row: Explainable, around: ExplainContext): string {
-  if (row.next_attempt_at > around.now) return `in ${ahead(row.next_attempt_at, around)}`;
-  return delivererFor(row, around).is === "cron" ? "on the next run" : "now";
-}
-
 /** For a message that was scheduled for later, or postponed without a failed attempt. */
 function notYetDue(row: Explainable, around: ExplainContext): Cause {
   const delegated = around.faultOf(row.kind, row.deliver_to);
@@ -211,44 +93,12 @@ function notYetDue(row: Explainable, around: ExplainContext): Cause {
   return cause({ is: "later", tone: "waits", why, fixes });
 }
 
-function sendNow({ attempt, seq }: Explainable, { naming }: View): Fix {
-  const action = attempt === 0 ? "Deliver" : "Retry";
-  const labels = [`${action} now`, (message: string) => `${action} ${message} now`] as const;
-  return fixForMessage(labels, "retry", seq, naming);
-}
-
 /** Whether a claim has lapsed, and a blocker keeps every runner from taking the message over. */
 function waitsLikePending(row: Explainable, around: ExplainContext): boolean {
   const { now } = around;
   if (row.next_attempt_at > now || hasExpired(row, now) || row.attempt >= row.max_attempts)
     return false;
   return isPaced(row, now) || blocked({ ...row, waits_for: null }, around) !== null;
-}
-
-function runUnlessRunning(around: ExplainContext): readonly Fix[] {
-  return around.deliverer.is === "running" ? [] : [runOnce(around)];
-}
-
-/** Offers the settings if the error says that the command in them cannot succeed. */
-function changeCommand(
-  { kind, last_error: error }: Explainable,
-  around: ExplainContext,
-): readonly Fix[] {
-  const edit = `outbox config edit${around.configFlag}`;
-  if (isTimeout(error)) {
-    const setting = around.timeoutSettingOf?.(kind) ?? "dispatch.timeout";
-    return [inShell(`Increase ${setting}`, edit, "runner")];
-  }
-
-  // As shells and `env` say it: `sh: 1: /opt/notify: not found`.
-  const isMissing =
-    /^\S*(?:sh|env): .*: (?:command not found|not found|No such file or directory)$/;
-  return isMissing.test(errorLine(error ?? "")) ? [inShell("Fix the command", edit, "runner")] : [];
-}
-
-/** Whether a message expires before it can be sent again. Its due time is then its expiry. */
-export function expiresFirst(row: Pick<Explainable, "expires_at" | "next_attempt_at">): boolean {
-  return row.expires_at !== null && row.next_attempt_at >= row.expires_at;
 }
 
 /** Returns what delays the message, apart from its due time. Null if nothing does. */
@@ -276,18 +126,6 @@ function blocked(row: Explainable, around: ExplainContext): Cause | null {
   if (row.open_until === null || row.next_attempt_at > Math.max(row.open_until, around.now))
     return null;
   return cutOff(row.seq, row.open_until, circuitOf(row, around), around);
-}
-
-/** Returns the open circuit of a message: that of its route, or else that of its destination. */
-export function circuitOf(row: Explainable, { destinations }: ExplainContext): FailingDestination {
-  const { deliver_to, kind, last_error } = row;
-  const found = destinations.get(circuitKey(deliver_to, kind)) ?? destinations.get(deliver_to);
-  return found ?? { deliver_to, failing_since: null, last_error };
-}
-
-/** Returns the message's own error, or else that of its open circuit. */
-export function lastErrorOf(row: Explainable, around: ExplainContext): string | null {
-  return row.last_error ?? (row.open_until === null ? null : circuitOf(row, around).last_error);
 }
 
 /**
@@ -427,83 +265,4 @@ function keptApart(row: Explainable, around: ExplainContext): Cause | null {
     why: "kept apart from other interrupted messages after a crash",
     then: `Message ${other} is running. An interrupted message with few attempts left, or with many crashes in a row, runs beside no other interrupted one, in case one of them causes the crashes.`,
   });
-}
-
-/** For a claimed message: it is running, or its runner has exited or stopped renewing the lease. */
-function underWay(row: Explainable, around: ExplainContext): Cause {
-  const hasVanished = row.holder !== null && around.standingOf(row.holder) === "gone";
-  if (row.next_attempt_at > around.now && !hasVanished)
-    return cause({
-      is: "running",
-      tone: "waits",
-      why: `running for ${lasting(row.updated_at, around)}`,
-    });
-
-  const isLate = hasExpired(row, around.now);
-  const isNobodyThere = delivererFor(row, around).is === "none";
-  const isAhead = row.next_attempt_at > around.now;
-  const leaseEnd = `lease ends in ${ahead(row.next_attempt_at, around)}`;
-  const lease = isAhead ? `Its ${leaseEnd}, at ${whenText(row.next_attempt_at, around)}. ` : "";
-  const when = isAhead ? " then" : "";
-
-  const retryFlags = { ...(isAhead && FORCE), ...expiryFor([row], around.now) };
-  const retry = fixForMessage("Retry", "retry", row.seq, around.naming, retryFlags);
-  const cancel = fixForMessage("Cancel", "cancel", row.seq, around.naming, FORCE);
-  const afterLease = isLate || row.attempt >= row.max_attempts ? [retry] : runUnlessRunning(around);
-
-  const next = isLate
-    ? "It has expired and will not be retried."
-    : row.attempt >= row.max_attempts
-      ? "It has no attempts left and will not be retried."
-      : `A runner will${when} retry it${isNobodyThere ? ", but none is active" : ""}.`;
-  const silence = `for ${lasting(row.next_attempt_at, around)}`;
-
-  return cause({
-    is: "vanished",
-    tone: "blocked",
-    // A runner that lives without renewing its lease is stopped, or cannot reach the database.
-    why: hasVanished ? "runner exited during delivery" : `runner unresponsive ${silence}`,
-    ...(isAhead && { brief: `runner exited; ${leaseEnd}` }),
-    then: `It may have been delivered. ${lease}${next}`,
-    fixes: isAhead ? [retry, cancel] : afterLease,
-  });
-}
-
-const FORCE = { force: "" };
-
-/** For a message without an attempt left. */
-function lastSent(row: Explainable, around: ExplainContext): Cause {
-  const isSent = shortReason(row.reason_code) === "transport_ok";
-  if (!isSent || row.next_attempt_at <= around.now)
-    return ending(row, isSent ? "never acknowledged" : "no attempts left", around);
-  const ends = expiresFirst(row) ? "expires" : "times out";
-  return unacknowledged(row, `${ends} in ${ahead(row.next_attempt_at, around)}`, around);
-}
-
-/**
- * For a message that was sent and is not sent again.
- * @param end how it ends without an acknowledgement, such as `times out in 5m`
- */
-function unacknowledged(row: Explainable, end: string, around: ExplainContext): Cause {
-  return cause({
-    is: "unacknowledged",
-    tone: "blocked",
-    brief: `awaiting ack; ${end}`,
-    why: "sent but not acknowledged",
-    then: `It ${end} unless it is acknowledged.`,
-    fixes: acknowledge(row, around),
-  });
-}
-
-/** For a message that the next runner ends instead of sending it. */
-function ending(row: Explainable, why: string, around: ExplainContext): Cause {
-  const then = "It will not be retried automatically.";
-  const fixes = [sendAgain(row, around)];
-  return cause({ is: "ended", tone: "blocked", why, said: lastErrorOf(row, around), then, fixes });
-}
-
-function acknowledge({ seq, ack_token }: Explainable, { naming }: View): readonly Fix[] {
-  if (ack_token == null) return [];
-  const command = `outbox ack ${refOf(seq, naming)} ${ack_token}${naming.flags}`;
-  return [inShell("Acknowledge", command)];
 }

@@ -19,7 +19,7 @@ import {
 import { type FailingMessages, retryFailing } from "./retries.ts";
 import { type FailuresOfKind, type Share, shareOf, sumOf, type UnreadGroup } from "./shares.ts";
 import { isByDestination, restOf, type ProblemSort, withFixesForAll } from "./summary.ts";
-import type { ExplainContext } from "./waiting_cause.ts";
+import type { ExplainContext } from "./explain_context.ts";
 
 /** A problem with the failed messages that it counts. */
 type Found = Problem & { readonly failures?: readonly FailuresOfKind[] };

@@ -3,7 +3,7 @@ import type { AdminEvent, Dispatch, Transition } from "../core/dispatch.ts";
 import type { FilterFields } from "../core/filters.ts";
 import type { FailingDestination } from "../diagnostics/causes.ts";
 import type { FailuresOfKind, UnreadGroup } from "../diagnostics/shares.ts";
-import type { Apart, Explainable, Situation } from "../diagnostics/waiting_cause.ts";
+import type { Apart, Explainable, Situation } from "../diagnostics/explain_context.ts";
 import type { Status } from "../core/lifecycle.ts";
 
 /** A message as lists show it: without payload and tokens. */

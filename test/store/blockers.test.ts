@@ -7,11 +7,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { noCommand } from "../../src/diagnostics/causes.ts";
-import {
-  type ExplainContext,
-  causeOf,
-  type Explainable,
-} from "../../src/diagnostics/waiting_cause.ts";
+import type { ExplainContext, Explainable } from "../../src/diagnostics/explain_context.ts";
+import { causeOf } from "../../src/diagnostics/waiting_cause.ts";
 import { hostClock, hostEntropy } from "../../src/platform/host.ts";
 import { openStore } from "../../src/store/open.ts";
 import type { Store } from "../../src/store/store.ts";

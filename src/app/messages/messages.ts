@@ -7,7 +7,7 @@ import { OutboxError } from "../../core/errors.ts";
 import { hasTextFilter } from "../../core/filters.ts";
 import type { Naming } from "../../core/ref.ts";
 import { summarize, type Summary } from "../../diagnostics/explain.ts";
-import type { ExplainContext } from "../../diagnostics/waiting_cause.ts";
+import type { ExplainContext } from "../../diagnostics/explain_context.ts";
 import { merged, needsAttention, type Problem } from "../../diagnostics/problems.ts";
 import { waitingProblems } from "../../diagnostics/waiting_problems.ts";
 import type { Store } from "../../store/store.ts";

@@ -1,7 +1,8 @@
 /** Finds what still delays retried messages, and the commands that help. */
 import { refOf } from "../../core/ref.ts";
 import { capitalized } from "../../core/text.ts";
-import { causeOf, type Explainable } from "../../diagnostics/waiting_cause.ts";
+import type { Explainable } from "../../diagnostics/explain_context.ts";
+import { causeOf } from "../../diagnostics/waiting_cause.ts";
 import type { Cause } from "../../diagnostics/causes.ts";
 import type { Note } from "../../diagnostics/fixes.ts";
 import type { Context } from "../context.ts";

@@ -5,7 +5,7 @@ import type { Deliverer } from "../../diagnostics/deliverer.ts";
 import { withClaimed } from "../../diagnostics/overview.ts";
 import { merged, type Problem } from "../../diagnostics/problems.ts";
 import { summarized } from "../../diagnostics/summary.ts";
-import type { Explainable } from "../../diagnostics/waiting_cause.ts";
+import type { Explainable } from "../../diagnostics/explain_context.ts";
 import { waitingProblems } from "../../diagnostics/waiting_problems.ts";
 import { standingOf } from "../../platform/host.ts";
 import type { Store } from "../../store/store.ts";

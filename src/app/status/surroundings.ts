@@ -10,11 +10,8 @@ import {
   delivererOf,
   type Runners,
 } from "../../diagnostics/deliverer.ts";
-import {
-  type ExplainContext,
-  type Explainable,
-  isOverdue,
-} from "../../diagnostics/waiting_cause.ts";
+import type { ExplainContext, Explainable } from "../../diagnostics/explain_context.ts";
+import { isOverdue } from "../../diagnostics/waiting_cause.ts";
 import type { ExplainableGroup } from "../../diagnostics/problems.ts";
 import { users } from "../../platform/files.ts";
 import { parseHolder, standingOf } from "../../platform/host.ts";

@@ -6,7 +6,7 @@ import type { AdminEvent, Transition } from "../../core/dispatch.ts";
 import { parseOrText } from "../../core/json.ts";
 import { type Naming, refOf } from "../../core/ref.ts";
 import { occurrenceOf } from "../../core/stored_text.ts";
-import type { Situation } from "../../diagnostics/waiting_cause.ts";
+import type { Situation } from "../../diagnostics/explain_context.ts";
 import type { MessageWithHistory, Listed } from "../../store/view.ts";
 
 /** `ref` is the ID that commands accept. The column `source` says who moved the message last. */

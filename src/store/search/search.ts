@@ -7,7 +7,7 @@ import type { AdminEvent } from "../../core/dispatch.ts";
 import type { KeyFacts } from "../../diagnostics/key_order.ts";
 import type { LostMessages, Lost } from "../../diagnostics/losses.ts";
 import type { Failed } from "../../diagnostics/shares.ts";
-import type { Situation } from "../../diagnostics/waiting_cause.ts";
+import type { Situation } from "../../diagnostics/explain_context.ts";
 import type { Status } from "../../core/lifecycle.ts";
 import type { ChangeManyOptions, ChangeCounts } from "../operations.ts";
 import type { Listed, PageQuery, Selection } from "../view.ts";

@@ -4,7 +4,7 @@ import type { Inspector } from "../../app/status/surroundings.ts";
 import { capitalized } from "../../core/text.ts";
 import { heldBy, lasting } from "../../diagnostics/causes.ts";
 import { byFilter } from "../../diagnostics/fixes.ts";
-import type { Explainable } from "../../diagnostics/waiting_cause.ts";
+import type { Explainable } from "../../diagnostics/explain_context.ts";
 import { problem } from "../../diagnostics/problems.ts";
 import type { Hold, Selection } from "../../store/view.ts";
 import type { Messages } from "../shapes.ts";

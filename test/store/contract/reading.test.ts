@@ -1,6 +1,6 @@
 /** Finding, listing and following messages. */
 import { expect, test } from "bun:test";
-import { FREE } from "../../../src/diagnostics/waiting_cause.ts";
+import { FREE } from "../../../src/diagnostics/explain_context.ts";
 import type { PageQuery, Selection } from "../../../src/store/view.ts";
 import { forEachEngine } from "../../support/engines.ts";
 import {

@@ -5,11 +5,11 @@ import type { Deliverer } from "../../../src/diagnostics/deliverer.ts";
 import { explain } from "../../../src/diagnostics/explain.ts";
 import {
   type ExplainContext,
-  causeOf,
   type Explainable,
   FREE,
   type Situation,
-} from "../../../src/diagnostics/waiting_cause.ts";
+} from "../../../src/diagnostics/explain_context.ts";
+import { causeOf } from "../../../src/diagnostics/waiting_cause.ts";
 import { inShell } from "../../../src/diagnostics/fixes.ts";
 
 const NOW = 1_000_000;

@@ -13,7 +13,7 @@ import {
   type ExplainContext,
   type Explainable,
   FREE,
-} from "../../../src/diagnostics/waiting_cause.ts";
+} from "../../../src/diagnostics/explain_context.ts";
 import {
   clockProblem,
   inOrder,

@@ -1,8 +1,8 @@
 import type { Standing } from "../core/clock.js";
 import type { Dispatch } from "../core/dispatch.js";
-import { type Cause, type FailingDestination, type BlockingHold, type View } from "./causes.js";
-import { type Deliverer } from "./deliverer.js";
 import type { FieldWith } from "../core/fields.js";
+import type { Cause, FailingDestination, BlockingHold, View } from "./causes.js";
+import type { Deliverer } from "./deliverer.js";
 /**
  * The blockers that keep a row from being claimed, apart from its due time. Null: no such
  * blocker.
@@ -69,8 +69,6 @@ export interface ExplainContext extends View {
     /** By `circuitKey`. */
     readonly destinations: ReadonlyMap<string, FailingDestination>;
 }
-/** Returns why the message waits, or that its command is running. */
-export declare function causeOf(row: Explainable, around: ExplainContext): Cause;
 export declare function delivererFor({ kind }: Need, { workers, deliverer }: ExplainContext): Deliverer;
 /** Whether a message expires before it can be sent again. Its due time is then its expiry. */
 export declare function expiresFirst(row: Pick<Explainable, "expires_at" | "next_attempt_at">): boolean;
@@ -78,16 +76,3 @@ export declare function expiresFirst(row: Pick<Explainable, "expires_at" | "next
 export declare function circuitOf(row: Explainable, { destinations }: ExplainContext): FailingDestination;
 /** Returns the message's own error, or else that of its open circuit. */
 export declare function lastErrorOf(row: Explainable, around: ExplainContext): string | null;
-/**
- * For this many seconds after the end of a pause (`paced_until`), a message still counts as rate
- * limited. A pause of `dispatch.pace` is listed as a problem only if more than this remains.
- */
-export declare const PACED_S = 60;
-/** After being due for this many seconds, a message is no longer just waiting for its turn. */
-export declare const OVERDUE_S = 60;
-/** Whether a message has been due for long, although it has no blocker now. */
-export declare function isOverdue(row: Explainable, now: number): boolean;
-/** Returns for how many seconds a runner could have claimed a message that has no blocker. */
-export declare function claimableS(row: Explainable, around: ExplainContext): number;
-/** Whether a message of the same kind is being sent. */
-export declare function hasClaim({ kind }: Need, { claimed }: ExplainContext): boolean;

@@ -1,0 +1,108 @@
+/** The facts from which a waiting message is explained: its row, its blockers and the runners. */
+import { circuitKey } from "../core/circuit_key.ts";
+import type { Standing } from "../core/clock.ts";
+import type { Dispatch } from "../core/dispatch.ts";
+import type { FieldWith } from "../core/fields.ts";
+import type { Cause, FailingDestination, BlockingHold, View } from "./causes.ts";
+import type { Deliverer } from "./deliverer.ts";
+
+/**
+ * The blockers that keep a row from being claimed, apart from its due time. Null: no such
+ * blocker.
+ */
+export interface Situation {
+  /** `seq` of the earlier row with the same ordering key that has to finish first. */
+  readonly waits_for: number | null;
+  /** Number of the hold that stops the row. */
+  readonly held_by: number | null;
+  /**
+   * When the circuit of its destination ends its cooldown, in epoch seconds. After that, one row at
+   * a time may try. An expired row has it only if it expired behind that circuit.
+   */
+  readonly open_until: number | null;
+  /**
+   * When `pace` and the receiver's rate limit allow the next start, in epoch seconds. Null if
+   * there is neither.
+   */
+  readonly paced_until: number | null;
+}
+
+/** No blocker. */
+export const FREE: Situation = {
+  waits_for: null,
+  held_by: null,
+  open_until: null,
+  paced_until: null,
+};
+
+export type Explainable = Situation &
+  Pick<Dispatch, FieldWith<"explained">> &
+  // Not every list selects these.
+  Partial<Pick<Dispatch, "ack_token" | "unresolved" | "reason_summary">>;
+
+/** A message that waits until another one, which was interrupted too, is no longer running. */
+export interface Apart {
+  readonly seq: number;
+  /** The `seq` of the other message, and its runner. */
+  readonly running: number;
+  readonly holder: string;
+}
+
+/** What needs a runner: a waiting message, or a schedule. */
+export type Need = Pick<Explainable, "kind">;
+
+/** What the explanation depends on, besides the message. */
+export interface ExplainContext extends View {
+  /** Who delivers the kinds that have no handler. */
+  readonly deliverer: Deliverer;
+  /** For each kind that belongs to a handler, the library worker that delivers it. */
+  readonly workers?: ReadonlyMap<string, Deliverer>;
+  /** Whether a command can start for at least one kind. */
+  readonly canSend: boolean;
+  /** Whether commands are running. Then a due message only waits for its turn. */
+  readonly isBusy: boolean;
+  /**
+   * The messages that are being sent, if kinds have priorities or are left to other runners, or if
+   * a message is overdue.
+   */
+  readonly claimed?: readonly Explainable[];
+  /** The first message of each group of unfinished messages. */
+  readonly waiting?: readonly Explainable[];
+  /** Whether the process that claimed a message is still alive. */
+  readonly standingOf: (holder: string) => Standing;
+  /** Returns why no command can start for a kind; null if one can. */
+  readonly faultOf: (kind: string, deliverTo?: string) => Cause | null;
+  /** Returns the name of the timeout setting that applies to a kind. */
+  readonly timeoutSettingOf?: (kind: string) => string;
+  readonly hasOwnCircuit?: (kind: string) => boolean;
+  readonly holds: ReadonlyMap<number, BlockingHold>;
+  /** The first message of each ordering key, by `seq`. */
+  readonly firsts: ReadonlyMap<number, Explainable>;
+  /** By `seq`. */
+  readonly apart?: ReadonlyMap<number, Apart>;
+  /** When a blocker of an overdue message may last have ended, by `seq`. */
+  readonly unblockedAt?: ReadonlyMap<number, number>;
+  /** By `circuitKey`. */
+  readonly destinations: ReadonlyMap<string, FailingDestination>;
+}
+
+export function delivererFor({ kind }: Need, { workers, deliverer }: ExplainContext): Deliverer {
+  return workers?.get(kind) ?? deliverer;
+}
+
+/** Whether a message expires before it can be sent again. Its due time is then its expiry. */
+export function expiresFirst(row: Pick<Explainable, "expires_at" | "next_attempt_at">): boolean {
+  return row.expires_at !== null && row.next_attempt_at >= row.expires_at;
+}
+
+/** Returns the open circuit of a message: that of its route, or else that of its destination. */
+export function circuitOf(row: Explainable, { destinations }: ExplainContext): FailingDestination {
+  const { deliver_to, kind, last_error } = row;
+  const found = destinations.get(circuitKey(deliver_to, kind)) ?? destinations.get(deliver_to);
+  return found ?? { deliver_to, failing_since: null, last_error };
+}
+
+/** Returns the message's own error, or else that of its open circuit. */
+export function lastErrorOf(row: Explainable, around: ExplainContext): string | null {
+  return row.last_error ?? (row.open_until === null ? null : circuitOf(row, around).last_error);
+}

@@ -4,9 +4,9 @@
  * - Those with a long attempt: one that is still running after as many further starts as there are
  *   slots. Such an attempt may be hanging, so these destinations get further slots only while
  *   enough are left for the others.
- * - Those with a stream. While one kind is at its `concurrency`, other kinds start out of turn, and
- *   a stream of them can keep a destination busy for ever. The successes show that this destination
- *   does not hang, so it needs no such limit.
+ * - Those with a stream: a recent success while some kind was at its `concurrency`. Other kinds
+ *   then start out of turn, and can keep a destination busy for ever. The successes show that this
+ *   destination does not hang, so it is exempt however few slots are left.
  */
 import { PRIORITIES } from "../core/priority.ts";
 import type { SharedSlots } from "../store/delivery.ts";
@@ -14,8 +14,9 @@ import type { Pool } from "../transport/transport.ts";
 import type { Plan, Route } from "./plan.ts";
 
 /**
- * The share of the slots for destinations with a long attempt. It grows with their number, because
- * three of them would otherwise take turns in a single one of eight slots.
+ * The share of the slots that destinations with a long attempt may fill together. It grows with
+ * their number: with a fixed half of eight slots, three long attempts would leave their
+ * destinations only one more slot to take turns in.
  */
 const SHARE = { each: 1 / 4, least: 1 / 2, most: 3 / 4 };
 /** A destination with this many kinds running gets no slot for another one. */
@@ -52,7 +53,10 @@ export class LongAttempts {
       this.streams.delete(this.streams.keys().next().value ?? "");
   }
 
-  /** Returns undefined if the runner has only one kind. */
+  /**
+   * Returns which kinds compete for the same slots, and which destinations are exempt. Returns
+   * undefined if the runner has only one kind.
+   */
   sharedSlots(plan: Plan): SharedSlots | undefined {
     if (plan.defaultRoute === null && plan.routes.size < 2) return undefined;
 
@@ -60,6 +64,9 @@ export class LongAttempts {
     const poolOf = (route: Route | null): Pool | undefined =>
       plan.runsHandlers ? route?.transport.pool : undefined;
     const pools = [...new Set([...plan.routes.values(), plan.defaultRoute].map(poolOf))];
+
+    // Each pair of pool and priority is a group with its own number. Normal priority in the first
+    // pool gives 0, which is the default and needs no entry.
     const groups = new Map<string, number>();
     for (const [kind, route] of plan.routes) {
       const rank = PRIORITIES.indexOf(route?.priority ?? "normal") - PRIORITIES.indexOf("normal");
@@ -71,6 +78,7 @@ export class LongAttempts {
     const except = [...byPool].flatMap(([pool, attempts]) =>
       this.excused(attempts, pool?.slots ?? plan.concurrency),
     );
+    // A stream is over after as many starts as there are slots, unless a success renews it.
     for (const [to, at] of this.streams) if (this.starts - at < plan.concurrency) except.push(to);
     return { groups, except };
   }

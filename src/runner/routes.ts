@@ -19,15 +19,16 @@ export class PublishedRoutes implements Task {
 
   private readonly clock: Clock;
   private readonly connection: Connection;
-  /** The plan's routes at the latest try. */
+  /** The plan's routes when this task last ran or failed. Other routes make it due at once. */
   private tried: Plan["routes"] | null = null;
   /** The routes that were last published to the open database, as JSON. */
   private published: string | null = null;
   /**
-   * When to restore routes that another runner has removed. This waits for the next pass, whereas
-   * `dueAtMs` asks for a pass. Both are on the monotonic clock.
+   * When to restore routes that another runner has removed. This time does not wake the runner: the
+   * task waits for the next pass. On the monotonic clock.
    */
   private restoreAtMs = 0;
+  /** When to wake the runner for a retry or for the next batch. On the monotonic clock. */
   private dueAtMs = Infinity;
 
   constructor(clock: Clock, connection: Connection) {
@@ -67,10 +68,12 @@ export class PublishedRoutes implements Task {
         route && [route.hasCircuit, route.fallsBackTo?.afterS],
       ]),
     );
+    // New routes replace the stored ones once. Later runs only add what has gone missing.
     const change = stored && changeOf(stored, own, this.published === routes ? "add" : "replace");
     if (change !== null) await store.setRoutes(change);
     this.published = routes;
 
+    // Changed fallbacks must also reach the existing messages, one batch in each run.
     const isUnapplied = change?.changesFallbacks === true || stored?.some((it) => !it.isApplied);
     const hasMore = isUnapplied === true && (await store.applyRoutes());
 
@@ -97,6 +100,7 @@ export async function publishOnce(store: ForRoutes, plan: Plan): Promise<void> {
 /** Leaves the routes of webhooks to their workers, whatever the settings say about these kinds. */
 function withoutWebhooks(plan: Plan, stored: readonly ReadRoute[]): Plan {
   if (plan.runsHandlers === true) return plan;
+  // A reserved kind belongs to a library worker, where only webhooks have their own circuits.
   const webhooks = stored.filter(({ isReserved, hasCircuit }) => isReserved && hasCircuit);
   const left = webhooks.map(({ kind }) => kind).toSorted();
   return { ...plan, routes: new Map([...plan.routes, ...left.map((it) => [it, null] as const)]) };
@@ -119,6 +123,7 @@ function changeOf(
     const fallbackAfterS = kept?.fallbackAfterS ?? route?.fallsBackTo?.afterS ?? null;
     return { kind, hasCircuit, fallbackAfterS };
   };
+  // The empty kind stands for all kinds that have no row of their own.
   const others = wanted("", plan.defaultRoute);
   const all = [others, ...Array.from(plan.routes, ([kind, route]) => wanted(kind, route))];
 
@@ -129,6 +134,7 @@ function changeOf(
     );
   });
 
+  // Kinds that the plan does not name take its default route, so their rows are obsolete.
   const deliversOthers = mode === "replace" && plan.defaultRoute !== null;
   const remove = rows
     .map(({ kind }) => kind)

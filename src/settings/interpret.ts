@@ -112,6 +112,7 @@ function expandDatabases(
   return { value: { ...raw, database, sources }, databases, problems };
 }
 
+/** Detects a pasted psql command or connection string, unless a file of that name exists. */
 function nameProblem(text: string, place: SettingsContext): string | null {
   const pasted = pastedProblem(text);
   if (pasted === null || tryStats(absolute(text, place)) !== null) return null;
@@ -176,6 +177,7 @@ function policyOf(
   if (typeof attempts !== "number") scope.report(attempts.path, attempts.message);
 
   checkTransport(route ?? dispatch, path, scope.report);
+  // A route with its own command or URL inherits none of `notify_template`, `stdin` and `http`.
   const own = TRACED.filter((name) => route?.[name] !== undefined);
   const isOwn = route !== null && hasOwnTransport({ own });
   const { notify_template, stdin, http } = isOwn ? route : dispatch;
@@ -190,6 +192,7 @@ function policyOf(
     own,
     fallback: undefined, // `withFallbacks` adds it once all routes are known
     max_attempts: typeof attempts === "number" ? attempts : DEFAULT_MAX_ATTEMPTS,
+    // If one limit is inherited and the route sets the other, the route's limit wins.
     ...(written.max_attempts !== undefined && { retryLimit: "count" }),
     ...(retryForMs !== undefined && route?.max_attempts === undefined && { retryLimit: "time" }),
     backoff,

@@ -51,7 +51,7 @@ async function find(
   const route = routes.get(`${request.method} ${path}`);
   if (route === undefined) throw new Refusal(404, "not found");
 
-  // Disable Bun's idle timeout of ten seconds, which events and large changes can exceed.
+  // Disable Bun's idle timeout of ten seconds, which event streams and bulk changes can exceed.
   server.timeout(request, 0);
   const result = await route(searchParams, request);
   return result instanceof Response ? result : Response.json(result);

@@ -21,7 +21,8 @@ import { inDatabase, openOptions, withStore } from "./open.ts";
 export async function readAndWarn(context: Context): Promise<SettingsReadResult> {
   const reading = await readSettings(context);
   const { origin, wrong } = reading;
-  // A misnamed file beside the user's own is probably a spare copy: only `config check` names it.
+  // If the user's settings file is in use, a misnamed file beside it is probably a spare copy,
+  // which only `init` and `config` mention.
   if (origin !== "user" && wrong === null) warnOfIgnoredFiles(origin, context);
   if (context.db === undefined)
     for (const { message } of await strandedMessages(context, reading)) context.warn(message);
@@ -46,7 +47,8 @@ export async function strictSettings(context: Context): Promise<Loaded> {
 /**
  * Reads the settings for every other command. A mistake causes a warning, and the default
  * replaces the wrong value.
- * @param ofIds the source in each ID; null for an ID without a source, or if there is no ID
+ * @param ofIds the source named by each message ID that the command was given, or null for an
+ * ID that names none. A command without IDs passes `[null]`.
  * @throws OutboxError `settings`, `permission` if the mistake makes it unclear which database is
  * meant
  */
@@ -67,6 +69,8 @@ export async function enqueueSettings(context: Context): Promise<SettingsReadRes
     reading.wrong && (await import("../../settings/salvage.ts")).salvage(context, reading);
   if (rest === null) return tolerated(context, reading, [null]);
 
+  // If the broken file seems to name no database, the default one is safe to use, provided that its
+  // last runner used this file.
   const knowsDatabase =
     isDatabaseKnown(context, rest, null) ||
     (!rest.namesDatabase && (await wasServed(rest, context)));
@@ -81,10 +85,12 @@ async function wasServed(
   const all = await peek(settings.database, context, (store) => store.runners());
   const runners = [...(all?.running ?? []), all?.ended ?? [], all?.once?.latest ?? []].flat();
   const lastAt = (it: KnownRunner): number => it.report?.at ?? it.since;
+  // Only library workers have `kinds`, and they do not count here.
   const [last] = runners.filter(({ kinds }) => !kinds).toSorted((a, b) => lastAt(b) - lastAt(a));
   return last?.report?.file === file;
 }
 
+/** Warns of mistakes in the settings, or throws if they leave a needed database unknown. */
 function tolerated(
   context: Context,
   reading: SettingsReadResult,

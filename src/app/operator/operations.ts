@@ -123,6 +123,8 @@ async function resume(
   { scope, only }: ResumeOperation,
   actor: string,
 ): Promise<ResumeResult> {
+  // `store.resume` reports an open circuit and a rate limit pause alike. The preview reports only
+  // an open circuit, so comparing the two tells which one has ended.
   const { circuit: open } = await plannedResume(store, { scope });
   const resumed = await store.resume(scope, { actor, only });
   return resumed.circuit === null || open !== null ? resumed : { ...resumed, wasRateLimited: true };
@@ -133,7 +135,10 @@ export function gapOf(change: MessageChange): number {
   return change.verb === "retry" ? change.gapS : 0;
 }
 
-/** Returns when the first message is due, in epoch seconds; null unless a retry reschedules. */
+/**
+ * Returns when a retry makes its first message due, in epoch seconds. Returns null if the retry
+ * does not reschedule, and for any other change.
+ */
 export function startOf(change: MessageChange, now: number): number | null {
   return change.verb === "retry" ? dueAtOf(change, now) : null;
 }
@@ -167,6 +172,7 @@ export async function* applyToEach<T extends MessageInStore>(
           })
         : store[change.verb](ref, options));
 
+      // A later ref may name the same message by its number or by its ID.
       if (result.outcome !== "not_found") done.add(keyOf(result.row.seq)).add(keyOf(result.row.id));
       if (result.outcome === "changed") changed += 1;
       yield [target, result];
@@ -206,11 +212,13 @@ async function applyToFilter(
       if (!dryRun && !step.done) await clock.sleep(PAUSE_MS, signal);
     }
   } catch (error) {
+    // An abort while waiting for the lock is not an error: return the progress so far.
     if (signal?.aborted !== true || !isBusy(error)) throw error;
   }
 
   if (!dryRun && step.done && step.changed > 0 && leftUnfinished(request) !== null) {
-    // A runner may have added fallback copies or alerts since the purge chose its messages.
+    // A purge of a tenant or user reports how many messages remain. Count them again, because a
+    // runner may have added fallback copies or alerts since the purge chose its messages.
     const left = await applyToFilter(
       store,
       { ...change, filter },

@@ -147,6 +147,7 @@ async function check(args: Args, io: Io): Promise<number> {
     if (ok) io.out(`${escapeControls(file ?? "built-in settings")}: ok\n`);
     for (const line of [...problems, ...warnings]) warn(io, line);
   }
+  // A valid file can still have problems, such as a missing command or secret file.
   return ok ? OK : exitCode(isValid ? "no" : "settings");
 }
 
@@ -179,6 +180,7 @@ function printSettings(
   const text = table(columns, rows, terminal);
   io.out(text);
 
+  // A cell was truncated if its line, below the header, does not contain its whole text.
   const lines = text.split("\n").slice(1);
   const isCut = rows.some((row, n) => row.some((it) => !lines[n]?.includes(escapeControls(it))));
   if (isCut && terminal.stderr) {

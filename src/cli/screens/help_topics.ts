@@ -139,6 +139,8 @@ function time(terminal: Style): string {
 
 function settings(terminal: Style): string {
   const page = new Page(terminal);
+  // Nested settings are listed under their top-level key. Of the top-level settings, all but
+  // `schedules` name databases.
   const sections = Map.groupBy(
     SETTINGS.filter(({ path, section }) => !path.includes("*") && (!section || isNamed(path))),
     ({ path: [first = "", ...rest] }) =>
@@ -160,7 +162,7 @@ function isNamed(path: readonly string[]): boolean {
   return SETTINGS.some((each) => Bun.deepEquals(each.path, [...path, "*"]));
 }
 
-/** @example settingLine(timeout)[0] === "timeout" */
+/** Names a setting without its top-level section: `dispatch.timeout` is listed as `timeout`. */
 function settingLine({ path, about, unset }: Setting): HelpEntry {
   const name = path.length === 1 ? path : path.slice(1);
   const isNothing = unset === null || unset === "[]" || unset === "{}";

@@ -1,6 +1,6 @@
 /**
- * Finds out what a run that drains would do now. It makes the real claims, and rolls them back. The
- * runners of all hosts wait meanwhile, so it stops after a thousand messages.
+ * Finds out what a drain (`run --once`) would do now. It makes the real claims, and rolls them
+ * back. The runners of all hosts wait meanwhile, so it stops after a thousand messages.
  */
 import type { Entropy } from "../../core/clock.ts";
 import type { Settlement } from "../delivery.ts";
@@ -18,6 +18,7 @@ type Result = Pick<DryMove, "seq" | "attempt" | "action" | "reason_code" | "erro
 export function dryRun(client: Client, options: DryRunOptions, entropy: Entropy): Promise<DryRun> {
   return client.write(async (db) => {
     const dueBy = await db.now();
+    // `is_dry` stops claims from setting blocked lanes aside, which the rollback would undo.
     await db.run(`SAVEPOINT dry_run; SET LOCAL outbox_claim.is_dry = on`);
     const moved = await play(db, options, dueBy, entropy);
     const isCut = moved.length > AT_MOST;
@@ -50,6 +51,7 @@ async function play(
   const moved: number[] = [];
   let settle: readonly Settlement[] = [];
   for (;;) {
+    // One message beyond the limit tells the caller that the result is incomplete.
     const atMost = AT_MOST + 1 - moved.length;
     const claim = atMost > 0 ? { ...withoutPaces(options), atMost, inFlight: moved } : null;
     const { taken } = await claimant.settleAndClaim({ ...pass, settle, claim });
@@ -59,7 +61,7 @@ async function play(
   }
 }
 
-/** A drain waits for paces, so they do not change what it sends. */
+/** A drain waits out rate limits (`pace`), so they change when it sends, but not what. */
 function withoutPaces(options: DryRunOptions): DryRunOptions & { readonly paceS: 0 } {
   const routes = [...(options.routeLimits ?? [])];
   const routeLimits = new Map(
@@ -93,6 +95,9 @@ function moves(db: Queries, results: readonly Result[]): Promise<DryMove[]> {
 /**
  * Counts the messages that would stay, by cause. Messages that must have the same cause are grouped
  * first, so that `outbox.obstacle` runs once for each group.
+ * - `open`: the unfinished messages. `first` is the lowest `seq` among those of an ordering key.
+ * - `alike`: the groups of due or claimed messages that the dry run has not changed.
+ * - `stays`: one message of each group, with its blocker as `why`.
  */
 async function left(db: Queries, options: DryRunOptions, dueBy: number): Promise<readonly Left[]> {
   const claim = { ...withoutPaces(options), atMost: 1, inFlight: [] };

@@ -59,7 +59,8 @@ export function releaseKey(
 
 /**
  * Takes a dedup key from a schedule's messages or from fallback copies, and returns their `seq`.
- * @param id the schedule's previous message, which has 0 instead of `RUNNER_KEY` if 0.3.0 made it
+ * @param id the schedule's previous message. If version 0.3.0 enqueued it, its `dedup_released` is
+ * 0 instead of `RUNNER_KEY`, so only the ID tells it from a user's message.
  */
 export function releaseRunnerKey(db: Handle, key: string | null, id: string | null): number[] {
   return column(
@@ -102,7 +103,10 @@ export function replacedBy(db: Handle, seq: number): string | null {
   return statement<{ replaced_by: string | null }>(db, sql).get({ seq })?.replaced_by ?? null;
 }
 
-/** Replaces a message with message `id`, unless it has ended. */
+/**
+ * Replaces message `seq` with message `id`. One that has already ended keeps its status, and only
+ * passes on its fallback state.
+ */
 export function endReplaced(db: Handle, seq: number, id: string, now: number): void {
   const sql = `INSERT INTO main.dispatch_replace (seq, replaced_by, at) VALUES ($seq, $id, $now)`;
   statement(db, sql).run({ seq, id, now });

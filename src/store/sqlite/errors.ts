@@ -51,7 +51,7 @@ export function asOutboxError(error: unknown, path: string): unknown {
 /** Before 3.41, JSON functions need a trusted schema. Before 3.38, our syntax is unknown. */
 const TOO_OLD = /unsafe use of (?:json_|->)|near "(?:>>?|STRICT)": syntax|table option: STRICT/;
 
-/** Codes of errors that may pass by themselves: IOERR, FULL, CANTOPEN and PROTOCOL (locking). */
+/** Codes of errors that may be transient: IOERR, FULL, CANTOPEN and PROTOCOL (locking). */
 const PASSING = [10, 13, 14, 15];
 
 function limitOf(code: number): OutboxErrorOptions["limitedTo"] {
@@ -59,6 +59,7 @@ function limitOf(code: number): OutboxErrorOptions["limitedTo"] {
   return PASSING.includes(code) ? "this moment" : undefined;
 }
 
+// SQLite's primary result codes. An extended code has its primary code in the lowest byte.
 const ERROR = 1;
 const PERM = 3;
 const READONLY = 8;
@@ -70,6 +71,7 @@ const NOTADB = 26;
 
 const CHECK_PERMISSIONS = "check the owner and permissions of the file and its directory";
 
+/** The error kind, description and hint for SQLite's primary result codes. */
 const situations = (path: string): Record<number, readonly [ErrorKind, string, string]> => ({
   3: ["permission", "permission denied", CHECK_PERMISSIONS],
   5: ["busy", "another process holds the write lock", "try again"],
@@ -115,7 +117,7 @@ function isOfTheProgram({ message }: Error, code: number): boolean {
  */
 function lostPart(message: string): { why: string; isRepairable: boolean } | null {
   const missing = /^no such (?:table|column|index): (?:main\.)?(.+)$/.exec(message)?.[1];
-  // A trigger that others wrote may refer to a table of theirs that is gone.
+  // The missing name may not be ours: an application's trigger can refer to a dropped table.
   if (missing !== undefined)
     return isOfOurs(missing)
       ? { why: `${missing} is missing`, isRepairable: isViewOrIndex(missing) }
@@ -138,7 +140,7 @@ function isViewOrIndex(name: string): boolean {
   return DEFINITIONS.some((part) => part.name === name && part.type !== "trigger");
 }
 
-/** Whether outbox has a table or column of this name. */
+/** Whether the name, without its qualifier, occurs as a word in the SQL of outbox's schema. */
 function isOfOurs(name: string): boolean {
   const last = name.split(".").at(-1) ?? "";
   return new Set<string>(SCHEMA.replace(/--.*/g, "").match(/\w+/g)).has(last);

@@ -1,10 +1,10 @@
 /**
  * Keeps the write-ahead log of an idle database short.
  *
- * SQLite starts the log again from its beginning only with the second commit after the last reader
- * of its pages has left. Then it also cuts the log to `journal_size_limit`. If a reader stays while
- * much is written, and no commit follows, the log stays long. The next enqueue would have to copy
- * it into the database before it returns.
+ * The log keeps growing while a reader needs its pages. After the last such reader has left, SQLite
+ * takes two more commits to restart the log and truncate it to `journal_size_limit`. An idle
+ * database gets no commits, so its log stays long. The next enqueue would then have to checkpoint
+ * the log (copy it into the database) before returning.
  */
 import { column, type Handle, sqliteCode, statement } from "../sqlite.ts";
 import { isOurOwn } from "./ownership.ts";
@@ -20,7 +20,8 @@ export const LOG_LIMIT = 4_194_304;
  * Switches a database that has only our tables back to WAL mode. A tool may have switched it off,
  * and a restored dump does not have it. Without it, readers and writers wait for each other. The
  * switch does not wait for locks, and must not run in a transaction.
- * @returns `in use` if another process works with the file; a later call may succeed
+ * @returns `in use` if another process works with the file; a later call may succeed. Otherwise
+ * `kept`, even if the journal mode was left alone.
  */
 export function keepLog(db: Handle): "kept" | "in use" {
   const [mode] = column(db, `PRAGMA main.journal_mode`);
@@ -56,7 +57,7 @@ export function trimLog(db: Handle): void {
 
 /**
  * Copies the log into the database and empties it. Only then does SQLite overwrite deleted data in
- * the database file; until then it also stands in the log. Must not run in a transaction.
+ * the database file; until then the log holds that data too. Must not run in a transaction.
  * @returns whether the log is empty; a reader may prevent it
  */
 export function emptyLog(db: Handle): boolean {

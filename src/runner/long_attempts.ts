@@ -76,7 +76,7 @@ export class LongAttempts {
 
     const byPool = Map.groupBy(this.running.keys(), ({ route }) => poolOf(route));
     const except = [...byPool].flatMap(([pool, attempts]) =>
-      this.excused(attempts, pool?.slots ?? plan.concurrency),
+      this.exemptDestinations(attempts, pool?.slots ?? plan.concurrency),
     );
     // A stream is over after as many starts as there are slots, unless a success renews it.
     for (const [to, at] of this.streams) if (this.starts - at < plan.concurrency) except.push(to);
@@ -84,7 +84,7 @@ export class LongAttempts {
   }
 
   /** Returns the destinations that may start another kind beside a long attempt. */
-  private excused(attempts: readonly RoutedAttempt[], slots: number): string[] {
+  private exemptDestinations(attempts: readonly RoutedAttempt[], slots: number): string[] {
     const isLong = (it: RoutedAttempt): boolean =>
       this.starts - (this.running.get(it) ?? 0) >= slots;
     if (!attempts.some(isLong)) return [];

@@ -69,7 +69,8 @@ export class PublishedRoutes implements Task {
       ]),
     );
     // New routes replace the stored ones once. Later runs only add what has gone missing.
-    const change = stored && changeOf(stored, own, this.published === routes ? "add" : "replace");
+    const mode = this.published === routes ? "add" : "replace";
+    const change = stored && changeOf(stored, own, mode);
     if (change !== null) await store.setRoutes(change);
     this.published = routes;
 
@@ -102,8 +103,8 @@ function withoutWebhooks(plan: Plan, stored: readonly ReadRoute[]): Plan {
   if (plan.runsHandlers === true) return plan;
   // A reserved kind belongs to a library worker, where only webhooks have their own circuits.
   const webhooks = stored.filter(({ isReserved, hasCircuit }) => isReserved && hasCircuit);
-  const left = webhooks.map(({ kind }) => kind).toSorted();
-  return { ...plan, routes: new Map([...plan.routes, ...left.map((it) => [it, null] as const)]) };
+  const kinds = webhooks.map(({ kind }) => kind).toSorted();
+  return { ...plan, routes: new Map([...plan.routes, ...kinds.map((it) => [it, null] as const)]) };
 }
 
 /**

@@ -45,7 +45,7 @@ export function interpret(raw: unknown, place: SettingsContext): Interpreted {
     void problems.push({ path, of: "key", message, ...more });
   const { dispatch } = result.output;
   const scope = { place, report };
-  const usual = policyOf(dispatch, null, ["dispatch"], scope);
+  const defaultPolicy = policyOf(dispatch, null, ["dispatch"], scope);
   // Every route would inherit a mistake in `dispatch`, so stop here to report it only once.
   if (problems.length > 0) return { databases, problems };
 
@@ -54,7 +54,7 @@ export function interpret(raw: unknown, place: SettingsContext): Interpreted {
     routes.set(kind, route && policyOf(dispatch, route, ["dispatch", "routes", kind], scope));
   if (problems.length > 0) return { databases, problems };
 
-  const policies = withFallbacks({ default: usual, routes }, dispatch, report);
+  const policies = withFallbacks({ default: defaultPolicy, routes }, dispatch, report);
   if (problems.length > 0) return { databases, problems };
 
   const settings = settingsOf(result.output, policies, place);

@@ -47,16 +47,16 @@ export async function strictSettings(context: Context): Promise<Loaded> {
 /**
  * Reads the settings for every other command. A mistake causes a warning, and the default
  * replaces the wrong value.
- * @param ofIds the source named by each message ID that the command was given, or null for an
+ * @param idSources the source named by each message ID that the command was given, or null for an
  * ID that names none. A command without IDs passes `[null]`.
  * @throws OutboxError `settings`, `permission` if the mistake makes it unclear which database is
  * meant
  */
 export async function lenientSettings(
   context: Context,
-  ofIds: readonly (string | null)[] = [null],
+  idSources: readonly (string | null)[] = [null],
 ): Promise<SettingsReadResult> {
-  return tolerated(context, await readAndWarn(context), ofIds);
+  return tolerated(context, await readAndWarn(context), idSources);
 }
 
 /**
@@ -65,20 +65,20 @@ export async function lenientSettings(
  */
 export async function enqueueSettings(context: Context): Promise<SettingsReadResult> {
   const reading = await readAndWarn(context);
-  const rest =
+  const salvaged =
     reading.wrong && (await import("../../settings/salvage.ts")).salvage(context, reading);
-  if (rest === null) return tolerated(context, reading, [null]);
+  if (salvaged === null) return tolerated(context, reading, [null]);
 
   // If the broken file seems to name no database, the default one is safe to use, provided that its
   // last runner used this file.
   const knowsDatabase =
-    isDatabaseKnown(context, rest, null) ||
-    (!rest.namesDatabase && (await wasServed(rest, context)));
-  return tolerated(context, { ...rest, knowsDatabase }, [null]);
+    isDatabaseKnown(context, salvaged, null) ||
+    (!salvaged.namesDatabase && (await lastRunnerUsedFile(salvaged, context)));
+  return tolerated(context, { ...salvaged, knowsDatabase }, [null]);
 }
 
 /** Whether the last runner of the default database had this settings file. */
-async function wasServed(
+async function lastRunnerUsedFile(
   { file, settings }: SettingsReadResult,
   context: Context,
 ): Promise<boolean> {
@@ -94,11 +94,12 @@ async function wasServed(
 function tolerated(
   context: Context,
   reading: SettingsReadResult,
-  ofIds: readonly (string | null)[],
+  idSources: readonly (string | null)[],
 ): SettingsReadResult {
   if (reading.skipped) context.warn(errorText(reading.skipped.error));
   if (reading.wrong === null) return reading;
-  if (!ofIds.every((ofId) => isDatabaseKnown(context, reading, ofId))) throw reading.wrong;
+  if (!idSources.every((idSource) => isDatabaseKnown(context, reading, idSource)))
+    throw reading.wrong;
   warnOfInvalidSettings(reading.wrong, context);
   return reading;
 }
@@ -112,10 +113,10 @@ export function warnOfInvalidSettings(wrong: OutboxError, context: Context): voi
 export function isDatabaseKnown(
   context: Context,
   { settings, knowsDatabase, knowsSources }: SettingsReadResult,
-  ofId: string | null,
+  idSource: string | null,
 ): boolean {
-  if (ofId === null && namedDatabase(context) !== null) return true;
-  const source = ofId ?? context.source ?? "default";
+  if (idSource === null && namedDatabase(context) !== null) return true;
+  const source = idSource ?? context.source ?? "default";
   return source === "default" ? knowsDatabase : knowsSources || settings.sources.has(source);
 }
 

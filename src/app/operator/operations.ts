@@ -127,7 +127,8 @@ async function resume(
   // an open circuit, so comparing the two tells which one has ended.
   const { circuit: open } = await plannedResume(store, { scope });
   const resumed = await store.resume(scope, { actor, only });
-  return resumed.circuit === null || open !== null ? resumed : { ...resumed, wasRateLimited: true };
+  const wasRateLimited = resumed.circuit !== null && open === null;
+  return wasRateLimited ? { ...resumed, wasRateLimited } : resumed;
 }
 
 /** Returns the seconds between the due times of two messages, or 0 if they are not spread. */

@@ -115,19 +115,19 @@ const ACTIONS = { check, show, edit, route, path, schema };
 
 async function run(args: Args, io: Io): Promise<number> {
   const context = contextOf(args, io);
-  const question = args.words[0] as keyof typeof ACTIONS;
-  if (args.on("force") && question !== "edit" && question !== "route")
+  const action = args.words[0] as keyof typeof ACTIONS;
+  if (args.on("force") && action !== "edit" && action !== "route")
     throw new OutboxError(
       "usage",
       "--force only applies to config edit and config route",
       "remove the flag",
     );
-  if (args.text("kind") !== undefined && question !== "route")
+  if (args.text("kind") !== undefined && action !== "route")
     throw new OutboxError("usage", "--kind only applies to config route", "remove the flag");
 
-  if (["show", "edit", "path"].includes(question))
+  if (["show", "edit", "path"].includes(action))
     warnOfIgnoredFiles(locate(context)?.origin ?? "built-in", context);
-  return ACTIONS[question](args, io);
+  return ACTIONS[action](args, io);
 }
 
 async function route(args: Args, io: Io): Promise<number> {
@@ -225,19 +225,21 @@ async function edit(args: Args, io: Io): Promise<number> {
 
 /**
  * Says why the draft was not saved, and what the user can do with it.
- * @param outrun the settings file if it was changed after the draft was made; null if the draft has
- *   errors
+ * @param changedFile the settings file if it was changed after the draft was made; null if the
+ *   draft has errors
  */
-function printRefusal(outrun: string | null, draft: string, args: Args, io: Io): void {
+function printRefusal(changedFile: string | null, draft: string, args: Args, io: Io): void {
   const config = args.text("config");
   const command = `outbox config edit${config === undefined ? "" : ` --config ${quoted(config)}`}`;
   const why =
-    outrun === null ? "the draft has errors" : `${outrun} was modified while you were editing`;
+    changedFile === null
+      ? "the draft has errors"
+      : `${changedFile} was modified while you were editing`;
 
   const fixes = [
-    outrun === null
+    changedFile === null
       ? inShell("Keep editing", command)
-      : inShell("Compare them", `diff ${quoted(outrun)} ${quoted(draft)}`),
+      : inShell("Compare them", `diff ${quoted(changedFile)} ${quoted(draft)}`),
     inShell("Save anyway", `${command} --force`),
     inShell("Discard", `rm ${quoted(draft)}`),
   ];

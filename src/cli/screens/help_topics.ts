@@ -142,7 +142,9 @@ function settings(terminal: Style): string {
   // Nested settings are listed under their top-level key. Of the top-level settings, all but
   // `schedules` name databases.
   const sections = Map.groupBy(
-    SETTINGS.filter(({ path, section }) => !path.includes("*") && (!section || isNamed(path))),
+    SETTINGS.filter(
+      ({ path, section }) => !path.includes("*") && (!section || hasUserChosenKeys(path)),
+    ),
     ({ path: [first = "", ...rest] }) =>
       rest.length > 0 ? `${first}:` : first === "schedules" ? "Schedules" : "Databases",
   );
@@ -158,7 +160,7 @@ function settings(terminal: Style): string {
  * Whether the user chooses the keys of this mapping. Then the help lists the mapping as one
  * setting.
  */
-function isNamed(path: readonly string[]): boolean {
+function hasUserChosenKeys(path: readonly string[]): boolean {
   return SETTINGS.some((each) => Bun.deepEquals(each.path, [...path, "*"]));
 }
 

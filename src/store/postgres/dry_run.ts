@@ -20,7 +20,7 @@ export function dryRun(client: Client, options: DryRunOptions, entropy: Entropy)
     const dueBy = await db.now();
     // `is_dry` stops claims from setting blocked lanes aside, which the rollback would undo.
     await db.run(`SAVEPOINT dry_run; SET LOCAL outbox_claim.is_dry = on`);
-    const moved = await play(db, options, dueBy, entropy);
+    const moved = await simulateDrain(db, options, dueBy, entropy);
     const isCut = moved.length > AT_MOST;
     const results = await resultsOf(db, moved.slice(0, AT_MOST));
     const stays = isCut ? [] : await left(db, options, dueBy);
@@ -33,7 +33,7 @@ export function dryRun(client: Client, options: DryRunOptions, entropy: Entropy)
  * Claims and settles until no message is left, or more than `AT_MOST` have been taken. Returns the
  * `seq` of each message that was claimed or ended.
  */
-async function play(
+async function simulateDrain(
   db: Queries,
   options: DryRunOptions,
   dueBy: number,

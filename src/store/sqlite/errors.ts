@@ -32,15 +32,16 @@ export function asOutboxError(error: unknown, path: string): unknown {
     return new OutboxError("settings", message, hint, { cause: error });
   }
 
-  const lost = code === ERROR ? lostPart(error.message) : null;
-  if (lost !== null) return (lost.isRepairable ? repairable : invalidSchema)(path, lost.why, error);
+  const mismatch = code === ERROR ? schemaMismatch(error.message) : null;
+  if (mismatch !== null)
+    return (mismatch.isRepairable ? repairable : invalidSchema)(path, mismatch.why, error);
 
   const options = { cause: error, limitedTo: limitOf(code) };
   const found = causeIn(extendedCode(error) ?? code, path);
   if (found !== null) return errorOf(found, path, options);
 
-  const [kind, what, hint] = isOfTheProgram(error, code)
-    ? OF_THE_PROGRAM
+  const [kind, what, hint] = isFromApplication(error, code)
+    ? REJECTED_BY_APPLICATION
     : (situations(path)[code] ?? BUG);
   // For `busy`, SQLite's message adds nothing. Otherwise it may name the table or rule that
   // matters.
@@ -52,11 +53,11 @@ export function asOutboxError(error: unknown, path: string): unknown {
 const TOO_OLD = /unsafe use of (?:json_|->)|near "(?:>>?|STRICT)": syntax|table option: STRICT/;
 
 /** Codes of errors that may be transient: IOERR, FULL, CANTOPEN and PROTOCOL (locking). */
-const PASSING = [10, 13, 14, 15];
+const TRANSIENT = [10, 13, 14, 15];
 
 function limitOf(code: number): OutboxErrorOptions["limitedTo"] {
   if (code === CONSTRAINT) return "this write";
-  return PASSING.includes(code) ? "this moment" : undefined;
+  return TRANSIENT.includes(code) ? "this moment" : undefined;
 }
 
 // SQLite's primary result codes. An extended code has its primary code in the lowest byte.
@@ -93,7 +94,7 @@ const situations = (path: string): Record<number, readonly [ErrorKind, string, s
 });
 
 const BUG = ["bug", "a statement failed", "please report this bug"] as const;
-const OF_THE_PROGRAM = [
+const REJECTED_BY_APPLICATION = [
   "io",
   "a custom trigger or constraint rejected the write",
   "check your application's triggers and constraints",
@@ -103,7 +104,7 @@ const OF_THE_PROGRAM = [
  * Whether the error comes from a constraint or trigger of the application that owns the database.
  * Outbox's own errors name one of its tables or constraints, or begin with `dispatch:`.
  */
-function isOfTheProgram({ message }: Error, code: number): boolean {
+function isFromApplication({ message }: Error, code: number): boolean {
   if (code !== CONSTRAINT) return false;
   const check = /^CHECK constraint failed: (.+)$/.exec(message)?.[1];
   if (check !== undefined) return !SCHEMA.match(/(?<=CONSTRAINT )\w+/g)?.includes(check);
@@ -115,11 +116,11 @@ function isOfTheProgram({ message }: Error, code: number): boolean {
  * Says which part of our schema is missing, or does not belong to it. Null if the message is about
  * something else.
  */
-function lostPart(message: string): { why: string; isRepairable: boolean } | null {
+function schemaMismatch(message: string): { why: string; isRepairable: boolean } | null {
   const missing = /^no such (?:table|column|index): (?:main\.)?(.+)$/.exec(message)?.[1];
   // The missing name may not be ours: an application's trigger can refer to a dropped table.
   if (missing !== undefined)
-    return isOfOurs(missing)
+    return isInOurSchema(missing)
       ? { why: `${missing} is missing`, isRepairable: isViewOrIndex(missing) }
       : null;
 
@@ -141,7 +142,7 @@ function isViewOrIndex(name: string): boolean {
 }
 
 /** Whether the name, without its qualifier, occurs as a word in the SQL of outbox's schema. */
-function isOfOurs(name: string): boolean {
+function isInOurSchema(name: string): boolean {
   const last = name.split(".").at(-1) ?? "";
   return new Set<string>(SCHEMA.replace(/--.*/g, "").match(/\w+/g)).has(last);
 }
@@ -222,8 +223,10 @@ function largest(path: string): number {
  * does not change them.
  */
 function companionsDenied(path: string): Cause | null {
-  if (!isOpenTo(path)) return null;
-  const denied = companions(path).filter((each) => tryStats(each) !== null && !isOpenTo(each));
+  if (!canReadAndWrite(path)) return null;
+  const denied = companions(path).filter(
+    (each) => tryStats(each) !== null && !canReadAndWrite(each),
+  );
   if (denied.length === 0) return null;
 
   const user = process.getuid?.();
@@ -244,7 +247,7 @@ function companions(path: string): readonly string[] {
   return companionsOf(orNull(() => realpathSync(path)) ?? path);
 }
 
-function isOpenTo(path: string): boolean {
+function canReadAndWrite(path: string): boolean {
   try {
     accessSync(path, constants.R_OK | constants.W_OK);
     return true;

@@ -30,7 +30,7 @@ export class BackgroundCall {
 
     const ended = new AbortController();
     const result = work();
-    const end = (): void => ended.abort("ended"); // the default reason captures a stack trace
+    const end = (): void => ended.abort("ended"); // the default reason has a costly stack trace
     result.then(end, end);
     await this.clock.sleep(waitMs, ended.signal);
     if (ended.signal.aborted) return result;

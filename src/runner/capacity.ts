@@ -1,12 +1,14 @@
 /**
  * Decides how many more attempts a runner may start, over all of its databases. Normally, the
- * limits are the `concurrency` of the runner, that of each route, and the slots of each pool. A
- * shortage begins when the machine refuses an attempt for lack of processes, memory or file
- * descriptors. The limit then drops to the number of running attempts, and a second later the
- * runner tries one more. Each further refusal doubles that wait. Each extra attempt that does start
- * raises the limit, and lets the next one start at once. The shortage ends when the limit is back
- * at `concurrency`, or when attempts run again and none has been refused for twice the longest
- * wait. A refusal never costs the message an attempt.
+ * limits are the `concurrency` of the runner, that of each route, and the slots of each pool.
+ *
+ * A shortage begins when the machine refuses an attempt for lack of processes, memory or file
+ * descriptors. A refusal never costs the message an attempt.
+ * - The limit drops to the number of running attempts, and a second later the runner tries one
+ *   more. Each further refusal doubles that wait, up to `longestWaitMs`.
+ * - Each extra attempt that does start raises the limit, and lets the next one start at once.
+ * - The shortage ends when the limit is back at `concurrency`, or when attempts run again and none
+ *   has been refused for twice `longestWaitMs`.
  */
 import { OutboxError } from "../core/errors.ts";
 import type { Dispatch, Outcome } from "../core/dispatch.ts";
@@ -69,7 +71,7 @@ export class Capacity {
   private readonly pooled = new Map<Pool, number>();
   /** The running attempts of each route that has its own `concurrency`. */
   private readonly limited = new Map<Route, number>();
-  /** Routes of which a claim has brought more messages than their `concurrency` allows. */
+  /** Routes that had to give a claim back for lack of room. See `claimRoomIn`. */
   private readonly overclaimed = new Set<Route>();
 
   constructor(deps: CapacityDeps) {
@@ -103,8 +105,8 @@ export class Capacity {
 
   /**
    * The limit that this route puts on the size of a claim. Small claims slow all kinds down, so the
-   * route's `concurrency` counts only once a claim has exceeded it. That takes several
-   * destinations, because the store already limits each single one.
+   * route's `concurrency` is ignored until a claim has exceeded it. That can happen only if the
+   * kind has several destinations, because the store enforces the limit for each destination.
    */
   claimRoomIn(route: Route | null): number {
     return route !== null && this.overclaimed.has(route)
@@ -112,7 +114,7 @@ export class Capacity {
       : this.poolRoom(route);
   }
 
-  /** Whether a claimed message of this route can start. */
+  /** Whether a claimed message of this route can start. A refusal may shrink later claims. */
   admits(route: Route | null): boolean {
     if (this.roomIn(route) > 0) return true;
     if (route?.concurrency !== undefined) this.overclaimed.add(route);
@@ -135,6 +137,7 @@ export class Capacity {
       this.long.streamed(start);
 
     if (outcome.kind === "released" && outcome.exhausted) return this.refuse(start, outcome.error);
+    // Only an attempt that ran has a report, and so shows that the machine had room.
     if (!("report" in outcome) || outcome.report === null) return;
 
     this.hasRun = true;
@@ -181,7 +184,10 @@ export class Capacity {
     return this.problem !== null && stuckMs < TIMEOUT_MS;
   }
 
-  /** Ends a shortage that another runner reported, if this runner can start attempts. */
+  /**
+   * Called when the runner ends. If it has run attempts and has no shortage, ends the notice of a
+   * shortage that another runner, such as an earlier run under cron, has reported.
+   */
   finish(): void {
     if (this.hasRun && this.shortage === null) this.recover();
   }
@@ -201,7 +207,7 @@ export class Capacity {
   private refuse(start: AttemptStart, error: string): void {
     const before = this.shortage;
     const nowMs = this.nowMs();
-    // Refusals of the same pass count as one.
+    // Attempts that are refused in the same pass double the wait only once.
     const isRetry = before !== null && start.pass > before.pass;
     const nextWaitMs = (before?.waitMs ?? FIRST_WAIT_MS) * (isRetry ? 2 : 1);
     const waitMs = Math.min(nextWaitMs, this.deps.longestWaitMs());

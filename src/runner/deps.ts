@@ -22,7 +22,7 @@ export interface RunnerDeps extends RegistrationDeps {
   /** Returns the current plan. Called at every pass, because the settings may change. */
   readonly plan: () => Plan;
   readonly onEvent: OnEvent;
-  /** Whether this holder is a process of this host that may still be alive. */
+  /** Whether the holder of an inbox entry is a process of this host that may still be alive. */
   readonly isAlive: (holder: string) => boolean;
   /** Watches a database and calls `onChange` when others may have written to it. */
   readonly watch: (path: string, onChange: () => void) => Watcher;
@@ -43,7 +43,7 @@ export interface RunnerDeps extends RegistrationDeps {
   readonly isWatched: boolean;
   /** Sets a function to call when `plan` has changed. */
   readonly onPlanChange?: (listener: () => void) => void;
-  /** Returns a plan that includes every change made to the settings before this call. */
+  /** Waits for the settings to reload, so that the plan has every change made before this call. */
   readonly refreshPlan?: () => Promise<Plan>;
   /** Called at the start, and about once a second while the loop is running. */
   readonly onHeartbeat?: (sources: readonly SourceState[]) => void;

@@ -16,7 +16,10 @@ import {
 import { hasFallbacks, type Plan, type Route, routeOf } from "./plan.ts";
 import type { PublishedRoutes } from "./routes.ts";
 
-/** Searches begin at least `ms` apart, and at least `times` the duration of a search apart. */
+/**
+ * Searches for late messages begin at least `ms` apart. After a slow search, the gap is `times` as
+ * long as that search read (`readMs`), so that searching leaves time for deliveries.
+ */
 const REST = { ms: 1_000, times: 20 };
 
 /** A gap between two passes that exceeds the interval by this much means sleep or an outage. */
@@ -33,7 +36,10 @@ export class Fallbacks implements Task {
   private dueAtMs = Infinity;
   /** The latest pass, in epoch seconds. */
   private passedAt = -Infinity;
-  /** Since when the runner has been able to send, on the monotonic clock. */
+  /**
+   * Since when the runner has been able to send without a break, on the monotonic clock. A late
+   * message that could be sent is not copied until the runner has had `fallback.after` to try it.
+   */
   private awakeSinceMs = 0;
   /** The `created_at` of each hold at the latest search, to notice when a hold has ended. */
   private holds: readonly number[] = [];
@@ -81,12 +87,13 @@ export class Fallbacks implements Task {
   async run(store: Store, plan: Plan, turn: TaskContext): Promise<TaskProgress> {
     const { clock } = this.deps;
     const { dueBy, stage } = turn;
+    // A runner ends only the failure notices of kinds that it delivers, and of the whole task ("").
     const isDelivered = (kind: string): boolean => kind === "" || routeOf(plan, kind) !== null;
     this.wasOn = hasFallbacks(plan);
     if (!this.wasOn) return { hasMore: false, isFixed: isDelivered };
 
     const beganMs = clock.monotonicMs();
-    // The messages of a hold that has just ended get their own attempts first.
+    // The end of a hold restarts the time awake, so its messages are tried before they are copied.
     const holds = (await store.holds()).map(({ created_at }) => created_at);
     if (this.holds.some((hold) => !holds.includes(hold))) this.awakeSinceMs = beganMs;
     this.holds = holds;
@@ -101,6 +108,8 @@ export class Fallbacks implements Task {
     const forgotten = ended.length > 0 ? await store.fallBack({ copies: [], ended, dueBy }) : null;
     const { changed, isRefused } = await this.copy(store, copies, turn);
     const hasChanged = changed + (forgotten?.changed ?? 0) > 0;
+    // Messages that were handled drop out of the search, so the next batch can begin at the same
+    // place. It moves on if nothing changed, or if it would meet a refused message again.
     if (!hasChanged || isRefused) {
       this.after = last;
       this.readMs += clock.monotonicMs() - beganMs;
@@ -114,7 +123,8 @@ export class Fallbacks implements Task {
     const { failures } = this;
     this.readMs = 0;
     this.failures = new Map();
-    // A drain gives a message its own attempt first, so only its last search sees every copy.
+    // A drain tries to send a message before it copies it. So only its last search tries every
+    // copy, and can tell that a kind's copies no longer fail.
     const isWhole = dueBy === null || stage === "last";
     const isFixed = (kind: string): boolean =>
       kind === "" || (isWhole && isDelivered(kind) && !failures.has(kind));
@@ -153,6 +163,8 @@ export class Fallbacks implements Task {
   private options(plan: Plan, dueBy: number | null): LateOptions {
     const { clock, faults } = this.deps;
     const kindsWhere = (has: (name: string | null, route: Route | null) => boolean): KindSet => {
+      // If the default route matches, so do all kinds without a route. The set then lists
+      // exceptions.
       const isInverse = has(null, plan.defaultRoute);
       const listed = [...plan.routes].filter(([kind, route]) => has(kind, route) !== isInverse);
       return { listed: listed.map(([kind]) => kind), isInverse };

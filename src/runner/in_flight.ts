@@ -26,7 +26,7 @@ interface Lease {
   readonly renewal: Renewal;
   /** When to renew it next, on the monotonic clock. */
   readonly renewAtMs: number;
-  /** No attempt lasts longer than this, so the lease is not renewed later. Monotonic clock. */
+  /** When renewals stop, because the attempt should have ended by then. Monotonic clock. */
   readonly renewUntilMs: number;
 }
 
@@ -77,7 +77,7 @@ export class InFlight {
     return [...this.leases.keys()];
   }
 
-  /** Renews the lease of a claim until it is started or released. */
+  /** Tracks the lease of a prefetched claim, so that passes renew it while it waits for a slot. */
   keepWaiting(dispatch: Dispatch, plan: Routing, beforeLease: Moment): void {
     const renewal = renewalOf(dispatch, plan);
     const renewAtMs = beforeLease.monotonicMs + renewAfterMs(renewal);
@@ -105,7 +105,7 @@ export class InFlight {
     });
   }
 
-  /** Stops waiting for the attempts that cannot be killed. Their leases run out. */
+  /** Stops waiting for attempts that cannot be killed, such as handlers. Their leases run out. */
   abandon(): void {
     for (const seq of this.unkillable) this.leases.delete(seq);
   }

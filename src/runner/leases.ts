@@ -26,7 +26,10 @@ export function leaseS(route: Route | null): number {
   return route?.leaseS ?? ((route?.timeoutMs ?? 0) + LEASE_MARGIN_MS) / 1_000;
 }
 
-/** Seconds since a moment. Asks both clocks, because the machine may sleep or its clock be set. */
+/**
+ * Seconds since a moment, by whichever clock shows more. The monotonic clock may stop while the
+ * machine sleeps, and the wall clock may be set.
+ */
 export function ageS(clock: Clock, { epochS, monotonicMs }: Moment): number {
   return Math.max(Math.abs(clock.now() - epochS), (clock.monotonicMs() - monotonicMs) / 1_000);
 }
@@ -41,7 +44,7 @@ export type Leases = Pick<ClaimLimits, "kinds" | "defaultLeaseS">;
 export function leasesOf(plan: Plan, isBlocked: (route: string | null) => boolean): Leases {
   const leaseOf = (kind: string, route: Route | null): number | null =>
     route === null || isBlocked(kind) ? null : leaseS(route);
-  // A message without a route is claimed only to let its attempt fail.
+  // Kinds without a route are claimed only if the settings count a fault as a failed attempt.
   const isClaimed = plan.defaultRoute !== null || plan.policy.onConfigError === "fail";
   return {
     kinds: new Map([...plan.routes].map(([kind, route]) => [kind, leaseOf(kind, route)])),

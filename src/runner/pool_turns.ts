@@ -1,7 +1,10 @@
 /**
- * Decides which pools a claim is for. A claim has one size, and no separate limit for each pool. So
- * a claim for several pools must fit into the pool with the least room, and one pool's backlog can
- * fill it. After a full claim, each pool therefore gets a claim of its own.
+ * Decides which pools a claim is for. A pool is a set of slots that several routes share, such as
+ * those of a worker's webhooks.
+ *
+ * A claim has one size, and no separate limit for each pool. So a claim for several pools must fit
+ * into the pool with the least room, and one pool's backlog can fill the whole claim. After a claim
+ * that returns as many messages as it asked for, each pool therefore gets a claim of its own.
  */
 import type { Pool } from "../transport/transport.ts";
 import type { Capacity } from "./capacity.ts";
@@ -29,6 +32,7 @@ export class PoolTurns {
   /** @returns whether this claim left out a pool, so that another one has to follow */
   claimed({ routes }: Plan, isFull: boolean): boolean {
     const { current } = this;
+    // A full claim may have left messages behind, so every pool is owed a turn, this one last.
     const pools = isFull ? poolsOf([...routes.values()]) : this.owed;
     const others = pools.filter((pool) => pool !== current);
     this.owed = isFull && current !== undefined ? [...others, current] : others;

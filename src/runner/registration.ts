@@ -1,7 +1,7 @@
 /**
- * Registers a runner in the database, so that others see who delivers from it. A claim does this in
- * its own transaction, so the runner never waits for it. If that transaction fails, the next claim
- * does it.
+ * Registers a runner in the database, so that others see who delivers from it. The registration is
+ * written in the same transaction as a claim, so it costs no extra wait. If that transaction fails,
+ * the next claim writes it.
  */
 import type { Priorities } from "../core/priority.ts";
 import { isConnectionUrl } from "../core/text.ts";

@@ -53,12 +53,14 @@ export class Reports {
     const isNews = hasChanged || needsRepeat();
     if (!isNews && this.ageS() < SIGN_EVERY_S) return;
 
+    // An unchanged report is rewritten as a sign of life only if a message or schedule is waiting.
+    // Where the server records the signs of life, it is rewritten only if it lists faults.
     this.isIdle =
       !isNews && (writesSigns ? !has_schedules && (await isEmpty(store)) : !faults.length);
     if (this.isIdle) return;
 
-    // A short `run --once` leaves the time out, because its registration has one. The next run then
-    // has the same report, and nothing new to write.
+    // For its first 30 seconds (half of `SIGN_EVERY_S`), `run --once` leaves the time out, because
+    // its registration has one. The next run then has the same report, and nothing new to write.
     const isShortDrain = isOnce && clock.monotonicMs() - drainSinceMs < SIGN_EVERY_S * 500;
     const isDated = writesSigns && !isShortDrain;
     const uptime = writesSigns ? uptimeOf(clock) : null;
@@ -76,8 +78,8 @@ export class Reports {
       REPORT_TOPIC + (isOnce ? "once" : holder),
       JSON.stringify(report),
     );
-    // The error is caught so that the connection stays open. A lasting error counts as a write, so
-    // only a transient one is retried at once.
+    // The error is caught so that the connection stays open. After an error that needs a fix, the
+    // report counts as written. After a transient error, the next pass tries again.
     if (await written.catch(needsFix)) this.last = { text, at: clock.now() };
   }
 

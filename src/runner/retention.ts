@@ -1,4 +1,11 @@
-/** Deletes what one database has kept for long enough, while the runner is idle. */
+/**
+ * Deletes one database's old messages and inbox entries while the runner is idle. A sweep deletes
+ * one batch in each call of `run`.
+ *
+ * The database may refuse a batch because of one message, or an application's trigger may keep
+ * messages without an error. The sweep then lists the old messages and deletes them by `seq`, in
+ * small groups, so that it can skip and report those that cannot be deleted.
+ */
 import type { OutboxError } from "../core/errors.ts";
 import { refOf } from "../core/ref.ts";
 import type { Swept } from "../store/delivery.ts";
@@ -19,6 +26,7 @@ import { periodsFor } from "./retention_settings.ts";
 
 /** How long after a sweep the next one begins. */
 const AGAIN_MS = 60_000;
+/** How many messages one batch deletes by `seq`. */
 const NAMED_AT_ONCE = 64;
 /** A sweep that has met refused messages ends after this time, so that cron runs do not pile up. */
 const LONGEST_MS = 20_000;
@@ -32,10 +40,7 @@ export class Retention implements Task {
   private dueAtMs = 0;
   /** Dead letters that the current sweep has deleted. */
   private deadLetters = 0;
-  /**
-   * After the database has refused a batch, the sweep deletes messages by `seq`, to isolate the
-   * refused ones. These are still to be tried. Null during an ordinary sweep.
-   */
+  /** The messages still to be tried in a sweep that deletes by `seq`; null in an ordinary sweep. */
   private left: number[] | null = null;
   private endsAtMs = 0;
   /**
@@ -74,8 +79,9 @@ export class Retention implements Task {
     };
 
     const { clock } = this.deps;
-    // Records which losses a later delivery made up for, before that delivery is deleted. If this
-    // is refused, a loss may be reported again, which is no reason to keep old messages.
+    // A later delivery can make up for a loss (a dead letter or an expired message). That is
+    // recorded before the sweep deletes the delivery. If the database refuses the record, the loss
+    // may be reported again, which is no reason to keep old messages.
     await rememberMadeUp(store, retention.deliveredS).catch((error: unknown) => {
       if (!needsFix(error)) throw error;
     });
@@ -89,6 +95,7 @@ export class Retention implements Task {
       return { hasMore: true };
     }
 
+    // `left` is null or empty here. An empty list ends a sweep by `seq`, and deletes inbox entries.
     const swept = await sweep(this.left ?? undefined).catch((error: unknown) => {
       if (this.left !== null || !needsFix(error)) throw error;
       return null;
@@ -119,8 +126,9 @@ export class Retention implements Task {
 }
 
 /**
- * Orders the messages to delete. The oldest come first, so that the notice keeps naming the same
- * one. The others are rotated by the time, so that sweeps that end early still reach them all.
+ * Orders the messages to delete. The oldest batch comes first, so that the notice keeps naming the
+ * same message. The rest begin at an offset that varies with `now`, so that sweeps that are cut
+ * short by `LONGEST_MS` still reach every message in the end.
  */
 function inTurn(seqs: readonly number[], now: number): number[] {
   const others = seqs.toSorted((one, other) => one - other);

@@ -35,7 +35,10 @@ function defaultS(period: RetentionPeriod): number {
   return parseDuration(DEFAULT_RETENTION[RETENTION_NAMES[period]]) / 1_000;
 }
 
-/** Stores a runner's settings before its first claim, because a busy runner may never sweep. */
+/**
+ * Stores the retention periods that the user has set, so that other runners respect them. A sweep
+ * also stores them, but a busy runner may never sweep, so this task runs before the first claim.
+ */
 export class PublishedRetention implements Task {
   readonly name = "retention";
 
@@ -107,6 +110,7 @@ async function shareRetention(
   return applied;
 }
 
+/** A period of 0 means for ever. */
 function isLonger(keptS: number, thanS: number): boolean {
   return (keptS || Infinity) > (thanS || Infinity);
 }

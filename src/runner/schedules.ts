@@ -17,8 +17,8 @@ import {
 import type { Plan } from "./plan.ts";
 
 /**
- * The longest time between two checks of the schedules, which notices a change of the server's
- * clock, and the time until the next check after an error.
+ * The time until the schedules are checked again. `longest` limits the wait for the next
+ * occurrence, so that a change of the server's clock is noticed. `failed` applies after an error.
  */
 const AGAIN_MS = { longest: 30_000, failed: 1_000 };
 
@@ -75,6 +75,7 @@ export class Scheduler implements Task {
     const isOwn = (by: Served): boolean => by.owner === owner && (owner !== null || isFirst);
     const hasNoOtherOwner = (name: string): boolean =>
       (stored?.get(name)?.served ?? []).every(isOwn);
+    // The failure notice of a schedule that only other runners have is theirs to end.
     const isFixed = (name: string): boolean =>
       !this.refused.has(name) && (mine.has(name) || wasRefused.has(name) || hasNoOtherOwner(name));
 
@@ -154,7 +155,8 @@ export class Scheduler implements Task {
       refused.map(([{ name }, error]) => [name, failure(`cannot run schedule ${name}`, error)]),
     );
     this.refused = new Set([...resting, ...failures.keys()]);
-    // Retries take at most a tenth of the runner's time.
+    // Waits ten times as long as this write took, up to `AGAIN_MS.longest`, so that retrying
+    // refused schedules takes about a tenth of the runner's time at most.
     const restMs = Math.max(AGAIN_MS.failed, 10 * (clock.monotonicMs() - beganMs));
     if (failures.size > 0) this.retryAtMs = beganMs + Math.min(restMs, AGAIN_MS.longest);
     return { hasMore, failures };

@@ -1,6 +1,7 @@
 /**
- * A source on a server, which may be slow or unresponsive. A late call continues in the background,
- * and the runner skips this source until it ends (docs/internals/decisions.md#slow-servers).
+ * A source on a PostgreSQL server, which may be slow or unresponsive. A call is "late" once the
+ * runner has stopped waiting for it, after at most `MOMENT_MS`. It continues in the background, and
+ * the runner skips this source until it ends (docs/internals/decisions.md#slow-servers).
  */
 import { OutboxError } from "../core/errors.ts";
 import { isConnectionUrl } from "../core/text.ts";
@@ -31,7 +32,10 @@ export class ServerSource extends RunnerSource {
   private beganMs = 0;
   /** A slow server gets no claim before this time, on the monotonic clock. */
   private restsUntilMs = 0;
-  /** How long other sources leave the next claim's slots free; 0 if the latest found nothing. */
+  /**
+   * How long the next claim reserves its slots: about twice as long as the latest claim took, so
+   * that a server that hangs cannot starve other sources. 0 if that claim failed or found nothing.
+   */
   private keepsSlotsMs = 0;
   /** The slots of the claim that is under way; null if none is. */
   private kept: { readonly slots: number; readonly untilMs: number } | null = null;
@@ -67,7 +71,7 @@ export class ServerSource extends RunnerSource {
     return passed ?? { result: "skipped" };
   }
 
-  /** Only a pass asks a server that has failed, because each try may take seconds. */
+  /** Returns null during an outage. Only a pass reconnects, because each try may take seconds. */
   override async tryUse<T>(work: (store: Store) => Promise<T>): Promise<T | null> {
     return this.outage.current === null && this.connection.isOpen ? super.tryUse(work) : null;
   }
@@ -118,8 +122,8 @@ export class ServerSource extends RunnerSource {
     if (passed.result === "moved" && this.hasLooked) this.keepsSlotsMs = 2 * tookMs + MOMENT_MS;
     if (passed.result === "failed" || isEmpty) this.keepsSlotsMs = 0;
 
-    // A drain asks an idle slow server again only for its pace. If it kept polling two slow
-    // servers, they might never be done at the same time.
+    // Once a slow server has nothing to send, a drain asks it again only if `pace` is delaying a
+    // message. If it kept polling two slow servers, they might never be done at the same time.
     const restMs = this.drain === null ? REST_MS : (this.drain.paceInMs ?? Infinity);
     this.restsUntilMs = this.isSlow && isEmpty ? this.nowMs + restMs : 0;
     return passed;

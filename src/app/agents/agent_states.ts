@@ -26,7 +26,10 @@ export interface AgentState {
   /** Such as `work:0.1`. */
   readonly pane: string;
   readonly agent: string;
-  /** `cancelled`: it is limited, but the user has cancelled its ping. */
+  /**
+   * `limited`: the agent shows a limit notice or has a ping coming, perhaps for a transient error.
+   * `cancelled`: it has stopped, but the user has cancelled its ping.
+   */
   readonly state: "no_limit" | "limited" | "cancelled";
   /** Epoch seconds. The next run may still have to enqueue that ping. */
   readonly next_ping_at: number | null;
@@ -84,6 +87,8 @@ export async function agentReport(
   const all = panes.map((pane) => {
     const { found, database } = pings.get(pane) ?? none;
     const timing = timingFor(context, pane.agent);
+
+    // The step is not applied. It lets the report show what the watcher's next look would do.
     const step = stepFor(timing, pane, found?.row, database, watchesErrors);
     const state = pane.agent && stateOf(pane, found?.row, step);
     return { state, ...findingFor(pane, found, step, timing.now) };

@@ -14,7 +14,10 @@ import { resetOf } from "./timing.ts";
 
 export interface LimitInPane {
   readonly limit: AgentStop;
-  /** How many seconds ago the limit reset; 0 if that is more than `STALE_S`. */
+  /**
+   * How many seconds ago the limit reset: negative if the reset is ahead, and 0 if it was more than
+   * `STALE_S` ago. `revive` counts it into the margin, so that a late ping does not expire at once.
+   */
   readonly lateS: number;
   /** Replaces the usual dedup key, which is made of the seat and the reset time. */
   readonly key: string | undefined;
@@ -23,7 +26,8 @@ export interface LimitInPane {
 }
 
 /**
- * Returns the same limit at every call, for as long as the agent is waiting at that limit.
+ * Returns the same limit at every call, for as long as the agent is waiting at that limit. So a
+ * repeated command enqueues no second ping, even if the notice has a relative time such as "in 2h".
  * @throws OutboxError `no`, `usage`
  */
 export async function limitInPane(
@@ -60,7 +64,8 @@ export async function limitInPane(
   return {
     limit,
     lateS: lateS(limit),
-    // The ping of an earlier process may have the key of this reset.
+    // The ping for an earlier process in this pane may already have the usual key of this seat and
+    // reset, which would make the new ping a duplicate.
     key: latest?.limit.reset === limit.reset ? keyAfter(latest.id, limit) : undefined,
     remember: ({ id, next_attempt_at: dueAt }, key) =>
       recordPing(pane, { id, key, database, dueAt, limit }),

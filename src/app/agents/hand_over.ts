@@ -36,6 +36,8 @@ export async function handOver(
   const progress = isOpen(latest) && progressSince(latest.limit, seen, timing.now);
   const before = progress === "waiting" ? latest : null;
   const found = before === null ? undefined : (await pings.store.find({ id: before.id }))?.row;
+
+  // The pane may record an unconditional ping, which has no `limit` and must not be replaced.
   const previous = bodyOf(found).limit && found;
 
   // Manual pings can come at any rate, so their refusals neither lengthen nor restart the wait.
@@ -49,6 +51,8 @@ export async function handOver(
     key: keyAfter(latest?.id, next.limit),
   };
 
+  // With the default text there is nothing to hand over, so the new ping keeps the text and origin
+  // of the previous one, if any.
   const text = refused.text === DEFAULT_PING_TEXT ? undefined : refused.text;
   const content = { text, origin: inheritedOrigin(context.env) };
   const addsNothing = previous !== undefined && text === undefined;

@@ -8,7 +8,7 @@ import type { Tmux } from "../../transport/tmux/client.ts";
 import { type ListedPane, listPanes } from "../../transport/tmux/pane_list.ts";
 import { asOfToday } from "./limits.ts";
 
-/** The latest ping for a limit in a pane. 0.8.0 has the same format. */
+/** The latest ping for a limit in a pane. Outbox 0.8.0 writes this record in the same format. */
 export interface LatestPing {
   readonly id: string;
   readonly key: string;
@@ -20,20 +20,22 @@ export interface LatestPing {
   readonly ended?: "cancelled" | "over";
 }
 
-/** The last ping of any sort that an agent has taken. */
+/** The last ping that an agent has taken as input, whether conditional or not. */
 export interface TakenPing {
   readonly pid: string;
   readonly at: number;
   /** The checksum of its answers before that ping. */
   readonly answered: string;
-  /** Missing until that has been seen. */
+  /**
+   * True if an answer came first after the ping, false if a limit or error did. Unset until then.
+   */
   readonly hasAnswered?: boolean | undefined;
 }
 
 /** What the watcher has seen while a ping was waiting to get through. */
 export interface Sighting {
   readonly ping: string;
-  /** A checksum of the draft and the conversation, and when the user last changed them. */
+  /** A checksum of the draft and the conversation. `typedAt` is when a look last saw it change. */
   readonly input: string;
   readonly typedAt?: number | undefined;
   /** When an attempt that has not begun was due, and when the watcher first saw that. */
@@ -42,6 +44,7 @@ export interface Sighting {
 
 /** What the alerts about a stranded agent have reported. */
 export interface Alerted {
+  /** The ID of the last ping that was reported as stuck. */
   readonly ping?: string | undefined;
   /** The agent that stopped on an error, and the checksum of its answers at that time. */
   readonly error?: { readonly pid: string; readonly answered: string } | undefined;
@@ -73,11 +76,18 @@ function parseLatest(option?: string): LatestPing | null {
   return { ...latest, limit: asOfToday(latest.limit) };
 }
 
+/**
+ * Whether the stop that this ping was for is still being tracked, whatever the status of its
+ * message. A cancelled ping stays open, so that the watcher enqueues no other for the same stop.
+ */
 export function isOpen(latest: LatestPing | null): latest is LatestPing {
   return latest !== null && latest.ended !== "over";
 }
 
-/** Whether the user has asked for a ping, or retried it, after declining to continue. */
+/**
+ * Whether the user has asked for a ping, or retried it, after declining to continue. Call this only
+ * for an unfinished ping: if the pane records it as cancelled, it has been retried since.
+ */
 export function isWantedAnyway(limit: AgentStop, latest: LatestPing | null): boolean {
   return limit.isWanted === true || latest?.ended === "cancelled";
 }

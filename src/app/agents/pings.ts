@@ -25,6 +25,7 @@ import type { LatestPing } from "./pane_record.ts";
 /** A ping for a limit does no harm if it is late, so it outlasts a machine's sleep overnight. */
 const TTL_S = 24 * 3_600;
 
+/** Why outbox withdraws a ping, with the text that goes into the message's history. */
 const UNNEEDED = {
   answered: "the agent has answered since its limit",
   working: "the agent is working again",
@@ -47,13 +48,17 @@ interface Body {
   readonly limit?: AgentStop;
 }
 
+/** Parses a ping's body. Without a row, or if the ping is unconditional, there is no `limit`. */
 export function bodyOf(row: Dispatch | undefined): Body {
   const body: Body = Object(row && withBody(row).body);
   const { limit, ...rest } = body;
   return isLimit(limit) ? { ...rest, limit: asOfToday(limit) } : rest;
 }
 
-/** Returns how long after its reset a ping stays valid, which its follow-up inherits. */
+/**
+ * Returns the TTL that a ping's follow-up inherits: how long the ping stays valid after its reset
+ * and slack, but at least the default TTL.
+ */
 export function ttlOf(row: Dispatch | undefined): number {
   const { reset_epoch: reset, limit } = bodyOf(row);
   const ttlS = row?.expires_at && reset ? row.expires_at - reset - (limit?.slack ?? 0) : 0;
@@ -64,7 +69,10 @@ export function checksumOf({ path }: Pick<NamedDatabase, "path">): string {
   return sha256(path).slice(0, 12);
 }
 
-/** Returns the dedup key of a ping's successor. All processes derive the same, so one wins. */
+/**
+ * Returns the dedup key of a ping's successor. Every runner and `wake` derive the same key, so only
+ * one successor is enqueued, without a lock.
+ */
 export function keyAfter(previousId: string | undefined, { process }: AgentStop): string {
   return `revival:${sha256(`${process} ${previousId}`).slice(0, 24)}`;
 }
@@ -75,7 +83,8 @@ interface Content {
 }
 
 /**
- * Enqueues a ping, and reports a limit that does not lift.
+ * Enqueues a ping, and returns the record for its pane. Once `REFUSALS_TO_REPORT` pings have not
+ * helped, it also stores a database notice for `status`, and with `alerts.to` raises one alert.
  * @param previous the last ping for the same limit, whose text and origin stay by default
  */
 export async function enqueuePing(

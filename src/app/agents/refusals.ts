@@ -7,7 +7,7 @@ import type { Screen } from "../../transport/screen/screen.ts";
 import type { AgentScreen } from "../../transport/tmux/pane.ts";
 import { progressSince } from "./limits.ts";
 
-/** How long an agent has to answer a ping with a limit notice. */
+/** How long `wake` waits after typing, before it checks the screen for a new limit notice. */
 export const REFUSAL_MS = 5_000;
 
 interface After extends AgentScreen {
@@ -30,7 +30,10 @@ export function refusalIn(
   const { state, activity, notice, said } = conversation;
   // A tool's output may look like a notice.
   if (state === "answered" || state === "working" || activity === "failed") return null;
+
+  // If the ping has appeared in the conversation, a notice at the end is the reply to it. But
   // `said` does not change if the ping is a slash command, or the program's turns are unknown.
+  // `newNotice` then compares the two screens.
   const isEchoed = said !== "" && said !== conversationOn(before, agent.program).said;
   return (isEchoed && notice) || newNotice(before, screen, text);
 }

@@ -9,12 +9,19 @@ import { Pane } from "../../transport/tmux/pane.ts";
 import type { Context } from "../context.ts";
 import { parseScript, readScript, runsPlainWake } from "./wake_script.ts";
 
+/**
+ * Returns the text in which to look for the route's call of `wake`: the contents of the script if
+ * the command is a single word, or else the command line.
+ */
 function scriptOf(settings: Settings): string {
   const command = policyFor(settings, REVIVAL_KIND)?.notify_template ?? [];
   return command.length === 1 ? readScript(command.join()) : `${command.join(" ")} `;
 }
 
-/** Returns the environment that `wake` gets from a runner with this one. */
+/**
+ * Returns the environment that `wake` would get from a runner with `runnerEnv`. It adds the route's
+ * `env`, and extends PATH as the script `wake-tmux` does.
+ */
 export function routeEnv(runnerEnv: Env, settings: Settings): Promise<Env> {
   const env = { ...runnerEnv, ...policyFor(settings, REVIVAL_KIND)?.env };
   const { tmuxDirectory } = parseScript(scriptOf(settings));
@@ -38,7 +45,10 @@ export async function withTmuxOfInit(env: Env, settings: Settings): Promise<Env>
   return displaces && !(await new Tmux(preferred).starts()) ? env : preferred;
 }
 
-/** Cron and services do not run inside the tmux server of the user's shell. */
+/**
+ * Unsets TMUX, so that a command in the user's shell reaches the same tmux server as the runner.
+ * Cron and services do not run inside the tmux server of that shell.
+ */
 export function asUnderCron(context: Context): Context {
   return { ...context, env: { ...context.env, TMUX: undefined } };
 }

@@ -25,7 +25,11 @@ export interface Finding {
   readonly sighting: Sighting | null;
 }
 
-/** @param found the pane's latest ping, as it was before this step */
+/**
+ * An agent is stranded if it has stopped on an error that gets no ping, or if its ping has been
+ * stuck for `STRANDED_S`. A transient error whose ping the user has cancelled does not count.
+ * @param found the pane's latest ping, as it was before this step
+ */
 export function findingFor(
   pane: Facts,
   found: MessageWithHistory | null,
@@ -49,13 +53,18 @@ export function findingFor(
   return { stranded: reason ? { pane: name, agent, reason, ping: ping.row } : null, sighting };
 }
 
-/** Returns null until the ping has been due. */
+/**
+ * Tracks two facts that the ping's history lacks: when the user last typed, and since when the
+ * watcher has seen the ping due without an attempt. Returns null until the ping has been due.
+ */
 function sightingOf(
   { seen, sighting }: Facts,
   { row }: MessageWithHistory,
   now: number,
 ): Sighting | null {
   const before = sighting?.ping === row.id ? sighting : null;
+
+  // A ping is not due while an open circuit breaker or a rate limit (`pace`) is delaying it.
   const dueAt = Math.max(row.next_attempt_at, row.open_until ?? 0, row.paced_until ?? 0);
   const isDue = row.status === "pending" && row.held_by === null && dueAt <= now;
   if (before === null && row.attempt === 0 && !isDue) return null;
@@ -90,20 +99,28 @@ function blockerOf(
   const failures = history.filter(({ previous_status }) => previous_status === "delivering");
   const last = failures.at(-1);
   if (last === undefined) return null;
+
+  // Find where the latest run of failures with the same cause began. The time counts from there, or
+  // from the user's last typing if that is later.
   const first = failures[failures.findLastIndex((it) => causeOf(it) !== causeOf(last)) + 1] ?? last;
 
-  // After a sleep of the machine, only the next attempt shows whether the ping still fails.
+  // While an attempt is due or running, count only up to the last failure. The machine may have
+  // slept since, and only that attempt will show whether the ping still fails.
   const until = overdue || row.status === "delivering" ? last.created_at : now;
   if (until - Math.max(first.created_at, typedAt) < STRANDED_S) return null;
   return `its ping fails: ${withoutQuote(row.last_error ?? last.reason_summary)}`;
 }
 
+/** Two attempts have the same cause if their exit code, signal and start of output are equal. */
 function causeOf({ metadata }: Transition): string {
   const { exit, signal, head }: Record<string, unknown> = Object(parseOrText(metadata));
   return JSON.stringify([exit, signal, head]);
 }
 
-/** Drops the screen text that `wake` quotes after a colon or in brackets: it may be a draft. */
+/**
+ * Drops the screen text that `wake` quotes after a colon or in brackets, because it may be the
+ * user's draft. Of "tmux SEAT: REASON: QUOTE", only REASON remains.
+ */
 function withoutQuote(error: string): string {
   return /\btmux \S+: ([^:(\n]*[^:(\s])/.exec(error)?.[1] ?? firstLine(error);
 }

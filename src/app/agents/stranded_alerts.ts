@@ -32,7 +32,10 @@ export function alertOptionsOf(settings: Settings, { naming }: NamedDatabase): A
   return { to, naming, ...attemptLimitFor(settings, ALERT_KIND) };
 }
 
-/** A stuck ping is reported once. After an error, no other is reported until the agent answers. */
+/**
+ * Whether a stranded agent still needs an alert. A stuck ping is reported once. After an error, no
+ * other error is reported until the agent answers, restarts or is seen idle (`forgetPastError`).
+ */
 export function isNews({ pane: { alerted, seen }, stranded: { ping } }: StrandedPane): boolean {
   if (ping !== undefined) return alerted?.ping !== ping.id;
   const error = alerted?.error;
@@ -59,7 +62,8 @@ export async function alertOfStranded(
   const lastAt = Number((await store.notices(TOPIC)).get(TOPIC) ?? 0);
   if (first === undefined || Math.abs(now - lastAt) < GAP_S) return;
 
-  // Of two runners that look at once, only one creates the alert.
+  // Two runners that look in the same `GAP_S` interval derive the same dedup key, so only one
+  // creates the alert.
   const key = String(Math.floor(now / GAP_S));
   const [answer] = await store.enqueue([strandedAlertOf([first, ...others], key, options)]);
   if (answer?.outcome !== "created") return;

@@ -7,7 +7,9 @@ import { readReset } from "../values.ts";
 import type { ResetClock } from "./limits.ts";
 
 /**
- * Reads the time of a notice, in the zone of the agent that has printed it.
+ * Parses the reset time of a notice. A time without a zone is in the zone of the agent that has
+ * printed it, or in ours if that is unknown.
+ * @param lateS how long ago a time of day may have passed before it means its next occurrence
  * @throws OutboxError `usage`
  */
 export function resetOf(

@@ -49,12 +49,15 @@ export async function recordFailedLook(
   const options = alertOptionsOf(settings, database);
   if (options === null || now - since < STRANDED_S) return;
   const outage = { host: hostName(), forS: STRANDED_S, error };
+
+  // The dedup key contains the start of the outage, so further failed looks add no second alert.
   await store.enqueue([unwatchedAlertOf(outage, `${topic} ${since}`, options)]);
 }
 
 /**
- * This runs after every successful look, so it only reads, with a short timeout. It also returns
- * null if the database is missing or fails, which the runner and `status` deal with themselves.
+ * Returns the watcher's current outage, or null if none is recorded. This runs after every
+ * successful look, so it only reads, with a short timeout. It also returns null if the database is
+ * missing or fails, which the runner and `status` deal with themselves.
  */
 export async function failedLooks(
   context: Context,

@@ -33,11 +33,14 @@ import { wakeAtLimit, type Woken } from "./wake_at_limit.ts";
 interface Ping {
   readonly seat: string;
   readonly text: string;
-  /** Whether the input was the body of a ping that belongs to a limit. */
+  /** Whether stdin was a ping's JSON body with a `limit`, which is known without the database. */
   readonly hasLimit: boolean;
 }
 
 /**
+ * Runs `outbox wake`. Under a runner, OUTBOX_ID names the message being delivered. If its body has
+ * a `limit`, the ping is conditional: it is typed only if the agent is still waiting at that limit.
+ * Any other ping is unconditional.
  * @param agents the values of --agent; null without --agents-only
  * @throws OutboxError `no`
  */
@@ -70,8 +73,9 @@ export async function wake(
 }
 
 /**
- * The route's script appends the tmux of `init` to PATH, so this may move it to the front. When
- * `wake` is run from a shell, PATH stays as it is.
+ * Makes the delivery of a ping use the same tmux program as the watcher. The route's script only
+ * appends the tmux that `init` found to PATH, so this may move it to the front. When `wake` is run
+ * from a shell, PATH stays as it is.
  */
 async function envForTmux(context: Context): Promise<Env> {
   if (context.env["OUTBOX_KIND"] !== REVIVAL_KIND) return context.env;
@@ -120,6 +124,9 @@ async function wakeAnyway(
 
   const seen = await pane.see().catch(nullIfRefused);
   if (seen) await recordTaken(pane, typedAt, conversationOn(screen, seen.agent.program), seen);
+
+  // A ping is not taken if the agent's limit menu came back after `wake` chose to try again. No
+  // text was typed then, so the notice comes from the screen with that menu.
   const notice = isTaken ? seen && refusalIn(seen, screen, text) : latestNotice(screen);
   const isAccepted = isTaken && notice === null;
   if (isAccepted) return { is: "taken" };
@@ -145,7 +152,10 @@ async function wakeAnyway(
   return { is, until };
 }
 
-/** Under a runner, the --agent names come from the script of `init`, so the hint names `init`. */
+/**
+ * Builds the rule of --agents-only, with the command that its error suggests for allowing another
+ * program. Under a runner, the --agent names come from the script of `init`, so that is `init`.
+ */
 function agentsOnly({ env }: Context, seat: string, names: readonly string[]): AgentsOnly {
   names.forEach(checkAgentName);
   if (env["OUTBOX_DELIVER_TO"] === undefined)

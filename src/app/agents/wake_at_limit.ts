@@ -36,7 +36,14 @@ interface Attempt {
   readonly findPane: () => Promise<Pane>;
 }
 
-/** @throws OutboxError `no` */
+/**
+ * Makes one attempt at a conditional ping:
+ * 1. Read the pane, and cancel the ping if it is no longer needed.
+ * 2. Choose the text and type it.
+ * 3. Read the agent's reaction, and enqueue the next ping if it is still stopped.
+ *
+ * @throws OutboxError `no`, which fails the attempt, as when the screen is unclear
+ */
 export async function wakeAtLimit(
   context: Context,
   pings: Pings,
@@ -44,6 +51,9 @@ export async function wakeAtLimit(
 ): Promise<Woken> {
   const { clock } = context;
   const { row, limit, findPane } = attempt;
+
+  // A missing pane fails the attempt unless the agent is known to have ended, because the agent may
+  // be on another tmux server or host.
   const isGone = standingOf(limit.process) === "gone";
   const pane = await (isGone ? findPane().catch(nullIfRefused) : findPane());
   const latest = pane && (await latestIn(pane));
@@ -70,7 +80,8 @@ export async function wakeAtLimit(
     throw pane.failure("cannot tell whether the agent is still at its limit, so nothing was typed");
   if (progress !== "waiting") return end(progress);
 
-  // `revive --from-pane` and the watcher may have found the same limit at once.
+  // `revive --from-pane` and the watcher may have found the same limit at once, and each enqueued a
+  // ping. The one that the pane records wins. A fallback's copy counts as its original.
   const remembersOtherPing = latest && latest.id !== row.id && latest.id !== originalOf(row);
   const other = remembersOtherPing && (await pings.store.find({ id: latest.id }));
   const isSuperseded = other && isUnfinished(other.row) && latest.limit.process === limit.process;
@@ -82,6 +93,8 @@ export async function wakeAtLimit(
     return now === "waiting" || now === "unclear" ? null : now;
   };
 
+  // The user's --text comes first, then a resume command such as Codex's `/goal resume`, then
+  // `run.wake_text`, and last the default text.
   const hasOwnText = bodyOf(row).text !== undefined;
   const preferredText = before.conversation.resumeCommand ?? pings.settings.run.wake_text;
   const hasDefaultText = !hasOwnText && attempt.text === DEFAULT_PING_TEXT;
@@ -114,6 +127,8 @@ export async function wakeAtLimit(
   const next = nextPing(timing, seen, limit, limit.refusals + 1, timing.now);
   const ping = { ...next, seat: row.deliver_to, key: keyAfter(row.id, limit) };
   await recordPing(pane, await enqueuePing(pings, ping, row));
+
+  // A text that was never typed must not count as delivered. The next ping has inherited it.
   const isOwnTextUnsent = !typed.isTaken && hasOwnText;
   if (isOwnTextUnsent) await withdraw(pings.store, row.id, "renewed", true);
   return { is: "limited", until: next.dueAt };
@@ -138,7 +153,10 @@ async function uncovered(pane: Pane, limit: AgentStop, clock: Clock): Promise<Ag
   return agentOf(pane, limit);
 }
 
-/** Returns null if the agent of this limit has ended. */
+/**
+ * Reads the screen of the process that met this limit. Returns null if that process has ended.
+ * @throws OutboxError `no` if it may be alive, but is not in the pane's foreground
+ */
 async function agentOf(pane: Pane, limit: AgentStop): Promise<AgentScreen | null> {
   const seen = await pane.see();
   if (seen?.agent.holder === limit.process) return seen;

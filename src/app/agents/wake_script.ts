@@ -11,7 +11,7 @@ export interface WakeScript {
   readonly agents: readonly string[] | null;
 }
 
-/** Matches one shell word, as `quoted` writes it. */
+/** Matches one shell word, as `quoted` writes it: `bot`, `'my bot'` or `'it'\''s'`. */
 const WORD = String.raw`'[^']*'(?:\\''[^']*')*|[^\s']+`;
 
 /**
@@ -38,7 +38,7 @@ export function readScript(path: string): string {
   return (tryStats(path)?.size ?? Infinity) < 65_536 ? (readText(path) ?? "") : "";
 }
 
-/** Returns the values in a script, also in an edited one. */
+/** The reverse of `scriptText`. It also finds the values in a script that the user has edited. */
 export function parseScript(text: string): WakeScript {
   const code = text.replace(/^[ \t]*#.*/gm, "");
   const values = (pattern: string): string[] =>
@@ -62,6 +62,7 @@ export function isOldWakeScript(text: string): boolean {
   return sha256(text) === "a8f4c7d4f07bfdfef1eca8b14252189215c9f0b6aa61f199ce29f8cf832707e5";
 }
 
+/** Whether a script or command line runs `outbox wake` without --agents-only. */
 export function runsPlainWake(text: string): boolean {
   return (
     /^[^#\n]*outbox["']?(?: --(?:db|config)[= ]\S+){0,2} wake /m.test(text) &&

@@ -47,7 +47,8 @@ import { forgetFailedLooks, recordFailedLook } from "./unwatched.ts";
 export type Watched = RecordedPane & PaneFacts;
 
 /**
- * Lists the panes of the watched sessions. `agent` is null unless it is a watched one.
+ * Lists the panes of the watched sessions. A pane's `agent` is null unless outbox can read that
+ * agent's conversation, which takes a `transcript`.
  * @throws OutboxError `no`
  */
 export async function watchedPanes(tmux: Tmux, { run }: Settings): Promise<RecordedPane[]> {
@@ -56,7 +57,10 @@ export async function watchedPanes(tmux: Tmux, { run }: Settings): Promise<Recor
   );
 }
 
-/** @throws OutboxError `no` */
+/**
+ * Reads the records and screens of the watched panes, on the tmux server that `wake` would use.
+ * @throws OutboxError `no`
+ */
 export async function lookAtPanes({ env }: Context, settings: Settings): Promise<Watched[]> {
   const tmux = new Tmux(await routeEnv(env, settings));
   const panes = await watchedPanes(tmux, settings);
@@ -100,8 +104,9 @@ async function conversationsIn(
 }
 
 /**
- * Passes each pane to `work` with the source that has its latest ping. The main database gets the
- * other panes, and those of a source that fails.
+ * Groups the panes by the database that has their open ping, and calls `work` for each group.
+ * `revive --from-pane` may have put a ping into any of the `sources`. The main database gets the
+ * other panes, and those of a source for which `work` fails.
  */
 export async function inEachDatabase(
   context: Context,
@@ -176,7 +181,7 @@ function hasStopped({ latest, seen }: Watched): boolean {
   return seen !== null && (noticeIn(seen.conversation) ?? seen.conversation.failure) !== undefined;
 }
 
-/** Returns the agent if it is stranded. */
+/** Decides and applies the step for one pane. Returns the agent if it is stranded, or else null. */
 async function takeStep(
   context: Context,
   pings: Pings,
@@ -203,6 +208,9 @@ async function changePing(
   // `--from-pane` may have recorded a manual ping for the same reset. That ping has no `limit` and
   // stays unconditional, so the watcher does not withdraw it.
   const own = bodyOf(row).limit && row;
+
+  // The withdrawal fails if the ping has been claimed or has ended since it was read. The step is
+  // then out of date, and the next look decides again.
   if (withdraws && own?.status === "pending" && !(await withdraw(store, own.id, withdraws))) return;
 
   if (ping !== undefined) {

@@ -68,7 +68,7 @@ function runUnlessRunning(around: ExplainContext): readonly Fix[] {
   return around.deliverer.is === "running" ? [] : [runOnce(around)];
 }
 
-/** Offers the settings if the error says that the command in them cannot succeed. */
+/** Suggests editing the settings if the last attempt timed out or could not find its command. */
 function changeCommand(
   { kind, last_error: error }: Explainable,
   around: ExplainContext,
@@ -88,6 +88,7 @@ function changeCommand(
 /** For a claimed message: it is running, or its runner has exited or stopped renewing the lease. */
 export function underWay(row: Explainable, around: ExplainContext): Cause {
   const hasVanished = row.holder !== null && around.standingOf(row.holder) === "gone";
+  // While a message is claimed, `next_attempt_at` is the end of its lease.
   if (row.next_attempt_at > around.now && !hasVanished)
     return cause({
       is: "running",

@@ -17,7 +17,8 @@ const VERBS = new Map([
 
 /**
  * Returns a short phrase without the time and the actor. It quotes users' text unescaped.
- * @param name the number of the message, which only the entries of a purge or a move record
+ * @param name how to refer to the message, such as `shop:7`. The default is the number in the
+ *   entry, which only a purge or a move records, or else "the message".
  * @example auditText(event) === "purged message 5 (build, dead letter)"
  */
 export function auditText(event: AdminEvent, name?: string): string {

@@ -207,7 +207,8 @@ export function behind(seq: number, first: Cause | null, view: View): Cause {
   const why = `behind message ${refOf(seq, view.naming)} (same ordering key)`;
   if (first === null) return cause({ is: "key", tone: "blocked", why });
 
-  // If nothing else delays the earlier message, cancelling it lets the others go.
+  // The earlier message is waiting for its own retry, due time or acknowledgement, and not for a
+  // blocker. Cancelling it therefore lets the rest of its key go.
   const isItsOwn = ["failing", "later", "unacknowledged"].includes(first.is);
   const cancel = fixForMessage("Cancel", "cancel", seq, view.naming);
   return cause({
@@ -233,7 +234,7 @@ export interface FailingDestination {
 
 /**
  * For a message to a destination whose circuit is open.
- * @param next a message to this destination, which can be sent to try it
+ * @param next the `seq` of the message that the suggested retry sends to probe the destination
  * @param openUntil when the circuit lets a message through again, epoch seconds
  */
 export function cutOff(

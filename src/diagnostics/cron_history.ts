@@ -18,7 +18,10 @@ interface Outage extends Period {
   readonly broke?: { readonly gap_s: number; readonly nth: number };
 }
 
-/** Stored as JSON, so keys must not be renamed. A punctual run changes nothing, saving a write. */
+/**
+ * When cron was late. It is stored as JSON, so keys must not be renamed. It lists only outages, so
+ * a punctual run leaves it unchanged, which saves a write.
+ */
 export interface CronHistory {
   /** From this start until the latest one, every outage is listed. */
   readonly since: number;
@@ -47,7 +50,8 @@ export function cronHistory(
   const first = starts[0] ?? 0;
   const latest = starts.at(-1) ?? 0;
   const kept = earlier?.outages.filter(({ until, broke }) => broke || until <= first) ?? [];
-  // The other starts are judged again each time, because it takes a few to learn an interval.
+  // `kept` has the outages that are final: those that broke a steady interval or precede `starts`.
+  // The other gaps are judged again at each run, because it takes a few to learn the interval.
   const recent = gapsBetween(starts).filter(
     (gap) => isLate(gap, gapS) && !kept.some(({ until }) => until === gap.until),
   );
@@ -82,6 +86,8 @@ export function withInterruptions(
     const gap_s = Math.min(gapS, series?.gap_s ?? gapS);
     if (gap.until <= punctualSince || !isLate(gap, gap_s)) continue;
 
+    // A late start after a steady period begins a series of outages, and any other continues the
+    // current series. Without a series, the outage gets no `broke`, so it can be judged again.
     const isSteady = Math.round((gap.from - punctualSince) / gap_s) >= STEADY_GAPS;
     const nth = isSteady ? 1 : series && series.nth + 1;
     outages.push(nth === null ? gap : { ...gap, broke: { gap_s, nth } });

@@ -19,7 +19,7 @@ export interface KnownRunner extends Ranking {
   readonly path: string;
   /** Set for a library worker: the kinds that it has handlers for. */
   readonly kinds?: readonly string[];
-  /** The latest sign of life of a `run` on a server. If that is not fresh, the runner is gone. */
+  /** The latest sign of life of a `run` on PostgreSQL. If it is not fresh, the runner is gone. */
   readonly seen?: { readonly at: number; readonly isFresh: boolean };
   /** Set if its latest sign of life is dated in the future, and so proves nothing. */
   readonly isAhead?: boolean;
@@ -30,6 +30,7 @@ export interface KnownRunner extends Ranking {
 
 /** What a runner stores about itself. It is stored as JSON, so keys must not be renamed. */
 export interface RunnerReport extends Pick<KnownRunner, "version" | "path"> {
+  /** The path of its settings file; null if it found none. */
   readonly file: string | null;
   /** The name that identifies its settings in the topics of its notices. */
   readonly settings?: string | undefined;
@@ -73,11 +74,13 @@ export interface Runners {
   } | null;
 }
 
+/** Who delivers from a database: a continuous runner, repeated runs as under cron, or nobody. */
 export type Deliverer = Ranking & Presence & { readonly evidence?: Evidence };
 
+/** The entry of the runner behind a `Deliverer`, with what this machine can tell about it. */
 interface Evidence extends KnownRunner {
   readonly standing: Standing;
-  /** Whether its last sign of life is recent. An idle runner, for example, needs none. */
+  /** Whether its last sign of life is recent. An idle runner writes none, yet counts as active. */
   readonly isFresh: boolean;
   /** For how many seconds its machine has been asleep or off since then. */
   readonly sleptS: number;
@@ -111,7 +114,10 @@ export interface Processes {
   readonly uptime?: Uptime | null;
 }
 
-/** A message is late after this time, and so is a sign of life, unless cron runs more rarely. */
+/**
+ * After this many seconds, a due message counts as late and a runner's sign of life as stale.
+ * Both limits are longer if cron runs more rarely.
+ */
 export const LATE_S = 300;
 
 /** Smaller corrections of a clock are normal. */
@@ -151,10 +157,11 @@ export function activeRunners(
 
   if (once !== null) {
     const { since, path, priorities, report } = once.latest;
-    // Until the interval is proven, it is that of `outbox service cron`.
+    // Until the interval is learned, assume one minute, which `outbox service cron` sets up.
     const gapS = once.gap_s ?? CRON_TICK_S;
     const cron = { is: "cron", since, gapS, path, priorities } as const;
     const evidence = judge(once.latest, Math.max(since, report?.at ?? 0), 2 * gapS);
+    // After a reboot, cron counts as active until it has had one interval and a tick to run again.
     const hasBooted = uptime && report?.boot && report.boot !== uptime.boot;
     if (evidence.isFresh) found.push({ ...cron, evidence });
     else if (hasBooted && uptime.awakeS <= gapS + CRON_TICK_S && evidence.standing === "gone")
@@ -163,7 +170,11 @@ export function activeRunners(
   return found;
 }
 
-/** @param now epoch seconds */
+/**
+ * Returns who delivers: an active runner, preferably one with a recent sign of life and no faults.
+ * If none is active, the result says how the last one ended.
+ * @param now epoch seconds
+ */
 export function delivererOf(runners: Runners, now: number, processes: Processes): Deliverer {
   const { running, ended, once } = runners;
   const found = activeRunners(runners, now, processes);
@@ -190,7 +201,7 @@ export function usesCron(deliverer: Deliverer): boolean {
   return deliverer.is === "none" ? deliverer.last?.how === "run --once" : deliverer.is === "cron";
 }
 
-/** Returns the host of each runner that gives signs of life. Only a server records those. */
+/** Returns the host of each runner with a fresh `seen`, which only PostgreSQL records. */
 export function hostsAtWork(
   { running }: Runners,
   { standingOf, parseHolder }: Processes,

@@ -119,7 +119,7 @@ function withCancel(row: Explainable, { is, fixes }: Cause, { naming, now }: Vie
 function ended(row: Explainable, around: ExplainContext): MessageExplanation {
   const name = `Message ${refOf(row.seq, around.naming)}`;
   const reason = shortReason(row.reason_code);
-  // A runner may notice a deadline much later.
+  // An expiry is dated by its deadline, because a runner may end the message much later.
   const endedAt = Math.min((reason === "deadline" && row.expires_at) || Infinity, row.updated_at);
   const ago = `${lasting(endedAt, around)} ago`;
 

@@ -30,7 +30,7 @@ export interface KeyFacts {
   readonly dead: readonly Lost[];
   /** Set if only the first losses by `seq` were read: when the earliest of the others ended. */
   readonly unreadFrom?: number;
-  /** The unfinished messages of their keys; null if there are too many to read. */
+  /** The unfinished messages that share a key with a loss; null if there are too many to read. */
   readonly queued: readonly Queued[] | null;
 }
 
@@ -46,7 +46,11 @@ type EffectOf = (fix: Fix, of: Problem) => Effect;
 /** A stand-in `seq` for the unread losses. No fix retries it, so overtaking it is never safe. */
 const UNREAD = -1;
 
-/** @param isOnly whether there is no other source */
+/**
+ * Returns the problems with fixes that are safe to run from top to bottom.
+ * @param facts null if no fix can reorder an ordering key
+ * @param isOnly whether there is no other source
+ */
 export function inKeyOrder(
   problems: readonly Problem[],
   facts: KeyFacts | null,
@@ -76,6 +80,7 @@ export function inKeyOrder(
   const affected = problems.filter((it) => it.fixes.some((fix) => isReplaced(fix, it)));
 
   const selected = [...losses.read, ...dead].filter(({ status }) => status !== "pending");
+  // A successful probe of an open circuit would release queued messages ahead of the other losses.
   const keepsCooldown = problems.some(isBehindCircuit) && queued?.length !== 0;
   const steps = retryInSteps(wanted, { filter: {}, selected, unreadFrom, keepsCooldown }, view);
 
@@ -126,7 +131,8 @@ function batchesOf({ losses, dead }: KeyFacts, isOnly: boolean): (readonly Lost[
 
 /** Returns each order in which the problems may be read: as JSON, summarized or expanded. */
 function layoutsOf(problems: readonly Problem[], isOnly: boolean): (readonly Problem[])[] {
-  // Other sources decide what is summarized and what ranks first, so each problem stands alone.
+  // With several sources, the problems of the others change the summaries and the ranking. So each
+  // problem must be safe on its own, both with its own fixes and with those of a summary.
   if (!isOnly) return problems.flatMap((it) => [[it], [{ ...it, fixes: it.fixesForAll ?? [] }]]);
   const shown = summarized(problems, 0);
   return [problems, inOrder(problems), shown, shown.flatMap((it) => it.members ?? it)];
@@ -137,6 +143,7 @@ function layoutsOf(problems: readonly Problem[], isOnly: boolean): (readonly Pro
  * dashboard show only the first fix of a problem, so later problems may rely only on that fix.
  */
 function isSafe(layout: readonly Problem[], effectOf: EffectOf): boolean {
+  // The losses retried so far: `above` by first fixes, and `own` by this problem's other fixes.
   const above = new Set<number>();
   return layout.every((each) => {
     const own = new Set<number>();
@@ -222,7 +229,10 @@ function candidateLosses(
   return weight === "lost" ? lost : [];
 }
 
-/** A message that is retried by ID probes its circuit breaker, and the others follow it. */
+/**
+ * Returns the waiting messages that a fix by ID may send. A message that is retried by ID probes
+ * its circuit breaker, so the other messages behind that breaker may follow it.
+ */
 function releasedById(
   named: readonly (Lost | Queued)[],
   of: Problem,
@@ -245,7 +255,10 @@ function lossesWithKey({ lost }: KeyOrderIndex): Lost[] {
   return lost.filter((it) => it.ordering_key !== null);
 }
 
-/** The rest of a key follows a released message, so losses count up to the key's last message. */
+/**
+ * Returns the losses that releasing these messages would overtake. The rest of a key follows a
+ * released message, so that is every loss before the last waiting message of the key.
+ */
 function lossesBefore(released: readonly Queued[], index: KeyOrderIndex): Lost[] {
   if (released.length === 0) return [];
   const keys = new Set(released.map((it) => it.ordering_key));
@@ -280,8 +293,9 @@ function isBehindCircuit({ first }: Problem): boolean {
 }
 
 /**
- * Returns a step for each problem of waiting messages. A retry by ID fails once its message is
- * delivered, so it precedes the filters, and is omitted if a probe may have sent the message.
+ * Returns the steps that release waiting messages after the losses are retried, at most one for
+ * each problem. A retry by ID fails if its message has already been delivered. It therefore goes
+ * before the steps with a filter, and is omitted if a circuit's probe may have sent the message.
  */
 function releasesIn(problems: readonly Problem[], effectOf: EffectOf): Fix[] {
   const isById = ({ ids, params }: Fix): boolean => ids !== undefined || "id" in params;

@@ -38,8 +38,9 @@ export interface DeadLetterCount {
  * @param seenAt when a person last ran `status --seen`, epoch seconds; null if not in the last day
  * @param isOnly whether there is no other source
  * @param errors the last errors of these dead letters, or of the newest of them
- * @param newest all that were read, if any is superseded. Otherwise, if any has expired, the newest
- *   that have and the newest that have not.
+ * @param newest the dead letters from which the retries are built. If any is superseded, these are
+ *   all that were read. Otherwise, if any has expired, they are the newest expired ones and the
+ *   newest unexpired ones. Otherwise the list is empty, because one filter retries them all.
  */
 export function deadLetterProblem(
   deadLetters: readonly DeadLetterCount[],
@@ -56,7 +57,8 @@ export function deadLetterProblem(
   const when =
     seenAt === null ? "in the last day" : `since ${inLocalTime(Math.ceil(seenAt), view)}`;
   const params = { status: "dead_letter", since };
-  // A new expiry must not reach a message that is dead-lettered after this.
+  // `--before` keeps the retry's `--expires-in` from changing the expiry of a message that is
+  // dead-lettered after this command was suggested.
   const retry = newest.length === 0 ? params : { ...params, before: justAfter(newest) };
 
   const which = sourceFlags(view.naming, isOnly);
@@ -98,7 +100,11 @@ function supersededNote(messages: readonly Lost[]): string {
     : `${length} messages were superseded by newer ones, and need no retry.`;
 }
 
-/** @param count how many dead letters there are. Of very many, only the oldest were read. */
+/**
+ * Returns the steps that retry the dead letters, except those that a newer message has superseded.
+ * @param count how many dead letters there are. If there are very many, `read` has only the oldest,
+ *   and the superseded ones among the newest.
+ */
 function retryCurrent(read: readonly Lost[], count: number, view: View): Fix[] {
   const current = read.filter(isCurrent);
   const unreadFrom = read.length < count ? Math.max(...current.map(({ at }) => at)) : Infinity;
@@ -158,6 +164,7 @@ export interface LostMessages {
   readonly isCapped: boolean;
 }
 
+/** A dead letter or an expired message. It stays `pending` until a runner notices its deadline. */
 export interface Lost extends Pick<
   Dispatch,
   "seq" | "kind" | "deliver_to" | "ordering_key" | "last_error" | "expires_at"
@@ -174,7 +181,7 @@ export interface Missed extends Pick<Lost, "seq" | "kind" | "deliver_to" | "stat
   /** Whether they need attention. */
   readonly isUrgent: boolean;
   readonly messages: readonly Lost[];
-  /** Set for the groups that are listed one by one. */
+  /** The newest message with its blockers. Set for the groups that are listed one by one. */
   readonly newest?: Explainable | undefined;
   readonly count: number;
   /** The latest `at` of its messages. */
@@ -217,7 +224,10 @@ export function lossProblems(
   return [...problems, problem({ ...input, fixes: [list, seen] })];
 }
 
-/** Leaves out superseded messages, and all pings but the newest: one ping wakes a seat. */
+/**
+ * Returns the messages of a group that need a retry. Superseded messages do not. Of revival pings,
+ * only the newest does, because one ping is enough to wake the agent.
+ */
 export function toRetry({ messages, seq }: Missed): Lost[] {
   return messages.filter((it) => isCurrent(it) && (it.kind !== "revival_ping" || it.seq === seq));
 }
@@ -229,7 +239,7 @@ function groupProblem(group: Missed, isLowerBound: boolean, view: ExplainContext
   const what = `(${kind} to ${view.shown(to)}) ${how}`;
   const circuit = newest?.open_until == null ? "" : "Its circuit breaker is still open.";
 
-  // A runner may notice a deadline much later.
+  // An expiry is dated by its deadline, because a runner may end the message much later.
   const times = group.messages.map(({ at, expires_at }) => (isDead ? at : (expires_at ?? at)));
   const ago = `${lasting(Math.max(...times), view)} ago`;
   return problem({
@@ -250,7 +260,7 @@ function groupProblem(group: Missed, isLowerBound: boolean, view: ExplainContext
   });
 }
 
-/** A message without an error of its own has that of the circuit that kept it back. */
+/** Divides a group by last error. A message without one gets the error of its open circuit. */
 function sharesOf({ messages, deliver_to, newest }: Missed, view: ExplainContext): Share[] {
   const ofCircuit =
     newest === undefined ? null : lastErrorOf({ ...newest, last_error: null }, view);
@@ -276,6 +286,7 @@ function retriesOf(group: Missed, losses: LostMessages, view: View): Fix[] {
   const newest = fixForMessage(labels, "retry", seq, view.naming, expiry);
   if (kind === "revival_ping") return [newest];
 
+  // Do not offer the newest message alone if it would overtake an earlier loss of its ordering key.
   const key = messages.find((it) => it.seq === seq)?.ordering_key ?? null;
   const overtakes = key !== null && messages.some((it) => it.ordering_key === key && it.seq < seq);
   return [...retryLost(messages, { kind, to }, losses, view), ...(overtakes ? [] : [newest])];

@@ -34,8 +34,14 @@ const WEIGHTS = ["stops", "all", "order", "lost", "source", "messages", "kept"] 
 export interface Problem {
   readonly tone: Tone;
   /**
-   * `stops`: nothing can be sent. `order`: its fixes must run before those of the problems below
-   * it. `kept`: messages are waiting as intended.
+   * What the problem affects, which decides its rank:
+   * - `stops`: nothing can be sent, so the headline is "Delivery has stopped."
+   * - `all`: the whole outbox, although delivery may continue, as with a clock that was set back.
+   * - `order`: the order of retries. Its fixes must run before those of the problems below it.
+   * - `lost`: messages that were dead-lettered or have expired.
+   * - `source`: one of several databases.
+   * - `messages`: some messages, schedules or agents.
+   * - `kept`: mostly information, such as messages that are waiting as intended.
    */
   readonly weight: (typeof WEIGHTS)[number];
   /** `14 messages are waiting: circuit breaker is open for https://pager.example.com`. */
@@ -44,28 +50,30 @@ export interface Problem {
   readonly said: string | null;
   /** What happens without any action. Empty if there is nothing to add. */
   readonly then: string;
-  /** The first one never loses a message. */
+  /** The suggested commands. The first one never loses a message. */
   readonly fixes: readonly Fix[];
   /** How many messages it affects. */
   readonly count: number;
+  /** Whether there may be more messages than `count`. The text then says "at least". */
   readonly isLowerBound?: boolean;
   /** Whether only a sample of the backlog was read, so that the largest shares are unknown. */
   readonly isSampled?: boolean;
-  /** Why these messages wait, and the first of them. Null if no waiting messages are meant. */
+  /** Why these messages are waiting. Null for a problem of another origin, such as a full disk. */
   readonly cause: Cause | null;
+  /** The first of the waiting messages. Null if there are none, and for a summary. */
   readonly first: Explainable | null;
   /** Whether it only says that no runner is sending, which another problem may explain. */
   readonly isSymptom?: boolean;
   /** Why the headline cannot be "All is well", even if this problem needs no attention. */
   readonly flaw?:
     "lost" | "stranded" | "late" | "unready" | "unserved" | "unchecked" | Delay | undefined;
-  /** Set if there can be many similar problems, which are then shown as one summary. */
+  /** Its category, such as "held". Set if many similar problems may be shown as one summary. */
   readonly sort?: ProblemSort;
   /** Its messages by destination and error, or by hold or key. Always set together with `sort`. */
   readonly shares?: readonly Share[];
-  /** The fixes for all problems of its sort in its database. */
+  /** The fixes that a summary shows: they cover all problems of this sort in this database. */
   readonly fixesForAll?: readonly Fix[];
-  /** Set if it stands for those problems of its sort that are not listed. */
+  /** Set for an entry such as "5 more destinations": the unlisted problems of its sort. */
   readonly isRest?: boolean;
   /** Its usual fixes, if some were removed because they could reorder an ordering key. */
   readonly usualFixes?: readonly Fix[];
@@ -91,7 +99,7 @@ export function problem(input: ProblemInput): Problem {
   };
 }
 
-/** Returns the only share of a problem that is not about a destination. */
+/** Returns a whole problem as one share, for a problem that is not divided by destination. */
 export function shareIn({ cause, why, said, count, isLowerBound = false }: Problem): Share {
   return { to: null, source: null, name: cause?.named ?? why, said, count, isLowerBound };
 }
@@ -128,7 +136,7 @@ export interface ExplainableGroup {
   /** The message that is due first. */
   readonly first: Explainable;
   readonly failures?: readonly FailuresOfKind[];
-  /** The groups of its sort that were only counted. */
+  /** Similar groups, such as those of other destinations, that were counted but not loaded. */
   readonly unread?: readonly UnreadGroup[];
 }
 
@@ -260,6 +268,7 @@ function retryInProgress(
   running: Cause,
   around: ExplainContext,
 ): Problem | null {
+  // `attempt` includes the running attempt, so the message has failed one time fewer.
   const isUrgent = first.attempt > MANY_FAILURES;
   if (!isUrgent && (first.attempt === 1 || first.last_error === null)) return null;
 
@@ -323,7 +332,10 @@ function causeOfAll(
   return { ...cause, named, isAnywhere, fixes, then: isDue ? cause.then : next };
 }
 
-/** Names the destination only if the whole group has it, and if it is no secret URL. */
+/**
+ * Returns the `retry --failing` command for a group. It has `--to` only if the whole group has that
+ * destination, and only if the destination is not a URL whose secret parts are hidden.
+ */
 function retryFailing(first: Explainable, { is }: Cause, around: ExplainContext): Fix {
   const { kind, deliver_to: to } = first;
   const hasOneTo = is === "destination" || first.attempt >= MANY_FAILURES;
@@ -353,7 +365,7 @@ export function merged(problems: readonly Problem[]): readonly Problem[] {
   return [...found.values()];
 }
 
-/** Returns the same text for problems that are merged. */
+/** Identifies a problem across databases: `merged` joins the problems that have the same key. */
 export function problemKey({ cause, why, fixes, usualFixes }: Problem): string {
   return JSON.stringify([cause?.named ?? why, usualFixes ?? fixes]);
 }
@@ -364,8 +376,8 @@ export const MAYBE_REFUSED =
 /**
  * The problem for wrong settings.
  * @param what the mistake: `line 7 has time_out, not timeout`
- * @param runner `at work`: it keeps the settings from before. `unknown`: the file does not tell for
- *   certain which database is meant
+ * @param runner `at work`: a runner is active, and keeps its previous settings. `unknown`: the
+ *   settings are too broken to identify the database, so its runners cannot be looked up
  */
 export function settingsProblem(
   what: string,

@@ -15,7 +15,7 @@ import { type FailuresOfKind, sumOf } from "./shares.ts";
 /** The most messages that a command names one by one. */
 export const MOST_NAMED = 20;
 
-/** For messages that no filter selects. Of many, it names the newest. */
+/** Returns a retry by ID, for messages that no filter selects: at most the newest `MOST_NAMED`. */
 export function retryNamed(seqs: readonly number[], flags: Fix["params"], { naming }: View): Fix {
   const named = seqs.toSorted((one, other) => one - other).slice(-MOST_NAMED);
   const label = named.length < seqs.length ? `Retry the newest ${named.length}` : "Retry all";
@@ -84,7 +84,7 @@ export function retryFailing(
   const [first] = own;
 
   const to = own.every((it) => it.deliver_to === first?.deliver_to) ? first?.deliver_to : undefined;
-  // A destination that is shown shortened is a URL with possible secrets, so it is not named.
+  // Keep a destination out of the command if `shown` shortens it: the URL may contain secrets.
   const there = to !== undefined && view.shown(to) === to ? { ...scope, to } : scope;
   const hasOneKind =
     first !== undefined && "to" in there && own.every((it) => it.kind === first.kind);

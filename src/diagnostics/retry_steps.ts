@@ -1,11 +1,17 @@
-/** Splits a retry that no single filter selects into steps that keep each key in order. Pure. */
+/**
+ * Splits a retry that no single filter selects into steps that keep each key in order. Pure.
+ *
+ * A step is one `retry` command, which names up to `MOST_NAMED` messages by ID or selects a time
+ * range. A message may join a step only if the previous wanted message of its ordering key is in
+ * that step or an earlier one. The choice is greedy: each step is the largest of the candidates.
+ */
 import type { Dispatch } from "../core/dispatch.ts";
 import { count } from "../core/format.ts";
 import type { View } from "./causes.ts";
 import { byFilter, expiryFor, type Fix, hasExpired, type Retryable } from "./fixes.ts";
 import { MOST_NAMED, retryNamed } from "./retries.ts";
 
-/** `status` suggests further steps when these are done. */
+/** The most steps that are shown at once. `status` suggests the next ones when these are done. */
 export const MOST_STEPS = 5;
 
 interface Ended
@@ -71,7 +77,10 @@ export function retryInSteps(wanted: readonly Ended[], reach: Reach, view: View)
   });
 }
 
-/** Only expired messages get a new expiry, so no step mixes them with others. */
+/**
+ * Returns the candidates for the next step. Only expired messages get a new expiry, so no step
+ * mixes them with others.
+ */
 function possibleSteps(left: readonly Ended[], reach: Reach, view: View): Step[] {
   const all = predecessorsIn(left);
   return [...Map.groupBy(left, (it) => hasExpired(it, view.now)).values()].flatMap((alike) => {
@@ -131,6 +140,8 @@ function timeRanges(
 ): Step[] {
   const ranges: Ended[][] = [[]];
   const step = new Map<number, Ended>();
+  // A filter cannot separate messages that ended in the same millisecond, so they join a range
+  // together. If one of them may not go, the range ends before them and a new one begins after.
   for (const [ms, together] of Map.groupBy(selected, ({ at }) => wholeMs(at))) {
     if (ms >= wholeMs(unreadFrom)) break;
     for (const each of together) step.set(each.seq, each);

@@ -28,7 +28,10 @@ export interface ScheduleState {
   readonly started: boolean;
   /** If true, nothing is enqueued at `next_at`, and `due_at` is null. */
   readonly paused: boolean;
-  /** When a runner that may still be enqueuing last had this paused schedule unpaused. */
+  /**
+   * Set if the schedule is paused, but another runner may still be enqueuing it: the last time at
+   * which that runner recorded it as unpaused.
+   */
   readonly seen_unpaused_at: number | null;
   readonly clock_set_back: boolean;
   /** The occurrence that is waiting for a runner, if any. */
@@ -81,6 +84,7 @@ export function scheduleProblems(
   const { deliverer } = view;
   const isUnattended = deliverer.is === "none";
   const active = states.filter((each) => each.in_settings && !each.paused);
+  // A schedule that has not started is no problem while the runner may have yet to read it.
   const unserved = active.filter(
     (it) => isUnattended || !(it.served || (hasNewSettings && !it.started)),
   );
@@ -106,7 +110,8 @@ export function scheduleProblems(
 
   const { since, gapS } = deliverer;
   // Report a skip only if a punctual run comes too late for that occurrence every time, and not if
-  // the machine happened to be asleep.
+  // the machine happened to be asleep. The remainder is the time from the occurrence to the next
+  // punctual run, plus 30 seconds: with hourly runs at :00, an occurrence at :20 waits 40 minutes.
   const skipping = active.filter(
     (it) =>
       it.last_result === "skipped" && (since + 30 - (it.last_at ?? 0)) % gapS > SKIP_AFTER_S + 30,
@@ -134,6 +139,7 @@ export function isRemoved(
     active.some(({ is, evidence }) => is === "running" && evidence?.holder === holder);
   return [...running, ...earlier, ended, once?.latest].some((runner) => {
     if (runner == null || runner.since <= at) return false;
+    // Compare like with like: only library workers have `kinds`, and their schedules have no owner.
     if ((runner.kinds !== undefined) !== (owner === null)) return false;
 
     const { since, seen, report, ended_at } = { ended_at: undefined, ...runner };
@@ -144,7 +150,7 @@ export function isRemoved(
 }
 
 /**
- * Reports the schedules whose runner is gone, unless somebody has seen that.
+ * Reports the schedules whose runner is gone, unless `status --seen` has been run since.
  * @param seenAt when somebody last ran `status --seen`, epoch seconds
  */
 export function abandonedProblems(

@@ -1,4 +1,11 @@
-/** Says who holds the slots for which due messages have been waiting. Pure. */
+/**
+ * Reports due messages that are waiting for a free slot, and the running attempts ahead of them:
+ * "6 messages are waiting for a slot behind 4 running attempts to nas". Pure.
+ *
+ * A slot is room for one running attempt, under a limit such as `concurrency` or `per_destination`.
+ * This module does not read those limits. It infers that the slots are full if attempts are running
+ * while a message that could have been claimed for `OVERDUE_S` seconds has not started.
+ */
 import { count } from "../core/format.ts";
 import { commandIn } from "../core/ref.ts";
 import { lasting, type View } from "./causes.ts";
@@ -12,8 +19,11 @@ import { causeOf, claimableS, isOverdue, OVERDUE_S } from "./waiting_cause.ts";
 const READY = new Set(["due", "priority", "failing", "unacknowledged"]);
 
 /**
- * Returns one problem for the kinds without a handler, and one for those of each worker.
- * @param elsewhere what the runners of this database are sending from other databases
+ * Returns a problem for each set of messages that are waiting for the same slots. Each library
+ * worker has its own slots, so its kinds form one set. All other kinds form one more, which
+ * `outbox run` delivers. A set is reported only if running attempts compete with it.
+ * @param elsewhere the messages that this database's runner is sending from its other databases,
+ *   which share its slots
  */
 export function slotProblems(
   groups: readonly ExplainableGroup[],
@@ -23,16 +33,20 @@ export function slotProblems(
   const claims = (around.claimed ?? []).filter(
     (it) => around.standingOf(it.holder ?? "") !== "gone",
   );
+  // The groups that are kept waiting although their first message could start, longest due first.
   const kept = groups
     .filter(({ first }) => isOverdue(first, around.now) && claimableS(first, around) >= OVERDUE_S)
     .filter(({ first }) => READY.has(causeOf(first, around).is))
     .toSorted((one, other) => one.first.next_attempt_at - other.first.next_attempt_at);
 
-  // A drain of the library does not register as a worker, so the kind identifies it instead.
+  // Identifies the library worker of a message; undefined if its kind has no handler. The library's
+  // `drain()` does not register as a worker, so the kind stands in for its process.
   const workerOf = ({ kind }: Explainable): string | undefined =>
     around.workers?.has(kind) ? (around.workers.get(kind)?.evidence?.holder ?? kind) : undefined;
   return [...Map.groupBy(kept, ({ first }) => workerOf(first))].flatMap(([worker, alike]) => {
     const destinations = new Set(alike.map(({ first }) => first.deliver_to));
+    // The attempts in this database that compete with the set: those of the same worker or of the
+    // same runners, and those to its destinations, because `per_destination` spans all runners.
     const here = claims.filter(
       (it) => workerOf(it) === worker || it.holder === worker || destinations.has(it.deliver_to),
     );

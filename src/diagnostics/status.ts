@@ -65,17 +65,19 @@ export interface DatabaseFacts extends RunnerFacts {
   readonly groups: readonly ExplainableGroup[];
   readonly late: readonly LateMessage[];
   readonly runners: Runners;
-  /** What these runners are sending from other databases, if a message here is overdue. */
+  /** What the runner is sending from its other databases. Read only if a message is overdue. */
   readonly elsewhere: readonly Explainable[];
-  /** Whether the runner has yet to read the latest change of the settings. */
+  /** Whether the runner may not have read the latest change of the settings yet. */
   readonly hasNewSettings: boolean;
+  /** The kinds that have pending messages. */
   readonly kinds: readonly Need[];
   /** The kind of pings, if agents are watched. That needs a runner even while nothing waits. */
   readonly watched?: readonly Need[];
-  /** The latest pings of the limits that have not lifted. */
+  /** The latest ping of each agent's rate limit that was reported as not lifting. */
   readonly limitedPings?: readonly Dispatch[];
   readonly alerts: Pick<ScheduleState, "kind" | "deliver_to"> | null;
   readonly uptime: Uptime | null;
+  /** How far the clock was set back, in seconds, judging by messages updated in the future. */
   readonly setBackS: number;
   /** When somebody last ran `status --seen`; 0 if never. */
   readonly seenAt: number;
@@ -105,7 +107,7 @@ export function sourceProblems(facts: SourceFacts): readonly Problem[] {
   const read = "error" in found ? null : found;
   const own = "error" in found ? whyUnread(found, isUnwritable, view) : problemsIn(found, view);
 
-  // Little space matters only if it can explain why nothing is sent.
+  // An almost full disk is reported only if it may explain a symptom or an unreadable database.
   const isHarmless =
     disk?.is === "almost full" && read !== null && !own.some(({ isSymptom }) => isSymptom);
   const isExplained =
@@ -153,6 +155,7 @@ function whyUnread(found: Unopened, isUnwritable: boolean, view: DatabaseView): 
   // SQLite cannot even read on a full disk. Then the disk is the only problem.
   if (isUnwritable && found.error.kind === "io") return [];
   if (found.schedules.length === 0) return [unopenedProblem(found.error, view)];
+  // The database does not exist yet, but has schedules in the settings: no runner is serving them.
   const deliverer = { is: "none", last: null, path: null } as const;
   return scheduleProblems(found.schedules, { ...view, deliverer });
 }
@@ -173,8 +176,9 @@ function problemsIn(facts: DatabaseFacts, view: DatabaseView): readonly Problem[
   const inShell = { ...markSeen(around.naming, isOnly), purpose: undefined };
   const abandoned = abandonedProblems(unserved, seenAt, inShell, around);
 
-  // Another line may already name the unfinished messages that are past their deadline. But
-  // `--seen` marks every loss, so all are listed wherever it is offered.
+  // A pending message past its deadline is a loss, but a "no runner" or "ended" problem may already
+  // count it, so it need not be listed twice. However, `status --seen` marks every loss as seen, so
+  // all losses are listed whenever any problem suggests that command.
   const isEnding = isNoticed || delays.some(({ cause }) => cause?.is === "ended");
   const isCovered =
     isEnding &&

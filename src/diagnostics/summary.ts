@@ -59,6 +59,7 @@ export function withFixesForAll(
 export function summarized(problems: readonly Problem[], openCircuits: number): readonly Problem[] {
   const sorts = Map.groupBy(inOrder(problems), (each) => sortKey(each) ?? each);
   const shown = [...sorts.values()].flatMap((alike) => {
+    // A sample may miss destinations, so the summary gives the real number of open circuits.
     if (openCircuits > MOST_APART && alike.some((it) => it.sort === "circuit" && it.isSampled))
       return summaryOf(alike, `${openCircuits} circuit breakers are open`);
     return alike.length > MOST_APART || alike.some((it) => it.isRest) ? summaryOf(alike) : alike;
@@ -85,7 +86,8 @@ export function breakdownIn({ shares = [], members, sort, isSampled }: Problem):
 function summaryOf(alike: readonly Problem[], reason?: string): Problem[] {
   const members = alike.filter(({ isRest }) => !isRest);
   const fixes = new Map(alike.flatMap((it) => it.fixesForAll ?? []).map((it) => [it.command, it]));
-  // The entry for unlisted problems has no errors to show, so it goes last and loses every tie.
+  // The entry for unlisted problems has no errors to show. It goes last, so that the breakdown
+  // prefers the share of a listed problem if both have the same size.
   const all = [...members, ...alike.filter(({ isRest }) => isRest)];
   return combined(all, "", reason).map((one) => ({ ...one, fixes: [...fixes.values()], members }));
 }

@@ -42,6 +42,7 @@ export function unattendedProblems(
     const why = "The last run is dated in the future, and none has followed";
     return [problem({ ...STOPPED, why, then: CHECK_CRON, fixes: noRunner("", around).fixes })];
   }
+  // Cron gets two intervals since the last run, and one interval and a tick since the boot.
   if (now - since <= 2 * gapS || awakeS <= gapS + CRON_TICK_S) return [];
 
   if (!usedCron) {

@@ -22,7 +22,7 @@ import {
 } from "./explain_context.ts";
 import { causeOf, hasClaim } from "./waiting_cause.ts";
 
-/** The headlines for what is not well but needs no attention, the most important first. */
+/** The headline for each flaw, used if no problem needs attention. The most important is first. */
 const HEADLINES = {
   lost: "Some messages were lost.",
   stranded: "Some agents are stranded.",
@@ -70,6 +70,7 @@ export function lateProblems(
     [row, around.firsts.get(row.waits_for ?? 0)].some(
       (first) => first !== undefined && isUnwell(problemOf({ count: 1, first }, around)),
     );
+  // If no other problem rules out "All is well", every late message must be reported here.
   const [first, ...rest] = others.some(isUnwell) ? late.filter((row) => !isReported(row)) : late;
   if (first === undefined) return [];
 
@@ -97,8 +98,9 @@ export interface RunnerFacts {
 }
 
 /**
- * Returns the gravest reason why the runner for one of these is not ready. The fault of an active
- * runner counts even if nothing needs that runner now.
+ * Checks that each kind in `needs` has a runner with a recent sign of life and no fault for that
+ * kind. Returns only the most serious problem. The fault of an active runner counts even if nothing
+ * needs that runner now.
  */
 export function unreadyProblems(
   needs: readonly Need[],

@@ -77,6 +77,7 @@ function findCause(row: Explainable, around: ExplainContext): Cause {
 
 /** For a message that was scheduled for later, or postponed without a failed attempt. */
 function notYetDue(row: Explainable, around: ExplainContext): Cause {
+  // `blocked` has ruled out a real fault, so a cause here means that the kind is delegated.
   const delegated = around.faultOf(row.kind, row.deliver_to);
   if (delegated !== null) return delegated;
 
@@ -118,6 +119,7 @@ function blocked(row: Explainable, around: ExplainContext): Cause | null {
     // The first message of a key waits for no other message.
     const its = first === undefined ? null : causeOf({ ...first, waits_for: null }, around);
     const found = behind(row.waits_for, its, around);
+    // The key causes no delay if this message is not due, or the earlier one waits as intended.
     const isDelayed = row.next_attempt_at <= around.now && its?.tone !== "waits";
     return isDelayed ? found : { ...found, tone: "waits" };
   }
@@ -219,6 +221,8 @@ function goesFirst(row: Explainable, around: ExplainContext): Explainable | unde
     .filter((each) => each.next_attempt_at <= now && isRival(each) && isHigher(each))
     .filter((each) => blocked(each, around) === null);
 
+  // If higher kinds have all claims and this message has no pause, any of them goes first. Else
+  // they go first only at this destination, if it is rate limited or they have all of its claims.
   if (areHigher(claimed.filter(isRival)) && (row.paced_until ?? 0) <= now) return ready[0];
   if (!isPaced(row, now) && !areHigher(claimed.filter(isHere))) return undefined;
   // Routes that share a rate limit have the same `paced_until`.
@@ -238,7 +242,10 @@ function isPaced({ paced_until }: Explainable, now: number): boolean {
   return paced_until !== null && paced_until > now - PACED_S;
 }
 
-/** For a due message whose route is null. The runner that takes its kind may be a cron job. */
+/**
+ * For a due message whose route is null, which leaves its kind to another runner. That runner may
+ * be a cron job, so it gets at least two cron ticks to claim the message, unless none is active.
+ */
 function dueElsewhere(row: Explainable, delegated: Cause, around: ExplainContext): Cause {
   const { deliverer, now } = around;
   const graceS = deliverer.is === "none" ? 0 : Math.max(pickupTimeoutS(deliverer), 2 * CRON_TICK_S);

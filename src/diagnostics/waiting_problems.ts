@@ -70,7 +70,8 @@ function problemsOf(group: ExplainableGroup, context: ExplainContext): Found[] {
   const { first, failures = [], unread = [], isLowerBound = false } = group;
   const sort = sortOf(own.cause, first.attempt);
   const found = { ...own, sort, isLowerBound, isSampled: isLowerBound };
-  // The sort "other" mixes reasons, so the unread groups only make the count a lower bound.
+  // Unread groups of the sort "other" may be waiting for different reasons, so they get no entry of
+  // their own. They only mark this problem's count as a lower bound.
   if (sort === "other") return [{ ...found, isLowerBound: isLowerBound || unread.length > 0 }];
 
   const whole = shareIn(own);

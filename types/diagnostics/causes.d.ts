@@ -110,7 +110,7 @@ export interface FailingDestination {
 }
 /**
  * For a message to a destination whose circuit is open.
- * @param next a message to this destination, which can be sent to try it
+ * @param next the `seq` of the message that the suggested retry sends to probe the destination
  * @param openUntil when the circuit lets a message through again, epoch seconds
  */
 export declare function cutOff(next: number, openUntil: number, destination: FailingDestination, view: View): Cause;

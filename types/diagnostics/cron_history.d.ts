@@ -18,7 +18,10 @@ interface Outage extends Period {
         readonly nth: number;
     };
 }
-/** Stored as JSON, so keys must not be renamed. A punctual run changes nothing, saving a write. */
+/**
+ * When cron was late. It is stored as JSON, so keys must not be renamed. It lists only outages, so
+ * a punctual run leaves it unchanged, which saves a write.
+ */
 export interface CronHistory {
     /** From this start until the latest one, every outage is listed. */
     readonly since: number;

@@ -17,7 +17,7 @@ export interface KnownRunner extends Ranking {
     readonly path: string;
     /** Set for a library worker: the kinds that it has handlers for. */
     readonly kinds?: readonly string[];
-    /** The latest sign of life of a `run` on a server. If that is not fresh, the runner is gone. */
+    /** The latest sign of life of a `run` on PostgreSQL. If it is not fresh, the runner is gone. */
     readonly seen?: {
         readonly at: number;
         readonly isFresh: boolean;
@@ -30,6 +30,7 @@ export interface KnownRunner extends Ranking {
 }
 /** What a runner stores about itself. It is stored as JSON, so keys must not be renamed. */
 export interface RunnerReport extends Pick<KnownRunner, "version" | "path"> {
+    /** The path of its settings file; null if it found none. */
     readonly file: string | null;
     /** The name that identifies its settings in the topics of its notices. */
     readonly settings?: string | undefined;
@@ -71,12 +72,14 @@ export interface Runners {
         readonly history?: CronHistory;
     } | null;
 }
+/** Who delivers from a database: a continuous runner, repeated runs as under cron, or nobody. */
 export type Deliverer = Ranking & Presence & {
     readonly evidence?: Evidence;
 };
+/** The entry of the runner behind a `Deliverer`, with what this machine can tell about it. */
 interface Evidence extends KnownRunner {
     readonly standing: Standing;
-    /** Whether its last sign of life is recent. An idle runner, for example, needs none. */
+    /** Whether its last sign of life is recent. An idle runner writes none, yet counts as active. */
     readonly isFresh: boolean;
     /** For how many seconds its machine has been asleep or off since then. */
     readonly sleptS: number;
@@ -112,7 +115,10 @@ export interface Processes {
     } | null;
     readonly uptime?: Uptime | null;
 }
-/** A message is late after this time, and so is a sign of life, unless cron runs more rarely. */
+/**
+ * After this many seconds, a due message counts as late and a runner's sign of life as stale.
+ * Both limits are longer if cron runs more rarely.
+ */
 export declare const LATE_S = 300;
 /** Smaller corrections of a clock are normal. */
 export declare const MOST_SKEW_S = 60;
@@ -123,11 +129,15 @@ export declare const CRON_TICK_S = 60;
  * @param now epoch seconds
  */
 export declare function activeRunners({ running, once }: Runners, now: number, { standingOf, parseHolder, uptime }: Processes): Deliverer[];
-/** @param now epoch seconds */
+/**
+ * Returns who delivers: an active runner, preferably one with a recent sign of life and no faults.
+ * If none is active, the result says how the last one ended.
+ * @param now epoch seconds
+ */
 export declare function delivererOf(runners: Runners, now: number, processes: Processes): Deliverer;
 /** Whether `run --once` is what delivers, or did so last. */
 export declare function usesCron(deliverer: Deliverer): boolean;
-/** Returns the host of each runner that gives signs of life. Only a server records those. */
+/** Returns the host of each runner with a fresh `seen`, which only PostgreSQL records. */
 export declare function hostsAtWork({ running }: Runners, { standingOf, parseHolder }: Processes): readonly string[];
 /**
  * Returns how many seconds a due message may wait to be claimed: two intervals of the runner, plus

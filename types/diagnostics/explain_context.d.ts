@@ -25,8 +25,12 @@ export interface Situation {
 }
 /** No blocker. */
 export declare const FREE: Situation;
+/** A message with its blockers, reduced to the fields that an explanation needs. */
 export type Explainable = Situation & Pick<Dispatch, FieldWith<"explained">> & Partial<Pick<Dispatch, "ack_token" | "unresolved" | "reason_summary">>;
-/** A message that waits until another one, which was interrupted too, is no longer running. */
+/**
+ * A message that was interrupted by a crash, and must wait while another such message is running.
+ * They are kept apart in case one of them causes the crashes.
+ */
 export interface Apart {
     readonly seq: number;
     /** The `seq` of the other message, and its runner. */
@@ -43,30 +47,33 @@ export interface ExplainContext extends View {
     readonly workers?: ReadonlyMap<string, Deliverer>;
     /** Whether a command can start for at least one kind. */
     readonly canSend: boolean;
-    /** Whether commands are running. Then a due message only waits for its turn. */
+    /** Whether any attempt is running. If so, a due message is only waiting for its turn. */
     readonly isBusy: boolean;
     /**
-     * The messages that are being sent, if kinds have priorities or are left to other runners, or if
-     * a message is overdue.
+     * The messages that are being sent. They are loaded only if an explanation may need them: if
+     * kinds have priorities or are left to other runners, or if a message is overdue.
      */
     readonly claimed?: readonly Explainable[];
     /** The first message of each group of unfinished messages. */
     readonly waiting?: readonly Explainable[];
     /** Whether the process that claimed a message is still alive. */
     readonly standingOf: (holder: string) => Standing;
-    /** Returns why no command can start for a kind; null if one can. */
+    /**
+     * Returns why no command can start for a kind; null if one can. The tone is `waits` if the kind
+     * is delegated to other runners, and `blocked` for a real fault, such as a missing command.
+     */
     readonly faultOf: (kind: string, deliverTo?: string) => Cause | null;
     /** Returns the name of the timeout setting that applies to a kind. */
     readonly timeoutSettingOf?: (kind: string) => string;
     readonly hasOwnCircuit?: (kind: string) => boolean;
     readonly holds: ReadonlyMap<number, BlockingHold>;
-    /** The first message of each ordering key, by `seq`. */
+    /** The first message of each ordering key, by `seq`. `waits_for` refers to these. */
     readonly firsts: ReadonlyMap<number, Explainable>;
-    /** By `seq`. */
+    /** The messages that are kept apart after a crash, by `seq`. */
     readonly apart?: ReadonlyMap<number, Apart>;
     /** When a blocker of an overdue message may last have ended, by `seq`. */
     readonly unblockedAt?: ReadonlyMap<number, number>;
-    /** By `circuitKey`. */
+    /** The destinations and routes whose circuit is open, by `circuitKey`. */
     readonly destinations: ReadonlyMap<string, FailingDestination>;
 }
 export declare function delivererFor({ kind }: Need, { workers, deliverer }: ExplainContext): Deliverer;

@@ -15,15 +15,16 @@ test("root stores the report, but leaves no file in another user's home", () => 
   expect(machine.outbox(0, ["show", "1", "--body"], env).stdout).toContain("backup failed");
 });
 
-test("a successful run warns of a read-only database", () => {
+test.each(["outbox.db", "outbox.db-shm"])("a successful run warns of a read-only %s", (file) => {
   using machine = new Machine();
   const HOME = machine.directory("alice", ALICE, 0o700);
   const env = { HOME, OUTBOX_DB: `${HOME}/outbox.db` };
   machine.outbox(ALICE, FAILING_JOB, env);
-  chmodSync(env.OUTBOX_DB, 0o400);
+  chmodSync(`${HOME}/${file}`, 0o400);
+  expect(machine.outbox(ALICE, ["exec", "--", "false"], env).stderr).toContain("not reported");
   expect(machine.outbox(ALICE, ["exec", "--", "true"], env)).toMatchObject({
     code: 0,
-    stderr: expect.stringContaining("could not have been reported: cannot write to"),
+    stderr: expect.stringContaining(`have been reported: cannot write to ${HOME}/${file}:`),
   });
 });
 

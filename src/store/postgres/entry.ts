@@ -53,17 +53,22 @@ export function createEntry(client: Client, { entropy, onBatchProgress }: StoreD
     },
     keyHolders: (keys) => keyHolders(client, keys),
     messagesByKey: (keys) => messagesByKey(client, keys),
-    checkWritable: async () => {
-      const sql = `SELECT has_function_privilege('outbox.enter_all'::regproc, 'EXECUTE')`;
-      if (await client.value<boolean>(sql)) return;
-      const hint = "as the schema owner, run: outbox migrate --grant ROLE enqueue";
-      throw new OutboxError("permission", "this database role may not enqueue", hint);
-    },
+    checkWritable: () => checkWritable(client),
     cancelByKey: async (key) => void (await cancelKey(client, key)),
     ownMessages: (keys) => ownMessages(client, keys),
     now: () => client.now(),
     close: () => client.close(),
   };
+}
+
+async function checkWritable(client: Client): Promise<void> {
+  if (await client.value<boolean>(`SELECT current_setting('transaction_read_only')::boolean`))
+    throw new OutboxError("busy", "the database is read-only", "connect to the primary server");
+
+  const sql = `SELECT has_function_privilege('outbox.enter_all'::regproc, 'EXECUTE')`;
+  if (await client.value<boolean>(sql)) return;
+  const hint = "as the schema owner, run: outbox migrate --grant ROLE enqueue";
+  throw new OutboxError("permission", "this database role may not enqueue", hint);
 }
 
 /** Skips the audit row if the role may only enqueue. The message itself still records that role. */

@@ -100,10 +100,13 @@ export function createEntry(db: Handle, path: string, deps: StoreDeps): EnqueueS
       }
     },
     checkWritable: async () => {
-      try {
-        nodeFs().accessSync(path, nodeFs().constants.W_OK);
-      } catch (error) {
-        throw fileError(`cannot write to ${path}`, error, "check its mode and its file system");
+      const { accessSync, constants, existsSync } = nodeFs();
+      for (const file of [path, `${path}-shm`, `${path}-wal`].filter(existsSync)) {
+        try {
+          accessSync(file, constants.W_OK);
+        } catch (error) {
+          throw fileError(`cannot write to ${file}`, error, "check its mode and its file system");
+        }
       }
     },
     cancelByKey: (key) => transact(() => void cancelKey(db, key, clock.now())),

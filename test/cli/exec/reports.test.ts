@@ -5,7 +5,7 @@ import { type JobFlags, monitoredJob } from "../../../src/app/jobs/job.ts";
 import { recordRun } from "../../../src/app/jobs/record_run.ts";
 import { hostClock } from "../../../src/platform/host.ts";
 import { asUser } from "../../fixtures/postgres/connecting.ts";
-import { freshRole } from "../../fixtures/postgres/database.ts";
+import { admin, freshRole } from "../../fixtures/postgres/database.ts";
 import { reusedSchema } from "../../fixtures/postgres/reuse.ts";
 import { ioIn } from "../../support/in_process.ts";
 import { Workstation } from "../../support/workstation.ts";
@@ -249,5 +249,18 @@ test("a successful run warns if its role may only read", async () => {
   const role = await freshRole();
   await home.runLine(`migrate --grant ${role} look`);
   const stderr = /could not have been reported: this database role may not enqueue/;
+  await home.run(["exec", "--db", asUser(role, schema.address), "--", "true"], { stderr });
+});
+
+test("a successful run warns if the server is read-only", async () => {
+  await using schema = await reusedSchema();
+  using home = new Workstation().settings({
+    database: schema.address,
+    dispatch: { notify_template: ROUTE },
+  });
+  const role = await freshRole();
+  await home.runLine(`migrate --grant ${role} enqueue`);
+  await admin.run(`ALTER ROLE ${role} SET default_transaction_read_only = on`);
+  const stderr = /could not have been reported: .* is read-only/;
   await home.run(["exec", "--db", asUser(role, schema.address), "--", "true"], { stderr });
 });

@@ -231,8 +231,12 @@ export function inheritedDescriptors(): readonly number[] {
   // To pass descriptors on, Bun copies them above the highest one. That must fit within the limit
   // on open files, or the command would not start at all.
   const limit = /^Max open files\s+(\d+)/m.exec(readText("/proc/self/limits") ?? "")?.[1];
-  return inherited.filter((descriptor) => descriptor + open.length < Number(limit ?? Infinity));
+  const needed = open.length + OPENED_BEFORE_COMMAND;
+  return inherited.filter((descriptor) => descriptor + needed < Number(limit ?? Infinity));
 }
+
+/** Room for what outbox opens before it starts the command, such as the pipes of a job's output. */
+const OPENED_BEFORE_COMMAND = 16;
 
 /** Returns the arguments of this process, with one character for each byte. */
 export function rawArguments(): readonly string[] | null {

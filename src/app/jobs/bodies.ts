@@ -10,10 +10,14 @@ import type { JobReport } from "./state.ts";
 
 /** Pushover's recipe has the smallest `max_text`, 1,024 characters, which include the kind. */
 const TEXT_LIMIT = 1_000;
+/** How many characters of the output are dropped at a time if the body is too large. */
+const SHORTEN_BY = 50;
 
 interface ReportOptions {
   readonly isReminder: boolean;
   readonly kind: string;
+  /** `limits.payload`, which the whole body must fit. */
+  readonly payloadBytes: number;
   readonly zone: Zone;
 }
 
@@ -21,7 +25,7 @@ export function reportBody(
   job: MonitoredJob,
   run: JobRun,
   report: JobReport,
-  { isReminder, kind, zone }: ReportOptions,
+  { isReminder, kind, payloadBytes, zone }: ReportOptions,
 ): object {
   const { event, at, down_since } = report;
   const outageS = down_since === null ? null : Math.max(0, at - down_since);
@@ -39,10 +43,8 @@ export function reportBody(
   const head = `${lines.join("\n")}\n\n`;
 
   // Passwords are hidden first, because a cut could separate one from the text that marks it.
-  const tails = (run.startError === null ? run.tails() : [run.startError]).map(withoutPasswords);
-  const output = endOfBoth(tails, TEXT_LIMIT - kind.length - head.length);
-
-  return {
+  const tails = (run.startError === null ? run.tails() : [run.startError]).map(withoutJobPasswords);
+  const bodyWith = (output: string): object => ({
     title,
     text: `${head}${output}`.trimEnd(),
     ...jobFields(job),
@@ -53,7 +55,22 @@ export function reportBody(
     duration_s: roundedS(run.durationS),
     output,
     output_error: run.writeError,
-  };
+  });
+
+  // Under a small payload limit, a shorter quote is better than a refused report.
+  for (let room = TEXT_LIMIT - kind.length - head.length; room > 0; room -= SHORTEN_BY) {
+    const body = bodyWith(endOfBoth(tails, room));
+    if (Buffer.byteLength(JSON.stringify(body)) <= payloadBytes) return body;
+  }
+  return bodyWith("");
+}
+
+/**
+ * `set -x` prints assignments such as `RESTIC_PASSWORD=two words`. Not every shell quotes the
+ * value, so the rest of the line is hidden.
+ */
+function withoutJobPasswords(output: string): string {
+  return withoutPasswords(output).replace(/(?<=PASSWORD=|PASSPHRASE=).+/g, "[hidden]");
 }
 
 export function alertBody(

@@ -37,8 +37,9 @@ export class JobRequests {
     const { job, kind, context } = this;
     const isReminder = report.event === "failed" && previous?.event === "failed";
     const replacesPrevious = isReminder && !job.reportsAlways;
+    const { payloadBytes } = limitsFor(this.settings, kind);
     return this.checked({
-      body: reportBody(job, run, report, { isReminder, kind, zone: context.zone }),
+      body: reportBody(job, run, report, { isReminder, kind, payloadBytes, zone: context.zone }),
       ordering_key: job.reportKey,
       dedup_key: job.reportKey,
       on_duplicate: "replace",

@@ -241,3 +241,35 @@ test.each([
   await home.sh(`mkdir a b; for d in a b a; do (cd $d; outbox exec ${flags} -- false); done`);
   expect(bodies(home)).toHaveLength(jobs);
 });
+
+test.each(["exec", "inbox run $n"])(
+  "%s runs although descriptors fill half the limit",
+  async (command) => {
+    using home = routed();
+    await home.enqueue(...Array.from({ length: 24 }, () => ({})));
+    const step = `eval "exec $((n + 44))< /dev/null"; outbox ${command} -- echo ran`;
+    const setUp = `ulimit -n 128; for n in {3..44}; do eval "exec $n< /dev/null"; done`;
+    const result = await home.sh(`bash -c '${setUp}; for n in {1..24}; do ${step}; done'`);
+    expect(result).toEqual({ code: 0, stdout: "ran\n".repeat(24), stderr: "" });
+  },
+);
+
+test.each(["sh", "bash"])("the trace of %s -x is reported without passwords", async (shell) => {
+  using home = routed();
+  const job = `export RESTIC_PASSWORD="a SECRET"; BORG_PASSPHRASE=SECRET; false`;
+  expect((await home.sh(`outbox exec -- ${shell} -xc '${job}'`)).stderr).toContain("SECRET");
+  expect(home.row(1).payload).not.toContain("SECRET");
+  expect(bodies(home)[0].output).toEndWith("+ BORG_PASSPHRASE=[hidden]\n+ false");
+});
+
+test.each(["1KiB", "4KiB"])(
+  "a report is shortened to fit a payload limit of %s",
+  async (payload) => {
+    using home = new Workstation().settings({
+      limits: { payload },
+      dispatch: { notify_template: ["true"] },
+    });
+    await home.sh(`outbox exec -- sh -c 'echo ${"失".repeat(2_000)} full; exit 1'`);
+    expect(bodies(home)).toMatchObject([{ output: expect.stringMatching(/^…失+ full$/) }]);
+  },
+);

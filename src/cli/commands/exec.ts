@@ -65,6 +65,7 @@ async function run(args: Args, io: Io): Promise<number> {
   const received = new Set<NodeJS.Signals>();
   const finished = await runJob({
     argv: args.rest,
+    descriptors: (await io.inheritedDescriptors?.()) ?? [],
     clock: io.clock,
     openWriter: bulkWriter,
     onSignal: (signal, listener) =>

@@ -9,7 +9,6 @@ import { OutboxError } from "../../core/errors.ts";
 import { errorText } from "../../core/format.ts";
 import { consumerProblem, DEFAULT_CONSUMER } from "../../core/request.ts";
 import { inheritedEnv } from "../../core/template.ts";
-import { inheritedDescriptors } from "../../platform/linux.ts";
 import {
   type ForegroundOptions,
   runForeground,
@@ -65,7 +64,7 @@ async function run(args: Args, io: Io): Promise<number> {
   if (args.rest.some((word) => word.includes("\ufffd")))
     throw notUtf8("the command", "move it into a script");
 
-  const descriptors = inheritedDescriptors();
+  const descriptors = (await io.inheritedDescriptors?.()) ?? [];
   const { onSignal, ignoresHangup } = io.interrupts();
   const first: { signal: Signal | null } = { signal: null };
   onSignal((signal) => (first.signal ??= signal));

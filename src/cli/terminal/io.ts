@@ -49,6 +49,8 @@ export interface Io extends HostProcess {
    */
   interrupts(): Interrupts;
   readonly rawSignals?: RawSignals;
+  /** Lists the descriptors above 2 that outbox was started with. Call it before opening a file. */
+  inheritedDescriptors?(): Promise<readonly number[]>;
 }
 
 /** Handles single signals, without the rules of `Io.interrupts`. */

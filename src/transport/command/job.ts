@@ -5,7 +5,7 @@
 import type { Clock } from "../../core/clock.ts";
 import { refusedWords } from "../../core/errors.ts";
 import { ignoredAmong } from "../../platform/libc.ts";
-import { inheritedDescriptors, isInForeground } from "../../platform/linux.ts";
+import { isInForeground } from "../../platform/linux.ts";
 import { type ChildDescriptors, passedOn, terminalSentIt } from "./foreground.ts";
 import { startLikeShell } from "./like_shell.ts";
 import { type OpenWriter, Relay, type RelayedOutput } from "./relay.ts";
@@ -22,6 +22,8 @@ const FORWARDED = [
 
 export interface JobOptions {
   readonly argv: readonly string[];
+  /** The descriptors above 2 that this process has inherited, as for `flock 9` or `<(…)`. */
+  readonly descriptors: readonly number[];
   readonly clock: Clock;
   readonly openWriter: OpenWriter;
   /** Replaces the default action of a signal to this process. */
@@ -48,10 +50,10 @@ const INTERRUPTED_CODE = 130;
 
 const NOT_RELAYED: RelayedOutput = { tails: () => [], writeError: null, isReaderGone: false };
 
-/** Runs the job until it exits. Call it before opening any file, or the job would inherit it. */
+/** Runs the job until it exits. */
 export async function runJob(options: JobOptions): Promise<JobRun> {
   const { argv, clock } = options;
-  const inherited = passedOn(inheritedDescriptors());
+  const inherited = passedOn(options.descriptors);
 
   // While SIGCHLD is ignored, the system discards the exit code of every child.
   if (ignoredAmong(["SIGCHLD"]).length > 0) options.onSignal("SIGCHLD", () => undefined);

@@ -1,6 +1,7 @@
 /** The job of `outbox exec` runs as it would from a shell, whatever is wrong with outbox. */
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { open } from "node:fs/promises";
 import { BINARY } from "../../support/home.ts";
 import { until, Workstation } from "../../support/workstation.ts";
 
@@ -175,6 +176,14 @@ test("inbox run passes on inherited descriptors, and none of its own", async () 
   await home.enqueue({});
   const line = `echo in > f; $X sh -c 'cat <&9; ls /proc/self/fd' 9< f`;
   expect(await home.sh(`X='outbox inbox run 1 --'; ${line}`)).toEqual(await home.sh(line));
+});
+
+test("inbox run within another process passes on none of that process's files", async () => {
+  using home = routed();
+  await home.enqueue({});
+  await using file = await open(home.file("open"), "w");
+  const isClosed = ["test", "!", "-e", `/proc/self/fd/${file.fd}`];
+  await home.runInProcess(["inbox", "run", "1", "--", ...isClosed], { code: 0 });
 });
 
 test("Ctrl-C reaches a job in a process group of its own", async () => {

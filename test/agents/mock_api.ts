@@ -2,8 +2,11 @@
 
 export type Api = "responses" | "gemini" | "messages" | "chat";
 
-/** `tool` asks to run a command, and `slow` streams for a while. Both apply to one request. */
-export type Mode = "ok" | "limit" | "error" | "cut" | "tool" | "slow";
+/**
+ * `tool` asks to run a command, `slow` streams for a while, and `hang` never answers. Each of them
+ * applies to one request.
+ */
+export type Mode = "ok" | "limit" | "error" | "cut" | "events" | "tool" | "slow" | "hang";
 
 interface Turn {
   readonly role?: string;
@@ -19,7 +22,7 @@ interface Body {
   readonly text?: { readonly format?: unknown };
 }
 
-type Events = AsyncIterable<object | string>;
+type Events = AsyncIterable<object | string> | Iterable<object>;
 type Words = AsyncIterable<string>;
 
 export const COMMAND = "touch approved.txt";
@@ -40,6 +43,8 @@ export class MockApi implements Disposable {
   command = COMMAND;
   /** The answer in the mode `error`. */
   error = { code: 400, message: "The request is not valid." };
+  /** The stream in the mode `events`. */
+  events: readonly object[] = [];
   /** How long a refusal takes. */
   refusalMs = 0;
   /** When the limit ends, in epoch seconds. It is in the middle of a minute. */
@@ -86,24 +91,29 @@ export class MockApi implements Disposable {
     if (isTurn) this.requests.push(userTexts(body));
     if (mode === "limit")
       return Bun.sleep(this.refusalMs).then(() => refusal(this.#api, this.resetsAt));
-    if (mode === "cut")
-      return new Response("", { headers: { "content-type": "text/event-stream" } });
+    if (mode === "cut") return streamed([]);
+    if (mode === "events") return streamed(this.events);
     if (mode === "error")
       return Response.json(
         { type: "error", error: this.error },
         { status: this.error.code, headers: { "x-should-retry": "false" } },
       );
     if (isTurn) [this.mode, this.next] = [this.next, "ok"];
+    if (mode === "hang") return new Promise(() => {});
     if (this.#api === "gemini" && !request.url.includes("stream"))
       return Response.json(candidate({ text: ROUTING }, "STOP"));
     const events = STREAMS[this.#api](
       mode === "tool" ? null : words(isTurn ? this.reply : "{}", mode),
       this.command,
     );
-    return new Response(ReadableStream.from(serverSent(events)), {
-      headers: { "content-type": "text/event-stream" },
-    });
+    return streamed(events);
   }
+}
+
+function streamed(events: Events): Response {
+  return new Response(ReadableStream.from(serverSent(events)), {
+    headers: { "content-type": "text/event-stream" },
+  });
 }
 
 function userTexts({ input, contents, messages }: Body): string[] {
@@ -134,7 +144,7 @@ async function* serverSent(events: Events): AsyncIterable<Uint8Array> {
   }
 }
 
-function candidate(part: object, finishReason?: string): object {
+export function candidate(part: object, finishReason?: string): object {
   return { candidates: [{ content: { role: "model", parts: [part] }, finishReason }] };
 }
 

@@ -12,13 +12,18 @@ import { sha256 } from "../../platform/hash.ts";
 import type { Agent } from "./agent.ts";
 import { agentNamed, boxOf, recognise } from "./agents.ts";
 import { type ConversationEnding, endingOf } from "./ending.ts";
-import { isTransient } from "./error_words.ts";
-import type { Box } from "./input_box.ts";
 import { type Notice, timeIn } from "./limit_words.ts";
 import { historyEnd, isAnswered, latestNotice, promptLabel } from "./notices.ts";
-import { readWithoutBox } from "./reading.ts";
-import { type ScreenLine, type PromptState, type Screen, textOf } from "./screen.ts";
-import { type Layout, rowsOf, type Transcript, type ConversationTurn, turnsIn } from "./turns.ts";
+import {
+  type AgentOutput,
+  outputOn,
+  partsOf,
+  type ScreenParts,
+  type ScrolledView,
+  scrolledView,
+} from "./parts.ts";
+import type { Screen } from "./screen.ts";
+import { rowsOf, type Transcript, type ConversationTurn, turnsIn } from "./turns.ts";
 
 export type Activity = "working" | "idle" | "asking" | "limited" | "failed" | "unknown";
 
@@ -43,6 +48,12 @@ export interface Conversation {
   readonly hasLostReply?: boolean | undefined;
   /** Set if a panel is open that Escape closes. It has a notice if it shows a used-up limit. */
   readonly panel?: { readonly notice?: Notice };
+  /** Set if the user has scrolled back in the agent's own view. */
+  readonly scrolled?: ScrolledView;
+  /** Whether nothing has been said below the agent's banner, as after `/clear`. */
+  readonly isEmpty?: boolean;
+  /** Set if the agent has a transcript. */
+  readonly output?: AgentOutput;
   /** What the user has typed into the input box, up to the cursor. */
   readonly draft?: string;
   /** The letters and digits of the latest rows that the user and the model have written. */
@@ -70,8 +81,10 @@ export function conversationOn(screen: Screen, program: string): Conversation {
 
 function ofAgent(screen: Screen, agent: Agent, transcript: Transcript): Conversation {
   const box = boxOf(agent, screen);
-  const conversation = ofTurns(screen, agent, transcript, box);
-  if (box !== null) return { ...conversation, draft: draftIn(screen, box) };
+  const parts = partsOf(screen, agent, box);
+  const output = outputOn(screen, parts, transcript);
+  const conversation = { ...ofTurns(screen, parts, transcript), output };
+  if (box !== null) return { ...conversation, draft: parts.draft };
 
   const rows = transcript.panel?.(screen.rows);
   if (rows == null) return conversation;
@@ -79,44 +92,15 @@ function ofAgent(screen: Screen, agent: Agent, transcript: Transcript): Conversa
   return { ...conversation, panel: notice.time === null ? {} : { notice } };
 }
 
-/** An agent's screen, divided at its prompt. */
-interface ScreenParts {
-  /** `ready` if the input box is shown. Otherwise it says, for example, which menu is open. */
-  readonly view: PromptState["state"];
-  readonly layout: Layout;
-  readonly isAtPrompt: boolean;
-  /** The index of the first row below the conversation. */
-  readonly end: number;
-  /** The visible rows of the conversation, which include an open menu. */
-  readonly shown: readonly ScreenLine[];
-  readonly footer: readonly string[];
-}
+function ofTurns(screen: Screen, parts: ScreenParts, transcript: Transcript): Conversation {
+  const { spinner, busyFooter, busyTitle, busyRow, question, limitBelow, revised } = transcript;
+  const { view, layout, isAtPrompt, end, shown, draft, footer } = parts;
+  const scrolled = scrolledView(screen, parts, transcript);
+  if (scrolled !== null)
+    return { ...without("unclear", scrolled.isAsking ? "asking" : "unknown"), scrolled };
 
-function partsOf(screen: Screen, agent: Agent, box: Box | null): ScreenParts {
-  const isPlain = box === null && recognise(screen, [agent]) === null;
-  const view = box ? "ready" : readWithoutBox(screen, agent, "\0", "").state;
-  const hasMenu = view === "limit" || view === "question";
-  const layout = { isPlain, hasMenu, hasLimitMenu: view === "limit" };
-
-  const isAtPrompt = box !== null || (isPlain && !hasMenu);
-  const end = box?.top ?? (isAtPrompt ? historyEnd(screen) : screen.rows.length);
-  const shown = screen.lines.slice(0, end);
-  const footer = screen.rows.slice(box?.bottom ?? end + 1);
-  return { view, layout, isAtPrompt, end, shown, footer };
-}
-
-function ofTurns(
-  screen: Screen,
-  agent: Agent,
-  transcript: Transcript,
-  box: Box | null,
-): Conversation {
-  const { scrolled, spinner, busyFooter, busyTitle, question, limitBelow } = transcript;
-  const { view, layout, isAtPrompt, end, shown, footer } = partsOf(screen, agent, box);
-  const isScrolledBack = shown.slice(-4).some(({ text }) => scrolled?.test(text));
-  if (isScrolledBack) return without("unclear");
-
-  const turns = turnsIn([...screen.history, ...shown], transcript, layout);
+  const drawn = turnsIn([...screen.history, ...shown], transcript, layout);
+  const turns = revised?.(drawn, { width: screen.width, draft, footer: footer.join() }) ?? drawn;
   const ending = endingOf(turns, transcript);
   const { last, stop, isSettled } = ending;
   const lastRows = turns.slice(ending.at).flatMap(rowsOf);
@@ -128,8 +112,8 @@ function ofTurns(
   const isAsking = view === "question" && lastRows.some((row) => question.test(row));
   if (isAsking) return without(last === "limit" ? "unclear" : "answered", "asking");
 
-  const resuming = stop && howToResume(transcript, turns, ending, footer);
-  if (stop?.isLimit) {
+  const resuming = stop && howToResume(transcript, turns, footer);
+  if (stop?.cause === "limit") {
     const isDeclined = transcript.isDeclined?.(lastRows);
     return { ...limitedBy(stop.rows, words), isDeclined, ...resuming };
   }
@@ -139,7 +123,6 @@ function ofTurns(
   if (limitRows.length > 0 && last !== "model") return limitedBy(limitRows, words);
 
   // Unless suggestions cover it, the row above the box's upper rule is empty or holds a hint.
-  const draft = box === null ? "" : draftIn(screen, box);
   const mayBeCovered = transcript.suggestsFor?.test(draft) && screen.rows[end - 2] !== "";
   if (mayBeCovered) return without("unclear");
 
@@ -147,28 +130,30 @@ function ofTurns(
   const state = last === "model" ? "answered" : "unanswered";
   const base = showsEnd ? ({ ...words, state } as const) : without("unclear");
   if (stop !== null) {
-    const failure = isTransient(stop.rows) ? "transient" : "lasting";
+    const failure = stop.cause;
     return { ...base, ...words, activity: "failed", error: stop.rows[0], failure, ...resuming };
   }
 
-  if (busyTitle?.test(screen.title)) return { ...base, activity: "working" };
+  const isBusy = busyTitle?.test(screen.title) || lastRows.some((row) => busyRow?.test(row));
+  if (isBusy) return { ...base, activity: "working" };
   if (layout.hasLimitMenu && isSettled) return { ...base, activity: "asking" };
 
   const isFooterHidden = transcript.draftHidesFooter && draft !== "";
   const mayBeBusy = isFooterHidden && endsInUnfinishedAnswer(turns, ending);
   const isIdle = isAtPrompt && isSettled && !mayBeBusy;
-  return { ...base, activity: isIdle ? "idle" : "unknown" };
+  return isIdle
+    ? { ...base, activity: "idle", isEmpty: last === null }
+    : { ...base, activity: "unknown" };
 }
 
 function howToResume(
   transcript: Transcript,
   turns: readonly ConversationTurn[],
-  ending: ConversationEnding,
   footer: readonly string[],
 ): Pick<Conversation, "resumeCommand" | "hasLostReply"> {
   return {
     resumeCommand: transcript.resumeCommand?.(turns, footer.join()),
-    hasLostReply: transcript.forgetsFailedMessage && endsInReply(ending),
+    hasLostReply: hasLostReply(turns, transcript),
   };
 }
 
@@ -179,20 +164,22 @@ function endsInUnfinishedAnswer(
   return last === "model" && !turns.slice(at).some(({ is }) => is === "done");
 }
 
-/** Whether only the user has spoken since an answer that asks a question. */
-function endsInReply({ talk }: ConversationEnding): boolean {
-  const answer = talk.findLast(({ is }) => is === "model");
-  return (
-    answer !== undefined && answer !== talk.at(-1) && /[?？](?!\w)/.test(rowsOf(answer).join("\n"))
-  );
-}
+/**
+ * Whether the last answer asks a question, and the model has not received the user's reply. A
+ * message that follows an error is no reply: it may be an earlier ping for the unfinished answer.
+ */
+function hasLostReply(
+  turns: readonly ConversationTurn[],
+  { forgetsFailedMessage }: Transcript,
+): boolean {
+  const answer = turns.findLast(({ is }) => is === "model");
+  if (forgetsFailedMessage === undefined || answer === undefined) return false;
+  const since = turns.slice(turns.indexOf(answer));
 
-/** Returns only the text before the cursor, so that a placeholder is never included. */
-function draftIn({ cells, cursor }: Screen, { top, left }: Box): string {
-  return cells
-    .slice(top, cursor.y + 1)
-    .map((row, y) => textOf(row.slice(left, top + y === cursor.y ? cursor.x : undefined)))
-    .join("\n");
+  const asksQuestion = /[?？](?!\w)/.test(rowsOf(answer).join("\n"));
+  const hasReply = since.find(({ is }) => is === "user" || is === "error")?.is === "user";
+  const hasActed = since.flatMap(rowsOf).some((row) => forgetsFailedMessage.unless.test(row));
+  return asksQuestion && hasReply && !hasActed;
 }
 
 type Words = Pick<Conversation, "said" | "answered">;

@@ -6,6 +6,7 @@
  * sent message clears it. Commands, status lines and queued messages do not, so an agent is still
  * at its limit after the user has run /usage.
  */
+import { isTransient } from "./error_words.ts";
 import { namesLimit, timeIn } from "./limit_words.ts";
 import { squash } from "./screen.ts";
 import { isDone, rowsOf, type RowType, type Transcript, type ConversationTurn } from "./turns.ts";
@@ -25,7 +26,7 @@ export interface ConversationEnding {
 
 interface Stop {
   readonly rows: readonly string[];
-  readonly isLimit: boolean;
+  readonly cause: "limit" | "transient" | "lasting";
 }
 
 export function endingOf(
@@ -49,11 +50,11 @@ export function endingOf(
     if (is === "command" || is === "shell" || is === "done") isOpen = false;
     else if (is === "complaint") ending.isSettled = false;
     else if (is === "error") {
-      ending.stop = stopAt(turn);
+      ending.stop = stopAt(turn, transcript);
       ending.at = at;
       ending.isSettled = false;
       isOpen = false;
-      if (ending.stop.isLimit) ending.last = "limit";
+      if (ending.stop.cause === "limit") ending.last = "limit";
     } else if (is === "user" || is === "queued" || is === "interruption" || is === "model") {
       ending.talk.push({ ...turn, is });
       isOpen = is !== "interruption";
@@ -73,9 +74,10 @@ export function endingOf(
  */
 function sortInPlace(
   turn: ConversationTurn,
-  { mayBeReport }: Transcript,
+  transcript: Transcript,
   around: Readonly<Record<"isOpen" | "isDone" | "mayHideStop", boolean>>,
 ): RowType {
+  const { mayBeReport } = transcript;
   const isAnswer = (): boolean => around.isDone || !mayBeReport?.(rowsOf(turn).join("\n"));
   const { is } = turn;
   if (is === "model") return around.isOpen || !around.mayHideStop || isAnswer() ? is : "report";
@@ -83,21 +85,25 @@ function sortInPlace(
   if (is !== "complaint") return is;
 
   // A command may quote the words of a limit, as in the name of a file, but hardly its time.
-  const { rows, isLimit } = stopAt(turn);
-  return around.isOpen || (isLimit && timeIn(rows.join("\n")).time !== null) ? "error" : is;
+  const { rows, cause } = stopAt(turn, transcript);
+  const isLimitWithTime = cause === "limit" && timeIn(rows.join("\n")).time !== null;
+  return around.isOpen || isLimitWithTime ? "error" : is;
 }
 
 /**
  * Collects the text of an error: its first paragraph, and any further rows in a warm colour. A hint
  * that is indented far to the right ends it.
  */
-function stopAt({ lines }: ConversationTurn): Stop {
+function stopAt(turn: ConversationTurn, { lastingError }: Transcript): Stop {
   const rows: string[] = [];
   let isFirst = true;
-  for (const { text, tone } of lines) {
+  for (const { text, tone } of turn.lines) {
     if (squash(text) === "") isFirst = false;
     else if (/^ {20}/.test(text) || (tone !== "warm" && (!isFirst || /^ {6}/.test(text)))) break;
     else rows.push(text.replace(/^\s*[^\p{ASCII}\p{L}]|│$/gu, "").trim());
   }
-  return { rows, isLimit: namesLimit(rows) };
+
+  if (lastingError?.test(squash(rowsOf(turn).join("")))) return { rows, cause: "lasting" };
+  if (namesLimit(rows)) return { rows, cause: "limit" };
+  return { rows, cause: isTransient(rows) ? "transient" : "lasting" };
 }

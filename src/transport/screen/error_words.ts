@@ -10,12 +10,12 @@ const TRANSIENT = [
   /(?:unableto|can.?t)(?:connect|reach)|fetchfailed|errorsendingrequest|networkerror|wenttosleep/,
   /(?:stream|response)(?:disconnected|ended|stalled|stopped|neverarrived)|noresponsefrom/,
   /econn(?:reset|refused|aborted)|enotfound|eai_again|e(?:net|host)unreach|epipe/,
-  /prematureclose|apierror:terminated/,
+  /prematureclose|apierror:terminated|transientapiissue/,
 ];
 
 /**
- * Whether an agent's own error is an overload, a 5xx or a lost connection. If it names an HTTP
- * status, that alone decides.
+ * Whether an agent's own error is an overload, a 5xx or a lost connection, or calls itself
+ * transient. If it names an HTTP status, that alone decides.
  */
 export function isTransient(rows: readonly string[]): boolean {
   const text = squash(rows.join("")).toLowerCase();

@@ -53,20 +53,34 @@ export interface RowContext {
 /** A row that fits the pattern begins a turn of this sort, or of the one that a function returns. */
 export type Beginning = readonly [RowType | ((place: RowContext) => RowType | undefined), RegExp];
 
+/** What the screen shows below the conversation. */
+export interface InputArea {
+  readonly width: number;
+  readonly draft: string;
+  readonly footer: string;
+}
+
 /** How an agent draws its conversation. */
 export interface Transcript {
   /** What is above this row belongs to the shell or to an earlier process. */
   readonly isBanner: (row: string, y: number, rows: readonly string[]) => boolean;
   /** Tried in order for each row. The first that matches and classifies the row applies. */
   readonly beginnings: readonly Beginning[];
+  /** Corrects the turns whose meaning depends on how the whole request has ended. */
+  readonly revised?: (turns: ConversationTurn[], below: InputArea) => ConversationTurn[];
+  /** Matches a squashed error that no wait can end, even if it has the words of a limit. */
+  readonly lastingError?: RegExp;
   /** Rows within a turn that come and go. */
   readonly hint?: RegExp;
   /** Whether what looks like an answer may be the result of a slash command. */
   readonly mayBeReport?: (text: string) => boolean;
   /** Whether the user's message stays in the first row while a long answer scrolls below it. */
   readonly pinsMessage?: boolean;
-  /** Whether the model never gets a message whose request has failed, although it stays visible. */
-  readonly forgetsFailedMessage?: boolean;
+  /**
+   * Set if the model never gets a message whose request has failed, although it stays visible.
+   * `unless` matches a row that shows that the model has already acted on the message.
+   */
+  readonly forgetsFailedMessage?: { readonly unless: RegExp };
   /** While the agent works, a row matches `spinner`, or the footer matches `busyFooter`. */
   readonly spinner: RegExp;
   readonly busyFooter?: RegExp;
@@ -74,8 +88,18 @@ export interface Transcript {
   readonly draftHidesFooter?: boolean;
   /** Matches the pane's title while an answer arrives with no spinner and no busy footer. */
   readonly busyTitle?: RegExp;
-  /** A row that shows that the user has scrolled back. */
-  readonly scrolled?: RegExp;
+  /** A row of a running tool or background agent. Unlike the spinner, it stays after an error. */
+  readonly busyRow?: RegExp;
+  /** A row of the footer that changes as background work advances. */
+  readonly progressInFooter?: RegExp;
+  /** For an agent with a view of its own, which Ctrl+End scrolls to the end. */
+  readonly scrolling?: {
+    /** A row that shows that the user has scrolled back. */
+    readonly marker: RegExp;
+    /** These match that row if there is something new below, or a dialog. */
+    readonly news: RegExp;
+    readonly question?: RegExp;
+  };
   /** A draft whose suggestions may lie over the last rows of the conversation. */
   readonly suggestsFor?: RegExp;
   /** A row of a dialog that asks for a permission or a choice. */

@@ -169,7 +169,7 @@ const TRANSCRIPT: Transcript = {
     // `  ⎿  Interrupted · What should Claude do instead?`
     [
       "interruption",
-      /^(?: {2}⎿|∷)\s+(?:Interrupted|User (?:rejected|declined)|No \(tell Claude|API Error: Request was aborted)|^(?:[●⏺] )?Interrupted (?:·|by user)|^[●⏺]\u00a0User declined/,
+      /^(?: {2}⎿|∷)\s+(?:Interrupted|User (?:rejected|declined)|Rejected Claude|No \(tell Claude|API Error: Request was aborted)|^(?:[●⏺] )?Interrupted (?:·|by user)|^[●⏺]\u00a0User declined/,
     ],
     // `● Ran 1 stop hook`
     ["other", /^[●⏺] (?:How is Claude doing|Background command "|Ran \d+ \S+ hook)/],
@@ -193,13 +193,21 @@ const TRANSCRIPT: Transcript = {
   spinner: /^[·✢✳✶✻✽*] (?:\S+…|.*… \(\d|.* · [Rr]etrying in \d)|^[^\s●⏺❯>] .*esc to interr/,
   busyFooter: /esc to interr/,
   draftHidesFooter: true,
-  // `Jump to bottom (ctrl+end) ↓`
-  scrolled: /(?:to bottom|new messages?) .{0,20}↓/i,
+  // `✻ Waiting for 1 background agent to finish`
+  busyRow: /^✻ Waiting for \d/,
+  // `  ◯ general-purpose  Check    2s · ↑ 9 tokens`
+  progressInFooter: /^ {2}◯ /,
+  scrolling: {
+    // `Jump to bottom (ctrl+end) ↓`, `2 new messages ↓`, `Waiting for your answer ↓`
+    marker: /(?:to bottom|new messages?|your answer) .{0,20}↓|\(ctrl\+end\) ↓/i,
+    news: /new messages? .{0,20}↓/i,
+    question: /your answer .{0,20}↓/,
+  },
   // A slash command, a file or an emoji, as in `continue with @PLAN.md`
   suggestsFor: /[/@]|(?:^|\s):\w/,
-  // ` ❯ 1. Yes`, `   Yes, I trust this folder`
+  // ` ❯ 1. Yes`, `   Yes`, `   Yes, I trust this folder`, `  enter to stay in auto mode · …`
   question:
-    /^[ │❯]*(?:\d\. (?:Yes\b|Allow |(?:\[.\] )?Type something|Chat about this|Submit answers)|Yes, I trust)/,
+    /^[ │❯]*(?:\d\. (?:Yes\b|Allow |(?:\[.\] )?Type something|Chat about this|Submit answers)|Yes(?:,| *$)|enter to stay in )/,
   limitBelow(rows) {
     const start = rows.findIndex((row) => LIMIT_BELOW.test(row));
     // The time may have wrapped, or be in another option.

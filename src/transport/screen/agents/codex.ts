@@ -2,6 +2,8 @@
 import type { Agent } from "../agent.ts";
 import { boxBehindPrompt, isBlank, type Profile } from "../input_box.ts";
 import {
+  type InputArea,
+  isDone,
   type RowContext,
   type RowType,
   type Transcript,
@@ -55,10 +57,88 @@ const OF_REQUEST = [
   /^(?:codexranout|youraccesstoken|errorrunningremote)/,
 ];
 
-/** A square of any colour marks an error, which may also come from a slash command. */
+/** `■ Failed to paste image: …`, `■ '/compact' is disabled while a task is in progress.` */
+const OF_INPUT = /^(?:failedtopaste|cannotopenexternal|'\/[\w-]+'isdisabled)/;
+
+/** Sample: `  Worked for 14s • 20:03`. Codex prints no "Worked for" if the request has failed. */
+const DONE = /^[ ─] Worked for [\d<]/;
+/** The tools of a finished request are folded into this row, which stands above the answer. */
+const FOLDED_TOOLS = /^▸ Worked for /;
+/** A symbol in the margin that no ordinary row has, as in `ⓘ This content can’t be shown`. */
+const UNFAMILIAR_GLYPH = /^[^\p{ASCII}\p{Lu}\p{Lo}\s›»•◦▸■⚠✔✗↓↑↳─-╿\u2800-\u28ff]\ufe0f? +\S/u;
+const SLASH_COMMAND = /^\/[a-z-]+$/;
+
+/** A square of any colour marks an error, which may also come from a key or a slash command. */
 function asError(place: RowContext): RowType {
   const words = wordsAt(place);
-  return OF_REQUEST.some((it) => it.test(words)) ? "error" : "complaint";
+  if (words.startsWith("conversationinterrupted")) return "interruption";
+  if (OF_REQUEST.some((it) => it.test(words))) return "error";
+  return OF_INPUT.test(words) || isAboveDone(place) ? "other" : "complaint";
+}
+
+/** A paragraph with an unfamiliar glyph may be a new way to say that the request has failed. */
+function asUnfamiliar(place: RowContext): RowType | undefined {
+  const { is, lines } = place.within;
+  const beginsParagraph = lines.at(-1)?.text.trim() === "";
+  const isOutsideRequest = is === "banner" || SLASH_COMMAND.test(lines[0]?.text ?? "");
+  return beginsParagraph && !isOutsideRequest && !isAboveDone(place) ? "complaint" : undefined;
+}
+
+/** Whether only complaints and hints stand between this row and the mark of a finished request. */
+function isAboveDone({ ahead }: RowContext): boolean {
+  const [, ...below] = ahead(40).split("\n");
+  return DONE.test(below.find((row) => DONE.test(row) || /^[›•>!]|^ *▸/.test(row)) ?? "");
+}
+
+/**
+ * Keeps a finished request finished. Codex does not echo `/compact`, so its failure looks like that
+ * of a request. But after the last request has ended, only a goal makes another without a message.
+ */
+function withoutLateErrors(turns: ConversationTurn[], below: InputArea): ConversationTurn[] {
+  const last = turns.findLastIndex(isTalk);
+  if (!endsRequest(turns, last) || mayHaveGoal(turns, below)) return turns;
+  return turns.map((turn, at) => {
+    const isLate = at > last && (turn.is === "error" || turn.is === "complaint");
+    return isLate ? { ...turn, is: "other" } : turn;
+  });
+}
+
+function isTalk({ is }: ConversationTurn): boolean {
+  return is === "user" || is === "queued" || is === "model" || is === "interruption";
+}
+
+/**
+ * Whether this turn is a complete answer, or the user's own interruption. No answer counts in raw
+ * mode, where a later message has no glyph and would be missed.
+ */
+function endsRequest(turns: readonly ConversationTurn[], at: number): boolean {
+  const turn = turns[at];
+  if (turn?.is === "interruption") return firstRowOf(turn).startsWith("■");
+  if (turn?.is !== "model") return false;
+
+  const isBelowTools = FOLDED_TOOLS.test(firstRowOf(turns.slice(0, at).findLast(isTalk)));
+  return isBelowTools || isDone(turns, at, ["report"]);
+}
+
+/** The footer drops its remark on a goal below 40 columns, and other remarks need room too. */
+const COLUMNS_FOR_GOAL = 60;
+
+/** Only the usual footer proves that there is no goal: a mode or a hint can take its place. */
+function mayHaveGoal(
+  turns: readonly ConversationTurn[],
+  { width, draft, footer }: InputArea,
+): boolean {
+  if (footer.includes("Goal achieved")) return false;
+  const latestChange = turns.map(firstRowOf).findLast((row) => row.startsWith("• Goal "));
+  const showsGoal = /Goal [a-z]|Pursuing goal/.test(footer) || latestChange?.includes("active");
+
+  const hasUsualHints = draft !== "" || /for agents|for shortcuts/.test(footer);
+  const wouldShowGoal = width >= COLUMNS_FOR_GOAL && hasUsualHints && !footer.includes("Plan mode");
+  return showsGoal === true || !wouldShowGoal;
+}
+
+function firstRowOf(turn: ConversationTurn | undefined): string {
+  return turn?.lines[0]?.text ?? "";
 }
 
 /**
@@ -100,7 +180,7 @@ function mayBeReport(text: string): boolean {
 function resumeCommand(turns: readonly ConversationTurn[], footer: string): string | undefined {
   // `Goal hit usage limits (/goal resume)`, `Goal stalled (/goal resume)`
   const remark = /Goal (hit usage|stalled)/.exec(footer)?.[1];
-  const start = turns.findLastIndex(({ lines }) => lines[0]?.text.startsWith("• Goal active"));
+  const start = turns.findLastIndex((turn) => firstRowOf(turn).startsWith("• Goal active"));
   const sorts = turns.slice(start + 1).map(({ is }) => is);
   const stop = sorts.findIndex((is) => is === "error" || is === "complaint");
 
@@ -125,10 +205,9 @@ const TRANSCRIPT: Transcript = {
     [asMessage, /^›\s/],
     ["user", /^>> Code review started/],
     [asGoal, /^• Goal /],
-    // The tools of a request are folded into this row, above its answer or error.
-    ["model", /^▸ Worked for /],
-    ["interruption", /^■ Conversation interrupted/],
+    ["model", FOLDED_TOOLS],
     [asError, /^■/],
+    [asUnfamiliar, UNFAMILIAR_GLYPH],
     [
       "report",
       /^• (?:Model changed|Permissions? (?:updated|selection)|(?:Thread|Session) renamed) /,
@@ -144,14 +223,16 @@ const TRANSCRIPT: Transcript = {
     ],
     // `• Unrecognized command '/nonsense'. …`
     ["report", /^• (?:Usage: |Unrecognized command ')\//],
-    ["other", /^\/[a-z-]+$/],
+    ["other", SLASH_COMMAND],
     // In raw mode an answer has no bullet, and only its end is marked: `Worked for 1s • 01:47`
     ["model", /^(?:•| {4}▸|Worked for) /],
-    // `  Worked for 14s • 20:03`
-    ["done", /^[ ─] Worked for [\d<]/],
+    ["done", DONE],
     // Warnings, rules, task lists and folded output: `    … +11 lines (^t to view transcript)`
     ["other", /^[⚠─╭╰]|^ +⚠ .*(?:%|limit)|^ {2,5}(?:[✔□] |… \+\d)/],
   ],
+  revised: withoutLateErrors,
+  // An unfamiliar glyph, or no credit: `■ Quota exceeded. Check your plan and billing details.`
+  lastingError: /^[^■]|[Cc]heckyourplanandbilling/,
   hint: /^ {2}└\s+Tip: /,
   mayBeReport,
   pinsMessage: true,
@@ -159,8 +240,11 @@ const TRANSCRIPT: Transcript = {
   spinner: /^[^\s›] .*\(.*esc to interr|^[•◦] .* \(\d[\dhms ]+•/,
   busyFooter: /esc to interr/,
   busyTitle: BRAILLE_SPINNER,
-  // `↓ Back to bottom · esc`
-  scrolled: /↓ .{0,20}to bottom|new messages? .{0,20}↓/i,
+  scrolling: {
+    // `↓ Back to bottom · esc`, or in a narrow pane `New activity · ↓ Bottom`
+    marker: /↓ (?:.{0,20}to )?bottom|new messages? .{0,20}↓|^ *New · ↓/i,
+    news: /\bnew .{0,30}↓/i,
+  },
   // `› 1. Yes, proceed (y)`
   question: /^[ ›]*\d\. (?:Yes\b|Allow\b|Trust )|to submit (?:answer|all)/,
   resumeCommand,

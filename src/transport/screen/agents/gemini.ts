@@ -2,7 +2,14 @@
 import type { Agent } from "../agent.ts";
 import { boxBehindPrompt, hasRule, type Profile } from "../input_box.ts";
 import { squash } from "../screen.ts";
-import { type RowContext, rowsOf, type RowType, type Transcript, wordsAt } from "../turns.ts";
+import {
+  type ConversationTurn,
+  type RowContext,
+  rowsOf,
+  type RowType,
+  type Transcript,
+  wordsAt,
+} from "../turns.ts";
 
 /** Samples: ` >   Type your message or @path/to/file`, ` Shift+Tab to accept edits` */
 const OWN_PROMPT_OR_HINT =
@@ -39,6 +46,23 @@ function inDialog(place: RowContext): RowType | undefined {
   return isFirst && FALLBACK_MENU.test(ahead(30)) ? "error" : undefined;
 }
 
+/** A failed update can appear at any time, and interrupts no request. */
+function asComplaint(place: RowContext): RowType {
+  return wordsAt(place).startsWith("automaticupdatefailed") ? "other" : "complaint";
+}
+
+/** Sample: `ℹ ⚠️  Response truncated due to token limits.` */
+const CUT_SHORT = /^ℹ\s*⚠/;
+
+/** The warning stands above the answer that was cut short, so that answer must not end the stop. */
+function withoutCutAnswer(turns: ConversationTurn[]): ConversationTurn[] {
+  const warning = turns.findLastIndex(({ lines }) => CUT_SHORT.test(lines[0]?.text ?? ""));
+  if (warning <= turns.findLastIndex(({ is }) => is === "user")) return turns;
+  return turns.map((turn, at) =>
+    at > warning && turn.is === "model" ? { ...turn, is: "other" } : turn,
+  );
+}
+
 const TRANSCRIPT: Transcript = {
   // ` ▝▜▄     Gemini CLI v0.72.0`
   isBanner: (row) => /^(?:[ ▀-▟]{8,12}|╭─+ )Gemini CLI v\d/.test(row),
@@ -53,7 +77,8 @@ const TRANSCRIPT: Transcript = {
     // A cross marks an error in any colour.
     ["error", /^✕\s+\[API Error/],
     ["other", /^✕.*\bMCP\b/],
-    ["complaint", /^✕/],
+    [asComplaint, /^✕/],
+    ["error", CUT_SHORT],
     ["interruption", /^[ℹ⚠]\s+(?:Request cancelled|Agent execution (?:blocked|stopped))/],
     ["other", /^✦ (?:Chat history compress|Compression was|(?:Nothing to|Could not) compress)/],
     // `✦ The command failed.`, `Model:  All done.`, or a tool: `│ ? Shell  cat log.txt; touch x`
@@ -61,10 +86,15 @@ const TRANSCRIPT: Transcript = {
     [inDialog, /^[│\w]/],
     ["other", /^(?:[ℹ⚠─▄▀╭╰]| Shift\+Tab)/],
   ],
+  revised: withoutCutAnswer,
+  lastingError: CUT_SHORT,
   hint: /^ℹ/,
-  forgetsFailedMessage: true,
+  // A tool without a frame: `  ✓  ReadFile  PLAN.md`
+  forgetsFailedMessage: { unless: /^ {2}[✓✗x] {2}\w/ },
   // ` ⠋ Thinking... (esc to cancel, 9s)`
   spinner: /^ [\u2801-\u28ff] [A-Z]|^ ?[\w\u2801-\u28ff].*\(esc to cancel, /,
+  // The spinner goes if a tool prints nothing for a while: `│ ⊷  Shell sleep 300`
+  busyRow: /^│ [⊶⊷] {2}|^ ! Shell awaiting/,
   // `│ ● 1. Allow once`
   question: /^(?:[ │●]*|\(checked\) )\d\. +(?:Yes\b|Allow |Trust folder|Enter a custom|Keep loop)/,
 };

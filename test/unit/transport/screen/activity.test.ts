@@ -47,6 +47,7 @@ const ACTIVITIES = {
     claude-older-typo-names-limit claude-quoted-notice claude-reader-about-errors
     claude-red-code claude-tool-output claude-tool-rejected codex-answer-like-goal
     codex-answer-like-report codex-answer-like-shell codex-answer-like-spinner
+    codex-command-names-limit
     codex-default-failed-shell codex-default-failed-tool codex-default-fresh
     codex-default-interrupted codex-goal-cleared-at-work codex-goal-paused
     codex-hook-blocked codex-hook-failed codex-limit-then-interrupted
@@ -61,7 +62,7 @@ const ACTIVITIES = {
   unknown: `claude-help claude-inline-limit-context claude-limit-behind-commands
     claude-limit-behind-commands-500 claude-limit-behind-emoji claude-limit-behind-files
     claude-limit-behind-models claude-model claude-scrolled claude-streaming-draft
-    codex-agents codex-command-names-limit codex-goal-cleared-bad-command
+    codex-agents codex-goal-cleared-bad-command
     codex-limit-cut-bad-command codex-limit-pushed-off codex-older-limit-behind-status
     codex-older-pushed-off-bad-command codex-pushed-off-bad-command codex-scrolled
     gemini-command-names-limit gemini-default-limit-compact`,

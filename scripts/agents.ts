@@ -38,6 +38,7 @@ const tests = [
   "./test/agents/agents.test.ts",
   "./test/agents/defaults.test.ts",
   "./test/agents/night.test.ts",
+  "./test/agents/waiting.test.ts",
 ];
 process.exitCode = await Bun.spawn(
   [...ISOLATED, "sh", "-ec", 'ip link set lo up; "$@"', "sh", ...tests, ...process.argv.slice(2)],

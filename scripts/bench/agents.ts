@@ -1,6 +1,7 @@
 /** What an idle `run --once` costs while it watches agents. It needs tmux. */
 import { copyFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { RECOMMENDED_WATCH_ALERTS } from "../../src/core/revival.ts";
 import type { Place } from "./place.ts";
 import { besideRelease, LAST_RELEASE } from "./release.ts";
 import type { Line } from "./report.ts";
@@ -11,6 +12,7 @@ const AGENTS = Array.from({ length: 20 }, (_, at) => `a${at}x`);
 const ANSWER = `\u001b[97m●\u001b[0m Done.\n${`  ${"word ".repeat(18)}\n`.repeat(6)}`;
 /** It fills the scrollback. */
 const TALK = `\u001b[90m❯\u001b[97m go on\u001b[0m\n\n${ANSWER}\n`.repeat(50);
+const WORKING = `${TALK}✽ Thinking…`;
 const NOTICE = "❯ work\n  ⎿  Usage limit reached. Try again in 2h.";
 
 export async function watchingCosts(place: Place, count: number): Promise<readonly Line[]> {
@@ -48,12 +50,20 @@ export async function watchingCosts(place: Place, count: number): Promise<readon
   copyFileSync(AGENT, place.file("claude"));
   for (const name of AGENTS) tmux("new", "-d", "-x120", "-y36", "-s", name, "sh");
   using _ = { [Symbol.dispose]: () => void tmux("kill-server") };
-  const watch = "run: { watch_agents: true }\n";
-  const [on, releaseOn] = [side(ours, "on", watch), side(theirs, "release-on", watch)];
+
+  // Each side has the settings that its own `init` writes.
+  const watch = "run:\n  watch_agents: true\n  watch_errors: true\n";
+  const on = side(ours, "on", `${watch}  watch_alerts: ${RECOMMENDED_WATCH_ALERTS}\n`);
+  const releaseOn = side(theirs, "release-on", watch);
+  // A working agent's progress is written at every look, and so is a record that is missing.
+  const prepare = (): void =>
+    void tmux(...running.flatMap((name) => ["set", "-put", name, "@outbox-activity", ";"]));
   for (const [what, agents, said] of [
     ["five of them idle", 5, TALK],
+    ["five of them working", 5, WORKING],
     ["five of them limited", 5, TALK + NOTICE],
     ["all of them idle", 20, `${TALK}● Done again.`],
+    ["all of them working", 20, WORKING],
     ["all of them limited", 20, TALK + NOTICE],
   ] as const) {
     for (const name of AGENTS.slice(running.length, agents)) {
@@ -62,7 +72,8 @@ export async function watchingCosts(place: Place, count: number): Promise<readon
     }
     await show(said);
     rounds([on], 1); // whoever looks first makes the pings
-    lines.push(compare(`With 20 panes, ${what} agents`, 1.1, count, [on, releaseOn]));
+    const sides = [on, releaseOn].map((it) => (said === WORKING ? { ...it, prepare } : it));
+    lines.push(compare(`With 20 panes, ${what} agents`, 1.1, count, sides));
   }
   const listed = place.run({
     ...on,

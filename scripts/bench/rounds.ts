@@ -8,6 +8,8 @@ export interface Side {
   readonly name: string;
   readonly argv: readonly string[];
   readonly env: Readonly<Record<string, string>>;
+  /** Runs before each measurement, and is not timed. */
+  readonly prepare?: () => void;
 }
 
 export interface Cost {
@@ -24,6 +26,7 @@ export function rounds(sides: readonly Side[], count: number): readonly Cost[] {
     for (const at of shuffled(sides.map((_, index) => index))) {
       const [side, cost] = [sides[at], costs[at]];
       if (side === undefined || cost === undefined) continue;
+      side.prepare?.();
       const started = performance.now();
       const done = Bun.spawnSync([...side.argv], {
         env: side.env,

@@ -83,20 +83,22 @@ export function limitAlertOf(
   );
 }
 
-/** An agent that outbox cannot resume. */
+/** An agent that needs its user, because outbox cannot resume it. */
 export interface StrandedAgent {
   /** Such as `work:0.1`. */
   readonly pane: string;
   readonly agent: string;
   readonly reason: string;
+  /** Set if the agent is only stalled: it has not stopped on an error, but makes no progress. */
+  readonly stall?: { readonly id: string };
   /** The ping that cannot be delivered to the agent, if there is one. */
   readonly ping?: AlertSubject | undefined;
   /** How to name that ping, which may be in another database than the alert. */
   readonly naming?: Naming | undefined;
 }
 
-export function strandedText({ agent, pane, reason }: StrandedAgent): string {
-  return `${agent} in ${pane} is stranded: ${reason}`;
+export function strandedText({ agent, pane, reason, stall }: StrandedAgent): string {
+  return `${agent} in ${pane} ${stall ? reason : `is stranded: ${reason}`}`;
 }
 
 /**
@@ -108,11 +110,12 @@ export function strandedAlertOf(
   key: string,
   options: AlertOptions,
 ): CheckedRequest {
-  const [{ ping, naming = options.naming, pane, reason }] = all;
-  const title = all.length === 1 ? "An agent is stranded" : `${all.length} agents are stranded`;
+  const [{ ping, naming = options.naming, pane, reason, stall }] = all;
+  const state = all.some((each) => each.stall) ? "waiting for you" : "stranded";
+  const title = all.length === 1 ? `An agent is ${state}` : `${all.length} agents are ${state}`;
   const ref = ping ? refOf(ping.seq, naming) : "";
   const about = { title, lines: all.map(strandedText), ping, ref, pane, error: reason };
-  return watcherAlertOf("stranded", about, key, options);
+  return watcherAlertOf(stall ? "stalled" : "stranded", about, `stranded:${key}`, options);
 }
 
 /** Makes the alert for a watcher that has been unable to check the agents for `forS` seconds. */
@@ -124,7 +127,7 @@ export function unwatchedAlertOf(
   const what = `The agents on ${host} have not been watched for ${forS / 60} minutes`;
   const lines = [`${what}, so none is being resumed: ${firstLine(error)}`];
   const about = { title: "Agents are not being watched", lines, ref: "", pane: "", error };
-  return watcherAlertOf("unwatched", about, key, options);
+  return watcherAlertOf("unwatched", about, `unwatched:${key}`, options);
 }
 
 interface WatcherNews {
@@ -137,7 +140,7 @@ interface WatcherNews {
 }
 
 function watcherAlertOf(
-  reason: "stranded" | "unwatched",
+  reason: "stranded" | "stalled" | "unwatched",
   { title, lines, ping, ref, pane, error }: WatcherNews,
   key: string,
   { to, maxAttempts, retryLimit, naming }: AlertOptions,
@@ -154,7 +157,7 @@ function watcherAlertOf(
     attempts: ping?.attempt ?? 0,
   };
 
-  const dedup_key = `${ALERT_KIND}:${reason}:${key}`;
+  const dedup_key = `${ALERT_KIND}:${key}`;
   return checkRequest(
     { kind: ALERT_KIND, deliver_to: to, body, dedup_key, ...(ping && ownerOf(ping)) },
     { ...DEFAULT_LIMITS, maxAttempts, retryLimit },

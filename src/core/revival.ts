@@ -24,6 +24,9 @@ export const DEFAULT_PING_TEXT = "go on";
 export const RECOMMENDED_WAKE_TEXT =
   "Automatic message: continue the interrupted work. This does not answer or approve anything.";
 
+/** The value of `run.watch_alerts` that `init` writes, as YAML. */
+export const RECOMMENDED_WATCH_ALERTS = "{ asking: 15m, unknown: 15m, working: 1h }";
+
 /** The actor that cancels a ping which is no longer needed. */
 export const WAKE_ACTOR = "outbox wake";
 

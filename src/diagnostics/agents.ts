@@ -27,7 +27,10 @@ export function lastingLimitProblems(pings: readonly Dispatch[], view: View): Pr
     });
 }
 
-/** @param watchesErrors `run.watch_errors`; if off, a stranded agent leaves the exit code alone */
+/**
+ * An agent that is only stalled leaves the exit code alone.
+ * @param watchesErrors `run.watch_errors`; if off, so does a stranded agent
+ */
 export function strandedProblem(
   stranded: StrandedAgent,
   watchesErrors: boolean,
@@ -35,6 +38,13 @@ export function strandedProblem(
 ): Problem {
   const attach = inShell("Open its pane", `tmux attach -t ${quoted(stranded.pane)}`);
   const shared = { weight: "messages", why: strandedText(stranded), fixes: [attach] } as const;
+  if (stranded.stall)
+    return problem({
+      ...shared,
+      tone: "waits",
+      flaw: "stalled",
+      then: "It may be waiting for you.",
+    });
   if (watchesErrors)
     return problem({ ...shared, then: "It will not continue until you fix this." });
 

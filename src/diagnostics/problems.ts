@@ -66,7 +66,15 @@ export interface Problem {
   readonly isSymptom?: boolean;
   /** Why the headline cannot be "All is well", even if this problem needs no attention. */
   readonly flaw?:
-    "lost" | "stranded" | "late" | "unready" | "unserved" | "unchecked" | Delay | undefined;
+    | "lost"
+    | "stranded"
+    | "stalled"
+    | "late"
+    | "unready"
+    | "unserved"
+    | "unchecked"
+    | Delay
+    | undefined;
   /** Its category, such as "held". Set if many similar problems may be shown as one summary. */
   readonly sort?: ProblemSort;
   /** Its messages by destination and error, or by hold or key. Always set together with `sort`. */

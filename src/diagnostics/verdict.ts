@@ -26,6 +26,7 @@ import { causeOf, hasClaim } from "./waiting_cause.ts";
 const HEADLINES = {
   lost: "Some messages were lost.",
   stranded: "Some agents are stranded.",
+  stalled: "Some agents are making no progress.",
   failing: "Some attempts are failing.",
   delayed: "Some messages are delayed.",
   "rate limited": "Some messages are rate limited.",

@@ -35,7 +35,7 @@ export const COUNTERPARTS: ReadonlyMap<string, string> = byName({
   "dispatch routes": "use the kinds of createOutbox(), and the options of work()",
   "database sources": "pass each database to its own createOutbox(), as the first argument",
   "run shutdown_grace": "pass grace to worker.stop()",
-  "watch_agents watch_sessions watch_errors wake_text":
+  "watch_agents watch_sessions watch_errors watch_alerts wake_text":
     "set it for outbox run, because the library does not watch agents",
   interval: "remove it, because an enqueue wakes the worker",
   limits: "check the size of a body with the body option of its kind",

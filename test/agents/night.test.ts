@@ -267,20 +267,23 @@ test.each(["claude", "older claude"])(
   },
 );
 
-test("Gemini CLI gets no bare text in place of a reply that it would forget", async () => {
-  await using seat = new Seat(WITH_DEFAULTS.gemini);
-  const { tickAfter, untilWaiting, limit, without, alerts } = await night(seat);
-  without("wake_text");
-  seat.api.reply = "Shall I force-push?";
-  await seat.say("push my branch", "force-push");
-  await limit("No, rebase.", 7_200);
-  await untilWaiting("1");
-  seat.api.mode = "ok";
-  await seat.retry();
-  for (const minutes of [16, 17]) await tickAfter(minutes);
-  expect(alerts()).toContain("would answer its question");
-  expect([seat.api.requests.length, await seat.screen()]).toEqual([
-    2,
-    expect.stringContaining("2. Stop"),
-  ]);
-});
+test.each(["go on", TEXT])(
+  "Gemini CLI does not get %j for a reply that it would forget",
+  async (text) => {
+    await using seat = new Seat(WITH_DEFAULTS.gemini);
+    const { tickAfter, untilWaiting, limit, without, alerts } = await night(seat);
+    if (text !== TEXT) without("wake_text");
+    seat.api.reply = "Shall I force-push?";
+    await seat.say("push my branch", "force-push");
+    await limit("No, rebase.", 7_200);
+    await untilWaiting("1");
+    seat.api.mode = "ok";
+    await seat.retry();
+    for (const minutes of [16, 17]) await tickAfter(minutes);
+    expect(alerts()).toContain("would answer its question; send your reply again");
+    expect([seat.api.requests.length, await seat.screen()]).toEqual([
+      2,
+      expect.stringContaining("2. Stop"),
+    ]);
+  },
+);

@@ -10,10 +10,16 @@ import type { Seat } from "./seat.ts";
 
 const SETTINGS = ".config/outbox/settings.yaml";
 const SET_UP = blockWith("docs/heartbeats.md", "--watch").text;
+/** `init` finds this tmux, which notes what outbox sends. The test's own keys name the session. */
+const TMUX = `#!/bin/sh
+case $* in *"send-keys -t %"* | *paste-buffer*) echo "$*" >> ~/keys.txt; esac
+exec /usr/bin/tmux "$@"
+`;
 
 /** The namespace cannot run a cron daemon, so `tick` runs the installed line as cron would. */
 export async function night(seat: Seat) {
   writeFileSync(join(seat.home, "bin/crontab"), CRONTAB, { mode: 0o700 });
+  writeFileSync(join(seat.home, "bin/tmux"), TMUX, { mode: 0o700 });
   await seat.start(false, SET_UP);
   const [, line] =
     /^(?:\* ){5}(.*)/m.exec(readFileSync(join(seat.home, "crontab.txt"), "utf8")) ?? [];
@@ -43,7 +49,8 @@ export async function night(seat: Seat) {
   };
   /** Runs once with a clock that is ahead. `wake` has the real one. */
   const tickAfter = async (minutes: number) => {
-    const clock = { ...hostClock, now: () => hostClock.now() + minutes * 60 };
+    const machine = () => ({ ...hostClock.machine(), s: hostClock.machine().s + minutes * 60 });
+    const clock = { ...hostClock, machine, now: () => hostClock.now() + minutes * 60 };
     const env = { HOME: seat.home, TMUX_TMPDIR: seat.home, PATH: "/usr/bin:/bin" };
     expect((await inProcess(["run", "--once"], { cwd: seat.home, env, clock })).code).toBe(0);
   };
@@ -58,6 +65,7 @@ export async function night(seat: Seat) {
     limit,
     endings,
     alerts: () => read("messages.txt"),
+    sentKeys: () => [...(read("keys.txt").match(/(?<=send-keys -t \S+ )\S+|paste-buffer/g) ?? [])],
     agent: async () => JSON.parse(await seat.run("outbox", "status", "--json")).agents[0],
     without: (key: string) => seat.write(SETTINGS, read(SETTINGS).replace(`${key}:`, "#")),
     /** What was typed, according to the last request. Agents put their own context into tags. */

@@ -15,14 +15,6 @@ const LOGGED_OUT = `❯ work\n${error("401 OAuth token has expired")}`;
 /** What tmux 3.5a prints beside a server of 3.6a. */
 const OTHER = "#!/bin/sh\necho server exited unexpectedly >&2; exit 1\n";
 
-const alertsOf = (desk: WatchedDesk) =>
-  desk
-    .run("outbox ls --kind dead_letter --json 2> /dev/null")
-    .split("\n")
-    .filter(Boolean)
-    .map((line) => JSON.parse(desk.run(`outbox show ${JSON.parse(line).seq} --json`)))
-    .toSorted((a, b) => a.seq - b.seq)
-    .map(({ payload }) => JSON.parse(payload).body);
 const agentOf = (desk: WatchedDesk) => JSON.parse(desk.run("outbox status --json")).agents[0];
 const minutesToPings = (desk: WatchedDesk) =>
   desk.pings("--status pending").map((it) => Math.round((it.next_attempt_at - it.created_at) / 60));
@@ -47,7 +39,7 @@ describe.each(["sqlite", "postgres"])("on %s", (engine) => {
       desk.sendNow();
       expect([minutesToPings(desk), agentOf(desk).answered]).toEqual([[minutes], false]);
     }
-    expect(alertsOf(desk)).toMatchObject([
+    expect(desk.alerts()).toMatchObject([
       { text: expect.stringContaining("still stops on an error") },
     ]);
     desk.write("~/work.reply", QUESTION);
@@ -66,11 +58,11 @@ describe.each(["sqlite", "postgres"])("on %s", (engine) => {
     await desk.start(LOGGED_OUT, "c");
     await desk.say(`${LOGGED_OUT}\n\n${LOGGED_OUT}`, "a");
     await desk.tickAfter(200);
-    expect(alertsOf(desk)).toHaveLength(1);
+    expect(desk.alerts()).toHaveLength(1);
     await desk.tickAfter(301);
     await desk.say(`${LOGGED_OUT}\n\n❯ again${QUESTION}\n\n${LOGGED_OUT}`, "b");
     for (const seconds of [900, 1_800]) await desk.tickAfter(seconds);
-    const alerts = alertsOf(desk);
+    const alerts = desk.alerts();
     expect(alerts.map(({ text }) => text.match(/\w(?=:0\.0)/g).join())).toEqual(["a,b", "c", "b"]);
     expect(alerts[0]).toMatchObject({
       title: "2 agents are stranded",
@@ -92,11 +84,11 @@ describe.each(["sqlite", "postgres"])("on %s", (engine) => {
     await desk.tickAfter(1_000);
     desk.run("outbox resume --all");
     await desk.tickAfter(800);
-    expect(alertsOf(desk)).toEqual([]);
+    expect(desk.alerts()).toEqual([]);
     // The clock of a server does not move, so there the attempt is overdue.
     for (const seconds of [1_000, 1_001, 1_002, 2_000, 2_001, 3_000]) await desk.tickAfter(seconds);
-    expect(alertsOf(desk)).toMatchObject([{ reason: "stranded", ref: "1" }]);
-    expect(JSON.stringify(alertsOf(desk))).not.toContain("secret");
+    expect(desk.alerts()).toMatchObject([{ reason: "stranded", ref: "1" }]);
+    expect(JSON.stringify(desk.alerts())).not.toContain("secret");
     expect(desk.read("work")).toBe("secret");
   });
 
@@ -117,10 +109,10 @@ describe.each(["sqlite", "postgres"])("on %s", (engine) => {
       [218, "fails"],
     ] as const) {
       await look(minute, tmux);
-      counts.push(alertsOf(desk).length);
+      counts.push(desk.alerts().length);
     }
     expect(counts).toEqual([0, 0, 0, 0, 1, 1, 1, 1, 2]);
-    expect(alertsOf(desk)[0]).toMatchObject({
+    expect(desk.alerts()[0]).toMatchObject({
       title: "Agents are not being watched",
       reason: "unwatched",
       text: expect.stringMatching(/for 15 minutes.* another version/),
@@ -144,7 +136,7 @@ test("without the settings, a tmux that cannot be reached raises no alert", asyn
   const look = looksAt(desk);
   expect((await look(0, "fails")).stderr).toContain("cannot watch the agents");
   await look(16, "fails");
-  expect(alertsOf(desk)).toEqual([]);
+  expect(desk.alerts()).toEqual([]);
 });
 
 test("status reports a failed look of the runner, although its own succeeds", async () => {
@@ -165,7 +157,7 @@ test("the looks for another tmux server do not hide an outage", async () => {
   await look(0, "fails");
   other.tick();
   await look(16, "fails");
-  expect(alertsOf(desk)).toMatchObject([{ reason: "unwatched" }]);
+  expect(desk.alerts()).toMatchObject([{ reason: "unwatched" }]);
 });
 
 test.each([1, 12])(
@@ -217,7 +209,7 @@ test("the alert for a ping in a source names that source", async () => {
   desk.run("outbox revive work --from-pane --source shop; tmux send-keys -t work draft");
   desk.run("outbox retry shop:1; outbox run --once");
   for (const seconds of [1_000, 1_001]) await desk.tickAfter(seconds);
-  expect(alertsOf(desk)).toMatchObject([{ ref: "shop:1" }]);
+  expect(desk.alerts()).toMatchObject([{ ref: "shop:1" }]);
 });
 
 test("an erasure deletes the alert for a stranded ping of its tenant", async () => {
@@ -226,9 +218,9 @@ test("an erasure deletes the alert for a stranded ping of its tenant", async () 
   desk.run("OUTBOX_TENANT_ID=acme outbox revive work --from-pane; tmux send-keys -t work draft");
   desk.sendNow();
   for (const seconds of [1_000, 1_001]) await desk.tickAfter(seconds);
-  expect(alertsOf(desk)).toHaveLength(1);
+  expect(desk.alerts()).toHaveLength(1);
   desk.run("outbox purge --tenant-id acme");
-  expect(alertsOf(desk)).toEqual([]);
+  expect(desk.alerts()).toEqual([]);
 });
 
 test("without the settings, status shows stranded agents, but nothing else changes", async () => {

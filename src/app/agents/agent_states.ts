@@ -15,6 +15,7 @@ import { openOptions, withStore } from "../database/open.ts";
 import { isOpen } from "./pane_record.ts";
 import { checksumOf } from "./pings.ts";
 import { asUnderCron, routeEnv } from "./route.ts";
+import { stalledAgent } from "./stalled_panes.ts";
 import { type WatcherStep, stepFor } from "./steps.ts";
 import { findingFor } from "./stranded.ts";
 import { withOutcome } from "./taken.ts";
@@ -36,6 +37,8 @@ export interface AgentState {
   readonly activity: Activity;
   /** The first line of the error at which it has stopped. */
   readonly error: string | null;
+  /** For how long its activity and output have not changed; null without `run.watch_alerts`. */
+  readonly unchanged_seconds: number | null;
   /** When it last took a ping, and whether it then answered; null if that has not been seen. */
   readonly last_woken_at: number | null;
   readonly answered: boolean | null;
@@ -91,7 +94,11 @@ export async function agentReport(
     // The step is not applied. It lets the report show what the watcher's next look would do.
     const step = stepFor(timing, pane, found?.row, database, watchesErrors);
     const state = pane.agent && stateOf(pane, found?.row, step);
-    return { state, ...findingFor(pane, found, step, timing.now) };
+    const { stranded } = findingFor(pane, found, step, timing.now);
+
+    // An agent that has finished may raise an alert, but it is no problem.
+    const isIdle = state?.activity === "idle";
+    return { state, stranded: stranded ?? (isIdle ? null : stalledAgent(settings, pane)) };
   });
 
   return {
@@ -118,6 +125,7 @@ function stateOf(pane: Watched, row: Dispatch | undefined, step: WatcherStep): A
     next_ping_at: isDeclined ? null : dueAt,
     activity: pane.seen?.conversation.activity ?? "unknown",
     error: pane.seen?.conversation.error ?? null,
+    unchanged_seconds: pane.current && pane.current.now - pane.current.record.changedAt,
     last_woken_at: taken?.at ?? null,
     answered: taken?.hasAnswered ?? null,
   };

@@ -46,8 +46,9 @@ export interface ResetClock {
  * - `answered`: it has continued, although it may have stopped again since.
  * - `working`: it is busy with a request, which may still be refused.
  * - `replaced`: its process has ended, or the pane shows another one.
+ * - `cleared`: its conversation is empty, so there is no work to continue.
  */
-export type AgentProgress = "waiting" | "unclear" | "answered" | "working" | "replaced";
+export type AgentProgress = "waiting" | "unclear" | "answered" | "working" | "replaced" | "cleared";
 
 /**
  * Compares the screen with the checksums that `limitOf` took when the agent stopped. A missing
@@ -61,6 +62,7 @@ export function progressSince(
   const { state, activity, failure, said, printed = "" } = conversation;
   if (agent.holder !== limit.process) return "replaced";
   if (state === "working") return state;
+  if (conversation.isEmpty) return "cleared";
 
   // Only a usage panel showed this limit, so there is no earlier conversation to compare with.
   if (limit.isUnseen) {

@@ -7,6 +7,7 @@ import type { AgentStop } from "../../core/revival.ts";
 import type { Tmux } from "../../transport/tmux/client.ts";
 import { type ListedPane, listPanes } from "../../transport/tmux/pane_list.ts";
 import { asOfToday } from "./limits.ts";
+import type { ActivityRecord } from "./stalls.ts";
 
 /** The latest ping for a limit in a pane. Outbox 0.8.0 writes this record in the same format. */
 export interface LatestPing {
@@ -48,6 +49,8 @@ export interface Alerted {
   readonly ping?: string | undefined;
   /** The agent that stopped on an error, and the checksum of its answers at that time. */
   readonly error?: { readonly pid: string; readonly answered: string } | undefined;
+  /** The ID of the last stall that was reported. */
+  readonly stall?: string | undefined;
 }
 
 /** `wake` and the watcher may write at the same time, so each record has its own pane option. */
@@ -56,6 +59,7 @@ export interface Records {
   readonly taken: TakenPing | null;
   readonly sighting: Sighting | null;
   readonly alerted: Alerted | null;
+  readonly activity: ActivityRecord | null;
 }
 
 const OPTIONS: Readonly<Record<keyof Records, string>> = {
@@ -63,6 +67,7 @@ const OPTIONS: Readonly<Record<keyof Records, string>> = {
   taken: "@outbox-taken",
   sighting: "@outbox-sighting",
   alerted: "@outbox-alerted",
+  activity: "@outbox-activity",
 };
 
 function parse(option = ""): unknown {
@@ -102,19 +107,35 @@ export async function recordedPanes(
   sessions?: readonly string[],
 ): Promise<RecordedPane[]> {
   return (await listPanes(tmux, Object.values(OPTIONS), sessions)).map((pane) => {
-    const [latest, taken, sighting, alerted] = pane.options;
+    const [latest, taken, sighting, alerted, activity] = pane.options;
     return {
       ...pane,
       latest: parseLatest(latest),
       taken: parse(taken) as TakenPing | null,
       sighting: parse(sighting) as Sighting | null,
       alerted: parse(alerted) as Alerted | null,
+      activity: parse(activity) as ActivityRecord | null,
     };
   });
 }
 
 export async function latestIn({ tmux, id }: Place): Promise<LatestPing | null> {
   return parseLatest(await tmux.format(id, `#{${OPTIONS.latest}}`));
+}
+
+export async function activityIn({ tmux, id }: Place): Promise<ActivityRecord | null> {
+  return parse(await tmux.format(id, `#{${OPTIONS.activity}}`)) as ActivityRecord | null;
+}
+
+/** Writes the records that have changed. Each working agent has one, so they share a call. */
+export async function recordActivities(
+  all: readonly (readonly [RecordedPane, ActivityRecord | null])[],
+): Promise<void> {
+  const changed = all.flatMap(([{ id, activity }, next]) => {
+    const text = JSON.stringify(next);
+    return text === JSON.stringify(activity) ? [] : [[id, text] as const];
+  });
+  await all[0]?.[0].tmux.setAll(OPTIONS.activity, changed);
 }
 
 /** Writes a record, unless the pane is known to have that value. */

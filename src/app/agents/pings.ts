@@ -30,6 +30,7 @@ const UNNEEDED = {
   answered: "the agent has answered since its limit",
   working: "the agent is working again",
   replaced: "the agent has ended or been replaced",
+  cleared: "you have cleared the agent's conversation",
   renewed: "the agent is still waiting, and gets a newer ping",
   declined: "you have cancelled the agent's automatic continue",
 };
@@ -49,7 +50,7 @@ interface Body {
 }
 
 /** Parses a ping's body. Without a row, or if the ping is unconditional, there is no `limit`. */
-export function bodyOf(row: Dispatch | undefined): Body {
+export function bodyOf(row: Pick<Dispatch, "payload"> | undefined): Body {
   const body: Body = Object(row && withBody(row).body);
   const { limit, ...rest } = body;
   return isLimit(limit) ? { ...rest, limit: asOfToday(limit) } : rest;

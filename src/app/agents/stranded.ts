@@ -79,7 +79,7 @@ function sightingOf(
   };
 }
 
-/** Whether the agent works, asks a question, or has been cleared or interrupted by its user. */
+/** Whether the agent works, asks a question, or has been interrupted by its user. */
 function isWithUser({ seen, latest }: Facts, now: number): boolean {
   if (seen === null || latest === null) return false;
   const { activity } = seen.conversation;

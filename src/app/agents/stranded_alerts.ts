@@ -1,4 +1,4 @@
-/** Raises one alert for all agents that have become stranded since the previous alert. */
+/** Raises one alert for all agents that have become stranded or stalled since the previous alert. */
 import {
   ALERT_KIND,
   type AlertOptions,
@@ -25,18 +25,20 @@ export interface StrandedPane {
   readonly stranded: StrandedAgent;
 }
 
-/** Returns null unless the settings ask for the alerts of `run.watch_errors`. */
+/** Returns null unless `alerts.to` is set. */
 export function alertOptionsOf(settings: Settings, { naming }: NamedDatabase): AlertOptions | null {
   const { to } = settings.alerts;
-  if (!settings.run.watch_errors || to === undefined) return null;
+  if (to === undefined) return null;
   return { to, naming, ...attemptLimitFor(settings, ALERT_KIND) };
 }
 
 /**
- * Whether a stranded agent still needs an alert. A stuck ping is reported once. After an error, no
- * other error is reported until the agent answers, restarts or is seen idle (`forgetPastError`).
+ * Whether a stranded agent still needs an alert. A stall or a stuck ping is reported once. After an
+ * error, no other is reported until the agent answers, restarts or is seen idle (`forgetPastError`).
  */
-export function isNews({ pane: { alerted, seen }, stranded: { ping } }: StrandedPane): boolean {
+export function isNews({ pane: { alerted, seen }, stranded }: StrandedPane): boolean {
+  const { ping, stall } = stranded;
+  if (stall !== undefined) return alerted?.stall !== stall.id;
   if (ping !== undefined) return alerted?.ping !== ping.id;
   const error = alerted?.error;
   if (error === undefined || seen === null) return true;
@@ -47,7 +49,7 @@ export function isNews({ pane: { alerted, seen }, stranded: { ping } }: Stranded
 export async function forgetPastError(pane: Watched): Promise<void> {
   const { alerted, seen } = pane;
   if (alerted?.error !== undefined && seen?.conversation.activity === "idle")
-    await record(pane, "alerted", { ping: alerted.ping });
+    await record(pane, "alerted", { ...alerted, error: undefined });
 }
 
 /** Does nothing if the last alert is too recent, so a later look finds the same agents again. */
@@ -72,7 +74,8 @@ export async function alertOfStranded(
   await store.beginNotice(TOPIC, String(now));
 }
 
-function alertedOf({ pane: { alerted, seen }, stranded: { ping } }: StrandedPane): Alerted {
+function alertedOf({ pane: { alerted, seen }, stranded: { ping, stall } }: StrandedPane): Alerted {
+  if (stall !== undefined) return { ...alerted, stall: stall.id };
   if (ping !== undefined || seen === null) return { ...alerted, ping: ping?.id };
   const error = { pid: seen.agent.pid, answered: markOf(seen.conversation.answered) };
   return { ...alerted, error };

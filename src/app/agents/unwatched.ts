@@ -7,7 +7,7 @@ import { policyFor, type Settings } from "../../settings/settings.ts";
 import type { Store } from "../../store/store.ts";
 import type { Context } from "../context.ts";
 import { databaseOf } from "../database/databases.ts";
-import { noteOptions, openOptions, withStore } from "../database/open.ts";
+import { noteOptions, withStore } from "../database/open.ts";
 import type { Pings } from "./pings.ts";
 import { STRANDED_S } from "./stranded.ts";
 import { alertOptionsOf } from "./stranded_alerts.ts";
@@ -54,24 +54,30 @@ export async function recordFailedLook(
   await store.enqueue([unwatchedAlertOf(outage, `${topic} ${since}`, options)]);
 }
 
-/**
- * Returns the watcher's current outage, or null if none is recorded. This runs after every
- * successful look, so it only reads, with a short timeout. It also returns null if the database is
- * missing or fails, which the runner and `status` deal with themselves.
- */
+/** Returns the watcher's current outage, or null if none is recorded. */
+export async function failedLooksIn(
+  store: Store,
+  context: Context,
+  settings: Settings,
+): Promise<FailedLooks | null> {
+  return settings.run.watch_errors ? noticeOf(store, topicOf(context, settings)) : null;
+}
+
+/** Also returns null if the database is missing or fails, which `status` reports itself. */
 export async function failedLooks(
   context: Context,
   settings: Settings,
 ): Promise<FailedLooks | null> {
   if (!settings.run.watch_errors) return null;
   return withStore(noteOptions(databaseOf(context, settings), context), context, (store) =>
-    noticeOf(store, topicOf(context, settings)),
+    failedLooksIn(store, context, settings),
   ).catch(() => null);
 }
 
-export async function forgetFailedLooks(context: Context, settings: Settings): Promise<void> {
-  if ((await failedLooks(context, settings)) === null) return;
-  await withStore(openOptions(databaseOf(context, settings), context), context, (store) =>
-    store.endNotice(topicOf(context, settings)),
-  );
+export async function forgetFailedLooks(
+  store: Store,
+  context: Context,
+  settings: Settings,
+): Promise<void> {
+  await store.endNotice(topicOf(context, settings));
 }

@@ -19,7 +19,8 @@ import { timingFor } from "./timing.ts";
 /** How long to wait after closing a panel. */
 const PANEL_MS = 3_000;
 
-const LOST_REPLY = `the agent forgets a message that has failed, so "${DEFAULT_PING_TEXT}" would answer its question; send your reply again, or set run.wake_text`;
+const LOST_REPLY =
+  "the agent forgets a message that has failed, so a ping would answer its question; send your reply again";
 
 export type Woken =
   | { readonly is: "taken" }
@@ -99,7 +100,8 @@ export async function wakeAtLimit(
   const preferredText = before.conversation.resumeCommand ?? pings.settings.run.wake_text;
   const hasDefaultText = !hasOwnText && attempt.text === DEFAULT_PING_TEXT;
   const text = hasDefaultText && preferredText ? preferredText : attempt.text;
-  const wouldAnswerQuestion = before.conversation.hasLostReply && text === DEFAULT_PING_TEXT;
+  const isStandardText = text === DEFAULT_PING_TEXT || text === pings.settings.run.wake_text;
+  const wouldAnswerQuestion = before.conversation.hasLostReply && isStandardText;
   const veto = wouldAnswerQuestion ? LOST_REPLY : null;
 
   const typed = await new Typist(pane, text, clock).submit(row.id, { objection, hasOwnText, veto });

@@ -3,10 +3,11 @@
  * with `run.watch_errors`, at a transient error. Each look reads the screens of the watched panes.
  * For every agent that has stopped, it finds the latest ping in its database, lets `stepFor` decide
  * what to withdraw or enqueue, does that, and records the result in the pane. It then raises one
- * alert, if configured, for the agents that no ping can resume, and notes which agents have
- * answered their pings. The watcher never types: `wake` does, when the ping is delivered. All state
- * is in pane options and the database, and a ping's dedup key follows from its predecessor, so two
- * runners that look at once enqueue only one ping.
+ * alert, if configured, for the agents that no ping can resume or that make no progress, and notes
+ * which agents have answered their pings. The watcher's only key is Ctrl+End, for a view that was
+ * left scrolled back: `wake` types the ping when it is delivered. All state is in pane options and
+ * the database, and a ping's dedup key follows from its predecessor, so two runners that look at
+ * once enqueue only one ping.
  */
 import type { StrandedAgent } from "../../core/alert.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
@@ -19,11 +20,13 @@ import { type Conversation, conversationOn } from "../../transport/screen/conver
 import { Tmux } from "../../transport/tmux/client.ts";
 import type { Context } from "../context.ts";
 import { databaseOf, type NamedDatabase, sourcesOf } from "../database/databases.ts";
-import { createOptions, openOptions, withStore } from "../database/open.ts";
+import { createOptions, noteOptions, openOptions, withStore } from "../database/open.ts";
+import { pingsOfClosedPanes } from "./closed_panes.ts";
 import { noticeIn } from "./limits.ts";
 import {
   isOpen,
   record,
+  recordActivities,
   type RecordedPane,
   recordedPanes,
   recordEnd,
@@ -31,6 +34,12 @@ import {
 } from "./pane_record.ts";
 import { bodyOf, checksumOf, enqueuePing, keyAfter, type Pings, withdraw } from "./pings.ts";
 import { routeEnv } from "./route.ts";
+import {
+  type CurrentActivity,
+  currentActivity,
+  scrollToEnds,
+  stalledAgent,
+} from "./stalled_panes.ts";
 import { type PaneFacts, type WatcherStep, stepFor } from "./steps.ts";
 import { findingFor } from "./stranded.ts";
 import {
@@ -42,9 +51,9 @@ import {
 } from "./stranded_alerts.ts";
 import { withOutcome } from "./taken.ts";
 import { timingFor } from "./timing.ts";
-import { forgetFailedLooks, recordFailedLook } from "./unwatched.ts";
+import { failedLooksIn, forgetFailedLooks, recordFailedLook } from "./unwatched.ts";
 
-export type Watched = RecordedPane & PaneFacts;
+export type Watched = RecordedPane & PaneFacts & { readonly current: CurrentActivity | null };
 
 /**
  * Lists the panes of the watched sessions. A pane's `agent` is null unless outbox can read that
@@ -61,7 +70,7 @@ export async function watchedPanes(tmux: Tmux, { run }: Settings): Promise<Recor
  * Reads the records and screens of the watched panes, on the tmux server that `wake` would use.
  * @throws OutboxError `no`
  */
-export async function lookAtPanes({ env }: Context, settings: Settings): Promise<Watched[]> {
+export async function lookAtPanes({ env, clock }: Context, settings: Settings): Promise<Watched[]> {
   const tmux = new Tmux(await routeEnv(env, settings));
   const panes = await watchedPanes(tmux, settings);
   const conversations = await conversationsIn(
@@ -74,7 +83,7 @@ export async function lookAtPanes({ env }: Context, settings: Settings): Promise
     const conversation = conversations.get(pane.id);
     const seen = agent && conversation ? { pane: id, agent, conversation } : null;
     const isGone = seen === null && isOpen(latest) && standingOf(latest.limit.process) === "gone";
-    return { ...pane, seen, isGone };
+    return { ...pane, seen, isGone, current: currentActivity(clock, settings, { ...pane, seen }) };
   });
 }
 
@@ -136,18 +145,19 @@ export async function watchAgents(context: Context, settings: Settings): Promise
   const options = { ...createOptions(main, context), checkFileSystem: true };
 
   try {
-    const panes = await lookAtPanes(context, settings);
+    const panes = await lookAndRecord(context, settings);
 
-    const news: StrandedPane[] = [];
+    const allStranded: StrandedPane[] = [];
     await inEachDatabase(context, settings, panes.filter(hasStopped), (database, group, isMain) =>
       withStore(isMain ? options : openOptions(database, context), context, async (store) => {
         for (const pane of group) {
           const stranded = await takeStep(context, { store, database, settings }, pane);
-          if (stranded !== null && isNews({ pane, stranded })) news.push({ pane, stranded });
+          if (stranded !== null) allStranded.push({ pane, stranded });
         }
       }),
     );
 
+    const news = needingAlerts(settings, panes, allStranded).filter(isNews);
     const alerts = alertOptionsOf(settings, main);
     if (news.length > 0 && alerts !== null)
       await withStore(options, context, (store) =>
@@ -159,7 +169,7 @@ export async function watchAgents(context: Context, settings: Settings): Promise
       if (taken !== null) await record(pane, "taken", taken);
       await forgetPastError(pane);
     }
-    await forgetFailedLooks(context, settings);
+    await tidyDatabase(context, settings, panes);
     return null;
   } catch (error) {
     if (error instanceof OutboxError && error.kind === "busy") return null;
@@ -173,6 +183,54 @@ export async function watchAgents(context: Context, settings: Settings): Promise
     });
     return (await noted.catch(() => "quiet")) === "report" ? text : null;
   }
+}
+
+/** Looks at the panes. With `run.watch_alerts`, it uncovers scrolled views and records progress. */
+async function lookAndRecord(context: Context, settings: Settings): Promise<Watched[]> {
+  const first = await lookAtPanes(context, settings);
+  if (settings.run.watch_alerts == null) return first;
+
+  const hasScrolled = await scrollToEnds(context.clock, first);
+  const panes = hasScrolled ? await lookAtPanes(context, settings) : first;
+  await recordActivities(panes.map((pane) => [pane, pane.current?.record ?? null]));
+  return panes;
+}
+
+/** Returns the agents for which the settings want an alert. Stranded ones come first. */
+function needingAlerts(
+  settings: Settings,
+  panes: readonly Watched[],
+  allStranded: readonly StrandedPane[],
+): StrandedPane[] {
+  const reported = settings.run.watch_errors ? allStranded : [];
+  const others = panes.filter((pane) => !reported.some((each) => each.pane === pane));
+  const stalled = others.flatMap((pane) => {
+    const stranded = stalledAgent(settings, pane);
+    return stranded === null ? [] : { pane, stranded };
+  });
+  return [...reported, ...stalled];
+}
+
+/**
+ * After a successful look, ends the watcher's outage and cancels the pings of closed panes. Usually
+ * there is neither, so it first only reads. A missing or failing database is left to the runner.
+ */
+async function tidyDatabase(
+  context: Context,
+  settings: Settings,
+  panes: readonly Watched[],
+): Promise<void> {
+  const main = databaseOf(context, settings);
+  const found = await withStore(noteOptions(main, context), context, async (store) => ({
+    outage: await failedLooksIn(store, context, settings),
+    unneeded: await pingsOfClosedPanes(store, panes),
+  })).catch(() => null);
+  if (found === null || (found.outage === null && found.unneeded.length === 0)) return;
+
+  await withStore(openOptions(main, context), context, async (store) => {
+    if (found.outage !== null) await forgetFailedLooks(store, context, settings);
+    for (const id of found.unneeded) await withdraw(store, id, "replaced");
+  });
 }
 
 /** Whether a pane's agent is at a limit or an error, or was at the last look. */

@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { ALERT_KIND } from "../../core/alert.ts";
 import { OutboxError } from "../../core/errors.ts";
-import { RECOMMENDED_WAKE_TEXT } from "../../core/revival.ts";
+import { RECOMMENDED_WAKE_TEXT, RECOMMENDED_WATCH_ALERTS } from "../../core/revival.ts";
 import { quoted } from "../../core/text.ts";
 import { filesBy } from "../../platform/files.ts";
 import { exposureOf, follow } from "../../platform/trust.ts";
@@ -62,11 +62,12 @@ interface TmuxOptions {
   readonly watches: boolean;
 }
 
-/** What `--watch` sets below `run`, each value as JSON. */
+/** What `--watch` sets below `run`, each value as YAML. */
 const WATCHING = [
   ["watch_agents", "true"],
   ["watch_errors", "true"],
   ["wake_text", JSON.stringify(RECOMMENDED_WAKE_TEXT)],
+  ["watch_alerts", RECOMMENDED_WATCH_ALERTS],
 ] as const;
 
 export async function setUpTmux(
@@ -200,7 +201,7 @@ function addWatching(context: WithFile): void {
   const missing = WATCHING.filter(([key]) => key === "watch_agents" || run[key] === undefined);
   const added = missing.map(([key, value]) => [["run", key], value] as const).toReversed();
   const without = (settings: Settings): Settings | false => {
-    const isSet = missing.every(([key, value]) => settings.run[key] === JSON.parse(value));
+    const isSet = missing.every(([key]) => settings.run[key] !== run[key]);
     const isKept = Object.entries(settings.run).every(
       ([key, value]) =>
         missing.some(([name]) => name === key) || isDeepStrictEqual(value, Reflect.get(run, key)),
@@ -392,6 +393,7 @@ async function missingFrom(
     "run.watch_agents": run.watch_agents,
     "run.watch_errors": run.watch_errors !== undefined,
     "run.wake_text": run.wake_text !== undefined,
+    "run.watch_alerts": run.watch_alerts !== undefined,
     "alerts.to": alerts.to !== undefined,
     "alerts.on": alerts.on.includes("expired"),
   };

@@ -1,5 +1,6 @@
 /** Lists the watched agents, for `init` and `status`. */
 import type { AgentReport, AgentState } from "../../app/agents/agent_states.ts";
+import { shortDuration } from "../../core/duration.ts";
 import { ahead, lasting, type View, whenText } from "../../diagnostics/causes.ts";
 import type { Terminal } from "../terminal/io.ts";
 import { type Column, tableLines } from "./text_table.ts";
@@ -44,13 +45,13 @@ function table(agents: readonly AgentState[], view: When, terminal: Terminal): r
   const ifWoken = <T>(cell: T): T[] =>
     agents.some((it) => it.last_woken_at !== null) ? [cell] : [];
   const rows = agents.map((each) => {
-    const { agent, pane, state, next_ping_at: at, activity, error } = each;
+    const { agent, pane, state, next_ping_at: at } = each;
     return [
       agent,
       pane,
       ...ifWoken(wokenText(each, view)),
       at === null ? WITHOUT_PING[state] : dueText(at, view),
-      ACTIVITIES[activity] + (error === null ? "" : `: ${error}`),
+      activityText(each),
     ];
   });
   const columns: readonly Column[] = [
@@ -61,6 +62,13 @@ function table(agents: readonly AgentState[], view: When, terminal: Terminal): r
     { title: "ACTIVITY", elastic: true, least: 12 },
   ];
   return tableLines(columns, rows, terminal);
+}
+
+function activityText({ activity, error, unchanged_seconds: forS }: AgentState): string {
+  const name = ACTIVITIES[activity];
+  if (error !== null) return `${name}: ${error}`;
+  if (!forS) return name;
+  return `${name}${activity === "working" ? ", no progress" : ""} for ${shortDuration(forS * 1_000)}`;
 }
 
 function wokenText({ last_woken_at: at, answered }: AgentState, view: When): string {

@@ -15,6 +15,9 @@ outbox service cron --install`,
     "With run.watch_errors, which the first command sets, an overload or a lost connection gets a ping after five minutes. Any other error raises one alert, and so does a ping that cannot be typed for 15 minutes.",
   ],
   [
+    "With run.watch_alerts, which it sets too, you get one alert if an agent waits at a dialog or hides its conversation for 15 minutes, or works for an hour without visible progress. Add idle there to hear when an agent has finished.",
+  ],
+  [
     "`outbox status` lists the watched agents with their next pings. `outbox cancel ID` leaves an agent alone until its next limit. To watch only some tmux sessions, name them in the settings:",
     `run:
   watch_agents: true

@@ -35,7 +35,7 @@ export function processOf(found: Process): AgentProcess {
 
 let boot: string | null | undefined;
 
-function bootMark(): string | undefined {
+export function bootMark(): string | undefined {
   boot ??= thisBoot();
   return boot === null ? undefined : sha256(boot).slice(0, 12);
 }

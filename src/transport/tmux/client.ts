@@ -21,6 +21,7 @@ const HEADER =
 const HISTORY_ROWS = 300;
 /** tmux refuses a command of more than 16 KiB. */
 const PANES_PER_CALL = 40;
+const OPTIONS_PER_CALL = 25;
 /** What a client prints if the server does not speak its version of the protocol. */
 const OTHER_VERSION = /server exited|protocol version mismatch|server version is too old/;
 
@@ -104,6 +105,20 @@ export class Tmux {
   async set(pane: string, option: string, value: string | null): Promise<void> {
     const change = value === null ? ["-u", option] : [option, value];
     await this.spawn(this.program, ["set-option", "-p", "-t", pane, ...change]);
+  }
+
+  /** Like `set` for many panes, with few calls. Each value may have up to 500 bytes. */
+  async setAll(
+    option: string,
+    values: readonly (readonly [pane: string, value: string])[],
+  ): Promise<void> {
+    for (let at = 0; at < values.length; at += OPTIONS_PER_CALL) {
+      // Without -q, a pane that has closed would abort the call.
+      const words = values
+        .slice(at, at + OPTIONS_PER_CALL)
+        .flatMap(([pane, value]) => [";", "set-option", "-pq", "-t", pane, option, value]);
+      await this.spawn(this.program, words.slice(1));
+    }
   }
 
   async capture(pane: string): Promise<Screen> {

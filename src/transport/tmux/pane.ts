@@ -39,7 +39,7 @@ export class Pane {
   readonly id: string;
   private readonly agentsOnly: AgentsOnly | null;
 
-  private constructor(tmux: Tmux, id: string, agentsOnly: AgentsOnly | null) {
+  constructor(tmux: Tmux, id: string, agentsOnly: AgentsOnly | null) {
     this.tmux = tmux;
     this.id = id;
     this.agentsOnly = agentsOnly;
@@ -160,13 +160,14 @@ export class Pane {
   }
 
   /** Sends a key to this pane only, even with synchronize-panes. */
-  async press(key: string): Promise<void> {
+  async press(key: string, { leavesCopyMode = true } = {}): Promise<void> {
     const option = "synchronize-panes";
     const to = `-t ${this.id}`;
     const own = await this.tmux.run(`show-options -pqv ${to} ${option}`.split(" "));
     const restore = `set-option -p ${to} ${own === "" ? `-u ${option}` : `${option} ${own}`}`;
-    const commands = `copy-mode -q ${to} ; set-option -p ${to} ${option} off ; send-keys ${to} ${key}`;
-    await this.tmux.run(`${commands} ; ${restore}`.split(" "));
+    const leave = leavesCopyMode ? [`copy-mode -q ${to}`] : [];
+    const send = [`set-option -p ${to} ${option} off`, `send-keys ${to} ${key}`];
+    await this.tmux.run([...leave, ...send, restore].join(" ; ").split(" "));
   }
 
   private async sight(): Promise<Sight> {

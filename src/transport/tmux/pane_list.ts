@@ -6,6 +6,10 @@ import type { Tmux } from "./client.ts";
 /** Without the bracket, "No such file" would also match a library that tmux lacks. */
 const NO_SERVER = /no server running|\(No such file|Connection refused|no current target/;
 
+/** A client shows all panes of its window, or only the one that is zoomed. */
+const CLIENT =
+  "client\t#{?window_zoomed_flag,#{pane_id},#{window_id}}\t#{client_created}\t#{client_activity}";
+
 export interface ListedPane {
   readonly tmux: Tmux;
   /** Such as `%2`. */
@@ -15,6 +19,10 @@ export interface ListedPane {
   readonly name: string;
   readonly terminal: string;
   readonly agent: AgentProcess | null;
+  /** Whether tmux itself takes the keys, as in copy mode. */
+  readonly isInMode: boolean;
+  /** When somebody last typed in a client that shows the pane, in epoch seconds, or else 0. */
+  readonly keystroke: number;
   /** The values of the options that were asked for. */
   readonly options: readonly string[];
 }
@@ -30,22 +38,34 @@ export async function listPanes(
   sessions?: readonly string[],
 ): Promise<ListedPane[]> {
   const values = options.map((option) => `\t#{${option}}`).join("");
-  const format = `#D\t#S\t#{session_group}\t#I.#P\t#{?pane_dead,,#{pane_tty}}${values}`;
-  const { output, error } = await tmux.attempt(["list-panes", "-a", "-F", format]);
+  const format = `#D\t#S\t#{session_group}\t#I.#P\t#{?pane_dead,,#{pane_tty}}\t#{window_id}\t#{pane_in_mode}`;
+  const words = ["list-panes", "-a", "-F", format + values, ";", "list-clients", "-F", CLIENT];
+  const { output, error } = await tmux.attempt(words);
   if (error !== null && !NO_SERVER.test(error)) throw tmux.failure(`tmux: ${error}`);
 
-  const rows = output
-    .split("\n")
-    .map((line) => line.split("\t"))
-    .filter((row) => row[4] && (sessions?.some((it) => row.slice(1, 3).includes(it)) ?? true));
+  const lines = output.split("\n").map((line) => line.split("\t"));
+  const clients = lines.filter(([first]) => first === "client");
+  const rows = lines.filter(
+    (row) => row[4] && (sessions?.some((it) => row.slice(1, 3).includes(it)) ?? true),
+  );
   if (rows.length === 0) return [];
 
   const inProc = terminalProcesses();
   const hasProc = inProc.some(({ terminal }) => rows.some((row) => row[4] === terminal));
   const processes = hasProc ? inProc : await tmux.listedByPs();
   return Array.from(Map.groupBy(rows, ([id]) => id).values(), ([first = []]) => {
-    const [id = "", session = "", , place, terminal = "", ...own] = first;
+    const [id = "", session = "", , place, terminal = "", window = "", modes, ...own] = first;
     const agent = agentIn(processes, terminal);
-    return { tmux, id, session, name: `${session}:${place}`, terminal, agent, options: own };
+    const name = `${session}:${place}`;
+    const input = { isInMode: Number(modes) > 0, keystroke: lastKeystroke(clients, [id, window]) };
+    return { tmux, id, session, name, terminal, agent, ...input, options: own };
   });
+}
+
+/** tmux also counts attaching as activity, but that alone is no typing. */
+function lastKeystroke(clients: readonly string[][], targets: readonly string[]): number {
+  const times = clients.map(([, shown = "", created, activity]) =>
+    targets.includes(shown) && activity !== created ? Number(activity) : 0,
+  );
+  return Math.max(0, ...times);
 }

@@ -314,7 +314,12 @@ test.each(["init --tmux", "wake a"])("%s refuses --agent without the rule", asyn
   });
 });
 
-const RECOMMENDED = { watch_agents: true, watch_errors: true, wake_text: RECOMMENDED_WAKE_TEXT };
+const RECOMMENDED = {
+  watch_agents: true,
+  watch_errors: true,
+  wake_text: RECOMMENDED_WAKE_TEXT,
+  watch_alerts: { asking: 900_000, unknown: 900_000, working: 3_600_000 },
+};
 
 test.each([
   [null, RECOMMENDED],
@@ -322,7 +327,9 @@ test.each([
   ["run:\r\n    watch_agents: false # not yet\r\n", RECOMMENDED],
   ["run: { interval: 5s }\n", RECOMMENDED],
   ["run:\n  watch_errors: false\n  wake_text: hi\n", { watch_errors: false, wake_text: "hi" }],
-])("--watch turns watching on in %j with both further settings", async (before, run) => {
+  ["run:\n  watch_alerts: { idle: 1m }\n", { watch_alerts: { idle: 60_000 } }],
+  ["run:\n  watch_alerts: null\n", { watch_alerts: null }],
+])("--watch turns watching on in %j with the further settings", async (before, run) => {
   using desk = new Desk();
   if (before !== null) desk.settingsText(before);
   await desk.runLine("init --agents --watch --add");
@@ -330,14 +337,17 @@ test.each([
   expect(settings.run).toMatchObject({ watch_agents: true, ...run });
 });
 
-test("settings that watch already are only told of both further settings", async () => {
+test("settings that watch already are only told of the further settings", async () => {
   using desk = new Desk();
   desk.settingsText("run:\n  watch_agents: true\n");
   for (const flags of ["--watch --add", ""]) {
     const stdout = await desk.runLine(`init --agents ${flags}`.trim());
     expect(stdout).toMatch(/recommended too:[^]*run:\n  watch_errors: true\n  wake_text: "Auto/);
+    expect(stdout).toContain("\n  watch_alerts: { asking: 15m, unknown: 15m, working: 1h }");
   }
-  expect(readFileSync(desk.settingsFile, "utf8")).not.toMatch(/watch_errors|wake_text/);
+  expect(readFileSync(desk.settingsFile, "utf8")).not.toMatch(
+    /watch_errors|wake_text|watch_alerts/,
+  );
 });
 
 test.each([

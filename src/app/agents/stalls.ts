@@ -129,7 +129,9 @@ export function stallOf(record: ActivityRecord, times: StallTimes, now: number):
 
   // The screen of an idle agent also changes through a slash command, which is no new work.
   const id = `${activity} ${activity === "idle" ? workedAt : changedAt}`;
-  return { id, text: STALL_TEXTS[activity](shortDuration((now - changedAt) * 1_000)) };
+  const forS = now - changedAt;
+  const roundedS = forS < 60 ? forS : forS - (forS % 60);
+  return { id, text: STALL_TEXTS[activity](shortDuration(roundedS * 1_000)) };
 }
 
 /** Whether the user has left a view scrolled back that may be hiding a stop. */

@@ -75,8 +75,7 @@ export interface AgentOutput {
   readonly size: string;
 }
 
-/** An empty row, a rule, or a hint at the right edge. */
-const FILLER = /^[\s─▄▀]*$|^ {20}/;
+const EMPTY_OR_RULE = /^[\s─▄▀]*$/;
 
 /**
  * Returns the rows above the spinner, or else above the input box. A tip below the spinner can push
@@ -91,8 +90,12 @@ export function outputOn(
   const spinnerAt = all.findLastIndex((row) => spinner.test(row));
   const above = spinnerAt === -1 ? all : all.slice(0, spinnerAt);
 
+  // Hints come and go at the right edge, just above the input box.
+  const isEdgeHint = (row: string, y: number): boolean =>
+    y >= all.length - 2 && row.startsWith("  ") && row.length >= screen.width - 3;
+  const end = above.findLastIndex((row, y) => !EMPTY_OR_RULE.test(row) && !isEdgeHint(row, y)) + 1;
+
   const height = screen.rows.length;
-  const end = above.findLastIndex((row) => !FILLER.test(row)) + 1;
   const latest = above.slice(0, end).slice(-Math.ceil((height * 2) / 3));
   const steady = latest.filter((row) => !hint?.test(row) && !scrolling?.marker.test(row));
   const background = footer.filter((row) => progressInFooter?.test(row));

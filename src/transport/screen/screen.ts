@@ -120,16 +120,20 @@ function lineOf(runs: readonly Run[]): ScreenLine {
   return { text: textOf(runs), glyphTone: toneAt(/\S/), tone: toneAt(/[\p{L}\p{N}]/u) };
 }
 
+/** ASCII and frames fill most of a screen, and need no measuring. */
+const ONE_COLUMN_EACH = /^[ -~\u2500-\u259f]*$/;
+
 function cellsOf(runs: readonly Run[]): Cell[] {
   const cells: Cell[] = [];
   for (const { text: all, style } of runs) {
     const { isBold, isInverse } = style;
     const faint = isFaint(style);
     const hasColor = style.color !== "";
-    for (const text of all.match(/.\p{M}*/gu) ?? []) {
+    const isNarrow = ONE_COLUMN_EACH.test(all);
+    for (const text of isNarrow ? all.split("") : (all.match(/.\p{M}*/gu) ?? [])) {
       const cell = { text, isFaint: faint, hasColor, isBold, isInverse };
       cells.push(cell);
-      if (Bun.stringWidth(text) > 1) cells.push({ ...cell, text: "" });
+      if (!isNarrow && Bun.stringWidth(text) > 1) cells.push({ ...cell, text: "" });
     }
   }
   return cells;

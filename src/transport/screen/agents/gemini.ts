@@ -91,10 +91,10 @@ const TRANSCRIPT: Transcript = {
   hint: /^ℹ/,
   // A tool without a frame: `  ✓  ReadFile  PLAN.md`
   forgetsFailedMessage: { unless: /^ {2}[✓✗x] {2}\w/ },
-  // ` ⠋ Thinking... (esc to cancel, 9s)`
-  spinner: /^ [\u2801-\u28ff] [A-Z]|^ ?[\w\u2801-\u28ff].*\(esc to cancel, /,
-  // The spinner goes if a tool prints nothing for a while: `│ ⊷  Shell sleep 300`
-  busyRow: /^│ [⊶⊷] {2}|^ ! Shell awaiting/,
+  // ` ⠋ Thinking... (esc to cancel, 9s)`, or for a silent tool ` ! Shell awaiting input`
+  spinner: /^ [\u2801-\u28ff] [A-Z]|^ ?[\w\u2801-\u28ff].*\(esc to cancel, |^ ! Shell awaiting/,
+  // `│ ⊷  Shell sleep 300`
+  busyRow: /^│ [⊶⊷] {2}/,
   // `│ ● 1. Allow once`
   question: /^(?:[ │●]*|\(checked\) )\d\. +(?:Yes\b|Allow |Trust folder|Enter a custom|Keep loop)/,
 };

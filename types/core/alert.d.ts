@@ -34,18 +34,22 @@ export declare function needsAlert(ended: AlertSubject, { on }: AlertOptions): b
  * same fields as that of every other alert.
  */
 export declare function limitAlertOf(ping: AlertSubject, limit: AgentStop, options: AlertOptions): CheckedRequest;
-/** An agent that outbox cannot resume. */
+/** An agent that needs its user, because outbox cannot resume it. */
 export interface StrandedAgent {
     /** Such as `work:0.1`. */
     readonly pane: string;
     readonly agent: string;
     readonly reason: string;
+    /** Set if the agent is only stalled: it has not stopped on an error, but makes no progress. */
+    readonly stall?: {
+        readonly id: string;
+    };
     /** The ping that cannot be delivered to the agent, if there is one. */
     readonly ping?: AlertSubject | undefined;
     /** How to name that ping, which may be in another database than the alert. */
     readonly naming?: Naming | undefined;
 }
-export declare function strandedText({ agent, pane, reason }: StrandedAgent): string;
+export declare function strandedText({ agent, pane, reason, stall }: StrandedAgent): string;
 /**
  * Makes one alert for all these agents. The tenant, the user and body fields such as `ref` come
  * from the first agent.

@@ -12,6 +12,8 @@ export declare const DEFAULT_PING_TEXT = "go on";
  * reached its limit.
  */
 export declare const RECOMMENDED_WAKE_TEXT = "Automatic message: continue the interrupted work. This does not answer or approve anything.";
+/** The value of `run.watch_alerts` that `init` writes, as YAML. */
+export declare const RECOMMENDED_WATCH_ALERTS = "{ asking: 15m, unknown: 15m, working: 1h }";
 /** The actor that cancels a ping which is no longer needed. */
 export declare const WAKE_ACTOR = "outbox wake";
 /** After so many pings that have not helped, a limit needs attention. */

@@ -48,8 +48,8 @@ export function stalledAgent(
 }
 
 /**
- * Sends Ctrl+End to each agent that was left scrolled back. Escape would scroll in Codex too, but it
- * also rejects a dialog. Returns whether any key was sent, so that the panes need another look.
+ * Sends Ctrl+End to each agent that was left scrolled back. Escape would scroll in Codex too, but
+ * it also rejects a dialog. Returns whether any key was sent, so that the panes need another look.
  */
 export async function scrollToEnds(clock: Clock, panes: readonly Watched[]): Promise<boolean> {
   let hasSent = false;

@@ -34,7 +34,7 @@ export function alertOptionsOf(settings: Settings, { naming }: NamedDatabase): A
 
 /**
  * Whether a stranded agent still needs an alert. A stall or a stuck ping is reported once. After an
- * error, no other is reported until the agent answers, restarts or is seen idle (`forgetPastError`).
+ * error, no other is reported until the agent answers, restarts or is seen idle.
  */
 export function isNews({ pane: { alerted, seen }, stranded }: StrandedPane): boolean {
   const { ping, stall } = stranded;

@@ -63,6 +63,7 @@ export function progressSince(
   if (agent.holder !== limit.process) return "replaced";
   if (state === "working") return state;
   if (conversation.isEmpty) return "cleared";
+  if (conversation.hasHarmlessError) return "answered";
 
   // Only a usage panel showed this limit, so there is no earlier conversation to compare with.
   if (limit.isUnseen) {

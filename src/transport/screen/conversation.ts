@@ -52,6 +52,8 @@ export interface Conversation {
   readonly scrolled?: ScrolledView;
   /** Whether nothing has been said below the agent's banner, as after `/clear`. */
   readonly isEmpty?: boolean;
+  /** Whether an idle agent shows an error that has interrupted no work, and so needs no ping. */
+  readonly hasHarmlessError?: boolean;
   /** Set if the agent has a transcript. */
   readonly output?: AgentOutput;
   /** What the user has typed into the input box, up to the cursor. */
@@ -100,7 +102,7 @@ function ofTurns(screen: Screen, parts: ScreenParts, transcript: Transcript): Co
     return { ...without("unclear", scrolled.isAsking ? "asking" : "unknown"), scrolled };
 
   const drawn = turnsIn([...screen.history, ...shown], transcript, layout);
-  const turns = revised?.(drawn, { width: screen.width, draft, footer: footer.join() }) ?? drawn;
+  const turns = revised?.(drawn, { width: screen.width, draft, footer }) ?? drawn;
   const ending = endingOf(turns, transcript);
   const { last, stop, isSettled } = ending;
   const lastRows = turns.slice(ending.at).flatMap(rowsOf);
@@ -109,7 +111,9 @@ function ofTurns(screen: Screen, parts: ScreenParts, transcript: Transcript): Co
   const isWorking = lastRows.some((row) => spinner.test(row)) || busyFooter?.test(footer.join());
   if (isWorking) return { ...words, state: "working", activity: "working" };
 
-  const isAsking = view === "question" && lastRows.some((row) => question.test(row));
+  const showsDialog = view === "question" && lastRows.some((row) => question.test(row));
+  const hidesDialog = stop === null && lastRows.some((row) => transcript.hiddenQuestion?.test(row));
+  const isAsking = showsDialog || hidesDialog;
   if (isAsking) return without(last === "limit" ? "unclear" : "answered", "asking");
 
   const resuming = stop && howToResume(transcript, turns, footer);
@@ -141,9 +145,10 @@ function ofTurns(screen: Screen, parts: ScreenParts, transcript: Transcript): Co
   const isFooterHidden = transcript.draftHidesFooter && draft !== "";
   const mayBeBusy = isFooterHidden && endsInUnfinishedAnswer(turns, ending);
   const isIdle = isAtPrompt && isSettled && !mayBeBusy;
-  return isIdle
-    ? { ...base, activity: "idle", isEmpty: last === null }
-    : { ...base, activity: "unknown" };
+  if (!isIdle) return { ...base, activity: "unknown" };
+
+  const hasHarmlessError = turns.some(({ is }) => is === "harmless");
+  return { ...base, activity: "idle", isEmpty: last === null, hasHarmlessError };
 }
 
 function howToResume(
@@ -164,6 +169,8 @@ function endsInUnfinishedAnswer(
   return last === "model" && !turns.slice(at).some(({ is }) => is === "done");
 }
 
+const ASKS_FOR_REPLY = /[?？](?!\w)|\b(?:let\s+me\s+know|please\s+(?:confirm|reply|tell))\b/i;
+
 /**
  * Whether the last answer asks a question, and the model has not received the user's reply. A
  * message that follows an error is no reply: it may be an earlier ping for the unfinished answer.
@@ -176,7 +183,7 @@ function hasLostReply(
   if (forgetsFailedMessage === undefined || answer === undefined) return false;
   const since = turns.slice(turns.indexOf(answer));
 
-  const asksQuestion = /[?？](?!\w)/.test(rowsOf(answer).join("\n"));
+  const asksQuestion = ASKS_FOR_REPLY.test(rowsOf(answer).join("\n"));
   const hasReply = since.find(({ is }) => is === "user" || is === "error")?.is === "user";
   const hasActed = since.flatMap(rowsOf).some((row) => forgetsFailedMessage.unless.test(row));
   return asksQuestion && hasReply && !hasActed;

@@ -13,6 +13,8 @@ export type RowType =
   | "error"
   /** An error of the agent that may just as well be the result of a slash command. */
   | "complaint"
+  /** An error below a finished request, which has interrupted no work. */
+  | "harmless"
   /** The user has stopped the work. */
   | "interruption"
   /** The agent marks the end of its work. */
@@ -57,7 +59,7 @@ export type Beginning = readonly [RowType | ((place: RowContext) => RowType | un
 export interface InputArea {
   readonly width: number;
   readonly draft: string;
-  readonly footer: string;
+  readonly footer: readonly string[];
 }
 
 /** How an agent draws its conversation. */
@@ -88,7 +90,7 @@ export interface Transcript {
   readonly draftHidesFooter?: boolean;
   /** Matches the pane's title while an answer arrives with no spinner and no busy footer. */
   readonly busyTitle?: RegExp;
-  /** A row of a running tool or background agent. Unlike the spinner, it stays after an error. */
+  /** Another sign of work, such as a running tool. Unlike the spinner, it may outlast an error. */
   readonly busyRow?: RegExp;
   /** A row of the footer that changes as background work advances. */
   readonly progressInFooter?: RegExp;
@@ -104,6 +106,8 @@ export interface Transcript {
   readonly suggestsFor?: RegExp;
   /** A row of a dialog that asks for a permission or a choice. */
   readonly question: RegExp;
+  /** A row that says that such a dialog is waiting behind another view. */
+  readonly hiddenQuestion?: RegExp;
   /** Returns the rows of its footer or limit menu that report a limit. */
   readonly limitBelow?: (rows: readonly string[]) => string[];
   /**

@@ -229,7 +229,7 @@ test.each([
 
 function seenOn(name: string) {
   const screen = parseScreen(recorded(name));
-  return { ...showing(""), screen, conversation: conversationOn(screen, "claude") };
+  return { ...showing(""), screen, conversation: conversationOn(screen, name.split("-")[0]) };
 }
 
 test.each([
@@ -249,6 +249,13 @@ test.each([
   const typed = { text: "do work", isTaken: true, screen: before.screen };
   const first = limitOf(before, timing.read("past"));
   expect(isStillLimited(first, seenOn(name), typed, NOW)).toBe(isLimited);
+});
+
+test("a ping for Codex's /compact is withdrawn once the footer shows that there is no goal", () => {
+  const hidden = seenOn("codex-compact-status");
+  const latest = { ...LATEST, limit: limitOf(hidden, timing.read("later")) };
+  expect(step({ latest, seen: hidden })).toEqual({});
+  expect(step({ latest, seen: seenOn("codex-compact-status-closed") })).toEqual(over("answered"));
 });
 
 test("a record of 0.8.0 still names the limit on its screen", async () => {

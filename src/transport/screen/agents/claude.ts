@@ -193,8 +193,9 @@ const TRANSCRIPT: Transcript = {
   spinner: /^[·✢✳✶✻✽*] (?:\S+…|.*… \(\d|.* · [Rr]etrying in \d)|^[^\s●⏺❯>] .*esc to interr/,
   busyFooter: /esc to interr/,
   draftHidesFooter: true,
-  // `✻ Waiting for 1 background agent to finish`
-  busyRow: /^✻ Waiting for \d/,
+  // `✻ Waiting for 1 background agent to finish`, `  working · Showing detailed transcript`, or for
+  // a screen reader `manual mode on  ·  esc to interrupt`
+  busyRow: /^✻ Waiting for \d|^ {2}working · Showing|^\w[\w ()+]* · {2}esc to interr/,
   // `  ◯ general-purpose  Check    2s · ↑ 9 tokens`
   progressInFooter: /^ {2}◯ /,
   scrolling: {
@@ -208,6 +209,8 @@ const TRANSCRIPT: Transcript = {
   // ` ❯ 1. Yes`, `   Yes`, `   Yes, I trust this folder`, `  enter to stay in auto mode · …`
   question:
     /^[ │❯]*(?:\d\. (?:Yes\b|Allow |(?:\[.\] )?Type something|Chat about this|Submit answers)|Yes(?:,| *$)|enter to stay in )/,
+  // `  dialog waiting · Showing detailed transcript`
+  hiddenQuestion: /^ {2}dialog waiting · Showing/,
   limitBelow(rows) {
     const start = rows.findIndex((row) => LIMIT_BELOW.test(row));
     // The time may have wrapped, or be in another option.

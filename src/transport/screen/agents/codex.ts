@@ -99,7 +99,7 @@ function withoutLateErrors(turns: ConversationTurn[], below: InputArea): Convers
   if (!endsRequest(turns, last) || mayHaveGoal(turns, below)) return turns;
   return turns.map((turn, at) => {
     const isLate = at > last && (turn.is === "error" || turn.is === "complaint");
-    return isLate ? { ...turn, is: "other" } : turn;
+    return isLate ? { ...turn, is: "harmless" } : turn;
   });
 }
 
@@ -123,18 +123,23 @@ function endsRequest(turns: readonly ConversationTurn[], at: number): boolean {
 /** The footer drops its remark on a goal below 40 columns, and other remarks need room too. */
 const COLUMNS_FOR_GOAL = 60;
 
-/** Only the usual footer proves that there is no goal: a mode or a hint can take its place. */
-function mayHaveGoal(
-  turns: readonly ConversationTurn[],
-  { width, draft, footer }: InputArea,
-): boolean {
-  if (footer.includes("Goal achieved")) return false;
-  const latestChange = turns.map(firstRowOf).findLast((row) => row.startsWith("• Goal "));
-  const showsGoal = /Goal [a-z]|Pursuing goal/.test(footer) || latestChange?.includes("active");
+/** Sample: `  GPT-6.3-Astra default · ~/shop`. Without it, an older Codex never shows its goal. */
+const STATUS_LINE = /^ {2}[^\s←?]/;
 
-  const hasUsualHints = draft !== "" || /for agents|for shortcuts/.test(footer);
-  const wouldShowGoal = width >= COLUMNS_FOR_GOAL && hasUsualHints && !footer.includes("Plan mode");
-  return showsGoal === true || !wouldShowGoal;
+function mayHaveGoal(turns: readonly ConversationTurn[], below: InputArea): boolean {
+  const remark = /Goal [a-z]+|Pursuing goal/.exec(below.footer.join())?.[0];
+  if (remark !== undefined) return remark !== "Goal achieved";
+
+  const latestChange = turns.map(firstRowOf).findLast((row) => row.startsWith("• Goal "));
+  return latestChange?.startsWith("• Goal active") === true || !wouldShowGoal(below);
+}
+
+/** Only the usual footer proves that there is no goal: a mode or a hint can take its place. */
+function wouldShowGoal({ width, draft, footer }: InputArea): boolean {
+  const text = footer.join();
+  const hasUsualHints = draft !== "" || /for agents|for shortcuts/.test(text);
+  const hasStatusLine = footer.some((row) => STATUS_LINE.test(row));
+  return width >= COLUMNS_FOR_GOAL && hasStatusLine && hasUsualHints && !text.includes("Plan mode");
 }
 
 function firstRowOf(turn: ConversationTurn | undefined): string {

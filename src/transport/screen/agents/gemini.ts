@@ -79,6 +79,8 @@ const TRANSCRIPT: Transcript = {
     ["other", /^✕.*\bMCP\b/],
     [asComplaint, /^✕/],
     ["error", CUT_SHORT],
+    // `ℹ Sending this message (1901086 tokens) might exceed the context window limit …`
+    ["error", /^ℹ\s+Sending this message\b/],
     ["interruption", /^[ℹ⚠]\s+(?:Request cancelled|Agent execution (?:blocked|stopped))/],
     ["other", /^✦ (?:Chat history compress|Compression was|(?:Nothing to|Could not) compress)/],
     // `✦ The command failed.`, `Model:  All done.`, or a tool: `│ ? Shell  cat log.txt; touch x`
@@ -87,7 +89,7 @@ const TRANSCRIPT: Transcript = {
     ["other", /^(?:[ℹ⚠─▄▀╭╰]| Shift\+Tab)/],
   ],
   revised: withoutCutAnswer,
-  lastingError: CUT_SHORT,
+  lastingError: /^ℹ/,
   hint: /^ℹ/,
   // A tool without a frame: `  ✓  ReadFile  PLAN.md`
   forgetsFailedMessage: { unless: /^ {2}[✓✗x] {2}\w/ },

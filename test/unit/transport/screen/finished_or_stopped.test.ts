@@ -17,11 +17,12 @@ const LABELS = {
   limited: `claude-background-limit codex-compact-limit-30 codex-goal-draft codex-goal-esc
     codex-goal-plan codex-goal-w38 codex-goal-w60 codex-older-goal-plan`,
   lasting: `claude-background-400 codex-blocked codex-no-credit codex-older-blocked
-    gemini-truncated`,
+    gemini-overflow gemini-truncated`,
   transient: `codex-tool-final-error gemini-empty`,
-  working: `claude-background-a codex-complaint-streaming gemini-sleep-b gemini-stopping`,
+  working: `claude-background-a codex-complaint-streaming gemini-sleep-b gemini-stopping
+    claude-reader-working claude-transcript-working`,
   asking: `claude-auto-notice claude-auto-permission claude-scrolled-dialog
-    claude-scrolled-dialog-30`,
+    claude-scrolled-dialog-30 claude-transcript-dialog`,
   unknown: `codex-tool-long-paste`,
 };
 
@@ -54,6 +55,10 @@ test.each([
   expect(labelOf(read(name, edited(name, text, replacement)))).toBe(label);
 });
 
+test("a footer without a status line does not show that Codex has no goal", () => {
+  expect(read("codex-older-goal-unshown").activity).toBe("limited");
+});
+
 test.each(LABELS.limited.match(/\S*goal\S*/g))(
   "the limit on %s counts although the start of the goal has left the screen",
   (name) => {
@@ -65,6 +70,11 @@ test.each([
   ["gemini-reply-read-limit", recorded("gemini-reply-read-limit"), false],
   ["gemini-reply-read-stopped", recorded("gemini-reply-read-stopped"), false],
   ["that without the tool", edited("gemini-reply-read-stopped", /.*ReadFile.*/, ""), true],
+  [
+    "a question without a question mark",
+    edited("gemini-limit-after-question", /✦.*\?.*/g, "✦ Let me know if I should drop them."),
+    true,
+  ],
   [
     "a ping after an unfinished answer",
     edited("gemini-limit-after-question", /✦.*\?.*/g, "$&\n✕ [API Error: terminated]"),

@@ -30,6 +30,11 @@ export interface SettleAndClaimOptions {
    * already.
    */
   readonly enter?: Registration | null;
+  /**
+   * Whether a server's notifications can reach the runner. Missing unless it watches a server. With
+   * this option, the store may do without notifications, and ask for polls through `nextInMs`.
+   */
+  readonly isNotified?: boolean | undefined;
 }
 
 export interface CatchUp {

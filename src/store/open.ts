@@ -66,10 +66,15 @@ export function watchDatabase(
   listen: ListenOptions | null = null,
 ): Watcher {
   if (!isConnectionUrl(path)) return new FileWatcher(path, onChange);
-  const loaded = import("./postgres/watcher.ts").then(
-    async ({ ServerWatcher }) => new ServerWatcher(await driverOf(listen), path, onChange, listen),
-  );
+
+  let server: { readonly isSwallowed: boolean } | null = null;
+  const loaded = import("./postgres/watcher.ts").then(async ({ ServerWatcher }) => {
+    const watcher = new ServerWatcher(await driverOf(listen), path, onChange, listen);
+    server = watcher;
+    return watcher;
+  });
   return {
+    isNotified: () => server?.isSwallowed !== true,
     opened: () => void loaded.then((watcher) => watcher.opened()),
     check: () => "same",
     close: () => void loaded.then((watcher) => watcher.close()),

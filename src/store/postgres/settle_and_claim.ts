@@ -33,13 +33,14 @@ import { claimOptions, dispatchesOf, newTokenPrefix, type TakenMessages } from "
 import { withFinalMoves } from "./dedup.ts";
 import { prepareRequest } from "./enqueue.ts";
 import { jsonOf, type Queries } from "./queries.ts";
+import type { Arrivals, Traffic, Waking } from "./traffic.ts";
 import { Turns } from "./turns.ts";
 import { hasRevision, SCHEMA_VERSION } from "./version.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { Client } from "./connection/client.ts";
 
 /** The argument of `outbox.settle_and_claim`. */
-interface Call {
+interface Call extends Partial<Waking> {
   /** The schema that this program knows. On a newer one the call claims nothing. */
   readonly version: number;
   readonly terms: object;
@@ -80,6 +81,7 @@ interface Reply extends TakenMessages {
   readonly held_ms?: number | null;
   /** If the call skipped the sync, the token to confirm before anything else here is used. */
   readonly unconfirmed?: string | null;
+  readonly arrivals?: Arrivals | null;
 }
 
 /**
@@ -122,15 +124,17 @@ export class Claimant {
   private readonly entropy: Entropy;
   /** The token prefixes of failed calls, which may have claimed messages unknown to the runner. */
   private readonly unanswered: Set<string>;
+  private readonly traffic: Traffic | undefined;
   private readonly turns = new Map<string, Turns>();
   /** How many more calls count as contended. */
   private contendedCalls = 0;
   private gatherMs = 0;
 
-  constructor(db: Queries, entropy: Entropy, unanswered = new Set<string>()) {
+  constructor(db: Queries, entropy: Entropy, unanswered = new Set<string>(), traffic?: Traffic) {
     this.db = db;
     this.entropy = entropy;
     this.unanswered = unanswered;
+    this.traffic = traffic;
   }
 
   /** Whether a recent call had to wait for the claim lock, and no call has failed since. */
@@ -246,6 +250,8 @@ export class Claimant {
       dead: readonly AlertSubject[];
     },
   ): Promise<Reply> {
+    const waitsForMessages = options.claim !== null && options.isNotified !== undefined;
+    const traffic = waitsForMessages ? this.traffic : undefined;
     const call: Call = {
       version: SCHEMA_VERSION,
       terms: claimOptions(options, work.tokenPrefix, work.turns),
@@ -263,6 +269,7 @@ export class Claimant {
       short_pause_s: SHORT_PAUSE_S,
       // Only a client commits each statement. Other `Queries` belong to their caller's transaction.
       skip_sync: this.isContended && this.db instanceof Client,
+      ...traffic?.beforeClaim(options.isNotified === true),
     };
 
     const reply = await this.db.value<Reply>(`SELECT outbox.settle_and_claim($call::jsonb)`, {
@@ -272,6 +279,7 @@ export class Claimant {
     if (reply.unconfirmed != null) await this.confirm(reply.unconfirmed);
 
     this.noteWait(reply);
+    traffic?.afterClaim(reply.arrivals ?? null, reply.taken.length > 0);
     if (options.claim !== null) {
       // This call has held the claim lock, so the unanswered calls have ended and been released.
       for (const tokenPrefix of call.unanswered) this.unanswered.delete(tokenPrefix);

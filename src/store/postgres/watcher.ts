@@ -20,6 +20,9 @@ const ECHO_MS = 2_000;
 const ECHO_AGAIN_MS = 30_000;
 
 export class ServerWatcher {
+  /** Whether a pooler has turned out to swallow the notifications. */
+  isSwallowed = false;
+
   private readonly driver: PostgresDriver;
   private readonly address: string;
   private readonly onChange: () => void;
@@ -82,7 +85,8 @@ export class ServerWatcher {
     this.hasEcho = result === "heard";
     if (!this.hasEcho) this.connection?.close();
 
-    if (result === "swallowed")
+    this.isSwallowed = result === "swallowed";
+    if (this.isSwallowed)
       options.onSwitchToPolling?.(
         `database ${this.address} is behind a pooler without LISTEN/NOTIFY support; ` +
           "polling every 250ms instead",

@@ -1,0 +1,118 @@
+/**
+ * Decides whether a runner waits for notifications or polls. Commits that notify cannot share a
+ * disk sync, and they notify while any runner is a sleeper (schema/waking.sql).
+ *
+ * 1. Each claim reports the arrivals of all kinds. It is "crowded" if several messages have been
+ *    arriving at once. A lone producer of single messages has nobody to share a sync with.
+ * 2. A crowded claim earns credit, and the time between claims uses it up. With full credit, the
+ *    runner stops being a sleeper and polls. Without credit, it becomes a sleeper again.
+ * 3. A transaction that enqueued meanwhile will commit without notifying. So the polls continue
+ *    until these "stragglers" have ended.
+ *
+ * Each runner decides only for itself, so none waits for a notification that another has turned
+ * off. A killed runner decides nothing, and is found by a roll call.
+ */
+import type { Clock } from "../../core/clock.ts";
+
+/** The fields that a claim adds to its call. Revisions before 26 ignore them. */
+export interface Waking {
+  readonly is_polling: boolean;
+  /** Whether the sleepers must show that they are alive. */
+  readonly calls_roll: boolean;
+}
+
+/** The result of `outbox.arrivals`. */
+export interface Arrivals {
+  /** The latest `seq` that was given to a message, committed or not. */
+  readonly last_seq: number;
+  /** Whether the message before that one has yet to be committed. */
+  readonly overlaps: boolean;
+  /** Transactions below this ID had ended before the claim searched for messages. */
+  readonly xmin: number;
+  /** This ID is above that of the runner's previous claim, and of all that began before it. */
+  readonly xmax: number;
+}
+
+/** The wait for a poll grows with the time since the runner last found a message. */
+const POLL_MS = { shortest: 10, longest: 60 };
+/**
+ * What a crowded claim earns. A sleeper gains credit only if it is woken more often than it would
+ * poll. A runner that polls earns more, so that a few empty polls do not make it switch back.
+ */
+const EARNED_MS = { asleep: POLL_MS.longest, polling: 1.5 * POLL_MS.longest };
+const FULL_CREDIT_MS = 300;
+/** The wait for stragglers is limited, because any open write on the server looks like one. */
+const STRAGGLERS_MS = 5_000;
+/** How many messages must arrive in crowded claims between two roll calls. */
+const ROLL_CALL_EVERY = 100;
+
+export class Traffic {
+  private readonly clock: Pick<Clock, "monotonicMs">;
+  /** Whether the runner polls since its latest claim, and whether it did before that claim. */
+  private isPolling = false;
+  private wasPolling = false;
+  private creditMs = 0;
+  private lastSeq: number | null = null;
+  private arrivedSinceRollCall = 0;
+  /** When the latest claim ended, and the latest one that found a message. Monotonic clock. */
+  private claimedMs = -Infinity;
+  private foundMs = -Infinity;
+  /** Until when the runner polls for stragglers; null if there are none. Monotonic clock. */
+  private stragglersUntilMs: number | null = null;
+  /** The stragglers' transaction IDs are below this one; null until a claim has reported it. */
+  private stragglersXmax: number | null = null;
+
+  constructor(clock: Pick<Clock, "monotonicMs">) {
+    this.clock = clock;
+  }
+
+  /** Milliseconds until the runner must claim again; null if it can wait for its watcher. */
+  pollInMs(): number | null {
+    if (!this.isPolling && this.stragglersUntilMs === null) return null;
+    const idleMs = this.clock.monotonicMs() - this.foundMs;
+    return Math.min(Math.max(POLL_MS.shortest, idleMs), POLL_MS.longest);
+  }
+
+  /** @param isNotified false if notifications cannot reach the runner, so that its watcher polls */
+  beforeClaim(isNotified: boolean): Waking {
+    const nowMs = this.clock.monotonicMs();
+    const creditMs = this.creditMs - (nowMs - this.claimedMs);
+    this.creditMs = Math.min(Math.max(0, creditMs), FULL_CREDIT_MS);
+
+    this.wasPolling = this.isPolling;
+    const hasEnoughCredit = this.wasPolling ? creditMs > 0 : creditMs >= FULL_CREDIT_MS;
+    this.isPolling = hasEnoughCredit && isNotified;
+
+    const callsRoll = this.arrivedSinceRollCall >= ROLL_CALL_EVERY;
+    if (callsRoll) this.arrivedSinceRollCall = 0;
+    return { is_polling: this.isPolling || !isNotified, calls_roll: callsRoll };
+  }
+
+  /** @param arrivals null if the schema or the role cannot report them, which earns no credit */
+  afterClaim(arrivals: Arrivals | null, hasFound: boolean): void {
+    this.claimedMs = this.clock.monotonicMs();
+    if (hasFound) this.foundMs = this.claimedMs;
+    this.followStragglers(arrivals);
+    if (arrivals === null) return;
+
+    const arrived = arrivals.last_seq - (this.lastSeq ?? arrivals.last_seq);
+    this.lastSeq = arrivals.last_seq;
+    const isCrowded = arrived > 1 || (arrived === 1 && arrivals.overlaps);
+    if (!isCrowded) return;
+
+    this.creditMs += this.isPolling ? EARNED_MS.polling : EARNED_MS.asleep;
+    this.arrivedSinceRollCall += arrived;
+  }
+
+  private followStragglers(arrivals: Arrivals | null): void {
+    if (this.wasPolling) {
+      // Enqueues stay silent until this claim has committed, so only the next one knows them all.
+      this.stragglersUntilMs = this.claimedMs + STRAGGLERS_MS;
+      this.stragglersXmax = null;
+    } else if (this.stragglersUntilMs !== null) {
+      this.stragglersXmax ??= arrivals?.xmax ?? Infinity;
+      const haveEnded = arrivals !== null && arrivals.xmin >= this.stragglersXmax;
+      if (haveEnded || this.claimedMs >= this.stragglersUntilMs) this.stragglersUntilMs = null;
+    }
+  }
+}

@@ -95,6 +95,9 @@ test("a runner says once that it gets no notifications, and delivers each messag
   await until(() => notes().length > 0);
   await Promise.all(Array.from({ length: 10 }, () => place.enqueue({}, { ordering_key: "a" })));
   await until(() => place.lines("sent").length >= 20);
+  await using db = new Session(`${POOLER}/app`);
+  const sleepers = "outbox.dispatch_sleepers JOIN outbox.dispatch_runners USING (holder)";
+  expect(await db.all(`SELECT holder FROM ${sleepers}`)).toEqual([]);
   await place.runInProcess(["status"], { stdout: /connection\s+pooler/ });
   runner.kill();
   expect([await runner.exited, place.lines("sent").length, notes().length]).toEqual([0, 20, 1]);

@@ -52,3 +52,15 @@ test("a batch refuses an invalid request, and waits for a transaction that has i
   expect(await resultOf(enqueueAll(schema.db, behind))).toStartWith("55P03");
   await earlier.run("ROLLBACK");
 });
+
+test("a batch writes its history with one statement, which no setting turns off", async () => {
+  await using schema = await reusedSchema();
+  const { db } = schema;
+  await db.run("SET outbox_history.batches_entries = 'true'");
+  await enqueueAll(db, [request(), request(), request()]);
+  await enqueueAll(db, [request()]);
+  await db.run("SELECT outbox.enqueue('k', 'd'); RESET outbox_history.batches_entries");
+  const statements = `SELECT count(*) AS n FROM outbox.status_transitions
+    GROUP BY written_by, cmin::text ORDER BY written_by`;
+  expect(await db.all(statements)).toEqual([{ n: 3 }, { n: 1 }, { n: 1 }]);
+});

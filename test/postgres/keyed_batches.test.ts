@@ -42,6 +42,15 @@ test.each(["READ COMMITTED", "REPEATABLE READ"])(
   },
 );
 
+test("new keys take one INSERT beside a known key and a repeated one", async () => {
+  await using world = await PostgresWorld.open();
+  await world.enqueue({ dedup_key: "old" });
+  const answers = await enqueueMany(world.db, "a", "old", {}, "a", "b");
+  expect(outcomes(answers)).toBe("created duplicate created duplicate created");
+  const statements = `SELECT DISTINCT cmin::text FROM dispatch_outbox WHERE seq > 1`;
+  expect(await world.sql(statements)).toHaveLength(1);
+});
+
 test.each<[string, Given[][]]>([
   ["new keys", [["b", {}, { dedup_key: "a", ordering_key: "o", ack_required: true }]]],
   [

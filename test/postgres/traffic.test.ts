@@ -1,9 +1,11 @@
 /** While many producers are enqueueing, runners poll, and commits do not notify. */
 import { expect, test } from "bun:test";
 import { SCHEMA } from "../../src/store/postgres/schema.ts";
+import { Traffic } from "../../src/store/postgres/traffic.ts";
 import { freshRole } from "../fixtures/postgres/database.ts";
 import { callEnqueue } from "../fixtures/postgres/program.ts";
 import { connectTo } from "../fixtures/postgres/server.ts";
+import { handClock } from "../support/basics.ts";
 import { PostgresWorld } from "../support/postgres_world.ts";
 import { claiming } from "../support/world.ts";
 
@@ -90,6 +92,22 @@ test("a runner keeps polling for five seconds while a silent transaction is open
   expect(polls).toEqual([60, 60, null]);
   expect(await commitNotifies(world)).toBe(true);
   await straggler.run("ROLLBACK");
+});
+
+// The server's own snapshot would include the transactions of other tests.
+test("the polls end with the last silent transaction, whatever has begun since", () => {
+  const clock = handClock();
+  const runner = new Traffic(clock);
+  const claim = (last_seq: number, xmin: number, xmax: number) => {
+    runner.beforeClaim(true);
+    runner.afterClaim({ last_seq, overlaps: true, xmin, xmax }, false);
+    return runner.pollInMs();
+  };
+  for (let seq = 1; seq <= 10; seq += 1) claim(seq, 1, 1);
+
+  clock.advance(1);
+  const polls = [claim(10, 5, 5), claim(10, 5, 8), claim(10, 7, 20), claim(10, 8, 30)];
+  expect(polls).toEqual([60, 60, 60, null]);
 });
 
 test.each([

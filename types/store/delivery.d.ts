@@ -29,6 +29,11 @@ export interface SettleAndClaimOptions {
      * already.
      */
     readonly enter?: Registration | null;
+    /**
+     * Whether a server's notifications can reach the runner. Missing unless it watches a server. With
+     * this option, the store may do without notifications, and ask for polls through `nextInMs`.
+     */
+    readonly isNotified?: boolean | undefined;
 }
 export interface CatchUp {
     /** Kinds that other runners deliver, and that therefore failed elsewhere. */

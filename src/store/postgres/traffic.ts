@@ -44,7 +44,7 @@ const FULL_CREDIT_MS = 300;
 /** The wait for stragglers is limited, because any open write on the server looks like one. */
 const STRAGGLERS_MS = 5_000;
 /** How many messages must arrive in crowded claims between two roll calls. */
-const ROLL_CALL_EVERY = 100;
+const ROLL_CALL_EVERY = 20;
 
 export class Traffic {
   private readonly clock: Pick<Clock, "monotonicMs">;

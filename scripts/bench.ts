@@ -25,13 +25,15 @@
  *   npm run bench -- tenants            1 a tenant's page and the migration, 2 the cost of a job
  *   npm run bench -- tenants --only 1 --sizes 50000
  *   npm run bench -- broadcast          an event for 1,000 customers: 1 enqueueing, 2 delivering
+ *   npm run bench -- producers          on PostgreSQL: 1 commits beside a worker, and peers,
+ *                                       2 several workers, 3 delays against release 0.9.0
  *   npm run bench -- agents             what watching agents adds to an idle run --once
  *   npm run bench -- exec               1 the time of exec beside an enqueue, 2 its memory
  *   npm run bench -- turns              a job against the last release: 1 SQLite, 2 PostgreSQL
  *
- * Other options: --rounds N (30; 15 for postgres, 7 for web, 36 for tenants, 9 for broadcast),
- * --json, --save FILE (the output of --json; with --only, the other goals in FILE stay), --svg FILE
- * (dist/growth.svg).
+ * Other options: --rounds N (30; 15 for postgres, 7 for web, 36 for tenants, 9 for broadcast,
+ * 3 for producers), --json, --save FILE (the output of --json; with --only, the other goals in FILE
+ * stay), --svg FILE (dist/growth.svg).
  * To tune one workload on PostgreSQL, use bench/postgres/cell.ts.
  */
 import { existsSync, writeFileSync } from "node:fs";
@@ -63,6 +65,7 @@ import {
   peersBehindKey,
 } from "./bench/postgres/flat.ts";
 import { priorityRates, slotsUntilServed } from "./bench/postgres/priorities.ts";
+import { besideFleets, besideWorker, startDelays } from "./bench/postgres/producers.ts";
 import { batchRate, drainRates, enqueueRates } from "./bench/postgres/rates.ts";
 import { idleToStart, takeover } from "./bench/postgres/runners.ts";
 import { healthyDatabase, jobsBesideSnapshot, reusedKey } from "./bench/postgres/snapshot.ts";
@@ -164,6 +167,13 @@ const BROADCAST: readonly Measurement[] = [
   { goals: [2], measure: () => broadcastDeliveries(ROUNDS) },
 ];
 
+const PRODUCERS: readonly Measurement[] = [
+  { goals: [1], measure: () => besideWorker(ROUNDS) },
+  { goals: [2], measure: () => besideFleets(ROUNDS, 3) },
+  { goals: [2], measure: () => besideFleets(ROUNDS, 20) },
+  { goals: [3], measure: () => startDelays(ROUNDS) },
+];
+
 const AGENTS: readonly Measurement[] = [
   { goals: [1], measure: (place) => watchingCosts(place, ROUNDS) },
 ];
@@ -186,13 +196,14 @@ const benchmark = new Map([
   ["web", { measurements: OF_THE_PAGE, rounds: 7 }],
   ["tenants", { measurements: BY_TENANT, rounds: 36 }],
   ["broadcast", { measurements: BROADCAST, rounds: 9 }],
+  ["producers", { measurements: PRODUCERS, rounds: 3 }],
   ["agents", { measurements: AGENTS, rounds: 30 }],
   ["exec", { measurements: EXEC, rounds: 200 }],
   ["turns", { measurements: TURNS, rounds: 8 }],
 ]).get(name);
 if (benchmark === undefined) {
   report(
-    `there is no benchmark "${name}"; say "library", "postgres", "web", "tenants", "broadcast", "agents", "exec", "turns", or nothing`,
+    `there is no benchmark "${name}"; say "library", "postgres", "web", "tenants", "broadcast", "producers", "agents", "exec", "turns", or nothing`,
   );
   process.exit(64);
 }

@@ -6,6 +6,7 @@ import broadcast from "../test/fixtures/bench/broadcast.json" with { type: "json
 import exec from "../test/fixtures/bench/exec.json" with { type: "json" };
 import library from "../test/fixtures/bench/library.json" with { type: "json" };
 import postgres from "../test/fixtures/bench/postgres.json" with { type: "json" };
+import producers from "../test/fixtures/bench/producers.json" with { type: "json" };
 import sqlite from "../test/fixtures/bench/results.json" with { type: "json" };
 import tenants from "../test/fixtures/bench/tenants.json" with { type: "json" };
 import web from "../test/fixtures/bench/web.json" with { type: "json" };
@@ -14,6 +15,8 @@ import torture from "../test/fixtures/torture/results.json" with { type: "json" 
 interface Benchmark extends Omit<Results, "lines"> {
   readonly lines: readonly { readonly what: string }[];
 }
+
+const QUEUES = ["outbox", "graphile-worker", "pg-boss"];
 
 /** The first result whose name starts with `prefix`. Throws if it was not measured. */
 function result({ lines }: Benchmark, prefix: string): Line {
@@ -68,10 +71,15 @@ export function headlineFigures(): string {
     "graphile-worker",
     "graphile-worker in batches",
   ].map((queue) => rounded(onSlowDisk(queue, 8)));
+  const [commits, graphile, pgBoss] = QUEUES.map((queue) =>
+    rounded(rate(producers, `${queue}: 16 producers, a worker`)),
+  );
   return [
     `- From a shell, \`outbox enqueue\` takes about ${enqueue} ms on SQLite.`,
     `- On PostgreSQL, 8 workers with 8 handlers of about 20 ms each finish ${ours} messages a second, or`,
     `  ${prefetching} with \`prefetch\`. The best peer, graphile-worker, finishes ${peer}, or ${batched} with batching.`,
+    `- Beside a worker, 16 producers commit ${commits} messages a second, against ${graphile} with`,
+    `  graphile-worker and ${pgBoss} with pg-boss.`,
     "- Peers can be several times faster if handlers do almost nothing. graphile-worker, for example,",
     "  keeps no history, and reuses a slot before the result is stored.",
   ].join("\n");
@@ -271,6 +279,47 @@ export function execSection(): string {
     ["The same with a slow reader", figure(result(exec, "1 GiB to a slow"))],
   ];
   return withConditions(exec, table(["Measurement", "Result"], rows));
+}
+
+export function producerSection(): string {
+  const commits = (what: string): string => rate(producers, what);
+  const handled = (what: string): string => `${rounded(result(producers, what).note)}/s`;
+  const delay = (what: string): string => {
+    const fellBehind = producers.lines.some((line) => line.what === what && line.value === null);
+    return fellBehind ? "falls behind" : figure(result(producers, what));
+  };
+  const row = (label: string, name: string, cell: typeof commits): string[] => [
+    label,
+    ...QUEUES.map((queue) => cell(`${queue}: ${name}`)),
+  ];
+  const queues = table(
+    ["Measurement", ...QUEUES],
+    [
+      row("Commits of 1 producer, without a worker", "1 producer, no worker", commits),
+      row("The same beside a worker", "1 producer, a worker", commits),
+      row("Commits of 16 producers, without a worker", "16 producers, no worker", commits),
+      row("The same beside a worker", "16 producers, a worker", commits),
+      row("Messages that this worker handles meanwhile", "16 producers, a worker", handled),
+      row("Delay until a handler starts, in an idle worker", "delay, when idle", delay),
+      row("The same while 1 producer sends 50/s", "delay, 1 producer, 50 a second", delay),
+      row("The same while 16 producers send 150/s", "delay, 16 producers, 150 a second", delay),
+    ],
+  );
+
+  const fleets = table(
+    ["Commits of 16 producers in outbox, against no worker", "3 ms syncs", "20 ms syncs"],
+    [
+      "1 worker",
+      "4 workers",
+      "4 workers, one of another kind",
+      "1 worker of another kind",
+      "1 worker, 5 s after another was killed",
+    ].map((fleet) => [
+      fleet,
+      ...[3, 20].map((syncMs) => figure(result(producers, `${syncMs} ms, ${fleet}:`))),
+    ]),
+  );
+  return withConditions(producers, `${queues}\n\n${fleets}`);
 }
 
 export function broadcastSection(): string {

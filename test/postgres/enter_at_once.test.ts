@@ -4,7 +4,7 @@ import type { Answer } from "../../src/core/dispatch.ts";
 import { checkRequest } from "../../src/core/request.ts";
 import { hostEntropy } from "../../src/platform/host.ts";
 import { enqueueAll, prepareRequest } from "../../src/store/postgres/enqueue.ts";
-import { Session } from "../fixtures/postgres/database.ts";
+import { freshRole, freshSchema, Session } from "../fixtures/postgres/database.ts";
 import { reusedSchema } from "../fixtures/postgres/reuse.ts";
 import { resultOf } from "../fixtures/postgres/program.ts";
 
@@ -63,4 +63,21 @@ test("a batch writes its history with one statement, which no setting turns off"
   const statements = `SELECT count(*) AS n FROM outbox.status_transitions
     GROUP BY written_by, cmin::text ORDER BY written_by`;
   expect(await db.all(statements)).toEqual([{ n: 3 }, { n: 1 }, { n: 1 }]);
+});
+
+test("a policy on the history can see the messages of a batch", async () => {
+  await using schema = await freshSchema();
+  const { db } = schema;
+  const role = await freshRole();
+  // A superuser is exempt from policies, so the functions get another owner.
+  await db.run(`GRANT ALL ON SCHEMA ${db.schema} TO ${role};
+    GRANT ALL ON ALL TABLES IN SCHEMA ${db.schema} TO ${role};
+    GRANT ALL ON ALL FUNCTIONS IN SCHEMA ${db.schema} TO ${role};
+    ALTER FUNCTION outbox.enter_all OWNER TO ${role};
+    ALTER FUNCTION outbox.dispatch_enters OWNER TO ${role};
+    ALTER TABLE outbox.status_transitions ENABLE ROW LEVEL SECURITY;
+    CREATE POLICY of_messages ON outbox.status_transitions
+    USING (EXISTS (SELECT FROM outbox.dispatch_outbox o WHERE o.id = entity_id))`);
+  await enqueueAll(db, [request(), request()]);
+  expect(await db.all("SELECT entity_id FROM outbox.status_transitions")).toHaveLength(2);
 });

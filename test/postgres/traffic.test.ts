@@ -55,6 +55,7 @@ test.each([
   ["single messages, however quick", { size: 1, gapMs: 1 }, null],
   ["batches that are rarer than polls", { size: 20, gapMs: 65 }, null],
   ["batches that are more frequent than polls", { size: 20, gapMs: 40 }, 60],
+  ["a clock that stands still, as under fake timers", { size: 20, gapMs: 0 }, null],
 ])("with %s (%j), the time to the next poll is %p", async (_, shape, expected) => {
   await using world = await PostgresWorld.open();
   const runner = await startRunner(world, "idle");
@@ -68,6 +69,7 @@ test("a runner polls if single messages are waiting in line for their commits", 
   const runner = await startRunner(world, "idle");
   const producers = [await world.begin(), await world.begin()];
   for (let round = 0; round < 10; round += 1) {
+    await world.advanceClock(0.001);
     await producers[round % 2].run("COMMIT; BEGIN");
     await callEnqueue(producers[round % 2], {});
     await runner.pass();
@@ -99,6 +101,7 @@ test("the polls end with the last silent transaction, whatever has begun since",
   const clock = handClock();
   const runner = new Traffic(clock);
   const claim = (last_seq: number, xmin: number, xmax: number) => {
+    clock.advance(0.001);
     runner.beforeClaim(true);
     runner.afterClaim({ last_seq, overlaps: true, xmin, xmax }, false);
     return runner.pollInMs();

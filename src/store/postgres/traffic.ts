@@ -90,7 +90,9 @@ export class Traffic {
 
   /** @param arrivals null if the schema or the role cannot report them, which earns no credit */
   afterClaim(arrivals: Arrivals | null, hasFound: boolean): void {
-    this.claimedMs = this.clock.monotonicMs();
+    const nowMs = this.clock.monotonicMs();
+    const hasTimePassed = nowMs > this.claimedMs;
+    this.claimedMs = nowMs;
     if (hasFound) this.foundMs = this.claimedMs;
     this.followStragglers(arrivals);
     if (arrivals === null) return;
@@ -98,7 +100,8 @@ export class Traffic {
     const arrived = arrivals.last_seq - (this.lastSeq ?? arrivals.last_seq);
     this.lastSeq = arrivals.last_seq;
     const isCrowded = arrived > 1 || (arrived === 1 && arrivals.overlaps);
-    if (!isCrowded) return;
+    // Under an application's fake timers, credit would never run out, and no poll would come due.
+    if (!isCrowded || !hasTimePassed) return;
 
     this.creditMs += this.isPolling ? EARNED_MS.polling : EARNED_MS.asleep;
     this.arrivedSinceRollCall += arrived;

@@ -7,7 +7,7 @@ export type PendingPing = Pick<Dispatch, "id" | "payload">;
 /** The first two conditions are those of the index of pings, so a backlog is not read. */
 export function* pendingPings(db: Sql, word: string): Work<readonly PendingPing[]> {
   return yield* db.all<PendingPing>(
-    `SELECT id, payload FROM ${db.schema}.dispatch_outbox
+    `SELECT id, payload FROM ${db.by("dispatch_pings")}
      WHERE kind = 'revival_ping' AND status IN ('pending', 'delivering')
        AND status <> 'delivering' AND payload LIKE $pattern`,
     { pattern: `%${word}%` },

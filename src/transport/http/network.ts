@@ -173,7 +173,10 @@ export function proxyFor(
     .flatMap((name) => [env[name], env[name.toUpperCase()]])
     .find((value) => value !== undefined && value !== "");
   if (proxy === undefined) return false;
-  return proxy.includes("://") ? proxy : `http://${proxy}`;
+
+  const href = proxy.includes("://") ? proxy : `http://${proxy}`;
+  // An invalid URL is passed on, so that Bun refuses it.
+  return URL.canParse(href) ? withEscapedLogin(new URL(href)).href : href;
 }
 
 /** Returns the host of a URL, without the brackets of an IPv6 address. */

@@ -154,6 +154,19 @@ test("proxy variables apply, and a SOCKS proxy is not bypassed", async () => {
   expect(server.requests).toHaveLength(1);
 });
 
+test.each([
+  ["http://me:50%off", "me:50%off"],
+  ["me:100%", "me:100%"],
+  ["http://me:a%40b", "me:a@b"],
+])("a proxy at %s@HOST gets the login %s", async (written, sent) => {
+  using server = receiver();
+  using proxy = receiver();
+  using place = new Workstation().settings({ dispatch: { http: { url: server.url } } });
+  const env = { HTTP_PROXY: `${written}@${new URL(proxy.url).host}` };
+  await place.run(["test", "me"], ANY, { env });
+  expect(proxy.requests[0]?.headers["proxy-authorization"]).toBe(`Basic ${btoa(sent)}`);
+});
+
 test("the environment can add a root certificate but cannot disable verification", async () => {
   const name = join(import.meta.dir, "../../fixtures/http/server");
   using server = receiver(undefined, {

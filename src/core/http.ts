@@ -164,7 +164,7 @@ export function parseHttpUrl(pasted: string): URL | null {
  */
 export function passwordProblem(pasted: string): string | null {
   const [, mark, rest = "", afterLogin = ""] =
-    /^https?:\/\/[^/?#:]*:[^/?#]*([/?#])([^@]*)@(.*)/i.exec(pasted.trim()) ?? [];
+    /^https?:\/\/[^/\\?#:]*:[^/\\?#]*([/\\?#])([^@]*)@(.*)/i.exec(pasted.trim()) ?? [];
   if (mark === undefined) return null;
 
   // `http://host:80/@me` is what it seems, but `http://me:12#3@host/t` only happens to be valid.

@@ -5,11 +5,14 @@
 import type { Entropy } from "../core/clock.ts";
 import { parseHttpUrl } from "../core/http.ts";
 
-/** Parses a URL whose path must match. `https://` is optional, as in ntfy.sh/TOPIC. */
+/** `https://` is optional if the host has a dot, as in ntfy.sh/TOPIC. */
+export function withScheme(text: string): string {
+  return text.replace(/^(?=(?:[^/@]*@)?[\w-]+\.)/, "https://");
+}
+
+/** Parses a URL whose path must match. */
 function urlWith(path: RegExp, text: string): URL | null {
-  const url = /\s/.test(text)
-    ? null
-    : parseHttpUrl(text.replace(/^(?=(?:[^/@]*@)?[\w-]+\.)/, "https://"));
+  const url = /\s/.test(text) ? null : parseHttpUrl(withScheme(text));
   if (url === null) return null;
   if (url.pathname.endsWith("/")) url.pathname = url.pathname.slice(0, -1);
   return path.test(url.pathname) ? url : null;

@@ -5,6 +5,7 @@
 import { OutboxError } from "../../core/errors.ts";
 import { count } from "../../core/format.ts";
 import { passwordProblem } from "../../core/http.ts";
+import { withScheme } from "../../settings/recipe_inputs.ts";
 import type { Recipe, RecipeInput } from "../../settings/recipes.ts";
 import { decode, readUnicode } from "../terminal/input.ts";
 import type { Io } from "../terminal/io.ts";
@@ -32,7 +33,7 @@ export async function recipeValues(
   const values = new Map<string, string>();
   const add = (input: RecipeInput | undefined, text: string): void => {
     if (input === undefined) return;
-    const problem = passwordProblem(text);
+    const problem = passwordProblem(withScheme(text.trim()));
     if (problem !== null) throw new OutboxError("data", `the URL for ${recipe.title} ${problem}`);
 
     const value = text.includes("\ufffd") ? null : input.read(text.trim());

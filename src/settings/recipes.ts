@@ -39,6 +39,8 @@ export interface Recipe {
   /** The first one is the URL. */
   readonly inputs: readonly RecipeInput[];
   readonly limit?: RecipeLimit;
+  /** Applies instead, with a warning, to settings in which `limit` cannot be set safely. */
+  readonly looserLimit?: RecipeLimit;
   /** The parameters that are dropped from the URL, because they would override the body. */
   readonly droppedParameters?: readonly string[];
   /** Returns why a valid URL is probably a mistake, or null. It must not quote the URL. */
@@ -131,6 +133,8 @@ max_title: 250`,
       value: 12_000,
       comment: "a workflow's bot may post 25 times in five minutes",
     },
+    // The webhook itself accepts this rate.
+    looserLimit: { name: "pace", value: 1_000 },
     http: (file) => `url: { file: ${file("url")} }
 body:
   type: message

@@ -62,13 +62,26 @@ export function otherRoutes({ dispatch }: Settings, kind: string | null): [strin
 
 /** Returns the new text of the file, or why it has to be changed by hand. */
 export function withRoute(original: OriginalSettings, edit: RouteEdit): EditedRoute {
+  const { limit, looserLimit } = edit.recipe;
+  const strict = withLimitedRoute(original, edit, limit);
+  if (strict.text !== null || looserLimit === undefined) return strict;
+
+  const loose = withLimitedRoute(original, edit, looserLimit);
+  return loose.text === null ? strict : loose;
+}
+
+function withLimitedRoute(
+  original: OriginalSettings,
+  edit: RouteEdit,
+  recipeLimit: RecipeLimit | undefined,
+): EditedRoute {
   const { settings } = original;
   const { kind } = edit;
   const file = parsed(original.text).value;
   const section = sectionOf(kind);
   const isUnset = (...path: string[]): boolean => writtenAt(file, path) === null;
 
-  const limits = changedLimits(settings, edit);
+  const limits = changedLimits(settings, edit, recipeLimit);
   const kept = kind === null ? limits.flatMap(({ name }) => keeping(name, settings, file)) : [];
   const changes = missingIn(file, [
     ...Object.entries(kind === null ? DEFAULTS : {})
@@ -133,9 +146,11 @@ function firstAlerts(original: OriginalSettings, kind: string | null): SettingCh
  * Returns the limits that must be written for the recipe. An existing stricter limit stays, except
  * for a `pace` that was set beside another receiver's command or URL, and so was meant for that.
  */
-function changedLimits(settings: Settings, edit: RouteEdit): RecipeLimit[] {
-  const { kind, isSameService } = edit;
-  const { limit } = edit.recipe;
+function changedLimits(
+  settings: Settings,
+  { kind, isSameService }: RouteEdit,
+  limit: RecipeLimit | undefined,
+): RecipeLimit[] {
   const { dispatch } = settings;
   const route = kind === null ? null : dispatch.routes.get(kind);
 

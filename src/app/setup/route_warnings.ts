@@ -18,13 +18,13 @@ type Version = Pick<OriginalSettings, "text" | "settings">;
 /** Says where a saved route falls short. A repeat can leave it behind its recipe. */
 export function* recipeWarnings(
   settings: Settings,
-  { recipe, kind }: { readonly recipe: Recipe; readonly kind: string | null },
+  { recipe, kind, force }: { recipe: Recipe; kind: string | null; force: boolean },
   context: Context,
 ): Generator<string> {
   const { title, limit, droppedParameters = [] } = recipe;
   if (limit?.name === "pace" && paceOf(settings, kind) < limit.value)
     yield `the route may exceed the rate limit of ${title}; ` +
-      `to set pace: ${formatDuration(limit.value)}, add --force`;
+      `set pace: ${formatDuration(limit.value)} in the settings${force ? "" : ", or add --force"}`;
 
   const url = urlOf(settings, kind);
   if (url === null) return;

@@ -54,6 +54,25 @@ test("a first setup has the same alerts before and after that of the agents", as
   expect(await home.runLine("config show")).toMatch(/alerts\.on .*dead_letter.*expired/);
 });
 
+describe("if other routes share the pace that Teams would change", () => {
+  const TEAMS = "config route teams a.example/workflows/1?sig=SECRET --force";
+  const cat = { notify_template: ["cat"] };
+  const sharing = (pace: string) => ({ dispatch: { pace, ...cat, routes: { a: cat, b: cat } } });
+
+  test("a pace that the webhook accepts stays, with a warning", async () => {
+    using home = new Workstation().settings(sharing("1s"));
+    for (const line of [TEAMS, TEAMS, TEAMS.replace("SECRET", "SECRET2")])
+      expect(await warnings(home, line)).toMatch(/may exceed.*set pace: 12s in the settings$/m);
+    expect(await home.runLine("config show")).toMatch(/dispatch\.pace +1s/);
+  });
+
+  test("a faster pace is refused, with the lines to merge", async () => {
+    using home = new Workstation().settings(sharing("999ms"));
+    const expected = { code: 1, stdout: /pace: 12s/, stderr: /several routes share/ };
+    await home.runInProcess(TEAMS.split(" "), expected);
+  });
+});
+
 describe("--force names what it drops or loosens", () => {
   const http = {
     url: "https://me:SECRET@old.example/t?priority=5&SECRET",

@@ -98,26 +98,40 @@ test.each([
   },
 );
 
-/** Text of 64 KiB: the lines that `line` makes, one after the other. */
-function full(head: string, line: (number: number) => string, tail = ""): string {
-  let text = head;
-  for (let number = 0; text.length < 65_536; number++) text += line(number);
-  return text + tail;
+const LARGE_BYTES = 131_072;
+const PARTS = 16;
+
+/** Returns a function that fills a text of a given size with the lines that `line` makes. */
+function full(head: string, line: (number: number) => string, tail = "") {
+  return (bytes: number): string => {
+    let text = head;
+    for (let number = 0; text.length < bytes; number++) text += line(number);
+    return text + tail;
+  };
 }
 
-/** Each took from three seconds to a minute where the time grew with the square of the text. */
+async function cpuToRead(text: string, times = 1): Promise<number> {
+  write(file, text);
+  Bun.gc(true);
+  const before = process.cpuUsage();
+  for (let done = 0; done < times; done++) await readSettings(choice);
+  const { user, system } = process.cpuUsage(before);
+  return user + system;
+}
+
+// Work that grows with the square of the text costs PARTS times as much in one file as in parts.
 test.each([
   ["blanks in a value", full("database: x", () => " ", "y")],
-  ["lists within lists", `a: ${"[".repeat(32_768)}${"]".repeat(32_768)}`],
+  ["lists within lists", (bytes) => `a: ${"[".repeat(bytes / 2)}${"]".repeat(bytes / 2)}`],
   ["lists for names", full("a: {", () => "[],", "}")],
   ["names that are none", full("", (number) => `k${number}: 1\n`)],
   ["values that are wrong", full("sources:\n", (number) => `  k${number}: 1\n`)],
   ["aliases", full("database: &a x\nsources:\n", (number) => `  k${number}: *a\n`)],
   ["one mapping merged over and over", full("run: &a {}\nlog: {<<: [", () => "*a,", "*a]}")],
-])("a file full of %s takes no longer than others of its size", async (_, text) => {
-  write(file, text);
-  const before = process.cpuUsage();
-  await readSettings(choice);
-  const { user, system } = process.cpuUsage(before);
-  expect((user + system) / 1_000).toBeLessThan(1_500);
+])("the work for a file full of %s grows in line with its size", async (_, textOf) => {
+  // This margin keeps noise from deciding a case that takes almost no time.
+  const margin = await cpuToRead(full("a:\n", () => "- 1\n")(LARGE_BYTES / PARTS), 2);
+  const inParts = await cpuToRead(textOf(LARGE_BYTES / PARTS), PARTS);
+  const whole = await cpuToRead(textOf(LARGE_BYTES));
+  expect(whole / (inParts + margin)).toBeLessThan(2.5);
 });

@@ -88,9 +88,9 @@ test.each([
 ])("%s", async (_, first, left) => {
   using home = scratch();
   chmodSync(home.path, 0o700);
-  const name = `left-${first.length}`;
+  const name = `left-${process.pid}-${first.length}`;
   cpSync("/bin/sleep", home.file(name));
-  const template = `[sh, -c, '${home.file(name)} 0.5 & exit 0']`;
+  const template = `[sh, -c, '${home.file(name)} 600 & exit 0']`;
   writeFileSync(home.file("a.yaml"), `dispatch: { notify_template: ${template} }\n`, {
     mode: 0o600,
   });
@@ -106,8 +106,9 @@ test.each([
   });
   const log = runner.stderr.getReader();
   expect(Buffer.from((await log.read()).value ?? []).toString()).toContain("delivered");
-  expect(statesOf(name)).toBe("S");
-  while (statesOf(name) === "S") await hostClock.sleep(20);
+  while (statesOf(name) !== "S") await hostClock.sleep(20);
+
+  expect(run(["pkill", "--exact", name]).code).toBe(0);
   while (statesOf(name) !== left) await hostClock.sleep(20);
   runner.kill("SIGKILL");
   await runner.exited;

@@ -9,6 +9,7 @@ import { COMMANDS } from "../fixtures/cli/commands.ts";
 import { hostClock } from "../../src/platform/host.ts";
 import { Workstation } from "../support/workstation.ts";
 import { recordInitSettings } from "./init_settings.ts";
+import { recordJobStates } from "./job_states.ts";
 import { recordPostgres } from "./postgres_dump.ts";
 import { buildRelease, COMPATIBLE, fixtureOf, runWith } from "./releases.ts";
 import { ackToken, commandLines, exportsOf, fill, flagsOf, namesIn, SETTINGS } from "./scenario.ts";
@@ -50,4 +51,5 @@ const text = JSON.stringify({ at, flags, outputs, exports, routes }, null, 2);
 writeFileSync(fixtureOf(release, "interface.json"), `${text}\n`);
 
 await recordInitSettings(release, join(checkout, "dist/outbox"));
+await recordJobStates(release, join(checkout, "dist/outbox"));
 if (COMPATIBLE.includes(release)) await recordPostgres(release, join(checkout, "dist/outbox"));

@@ -17,6 +17,7 @@ export const COMPATIBLE: readonly string[] = [
   "1ac61d77",
   "a41a6376",
   "aa1a355a",
+  "3b5fc407",
 ];
 
 /** The commits that wrote SQLite schemas 5 and 6, and all later releases. */

@@ -23,21 +23,4 @@ interface Trade {
 }
 
 /** What was made worse on purpose. Delete an entry once its release is no longer compared. */
-export const TRADES: readonly Trade[] = [
-  {
-    release: "a41a6376",
-    days: ["a mostly failing receiver"],
-    settings: ["defaults"],
-    measure: "longestWaitS",
-    bound: (released) => released + 240,
-    reason: "Further quick probes would use up the attempts of messages after a brief recovery.",
-  },
-  {
-    release: "a41a6376",
-    days: ["a partly failing receiver"],
-    settings: ["init"],
-    measure: "failedRequests",
-    bound: (released) => released * 1.3,
-    reason: "A failed scout is followed by another each minute, so that it cannot end a catch-up.",
-  },
-];
+export const TRADES: readonly Trade[] = [];

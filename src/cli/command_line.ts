@@ -56,8 +56,8 @@ async function explainIds(
   if (hint !== null) warn(io, hint);
 }
 
-/** These commands start whatever `OUTBOX_DB` says. `exec` checks it after its job. */
-const WITHOUT_DATABASE = new Set(["help", "version", "completion", "exec"]);
+/** These commands start whatever `OUTBOX_DB` says. `exec` and `jobs` check it when they need it. */
+const WITHOUT_DATABASE = new Set(["help", "version", "completion", "exec", "jobs"]);
 
 async function runParsed(argv: readonly string[], io: Io): Promise<number> {
   const name = commandName(argv);

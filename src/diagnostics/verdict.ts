@@ -27,6 +27,8 @@ const HEADLINES = {
   lost: "Some messages were lost.",
   stranded: "Some agents are stranded.",
   stalled: "Some agents are making no progress.",
+  "overdue job": "Some jobs are overdue.",
+  "failing job": "Some jobs are failing.",
   failing: "Some attempts are failing.",
   delayed: "Some messages are delayed.",
   "rate limited": "Some messages are rate limited.",
@@ -36,6 +38,7 @@ const HEADLINES = {
   unready: "No runner is ready.",
   unserved: "Some schedules have no runner.",
   unchecked: "Some messages may be lost.",
+  "unchecked job": "Some jobs could not be checked.",
 } satisfies Record<NonNullable<Problem["flaw"]>, string>;
 
 /** Returns the headline while no problem needs attention. */

@@ -165,6 +165,15 @@ export function copyAcl(from: string, descriptor: number): boolean {
   return length === 0 || (length > 0 && c.fsetxattr(descriptor, name, list, length, 0) === 0);
 }
 
+const F_GETFL = 3;
+
+/** Whether a descriptor was opened for appending, as by `>>`. False if that cannot be asked. */
+export function isAppending(descriptor: number): boolean {
+  const c = fromLoaded({ fcntl: { args: ["i32", "i32"], returns: "i32" } });
+  const flags = c?.fcntl(descriptor, F_GETFL) ?? -1;
+  return flags !== -1 && (flags & nodeFs().constants.O_APPEND) !== 0;
+}
+
 const F_TLOCK = 2;
 
 /**

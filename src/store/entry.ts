@@ -7,6 +7,7 @@ import type { Answer, Dispatch } from "../core/dispatch.ts";
 import type { Status } from "../core/lifecycle.ts";
 import type { CheckedRequest } from "../core/request.ts";
 import type { AuditEntry } from "./audit.ts";
+import type { CancelledByKey } from "./operations.ts";
 
 export interface StoreDeps {
   readonly clock: Clock;
@@ -67,7 +68,7 @@ export interface EnqueueStore {
   /** Throws if the caller may only read. It takes no lock, and writes nothing. */
   checkWritable(): Promise<void>;
   /** Cancels the unfinished messages with this dedup key, and frees the key. */
-  cancelByKey(key: string): Promise<void>;
+  cancelByKey(key: string): Promise<CancelledByKey>;
   /** Returns the occurrences and fallback copies that hold these dedup keys. */
   ownMessages(keys: readonly string[]): Promise<readonly OwnMessage[]>;
   /** The current time of the database, epoch seconds. */

@@ -103,6 +103,25 @@ export interface Overview extends CommonViewFields {
   readonly hasMoreDestinations: boolean;
   readonly dead: readonly ShownDeadLetters[];
   readonly schedules: readonly ShownSchedule[];
+  /** The named jobs of `exec` that the server's user runs on its host, the worst first. */
+  readonly jobs: readonly ShownJob[];
+}
+
+/** A row of `outbox jobs`. A text is empty if it does not apply. */
+export interface ShownJob {
+  readonly name: string;
+  readonly state: "overdue" | "failing" | "unknown" | "ok";
+  /** Whether it keeps the headline from saying "All is well". */
+  readonly isInStatus: boolean;
+  /** `3h ago`, `never`. */
+  readonly lastSuccess: string;
+  readonly took: string;
+  readonly overdueIn: string;
+  /** Of its latest runs, the oldest first: `✓✓✗`. */
+  readonly marks: string;
+  readonly results: readonly ("succeeded" | "failed" | "cut_short")[];
+  /** `exit 23`. */
+  readonly ending: string;
 }
 
 export interface ShownSchedule {

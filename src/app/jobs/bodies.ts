@@ -2,10 +2,13 @@
 import type { Zone } from "../../core/clock.ts";
 import { formatDuration, shortDuration } from "../../core/duration.ts";
 import { commandIn, type Naming } from "../../core/ref.ts";
+import { quoted } from "../../core/text.ts";
 import { formatTime } from "../../core/time.ts";
+import { flagsOf } from "../../diagnostics/fixes.ts";
 import type { JobRun } from "../../transport/command/job.ts";
-import { withoutPasswords } from "../messages/secrets.ts";
+import type { HostProcess } from "../context.ts";
 import type { MonitoredJob } from "./job.ts";
+import { quoteOf } from "./quote.ts";
 import type { JobReport } from "./state.ts";
 
 /** Pushover's recipe has the smallest `max_text`, 1,024 characters, which include the kind. */
@@ -19,31 +22,34 @@ interface ReportOptions {
   /** `limits.payload`, which the whole body must fit. */
   readonly payloadBytes: number;
   readonly zone: Zone;
+  readonly env: HostProcess["env"];
 }
 
 export function reportBody(
   job: MonitoredJob,
   run: JobRun,
   report: JobReport,
-  { isReminder, kind, payloadBytes, zone }: ReportOptions,
+  { isReminder, kind, payloadBytes, zone, env }: ReportOptions,
 ): object {
   const { event, at, down_since } = report;
   const outageS = down_since === null ? null : Math.max(0, at - down_since);
   const title = `${job.label} ${isReminder ? "is still failing" : event}`;
+  const hasFailed = event === "failed";
+  const writeError = run.writeError ?? (hasFailed && run.isReaderGone ? "broken pipe" : null);
+  const { tails, omissions } = quoteOf(job, run, env);
 
   const ending = run.signal === null ? `Exit code ${run.code}` : `Killed by ${run.signal}`;
   const lines = [
     `${title} on ${job.host} at ${formatTime(run.endedAt, zone)}.`,
     `${ending} after ${shortDuration(run.durationS * 1_000)}.`,
   ];
-  if (run.writeError !== null) lines.push(`Its output could not be written: ${run.writeError}.`);
+  if (writeError !== null) lines.push(`Its output could not be written: ${writeError}.`);
+  if (hasFailed) lines.push(...omissions);
   const outage = shortDuration((outageS ?? 0) * 1_000);
   if (event === "recovered") lines.push(`The outage lasted ${outage}.`);
   else if ((outageS ?? 0) >= 1) lines.push(`The outage has lasted ${outage}.`);
   const head = `${lines.join("\n")}\n\n`;
 
-  // Passwords are hidden first, because a cut could separate one from the text that marks it.
-  const tails = (run.startError === null ? run.tails() : [run.startError]).map(withoutJobPasswords);
   const bodyWith = (output: string): object => ({
     title,
     text: `${head}${output}`.trimEnd(),
@@ -54,7 +60,7 @@ export function reportBody(
     signal: run.signal,
     duration_s: roundedS(run.durationS),
     output,
-    output_error: run.writeError,
+    output_error: writeError,
   });
 
   // Under a small payload limit, a shorter quote is better than a refused report.
@@ -63,14 +69,6 @@ export function reportBody(
     if (Buffer.byteLength(JSON.stringify(body)) <= payloadBytes) return body;
   }
   return bodyWith("");
-}
-
-/**
- * `set -x` prints assignments such as `RESTIC_PASSWORD=two words`. Not every shell quotes the
- * value, so the rest of the line is hidden.
- */
-function withoutJobPasswords(output: string): string {
-  return withoutPasswords(output).replace(/(?<=PASSWORD=|PASSPHRASE=).+/g, "[hidden]");
 }
 
 export function alertBody(
@@ -83,10 +81,18 @@ export function alertBody(
     `${title} on ${job.host} at ${formatTime(dueAt, zone)}.`,
     `No run has succeeded for ${formatDuration(overdueS * 1_000)}.`,
     "",
-    "To disarm this alert, run the job once without --overdue, or remove the job and run:",
-    commandIn(`cancel --dedup-key ${job.alertKey}`, naming),
+    "If the job is no longer needed, remove it from its schedule and run:",
+    forgetCommand(job, naming),
   ].join("\n");
   return { title, text, ...jobFields(job), event: "overdue", at: dueAt, overdue_s: overdueS };
+}
+
+/** The host is named, because after a change of its name, the bare command would mean the new job. */
+function forgetCommand({ label, host }: MonitoredJob, naming: Naming): string {
+  const hostFlag = flagsOf({ host });
+  if (label.startsWith("-"))
+    return `${commandIn(`jobs forget${hostFlag}`, naming)} -- ${quoted(label)}`;
+  return commandIn(`jobs forget ${quoted(label)}${hostFlag}`, naming);
 }
 
 function jobFields({ label, host, user }: MonitoredJob): object {

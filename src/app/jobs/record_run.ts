@@ -10,6 +10,7 @@
 import type { Answer } from "../../core/dispatch.ts";
 import { errorText } from "../../core/format.ts";
 import type { CheckedRequest } from "../../core/request.ts";
+import type { RunResult } from "../../diagnostics/jobs.ts";
 import type { SettingsReadResult } from "../../settings/settings.ts";
 import type { EnqueueStore } from "../../store/entry.ts";
 import { openEntry } from "../../store/open.ts";
@@ -18,7 +19,8 @@ import type { Context } from "../context.ts";
 import { databaseOf } from "../database/databases.ts";
 import { createOptions } from "../database/open.ts";
 import { enqueueSettings } from "../database/settings.ts";
-import { hasSucceeded, type MonitoredJob } from "./job.ts";
+import { databaseHash, historyAfter } from "./history.ts";
+import { type MonitoredJob, resultOf } from "./job.ts";
 import { JobRequests } from "./requests.ts";
 import { newAlert, reportOfFailure, reportOfSuccess } from "./rules.ts";
 import { type JobReport, type JobState, JobStateFile, type OverdueAlert } from "./state.ts";
@@ -42,8 +44,10 @@ export async function recordRun(
   recorder.noteResult();
 
   const loaded = await enqueueSettings({ ...context, skipsSchedules: true });
-  const requests = new JobRequests(job, context, loaded.settings);
   const database = databaseOf(context, loaded.settings);
+  recorder.noteDatabase(database.path);
+
+  const requests = new JobRequests(job, context, loaded.settings);
   const entry = await openEntry(createOptions(database, context), context);
   try {
     const report = await recorder.enqueueMessages(entry, requests);
@@ -58,30 +62,42 @@ class RunRecorder {
   private readonly context: Context;
   private readonly job: MonitoredJob;
   private readonly run: JobRun;
-  /** A job that fails after `head` has left is `cut short`, which is no failure of its own. */
-  private readonly result: "success" | "failure" | "cut short";
+  private readonly result: RunResult;
   private readonly file: JobStateFile;
   private readonly found: ReturnType<JobStateFile["read"]>;
   /** What the file said before this run. */
   private readonly before: JobState;
+  /** What the file says by now, or would say if it were writable. */
+  private noted: JobState;
   private isFileWritable = true;
+  private hasWarned = false;
 
   constructor(context: Context, job: MonitoredJob, run: JobRun) {
     this.context = context;
     this.job = job;
     this.run = run;
-    const ifUnsuccessful = run.isReaderGone ? "cut short" : "failure";
-    this.result = hasSucceeded(run) ? "success" : ifUnsuccessful;
+    this.result = resultOf(job, run);
     this.file = new JobStateFile(job.id, context);
     this.found = this.file.read();
     this.before = typeof this.found === "string" ? {} : this.found;
+    this.noted = this.before;
   }
 
-  /** Notes whether runs are failing. For a failure, that also tests whether the file is writable. */
+  /** Notes how the run ended. For a failure, that also tests whether the file is writable. */
   noteResult(): void {
+    const { job, run, result, before } = this;
     const failingSince = this.failingSince();
-    if (this.result === "failure" || failingSince !== this.before.failingSince)
-      this.save({ ...this.before, failingSince });
+    const isNeeded = result === "failed" || failingSince !== before.failingSince;
+    if (!isNeeded && job.name === undefined) return;
+
+    const history = job.name === undefined ? {} : historyAfter(before, job, run, result);
+    this.save({ failingSince, ...history }, { warns: result === "failed" });
+  }
+
+  noteDatabase(path: string): void {
+    if (this.job.name === undefined) return;
+    const database = databaseHash(path);
+    if (database !== this.noted.database) this.save({ database }, { warns: false });
   }
 
   async enqueueMessages(
@@ -109,22 +125,24 @@ class RunRecorder {
     }
 
     const lastReport = report ?? state.lastReport;
-    const succeededAt = this.result === "success" ? context.clock.now() : state.succeededAt;
-    if (lastReport !== undefined || alert !== undefined || this.found !== "missing")
-      this.save({ failingSince: this.failingSince(), succeededAt, lastReport, alert });
+    const succeededAt = this.result === "succeeded" ? context.clock.now() : state.succeededAt;
+    if (lastReport !== undefined || alert !== undefined || this.found !== "missing") {
+      const warns = this.result === "failed" || report !== undefined || alert !== undefined;
+      this.save({ succeededAt, lastReport, alert }, { warns });
+    }
     return stored;
   }
 
   private failingSince(): number | undefined {
-    if (this.result === "success") return undefined;
-    if (this.result === "cut short") return this.before.failingSince;
+    if (this.result === "succeeded") return undefined;
+    if (this.result === "cut_short") return this.before.failingSince;
     return this.before.failingSince ?? this.run.endedAt;
   }
 
   private reportFor(state: StoredState): JobReport | undefined {
     const now = this.context.clock.now();
-    if (this.result === "cut short") return undefined;
-    if (this.result === "success") return reportOfSuccess(this.job, state, now);
+    if (this.result === "cut_short") return undefined;
+    if (this.result === "succeeded") return reportOfSuccess(this.job, state, now);
 
     // A job with messages has had a file.
     const hasMessages = state.lastReport !== undefined || state.alert !== undefined;
@@ -146,7 +164,7 @@ class RunRecorder {
     }
 
     const alert = newAlert(overdueS, state, {
-      isSuccess: this.result === "success",
+      isSuccess: this.result === "succeeded",
       report,
       address: addressOf(requests.kind, requests.to),
       now: this.context.clock.now(),
@@ -155,13 +173,20 @@ class RunRecorder {
     return alert ?? state.alert;
   }
 
-  /** Warns once if the file cannot be written. */
-  private save(state: JobState): void {
+  /**
+   * Changes these keys, and keeps what an overlapping run has written meanwhile.
+   * @param warns whether a report or an alert depends on the file, so that an error is worth a warning
+   */
+  private save(change: JobState, { warns }: { readonly warns: boolean }): void {
+    const current = this.isFileWritable ? this.file.read() : "unreadable";
+    this.noted = { ...(typeof current === "string" ? this.noted : current), ...change };
     try {
-      this.file.write(state);
+      this.file.write(this.noted);
     } catch (error) {
-      if (this.isFileWritable) this.context.warn(errorText(error));
       this.isFileWritable = false;
+      if (!warns || this.hasWarned) return;
+      this.hasWarned = true;
+      this.context.warn(errorText(error));
     }
   }
 }

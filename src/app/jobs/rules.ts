@@ -2,15 +2,16 @@
 import type { JobFlags } from "./job.ts";
 import type { JobReport, JobState, OverdueAlert } from "./state.ts";
 
-/** A little under an hour, so that an hourly job that ends a bit earlier is not skipped. */
-const REMINDER_S = 58 * 60;
+const DEFAULT_REMIND_S = 3_600;
+/** A reminder may come this much early, so that an hourly job that ends a bit earlier gets one. */
+const REMINDER_SLACK_S = 120;
 
 /** An alert is armed this much later than asked, so that most successes can leave it alone. */
 const OVERDUE_FACTOR = 1.1;
 
 /** @param isStateReliable false if the state file was lost or cannot be written */
 export function reportOfFailure(
-  { reportsAlways, graceS }: JobFlags,
+  { reportsAlways, graceS, remindS = DEFAULT_REMIND_S }: JobFlags,
   state: JobState,
   isStateReliable: boolean,
   now: number,
@@ -21,7 +22,7 @@ export function reportOfFailure(
 
   const isQuiet =
     state.lastReport?.event === "failed"
-      ? isWithin(REMINDER_S, state.lastReport.at, now)
+      ? isWithin(remindS - REMINDER_SLACK_S, state.lastReport.at, now)
       : isWithin(graceS, downSince, now);
   return isQuiet ? undefined : report;
 }

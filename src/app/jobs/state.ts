@@ -1,20 +1,36 @@
 /**
- * What is known about a job's earlier runs, and the private file that keeps it. A job that has
- * never had a failure or a message has no file. Times are epoch seconds by this host's clock.
+ * What is known about a job's earlier runs, and the private file that keeps it. A job without a name
+ * gets its file at its first failure or message. Times are epoch seconds by this host's clock.
  */
 import * as v from "valibot";
 import { OutboxError, refusedCode } from "../../core/errors.ts";
+import type { RunRecord } from "../../diagnostics/jobs.ts";
 import { fileError, tryStats } from "../../platform/files.ts";
 import { nodeFs, orNull } from "../../platform/system.ts";
 import { homeOf, stateDirectory } from "../../settings/file.ts";
 import type { HostProcess } from "../context.ts";
 
-export interface JobState {
+export interface JobState extends JobHistory {
   /** When the first of the runs that have failed in a row ended. */
   readonly failingSince?: number | undefined;
+  /** When a success last reached the database. One that did not has yet to end its outage. */
   readonly succeededAt?: number | undefined;
   readonly lastReport?: JobReport | undefined;
   readonly alert?: OverdueAlert | undefined;
+}
+
+/** What `outbox jobs` lists. A job without a name has none of it, and 0.10.0 wrote none. */
+export interface JobHistory {
+  readonly name?: string | undefined;
+  readonly host?: string | undefined;
+  /** The result of `databaseHash`; unknown until a run could read its settings. */
+  readonly database?: string | undefined;
+  /** The oldest first. */
+  readonly runs?: readonly RunRecord[] | undefined;
+  /** It stays after its run has left `runs`. */
+  readonly lastSuccess?: Pick<RunRecord, "endedAt" | "durationS"> | undefined;
+  /** When the time of `--overdue` runs out; undefined if the last run had no such flag. */
+  readonly overdueAt?: number | undefined;
 }
 
 /** These are also fields of the report's body. */
@@ -49,7 +65,15 @@ function reportSchema(): v.GenericSchema<JobReport> {
 }
 
 function stateSchema(): v.GenericSchema<JobState> {
-  const time = v.number();
+  const time = v.pipe(v.number(), v.finite());
+  const timing = { endedAt: time, durationS: time };
+  const run = v.object({
+    ...timing,
+    result: v.picklist(["succeeded", "failed", "cut_short"]),
+    exitCode: v.nullable(v.number()),
+    signal: v.nullable(v.string()),
+  });
+
   return v.object({
     failingSince: v.optional(time),
     succeededAt: v.optional(time),
@@ -57,6 +81,12 @@ function stateSchema(): v.GenericSchema<JobState> {
     alert: v.optional(
       v.object({ armedAt: time, dueAt: time, isOrdered: v.boolean(), address: v.string() }),
     ),
+    name: v.optional(v.string()),
+    host: v.optional(v.string()),
+    database: v.optional(v.string()),
+    runs: v.optional(v.array(run)),
+    lastSuccess: v.optional(v.object(timing)),
+    overdueAt: v.optional(time),
   });
 }
 
@@ -66,19 +96,43 @@ function ownerOf(directory: string): number {
   return tryStats(directory)?.uid ?? ownerOf(directory.slice(0, directory.lastIndexOf("/")));
 }
 
+function jobsDirectory({ env }: HostProcess): string {
+  return `${stateDirectory(homeOf(env), env)}/jobs`;
+}
+
+/**
+ * Returns the files of all jobs, also those of other hosts and users that share the directory.
+ * @throws OutboxError if the directory exists, but cannot be read
+ */
+export function allStateFiles(host: HostProcess): readonly JobStateFile[] {
+  const directory = jobsDirectory(host);
+  try {
+    const names = nodeFs().readdirSync(directory);
+    const ids = names.flatMap((name) => /^[\da-f]{16}(?=\.json$)/.exec(name)?.[0] ?? []);
+    return ids.map((id) => new JobStateFile(id, host));
+  } catch (error) {
+    if (refusedCode(error) === "ENOENT") return [];
+    throw fileError(`cannot read ${directory}`, error, "check its owner and mode, and HOME");
+  }
+}
+
 export class JobStateFile {
+  readonly id: string;
+  readonly path: string;
   private readonly directory: string;
-  private readonly path: string;
   private readonly host: HostProcess;
 
   constructor(jobId: string, host: HostProcess) {
-    this.directory = `${stateDirectory(homeOf(host.env), host.env)}/jobs`;
+    this.id = jobId;
+    this.directory = jobsDirectory(host);
     this.path = `${this.directory}/${jobId}.json`;
     this.host = host;
   }
 
   read(): JobState | "missing" | "unreadable" {
     try {
+      // Reading a pipe would never end.
+      if (!nodeFs().statSync(this.path).isFile()) return "unreadable";
       return v.parse(stateSchema(), JSON.parse(nodeFs().readFileSync(this.path, "utf8")));
     } catch (error) {
       return refusedCode(error) === "ENOENT" ? "missing" : "unreadable";
@@ -86,7 +140,8 @@ export class JobStateFile {
   }
 
   /**
-   * Replaces the file in one step. It is not synced, because its loss only repeats a report.
+   * Replaces the file in one step. It is not synced, because its loss only repeats a report
+   * and shortens the list of runs.
    * @throws OutboxError
    */
   write(state: JobState): void {
@@ -108,6 +163,15 @@ export class JobStateFile {
       orNull(() => unlinkSync(fresh));
       const hint = "every failure is reported until it is writable, or XDG_STATE_HOME is changed";
       throw fileError(`cannot write ${this.path}`, error, hint);
+    }
+  }
+
+  /** @throws OutboxError */
+  remove(): void {
+    try {
+      nodeFs().rmSync(this.path, { force: true });
+    } catch (error) {
+      throw fileError(`cannot remove ${this.path}`, error, "check the mode of its directory");
     }
   }
 }

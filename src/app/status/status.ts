@@ -26,6 +26,7 @@ import {
   problem,
   settingsProblem,
 } from "../../diagnostics/problems.ts";
+import type { JobSummary } from "../../diagnostics/jobs.ts";
 import { type DeadLetterCount, NEW_DEAD_LETTER_S } from "../../diagnostics/losses.ts";
 import { OVERDUE_TOPIC } from "../../diagnostics/overdue.ts";
 import {
@@ -75,6 +76,8 @@ export interface StatusReport {
   readonly watching?: AgentReport;
   /** Whether agents are watched, and cron has the entry but has yet to run it. */
   readonly awaitsCron: boolean;
+  /** Set by `withJobs`. They count for the headline, but not for monitors or the exit code. */
+  readonly jobProblems?: readonly Problem[];
 }
 
 export interface SourceStatus {
@@ -86,6 +89,8 @@ export interface SourceStatus {
   /** The problems of this source alone. */
   readonly problems: readonly Problem[];
   readonly schedules?: readonly ScheduleState[];
+  /** Set by `withJobs`: this user's named jobs that report to this database. */
+  readonly jobs?: readonly JobSummary[];
 }
 
 export interface DatabaseState {
@@ -396,7 +401,13 @@ export function headlineOf(facts: StatusReport): readonly [first: string, rest: 
   if (facts.awaitsCron) return ["No messages yet.", AWAITS_CRON];
   if (facts.isFresh) return ["No messages yet.", "To get started:"];
   const read = facts.sources.flatMap(({ content }) => content ?? []);
-  return headline(facts.problems, read.length === 0 ? null : totalsOf(read), facts.view);
+  return headline(shownProblems(facts), read.length === 0 ? null : totalsOf(read), facts.view);
+}
+
+/** Returns the problems for people. Those of jobs follow the ones that need attention. */
+export function shownProblems({ problems, jobProblems = [] }: StatusReport): readonly Problem[] {
+  const others = problems.filter((it) => !needsAttention(it));
+  return [...problems.filter(needsAttention), ...jobProblems, ...others];
 }
 
 /** Returns the commands that lead to a first delivery. For an outbox without any message. */

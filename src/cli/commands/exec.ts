@@ -3,7 +3,7 @@
  * has ended, so that no problem with the settings or the database can stop or delay it.
  */
 import { defineCommand } from "citty";
-import { type JobFlags, monitoredJob, NAME_LIMIT } from "../../app/jobs/job.ts";
+import { type JobFlags, monitoredJob, NAME_LIMIT, QUOTE_MODES } from "../../app/jobs/job.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { destinationProblem, kindProblem } from "../../core/request.ts";
 import { nameProblem } from "../../core/text.ts";
@@ -25,7 +25,8 @@ export default defineCommand<Arguments>({
     description: "Run a job, and report its failure, recovery or absence",
     usage: "exec [--name NAME] [flags] -- CMD...",
     details: [
-      "Runs CMD, and sends a message with the end of its output if it fails. While runs keep failing, a reminder follows about once an hour, and the next success reports the recovery. Ctrl-C and a closed pipe report nothing.",
+      "Runs CMD, and sends a message with the end of its output if it fails. While runs keep failing, a reminder follows about once an hour, and the next success reports the recovery. Ctrl-C reports nothing. Neither does a closed pipe, unless the job has a name and no terminal. `outbox jobs` lists the named jobs.",
+      "A report leaves out binary output, and a stdout that goes to a pipe or file of its own, unless nothing else explains the failure. It hides common secrets, but cannot find all of them. --quote all also quotes such a stdout, and --quote none stores no output.",
       "CMD runs even if the settings or the database are broken. Its output and exit code are passed through: 128+N if killed by signal N, 127 if not found, 126 if not executable. If its output cannot be written, success becomes 74. CMD writes to a pipe, even on a terminal.",
       "Each report is attempted at once, as with enqueue --now. Retries and --overdue need a runner, such as that of outbox service cron --install. A run of the same name without --overdue disarms that alert.",
     ],
@@ -41,6 +42,10 @@ export default defineCommand<Arguments>({
         description: "Ignore outages of less than five minutes",
       },
       {
+        line: "outbox exec --name mirror --ok 24 --remind 1d -- rsync -a data/ mirror",
+        description: "Ignore vanished files, and get one reminder a day",
+      },
+      {
         line: "outbox exec --always -- make release",
         description: "Report when a long command ends",
       },
@@ -52,6 +57,12 @@ export default defineCommand<Arguments>({
     always: { type: "boolean", description: "Report every run, also a successful one" },
     grace: valueFlag("DURATION", "Ignore outages shorter than this; requires --name"),
     overdue: valueFlag("DURATION", "Alert if no run succeeds for this long; requires --name"),
+    remind: valueFlag("DURATION", "Time between reminders while runs keep failing (default: 1h)"),
+    ok: {
+      ...valueFlag("CODES", "Count these exit codes as successes, such as 3,24"),
+      multiple: true,
+    },
+    quote: valueFlag("MODE", "Output to quote in a report: auto (default), all or none"),
     kind: valueFlag("KIND", "Kind of the reports (default: defaults.kind, else note)"),
     to: valueFlag("DEST", "Destination of the reports (default: defaults.to, else me)"),
     ...NETWORK_FS,
@@ -78,7 +89,7 @@ async function run(args: Args, io: Io): Promise<number> {
 
   const job = monitoredJob(flags, args.rest, finished, io);
   const { startError, writeError } = finished;
-  if (startError !== null) warn(io, `${args.rest[0]}: ${startError}`);
+  if (startError !== null) warn(io, startError);
   if (writeError !== null) warn(io, `cannot write the job's output: ${writeError}`);
   const code = finished.code === OK && writeError !== null ? exitCode("io") : finished.code;
 
@@ -118,9 +129,28 @@ function flagsOf(args: Args): JobFlags {
     reportsAlways: args.on("always"),
     graceS: durationS(args, "grace") ?? 0,
     overdueS,
+    remindS: durationS(args, "remind"),
+    okCodes: args.list("ok").flatMap(exitCodesIn),
+    quote: quoteMode(args.text("quote") ?? "auto"),
     kind: checkedText(args, "kind", kindProblem),
     to: checkedText(args, "to", destinationProblem),
   };
+}
+
+/** @throws OutboxError `usage` */
+function exitCodesIn(list: string): number[] {
+  const codes = list.split(",").map((code) => code.trim());
+  if (codes.every((code) => /^\d{1,3}$/.test(code) && Number(code) <= 255))
+    return codes.map(Number);
+  const hint = "list exit codes from 0 to 255 with commas, as in --ok 3,24";
+  throw new OutboxError("usage", `invalid --ok "${list}"`, hint);
+}
+
+/** @throws OutboxError `usage` */
+function quoteMode(text: string): JobFlags["quote"] {
+  const mode = QUOTE_MODES.find((each) => each === text);
+  if (mode !== undefined) return mode;
+  throw new OutboxError("usage", `invalid --quote "${text}"`, "use auto, all or none");
 }
 
 /** @throws OutboxError `usage` */

@@ -17,6 +17,7 @@ const MODULES: Readonly<Record<string, () => Promise<{ default: CommandDef<Argum
   ls: () => import("./ls.ts"),
   show: () => import("./show.ts"),
   audit: () => import("./audit.ts"),
+  jobs: () => import("./jobs.ts"),
   schedules: () => import("./schedules.ts"),
   web: () => import("./web.ts"),
   retry: () => import("./retry.ts"),

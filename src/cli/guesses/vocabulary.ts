@@ -53,11 +53,12 @@ const SERVICE_NAMES = RECIPES.map(({ name }) => name).join(" ");
 const SAME_COMMANDS: Rows = [
   ["send add push publish pub put post create new submit produce emit notify mail", "enqueue"],
   ["dispatch insert lpush rpush xadd call", "enqueue"],
-  ["list ps get queue queues job jobs message messages peek atq mailq lrange", "ls"],
+  ["list ps get queue queues job message messages peek atq mailq lrange", "ls"],
   ["list+message list+job get+message get+job ls+message ls+job", "ls"],
   ["inspect describe view cat details explain", "show"],
   ["tail watch follow monitor events", "ls --watch", LOGS],
   ["history who blame", "audit"],
+  ["jobs+list jobs+ls jobs+status", "jobs"],
   ["info health healthcheck doctor diagnose debug why count llen summary ping state", "status"],
   ["service+status run+status show+status status+outbox runners workers", "status"],
   ["metrics prometheus", "status --prometheus"],
@@ -91,6 +92,7 @@ const SAME_COMMANDS: Rows = [
 export const COMMANDS = table(SAME_COMMANDS, [
   ["remind reminder in delay later", "enqueue --delay DURATION", "--not-before TIME sets a time"],
   ["execute wrap supervise runitor cronitor chronic deadman overdue", "exec"],
+  ["forget disarm jobs+rm jobs+remove jobs+delete jobs+cancel", "jobs forget NAME"],
   ["at", "enqueue --not-before TIME"],
   ["import load batch", "enqueue --batch FILE"],
   ["upcoming due next today tomorrow agenda reminders", "ls --due-before TIME"],

@@ -26,7 +26,7 @@ const NEAR_NAMES: Readonly<Record<string, string>> = {
   agents: "agent claude codex gemini",
   transport: "transports command delivery placeholders notify_template stdin",
   webhooks: "webhook hook hooks http https url slack discord sign signing route routes routing",
-  schedules: "schedule scheduling cron crontab recurring every daily jobs timer",
+  schedules: "schedule scheduling cron crontab recurring every daily timer",
   settings: "setting configuration yaml options",
   time: "times duration durations date dates",
 };

@@ -1,7 +1,7 @@
 /** Reports a run of `outbox exec`, and warns on stderr of whatever keeps a report from arriving. */
 import type { Context } from "../../app/context.ts";
 import { transportFor } from "../../app/delivery/plan.ts";
-import { hasSucceeded, type MonitoredJob } from "../../app/jobs/job.ts";
+import { type MonitoredJob, resultOf } from "../../app/jobs/job.ts";
 import { type RecordedRun, recordRun } from "../../app/jobs/record_run.ts";
 import { errorText } from "../../core/format.ts";
 import { hasTransport, policyFor } from "../../settings/settings.ts";
@@ -16,7 +16,8 @@ const UNREPORTABLE = "a failure could not have been reported";
 /** Never rejects, because the exit code belongs to the job. */
 export async function reportRun(job: MonitoredJob, run: JobRun, args: Args, io: Io): Promise<void> {
   // What an error would mean at each step.
-  let consequence = hasSucceeded(run) ? UNREPORTABLE : "the failure was not reported";
+  let consequence =
+    resultOf(job, run) === "succeeded" ? UNREPORTABLE : "the failure was not reported";
   try {
     checkDatabaseUrl(args, io);
     const context = contextOf(args, io);

@@ -22,6 +22,7 @@ import { duration, wholeNumber } from "../args/values.ts";
 import { exitCode, OK } from "../exit.ts";
 import { type Io, StdoutClosed } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";
+import { jobJson } from "./jobs.ts";
 
 const LIMIT_FLAGS = ["max-age", "max-dead", "max-pending"];
 
@@ -137,5 +138,6 @@ function statusJson({ common, watching }: StatusReport, source: SourceStatus | u
     runner: source?.content ? { ...source.content.deliverer, evidence: undefined } : null,
     happened: source?.content?.happened ?? null,
     agents: watching?.agents,
+    jobs: source?.jobs?.map(jobJson) ?? [],
   };
 }

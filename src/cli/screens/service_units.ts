@@ -51,15 +51,27 @@ export function crontab(
 }
 
 function cronCommand({ program, flags, env }: Service, ping: Ping | null): string {
-  const words = [
-    ...Object.entries(env).map(([name, value]) => `${name}=${cronWord(value)}`),
-    ...[program, "run", "--once", ...flags].map(cronWord),
-  ];
+  const words = cronWords(env, [program, "run", "--once", ...flags]);
   // With -S, curl would print an error each minute while the network is down, and cron would mail
   // it.
   const options = ["-fs", "-m", "10", "-o", "/dev/null"];
   if (ping !== null) words.push("&&", ...[ping.curl, ...options, ping.url].map(cronWord));
   return words.join(" ");
+}
+
+/** Returns the line of a crontab that runs an example job through `exec` every night. */
+export function jobCronLine({
+  program,
+  flags,
+  env,
+}: Pick<Service, "program" | "flags" | "env">): string {
+  const job = ["--name", "example", "--overdue", "25h", "--", "true"];
+  return `30 2 * * * ${cronWords(env, [program, "exec", ...flags, ...job]).join(" ")}`;
+}
+
+function cronWords(env: Service["env"], argv: readonly string[]): string[] {
+  const variables = Object.entries(env).map(([name, value]) => `${name}=${cronWord(value)}`);
+  return [...variables, ...argv.map(cronWord)];
 }
 
 /**

@@ -8,6 +8,7 @@ import {
   type StatusReport,
   firstSteps,
   headlineOf,
+  shownProblems,
   type SourceStatus,
   whoDelivers,
 } from "../../app/status/status.ts";
@@ -33,13 +34,14 @@ const MOST_LINES = 60;
 
 /** @param command the command that shows what is left out */
 export function statusScreen(facts: StatusReport, terminal: Terminal, command: string): string {
+  const problemCount = shownProblems(facts).length;
   const parts = {
     said: true,
     metrics: true,
     dead: true,
     agents: true,
-    problems: facts.problems.length,
-    detailed: facts.problems.length,
+    problems: problemCount,
+    detailed: problemCount,
   };
 
   let lines = screen(facts, parts, terminal, command);
@@ -81,14 +83,14 @@ function screen(
 ): readonly string[] {
   const agents = facts.watching ? agentLines(facts.watching, facts.view, terminal) : [];
   if (facts.isFresh) {
-    const steps = [headlineOf(facts).join(" "), "", ...fixLines(firstSteps(facts))];
-    return facts.watching ? [...steps, "", ...agents] : steps;
+    const jobs = problemLines(facts.jobProblems ?? [], terminal, parts);
+    return paragraphs([[headlineOf(facts).join(" ")], fixLines(firstSteps(facts)), jobs, agents]);
   }
 
-  const { problems } = facts;
+  const problems = shownProblems(facts);
   const read = facts.sources.flatMap(({ content }) => content ?? []);
   const [first, rest] = headlineOf(facts);
-  const blocks = [
+  return paragraphs([
     [
       `${terminal.color ? bold(first) : first}${rest === "" ? "" : ` ${rest}`}`,
       ...whoDelivers(read),
@@ -98,7 +100,11 @@ function screen(
     parts.metrics ? metricLines(facts.sources, terminal) : [],
     parts.dead ? deadLines(read, terminal) : [],
     leftOut(facts, read, parts, command),
-  ];
+  ]);
+}
+
+/** Puts an empty line between the blocks that have lines. */
+function paragraphs(blocks: readonly (readonly string[])[]): readonly string[] {
   return blocks
     .filter((lines) => lines.length > 0)
     .flatMap((lines, at) => (at === 0 ? lines : ["", ...lines]));
@@ -151,17 +157,21 @@ function deadLines(read: readonly DatabaseState[], terminal: Terminal): readonly
 }
 
 function leftOut(
-  { problems, watching }: StatusReport,
+  facts: StatusReport,
   read: readonly DatabaseState[],
   parts: Parts,
   command: string,
 ): readonly string[] {
+  const { watching, jobProblems = [] } = facts;
+  const problems = shownProblems(facts);
   const more = problems.slice(parts.problems);
+  const jobs = more.filter((it) => jobProblems.includes(it)).length;
   // Entries that need no attention, such as holds, are called notices instead of problems.
   const urgent = more.filter(needsAttention).length;
   const left = [
     urgent > 0 && count(urgent, "more problem"),
-    urgent < more.length && "notices",
+    jobs > 0 && "jobs",
+    urgent + jobs < more.length && "notices",
     !parts.agents && watching !== undefined && "agents",
     !parts.metrics && read.length > 0 && "metrics",
     !parts.dead && read.some(({ deadLetters }) => deadLetters.length > 0) && "dead letters",

@@ -54,7 +54,7 @@ export function createEntry(client: Client, { entropy, onBatchProgress }: StoreD
     keyHolders: (keys) => keyHolders(client, keys),
     messagesByKey: (keys) => messagesByKey(client, keys),
     checkWritable: () => checkWritable(client),
-    cancelByKey: async (key) => void (await cancelKey(client, key)),
+    cancelByKey: (key) => cancelKey(client, key),
     ownMessages: (keys) => ownMessages(client, keys),
     now: () => client.now(),
     close: () => client.close(),

@@ -109,7 +109,7 @@ export function createEntry(db: Handle, path: string, deps: StoreDeps): EnqueueS
         }
       }
     },
-    cancelByKey: (key) => transact(() => void cancelKey(db, key, clock.now())),
+    cancelByKey: (key) => transact(() => cancelKey(db, key, clock.now())),
     ownMessages: (keys) => {
       const sql = `${OWN_MESSAGE} FROM main.dispatch_outbox
         WHERE dedup_key = $key AND dedup_released = ${RUNNER_KEY}`;

@@ -7,8 +7,9 @@ import { refusedWords } from "../../core/errors.ts";
 import { ignoredAmong } from "../../platform/libc.ts";
 import { isInForeground } from "../../platform/linux.ts";
 import { type ChildDescriptors, passedOn, terminalSentIt } from "./foreground.ts";
-import { startLikeShell } from "./like_shell.ts";
+import { isAssignment, startLikeShell } from "./like_shell.ts";
 import { type OpenWriter, Relay, type RelayedOutput } from "./relay.ts";
+import { hasControllingTerminal } from "./streams.ts";
 
 const FORWARDED = [
   "SIGHUP",
@@ -36,13 +37,15 @@ export interface JobRun extends RelayedOutput {
   readonly code: number;
   /** The signal that killed the job. */
   readonly signal: string | null;
-  /** Why no process was started, without the command's name; null if one was. */
+  /** Why no process was started; null if one was. It has no argument of the command. */
   readonly startError: string | null;
   readonly durationS: number;
   /** Epoch seconds. */
   readonly endedAt: number;
   /** Whether Ctrl-C was pressed while the job ran. */
   readonly isInterrupted: boolean;
+  /** Whether outbox had a controlling terminal when the job ended. */
+  readonly hasTerminal: boolean;
 }
 
 /** 128 plus the number of SIGINT. */
@@ -90,7 +93,8 @@ export async function runJob(options: JobOptions): Promise<JobRun> {
   const code = await exited;
   const isInterrupted = isCtrlC(received.has("SIGINT"), code, signal);
   const durationS = Math.max(0, endedAt - startedAt);
-  return { ...output, code, signal, startError, durationS, endedAt, isInterrupted };
+  const hasTerminal = hasControllingTerminal();
+  return { ...output, code, signal, startError, durationS, endedAt, isInterrupted, hasTerminal };
 }
 
 /**
@@ -119,14 +123,25 @@ function start(
   stdio: ChildDescriptors,
   ignored: readonly NodeJS.Signals[],
 ): { child: Bun.Subprocess | null; exited: Promise<number>; startError: string | null } {
+  const [word = ""] = argv;
   try {
     const child = startLikeShell(argv, stdio, ignored);
     if (child !== null) return { child, exited: child.exited, startError: null };
 
-    const where = argv[0]?.includes("/") ? "" : ` in PATH (${process.env["PATH"]})`;
-    return { child, exited: Promise.resolve(127), startError: `command not found${where}` };
+    const startError = `${withoutArguments(word)}: ${notFoundReason(word)}`;
+    return { child, exited: Promise.resolve(127), startError };
   } catch (error) {
-    const startError = `cannot start a process: ${refusedWords(error)}`;
+    const startError = `${withoutArguments(word)}: cannot start a process: ${refusedWords(error)}`;
     return { child: null, exited: Promise.resolve(126), startError };
   }
+}
+
+function notFoundReason(word: string): string {
+  if (isAssignment(word)) return "command not found; to set a variable, use -- env NAME=VALUE CMD";
+  return `command not found${word.includes("/") ? "" : ` in PATH (${process.env["PATH"]})`}`;
+}
+
+/** A word that is no program may hold a secret, as in `-- 'mysql -pSECRET'` or `-- TOKEN=1 job`. */
+function withoutArguments(word: string): string {
+  return word.trim().replace(/([\s=]).+/s, "$1…");
 }

@@ -21,7 +21,9 @@ export function startLikeShell(
 ): Bun.Subprocess | null {
   const [name = "", ...rest] = argv;
   const candidates = filesNamed(name);
-  if (candidates?.length === 0) return null;
+  // A shell would not find an assignment either, and its error would repeat the value.
+  const isMissing = candidates === null ? isAssignment(name) : candidates.length === 0;
+  if (isMissing) return null;
 
   const path = candidates?.find(isExecutable);
   const isOrdinary = path !== undefined && ignoredSignals.length === 0 && !argv.some(hasLostBytes);
@@ -34,6 +36,10 @@ export function startLikeShell(
   return Bun.spawn([...shell(), "-c", ignoring(ignoredSignals) + script, "outbox", ...words], {
     stdio,
   });
+}
+
+export function isAssignment(word: string): boolean {
+  return /^\w+=/.test(word);
 }
 
 /** Returns the existing files that a command's name may mean; null if only a shell can tell. */

@@ -12,6 +12,8 @@ const LINE_FEED = 0x0a;
 export class OutputTail {
   private buffer = Buffer.alloc(0);
   private length = 0;
+  /** Set before the first bytes are dropped. */
+  private hasBinaryStart: boolean | undefined;
 
   /** Copies the chunk, and keeps no reference to it. */
   add(chunk: Buffer): void {
@@ -36,11 +38,22 @@ export class OutputTail {
     return finalLines(withoutSequences(marked)).join("\n").replace(/^\n+/, "").trimEnd();
   }
 
+  /** The start counts too, because an archive can end in the middle of a text file. */
+  isBinary(): boolean {
+    this.shrink();
+    const lastBlock = this.buffer.subarray(Math.max(0, this.length - BLOCK_BYTES), this.length);
+    return this.hasBinaryStart === true || looksBinary(lastBlock);
+  }
+
   /**
    * Keeps only the last blocks. A line that fills a whole block loses its beginning, so that a
    * progress meter, which is one endless line, does not push out the lines before it.
    */
   private shrink(): void {
+    this.hasBinaryStart ??= looksBinary(
+      this.buffer.subarray(0, Math.min(this.length, BLOCK_BYTES)),
+    );
+
     const blocks: Buffer[] = [];
     for (let end = this.length; end > 0 && blocks.length < KEPT_BLOCKS;) {
       const start = Math.max(0, end - BLOCK_BYTES);
@@ -52,6 +65,15 @@ export class OutputTail {
     this.length = 0;
     for (const block of blocks) this.length += block.copy(this.buffer, this.length);
   }
+}
+
+/** The control characters that neither text nor terminals use. Random bytes have 9% of them. */
+const NOT_TEXT = /[\0-\u0006\u0010-\u001a\u001c-\u001f]/g;
+
+/** A stray NUL does not make a log binary, and neither does an encoding such as Latin-1. */
+function looksBinary(bytes: Buffer): boolean {
+  const count = bytes.toString("latin1").match(NOT_TEXT)?.length ?? 0;
+  return count > bytes.length / 100;
 }
 
 const TO_FIRST_COLUMN = /\u001b\[[01]?G/g;

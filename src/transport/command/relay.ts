@@ -13,13 +13,21 @@ import { refusedCode, refusedWords } from "../../core/errors.ts";
 import { type AwaitedDescriptor, openPipes, type Pipe } from "../../platform/pipes.ts";
 import { nodeFs } from "../../platform/system.ts";
 import { OutputTail } from "./output_tail.ts";
+import { areStreamsMerged, isStdoutLog } from "./streams.ts";
 
 /** Returns a function that writes what fits into stdout (1) or stderr (2), and returns its size. */
 export type OpenWriter = (descriptor: 1 | 2) => (bytes: Uint8Array) => number;
 
+export interface Tail {
+  readonly text: string;
+  readonly isBinary: boolean;
+  /** False for a stdout that goes to a pipe or file of its own, and so is probably data. */
+  readonly isLog: boolean;
+}
+
 export interface RelayedOutput {
-  /** The end of stdout and of stderr, or one text if the streams were merged. */
-  readonly tails: () => readonly string[];
+  /** The end of stdout and of stderr, or a single one if the streams were merged. */
+  readonly tails: () => readonly Tail[];
   /** Why some output could not be written, such as a full disk; null if nothing was lost. */
   readonly writeError: string | null;
   /** Whether a reader has closed its pipe early, as `head` does. */
@@ -90,7 +98,7 @@ export class Relay {
     nodeFs().closeSync(this.lifeline.writeEnd);
     await Promise.all([exited, ...streams.map(({ standbyKilled }) => standbyKilled)]);
     return {
-      tails: () => streams.map(({ tail }) => tail.text()),
+      tails: () => streams.map((stream) => stream.end()),
       writeError: streams.find(({ writeError }) => writeError !== null)?.writeError ?? null,
       isReaderGone: streams.some(({ isReaderGone }) => isReaderGone),
     };
@@ -115,25 +123,15 @@ export class Relay {
   }
 }
 
-/** In /dev/null the order does not matter, and separate pipes keep a flood from hiding an error. */
-function areStreamsMerged(): boolean {
-  const { fstatSync, statSync } = nodeFs();
-  const stdout = fstatSync(1, { bigint: true });
-  const stderr = fstatSync(2, { bigint: true });
-  const nullDevice = statSync("/dev/null", { bigint: true, throwIfNoEntry: false });
-  const isDiscarded = stdout.isCharacterDevice() && stdout.rdev === nullDevice?.rdev;
-  return stdout.dev === stderr.dev && stdout.ino === stderr.ino && !isDiscarded;
-}
-
 /** One pipe from the job, and the stream of ours that it is copied to. */
 class RelayedStream {
   readonly pipe: Pipe;
-  readonly tail = new OutputTail();
   writeError: string | null = null;
   isReaderGone = false;
   /** Resolves once a standby that is not needed has exited, so that it leaves no zombie. */
   standbyKilled: Promise<unknown> = Promise.resolve();
 
+  private readonly tail = new OutputTail();
   private readonly target: 1 | 2;
   private readonly standby: Bun.Subprocess;
   private readonly openWriter: OpenWriter;
@@ -157,6 +155,11 @@ class RelayedStream {
 
   get isDone(): boolean {
     return this.hasReadAll && this.unwritten.length === 0;
+  }
+
+  end(): Tail {
+    const { tail, target } = this;
+    return { text: tail.text(), isBinary: tail.isBinary(), isLog: target === 2 || isStdoutLog() };
   }
 
   awaited(): AwaitedDescriptor {

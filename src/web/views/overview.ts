@@ -1,4 +1,5 @@
 /** The first view: what `status` prints, with metrics by time and by destination. */
+import { withJobs } from "../../app/jobs/listing.ts";
 import { shownError } from "../../app/messages/secrets.ts";
 import {
   type DatabaseState,
@@ -13,10 +14,11 @@ import { createInspector } from "../../app/status/surroundings.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { shortened } from "../../core/format.ts";
 import { escapeControls } from "../../core/text.ts";
+import { jobWords, SHOWN_RUNS, worstFirst } from "../../diagnostics/jobs.ts";
 import { needsAttention } from "../../diagnostics/problems.ts";
 import { scheduleWords } from "../../diagnostics/schedules.ts";
 import type { DeadExample } from "../../store/search/search.ts";
-import type { ShownDeadLetters, Overview, QueryParams, Range } from "../shapes.ts";
+import type { ShownDeadLetters, ShownJob, Overview, QueryParams, Range } from "../shapes.ts";
 import { destinationsOf, type Ranked, worst } from "./destinations.ts";
 import { exactLooks, linkedTotals } from "./links.ts";
 import { looksIn, metricsOf, RANGES, type Timed, totalsIn } from "./metrics.ts";
@@ -50,7 +52,7 @@ async function overviewOf(reader: Reader, range: Range): Promise<Overview> {
   const inspector = createInspector(context);
 
   const details = new Map<DatabaseState | null, Detailed>();
-  const facts = await getStatus(context, {
+  const status = await getStatus(context, {
     read: (source, work) =>
       reader.read(source, async (open) => {
         const found = await work(open.store);
@@ -70,6 +72,7 @@ async function overviewOf(reader: Reader, range: Range): Promise<Overview> {
       }),
   });
 
+  const facts = withJobs(status, context);
   const read = facts.sources.flatMap(({ content }) => details.get(content) ?? []);
   const frame = reader.frame(facts.sources.map(({ source }) => source));
   const [headline, rest] = headlineOf(facts);
@@ -100,7 +103,22 @@ async function overviewOf(reader: Reader, range: Range): Promise<Overview> {
         };
       }),
     ),
+    jobs: jobsOf(facts, frame.now),
   };
+}
+
+function jobsOf({ sources }: StatusReport, now: number): readonly ShownJob[] {
+  return worstFirst(sources.flatMap(({ jobs = [] }) => jobs)).map((job) => {
+    const { name, ending, ...words } = jobWords(job, now);
+    const results = job.runs.slice(-SHOWN_RUNS).map(({ result }) => result);
+    return {
+      ...words,
+      name: escapeControls(name),
+      ending: escapeControls(ending),
+      results,
+      isInStatus: job.isInStatus,
+    };
+  });
 }
 
 function stateOf({ isFresh, problems }: StatusReport): Overview["state"] {

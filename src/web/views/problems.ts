@@ -17,7 +17,7 @@ const MOST_MEMBERS = 50;
 
 /** @param exactIn returns what `exactLooks` found in a source */
 export function problemsOf(
-  { problems, sources }: StatusReport,
+  { problems, sources, jobProblems = [] }: StatusReport,
   reader: Reader,
   exactIn: (content: DatabaseState | null) => ReadonlyMap<string, Shape.QueryParams> | undefined,
 ): readonly Shape.ShownProblem[] {
@@ -57,7 +57,9 @@ export function problemsOf(
     return { ...shown, namedLabel: shown.namedLabel + escapeControls(where) };
   };
 
-  const headlined = problems.some(needsAttention) ? undefined : gravestFlawed(problems);
+  const headlined = problems.some(needsAttention)
+    ? undefined
+    : gravestFlawed([...problems, ...jobProblems]);
   return problems.map((problem) => {
     const mark = problem === headlined && { explainsHeadline: true };
     const { members, fixes } = problem;

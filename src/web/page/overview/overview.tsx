@@ -8,6 +8,7 @@ import { Section, View } from "../parts/view.tsx";
 import { useLive } from "../server/hooks.ts";
 import { ProblemsByAttention } from "./attention.tsx";
 import { Chart } from "./chart.tsx";
+import { Jobs } from "./jobs.tsx";
 import { cropped } from "./scale.ts";
 import { Schedules } from "./schedules.tsx";
 import { DeadLetters, Destinations } from "./tables.tsx";
@@ -23,6 +24,7 @@ export function OverviewView({ range }: { range: Range | "auto" }) {
 
 function Content(overview: Overview) {
   const { state, headline, line, troubles: problems, firstSteps, figures: metrics } = overview;
+  const hasJobProblem = overview.jobs.some(({ isInStatus }) => isInStatus);
   return (
     <>
       <header class="lead">
@@ -30,6 +32,7 @@ function Content(overview: Overview) {
         <Text as="p" text={line} />
       </header>
       <ProblemsByAttention of={problems} />
+      {hasJobProblem && <Jobs of={overview.jobs} />}
       {state === "fresh" && <FirstSteps of={firstSteps} />}
       {state !== "fresh" && metrics !== null && (
         <>
@@ -40,6 +43,7 @@ function Content(overview: Overview) {
           </div>
         </>
       )}
+      {!hasJobProblem && <Jobs of={overview.jobs} />}
       <Schedules of={overview.schedules} now={overview.now} />
     </>
   );

@@ -1,0 +1,113 @@
+/**
+ * Removes a named job. Its alert is disarmed before its file is removed, so that after an error the
+ * job is still listed, and the command can be repeated.
+ */
+import { OutboxError } from "../../core/errors.ts";
+import { errorText } from "../../core/format.ts";
+import { isConnectionUrl, nearest, quoted } from "../../core/text.ts";
+import { flagsOf } from "../../diagnostics/fixes.ts";
+import { orNull } from "../../platform/system.ts";
+import { openEntry } from "../../store/open.ts";
+import type { Context } from "../context.ts";
+import { type Source, sourcesOf } from "../database/databases.ts";
+import { openOptions } from "../database/open.ts";
+import { lenientSettings } from "../database/settings.ts";
+import { unmounted } from "../status/status.ts";
+import { databaseHash } from "./history.ts";
+import { jobKeys } from "./job.ts";
+import { listJobs } from "./listing.ts";
+import { type JobState, JobStateFile } from "./state.ts";
+
+export interface Forgotten {
+  readonly name: string;
+  readonly host: string;
+  /** Whether an overdue alert was waiting, and has been cancelled. */
+  readonly disarmed: boolean;
+}
+
+/**
+ * @throws OutboxError `no` if there is no such job; any other kind if its alert may still be armed
+ */
+export async function forgetJob(context: Context, name: string, host: string): Promise<Forgotten> {
+  const { id, alertKey } = jobKeys(host, context.uid, name);
+  const file = new JobStateFile(id, context);
+  const found = file.read();
+  const state = typeof found === "string" ? undefined : found;
+
+  // An alert outlives a file that was lost.
+  const mayHaveAlert = state === undefined || (state.alert ?? state.overdueAt) !== undefined;
+  let disarmed = false;
+  try {
+    for (const source of mayHaveAlert ? await sourcesOfJob(context, state) : [])
+      if (await disarm(alertKey, source, context)) disarmed = true;
+  } catch (error) {
+    if (!(error instanceof OutboxError)) throw error;
+    const what = `cannot disarm the alert of job ${quoted(name)}: ${errorText(error)}`;
+    const hint = found === "missing" ? "" : `if its database is gone for good, delete ${file.path}`;
+    throw new OutboxError(error.kind, what, hint, { cause: error });
+  }
+
+  if (found === "missing" && !disarmed) throw unknownJob(context, name, host);
+  const isAlertAhead = (state?.alert?.dueAt ?? 0) > context.clock.now();
+  if (isAlertAhead && !disarmed && state?.database === undefined)
+    context.warn(
+      "found no waiting alert; if the job uses another database, repeat this with its --db",
+    );
+
+  file.remove();
+  return { name, host, disarmed };
+}
+
+/** Returns the job's database, or all sources if its file does not say which one it uses. */
+async function sourcesOfJob(
+  context: Context,
+  state: JobState | undefined,
+): Promise<readonly Source[]> {
+  const sources = sourcesOf(context, (await lenientSettings(context)).settings);
+  if (state?.database === undefined) return sources;
+
+  const own = sources.filter(({ path }) => databaseHash(path) === state.database);
+  if (own.length > 0) return own;
+  throw new OutboxError(
+    "settings",
+    "it uses another database",
+    "add the --db or --config that it runs with",
+  );
+}
+
+/** Returns whether an alert was waiting. */
+async function disarm(alertKey: string, source: Source, context: Context): Promise<boolean> {
+  const entry = await openEntry(openOptions(source, context), context).catch((error: unknown) => {
+    // A file that does not exist has no alert, unless it is on a disk that is not mounted.
+    const isMissing =
+      error instanceof OutboxError && error.kind === "no" && !isConnectionUrl(source.path);
+    if (!isMissing) throw error;
+    const hidden = unmounted(error, source);
+    if (hidden !== null) throw hidden;
+    return null;
+  });
+  if (entry === null) return false;
+
+  try {
+    const { changed, refused } = await entry.cancelByKey(alertKey);
+    if (refused === 0) return changed > 0;
+    throw new OutboxError("busy", "it is being moved to another database", "finish the move first");
+  } finally {
+    await entry.close();
+  }
+}
+
+function unknownJob(context: Context, name: string, host: string): OutboxError {
+  const jobs = orNull(() => listJobs(context).jobs) ?? [];
+  const elsewhere = jobs.find((job) => job.name === name);
+  const meant = nearest(
+    name,
+    jobs.filter((job) => job.host === host).map((job) => job.name),
+  );
+
+  let hint = "outbox jobs lists the jobs";
+  if (elsewhere !== undefined)
+    hint = `for that of another host name, use${flagsOf({ host: elsewhere.host })}`;
+  else if (meant !== null) hint = `did you mean ${quoted(meant)}?`;
+  return new OutboxError("no", `no job ${quoted(name)} on host ${host}`, hint);
+}

@@ -1,0 +1,96 @@
+/** Lists this user's named jobs from their state files. It opens no database and no settings. */
+import {
+  damagedJobProblems,
+  jobProblems,
+  type JobSummary,
+  worstFirst,
+} from "../../diagnostics/jobs.ts";
+import { hostName } from "../../platform/host.ts";
+import { orNull } from "../../platform/system.ts";
+import type { HostProcess } from "../context.ts";
+import type { StatusReport } from "../status/status.ts";
+import { databaseHash } from "./history.ts";
+import { jobKeys } from "./job.ts";
+import { allStateFiles, type JobState } from "./state.ts";
+
+const DAY_S = 86_400;
+/** Without `--overdue`, nothing says that a job should still run, so its last run ages. */
+export const LISTED_FOR_S: number = 90 * DAY_S;
+export const IN_STATUS_FOR_S: number = 7 * DAY_S;
+
+export interface ListedJob extends JobSummary {
+  /** The hash of its database. */
+  readonly database: string | undefined;
+}
+
+export interface JobListing {
+  /** The worst first. They include the jobs of other host names. */
+  readonly jobs: readonly ListedJob[];
+  /** The paths of the state files that cannot be read. */
+  readonly damaged: readonly string[];
+}
+
+/** @throws OutboxError if the directory of the state files cannot be read */
+export function listJobs(process: HostProcess): JobListing {
+  const jobs: ListedJob[] = [];
+  const damaged: string[] = [];
+  for (const file of allStateFiles(process)) {
+    const state = file.read();
+    if (state === "unreadable") damaged.push(file.path);
+    if (typeof state === "string") continue;
+
+    const job = listedJob(state, process.clock.now());
+    const isOwn = job !== null && jobKeys(job.host, process.uid, job.name).id === file.id;
+    if (isOwn) jobs.push(job);
+  }
+  return { jobs: worstFirst(jobs), damaged };
+}
+
+/** Returns null if the job has no name, or has left the list. */
+function listedJob(state: JobState, now: number): ListedJob | null {
+  const { name, host, database, runs = [], lastSuccess, lastReport } = state;
+  const { failingSince = null, overdueAt = null } = state;
+  const lastRun = runs.at(-1);
+  if (name === undefined || host === undefined || lastRun === undefined) return null;
+
+  const isExpectedWithin = (periodS: number): boolean =>
+    overdueAt !== null || now - lastRun.endedAt < periodS;
+  if (!isExpectedWithin(LISTED_FOR_S)) return null;
+
+  const succeededAt = lastSuccess?.endedAt ?? state.succeededAt ?? null;
+  const isOverdue = overdueAt !== null && overdueAt <= now;
+  const isFailing = failingSince !== null;
+  const isReportedFailure = isFailing && lastReport?.event === "failed";
+  const ifNotFailing = succeededAt === null ? "unknown" : "ok";
+  return {
+    name,
+    host,
+    database,
+    state: isOverdue ? "overdue" : isFailing ? "failing" : ifNotFailing,
+    isInStatus: isOverdue || (isReportedFailure && isExpectedWithin(IN_STATUS_FOR_S)),
+    succeededAt,
+    tookS: lastSuccess?.durationS ?? null,
+    failingSince,
+    overdueAt,
+    runs,
+  };
+}
+
+/** Adds this user's jobs on this host to the sources that they report to. */
+export function withJobs(status: StatusReport, process: HostProcess): StatusReport {
+  // A user who cannot read the directory has no jobs in it, as under sudo with another's HOME.
+  const { jobs, damaged } = orNull(() => listJobs(process)) ?? { jobs: [], damaged: [] };
+  if (jobs.length === 0 && damaged.length === 0) return status;
+
+  const host = hostName();
+  const sources = status.sources.map((each) => {
+    const database = databaseHash(each.source.path);
+    return { ...each, jobs: jobs.filter((job) => job.host === host && job.database === database) };
+  });
+
+  const found = jobProblems(
+    sources.flatMap((each) => each.jobs),
+    process.clock.now(),
+  );
+  return { ...status, sources, jobProblems: [...found, ...damagedJobProblems(damaged)] };
+}

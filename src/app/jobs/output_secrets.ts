@@ -1,0 +1,147 @@
+/**
+ * Hides secrets in the output of a job, before a report quotes it.
+ *
+ * The values of the job's secret variables are known, so they are hidden wherever they stand. Other
+ * secrets are recognized by the text before them: the scheme of a URL, the name of a header, or the
+ * name in an assignment. A report exists to show an error, so each rule ends where its value ends,
+ * and leaves sentences such as `Unexpected token: }` alone.
+ */
+import { redactor } from "../../transport/http/redact.ts";
+import { TOKEN_LENGTH } from "../../transport/http/secrets.ts";
+import type { HostProcess } from "../context.ts";
+import { withoutPasswords } from "../messages/secrets.ts";
+
+const HIDDEN = "[hidden]";
+
+/** @param command the job's words, which can set further variables, as in `env TOKEN=… backup` */
+export function secretsHider(
+  env: HostProcess["env"],
+  command: readonly string[],
+): (output: string) => string {
+  const variables = Object.entries(env).map(([name, value]) => `${name}=${value ?? ""}`);
+  const withoutKnownValues = redactor([...variables, ...command].flatMap(secretsIn));
+
+  return (output) => {
+    // Known values go first, because another rule could hide only a part of one.
+    let text = withoutKnownValues(output).replace(LOGIN, `${HIDDEN}@`);
+    text = withoutValues(text, HEADER, headerValue);
+    text = withoutValues(text, ASSIGNMENT, assignedValue);
+    return withoutPasswords(text);
+  };
+}
+
+function isSecretName(name: string): boolean {
+  const isDirectory = name === "PWD" || name === "OLDPWD";
+  // A variable whose value is a word such as `password` has already hidden that word in a name.
+  const hasLostItsEnd = name.endsWith(HIDDEN);
+  return hasLostItsEnd || (!isDirectory && SECRET_ENDING.test(name));
+}
+
+const SECRET_ENDING = /(?:key|token|secret|pwd|pass(?:wd|word|phrase)?)$/i;
+
+/** Returns the value of `NAME=value` if it is a secret, and its lines, which a quote may separate. */
+function secretsIn(assignment: string): string[] {
+  const [, name = "", value = ""] = /^([\w.-]+)=(.*)$/s.exec(assignment) ?? [];
+  if (!isSecretName(name) || isPath(value)) return [];
+  const parts = new Set([value, ...value.split("\n")].map((part) => part.trim()));
+  return [...parts].filter((part) => part.length >= TOKEN_LENGTH);
+}
+
+function isPath(value: string): boolean {
+  // One key in 64 begins with a slash.
+  const isBase64 = /^[a-z\d+/=]{32,}$/i.test(value) && /[A-Z]/.test(value) && /[\d+]/.test(value);
+  const isRelativeFile = /^[\w./-]+$/.test(value) && /\/[\w-]+\.[a-z]{2,5}$/.test(value);
+  return isRelativeFile || (/^(?:~|\.{0,2})\//.test(value) && !isBase64);
+}
+
+/**
+ * The first alternative is a user and a password. People leave any character in a password
+ * unescaped, so only a port number can show that a later `@` belongs to the path. The second is a
+ * user alone, which may be a token.
+ */
+const LOGIN =
+  /(?<=:\/\/|:\\\/\\\/)(?:[^\s/:[]{0,4000}(?:\[hidden\])?:(?!\d{1,5}[/?#"',])[^\s@]{0,4000}|[^\s/?#"@]{1,4000})@(?:[^\s/@"']{0,200}@){0,9}/g;
+
+/** A name and its separator, which may introduce a secret. */
+interface Label {
+  readonly name: string;
+  readonly separator: string;
+  /** The line up to the name. */
+  readonly before: string;
+  /** All text after the separator. */
+  readonly after: string;
+}
+
+/** @param valueOf returns the secret with which `after` begins, or "" if there is none */
+function withoutValues(text: string, labels: RegExp, valueOf: (label: Label) => string): string {
+  let result = "";
+  let copied = 0;
+  for (const { 1: name = "", 2: separator = "", index } of text.matchAll(labels)) {
+    if (index < copied) continue;
+
+    const start = index + name.length + separator.length;
+    const before = text.slice(text.lastIndexOf("\n", index) + 1, index);
+    const value = valueOf({ name, separator, before, after: text.slice(start) });
+    if (value === "") continue;
+
+    result += text.slice(copied, start) + HIDDEN;
+    copied = start + value.length;
+  }
+  return result + text.slice(copied);
+}
+
+/** The separator has the closing quote of the name in JSON, and in the maps of other languages. */
+const HEADER = /(?<![\w-])([\w-]{1,100})(\\?["']?(?::| =>) {0,30})/g;
+const CREDENTIAL_HEADER = /(?:authorization|cookie|apikey|\w-(?:auth|key|token|secret|password))$/i;
+/** The argument of curl, or a line of its `--verbose`. */
+const BEFORE_CURL_HEADER = /(?:^[<>] |(?:-H ?|--header[ =])["']?)$/;
+/** Two plain words, as in `failed to get authorization: permission denied`. */
+const SENTENCE = /^(?!bearer|basic|bot|token)(?:[a-z]+|\d{3}) [a-z]+(?:[\s,.]|$)/i;
+
+function headerValue({ name, separator, before, after }: Label): string {
+  const isCredential = CREDENTIAL_HEADER.test(name);
+  if (!isCredential && !isSecretName(name)) return "";
+
+  const quotedValue = startOf(after, QUOTED);
+  const isQuotedName = /["']/.test(separator);
+  if (isQuotedName && quotedValue !== "") return quotedValue;
+
+  // A bare `token:` or `key:` is usually part of an error, unless it is known to be a header.
+  const isSentence = name === name.toLowerCase() && SENTENCE.test(after);
+  const isHeader = BEFORE_CURL_HEADER.test(before) || (isCredential && !isSentence);
+  if (!isHeader) return "";
+  return (isQuotedName ? null : restOfQuote(before, after)) ?? startOf(after, LINE);
+}
+
+const ASSIGNMENT = /(?<![\w.-])([\w.-]{1,200}(?:\[hidden\])?|\[hidden\])(=| {1,30}= )(?![=>])/g;
+/** The trace of `set -x`, and a line of `env` or of a settings file. */
+const BEFORE_LISTED = /^\s{0,30}(?:\+|(?:export |declare -x )?$)/;
+
+function assignedValue({ name, before, after }: Label): string {
+  if (!isSecretName(name)) return "";
+
+  // Not every shell quotes a value with spaces, and a password is the likeliest to have some.
+  const isPassword = /PASS(?:WORD|PHRASE)$/.test(name);
+  const unquoted = isPassword ? LINE : BEFORE_LISTED.test(before) ? UNTIL_NEXT_ASSIGNMENT : WORD;
+
+  const quoted = restOfQuote(before, after) ?? startOf(after, QUOTED);
+  return quoted + startOf(after.slice(quoted.length), unquoted);
+}
+
+const LINE = /^[^\n]*/;
+const WORD = /^[^\s"]*/;
+const UNTIL_NEXT_ASSIGNMENT = /^[^\n]*?(?= \w{1,100}=.|\n|$)/;
+/** A string of a shell or of JSON, also of JSON within JSON. A key can span several lines. */
+const QUOTED = /^(?:\$?'[^']*'(?:\\''[^']*')*|"(?:[^"\\]|\\[^])*"|\\"[^"]*")/;
+
+function startOf(text: string, pattern: RegExp): string {
+  return pattern.exec(text)?.[0] ?? "";
+}
+
+/** Returns the value in `'NAME=two words'`; null if the name does not open a quote that ends. */
+function restOfQuote(before: string, after: string): string | null {
+  const quote = before.at(-1);
+  if (quote !== "'" && quote !== '"') return null;
+  const whole = startOf(quote + after, QUOTED);
+  return whole === "" ? null : whole.slice(1, -1);
+}

@@ -300,7 +300,7 @@ test("the dead man's switch fires only when its last delay is over, and can be r
 });
 
 test("the alert for a full disk is sent once, whether or not it can be stored", () => {
-  const page = "docs/scripts.md";
+  const page = "docs/recipes.md";
   using reader = readerOf(page);
   const alert = blockWith(page, "disk is full").text;
   const received = (): string => readFileSync(reader.path("~/messages.txt"), "utf8");

@@ -1,5 +1,6 @@
 /** What `outbox exec` adds to a job: its time beside an `enqueue`, and its memory. It needs Linux. */
 import { readFileSync } from "node:fs";
+import { KEPT_RUNS } from "../../src/app/jobs/history.ts";
 import { BINARY, type Place } from "./place.ts";
 import type { Line } from "./report.ts";
 import { median, ratio, rounds } from "./rounds.ts";
@@ -8,13 +9,15 @@ const GIB = 2 ** 30;
 
 export function execTime(place: Place, count: number): readonly Line[] {
   const db = place.file("exec.db");
-  const sides = [place.outbox("exec", "--db", db, "--", "true"), place.enqueue(db)];
-  rounds(sides, 2); // creates the database
+  const sides = [place.outbox("exec", "--db", db, "--name", "x", "--", "true"), place.enqueue(db)];
+  rounds(sides, KEPT_RUNS); // creates the database, and fills the job's state file
 
   const [exec = [], enqueue = []] = rounds(sides, count).map(({ wallMs }) => wallMs);
   const { median: value, spread } = ratio(exec, enqueue);
   const note = `${median(exec).toFixed(0)} against ${median(enqueue).toFixed(0)} ms, rounds ${spread}`;
-  return [{ goal: 1, what: "exec -- true: of an enqueue", value, unit: "x", atMost: 1.3, note }];
+  return [
+    { goal: 1, what: "exec --name x -- true: of an enqueue", value, unit: "x", atMost: 1.3, note },
+  ];
 }
 
 /** The job fails, and the route of its report notes outbox's peak, which so includes the report. */
@@ -29,7 +32,7 @@ export async function execMemory(place: Place): Promise<readonly Line[]> {
     slow: "for _ in $(seq 64); do sleep 0.2; head -c 16M; done",
   };
   return Object.entries(readers).map(([name, reader]) => {
-    const line = `"$0" exec --config "$1" --always -- sh -c "$2" | ${reader} | wc -c`;
+    const line = `"$0" exec --config "$1" --always --quote all -- sh -c "$2" | ${reader} | wc -c`;
     const startedMs = performance.now();
     const bytes = place.run({
       name,

@@ -74,7 +74,7 @@ export function jobWords(job: JobSummary, now: number): JobWords {
 }
 
 /** The most jobs that `status` names. It counts the others. */
-export const MOST_NAMED = 10;
+const MOST_NAMED = 10;
 
 /** None of these problems needs attention, because the exit code of `status` is about delivery. */
 const NOTICE = { weight: "kept", tone: "waits" } as const;

@@ -1,9 +1,11 @@
 /** Every view is accessible, fits its window, and keeps to itself. */
 import { expect, test } from "bun:test";
 import { homeIn, STATES } from "../fixtures/web/week.ts";
+import { Workstation } from "../support/workstation.ts";
 import { barriers, flaws } from "./flaws.ts";
 import { browserOfFile, scene } from "./scene.ts";
 import { serve } from "./served.ts";
+import { Tab } from "./tab.ts";
 import { openView, VIEWS } from "./views.ts";
 
 const browser = await browserOfFile();
@@ -36,6 +38,32 @@ test("planted flaws are found", async () => {
     expect.stringContaining("Content Security Policy"),
   ]);
   expect((await barriers(shown.tab)).join()).toContain("image-alt");
+});
+
+test("jobs are listed without a flaw, the worst first, and decide the headline", async () => {
+  using home = new Workstation().settings({ dispatch: { notify_template: ["true"] } });
+  const odd = `<img src=x>${"long-".repeat(30)}`;
+  await home.sh(`outbox exec --name certs --overdue 25h -- true; outbox run --once`);
+  await using served = await serve(home);
+  await using tab = await Tab.open(browser, served.address(""));
+  await tab.shows("All is well");
+  await tab.shows("certs", ".jobs");
+
+  await home.sh(`for n in 0 23 23; do outbox exec --name '${odd}' -- sh -c "exit $n"; done`);
+  await tab.shows("Some jobs are failing.", "h1");
+  await home.sh("outbox exec --name backup --overdue 1ms -- true; outbox run --once");
+  await tab.shows("Some jobs are overdue.", "h1");
+
+  const rows = await tab.page.$$eval(".jobs tbody tr", (all) =>
+    all.map((row) => [0, 1, 5].map((at) => row.cells[at]?.textContent)),
+  );
+  expect(rows).toEqual([
+    ["backup", "overdue", "✓"],
+    [odd, "failing", "✓✗✗exit 23"],
+    ["certs", "ok", "✓"],
+  ]);
+  expect(await tab.text("section h2")).toStartWith("Jobs");
+  expect([...(await flaws(tab)), ...(await barriers(tab))]).toEqual([]);
 });
 
 test("schedules are listed without a flaw, and link to their last message", async () => {

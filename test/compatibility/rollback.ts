@@ -1,4 +1,4 @@
-/** Follows "Rolling back" in docs/upgrading.md, with the real binaries of the last two releases. */
+/** Follows the documented steps of a rollback, with the real binary of a release. */
 import { expect } from "bun:test";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -6,12 +6,17 @@ import { RECIPES } from "../../src/settings/recipes.ts";
 import { textOf } from "../docs/pages.ts";
 import { BINARY } from "../support/home.ts";
 import { Workstation } from "../support/workstation.ts";
-import { buildRelease, runWith, succeed } from "./releases.ts";
+import { buildRelease, COMPATIBLE, runWith, succeed } from "./releases.ts";
 
-const STEPS = /^## Rolling back\n[^]*?^## /m.exec(textOf("docs/upgrading.md"))?.[0] ?? "";
+const GUIDE = /^## Rolling back\n[^]*?^## /m.exec(textOf("docs/upgrading.md"))?.[0] ?? "";
+const FURTHER = /^## Rolling back .*\n\n[^]*?\n\n/m.exec(
+  textOf("docs/reference/migrations.md"),
+)?.[0];
 const INIT = "init --agents --agent bot";
 
 export async function rollsBackTo(release: string): Promise<void> {
+  const needsFurtherSteps = !COMPATIBLE.slice(-2).includes(release);
+  const steps = needsFurtherSteps ? GUIDE + FURTHER : GUIDE;
   using place = new Workstation();
   const old = runWith(join(await buildRelease(release), "dist/outbox"), place);
   await succeed(runWith(BINARY, place), `${INIT} --watch`);
@@ -21,8 +26,8 @@ export async function rollsBackTo(release: string): Promise<void> {
     await place.runLine(`config route ${name} --kind ${name}`, { stdin });
   }
 
-  const keys = [...STEPS.matchAll(/`(\w+)`/g)].map(([, key]) => key);
-  const [, placeholder = "", other = ""] = /`(\{\w+\})` there with `(\{\w+\})`/.exec(STEPS) ?? [];
+  const keys = [...steps.matchAll(/`(\w+)`/g)].map(([, key]) => key);
+  const [, placeholder = "", other = ""] = /`(\{\w+\})` there with `(\{\w+\})`/.exec(steps) ?? [];
   const { stderr: rejected } = await old(["config", "check"]);
   let settings = readFileSync(place.settingsFile, "utf8").replaceAll(placeholder, other);
   for (const key of keys.filter((each) => rejected.includes(`.${each} is not a known setting`)))
@@ -30,7 +35,7 @@ export async function rollsBackTo(release: string): Promise<void> {
   writeFileSync(place.settingsFile, settings);
   expect(await old(["config", "check"])).toMatchObject({ code: 0 });
   // The check accepts an unknown placeholder inside a longer text, which is then sent literally.
-  expect(settings).not.toContain("{title}");
+  expect(settings.includes("{title}")).toBe(!needsFurtherSteps);
 
   // The script can stay, because the older release would write the same command.
   const script = join(dirname(place.settingsFile), "wake-tmux");
@@ -39,5 +44,5 @@ export async function rollsBackTo(release: string): Promise<void> {
   rmSync(script);
   await succeed(old, INIT);
   expect([kept, command()]).toEqual([expect.stringContaining("--agents-only --agent=bot"), kept]);
-  expect(STEPS).not.toContain("init --tmux");
+  expect(steps).not.toContain("init --tmux");
 }

@@ -8,6 +8,7 @@ import { sh, until, Workstation } from "../support/workstation.ts";
 import { asUser } from "../fixtures/postgres/connecting.ts";
 import { freshRole, freshSchema } from "../fixtures/postgres/database.ts";
 import { asideOn } from "./aside.ts";
+import { releasesWithJobStates } from "./job_states.ts";
 import { pausesOn } from "./pauses.ts";
 import { buildRelease, COMPATIBLE, RELEASES, type Run, runWith, succeed } from "./releases.ts";
 import { requestsOf } from "./requests.ts";
@@ -56,7 +57,38 @@ describe.each([...RELEASES])("release %s", (release) => {
   });
 });
 
-test.each(COMPATIBLE.slice(-2))("the documented rollback to %s works", rollsBackTo);
+test.each(COMPATIBLE.slice(COMPATIBLE.indexOf("a41a6376")))(
+  "the documented rollback to %s works",
+  rollsBackTo,
+);
+
+test.each(releasesWithJobStates())(
+  "a job alternates between %s and this release",
+  async (release) => {
+    using place = new Workstation().settings({ dispatch: { notify_template: ["true"] } });
+    const [old, current] = [runWith(await binaryOf(release), place), runWith(BINARY, place)];
+    const job = "exec --name a --overdue 1h --".split(" ");
+    for (const [run, program] of [
+      [old, "false"],
+      [current, "false"],
+      [old, "false"],
+      [current, "true"],
+      [old, "true"],
+    ] as const)
+      await run([...job, program]);
+
+    const events = (status: string) =>
+      place
+        .rows()
+        .flatMap((row) => (row.status === status ? JSON.parse(row.payload).body.event : []));
+    expect([events("delivered"), events("pending")]).toEqual([
+      ["failed", "recovered"],
+      ["overdue"],
+    ]);
+    expect(await succeed(current, "jobs forget a")).toContain("disarmed");
+    expect(events("pending")).toEqual([]);
+  },
+);
 
 test("HTTP routes send the same bytes as a25a2cf", async () => {
   const [old, current] = await requestsOf(await binaryOf("a25a2cf"), BINARY);

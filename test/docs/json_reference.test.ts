@@ -21,9 +21,10 @@ async function compareOutput(home: Workstation, reference: JsonReference): Promi
     reference.compare(JSON.parse(String(message["payload"])) as object, ["envelope"]);
   }
   for (const source of await objects("status")) reference.compare(source, ["status"]);
+  for (const job of await objects("jobs")) reference.compare(job, ["jobs"]);
 }
 
-test("the reference has the fields of ls, show, status and the envelope", async () => {
+test("the reference has the fields of ls, show, status, jobs and the envelope", async () => {
   const reference = new JsonReference(read("docs/reference/json.md"));
   using server = receiver(
     () => new Response("down", { status: 500, headers: { "retry-after": "1" } }),
@@ -64,6 +65,7 @@ test("the reference has the fields of ls, show, status and the envelope", async 
     "schedules run daily",
   ])
     await home.runLine(line);
+  await home.sh("outbox exec --name backup --overdue 1d -- true");
   // The runner has other fields before the first run, under cron, afterwards and while it runs.
   await compareOutput(home, reference);
   await home.runLine("run --once");

@@ -51,7 +51,7 @@ async function follow(reader: Reader, page: string) {
     // Here the README's outage follows its push, whereas `npm start` has a new database.
     .replace(" 1  pending", " 3  pending")
     .replace("1 delivered.\n", "1 delivered. Next due in 1d3h.\n")
-    .replace("restic backup ~", "$& || test $? = 10")
+    .replace("cp -a .config/. backup", "sh failing 2> /dev/null || test $? = 10")
     .replace(', sign: "whsec_', ", allow_private: true$&")
     .replaceAll(/https:\/\/(?:\w+\.example|ntfy\.sh)/g, origin);
   expect(text).not.toContain("https://");
@@ -83,7 +83,7 @@ function runCronJob(reader: Reader) {
 test("each message of the README arrives once, where the README says", async () => {
   using reader = readerOf("README.md");
   reader.write("~/answered", "");
-  reader.write("~/stand-ins/restic", "#!/bin/sh\necho 'no repository' >&2; exit 10\n");
+  reader.write("~/failing", "echo 'no repository' >&2; exit 10\n");
   const [push, ...requests] = await follow(reader, "README.md");
   expect(push).toMatchObject({ path: "/TOPIC", headers: { title: "backup failed" } });
   expect(push.body).toEndWith("\nno repository");
@@ -133,7 +133,6 @@ test.each([
   await using receiver = startReceiver(reader);
   const origin = await originOf(receiver);
   reader.write("~/answered", "");
-  reader.write("~/stand-ins/restic", "#!/bin/sh\n");
   for (const section of sections) {
     const script = blockWith("README.md", section).text.replace("https://ntfy.sh", origin);
     expect(script).not.toContain("https://");

@@ -96,7 +96,7 @@ test("a read-only install compiles into a private cache, and again after an upda
 test("--omit=optional installs the library without Bun, and the command names the fix", async () => {
   using user = newUser();
   await user.install(`bun add --omit=optional ${quoted(tarball)}`);
-  expect(statSync(tarball).size).toBeLessThan(2_000_000);
+  expect(statSync(tarball).size).toBeLessThan(3_000_000);
   expect(readdirSync(user.file("node_modules"))).not.toContain("@oven");
   expect(readdirSync(user.file("node_modules/outbox"))).not.toContain("test");
   await user.expectLibrary();

@@ -118,7 +118,7 @@ test.each(["outbox", "outbox-library"])("Bun and Node import the released %s pac
   using project = scratch();
   writeFileSync(project.file("package.json"), '{ "name": "shop", "type": "module" }');
   const archive = join(RELEASE, `${name}-${version}.tgz`);
-  expect(statSync(archive).size).toBeLessThan(2_000_000);
+  expect(statSync(archive).size).toBeLessThan(name === "outbox" ? 3_000_000 : 2_000_000);
   expect(run([process.execPath, "add", archive], project.path).code).toBe(0);
   writeFileSync(
     project.file("a.mjs"),

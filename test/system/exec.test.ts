@@ -44,3 +44,31 @@ test("a name means another job on another host", async () => {
     await home.sh(`unshare --uts sh -ec 'hostname ${host}; outbox ${FAILING_JOB.join(" ")}'`);
   expect(home.rows().map(({ payload }) => JSON.parse(payload).body.host)).toEqual(["a", "b"]);
 });
+
+test("jobs and forget keep to their host, unless --host names another", async () => {
+  using home = new Workstation().settings({ dispatch: { notify_template: ["true"] } });
+  const on = async (host: string, line: string) =>
+    (await home.sh(`unshare --uts sh -ec 'hostname ${host}; ${line}'`)).stdout;
+  const armed = () =>
+    home.rows().flatMap((row) => (row.status === "pending" ? JSON.parse(row.payload).body : []));
+  for (const host of ["a", "b", "old"])
+    await on(host, "outbox exec --name backup --overdue 1h -- true");
+  await on("b", "outbox exec --name other -- false");
+  expect(await on("a", "outbox jobs")).toMatch(/^NAME.*\nbackup .*\n$/);
+  expect(await on("a", "outbox status")).not.toContain("other");
+
+  const advice = armed().at(-1).text.split("\n").at(-1);
+  expect(await on("a", advice)).toContain("disarmed");
+  expect(armed().map(({ host }) => host)).toEqual(["a", "b"]);
+  await on("a", "outbox jobs forget backup");
+  expect(armed().map(({ host }) => host)).toEqual(["b"]);
+  expect(await on("a", "outbox jobs forget backup 2>&1")).toContain("--host b");
+});
+
+test("users who share a directory of state files see only their own jobs", () => {
+  using machine = new Machine();
+  const HOME = machine.directory("alice", ALICE, 0o700);
+  machine.outbox(ALICE, FAILING_JOB, { HOME });
+  const listed = (uid: number) => machine.outbox(uid, ["jobs", "--json"], { HOME }).stdout;
+  expect([listed(ALICE), listed(0)]).toEqual([expect.stringContaining('"backup"'), ""]);
+});

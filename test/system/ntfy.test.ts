@@ -3,8 +3,7 @@
  * which has no attachment cache. `scripts/system.ts` runs this; it needs ntfy, and root for cron.
  */
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { readFileSync, writeFileSync } from "node:fs";
-import { dirname } from "node:path";
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { faketime } from "../../scripts/faketime.ts";
 import { blockWith } from "../docs/pages.ts";
 import { BINARY } from "../support/home.ts";
@@ -117,51 +116,84 @@ test("every text arrives with its title, and is cut only above 4,095 bytes", asy
   );
 });
 
-/** Runs the README's commands, and then a daemon with its own crontabs, whose minutes take 2 s. */
+/** Runs some commands, and then a daemon with its own crontabs, whose minutes take 2 s. */
 const WITH_CRON = `mount --make-rprivate / && mkdir tables run
 mount --bind tables /var/spool/cron/crontabs && mount --bind run /run || exit 1
-printf 'MAILTO=""\\nHOME=%s\\nPATH=%s\\n* * * * * sh job\\n' "$HOME" "$PATH" | crontab -
+printf 'MAILTO=""\\nHOME=%s\\n%s\\n' "$HOME" "$3" | crontab -
 sh -ec "$1" || exit 1
-LD_PRELOAD=$2 FAKETIME="@2026-01-01 00:00:50 x30" exec /usr/sbin/cron -f`;
+LD_PRELOAD=$2 FAKETIME="@2026-01-01 02:28:50 x30" exec /usr/sbin/cron -f`;
+
+const README_LINE = blockWith("README.md", "outbox exec").text.trimEnd();
+const README_JOB = README_LINE.replace(/^(?:\S+ ){5}/, "");
+
+/** Installs outbox and sets it up as the README does. The crontab leaves cron's own PATH alone. */
+function startCron(
+  ntfy: Ntfy,
+  line: string,
+  commands = "",
+): AsyncDisposable & { hasEnded(): boolean } {
+  const { place } = ntfy;
+  const bin = place.file(".local/bin");
+  mkdirSync(bin, { recursive: true, mode: 0o700 });
+  symlinkSync(BINARY, `${bin}/outbox`);
+
+  const setUp = ntfy.local(blockWith("README.md", "config route").text) + commands;
+  const isolated = "unshare --mount --pid --fork --kill-child --mount-proc".split(" ");
+  const daemon = Bun.spawn(
+    [...isolated, "sh", "-c", WITH_CRON, "sh", setUp, faketime() ?? "", line],
+    {
+      cwd: place.home,
+      env: place.env({ PATH: `${bin}:/usr/bin:/bin` }),
+      stdio: ["ignore", "ignore", "ignore"],
+    },
+  );
+  return {
+    hasEnded: () => daemon.exitCode !== null,
+    async [Symbol.asyncDispose]() {
+      daemon.kill("SIGKILL");
+      await daemon.exited;
+    },
+  };
+}
+
+test("the README's lines work as printed, by hand and then under cron", async () => {
+  await using ntfy = new Ntfy();
+  await ntfy.start(null);
+  const blockBackup = "test -d backup/outbox; rm -r backup; touch backup";
+  await using cron = startCron(ntfy, README_LINE, `${README_JOB}\n${blockBackup}`);
+
+  await until(async () => (await ntfy.place.runLine("jobs")).includes("✗") || cron.hasEnded());
+  await until(async () => (await ntfy.place.listField("status")).includes("delivered"));
+  expect(await ntfy.published()).toMatchObject([
+    { title: "backup failed", message: expect.stringContaining("cp: cannot overwrite") },
+  ]);
+  expect(await ntfy.place.runLine("jobs")).toMatch(/^backup +failing .* ✓✗ {2}exit 1$/m);
+}, 300_000);
 
 test("under cron, the README's job reports its failure, recovery and absence across an outage", async () => {
   await using ntfy = new Ntfy();
   const { place } = ntfy;
   await ntfy.start(null);
-  const [route, install, job = ""] = ntfy
-    .local(blockWith("README.md", "config route").text)
-    .split("\n");
   await ntfy.stop();
 
   // The backup fails at its first run and succeeds at its second, which is also its last.
-  const restic = "test -e failed && exec truncate -s 0 job; touch failed; echo 'disk full'; exit 3";
-  writeFileSync(place.file("restic"), restic, { mode: 0o700 });
-  writeFileSync(place.file("job"), `flock -n lock ${job.replace("25h", "5s")}\n`);
-  const isolated = "unshare --mount --pid --fork --kill-child --mount-proc".split(" ");
-  const daemon = Bun.spawn(
-    [...isolated, "sh", "-c", WITH_CRON, "sh", `${route}\n${install}`, faketime() ?? ""],
-    {
-      cwd: place.home,
-      env: place.env({ PATH: `${place.home}:${dirname(BINARY)}:/usr/bin:/bin` }),
-      stdio: ["ignore", "ignore", "ignore"],
-    },
-  );
-  try {
-    await until(() => place.lines("job").length === 0 || daemon.exitCode !== null);
-    await place.sh("flock lock true"); // waits for the end of that run
-    expect(place.row(1).status).not.toBe("delivered");
+  const backup = "test -e failed && exec truncate -s 0 job; touch failed; echo 'disk full'; exit 3";
+  writeFileSync(place.file("backup"), backup);
+  const job = README_JOB.replace("25h", "5s").replace(/ -- .*/, " -- sh backup");
+  writeFileSync(place.file("job"), `flock -n lock ${job}\n`);
+  await using cron = startCron(ntfy, "* * * * * sh job");
 
-    await ntfy.start(null);
-    await until(() => place.rows().filter(({ status }) => status === "delivered").length >= 3);
-    expect(await ntfy.published()).toMatchObject([
-      { title: "backup failed", message: expect.stringMatching(/Exit code 3[^]*disk full$/) },
-      { title: "backup recovered" },
-      { title: "backup is overdue" },
-    ]);
-  } finally {
-    daemon.kill("SIGKILL");
-    await daemon.exited;
-  }
+  await until(() => place.lines("job").length === 0 || cron.hasEnded());
+  await place.sh("flock lock true"); // waits for the end of that run
+  expect(place.row(1).status).not.toBe("delivered");
+
+  await ntfy.start(null);
+  await until(() => place.rows().filter(({ status }) => status === "delivered").length >= 3);
+  expect(await ntfy.published()).toMatchObject([
+    { title: "backup failed", message: expect.stringMatching(/Exit code 3[^]*disk full$/) },
+    { title: "backup recovered" },
+    { title: "backup is overdue" },
+  ]);
 }, 300_000);
 
 test("a title arrives as one line of text, unless it is an encoded mail header", async () => {

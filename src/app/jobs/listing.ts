@@ -15,8 +15,8 @@ import { allStateFiles, type JobState } from "./state.ts";
 
 const DAY_S = 86_400;
 /** Without `--overdue`, nothing says that a job should still run, so its last run ages. */
-export const LISTED_FOR_S: number = 90 * DAY_S;
-export const IN_STATUS_FOR_S: number = 7 * DAY_S;
+const LISTED_FOR_S = 90 * DAY_S;
+const IN_STATUS_FOR_S = 7 * DAY_S;
 
 export interface ListedJob extends JobSummary {
   /** The hash of its database. */

@@ -120,11 +120,14 @@ const BEFORE_LISTED = /^\s{0,30}(?:\+|(?:export |declare -x )?$)/;
 function assignedValue({ name, before, after }: Label): string {
   if (!isSecretName(name)) return "";
 
+  const enclosed = restOfQuote(before, after);
+  if (enclosed !== null) return enclosed;
+
   // Not every shell quotes a value with spaces, and a password is the likeliest to have some.
   const isPassword = /PASS(?:WORD|PHRASE)$/.test(name);
   const unquoted = isPassword ? LINE : BEFORE_LISTED.test(before) ? UNTIL_NEXT_ASSIGNMENT : WORD;
 
-  const quoted = restOfQuote(before, after) ?? startOf(after, QUOTED);
+  const quoted = startOf(after, QUOTED);
   return quoted + startOf(after.slice(quoted.length), unquoted);
 }
 

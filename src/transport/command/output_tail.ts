@@ -72,8 +72,10 @@ const NOT_TEXT = /[\0-\u0006\u0010-\u001a\u001c-\u001f]/g;
 
 /** A stray NUL does not make a log binary, and neither does an encoding such as Latin-1. */
 function looksBinary(bytes: Buffer): boolean {
-  const count = bytes.toString("latin1").match(NOT_TEXT)?.length ?? 0;
-  return count > bytes.length / 100;
+  const text = bytes.toString();
+  const controls = text.match(NOT_TEXT)?.length ?? 0;
+  const invalid = text.match(/\ufffd/g)?.length ?? 0;
+  return controls > 0 && controls + invalid > bytes.length / 100;
 }
 
 const TO_FIRST_COLUMN = /\u001b\[[01]?G/g;

@@ -68,6 +68,10 @@ test.each([
   ["exec --name a --overdue 0 -- true", /greater than 0/],
   ["exec --name a --grace 5 -- true", /missing a unit/],
   [`exec --name ${"a".repeat(201)} -- true`, /the limit is 200/],
+  ["exec --remind 5 -- true", /missing a unit/],
+  ["exec --ok 3,x -- true", /as in --ok 3,24/],
+  ["exec --ok 256 -- true", /from 0 to 255/],
+  ["exec --quote some -- true", /use auto, all or none/],
   ["run -- restic backup", /did you mean exec\?/],
   ["run --overdue 25h", /did you mean exec\?/],
   ["monitor -- restic backup", /did you mean exec\?/],
@@ -90,7 +94,7 @@ test("a failure is sent at once, with stderr's error after a flood, and without 
   const [failed, missing] = bodies(home);
   expect(failed).toMatchObject({ title: "sh failed", event: "failed", exit_code: 3, signal: null });
   expect(failed.text).toMatch(/^sh failed on \S+ at \d{4}-.*\nExit code 3 after .*\n\n…/);
-  expect(failed.text).toEndWith("\n300000\nno postgres://me:…@db/x");
+  expect(failed.text).toEndWith("\n300000\nno postgres://[hidden]@db/x");
   expect(missing).toMatchObject({ title: "mysql failed", exit_code: 127 });
   expect(await home.sh("grep -rl SECRET .local")).toMatchObject({ code: 1, stdout: "" });
 });
@@ -106,6 +110,40 @@ test("head ends the job, which reports nothing", async () => {
   using home = routed();
   const result = await home.sh("{ outbox exec --always -- yes; echo $? >&2; } | head -1");
   expect([result, bodies(home)]).toEqual([{ code: 0, stdout: "y\n", stderr: "141\n" }, []]);
+});
+
+test.each([
+  [
+    "--name a",
+    { detached: true },
+    [{ signal: "SIGPIPE", output: "", output_error: "broken pipe" }],
+  ],
+  ["", { detached: true }, []],
+  ["--name a", { terminal: { data: () => undefined } }, []],
+])("a closed pipe after exec %s, with %j", async (flags, session, reports) => {
+  using home = routed();
+  const line = `{ "$0" exec ${flags} -- yes; echo $? > code; } | gzip > unmounted/f`;
+  const shell = Bun.spawn(["sh", "-c", line, BINARY], {
+    cwd: home.home,
+    env: home.env(),
+    stderr: "ignore",
+    ...session,
+  });
+  await shell.exited;
+  shell.terminal?.close();
+  expect([home.lines("code"), bodies(home)]).toMatchObject([["141"], reports]);
+});
+
+test("--ok passes the exit code on, and --remind reaches the rules", async () => {
+  using home = routed();
+  const line = "outbox exec --name a --ok 3,24 --ok 1 --remind 0 -- sh -c";
+  const result = await home.sh(`for n in 24 1 2 2 3; do ${line} "exit $n"; echo $?; done`);
+  expect(result).toEqual({ code: 0, stdout: "24\n1\n2\n2\n3\n", stderr: "" });
+  expect(bodies(home).map(({ title }) => title)).toEqual([
+    "a failed",
+    "a is still failing",
+    "a recovered",
+  ]);
 });
 
 test.each([

@@ -1,73 +1,11 @@
-/** Which runs of a job become messages. The runs are given as data, on a clock that the test moves. */
+/** Which runs of a job become messages. */
 import { describe, expect, test } from "bun:test";
 import { readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
-import { type JobFlags, monitoredJob } from "../../../src/app/jobs/job.ts";
-import { recordRun } from "../../../src/app/jobs/record_run.ts";
-import { hostClock } from "../../../src/platform/host.ts";
 import { asUser } from "../../fixtures/postgres/connecting.ts";
 import { admin, freshRole } from "../../fixtures/postgres/database.ts";
 import { reusedSchema } from "../../fixtures/postgres/reuse.ts";
-import { ioIn } from "../../support/in_process.ts";
 import { Workstation } from "../../support/workstation.ts";
-
-const HOUR = 3_600;
-const DAY = 24 * HOUR;
-const ROUTE = ["sh", "-c", 'test ! -e broken && echo "${0#job }" >> got', "{title}"];
-
-/** A job whose route fails while the file `broken` exists. */
-async function monitored(engine: string, always: Partial<JobFlags> = {}) {
-  const schema = engine === "SQLite" ? undefined : await reusedSchema();
-  const dispatch = { notify_template: ROUTE };
-  const home = new Workstation().settings({ database: schema?.address, dispatch });
-  let db: string | undefined;
-  if (schema && engine === "the enqueue role") {
-    const role = await freshRole();
-    await home.runLine(`migrate --grant ${role} enqueue`);
-    db = asUser(role, schema.address);
-  }
-
-  const warnings: string[] = [];
-  const clock = { ...hostClock, now: () => hostClock.now() + home.aheadS };
-  const context = {
-    ...ioIn({ cwd: home.home, env: home.env(), clock }),
-    db,
-    allowSharedDir: false,
-    allowNetworkFs: false,
-    actor: "test",
-    warn: (text: string) => void warnings.push(text),
-  };
-  const exits =
-    (code: number) =>
-    async (afterS = 0, more: Partial<JobFlags> = {}, command = ["job"]) => {
-      home.aheadS += afterS;
-      const output = { tails: () => [], writeError: null, isReaderGone: false };
-      const ending = { code, signal: null, startError: null, isInterrupted: false };
-      const run = { ...output, ...ending, durationS: 1, endedAt: clock.now() };
-      const unset = { overdueS: undefined, kind: undefined, to: undefined };
-      const flags = { name: "job", reportsAlways: false, graceS: 0, ...unset, ...always, ...more };
-      const { report } = await recordRun(context, monitoredJob(flags, command, run, context), run);
-      return report && JSON.parse(report.request.body);
-    };
-  const received = async (): Promise<string> => {
-    await home.runLine("run --once");
-    return home.lines("got").join();
-  };
-  return {
-    home,
-    warnings,
-    states: home.file(".local/state/outbox/jobs"),
-    fails: exits(1),
-    succeeds: exits(0),
-    received,
-    /** Makes the overdue alert due, which moving our clock does not do on a server. */
-    fire: async () => home.runLine(`retry ${String(await home.listField("seq", "--scheduled"))}`),
-    armed: () => home.listField("seq", "--scheduled"),
-    async [Symbol.asyncDispose]() {
-      home[Symbol.dispose]();
-      await schema?.[Symbol.asyncDispose]();
-    },
-  };
-}
+import { DAY, HOUR, monitored, ROUTE } from "./monitored.ts";
 
 describe.each(["SQLite", "PostgreSQL", "the enqueue role"])("%s", (engine) => {
   test("an outage is reported, repeated hourly, and ends with its length", async () => {
@@ -209,6 +147,33 @@ test("an outage within the grace period is not reported, nor is its end", async 
   expect(await job.received()).toBe("failed,recovered");
 });
 
+test("--remind replaces the hour, and keeps its two minutes of slack", async () => {
+  await using job = await monitored("SQLite", { remindS: DAY });
+  await job.fails();
+  expect(await job.fails(DAY - 150)).toBeUndefined();
+  expect(await job.fails(60)).toMatchObject({ title: "job is still failing" });
+  expect(await job.fails(2 * HOUR)).toBeUndefined();
+  expect(await job.fails(0, { remindS: 0 })).toMatchObject({ title: "job is still failing" });
+});
+
+test("a code of --ok is a success, which ends an outage and postpones the alert", async () => {
+  await using job = await monitored("SQLite", { okCodes: [3, 24], overdueS: DAY });
+  expect(await job.exits(23)()).toMatchObject({ event: "failed" });
+  expect(await job.exits(24)()).toMatchObject({ event: "recovered", exit_code: 24 });
+  for (let day = 0; day < 3; day++) expect(await job.exits(3)(20 * HOUR)).toBeUndefined();
+  expect(await job.received()).toBe("failed,recovered");
+});
+
+test.each([
+  [143, { signal: "SIGTERM" }],
+  [127, { startError: "job: command not found" }],
+  [1, { writeError: "no space left on device" }],
+  [1, { isReaderGone: true }],
+])("--ok %d does not cover %j", async (code, facts) => {
+  await using job = await monitored("SQLite", { okCodes: [code] });
+  expect(await job.exits(code, facts)()).toMatchObject({ event: "failed" });
+});
+
 test("--always keeps the report of every run", async () => {
   await using job = await monitored("SQLite", { reportsAlways: true, graceS: HOUR });
   for (const run of [job.succeeds, job.fails, job.fails, job.succeeds]) await run();
@@ -218,7 +183,10 @@ test("--always keeps the report of every run", async () => {
 test("with an unwritable state file, every failure is reported, and one recovery", async () => {
   await using job = await monitored("SQLite", { graceS: HOUR });
   await job.succeeds();
+  rmSync(job.states, { recursive: true });
   writeFileSync(job.states, "");
+  await job.succeeds();
+  expect(job.warnings).toEqual([]);
   const events = [];
   for (const run of [job.fails, job.fails, job.succeeds, job.succeeds])
     events.push((await run())?.event);

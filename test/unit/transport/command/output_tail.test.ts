@@ -35,3 +35,19 @@ test("a long output keeps an unbroken end", () => {
   const output = Array.from({ length: 400_000 }, (_, at) => at).join("\n");
   expect(tailOf(output, 65_000)).toBe(output.slice(-65_536).trimStart());
 });
+
+const LOG = "a line of a log\n".repeat(100_000);
+
+test.each([
+  ["gzip", Buffer.from(Bun.gzipSync(LOG)), true],
+  ["an archive that ends in a text file", Buffer.from(`name${"\0".repeat(400)}${LOG}`), true],
+  ["a log that ends in an archive", Buffer.from(`${LOG}name${"\0".repeat(400)}row`), true],
+  ["a log with a stray NUL", Buffer.from(`${LOG}a\0b\n`), false],
+  ["Latin-1", Buffer.from("échec à côté\n", "latin1"), false],
+  ["colours and a bell", Buffer.from("\u001b[1m\u000f\u0007\b\r\n"), false],
+  ["no output", Buffer.alloc(0), false],
+])("whether %s is binary", (_, bytes, isBinary) => {
+  const tail = new OutputTail();
+  tail.add(bytes);
+  expect(tail.isBinary()).toBe(isBinary);
+});

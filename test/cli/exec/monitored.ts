@@ -1,0 +1,78 @@
+/** A job whose runs are given as data, on a clock that the test moves. */
+import { type JobFlags, monitoredJob } from "../../../src/app/jobs/job.ts";
+import { recordRun } from "../../../src/app/jobs/record_run.ts";
+import { hostClock } from "../../../src/platform/host.ts";
+import type { JobRun } from "../../../src/transport/command/job.ts";
+import { asUser } from "../../fixtures/postgres/connecting.ts";
+import { freshRole } from "../../fixtures/postgres/database.ts";
+import { reusedSchema } from "../../fixtures/postgres/reuse.ts";
+import { ioIn } from "../../support/in_process.ts";
+import { Workstation } from "../../support/workstation.ts";
+
+export const HOUR = 3_600;
+export const DAY = 24 * HOUR;
+export const ROUTE = ["sh", "-c", 'test ! -e broken && echo "${0#job }" >> got', "{title}"];
+
+/** A job whose route fails while the file `broken` exists. */
+export async function monitored(engine: string, always: Partial<JobFlags> = {}) {
+  const schema = engine === "SQLite" ? undefined : await reusedSchema();
+  const dispatch = { notify_template: ROUTE };
+  const home = new Workstation().settings({ database: schema?.address, dispatch });
+  let db: string | undefined;
+  if (schema && engine === "the enqueue role") {
+    const role = await freshRole();
+    await home.runLine(`migrate --grant ${role} enqueue`);
+    db = asUser(role, schema.address);
+  }
+
+  const warnings: string[] = [];
+  const clock = { ...hostClock, now: () => hostClock.now() + home.aheadS };
+  const context = {
+    ...ioIn({ cwd: home.home, env: home.env(), clock }),
+    db,
+    allowSharedDir: false,
+    allowNetworkFs: false,
+    actor: "test",
+    warn: (text: string) => void warnings.push(text),
+  };
+  const exits =
+    (code: number, facts: Partial<JobRun> = {}) =>
+    async (afterS = 0, more: Partial<JobFlags> = {}, command = ["job"]) => {
+      home.aheadS += afterS;
+      const output = { tails: () => [], writeError: null, isReaderGone: false };
+      const ending = { code, signal: null, startError: null, isInterrupted: false };
+      const run = {
+        ...output,
+        ...ending,
+        durationS: 1,
+        endedAt: clock.now(),
+        hasTerminal: false,
+        ...facts,
+      };
+      const unset = { overdueS: undefined, kind: undefined, to: undefined };
+      const flags = { name: "job", reportsAlways: false, graceS: 0, ...unset, ...always, ...more };
+      const { report } = await recordRun(context, monitoredJob(flags, command, run, context), run);
+      return report && JSON.parse(report.request.body);
+    };
+  const received = async (): Promise<string> => {
+    await home.runLine("run --once");
+    return home.lines("got").join();
+  };
+  return {
+    home,
+    warnings,
+    states: home.file(".local/state/outbox/jobs"),
+    db,
+    exits,
+    fails: exits(1),
+    succeeds: exits(0),
+    received,
+    /** Makes the overdue alert due, which moving our clock does not do on a server. */
+    fire: async () => home.runLine(`retry ${String(await home.listField("seq", "--scheduled"))}`),
+    armed: () => home.listField("seq", "--scheduled"),
+    async [Symbol.asyncDispose]() {
+      home[Symbol.dispose]();
+      await schema?.[Symbol.asyncDispose]();
+    },
+  };
+}

@@ -23,7 +23,8 @@ export function secretsHider(
 
   return (output) => {
     // Known values go first, because another rule could hide only a part of one.
-    let text = withoutKnownValues(output).replace(LOGIN, `${HIDDEN}@`);
+    let text = withoutKnownValues(output);
+    text = text.replace(UP_TO_AT, (part) => (isLogin(part) ? `${HIDDEN}@` : part));
     text = withoutValues(text, HEADER, headerValue);
     text = withoutValues(text, ASSIGNMENT, assignedValue);
     return withoutPasswords(text);
@@ -54,13 +55,15 @@ function isPath(value: string): boolean {
   return isRelativeFile || (/^(?:~|\.{0,2})\//.test(value) && !isBase64);
 }
 
-/**
- * The first alternative is a user and a password. People leave any character in a password
- * unescaped, so only a port number can show that a later `@` belongs to the path. The second is a
- * user alone, which may be a token.
- */
-const LOGIN =
-  /(?<=:\/\/|:\\\/\\\/)(?:[^\s/:[]{0,4000}(?:\[hidden\])?:(?!\d{1,5}[/?#"',])[^\s@]{0,4000}|[^\s/?#"@]{1,4000})@(?:[^\s/@"']{0,200}@){0,9}/g;
+/** What follows `://` up to an `@`, without reaching into the next URL. JSON may escape `/`. */
+const UP_TO_AT = /(?<=:\/\/|:\\\/\\\/)(?:(?!:\\?\/\\?\/)[^\s@])+@(?:[^\s/@"']{0,200}@){0,9}/g;
+
+/** People leave any character in a password unescaped, so only a port shows that it is none. */
+function isLogin(upToAt: string): boolean {
+  const isUserAlone = /^[^/?#"@]+@/.test(upToAt);
+  const hasPassword = /^(?:[^/:[]|\[hidden\])*:(?!\d{1,5}[/?#"',])/.test(upToAt);
+  return isUserAlone || hasPassword;
+}
 
 /** A name and its separator, which may introduce a secret. */
 interface Label {

@@ -175,7 +175,7 @@ class RunRecorder {
 
   /**
    * Changes these keys, and keeps what an overlapping run has written meanwhile.
-   * @param warns whether a report or an alert depends on the file, so that an error is worth a warning
+   * @param warns whether an error is worth a warning, because a report or alert depends on the file
    */
   private save(change: JobState, { warns }: { readonly warns: boolean }): void {
     const current = this.isFileWritable ? this.file.read() : "unreadable";

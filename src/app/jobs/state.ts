@@ -1,6 +1,6 @@
 /**
- * What is known about a job's earlier runs, and the private file that keeps it. A job without a name
- * gets its file at its first failure or message. Times are epoch seconds by this host's clock.
+ * What is known about a job's earlier runs, and the private file that keeps it. A job without a
+ * name gets its file at its first failure or message. Times are epoch seconds by this host's clock.
  */
 import * as v from "valibot";
 import { OutboxError, refusedCode } from "../../core/errors.ts";

@@ -34,7 +34,7 @@ export interface StoredStart extends DestinationStart {
 }
 
 export class Rotation {
-  /** Where the next claim begins to look, as `outbox.walk_lanes` describes it. */
+  /** This priority's part of the cursor `walked_to`, explained at the top of schema/choose.sql. */
   position = "";
   /** The time of the latest claim by `to_key`, oldest first. */
   readonly starts: Map<string, number> = new Map();

@@ -54,6 +54,7 @@ interface Call extends Partial<Waking> {
   readonly catch_up: (CatchUp & { readonly dueBy: number | null }) | undefined;
   readonly enter: Registration | null;
   readonly unanswered: readonly string[];
+  /** Where the search for destinations continues. The top of schema/choose.sql explains it. */
   readonly walked_to: string;
   readonly short_pause_s: number;
   /** Whether the call may commit without waiting for the disk. Revisions before 11 ignore this. */

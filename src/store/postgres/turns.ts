@@ -45,12 +45,13 @@ export class Turns {
     return new Turns(search, (await hasRevision(db, "turns")) ? await db.all(sql, { search }) : []);
   }
 
-  /** Where the next claim begins to look: one position per priority, for `outbox.claim_level`. */
+  /** The cursor for the next claim. The top of schema/choose.sql explains its format. */
   get walkedTo(): string {
     const positions = this.rotations.map(({ position }) => position);
     return positions.slice(0, positions.findLastIndex(Boolean) + 1).join("\x1f");
   }
 
+  /** Takes over the cursor that a claim has returned. */
   moveTo(walkedTo: string, now: number): void {
     const positions = walkedTo.split("\x1f");
     for (const [rank, each] of this.rotations.entries()) each.moveTo(positions[rank] ?? "", now);

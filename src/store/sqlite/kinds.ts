@@ -43,12 +43,15 @@ export function dueKinds(db: Handle, except: readonly string[], dueBy: number): 
 
 /**
  * With more waiting kinds than this, stepping over unrouted messages is as fast as going by kind.
+ * The claim then does not know which kinds it leaves out, so it cannot keep their turns (turns.ts).
+ * A delivery by one runner can therefore cost its destination a turn at a runner of other kinds.
  */
 const MAX_KINDS = 64;
 /**
  * To find that a kind has nothing due, all its rows are read. If it has more than `rows`, the
  * result is cached: the kind is asleep for `s` seconds, or until one of its messages is due or
- * enqueued. A sleeping kind is searched last.
+ * enqueued. A sleeping kind is searched last, so a message that `retry` makes due can wait behind
+ * lower priorities for that long.
  */
 const ASLEEP = { rows: 1_000, s: 1 };
 

@@ -13,9 +13,10 @@ import { hostClock } from "../../platform/host.ts";
 import { type Family, hostNameSystem, type NameSystem } from "./name_system.ts";
 import { probe } from "./probe.ts";
 
-/** These limits are documented in docs/reference/limits.md#delivery. */
+/** The limits of the cache are documented in docs/reference/limits.md#delivery. */
 const CACHE_MS = 30_000;
 const CACHED_NAMES = 10_000;
+/** After a failed request, the cached answer is used if a new lookup takes longer than this. */
 const RECHECK_MS = 1_000;
 /** A lookup that has a thread is probed only if it takes longer than this. */
 const USUAL_MS = 250;

@@ -38,6 +38,10 @@ $$;
 -- Puts the blocked lanes of these destinations to sleep, and sets some of their messages aside.
 -- Deletes the rows of those that have none. Returns whether anything has changed. That pays neither
 -- for the first few lanes, nor in a dry run.
+--
+-- `at_most` bounds the time under the lock of all claims, so a large burst for a blocked
+-- destination takes many claims to clear. Messages that are held by their ordering key stay in the
+-- way, because such a hold does not block their whole lane.
 CREATE FUNCTION outbox.set_aside(t outbox.claim_terms, destinations text[]) RETURNS boolean
 LANGUAGE plpgsql AS $$
 DECLARE
@@ -103,6 +107,8 @@ CREATE FUNCTION outbox.sleeping_sorts() RETURNS TABLE (kind text, cause text) LA
 $$;
 
 -- Wakes the lanes whose block has ended, or does not stop this claim. Returns whether more wait.
+-- `at_most` bounds the time under the lock of all claims. The other lanes follow in the next
+-- claims, whatever their priority.
 CREATE FUNCTION outbox.wake_lanes(t outbox.claim_terms) RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
   at_most constant integer := 500;

@@ -18,7 +18,7 @@ export function lastingLimitProblems(pings: readonly Dispatch[], view: View): Pr
       return problem({
         weight: "messages",
         why: stillLimitedText(ping.deliver_to, limit),
-        then: `Check ${check}. The next ping is due at ${whenText(ping.next_attempt_at, view)}.`,
+        whatNext: `Check ${check}. The next ping is due at ${whenText(ping.next_attempt_at, view)}.`,
         fixes: [
           fixForMessage("Ping it now", "retry", ping.seq, view.naming),
           fixForMessage("Stop until its next limit", "cancel", ping.seq, view.naming),
@@ -43,16 +43,17 @@ export function strandedProblem(
       ...shared,
       tone: "waits",
       flaw: "stalled",
-      then: "It may be waiting for you.",
+      whatNext: "It may be waiting for you.",
     });
   if (watchesErrors)
-    return problem({ ...shared, then: "It will not continue until you fix this." });
+    return problem({ ...shared, whatNext: "It will not continue until you fix this." });
 
   return problem({
     ...shared,
     tone: "waits",
     flaw: "stranded",
-    then: "With run.watch_errors, outbox resumes an agent after a transient error, and otherwise alerts you.",
+    whatNext:
+      "With run.watch_errors, outbox resumes an agent after a transient error, and otherwise alerts you.",
     fixes: [attach, editSettings(view)],
   });
 }
@@ -61,6 +62,6 @@ export function unwatchedProblem(reason: string): Problem {
   return problem({
     weight: "messages",
     why: `Cannot watch the agents: ${reason}`,
-    then: "An agent that reaches its limit gets no ping.",
+    whatNext: "An agent that reaches its limit gets no ping.",
   });
 }

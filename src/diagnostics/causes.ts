@@ -42,15 +42,15 @@ export interface Cause {
   /** For a sentence about one message: `circuit breaker is open for its destination`. */
   readonly why: string;
   /** For a sentence about several: `circuit breaker is open for https://erp.example.com`. */
-  readonly named: string;
+  readonly whyForSeveral: string;
   /** The last error, or the note of a hold. Null if there is none. */
-  readonly said: string | null;
+  readonly errorOrNote: string | null;
   /** What happens without any action. Empty if there is nothing to add. */
-  readonly then: string;
+  readonly whatNext: string;
   readonly fixes: readonly Fix[];
   /** Whether the settings name no command yet. */
   readonly isUnset: boolean;
-  /** Set if `named` leaves out the destination, because the messages may have several. */
+  /** Set if `whyForSeveral` leaves out the destination, because the messages may have several. */
   readonly isAnywhere?: boolean;
 }
 
@@ -76,9 +76,9 @@ type CauseInput = Pick<Cause, "is" | "tone" | "why"> & Partial<Cause>;
 export function cause(input: CauseInput): Cause {
   return {
     brief: input.why,
-    named: input.why,
-    said: null,
-    then: "",
+    whyForSeveral: input.why,
+    errorOrNote: null,
+    whatNext: "",
     fixes: [],
     isUnset: false,
     ...input,
@@ -119,12 +119,12 @@ export function noCommand(fault: CommandFault, view: View): Cause {
     }
     case "missing": {
       const { reason: why, looked } = fault;
-      const then = looked === null ? "" : `${looked.by}'s PATH is ${looked.path}.`;
-      if (!fault.isOnlyUnderCron) return cause({ ...input, why, then, fixes: correct });
+      const whatNext = looked === null ? "" : `${looked.by}'s PATH is ${looked.path}.`;
+      if (!fault.isOnlyUnderCron) return cause({ ...input, why, whatNext, fixes: correct });
       const install = `outbox service cron --install${runnerFlags(view)}`;
       const byHand = "If its crontab entry has a ping or your own edits, change PATH there.";
       const fixes = [inShell("Give cron this shell's PATH", install)];
-      return cause({ ...input, why, then: `${then} ${byHand}`, fixes });
+      return cause({ ...input, why, whatNext: `${whatNext} ${byHand}`, fixes });
     }
     case "locked": {
       const fixes = [inShell("Make it executable", `chmod +x ${quoted(fault.file)}`)];
@@ -186,8 +186,8 @@ export function heldBy(hold: BlockingHold, view: View): Cause {
     tone: "waits",
     brief,
     why,
-    said: hold.note,
-    then: hold.ends_at === null ? "" : `The hold ends in ${ahead(hold.ends_at, view)}.`,
+    errorOrNote: hold.note,
+    whatNext: hold.ends_at === null ? "" : `The hold ends in ${ahead(hold.ends_at, view)}.`,
     fixes: [byFilter("Resume", "resume", flags, view.naming, name)],
   });
 }
@@ -217,14 +217,14 @@ export function behind(seq: number, first: Cause | null, view: View): Cause {
   // blocker. Cancelling it therefore lets the rest of its key go.
   const isItsOwn = followsFailure(first) || ["later", "unacknowledged"].includes(first.is);
   // A cause without a command, such as a missing worker, gives its advice in words.
-  const advice = first.fixes.length === 0 && first.tone === "blocked" ? ` ${first.then}` : "";
+  const advice = first.fixes.length === 0 && first.tone === "blocked" ? ` ${first.whatNext}` : "";
   const cancel = fixForMessage("Cancel", "cancel", seq, view.naming);
   return cause({
     is: "key",
     tone: "blocked",
     why,
-    said: first.said,
-    then: `${name}: ${first.brief}.${advice}`.trimEnd(),
+    errorOrNote: first.errorOrNote,
+    whatNext: `${name}: ${first.brief}.${advice}`.trimEnd(),
     fixes: isItsOwn ? [...first.fixes, cancel] : first.fixes,
   });
 }
@@ -261,9 +261,9 @@ export function cutOff(
     tone: "blocked",
     brief: `circuit breaker open; retrying ${when}`,
     why: "circuit breaker is open for its destination",
-    named: `circuit breaker is open for ${circuitName(view.shown(deliver_to), route)}`,
-    said: last_error,
-    then: `${since}Retrying one message ${when}; the rest follow on success.`,
+    whyForSeveral: `circuit breaker is open for ${circuitName(view.shown(deliver_to), route)}`,
+    errorOrNote: last_error,
+    whatNext: `${since}Retrying one message ${when}; the rest follow on success.`,
     fixes: [fixForMessage(retryOne, "retry", next, view.naming)],
   });
 }
@@ -271,14 +271,14 @@ export function cutOff(
 /** A crontab does nothing without the daemon, which WSL and containers often do not start. */
 export const CHECK_CRON = "Check your crontab or timer, and that the cron daemon is running.";
 
-export function noRunner(then: string, view: View & { readonly deliverer?: Deliverer }): Cause {
+export function noRunner(whatNext: string, view: View & { readonly deliverer?: Deliverer }): Cause {
   const { deliverer } = view;
   const flags = runnerFlags(view);
   return cause({
     is: "no runner",
     tone: "blocked",
     why: "no runner is active",
-    then,
+    whatNext,
     fixes:
       deliverer !== undefined && usesCron(deliverer)
         ? [runOnce(view), printCronLine(view)]
@@ -297,7 +297,7 @@ export function noWorker(kind: string): Cause {
     is: "no command",
     tone: "blocked",
     why: `no worker is running for kind ${kind}`,
-    then: START_WORKER,
+    whatNext: START_WORKER,
   });
 }
 

@@ -39,60 +39,68 @@ export interface MessageExplanation {
   readonly brief: string;
   /** `brief` without the time since the message ended, for a table with a column for that. */
   readonly undated: string;
-  /** The last error. Null if there is none, or if `then` has it. */
-  readonly said: string | null;
+  /** The last error. Null if there is none, or if `whatNext` has it. */
+  readonly errorOrNote: string | null;
   /** `Message 2871 is waiting: circuit breaker is open for its destination`. */
   readonly why: string;
   /** What happens next, as lines. */
-  readonly then: readonly string[];
+  readonly whatNext: readonly string[];
   readonly fixes: readonly Fix[];
 }
 
-export function explain(row: Explainable, around: ExplainContext): MessageExplanation {
-  if (row.status !== "pending" && row.status !== "delivering") return ended(row, around);
+export function explain(row: Explainable, explainContext: ExplainContext): MessageExplanation {
+  if (row.status !== "pending" && row.status !== "delivering") return ended(row, explainContext);
 
-  const found = causeOf(row, around);
+  const found = causeOf(row, explainContext);
   const how = found.is === "running" ? "is being delivered" : "is waiting";
   // Include the note of a hold, or the error that opened a circuit: no other line shows them.
-  const isOthers = hasNote(found) || found.said !== row.last_error;
-  const then = [isOthers && found.said !== null ? errorLine(found.said) : "", found.then];
+  const isOthers = hasNote(found) || found.errorOrNote !== row.last_error;
+  const whatNext = [
+    isOthers && found.errorOrNote !== null ? errorLine(found.errorOrNote) : "",
+    found.whatNext,
+  ];
 
   return {
-    ...summaryOf(row, found, around),
+    ...summaryOf(row, found, explainContext),
     is: found.is,
-    why: `Message ${refOf(row.seq, around.naming)} ${how}: ${found.why}`,
-    then: [...then, outlook(row, found, around)].filter((line) => line !== ""),
-    fixes: withCancel(row, found, around),
+    why: `Message ${refOf(row.seq, explainContext.naming)} ${how}: ${found.why}`,
+    whatNext: [...whatNext, outlook(row, found, explainContext)].filter((line) => line !== ""),
+    fixes: withCancel(row, found, explainContext),
   };
 }
 
 /** The part of an explanation that a table shows. */
-export type Summary = Pick<MessageExplanation, "tone" | "status" | "brief" | "undated" | "said">;
+export type Summary = Pick<
+  MessageExplanation,
+  "tone" | "status" | "brief" | "undated" | "errorOrNote"
+>;
 
-export function summarize(row: Explainable, around: ExplainContext): Summary {
-  if (row.status !== "pending" && row.status !== "delivering") return ended(row, around);
-  return summaryOf(row, causeOf(row, around), around);
+export function summarize(row: Explainable, explainContext: ExplainContext): Summary {
+  if (row.status !== "pending" && row.status !== "delivering") return ended(row, explainContext);
+  return summaryOf(row, causeOf(row, explainContext), explainContext);
 }
 
 function summaryOf(row: Explainable, found: Cause, view: View): Summary {
   const { status, next_attempt_at: dueAt } = row;
-  const { tone, said } = found;
+  const { tone, errorOrNote } = found;
   const isUntried = PENDING_FILTERS.scheduled.some((it) => it === shortReason(row.reason_code));
   let { brief } = found;
   if (isUntried && dueAt > view.now) {
     const time = whenText(dueAt, view);
     brief += found.is === "later" ? ` (${time})` : `; scheduled for ${time}`;
   }
-  return { tone, status, brief, undated: brief, said: hasNote(found) ? null : said };
+  return { tone, status, brief, undated: brief, errorOrNote: hasNote(found) ? null : errorOrNote };
 }
 
-/** Whether `said` is the note of a hold or the error of another message, not its own error. */
+/**
+ * Whether `errorOrNote` is the note of a hold or the error of another message, not its own error.
+ */
 function hasNote({ is }: Cause): boolean {
   return is === "held" || is === "key";
 }
 
 /** Says how many failures or how much time the message has left. */
-function outlook(row: Explainable, found: Cause, around: ExplainContext): string {
+function outlook(row: Explainable, found: Cause, explainContext: ExplainContext): string {
   const { is } = found;
   // If the message is not sent again before it expires, the cause already says so.
   if (expiresFirst(row) && ["failing", "unacknowledged"].includes(is)) return "";
@@ -106,14 +114,15 @@ function outlook(row: Explainable, found: Cause, around: ExplainContext): string
     ? "It will be dead-lettered if its kind still has no command."
     : `It will be dead-lettered after ${count(left, "more failure")}.`;
 
-  const expires = row.expires_at !== null && row.expires_at > around.now && is !== "running";
+  const expires =
+    row.expires_at !== null && row.expires_at > explainContext.now && is !== "running";
   return [
     row.status === "delivering" && !["running", "vanished"].includes(is)
       ? "Its last attempt was interrupted, so it may have been delivered."
       : "",
     isFree ? "No attempts are used while it waits." : "",
     followsFailure(found) ? ending : "",
-    expires ? `It expires in ${ahead(row.expires_at, around)}.` : "",
+    expires ? `It expires in ${ahead(row.expires_at, explainContext)}.` : "",
   ]
     .filter((sentence) => sentence !== "")
     .join(" ");
@@ -127,29 +136,29 @@ function withCancel(row: Explainable, { is, fixes }: Cause, { naming, now }: Vie
   return cannot ? fixes : [...fixes, fixForMessage("Cancel", "cancel", row.seq, naming)];
 }
 
-function ended(row: Explainable, around: ExplainContext): MessageExplanation {
-  const name = `Message ${refOf(row.seq, around.naming)}`;
+function ended(row: Explainable, explainContext: ExplainContext): MessageExplanation {
+  const name = `Message ${refOf(row.seq, explainContext.naming)}`;
   const reason = shortReason(row.reason_code);
   // An expiry is dated by its deadline, because a runner may end the message much later.
   const endedAt = Math.min((reason === "deadline" && row.expires_at) || Infinity, row.updated_at);
-  const ago = `${lasting(endedAt, around)} ago`;
+  const ago = `${lasting(endedAt, explainContext)} ago`;
 
-  const over = (what: string, ...then: string[]): MessageExplanation => ({
+  const over = (what: string, ...whatNext: string[]): MessageExplanation => ({
     is: null,
     tone: "over",
     status: row.status,
     brief: ago,
     undated: "",
-    said: null,
+    errorOrNote: null,
     fixes: [],
     why: `${name} ${what}`,
-    then,
+    whatNext,
   });
   const briefly = (undated: string) => ({ brief: `${undated}, ${ago}`, undated });
   const unsent = (what: string, undated: string, ...errors: string[]): MessageExplanation => ({
     ...over(what, ...errors, "It will not be retried automatically."),
     ...briefly(undated),
-    fixes: [sendAgain(row, around)],
+    fixes: [sendAgain(row, explainContext)],
   });
 
   if (row.status === "delivered")
@@ -158,8 +167,8 @@ function ended(row: Explainable, around: ExplainContext): MessageExplanation {
     return over(`was acknowledged ${ago}`, "The consumer confirmed receipt.");
   if (row.status === "dead_letter") {
     const why = deadLetterReason(reason);
-    const said = row.last_error;
-    return { ...unsent(`was dead-lettered ${ago}: ${why}`, why), tone: "lost", said };
+    const errorOrNote = row.last_error;
+    return { ...unsent(`was dead-lettered ${ago}: ${why}`, why), tone: "lost", errorOrNote };
   }
 
   if (reason === "replaced") {
@@ -171,14 +180,15 @@ function ended(row: Explainable, around: ExplainContext): MessageExplanation {
     return { ...over(`was cancelled ${ago}: ${why}`), ...briefly(why), status: "cancelled" };
   }
   if (reason === "cancelled") {
-    const by = `by ${around.personOf(row.actor)}`;
+    const by = `by ${explainContext.personOf(row.actor)}`;
     return { ...unsent(`was cancelled ${by}, ${ago}`, by), status: "cancelled" };
   }
 
   const isCutOff = row.open_until !== null;
   const why = isCutOff ? "circuit breaker open" : "not delivered in time";
-  const said = lastErrorOf(row, around);
-  const errors = said === null || said === row.last_error ? [] : [errorLine(said)];
+  const errorOrNote = lastErrorOf(row, explainContext);
+  const errors =
+    errorOrNote === null || errorOrNote === row.last_error ? [] : [errorLine(errorOrNote)];
   const expired = unsent(`expired ${ago}: ${why}`, why, ...errors);
-  return isMissed(row) || isCutOff ? { ...expired, tone: "lost", said } : expired;
+  return isMissed(row) || isCutOff ? { ...expired, tone: "lost", errorOrNote } : expired;
 }

@@ -113,6 +113,8 @@ export function circuitOf(row: Explainable, { destinations }: ExplainContext): F
 }
 
 /** Returns the message's own error, or else that of its open circuit. */
-export function lastErrorOf(row: Explainable, around: ExplainContext): string | null {
-  return row.last_error ?? (row.open_until === null ? null : circuitOf(row, around).last_error);
+export function lastErrorOf(row: Explainable, explainContext: ExplainContext): string | null {
+  return (
+    row.last_error ?? (row.open_until === null ? null : circuitOf(row, explainContext).last_error)
+  );
 }

@@ -107,7 +107,7 @@ export function damagedJobProblems([first, ...others]: readonly string[]): Probl
       ...NOTICE,
       flaw: "unchecked job",
       why: `Cannot read the state of ${subject}`,
-      then: "The next run of a job replaces its file.",
+      whatNext: "The next run of a job replaces its file.",
       fixes: [inShell("If it no longer runs", `rm ${quoted(first)}`)],
     }),
   ];

@@ -94,7 +94,7 @@ export function inKeyOrder(
     tone: affected.some(needsAttention) ? "lost" : "waits",
     flaw: "lost",
     why: "Lost messages with an ordering key must be retried in order",
-    then: "Run the retries from first to last, then check the status again.",
+    whatNext: "Run the retries from first to last, then check the status again.",
     fixes: [
       ...(all.length > 0 ? all.slice(0, MOST_STEPS) : [inShell("List", list, "list")]),
       markSeen(view.naming, isOnly),
@@ -112,7 +112,7 @@ export function inKeyOrder(
     fixesForAll: kept(it.fixesForAll ?? [], it),
     ...(affected.includes(it) && {
       usualFixes: it.fixes,
-      then: `${it.then} Follow the steps above first.`.trim(),
+      whatNext: `${it.whatNext} Follow the steps above first.`.trim(),
     }),
   }));
   return [plan, ...others];

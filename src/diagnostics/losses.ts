@@ -78,8 +78,8 @@ export function deadLetterProblem(
     weight: "lost",
     tone: "lost",
     why: `${count} ${noun} ${when}: ${reasonsOf(deadLetters, view)}`,
-    said: errors[0]?.last_error ?? null,
-    then: supersededNote(newest),
+    errorOrNote: errors[0]?.last_error ?? null,
+    whatNext: supersededNote(newest),
     fixes,
     count,
     sort: "dead",
@@ -250,8 +250,8 @@ function groupProblem(group: Missed, isLowerBound: boolean, view: ExplainContext
       count === 1
         ? `Message ${refOf(seq, view.naming)} ${what} ${ago}`
         : `${isLowerBound ? "At least " : ""}${count} messages ${what}, most recently ${ago}`,
-    said: newest === undefined ? null : lastErrorOf(newest, view),
-    then: `${supersededNote(group.messages)} ${circuit}`.trim(),
+    errorOrNote: newest === undefined ? null : lastErrorOf(newest, view),
+    whatNext: `${supersededNote(group.messages)} ${circuit}`.trim(),
     count,
     isLowerBound,
     isSampled: isLowerBound,

@@ -20,24 +20,28 @@ export interface OverdueNotice {
   readonly timeout_ms: number;
 }
 
-export function overdueProblems(texts: Iterable<string>, around: ExplainContext): Problem[] {
+export function overdueProblems(
+  texts: Iterable<string>,
+  explainContext: ExplainContext,
+): Problem[] {
   const notices = Array.from(texts, (text) => Object(parseOrText(text)) as OverdueNotice).filter(
-    ({ until, holder }) => until > around.now && around.standingOf(holder) !== "gone",
+    ({ until, holder }) =>
+      until > explainContext.now && explainContext.standingOf(holder) !== "gone",
   );
   const [first] = notices.toSorted((one, other) => one.seq - other.seq);
   if (first === undefined) return [];
 
   const total = notices.reduce((sum, each) => sum + each.count, 0);
-  const which = `Message ${refOf(first.seq, around.naming)} (${first.kind})`;
+  const which = `Message ${refOf(first.seq, explainContext.naming)} (${first.kind})`;
   return [
     problem({
       weight: "messages",
       why: `${count(total, "handler")} ${total === 1 ? "is" : "are"} still running past the timeout`,
-      then:
+      whatNext:
         `${which} timed out after ${formatDuration(first.timeout_ms)}. ` +
         "It keeps its slot and is not retried until its handler returns or the application " +
         "restarts. Make the handler stop when its signal aborts, or raise the kind's timeout.",
-      fixes: [showMessage(first, around)],
+      fixes: [showMessage(first, explainContext)],
       count: total,
     }),
   ];

@@ -24,32 +24,40 @@ export function wasRefused({ reason_code, last_error }: Explainable): boolean {
 }
 
 /** Returns the pause as the cause of a message that is due or has failed, and else null. */
-export function pauseCause(row: Explainable, around: ExplainContext): Cause | null {
-  const until = pauseEndOf(row, around);
-  const isDue = row.next_attempt_at <= around.now;
+export function pauseCause(row: Explainable, explainContext: ExplainContext): Cause | null {
+  const until = pauseEndOf(row, explainContext);
+  const isDue = row.next_attempt_at <= explainContext.now;
   const hasFailed = shortReason(row.reason_code) === "retry_backoff";
   if (until === null || !(isDue || hasFailed || wasRefused(row))) return null;
 
   const limitedUntil = Math.max(until, row.paced_until ?? 0);
-  const why = `rate limited until ${whenText(limitedUntil, around)}`;
-  const route = around.hasOwnCircuit?.(row.kind) === true ? row.kind : null;
+  const why = `rate limited until ${whenText(limitedUntil, explainContext)}`;
+  const route = explainContext.hasOwnCircuit?.(row.kind) === true ? row.kind : null;
   const failure = hasFailed ? `attempt ${row.attempt}/${row.max_attempts} failed` : null;
-  const deviation = deviationFrom(limitedUntil, row, around);
+  const deviation = deviationFrom(limitedUntil, row, explainContext);
 
-  const then = [`The receiver asked for a pause, which ends in ${ahead(until, around)}.`];
+  const whatNext = [
+    `The receiver asked for a pause, which ends in ${ahead(until, explainContext)}.`,
+  ];
   if (limitedUntil > until)
-    then.push(`The pace allows the next attempt only in ${ahead(limitedUntil, around)}.`);
-  if (deviation !== null) then.push(`Message ${refOf(row.seq, around.naming)} ${deviation}.`);
+    whatNext.push(
+      `The pace allows the next attempt only in ${ahead(limitedUntil, explainContext)}.`,
+    );
+  if (deviation !== null)
+    whatNext.push(`Message ${refOf(row.seq, explainContext.naming)} ${deviation}.`);
 
   return cause({
     is: "paused",
     tone: hasFailed ? "blocked" : "waits",
     brief: [failure, why, deviation].filter((part) => part !== null).join("; "),
     why,
-    named: `${circuitName(around.shown(row.deliver_to), route)} is ${why}`,
-    said: row.last_error,
-    then: then.join(" "),
-    fixes: [...endPauseSafely(row, around), ...(isDue ? [] : [sendNow(row, around)])],
+    whyForSeveral: `${circuitName(explainContext.shown(row.deliver_to), route)} is ${why}`,
+    errorOrNote: row.last_error,
+    whatNext: whatNext.join(" "),
+    fixes: [
+      ...endPauseSafely(row, explainContext),
+      ...(isDue ? [] : [sendNow(row, explainContext)]),
+    ],
   });
 }
 
@@ -67,26 +75,27 @@ export function expiresInPause(row: Explainable): boolean {
 }
 
 /** Adds the pause to another cause, if it would keep the suggested retry from sending anything. */
-export function withPause(found: Cause, row: Explainable, around: ExplainContext): Cause {
-  const until = pauseEndOf(row, around);
+export function withPause(found: Cause, row: Explainable, explainContext: ExplainContext): Cause {
+  const until = pauseEndOf(row, explainContext);
   // The fixes of a message behind another one already allow for the pause of that other one.
   if (until === null || found.is === "paused" || found.is === "key") return found;
   const firstRetry = found.fixes.findIndex(({ verb }) => verb === "retry");
   if (firstRetry === -1 && found.is !== "held") return found;
 
-  const limited = `rate limited until ${whenText(until, around)}`;
-  const then = `${found.then} Delivery to ${around.shown(row.deliver_to)} is ${limited}.`.trim();
-  if (found.is === "held") return { ...found, then };
+  const limited = `rate limited until ${whenText(until, explainContext)}`;
+  const whatNext =
+    `${found.whatNext} Delivery to ${explainContext.shown(row.deliver_to)} is ${limited}.`.trim();
+  if (found.is === "held") return { ...found, whatNext };
 
-  const resume = endPauseSafely(row, around);
+  const resume = endPauseSafely(row, explainContext);
   if (found.is !== "destination")
-    return { ...found, then, fixes: found.fixes.toSpliced(firstRetry, 0, ...resume) };
+    return { ...found, whatNext, fixes: found.fixes.toSpliced(firstRetry, 0, ...resume) };
 
   // `resume` closes the circuit breaker too, so a due message needs no retry after it.
-  const isEnough = resume.length > 0 && row.next_attempt_at <= around.now;
+  const isEnough = resume.length > 0 && row.next_attempt_at <= explainContext.now;
   const fixes = [...resume, ...(isEnough ? [] : found.fixes.slice(0, 1))];
   const why = `${found.why}, which is also ${limited}`;
-  return { ...found, brief: `circuit breaker open; ${limited}`, why, then, fixes };
+  return { ...found, brief: `circuit breaker open; ${limited}`, why, whatNext, fixes };
 }
 
 export function endPause(to: string, { naming }: Pick<View, "naming">): Fix {
@@ -94,10 +103,12 @@ export function endPause(to: string, { naming }: Pick<View, "naming">): Fix {
 }
 
 /** Returns no command if it would also end a hold, or spell out a URL with possible secrets. */
-function endPauseSafely({ deliver_to: to }: Explainable, around: ExplainContext): Fix[] {
-  const endsHold = [...around.holds.values()].some(
+function endPauseSafely({ deliver_to: to }: Explainable, explainContext: ExplainContext): Fix[] {
+  const endsHold = [...explainContext.holds.values()].some(
     ({ deliver_to, kind, ordering_key, ends_at }) =>
-      deliver_to === to && (kind ?? ordering_key) === null && (ends_at ?? Infinity) > around.now,
+      deliver_to === to &&
+      (kind ?? ordering_key) === null &&
+      (ends_at ?? Infinity) > explainContext.now,
   );
-  return endsHold || around.shown(to) !== to ? [] : [endPause(to, around)];
+  return endsHold || explainContext.shown(to) !== to ? [] : [endPause(to, explainContext)];
 }

@@ -31,7 +31,7 @@ export function migrationProblem(
     weight: "kept",
     tone: "waits",
     why: `A migration is pending: ${schema} is at revision ${from} of ${to}`,
-    then: "Newer features and fixes are off until it is migrated.",
+    whatNext: "Newer features and fixes are off until it is migrated.",
     fixes: [inShell(label, migrateCommand(pending, database))],
   });
 }

@@ -48,9 +48,9 @@ export interface Problem {
   /** `14 messages are waiting: circuit breaker is open for https://pager.example.com`. */
   readonly why: string;
   /** The last error, or the note of a hold. Null if there is none. */
-  readonly said: string | null;
+  readonly errorOrNote: string | null;
   /** What happens without any action. Empty if there is nothing to add. */
-  readonly then: string;
+  readonly whatNext: string;
   /** The suggested commands. The first one never loses a message. */
   readonly fixes: readonly Fix[];
   /** How many messages it affects. */
@@ -101,8 +101,8 @@ type ProblemInput = Pick<Problem, "weight" | "why"> & Partial<Problem>;
 export function problem(input: ProblemInput): Problem {
   return {
     tone: "blocked",
-    said: null,
-    then: "",
+    errorOrNote: null,
+    whatNext: "",
     fixes: [],
     count: 0,
     cause: null,
@@ -112,8 +112,15 @@ export function problem(input: ProblemInput): Problem {
 }
 
 /** Returns a whole problem as one share, for a problem that is not divided by destination. */
-export function shareIn({ cause, why, said, count, isLowerBound = false }: Problem): Share {
-  return { to: null, source: null, name: cause?.named ?? why, said, count, isLowerBound };
+export function shareIn({ cause, why, errorOrNote, count, isLowerBound = false }: Problem): Share {
+  return {
+    to: null,
+    source: null,
+    name: cause?.whyForSeveral ?? why,
+    errorOrNote,
+    count,
+    isLowerBound,
+  };
 }
 
 /** Whether a person has to do something. */
@@ -158,20 +165,33 @@ export const MANY_FAILURES = 4;
 /** Returns null if there is nothing to say about these messages. */
 export function problemOf(
   { count, first }: ExplainableGroup,
-  around: ExplainContext,
+  explainContext: ExplainContext,
 ): Problem | null {
-  const own = withCircuit(mainCauseOf(first, around), first, around);
-  if (own.is === "running") return retryInProgress({ count, first }, own, around);
+  const own = withCircuit(mainCauseOf(first, explainContext), first, explainContext);
+  if (own.is === "running") return retryInProgress({ count, first }, own, explainContext);
 
   // Only a runner ends a message that is out of time or attempts, so it waits while there is none.
-  const isLeftUnended = own.is === "ended" && !isMissed(first) && isNobodyDelivering(around);
-  const ofAll = causeOfAll(isLeftUnended ? noRunner("", around) : own, { count, first }, around);
-  const cause = withPause(ofAll, first, around);
-  const severity = severityOf(cause, first, around);
+  const isLeftUnended =
+    own.is === "ended" && !isMissed(first) && isNobodyDelivering(explainContext);
+  const ofAll = causeOfAll(
+    isLeftUnended ? noRunner("", explainContext) : own,
+    { count, first },
+    explainContext,
+  );
+  const cause = withPause(ofAll, first, explainContext);
+  const severity = severityOf(cause, first, explainContext);
   if (severity === null) return null;
 
-  const { said, then, fixes, named } = cause;
-  const input = { why: `${waiting(count)}: ${named}`, said, then, fixes, count, cause, first };
+  const { errorOrNote, whatNext, fixes, whyForSeveral } = cause;
+  const input = {
+    why: `${waiting(count)}: ${whyForSeveral}`,
+    errorOrNote,
+    whatNext,
+    fixes,
+    count,
+    cause,
+    first,
+  };
   return problem({ ...input, ...severity });
 }
 
@@ -190,7 +210,7 @@ function informational(flaw?: Delay): ProblemSeverity {
 function severityOf(
   cause: Cause,
   first: Explainable,
-  around: ExplainContext,
+  explainContext: ExplainContext,
 ): ProblemSeverity | null {
   const isBlocked = cause.tone === "blocked";
   const hasFailedOften = first.attempt >= MANY_FAILURES;
@@ -198,16 +218,19 @@ function severityOf(
 
   switch (cause.is) {
     case "no runner":
-      return { ...(hasRunningWorker(around) ? NEEDS_ATTENTION : STOPS_DELIVERY), isSymptom: true };
+      return {
+        ...(hasRunningWorker(explainContext) ? NEEDS_ATTENTION : STOPS_DELIVERY),
+        isSymptom: true,
+      };
     case "no command":
-      return severityWithoutCommand(cause, first, around);
+      return severityWithoutCommand(cause, first, explainContext);
     case "held":
       return informational("held");
     case "priority":
       return informational(delayIfBlocked);
     case "key": {
-      if (first.next_attempt_at > around.now) return null;
-      const attemptsOfBlocker = around.firsts.get(first.waits_for ?? 0)?.attempt ?? 0;
+      if (first.next_attempt_at > explainContext.now) return null;
+      const attemptsOfBlocker = explainContext.firsts.get(first.waits_for ?? 0)?.attempt ?? 0;
       return attemptsOfBlocker >= MANY_FAILURES ? NEEDS_ATTENTION : informational(delayIfBlocked);
     }
     case "destination":
@@ -228,7 +251,7 @@ function severityOf(
       return isMissed(first) || expiresBehindCircuit ? NEEDS_ATTENTION : null;
     }
     case "due":
-      return severityWhenDue(cause, first, around);
+      return severityWhenDue(cause, first, explainContext);
     case "later":
       return isBlocked ? { ...NEEDS_ATTENTION, isSymptom: false } : null;
     case "running":
@@ -247,13 +270,15 @@ function keepsFailing({ attempt, reason_code }: Explainable): boolean {
 function severityWithoutCommand(
   cause: Cause,
   first: Explainable,
-  around: ExplainContext,
+  explainContext: ExplainContext,
 ): ProblemSeverity {
   const isDelegated = cause.tone === "waits";
   if (isDelegated)
-    return first.next_attempt_at > around.now ? informational() : informational("delegated");
+    return first.next_attempt_at > explainContext.now
+      ? informational()
+      : informational("delegated");
 
-  const canSendOtherKinds = around.canSend || hasRunningWorker(around);
+  const canSendOtherKinds = explainContext.canSend || hasRunningWorker(explainContext);
   return canSendOtherKinds ? NEEDS_ATTENTION : STOPS_DELIVERY;
 }
 
@@ -270,41 +295,42 @@ function hasRunningWorker({ workers }: ExplainContext): boolean {
   return [...(workers?.values() ?? [])].some(({ is }) => is === "running");
 }
 
-function isNobodyDelivering(around: ExplainContext): boolean {
-  return around.deliverer.is === "none" && !hasRunningWorker(around);
+function isNobodyDelivering(explainContext: ExplainContext): boolean {
+  return explainContext.deliverer.is === "none" && !hasRunningWorker(explainContext);
 }
 
 /** A message that is probing an open circuit, or will try it again, is waiting for that circuit. */
-function withCircuit(own: Cause, row: Explainable, around: ExplainContext): Cause {
+function withCircuit(own: Cause, row: Explainable, explainContext: ExplainContext): Cause {
   const triesCircuit = ["running", "failing", "paused", "due"].includes(own.is);
   if (row.open_until === null || !triesCircuit) return own;
 
-  const circuit = circuitOf(row, around);
-  if (own.is === "running") return { ...cutOff(row.seq, around.now, circuit, around), fixes: [] };
+  const circuit = circuitOf(row, explainContext);
+  if (own.is === "running")
+    return { ...cutOff(row.seq, explainContext.now, circuit, explainContext), fixes: [] };
   const probeAt = Math.max(row.open_until, row.next_attempt_at, row.paused_until ?? 0);
-  return cutOff(row.seq, probeAt, circuit, around);
+  return cutOff(row.seq, probeAt, circuit, explainContext);
 }
 
 /** Keeps a failing message on the list while its next attempt is running. */
 function retryInProgress(
   { count, first }: ExplainableGroup,
   running: Cause,
-  around: ExplainContext,
+  explainContext: ExplainContext,
 ): Problem | null {
   // `attempt` includes the running attempt, so the message has failed one time fewer.
   const isUrgent = first.attempt > MANY_FAILURES;
   if (!isUrgent && (first.attempt === 1 || first.last_error === null)) return null;
 
-  const named = isUrgent
-    ? `retrying ${around.shown(first.deliver_to)} after ${MANY_FAILURES} or more attempts`
+  const whyForSeveral = isUrgent
+    ? `retrying ${explainContext.shown(first.deliver_to)} after ${MANY_FAILURES} or more attempts`
     : "retrying after a failed attempt";
   return problem({
     ...(isUrgent ? { weight: "messages" } : { weight: "kept", tone: "waits", flaw: "delayed" }),
-    why: `${waiting(count)}: ${named}`,
-    said: first.last_error,
-    fixes: [showMessage(first, around)],
+    why: `${waiting(count)}: ${whyForSeveral}`,
+    errorOrNote: first.last_error,
+    fixes: [showMessage(first, explainContext)],
     count,
-    cause: { ...running, tone: "blocked", named, isAnywhere: !isUrgent },
+    cause: { ...running, tone: "blocked", whyForSeveral, isAnywhere: !isUrgent },
     first,
   });
 }
@@ -317,59 +343,67 @@ export function showMessage({ seq }: Pick<Explainable, "seq">, { naming }: View)
 function causeOfAll(
   cause: Cause,
   { count, first }: ExplainableGroup,
-  around: ExplainContext,
+  explainContext: ExplainContext,
 ): Cause {
   if (cause.is === "no runner") {
-    const oldest = `The oldest has been due for ${lasting(first.next_attempt_at, around)}.`;
-    return { ...cause, then: usesCron(around.deliverer) ? `${oldest} ${CHECK_CRON}` : oldest };
+    const oldest = `The oldest has been due for ${lasting(first.next_attempt_at, explainContext)}.`;
+    return {
+      ...cause,
+      whatNext: usesCron(explainContext.deliverer) ? `${oldest} ${CHECK_CRON}` : oldest,
+    };
   }
 
   if (cause.is === "paused") {
     const after = keepsFailing(first) ? `, after ${MANY_FAILURES} or more attempts` : "";
-    return { ...cause, named: cause.named + after };
+    return { ...cause, whyForSeveral: cause.whyForSeveral + after };
   }
 
-  const to = around.shown(first.deliver_to);
+  const to = explainContext.shown(first.deliver_to);
   const isShared = count > 1 && cause.fixes.some(({ verb }) => verb !== null);
-  const then = isShared
-    ? `The first is message ${refOf(first.seq, around.naming)}. ${cause.then}`
-    : cause.then;
-  if (cause.is === "vanished") return { ...cause, then };
-  if (cause.is === "ended") return { ...cause, then, named: `${cause.why} (to ${to})` };
+  const whatNext = isShared
+    ? `The first is message ${refOf(first.seq, explainContext.naming)}. ${cause.whatNext}`
+    : cause.whatNext;
+  if (cause.is === "vanished") return { ...cause, whatNext };
+  if (cause.is === "ended") return { ...cause, whatNext, whyForSeveral: `${cause.why} (to ${to})` };
   if (cause.is === "unacknowledged") {
     const after = first.attempt >= MANY_FAILURES ? ` after ${MANY_FAILURES} or more attempts` : "";
-    const cancel = fixForMessage("Cancel", "cancel", first.seq, around.naming);
-    const fixes = [showMessage(first, around), cancel];
-    return { ...cause, then, named: `not acknowledged by ${to}${after}`, fixes };
+    const cancel = fixForMessage("Cancel", "cancel", first.seq, explainContext.naming);
+    const fixes = [showMessage(first, explainContext), cancel];
+    return { ...cause, whatNext, whyForSeveral: `not acknowledged by ${to}${after}`, fixes };
   }
 
   if (cause.is !== "failing" && cause.is !== "destination") return cause;
-  const retryAll = retryFailing(first, cause, around);
+  const retryAll = retryFailing(first, cause, explainContext);
   if (count === 1) return { ...cause, fixes: [...cause.fixes, retryAll] };
   // A wrong command or timeout has to be corrected first.
-  const edits = cause.fixes.filter(({ command }) => command === editSettings(around).command);
+  const edits = cause.fixes.filter(
+    ({ command }) => command === editSettings(explainContext).command,
+  );
   const fixes = [...edits, retryAll, ...cause.fixes.filter((fix) => !edits.includes(fix))];
   if (cause.is === "destination") return { ...cause, fixes };
 
   const isAnywhere = first.attempt < MANY_FAILURES;
-  const named = isAnywhere
+  const whyForSeveral = isAnywhere
     ? "the last attempt failed"
     : `${MANY_FAILURES} or more attempts failed for ${to}`;
-  const next = `The next retry is in ${ahead(first.next_attempt_at, around)}.`;
-  const isDue = first.next_attempt_at <= around.now;
-  return { ...cause, named, isAnywhere, fixes, then: isDue ? cause.then : next };
+  const next = `The next retry is in ${ahead(first.next_attempt_at, explainContext)}.`;
+  const isDue = first.next_attempt_at <= explainContext.now;
+  return { ...cause, whyForSeveral, isAnywhere, fixes, whatNext: isDue ? cause.whatNext : next };
 }
 
 /**
  * Returns the `retry --failing` command for a group. It has `--to` only if the whole group has that
  * destination, and only if the destination is not a URL whose secret parts are hidden.
  */
-function retryFailing(first: Explainable, { is }: Cause, around: ExplainContext): Fix {
+function retryFailing(first: Explainable, { is }: Cause, explainContext: ExplainContext): Fix {
   const { kind, deliver_to: to } = first;
   const hasOneTo = is === "destination" || first.attempt >= MANY_FAILURES;
-  const isRoute = is === "destination" && around.destinations.has(circuitKey(to, kind));
-  const scope = { ...(hasOneTo && around.shown(to) === to && { to }), ...(isRoute && { kind }) };
-  return byFilter("Retry failing", "retry", { failing: "", ...scope }, around.naming);
+  const isRoute = is === "destination" && explainContext.destinations.has(circuitKey(to, kind));
+  const scope = {
+    ...(hasOneTo && explainContext.shown(to) === to && { to }),
+    ...(isRoute && { kind }),
+  };
+  return byFilter("Retry failing", "retry", { failing: "", ...scope }, explainContext.naming);
 }
 
 /** Merges problems that several databases share, such as a full disk or a missing command. */
@@ -382,7 +416,8 @@ export function merged(problems: readonly Problem[]): readonly Problem[] {
 
     const count = each.count + (before?.count ?? 0);
     const isLowerBound = each.isLowerBound === true || before?.isLowerBound === true;
-    const why = cause === null ? each.why : `${waiting(count, isLowerBound)}: ${cause.named}`;
+    const why =
+      cause === null ? each.why : `${waiting(count, isLowerBound)}: ${cause.whyForSeveral}`;
     const flaw = before?.flaw ?? each.flaw;
     const isSampled = each.isSampled === true || before?.isSampled === true;
 
@@ -395,7 +430,7 @@ export function merged(problems: readonly Problem[]): readonly Problem[] {
 
 /** Identifies a problem across databases: `merged` joins the problems that have the same key. */
 export function problemKey({ cause, why, fixes, usualFixes }: Problem): string {
-  return JSON.stringify([cause?.named ?? why, usualFixes ?? fixes]);
+  return JSON.stringify([cause?.whyForSeveral ?? why, usualFixes ?? fixes]);
 }
 
 export const MAYBE_REFUSED =
@@ -416,24 +451,24 @@ export function settingsProblem(
   const correct = editSettings(view);
 
   if (runner === "unknown")
-    return problem({ weight: "all", tone: "lost", why, then: MAYBE_REFUSED, fixes: [correct] });
+    return problem({ weight: "all", tone: "lost", why, whatNext: MAYBE_REFUSED, fixes: [correct] });
   if (runner === "at work") {
-    const then = "The runner is still using the previous settings.";
-    return problem({ weight: "all", why, then, fixes: [correct] });
+    const whatNext = "The runner is still using the previous settings.";
+    return problem({ weight: "all", why, whatNext, fixes: [correct] });
   }
   return problem({
     weight: "stops",
     tone: "lost",
     why,
-    then: "Runners cannot start until this is fixed. New messages are still stored.",
+    whatNext: "Runners cannot start until this is fixed. New messages are still stored.",
     fixes: [correct, inShell("Start a runner", `outbox run${runnerFlags(view)}`, "runner")],
   });
 }
 
 /** Reports a hold that is not delaying any message yet, because it may have been forgotten. */
 export function idleHold(hold: BlockingHold, view: View): Problem {
-  const { why, said, then, fixes } = heldBy(hold, view);
-  const input = { why: `New messages will wait: ${why}`, said, then, fixes };
+  const { why, errorOrNote, whatNext, fixes } = heldBy(hold, view);
+  const input = { why: `New messages will wait: ${why}`, errorOrNote, whatNext, fixes };
   const idle = problem({ ...input, weight: "kept", tone: "waits", sort: "held" });
   return { ...idle, shares: [shareIn({ ...idle, why })] };
 }
@@ -444,7 +479,7 @@ export function clockProblem(setBackS: number, timeCommand: string): Problem {
   return problem({
     weight: "all",
     why: `Messages are late: the clock was set back by ${by}`,
-    then: `Delivery may be delayed by up to ${by}.`,
+    whatNext: `Delivery may be delayed by up to ${by}.`,
     fixes: [inShell("Check the clock", timeCommand)],
   });
 }

@@ -93,7 +93,7 @@ export function scheduleProblems(
   const found = [
     unserved.length > 0 && {
       why: `No runner is serving ${named(unserved)}`,
-      then: isUnattended
+      whatNext: isUnattended
         ? "Only a runner enqueues the messages of a schedule."
         : "If this lasts, check that the runner uses these settings and is version 0.3.0 or later.",
       fixes: isUnattended ? [...noRunner("", view).fixes, list] : [list],
@@ -101,7 +101,7 @@ export function scheduleProblems(
     },
     ahead.length > 0 && {
       why: `The clock was set back, so ${named(ahead)} will not fire before ${whenText(Math.min(...ahead.map(({ next_at }) => next_at)), view)}`,
-      then: "A schedule never repeats a time. To start it afresh, give it another name.",
+      whatNext: "A schedule never repeats a time. To start it afresh, give it another name.",
       fixes: [list],
     },
   ].filter((each) => each !== false);
@@ -117,8 +117,14 @@ export function scheduleProblems(
       it.last_result === "skipped" && (since + 30 - (it.last_at ?? 0)) % gapS > SKIP_AFTER_S + 30,
   );
   const why = `outbox run --once runs too rarely for ${named(skipping)}, which keeps being skipped`;
-  const then = "Run it at least every five minutes, or remove missed: skip.";
-  const rare = problem({ weight: "kept", tone: "waits", why, then, fixes: [printCronLine(view)] });
+  const whatNext = "Run it at least every five minutes, or remove missed: skip.";
+  const rare = problem({
+    weight: "kept",
+    tone: "waits",
+    why,
+    whatNext,
+    fixes: [printCronLine(view)],
+  });
   return skipping.length > 0 ? [...problems, rare] : problems;
 }
 
@@ -163,18 +169,18 @@ export function abandonedProblems(
   if (unseen.length === 0) return [];
   const ago = lasting(Math.max(...unseen.map(({ at }) => at)), view);
   const why = `No runner has served ${named(unseen)} for ${ago}`;
-  const then =
+  const whatNext =
     "Start the application or runner that has it. This also ends when that runs without it.";
   return [
-    problem({ weight: "kept", tone: "waits", flaw: "unserved", why, then, fixes: [markSeen] }),
+    problem({ weight: "kept", tone: "waits", flaw: "unserved", why, whatNext, fixes: [markSeen] }),
   ];
 }
 
 /** @param error the first mistake, with a hint that names the schedules */
 export function skippedProblem({ message, hint }: OutboxError, view: View): Problem {
-  const then = `Deliveries continue, but ${hint}. An active runner keeps its previous settings.`;
+  const whatNext = `Deliveries continue, but ${hint}. An active runner keeps its previous settings.`;
   const fixes = [editSettings(view)];
-  return problem({ weight: "messages", why: `Invalid schedule: ${message}`, then, fixes });
+  return problem({ weight: "messages", why: `Invalid schedule: ${message}`, whatNext, fixes });
 }
 
 function named([first, ...rest]: readonly { readonly name: string }[]): string {

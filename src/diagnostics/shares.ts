@@ -30,18 +30,18 @@ export interface Share {
   /** `to nas`, or the reason why they wait. */
   readonly name: string;
   /** The last error, or the note of a hold. */
-  readonly said: string | null;
+  readonly errorOrNote: string | null;
   readonly count: number;
   readonly isLowerBound: boolean;
 }
 
 export function shareOf(
-  { deliver_to: to, last_error: said, count }: Failed,
+  { deliver_to: to, last_error: errorOrNote, count }: Failed,
   { naming: { source }, shown }: View,
   isLowerBound = false,
 ): Share {
   const name = `to ${shown(to)}${source === null ? "" : ` in source ${source}`}`;
-  return { to, source, name, said, count, isLowerBound };
+  return { to, source, name, errorOrNote, count, isLowerBound };
 }
 
 export function sumOf(all: readonly { readonly count: number }[]): number {
@@ -67,14 +67,18 @@ export interface Breakdown {
 /** Adds up the shares with the same destination and error line. Equal sizes keep their order. */
 export function breakdownOf(shares: readonly Share[], atMost: number, isByError = true): Breakdown {
   const lines = new Map<string | null, string>([[null, ""]]);
-  const lineOf = (said: string | null): string =>
-    lines.get(said) ?? lines.set(said, errorLine(said ?? "")).get(said) ?? "";
+  const lineOf = (errorOrNote: string | null): string =>
+    lines.get(errorOrNote) ??
+    lines.set(errorOrNote, errorLine(errorOrNote ?? "")).get(errorOrNote) ??
+    "";
 
   const sums = new Map<unknown, Share>();
   for (const share of shares) {
     const subject = subjectOf(share);
     const key =
-      isByError && typeof subject === "string" ? `${subject}\n${lineOf(share.said)}` : subject;
+      isByError && typeof subject === "string"
+        ? `${subject}\n${lineOf(share.errorOrNote)}`
+        : subject;
     const before = sums.get(key);
     sums.set(key, before === undefined ? share : { ...before, count: before.count + share.count });
   }

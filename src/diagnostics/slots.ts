@@ -28,21 +28,26 @@ const READY = new Set(["due", "priority", "failing", "unacknowledged"]);
 export function slotProblems(
   groups: readonly ExplainableGroup[],
   elsewhere: readonly Explainable[],
-  around: ExplainContext,
+  explainContext: ExplainContext,
 ): Problem[] {
-  const claims = (around.claimed ?? []).filter(
-    (it) => around.standingOf(it.holder ?? "") !== "gone",
+  const claims = (explainContext.claimed ?? []).filter(
+    (it) => explainContext.standingOf(it.holder ?? "") !== "gone",
   );
   // The groups that are kept waiting although their first message could start, longest due first.
   const kept = groups
-    .filter(({ first }) => isOverdue(first, around.now) && claimableS(first, around) >= OVERDUE_S)
-    .filter(({ first }) => READY.has(causeOf(first, around).is))
+    .filter(
+      ({ first }) =>
+        isOverdue(first, explainContext.now) && claimableS(first, explainContext) >= OVERDUE_S,
+    )
+    .filter(({ first }) => READY.has(causeOf(first, explainContext).is))
     .toSorted((one, other) => one.first.next_attempt_at - other.first.next_attempt_at);
 
   // Identifies the library worker of a message; undefined if its kind has no handler. The library's
   // `drain()` does not register as a worker, so the kind stands in for its process.
   const workerOf = ({ kind }: Explainable): string | undefined =>
-    around.workers?.has(kind) ? (around.workers.get(kind)?.evidence?.holder ?? kind) : undefined;
+    explainContext.workers?.has(kind)
+      ? (explainContext.workers.get(kind)?.evidence?.holder ?? kind)
+      : undefined;
   return [...Map.groupBy(kept, ({ first }) => workerOf(first))].flatMap(([worker, alike]) => {
     const destinations = new Set(alike.map(({ first }) => first.deliver_to));
     // The attempts in this database that compete with the set: those of the same worker or of the
@@ -51,7 +56,7 @@ export function slotProblems(
       (it) => workerOf(it) === worker || it.holder === worker || destinations.has(it.deliver_to),
     );
     const rivals = worker === undefined ? [...here, ...elsewhere] : here;
-    return rivals.length === 0 ? [] : slotProblem(alike, rivals, around);
+    return rivals.length === 0 ? [] : slotProblem(alike, rivals, explainContext);
   });
 }
 

@@ -112,7 +112,7 @@ export function sourceProblems(facts: SourceFacts): readonly Problem[] {
     isUnwritable ||
     denied !== null ||
     read?.health?.missingStandbys != null ||
-    (facts.hasWrongSettings && read?.around.deliverer.is !== "running");
+    (facts.hasWrongSettings && read?.explainContext.deliverer.is !== "running");
 
   return [
     ...(disk === null || isHarmless ? [] : [diskProblem(disk, view)]),
@@ -124,7 +124,7 @@ export function sourceProblems(facts: SourceFacts): readonly Problem[] {
 
 /** Reports a runner that is needed but not ready, unless another problem already says so. */
 function readiness(facts: DatabaseFacts, others: readonly Problem[]): Problem[] {
-  const { around, alerts } = facts;
+  const { explainContext, alerts } = facts;
   const isSaid = (it: Problem): boolean =>
     it.isSymptom === true || (it.cause?.is === "no command" && needsAttention(it));
   if (others.some(isSaid)) return [];
@@ -135,18 +135,18 @@ function readiness(facts: DatabaseFacts, others: readonly Problem[]): Problem[] 
   );
   const own = schedules.filter(({ in_settings }) => in_settings);
   for (const { name, kind, deliver_to } of alerts ? [...own, { ...alerts, name: null }] : own) {
-    const fault = around.faultOf(kind, deliver_to);
+    const fault = explainContext.faultOf(kind, deliver_to);
     if (fault?.tone !== "blocked") continue;
     const why = `${name ? `Schedule ${name}` : "Alerts"} cannot be delivered: ${fault.why}`;
-    return [problem({ weight: "messages", why, then: fault.then, fixes: fault.fixes })];
+    return [problem({ weight: "messages", why, whatNext: fault.whatNext, fixes: fault.fixes })];
   }
 
   return unreadyProblems([...facts.kinds, ...(facts.watched ?? []), ...schedules], facts);
 }
 
 /** Returns the schedules of other runners that are not known to have been removed. */
-function wantedIn({ foreign, runners, active, around }: DatabaseFacts): readonly Foreign[] {
-  return foreign.filter((each) => !isRemoved(each, runners, active, around.now));
+function wantedIn({ foreign, runners, active, explainContext }: DatabaseFacts): readonly Foreign[] {
+  return foreign.filter((each) => !isRemoved(each, runners, active, explainContext.now));
 }
 
 function whyUnread(found: Unopened, isUnwritable: boolean, view: DatabaseView): Problem[] {
@@ -159,20 +159,29 @@ function whyUnread(found: Unopened, isUnwritable: boolean, view: DatabaseView): 
 }
 
 function problemsIn(facts: DatabaseFacts, view: DatabaseView): readonly Problem[] {
-  const { around, groups, setBackS, health, losses } = facts;
+  const { explainContext, groups, setBackS, health, losses } = facts;
   const isOnly = view.source === null;
-  const delays = waitingProblems(groups, around, { others: idleHolds(groups, around) });
+  const delays = waitingProblems(groups, explainContext, {
+    others: idleHolds(groups, explainContext),
+  });
   const isNoticed = delays.some(({ cause }) => cause?.is === "no runner");
 
   const { newDeadLetters, seenAt, deadErrors, newestDead } = facts;
-  const since = seenAt > around.now - NEW_DEAD_LETTER_S ? seenAt : null;
-  const dead = deadLetterProblem(newDeadLetters, since, isOnly, around, deadErrors, newestDead);
+  const since = seenAt > explainContext.now - NEW_DEAD_LETTER_S ? seenAt : null;
+  const dead = deadLetterProblem(
+    newDeadLetters,
+    since,
+    isOnly,
+    explainContext,
+    deadErrors,
+    newestDead,
+  );
 
   const served = new Set(facts.schedules.map(({ name }) => name));
   const unserved = wantedIn(facts).filter(({ name }) => !served.has(name));
   // The dashboard's "Mark as seen" covers only messages, so this fix is a plain shell command.
-  const inShell = { ...markSeen(around.naming, isOnly), purpose: undefined };
-  const abandoned = abandonedProblems(unserved, seenAt, inShell, around);
+  const inShell = { ...markSeen(explainContext.naming, isOnly), purpose: undefined };
+  const abandoned = abandonedProblems(unserved, seenAt, inShell, explainContext);
 
   // A pending message past its deadline is a loss, but a "no runner" or "ended" problem may already
   // count it, so it need not be listed twice. However, `status --seen` marks every loss as seen, so
@@ -188,29 +197,29 @@ function problemsIn(facts: DatabaseFacts, view: DatabaseView): readonly Problem[
   const timeCommand = view.service === "launchd" ? "sudo sntp -sS time.apple.com" : "timedatectl";
   const migration = health?.pendingMigration;
   const problems = [
-    ...(isNoticed ? [] : unattendedProblems(groups, facts.runners, facts.uptime, around)),
+    ...(isNoticed ? [] : unattendedProblems(groups, facts.runners, facts.uptime, explainContext)),
     ...(setBackS > MOST_SKEW_S ? [clockProblem(setBackS, timeCommand)] : []),
     ...(dead === null ? [] : [dead]),
-    ...lossProblems({ ...losses, groups: lost }, isOnly, around),
-    ...overdueProblems(facts.overdue.values(), around),
+    ...lossProblems({ ...losses, groups: lost }, isOnly, explainContext),
+    ...overdueProblems(facts.overdue.values(), explainContext),
     ...delays,
-    ...lateProblems(facts.late, delays, around),
-    ...slotProblems(groups, facts.elsewhere, around),
+    ...lateProblems(facts.late, delays, explainContext),
+    ...slotProblems(groups, facts.elsewhere, explainContext),
     ...taskProblems(facts.tasks),
-    ...lastingLimitProblems(facts.limitedPings ?? [], facts.around),
-    ...scheduleProblems(facts.schedules, around, facts.hasNewSettings),
+    ...lastingLimitProblems(facts.limitedPings ?? [], facts.explainContext),
+    ...scheduleProblems(facts.schedules, explainContext, facts.hasNewSettings),
     ...abandoned,
     ...(health === null ? [] : serverProblems(health, view)),
     ...(migration ? [migrationProblem(migration, view, view.source)] : []),
   ];
-  return inKeyOrder(problems, facts.keys, isOnly, around);
+  return inKeyOrder(problems, facts.keys, isOnly, explainContext);
 }
 
-function idleHolds(groups: readonly ExplainableGroup[], around: ExplainContext): Problem[] {
+function idleHolds(groups: readonly ExplainableGroup[], explainContext: ExplainContext): Problem[] {
   const all = groups.flatMap(({ first, unread = [] }) => [first, ...unread]);
   const keeping = new Set(all.map(({ held_by }) => held_by));
-  return [...around.holds]
+  return [...explainContext.holds]
     .filter(([id, { moving_to }]) => !keeping.has(id) && moving_to === null)
-    .filter(([, { ends_at }]) => ends_at === null || ends_at > around.now)
-    .map(([, hold]) => idleHold(hold, around));
+    .filter(([, { ends_at }]) => ends_at === null || ends_at > explainContext.now)
+    .map(([, hold]) => idleHold(hold, explainContext));
 }

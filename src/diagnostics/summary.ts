@@ -106,14 +106,16 @@ function combined(alike: readonly Problem[], more = "", reason?: string): Proble
 
   const [noun, sentence] = WORDS[first.sort];
   const number = `${isLowerBound ? "at least " : ""}${counted(subjectsIn(shares), more + noun)}`;
-  const named = reason ?? sentence.replace("#", number);
-  const lost = `${isLowerBound ? "At least " : ""}${counted(count, "message")} ${named}`;
-  const idle = first.sort === "held" ? `New messages will wait: ${named}` : named;
-  const kept = count === 0 ? idle : `${waiting(count, isLowerBound)}: ${named}`;
+  const whyForSeveral = reason ?? sentence.replace("#", number);
+  const lost = `${isLowerBound ? "At least " : ""}${counted(count, "message")} ${whyForSeveral}`;
+  const idle = first.sort === "held" ? `New messages will wait: ${whyForSeveral}` : whyForSeveral;
+  const kept = count === 0 ? idle : `${waiting(count, isLowerBound)}: ${whyForSeveral}`;
   const why = first.weight === "lost" ? lost : kept;
 
   const flaw = alike.find((each) => each.flaw !== undefined)?.flaw;
-  const cause = first.cause && { ...first.cause, named };
+  const cause = first.cause && { ...first.cause, whyForSeveral };
   const sums = { count, shares, isLowerBound, isSampled: alike.some((it) => it.isSampled), flaw };
-  return [{ ...first, ...sums, why, cause, first: null, said: null, then: "", fixes: [] }];
+  return [
+    { ...first, ...sums, why, cause, first: null, errorOrNote: null, whatNext: "", fixes: [] },
+  ];
 }

@@ -14,7 +14,7 @@ export function taskProblems(notices: ReadonlyMap<string, string>): Problem[] {
       weight: isAdvice ? "kept" : "messages",
       tone: isAdvice ? "waits" : "blocked",
       why: capitalized(message),
-      then: `${hint ? `${capitalized(hint)}. ` : ""}Deliveries continue, and the runner tries this again.`,
+      whatNext: `${hint ? `${capitalized(hint)}. ` : ""}Deliveries continue, and the runner tries this again.`,
     });
     return { ...failing, shares: [shareIn(failing)] };
   });

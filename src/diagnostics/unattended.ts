@@ -18,20 +18,20 @@ export function unattendedProblems(
   groups: readonly ExplainableGroup[],
   { once, running }: Runners,
   uptime: Uptime | null,
-  around: ExplainContext,
+  explainContext: ExplainContext,
 ): readonly Problem[] {
-  const { deliverer, now } = around;
+  const { deliverer, now } = explainContext;
   if (deliverer.is !== "none") return [];
   const { last } = deliverer;
   const usedCron = last?.how === "run --once";
   // A slow `run --once` is still sending.
-  if (once !== null && around.standingOf(once.latest.holder) === "alive") return [];
+  if (once !== null && explainContext.standingOf(once.latest.holder) === "alive") return [];
 
   const learnedS = usedCron ? (once?.gap_s ?? null) : null;
   const rows = groups
     .map(({ first }) => first)
-    .filter((row) => around.workers?.has(row.kind) !== true)
-    .filter((row) => learnedS !== null || needsRunner(row, around));
+    .filter((row) => explainContext.workers?.has(row.kind) !== true)
+    .filter((row) => learnedS !== null || needsRunner(row, explainContext));
   if (rows.length === 0) return [];
 
   const gapS = learnedS ?? CRON_TICK_S;
@@ -40,22 +40,24 @@ export function unattendedProblems(
   const { awakeS, sleptS } = uptime ?? { awakeS: Infinity, sleptS: 0 };
   if ([once?.latest, ...running].some((runner) => runner?.isAhead)) {
     const why = "The last run is dated in the future, and none has followed";
-    return [problem({ ...STOPPED, why, then: CHECK_CRON, fixes: noRunner("", around).fixes })];
+    return [
+      problem({ ...STOPPED, why, whatNext: CHECK_CRON, fixes: noRunner("", explainContext).fixes }),
+    ];
   }
   // Cron gets two intervals since the last run, and one interval and a tick since the boot.
   if (now - since <= 2 * gapS || awakeS <= gapS + CRON_TICK_S) return [];
 
   if (!usedCron) {
-    const { fixes } = noRunner("", around);
+    const { fixes } = noRunner("", explainContext);
     const why = "Waiting messages will not be sent: no runner is active";
-    return [problem({ ...STOPPED, why, then: CHECK_CRON, fixes: [...fixes, FIND_CRON] })];
+    return [problem({ ...STOPPED, why, whatNext: CHECK_CRON, fixes: [...fixes, FIND_CRON] })];
   }
 
-  const fixes = [printCronLine(around), FIND_CRON];
+  const fixes = [printCronLine(explainContext), FIND_CRON];
   if (learnedS === null) {
     const why = "Waiting messages will not be sent: outbox run --once has not run again";
-    const then = `${CHECK_CRON} A longer interval than a minute is learned from three regular runs.`;
-    return [problem({ ...STOPPED, why, then, fixes })];
+    const whatNext = `${CHECK_CRON} A longer interval than a minute is learned from three regular runs.`;
+    return [problem({ ...STOPPED, why, whatNext, fixes })];
   }
 
   const usual = `It ran about every ${shortDuration(Math.round(gapS / 60) * 60_000)}.`;
@@ -64,13 +66,13 @@ export function unattendedProblems(
   const wasAwake = changes.some((at) => at > since + gapS && now - at > 2 * gapS);
   if (once?.latest.report || wasAwake || now - since - sleptS > 2 * gapS) {
     const why = "outbox run --once has stopped running";
-    return [problem({ ...STOPPED, why, then: `${usual} ${CHECK_CRON}`, fixes })];
+    return [problem({ ...STOPPED, why, whatNext: `${usual} ${CHECK_CRON}`, fixes })];
   }
 
-  const why = `outbox run --once has not run for ${lasting(since, around)}; this machine may have been asleep`;
-  const then = `${usual} If it does not resume, check that cron is running.`;
+  const why = `outbox run --once has not run for ${lasting(since, explainContext)}; this machine may have been asleep`;
+  const whatNext = `${usual} If it does not resume, check that cron is running.`;
   return [
-    problem({ ...STOPPED, weight: "kept", tone: "waits", flaw: "unready", why, then, fixes }),
+    problem({ ...STOPPED, weight: "kept", tone: "waits", flaw: "unready", why, whatNext, fixes }),
   ];
 }
 

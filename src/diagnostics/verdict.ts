@@ -66,26 +66,27 @@ export const MOST_LATE = 100;
 export function lateProblems(
   late: readonly LateMessage[],
   others: readonly Problem[],
-  around: ExplainContext,
+  explainContext: ExplainContext,
 ): Problem[] {
   const isUnwell = (it: Problem | null): boolean =>
     it !== null && (needsAttention(it) || it.flaw !== undefined);
   const isReported = (row: Explainable): boolean =>
-    [row, around.firsts.get(row.waits_for ?? 0)].some(
-      (first) => first !== undefined && isUnwell(problemOf({ count: 1, first }, around)),
+    [row, explainContext.firsts.get(row.waits_for ?? 0)].some(
+      (first) => first !== undefined && isUnwell(problemOf({ count: 1, first }, explainContext)),
     );
   // If no other problem rules out "All is well", every late message must be reported here.
   const [first, ...rest] = others.some(isUnwell) ? late.filter((row) => !isReported(row)) : late;
   if (first === undefined) return [];
 
   const { seq, kind, deliver_to: to } = first;
-  const cause = causeOf(first, around);
+  const cause = causeOf(first, explainContext);
   const more = `and ${late.length < MOST_LATE ? "" : "at least "}${rest.length} more are`;
-  const which = `Message ${refOf(seq, around.naming)} (${kind} to ${around.shown(to)})`;
+  const which = `Message ${refOf(seq, explainContext.naming)} (${kind} to ${explainContext.shown(to)})`;
   const why = `${which} ${rest.length === 0 ? "is" : more} late: ${cause.why}`;
-  const then = `It was first due ${lasting(first.first_due_at, around)} ago. ${cause.then}`.trim();
-  const fixes = [...cause.fixes, showMessage(first, around)];
-  return [problem({ weight: "kept", tone: "waits", flaw: "late", why, then, fixes, first })];
+  const whatNext =
+    `It was first due ${lasting(first.first_due_at, explainContext)} ago. ${cause.whatNext}`.trim();
+  const fixes = [...cause.fixes, showMessage(first, explainContext)];
+  return [problem({ weight: "kept", tone: "waits", flaw: "late", why, whatNext, fixes, first })];
 }
 
 export interface KindFault extends RouteFault {
@@ -94,7 +95,7 @@ export interface KindFault extends RouteFault {
 }
 
 export interface RunnerFacts {
-  readonly around: ExplainContext;
+  readonly explainContext: ExplainContext;
   readonly active: readonly Deliverer[];
   /** Whether a runner has settings that cannot be checked from here. */
   readonly isForeign: (runner: Deliverer) => boolean;
@@ -108,7 +109,7 @@ export interface RunnerFacts {
  */
 export function unreadyProblems(
   needs: readonly Need[],
-  { around, active, isForeign, faultsOf }: RunnerFacts,
+  { explainContext, active, isForeign, faultsOf }: RunnerFacts,
 ): Problem[] {
   const calm = { weight: "kept", tone: "waits", flaw: "unready" } as const;
   const faultProblem = (runner: Deliverer, fault: RouteFault, tone: Tone): Problem => {
@@ -116,23 +117,23 @@ export function unreadyProblems(
     const route = fault.route === null ? "" : ` kind ${fault.route}`;
     const why = `The runner cannot deliver${route}: ${fault.error}`;
     const settings = file === null ? "found no settings file" : `read the settings ${file}`;
-    const then = `It ${settings}. This ends when it runs without the fault.`;
+    const whatNext = `It ${settings}. This ends when it runs without the fault.`;
     const fix = runner.is === "cron" && isForeign(runner) ? printCronLine : editSettings;
-    return problem({ ...calm, tone, why, then, fixes: [fix(around)] });
+    return problem({ ...calm, tone, why, whatNext, fixes: [fix(explainContext)] });
   };
 
   const needed = needs.flatMap((need) => {
-    const runner = delivererFor(need, around);
-    const isHandled = around.workers?.has(need.kind) === true;
+    const runner = delivererFor(need, explainContext);
+    const isHandled = explainContext.workers?.has(need.kind) === true;
     // A drain of the library does not register itself, but its claims are signs of life.
-    if (isHandled && hasClaim(need, around)) return [];
+    if (isHandled && hasClaim(need, explainContext)) return [];
     if (runner.evidence?.isFresh === true)
       return faultsOf(runner, need.kind).map((it) =>
         faultProblem(runner, it, it.isRepaired ? "waits" : "blocked"),
       );
-    const { then, fixes } = isHandled ? noWorker(need.kind) : noRunner("", around);
+    const { whatNext, fixes } = isHandled ? noWorker(need.kind) : noRunner("", explainContext);
     const why = `No runner for kind ${need.kind} has shown a recent sign of life`;
-    return problem({ ...calm, why, then, fixes });
+    return problem({ ...calm, why, whatNext, fixes });
   });
 
   const idle = active.flatMap((runner) =>

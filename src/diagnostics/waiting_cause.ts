@@ -49,109 +49,115 @@ import { hasExpired } from "./fixes.ts";
 import { pauseCause, pauseEndOf, wasRefused, withPause } from "./pauses.ts";
 
 /** Returns why the message waits, or that its command is running. */
-export function causeOf(row: Explainable, around: ExplainContext): Cause {
-  return withPause(mainCauseOf(row, around), row, around);
+export function causeOf(row: Explainable, explainContext: ExplainContext): Cause {
+  return withPause(mainCauseOf(row, explainContext), row, explainContext);
 }
 
 /** Like `causeOf`, for a caller that changes the fixes first, and then calls `withPause` itself. */
-export function mainCauseOf(row: Explainable, around: ExplainContext): Cause {
-  const found = findCause(row, around);
-  if (around.workers?.has(row.kind) !== true || found.is === "key") return found;
+export function mainCauseOf(row: Explainable, explainContext: ExplainContext): Cause {
+  const found = findCause(row, explainContext);
+  if (explainContext.workers?.has(row.kind) !== true || found.is === "key") return found;
   // A library handler delivers this kind, so starting or configuring a runner would not help.
   const fixes = found.fixes.filter(({ purpose }) => purpose !== "runner");
   return { ...found, fixes };
 }
 
-function findCause(row: Explainable, around: ExplainContext): Cause {
-  if (row.status === "delivering" && !waitsLikePending(row, around))
-    return keptApart(row, around) ?? underWay(row, around);
+function findCause(row: Explainable, explainContext: ExplainContext): Cause {
+  if (row.status === "delivering" && !waitsLikePending(row, explainContext))
+    return keptApart(row, explainContext) ?? underWay(row, explainContext);
 
-  if (hasExpired(row, around.now)) return ending(row, "not delivered in time", around);
+  if (hasExpired(row, explainContext.now))
+    return ending(row, "not delivered in time", explainContext);
   // Blockers only delay attempts. A message without an attempt left ends in spite of them.
-  if (row.attempt >= row.max_attempts) return lastSent(row, around);
+  if (row.attempt >= row.max_attempts) return lastSent(row, explainContext);
 
-  const block = blocked(row, around) ?? keptApart(row, around);
+  const block = blocked(row, explainContext) ?? keptApart(row, explainContext);
   if (block !== null) return block;
 
   // If no runner is claiming a due message, that matters more than how its last attempt ended.
-  const dueCause = row.next_attempt_at > around.now ? null : due(row, around);
-  if (dueCause?.tone === "blocked") return { ...dueCause, said: row.last_error };
+  const dueCause = row.next_attempt_at > explainContext.now ? null : due(row, explainContext);
+  if (dueCause?.tone === "blocked") return { ...dueCause, errorOrNote: row.last_error };
 
-  const pause = pauseCause(row, around);
+  const pause = pauseCause(row, explainContext);
   if (pause !== null) return pause;
 
   const reason = shortReason(row.reason_code);
-  if (reason === "transport_ok") return awaitingAck(row, around);
-  if (reason === "retry_backoff") return awaitingRetry(row, around);
-  return dueCause ?? notYetDue(row, around);
+  if (reason === "transport_ok") return awaitingAck(row, explainContext);
+  if (reason === "retry_backoff") return awaitingRetry(row, explainContext);
+  return dueCause ?? notYetDue(row, explainContext);
 }
 
 /** For a message that was scheduled for later, or postponed without a failed attempt. */
-function notYetDue(row: Explainable, around: ExplainContext): Cause {
+function notYetDue(row: Explainable, explainContext: ExplainContext): Cause {
   // `blocked` has ruled out a real fault, so a cause here means that the kind is delegated.
-  const delegated = around.faultOf(row.kind, row.deliver_to);
+  const delegated = explainContext.faultOf(row.kind, row.deliver_to);
   if (delegated !== null) return delegated;
 
   const { last_error: error } = row;
   const reason = shortReason(row.reason_code);
-  const fixes = [sendNow(row, around)];
+  const fixes = [sendNow(row, explainContext)];
   // A refused message keeps its due time even if somebody has ended the pause.
-  if (wasRefused(row)) return { ...rateLimited(row, row.next_attempt_at, around), fixes };
+  if (wasRefused(row)) return { ...rateLimited(row, row.next_attempt_at, explainContext), fixes };
 
   const couldNotStart = reason === "config_fault" && error !== null;
   if (couldNotStart) return cause({ is: "later", tone: "blocked", why: errorLine(error), fixes });
 
-  const why = `due in ${ahead(row.next_attempt_at, around)}`;
+  const why = `due in ${ahead(row.next_attempt_at, explainContext)}`;
   return cause({ is: "later", tone: "waits", why, fixes });
 }
 
 /** Whether a claim has lapsed, and a blocker keeps every runner from taking the message over. */
-function waitsLikePending(row: Explainable, around: ExplainContext): boolean {
-  const { now } = around;
+function waitsLikePending(row: Explainable, explainContext: ExplainContext): boolean {
+  const { now } = explainContext;
   if (row.next_attempt_at > now || hasExpired(row, now) || row.attempt >= row.max_attempts)
     return false;
-  return isPaced(row, now) || blocked({ ...row, waits_for: null }, around) !== null;
+  return isPaced(row, now) || blocked({ ...row, waits_for: null }, explainContext) !== null;
 }
 
 /** Returns what delays the message, apart from its due time. Null if nothing does. */
-function blocked(row: Explainable, around: ExplainContext): Cause | null {
-  const fault = around.faultOf(row.kind, row.deliver_to);
+function blocked(row: Explainable, explainContext: ExplainContext): Cause | null {
+  const fault = explainContext.faultOf(row.kind, row.deliver_to);
   if (fault?.tone === "blocked") return fault;
 
   if (row.held_by !== null) {
-    const hold = around.holds.get(row.held_by);
+    const hold = explainContext.holds.get(row.held_by);
     return hold === undefined
       ? cause({ is: "held", tone: "waits", why: "on hold" })
-      : heldBy(hold, around);
+      : heldBy(hold, explainContext);
   }
 
   if (row.waits_for !== null) {
-    const first = around.firsts.get(row.waits_for);
+    const first = explainContext.firsts.get(row.waits_for);
     // The first message of a key waits for no other message.
-    const its = first === undefined ? null : causeOf({ ...first, waits_for: null }, around);
-    const found = behind(row.waits_for, its, around);
+    const its = first === undefined ? null : causeOf({ ...first, waits_for: null }, explainContext);
+    const found = behind(row.waits_for, its, explainContext);
     // The key causes no delay if this message is not due, or the earlier one waits as intended.
-    const isDelayed = row.next_attempt_at <= around.now && its?.tone !== "waits";
+    const isDelayed = row.next_attempt_at <= explainContext.now && its?.tone !== "waits";
     return isDelayed ? found : { ...found, tone: "waits" };
   }
 
-  return row.open_until === null ? null : behindCircuit(row, row.open_until, around);
+  return row.open_until === null ? null : behindCircuit(row, row.open_until, explainContext);
 }
 
-function behindCircuit(row: Explainable, openUntil: number, around: ExplainContext): Cause | null {
+function behindCircuit(
+  row: Explainable,
+  openUntil: number,
+  explainContext: ExplainContext,
+): Cause | null {
   // After the cooldown the circuit lets a probe through, but somebody has to send it. For messages
   // that are not due yet, `unattended.ts` reports a missing runner, but no missing worker.
-  const isDue = row.next_attempt_at <= around.now;
+  const isDue = row.next_attempt_at <= explainContext.now;
   const awaitsWorkersRetry =
-    around.workers?.has(row.kind) === true && shortReason(row.reason_code) === "retry_backoff";
-  const awaitsProbe = openUntil <= around.now && (isDue || awaitsWorkersRetry);
-  const missing = awaitsProbe ? missingRunner(row, around) : null;
-  if (missing !== null) return { ...missing, said: lastErrorOf(row, around) };
+    explainContext.workers?.has(row.kind) === true &&
+    shortReason(row.reason_code) === "retry_backoff";
+  const awaitsProbe = openUntil <= explainContext.now && (isDue || awaitsWorkersRetry);
+  const missing = awaitsProbe ? missingRunner(row, explainContext) : null;
+  if (missing !== null) return { ...missing, errorOrNote: lastErrorOf(row, explainContext) };
 
   // An open circuit delays only messages that are due before it lets one through.
   if (!isDue && row.next_attempt_at > openUntil) return null;
   const probeAt = Math.max(openUntil, row.paused_until ?? 0);
-  return cutOff(row.seq, probeAt, circuitOf(row, around), around);
+  return cutOff(row.seq, probeAt, circuitOf(row, explainContext), explainContext);
 }
 
 /**
@@ -171,47 +177,49 @@ export function isOverdue(row: Explainable, now: number): boolean {
 }
 
 /** Returns for how many seconds a runner could have claimed a message that has no blocker. */
-export function claimableS(row: Explainable, around: ExplainContext): number {
-  const runner = delivererFor(row, around);
+export function claimableS(row: Explainable, explainContext: ExplainContext): number {
+  const runner = delivererFor(row, explainContext);
   // If the last cron run reported a fault for this route, it could not have claimed the message.
   // `unreadyProblems` judges whether the fault has been repaired since.
   const { faults = [] } = runner.evidence?.report ?? {};
   if (runner.is === "cron" && faults.some(({ route }) => (route ?? row.kind) === row.kind))
     return 0;
 
-  const unblockedAt = around.unblockedAt?.get(row.seq) ?? 0;
+  const unblockedAt = explainContext.unblockedAt?.get(row.seq) ?? 0;
   const limitsEndAt = Math.max(row.paced_until ?? 0, row.open_until ?? 0);
-  return around.now - Math.max(row.next_attempt_at, limitsEndAt, unblockedAt);
+  return explainContext.now - Math.max(row.next_attempt_at, limitsEndAt, unblockedAt);
 }
 
 /** For a due message without a blocker. */
-function due(row: Explainable, around: ExplainContext): Cause {
-  const { isBusy, now } = around;
-  const deliverer = delivererFor(row, around);
+function due(row: Explainable, explainContext: ExplainContext): Cause {
+  const { isBusy, now } = explainContext;
+  const deliverer = delivererFor(row, explainContext);
   // `blocked` has ruled out a real fault, so `faultOf` can only say that the kind is delegated.
-  const notSentHere = missingRunner(row, around) ?? around.faultOf(row.kind, row.deliver_to);
+  const notSentHere =
+    missingRunner(row, explainContext) ?? explainContext.faultOf(row.kind, row.deliver_to);
   if (notSentHere !== null) return notSentHere;
 
-  const higher = pauseEndOf(row, around) === null ? goesFirst(row, around) : undefined;
+  const higher =
+    pauseEndOf(row, explainContext) === null ? goesFirst(row, explainContext) : undefined;
   if (higher !== undefined)
     return cause({
       is: "priority",
       tone: now - row.next_attempt_at > pickupTimeoutS(deliverer) ? "blocked" : "waits",
       why: `kind ${higher.kind} has a higher priority than kind ${row.kind}`,
-      then: `Due for ${lasting(row.next_attempt_at, around)}. Messages of a higher priority go first.`,
+      whatNext: `Due for ${lasting(row.next_attempt_at, explainContext)}. Messages of a higher priority go first.`,
     });
 
-  if (isPaced(row, now)) return rateLimited(row, row.paced_until ?? 0, around);
+  if (isPaced(row, now)) return rateLimited(row, row.paced_until ?? 0, explainContext);
   const lateS = now - row.next_attempt_at;
-  const why = lateS < 1 ? "due now" : `due for ${lasting(row.next_attempt_at, around)}`;
-  if (isBusy || claimableS(row, around) <= pickupTimeoutS(deliverer))
+  const why = lateS < 1 ? "due now" : `due for ${lasting(row.next_attempt_at, explainContext)}`;
+  if (isBusy || claimableS(row, explainContext) <= pickupTimeoutS(deliverer))
     return cause({ is: "due", tone: "waits", why });
   return cause({
     is: "due",
     tone: "blocked",
     brief: why,
     why: `${why}, but no runner has claimed it`,
-    fixes: [runOnce(around)],
+    fixes: [runOnce(explainContext)],
   });
 }
 
@@ -224,21 +232,22 @@ export function hasClaim({ kind }: Need, { claimed = [] }: ExplainContext): bool
  * Returns a waiting message of a higher priority that goes before this one, if such messages are
  * taking all slots, or all turns at this message's destination.
  */
-function goesFirst(row: Explainable, around: ExplainContext): Explainable | undefined {
-  const { priorities } = delivererFor(row, around);
+function goesFirst(row: Explainable, explainContext: ExplainContext): Explainable | undefined {
+  const { priorities } = delivererFor(row, explainContext);
   if (priorities === undefined || row.attempt > 0 || row.last_error !== null) return undefined;
 
   const own = new Map(Object.entries(priorities));
   const isRival = (each: Explainable): boolean =>
-    delivererFor(each, around).priorities === priorities && around.faultOf(each.kind) === null;
+    delivererFor(each, explainContext).priorities === priorities &&
+    explainContext.faultOf(each.kind) === null;
   const isHigher = ({ kind }: Explainable): boolean => rankOf(own, kind) < rankOf(own, row.kind);
   const areHigher = (all: Explainable[]): boolean => all.length > 0 && all.every(isHigher);
   const isHere = ({ deliver_to }: Explainable): boolean => deliver_to === row.deliver_to;
 
-  const { claimed = [], waiting = [], now } = around;
+  const { claimed = [], waiting = [], now } = explainContext;
   const ready = waiting
     .filter((each) => each.next_attempt_at <= now && isRival(each) && isHigher(each))
-    .filter((each) => blocked(each, around) === null);
+    .filter((each) => blocked(each, explainContext) === null);
 
   // If higher kinds have all claims and this message has no pause, any of them goes first. Else
   // they go first only at this destination, if it is rate limited or they have all of its claims.
@@ -252,8 +261,8 @@ function rateLimited(row: Explainable, until: number, view: ExplainContext): Cau
   const { deliver_to, last_error, kind } = row;
   const why = `rate limited${until > view.now ? ` until ${whenText(until, view)}` : ""}`;
   const route = last_error !== null && view.hasOwnCircuit?.(kind) === true ? kind : null;
-  const named = `${circuitName(view.shown(deliver_to), route)} is ${why}`;
-  return cause({ is: "due", tone: "waits", why, named, said: last_error });
+  const whyForSeveral = `${circuitName(view.shown(deliver_to), route)} is ${why}`;
+  return cause({ is: "due", tone: "waits", why, whyForSeveral, errorOrNote: last_error });
 }
 
 function isPaced({ paced_until }: Explainable, now: number): boolean {
@@ -261,15 +270,18 @@ function isPaced({ paced_until }: Explainable, now: number): boolean {
 }
 
 /** Returns the cause of a due message if nobody is there to send it, and else null. */
-function missingRunner(row: Explainable, around: ExplainContext): Cause | null {
-  const delegated = around.faultOf(row.kind, row.deliver_to);
-  if (delegated !== null) return missingElsewhere(row, delegated, around);
+function missingRunner(row: Explainable, explainContext: ExplainContext): Cause | null {
+  const delegated = explainContext.faultOf(row.kind, row.deliver_to);
+  if (delegated !== null) return missingElsewhere(row, delegated, explainContext);
 
-  if (delivererFor(row, around).is !== "none") return null;
-  if (around.workers?.has(row.kind) !== true)
-    return noRunner(`It has been due for ${lasting(row.next_attempt_at, around)}.`, around);
+  if (delivererFor(row, explainContext).is !== "none") return null;
+  if (explainContext.workers?.has(row.kind) !== true)
+    return noRunner(
+      `It has been due for ${lasting(row.next_attempt_at, explainContext)}.`,
+      explainContext,
+    );
   // A drain of the library does not register itself, but its claims show that it is running.
-  return hasClaim(row, around) ? null : noWorker(row.kind);
+  return hasClaim(row, explainContext) ? null : noWorker(row.kind);
 }
 
 /**
@@ -279,34 +291,34 @@ function missingRunner(row: Explainable, around: ExplainContext): Cause | null {
 function missingElsewhere(
   row: Explainable,
   delegated: Cause,
-  around: ExplainContext,
+  explainContext: ExplainContext,
 ): Cause | null {
-  const { deliverer, now, claimed = [] } = around;
+  const { deliverer, now, claimed = [] } = explainContext;
   const graceS = deliverer.is === "none" ? 0 : Math.max(pickupTimeoutS(deliverer), 2 * CRON_TICK_S);
   const awaitsProbe =
     row.open_until !== null && claimed.some(({ deliver_to }) => deliver_to === row.deliver_to);
-  const isTaken = hasClaim(row, around) || isPaced(row, now) || awaitsProbe;
-  if (isTaken || claimableS(row, around) < graceS) return null;
+  const isTaken = hasClaim(row, explainContext) || isPaced(row, now) || awaitsProbe;
+  if (isTaken || claimableS(row, explainContext) < graceS) return null;
 
   return cause({
     is: "no command",
     tone: "blocked",
     why: `no runner is handling kind ${row.kind}`,
-    then: `Due for ${lasting(row.next_attempt_at, around)}. Its route is null or empty, so another runner must deliver it.`,
+    whatNext: `Due for ${lasting(row.next_attempt_at, explainContext)}. Its route is null or empty, so another runner must deliver it.`,
     fixes: delegated.fixes,
   });
 }
 
-function keptApart(row: Explainable, around: ExplainContext): Cause | null {
-  const found = around.apart?.get(row.seq);
-  if (found === undefined || around.standingOf(found.holder) === "gone") return null;
-  const other = refOf(found.running, around.naming);
+function keptApart(row: Explainable, explainContext: ExplainContext): Cause | null {
+  const found = explainContext.apart?.get(row.seq);
+  if (found === undefined || explainContext.standingOf(found.holder) === "gone") return null;
+  const other = refOf(found.running, explainContext.naming);
   return cause({
     is: "apart",
     // A lost claim needs attention until a runner has taken it again.
     tone: row.status === "delivering" ? "blocked" : "waits",
     brief: `kept apart from message ${other} after a crash`,
     why: "kept apart from other interrupted messages after a crash",
-    then: `Message ${other} is running. An interrupted message with few attempts left, or with many crashes in a row, runs beside no other interrupted one, in case one of them causes the crashes.`,
+    whatNext: `Message ${other} is running. An interrupted message with few attempts left, or with many crashes in a row, runs beside no other interrupted one, in case one of them causes the crashes.`,
   });
 }

@@ -2,8 +2,9 @@
  * Turns the groups of waiting messages into one problem for each reason. Pure.
  *
  * A problem's `sort` is its category, such as "held". Its `shares` break its messages down, mostly
- * by destination, and `said` is the last error or the note of a hold. Unread groups were counted
- * but not loaded. They become an entry such as "5 more destinations", which has `isRest` set.
+ * by destination, and `errorOrNote` is the last error or the note of a hold. Unread groups were
+ * counted but not loaded. They become an entry such as "5 more destinations", which has `isRest`
+ * set.
  */
 import { commandIn } from "../core/ref.ts";
 import { type Cause, followsFailure, type View, whenText } from "./causes.ts";
@@ -31,17 +32,20 @@ type Found = Problem & { readonly failures?: readonly FailuresOfKind[] };
  */
 export function waitingProblems(
   groups: readonly ExplainableGroup[],
-  context: ExplainContext,
+  explainContext: ExplainContext,
   {
     others = [],
     all = groups,
   }: { others?: readonly Problem[]; all?: readonly ExplainableGroup[] } = {},
 ): readonly Problem[] {
   const failing = failingIn(all);
-  const each = groups.flatMap((group) => problemsOf(group, context));
-  // `named` is the reason in words. An `isRest` entry is its own key, so it is never merged.
-  const byName = Map.groupBy(each, (it) => (it.isRest ? it : it.cause?.named));
-  const found = Array.from(byName.values(), (alike) => mergeProblems(alike, failing, context));
+  const each = groups.flatMap((group) => problemsOf(group, explainContext));
+  // `whyForSeveral` is the reason in words.
+  // An `isRest` entry is its own key, so it is never merged.
+  const byName = Map.groupBy(each, (it) => (it.isRest ? it : it.cause?.whyForSeveral));
+  const found = Array.from(byName.values(), (alike) =>
+    mergeProblems(alike, failing, explainContext),
+  );
 
   // The problem of an ordering key already describes its failing first message, so drop a problem
   // that is only about that message.
@@ -53,7 +57,7 @@ export function waitingProblems(
     first !== null &&
     heads.has(first.seq);
   return withFixesForAll([...found.filter((it) => !isReported(it)), ...others], (alike) =>
-    fixesForAll(alike, failing, context),
+    fixesForAll(alike, failing, explainContext),
   );
 }
 
@@ -68,8 +72,8 @@ function failingIn(groups: readonly ExplainableGroup[]): FailingMessages {
 }
 
 /** Returns the problem of a group, and one for the unread groups of its sort. */
-function problemsOf(group: ExplainableGroup, context: ExplainContext): Found[] {
-  const own = problemOf(group, context);
+function problemsOf(group: ExplainableGroup, explainContext: ExplainContext): Found[] {
+  const own = problemOf(group, explainContext);
   if (own?.cause == null) return [];
 
   const { first, failures = [], unread = [], isLowerBound = false } = group;
@@ -81,19 +85,20 @@ function problemsOf(group: ExplainableGroup, context: ExplainContext): Found[] {
 
   const whole = shareIn(own);
   const isByError = ["failing", "running"].includes(own.cause.is);
-  const sharesOf = (it: Omit<UnreadGroup, "held_by">, said: string | null): Share[] => {
-    if (!isByDestination(sort)) return [{ ...whole, count: it.count, said }];
-    const one = { deliver_to: it.deliver_to, count: it.count, last_error: said };
+  const sharesOf = (it: Omit<UnreadGroup, "held_by">, errorOrNote: string | null): Share[] => {
+    if (!isByDestination(sort)) return [{ ...whole, count: it.count, errorOrNote }];
+    const one = { deliver_to: it.deliver_to, count: it.count, last_error: errorOrNote };
     const parts = isByError && it.failures.length > 0 ? it.failures : [one];
-    return parts.map((part) => shareOf(part, context));
+    return parts.map((part) => shareOf(part, explainContext));
   };
 
   // A summary of many pauses shows only their shares, so each share names its end.
   const until =
-    own.cause.is === "paused" ? ` until ${whenText(first.paused_until ?? 0, context)}` : "";
-  const shares = sharesOf({ ...group, deliver_to: first.deliver_to, failures }, own.said).map(
-    (share) => ({ ...share, name: share.name + until }),
-  );
+    own.cause.is === "paused" ? ` until ${whenText(first.paused_until ?? 0, explainContext)}` : "";
+  const shares = sharesOf(
+    { ...group, deliver_to: first.deliver_to, failures },
+    own.errorOrNote,
+  ).map((share) => ({ ...share, name: share.name + until }));
   const read = { ...found, shares, failures };
   if (unread.length === 0) return [read];
 
@@ -124,13 +129,14 @@ function mergeProblems(alike: readonly Found[], failing: FailingMessages, view: 
 
   const count = sumOf(alike);
   const isLowerBound = alike.some((each) => each.isLowerBound);
-  const said = alike.find((each) => each.said !== null)?.said ?? null;
+  const errorOrNote = alike.find((each) => each.errorOrNote !== null)?.errorOrNote ?? null;
   const failures = alike.flatMap((each) => each.failures ?? []);
   const shares = alike.flatMap((each) => each.shares ?? []);
   // With `isAnywhere`, the reason names no destination. Add it if all messages have the same one.
   const addsDestination =
     cause.isAnywhere === true && shares.every(({ to }) => to === shares[0]?.to);
-  const named = cause.named + (addsDestination ? ` for ${view.shown(shares[0]?.to ?? "")}` : "");
+  const whyForSeveral =
+    cause.whyForSeveral + (addsDestination ? ` for ${view.shown(shares[0]?.to ?? "")}` : "");
 
   // Rebuild a `retry --failing` fix, so that it covers the messages of all the merged problems.
   const fixes = firstDue.fixes.flatMap((fix) => {
@@ -140,8 +146,16 @@ function mergeProblems(alike: readonly Found[], failing: FailingMessages, view: 
     return retryFailing(failures, { scope, isBehindCircuit: sort === "circuit" }, failing, view);
   });
 
-  const why = `${waiting(count, isLowerBound)}: ${named}`;
-  const all = { ...firstDue, count, isLowerBound, said, why, fixes, cause: { ...cause, named } };
+  const why = `${waiting(count, isLowerBound)}: ${whyForSeveral}`;
+  const all = {
+    ...firstDue,
+    count,
+    isLowerBound,
+    errorOrNote,
+    why,
+    fixes,
+    cause: { ...cause, whyForSeveral },
+  };
   const isDivided = sort !== undefined && isByDestination(sort);
   const merged = { ...all, failures, shares: isDivided ? shares : [shareIn(all)] };
   return cause.is === "paused" ? asOnePause(merged, alike, failing, view) : merged;
@@ -155,10 +169,13 @@ function asOnePause(
   view: View,
 ): Found {
   // One refusal explains them all, so they are not broken down by their own errors.
-  const shares = (merged.shares ?? []).map((share) => ({ ...share, said: merged.said }));
+  const shares = (merged.shares ?? []).map((share) => ({
+    ...share,
+    errorOrNote: merged.errorOrNote,
+  }));
   // Waiting for the end of the pause would lose a message that expires first, so that has to show.
-  const { then } = alike.find(({ first }) => first !== null && expiresInPause(first)) ?? merged;
-  return { ...merged, shares, then, fixes: fixesOfPause(alike, failing, view) };
+  const { whatNext } = alike.find(({ first }) => first !== null && expiresInPause(first)) ?? merged;
+  return { ...merged, shares, whatNext, fixes: fixesOfPause(alike, failing, view) };
 }
 
 /**

@@ -58,7 +58,7 @@ test("a prepared transaction is named instead of a query that only reaches back 
   await stack.use(new Session(address)).run(SNAPSHOT);
   expect(await note()).toMatchObject({
     why: expect.stringContaining("for prepared transaction 'order 7' in database other"),
-    then: expect.stringContaining("COMMIT PREPARED or ROLLBACK PREPARED"),
+    whatNext: expect.stringContaining("COMMIT PREPARED or ROLLBACK PREPARED"),
   });
   expect(await follow()).toMatch(/order 7 .* other/);
   // By the count of transactions it is old, but its time says otherwise.
@@ -86,7 +86,7 @@ test.each([
   await until(async () => (await note()) !== undefined);
   expect(await note()).toMatchObject({
     why: expect.stringMatching(/for standby walreceiver$/),
-    then: expect.stringContaining("hot_standby_feedback"),
+    whatNext: expect.stringContaining("hot_standby_feedback"),
   });
   expect(await follow()).toContain("walreceiver");
   expect(await note(300)).toBeUndefined();

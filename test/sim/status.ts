@@ -38,7 +38,7 @@ export async function verdictOf(
     password: null,
   };
   const { facts } = await code.readDatabase(store, source, { ...inspector, standingOf });
-  const view = { ...facts.around, path, source: null };
+  const view = { ...facts.explainContext, path, source: null };
   const all = code.sourceProblems({
     view,
     found: facts,

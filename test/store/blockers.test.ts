@@ -63,7 +63,10 @@ async function open(path: string): Promise<Store> {
   return openStore(options, { clock: { ...hostClock, now: () => NOW }, entropy: hostEntropy });
 }
 
-async function aroundOf(store: Store, rows: readonly Explainable[]): Promise<ExplainContext> {
+async function explainContextOf(
+  store: Store,
+  rows: readonly Explainable[],
+): Promise<ExplainContext> {
   const { holds, firsts, destinations } = await store.blockers(rows);
   const view = {
     now: NOW,
@@ -97,19 +100,24 @@ const SHARED = ["running", "no command", "held", "destination", "no runner"];
 async function countedOneByOne(store: Store): Promise<Readonly<Record<string, number>>> {
   const selection = { status: ["pending", "delivering"] } as const;
   const rows = await store.list({ selection, limit: 0, oldestFirst: true, after: null });
-  const around = await aroundOf(store, rows);
+  const explainContext = await explainContextOf(store, rows);
   const names = rows.map((row) => {
-    const own = causeOf(row, around);
-    const first = own.is === "key" ? around.firsts.get(row.waits_for ?? 0) : undefined;
-    const its = first === undefined ? own : causeOf(first, around);
+    const own = causeOf(row, explainContext);
+    const first = own.is === "key" ? explainContext.firsts.get(row.waits_for ?? 0) : undefined;
+    const its = first === undefined ? own : causeOf(first, explainContext);
     const isRetry = its.is === "no runner" && first?.attempt !== 0;
     return nameOf(SHARED.includes(its.is) && !isRetry ? its : own);
   });
   return Object.fromEntries([...Map.groupBy(names, (name) => name)].map(([k, v]) => [k, v.length]));
 }
 
-const nameOf = ({ is, named }: { readonly is: string; readonly named: string }): string =>
-  ["key", "destination", "held", "no command"].includes(is) ? named : is;
+const nameOf = ({
+  is,
+  whyForSeveral,
+}: {
+  readonly is: string;
+  readonly whyForSeveral: string;
+}): string => (["key", "destination", "held", "no command"].includes(is) ? whyForSeveral : is);
 
 test.each([1, 2, 3, 4, 5, 6, 7, 8])(
   "all are counted under the same reasons, seed %d",
@@ -124,13 +132,13 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8])(
         soundKinds: [],
         isDefaultRouteFaulty: false,
       });
-      const around = await aroundOf(
+      const explainContext = await explainContextOf(
         store,
         groups.map(({ first }) => first),
       );
       const counted: Record<string, number> = {};
       for (const { first, count } of groups) {
-        const name = nameOf(causeOf(first, around));
+        const name = nameOf(causeOf(first, explainContext));
         counted[name] = (counted[name] ?? 0) + count;
       }
       expect(counted).toEqual(await countedOneByOne(store));

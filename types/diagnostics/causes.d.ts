@@ -15,15 +15,15 @@ export interface Cause {
     /** For a sentence about one message: `circuit breaker is open for its destination`. */
     readonly why: string;
     /** For a sentence about several: `circuit breaker is open for https://erp.example.com`. */
-    readonly named: string;
+    readonly whyForSeveral: string;
     /** The last error, or the note of a hold. Null if there is none. */
-    readonly said: string | null;
+    readonly errorOrNote: string | null;
     /** What happens without any action. Empty if there is nothing to add. */
-    readonly then: string;
+    readonly whatNext: string;
     readonly fixes: readonly Fix[];
     /** Whether the settings name no command yet. */
     readonly isUnset: boolean;
-    /** Set if `named` leaves out the destination, because the messages may have several. */
+    /** Set if `whyForSeveral` leaves out the destination, because the messages may have several. */
     readonly isAnywhere?: boolean;
 }
 /** What the words depend on, besides the messages. */
@@ -118,7 +118,7 @@ export interface FailingDestination {
 export declare function cutOff(next: number, openUntil: number, destination: FailingDestination, view: View): Cause;
 /** A crontab does nothing without the daemon, which WSL and containers often do not start. */
 export declare const CHECK_CRON = "Check your crontab or timer, and that the cron daemon is running.";
-export declare function noRunner(then: string, view: View & {
+export declare function noRunner(whatNext: string, view: View & {
     readonly deliverer?: Deliverer;
 }): Cause;
 export declare const START_WORKER = "This kind belongs to an application's handler. Start the application, or give the kind back with outbox.release(kind).";

@@ -84,4 +84,4 @@ export declare function expiresFirst(row: Pick<Explainable, "expires_at" | "next
 /** Returns the open circuit of a message: that of its route, or else that of its destination. */
 export declare function circuitOf(row: Explainable, { destinations }: ExplainContext): FailingDestination;
 /** Returns the message's own error, or else that of its open circuit. */
-export declare function lastErrorOf(row: Explainable, around: ExplainContext): string | null;
+export declare function lastErrorOf(row: Explainable, explainContext: ExplainContext): string | null;

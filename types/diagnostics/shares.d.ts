@@ -24,11 +24,11 @@ export interface Share {
     /** `to nas`, or the reason why they wait. */
     readonly name: string;
     /** The last error, or the note of a hold. */
-    readonly said: string | null;
+    readonly errorOrNote: string | null;
     readonly count: number;
     readonly isLowerBound: boolean;
 }
-export declare function shareOf({ deliver_to: to, last_error: said, count }: Failed, { naming: { source }, shown }: View, isLowerBound?: boolean): Share;
+export declare function shareOf({ deliver_to: to, last_error: errorOrNote, count }: Failed, { naming: { source }, shown }: View, isLowerBound?: boolean): Share;
 export declare function sumOf(all: readonly {
     readonly count: number;
 }[]): number;

@@ -20,12 +20,12 @@ export async function explainMessage(
   inspector: Inspector,
 ): Promise<View & { readonly explained: MessageExplanation }> {
   const { row } = found;
-  const around = await surroundingsOf([row], store, naming, inspector);
-  const explained = explain(row, around);
-  if (!isSent(row.status)) return { ...around, explained };
+  const explainContext = await surroundingsOf([row], store, naming, inspector);
+  const explained = explain(row, explainContext);
+  if (!isSent(row.status)) return { ...explainContext, explained };
   const list = commandFor("ls --export", row.seq, naming);
-  const resend = inShell("Send again", resendCommand(list, around, row.dedup_key !== null));
-  return { ...around, explained: { ...explained, fixes: [resend] } };
+  const resend = inShell("Send again", resendCommand(list, explainContext, row.dedup_key !== null));
+  return { ...explainContext, explained: { ...explained, fixes: [resend] } };
 }
 
 interface Field {

@@ -58,22 +58,22 @@ export async function listMessages(
 
   const known = new Map<
     Naming,
-    { around: ExplainContext; previews: ReadonlyMap<number, string> }
+    { explainContext: ExplainContext; previews: ReadonlyMap<number, string> }
   >();
   for (const { store, naming } of sources) {
     const rows = listings.filter((each) => each.naming === naming).map(({ row }) => row);
     if (rows.length === 0) continue;
-    const around = await surroundingsOf(rows, store, naming, inspector);
+    const explainContext = await surroundingsOf(rows, store, naming, inspector);
     const isSearch = hasTextFilter(options.selection);
-    known.set(naming, { around, previews: await previewsOf(store, isSearch ? [] : rows) });
+    known.set(naming, { explainContext, previews: await previewsOf(store, isSearch ? [] : rows) });
   }
 
   return listings.flatMap((listing) => {
     const { row, naming } = listing;
-    const { around, previews } = known.get(naming) ?? {};
+    const { explainContext, previews } = known.get(naming) ?? {};
     const preview = listing.preview ?? previews?.get(row.seq);
-    if (around === undefined) return [];
-    return { ...listing, preview, explained: summarize(row, around) };
+    if (explainContext === undefined) return [];
+    return { ...listing, preview, explained: summarize(row, explainContext) };
   });
 }
 
@@ -244,9 +244,11 @@ export async function getBacklog(
   const problems: Problem[] = [];
   const counts = { pending: 0, dead_letter: 0 };
   for (const { store, naming } of sources) {
-    const { faults, around } = await inspectSource(store, naming, inspector);
+    const { faults, explainContextFor } = await inspectSource(store, naming, inspector);
     const groups = await store.waitingGroups(faults.groups);
-    problems.push(...waitingProblems(groups, await around(groups.map(({ first }) => first))));
+    problems.push(
+      ...waitingProblems(groups, await explainContextFor(groups.map(({ first }) => first))),
+    );
     const { status } = await store.metrics();
     counts.pending += status.pending;
     counts.dead_letter += status.dead_letter;

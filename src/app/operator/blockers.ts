@@ -42,17 +42,18 @@ export async function blockerNotes(
       if (found !== null) rows.push(found.row);
     }
 
-    const found = await (await inspectSource(store, naming, inspector)).around(rows);
-    const around = isForPerson ? found : { ...found, faultOf: () => null };
+    const found = await (await inspectSource(store, naming, inspector)).explainContextFor(rows);
+    const explainContext = isForPerson ? found : { ...found, faultOf: () => null };
     for (const row of rows) {
-      const cause = causeOf(row, around);
-      const isPaused = cause.fixes[0]?.purpose === "pause" && row.next_attempt_at <= around.now;
+      const cause = causeOf(row, explainContext);
+      const isPaused =
+        cause.fixes[0]?.purpose === "pause" && row.next_attempt_at <= explainContext.now;
       // An open circuit lets one message through at a time, which need not be the retried one.
       if (cause.is === "destination" && isForPerson && !isPaused)
-        failing.add(`${capitalized(cause.named)}. ${cause.then}`);
+        failing.add(`${capitalized(cause.whyForSeveral)}. ${cause.whatNext}`);
       if (!keeps.includes(cause.is) && !isPaused) continue;
-      const { names } = kept.get(cause.named) ?? { names: [] };
-      kept.set(cause.named, { cause, names: [...names, refOf(row.seq, naming)] });
+      const { names } = kept.get(cause.whyForSeveral) ?? { names: [] };
+      kept.set(cause.whyForSeveral, { cause, names: [...names, refOf(row.seq, naming)] });
     }
   }
 

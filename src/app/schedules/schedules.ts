@@ -78,7 +78,7 @@ export async function scheduleStates(
   const failing = (await store?.notices(taskTopic("schedules", ""))) ?? new Map<string, string>();
   const entries = [...stored.values()].flatMap(({ served }) => served);
   const ownZoneEntry = entries.find((by) => by.owner === here.owner && by.zone);
-  const around = { source, now, here, slackS, startsAt, failing, ownZoneEntry };
+  const surroundings = { source, now, here, slackS, startsAt, failing, ownZoneEntry };
 
   const inSettings = own.map((each) => ({
     ...each,
@@ -93,29 +93,29 @@ export async function scheduleStates(
       served.slice(0, 1).map((by) => ({ ...by, name, isInSettings: false })),
     );
   return [...inSettings, ...others]
-    .map((each) => stateOf(each, stored.get(each.name), around))
+    .map((each) => stateOf(each, stored.get(each.name), surroundings))
     .filter(({ in_settings, served }) => in_settings || served);
 }
 
 function stateOf(
   schedule: ListedSchedule,
   row: StoredSchedule | undefined,
-  around: ScheduleSurroundings,
+  surroundings: ScheduleSurroundings,
 ): ScheduleState {
   const { name, timing, kind, deliver_to, owner, isInSettings, paused = false } = schedule;
-  const { source, now, slackS, startsAt } = around;
+  const { source, now, slackS, startsAt } = surroundings;
   const { served, last_at } = row ?? NEW;
 
-  const runner = entryWithZone(schedule, served, around);
-  const zone = zoneOf(runner, around.here);
+  const runner = entryWithZone(schedule, served, surroundings);
+  const zone = zoneOf(runner, surroundings.here);
   const position = pastPause(schedule, { served, last_at }, { owner, now, zone, startedAt: 0 });
   const isDueBy = (time: number): boolean => dueOf(timing, position, { now: time, zone }) !== null;
 
   // A schedule that the database refuses is overdue although a runner is serving it.
-  const isRefused = around.failing.has(taskTopic("schedules", name));
+  const isRefused = surroundings.failing.has(taskTopic("schedules", name));
   const needsNoRunner = paused && isInSettings;
   const seenAt = Math.max(...served.map((by) => (isSameTiming(by, schedule) ? by.at : 0)));
-  const isServedOnTime = !isDueBy(now - slackS) && isRecent(seenAt, around);
+  const isServedOnTime = !isDueBy(now - slackS) && isRecent(seenAt, surroundings);
 
   // A new or resumed schedule owes no occurrence before a runner has seen it.
   const next = nextOf(timing, position, { now, zone });
@@ -137,7 +137,7 @@ function stateOf(
     served: needsNoRunner || isRefused || isServedOnTime,
     started,
     paused,
-    seen_unpaused_at: paused ? seenUnpausedAt(served, around) : null,
+    seen_unpaused_at: paused ? seenUnpausedAt(served, surroundings) : null,
     clock_set_back: !paused && next > nextOf(timing, NEW, { now: now + 60, zone }),
     due_at: dueOf(timing, position, { now, zone }),
     next_at: isNextOwed ? next : nextOf(timing, position, { now: startsAt, zone }),
@@ -165,11 +165,15 @@ function isRecent(at: number, { now, slackS }: ScheduleSurroundings): boolean {
 }
 
 /** Returns when a runner that may still be enqueuing last had the schedule unpaused, or null. */
-function seenUnpausedAt(served: readonly Served[], around: ScheduleSurroundings): number | null {
-  const { here, now, slackS } = around;
+function seenUnpausedAt(
+  served: readonly Served[],
+  surroundings: ScheduleSurroundings,
+): number | null {
+  const { here, now, slackS } = surroundings;
   // The runner of these settings will pause its entry, unless it is 0.3.0, which has no `paused`.
   const willPause = (by: Served): boolean => by.owner === here.owner && by.paused !== undefined;
-  const isActive = (by: Served): boolean => isRecent(by.at, around) && now - by.next <= slackS;
+  const isActive = (by: Served): boolean =>
+    isRecent(by.at, surroundings) && now - by.next <= slackS;
   return served.find((by) => !by.paused && !willPause(by) && isActive(by))?.at ?? null;
 }
 

@@ -103,8 +103,8 @@ export async function readRemaining(
     const groups = await store.waitingGroups(found.faults.groups);
     // The claims of a killed runner are due soon, and nothing else reports them.
     const due = groups.filter(({ due: n, first }) => n > 0 || first.status === "delivering");
-    const around = await found.around(due.map(({ first }) => first));
-    problems.push(...waitingProblems(due, around, { all: groups }));
+    const explainContext = await found.explainContextFor(due.map(({ first }) => first));
+    problems.push(...waitingProblems(due, explainContext, { all: groups }));
     const { open_circuits } = await store.metrics();
     openCircuits += open_circuits;
     faultOf = found.faults.faultOf;

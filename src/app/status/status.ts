@@ -207,12 +207,12 @@ export function wrongSettings(
   if (mistake !== undefined)
     return settingsProblem(`${mistake.message} (line ${mistake.line})`, runner, view);
 
-  const { then = "", fixes = [] } = hintOf(wrong);
+  const { whatNext = "", fixes = [] } = hintOf(wrong);
   return problem({
     weight: runner === "none" ? "stops" : "all",
     tone: runner === "at work" ? "blocked" : "lost",
     why: `Cannot load settings: ${wrong.message}`,
-    then: runner === "unknown" ? `${then} ${MAYBE_REFUSED}`.trimStart() : then,
+    whatNext: runner === "unknown" ? `${whatNext} ${MAYBE_REFUSED}`.trimStart() : whatNext,
     fixes,
   });
 }
@@ -309,12 +309,12 @@ export async function readDatabase(
 
   const lost = losses.groups.flatMap(({ newest }) => newest ?? []);
   const firsts = groups.map(({ first }) => first);
-  const here = await surroundings.around([...firsts, ...lost, ...late], groups);
+  const here = await surroundings.explainContextFor([...firsts, ...lost, ...late], groups);
   const { now } = here;
 
   const mayLackSlots = runner.is !== "none" && firsts.some((row) => isOverdue(row, now));
   const elsewhere = mayLackSlots ? await claimsElsewhere(source, runner, inspector) : [];
-  const around = { ...here, isBusy: here.isBusy || elsewhere.length > 0 };
+  const explainContext = { ...here, isBusy: here.isBusy || elsewhere.length > 0 };
 
   const reading = await inspector.reading();
   const { settings, file } = reading;
@@ -329,7 +329,7 @@ export async function readDatabase(
     watchesAgents(settings, context.source) && source.path === databaseOf(context, settings).path;
 
   const facts = {
-    around,
+    explainContext,
     groups,
     late,
     kinds: hasWaiting ? await store.waitingKinds() : [],
@@ -359,8 +359,8 @@ export async function readDatabase(
   };
 
   const { series, ...happened } = await store.samples();
-  const coming = withClaimed(await store.waiting(), around);
-  const held = groups.filter(({ first }) => around.holds.has(first.held_by ?? 0));
+  const coming = withClaimed(await store.waiting(), explainContext);
+  const held = groups.filter(({ first }) => explainContext.holds.has(first.held_by ?? 0));
   const totals = {
     ...coming,
     held: countIn(held.flatMap((group) => [group, ...(group.unread ?? [])])),

@@ -69,7 +69,7 @@ export interface Surroundings {
   readonly handled: readonly string[];
   readonly faults: CommandFaults;
   /** Reads what delays these messages. With all `groups`, that includes higher priorities. */
-  readonly around: (
+  readonly explainContextFor: (
     rows: readonly Explainable[],
     groups?: readonly ExplainableGroup[],
   ) => Promise<ExplainContext>;
@@ -127,7 +127,7 @@ export async function inspectSource(
     hasOwnCircuit: (kind: string) => hasOwnTransport(settings.dispatch.routes.get(kind)),
   };
 
-  const around: Surroundings["around"] = async (rows, groups = []) => {
+  const explainContextFor: Surroundings["explainContextFor"] = async (rows, groups = []) => {
     const { holds, firsts, destinations, apart, isBusy } = await store.blockers(rows);
     const overdue = [...rows, ...firsts].filter((row) => isOverdue(row, view.now));
     const isAsked =
@@ -152,7 +152,7 @@ export async function inspectSource(
 
   const who = { deliverer: known ?? among(runners), configured: deliverer, handled: reserved };
   const active = activeRunners(runners, view.now, processes);
-  return { view, runners, active, ...who, faults, around };
+  return { view, runners, active, ...who, faults, explainContextFor };
 }
 
 /** Removes the faults of the kinds that belong to handlers, because those need no command. */
@@ -191,11 +191,11 @@ export async function surroundingsOf(
 ): Promise<ExplainContext> {
   const isOpen = ({ status }: Explainable): boolean => ["pending", "delivering"].includes(status);
   if (rows.some((row) => isOpen(row) || row.open_until !== null)) {
-    const { around, faults } = await inspectSource(store, naming, inspector);
+    const { explainContextFor, faults } = await inspectSource(store, naming, inspector);
     // Priorities are compared only for a single message. A list is read in many parts, and each
     // part would have to read all waiting groups again.
     const isCompared = faults.groups.isRanked === true && rows.length === 1;
-    return around(rows, isCompared ? await store.waitingGroups(faults.groups) : []);
+    return explainContextFor(rows, isCompared ? await store.waitingGroups(faults.groups) : []);
   }
 
   return {

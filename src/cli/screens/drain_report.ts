@@ -11,7 +11,7 @@ import type { Counters, Event } from "../../runner/events.ts";
 import type { Source } from "../../app/database/databases.ts";
 import type { Remaining } from "../../app/status/backlog.ts";
 import type { Io, ShowProgress } from "../terminal/io.ts";
-import { printNotes, saidLine } from "./problem_text.ts";
+import { printNotes, errorOrNoteLine } from "./problem_text.ts";
 import { affected } from "./run.ts";
 
 /** The maximum number of reasons to print. One more line counts the remaining messages. */
@@ -101,7 +101,7 @@ export class DrainReport {
     this.io.err(
       `Message ${refOf(dispatch.seq, naming)} was dead-lettered: ${deadLetterReason(shortReason(reason))}`,
     );
-    if (error !== null) this.io.err(saidLine(error, this.io.terminal()));
+    if (error !== null) this.io.err(errorOrNoteLine(error, this.io.terminal()));
     this.io.err(`    Show details:  ${commandFor("show", dispatch.seq, naming)}`);
   }
 }

@@ -9,7 +9,7 @@ import { escapeControls } from "../../core/text.ts";
 import { lasting } from "../../diagnostics/causes.ts";
 import type { Io, Terminal } from "../terminal/io.ts";
 import { type Column, cut, leastWidth, table } from "./text_table.ts";
-import { INDENT, saidLine, toned } from "./problem_text.ts";
+import { INDENT, errorOrNoteLine, toned } from "./problem_text.ts";
 
 interface ListColumn extends Column {
   readonly cell: (listing: ExplainedListing, now: number) => string;
@@ -24,8 +24,8 @@ const STATUS: ListColumn = { title: "STATUS", cell: ({ explained }) => explained
 const REASON: ListColumn = { title: "DETAILS", cell: ({ explained }) => explained.brief };
 const REASON_AND_ERROR: ListColumn = {
   title: "DETAILS",
-  cell: ({ explained: { brief, said } }) =>
-    said === null ? brief : `${brief}: ${errorLine(said)}`,
+  cell: ({ explained: { brief, errorOrNote } }) =>
+    errorOrNote === null ? brief : `${brief}: ${errorLine(errorOrNote)}`,
 };
 const DESTINATION: ListColumn = { title: "DESTINATION", cell: ({ row }) => row.deliver_to };
 const KIND: ListColumn = { title: "KIND", cell: ({ row }) => row.kind };
@@ -57,8 +57,8 @@ function layoutsOf(shown: readonly ExplainedListing[]): readonly (readonly ListC
     elastic: true,
     least,
   });
-  const reasonWidth = shown.reduce((widest, { explained: { brief, said } }) => {
-    const error = said === null ? 0 : ": ".length + MIN_ERROR_WIDTH;
+  const reasonWidth = shown.reduce((widest, { explained: { brief, errorOrNote } }) => {
+    const error = errorOrNote === null ? 0 : ": ".length + MIN_ERROR_WIDTH;
     return Math.max(widest, Bun.stringWidth(brief) + error);
   }, 0);
 
@@ -118,23 +118,23 @@ type Summary = ExplainedListing["explained"];
 
 /** Returns the lines below a row: its reason and last error, unless a column shows them. */
 function linesBelow(
-  { tone, brief, undated, said }: Summary,
+  { tone, brief, undated, errorOrNote }: Summary,
   above: Summary | undefined,
   layout: readonly ListColumn[],
   terminal: Terminal,
 ): readonly string[] {
   if (layout.some(({ cell }) => cell === REASON_AND_ERROR.cell)) return [];
-  const error = said === null ? [] : [saidLine(said, terminal)];
+  const error = errorOrNote === null ? [] : [errorOrNoteLine(errorOrNote, terminal)];
   // A delivered message needs no reason.
   if (layout.includes(REASON) || undated === "") return error;
 
   const width = terminal.columns ?? Infinity;
   const line = (text: string): string => toned(cut(text, width), tone, terminal);
   const reason = INDENT + escapeControls(brief);
-  if (said === null) return [line(reason)];
-  const both = `${reason}: ${escapeControls(errorLine(said))}`;
+  if (errorOrNote === null) return [line(reason)];
+  const both = `${reason}: ${escapeControls(errorLine(errorOrNote))}`;
   // In an outage, every row has the same error. Its start is enough to recognize it.
-  return Bun.stringWidth(both) <= width || said === above?.said
+  return Bun.stringWidth(both) <= width || errorOrNote === above?.errorOrNote
     ? [line(both)]
     : [line(reason), ...error];
 }

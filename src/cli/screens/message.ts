@@ -15,7 +15,7 @@ import { ahead, inLocalTime, lasting, whenText } from "../../diagnostics/causes.
 import type { MessageWithHistory } from "../../store/view.ts";
 import type { PageView } from "./message_text.ts";
 import { type Column, cut, tableLines } from "./text_table.ts";
-import { explanationLines, fixLines, saidLine } from "./problem_text.ts";
+import { explanationLines, fixLines, errorOrNoteLine } from "./problem_text.ts";
 
 /** How many lines of the last output are shown. */
 const OUTPUT_LINES = 3;
@@ -48,7 +48,7 @@ export function messageScreen(found: MessageWithHistory, view: PageView): string
   if (end.length > 0)
     blocks.push([
       "Output of the last attempt ends with:",
-      ...end.map((line) => saidLine(line, terminal)),
+      ...end.map((line) => errorOrNoteLine(line, terminal)),
     ]);
 
   const hidden = attempts.length - shown.length;

@@ -122,10 +122,10 @@ function statusJson({ common, watching }: StatusReport, source: SourceStatus | u
   const problems = [...common, ...(source?.problems ?? [])];
   return {
     needs_person: problems.some(needsAttention),
-    troubles: problems.map(({ tone, why, then, fixes }) => ({
+    troubles: problems.map(({ tone, why, whatNext, fixes }) => ({
       tone,
       why,
-      then,
+      then: whatNext,
       remedies: fixes
         .filter(({ params: { to = "" } }) => shownDestination(to) === to)
         .map(({ label, command, verb, params }) => ({

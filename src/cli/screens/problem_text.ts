@@ -17,7 +17,7 @@ import { cut, type TableStyle } from "./text_table.ts";
 /** Which parts of each problem are shown. */
 export interface Parts {
   /** The last error, or the note of a hold. */
-  readonly said: boolean;
+  readonly errorOrNote: boolean;
   /** How many problems are shown in full. The others have one line of errors and one command. */
   readonly detailed: number;
 }
@@ -37,8 +37,8 @@ export function problemLines(
   const width = labelWidth(shown.flatMap(({ fixes }) => fixes));
   return shown.flatMap(({ problem, isWhole, fixes }) => [
     toned(escapeControls(problem.why), problem.tone, style),
-    ...(parts.said ? errorLines(problem, isWhole, style) : []),
-    ...(isWhole && problem.then !== "" ? [escapeControls(INDENT + problem.then)] : []),
+    ...(parts.errorOrNote ? errorLines(problem, isWhole, style) : []),
+    ...(isWhole && problem.whatNext !== "" ? [escapeControls(INDENT + problem.whatNext)] : []),
     ...fixLines(fixes, width),
   ]);
 }
@@ -49,15 +49,16 @@ export function problemLines(
  */
 function errorLines(problem: Problem, isWhole: boolean, style: TableStyle): readonly string[] {
   const breakdown = breakdownIn(problem);
-  if (breakdown === null) return problem.said === null ? [] : [saidLine(problem.said, style)];
+  if (breakdown === null)
+    return problem.errorOrNote === null ? [] : [errorOrNoteLine(problem.errorOrNote, style)];
 
   const largest = breakdown.largest.slice(0, isWhole ? undefined : 1);
   const width = Math.max(...largest.map((share) => sizeOf(share).length));
   const label = problem.isSampled ? "Example" : "Largest";
   const lines = largest.map((share) => {
     const size = isWhole ? sizeOf(share).padStart(width) : `${label}: ${sizeOf(share)}`.trim();
-    const said = share.said === null ? "" : `: ${errorLine(share.said)}`;
-    return `${size}${size === "" ? "" : " "}${share.name}${said}`;
+    const errorOrNote = share.errorOrNote === null ? "" : `: ${errorLine(share.errorOrNote)}`;
+    return `${size}${size === "" ? "" : " "}${share.name}${errorOrNote}`;
   });
   const more = isWhole && breakdown.more !== "" ? [breakdown.more] : [];
   return [...lines, ...more].map((line) => dimLine(line, style));
@@ -65,21 +66,21 @@ function errorLines(problem: Problem, isWhole: boolean, style: TableStyle): read
 
 /** Returns the lines that explain a message. */
 export function explanationLines(
-  { tone, why, then, fixes }: MessageExplanation,
+  { tone, why, whatNext, fixes }: MessageExplanation,
   style: Pick<TableStyle, "color">,
 ): readonly string[] {
   const isToned = tone !== "over" && tone !== "waits";
   const heading = escapeControls(why);
   return [
     isToned ? toned(heading, tone, style) : heading,
-    ...then.map(escapeControls),
+    ...whatNext.map(escapeControls),
     ...fixLines(fixes),
   ];
 }
 
 /** Returns the line that names an error, indented. */
-export function saidLine(said: string, style: TableStyle): string {
-  return dimLine(errorLine(said), style);
+export function errorOrNoteLine(errorOrNote: string, style: TableStyle): string {
+  return dimLine(errorLine(errorOrNote), style);
 }
 
 function dimLine(text: string, style: TableStyle): string {

@@ -36,7 +36,7 @@ const MOST_LINES = 60;
 export function statusScreen(facts: StatusReport, terminal: Terminal, command: string): string {
   const problemCount = shownProblems(facts).length;
   const parts = {
-    said: true,
+    errorOrNote: true,
     metrics: true,
     dead: true,
     agents: true,
@@ -59,7 +59,7 @@ export function statusScreen(facts: StatusReport, terminal: Terminal, command: s
     { dead: false },
     { detailed: 0 },
     { agents: false },
-    { said: false },
+    { errorOrNote: false },
   ])
     cutIfLong(less);
   for (let problems = parts.problems - 1; problems >= 1; problems--) cutIfLong({ problems });
@@ -175,7 +175,9 @@ function leftOut(
     !parts.agents && watching !== undefined && "agents",
     !parts.metrics && read.length > 0 && "metrics",
     !parts.dead && read.some(({ deadLetters }) => deadLetters.length > 0) && "dead letters",
-    !parts.said && problems.some((it) => it.said !== null || breakdownIn(it)) && "errors",
+    !parts.errorOrNote &&
+      problems.some((it) => it.errorOrNote !== null || breakdownIn(it)) &&
+      "errors",
   ].filter((name) => name !== false);
   if (left.length === 0) return [];
   return [`Not shown: ${left.join(", ")}.`, ...fixLines([{ label: "Show all", command }])];

@@ -29,8 +29,8 @@ export async function blockersOf(
     (hold) => hold.moving_to === null && (listed.has(hold.id) || concerns(hold, selection)),
   );
   const held = holds.map((hold) => {
-    const { why, said, then, fixes } = heldBy(hold, view);
-    const input = { why: capitalized(why), said, then, fixes };
+    const { why, errorOrNote, whatNext, fixes } = heldBy(hold, view);
+    const input = { why: capitalized(why), errorOrNote, whatNext, fixes };
     return shownProblem(problem({ ...input, weight: "kept", tone: "waits" }), scopeOf(source));
   });
 
@@ -40,9 +40,10 @@ export async function blockersOf(
     const circuit = circuits.find(({ deliver_to }) => deliver_to === name);
     if (circuit === undefined) return [];
     const why = `Circuit breaker is open for ${name}`;
-    const then = `Failing for ${lasting(circuit.failing_since, view)}.`;
-    const said = destinations.find(({ deliver_to }) => deliver_to === name)?.last_error ?? null;
-    const shown = shownProblem(problem({ weight: "messages", why, said, then }));
+    const whatNext = `Failing for ${lasting(circuit.failing_since, view)}.`;
+    const errorOrNote =
+      destinations.find(({ deliver_to }) => deliver_to === name)?.last_error ?? null;
+    const shown = shownProblem(problem({ weight: "messages", why, errorOrNote, whatNext }));
     const retry = byFilter("Retry failing", "retry", { failing: "", to: name }, source.naming);
     return { ...shown, remedies: [shownFix(retry, scopeOf(source)), resumeFix(name, source)] };
   });

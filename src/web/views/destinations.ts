@@ -141,6 +141,8 @@ async function abandonedIn(
   if (metrics.status.delivering <= totals.sending) return [];
   const selection = { status: ["delivering"] } as const;
   const rows = await store.list({ selection, limit: 0, oldestFirst: false, after: null });
-  const around = await surroundingsOf(rows, store, naming, inspector);
-  return rows.filter((row) => causeOf(row, around).is !== "running").map((row) => row.deliver_to);
+  const explainContext = await surroundingsOf(rows, store, naming, inspector);
+  return rows
+    .filter((row) => causeOf(row, explainContext).is !== "running")
+    .map((row) => row.deliver_to);
 }

@@ -70,8 +70,8 @@ async function messageOf(
 ): Promise<Omit<ShownMessage, keyof CommonViewFields>> {
   const { aheadS } = source;
   const row = { ...found.row, ack_token: null };
-  const around = await explainMessage({ ...source, found: { ...found, row } }, inspector);
-  const { explained } = around;
+  const explainContext = await explainMessage({ ...source, found: { ...found, row } }, inspector);
+  const { explained } = explainContext;
 
   const hide = secretsHiderOf(row);
   const shown = (text: string): string => escapeControls(hide(text));
@@ -88,10 +88,10 @@ async function messageOf(
     ...rowOf(row, explained, source),
     why: escapeControls(explained.why),
     // These sentences may be about another message.
-    then: explained.then.map((text) => escapeControls(withoutSecrets(text, row.id))),
+    then: explained.whatNext.map((text) => escapeControls(withoutSecrets(text, row.id))),
     remedies: fixesOf(row, explained, source),
     resume: explained.is === "destination" ? resumeFix(row.deliver_to, source) : null,
-    fields: linkedFields({ ...found, row: { ...row, last_error } }, source, around),
+    fields: linkedFields({ ...found, row: { ...row, last_error } }, source, explainContext),
     dueAt: row.status === "pending" ? row.next_attempt_at - aheadS : null,
     expiresAt: row.expires_at === null ? null : row.expires_at - aheadS,
     attempts: attemptsOf(found.history, explained.is === "running").map((attempt) => ({
@@ -116,7 +116,7 @@ async function messageOf(
     audit: found.audit.map((each) => ({
       at: each.created_at - aheadS,
       action: shown(each.action),
-      who: shown(around.personOf(each.actor)),
+      who: shown(explainContext.personOf(each.actor)),
       details: shown(each.details),
       text: shown(auditText(each)),
     })),

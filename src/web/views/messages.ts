@@ -192,7 +192,7 @@ async function entriesOf(
   inspector: Inspector,
 ): Promise<readonly PageEntry[]> {
   const { store, naming, aheadS, mayChange } = source;
-  const around = await surroundingsOf(rows, store, naming, inspector);
+  const explainContext = await surroundingsOf(rows, store, naming, inspector);
   const unreached =
     after === null ? [] : await store.list({ selection: {}, limit: 1, oldestFirst: false, after });
 
@@ -203,7 +203,7 @@ async function entriesOf(
     shown:
       at < rows.length
         ? {
-            ...rowOf(row, summarize(row, around), source),
+            ...rowOf(row, summarize(row, explainContext), source),
             preview: previews.get(row.seq) ?? "",
             mayChange,
           }

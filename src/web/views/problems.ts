@@ -89,8 +89,7 @@ function groupsIn(
     const own = sources.find(({ source }) => source.naming.source === share.source);
     const look = share.to === null ? null : { to: share.to, ...(own && scopeOf(own.source)) };
     const name = escapeControls(share.name);
-    const said = shownError(share.said);
-    return { count: sizeOf(share), name, said, look };
+    return { count: sizeOf(share), name, said: shownError(share.errorOrNote), look };
   });
   return { groups, more: breakdown.more };
 }
@@ -100,15 +99,15 @@ function labelOf({ id }: Shape.QueryParams): string {
 }
 
 export function shownProblem(
-  { tone, why, then, said, fixes, count }: Problem,
+  { tone, why, whatNext, errorOrNote, fixes, count }: Problem,
   scope: Shape.QueryParams = {},
 ): Shape.ShownProblem {
   return {
     tone,
     needsAttention: needsAttention({ tone }),
     why: escapeControls(why),
-    then: escapeControls(then),
-    said: shownError(said),
+    then: escapeControls(whatNext),
+    said: shownError(errorOrNote),
     look: null,
     lookLabel: null,
     resume: null,

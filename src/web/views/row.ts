@@ -23,7 +23,7 @@ export function rowOf(
     createdAt: row.created_at - aheadS,
     updatedAt: row.updated_at - aheadS,
     brief: escapeControls(summary.brief),
-    said: shownError(summary.said, row.id),
+    said: shownError(summary.errorOrNote, row.id),
     undated: escapeControls(summary.undated),
   };
 }

@@ -56,8 +56,13 @@ const CASES = Object.entries(CAUSES).flatMap(([cause, ways]) =>
 async function currentCause(desk: Desk, { store }: World, seq: number): Promise<string> {
   const { row } = await store.find({ seq });
   const naming = { source: null, flags: "" };
-  const around = await surroundingsOf([row], store, naming, createInspector(desk.context()));
-  return causeOf(row, around).is;
+  const explainContext = await surroundingsOf(
+    [row],
+    store,
+    naming,
+    createInspector(desk.context()),
+  );
+  return causeOf(row, explainContext).is;
 }
 
 /** Whether the message is delivered or acknowledged, or has moved to another database. */

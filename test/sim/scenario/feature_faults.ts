@@ -103,8 +103,8 @@ export const FEATURE_FAULTS: readonly Fault[] = [
     edits: [
       [
         PROBLEMS,
-        "withCircuit(mainCauseOf(first, around), first, around);",
-        "mainCauseOf(first, around);",
+        "withCircuit(mainCauseOf(first, explainContext), first, explainContext);",
+        "mainCauseOf(first, explainContext);",
       ],
     ],
     theme: "down",
@@ -137,7 +137,7 @@ export const FEATURE_FAULTS: readonly Fault[] = [
   {
     name: "status calls a message delayed that waits for a scheduled one",
     edits: [
-      [PROBLEMS, "if (first.next_attempt_at > around.now) return null;", ""],
+      [PROBLEMS, "if (first.next_attempt_at > explainContext.now) return null;", ""],
       [
         "diagnostics/waiting_cause.ts",
         'return isDelayed ? found : { ...found, tone: "waits" };',

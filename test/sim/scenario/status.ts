@@ -139,7 +139,7 @@ export function status(state: State, ask: (then: (verdict: Verdict) => void) => 
           state.fail("false alarm", `all is well, and ${said}`);
         if (
           problems.some(
-            (it) => it.cause?.is === "destination" && it.said === null && hasError(it.first),
+            (it) => it.cause?.is === "destination" && it.errorOrNote === null && hasError(it.first),
           )
         )
           state.fail("last error", `${said}, but not why`);

@@ -15,7 +15,7 @@ import { inShell } from "../../../src/diagnostics/fixes.ts";
 const NOW = 1_000_000;
 const RUNNING: Deliverer = { is: "running", host: "desk", since: NOW - 60, path: "/bin" };
 const NOBODY: Deliverer = { is: "none", last: null, path: null };
-const AROUND: ExplainContext = {
+const EXPLAIN_CONTEXT: ExplainContext = {
   now: NOW,
   zone: { utcOffsetS: () => 0 },
   naming: { source: null, flags: "" },
@@ -104,7 +104,7 @@ describe("a list says of a message", () => {
       },
     ],
   ])("%p", (brief, row) => {
-    expect(explain(row, AROUND).brief).toEndWith(brief);
+    expect(explain(row, EXPLAIN_CONTEXT).brief).toEndWith(brief);
   });
 
   test.each<[string, Explainable, Partial<Situation>]>([
@@ -134,11 +134,11 @@ describe("a list says of a message", () => {
     ["no attempts left", { ...FAILED, attempt: 8 }, { held_by: 1, waits_for: 7 }],
     ["running for 3s", SENDING, { held_by: 1 }],
   ])("%p of %j in %j", (brief, row, situation) => {
-    expect(explain({ ...row, ...situation }, AROUND).brief).toEndWith(brief);
+    expect(explain({ ...row, ...situation }, EXPLAIN_CONTEXT).brief).toEndWith(brief);
   });
 
   test("that no runner is active, unless something else blocks it", () => {
-    const alone = { ...AROUND, deliverer: NOBODY };
+    const alone = { ...EXPLAIN_CONTEXT, deliverer: NOBODY };
     const due = { ...FRESH, next_attempt_at: NOW - 90 };
     expect(explain(due, alone).is).toBe("no runner");
     expect(explain({ ...due, held_by: 1 }, alone).brief).toBe("on hold");
@@ -149,28 +149,33 @@ describe("a list says of a message", () => {
 
   test("that it should have been sent, unless its turn may still come", () => {
     const late = { ...FRESH, next_attempt_at: NOW - 90 };
-    expect(causeOf(late, AROUND).why).toMatch(/1m30s.*no runner/);
-    expect(causeOf(late, { ...AROUND, isBusy: true }).why).toBe("due for 1m30s");
+    expect(causeOf(late, EXPLAIN_CONTEXT).why).toMatch(/1m30s.*no runner/);
+    expect(causeOf(late, { ...EXPLAIN_CONTEXT, isBusy: true }).why).toBe("due for 1m30s");
     const cron: Deliverer = { is: "cron", since: NOW - 30, gapS: 60, path: "/bin" };
-    expect(causeOf(late, { ...AROUND, deliverer: cron }).why).toBe("due for 1m30s");
+    expect(causeOf(late, { ...EXPLAIN_CONTEXT, deliverer: cron }).why).toBe("due for 1m30s");
   });
 
   test("that its command is missing, before any other blocker", () => {
     const fault = { is: "missing", reason: "no command x in PATH", looked: null } as const;
-    const faulty: ExplainContext = { ...AROUND, faultOf: () => noCommand(fault, AROUND) };
+    const faulty: ExplainContext = {
+      ...EXPLAIN_CONTEXT,
+      faultOf: () => noCommand(fault, EXPLAIN_CONTEXT),
+    };
     expect(explain({ ...FRESH, held_by: 1 }, faulty).brief).toBe("no command x in PATH");
   });
 });
 
 test("once that it expires before its next attempt", () => {
   const last = { ...FAILED, next_attempt_at: NOW + 40, expires_at: NOW + 40 };
-  expect(explain(last, AROUND).then).toEqual([expect.stringContaining("expires in 40s")]);
+  expect(explain(last, EXPLAIN_CONTEXT).whatNext).toEqual([
+    expect.stringContaining("expires in 40s"),
+  ]);
   const sent = { ...last, reason_code: "dispatch.delivered.transport_ok", ack_required: 1 };
-  expect(explain(sent, AROUND)).toMatchObject({
+  expect(explain(sent, EXPLAIN_CONTEXT)).toMatchObject({
     brief: expect.stringMatching(/ack.*expires in 40s/),
-    then: [expect.stringMatching(/expires in 40s.*acknowledged/)],
+    whatNext: [expect.stringMatching(/expires in 40s.*acknowledged/)],
   });
-  expect(explain({ ...sent, attempt: 8 }, AROUND).then).toEqual([
+  expect(explain({ ...sent, attempt: 8 }, EXPLAIN_CONTEXT).whatNext).toEqual([
     expect.stringMatching(/expires in 40s.*acknowledged/),
   ]);
 });
@@ -185,9 +190,9 @@ describe("a message whose command has started", () => {
     ["unresponsive for 2m", "no attempts left.*not be retried", { ...over, attempt: 8 }, "unknown"],
     ["unresponsive for 2m", "expired.*not be retried", { ...over, expires_at: NOW - 1 }, "unknown"],
   ])("%p and %p of %j, whose runner is %s", (brief, next, row, standing) => {
-    const found = explain(row, { ...AROUND, standingOf: () => standing });
+    const found = explain(row, { ...EXPLAIN_CONTEXT, standingOf: () => standing });
     expect(found.brief).toContain(brief);
-    expect(found.then[0]).toMatch(new RegExp(`may have been delivered.*${next}`));
+    expect(found.whatNext[0]).toMatch(new RegExp(`may have been delivered.*${next}`));
     const needsRetry = row === SENDING || next.includes("not be retried");
     expect(found.fixes.map(({ verb }) => verb)).toEqual(
       needsRetry ? ["retry", "cancel"] : ["cancel"],
@@ -196,7 +201,9 @@ describe("a message whose command has started", () => {
 
   test("needs --force until its lease is over", () => {
     const commands = [SENDING, over].map((row) =>
-      explain(row, { ...AROUND, standingOf: () => "gone" }).fixes.map(({ command }) => command),
+      explain(row, { ...EXPLAIN_CONTEXT, standingOf: () => "gone" }).fixes.map(
+        ({ command }) => command,
+      ),
     );
     expect(commands).toEqual([
       ["outbox retry 417 --force", "outbox cancel 417 --force"],
@@ -206,11 +213,14 @@ describe("a message whose command has started", () => {
 });
 
 test("suggested commands name the message with its source", () => {
-  const around = { ...AROUND, naming: { source: "shop", flags: " --config a" } };
+  const explainContext = { ...EXPLAIN_CONTEXT, naming: { source: "shop", flags: " --config a" } };
   const first = { ...FAILED, seq: 12, attempt: 6, next_attempt_at: NOW + 40 };
-  const found = explain({ ...FRESH, waits_for: 12 }, { ...around, firsts: new Map([[12, first]]) });
+  const found = explain(
+    { ...FRESH, waits_for: 12 },
+    { ...explainContext, firsts: new Map([[12, first]]) },
+  );
   expect(found.why).toMatch(/shop:417 .* shop:12 /);
-  expect(found.then.slice(0, 2)).toEqual([
+  expect(found.whatNext.slice(0, 2)).toEqual([
     "exit 1",
     expect.stringMatching(/shop:12.* 6\/8 .* 40s/),
   ]);
@@ -228,7 +238,7 @@ test("the fix for an expired message retries it with a new expiry", () => {
     reason_code: "dispatch.expired.deadline",
     expires_at: NOW - 5,
   };
-  expect(explain(row, AROUND).fixes.map(({ command }) => command)).toEqual([
+  expect(explain(row, EXPLAIN_CONTEXT).fixes.map(({ command }) => command)).toEqual([
     "outbox retry 417 --expires-in 1d",
   ]);
 });
@@ -239,29 +249,33 @@ test.each<[string, Partial<Explainable>]>([
   // `on_config_error: fail`: what has no command twice in a row is dead.
   ["no command", { unresolved: 1 }],
 ])("a message that failed: %s", (said, row) => {
-  const { then } = explain({ ...FAILED, next_attempt_at: NOW + 40, ...row }, AROUND);
-  expect(then).toEqual([expect.stringContaining("in 40s"), expect.stringContaining(said)]);
+  const { whatNext } = explain({ ...FAILED, next_attempt_at: NOW + 40, ...row }, EXPLAIN_CONTEXT);
+  expect(whatNext).toEqual([expect.stringContaining("in 40s"), expect.stringContaining(said)]);
 });
 
 test("a handler's message is offered no fix for runners, whatever the command is called", () => {
   const fixes = [inShell("A", "any command", "runner"), inShell("B", "outbox run b")];
-  const fault = { ...noCommand({ is: "unstartable", reason: "no" }, AROUND), fixes };
-  const around = { ...AROUND, workers: new Map([["report", RUNNING]]), faultOf: () => fault };
-  expect(causeOf(FRESH, around).fixes).toMatchObject([{ label: "B" }]);
+  const fault = { ...noCommand({ is: "unstartable", reason: "no" }, EXPLAIN_CONTEXT), fixes };
+  const explainContext = {
+    ...EXPLAIN_CONTEXT,
+    workers: new Map([["report", RUNNING]]),
+    faultOf: () => fault,
+  };
+  expect(causeOf(FRESH, explainContext).fixes).toMatchObject([{ label: "B" }]);
   const timedOut = { ...FAILED, last_error: "timed out after 1s", next_attempt_at: NOW + 9 };
   const labels = (each: ExplainContext): string[] =>
     causeOf(timedOut, each).fixes.map(({ label }) => label);
-  expect(labels(AROUND)).toEqual(["Increase dispatch.timeout", "Retry now"]);
-  expect(labels({ ...AROUND, workers: around.workers })).toEqual(["Retry now"]);
+  expect(labels(EXPLAIN_CONTEXT)).toEqual(["Increase dispatch.timeout", "Retry now"]);
+  expect(labels({ ...EXPLAIN_CONTEXT, workers: explainContext.workers })).toEqual(["Retry now"]);
 });
 
 test("a fix for one message has a label that names the message", () => {
   const later = { next_attempt_at: NOW + 9 };
   const destination = { deliver_to: "a", failing_since: null, last_error: null };
   const fixes = [
-    ...explain({ ...FRESH, ...later }, AROUND).fixes,
-    ...causeOf({ ...FAILED, ...later }, AROUND).fixes,
-    ...cutOff(5, NOW, destination, AROUND).fixes,
+    ...explain({ ...FRESH, ...later }, EXPLAIN_CONTEXT).fixes,
+    ...causeOf({ ...FAILED, ...later }, EXPLAIN_CONTEXT).fixes,
+    ...cutOff(5, NOW, destination, EXPLAIN_CONTEXT).fixes,
   ];
   expect(fixes.map(({ label, namedLabel }) => [label, namedLabel])).toEqual([
     ["Deliver now", "Deliver message 417 now"],

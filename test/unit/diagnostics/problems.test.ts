@@ -30,7 +30,7 @@ const RUNNING: Deliverer = { is: "running", host: "desk", since: NOW - H, path: 
 const NOBODY: Deliverer = { is: "none", last: null, path: null };
 const PAGER = "https://pager.example.com/v2/enqueue";
 
-const AROUND: ExplainContext = {
+const EXPLAIN_CONTEXT: ExplainContext = {
   now: NOW,
   zone: { utcOffsetS: () => 0 },
   naming: { source: null, flags: "" },
@@ -77,7 +77,7 @@ type Expected = readonly (string | RegExp)[];
 
 function expectProblem(found: Problem | null | undefined, expected: Expected): void {
   const parts = found
-    ? [found.tone, found.why, found.then, ...found.fixes.map(({ command }) => command)]
+    ? [found.tone, found.why, found.whatNext, ...found.fixes.map(({ command }) => command)]
     : [];
   expect(parts).toEqual(
     expected.map((each) => (each instanceof RegExp ? expect.stringMatching(each) : each)),
@@ -87,13 +87,13 @@ function expectProblem(found: Problem | null | undefined, expected: Expected): v
 function waits(
   count: number,
   first: Explainable,
-  around: Partial<ExplainContext> = {},
+  explainContext: Partial<ExplainContext> = {},
 ): Problem | undefined {
-  return waitingProblems([{ count, first }], { ...AROUND, ...around })[0];
+  return waitingProblems([{ count, first }], { ...EXPLAIN_CONTEXT, ...explainContext })[0];
 }
 
 function withFault(fault: CommandFault): Partial<ExplainContext> {
-  return { faultOf: () => noCommand(fault, AROUND) };
+  return { faultOf: () => noCommand(fault, EXPLAIN_CONTEXT) };
 }
 
 describe("messages wait", () => {
@@ -290,12 +290,12 @@ describe("messages wait", () => {
 
   test("a message that blocks others of its key is reported only with them", () => {
     const head = { ...FAILED, seq: 2867 };
-    const around = { ...AROUND, firsts: new Map([[2867, head]]) };
+    const explainContext = { ...EXPLAIN_CONTEXT, firsts: new Map([[2867, head]]) };
     const groups = [
       { count: 6, first: { ...ROW, waits_for: 2867 } },
       { count: 1, first: head },
     ];
-    expect(waitingProblems(groups, around).map(({ count }) => count)).toEqual([6]);
+    expect(waitingProblems(groups, explainContext).map(({ count }) => count)).toEqual([6]);
   });
 });
 
@@ -321,7 +321,7 @@ describe("messages were dead-lettered", () => {
   ])("%s", (why, deadLetters, seenAt) => {
     const since = seenAt === null ? "1d" : "1797488797.4";
     const words = ["lost", new RegExp(`^2 dead letters.*${why}`), "", ...commands(since)];
-    expectProblem(deadLetterProblem(deadLetters, seenAt, true, AROUND), words);
+    expectProblem(deadLetterProblem(deadLetters, seenAt, true, EXPLAIN_CONTEXT), words);
   });
 
   test("and the suggested commands affect no other source", () => {
@@ -329,7 +329,7 @@ describe("messages were dead-lettered", () => {
       [{ reason: "rejected", deliver_to: "a", count: 1 }],
       null,
       false,
-      AROUND,
+      EXPLAIN_CONTEXT,
     );
     expect(died?.fixes.map(({ command }) => command)).toEqual([
       "outbox retry --status dead_letter --since 1d",
@@ -339,7 +339,7 @@ describe("messages were dead-lettered", () => {
   });
 
   test("and nothing is reported if there are none", () => {
-    expect(deadLetterProblem([], null, true, AROUND)).toBeNull();
+    expect(deadLetterProblem([], null, true, EXPLAIN_CONTEXT)).toBeNull();
   });
 });
 
@@ -355,7 +355,7 @@ test.each<["at work" | "none" | "unknown", Expected]>([
   ["at work", ["blocked", /settings: line 7/, /previous settings/, "outbox config edit"]],
 ])("wrong settings, and a runner is %s", (runner, words) => {
   const what = "line 7 has time_out, not timeout";
-  expectProblem(settingsProblem(what, runner, AROUND), words);
+  expectProblem(settingsProblem(what, runner, EXPLAIN_CONTEXT), words);
 });
 
 const PATH = "/srv/shop/outbox.db";
@@ -377,14 +377,14 @@ test.each<[About, Expected]>([
   [{ is: "newer" }, [/deliver .*newer/, /Upgrade/, "outbox version"]],
 ])("a database that is %j", (about, words) => {
   const error = new OutboxError("permission", "", "", { about });
-  const view = { ...AROUND, path: PATH, source: null };
+  const view = { ...EXPLAIN_CONTEXT, path: PATH, source: null };
   expectProblem(unopenedProblem(error, view), ["lost", ...words]);
 });
 
 test("a directory that others need to write gets an alternative fix", () => {
   const about: About = { is: "open to others", path: "/tmp", remedy: null };
   const error = new OutboxError("permission", "", "name a database elsewhere", { about });
-  expectProblem(unopenedProblem(error, { ...AROUND, path: PATH, source: null }), [
+  expectProblem(unopenedProblem(error, { ...EXPLAIN_CONTEXT, path: PATH, source: null }), [
     "lost",
     /store .*\/tmp is writable/,
     "Name a database elsewhere.",
@@ -394,7 +394,7 @@ test("a directory that others need to write gets an alternative fix", () => {
 
 test("an unreachable source is reported as keeping its messages", () => {
   const error = new OutboxError("io", `database ${PATH}: it is corrupt`);
-  const view = { ...AROUND, path: PATH, source: "shop" };
+  const view = { ...EXPLAIN_CONTEXT, path: PATH, source: "shop" };
   expectProblem(unopenedProblem(error, view), [
     "blocked",
     /shop [^:]*: it is corrupt$/,
@@ -408,7 +408,7 @@ test.each<[Disk["is"], RegExp]>([
   ["read-only", /store .*the disk is read-only at \/var/],
   ["network", /lost.*network/],
 ])("a disk that is %s", (is, why) => {
-  expect(diskProblem({ is, mount: "/var" }, AROUND).why).toMatch(why);
+  expect(diskProblem({ is, mount: "/var" }, EXPLAIN_CONTEXT).why).toMatch(why);
 });
 
 test("a clock that was set back", () => {
@@ -424,7 +424,7 @@ test("problems are ordered: delivery stopped, messages lost, then by the number 
   const all = [
     waits(1, ROW),
     waits(14, FAILED),
-    deadLetterProblem([died(1, "rejected", "a")], null, true, AROUND),
+    deadLetterProblem([died(1, "rejected", "a")], null, true, EXPLAIN_CONTEXT),
     waits(2, ROW, { deliverer: NOBODY }),
   ].flatMap((each) => each ?? []);
   expect(inOrder(all).map(({ count }) => count)).toEqual([2, 1, 14, 1]);
@@ -441,7 +441,7 @@ test("a problem that several databases share is reported once", () => {
 test("the only fix for a message that is being moved is to finish the move", () => {
   const what = { deliver_to: "", kind: "", ordering_key: "", created_at: 0, actor: "mira" };
   const hold = { ...what, ends_at: null, note: "shop", moving_to: "/srv/shop.db" };
-  const view = { ...AROUND, now: 60, naming: { source: "blog", flags: "" } };
+  const view = { ...EXPLAIN_CONTEXT, now: 60, naming: { source: "blog", flags: "" } };
   expect(heldBy(hold, view)).toMatchObject({
     why: expect.stringMatching(/move.*shop.*1m/),
     fixes: [{ command: "outbox move --into shop --source blog" }],

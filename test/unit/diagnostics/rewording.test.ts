@@ -37,7 +37,7 @@ test("status takes the line of an unreadable character from the error's fields",
 test("status offers the command of a permission error, whatever its hint says", () => {
   const error = new SettingsFileError("permission", "no", "any words", { command: "chmod u+r F" });
   expect(wrongSettings(error, "none", VIEW)).toMatchObject({
-    then: "",
+    whatNext: "",
     fixes: [{ command: "chmod u+r F" }],
   });
   const plain = new OutboxError("permission", "no", "chmod will not help");

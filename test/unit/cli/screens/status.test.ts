@@ -160,7 +160,7 @@ function messages(count: number, why: Cause, more: Partial<Problem> = {}): Probl
   return problem({
     weight: "messages",
     ...why,
-    why: `${waiting(count)}: ${why.named}`,
+    why: `${waiting(count)}: ${why.whyForSeveral}`,
     count,
     cause: why,
     ...more,
@@ -248,5 +248,5 @@ test.each([
 ])("a brief problem ranks its shares unless it is sampled (%p)", (isSampled, line) => {
   const one = problem({ weight: "messages", why: "to a", count: 9, isSampled });
   const all = { ...one, shares: [shareIn(one), shareIn(one)] };
-  expect(problemLines([all], TERMINAL, { said: true, detailed: 0 })[1]).toBe(line);
+  expect(problemLines([all], TERMINAL, { errorOrNote: true, detailed: 0 })[1]).toBe(line);
 });

@@ -41,7 +41,7 @@ export default defineCommand<Arguments>({
       { line: "outbox jobs", description: "See how your jobs are doing" },
       { line: "outbox jobs forget backup", description: "Remove a job that no longer runs" },
     ],
-    exits: [1, 74, 75, 77, 78],
+    exits: [1, 65, 74, 75, 77, 78],
   },
   args: {
     ACTION: {

@@ -4,6 +4,7 @@ import { attempts, circuits, Permanent, Snooze, webhook } from "../../src/index.
 import { customers, ignore } from "../fixtures/customers.ts";
 import { application, ENGINES, errorOf, until } from "../fixtures/library.ts";
 import { output } from "../fixtures/output.ts";
+import { rareTest } from "../support/matrix.ts";
 
 const QUIET = { on_event: ignore };
 const noResponse = (error) => ({ error, http: { status: null, body: null, error } });
@@ -49,7 +50,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(starts).toEqual(starts.toSorted((a, b) => a - b));
   });
 
-  test("a refused URL has a reason that names no host or setting", async () => {
+  rareTest("a refused URL has a reason that names no host or setting", async () => {
     await using app = await application(engine);
     using server = await customers(() => 400);
     const outbox = app.outbox();
@@ -68,7 +69,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(all.slice(4).map((each) => "refusal" in each)).toEqual([false, false]);
   });
 
-  test("keep_holds ends a pause, and leaves the hold", async () => {
+  rareTest("keep_holds ends a pause, and leaves the hold", async () => {
     await using app = await application(engine);
     using server = await customers(() => [429, { "retry-after": "3600" }]);
     const outbox = app.outbox();
@@ -82,7 +83,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(await outbox.resume(acme)).toEqual({ holds: 1, circuit: null });
   });
 
-  test("a timeout belongs to the receiver only if the request had begun", async () => {
+  rareTest("a timeout belongs to the receiver only if the request had begun", async () => {
     await using app = await application(engine);
     using server = await customers(() => "hang");
     const outbox = app.outbox({ event: { timeout: "50ms" } });
@@ -99,7 +100,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(attempts(await outbox.get(1))).toMatchObject([noResponse(error), { error, http: null }]);
   });
 
-  test("an attempt without a result is no success", async () => {
+  rareTest("an attempt without a result is no success", async () => {
     await using app = await application(engine);
     const outbox = app.outbox();
     await outbox.enqueue(app.db, "job", {});
@@ -113,7 +114,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(attempts(await outbox.get(1))[0]?.error).toContain("not recorded");
   });
 
-  test("circuits lists the open breakers with their kinds, until they close", async () => {
+  rareTest("circuits lists the open breakers with their kinds, until they close", async () => {
     await using app = await application(engine);
     using _ = output();
     using server = await customers(() => 500);

@@ -7,7 +7,7 @@ import { freshRole, freshSchema } from "../fixtures/postgres/database.ts";
 import { batch, customers, ignore } from "../fixtures/customers.ts";
 import { output } from "../fixtures/output.ts";
 import { application, ENGINES, until } from "../fixtures/library.ts";
-import { matrix } from "../support/matrix.ts";
+import { matrix, rareTest } from "../support/matrix.ts";
 
 setDefaultTimeout(60_000);
 
@@ -33,7 +33,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(await delivered()).toEqual(["drained", "command"]);
   });
 
-  test.each(
+  rareTest.each(
     matrix(1, [
       ["no route", ""],
       ["a route without a command", "routes: { event: { timeout: 1m } }"],
@@ -60,7 +60,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(await outbox.stats()).toMatchObject({ open_circuits: 0 });
   });
 
-  test("status is well beside a busy worker, and names a kind that has none", async () => {
+  rareTest("status is well beside a busy worker, and names a kind that has none", async () => {
     await using app = await application(engine);
     const outbox = app.outbox({ paid: {}, shipped: {} });
     for (let n = 0; n < 2; n += 1) await outbox.enqueue(app.db, "paid", {});
@@ -86,7 +86,7 @@ describe.each([...ENGINES])("%s", (engine) => {
   });
 });
 
-test.each([
+rareTest.each([
   { isShared: false, retention: undefined },
   { isShared: true, retention: undefined },
   { isShared: true, retention: {} },
@@ -104,7 +104,7 @@ test.each([
   },
 );
 
-test.each([
+rareTest.each([
   ["enqueue", 0],
   ["run", 1],
 ] as const)("a role with the %s right reserves %d kinds", async (right, count) => {

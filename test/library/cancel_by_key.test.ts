@@ -2,6 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { cancelByKey, Permanent } from "../../src/index.ts";
 import { application, ENGINES, errorOf } from "../fixtures/library.ts";
+import { rareTest } from "../support/matrix.ts";
 
 const dedup_key = "trial:7";
 const CANCELLED = "dispatch.expired.cancelled";
@@ -33,7 +34,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect((await outbox.enqueue(app.db, "remind", {}, { dedup_key })).outcome).toBe("duplicate");
   });
 
-  test("a running attempt finishes, and is neither repeated nor dead-lettered", async () => {
+  rareTest("a running attempt finishes, and is neither repeated nor dead-lettered", async () => {
     await using app = await application(engine);
     const outbox = app.outbox();
     for (const error of [null, new Error("down"), new Permanent("never")]) {

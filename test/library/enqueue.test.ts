@@ -12,6 +12,7 @@ import {
 } from "../../src/index.ts";
 import { application, ENGINES, errorOf } from "../fixtures/library.ts";
 import { output } from "../fixtures/output.ts";
+import { rareTest } from "../support/matrix.ts";
 
 describe.each([...ENGINES])("%s", (engine) => {
   test("a dedup key that meets another kind keeps the first message, and warns each time", async () => {
@@ -65,7 +66,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(await outbox.list()).toHaveLength(1);
   });
 
-  test("a time in 1970 is stored, with a warning that names the duration option", async () => {
+  rareTest("a time in 1970 is stored, with a warning that names the duration option", async () => {
     await using app = await application(engine);
     using seen = output();
     const outbox = app.outbox();
@@ -125,30 +126,33 @@ describe.each([...ENGINES])("%s", (engine) => {
     ]);
   });
 
-  test("enqueueMany names the invalid message, states its limits, and stores nothing", async () => {
-    await using app = await application(engine);
-    const body = v.object({ n: v.number() });
-    const outbox = app.outbox({
-      k: { body },
-      any: {},
-      slow: { body: v.objectAsync(body.entries) },
-    });
-    const good = { kind: "k", body: { n: 1 } };
-    const large = { kind: "any", body: { text: "x".repeat(1_000_000) } };
-    const mistakes: [unknown, string][] = [
-      [[good, { kind: "k", body: { n: "1" } }], "messages[1]: invalid JSON body"],
-      [[good, { kind: "slow", body: {} }, { kind: "slow", body: {} }], "messages[1]: "],
-      [[{ kind: "slow", body: {} }, { kind: "typo" }], "messages["],
-      [[good, good, null], "messages[2]: expected { kind, body }"],
-      [[{ ...good, options: {} }], 'messages[0]: unknown field "options"'],
-      [good, "must be an array"],
-      [Array.from({ length: 100_001 }, () => good), "at most 100,000 messages"],
-      [Array.from({ length: 70 }, () => large), "at most 64 MiB"],
-    ];
-    for (const [messages, text] of mistakes)
-      expect(await errorOf(() => outbox.enqueueMany(app.db, messages as never))).toContain(text);
-    expect(await outbox.list()).toEqual([]);
-  });
+  rareTest(
+    "enqueueMany names the invalid message, states its limits, and stores nothing",
+    async () => {
+      await using app = await application(engine);
+      const body = v.object({ n: v.number() });
+      const outbox = app.outbox({
+        k: { body },
+        any: {},
+        slow: { body: v.objectAsync(body.entries) },
+      });
+      const good = { kind: "k", body: { n: 1 } };
+      const large = { kind: "any", body: { text: "x".repeat(1_000_000) } };
+      const mistakes: [unknown, string][] = [
+        [[good, { kind: "k", body: { n: "1" } }], "messages[1]: invalid JSON body"],
+        [[good, { kind: "slow", body: {} }, { kind: "slow", body: {} }], "messages[1]: "],
+        [[{ kind: "slow", body: {} }, { kind: "typo" }], "messages["],
+        [[good, good, null], "messages[2]: expected { kind, body }"],
+        [[{ ...good, options: {} }], 'messages[0]: unknown field "options"'],
+        [good, "must be an array"],
+        [Array.from({ length: 100_001 }, () => good), "at most 100,000 messages"],
+        [Array.from({ length: 70 }, () => large), "at most 64 MiB"],
+      ];
+      for (const [messages, text] of mistakes)
+        expect(await errorOf(() => outbox.enqueueMany(app.db, messages as never))).toContain(text);
+      expect(await outbox.list()).toEqual([]);
+    },
+  );
 
   test("hints name only what the library has", async () => {
     await using app = await application(engine);
@@ -164,25 +168,28 @@ describe.each([...ENGINES])("%s", (engine) => {
   });
 });
 
-test("enqueueMany sends one statement to PostgreSQL, and opposite batches do not deadlock", async () => {
-  await using app = await application("postgres");
-  await using pool = app.pool({ max: 2 });
-  const outbox = app.outbox({ k: {} });
-  const messages = Array.from({ length: 600 }, (_, n) => ({
-    kind: "k" as const,
-    body: {},
-    ...(n % 2 === 0 ? { dedup_key: `${n}` } : { ordering_key: `${n}` }),
-  }));
-  let statements = 0;
-  const query = (sql: string, values: string[]) => ((statements += 1), pool.query(sql, values));
-  const counting = { query, connect() {}, idleCount: 0 };
-  await Promise.all([pool.query("SELECT 1"), pool.query("SELECT 1")]);
-  await Promise.all(
-    [messages, messages.toReversed()].map((all) => outbox.enqueueMany(counting, all)),
-  );
-  expect(statements).toBe(2);
-  expect((await outbox.stats()).depth).toBe(900);
-});
+rareTest(
+  "enqueueMany sends one statement to PostgreSQL, and opposite batches do not deadlock",
+  async () => {
+    await using app = await application("postgres");
+    await using pool = app.pool({ max: 2 });
+    const outbox = app.outbox({ k: {} });
+    const messages = Array.from({ length: 600 }, (_, n) => ({
+      kind: "k" as const,
+      body: {},
+      ...(n % 2 === 0 ? { dedup_key: `${n}` } : { ordering_key: `${n}` }),
+    }));
+    let statements = 0;
+    const query = (sql: string, values: string[]) => ((statements += 1), pool.query(sql, values));
+    const counting = { query, connect() {}, idleCount: 0 };
+    await Promise.all([pool.query("SELECT 1"), pool.query("SELECT 1")]);
+    await Promise.all(
+      [messages, messages.toReversed()].map((all) => outbox.enqueueMany(counting, all)),
+    );
+    expect(statements).toBe(2);
+    expect((await outbox.stats()).depth).toBe(900);
+  },
+);
 
 test("the synchronous functions take durations, warn alike and parse the body", async () => {
   await using app = await application("sqlite");

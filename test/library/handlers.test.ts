@@ -12,6 +12,7 @@ import {
 } from "../../src/index.ts";
 import { application, ENGINES, errorOf, until } from "../fixtures/library.ts";
 import { output } from "../fixtures/output.ts";
+import { rareTest } from "../support/matrix.ts";
 
 setDefaultTimeout(60_000);
 
@@ -39,7 +40,7 @@ test.each([...ENGINES, "memory"] as const)(
 );
 
 describe.each([...ENGINES])("%s", (engine) => {
-  test("retries keep the order of a key, and skip_waits skips backoff and delays", async () => {
+  rareTest("retries keep the order of a key, and skip_waits skips backoff and delays", async () => {
     using _ = output();
     await using app = await application(engine);
     const outbox = app.outbox({ paid: { ...ORDER, max_attempts: 7 }, other: {} });
@@ -108,7 +109,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(lengths).toEqual([350_000]);
   });
 
-  test("a handler past its timeout keeps its lease until it returns", async () => {
+  rareTest("a handler past its timeout keeps its lease until it returns", async () => {
     using _ = output();
     await using app = await application(engine);
     const outbox = app.outbox({ k: { timeout: "1ms", backoff: { base: "0" } } });
@@ -130,23 +131,26 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(await outbox.get(1)).toMatchObject({ attempt: 1, last_error: "timed out after 1ms" });
   });
 
-  test("one destination fills all slots; a lost lease and the end of the grace period abort", async () => {
-    using _ = output();
-    await using app = await application(engine);
-    const outbox = app.outbox();
-    for (let n = 0; n < 12; n += 1) await outbox.enqueue(app.db, "k", {});
-    const signals = new Map<number, AbortSignal>();
-    const k = ({ signal, dispatch }: Message): Promise<unknown> => {
-      signals.set(dispatch.seq, signal);
-      return once(signal, "abort");
-    };
-    const worker = outbox.work({ k }, { concurrency: 12, lease: "2s" });
-    await until(() => signals.size === 12);
-    await outbox.cancel(1, { force: true });
-    await until(() => signals.get(1)?.aborted === true);
-    expect(signals.get(2)?.aborted).toBe(false);
-    expect(await worker.stop({ grace: "1ms" })).toMatchObject({ delivered: 11 });
-  });
+  rareTest(
+    "one destination fills all slots; a lost lease and the end of the grace period abort",
+    async () => {
+      using _ = output();
+      await using app = await application(engine);
+      const outbox = app.outbox();
+      for (let n = 0; n < 12; n += 1) await outbox.enqueue(app.db, "k", {});
+      const signals = new Map<number, AbortSignal>();
+      const k = ({ signal, dispatch }: Message): Promise<unknown> => {
+        signals.set(dispatch.seq, signal);
+        return once(signal, "abort");
+      };
+      const worker = outbox.work({ k }, { concurrency: 12, lease: "2s" });
+      await until(() => signals.size === 12);
+      await outbox.cancel(1, { force: true });
+      await until(() => signals.get(1)?.aborted === true);
+      expect(signals.get(2)?.aborted).toBe(false);
+      expect(await worker.stop({ grace: "1ms" })).toMatchObject({ delivered: 11 });
+    },
+  );
 
   test("the inbox follows the transaction, which survives a duplicate", async () => {
     await using app = await application(engine);
@@ -275,7 +279,7 @@ test("mistakes are named, and throw synchronously in a SQLite transaction", asyn
   expect(await outbox.list()).toEqual([]);
 });
 
-test.each([...ENGINES])(
+rareTest.each([...ENGINES])(
   "%s: a pause reaches all kinds of a provider, and names its worker",
   async (engine) => {
     await using app = await application(engine);

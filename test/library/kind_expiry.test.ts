@@ -4,6 +4,7 @@ import { circuits, type Kinds } from "../../src/index.ts";
 import { batch, customers, ignore } from "../fixtures/customers.ts";
 import { application, ENGINES, until } from "../fixtures/library.ts";
 import { output } from "../fixtures/output.ts";
+import { rareTest } from "../support/matrix.ts";
 
 const DAY_S = 86_400;
 const daysOf = ({ expires_at, next_attempt_at }) =>
@@ -32,7 +33,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     }
   });
 
-  test("a duplicate does not differ by it", async () => {
+  rareTest("a duplicate does not differ by it", async () => {
     await using app = await application(engine);
     const enqueue = (expires_in) =>
       app.outbox({ event: { expires_in } }).enqueue(app.db, "event", {}, { dedup_key: "once" });
@@ -40,7 +41,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(await enqueue("4d")).toMatchObject({ outcome: "duplicate", differs: [], expires_at });
   });
 
-  test("it applies to a schedule without its own", async () => {
+  rareTest("it applies to a schedule without its own", async () => {
     await using app = await application(engine);
     const outbox = app.outbox({ event: { expires_in: "3d" } });
     const plain = { every: "1s", kind: "event" };
@@ -54,7 +55,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(days).toEqual({ plain: 3, own: 5 });
   });
 
-  test("it ends the backlog behind an open circuit breaker", async () => {
+  rareTest("it ends the backlog behind an open circuit breaker", async () => {
     await using app = await application(engine);
     using _ = output();
     using server = await customers(() => 500);

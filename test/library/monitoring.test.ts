@@ -4,31 +4,35 @@ import { forTenant, prometheusMetrics, workerHealth } from "../../src/index.ts";
 import { ignore } from "../fixtures/customers.ts";
 import { application, ENGINES, errorOf, until } from "../fixtures/library.ts";
 import { latch } from "../fixtures/output.ts";
+import { rareTest } from "../support/matrix.ts";
 
 const namesIn = (page: string) => page.match(/(?<=^# TYPE )\S+/gm);
 
 describe.each([...ENGINES])("%s", (engine) => {
-  test("a worker is healthy from its first answer until its stop, whatever a handler does", async () => {
-    await using app = await application(engine);
-    const outbox = app.outbox();
-    const [started, released] = [latch(), latch()];
-    const handlers = {
-      fails: () => Promise.reject(new Error("down")),
-      slow: () => (started.open(), released.opened),
-    };
-    await outbox.enqueue(app.db, "fails", {}, { max_attempts: 1 });
-    await outbox.enqueue(app.db, "slow", {});
-    const worker = outbox.work(handlers, { on_event: ignore });
-    expect(await workerHealth(worker)).toEqual({ ok: false, reason: "starting" });
-    await started.opened;
-    await until(async () => (await outbox.stats()).status.dead_letter === 1);
-    expect(await workerHealth(worker)).toEqual({ ok: true, reason: null });
-    const stopped = worker.stop();
-    expect(await workerHealth(worker)).toEqual({ ok: false, reason: "stopped" });
-    released.open();
-    await stopped;
-    expect(await workerHealth(worker)).toEqual({ ok: false, reason: "stopped" });
-  });
+  rareTest(
+    "a worker is healthy from its first answer until its stop, whatever a handler does",
+    async () => {
+      await using app = await application(engine);
+      const outbox = app.outbox();
+      const [started, released] = [latch(), latch()];
+      const handlers = {
+        fails: () => Promise.reject(new Error("down")),
+        slow: () => (started.open(), released.opened),
+      };
+      await outbox.enqueue(app.db, "fails", {}, { max_attempts: 1 });
+      await outbox.enqueue(app.db, "slow", {});
+      const worker = outbox.work(handlers, { on_event: ignore });
+      expect(await workerHealth(worker)).toEqual({ ok: false, reason: "starting" });
+      await started.opened;
+      await until(async () => (await outbox.stats()).status.dead_letter === 1);
+      expect(await workerHealth(worker)).toEqual({ ok: true, reason: null });
+      const stopped = worker.stop();
+      expect(await workerHealth(worker)).toEqual({ ok: false, reason: "stopped" });
+      released.open();
+      await stopped;
+      expect(await workerHealth(worker)).toEqual({ ok: false, reason: "stopped" });
+    },
+  );
 
   test("the metrics are those of the CLI, and say whether a worker is active", async () => {
     await using app = await application(engine);
@@ -63,7 +67,7 @@ test("both refuse what they cannot judge", async () => {
     );
 });
 
-test("a loop that polls the health lets the worker start", async () => {
+rareTest("a loop that polls the health lets the worker start", async () => {
   await using app = await application("postgres");
   const worker = app.outbox().work({ mail() {} });
   let hasYielded = false;
@@ -74,7 +78,7 @@ test("a loop that polls the health lets the worker start", async () => {
   await worker.stop();
 });
 
-test.each([...ENGINES])(
+rareTest.each([...ENGINES])(
   "%s: dead letters start at 0 for a declared or attempted kind",
   async (engine) => {
     await using app = await application(engine);

@@ -5,9 +5,10 @@ import { handledKinds, handlerPlan } from "../../src/library/handler_plan.ts";
 import { batch, ignore } from "../fixtures/customers.ts";
 import { application, ENGINES, errorOf, until } from "../fixtures/library.ts";
 import { latch } from "../fixtures/output.ts";
+import { rareTest } from "../support/matrix.ts";
 
 describe.each([...ENGINES])("%s", (engine) => {
-  test("retry_for gives as many attempts as the command line, also to a schedule", async () => {
+  rareTest("retry_for gives as many attempts as the command line, also to a schedule", async () => {
     await using app = await application(engine);
     const quick = { retry_for: "10s", backoff: { base: "1s", max: "1s" } };
     const outbox = app.outbox({ k: { retry_for: "3d" }, quick });
@@ -49,7 +50,7 @@ describe.each([...ENGINES])("%s", (engine) => {
       expect(await errorOf(() => outbox.list({ since }))).toMatch(/since must be .* a duration/);
   });
 
-  test("list returns whole bodies on request, in the order of the page", async () => {
+  rareTest("list returns whole bodies on request, in the order of the page", async () => {
     await using app = await application(engine);
     const outbox = app.outbox();
     const bodies = [{ a: 1 }, { text: `é${"x".repeat(300_000)}` }, { text: "b" }];
@@ -67,7 +68,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(await errorOf(() => outbox.list({}, { body: true } as never))).toMatch(/"body"/);
   });
 
-  test("refund gives back only the attempts that the stop has aborted", async () => {
+  rareTest("refund gives back only the attempts that the stop has aborted", async () => {
     await using app = await application(engine);
     const once = { max_attempts: 1 };
     const kinds = { aborted: once, late: { timeout: "1ms" }, rejected: {}, asks: once, done: {} };
@@ -107,7 +108,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(await outbox.drain({ aborted() {}, asks() {} })).toMatchObject({ delivered: 1 });
   });
 
-  test("a second stop without refund does not withdraw the refund of the first", async () => {
+  rareTest("a second stop without refund does not withdraw the refund of the first", async () => {
     await using app = await application(engine);
     const outbox = app.outbox({ k: { max_attempts: 1 } });
     await outbox.enqueue(app.db, "k", {});

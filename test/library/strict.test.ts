@@ -3,6 +3,7 @@ import { describe, expect, test } from "bun:test";
 import { createOutbox, forTenant } from "../../src/index.ts";
 import { application, ENGINES, errorOf } from "../fixtures/library.ts";
 import { output } from "../fixtures/output.ts";
+import { rareTest } from "../support/matrix.ts";
 
 const CALLS = ["list", "retry", "cancel", "purge", "hold", "resume"];
 const strictOf = ({ db, schema }, kinds) => createOutbox(db, { schema, kinds, strict: true });
@@ -33,7 +34,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(await forTenant(outbox, "acme").purge({ all: true })).toMatchObject({ changed: 1 });
   });
 
-  test("a kind may be declared, or known to the database", async () => {
+  rareTest("a kind may be declared, or known to the database", async () => {
     await using app = await application(engine);
     const loose = app.outbox();
     await app.outbox({ reserved: {} }).install();

@@ -5,6 +5,7 @@ import { typed } from "../../src/index.ts";
 import { customers, ignore } from "../fixtures/customers.ts";
 import { application } from "../fixtures/library.ts";
 import { output } from "../fixtures/output.ts";
+import { rareTest } from "../support/matrix.ts";
 
 const user = { id: 7, password_hash: "s3cret" };
 const User = v.object({ id: v.number() });
@@ -33,15 +34,23 @@ test.each([
   expect(warnings.join()).not.toContain("s3cret");
 });
 
-test("there is no warning if the schema keeps all fields, or no webhook sends them", async () => {
-  const asMap = v.pipe(
-    v.any(),
-    v.transform((it) => new Map(Object.entries(it))),
-  );
-  for (const schema of [undefined, typed(), v.looseObject({ n: v.optional(v.number(), 1) }), asMap])
-    expect(await warningsFor(schema, { ...user, none: null })).toEqual([]);
-  expect(await warningsFor(User, user, () => ignore)).toEqual([]);
-});
+rareTest(
+  "there is no warning if the schema keeps all fields, or no webhook sends them",
+  async () => {
+    const asMap = v.pipe(
+      v.any(),
+      v.transform((it) => new Map(Object.entries(it))),
+    );
+    for (const schema of [
+      undefined,
+      typed(),
+      v.looseObject({ n: v.optional(v.number(), 1) }),
+      asMap,
+    ])
+      expect(await warningsFor(schema, { ...user, none: null })).toEqual([]);
+    expect(await warningsFor(User, user, () => ignore)).toEqual([]);
+  },
+);
 
 test("the warnings end if the keys are data", async () => {
   const keys = Object.fromEntries(Array.from({ length: 101 }, (_, n) => [`key${n}`, n]));

@@ -3,6 +3,7 @@ import { describe, expect, test } from "bun:test";
 import { cancel, forTenant, purge, retry } from "../../src/index.ts";
 import { application, ENGINES, errorOf, until } from "../fixtures/library.ts";
 import { latch, output } from "../fixtures/output.ts";
+import { rareTest } from "../support/matrix.ts";
 
 const VERBS = ["retry", "cancel", "purge"] as const;
 const NOTHING = { changed: 0, refused: 0 };
@@ -49,7 +50,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(await app.others()).toEqual(before);
   });
 
-  test("the message or the name of another tenant behaves like an unknown one", async () => {
+  rareTest("the message or the name of another tenant behaves like an unknown one", async () => {
     await using app = await shop(engine);
     const { acme } = app;
     const before = await app.others();
@@ -68,7 +69,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(await app.others()).toEqual(before);
   });
 
-  test("a purge by tenant or user counts the unfinished matches that it leaves", async () => {
+  rareTest("a purge by tenant or user counts the unfinished matches that it leaves", async () => {
     await using app = await shop(engine);
     const { outbox } = app;
     const dry = (filter) => outbox.purge(filter, { dry_run: true });
@@ -99,7 +100,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     }
   });
 
-  test("other changes ignore an undefined filter, and warn once", async () => {
+  rareTest("other changes ignore an undefined filter, and warn once", async () => {
     await using app = await shop(engine);
     using printed = output();
     const { outbox } = app;

@@ -5,6 +5,7 @@ import { type Message, Permanent, Snooze, webhook, type WebhookTarget } from "..
 import { type Answer, batch, customers, ignore, keyOf } from "../fixtures/customers.ts";
 import { application, ENGINES, errorOf, until } from "../fixtures/library.ts";
 import { output } from "../fixtures/output.ts";
+import { rareTest } from "../support/matrix.ts";
 
 const QUIET = { on_event: ignore };
 
@@ -50,48 +51,51 @@ describe.each([...ENGINES])("%s", (engine) => {
     });
   });
 
-  test("no part of the target is stored or logged, even if the receiver echoes it", async () => {
-    await using app = await application(engine);
-    using printed = output();
-    using server = await customers(({ url, headers, customer }) => {
-      const echo = JSON.stringify([
-        url,
-        headers["host"],
-        headers["authorization"],
-        "qqqq",
-        keyOf(65),
-      ]);
-      const location = `http://${headers["host"]?.split(":")[0]}:1${url}`;
-      return [
-        Number(customer),
-        customer === "302" ? { location } : {},
-        `${headers["x-key"]} ${echo}`,
-      ];
-    });
-    const outbox = app.outbox();
-    const fates = ["200", "302", "400", "429", "500", "refused", "private", "invalid"];
-    await outbox.enqueueMany(
-      app.db,
-      batch("event", fates.length, (n) => String(fates[n])),
-    );
-    const event = webhook(({ dispatch: { deliver_to: to } }) => ({
-      url: `${to === "refused" ? "http://127.0.0.1:1" : server.origin}/qqqq/${to}?t=QQQQ`.replace(
-        "//",
-        to === "invalid" ? "" : "//me:qQqQ@",
-      ),
-      sign: keyOf(65),
-      headers: { "X-Key": "Bearer QqQq" },
-      allow_private: to !== "private",
-    }));
-    const worker = outbox.work({ event });
-    await until(() => printed.logs.length >= fates.length - 1 && server.to("200").length === 1);
-    await worker.stop();
-    const stored = await Promise.all(fates.map((_, n) => outbox.get(n + 1)));
-    const all = JSON.stringify([stored, printed]);
-    expect(all).toContain("[hidden]");
-    expect(printed.logs.join()).not.toContain("    at ");
-    expect(all).not.toMatch(/qqqq|QUFB|bWU6|127\.0\.0\.1|success_statuses/i);
-  });
+  rareTest(
+    "no part of the target is stored or logged, even if the receiver echoes it",
+    async () => {
+      await using app = await application(engine);
+      using printed = output();
+      using server = await customers(({ url, headers, customer }) => {
+        const echo = JSON.stringify([
+          url,
+          headers["host"],
+          headers["authorization"],
+          "qqqq",
+          keyOf(65),
+        ]);
+        const location = `http://${headers["host"]?.split(":")[0]}:1${url}`;
+        return [
+          Number(customer),
+          customer === "302" ? { location } : {},
+          `${headers["x-key"]} ${echo}`,
+        ];
+      });
+      const outbox = app.outbox();
+      const fates = ["200", "302", "400", "429", "500", "refused", "private", "invalid"];
+      await outbox.enqueueMany(
+        app.db,
+        batch("event", fates.length, (n) => String(fates[n])),
+      );
+      const event = webhook(({ dispatch: { deliver_to: to } }) => ({
+        url: `${to === "refused" ? "http://127.0.0.1:1" : server.origin}/qqqq/${to}?t=QQQQ`.replace(
+          "//",
+          to === "invalid" ? "" : "//me:qQqQ@",
+        ),
+        sign: keyOf(65),
+        headers: { "X-Key": "Bearer QqQq" },
+        allow_private: to !== "private",
+      }));
+      const worker = outbox.work({ event });
+      await until(() => printed.logs.length >= fates.length - 1 && server.to("200").length === 1);
+      await worker.stop();
+      const stored = await Promise.all(fates.map((_, n) => outbox.get(n + 1)));
+      const all = JSON.stringify([stored, printed]);
+      expect(all).toContain("[hidden]");
+      expect(printed.logs.join()).not.toContain("    at ");
+      expect(all).not.toMatch(/qqqq|QUFB|bWU6|127\.0\.0\.1|success_statuses/i);
+    },
+  );
 });
 
 test.each<[Answer, object, object]>([
@@ -129,7 +133,7 @@ test("a request that outlasts the kind's timeout is closed, and fails the attemp
   await until(() => server.requests.every(({ response }) => response.destroyed));
 });
 
-test.each([
+rareTest.each([
   ["http://127.0.0.1:PORT/", /^the URL's host is a private/],
   ["http://0x7f.1:PORT/", /is a private/],
   ["http://[::1]:PORT/", /is a private/],
@@ -144,16 +148,19 @@ test.each([
   expect(server.requests).toEqual([]);
 });
 
-test.each([" URL", "URL\r\n", "\t\u00a0URL "])("the pasted URL %j is delivered", async (pasted) => {
-  using server = await customers();
-  const url = pasted.replace("URL", `${server.origin}/in`);
-  expect(await attempt(() => ({ url, allow_private: true }))).toMatchObject({
-    status: "delivered",
-  });
-  expect(server.requests).toMatchObject([{ url: "/in" }]);
-});
+rareTest.each([" URL", "URL\r\n", "\t\u00a0URL "])(
+  "the pasted URL %j is delivered",
+  async (pasted) => {
+    using server = await customers();
+    const url = pasted.replace("URL", `${server.origin}/in`);
+    expect(await attempt(() => ({ url, allow_private: true }))).toMatchObject({
+      status: "delivered",
+    });
+    expect(server.requests).toMatchObject([{ url: "/in" }]);
+  },
+);
 
-test.each<[object, RegExp]>([
+rareTest.each<[object, RegExp]>([
   ...[undefined, null, "", []].map((sign): [object, RegExp] => [{ sign }, /sign is empty/]),
   [{ sign: [keyOf(1), undefined] }, /sign must be a string/],
   [{ sign: [keyOf(1), ""] }, /sign must be whsec_/],
@@ -185,7 +192,7 @@ test("a key that a getter does not find fails the attempt too", async () => {
   expect((await attempt(() => target))?.last_error).toMatch(/sign is empty/);
 });
 
-test.each<[unknown, object]>([
+rareTest.each<[unknown, object]>([
   [
     undefined,
     { attempt: 1, last_error: expect.stringMatching(/must return an object with a url/) },
@@ -232,7 +239,7 @@ describe("warnings", () => {
   type Hook = (message: Message) => unknown;
   const wrapped = (hook: Hook) => async (message: Message) => void (await hook({ ...message }));
 
-  test("a wrapped webhook and a missing deliver_to are each reported once", async () => {
+  rareTest("a wrapped webhook and a missing deliver_to are each reported once", async () => {
     const [isWrapped, lacksTo] = [/is wrapped.*around/, /without deliver_to/].map((pattern) =>
       expect.stringMatching(pattern),
     );

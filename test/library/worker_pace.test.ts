@@ -2,7 +2,7 @@
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { batch, ignore } from "../fixtures/customers.ts";
 import { application, ENGINES, errorOf, until } from "../fixtures/library.ts";
-import { matrix } from "../support/matrix.ts";
+import { matrix, rareTest } from "../support/matrix.ts";
 
 setDefaultTimeout(60_000);
 
@@ -34,7 +34,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(shortestGap(sent.map(({ updated_at }) => updated_at))).toBeGreaterThan(0.049);
   });
 
-  test("workers of different kinds share it", async () => {
+  rareTest("workers of different kinds share it", async () => {
     await using app = await application(engine);
     const outbox = app.outbox();
     await outbox.enqueueMany(app.db, [...batch("a", 3, "mail"), ...batch("b", 3, "mail")]);
@@ -46,7 +46,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(shortestGap(starts)).toBeGreaterThan(0.049);
   });
 
-  test("those with another pace or none neither wait for it nor end it", async () => {
+  rareTest("those with another pace or none neither wait for it nor end it", async () => {
     await using app = await application(engine);
     const outbox = app.outbox();
     await outbox.enqueueMany(app.db, batch("news", 2, "mail"));
@@ -68,7 +68,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     }
   });
 
-  test.each(
+  rareTest.each(
     matrix(1, [
       ["a higher rate", {}, { pace: "1000/s" }],
       ["no pace", {}, {}],

@@ -8,6 +8,7 @@ import { migrationSql } from "../../src/store/postgres/schema.ts";
 import { Claimant } from "../../src/store/postgres/settle_and_claim.ts";
 import { admin, freshSchema, Session } from "../fixtures/postgres/database.ts";
 import { reusedSchema } from "../fixtures/postgres/reuse.ts";
+import { rareTest } from "../support/matrix.ts";
 import { claiming, passOptions, settlement } from "../support/world.ts";
 import { BASELINE } from "../fixtures/revisions.ts";
 
@@ -32,20 +33,23 @@ async function enqueue(db: Queries, ...kinds: string[]): Promise<void> {
     await db.run(`SELECT outbox.enqueue($kind, 'to', '{}'::text)`, { kind });
 }
 
-test("a runner leaves a handler's first message, even if it commits during the claim", async () => {
-  await using schema = await reusedSchema();
-  await using app = new Session(schema.address);
-  const pid = await schema.db.value<number>("SELECT pg_backend_pid()");
-  await app.run(`BEGIN; SELECT outbox.reserve_kinds('["order"]'); LOCK outbox.dispatch_marks`);
-  await enqueue(app, "order");
-  const claimed = claim(schema.db);
-  while (await admin.value<boolean>(`SELECT pg_blocking_pids($pid::integer) = '{}'`, { pid }));
-  await app.run("COMMIT");
-  expect(await claimed).toEqual([]);
-  await enqueue(app, "note");
-  expect(await claim(schema.db)).toMatchObject([{ kind: "note" }]);
-  expect(await claim(schema.db, { forHandlers: true })).toMatchObject([{ kind: "order" }]);
-});
+rareTest(
+  "a runner leaves a handler's first message, even if it commits during the claim",
+  async () => {
+    await using schema = await reusedSchema();
+    await using app = new Session(schema.address);
+    const pid = await schema.db.value<number>("SELECT pg_backend_pid()");
+    await app.run(`BEGIN; SELECT outbox.reserve_kinds('["order"]'); LOCK outbox.dispatch_marks`);
+    await enqueue(app, "order");
+    const claimed = claim(schema.db);
+    while (await admin.value<boolean>(`SELECT pg_blocking_pids($pid::integer) = '{}'`, { pid }));
+    await app.run("COMMIT");
+    expect(await claimed).toEqual([]);
+    await enqueue(app, "note");
+    expect(await claim(schema.db)).toMatchObject([{ kind: "note" }]);
+    expect(await claim(schema.db, { forHandlers: true })).toMatchObject([{ kind: "order" }]);
+  },
+);
 
 test("a library worker leaves the circuits and paces of runners alone", async () => {
   await using schema = await reusedSchema();
@@ -70,47 +74,53 @@ test.each([{ perDestination: 1 }, { paceS: 3_600 }])(
   },
 );
 
-test("a 429 delays only its message until the schema is migrated under the runner", async () => {
-  await using schema = await freshSchema(BASELINE);
-  await using db = new Session(schema.address);
-  const throttleOne = async () => {
-    const settle = (await claim(db, { atMost: 1 })).map((each) => settlement(each, THROTTLED));
-    return pass(db, passOptions({ settle, circuit: { failures: 1, cooldownS: 60 } }));
-  };
-  await enqueue(db, "a", "b", "c");
-  expect(await throttleOne()).toMatchObject({
-    settled: [{ circuit: null, move: { reason: "dispatch.pending.retry_backoff" } }],
-    unsupported: expect.any(String) as string,
-  });
-  await schema.db.run(migrationSql(1));
-  const migrated = await throttleOne();
-  expect(migrated.settled).toMatchObject([{ result: "applied", circuit: null }]);
-  expect(migrated.unsupported).toBeUndefined();
-  expect(
-    await db.value<boolean>("SELECT throttled_until > 0 FROM outbox.dispatch_destinations"),
-  ).toBe(true);
-});
-
-test("batched history and counters equal those that the trigger of revision 1 writes", async () => {
-  const play = async (text?: string): Promise<unknown[]> => {
-    await using schema = await freshSchema(text);
-    const { db } = schema;
+rareTest(
+  "a 429 delays only its message until the schema is migrated under the runner",
+  async () => {
+    await using schema = await freshSchema(BASELINE);
+    await using db = new Session(schema.address);
+    const throttleOne = async () => {
+      const settle = (await claim(db, { atMost: 1 })).map((each) => settlement(each, THROTTLED));
+      return pass(db, passOptions({ settle, circuit: { failures: 1, cooldownS: 60 } }));
+    };
     await enqueue(db, "a", "b", "c");
-    await db.run("BEGIN");
-    await claim(db, { atMost: 2 });
-    await db.run("UPDATE outbox.dispatch_outbox SET next_attempt_at = 1 WHERE seq <= 2");
-    const takenOver = await claim(db, { atMost: 2 });
-    await pass(db, passOptions({ settle: takenOver.map((each) => settlement(each)) }));
-    await db.run(`UPDATE outbox.dispatch_outbox
+    expect(await throttleOne()).toMatchObject({
+      settled: [{ circuit: null, move: { reason: "dispatch.pending.retry_backoff" } }],
+      unsupported: expect.any(String) as string,
+    });
+    await schema.db.run(migrationSql(1));
+    const migrated = await throttleOne();
+    expect(migrated.settled).toMatchObject([{ result: "applied", circuit: null }]);
+    expect(migrated.unsupported).toBeUndefined();
+    expect(
+      await db.value<boolean>("SELECT throttled_until > 0 FROM outbox.dispatch_destinations"),
+    ).toBe(true);
+  },
+);
+
+rareTest(
+  "batched history and counters equal those that the trigger of revision 1 writes",
+  async () => {
+    const play = async (text?: string): Promise<unknown[]> => {
+      await using schema = await freshSchema(text);
+      const { db } = schema;
+      await enqueue(db, "a", "b", "c");
+      await db.run("BEGIN");
+      await claim(db, { atMost: 2 });
+      await db.run("UPDATE outbox.dispatch_outbox SET next_attempt_at = 1 WHERE seq <= 2");
+      const takenOver = await claim(db, { atMost: 2 });
+      await pass(db, passOptions({ settle: takenOver.map((each) => settlement(each)) }));
+      await db.run(`UPDATE outbox.dispatch_outbox
       SET status = 'expired', reason_code = 'dispatch.expired.cancelled' WHERE seq = 3`);
-    return [
-      await db.all(`SELECT o.seq, h.previous_status, h.status, h.reason_code, h.reason_summary,
+      return [
+        await db.all(`SELECT o.seq, h.previous_status, h.status, h.reason_code, h.reason_summary,
           h.source, h.actor, h.metadata, h.settled_token = o.settled_token AS has_token
         FROM outbox.status_transitions h JOIN outbox.dispatch_outbox o ON o.id = h.entity_id
         ORDER BY o.seq, h.id`),
-      await db.all(`SELECT to_jsonb(u) - 'at' - 'lag_s' AS counted, lag_s > 1e9 AS is_late
+        await db.all(`SELECT to_jsonb(u) - 'at' - 'lag_s' AS counted, lag_s > 1e9 AS is_late
         FROM outbox.dispatch_uncounted u ORDER BY 1`),
-    ];
-  };
-  expect(await play()).toEqual(await play(BASELINE));
-});
+      ];
+    };
+    expect(await play()).toEqual(await play(BASELINE));
+  },
+);

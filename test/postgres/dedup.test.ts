@@ -1,6 +1,7 @@
 /** Dedup options before a migration and after a lost answer. */
 import { expect, test } from "bun:test";
 import { enqueueAll, prepareRequest } from "../../src/store/postgres/enqueue.ts";
+import { rareTest } from "../support/matrix.ts";
 import { Workstation } from "../support/workstation.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
 import { reusedSchema } from "../fixtures/postgres/reuse.ts";
@@ -10,7 +11,7 @@ import { BASELINE } from "../fixtures/revisions.ts";
 
 const STATUSES = `SELECT string_agg(status, ' ' ORDER BY seq) FROM outbox.dispatch_outbox`;
 
-test("schema 1 refuses the options until it is migrated", async () => {
+rareTest("schema 1 refuses the options until it is migrated", async () => {
   await using schema = await freshSchema(BASELINE);
   using place = new Workstation().settings({ dispatch: { notify_template: ["true"] } });
   const db = ["--db", schema.address];

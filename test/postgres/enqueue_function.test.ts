@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { rawBody } from "../../src/core/envelope.ts";
 import { checkRequest, destinationProblem } from "../../src/core/request.ts";
 import { type Arguments, callEnqueue, resultOf, TYPES } from "../fixtures/postgres/program.ts";
+import { rareTest } from "../support/matrix.ts";
 import { PostgresWorld } from "../support/postgres_world.ts";
 import { BODIES, REFUSED, TEXTS } from "../fixtures/store/sql_interface_cases.ts";
 import { T0 } from "../support/basics.ts";
@@ -24,21 +25,24 @@ test("it refuses what the view refuses, in the same words", async () => {
   expect((await callEnqueue(world.db)).seq).toBe(1);
 });
 
-test("a body at the size limit is refused or stored as by the library, on one line", async () => {
-  await using world = await PostgresWorld.open();
-  for (const body of [...BODIES, '{\n "a b": "\\" \\\\" ,\r\n\t"c": [ 1, " " ] }']) {
-    const wanted = await Promise.try(
-      () => checkRequest({ kind: "k", deliver_to: "d" }, undefined, body).body,
-    ).catch(() => "refused");
-    const stored = await callEnqueue(world.db, { body }).then(
-      async ({ seq }) => rawBody((await world.row(seq)).payload),
-      () => "refused",
-    );
-    expect(stored).toBe(wanted);
-  }
-});
+rareTest(
+  "a body at the size limit is refused or stored as by the library, on one line",
+  async () => {
+    await using world = await PostgresWorld.open();
+    for (const body of [...BODIES, '{\n "a b": "\\" \\\\" ,\r\n\t"c": [ 1, " " ] }']) {
+      const wanted = await Promise.try(
+        () => checkRequest({ kind: "k", deliver_to: "d" }, undefined, body).body,
+      ).catch(() => "refused");
+      const stored = await callEnqueue(world.db, { body }).then(
+        async ({ seq }) => rawBody((await world.row(seq)).payload),
+        () => "refused",
+      );
+      expect(stored).toBe(wanted);
+    }
+  },
+);
 
-test("the same characters are blank as in the library", async () => {
+rareTest("the same characters are blank as in the library", async () => {
   await using world = await PostgresWorld.open();
   const isBlank = (code: number): boolean =>
     destinationProblem(String.fromCodePoint(code)) === "is blank";

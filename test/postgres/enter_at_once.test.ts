@@ -7,6 +7,7 @@ import { enqueueAll, prepareRequest } from "../../src/store/postgres/enqueue.ts"
 import { freshRole, freshSchema, Session } from "../fixtures/postgres/database.ts";
 import { reusedSchema } from "../fixtures/postgres/reuse.ts";
 import { resultOf } from "../fixtures/postgres/program.ts";
+import { rareTest } from "../support/matrix.ts";
 
 const request = (fields: object = {}, durations: object = {}) => ({
   ...prepareRequest(checkRequest({ kind: "k", deliver_to: "d", ...fields }), hostEntropy),
@@ -39,21 +40,24 @@ test("a batch stores and returns the same as single requests, even if it is rese
   expect(await stored([requests])).toEqual(await stored(requests.map((each) => [each])));
 });
 
-test("a batch refuses an invalid request, and waits for a transaction that has its ordering key", async () => {
-  await using schema = await reusedSchema();
-  const invalid = [request(), { ...request(), kind: " " }];
-  expect(await resultOf(enqueueAll(schema.db, invalid))).toContain("kind is blank");
+rareTest(
+  "a batch refuses an invalid request, and waits for a transaction that has its ordering key",
+  async () => {
+    await using schema = await reusedSchema();
+    const invalid = [request(), { ...request(), kind: " " }];
+    expect(await resultOf(enqueueAll(schema.db, invalid))).toContain("kind is blank");
 
-  await using earlier = new Session(schema.address);
-  await earlier.run("BEGIN");
-  await enqueueAll(earlier, [request({ ordering_key: "o" })]);
-  await schema.db.run("SET lock_timeout = 20");
-  const behind = [request(), request({ ordering_key: "o" })];
-  expect(await resultOf(enqueueAll(schema.db, behind))).toStartWith("55P03");
-  await earlier.run("ROLLBACK");
-});
+    await using earlier = new Session(schema.address);
+    await earlier.run("BEGIN");
+    await enqueueAll(earlier, [request({ ordering_key: "o" })]);
+    await schema.db.run("SET lock_timeout = 20");
+    const behind = [request(), request({ ordering_key: "o" })];
+    expect(await resultOf(enqueueAll(schema.db, behind))).toStartWith("55P03");
+    await earlier.run("ROLLBACK");
+  },
+);
 
-test("a batch writes its history with one statement, which no setting turns off", async () => {
+rareTest("a batch writes its history with one statement, which no setting turns off", async () => {
   await using schema = await reusedSchema();
   const { db } = schema;
   await db.run("SET outbox_history.batches_entries = 'true'");
@@ -65,7 +69,7 @@ test("a batch writes its history with one statement, which no setting turns off"
   expect(await db.all(statements)).toEqual([{ n: 3 }, { n: 1 }, { n: 1 }]);
 });
 
-test("a policy on the history can see the messages of a batch", async () => {
+rareTest("a policy on the history can see the messages of a batch", async () => {
   await using schema = await freshSchema();
   const { db } = schema;
   const role = await freshRole();

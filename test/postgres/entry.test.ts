@@ -1,6 +1,7 @@
 /** Enqueues from a host with another clock, over a bad network, or with few rights. */
 import { expect, test } from "bun:test";
 import { TestHome } from "../support/home.ts";
+import { rareTest } from "../support/matrix.ts";
 import { until, Workstation } from "../support/workstation.ts";
 import { freshRole, Session } from "../fixtures/postgres/database.ts";
 import { reusedSchema } from "../fixtures/postgres/reuse.ts";
@@ -31,7 +32,7 @@ test("durations count from the time of the server, and times stay as they are", 
   ]);
 });
 
-test.each([
+rareTest.each([
   ["cut request", "seat-1", [null]],
   ["cut answer", "seat-1", [null]],
   ["cut answer", "seat-1", ["k"]],

@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { serverProblems } from "../../src/diagnostics/database_problems.ts";
 import { serverHealth } from "../../src/store/postgres/health.ts";
 import { TestHome } from "../support/home.ts";
+import { rareTest } from "../support/matrix.ts";
 import { until } from "../support/workstation.ts";
 import { asUser, clientAt } from "../fixtures/postgres/connecting.ts";
 import { admin, freshRole, freshSchema, Session } from "../fixtures/postgres/database.ts";
@@ -34,7 +35,7 @@ test("status names risky defaults and a read-only server", async () => {
   expect(await client.all(statementsIn(stopped)[0] ?? "")).not.toEqual([]);
 });
 
-test("an old snapshot is named with the way to end it", async () => {
+rareTest("an old snapshot is named with the way to end it", async () => {
   // A writer in any database counts, so the shared server would name and end that of another test.
   await using server = await startServer({ settings: { autovacuum: "off" } });
   const address = `${server.url}/postgres`;

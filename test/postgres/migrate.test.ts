@@ -6,6 +6,7 @@ import { MIGRATIONS, SCHEMA } from "../../src/store/postgres/schema.ts";
 import { ID, TestHome } from "../support/home.ts";
 import { asUser, clientAt, failureOf } from "../fixtures/postgres/connecting.ts";
 import { freshDatabase, freshRole, freshSchema } from "../fixtures/postgres/database.ts";
+import { rareTest } from "../support/matrix.ts";
 
 const ENQUEUE = ["enqueue", "--kind", "k", "--to", "d"];
 
@@ -34,7 +35,7 @@ test("only an empty database gets an outbox automatically, and only once", async
   expect(await place.jsonInProcess(["ls", ...second])).toHaveLength(1);
 });
 
-test("a role that may create no schema learns what to ask for", async () => {
+rareTest("a role that may create no schema learns what to ask for", async () => {
   await using database = await freshDatabase();
   using place = new TestHome();
   const role = await freshRole();
@@ -45,17 +46,20 @@ test("a role that may create no schema learns what to ask for", async () => {
   await place.runInProcess(install, { stdout: /schema 1/ });
 });
 
-test.each(["dispatch_outbox", "dispatch_schema"])("a foreign table %s is refused", async (name) => {
-  await using schema = await freshSchema(`CREATE TABLE outbox.${name} AS SELECT 1 AS version`);
-  using place = new TestHome();
-  for (const command of [ENQUEUE, ["migrate", "--install"]])
-    await place.runInProcess([...command, "--db", schema.address], {
-      code: 74,
-      stderr: /another application/,
-    });
-});
+rareTest.each(["dispatch_outbox", "dispatch_schema"])(
+  "a foreign table %s is refused",
+  async (name) => {
+    await using schema = await freshSchema(`CREATE TABLE outbox.${name} AS SELECT 1 AS version`);
+    using place = new TestHome();
+    for (const command of [ENQUEUE, ["migrate", "--install"]])
+      await place.runInProcess([...command, "--db", schema.address], {
+        code: 74,
+        stderr: /another application/,
+      });
+  },
+);
 
-test("migrations run once and atomically, keep the grants, and never downgrade", async () => {
+rareTest("migrations run once and atomically, keep the grants, and never downgrade", async () => {
   await using schema = await freshSchema();
   await using one = clientAt(schema.address);
   await using other = clientAt(schema.address);
@@ -77,7 +81,7 @@ test("migrations run once and atomically, keep the grants, and never downgrade",
     });
 });
 
-test("migrate notices a missing part", async () => {
+rareTest("migrate notices a missing part", async () => {
   await using schema = await freshSchema(`${SCHEMA}; DROP FUNCTION outbox.handled`);
   using place = new TestHome();
   await place.runInProcess(["migrate", "--db", schema.address], {

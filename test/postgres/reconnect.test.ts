@@ -1,12 +1,13 @@
 /** Commands whose server goes away for a while, or takes no writes. */
 import { expect, test } from "bun:test";
+import { rareTest } from "../support/matrix.ts";
 import { DISPATCH, until, Workstation } from "../support/workstation.ts";
 import { asUser } from "../fixtures/postgres/connecting.ts";
 import { admin, freshRole } from "../fixtures/postgres/database.ts";
 import { reusedSchema } from "../fixtures/postgres/reuse.ts";
 import { Relay } from "../fixtures/postgres/relay.ts";
 
-test.concurrent.each(["show 1 --wait delivered", "ls --watch", "ls --watch --json"])(
+rareTest.concurrent.each(["show 1 --wait delivered", "ls --watch", "ls --watch --json"])(
   "%s outlasts an outage",
   async (line) => {
     await using server = await reusedSchema();

@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { SCHEMA } from "../../src/store/postgres/schema.ts";
 import { until } from "../fixtures/library.ts";
 import { attempt, OPERATOR, sweep } from "../fixtures/store/reading.ts";
+import { rareTest } from "../support/matrix.ts";
 import { PostgresWorld } from "../support/postgres_world.ts";
 
 const FIVE = JSON.stringify({ delivered: 5, acked: 0, dead_letter: 0, expired: 0, inbox: 0 });
@@ -22,26 +23,29 @@ async function sweepOne(world: PostgresWorld): Promise<void> {
   await sweep(world.store, { deliveredS: 1 });
 }
 
-test("a sweep waits for one that begins or raises the day's row, and loses no count", async () => {
-  // Without the timeout, the result does not depend on the speed of the machine.
-  const patient = SCHEMA.replace("lock_timeout = '1s'", "lock_timeout = 0");
-  await using world = await PostgresWorld.open(patient);
-  const pid = await world.client.value<number>("SELECT pg_backend_pid()");
-  const isBlocked = () => world.db.value<boolean>(`SELECT pg_blocking_pids(${pid}) <> '{}'`);
+rareTest(
+  "a sweep waits for one that begins or raises the day's row, and loses no count",
+  async () => {
+    // Without the timeout, the result does not depend on the speed of the machine.
+    const patient = SCHEMA.replace("lock_timeout = '1s'", "lock_timeout = 0");
+    await using world = await PostgresWorld.open(patient);
+    const pid = await world.client.value<number>("SELECT pg_backend_pid()");
+    const isBlocked = () => world.db.value<boolean>(`SELECT pg_blocking_pids(${pid}) <> '{}'`);
 
-  for (const total of [6, 12]) {
-    const other = await world.begin();
-    await other.run(countFive());
-    let hasEnded = false;
-    const sweeping = sweepOne(world).finally(() => (hasEnded = true));
-    await until(() => hasEnded || isBlocked());
-    await other.run("COMMIT");
-    await sweeping;
-    expect(await counts(world)).toEqual([total]);
-  }
-});
+    for (const total of [6, 12]) {
+      const other = await world.begin();
+      await other.run(countFive());
+      let hasEnded = false;
+      const sweeping = sweepOne(world).finally(() => (hasEnded = true));
+      await until(() => hasEnded || isBlocked());
+      await other.run("COMMIT");
+      await sweeping;
+      expect(await counts(world)).toEqual([total]);
+    }
+  },
+);
 
-test("a frozen runner that has locked the day's row does not stop a sweep", async () => {
+rareTest("a frozen runner that has locked the day's row does not stop a sweep", async () => {
   await using world = await PostgresWorld.open();
   await sweepOne(world);
   const frozen = await world.begin();

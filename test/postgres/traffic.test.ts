@@ -6,6 +6,7 @@ import { freshRole } from "../fixtures/postgres/database.ts";
 import { callEnqueue } from "../fixtures/postgres/program.ts";
 import { connectTo } from "../fixtures/postgres/server.ts";
 import { handClock } from "../support/basics.ts";
+import { rareTest } from "../support/matrix.ts";
 import { PostgresWorld } from "../support/postgres_world.ts";
 import { claiming } from "../support/world.ts";
 
@@ -51,7 +52,7 @@ test("under traffic all runners poll, and after a quiet moment commits notify ag
   expect(await commitNotifies(world)).toBe(true);
 });
 
-test.each([
+rareTest.each([
   ["single messages, however quick", { size: 1, gapMs: 1 }, null],
   ["batches that are rarer than polls", { size: 20, gapMs: 65 }, null],
   ["batches that are more frequent than polls", { size: 20, gapMs: 40 }, 60],
@@ -64,7 +65,7 @@ test.each([
   expect(await commitNotifies(world)).toBe(expected === null);
 });
 
-test("a runner polls if single messages are waiting in line for their commits", async () => {
+rareTest("a runner polls if single messages are waiting in line for their commits", async () => {
   await using world = await PostgresWorld.open();
   const runner = await startRunner(world, "idle");
   const producers = [await world.begin(), await world.begin()];
@@ -78,7 +79,7 @@ test("a runner polls if single messages are waiting in line for their commits", 
   for (const producer of producers) await producer.run("ROLLBACK");
 });
 
-test("a runner keeps polling for five seconds while a silent transaction is open", async () => {
+rareTest("a runner keeps polling for five seconds while a silent transaction is open", async () => {
   await using world = await PostgresWorld.open();
   const runner = await startRunner(world, "idle");
   await traffic(world, [runner]);
@@ -113,7 +114,7 @@ test("the polls end with the last silent transaction, whatever has begun since",
   expect(polls).toEqual([60, 60, 60, null]);
 });
 
-test.each([
+rareTest.each([
   ["a killed runner no longer makes commits notify", false],
   ["a runner that never polls is still notified", true],
 ])("after a roll call, %s", async (_, isAlive) => {
@@ -127,16 +128,19 @@ test.each([
   }
 });
 
-test("a runner that cannot be notified is no sleeper, and leaves polling to its watcher", async () => {
-  await using world = await PostgresWorld.open();
-  await startRunner(world, "pooled");
-  const runner = await startRunner(world, "pooled", { isNotified: false });
-  expect(await commitNotifies(world)).toBe(false);
-  await traffic(world, [runner]);
-  expect(await runner.pollsInMs()).toBeNull();
-});
+rareTest(
+  "a runner that cannot be notified is no sleeper, and leaves polling to its watcher",
+  async () => {
+    await using world = await PostgresWorld.open();
+    await startRunner(world, "pooled");
+    const runner = await startRunner(world, "pooled", { isNotified: false });
+    expect(await commitNotifies(world)).toBe(false);
+    await traffic(world, [runner]);
+    expect(await runner.pollsInMs()).toBeNull();
+  },
+);
 
-test.each([
+rareTest.each([
   ["UPDATE ON outbox.dispatch_sleepers", false],
   ["EXECUTE ON FUNCTION outbox.arrivals", true],
 ])("with a runner that lacks %s, commits notify: %p", async (privilege, notifies) => {

@@ -6,6 +6,7 @@ import { enqueueWithClaim } from "../../src/library/claim.ts";
 import { checkRequest } from "../../src/core/request.ts";
 import { enqueueOne, T0 } from "../support/basics.ts";
 import { type Act, type World, world } from "./world.ts";
+import { rareTest } from "../support/matrix.ts";
 
 const REJECT: Act = { outcome: "reject", ms: 1 };
 const ALERTS = { alerts: { to: "me", maxAttempts: 3 } };
@@ -68,28 +69,31 @@ describe("a dead letter", () => {
     ]);
   });
 
-  test("causes at most two alerts an hour: one at once, and a summary at the end of the hour", async () => {
-    const place = dying(20);
-    place.runner("forever", ALERTS);
-    await pass(place, 10);
-    for (let n = 0; n < 5; n++) enqueueOne(place.db, {}, place.clock.now());
-    await pass(place, 10);
-    expect(place.rows().filter(({ status }) => status === "dead_letter")).toHaveLength(25);
-    expect(alerts(place).map(({ status, dedup_key }) => [status, dedup_key])).toEqual([
-      ["delivered", `dead_letter:${HOUR}`],
-      ["pending", `dead_letter:${HOUR}:more`],
-    ]);
-    await pass(place, 3_600);
-    const [, more] = alerts(place);
-    expect(more).toMatchObject({ status: "delivered" });
-    expect(more === undefined ? null : bodyOf(more)).toMatchObject({
-      text: expect.stringContaining("outbox ls --status dead_letter --since 1d"),
-      ref: "2",
-    });
-    enqueueOne(place.db, {}, place.clock.now());
-    await pass(place, 10);
-    expect(alerts(place)).toHaveLength(3);
-  });
+  rareTest(
+    "causes at most two alerts an hour: one at once, and a summary at the end of the hour",
+    async () => {
+      const place = dying(20);
+      place.runner("forever", ALERTS);
+      await pass(place, 10);
+      for (let n = 0; n < 5; n++) enqueueOne(place.db, {}, place.clock.now());
+      await pass(place, 10);
+      expect(place.rows().filter(({ status }) => status === "dead_letter")).toHaveLength(25);
+      expect(alerts(place).map(({ status, dedup_key }) => [status, dedup_key])).toEqual([
+        ["delivered", `dead_letter:${HOUR}`],
+        ["pending", `dead_letter:${HOUR}:more`],
+      ]);
+      await pass(place, 3_600);
+      const [, more] = alerts(place);
+      expect(more).toMatchObject({ status: "delivered" });
+      expect(more === undefined ? null : bodyOf(more)).toMatchObject({
+        text: expect.stringContaining("outbox ls --status dead_letter --since 1d"),
+        ref: "2",
+      });
+      enqueueOne(place.db, {}, place.clock.now());
+      await pass(place, 10);
+      expect(alerts(place)).toHaveLength(3);
+    },
+  );
 
   test("causes no alert if it is itself an alert or if alerts are off, and neither does an expiry", async () => {
     const place = world({ acts: () => REJECT });

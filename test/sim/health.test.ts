@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { enqueueOne, T0 } from "../support/basics.ts";
 import { Link } from "./link.ts";
 import { route, world } from "./world.ts";
+import { rareTest } from "../support/matrix.ts";
 
 const PLAN = { concurrency: 1, defaultRoute: route({ timeoutMs: 7_200_000 }) };
 
@@ -39,17 +40,20 @@ test.each([2, 150])("it follows each outage of a server that answers in %d ms", 
   expect(place.rows().map(({ attempt }) => attempt)).toEqual([1, 0]);
 });
 
-test.each(["busy", "io"] as const)("after %s errors, a file must accept a claim", async (error) => {
-  const { wait, ...place } = withLongJobs(2);
-  const { health, mishaps } = place.runner("forever", PLAN);
-  mishaps.push(...Array(1_000).fill(error));
-  for (let second = 0; second < 120; second += 1) {
-    await wait(1);
-    expect(health.check().healthy).toBe(false);
-  }
+rareTest.each(["busy", "io"] as const)(
+  "after %s errors, a file must accept a claim",
+  async (error) => {
+    const { wait, ...place } = withLongJobs(2);
+    const { health, mishaps } = place.runner("forever", PLAN);
+    mishaps.push(...Array(1_000).fill(error));
+    for (let second = 0; second < 120; second += 1) {
+      await wait(1);
+      expect(health.check().healthy).toBe(false);
+    }
 
-  mishaps.length = 0;
-  await wait(2);
-  expect(health.check().healthy).toBe(true);
-  expect(place.commands).toHaveLength(1);
-});
+    mishaps.length = 0;
+    await wait(2);
+    expect(health.check().healthy).toBe(true);
+    expect(place.commands).toHaveLength(1);
+  },
+);

@@ -8,6 +8,7 @@ import { fixedZone } from "../../src/core/time_zones.ts";
 import type { Plan } from "../../src/runner/plan.ts";
 import { enqueueOne, T0 } from "../support/basics.ts";
 import { type World, world } from "./world.ts";
+import { rareTest } from "../support/matrix.ts";
 
 const PERIOD_S = 20;
 const request = checkRequest({ kind: "ping", deliver_to: "seat-1" });
@@ -37,7 +38,7 @@ function record({ db }: World): () => number[] {
   return () => all.all().map((row) => Number(occurrenceOf(row)?.scheduled_at) - T0);
 }
 
-test("three runners miss no occurrence, whichever commit one of them crashes at", async () => {
+rareTest("three runners miss no occurrence, whichever commit one of them crashes at", async () => {
   const place = world();
   const fired = record(place);
   const runners = [0, 1, 0].map((at) => place.runner("forever", PLANS[at]));

@@ -19,6 +19,7 @@ import { openOptions } from "../fixtures/store/open_options.ts";
 import { POLICY, row, scratch, T0, take } from "../support/basics.ts";
 import knownSums from "../../src/store/sqlite/schema/sums.json";
 import { installRevision } from "../fixtures/revisions.ts";
+import { rareTest } from "../support/matrix.ts";
 
 const RELEASES = join(import.meta.dir, "..", "fixtures", "releases");
 /** A time after all times in these files. */
@@ -38,7 +39,7 @@ describe.each(readdirSync(RELEASES))("the file of release %s", (release) => {
     return openDatabase(openOptions(dir.file("outbox.db")));
   }
 
-  test("is migrated with every row unchanged, and with correct caches", async () => {
+  rareTest("is migrated with every row unchanged, and with correct caches", async () => {
     using dir = scratch();
     copyFileSync(join(RELEASES, release, "outbox.db"), dir.file("old.db"));
     const old = new Database(dir.file("old.db"), { readwrite: true, strict: true });

@@ -9,7 +9,7 @@ import { sampled } from "../../src/store/sqlite/stats.ts";
 import type { Happened } from "../../src/store/view.ts";
 import { ack, deliver, enqueue } from "../../src/index.ts";
 import { count, countedEntropy, handClock, memory, POLICY, T0 } from "../support/basics.ts";
-import { scaled } from "../support/matrix.ts";
+import { rareTest, scaled } from "../support/matrix.ts";
 
 const REPORT = { exit: 0, signal: null, durationMs: 1, head: "", tail: "" };
 const OK: Outcome = { kind: "ok", report: REPORT };
@@ -174,7 +174,7 @@ describe("the last hour, day and week", () => {
     expect(count(db, "dispatch_samples")).toBe(2);
   });
 
-  test("stay below 2,100 rows, however long something happens every minute", async () => {
+  rareTest("stay below 2,100 rows, however long something happens every minute", async () => {
     const { db, clock, store } = world();
     // Only the counters are written, without messages.
     const raise = db.query(

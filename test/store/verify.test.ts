@@ -3,13 +3,14 @@ import { Database } from "bun:sqlite";
 import { expect, spyOn, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { openReadOnly } from "../../src/store/sqlite/connection.ts";
+import { rareTest } from "../support/matrix.ts";
 import { Workstation } from "../support/workstation.ts";
 import { writeDatabase } from "../fixtures/store/stages.ts";
 import { scratch, T0 } from "../support/basics.ts";
 
 const PAGE = 4096;
 
-test.each([
+rareTest.each([
   ["dispatch_outbox", "SELECT 1"],
   ["dispatch_due", "SELECT 1"],
   ["status_transitions", "CREATE TABLE orders (id)"],

@@ -19,6 +19,7 @@ import {
 import { hostClock } from "../../src/platform/host.ts";
 import { output } from "../fixtures/output.ts";
 import { count, scratch } from "../support/basics.ts";
+import { rareTest } from "../support/matrix.ts";
 
 const PING: EnqueueRequest = { kind: "ping", deliver_to: "seat-1" };
 
@@ -596,7 +597,7 @@ describe("an invalid argument is refused with a readable data error, and changes
     ],
     ["force in text", (db) => purge(db, 1, any({ force: "no" })), "force must be a boolean"],
   ];
-  test.each(wrong)("%s", (_, call, words) => {
+  rareTest.each(wrong)("%s", (_, call, words) => {
     const db = shop();
     enqueue(db, PING);
     expect(refusal(() => call(db))).toStartWith(`data: ${words}`);

@@ -2,6 +2,7 @@
 import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
 import { GAP_MS, MAX_LISTENERS } from "../../src/web/events.ts";
+import { rareTest } from "../support/matrix.ts";
 import { until, Workstation } from "../support/workstation.ts";
 import { freshDatabase } from "../fixtures/postgres/database.ts";
 import { Serving } from "./serving.ts";
@@ -52,7 +53,7 @@ test.concurrent(
   },
 );
 
-test.concurrent(
+rareTest.concurrent(
   "a change on a server is reported, and the connection is closed when no page is listening",
   async () => {
     await using fresh = await freshDatabase({ install: true });
@@ -66,7 +67,7 @@ test.concurrent(
   },
 );
 
-test.concurrent(
+rareTest.concurrent(
   "a database that appears and stays busy is reported twice a second at most",
   async () => {
     using host = new Workstation();

@@ -1,6 +1,7 @@
 /** "Run now" enqueues the message of a schedule once, under the rules of every other change. */
 import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
+import { rareTest } from "../support/matrix.ts";
 import { DISPATCH, until, Workstation } from "../support/workstation.ts";
 import { asUser } from "../fixtures/postgres/connecting.ts";
 import { freshRole } from "../fixtures/postgres/database.ts";
@@ -36,7 +37,7 @@ test("a paused schedule runs once for two requests, even before there is a datab
   expect((await new Looking(host).overview()).schedules).toEqual(schedules);
 });
 
-test("the report names the message in its source, and warns if it has no route", async () => {
+rareTest("the report names the message in its source, and warns if it has no route", async () => {
   await using team = await reusedSchema();
   const dispatch = { routes: { other: DISPATCH } };
   using host = withStandup({ source: "team" }, { dispatch, sources: { team: team.address } });
@@ -51,7 +52,7 @@ test("the report names the message in its source, and warns if it has no route",
   expect(await host.listField("deliver_to", "--source team")).toEqual(["team", "team"]);
 });
 
-test("a read-only dashboard or role cannot run it", async () => {
+rareTest("a read-only dashboard or role cannot run it", async () => {
   await using team = await reusedSchema();
   using host = withStandup({}, { database: team.address });
   const role = await freshRole();
@@ -66,7 +67,7 @@ test("a read-only dashboard or role cannot run it", async () => {
   expect(await (await web.ask(`api/preview?${RUN}`)).text()).toContain("read-only access");
 });
 
-test("only the schedule that the dialog showed is run", async () => {
+rareTest("only the schedule that the dialog showed is run", async () => {
   using host = withStandup();
   await host.runLine("run --once");
   await using web = await Serving.start(host);
@@ -81,7 +82,7 @@ test("only the schedule that the dialog showed is run", async () => {
   expect(host.rows()).toEqual([]);
 });
 
-test("the server answers while a run waits for a lock", async () => {
+rareTest("the server answers while a run waits for a lock", async () => {
   using host = withStandup();
   await host.runLine("run --once");
   await using web = await Serving.start(host);

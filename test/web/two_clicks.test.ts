@@ -3,6 +3,7 @@ import { expect, spyOn, test } from "bun:test";
 import fs from "node:fs";
 import { build, NOW, type State, STATES } from "../cli/states.ts";
 import { Looking, STOPPED } from "./looking.ts";
+import { rareTest } from "../support/matrix.ts";
 
 /** Returns each explanation that a person finds, with its commands, as one line. */
 async function found(page: Looking): Promise<string> {
@@ -41,7 +42,7 @@ const CAUSES: readonly (readonly [string, State | undefined, RegExp])[] = [
   ["a typo in the settings", STATES["status-typo"], /time_out.* outbox config edit/],
 ];
 
-test.each(CAUSES)("%s", async (_, state, wanted) => {
+rareTest.each(CAUSES)("%s", async (_, state, wanted) => {
   using place = await build(state, NOW);
   expect(await found(new Looking(place, STOPPED))).toMatch(wanted);
 });

@@ -3,6 +3,7 @@ import { afterAll, expect, spyOn, test } from "bun:test";
 import * as fs from "node:fs";
 import * as macos from "../../../src/platform/macos.ts";
 import { inProcess } from "../../support/in_process.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { Workstation } from "../../support/workstation.ts";
 
 const FLAG = "--allow-network-fs";
@@ -48,7 +49,7 @@ test.each([
   expect(place.sql("SELECT count(*) FROM dispatch_outbox")).toHaveLength(1);
 });
 
-test.each(["run --once", "run --dry-run", "status", "status --check"])(
+rareTest.each(["run --once", "run --dry-run", "status", "status --check"])(
   "%s objects to an existing database on NFS unless it has the flag",
   async (line) => {
     using place = new Workstation();

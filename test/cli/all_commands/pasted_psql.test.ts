@@ -5,7 +5,7 @@ import { dirname, join } from "node:path";
 import type { Result } from "../../support/home.ts";
 import { inProcess } from "../../support/in_process.ts";
 import { Workstation } from "../../support/workstation.ts";
-import { matrix } from "../../support/matrix.ts";
+import { matrix, rareTest } from "../../support/matrix.ts";
 
 const ENQUEUE = ["enqueue", "--kind", "a", "--to", "me", "--quiet"];
 const DISPATCH = { notify_template: ["true"] };
@@ -69,7 +69,7 @@ test.each(matrix(4, PASTED))("%s is refused, and creates nothing", async (text) 
   expect(files()).toEqual(before);
 });
 
-test.each([
+rareTest.each([
   "psql",
   "psql.db",
   "my psql notes.db",
@@ -90,14 +90,17 @@ test.each([
   expect(readdirSync(host.home)).toContain(name.replace("./", ""));
 });
 
-test.each(["psql -h db", "Server=db;User Id=app;"])("an existing %p still opens", async (name) => {
-  using host = new Workstation().settings({ dispatch: DISPATCH });
-  await host.runInProcess([...ENQUEUE, "--db", `./${name}`]);
-  await host.runInProcess([...ENQUEUE, "--db", name]);
-  renameSync(host.file(name), join(dirname(host.settingsFile), name));
-  host.settings({ database: name, dispatch: DISPATCH });
-  expect(await host.jsonInProcess(["ls"])).toHaveLength(2);
-});
+rareTest.each(["psql -h db", "Server=db;User Id=app;"])(
+  "an existing %p still opens",
+  async (name) => {
+    using host = new Workstation().settings({ dispatch: DISPATCH });
+    await host.runInProcess([...ENQUEUE, "--db", `./${name}`]);
+    await host.runInProcess([...ENQUEUE, "--db", name]);
+    renameSync(host.file(name), join(dirname(host.settingsFile), name));
+    host.settings({ database: name, dispatch: DISPATCH });
+    expect(await host.jsonInProcess(["ls"])).toHaveLength(2);
+  },
+);
 
 test("a psql command with keywords gets the advice for commands, not for files", async () => {
   using host = new Workstation().settings({ dispatch: DISPATCH });

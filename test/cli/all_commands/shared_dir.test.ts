@@ -3,6 +3,7 @@ import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
 import { chmodSync, mkdirSync } from "node:fs";
 import { BINARY, ID } from "../../support/home.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { Workstation } from "../../support/workstation.ts";
 
 const FLAG = "--allow-shared-dir";
@@ -53,18 +54,24 @@ test("suggested commands have each flag once", async () => {
   }
 });
 
-test("the suggested install and repair work, and have the flag only where it is needed", async () => {
-  using place = sharedVolume();
-  for (const file of ["data/shop.db", "private.db"])
-    for (const change of ["CREATE TABLE orders (id)", "DROP VIEW dispatch_turn"]) {
-      const path = place.file(file);
-      using db = new Database(path);
-      db.run(change);
-      const flags = ["--db", path, FLAG];
-      const report = await place.runInProcess(["status", ...flags], { code: 1, stdout: /migrate/ });
-      const suggested = /: {2,}outbox (migrate .*)/.exec(report)?.[1]?.split(/\s+/) ?? [];
-      expect(suggested.includes(FLAG)).toBe(file !== "private.db");
-      await place.runInProcess(suggested, { stdout: /^/, stderr: /^/ });
-      await place.runInProcess([...ENQUEUE, ...flags], { stdout: ID });
-    }
-});
+rareTest(
+  "the suggested install and repair work, and have the flag only where it is needed",
+  async () => {
+    using place = sharedVolume();
+    for (const file of ["data/shop.db", "private.db"])
+      for (const change of ["CREATE TABLE orders (id)", "DROP VIEW dispatch_turn"]) {
+        const path = place.file(file);
+        using db = new Database(path);
+        db.run(change);
+        const flags = ["--db", path, FLAG];
+        const report = await place.runInProcess(["status", ...flags], {
+          code: 1,
+          stdout: /migrate/,
+        });
+        const suggested = /: {2,}outbox (migrate .*)/.exec(report)?.[1]?.split(/\s+/) ?? [];
+        expect(suggested.includes(FLAG)).toBe(file !== "private.db");
+        await place.runInProcess(suggested, { stdout: /^/, stderr: /^/ });
+        await place.runInProcess([...ENQUEUE, ...flags], { stdout: ID });
+      }
+  },
+);

@@ -6,7 +6,7 @@ import { dirname } from "node:path";
 import { faultOfFile } from "../../../src/store/sqlite/file/damage.ts";
 import { RESTORE, RESTORED, runSql } from "../../fixtures/restore.ts";
 import { Workstation } from "../../support/workstation.ts";
-import { matrix } from "../../support/matrix.ts";
+import { matrix, rareTest } from "../../support/matrix.ts";
 
 const PAGE = 4096;
 /** More rows than SQLite reports findings. */
@@ -137,7 +137,7 @@ describe.each(matrix(2, Object.entries(APPLICATIONS)))("an application with %s",
 });
 
 describe.each(matrix(1, Object.entries(ON_OUR_TABLES)))("on an outbox table, %s", (_, sql) => {
-  test.each(["SELECT 1", "CREATE TABLE orders (a, b AS ({hex|own}(a)))"])(
+  rareTest.each(["SELECT 1", "CREATE TABLE orders (a, b AS ({hex|own}(a)))"])(
     "is no damage (%s)",
     async (more) => {
       using place = await withApplication(`${sql}; ${more}`);
@@ -145,7 +145,7 @@ describe.each(matrix(1, Object.entries(ON_OUR_TABLES)))("on an outbox table, %s"
     },
   );
 
-  test("hides no damage to the last message", async () => {
+  rareTest("hides no damage to the last message", async () => {
     using place = await withApplication(sql);
     // The row and each index get a different key.
     for (let n = 0; readFileSync(place.database).includes("key-150"); n++)
@@ -155,7 +155,7 @@ describe.each(matrix(1, Object.entries(ON_OUR_TABLES)))("on an outbox table, %s"
   });
 });
 
-test.each([
+rareTest.each([
   "NULL in a NOT NULL column",
   "a column that raises an error",
   "a column with its own function",

@@ -4,6 +4,7 @@ import { chmodSync, mkdirSync, readFileSync, statSync, symlinkSync, writeFileSyn
 import { join } from "node:path";
 import { settingsSchema } from "../../../src/settings/json_schema.ts";
 import { type Expected, TestHome } from "../../support/home.ts";
+import { rareTest } from "../../support/matrix.ts";
 
 /** Writes a settings file that outbox trusts, and returns its path. */
 function settings(place: TestHome, text: string): string {
@@ -90,7 +91,7 @@ test("config check requires a command for dead-letter alerts", async () => {
   await check(`mail: ${cat}, dead_letter: null`, others);
 });
 
-test("config check warns of a command that others can change", async () => {
+rareTest("config check warns of a command that others can change", async () => {
   using place = new TestHome();
   const bin = join(place.home, "bin");
   mkdirSync(bin);
@@ -108,24 +109,27 @@ test("config check warns of a command that others can change", async () => {
   await place.run(["config", "check", "--config", file], { stdout: `${file}: ok\n` });
 });
 
-test("init writes the file that is named, and never over an existing one or through a link", async () => {
-  using place = new TestHome();
-  const file = join(place.home, "mine.yaml");
-  await place.run(["init", "mine.yaml"], { stdout: `${file}\n` });
-  const again = {
-    code: 1,
-    stderr: new RegExp(`${file} .*exists`),
-  };
-  await place.run(["init", "mine.yaml"], again);
-  await place.run(["init", "--config", file], again);
-  await place.run(["init"], again, { env: { OUTBOX_CONFIG: file } });
-  symlinkSync(join(place.home, "elsewhere"), join(place.home, "link.yaml"));
-  await place.run(["init", "link.yaml"], { code: 1, stderr: /link\.yaml .*exists/ });
-  await place.run(["init", "no/such/place.yaml"], {
-    code: 74,
-    stderr: /directory does not exist/,
-  });
-});
+rareTest(
+  "init writes the file that is named, and never over an existing one or through a link",
+  async () => {
+    using place = new TestHome();
+    const file = join(place.home, "mine.yaml");
+    await place.run(["init", "mine.yaml"], { stdout: `${file}\n` });
+    const again = {
+      code: 1,
+      stderr: new RegExp(`${file} .*exists`),
+    };
+    await place.run(["init", "mine.yaml"], again);
+    await place.run(["init", "--config", file], again);
+    await place.run(["init"], again, { env: { OUTBOX_CONFIG: file } });
+    symlinkSync(join(place.home, "elsewhere"), join(place.home, "link.yaml"));
+    await place.run(["init", "link.yaml"], { code: 1, stderr: /link\.yaml .*exists/ });
+    await place.run(["init", "no/such/place.yaml"], {
+      code: 74,
+      stderr: /directory does not exist/,
+    });
+  },
+);
 
 test("init says at once that its file will be refused where others can write", async () => {
   using place = new TestHome();
@@ -158,7 +162,7 @@ test("config check reports each mistake on its own line and exits 78", async () 
   expect(answer).toEqual({ file, ok: false, problems: reported, warnings: [] });
 });
 
-test("a wrong file is reported by its first mistake and the number of others", async () => {
+rareTest("a wrong file is reported by its first mistake and the number of others", async () => {
   using place = new TestHome();
   const file = settings(place, "a: 1\nb: 2\n");
   const stderr = `outbox: ${file}:1:1: a is not a known setting; 1 more: run outbox config check to list them`;

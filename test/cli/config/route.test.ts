@@ -18,6 +18,7 @@ import { hostClock } from "../../../src/platform/host.ts";
 import { loadSettings } from "../../../src/settings/mistakes.ts";
 import { hasExampleRoute } from "../../../src/settings/skeleton.ts";
 import { inProcess } from "../../support/in_process.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { sh, Workstation } from "../../support/workstation.ts";
 
 const LOCK = `${import.meta.dir}/../../../src/app/setup/settings_lock.ts`;
@@ -75,7 +76,7 @@ describe("a URL is taken as the service gives it", () => {
   const HOOK = "webhooks/12/a-B_c";
   const FLOW =
     "https://a.example/powerautomate/automations/direct/workflows/1f/triggers/manual/paths/invoke?api-version=1&sp=%2Ftriggers%2Fmanual%2Frun&sv=1.0&sig=a-B_c";
-  test.each([
+  rareTest.each([
     ["ntfy", "ntfy.example/my_topic", "https://ntfy.example/my_topic"],
     ["ntfy", " http://u:p@nas:8080/t/ ", "http://u:p@nas:8080/t"],
     ["ntfy", "https://a.example/t?auth=QQ", "https://a.example/t?auth=QQ"],
@@ -119,7 +120,7 @@ test("a script passes the values on stdin, one per line", async () => {
   });
 });
 
-test.each([
+rareTest.each([
   ["ntfy https://SECRET.example", "", 65, "invalid topic URL for ntfy; use the server and"],
   ["ntfy ntfy://SECRET", "", 65, "invalid topic URL"],
   ["ntfy http://me:a#SECRET@a.example/t", "", 65, "write it as %23"],
@@ -157,7 +158,7 @@ test("the other subcommands take no service and no kind", async () => {
 });
 
 describe("an existing route", () => {
-  test.each([
+  rareTest.each([
     [{ notify_template: sh("exit 0") }, ""],
     [{ routes: { k: { notify_template: sh("exit 0") } } }, " --kind k"],
     [{ routes: { k: null } }, " --kind k"],
@@ -183,7 +184,7 @@ describe("an existing route", () => {
     expect(read(home, "ntfy-2.url")).toBe("https://ntfy.example/SECRET2\n");
   });
 
-  test("a repeat keeps a looser pace, which only --force corrects", async () => {
+  rareTest("a repeat keeps a looser pace, which only --force corrects", async () => {
     using home = new Workstation();
     const line = "config route teams a.example/workflows/1?sig=SECRET";
     await home.runLine(line);
@@ -195,7 +196,7 @@ describe("an existing route", () => {
     expect(settingsOf(home).dispatch.pace).toBe(12_000);
   });
 
-  test("a repeat keeps Telegram's saved parameters, which only --force drops", async () => {
+  rareTest("a repeat keeps Telegram's saved parameters, which only --force drops", async () => {
     using home = new Workstation();
     const url = "https://a.example/bot1:a/sendMessage?chat_id=5&text=test";
     const run = (flags = "") =>
@@ -226,17 +227,20 @@ describe("an existing route", () => {
     expect(settingsOf(home).dispatch.pace).toBe(9_000);
   });
 
-  test.each(["init", "--version"])("parallel commands after %s keep all routes", async (first) => {
-    using home = new Workstation();
-    await home.runLine(first);
-    const kinds = ["a", "b", "c"];
-    const run = (kind: string) => home.runUnchecked([...NTFY.split(" "), "--kind", kind]);
-    const results = await Promise.all(kinds.map(run));
-    expect(results.map(({ code }) => code)).toEqual([0, 0, 0]);
-    expect([...settingsOf(home).dispatch.routes.keys()].toSorted()).toEqual(kinds);
-  });
+  rareTest.each(["init", "--version"])(
+    "parallel commands after %s keep all routes",
+    async (first) => {
+      using home = new Workstation();
+      await home.runLine(first);
+      const kinds = ["a", "b", "c"];
+      const run = (kind: string) => home.runUnchecked([...NTFY.split(" "), "--kind", kind]);
+      const results = await Promise.all(kinds.map(run));
+      expect(results.map(({ code }) => code)).toEqual([0, 0, 0]);
+      expect([...settingsOf(home).dispatch.routes.keys()].toSorted()).toEqual(kinds);
+    },
+  );
 
-  test("init --add waits for another edit, whose lock ends with its process", async () => {
+  rareTest("init --add waits for another edit, whose lock ends with its process", async () => {
     using home = new Workstation();
     await home.runLine("init");
     const script = `
@@ -269,7 +273,7 @@ describe("an existing route", () => {
 describe("secret files", () => {
   const via = { http: { url: { file: "ntfy.url" } } };
 
-  test("two settings files do not share one", async () => {
+  rareTest("two settings files do not share one", async () => {
     using home = new Workstation();
     for (const name of ["a", "b"]) await home.runLine(`${NTFY} --config ${name}.yaml`);
     await home.runLine(`${NTFY}2 --config b.yaml --force`);
@@ -294,7 +298,7 @@ describe("secret files", () => {
   const SAME = "https://ntfy.example/SECRET\n";
 
   // Each row fails exactly one of the conditions for using a file.
-  test.each([
+  rareTest.each([
     ["has another value", via, "https://old.example/old\n", 0o600],
     ["the route does not read", {}, SAME, 0o600],
     ["others can read", via, SAME, 0o644],
@@ -311,7 +315,7 @@ describe("secret files", () => {
     expect(await home.runLine("config show")).toMatch(/dispatch\.http\.url +file \S+ntfy-2\.url/);
   });
 
-  test("a corrected route keeps its file name after the old file is deleted", async () => {
+  rareTest("a corrected route keeps its file name after the old file is deleted", async () => {
     using home = new Workstation();
     await home.runLine(`${NTFY}typo`);
     await home.runLine(`${NTFY} --force`);

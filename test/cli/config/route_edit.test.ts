@@ -6,7 +6,7 @@ import { loadSettings } from "../../../src/settings/mistakes.ts";
 import { RECIPES } from "../../../src/settings/recipes.ts";
 import { hasExampleRoute, skeleton } from "../../../src/settings/skeleton.ts";
 import { initSettings } from "../../compatibility/init_settings.ts";
-import { matrix } from "../../support/matrix.ts";
+import { matrix, rareTest } from "../../support/matrix.ts";
 import { sh, Workstation } from "../../support/workstation.ts";
 
 const OWN = { notify_template: ["true"] };
@@ -59,7 +59,7 @@ const CASES = FILES.flatMap((file, at) =>
     .map((layout) => ({ ...file, layout })),
 );
 
-test.each(matrix(4, CASES))("$name, $layout", async ({ text: plain, layout }) => {
+rareTest.each(matrix(4, CASES))("$name, $layout", async ({ text: plain, layout }) => {
   const text = LAYOUTS[layout]?.(plain) ?? "";
   using home = new Workstation().settingsText(text);
   const [before, pings] = [settingsOf(home), await pingValues(home)];
@@ -125,7 +125,7 @@ test("the lines of a replaced route become comments, and its neighbours stay", a
   expect(settingsOf(home).dispatch.routes.get("404")).toMatchObject({ max_attempts: 10 });
 });
 
-test.each(["a: b # c", "../x", "true", "{text}", "日本", "${HOME}"])(
+rareTest.each(["a: b # c", "../x", "true", "{text}", "日本", "${HOME}"])(
   "the kind %s is only a key",
   async (kind) => {
     using home = new Workstation();
@@ -136,7 +136,7 @@ test.each(["a: b # c", "../x", "true", "{text}", "日本", "${HOME}"])(
   },
 );
 
-test("a route with its own command does not wait for ntfy's pace", async () => {
+rareTest("a route with its own command does not wait for ntfy's pace", async () => {
   const routes = { ping: { notify_template: sh("exit 0") } };
   using home = new Workstation().settings({ dispatch: { routes } });
   await connect(home, "ntfy");
@@ -144,7 +144,7 @@ test("a route with its own command does not wait for ntfy's pace", async () => {
   expect(await home.listField("status")).toEqual(["delivered", "delivered", "delivered"]);
 });
 
-test("nor do the pings of a later init --agents --add", async () => {
+rareTest("nor do the pings of a later init --agents --add", async () => {
   using home = new Workstation();
   await connect(home, "ntfy");
   await home.runLine("init --agents --add");
@@ -158,7 +158,7 @@ describe("alerts.to", () => {
     expect(settingsOf(home).alerts.to).toBe("me");
   });
 
-  test.each([
+  rareTest.each([
     [{}, "", "me"],
     [{ defaults: { to: "-100" } }, "", "-100"],
     [{ defaults: { to: "a: b" }, alerts: { on: ["expired"] } }, "", "a: b"],
@@ -192,7 +192,7 @@ describe("limits and retries", () => {
     expect(written(home).routes).toMatchObject({ own: OWN, k: { retry_for: "3d" } });
   });
 
-  test("a stricter limit stays, and a looser one goes to the route that used it", async () => {
+  rareTest("a stricter limit stays, and a looser one goes to the route that used it", async () => {
     using home = new Workstation();
     home.settings({ dispatch: { pace: "1m", per_destination: 1, routes: { own: OWN } } });
     await connect(home, "pushover");
@@ -205,7 +205,7 @@ describe("limits and retries", () => {
   });
 });
 
-test.each([
+rareTest.each([
   ["aliases", "dispatch:\n  routes:\n    a: &r { notify_template: [cat] }\n    b: *r\n"],
   [
     "aliases",

@@ -3,6 +3,7 @@ import { describe, expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { ASKED, converse, READY } from "../../support/converse.ts";
 import { BINARY } from "../../support/home.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { Workstation } from "../../support/workstation.ts";
 
 const [CTRL_C, CTRL_D, CTRL_Z] = ["\x03", "\x04", "\x1a"];
@@ -21,7 +22,7 @@ test("it asks for each value, and shows none", async () => {
   expect(home.lines(".config/outbox/telegram.chat")).toEqual(["-100987"]);
 });
 
-test.each([CTRL_C, CTRL_D])("%j ends it, and nothing is saved", async (key) => {
+rareTest.each([CTRL_C, CTRL_D])("%j ends it, and nothing is saved", async (key) => {
   using home = new Workstation();
   const { code } = await converse(home, TELEGRAM, [
     [ASKED, "12:SECRET\r"],
@@ -34,7 +35,7 @@ test.each([CTRL_C, CTRL_D])("%j ends it, and nothing is saved", async (key) => {
 describe.each([["sh -i"], ["bash --norc -i"]])("in a script under %s", (shell) => {
   const SCRIPT = `sh -c '"$OUTBOX" config route ntfy; touch after'\r`;
 
-  test("Ctrl-Z suspends the script, and fg asks again", async () => {
+  rareTest("Ctrl-Z suspends the script, and fg asks again", async () => {
     using home = new Workstation();
     const { screen } = await converse(home, shell.split(" "), [
       [READY, SCRIPT],
@@ -48,7 +49,7 @@ describe.each([["sh -i"], ["bash --norc -i"]])("in a script under %s", (shell) =
     expect(home.lines(".config/outbox/ntfy.url")).toEqual(["https://ntfy.example/SECRET2"]);
   });
 
-  test("Ctrl-C ends the script", async () => {
+  rareTest("Ctrl-C ends the script", async () => {
     using home = new Workstation();
     await converse(home, shell.split(" "), [
       [READY, SCRIPT],
@@ -73,7 +74,7 @@ test("after Ctrl-C, a shell that keeps no modes of its own has its echo back", a
   expect(screen).toContain("exit # echoed");
 });
 
-test("without job control, Ctrl-Z does not reveal the answer", async () => {
+rareTest("without job control, Ctrl-Z does not reveal the answer", async () => {
   using home = new Workstation();
   const { code, screen } = await converse(home, TELEGRAM, [
     [ASKED, `${CTRL_Z}12:SECRET\r`],

@@ -3,6 +3,7 @@ import { describe, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { CRONTAB } from "../../docs/reader.ts";
 import { reusedSchema } from "../../fixtures/postgres/reuse.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { until, Workstation } from "../../support/workstation.ts";
 
 const NTFY = "config route ntfy https://ntfy.example/SECRET";
@@ -59,7 +60,7 @@ describe("if other routes share the pace that Teams would change", () => {
   const cat = { notify_template: ["cat"] };
   const sharing = (pace: string) => ({ dispatch: { pace, ...cat, routes: { a: cat, b: cat } } });
 
-  test("a pace that the webhook accepts stays, with a warning", async () => {
+  rareTest("a pace that the webhook accepts stays, with a warning", async () => {
     using home = new Workstation().settings(sharing("1s"));
     for (const line of [TEAMS, TEAMS, TEAMS.replace("SECRET", "SECRET2")])
       expect(await warnings(home, line)).toMatch(/may exceed.*set pace: 12s in the settings$/m);
@@ -82,7 +83,7 @@ describe("--force names what it drops or loosens", () => {
     expect: { ok: true },
   };
 
-  test.each([
+  rareTest.each([
     ["", { pace: "1m", http }],
     [" --kind k", { routes: { k: { pace: "1m", http } } }],
   ])("with the flags %j", async (flags, dispatch) => {
@@ -100,14 +101,14 @@ describe("--force names what it drops or loosens", () => {
     expect(await warnings(home, line)).toMatch(/dropped notify_template\n.*from 2s to none$/);
   });
 
-  test("and nothing if only the example command or the URL is replaced", async () => {
+  rareTest("and nothing if only the example command or the URL is replaced", async () => {
     using home = new Workstation();
     expect(await warnings(home, `${NTFY} --force`)).toBe("");
     expect(await warnings(home, `${NTFY}2 --force`)).not.toContain("--force");
   });
 });
 
-test.each([
+rareTest.each([
   [
     "git init -q",
     {},
@@ -124,7 +125,7 @@ test.each([
   expect(await warnings(home, NTFY, env)).toMatch(warning);
 });
 
-test.each(["SQLite", "PostgreSQL"])(
+rareTest.each(["SQLite", "PostgreSQL"])(
   "cron is named only without a runner, on %s",
   async (engine) => {
     await using schema = engine === "SQLite" ? null : await reusedSchema();

@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { existsSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { TestHome } from "../../support/home.ts";
+import { rareTest } from "../../support/matrix.ts";
 
 const DIRECTORY = ".config/outbox";
 const ENQUEUE = ["enqueue", "--kind", "k", "--to", "me"];
@@ -61,7 +62,7 @@ test.each(["${URL}", "postgres://me:${PASSWORD}@SERVER/app"])(
   },
 );
 
-test.each([
+rareTest.each([
   ["database: ${UNSET}", /UNSET/],
   ["database: $UNSET", /UNSET/],
   ["database: ${EMPTY}/a.db", /EMPTY/],

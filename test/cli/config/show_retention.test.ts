@@ -4,6 +4,7 @@ import { expect, test } from "bun:test";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { TestHome } from "../../support/home.ts";
+import { rareTest } from "../../support/matrix.ts";
 
 const RELEASES = join(import.meta.dir, "../../fixtures/releases");
 
@@ -14,7 +15,7 @@ test("a missing database is not created", async () => {
   expect(existsSync(file)).toBe(false);
 });
 
-test.each([
+rareTest.each([
   ["aa1a355a", 0, /workers.*retention.delivered is 2s/],
   ["aa1a355a", 65, /workers.*retention.delivered is 2s/],
   ["a41a6376", 65, /is unavailable/],

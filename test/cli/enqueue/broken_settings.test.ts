@@ -1,6 +1,7 @@
 /** A mistake in the settings loses no message, unless it could go to the wrong database. */
 import { expect, test } from "bun:test";
 import { chmodSync, writeFileSync } from "node:fs";
+import { rareTest } from "../../support/matrix.ts";
 import { Workstation } from "../../support/workstation.ts";
 
 const SOUND = "dispatch:\n  notify_template: [/bin/true]\n  retry_for: 3d\ndefaults: { to: me }\n";
@@ -35,7 +36,7 @@ test.each([
   expect(place.rows().map(({ max_attempts }) => max_attempts)).toEqual([149, 149]);
 });
 
-test.each([
+rareTest.each([
   "databse: other",
   "database other",
   "  db_path: other",
@@ -70,7 +71,7 @@ test("an unsafe file stays refused, and only readable defaults count", async () 
   await place.runInProcess(ENQUEUE, { code: 77, stderr: /writable/ });
 });
 
-test.each([
+rareTest.each([
   ["retry_fro: 3d", 149],
   ["retry_for: 3 dyas", 1_445],
   ["routes: { k: { retryFor: 3d } }", 149],

@@ -1,6 +1,7 @@
 /** `enqueue` with a dedup key whose first message has ended. */
 import { expect, test } from "bun:test";
 import { ID } from "../../support/home.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { sh, Workstation } from "../../support/workstation.ts";
 
 const ASK = ["enqueue", "--kind", "backup", "--to", "me", "--dedup-key", "backup:today"];
@@ -49,7 +50,7 @@ test.concurrent(
   },
 );
 
-test.concurrent(
+rareTest.concurrent(
   "a duplicate of a cancelled or expired message is reported too, and so is that of a heartbeat",
   async () => {
     using place = new Workstation().settings({ dispatch: { notify_template: ["/bin/true"] } });
@@ -71,7 +72,7 @@ test.concurrent(
   },
 );
 
-test.concurrent(
+rareTest.concurrent(
   "on a terminal the command has its own line, and a delivered duplicate is reported too",
   async () => {
     using place = await died();

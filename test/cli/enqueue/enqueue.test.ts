@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { inProcess } from "../../support/in_process.ts";
 import { ID, TestHome } from "../../support/home.ts";
+import { rareTest } from "../../support/matrix.ts";
 
 const TO = ["--kind", "k", "--to", "d"];
 const envelope = (row: Record<string, unknown> | undefined) =>
@@ -250,7 +251,7 @@ test.each([
   expect(existsSync(place.database)).toBeFalse();
 });
 
-test("invalid UTF-8 is rejected in a destination and in a JSON file", async () => {
+rareTest("invalid UTF-8 is rejected in a destination and in a JSON file", async () => {
   using place = new TestHome();
   const argv = await place.sh(`outbox enqueue --kind k --to "$(printf 'a\\377')"`);
   expect(argv).toMatchObject({ code: 65, stdout: "" });
@@ -407,7 +408,7 @@ test.each([
   expect(existsSync(place.database)).toBeFalse();
 });
 
-test("an ID that cannot be printed gives exit 74, and is named on stderr", async () => {
+rareTest("an ID that cannot be printed gives exit 74, and is named on stderr", async () => {
   using place = new TestHome();
   const full = await place.sh("outbox enqueue --kind k --to d > /dev/full");
   expect(full).toMatchObject({ code: 74, stdout: "" });
@@ -417,7 +418,7 @@ test("an ID that cannot be printed gives exit 74, and is named on stderr", async
   expect(await place.jsonInProcess(["ls"])).toHaveLength(2);
 });
 
-test("closed streams change nothing else", async () => {
+rareTest("closed streams change nothing else", async () => {
   using place = new TestHome();
   expect(await place.sh("outbox enqueue --kind k --to d <&- 2>&-")).toMatchObject({
     code: 0,
@@ -497,7 +498,7 @@ test("a heartbeat accepts a clock time, a text and a request for an acknowledgem
   });
 });
 
-test("of two clock times the second comes after the first", async () => {
+rareTest("of two clock times the second comes after the first", async () => {
   using place = new TestHome();
   const times = ["--not-before", "22:00", "--expires-at", "06:00"];
   await place.run(["enqueue", ...TO, ...times], { stdout: ID }, { env: { TZ: "UTC" } });
@@ -528,7 +529,7 @@ test("--quiet prints no id, and every warning", async () => {
   expect((await place.sh("outbox enqueue --kind k --to d --quiet >/dev/full")).code).toBe(0);
 });
 
-test("revive with epoch 0 never expires, and one long past is reported once", async () => {
+rareTest("revive with epoch 0 never expires, and one long past is reported once", async () => {
   using place = new TestHome();
   await place.runInProcess(["revive", "a", "--reset-epoch", "0"], { stdout: ID });
   expect((await place.jsonInProcess(["ls"]))[0]).toMatchObject({

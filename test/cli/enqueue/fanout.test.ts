@@ -1,6 +1,7 @@
 /** `enqueue` with a repeated `--to`, on both engines. */
 import { describe, expect, test } from "bun:test";
 import { reusedSchema } from "../../fixtures/postgres/reuse.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { sh, Workstation } from "../../support/workstation.ts";
 
 const KEY = ["--dedup-key", "k"];
@@ -22,16 +23,20 @@ async function idsOf(place: Workstation, ...args: readonly string[]): Promise<un
 }
 
 describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
-  function scenario(name: string, body: (place: Workstation) => Promise<void>): void {
-    test(name, async () => {
-      await using server = engine === "SQLite" ? null : await reusedSchema();
-      using place = new Workstation().settings({
-        ...(server && { database: server.address }),
-        dispatch: { notify_template: sh('test "$OUTBOX_DELIVER_TO" != down') },
+  const declaring =
+    (declare: typeof test) =>
+    (name: string, body: (place: Workstation) => Promise<void>): void => {
+      declare(name, async () => {
+        await using server = engine === "SQLite" ? null : await reusedSchema();
+        using place = new Workstation().settings({
+          ...(server && { database: server.address }),
+          dispatch: { notify_template: sh('test "$OUTBOX_DELIVER_TO" != down') },
+        });
+        await body(place);
       });
-      await body(place);
-    });
-  }
+    };
+  const scenario = declaring(test);
+  const rareScenario = declaring(rareTest);
 
   scenario("each destination gets a key once, however the calls are grouped", async (place) => {
     const [a] = await idsOf(place, ...to("a"), ...KEY);
@@ -42,7 +47,7 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
     expect(await column(place, "deliver_to")).toBe("a b c");
   });
 
-  scenario("long destinations stay distinct, and URLs stay out of keys", async (place) => {
+  rareScenario("long destinations stay distinct, and URLs stay out of keys", async (place) => {
     const url = `https://example.com/${"s".repeat(2_000)}`;
     const args = [...to(`${url}1`, `${url}2`), ...KEY];
     const ids = await idsOf(place, ...args);
@@ -50,7 +55,7 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
     expect(await column(place, "dedup_key")).not.toContain("example");
   });
 
-  scenario("a conflict or invalid input stores nothing", async (place) => {
+  rareScenario("a conflict or invalid input stores nothing", async (place) => {
     await idsOf(place, ...to("a", "b"), ...KEY);
     const conflict = [...to("c", "b"), ...KEY, "--on-duplicate", "fail"];
     await place.runInProcess(conflict, { code: 1, stderr: /already used/ });
@@ -63,7 +68,7 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
     expect(await column(place, "deliver_to")).toBe("a b");
   });
 
-  scenario("replace affects only its destinations, and filters match all", async (place) => {
+  rareScenario("replace affects only its destinations, and filters match all", async (place) => {
     await idsOf(place, ...to("a", "b"), ...KEY);
     await idsOf(place, ...to("b", "c"), ...KEY, "--on-duplicate", "replace");
     for (const key of ["k 2", "k2"]) await idsOf(place, ...to("d"), "--dedup-key", key);
@@ -78,7 +83,7 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
     expect(await column(place, "deliver_to")).toBe("a b c a b");
   });
 
-  scenario("--now tries every destination once, also along an ordering key", async (place) => {
+  rareScenario("--now tries every destination once, also along an ordering key", async (place) => {
     await place.jsonInProcess([...to("a", "down", "b"), ...KEY, "--now"], { stderr: /down/ });
     await place.jsonInProcess([...to("a", "c"), ...KEY, "--now"], { stderr: /already exists/ });
     await place.jsonInProcess([...to("a", "b"), "--ordering-key", "o", "--now"]);

@@ -5,6 +5,7 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { BINARY, ID } from "../../support/home.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { Workstation } from "../../support/workstation.ts";
 
 const TO = ["enqueue", "--kind", "k", "--to", "d"];
@@ -89,75 +90,81 @@ test("a duplicate reports that its origin differs, without a warning", async () 
   expect(answer).toMatchObject({ outcome: "duplicate", differs: ["tenant_id", "user_roles"] });
 });
 
-test("roles are cut at a comma, and the error for an invalid value names its flag or variable", async () => {
-  using place = new Workstation();
-  await place.run([...TO, "--user-roles", `reader,${"x".repeat(510)}`], { stdout: ID });
-  expect(place.row(1).user_roles).toBe("reader");
-  const long = "x".repeat(65);
-  for (const [args, env, stderr] of [
-    [["--tenant-id", long], {}, /tenant_id .*65.*64/],
-    [[], { OUTBOX_USER_ID: long }, /OUTBOX_USER_ID .*65.*64.*unset/],
-    [[], { OUTBOX_USER_ROLES: "x".repeat(513) }, /OUTBOX_USER_ROLES .*512.*unset/],
-    [[], { OUTBOX_CORRELATION_ID: "a\ufffd" }, /OUTBOX_CORRELATION_ID .*UTF-8.*unset/],
-    [["--correlation-id", "a\ufffd"], {}, /--correlation-id .*UTF-8/],
-  ] as const)
-    await place.run([...TO, ...args], { code: 65, stderr }, { env });
-  await place.run(
-    ["revive", "s", "--reset-epoch", "0"],
-    { code: 65, stderr: /^outbox: OUTBOX_TENANT_ID / },
-    { env: { OUTBOX_TENANT_ID: long } },
-  );
-  await place.run(
-    ["enqueue", "--batch", "-"],
-    {
-      code: 65,
-      stderr: /line 1: user_id .*65.*64/,
-    },
-    { stdin: `{"kind":"k","deliver_to":"d","user_id":"${long}"}` },
-  );
-  // The flags replace this variable, so its wrong value does no harm.
-  await place.run([...TO, ...FLAGS], { stdout: ID }, { env: { OUTBOX_TENANT_ID: long } });
-  expect(place.rows()).toHaveLength(2);
-});
+rareTest(
+  "roles are cut at a comma, and the error for an invalid value names its flag or variable",
+  async () => {
+    using place = new Workstation();
+    await place.run([...TO, "--user-roles", `reader,${"x".repeat(510)}`], { stdout: ID });
+    expect(place.row(1).user_roles).toBe("reader");
+    const long = "x".repeat(65);
+    for (const [args, env, stderr] of [
+      [["--tenant-id", long], {}, /tenant_id .*65.*64/],
+      [[], { OUTBOX_USER_ID: long }, /OUTBOX_USER_ID .*65.*64.*unset/],
+      [[], { OUTBOX_USER_ROLES: "x".repeat(513) }, /OUTBOX_USER_ROLES .*512.*unset/],
+      [[], { OUTBOX_CORRELATION_ID: "a\ufffd" }, /OUTBOX_CORRELATION_ID .*UTF-8.*unset/],
+      [["--correlation-id", "a\ufffd"], {}, /--correlation-id .*UTF-8/],
+    ] as const)
+      await place.run([...TO, ...args], { code: 65, stderr }, { env });
+    await place.run(
+      ["revive", "s", "--reset-epoch", "0"],
+      { code: 65, stderr: /^outbox: OUTBOX_TENANT_ID / },
+      { env: { OUTBOX_TENANT_ID: long } },
+    );
+    await place.run(
+      ["enqueue", "--batch", "-"],
+      {
+        code: 65,
+        stderr: /line 1: user_id .*65.*64/,
+      },
+      { stdin: `{"kind":"k","deliver_to":"d","user_id":"${long}"}` },
+    );
+    // The flags replace this variable, so its wrong value does no harm.
+    await place.run([...TO, ...FLAGS], { stdout: ID }, { env: { OUTBOX_TENANT_ID: long } });
+    expect(place.rows()).toHaveLength(2);
+  },
+);
 
-test("a command that enqueues passes on its message's origin, and never that of its runner", async () => {
-  using place = new Workstation();
-  const path = `${join(BINARY, "..")}:/usr/bin:/bin`;
-  place.settings({
-    dispatch: {
-      env: { PATH: path },
-      routes: {
-        first: {
-          notify_template: [
-            "sh",
-            "-c",
-            'echo "$0" >> "$HOME/log"; outbox enqueue --kind second --to "$OUTBOX_DELIVER_TO"',
-            "{correlation_id}",
-          ],
-        },
-        second: {
-          notify_template: [
-            "sh",
-            "-c",
-            'env | grep -E "^OUTBOX_(TENANT|USER|CORRELATION)" | sort >> "$HOME/log" || true',
-          ],
+rareTest(
+  "a command that enqueues passes on its message's origin, and never that of its runner",
+  async () => {
+    using place = new Workstation();
+    const path = `${join(BINARY, "..")}:/usr/bin:/bin`;
+    place.settings({
+      dispatch: {
+        env: { PATH: path },
+        routes: {
+          first: {
+            notify_template: [
+              "sh",
+              "-c",
+              'echo "$0" >> "$HOME/log"; outbox enqueue --kind second --to "$OUTBOX_DELIVER_TO"',
+              "{correlation_id}",
+            ],
+          },
+          second: {
+            notify_template: [
+              "sh",
+              "-c",
+              'env | grep -E "^OUTBOX_(TENANT|USER|CORRELATION)" | sort >> "$HOME/log" || true',
+            ],
+          },
         },
       },
-    },
-  });
-  await place.run(["enqueue", "--kind", "first", "--to", "with", ...FLAGS], { stdout: ID });
-  await place.run(["enqueue", "--kind", "first", "--to", "without"], { stdout: ID });
-  await place.run(["run", "--once"], {}, { env: ENV });
-  await place.run(["run", "--once"], {}, { env: ENV });
-  const second = place.rows().filter(({ kind }) => kind === "second");
-  expect(second.map(({ status }) => status)).toEqual(["delivered", "delivered"]);
-  expect(second.find(({ deliver_to }) => deliver_to === "with")).toMatchObject(FROM_FLAGS);
-  expect(second.find(({ deliver_to }) => deliver_to === "without")).toMatchObject(NONE);
-  expect(place.lines("log").toSorted()).toEqual([
-    "OUTBOX_CORRELATION_ID=c-1",
-    "OUTBOX_TENANT_ID=acme",
-    "OUTBOX_USER_ID=u-1",
-    "OUTBOX_USER_ROLES=reader,writer",
-    "c-1",
-  ]);
-});
+    });
+    await place.run(["enqueue", "--kind", "first", "--to", "with", ...FLAGS], { stdout: ID });
+    await place.run(["enqueue", "--kind", "first", "--to", "without"], { stdout: ID });
+    await place.run(["run", "--once"], {}, { env: ENV });
+    await place.run(["run", "--once"], {}, { env: ENV });
+    const second = place.rows().filter(({ kind }) => kind === "second");
+    expect(second.map(({ status }) => status)).toEqual(["delivered", "delivered"]);
+    expect(second.find(({ deliver_to }) => deliver_to === "with")).toMatchObject(FROM_FLAGS);
+    expect(second.find(({ deliver_to }) => deliver_to === "without")).toMatchObject(NONE);
+    expect(place.lines("log").toSorted()).toEqual([
+      "OUTBOX_CORRELATION_ID=c-1",
+      "OUTBOX_TENANT_ID=acme",
+      "OUTBOX_USER_ID=u-1",
+      "OUTBOX_USER_ROLES=reader,writer",
+      "c-1",
+    ]);
+  },
+);

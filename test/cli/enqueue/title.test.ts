@@ -1,5 +1,6 @@
 /** `--title` sets the body's title, and `{title}` sends it. */
 import { describe, expect, test } from "bun:test";
+import { rareTest } from "../../support/matrix.ts";
 import { Workstation } from "../../support/workstation.ts";
 
 /** Appends each argument and then the body to `got`. */
@@ -51,7 +52,7 @@ describe("in an HTTP route", () => {
     return { ...requests[0], check: await home.runLine("config check") };
   }
 
-  test("what earlier releases sent literally stays literal", async () => {
+  rareTest("what earlier releases sent literally stays literal", async () => {
     const body = { a: "[{title}] {text}", b: "see {title}", c: { title: null }, "{title}": 1 };
     const headers = { "X-A": "{title} {created_at}" };
     const request = await sent({ body, headers, expect: { echo: "{title}" } });
@@ -76,7 +77,7 @@ describe("in an HTTP route", () => {
   });
 });
 
-test.each([
+rareTest.each([
   ["{title}", '{"title":"Fire","text":"a"}', "Fire", '{"title":"Fire","text":"a"}'],
   ["{title}", '{"n":9007199254740993}', "alarm", '{"n":9007199254740993,"title":"alarm"}'],
   ["{title}", '{"title":"","text":"a"}', "alarm", '{"text":"a","title":"alarm"}'],

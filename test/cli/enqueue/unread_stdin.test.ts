@@ -1,7 +1,7 @@
 /** `enqueue` warns about input that was probably meant as the text, and never touches it. */
 import { expect, test } from "bun:test";
 import { Workstation } from "../../support/workstation.ts";
-import { matrix } from "../../support/matrix.ts";
+import { matrix, rareTest } from "../../support/matrix.ts";
 
 const WARNING = /^outbox: stdin is not read, so the message is empty; use --text-file - .*\n$/;
 const URL = "http://127.0.0.1:1/hook";
@@ -29,7 +29,7 @@ function station() {
 /** With a FIFO that the shell holds open, the script decides when the data arrives. */
 const OPEN_PIPE = "mkfifo fifo && exec 3<>fifo && rm fifo";
 
-test.each(
+rareTest.each(
   matrix(3, [
     ["--kind any --to me", WARNING],
     ["--kind argument --to me", WARNING],
@@ -82,7 +82,7 @@ test.each(
   expect(host.rows()).toHaveLength(1);
 });
 
-test("a while read loop gets every line", async () => {
+rareTest("a while read loop gets every line", async () => {
   using host = station();
   const loop = 'while read -r to; do outbox enqueue --quiet --kind any --to "$to"; done < in';
   await host.sh(`printf 'a\\nb\\nc\\n' > in; ${loop}`);

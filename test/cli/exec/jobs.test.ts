@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { hostName } from "../../../src/platform/host.ts";
-import { matrix } from "../../support/matrix.ts";
+import { matrix, rareTest } from "../../support/matrix.ts";
 import { Workstation } from "../../support/workstation.ts";
 import { Serving } from "../../web/serving.ts";
 import { DAY, HOUR, monitored, ROUTE } from "./monitored.ts";
@@ -59,7 +59,7 @@ test("jobs are listed worst first, without the database or valid settings", asyn
   });
 });
 
-test("without jobs, the list shows a line that works in cron's environment", async () => {
+rareTest("without jobs, the list shows a line that works in cron's environment", async () => {
   using home = new Workstation();
   const env = `XDG_STATE_HOME="$HOME/a 100%"`;
   const { stdout } = await home.sh(`outbox init > /dev/null; ${env} outbox jobs`);
@@ -88,7 +88,7 @@ test("runs are listed even if they could not be reported", async () => {
   expect(await job.succeeds()).toMatchObject({ event: "recovered" });
 });
 
-test("only a success postpones the time at which a job is overdue", async () => {
+rareTest("only a success postpones the time at which a job is overdue", async () => {
   await using job = await monitored("SQLite", { overdueS: 10 * HOUR });
   const states = [];
   for (const run of [job.fails, job.fails, job.fails, job.succeeds, job.fails]) {
@@ -118,7 +118,7 @@ test("without --overdue, a failure counts for 7 days and is listed for 90", asyn
   ]);
 });
 
-test.each(matrix(1, ["", "null", '{"runs":[{}]}', '{"overdueAt":1e999}']))(
+rareTest.each(matrix(1, ["", "null", '{"runs":[{}]}', '{"overdueAt":1e999}']))(
   "a file with %j hides no other job, until its job replaces it",
   async (text) => {
     await using job = await monitored("SQLite");
@@ -177,7 +177,7 @@ test("status and the overview name an overdue job, if it uses their database", a
   expect(await home.runLine("status", { code: 1 })).toContain("Job job is overdue");
 });
 
-test("status names ten jobs, and counts the others", async () => {
+rareTest("status names ten jobs, and counts the others", async () => {
   await using job = await monitored("SQLite");
   for (let at = 0; at < 12; at++) await job.fails(0, { name: `job ${at}` });
   const status = await statusOf(job.home);
@@ -203,19 +203,22 @@ describe.each(matrix(2, ["SQLite", "PostgreSQL", "the enqueue role"]))("%s", (en
   });
 });
 
-test("forget keeps a job whose alert it cannot reach, and needs no database for any other", async () => {
-  using home = new Workstation().settings({ dispatch: { notify_template: ["true"] } });
-  await home.sh("outbox exec --db a.db --name a --overdue 1h -- true");
-  await home.sh("outbox exec --db a.db --name b -- false");
-  expect(await home.runLine("jobs forget a", { code: 78 })).toContain("add the --db or --config");
-  expect(await home.runLine("jobs forget b")).toBe("Forgot job b.");
-  expect(JSON.parse(await home.runLine("jobs forget a --db a.db --json"))).toMatchObject({
-    disarmed: true,
-  });
-  expect(await listed(home)).toEqual([]);
-});
+rareTest(
+  "forget keeps a job whose alert it cannot reach, and needs no database for any other",
+  async () => {
+    using home = new Workstation().settings({ dispatch: { notify_template: ["true"] } });
+    await home.sh("outbox exec --db a.db --name a --overdue 1h -- true");
+    await home.sh("outbox exec --db a.db --name b -- false");
+    expect(await home.runLine("jobs forget a", { code: 78 })).toContain("add the --db or --config");
+    expect(await home.runLine("jobs forget b")).toBe("Forgot job b.");
+    expect(JSON.parse(await home.runLine("jobs forget a --db a.db --json"))).toMatchObject({
+      disarmed: true,
+    });
+    expect(await listed(home)).toEqual([]);
+  },
+);
 
-test.each(matrix(1, ["it's $(mine)", "-x"]))(
+rareTest.each(matrix(1, ["it's $(mine)", "-x"]))(
   "the advice of a sent alert forgets the job %s",
   async (name) => {
     await using job = await monitored("SQLite", { name, overdueS: HOUR });

@@ -3,6 +3,7 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { open } from "node:fs/promises";
 import { BINARY } from "../../support/home.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { until, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
@@ -13,7 +14,7 @@ const bodies = (home: Workstation) =>
 
 const ALTERNATING = `i=0; while [ $i -lt 2000 ]; do echo $((i+=1)); echo $((i+=1)) >&2; done`;
 
-test.each([
+rareTest.each([
   ["stdin", `printf 'a\\nb\\n' | { $X sh -c 'read x; echo $x'; cat; }`],
   ["binary output", `$X printf '\\377\\0\\033[1m\\r' | od -c`],
   ["the order of merged streams", `$X sh -c '${ALTERNATING}' 2>&1 | cksum`],
@@ -37,7 +38,7 @@ test.each([
   expect(await home.sh(`X='outbox exec --'; ${line}`)).toEqual(bare);
 });
 
-test.each([
+rareTest.each([
   ["a typo in the settings", "echo 'dispach: [' > .config/outbox/settings.yaml;"],
   ["no settings", "rm -rf .config;"],
   [
@@ -99,12 +100,17 @@ test("a failure is sent at once, with stderr's error after a flood, and without 
   expect(await home.sh("grep -rl SECRET .local")).toMatchObject({ code: 1, stdout: "" });
 });
 
-test("output that cannot be written turns success into 74, after the job has finished", async () => {
-  using home = routed();
-  const result = await home.sh("outbox exec -- sh -ec 'seq 99999; echo > done' > /dev/full");
-  expect([result.code, existsSync(home.file("done"))]).toEqual([74, true]);
-  expect(bodies(home)).toMatchObject([{ exit_code: 74, output_error: "no space left on device" }]);
-});
+rareTest(
+  "output that cannot be written turns success into 74, after the job has finished",
+  async () => {
+    using home = routed();
+    const result = await home.sh("outbox exec -- sh -ec 'seq 99999; echo > done' > /dev/full");
+    expect([result.code, existsSync(home.file("done"))]).toEqual([74, true]);
+    expect(bodies(home)).toMatchObject([
+      { exit_code: 74, output_error: "no space left on device" },
+    ]);
+  },
+);
 
 test("head ends the job, which reports nothing", async () => {
   using home = routed();
@@ -146,7 +152,7 @@ test("--ok passes the exit code on, and --remind reaches the rules", async () =>
   ]);
 });
 
-test.each([
+rareTest.each([
   ["a daemon", "(read _ < go; echo late) & echo early"],
   [
     "a job whose outbox is killed",
@@ -160,7 +166,7 @@ test.each([
   expect(home.lines("out")).toEqual(["early", "late"]);
 });
 
-test.each(["SIGTERM", "SIGHUP", "SIGUSR1"])(
+rareTest.each(["SIGTERM", "SIGHUP", "SIGUSR1"])(
   "%s reaches the job, whose death is sent",
   async (signal) => {
     using home = routed();
@@ -170,7 +176,7 @@ test.each(["SIGTERM", "SIGHUP", "SIGUSR1"])(
   },
 );
 
-test("SIGTERM ends outbox although nobody reads its output", async () => {
+rareTest("SIGTERM ends outbox although nobody reads its output", async () => {
   using home = routed().makeWaitPipe();
   const job = "head -c 100000 /dev/zero; kill $PPID; exec sleep 600";
   expect(await home.sh(`outbox exec -- sh -c '${job}' 1<> go`)).toMatchObject({ code: 143 });
@@ -192,7 +198,7 @@ test("Ctrl-C ends a shell's loop, and reports nothing", async () => {
   expect([readFileSync(home.file("runs"), "utf8"), bodies(home)]).toEqual(["run\n", []]);
 });
 
-test("a waiting message names the missing runner, until there is one", async () => {
+rareTest("a waiting message names the missing runner, until there is one", async () => {
   using home = routed();
   const armed = ["exec", "--name=a", "--overdue=1h", "--", "true"];
   await home.run(armed, {
@@ -234,21 +240,21 @@ test("Ctrl-C reaches a job in a process group of its own", async () => {
   outbox.terminal?.close();
 });
 
-test("an ignored SIGCHLD loses neither the exit code nor the report", async () => {
+rareTest("an ignored SIGCHLD loses neither the exit code nor the report", async () => {
   using home = routed();
   const line = `bash -c 'trap "" CHLD; exec outbox exec -- sh -c "exit 3"'`;
   expect(await home.sh(line)).toMatchObject({ code: 3, stderr: "" });
   expect(bodies(home)).toMatchObject([{ exit_code: 3 }]);
 });
 
-test.each(["exec", "inbox run 1"])("%s runs with descriptors at the limit", async (command) => {
+rareTest.each(["exec", "inbox run 1"])("%s runs with descriptors at the limit", async (command) => {
   using home = routed();
   await home.enqueue({});
   const line = `bash -c 'exec 63> a 251> b; ulimit -n 64; outbox ${command} -- echo ran'`;
   expect(await home.sh(line)).toEqual({ code: 0, stdout: "ran\n", stderr: "" });
 });
 
-test.each([
+rareTest.each([
   ["is reported if it then fails", "trap 'exit 3' INT", 3, [{ exit_code: 3 }]],
   ["is interrupted if it exits 130", "trap 'exit 130' INT", 130, []],
   ["is interrupted if it dies", ":", 130, []],
@@ -280,7 +286,7 @@ test("--kind and --to overrule the defaults, for the report and the alert", asyn
   expect(addresses).toEqual(["job ops", "page dba", "page dba"]);
 });
 
-test.each([
+rareTest.each([
   ["", 2],
   ["--name a", 1],
 ])("exec %s in two directories counts as %d jobs", async (flags, jobs) => {
@@ -289,7 +295,7 @@ test.each([
   expect(bodies(home)).toHaveLength(jobs);
 });
 
-test.each(["exec", "inbox run $n"])(
+rareTest.each(["exec", "inbox run $n"])(
   "%s runs although descriptors fill half the limit",
   async (command) => {
     using home = routed();
@@ -301,7 +307,7 @@ test.each(["exec", "inbox run $n"])(
   },
 );
 
-test.each(["sh", "bash"])("the trace of %s -x is reported without passwords", async (shell) => {
+rareTest.each(["sh", "bash"])("the trace of %s -x is reported without passwords", async (shell) => {
   using home = routed();
   const job = `export RESTIC_PASSWORD="a SECRET"; BORG_PASSPHRASE=SECRET; false`;
   expect((await home.sh(`outbox exec -- ${shell} -xc '${job}'`)).stderr).toContain("SECRET");
@@ -309,7 +315,7 @@ test.each(["sh", "bash"])("the trace of %s -x is reported without passwords", as
   expect(bodies(home)[0].output).toEndWith("+ BORG_PASSPHRASE=[hidden]\n+ false");
 });
 
-test.each(["1KiB", "4KiB"])(
+rareTest.each(["1KiB", "4KiB"])(
   "a report is shortened to fit a payload limit of %s",
   async (payload) => {
     using home = new Workstation().settings({

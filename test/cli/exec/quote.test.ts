@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { BINARY } from "../../support/home.ts";
-import { matrix } from "../../support/matrix.ts";
+import { matrix, rareTest } from "../../support/matrix.ts";
 import { Workstation } from "../../support/workstation.ts";
 
 const routed = () => new Workstation().settings({ dispatch: { notify_template: ["true"] } });
@@ -46,7 +46,7 @@ test.each(
   ]);
 });
 
-test("a recovery has no data, and the state file has no output or arguments", async () => {
+rareTest("a recovery has no data, and the state file has no output or arguments", async () => {
   using home = routed();
   await home.sh(
     'for n in 1 0; do outbox exec --name a -- sh -c "echo SECRET; ls no; exit $n" > f; done',
@@ -58,7 +58,7 @@ test("a recovery has no data, and the state file has no output or arguments", as
   expect(await home.sh("grep -rl SECRET .local")).toMatchObject({ code: 1, stdout: "" });
 });
 
-test("a job that fails silently at a closed pipe quotes no data", async () => {
+rareTest("a job that fails silently at a closed pipe quotes no data", async () => {
   using home = routed();
   writeFileSync(home.file("job"), "trap '' PIPE; yes row 2> /dev/null; exit 1");
   const line = `"$0" exec --name a -- sh job | true`;
@@ -98,12 +98,15 @@ test("the values of the job's variables are hidden, also at the cut", async () =
 
 test.each(
   matrix(2, [
-    ["outbox exec -- restic SECRET", "restic: command not found in PATH ("],
+    ["outbox exec -- no-such-job SECRET", "no-such-job: command not found in PATH ("],
     ["outbox exec -- VAR=SECRET job", "VAR=…: command not found; to set a variable"],
     ["outbox exec -- VAR=a/SECRET job", "VAR=…: command not found"],
     ["outbox exec -- 'mysql -pSECRET'", "mysql …: command not found"],
-    ["outbox exec --quote none -- ./restic", "./restic: command not found"],
-    [`PATH=$PATH:/${"x".repeat(2_000)} outbox exec -- restic`, "restic: command not found"],
+    ["outbox exec --quote none -- ./no-such-job", "./no-such-job: command not found"],
+    [
+      `PATH=$PATH:/${"x".repeat(2_000)} outbox exec -- no-such-job`,
+      "no-such-job: command not found",
+    ],
     [`env -u PATH ${BINARY} exec -- VAR=SECRET job`, "VAR=…: command not found"],
   ]),
 )("a missing command is named without its arguments: %#", async (line, error) => {

@@ -4,6 +4,7 @@ import { readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { asUser } from "../../fixtures/postgres/connecting.ts";
 import { admin, freshRole } from "../../fixtures/postgres/database.ts";
 import { reusedSchema } from "../../fixtures/postgres/reuse.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { Workstation } from "../../support/workstation.ts";
 import { DAY, HOUR, monitored, ROUTE } from "./monitored.ts";
 
@@ -19,7 +20,7 @@ describe.each(["SQLite", "PostgreSQL", "the enqueue role"])("%s", (engine) => {
     expect(await job.succeeds()).toBeUndefined();
   });
 
-  test("down, up and down end on down, after a failed attempt too", async () => {
+  rareTest("down, up and down end on down, after a failed attempt too", async () => {
     await using job = await monitored(engine);
     await job.fails();
     expect(await job.received()).toBe("failed");
@@ -33,7 +34,7 @@ describe.each(["SQLite", "PostgreSQL", "the enqueue role"])("%s", (engine) => {
     expect(await job.received()).toBe("failed,recovered,failed");
   });
 
-  test("reminders do not pile up behind a hold", async () => {
+  rareTest("reminders do not pile up behind a hold", async () => {
     await using job = await monitored(engine);
     await job.succeeds();
     await job.home.runLine("hold --all");
@@ -43,22 +44,25 @@ describe.each(["SQLite", "PostgreSQL", "the enqueue role"])("%s", (engine) => {
     expect(await job.received()).toBe("is still failing,recovered");
   });
 
-  test("only a success after a tenth moves the alert, and a run without the flag disarms it", async () => {
-    await using job = await monitored(engine, { overdueS: 10 * HOUR });
-    await job.succeeds();
-    await job.succeeds(58 * 60);
-    expect(await job.armed()).toEqual([1]);
-    await job.succeeds(3 * 60);
-    const moved = await job.armed();
-    expect(moved).toHaveLength(1);
-    expect(moved).not.toEqual([1]);
-    await job.fails(2 * HOUR);
-    expect(await job.armed()).toEqual(moved);
-    await job.fails(0, { overdueS: undefined });
-    expect([await job.armed(), job.warnings]).toEqual([[], []]);
-  });
+  rareTest(
+    "only a success after a tenth moves the alert, and a run without the flag disarms it",
+    async () => {
+      await using job = await monitored(engine, { overdueS: 10 * HOUR });
+      await job.succeeds();
+      await job.succeeds(58 * 60);
+      expect(await job.armed()).toEqual([1]);
+      await job.succeeds(3 * 60);
+      const moved = await job.armed();
+      expect(moved).toHaveLength(1);
+      expect(moved).not.toEqual([1]);
+      await job.fails(2 * HOUR);
+      expect(await job.armed()).toEqual(moved);
+      await job.fails(0, { overdueS: undefined });
+      expect([await job.armed(), job.warnings]).toEqual([[], []]);
+    },
+  );
 
-  test("a first failure arms the alert, which blocks no report", async () => {
+  rareTest("a first failure arms the alert, which blocks no report", async () => {
     await using job = await monitored(engine, { overdueS: DAY });
     await job.fails();
     expect(await job.armed()).toHaveLength(1);
@@ -68,19 +72,22 @@ describe.each(["SQLite", "PostgreSQL", "the enqueue role"])("%s", (engine) => {
     expect(await job.armed()).toHaveLength(1);
   });
 
-  test.each([DAY, undefined])("an alert gets one recovery, with --overdue %p", async (overdueS) => {
-    await using job = await monitored(engine, { overdueS: DAY });
-    await job.succeeds();
-    await job.fire();
-    expect(await job.received()).toBe("is overdue");
-    await job.succeeds(2 * DAY, { overdueS });
-    await job.succeeds(60, { overdueS });
-    await job.succeeds(60);
-    expect(await job.received()).toBe("is overdue,recovered");
-    expect(await job.armed()).toHaveLength(1);
-  });
+  rareTest.each([DAY, undefined])(
+    "an alert gets one recovery, with --overdue %p",
+    async (overdueS) => {
+      await using job = await monitored(engine, { overdueS: DAY });
+      await job.succeeds();
+      await job.fire();
+      expect(await job.received()).toBe("is overdue");
+      await job.succeeds(2 * DAY, { overdueS });
+      await job.succeeds(60, { overdueS });
+      await job.succeeds(60);
+      expect(await job.received()).toBe("is overdue,recovered");
+      expect(await job.armed()).toHaveLength(1);
+    },
+  );
 
-  test("the alert does not overtake a recovery that is being retried", async () => {
+  rareTest("the alert does not overtake a recovery that is being retried", async () => {
     await using job = await monitored(engine, { overdueS: DAY });
     await job.fails();
     await job.succeeds();
@@ -95,17 +102,20 @@ describe.each(["SQLite", "PostgreSQL", "the enqueue role"])("%s", (engine) => {
 });
 
 describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
-  test("a lost state file repeats the failure, and still allows the recovery and disarming", async () => {
-    await using job = await monitored(engine);
-    await job.fails(0, { overdueS: DAY });
-    rmSync(job.states, { recursive: true });
-    expect(await job.fails(0, { graceS: HOUR })).toMatchObject({ event: "failed" });
-    expect(await job.armed()).toEqual([]);
-    rmSync(job.states, { recursive: true });
-    expect(await job.succeeds()).toMatchObject({ event: "recovered" });
-  });
+  rareTest(
+    "a lost state file repeats the failure, and still allows the recovery and disarming",
+    async () => {
+      await using job = await monitored(engine);
+      await job.fails(0, { overdueS: DAY });
+      rmSync(job.states, { recursive: true });
+      expect(await job.fails(0, { graceS: HOUR })).toMatchObject({ event: "failed" });
+      expect(await job.armed()).toEqual([]);
+      rmSync(job.states, { recursive: true });
+      expect(await job.succeeds()).toMatchObject({ event: "recovered" });
+    },
+  );
 
-  test("after overlapping runs, the last report agrees with the next run", async () => {
+  rareTest("after overlapping runs, the last report agrees with the next run", async () => {
     await using job = await monitored(engine, { overdueS: DAY });
     await job.fails();
     await Promise.all([job.succeeds(), job.fails(HOUR), job.succeeds(), job.fails()]);
@@ -113,7 +123,7 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
     expect(await job.received()).toMatch(/fail\w+$/);
   });
 
-  test("the alert's own advice disarms it, until the next run", async () => {
+  rareTest("the alert's own advice disarms it, until the next run", async () => {
     await using job = await monitored(engine, { overdueS: DAY });
     await job.succeeds();
     const { text } = JSON.parse(await job.home.runLine("show 1 --body"));
@@ -200,7 +210,7 @@ test("a clock that was set back does not silence a failure", async () => {
   expect(await job.fails(-DAY)).toMatchObject({ event: "failed" });
 });
 
-test("a job is its name, or else its arguments, and has a private file", async () => {
+rareTest("a job is its name, or else its arguments, and has a private file", async () => {
   await using job = await monitored("SQLite");
   for (const name of ["job", undefined])
     for (const argument of ["a", "b", "a"]) await job.fails(0, { name }, ["/bin/job", argument]);
@@ -211,7 +221,7 @@ test("a job is its name, or else its arguments, and has a private file", async (
   expect(modes).toEqual([0o600, 0o600, 0o600]);
 });
 
-test("a successful run warns if its role may only read", async () => {
+rareTest("a successful run warns if its role may only read", async () => {
   await using schema = await reusedSchema();
   using home = new Workstation().settings({ database: schema.address });
   const role = await freshRole();
@@ -220,7 +230,7 @@ test("a successful run warns if its role may only read", async () => {
   await home.run(["exec", "--db", asUser(role, schema.address), "--", "true"], { stderr });
 });
 
-test("a successful run warns if the server is read-only", async () => {
+rareTest("a successful run warns if the server is read-only", async () => {
   await using schema = await reusedSchema();
   using home = new Workstation().settings({
     database: schema.address,

@@ -10,6 +10,7 @@ import { FILTER_FLAGS } from "../../../src/cli/args/filters.ts";
 import { COMMON } from "../../../src/cli/args/flags.ts";
 import { inProcess } from "../../support/in_process.ts";
 import { BINARY, TestHome } from "../../support/home.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { Workstation } from "../../support/workstation.ts";
 import { TYPED, typeAll } from "../typing.ts";
 
@@ -17,33 +18,36 @@ test("Tab completes commands, flags, and the values that are known", async () =>
   expect(await typeAll("bash")).toEqual(TYPED);
 });
 
-test("after the name of a command exactly its flags are offered, and none again that may come once", async () => {
-  using place = new TestHome();
-  const given = COMMANDS.map(({ name }) => `offer outbox ${name} --db x --`).join("\n");
-  await Bun.write(
-    `${place.home}/offers`,
-    `eval "$(${quoted(BINARY)} completion bash)"
+rareTest(
+  "after the name of a command exactly its flags are offered, and none again that may come once",
+  async () => {
+    using place = new TestHome();
+    const given = COMMANDS.map(({ name }) => `offer outbox ${name} --db x --`).join("\n");
+    await Bun.write(
+      `${place.home}/offers`,
+      `eval "$(${quoted(BINARY)} completion bash)"
 offer() { COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); _outbox; echo "\${COMPREPLY[*]}"; }
 ${given}\n`,
-  );
-  const { code, stdout, stderr } = await place.sh("bash offers");
-  expect([code, stderr]).toEqual([0, ""]);
-  expect(
-    stdout
-      .trimEnd()
-      .split("\n")
-      .map((line) => line.split(" ").toSorted()),
-  ).toEqual(
-    COMMANDS.map(({ flags }) =>
-      [...new Set([...Object.keys({ ...COMMON, ...flags }), "help"])]
-        .filter((name) => name !== "db")
-        .map((name) => `--${name}`)
-        .toSorted(),
-    ),
-  );
-});
+    );
+    const { code, stdout, stderr } = await place.sh("bash offers");
+    expect([code, stderr]).toEqual([0, ""]);
+    expect(
+      stdout
+        .trimEnd()
+        .split("\n")
+        .map((line) => line.split(" ").toSorted()),
+    ).toEqual(
+      COMMANDS.map(({ flags }) =>
+        [...new Set([...Object.keys({ ...COMMON, ...flags }), "help"])]
+          .filter((name) => name !== "db")
+          .map((name) => `--${name}`)
+          .toSorted(),
+      ),
+    );
+  },
+);
 
-test("every status and reason that is offered is one that ls takes", async () => {
+rareTest("every status and reason that is offered is one that ls takes", async () => {
   using place = new Workstation();
   await place.enqueue({});
   for (const name of ["status", "reason"] as const) {
@@ -69,7 +73,7 @@ test("sources are completed without an error, whatever is wrong in the settings"
   await place.runInProcess(["completion", "sources"], { stdout: "default\n" });
 });
 
-test.each(["bash", "zsh", "fish"])(
+rareTest.each(["bash", "zsh", "fish"])(
   "on a terminal it says how to install the completion for %s, which works in a new home",
   async (shell) => {
     using place = new TestHome();

@@ -8,10 +8,11 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { join } from "node:path";
 import { yearsAhead } from "../../support/clocks.ts";
 import { ID, TestHome } from "../../support/home.ts";
+import { rareTest } from "../../support/matrix.ts";
 
 const ENQUEUE = ["enqueue", "--kind", "ping", "--to", "seat-1"];
 
-test.each([
+rareTest.each([
   [":memory:", "in-memory"],
   ["file:x?mode=memory", "postgres://"],
   ["FILE:x", "postgres://"],
@@ -100,7 +101,7 @@ test.each([
   });
 });
 
-test("a device is read like any other file, within the limit", async () => {
+rareTest("a device is read like any other file, within the limit", async () => {
   using place = new TestHome();
   await place.run([...ENQUEUE, "--text-file", "/dev/null"], { stdout: ID });
   const [shown] = await place.jsonInProcess(["show", "1"]);
@@ -201,7 +202,7 @@ test("a home that is no absolute path is looked up like a missing one", async ()
   );
 });
 
-test("an unknown time zone is reported once, when a local time is read", async () => {
+rareTest("an unknown time zone is reported once, when a local time is read", async () => {
   using place = new TestHome();
   const [env, year] = [{ TZ: "Europe/Berlni" }, yearsAhead(2)];
   const stderr = /^outbox: TZ "Europe\/Berlni" .*UTC.*\n$/;

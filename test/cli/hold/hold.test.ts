@@ -3,6 +3,7 @@ import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { Database } from "bun:sqlite";
 import { yearsAhead } from "../../support/clocks.ts";
 import { ID, TestHome } from "../../support/home.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { sh, until, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
@@ -30,7 +31,7 @@ test("a hold stops existing and new messages, and resume releases them all", asy
   expect(await place.drain()).toMatchObject({ attempted: 3, delivered: 3 });
 });
 
-test.each([
+rareTest.each([
   [["--kind", "ping"], [2, 3], "messages of kind ping"],
   [["--ordering-key", "a"], [1, 3], "messages with ordering key a"],
   [
@@ -104,63 +105,69 @@ test("hold --for ends by itself", async () => {
   expect(await place.jsonInProcess(["run", "--once"])).toMatchObject([{ delivered: 1 }]);
 });
 
-test("hold alone lists what is held, escaped, and holding the same again changes it", async () => {
-  using place = new TestHome();
-  await place.runInProcess(["enqueue", "--kind", "k", "--to", "d"], { stdout: ID });
-  expect(await place.json(["hold"], { stderr: /no active holds/ })).toEqual([]);
-  const [first] = await place.json(["hold", "--to", "a\u001b[2J", "--note", "x\ny"], UNKNOWN);
-  expect(Object.keys(first ?? {})).toEqual([
-    "id",
-    "deliver_to",
-    "kind",
-    "ordering_key",
-    "note",
-    "created_at",
-    "ends_at",
-    "actor",
-    "moving_to",
-  ]);
-  const again = await place.run(["hold", "--to", "a\u001b[2J", "--for", "1h", "--json"], {
-    stdout: /./,
-    stderr: /shortens the hold/,
-  });
-  expect(JSON.parse(again)).toMatchObject({
-    id: 1,
-    deliver_to: "a\u001b[2J",
-    kind: null,
-    note: "x\ny",
-  });
-  await place.run(["hold", "--kind", "k", "--ordering-key", "o"], { stdout: /./ });
-  const table = await place.run(["hold"], {
-    stdout: /^TO +KIND +ORDERING KEY +SINCE +ENDS +BY +NOTE\na\\x1b\[2J +any +any +/,
-  });
-  const me = Bun.spawnSync(["id", "-un"]).stdout.toString().trim();
-  expect(table).toMatch(/x\\x0ay\nany +k +o +\S.* - +\S+$/);
-  expect(table).toEndWith(` ${me}`);
-  expect((await place.json(["hold"])).map(({ id }) => id)).toEqual([1, 2]);
-});
+rareTest(
+  "hold alone lists what is held, escaped, and holding the same again changes it",
+  async () => {
+    using place = new TestHome();
+    await place.runInProcess(["enqueue", "--kind", "k", "--to", "d"], { stdout: ID });
+    expect(await place.json(["hold"], { stderr: /no active holds/ })).toEqual([]);
+    const [first] = await place.json(["hold", "--to", "a\u001b[2J", "--note", "x\ny"], UNKNOWN);
+    expect(Object.keys(first ?? {})).toEqual([
+      "id",
+      "deliver_to",
+      "kind",
+      "ordering_key",
+      "note",
+      "created_at",
+      "ends_at",
+      "actor",
+      "moving_to",
+    ]);
+    const again = await place.run(["hold", "--to", "a\u001b[2J", "--for", "1h", "--json"], {
+      stdout: /./,
+      stderr: /shortens the hold/,
+    });
+    expect(JSON.parse(again)).toMatchObject({
+      id: 1,
+      deliver_to: "a\u001b[2J",
+      kind: null,
+      note: "x\ny",
+    });
+    await place.run(["hold", "--kind", "k", "--ordering-key", "o"], { stdout: /./ });
+    const table = await place.run(["hold"], {
+      stdout: /^TO +KIND +ORDERING KEY +SINCE +ENDS +BY +NOTE\na\\x1b\[2J +any +any +/,
+    });
+    const me = Bun.spawnSync(["id", "-un"]).stdout.toString().trim();
+    expect(table).toMatch(/x\\x0ay\nany +k +o +\S.* - +\S+$/);
+    expect(table).toEndWith(` ${me}`);
+    expect((await place.json(["hold"])).map(({ id }) => id)).toEqual([1, 2]);
+  },
+);
 
-test("resume ends exactly the named hold, or all holds, and exits 1 if there was none", async () => {
-  using place = new TestHome();
-  await place.runInProcess(["enqueue", "--kind", "k", "--to", "d"], { stdout: ID });
-  await place.runInProcess(["hold", "--to", "a", "--kind", "k"], { stdout: /./, ...UNKNOWN });
-  await place.runInProcess(["hold", "--all"], { stdout: /./ });
-  await place.runInProcess(["resume", "--to", "a"], {
-    code: 1,
-    stdout: "0 holds ended\n",
-    stderr: /nothing to resume.* to a;.*outbox hold/,
-  });
-  expect(await place.json(["resume", "--kind", "k", "--to", "a"])).toEqual([
-    { changed: 1, refused: 0 },
-  ]);
-  expect(await place.jsonInProcess(["resume", "--all"])).toEqual([{ changed: 1, refused: 0 }]);
-  expect(
-    await place.jsonInProcess(["resume", "--all"], {
+rareTest(
+  "resume ends exactly the named hold, or all holds, and exits 1 if there was none",
+  async () => {
+    using place = new TestHome();
+    await place.runInProcess(["enqueue", "--kind", "k", "--to", "d"], { stdout: ID });
+    await place.runInProcess(["hold", "--to", "a", "--kind", "k"], { stdout: /./, ...UNKNOWN });
+    await place.runInProcess(["hold", "--all"], { stdout: /./ });
+    await place.runInProcess(["resume", "--to", "a"], {
       code: 1,
-      stderr: /no holds/,
-    }),
-  ).toEqual([{ changed: 0, refused: 0 }]);
-});
+      stdout: "0 holds ended\n",
+      stderr: /nothing to resume.* to a;.*outbox hold/,
+    });
+    expect(await place.json(["resume", "--kind", "k", "--to", "a"])).toEqual([
+      { changed: 1, refused: 0 },
+    ]);
+    expect(await place.jsonInProcess(["resume", "--all"])).toEqual([{ changed: 1, refused: 0 }]);
+    expect(
+      await place.jsonInProcess(["resume", "--all"], {
+        code: 1,
+        stderr: /no holds/,
+      }),
+    ).toEqual([{ changed: 0, refused: 0 }]);
+  },
+);
 
 describe("a destination with an open circuit breaker", () => {
   const dispatch = (command: string, cooldown: string) => ({
@@ -171,32 +178,35 @@ describe("a destination with an open circuit breaker", () => {
     },
   });
 
-  test("is tried again after resume --to, but not after a wider or narrower resume", async () => {
-    using place = workstation().settings(dispatch("exit 1", "1h"));
-    await place.enqueue({}, {});
-    await place.jsonInProcess(["run", "--once"], { stderr: /seat-1 keeps failing/ });
-    await place.runInProcess(["hold", "--to", "seat-1"], { stdout: /./ });
-    place.settings(dispatch("exit 0", "1h"));
-    for (const other of [
-      ["--kind", "ping", "--to", "seat-1"],
-      ["--to", "seat-2"],
-    ])
-      await place.runInProcess(["resume", ...other], {
-        code: 1,
-        stdout: "0 holds ended\n",
-        stderr: /nothing to resume/,
+  rareTest(
+    "is tried again after resume --to, but not after a wider or narrower resume",
+    async () => {
+      using place = workstation().settings(dispatch("exit 1", "1h"));
+      await place.enqueue({}, {});
+      await place.jsonInProcess(["run", "--once"], { stderr: /seat-1 keeps failing/ });
+      await place.runInProcess(["hold", "--to", "seat-1"], { stdout: /./ });
+      place.settings(dispatch("exit 0", "1h"));
+      for (const other of [
+        ["--kind", "ping", "--to", "seat-1"],
+        ["--to", "seat-2"],
+      ])
+        await place.runInProcess(["resume", ...other], {
+          code: 1,
+          stdout: "0 holds ended\n",
+          stderr: /nothing to resume/,
+        });
+      const both = (ended: string): string =>
+        `1 hold ${ended}\nthe circuit breaker pause for seat-1 ${ended}\n`;
+      await place.runInProcess(["resume", "--to", "seat-1", "--dry-run"], {
+        stdout: both("would be ended"),
       });
-    const both = (ended: string): string =>
-      `1 hold ${ended}\nthe circuit breaker pause for seat-1 ${ended}\n`;
-    await place.runInProcess(["resume", "--to", "seat-1", "--dry-run"], {
-      stdout: both("would be ended"),
-    });
-    expect(await place.jsonInProcess(["run", "--once"])).toMatchObject([{ attempted: 0 }]);
-    await place.runInProcess(["resume", "--to", "seat-1"], { stdout: both("ended") });
-    expect(await place.jsonInProcess(["run", "--once"])).toMatchObject([{ delivered: 2 }]);
-  });
+      expect(await place.jsonInProcess(["run", "--once"])).toMatchObject([{ attempted: 0 }]);
+      await place.runInProcess(["resume", "--to", "seat-1"], { stdout: both("ended") });
+      expect(await place.jsonInProcess(["run", "--once"])).toMatchObject([{ delivered: 2 }]);
+    },
+  );
 
-  test("counts as one change where nothing is held", async () => {
+  rareTest("counts as one change where nothing is held", async () => {
     using place = workstation().settings(dispatch("exit 1", "1h"));
     await place.enqueue({});
     await place.jsonInProcess(["run", "--once"], { stderr: /seat-1 keeps failing/ });
@@ -211,7 +221,7 @@ describe("a destination with an open circuit breaker", () => {
     ).toEqual([{ changed: 0, refused: 1 }]);
   });
 
-  test("is tried again as soon as the settings of an active runner allow it", async () => {
+  rareTest("is tried again as soon as the settings of an active runner allow it", async () => {
     using place = workstation().settings(dispatch("exit 1", "1h"));
     await place.enqueue({});
     const runner = place.background("run");
@@ -264,7 +274,7 @@ test("hold and resume leave one audit row each", async () => {
   });
 });
 
-test.each([
+rareTest.each([
   [["hold", "--for", "1h"], /hold .*--to, --kind, --ordering-key or --all/],
   [["hold", "--dry-run"], /hold .*--to, --kind, --ordering-key or --all/],
   [["hold", "--all", "--for", "0"], /--for .*than 0/],
@@ -279,7 +289,7 @@ test.each([
     : place.runInProcess(words, { code: 2, stderr }));
 });
 
-test("a hold covers one source, and a person gets the command for the others", async () => {
+rareTest("a hold covers one source, and a person gets the command for the others", async () => {
   using place = new Workstation();
   place.settings({ sources: { shop: place.file("shop.db"), unused: place.file("unused.db") } });
   for (const source of ["default", "shop"])

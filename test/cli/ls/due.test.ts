@@ -2,6 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { formatTime } from "../../../src/core/time.ts";
 import { reusedSchema } from "../../fixtures/postgres/reuse.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { Workstation } from "../../support/workstation.ts";
 
 const local = (epochS: unknown, offsetS: number): string =>
@@ -47,7 +48,7 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
   });
 });
 
-test("a duration counts from the clock of the server", async () => {
+rareTest("a duration counts from the clock of the server", async () => {
   await using schema = await reusedSchema();
   using host = new Workstation().settings({ database: schema.address });
   for (const delay of ["30m", "90m"])
@@ -76,7 +77,7 @@ test.each([
   expect(await host.runLine(`${line} --due-before 1d`, { code: 2 })).toContain(error);
 });
 
-test.each(["ls", "cancel", "retry --scheduled", "purge --status pending", "move --into other"])(
+rareTest.each(["ls", "cancel", "retry --scheduled", "purge --status pending", "move --into other"])(
   "%s warns once about a --before in the future, and selects the same messages",
   async (line) => {
     using host = new Workstation().settings({ sources: { other: "other.db" } });

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { createOutbox } from "../../../src/index.ts";
 import { ID, TestHome } from "../../support/home.ts";
 import { inProcess } from "../../support/in_process.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { sh, until, WAITS, Workstation } from "../../support/workstation.ts";
 
 async function filled(place: TestHome, count: number): Promise<void> {
@@ -104,7 +105,7 @@ test("a filter whose invalid bytes were replaced is refused with exit 65", async
   });
 });
 
-test("3,000 rows arrive whole through a slow pipe, and as in a file", async () => {
+rareTest("3,000 rows arrive whole through a slow pipe, and as in a file", async () => {
   using place = new TestHome();
   await filled(place, 3_000);
   const { code, stdout, stderr } = await place.sh(
@@ -113,7 +114,7 @@ test("3,000 rows arrive whole through a slow pipe, and as in a file", async () =
   expect({ code, lines: stdout.trim(), stderr }).toEqual({ code: 0, lines: "3000", stderr: "" });
 });
 
-test("a list ends quietly when its reader closes the pipe", async () => {
+rareTest("a list ends quietly when its reader closes the pipe", async () => {
   using place = new TestHome();
   await filled(place, 3_000);
   const { stdout, stderr } = await place.sh(
@@ -225,35 +226,38 @@ test("stats counts by status", async () => {
   await place.run(["stats"], { stdout });
 });
 
-test("stats reports every database of the settings, and exits 74 if one cannot be read", async () => {
-  using place = new Workstation().settings({ sources: { shop: "shop.db", gone: "gone.db" } });
-  const shop = join(place.settingsFile, "../shop.db");
-  await filled(place, 3);
-  await place.runInProcess(["enqueue", "--kind", "k", "--to", "d", "--source", "shop"], {
-    stdout: ID,
-  });
-  const left = {
-    code: 74,
-    stderr: /^outbox: skipped source gone: no database at .*gone\.db; /,
-  };
-  const all = await place.jsonInProcess(["stats"], left);
-  expect(all.map(({ source, depth }) => [source, depth])).toEqual([
-    ["default", 3],
-    ["shop", 1],
-  ]);
-  expect(all[1]?.["path"]).toBe(shop);
-  await place.runInProcess(["status"], {
-    code: 1,
-    stdout: /\nSource gone .*no database.*gone\.db\n/,
-  });
-  expect(
-    (await place.jsonInProcess(["stats", "--source", "shop"])).map(({ source }) => source),
-  ).toEqual(["shop"]);
-  await place.runInProcess(["stats", "--json", "--source", "gone"], {
-    code: 1,
-    stderr: /^outbox: no database at /,
-  });
-});
+rareTest(
+  "stats reports every database of the settings, and exits 74 if one cannot be read",
+  async () => {
+    using place = new Workstation().settings({ sources: { shop: "shop.db", gone: "gone.db" } });
+    const shop = join(place.settingsFile, "../shop.db");
+    await filled(place, 3);
+    await place.runInProcess(["enqueue", "--kind", "k", "--to", "d", "--source", "shop"], {
+      stdout: ID,
+    });
+    const left = {
+      code: 74,
+      stderr: /^outbox: skipped source gone: no database at .*gone\.db; /,
+    };
+    const all = await place.jsonInProcess(["stats"], left);
+    expect(all.map(({ source, depth }) => [source, depth])).toEqual([
+      ["default", 3],
+      ["shop", 1],
+    ]);
+    expect(all[1]?.["path"]).toBe(shop);
+    await place.runInProcess(["status"], {
+      code: 1,
+      stdout: /\nSource gone .*no database.*gone\.db\n/,
+    });
+    expect(
+      (await place.jsonInProcess(["stats", "--source", "shop"])).map(({ source }) => source),
+    ).toEqual(["shop"]);
+    await place.runInProcess(["stats", "--json", "--source", "gone"], {
+      code: 1,
+      stderr: /^outbox: no database at /,
+    });
+  },
+);
 
 test("stats, ls and show report an open circuit", async () => {
   using place = new Workstation().settings({
@@ -280,7 +284,7 @@ test("stats, ls and show report an open circuit", async () => {
   });
 });
 
-test("ls and show distinguish a stopped runner from a killed one", async () => {
+rareTest("ls and show distinguish a stopped runner from a killed one", async () => {
   using place = new Workstation().settings({ dispatch: { notify_template: WAITS } }).makeWaitPipe();
   await place.enqueue({});
   const next = async (): Promise<readonly string[]> =>
@@ -346,25 +350,28 @@ test("a very long ID gives an error of one readable line", async () => {
   }
 });
 
-test("ls shows the first line of a long error, and show lists an attempt whose runner vanished", async () => {
-  using place = new Workstation().settings({
-    dispatch: { notify_template: sh("kill -9 $PPID; sleep 5") },
-  });
-  await place.enqueue({ max_attempts: 2 });
-  await place.runUnchecked(["run", "--once"]);
-  place.ageLeases();
-  const long = "x".repeat(2_500);
-  place.settings({ dispatch: { notify_template: sh(`(echo ${long}; echo more) >&2; exit 1`) } });
-  await place.runUnchecked(["run", "--once"]);
-  const shown = await place.runInProcess(["show", "1"], { stdout: /./ });
-  expect(shown).toMatch(/^ {2}attempt 1: runner lost, \d{4}-.*$/m);
-  expect(shown).toMatch(/^ {2}attempt 2: exit 1 after /m);
-  const lines = (await place.runInProcess(["ls"], { stdout: /./ })).split("\n");
-  expect(Math.max(...lines.map((line) => line.length))).toBeLessThan(300);
-  expect(lines[1]).toContain(" …");
-});
+rareTest(
+  "ls shows the first line of a long error, and show lists an attempt whose runner vanished",
+  async () => {
+    using place = new Workstation().settings({
+      dispatch: { notify_template: sh("kill -9 $PPID; sleep 5") },
+    });
+    await place.enqueue({ max_attempts: 2 });
+    await place.runUnchecked(["run", "--once"]);
+    place.ageLeases();
+    const long = "x".repeat(2_500);
+    place.settings({ dispatch: { notify_template: sh(`(echo ${long}; echo more) >&2; exit 1`) } });
+    await place.runUnchecked(["run", "--once"]);
+    const shown = await place.runInProcess(["show", "1"], { stdout: /./ });
+    expect(shown).toMatch(/^ {2}attempt 1: runner lost, \d{4}-.*$/m);
+    expect(shown).toMatch(/^ {2}attempt 2: exit 1 after /m);
+    const lines = (await place.runInProcess(["ls"], { stdout: /./ })).split("\n");
+    expect(Math.max(...lines.map((line) => line.length))).toBeLessThan(300);
+    expect(lines[1]).toContain(" …");
+  },
+);
 
-test("every list fits a terminal of 60 columns", async () => {
+rareTest("every list fits a terminal of 60 columns", async () => {
   using place = new Workstation().settings({ dispatch: { notify_template: sh("exit 1") } });
   const long = {
     kind: "k".repeat(40),
@@ -421,7 +428,7 @@ test("ls has every column if the table fits", async () => {
   expect(heads).toEqual([true, true, true, false]);
 });
 
-test("on a terminal, show names the worker of each attempt, if any has a name", async () => {
+rareTest("on a terminal, show names the worker of each attempt, if any has a name", async () => {
   using place = new TestHome();
   await place.runInProcess(["enqueue", "--kind", "k", "--to", "d"], { stdout: ID });
   using db = new Database(place.database);

@@ -3,6 +3,7 @@ import { Database } from "bun:sqlite";
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { copyFileSync, linkSync, rmSync, writeFileSync } from "node:fs";
 import { ID } from "../../support/home.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
@@ -61,7 +62,7 @@ test.concurrent("a message that is not moved is reported with its reason, exit 1
   });
 });
 
-test.each([
+rareTest.each([
   [["move", "1"], /requires --into/],
   [["move", "1", "--into", "shp"], /source "shp".* shop\?/],
   [["move", "1", "--into", "default"], /already in default/],
@@ -72,7 +73,7 @@ test.each([
   await place.runInProcess(args, { code: 2, stderr });
 });
 
-test.concurrent(
+rareTest.concurrent(
   "an interrupted move is reported by every reading command, and can be resumed",
   async () => {
     using place = await shop();
@@ -97,7 +98,7 @@ test.concurrent(
   },
 );
 
-test.concurrent(
+rareTest.concurrent(
   "a move warns that holds do not apply in the target, and names the command",
   async () => {
     using place = await shop();
@@ -118,18 +119,24 @@ test.concurrent(
   },
 );
 
-test.concurrent("an interrupted move resumes after its source has changed its path", async () => {
-  using place = await shop();
-  await place.enqueue({});
-  const old = place.file("old.db");
-  writeFileSync(old, "");
-  place.sql(`INSERT INTO dispatch_holds (deliver_to, kind, ordering_key, note, created_at, actor, moving_to)
+rareTest.concurrent(
+  "an interrupted move resumes after its source has changed its path",
+  async () => {
+    using place = await shop();
+    await place.enqueue({});
+    const old = place.file("old.db");
+    writeFileSync(old, "");
+    place.sql(`INSERT INTO dispatch_holds (deliver_to, kind, ordering_key, note, created_at, actor, moving_to)
     VALUES ('', '', '', 'shop', unixepoch(), 'uid 0', '${old}')`);
-  place.sql("INSERT INTO dispatch_moving (seq, hold, token) VALUES (1, 1, 'f')");
-  await place.runInProcess(["move", "--into", "shop"], { code: 1, stderr: /old\.db .*unfinished/ });
-  rmSync(old);
-  await place.runInProcess(["move", "--into", "shop"], { stdout: "1 message moved to shop\n" });
-});
+    place.sql("INSERT INTO dispatch_moving (seq, hold, token) VALUES (1, 1, 'f')");
+    await place.runInProcess(["move", "--into", "shop"], {
+      code: 1,
+      stderr: /old\.db .*unfinished/,
+    });
+    rmSync(old);
+    await place.runInProcess(["move", "--into", "shop"], { stdout: "1 message moved to shop\n" });
+  },
+);
 
 test.concurrent("nothing moves to a second name of the same file", async () => {
   using place = new Workstation();
@@ -141,7 +148,7 @@ test.concurrent("nothing moves to a second name of the same file", async () => {
   await place.runInProcess(["move", "--all", "--into", "twin"], { code: 2, stderr });
 });
 
-test.concurrent(
+rareTest.concurrent(
   "an ID names the message in its new source before the move has finished",
   async () => {
     using place = await shop();

@@ -9,6 +9,7 @@ import { dirname } from "node:path";
 import { hostClock } from "../../../src/platform/host.ts";
 import { SCHEMA_VERSION } from "../../../src/store/sqlite/version.ts";
 import { writeDatabase } from "../../fixtures/store/stages.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { sh, Workstation } from "../../support/workstation.ts";
 
 const SECRET = "T01/d3adb33f";
@@ -55,7 +56,7 @@ test.each([
   },
 );
 
-test("a purge keeps the state of a destination while a message is waiting for it", async () => {
+rareTest("a purge keeps the state of a destination while a message is waiting for it", async () => {
   using place = new Workstation().settings({
     dispatch: { notify_template: ["/bin/false"], circuit: { failures: 1, cooldown: "1m" } },
   });
@@ -77,7 +78,7 @@ async function upgraded(): Promise<{ readonly place: Workstation; readonly copy:
   return { place, copy };
 }
 
-test("the pre-upgrade copy is reported, and the first purge deletes it", async () => {
+rareTest("the pre-upgrade copy is reported, and the first purge deletes it", async () => {
   const { place, copy } = await upgraded();
   using _ = place;
   await place.runInProcess(["purge", "7", "--dry-run"], { stdout: /would be purged/ });
@@ -94,14 +95,17 @@ test("the pre-upgrade copy is reported, and the first purge deletes it", async (
   ]);
 });
 
-test("the pre-upgrade copy is deleted when retention would have deleted its messages", async () => {
-  const { place, copy } = await upgraded();
-  using _ = place;
-  const aged = (days: number): void => utimesSync(copy, 0, hostClock.now() - days * 86_400);
-  aged(6.9);
-  await place.run(["run", "--once"], { stderr: /^/ });
-  expect(existsSync(copy)).toBe(true);
-  aged(7.1);
-  await place.run(["run", "--once"], { stderr: /^/ });
-  expect(existsSync(copy)).toBe(false);
-});
+rareTest(
+  "the pre-upgrade copy is deleted when retention would have deleted its messages",
+  async () => {
+    const { place, copy } = await upgraded();
+    using _ = place;
+    const aged = (days: number): void => utimesSync(copy, 0, hostClock.now() - days * 86_400);
+    aged(6.9);
+    await place.run(["run", "--once"], { stderr: /^/ });
+    expect(existsSync(copy)).toBe(true);
+    aged(7.1);
+    await place.run(["run", "--once"], { stderr: /^/ });
+    expect(existsSync(copy)).toBe(false);
+  },
+);

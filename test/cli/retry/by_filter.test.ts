@@ -5,6 +5,7 @@
 import { Database } from "bun:sqlite";
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { breaches } from "../../store/invariants.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { sh, until, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
@@ -34,7 +35,7 @@ const NONE_PURGED = {
 };
 
 describe("the selection of messages", () => {
-  test.concurrent("must be exactly one of an ID, a filter and --all", async () => {
+  rareTest.concurrent("must be exactly one of an ID, a filter and --all", async () => {
     using place = new Workstation();
     await place.enqueue({}, { kind: "other" });
     for (const verb of ["retry", "cancel", "purge"]) {
@@ -107,14 +108,14 @@ describe("the selection of messages", () => {
     ]);
   });
 
-  test.concurrent("a missing database is not created", async () => {
+  rareTest.concurrent("a missing database is not created", async () => {
     using place = new Workstation();
     await place.run(["cancel", "--all"], { code: 1, stderr: /^outbox: no database at / });
   });
 });
 
 describe("a refused message", () => {
-  test.concurrent("is reported by reason, exit 1", async () => {
+  rareTest.concurrent("is reported by reason, exit 1", async () => {
     using place = new Workstation();
     await place.enqueue({}, {}, { expires_at: 4_000_000_000 });
     await place.runInProcess(["cancel", "--all"], { stdout: /./ });
@@ -173,7 +174,7 @@ describe("retry --rate", () => {
     },
   );
 
-  test.concurrent("clears the error of IDs and keeps that of a filter", async () => {
+  rareTest.concurrent("clears the error of IDs and keeps that of a filter", async () => {
     using place = new Workstation().settings({
       dispatch: { notify_template: sh("echo broken >&2; exit 1") },
     });
@@ -193,7 +194,7 @@ describe("retry --rate", () => {
 });
 
 describe("a signal", () => {
-  test.concurrent.each([
+  rareTest.concurrent.each([
     ["SIGINT", 130],
     ["SIGTERM", 143],
   ] as const)(
@@ -217,7 +218,7 @@ describe("a signal", () => {
   );
 });
 
-test.concurrent(
+rareTest.concurrent(
   "a killed change leaves an audit entry with its count so far, and the same command continues it",
   async () => {
     using place = new Workstation();
@@ -234,50 +235,55 @@ test.concurrent(
 );
 
 describe("beside an active runner", () => {
-  test("nothing is lost, doubled or out of order, the audit counts what was done, and every cache is right", async () => {
-    using place = new Workstation().settings({
-      dispatch: {
-        notify_template: sh("echo $1 >> sent; exit 0"),
-        concurrency: 4,
-        circuit: { failures: 0 },
-      },
-    });
-    const requests = Array.from({ length: 300 }, (_, n) => ({
-      kind: n % 3 === 0 ? "cancelled" : "sent",
-      deliver_to: `seat-${n % 7}`,
-      ordering_key: n % 2 === 0 ? `key-${n % 10}` : null,
-    }));
-    await place.enqueue(...requests);
-    await place.runInProcess(["cancel", "--kind", "sent"], { stdout: "200 messages cancelled\n" });
-    const runner = place.background("run");
-    await until(() => place.lines("sent").length > 3);
-    const [retried] = await place.json(["retry", "--status", "cancelled"]);
-    // Some of them are running, so they are refused.
-    const cancel = await place.runUnchecked(["cancel", "--kind", "cancelled", "--json"]);
-    const cancelled = JSON.parse(cancel.stdout) as { changed: number; refused: number };
-    expect(cancel.code).toBe(cancelled.refused > 0 ? 1 : 0);
-    expect(retried).toEqual({ changed: 200, refused: 0 });
-    await until(
-      () =>
-        place.sql("SELECT 1 FROM dispatch_outbox WHERE status IN ('pending', 'delivering')")
-          .length === 0,
-    );
-    const [purged] = await place.json(["purge", "--status", "delivered"]);
-    runner.kill("SIGTERM");
-    expect(await runner.exited).toBe(0);
-    const sent = place.lines("sent");
-    expect(new Set(sent).size).toBe(sent.length);
-    expect(purged).toEqual({
-      changed: sent.length,
-      refused: 0,
-      statuses: { ...NONE_PURGED, delivered: sent.length },
-    });
-    expect(sent.length + cancelled.changed).toBe(300);
-    await soundAfter(place);
-  });
+  rareTest(
+    "nothing is lost, doubled or out of order, the audit counts what was done, and every cache is right",
+    async () => {
+      using place = new Workstation().settings({
+        dispatch: {
+          notify_template: sh("echo $1 >> sent; exit 0"),
+          concurrency: 4,
+          circuit: { failures: 0 },
+        },
+      });
+      const requests = Array.from({ length: 300 }, (_, n) => ({
+        kind: n % 3 === 0 ? "cancelled" : "sent",
+        deliver_to: `seat-${n % 7}`,
+        ordering_key: n % 2 === 0 ? `key-${n % 10}` : null,
+      }));
+      await place.enqueue(...requests);
+      await place.runInProcess(["cancel", "--kind", "sent"], {
+        stdout: "200 messages cancelled\n",
+      });
+      const runner = place.background("run");
+      await until(() => place.lines("sent").length > 3);
+      const [retried] = await place.json(["retry", "--status", "cancelled"]);
+      // Some of them are running, so they are refused.
+      const cancel = await place.runUnchecked(["cancel", "--kind", "cancelled", "--json"]);
+      const cancelled = JSON.parse(cancel.stdout) as { changed: number; refused: number };
+      expect(cancel.code).toBe(cancelled.refused > 0 ? 1 : 0);
+      expect(retried).toEqual({ changed: 200, refused: 0 });
+      await until(
+        () =>
+          place.sql("SELECT 1 FROM dispatch_outbox WHERE status IN ('pending', 'delivering')")
+            .length === 0,
+      );
+      const [purged] = await place.json(["purge", "--status", "delivered"]);
+      runner.kill("SIGTERM");
+      expect(await runner.exited).toBe(0);
+      const sent = place.lines("sent");
+      expect(new Set(sent).size).toBe(sent.length);
+      expect(purged).toEqual({
+        changed: sent.length,
+        refused: 0,
+        statuses: { ...NONE_PURGED, delivered: sent.length },
+      });
+      expect(sent.length + cancelled.changed).toBe(300);
+      await soundAfter(place);
+    },
+  );
 });
 
-test.each(["--tenant-id", "--user-id"])(
+rareTest.each(["--tenant-id", "--user-id"])(
   "purge %s reports the unfinished messages, and how to purge them",
   async (flag) => {
     using place = new Workstation();

@@ -4,6 +4,7 @@ import { Database } from "bun:sqlite";
 import { join } from "node:path";
 import { SCHEMA_REVISION, SCHEMA_VERSION } from "../../../src/store/sqlite/version.ts";
 import { ID, TestHome } from "../../support/home.ts";
+import { rareTest } from "../../support/matrix.ts";
 
 const enqueue = (place: TestHome, ...flags: string[]): Promise<string> =>
   place.runInProcess(["enqueue", "--kind", "k", "--to", "d", ...flags], { stdout: ID });
@@ -24,7 +25,7 @@ test("ack accepts the token, and succeeds again if it is repeated", async () => 
   expect(await status(place, id)).toBe("acked");
 });
 
-test.each([
+rareTest.each([
   [["99", "t"], "not_found"],
   [["nonsense", "t"], "not_found"],
   [["1", "t"], "not_requested"],
@@ -41,7 +42,7 @@ test.each([
   ).toEqual([{ outcome }]);
 });
 
-test("ack needs both arguments or the environment of a delivered command", async () => {
+rareTest("ack needs both arguments or the environment of a delivered command", async () => {
   using place = new TestHome();
   await place.run(["ack"], { code: 2, stderr: /OUTBOX_ID is not set/ });
   await place.run(["ack", "1"], { code: 2, stderr: /requires TOKEN/ });
@@ -181,7 +182,7 @@ test("purge reports the statuses of the deleted messages, by ID and by filter", 
   expect(await status(place, "5")).toBe("pending");
 });
 
-test("purge refuses a message whose command runs, unless forced", async () => {
+rareTest("purge refuses a message whose command runs, unless forced", async () => {
   using place = new TestHome();
   await enqueue(place);
   {
@@ -207,7 +208,7 @@ test("purge refuses a message whose command runs, unless forced", async () => {
   });
 });
 
-test("migrate restores WAL mode, or says who has to", async () => {
+rareTest("migrate restores WAL mode, or says who has to", async () => {
   using place = new TestHome();
   await place.runInProcess(["enqueue", "--kind", "k", "--to", "d"], { stdout: ID });
   using db = new Database(place.database);

@@ -1,5 +1,6 @@
 /** `retry` of waiting messages, and what it says about messages that still wait. */
 import { expect, setDefaultTimeout, test } from "bun:test";
+import { rareTest } from "../../support/matrix.ts";
 import { sh, until, WAITS, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
@@ -22,7 +23,7 @@ test.concurrent(
   },
 );
 
-test.concurrent("behind an open circuit, only the named message is attempted", async () => {
+rareTest.concurrent("behind an open circuit, only the named message is attempted", async () => {
   using place = new Workstation();
   const template = sh('echo "$OUTBOX_ID" >> "$HOME/tried"; exit 1');
   place.settings({ dispatch: { notify_template: template, circuit: { failures: 2 } } });
@@ -78,7 +79,7 @@ test.concurrent("a remaining blocker is reported with the command that removes i
   );
 });
 
-test.concurrent(
+rareTest.concurrent(
   "a message whose command is running is reported as being sent, exit 0",
   async () => {
     using place = new Workstation().makeWaitPipe();
@@ -96,7 +97,7 @@ test.concurrent(
   },
 );
 
-test.concurrent(
+rareTest.concurrent(
   "a filter selects dead and expired messages; waiting ones must be asked for",
   async () => {
     using place = new Workstation();

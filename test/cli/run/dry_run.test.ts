@@ -5,6 +5,7 @@ import { Database } from "bun:sqlite";
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { chmodSync, existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { rareTest } from "../../support/matrix.ts";
 import { sh, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
@@ -100,7 +101,7 @@ test.concurrent("it lists what the next run will send, and what will remain and 
   ).toEqual(sorted(listed.map(({ seq, reason }) => [seq, reason])));
 });
 
-test.concurrent(
+rareTest.concurrent(
   "it changes no byte, even beside a lock and with outcomes that are only in the WAL file",
   async () => {
     using place = new Workstation().settings(TAKES);
@@ -126,7 +127,7 @@ test.concurrent("it reads a file that may not be written", async () => {
   expect((await place.jsonInProcess(DRY)).map(({ seq }) => seq)).toEqual([1]);
 });
 
-test.concurrent("it reports a missing database, and does not create it", async () => {
+rareTest.concurrent("it reports a missing database, and does not create it", async () => {
   using place = new Workstation().settings(TAKES);
   await place.run(DRY, {
     code: 1,
@@ -136,7 +137,7 @@ test.concurrent("it reports a missing database, and does not create it", async (
   expect(readdirSync(place.home)).toEqual([".config"]);
 });
 
-test.concurrent("it covers all sources, and reports and skips a missing one", async () => {
+rareTest.concurrent("it covers all sources, and reports and skips a missing one", async () => {
   using place = new Workstation();
   const shop = join(place.home, "shop.db");
   place.settings({ ...TAKES, sources: { shop, gone: join(place.home, "gone.db") } });
@@ -163,7 +164,7 @@ test.concurrent("it covers all sources, and reports and skips a missing one", as
   });
 });
 
-test.concurrent("with nothing to do it says so, and prints nothing with --json", async () => {
+rareTest.concurrent("with nothing to do it says so, and prints nothing with --json", async () => {
   using place = new Workstation().settings(TAKES);
   await place.enqueue({ not_before: 4_000_000_000 });
   await place.run(DRY, { stderr: "outbox: nothing is due\n" });
@@ -175,7 +176,7 @@ test.concurrent("with nothing to do it says so, and prints nothing with --json",
   });
 });
 
-test.concurrent(
+rareTest.concurrent(
   "without a template it exits as the run would, and settings that are wrong are reported as by the run",
   async () => {
     using place = new Workstation();
@@ -208,7 +209,7 @@ test.concurrent(
   },
 );
 
-test.concurrent("it reports the messages that are left to other runners", async () => {
+rareTest.concurrent("it reports the messages that are left to other runners", async () => {
   using place = new Workstation().settings({
     dispatch: { ...TAKES.dispatch, per_destination: 1 },
   });

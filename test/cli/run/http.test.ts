@@ -5,30 +5,34 @@ import { join } from "node:path";
 import { attemptsOf } from "../../../src/diagnostics/attempt_report.ts";
 import { receiver } from "../../unit/transport/http/receiver.ts";
 import { inProcess } from "../../support/in_process.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
 
 const ANY = { stdout: /^/, stderr: /^/ };
 
-test("{created_at} is replaced as a whole value, and stays literal inside other text", async () => {
-  using server = receiver();
-  const values = ["{created_at}", "at {created_at}"];
-  const http = { url: server.url, headers: { "X-At": "{created_at}" }, body: { values } };
-  const notify_template = ["sh", "-c", 'printf "%s\\n" "$@" > args', "sh", ...values];
-  using place = new Workstation().settings({
-    dispatch: { http, routes: { command: { notify_template } } },
-  });
-  for (const kind of ["http", "command"])
-    await place.runUnchecked(["enqueue", "--now", "--to=me", `--kind=${kind}`]);
-  const [sent, run] = place
-    .rows()
-    .map((row) => new Date(Math.round(row.created_at * 1e3)).toJSON());
-  expect(server.requests.map(({ headers, body }) => [headers["x-at"], body])).toEqual([
-    [sent ?? "", JSON.stringify({ values: [sent, "at {created_at}"] })],
-  ]);
-  expect(place.lines("args")).toEqual([run ?? "", "at {created_at}"]);
-});
+rareTest(
+  "{created_at} is replaced as a whole value, and stays literal inside other text",
+  async () => {
+    using server = receiver();
+    const values = ["{created_at}", "at {created_at}"];
+    const http = { url: server.url, headers: { "X-At": "{created_at}" }, body: { values } };
+    const notify_template = ["sh", "-c", 'printf "%s\\n" "$@" > args', "sh", ...values];
+    using place = new Workstation().settings({
+      dispatch: { http, routes: { command: { notify_template } } },
+    });
+    for (const kind of ["http", "command"])
+      await place.runUnchecked(["enqueue", "--now", "--to=me", `--kind=${kind}`]);
+    const [sent, run] = place
+      .rows()
+      .map((row) => new Date(Math.round(row.created_at * 1e3)).toJSON());
+    expect(server.requests.map(({ headers, body }) => [headers["x-at"], body])).toEqual([
+      [sent ?? "", JSON.stringify({ values: [sent, "at {created_at}"] })],
+    ]);
+    expect(place.lines("args")).toEqual([run ?? "", "at {created_at}"]);
+  },
+);
 
 test("show has the response, and no output or stored row has a secret", async () => {
   using server = receiver(
@@ -46,7 +50,7 @@ test("show has the response, and no output or stored row has a secret", async ()
   expect(await place.runInProcess(["show", "1"], ANY)).toMatch(/attempt 1: HTTP 401 .*\n.*denied/);
 });
 
-test("a secret that is echoed with escapes reaches no output and no stored row", async () => {
+rareTest("a secret that is echoed with escapes reaches no output and no stored row", async () => {
   const echo = "SECRET\\u002Ba/b= SECRET&#43;a&#x2F;b&equals; SECRET%2ba/b%3D";
   using server = receiver(() => new Response(echo, { status: 401 }));
   const http = { url: server.url, headers: { Authorization: "Bearer SECRET+a/b=" } };
@@ -59,26 +63,29 @@ test("a secret that is echoed with escapes reaches no output and no stored row",
   expect(JSON.stringify([outputs, place.rows(), place.history()])).not.toContain("SECRET");
 });
 
-test("test --body and a dry run show the request, and the stored message stays whole", async () => {
-  using server = receiver();
-  const form = { key: { file: "key" }, n: "{body.n}", text: "{text}" };
-  const http = { url: server.url, method: "PUT", form, max_text: 3 };
-  using place = new Workstation().settings({ dispatch: { http } });
-  writeFileSync(place.file(".config/outbox/key"), "SECRET", { mode: 0o600 });
-  const body = '--body={"n":9007199254740993,"text":"abcd"}';
-  const shown = await place.runInProcess(["test", "me", body], { stdout: /method +PUT/ });
-  expect(shown).toMatch(/key=file \S+key&n=9007199254740993&text=ab%E2%80%A6/);
-  await place.runInProcess(["test", "me", "--body=[]"], { code: 65, stderr: /not an object/ });
-  await place.runInProcess(["test", "me", body, "--text=a"], { code: 2, stderr: /--text/ });
-  await place.runInProcess(["enqueue", "--kind=k", "--to=me", body], ANY);
-  await place.runInProcess(["run", "--dry-run"], { ...ANY, stdout: /HTTP PUT/ });
-  await place.run(["run", "--once"]);
-  const expected = "key=SECRET&n=9007199254740993&text=ab%E2%80%A6";
-  expect(server.requests.map((request) => request.body)).toEqual([expected, expected]);
-  expect(place.row(1).payload).toContain('"abcd"');
-});
+rareTest(
+  "test --body and a dry run show the request, and the stored message stays whole",
+  async () => {
+    using server = receiver();
+    const form = { key: { file: "key" }, n: "{body.n}", text: "{text}" };
+    const http = { url: server.url, method: "PUT", form, max_text: 3 };
+    using place = new Workstation().settings({ dispatch: { http } });
+    writeFileSync(place.file(".config/outbox/key"), "SECRET", { mode: 0o600 });
+    const body = '--body={"n":9007199254740993,"text":"abcd"}';
+    const shown = await place.runInProcess(["test", "me", body], { stdout: /method +PUT/ });
+    expect(shown).toMatch(/key=file \S+key&n=9007199254740993&text=ab%E2%80%A6/);
+    await place.runInProcess(["test", "me", "--body=[]"], { code: 65, stderr: /not an object/ });
+    await place.runInProcess(["test", "me", body, "--text=a"], { code: 2, stderr: /--text/ });
+    await place.runInProcess(["enqueue", "--kind=k", "--to=me", body], ANY);
+    await place.runInProcess(["run", "--dry-run"], { ...ANY, stdout: /HTTP PUT/ });
+    await place.run(["run", "--once"]);
+    const expected = "key=SECRET&n=9007199254740993&text=ab%E2%80%A6";
+    expect(server.requests.map((request) => request.body)).toEqual([expected, expected]);
+    expect(place.row(1).payload).toContain('"abcd"');
+  },
+);
 
-test("status follows the runner's environment, not the shell's", async () => {
+rareTest("status follows the runner's environment, not the shell's", async () => {
   using server = receiver();
   using place = new Workstation().settings({ dispatch: { http: { url: "${HOOK}" } } });
   const env = { HOOK: server.url };
@@ -93,7 +100,7 @@ test("status follows the runner's environment, not the shell's", async () => {
   expect(await place.runInProcess(["status"], ANY)).not.toContain("HOOK");
 });
 
-test("a broken destination stops no other, as the dry run predicts", async () => {
+rareTest("a broken destination stops no other, as the dry run predicts", async () => {
   using server = receiver();
   const to = { good: { url: server.url }, bad: { url: { file: "absent" } } };
   using place = new Workstation().settings({ dispatch: { http: { to } } });
@@ -179,19 +186,22 @@ test("the environment can add a root certificate but cannot disable verification
   await place.run(["test", "me"], ANY, { env: { NODE_EXTRA_CA_CERTS: `${name}.crt` } });
 });
 
-test("an attempt that ends with a status of success_statuses is shown as a success", async () => {
-  using server = receiver(() => new Response(null, { status: 302, headers: { location: "/" } }));
-  const routes = { listed: { http: { url: server.url, success_statuses: [302] } } };
-  using place = new Workstation().settings({ dispatch: { http: { url: server.url }, routes } });
-  for (const kind of ["listed", "other"]) await place.enqueue({ kind });
-  await place.runUnchecked(["run", "--once"]);
-  const results = [];
-  for (const seq of ["1", "2"]) {
-    const { history } = JSON.parse(await place.run(["show", seq, "--json"], ANY));
-    results.push(...attemptsOf(history, false).map(({ result }) => result));
-  }
-  expect(results).toMatchObject([
-    { text: "HTTP 302", isSuccess: true },
-    { text: "HTTP 302", isSuccess: false },
-  ]);
-});
+rareTest(
+  "an attempt that ends with a status of success_statuses is shown as a success",
+  async () => {
+    using server = receiver(() => new Response(null, { status: 302, headers: { location: "/" } }));
+    const routes = { listed: { http: { url: server.url, success_statuses: [302] } } };
+    using place = new Workstation().settings({ dispatch: { http: { url: server.url }, routes } });
+    for (const kind of ["listed", "other"]) await place.enqueue({ kind });
+    await place.runUnchecked(["run", "--once"]);
+    const results = [];
+    for (const seq of ["1", "2"]) {
+      const { history } = JSON.parse(await place.run(["show", seq, "--json"], ANY));
+      results.push(...attemptsOf(history, false).map(({ result }) => result));
+    }
+    expect(results).toMatchObject([
+      { text: "HTTP 302", isSuccess: true },
+      { text: "HTTP 302", isSuccess: false },
+    ]);
+  },
+);

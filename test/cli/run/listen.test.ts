@@ -8,6 +8,7 @@ import { checkSite } from "../../../src/web/access.ts";
 import { reusedSchema } from "../../fixtures/postgres/reuse.ts";
 import { Serving } from "../../web/serving.ts";
 import { startListening } from "../listening.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { sh, until, Workstation } from "../../support/workstation.ts";
 
 test.each(["SQLite", "PostgreSQL"])(
@@ -52,7 +53,7 @@ test.each(["SQLite", "PostgreSQL"])(
   },
 );
 
-test("health follows each database, and metrics survive invalid settings", async () => {
+rareTest("health follows each database, and metrics survive invalid settings", async () => {
   using place = new Workstation().settings({ sources: { shop: "~/disk/shop.db" } });
   await place.enqueue({ not_before: "2099-01-01T00:00:00Z" });
   // A foreign trigger starts the watchdog inside the thread that reads the metrics.

@@ -3,6 +3,7 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { freshSchema } from "../../fixtures/postgres/database.ts";
 import { reusedSchema } from "../../fixtures/postgres/reuse.ts";
 import { postgresRevision } from "../../fixtures/revisions.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { sh, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
@@ -30,7 +31,7 @@ test.concurrent("status names the broken route, and its suggestion sends the bac
   expect(await place.drain()).toMatchObject({ delivered: 12 });
 });
 
-test.concurrent(
+rareTest.concurrent(
   "enqueue --now is not blocked by another route, even without a runner",
   async () => {
     using place = new Workstation();
@@ -41,7 +42,7 @@ test.concurrent(
   },
 );
 
-test.concurrent.each(["sqlite", "postgres"])(
+rareTest.concurrent.each(["sqlite", "postgres"])(
   "status reports a short 429 pause on %s",
   async (engine) => {
     await using schema = engine === "sqlite" ? null : await reusedSchema();
@@ -77,7 +78,7 @@ test.concurrent("the log and show link a dead letter and its fallback copy", asy
   ]);
 });
 
-test.concurrent.each(["sqlite", "postgres"])(
+rareTest.concurrent.each(["sqlite", "postgres"])(
   "cancel names the copies it leaves on %s",
   async (engine) => {
     await using schema = engine === "sqlite" ? null : await reusedSchema();
@@ -108,7 +109,7 @@ test.concurrent.each(["sqlite", "postgres"])(
   },
 );
 
-test.concurrent("fallbacks work before the migration for inherited lateness", async () => {
+rareTest.concurrent("fallbacks work before the migration for inherited lateness", async () => {
   await using schema = await reusedSchema();
   await schema.db.run(`UPDATE outbox.dispatch_schema SET revision = 12;
     ALTER TABLE outbox.dispatch_fallbacks DROP sent_at`);
@@ -124,7 +125,7 @@ test.concurrent("fallbacks work before the migration for inherited lateness", as
   await place.runInProcess(["cancel", "1"], { stdout: /./, stderr: /outbox cancel 2\n$/ });
 });
 
-test.concurrent(
+rareTest.concurrent(
   "an older PostgreSQL schema keeps delivering, and asks for a migration",
   async () => {
     await using schema = await freshSchema(postgresRevision(7));

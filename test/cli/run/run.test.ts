@@ -14,6 +14,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { BINARY, ID } from "../../support/home.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { sh, untilSignalsHandled, until, WAITS, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
@@ -25,7 +26,7 @@ const FAULT = /^outbox: no dispatch\.notify_template configured; .*no attempts.*
 const TRUE = ["/bin/true"];
 
 describe("run --once", () => {
-  test.concurrent("creates the database, delivers nothing and prints nothing", async () => {
+  rareTest.concurrent("creates the database, delivers nothing and prints nothing", async () => {
     using place = new Workstation().settings({ dispatch: { notify_template: TRUE } });
     await place.run(ONCE);
     expect(existsSync(place.database)).toBeTrue();
@@ -117,7 +118,7 @@ describe("run --once", () => {
       );
     },
   );
-  test.concurrent("tries each row once, also without a backoff", async () => {
+  rareTest.concurrent("tries each row once, also without a backoff", async () => {
     using place = new Workstation().settings({
       dispatch: { notify_template: sh("exit 1"), backoff: { base: 0 } },
     });
@@ -125,7 +126,7 @@ describe("run --once", () => {
     expect(await place.drain()).toMatchObject({ attempted: 2, retried: 2 });
     expect(await place.drain()).toMatchObject({ attempted: 2, retried: 2 });
   });
-  test.concurrent(
+  rareTest.concurrent(
     "waits one backoff for an acknowledgement, and dead-letters the message after the last attempt",
     async () => {
       using place = new Workstation().settings({ dispatch: { notify_template: TRUE } });
@@ -176,7 +177,7 @@ describe("a message that kills its runner every time", () => {
 });
 
 describe("a fault", () => {
-  test.concurrent(
+  rareTest.concurrent(
     "of a missing template uses no attempt, is reported once and exits 78; messages still expire",
     async () => {
       using place = new Workstation();
@@ -196,7 +197,7 @@ describe("a fault", () => {
       ]);
     },
   );
-  test.concurrent("is a failed attempt with on_config_error: fail", async () => {
+  rareTest.concurrent("is a failed attempt with on_config_error: fail", async () => {
     using place = new Workstation().settings({ dispatch: { on_config_error: "fail" } });
     await place.enqueue({});
     expect(await place.drain()).toMatchObject({ attempted: 1, retried: 1 });
@@ -206,7 +207,7 @@ describe("a fault", () => {
       last_error: "no dispatch.notify_template configured",
     });
   });
-  test.concurrent(
+  rareTest.concurrent(
     "of a missing command names it and the PATH, and stops no other route",
     async () => {
       using place = new Workstation().settings({
@@ -226,7 +227,7 @@ describe("a fault", () => {
       ]);
     },
   );
-  test.concurrent(
+  rareTest.concurrent(
     "that appears only when the command starts refunds the attempts and postpones the messages",
     async () => {
       using place = new Workstation();
@@ -249,7 +250,7 @@ describe("a fault", () => {
         expect(row.next_attempt_at - row.updated_at).toBeCloseTo(30, 1);
     },
   );
-  test.concurrent(
+  rareTest.concurrent(
     "of too many open files uses no attempt and is reported once, and other messages are still sent",
     async () => {
       using place = new Workstation().settings({
@@ -273,7 +274,7 @@ describe("a fault", () => {
 
 describe("a kind without a route", () => {
   const known = { routes: { known: { notify_template: TRUE }, theirs: null } };
-  test.concurrent(
+  rareTest.concurrent(
     "waits at no cost, is reported once and is exit 78; one that is left to other runners is no fault",
     async () => {
       using place = new Workstation().settings({ dispatch: known });
@@ -298,7 +299,7 @@ describe("a kind without a route", () => {
       expect(place.rows().every(({ status }) => status === "delivered")).toBeTrue();
     },
   );
-  test.concurrent("is not called fixed when it is left to other runners", async () => {
+  rareTest.concurrent("is not called fixed when it is left to other runners", async () => {
     using place = new Workstation().settings({ dispatch: known });
     const enqueue = ["enqueue", "--kind", "ping", "--to", "seat-1"];
     await place.runInProcess(enqueue, { stdout: /./, stderr: /no command is set/ });
@@ -306,7 +307,7 @@ describe("a kind without a route", () => {
     place.settings({ dispatch: { routes: { ...known.routes, ping: null } } });
     await place.run(ONCE, { stderr: /^outbox: route "ping": .*other runners\n$/ });
   });
-  test.concurrent(
+  rareTest.concurrent(
     "is retried once with a warning and then dead-lettered if faults count as failures; at once with one attempt",
     async () => {
       using place = new Workstation().settings({ dispatch: { ...known, on_config_error: "fail" } });
@@ -341,7 +342,7 @@ describe("a kind without a route", () => {
 });
 
 describe("the exit code says what is wrong", () => {
-  test.concurrent.each([
+  rareTest.concurrent.each([
     ["a directory that is missing", ["--db", "nowhere/outbox.db"], 74, /nowhere does not exist/],
     ["a file that is no database", ["--db", "text"], 74, /not a database/],
     ["a database of another program", ["--db", "foreign.db"], 74, /another application/],
@@ -362,7 +363,7 @@ describe("the exit code says what is wrong", () => {
       stderr: new RegExp(`^outbox: .*${stderr.source}.*\n$`),
     });
   });
-  test.concurrent("for a continuous runner too, if waiting cannot help", async () => {
+  rareTest.concurrent("for a continuous runner too, if waiting cannot help", async () => {
     using place = new Workstation().settings({ dispatch: { notify_template: TRUE } });
     await place.enqueue({});
     place.sql("UPDATE dispatch_schema SET version = 9");
@@ -370,7 +371,7 @@ describe("the exit code says what is wrong", () => {
     place.settingsText("dispach: {}\n");
     await place.run(["run"], { code: 78, stderr: /^outbox: .*dispach.*\n$/ });
   });
-  test.concurrent(
+  rareTest.concurrent(
     "even if the counts cannot be printed, but a closed pipe is no error",
     async () => {
       using place = new Workstation().settings({ dispatch: { notify_template: TRUE } });
@@ -415,7 +416,7 @@ describe("run", () => {
         );
     },
   );
-  test.concurrent("logs JSON where the settings say so", async () => {
+  rareTest.concurrent("logs JSON where the settings say so", async () => {
     using place = new Workstation().settings({ ...settings, log: { format: "json" } });
     await place.enqueue({});
     const runner = place.background("run");
@@ -430,7 +431,7 @@ describe("run", () => {
       attempt: 1,
     });
   });
-  test.concurrent(
+  rareTest.concurrent(
     "lets commands finish within the grace period and claims nothing more",
     async () => {
       using place = new Workstation()
@@ -449,7 +450,7 @@ describe("run", () => {
       ]);
     },
   );
-  test.concurrent(
+  rareTest.concurrent(
     "ends the process groups after the grace period and settles them as failed attempts",
     async () => {
       using place = new Workstation();
@@ -470,7 +471,7 @@ describe("run", () => {
         });
     },
   );
-  test.concurrent.each([
+  rareTest.concurrent.each([
     ["SIGTERM", 143],
     ["SIGINT", 130],
   ] as const)(
@@ -507,7 +508,7 @@ describe("run", () => {
       expect(place.row(1).attempt).toBe(2);
     },
   );
-  test.concurrent("with --once also shuts down gracefully on a signal", async () => {
+  rareTest.concurrent("with --once also shuts down gracefully on a signal", async () => {
     using place = new Workstation()
       .makeWaitPipe()
       .settings({ dispatch: { notify_template: WAITS, concurrency: 1 } });
@@ -550,7 +551,7 @@ describe("run", () => {
       expect(await runner.exited).toBe(0);
     },
   );
-  test.concurrent(
+  rareTest.concurrent(
     "stops claiming from a database with a newer schema, settles running attempts and asks for a restart",
     async () => {
       using place = new Workstation()
@@ -571,30 +572,33 @@ describe("run", () => {
   );
 });
 
-test.concurrent("a command reads on stdin what the settings say, beside the template", async () => {
-  const log = (name: string): readonly string[] => ["/bin/sh", "-c", `cat > "$HOME/${name}"`];
-  using place = new Workstation().settings({
-    dispatch: {
-      notify_template: log("text"),
-      stdin: "text",
-      routes: {
-        body: { notify_template: log("body"), stdin: "body" },
-        envelope: { notify_template: log("envelope") },
+rareTest.concurrent(
+  "a command reads on stdin what the settings say, beside the template",
+  async () => {
+    const log = (name: string): readonly string[] => ["/bin/sh", "-c", `cat > "$HOME/${name}"`];
+    using place = new Workstation().settings({
+      dispatch: {
+        notify_template: log("text"),
+        stdin: "text",
+        routes: {
+          body: { notify_template: log("body"), stdin: "body" },
+          envelope: { notify_template: log("envelope") },
+        },
       },
-    },
-  });
-  for (const kind of ["other", "body", "envelope"])
-    await place.runInProcess(["enqueue", "--kind", kind, "--to", "me", "--text", "hello"], {
-      stdout: ID,
     });
-  expect(await place.drain()).toMatchObject({ delivered: 3 });
-  const read = (name: string): string => readFileSync(place.file(name), "utf8");
-  expect(read("text")).toBe("hello");
-  expect(read("body")).toBe('{"text":"hello"}');
-  expect(read("envelope")).toBe(`${place.row(3).payload}\n`);
-});
+    for (const kind of ["other", "body", "envelope"])
+      await place.runInProcess(["enqueue", "--kind", kind, "--to", "me", "--text", "hello"], {
+        stdout: ID,
+      });
+    expect(await place.drain()).toMatchObject({ delivered: 3 });
+    const read = (name: string): string => readFileSync(place.file(name), "utf8");
+    expect(read("text")).toBe("hello");
+    expect(read("body")).toBe('{"text":"hello"}');
+    expect(read("envelope")).toBe(`${place.row(3).payload}\n`);
+  },
+);
 
-test("a command that becomes executable is used within seconds", async () => {
+rareTest("a command that becomes executable is used within seconds", async () => {
   using place = new Workstation();
   const command = place.file("notify");
   writeFileSync(command, "#!/bin/sh\n", { mode: 0o600 });

@@ -4,6 +4,7 @@ import { describe, expect, test } from "bun:test";
 import { existsSync, writeFileSync } from "node:fs";
 import { hostClock } from "../../../src/platform/host.ts";
 import { reusedSchema } from "../../fixtures/postgres/reuse.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { sh, TERMINAL, until, Workstation } from "../../support/workstation.ts";
 
 const HOUR = 3_600;
@@ -142,7 +143,7 @@ describe("paused", () => {
     expect(await host.runLine("schedules")).not.toContain("another runner");
   });
 
-  test("is followed by an active runner", async () => {
+  rareTest("is followed by an active runner", async () => {
     const pulse = (paused: boolean) => ({
       dispatch,
       schedules: { s: { every: "1s", kind: "k", paused } },
@@ -160,7 +161,7 @@ describe("paused", () => {
 });
 
 describe("the list", () => {
-  test.each([
+  rareTest.each([
     ["added", {}, "29T09:00"],
     ["resumed", { s: { ...NINE, paused: true } }, "29T09:00"],
     ["moved", { s: { ...NINE, cron: "0 10 * * *" } }, "29T09:00"],
@@ -175,7 +176,7 @@ describe("the list", () => {
     expect(host.lines("log")).toHaveLength(first === "28T09:00" ? 1 : 0);
   });
 
-  test("uses the runner's zone, in which status finds no problem", async () => {
+  rareTest("uses the runner's zone, in which status finds no problem", async () => {
     const s = { cron: "0 9 * * *", kind: "k" };
     using host = new Workstation().settings({ dispatch, schedules: { s } });
     const runner = { env: { TZ: "America/New_York" } };
@@ -189,7 +190,7 @@ describe("the list", () => {
     expect(await host.runLine("schedules", UTC)).toMatch(/added .*New_York +2026-12-29 14:00/);
   });
 
-  test("uses the offset of a rule in the runner's TZ", async () => {
+  rareTest("uses the offset of a rule in the runner's TZ", async () => {
     using host = new Workstation().settings({
       dispatch,
       schedules: { s: { cron: "@daily", kind: "k" } },

@@ -15,6 +15,7 @@ import {
 } from "../../../src/cli/screens/service_units.ts";
 import { BINARY, ID, TestHome } from "../../support/home.ts";
 import { given, ODD, odd, textFor } from "../odd.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { Workstation } from "../../support/workstation.ts";
 
 /** How each cron reads `%`, `#` and backslashes. cronie keeps `\\` as it is. */
@@ -50,7 +51,7 @@ describe("the line for cron", () => {
     expect(place.lines("log")).toHaveLength(1);
   });
 
-  test.each(["é", "語", "📦"])("fits cron's limit in bytes with %s in PATH", async (letter) => {
+  rareTest.each(["é", "語", "📦"])("fits cron's limit in bytes with %s in PATH", async (letter) => {
     using place = new TestHome();
     const directories = Array.from({ length: 12 }, (_, n) => `/${n}${letter.repeat(50)}`);
     const env = { PATH: `${directories.join(":")}:/bin` };
@@ -152,7 +153,7 @@ test("the runner is started again after every exit code, for ever", () => {
   expect(launchdPlist(SERVICE)).toContain("<key>KeepAlive</key>\n  <true/>\n");
 });
 
-test("the stop timeout comes from the settings, even if they have other mistakes", async () => {
+rareTest("the stop timeout comes from the settings, even if they have other mistakes", async () => {
   using place = new Workstation();
   const stop = async (): Promise<string | undefined> =>
     /^TimeoutStopSec=(.*)$/m.exec(await place.run(["service", "systemd"], { stdout: /./ }))?.[1];

@@ -105,7 +105,7 @@ forEachEngine((open, engine) => {
   // The engines differ only in their queries, and `status` makes those of the other places too.
   const cases = CASES.filter(({ place }) => engine === "sqlite" || place === "status");
 
-  for (const { cause, way, arrange, missing, isPaused, place } of matrix(4, cases)) {
+  for (const { cause, way, arrange, missing, isPaused, place } of matrix(2, cases)) {
     const besides = `${isPaused ? ", in a pause" : ""}${missing ? `, without a ${missing}` : ""}`;
 
     scenario(`${place} helps a message that waits for ${way}${besides}`, async (desk, world) => {

@@ -14,6 +14,7 @@ import {
 import { join } from "node:path";
 import { hostClock } from "../../../src/platform/host.ts";
 import { BINARY, ID } from "../../support/home.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { sh, until, Workstation } from "../../support/workstation.ts";
 
 setDefaultTimeout(60_000);
@@ -79,29 +80,32 @@ test("stats --prometheus reports all sources in one page, whatever kinds and des
   );
 });
 
-test("no metric has more of a URL than its host, because the rest is often a secret", async () => {
-  using place = new Workstation().settings({
-    dispatch: { notify_template: sh("exit 1"), circuit: { failures: 1, cooldown: "1h" } },
-  });
-  await place.enqueue(
-    ...["one", "two"].map((name) => ({
-      deliver_to: `https://me:secret@hooks.example.com/secret/${name}`,
-    })),
-  );
-  await place.runUnchecked(["run", "--once"]);
-  const [metrics] = await place.jsonInProcess(["status"]);
-  expect(metrics?.["troubles"]).toMatchObject([
-    { why: expect.stringMatching(/^2 messages.*circuit breaker.* https:\/\/hooks.example.com$/) },
-  ]);
-  expect(metrics?.["circuits"]).toMatchObject([
-    { deliver_to: "https://hooks.example.com", destinations: 2 },
-  ]);
-  const page = await place.runInProcess(["stats", "--prometheus"], { stdout: /./ });
-  expect(lines(page, "outbox_circuit_open")).toEqual([
-    'outbox_circuit_open{source="default",to="https://hooks.example.com"} 2',
-  ]);
-  expect(JSON.stringify(metrics) + page).not.toContain("secret");
-});
+rareTest(
+  "no metric has more of a URL than its host, because the rest is often a secret",
+  async () => {
+    using place = new Workstation().settings({
+      dispatch: { notify_template: sh("exit 1"), circuit: { failures: 1, cooldown: "1h" } },
+    });
+    await place.enqueue(
+      ...["one", "two"].map((name) => ({
+        deliver_to: `https://me:secret@hooks.example.com/secret/${name}`,
+      })),
+    );
+    await place.runUnchecked(["run", "--once"]);
+    const [metrics] = await place.jsonInProcess(["status"]);
+    expect(metrics?.["troubles"]).toMatchObject([
+      { why: expect.stringMatching(/^2 messages.*circuit breaker.* https:\/\/hooks.example.com$/) },
+    ]);
+    expect(metrics?.["circuits"]).toMatchObject([
+      { deliver_to: "https://hooks.example.com", destinations: 2 },
+    ]);
+    const page = await place.runInProcess(["stats", "--prometheus"], { stdout: /./ });
+    expect(lines(page, "outbox_circuit_open")).toEqual([
+      'outbox_circuit_open{source="default",to="https://hooks.example.com"} 2',
+    ]);
+    expect(JSON.stringify(metrics) + page).not.toContain("secret");
+  },
+);
 
 test("stats --prometheus FILE makes a file that others may read and nobody else may change", async () => {
   using place = new Workstation().settings({});
@@ -214,37 +218,45 @@ test("stats --check is silent within its limits, and reports each exceeded limit
   await place.runInProcess(["stats", "--check", "--max-dead", "0"]);
 });
 
-test("stats --check exits 74 for an unreadable source, and still checks the others", async () => {
-  using place = new Workstation().settings({ sources: { gone: "gone.db" } });
-  await place.enqueue({});
-  const gone = /^outbox: skipped source gone: no database at .*; /;
-  await place.run(["stats", "--check"], { code: 74, stderr: gone });
-  await place.runInProcess(["stats", "--check", "--max-pending", "0"], {
-    code: 74,
-    stderr: gone,
-    stdout: /^default: 1 unfinished.*limit: 0\)\n$/,
-  });
-  await place.runInProcess(["stats", "--check", "--source", "gone"], {
-    code: 74,
-    stderr: /^outbox: no database at .*gone\.db; /,
-  });
-});
+rareTest(
+  "stats --check exits 74 for an unreadable source, and still checks the others",
+  async () => {
+    using place = new Workstation().settings({ sources: { gone: "gone.db" } });
+    await place.enqueue({});
+    const gone = /^outbox: skipped source gone: no database at .*; /;
+    await place.run(["stats", "--check"], { code: 74, stderr: gone });
+    await place.runInProcess(["stats", "--check", "--max-pending", "0"], {
+      code: 74,
+      stderr: gone,
+      stdout: /^default: 1 unfinished.*limit: 0\)\n$/,
+    });
+    await place.runInProcess(["stats", "--check", "--source", "gone"], {
+      code: 74,
+      stderr: /^outbox: no database at .*gone\.db; /,
+    });
+  },
+);
 
-test("a database from --db is labelled with its source name or else its path, so that two stay distinct", async () => {
-  using place = new Workstation().settings({ sources: { shop: "shop.db" } });
-  const [shop, other] = [join(place.settingsFile, "../shop.db"), place.file("other.db")];
-  for (const path of [place.database, shop, other]) {
-    await place.runInProcess(
-      ["enqueue", "--kind", "k", "--to", "d", ...(path === place.database ? [] : ["--db", path])],
-      { stdout: ID },
-    );
-    const page = await place.runInProcess(["stats", "--prometheus", "--db", path], { stdout: /./ });
-    const name = path === shop ? "shop" : path === other ? other : "default";
-    expect(lines(page, "outbox_holds")).toEqual([`outbox_holds{source="${name}"} 0`]);
-  }
-});
+rareTest(
+  "a database from --db is labelled with its source name or else its path, so that two stay distinct",
+  async () => {
+    using place = new Workstation().settings({ sources: { shop: "shop.db" } });
+    const [shop, other] = [join(place.settingsFile, "../shop.db"), place.file("other.db")];
+    for (const path of [place.database, shop, other]) {
+      await place.runInProcess(
+        ["enqueue", "--kind", "k", "--to", "d", ...(path === place.database ? [] : ["--db", path])],
+        { stdout: ID },
+      );
+      const page = await place.runInProcess(["stats", "--prometheus", "--db", path], {
+        stdout: /./,
+      });
+      const name = path === shop ? "shop" : path === other ? other : "default";
+      expect(lines(page, "outbox_holds")).toEqual([`outbox_holds{source="${name}"} 0`]);
+    }
+  },
+);
 
-test("stats keeps its exit code even if nobody reads its output", async () => {
+rareTest("stats keeps its exit code even if nobody reads its output", async () => {
   using place = new Workstation().settings({ sources: { shop: "shop.db" } });
   await place.enqueue({});
   // The reader is gone before anything is written.
@@ -310,7 +322,7 @@ async function resting(): Promise<Workstation> {
   return place;
 }
 
-test("stats and ls leave every byte as it was", async () => {
+rareTest("stats and ls leave every byte as it was", async () => {
   using place = await resting();
   const databases = [place.database, join(place.settingsFile, "../shop.db")];
   const before = databases.map(bytes);
@@ -324,7 +336,7 @@ test("stats and ls leave every byte as it was", async () => {
   }
 });
 
-test("an idle runner writes nothing, however often it polls", async () => {
+rareTest("an idle runner writes nothing, however often it polls", async () => {
   using place = await resting();
   const runner = place.background("run");
   const looks = (): number =>

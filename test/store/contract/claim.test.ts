@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { forEachClaimPath } from "../../fixtures/store/claim_paths.ts";
 import { forEachEngine } from "../../support/engines.ts";
 import { hold, STRICT, times } from "../../fixtures/store/guards.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { claiming, FAILED, HOLDER, OK, only, REPORT, request } from "../../support/world.ts";
 import { POLICY, T0 } from "../../support/basics.ts";
 
@@ -105,7 +106,7 @@ forEachClaimPath((open) => {
     expect(await world.claim({}, { dueBy: T0 + 10 })).toEqual([]);
   });
 
-  test.each([
+  rareTest.each([
     [{ deliverTo: "seat-1" }, [1, 3, 5, 7]],
     [{ kind: "kind-0" }, [3, 4, 7, 8]],
     [{ orderingKey: "key-5" }, [1, 2, 3, 4, 5, 7, 8]],
@@ -199,7 +200,7 @@ forEachClaimPath((open) => {
 }, ONLY_PASSES);
 
 forEachEngine((open) => {
-  test("returns bodies of a megabyte whole, in the order of the claim", async () => {
+  rareTest("returns bodies of a megabyte whole, in the order of the claim", async () => {
     await using world = await open();
     const body = { text: "é".repeat(520_000) };
     await world.enqueueAll([{ body, not_before: T0 + 1 }, {}, { body, expires_at: T0 + 1 }]);
@@ -209,7 +210,7 @@ forEachEngine((open) => {
     expect(taken[2]?.payload.includes(body.text)).toBe(true);
   });
 
-  test("finds one message behind more than a thousand that came due before it", async () => {
+  rareTest("finds one message behind more than a thousand that came due before it", async () => {
     await using world = await open();
     await world.enqueueAll(times(1_001, (n) => ({ ordering_key: `${n}`, not_before: T0 + 1 })));
     const { seq } = await world.enqueue({ kind: "last", ordering_key: "z", not_before: T0 + 2 });

@@ -6,7 +6,7 @@ import { forEachEngine } from "../../support/engines.ts";
 import { PostgresWorld } from "../../support/postgres_world.ts";
 import { times } from "../../fixtures/store/guards.ts";
 import { type Claim, FAILED, only, settlement, type World } from "../../support/world.ts";
-import { matrix } from "../../support/matrix.ts";
+import { matrix, rareTest } from "../../support/matrix.ts";
 
 const RELEASED = { kind: "released", error: "", exhausted: false } as const;
 /** Without a backoff, a message that keeps crashing waits for one lease. */
@@ -103,7 +103,7 @@ forEachEngine((open) => {
     expect(await world.claimSeqs()).toEqual([1]);
   });
 
-  test.each<Partial<Claim>>(matrix(1, [{}, { freeSlots: 2 }]))(
+  rareTest.each<Partial<Claim>>(matrix(1, [{}, { freeSlots: 2 }]))(
     "with many attempts, the neighbours of a crashing message start at most eight times: %j",
     async (limits) => {
       await using world = await open();
@@ -143,7 +143,7 @@ forEachEngine((open) => {
     expect(attempts).toContainEqual({ kind: "ping", result: "lost", count: 9 });
   });
 
-  test("a second worker of the process gets its interrupted message through", async () => {
+  rareTest("a second worker of the process gets its interrupted message through", async () => {
     await using world = await open();
     await world.enqueueAll(["fatal", "hook"].map((kind) => ({ kind, max_attempts: 149 })));
     const worker = (kind: string, holder: string) =>
@@ -160,7 +160,7 @@ forEachEngine((open) => {
     expect(await worker("hook", "desk 9 1 #2")).toEqual([2]);
   });
 
-  test("a kill after many ordinary failures costs only the lease", async () => {
+  rareTest("a kill after many ordinary failures costs only the lease", async () => {
     await using world = await open();
     await world.enqueue({ max_attempts: 149 });
     for (let n = 0; n < 9; n += 1) await failAll(world);
@@ -169,7 +169,7 @@ forEachEngine((open) => {
     expect(await world.claimSeqs({ backoffs: BACKOFFS })).toEqual([1]);
   });
 
-  test.each<[string, Partial<Claim>]>(
+  rareTest.each<[string, Partial<Claim>]>(
     matrix(1, [
       ["a higher priority", { priorities: new Map([["fatal", "high"]]) }],
       ["turns of its own", { takesTurns: true }],
@@ -185,7 +185,7 @@ forEachEngine((open) => {
     expect(Math.max(...crashes)).toBeLessThanOrEqual(8);
   });
 
-  test.each<Partial<Claim>>([
+  rareTest.each<Partial<Claim>>([
     { kinds: new Map([["other", null]]) },
     { skip: [{ kind: "other", deliverTo: "other" }] },
     { inFlight: [2] },
@@ -200,19 +200,22 @@ forEachEngine((open) => {
     }
   });
 
-  test("only crashes in a row count, and an attempt that was given back does not end the row", async () => {
-    await using world = await open();
-    await world.enqueueAll(times(3, () => ({ max_attempts: 149 })));
-    for (let n = 0; n < 5; n += 1) await crash(world);
-    for (let n = 0; n < 3; n += 1) await failAll(world);
-    for (let n = 0; n < 5; n += 1) expect(await crash(world)).toBe(3);
-    const sixth = only(await world.claim({ atMost: 1 }));
-    expect(await apart(world)).toEqual([]);
-    for (const claim of [sixth, ...(await world.claim())]) await world.settle(claim, RELEASED);
-    expect(await crash(world)).toBe(3);
-    expect(await world.claimSeqs()).toEqual([1]);
-    expect(await apart(world)).toEqual([2, 3].map((seq) => [seq, 1]));
-  });
+  rareTest(
+    "only crashes in a row count, and an attempt that was given back does not end the row",
+    async () => {
+      await using world = await open();
+      await world.enqueueAll(times(3, () => ({ max_attempts: 149 })));
+      for (let n = 0; n < 5; n += 1) await crash(world);
+      for (let n = 0; n < 3; n += 1) await failAll(world);
+      for (let n = 0; n < 5; n += 1) expect(await crash(world)).toBe(3);
+      const sixth = only(await world.claim({ atMost: 1 }));
+      expect(await apart(world)).toEqual([]);
+      for (const claim of [sixth, ...(await world.claim())]) await world.settle(claim, RELEASED);
+      expect(await crash(world)).toBe(3);
+      expect(await world.claimSeqs()).toEqual([1]);
+      expect(await apart(world)).toEqual([2, 3].map((seq) => [seq, 1]));
+    },
+  );
 
   test("if an older release has not counted the crashes, every attempt may have been one", async () => {
     await using world = await open();
@@ -232,16 +235,19 @@ forEachEngine((open) => {
     expect(await world.claimSeqs({}, { holder: "desk 2 1 #2" })).toEqual([]);
   });
 
-  test("a suspect survives a second guilty message that arrives while it runs alone", async () => {
-    await using world = await open();
-    await world.enqueueAll(times(2, () => ({})));
-    while ((await world.row(1)).attempt < 6) await crash(world);
-    await world.enqueue();
-    expect(await crash(world)).toBe(2);
-    expect(await play(world, [2, 3], {})).toEqual([2, 3]);
-  });
+  rareTest(
+    "a suspect survives a second guilty message that arrives while it runs alone",
+    async () => {
+      await using world = await open();
+      await world.enqueueAll(times(2, () => ({})));
+      while ((await world.row(1)).attempt < 6) await crash(world);
+      await world.enqueue();
+      expect(await crash(world)).toBe(2);
+      expect(await play(world, [2, 3], {})).toEqual([2, 3]);
+    },
+  );
 
-  test("only the suspects take turns, and only within a process", async () => {
+  rareTest("only the suspects take turns, and only within a process", async () => {
     await using world = await open();
     await world.enqueueAll(times(64, () => ({ max_attempts: 4 })));
     expect([await crash(world), await crash(world)]).toEqual([64, 64]);
@@ -251,7 +257,7 @@ forEachEngine((open) => {
     expect(await world.claimSeqs({}, { holder: "desk 2 1" })).toEqual([2]);
   });
 
-  test.each([2, 3, 4, 5, 8])(
+  rareTest.each([2, 3, 4, 5, 8])(
     "the messages that a claim leaves beside one with %d attempts are reported as kept apart",
     async (first) => {
       await using world = await open();
@@ -295,14 +301,17 @@ forEachEngine((open) => {
   });
 });
 
-test("before PostgreSQL counts crashes, only messages with few attempts are reported as kept apart", async () => {
-  await using world = await PostgresWorld.open(undefined, { isShared: false });
-  await world.enqueueAll([149, 149, 8].map((max_attempts) => ({ max_attempts })));
-  for (let n = 0; n < 6; n += 1) await crash(world);
-  expect(await world.claimSeqs()).toEqual([1]);
-  await world.db.run(`ALTER TABLE outbox.dispatch_outbox DROP settled_attempt;
+rareTest(
+  "before PostgreSQL counts crashes, only messages with few attempts are reported as kept apart",
+  async () => {
+    await using world = await PostgresWorld.open(undefined, { isShared: false });
+    await world.enqueueAll([149, 149, 8].map((max_attempts) => ({ max_attempts })));
+    for (let n = 0; n < 6; n += 1) await crash(world);
+    expect(await world.claimSeqs()).toEqual([1]);
+    await world.db.run(`ALTER TABLE outbox.dispatch_outbox DROP settled_attempt;
     UPDATE outbox.dispatch_schema SET revision = 17`);
-  const store = await world.connect();
-  expect(await apart({ store })).toEqual([[3, 1]]);
-  expect(await groupSizes({ store })).toEqual({ 1: 1, 2: 1, 3: 1 });
-});
+    const store = await world.connect();
+    expect(await apart({ store })).toEqual([[3, 1]]);
+    expect(await groupSizes({ store })).toEqual({ 1: 1, 2: 1, 3: 1 });
+  },
+);

@@ -4,6 +4,7 @@ import type { Answer, Outcome } from "../../../src/core/dispatch.ts";
 import { revivalRequests } from "../../../src/core/revival.ts";
 import { BY, finish, move } from "../../fixtures/store/changes.ts";
 import { forEachEngine } from "../../support/engines.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { FAILED, OK, only, REPORT, request, type World } from "../../support/world.ts";
 import { T0 } from "../../support/basics.ts";
 
@@ -104,21 +105,24 @@ forEachEngine((open, engine) => {
     expect(await reasons(world)).toBe("replaced replaced enqueued");
   });
 
-  test("concurrent callers leave one waiting message for a key, and one for a seat", async () => {
-    await using world = await open();
-    const stores = await Promise.all([1, 2, 3, 4].map(() => world.connect()));
-    await Promise.all(
-      stores.map(async (store, at) => {
-        for (let round = 0; round < 5; round += 1) {
-          await store.enqueue([request({ ...HOURLY, dedup_key: "hourly" })]);
-          await store.enqueue([request(REPLACE)]);
-          await revive({ store }, "a", at * 10 + round);
-        }
-      }),
-    );
-    expect(await world.count("dispatch_outbox")).toBe(41);
-    expect(await world.count("dispatch_outbox WHERE status = 'pending'")).toBe(3);
-  });
+  rareTest(
+    "concurrent callers leave one waiting message for a key, and one for a seat",
+    async () => {
+      await using world = await open();
+      const stores = await Promise.all([1, 2, 3, 4].map(() => world.connect()));
+      await Promise.all(
+        stores.map(async (store, at) => {
+          for (let round = 0; round < 5; round += 1) {
+            await store.enqueue([request({ ...HOURLY, dedup_key: "hourly" })]);
+            await store.enqueue([request(REPLACE)]);
+            await revive({ store }, "a", at * 10 + round);
+          }
+        }),
+      );
+      expect(await world.count("dispatch_outbox")).toBe(41);
+      expect(await world.count("dispatch_outbox WHERE status = 'pending'")).toBe(3);
+    },
+  );
 
   test("a window counts from the holder's enqueue, and its end withdraws nothing", async () => {
     await using world = await open();
@@ -259,7 +263,7 @@ forEachEngine((open, engine) => {
   });
 
   describe("move", () => {
-    test("takes all waiting messages of a key to another database and back", async () => {
+    rareTest("takes all waiting messages of a key to another database and back", async () => {
       await using here = await open();
       await using there = await open();
       for (let skipped = 0; skipped < 100; skipped += 1) there.deps.entropy.id();

@@ -5,6 +5,7 @@ import { enqueueWithClaim } from "../../../src/library/claim.ts";
 import type { EnqueuedClaimed } from "../../../src/store/delivery.ts";
 import { forEachEngine, SqliteWorld } from "../../support/engines.ts";
 import { GUARDS, hold, openCircuit, STRICT } from "../../fixtures/store/guards.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { CIRCUIT, request, type World } from "../../support/world.ts";
 import { T0 } from "../../support/basics.ts";
 
@@ -68,7 +69,7 @@ function obeysConditions<W extends World>(
     expect(claim?.status).toBe("delivering");
   });
 
-  test.each(guards)("is refused as %s, and waits for a runner", async (refusal, guard) => {
+  rareTest.each(guards)("is refused as %s, and waits for a runner", async (refusal, guard) => {
     await using world = await open();
     await guard(world);
     const got = await deliver(world, { ordering_key: "a" });
@@ -77,7 +78,7 @@ function obeysConditions<W extends World>(
     expect(await world.breaches()).toEqual([]);
   });
 
-  test.each([
+  rareTest.each([
     ["not due", { not_before: T0 + 5 }],
     ["expired", { expires_at: T0 - 5 }],
     ["duplicate", { dedup_key: "k" }],

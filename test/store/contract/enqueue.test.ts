@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { envelope } from "../../../src/core/envelope.ts";
 import { checkRequest } from "../../../src/core/request.ts";
 import { forEachEngine } from "../../support/engines.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { only, request } from "../../support/world.ts";
 import { T0 } from "../../support/basics.ts";
 
@@ -137,7 +138,7 @@ forEachEngine((open) => {
     expect(await world.count("dispatch_outbox")).toBe(2);
   });
 
-  test("a long batch keeps its order, or leaves nothing if its end is refused", async () => {
+  rareTest("a long batch keeps its order, or leaves nothing if its end is refused", async () => {
     await using world = await open();
     const batch = Array.from({ length: 501 }, (_, at) => request({ expires_at: at + 1 }));
     const answers = await world.store.enqueue(batch);

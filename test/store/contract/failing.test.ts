@@ -4,6 +4,7 @@ import type { Outcome } from "../../../src/core/dispatch.ts";
 import { circuitTopic } from "../../../src/store/delivery.ts";
 import { CIRCUIT, FAILED, filled, settleAll } from "../../fixtures/store/circuits.ts";
 import { forEachEngine } from "../../support/engines.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { OK, type World } from "../../support/world.ts";
 import { T0 } from "../../support/basics.ts";
 
@@ -48,7 +49,7 @@ forEachEngine((open) => {
   });
 
   describe("a destination fails", () => {
-    test.each([
+    rareTest.each([
       ["with circuits", CIRCUIT],
       ["with circuits turned off", { failures: 0, cooldownS: 60 }],
     ])("from its first failure until its next success: %s", async (_, circuit) => {
@@ -70,7 +71,7 @@ forEachEngine((open) => {
       expect(await store.failing()).toEqual([{ deliver_to: "seat-1", failing_since: T0 + 50 }]);
     });
 
-    test("also after an operator has closed its circuit", async () => {
+    rareTest("also after an operator has closed its circuit", async () => {
       await using world = await open();
       const { attempts, store } = await filled(world);
       await attempts(FAILED, 3);
@@ -116,7 +117,7 @@ forEachEngine((open) => {
       expect((await here.claim()).map(({ seq }) => seq)).toEqual([4]);
     });
 
-    test("of several retried messages, only the first is the probe", async () => {
+    rareTest("of several retried messages, only the first is the probe", async () => {
       await using world = await open();
       const here = await filled(world);
       await here.attempts(FAILED, 3);

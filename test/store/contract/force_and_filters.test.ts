@@ -3,10 +3,11 @@ import { expect, test } from "bun:test";
 import type { Selection } from "../../../src/store/view.ts";
 import { audit, BY, finish, FIRST, RETRY, RETRY_ALL } from "../../fixtures/store/changes.ts";
 import { forEachEngine } from "../../support/engines.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { FAILED, only } from "../../support/world.ts";
 
 forEachEngine((open) => {
-  test("a filter retries withdrawn messages only if it asks for them", async () => {
+  rareTest("a filter retries withdrawn messages only if it asks for them", async () => {
     await using world = await open();
     const { store } = world;
     await world.enqueue({ max_attempts: 1 });

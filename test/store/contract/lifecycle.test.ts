@@ -5,7 +5,7 @@ import { forEachEngine } from "../../support/engines.ts";
 import { BY } from "../../fixtures/store/guards.ts";
 import { FAILED, only, type World } from "../../support/world.ts";
 import { T0 } from "../../support/basics.ts";
-import { matrix } from "../../support/matrix.ts";
+import { matrix, rareTest } from "../../support/matrix.ts";
 
 type Columns = Readonly<Record<string, string | number | null>>;
 
@@ -82,7 +82,7 @@ forEachEngine((open) => {
     expect(await accepts(world, moveTo("delivered", reason))).toBe(false);
   });
 
-  test.each(["pending", "delivering", "dead_letter"] as const)(
+  rareTest.each(["pending", "delivering", "dead_letter"] as const)(
     "a transition from %s is refused with a wrong attempt, token, time or source",
     async (from) => {
       await using world = await open();

@@ -3,6 +3,7 @@ import { describe, expect, test } from "bun:test";
 import type { Dispatch } from "../../../src/core/dispatch.ts";
 import { forEachEngine } from "../../support/engines.ts";
 import { hold, times } from "../../fixtures/store/guards.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { claiming, settlement, type World } from "../../support/world.ts";
 import { T0 } from "../../support/basics.ts";
 
@@ -26,22 +27,25 @@ forEachEngine((open) => {
       expect(await batch(world, 64)).toEqual([]);
     });
 
-    test("holds over four connections with batches of 64, through every crash of a runner", async () => {
-      await using world = await open();
-      const stores = await Promise.all(times(4, () => world.connect()));
-      for (const to of ["a", "b", "c"]) await backlog(world, to, 20);
-      const options = claiming({ atMost: 64, perDestination: 4 });
-      // Nothing is settled, so every lease runs out, as if each runner had died.
-      for (let round = 0; round < 20; round++) {
-        await Promise.all(stores.map((store) => store.settleAndClaim(options)));
-        const live = await world.sql(
-          `SELECT count(*) AS n FROM dispatch_outbox
+    rareTest(
+      "holds over four connections with batches of 64, through every crash of a runner",
+      async () => {
+        await using world = await open();
+        const stores = await Promise.all(times(4, () => world.connect()));
+        for (const to of ["a", "b", "c"]) await backlog(world, to, 20);
+        const options = claiming({ atMost: 64, perDestination: 4 });
+        // Nothing is settled, so every lease runs out, as if each runner had died.
+        for (let round = 0; round < 20; round++) {
+          await Promise.all(stores.map((store) => store.settleAndClaim(options)));
+          const live = await world.sql(
+            `SELECT count(*) AS n FROM dispatch_outbox
            WHERE status = 'delivering' AND next_attempt_at > ${world.now} GROUP BY deliver_to`,
-        );
-        expect(live).toEqual(times(3, () => ({ n: 4 })));
-        await world.advanceClock(9);
-      }
-    });
+          );
+          expect(live).toEqual(times(3, () => ({ n: 4 })));
+          await world.advanceClock(9);
+        }
+      },
+    );
 
     test("is never filled by claims whose runner vanished", async () => {
       await using world = await open();

@@ -15,6 +15,7 @@ import {
   RETRY,
 } from "../../fixtures/store/changes.ts";
 import { forEachEngine } from "../../support/engines.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { FAILED, only, type World } from "../../support/world.ts";
 import { T0 } from "../../support/basics.ts";
 
@@ -31,14 +32,18 @@ async function drain(world: World): Promise<string[]> {
 forEachEngine((from) => describe("into", () => forEachEngine((into) => moves(from, into))));
 
 function moves(from: () => Promise<World>, into: () => Promise<World>): void {
-  const between = (name: string, play: (here: World, there: World) => Promise<void>): void =>
-    test(name, async () => {
-      await using here = await from();
-      await using there = await into();
-      // Both count their ids and tokens, which must differ.
-      for (let skipped = 0; skipped < 2_000; skipped += 1) there.deps.entropy.id();
-      await play(here, there);
-    });
+  const declaring =
+    (declare: typeof test) =>
+    (name: string, play: (here: World, there: World) => Promise<void>): void =>
+      declare(name, async () => {
+        await using here = await from();
+        await using there = await into();
+        // Both count their ids and tokens, which must differ.
+        for (let skipped = 0; skipped < 2_000; skipped += 1) there.deps.entropy.id();
+        await play(here, there);
+      });
+  const between = declaring(test);
+  const rarelyBetween = declaring(rareTest);
 
   between("every field is moved except the attempts", async (here, there) => {
     await here.enqueueAll([
@@ -78,7 +83,7 @@ function moves(from: () => Promise<World>, into: () => Promise<World>): void {
     expect([await here.count("dispatch_outbox"), await here.store.holds()]).toEqual([0, []]);
   });
 
-  between("what is due stays due where the clock is an hour behind", async (here, there) => {
+  rarelyBetween("what is due stays due where the clock is an hour behind", async (here, there) => {
     await here.advanceClock(3_600);
     await here.enqueue();
     await finish(move(here, there));
@@ -108,7 +113,7 @@ function moves(from: () => Promise<World>, into: () => Promise<World>): void {
     expect(await claimed(here)).toEqual([4]);
   });
 
-  between("no message overtakes an earlier one of its key", async (here, there) => {
+  rarelyBetween("no message overtakes an earlier one of its key", async (here, there) => {
     await here.enqueueAll([KEYED, KEYED, KEYED]);
     const { refused } = await finish(move(here, there, { which: [2, 3] }));
     expect(Object.fromEntries(refused)).toEqual({ 2: "behind", 3: "behind" });
@@ -116,7 +121,7 @@ function moves(from: () => Promise<World>, into: () => Promise<World>): void {
     expect(await claimed(here)).toEqual([3]);
   });
 
-  between("no message overtakes one that is retried meanwhile", async (here, there) => {
+  rarelyBetween("no message overtakes one that is retried meanwhile", async (here, there) => {
     await here.enqueueAll([KEYED, KEYED]);
     await here.store.cancel(FIRST, BY);
     const moving = await advance(move(here, there), "set aside");
@@ -125,18 +130,21 @@ function moves(from: () => Promise<World>, into: () => Promise<World>): void {
     expect(await drain(here)).toHaveLength(2);
   });
 
-  between("the claims of a vanished runner move, also past their expiry", async (here, there) => {
-    await here.enqueueAll([{}, { expires_at: T0 + 5 }]);
-    const claims = await here.claim();
-    for (const world of [here, there]) await world.advanceClock(15);
-    const moving = await advance(move(here, there), "set aside");
-    for (const claim of claims) expect((await here.settle(claim)).result).toBe("lost");
-    await finish(moving);
-    expect(await there.claim()).toMatchObject([{ status: "expired" }, { status: "delivering" }]);
-  });
+  rarelyBetween(
+    "the claims of a vanished runner move, also past their expiry",
+    async (here, there) => {
+      await here.enqueueAll([{}, { expires_at: T0 + 5 }]);
+      const claims = await here.claim();
+      for (const world of [here, there]) await world.advanceClock(15);
+      const moving = await advance(move(here, there), "set aside");
+      for (const claim of claims) expect((await here.settle(claim)).result).toBe("lost");
+      await finish(moving);
+      expect(await there.claim()).toMatchObject([{ status: "expired" }, { status: "delivering" }]);
+    },
+  );
 
   for (const cut of ["set aside", "read", "entered", "let go"] as const)
-    between(`a move that stalls at "${cut}" repeats nothing`, async (here, there) => {
+    rarelyBetween(`a move that stalls at "${cut}" repeats nothing`, async (here, there) => {
       const ids = (await here.enqueueAll([KEYED, KEYED])).map(({ id }) => id);
       const stalled = await advance(move(here, there), cut);
       const sent: string[] = [];
@@ -148,7 +156,7 @@ function moves(from: () => Promise<World>, into: () => Promise<World>): void {
       expect([sent, await here.count("dispatch_outbox")]).toEqual([ids, 0]);
     });
 
-  between(
+  rarelyBetween(
     "a message that is moved back before its first move has finished is sent once",
     async (here, there) => {
       const ids = (await here.enqueueAll([KEYED, KEYED])).map(({ id }) => id);
@@ -159,7 +167,7 @@ function moves(from: () => Promise<World>, into: () => Promise<World>): void {
     },
   );
 
-  between("nobody else can end an interrupted move", async (here, there) => {
+  rarelyBetween("nobody else can end an interrupted move", async (here, there) => {
     const { store } = here;
     await here.enqueue();
     await advance(move(here, there), "set aside");
@@ -176,7 +184,7 @@ function moves(from: () => Promise<World>, into: () => Promise<World>): void {
     expect((await finish(move(here, there, { which: null }))).moved).toBe(1);
   });
 
-  between("another database that gets the name gets nothing", async (here, there) => {
+  rarelyBetween("another database that gets the name gets nothing", async (here, there) => {
     await using third = await into();
     await here.enqueue();
     await advance(move(here, there), "entered");
@@ -185,7 +193,7 @@ function moves(from: () => Promise<World>, into: () => Promise<World>): void {
     expect(await third.count("dispatch_outbox")).toBe(0);
   });
 
-  between("an acknowledgement in between is passed on", async (here, there) => {
+  rarelyBetween("an acknowledgement in between is passed on", async (here, there) => {
     const { id, ack_token } = await here.enqueue({ ack_required: true });
     const moving = await advance(move(here, there), "entered");
     await here.store.ack({ id }, ack_token ?? "");

@@ -16,6 +16,7 @@ import {
   SEAT,
 } from "../../fixtures/store/changes.ts";
 import { forEachEngine } from "../../support/engines.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { FAILED, only, type World } from "../../support/world.ts";
 import { T0 } from "../../support/basics.ts";
 
@@ -122,7 +123,7 @@ forEachEngine((open) => {
     },
   );
 
-  test("a retried message is the probe, unless it is later, held or behind", async () => {
+  rareTest("a retried message is the probe, unless it is later, held or behind", async () => {
     await using world = await open();
     const { store } = world;
     await openCircuit(world);
@@ -211,7 +212,7 @@ forEachEngine((open) => {
     expect(await claimed(world)).toEqual([1]);
   });
 
-  test("a change of a thousand has one audit row, and leaves live and newer ones", async () => {
+  rareTest("a change of a thousand has one audit row, and leaves live and newer ones", async () => {
     await using world = await open();
     const { store } = world;
     await world.enqueueAll(Array.from({ length: 1_003 }, () => ({})));

@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import type { Dispatch } from "../../../src/core/dispatch.ts";
 import { forEachClaimPath } from "../../fixtures/store/claim_paths.ts";
 import { AT_ONCE, BY, hold } from "../../fixtures/store/guards.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { FAILED, OK, only, settlement, type World } from "../../support/world.ts";
 import { T0 } from "../../support/basics.ts";
 
@@ -71,7 +72,7 @@ forEachClaimPath((open) => {
     expect(await after(world, 0)).toEqual([]);
   });
 
-  test.each(["delivered", "acked", "dead", "expired", "cancelled", "purged"])(
+  rareTest.each(["delivered", "acked", "dead", "expired", "cancelled", "purged"])(
     "goes on after a row that is %s",
     async (end) => {
       await using world = await open();

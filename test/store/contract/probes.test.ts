@@ -2,6 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { forEachClaimPath } from "../../fixtures/store/claim_paths.ts";
 import { hold, times } from "../../fixtures/store/guards.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { type Claim, FAILED, OK, only, type World } from "../../support/world.ts";
 
 /** Opens the circuit with messages 1 to 5, and leaves 6 to 8 untried behind them. */
@@ -37,7 +38,7 @@ forEachClaimPath(
         expect(await failingProbes(world, 8)).toEqual([1, 8, 2, 7, 3, 6, 4, 5]);
       });
 
-      test.each([
+      rareTest.each([
         ["of the runner", { perDestination: 1 }],
         ["of the route", { routeLimits: new Map([["ping", { perDestination: 1 }]]) }],
       ])("keep their order with a per_destination of 1 %s", async (_, limits) => {
@@ -49,7 +50,7 @@ forEachClaimPath(
         expect(await failingProbes(world, 3, limits)).toEqual([1, 2, 3]);
       });
 
-      test("reach another kind beside bad messages whose route keeps its order", async () => {
+      rareTest("reach another kind beside bad messages whose route keeps its order", async () => {
         await using world = await open(
           "one by one",
           "with a pace",
@@ -73,7 +74,7 @@ forEachClaimPath(
         expect(await failingProbes(world, 4)).toEqual([1, 8, 2, 7]);
       });
 
-      test("are the message that an operator has retried, whatever their turn", async () => {
+      rareTest("are the message that an operator has retried, whatever their turn", async () => {
         await using world = await openAny();
         await openCircuit(world);
         await failingProbes(world, 1);
@@ -84,7 +85,7 @@ forEachClaimPath(
         expect(await failingProbes(world, 1)).toEqual([1]);
       });
 
-      test("take no untried message that may not start", async () => {
+      rareTest("take no untried message that may not start", async () => {
         await using world = await open(
           "in one lane",
           "in a few lanes",
@@ -104,7 +105,7 @@ forEachClaimPath(
         expect(await failingProbes(world, 2, limits)).toEqual([1, 7]);
       });
 
-      test("reach a good message behind bad ones of a higher priority", async () => {
+      rareTest("reach a good message behind bad ones of a higher priority", async () => {
         await using world = await open(
           "in one lane",
           "in a few lanes",
@@ -117,21 +118,24 @@ forEachClaimPath(
         expect(await failingProbes(world, 2, { priorities })).toEqual([1, seq]);
       });
 
-      test("let all good messages through, although a catch-up brings the bad ones back", async () => {
-        await using world = await openAny();
-        const catchUp = { exceptKinds: [], atMost: 100 };
-        const run = async (): Promise<void> => {
-          for (let claims; (claims = await world.claim({ atMost: 4 })).length > 0;)
-            for (const claim of claims)
-              await world.settle(claim, claim.seq > 8 ? OK : FAILED, { catchUp });
-          await world.advanceClock(60);
-        };
-        await world.enqueueAll(times(8, () => ({ max_attempts: 99 })));
-        for (let minute = 0; minute < 120; minute += 1) await run();
-        await world.enqueueAll(times(20, () => ({})));
-        for (let minute = 0; minute < 8; minute += 1) await run();
-        expect(await world.count("dispatch_outbox WHERE status = 'delivered'")).toBe(20);
-      });
+      rareTest(
+        "let all good messages through, although a catch-up brings the bad ones back",
+        async () => {
+          await using world = await openAny();
+          const catchUp = { exceptKinds: [], atMost: 100 };
+          const run = async (): Promise<void> => {
+            for (let claims; (claims = await world.claim({ atMost: 4 })).length > 0;)
+              for (const claim of claims)
+                await world.settle(claim, claim.seq > 8 ? OK : FAILED, { catchUp });
+            await world.advanceClock(60);
+          };
+          await world.enqueueAll(times(8, () => ({ max_attempts: 99 })));
+          for (let minute = 0; minute < 120; minute += 1) await run();
+          await world.enqueueAll(times(20, () => ({})));
+          for (let minute = 0; minute < 8; minute += 1) await run();
+          expect(await world.count("dispatch_outbox WHERE status = 'delivered'")).toBe(20);
+        },
+      );
     });
   },
   { except: ["inline", "continued"] },

@@ -4,6 +4,7 @@ import type { Outcome } from "../../../src/core/dispatch.ts";
 import type { RouteLimits } from "../../../src/store/delivery.ts";
 import { forEachEngine } from "../../support/engines.ts";
 import { times } from "../../fixtures/store/guards.ts";
+import { rareTest } from "../../support/matrix.ts";
 import {
   CIRCUIT,
   CLAIM,
@@ -81,7 +82,7 @@ forEachEngine((open) => {
       expect(await drainWaitMs(world)).toBeCloseTo(pauseMs, -1);
     });
 
-    test.each([
+    rareTest.each([
       ["", {}],
       [" within an ordering key", { ordering_key: "key" }],
     ])("starts from the pause that worked%s", async (_, fields) => {
@@ -132,7 +133,7 @@ forEachEngine((open) => {
       expect(await world.claim({}, { circuit: { failures: 0, cooldownS: 0 } })).toEqual([]);
     });
 
-    test.each([null, 0])(
+    rareTest.each([null, 0])(
       "waits longer each time after Retry-After %p; at last a drain does not",
       async (ms) => {
         await using world = await open();

@@ -13,6 +13,7 @@ import {
   seqsOf,
   TOUCHY,
 } from "../../fixtures/store/reading.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { FAILED, only } from "../../support/world.ts";
 import { T0 } from "../../support/basics.ts";
 
@@ -124,18 +125,21 @@ forEachEngine((open) => {
     expect((await world.store.moved({ to: ["seat-1"] }, start.mark)).rows).toHaveLength(3);
   });
 
-  test("many changes are returned in parts, including those that are made meanwhile", async () => {
-    await using world = await open();
-    const { mark } = await world.store.moved({}, null);
-    const entered = await world.enqueueAll(many(1_001));
-    let part = await world.store.moved({}, mark);
-    expect(part.rows).toHaveLength(1_000);
-    const last = await world.enqueue();
-    const rows = [...part.rows];
-    while (part.more) {
-      part = await world.store.moved({}, part.mark);
-      rows.push(...part.rows);
-    }
-    expect(seqsOf(rows)).toEqual(seqsOf([...entered, last]));
-  });
+  rareTest(
+    "many changes are returned in parts, including those that are made meanwhile",
+    async () => {
+      await using world = await open();
+      const { mark } = await world.store.moved({}, null);
+      const entered = await world.enqueueAll(many(1_001));
+      let part = await world.store.moved({}, mark);
+      expect(part.rows).toHaveLength(1_000);
+      const last = await world.enqueue();
+      const rows = [...part.rows];
+      while (part.more) {
+        part = await world.store.moved({}, part.mark);
+        rows.push(...part.rows);
+      }
+      expect(seqsOf(rows)).toEqual(seqsOf([...entered, last]));
+    },
+  );
 });

@@ -11,6 +11,7 @@ import {
   sweep,
   TOUCHY,
 } from "../../fixtures/store/reading.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { FAILED, only, type World } from "../../support/world.ts";
 import { T0 } from "../../support/basics.ts";
 
@@ -56,7 +57,7 @@ forEachEngine((open) => {
     expect((await world.enqueue({ dedup_key: "d" })).outcome).toBe("created");
   });
 
-  test("all batches of a sweep share one audit row, which is right after each", async () => {
+  rareTest("all batches of a sweep share one audit row, which is right after each", async () => {
     await using world = await open();
     await attempt(world, many(201));
     await world.advanceClock(1);
@@ -81,7 +82,7 @@ forEachEngine((open) => {
     expect(await audit(world, "cancel")).toEqual(cancels);
   });
 
-  test("a sweep of dead letters has its own audit row, for all its batches", async () => {
+  rareTest("a sweep of dead letters has its own audit row, for all its batches", async () => {
     await using world = await open();
     await sweepAfter(world, 1);
     for (const deadLetters of [201, 1]) {
@@ -97,7 +98,7 @@ forEachEngine((open) => {
     ]);
   });
 
-  test("a sweep of dead letters has one audit row, however its batches fall", async () => {
+  rareTest("a sweep of dead letters has one audit row, however its batches fall", async () => {
     await using world = await open();
     await attempt(world, many(200));
     await attempt(world, [{}], REJECTED);

@@ -7,6 +7,7 @@ import type { Selection } from "../../../src/store/view.ts";
 import { audit, FIRST, finish, RETRY, RETRY_ALL } from "../../fixtures/store/changes.ts";
 import { forEachEngine } from "../../support/engines.ts";
 import { times } from "../../fixtures/store/guards.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { FAILED, OK, only, type World } from "../../support/world.ts";
 
 const OPENS = { circuit: { failures: 1, cooldownS: 60 } };
@@ -81,7 +82,7 @@ const CASES: Readonly<Record<string, Case>> = {
 };
 
 forEachEngine((open) => {
-  test.each(Object.entries(CASES))("the filter of a message that %s", async (_, given) => {
+  rareTest.each(Object.entries(CASES))("the filter of a message that %s", async (_, given) => {
     await using world = await open();
     await world.enqueue(given.request);
     for (const outcome of given.attempts ?? []) {
@@ -145,7 +146,7 @@ forEachEngine((open) => {
     expect(await world.claimSeqs()).toEqual([1, 2]);
   });
 
-  test("the circuit stays open until the last batch, so that every batch matches", async () => {
+  rareTest("the circuit stays open until the last batch, so that every batch matches", async () => {
     await using world = await open();
     await openCircuit(world);
     await world.enqueueAll(times(1_100, () => ({})));

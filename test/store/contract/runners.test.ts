@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import type { Priorities } from "../../../src/core/priority.ts";
 import { RunnerRegistration } from "../../../src/runner/registration.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { PostgresWorld } from "../../support/postgres_world.ts";
 import { BASELINE } from "../../fixtures/revisions.ts";
 import { forEachEngine } from "../../support/engines.ts";
@@ -83,7 +84,7 @@ forEachEngine((open) => {
   });
 });
 
-test("a runner with priorities is recorded before PostgreSQL is migrated", async () => {
+rareTest("a runner with priorities is recorded before PostgreSQL is migrated", async () => {
   await using world = await PostgresWorld.open(BASELINE);
   for (const [holder, run] of Object.entries({ run: RUN, first: ONCE, second: ONCE }))
     await world.claim({}, { holder, enter: { ...run, priorities: { news: "low" } } });

@@ -3,6 +3,7 @@ import { describe, expect, test } from "bun:test";
 import { rawBody } from "../../../src/core/envelope.ts";
 import { Cron, own } from "../../fixtures/store/cron.ts";
 import { forEachEngine } from "../../support/engines.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { FAILED, request, type World } from "../../support/world.ts";
 
 const HOUR = 3_600;
@@ -32,7 +33,7 @@ async function after(world: World, seconds: number, ...runners: Cron[]): Promise
 
 forEachEngine((open) => {
   describe("an occurrence", () => {
-    test("that is found after a long sleep has its whole expires_in", async () => {
+    rareTest("that is found after a long sleep has its whole expires_in", async () => {
       await using world = await open();
       const cron = await start(world, daily(9, { expires_in: "1h" }));
       expect(await after(world, 12 * HOUR, cron)).toEqual(["01T09:00"]);
@@ -75,7 +76,7 @@ forEachEngine((open) => {
       expect(await world.count("dispatch_outbox")).toBe(2);
     });
 
-    test("keeps its schedule in a fallback copy", async () => {
+    rareTest("keeps its schedule in a fallback copy", async () => {
       await using world = await open();
       const routes = {
         k: own("slack", { fallback: { kind: "sms", after: "1m" } }),
@@ -124,7 +125,7 @@ forEachEngine((open) => {
       expect(await after(world, DAY - lateS, cron)).toEqual(["02T09:00"]);
     });
 
-    test("a clock that is set back repeats nothing, even for a new runner", async () => {
+    rareTest("a clock that is set back repeats nothing, even for a new runner", async () => {
       await using world = await open();
       const replaced = daily(9, { replace: true });
       const cron = await start(world, replaced);
@@ -151,7 +152,7 @@ forEachEngine((open) => {
   });
 
   describe("changed settings", () => {
-    test("a new time applies from now on", async () => {
+    rareTest("a new time applies from now on", async () => {
       await using world = await open();
       const cron = await start(world, daily(9));
       expect(await after(world, 9 * HOUR, cron)).toEqual(["01T09:00"]);
@@ -160,7 +161,7 @@ forEachEngine((open) => {
       expect(await after(world, HOUR, cron)).toEqual(["02T11:00"]);
     });
 
-    test.each([
+    rareTest.each([
       ["text", daily(9, { text: "new" })],
       ["list of times", daily("9,17")],
     ])("a new %s keeps an occurrence that was missed meanwhile", async (_, edited) => {
@@ -169,7 +170,7 @@ forEachEngine((open) => {
       expect(await after(world, 10 * HOUR, cron.schedule(edited), cron)).toEqual(["01T09:00"]);
     });
 
-    test("a removed schedule is forgotten, and starts afresh when it comes back", async () => {
+    rareTest("a removed schedule is forgotten, and starts afresh when it comes back", async () => {
       await using world = await open();
       const cron = await start(world, daily(9));
       expect(await after(world, HOUR, cron.schedule({}))).toEqual([]);
@@ -177,7 +178,7 @@ forEachEngine((open) => {
       expect(await after(world, 10 * HOUR, cron.schedule(daily(9)), cron)).toEqual([]);
     });
 
-    test.each([
+    rareTest.each([
       ["old", "new"],
       [null, null],
     ])("owners %p and %p neither undo nor repeat", async (a, b) => {
@@ -193,7 +194,7 @@ forEachEngine((open) => {
       expect(sent).toEqual(["01T09:00", "01T10:00", "01T12:00"]);
     });
 
-    test("a host that slept repeats nothing after the clock is set back", async () => {
+    rareTest("a host that slept repeats nothing after the clock is set back", async () => {
       await using world = await open();
       const replaced = daily(9, { replace: true });
       const asleep = await start(world, daily("9,21", { replace: true }), "asleep");
@@ -212,7 +213,7 @@ forEachEngine((open) => {
       expect(await after(world, 10 * HOUR, fresh.schedule({}), old)).toEqual(["01T09:00"]);
     });
 
-    test("a new host catches up for one that is gone, and hosts do not pile up", async () => {
+    rareTest("a new host catches up for one that is gone, and hosts do not pile up", async () => {
       await using world = await open();
       for (let pod = 0; pod < 20; pod++) await start(world, daily(9), `pod ${pod}`);
       await world.advanceClock(10 * HOUR);
@@ -230,7 +231,7 @@ forEachEngine((open) => {
       expect(await world.count("dispatch_schedules")).toBe(0);
     });
 
-    test("an idle run writes only every ten minutes", async () => {
+    rareTest("an idle run writes only every ten minutes", async () => {
       await using world = await open();
       const cron = await start(world, daily(9));
       const stamps = new Set();

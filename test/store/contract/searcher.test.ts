@@ -7,6 +7,7 @@ import type { Searcher } from "../../../src/store/search/search.ts";
 import type { Selection } from "../../../src/store/view.ts";
 import { forEachEngine } from "../../support/engines.ts";
 import { attempt, DAY_S, many, OPERATOR, REJECTED, seqsOf } from "../../fixtures/store/reading.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { FAILED, type World } from "../../support/world.ts";
 import { T0 } from "../../support/basics.ts";
 
@@ -54,7 +55,7 @@ async function pages(
 }
 
 forEachEngine((open) => {
-  test("searches and counts agree with the list, whatever their row limit", async () => {
+  rareTest("searches and counts agree with the list, whatever their row limit", async () => {
     await using world = await open();
     await fill(world);
     for (const reach of [SHORT, { ...SHORT, dead: 1 }, { ...SHORT, lookedUp: 8 }]) {
@@ -78,24 +79,30 @@ forEachEngine((open) => {
     }
   });
 
-  test("a search stops at its row limit and says so, unless an index or a counter has the result", async () => {
-    await using world = await open();
-    const searcher = await world.store.searcher(SHORT);
-    expect(await searcher.top()).toBe(0);
-    await fill(world);
-    const first = (selection: Selection) => searcher.search({ selection, limit: 9, after: null });
-    expect(await first({ kind: ["rare"] })).toEqual({ rows: [], stoppedAt: 12 });
-    expect(seqsOf((await first({ kind: ["rare"], status: ["dead_letter"] })).rows)).toEqual([1]);
-    expect(seqsOf((await first({ dedupKey: ["d"] })).rows)).toEqual([6]);
-    expect((await searcher.counts({})).delivered).toEqual({ count: 8, isMore: false });
-    expect(await searcher.counts({ kind: ["ping"] })).toMatchObject({
-      delivered: { count: 3, isMore: true },
-      dead_letter: { count: 4, isMore: false },
-    });
-    expect(await searcher.top()).toBe(17);
-    expect(await searcher.newer({ status: ["pending"] }, 14)).toEqual({ count: 2, isMore: false });
-    expect(await searcher.newer({}, 13)).toEqual({ count: 3, isMore: true });
-  });
+  rareTest(
+    "a search stops at its row limit and says so, unless an index or a counter has the result",
+    async () => {
+      await using world = await open();
+      const searcher = await world.store.searcher(SHORT);
+      expect(await searcher.top()).toBe(0);
+      await fill(world);
+      const first = (selection: Selection) => searcher.search({ selection, limit: 9, after: null });
+      expect(await first({ kind: ["rare"] })).toEqual({ rows: [], stoppedAt: 12 });
+      expect(seqsOf((await first({ kind: ["rare"], status: ["dead_letter"] })).rows)).toEqual([1]);
+      expect(seqsOf((await first({ dedupKey: ["d"] })).rows)).toEqual([6]);
+      expect((await searcher.counts({})).delivered).toEqual({ count: 8, isMore: false });
+      expect(await searcher.counts({ kind: ["ping"] })).toMatchObject({
+        delivered: { count: 3, isMore: true },
+        dead_letter: { count: 4, isMore: false },
+      });
+      expect(await searcher.top()).toBe(17);
+      expect(await searcher.newer({ status: ["pending"] }, 14)).toEqual({
+        count: 2,
+        isMore: false,
+      });
+      expect(await searcher.newer({}, 13)).toEqual({ count: 3, isMore: true });
+    },
+  );
 
   test("destinations and dead-letter reasons are summed up", async () => {
     await using world = await open();
@@ -150,7 +157,7 @@ forEachEngine((open) => {
     expect(await read()).toEqual({ isSampled: true, arrivals: null });
   });
 
-  test("a large healthy backlog hides no destination that needs attention", async () => {
+  rareTest("a large healthy backlog hides no destination that needs attention", async () => {
     await using world = await open();
     await attempt(world, [{ deliver_to: "rejects" }], REJECTED);
     const circuit = { failures: 1, cooldownS: 60 };
@@ -203,29 +210,35 @@ forEachEngine((open) => {
     expect(await stopped.catch((error: unknown) => error)).toBe(stop);
   });
 
-  test("a large purge is counted from the totals, unless its filter needs the rows", async () => {
-    await using world = await open();
-    await fill(world);
-    await world.advanceClock(1);
-    await attempt(world, []);
-    const searcher = await world.store.searcher(SHORT);
-    const unreadOf = async (selection: Selection): Promise<number> => {
-      const options = { selection, change: { verb: "purge", force: false } } as const;
-      const { changed, unread, refused } = await searcher.foresee({ ...options, maySample: true });
-      const step = await world.store.changeMany({ ...options, ...OPERATOR, dryRun: true }).next();
-      const total = changed.values().reduce((sum, each) => sum + each, unread);
-      expect(step).toMatchObject({ changed: total, refused, done: true });
-      return unread;
-    };
-    expect(await unreadOf({ status: STATUSES })).toBe(8);
-    expect(await unreadOf({ status: ["delivered"], since: T0 + 20 })).toBe(7);
-    expect(await unreadOf({ status: ["delivered"], before: T0 + 21 })).toBe(6);
-    for (const selection of SELECTIONS.slice(1)) expect(await unreadOf(selection)).toBe(0);
-    await world.enqueue();
-    const route = { from: "here", into: "there", name: "there" };
-    await world.store.beginMove([18], { ...OPERATOR, route, which: [18] });
-    expect(await unreadOf({ status: STATUSES })).toBe(0);
-  });
+  rareTest(
+    "a large purge is counted from the totals, unless its filter needs the rows",
+    async () => {
+      await using world = await open();
+      await fill(world);
+      await world.advanceClock(1);
+      await attempt(world, []);
+      const searcher = await world.store.searcher(SHORT);
+      const unreadOf = async (selection: Selection): Promise<number> => {
+        const options = { selection, change: { verb: "purge", force: false } } as const;
+        const { changed, unread, refused } = await searcher.foresee({
+          ...options,
+          maySample: true,
+        });
+        const step = await world.store.changeMany({ ...options, ...OPERATOR, dryRun: true }).next();
+        const total = changed.values().reduce((sum, each) => sum + each, unread);
+        expect(step).toMatchObject({ changed: total, refused, done: true });
+        return unread;
+      };
+      expect(await unreadOf({ status: STATUSES })).toBe(8);
+      expect(await unreadOf({ status: ["delivered"], since: T0 + 20 })).toBe(7);
+      expect(await unreadOf({ status: ["delivered"], before: T0 + 21 })).toBe(6);
+      for (const selection of SELECTIONS.slice(1)) expect(await unreadOf(selection)).toBe(0);
+      await world.enqueue();
+      const route = { from: "here", into: "there", name: "there" };
+      await world.store.beginMove([18], { ...OPERATOR, route, which: [18] });
+      expect(await unreadOf({ status: STATUSES })).toBe(0);
+    },
+  );
 
   test("a message with the longest names can be dead-lettered, and is counted", async () => {
     await using world = await open();

@@ -2,6 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { forEachEngine } from "../../support/engines.ts";
 import { GUARDS, STRICT, times } from "../../fixtures/store/guards.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { claiming, settlement, type World } from "../../support/world.ts";
 import type { Dispatch } from "../../../src/core/dispatch.ts";
 import { T0 } from "../../support/basics.ts";
@@ -39,17 +40,20 @@ forEachEngine((open) => {
     });
   });
 
-  test("beside an unrouted backlog, idle destinations go first and the pace holds", async () => {
-    await using world = await open();
-    await addBacklog(world);
-    await world.enqueueAll(["a", "a", "a", "b"].map((to) => ({ deliver_to: to })));
-    expect(await world.claimSeqs({ ...NULL_ROUTE, atMost: 2 })).toEqual([71, 74]);
-    const paced = { ...claiming({ ...NULL_ROUTE, paceS: 2 }), dueBy: T0 };
-    expect((await world.store.settleAndClaim(paced)).taken).toMatchObject([{ seq: 72 }]);
-    expect((await world.store.settleAndClaim(paced)).nextInPaceMs).toBeCloseTo(2_050, 0);
-  });
+  rareTest(
+    "beside an unrouted backlog, idle destinations go first and the pace holds",
+    async () => {
+      await using world = await open();
+      await addBacklog(world);
+      await world.enqueueAll(["a", "a", "a", "b"].map((to) => ({ deliver_to: to })));
+      expect(await world.claimSeqs({ ...NULL_ROUTE, atMost: 2 })).toEqual([71, 74]);
+      const paced = { ...claiming({ ...NULL_ROUTE, paceS: 2 }), dueBy: T0 };
+      expect((await world.store.settleAndClaim(paced)).taken).toMatchObject([{ seq: 72 }]);
+      expect((await world.store.settleAndClaim(paced)).nextInPaceMs).toBeCloseTo(2_050, 0);
+    },
+  );
 
-  test.each(GUARDS)("beside an unrouted backlog, a row %s is not claimed", async (_, guard) => {
+  rareTest.each(GUARDS)("beside an unrouted backlog, a row %s is not claimed", async (_, guard) => {
     await using world = await open();
     await guard(world);
     await addBacklog(world);

@@ -10,6 +10,7 @@ import {
 } from "../../../src/core/recurrence.ts";
 import { occurrenceOf, scheduleRunId } from "../../../src/core/stored_text.ts";
 import { fixedZone } from "../../../src/core/time_zones.ts";
+import { rareTest } from "../../support/matrix.ts";
 
 const LOCAL = fixedZone(5.5 * 3_600);
 const at = (time: string) => Date.parse(`${time}Z`) / 1_000;
@@ -62,7 +63,7 @@ const READINGS = [
   ["*/15 2,23 * * *", /(02|23):/, false],
 ] as const;
 
-test.each([
+rareTest.each([
   "Europe/Berlin",
   "America/Havana",
   "America/Nuuk",
@@ -161,7 +162,7 @@ test.each([
   expect(await refusal(() => checkCron(cron))).toContain(why);
 });
 
-test("the parser can use every expression that is accepted", async () => {
+rareTest("the parser can use every expression that is accepted", async () => {
   const number = fc.constantFrom(
     "0",
     "1",

@@ -3,6 +3,7 @@ import { describe, expect, test } from "bun:test";
 import { ownHolder } from "../../../src/platform/host.ts";
 import { enqueue, inbox, type InboxClaim, install, OutboxError } from "../../../src/index.ts";
 import { count, scratch } from "../../support/basics.ts";
+import { rareTest } from "../../support/matrix.ts";
 
 const ID = "0a".repeat(16);
 
@@ -80,7 +81,7 @@ describe("in one transaction", () => {
     expect(count(db, "dispatch_inbox")).toBe(0);
   });
 
-  test("a killed program leaves no trace of it", async () => {
+  rareTest("a killed program leaves no trace of it", async () => {
     using dir = scratch();
     const path = dir.file("accounts.db");
     const db = accounts(path);
@@ -168,7 +169,7 @@ test.each([
   expect(refusal(() => inbox.begin(accounts(), consumer as string, ID))).toStartWith(said);
 });
 
-test.each([
+rareTest.each([
   ["zz", 'data: invalid message ID "zz"'],
   [ID.slice(1), `data: invalid message ID "${ID.slice(1)}"`],
   [417, "no: message 417 not found"],
@@ -177,23 +178,26 @@ test.each([
   expect(refusal(() => inbox.begin(accounts(), "c", id as string))).toStartWith(said);
 });
 
-test("refuses an invalid claim and a database without the tables, before it changes anything", () => {
-  const said = "data: invalid claim";
-  for (const wrong of [
-    null,
-    undefined,
-    7,
-    {},
-    { consumer: "c", dispatch_id: ID },
-    inbox.begin(accounts(), "c", ID),
-  ]) {
-    expect(refusal(() => inbox.complete(accounts(), wrong as InboxClaim))).toStartWith(said);
-    expect(refusal(() => inbox.abandon(accounts(), wrong as InboxClaim))).toStartWith(said);
-  }
-  expect(refusal(() => inbox.begin(new Database(":memory:"), "c", ID))).toStartWith(
-    "no: database :memory: has no outbox tables",
-  );
-});
+rareTest(
+  "refuses an invalid claim and a database without the tables, before it changes anything",
+  () => {
+    const said = "data: invalid claim";
+    for (const wrong of [
+      null,
+      undefined,
+      7,
+      {},
+      { consumer: "c", dispatch_id: ID },
+      inbox.begin(accounts(), "c", ID),
+    ]) {
+      expect(refusal(() => inbox.complete(accounts(), wrong as InboxClaim))).toStartWith(said);
+      expect(refusal(() => inbox.abandon(accounts(), wrong as InboxClaim))).toStartWith(said);
+    }
+    expect(refusal(() => inbox.begin(new Database(":memory:"), "c", ID))).toStartWith(
+      "no: database :memory: has no outbox tables",
+    );
+  },
+);
 
 test("works on a handle with safeIntegers, and leaves it as it is", () => {
   const db = new Database(":memory:", { safeIntegers: true, strict: true });

@@ -6,6 +6,7 @@ import { parts } from "../../../src/store/sqlite/migrate.ts";
 import { column } from "../../../src/store/sqlite/sqlite.ts";
 import { MIGRATIONS } from "../../../src/store/sqlite/schema.ts";
 import { installRevision } from "../../fixtures/revisions.ts";
+import { rareTest } from "../../support/matrix.ts";
 
 const REQUEST = { kind: "paid", deliver_to: "billing" };
 
@@ -23,7 +24,7 @@ function dropAll(db: Database, type: string): void {
 
 const COMPLETE = parts(withMessage());
 
-test.each(
+rareTest.each(
   ["view", "trigger", "index"].flatMap((type) =>
     [5, 7, MIGRATIONS.length].map((revision) => [type, revision] as const),
   ),

@@ -2,6 +2,7 @@ import { describe, expect, test } from "bun:test";
 import { closeSync, constants, openSync, symlinkSync, writeSync } from "node:fs";
 import { copyAcl, libc, openPoll } from "../../../src/platform/libc.ts";
 import { scratch } from "../../support/basics.ts";
+import { rareTest } from "../../support/matrix.ts";
 
 const c = libc();
 
@@ -67,7 +68,7 @@ describe("in a process whose stderr is a full pipe", () => {
     return [await child.exited, await child.stdout.text()];
   }
 
-  test("a poll that a signal interrupts reports no room", async () => {
+  rareTest("a poll that a signal interrupts reports no room", async () => {
     const result = await run(`
       process.on("SIGALRM", () => {});
       const { ualarm } = fromLoaded({ ualarm: { args: ["u32", "u32"], returns: "u32" } });

@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import type { Event } from "../../../src/runner/events.ts";
 import { Notices } from "../../../src/runner/notices.ts";
 import { forEachEngine } from "../../support/engines.ts";
+import { rareTest } from "../../support/matrix.ts";
 import type { World } from "../../support/world.ts";
 
 const PROBLEMS: Record<string, Event> = {
@@ -35,15 +36,18 @@ function workerOn(world: World) {
 
 forEachEngine((open) => {
   for (const [topic, event] of Object.entries(PROBLEMS)) {
-    test(`${event.kind}: it is forgotten a minute after the database has ended it`, async () => {
-      await using world = await open();
-      const { notices, flushAfter, remembered } = workerOn(world);
-      for (const each of [topic, `${topic}2`]) notices.begin(each, event, "text");
-      await flushAfter(0);
-      await world.store.endNotice(topic);
-      await flushAfter(60);
-      expect(remembered()).toEqual([`${topic}2`]);
-    });
+    rareTest(
+      `${event.kind}: it is forgotten a minute after the database has ended it`,
+      async () => {
+        await using world = await open();
+        const { notices, flushAfter, remembered } = workerOn(world);
+        for (const each of [topic, `${topic}2`]) notices.begin(each, event, "text");
+        await flushAfter(0);
+        await world.store.endNotice(topic);
+        await flushAfter(60);
+        expect(remembered()).toEqual([`${topic}2`]);
+      },
+    );
 
     test(`${event.kind}: it is forgotten after a quiet hour, but its end is logged`, async () => {
       await using world = await open();

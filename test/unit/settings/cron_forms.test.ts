@@ -7,6 +7,7 @@ import { fixedZone } from "../../../src/core/time_zones.ts";
 import { advice } from "../../../src/settings/advice.ts";
 import { placeOf } from "../../../src/settings/file.ts";
 import { interpret } from "../../../src/settings/interpret.ts";
+import { rareTest } from "../../support/matrix.ts";
 
 const DAY = 86_400;
 
@@ -92,7 +93,7 @@ function field(min: number, max: number): fc.Arbitrary<string> {
   return fc.array(item, { minLength: 1, maxLength: 2 }).map((items) => items.join());
 }
 
-test("an expression fires as in Vixie cron, or its warning has a form that does", () => {
+rareTest("an expression fires as in Vixie cron, or its warning has a form that does", () => {
   let warned = 0;
   const property = fc.property(field(1, 31), field(0, 7), (day, weekday) => {
     const cron = `0 9 ${day} * ${weekday}`;

@@ -4,6 +4,7 @@ import { parse, stringify } from "yaml";
 import { strayWarnings } from "../../../src/settings/characters.ts";
 import { settingsSchema } from "../../../src/settings/json_schema.ts";
 import { careful, problems, quick } from "./scratch.ts";
+import { rareTest } from "../../support/matrix.ts";
 
 type Tree = Record<string, unknown>;
 
@@ -136,7 +137,7 @@ const CASES: readonly (readonly [wrong: string, meant: string])[] = [
   ["run: { poll_interval: 2s }", "run: { interval: 2s }"],
 ];
 
-test.each(CASES)("the hint for %s leads to %s", (wrong, meant) => {
+rareTest.each(CASES)("the hint for %s leads to %s", (wrong, meant) => {
   expect(careful(follow(wrong)).settings).toEqual(careful(meant).settings);
 });
 

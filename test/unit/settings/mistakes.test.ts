@@ -1,6 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import { SettingsError } from "../../../src/settings/mistakes.ts";
 import { careful, problems, quick } from "./scratch.ts";
+import { rareTest } from "../../support/matrix.ts";
 
 /** A file and all mistakes in it. */
 const WRONG: readonly (readonly [string, ...string[]])[] = [
@@ -310,7 +311,7 @@ describe("a wrong file", () => {
     });
   });
 
-  test.each([
+  rareTest.each([
     ["nested lists", "[".repeat(20_000)],
     ["nested mappings", "{a: ".repeat(20_000)],
     ["nested mappings, each of which ends", "{a: ".repeat(3_000) + "}".repeat(3_000)],

@@ -7,6 +7,7 @@ import fc from "fast-check";
 import { parseDocument } from "yaml";
 import { parsePlain } from "../../../src/settings/yaml.ts";
 import { problems, quick } from "./scratch.ts";
+import { rareTest } from "../../support/matrix.ts";
 
 const isPlain = (text: string): boolean => parsePlain(text) !== null;
 
@@ -132,27 +133,30 @@ describe("parsePlain()", () => {
     fc.constantFrom("", "# x", "  # y", "---", "...", "x", "  x"),
   );
 
-  test("reads nothing that two parsers read differently, and much of what they read alike", () => {
-    let taken = 0;
-    fc.assert(
-      fc.property(
-        fc.constantFrom("", "", "dispatch:\n  env:\n    "),
-        fc.array(line, { maxLength: 5 }),
-        (above, lines) => {
-          // Any name may stand in there.
-          const text = above + lines.join(above === "" ? "\n" : "\n    ");
-          const value = parsePlain(text);
-          if (value === null) return;
-          taken += 1;
-          const document = parseDocument(text);
-          expect([document.errors, document.warnings]).toEqual([[], []]);
-          expect(document.toJS() ?? {}).toEqual(value);
-          // Nor has the careful reader a rule of its own against what the quick one takes.
-          if (quick(text) !== null) expect(problems(text)).toEqual([]);
-        },
-      ),
-      { numRuns: 6_000 },
-    );
-    expect(taken).toBeGreaterThan(600);
-  });
+  rareTest(
+    "reads nothing that two parsers read differently, and much of what they read alike",
+    () => {
+      let taken = 0;
+      fc.assert(
+        fc.property(
+          fc.constantFrom("", "", "dispatch:\n  env:\n    "),
+          fc.array(line, { maxLength: 5 }),
+          (above, lines) => {
+            // Any name may stand in there.
+            const text = above + lines.join(above === "" ? "\n" : "\n    ");
+            const value = parsePlain(text);
+            if (value === null) return;
+            taken += 1;
+            const document = parseDocument(text);
+            expect([document.errors, document.warnings]).toEqual([[], []]);
+            expect(document.toJS() ?? {}).toEqual(value);
+            // Nor has the careful reader a rule of its own against what the quick one takes.
+            if (quick(text) !== null) expect(problems(text)).toEqual([]);
+          },
+        ),
+        { numRuns: 6_000 },
+      );
+      expect(taken).toBeGreaterThan(600);
+    },
+  );
 });

@@ -9,6 +9,7 @@ import { COMMON } from "../../../../src/cli/args/flags.ts";
 import type { Command } from "../../../../src/cli/args/command.ts";
 import { OutboxError } from "../../../../src/core/errors.ts";
 import { lines } from "../../../fixtures/cli/lines.ts";
+import { rareTest } from "../../../support/matrix.ts";
 
 type Parser = typeof parse;
 
@@ -39,7 +40,7 @@ function readAll(
   return args.words.length > most ? "more words than the command takes" : null;
 }
 
-test("the parser accepts a command line or refuses it with a readable error", () => {
+rareTest("the parser accepts a command line or refuses it with a readable error", () => {
   const came = { taken: 0, refused: 0 };
   fc.assert(
     fc.property(lines, (argv) => {

@@ -4,6 +4,7 @@ import { warn } from "../../../../src/cli/terminal/output.ts";
 import { cut, table } from "../../../../src/cli/screens/text_table.ts";
 import { copyable, escapeControls, quoted } from "../../../../src/core/text.ts";
 import { OutboxError } from "../../../../src/core/errors.ts";
+import { rareTest } from "../../../support/matrix.ts";
 
 describe("escapeControls()", () => {
   test.each([
@@ -127,7 +128,7 @@ describe("table()", () => {
     expect(fitted(1_000_000)).toEqual(fitted(1_000));
   });
 
-  test("has room for a million rows", () => {
+  rareTest("has room for a million rows", () => {
     const rows = Array.from({ length: 1_000_000 }, () => ["1"]);
     const text = table([{ title: "SEQ" }], rows, { columns: null, color: false });
     expect(text).toHaveLength(2_000_004);

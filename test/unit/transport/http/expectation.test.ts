@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import { brotliCompressSync, gzipSync } from "node:zlib";
 import type { Outcome } from "../../../../src/core/dispatch.ts";
 import { message, receiver, SEND, transport } from "./receiver.ts";
+import { rareTest } from "../../../support/matrix.ts";
 
 const OK = { expect: { ok: true } };
 const MIB = 1_048_576;
@@ -81,12 +82,12 @@ function streamed(first: string, rest: Promise<string> = new Promise(() => {})):
   });
 }
 
-test.concurrent("a body gets more than the second that it has without expect", async () => {
+rareTest.concurrent("a body gets more than the second that it has without expect", async () => {
   const rest = Bun.sleep(1_200).then(() => "true}");
   expect(await resultOf(streamed('{"ok":', rest))).toBe("ok");
 });
 
-test.concurrent.each([
+rareTest.concurrent.each([
   ['{"ok":', 'failed HTTP 200: the response is incomplete (timed out after 1s): {"ok":'],
   ['{"ok":true}', "ok"],
 ])("a body that stalls after %s ends with the timeout", async (first, result) => {

@@ -3,6 +3,7 @@ import fc from "fast-check";
 import { formEncoded } from "../../../../src/core/http_text.ts";
 import { redactor } from "../../../../src/transport/http/redact.ts";
 import { storedText } from "../../../../src/transport/http/response.ts";
+import { rareTest } from "../../../support/matrix.ts";
 
 const NAMES: Record<string, string> = {
   "&": "amp",
@@ -104,9 +105,12 @@ test.each([
   expect(redactor(list)(text)).toBe(shown);
 });
 
-test.each(["a", "\\"])("a response with too many overlapping matches of %s is hidden", (char) => {
-  expect(redactor([`${char.repeat(1_000)}b`])(`error ${char.repeat(20_000)}`)).toBe("[hidden]");
-});
+rareTest.each(["a", "\\"])(
+  "a response with too many overlapping matches of %s is hidden",
+  (char) => {
+    expect(redactor([`${char.repeat(1_000)}b`])(`error ${char.repeat(20_000)}`)).toBe("[hidden]");
+  },
+);
 
 test("other work goes on while a long response is masked", async () => {
   const near = "s3cr3t-toke ".repeat(10_000);

@@ -6,6 +6,7 @@ import type { Outcome } from "../../../../src/core/dispatch.ts";
 import type { Network } from "../../../../src/transport/http/network.ts";
 import { directory, removeAll, write } from "../../settings/scratch.ts";
 import { ID, LOOPBACK, message, receiver, SEND, transport } from "./receiver.ts";
+import { rareTest } from "../../../support/matrix.ts";
 
 afterAll(removeAll);
 
@@ -67,7 +68,7 @@ describe("responses", () => {
     expect(server.requests).toHaveLength(statuses.length);
   });
 
-  test.each([
+  rareTest.each([
     ["is too long", `\r\n${"x".repeat(9_999)}`, "x".repeat(1_024), false],
     ["never ends", "\r\nxx", "xx", false],
     ["breaks off", "Content-Length: 9\r\n\r\n", "", true],

@@ -4,6 +4,7 @@ import fc from "fast-check";
 import { join } from "node:path";
 import { directory, removeAll, write } from "../../settings/scratch.ts";
 import { ID, message, receiver, SEND, transport } from "./receiver.ts";
+import { rareTest } from "../../../support/matrix.ts";
 
 const server = receiver();
 afterAll(() => {
@@ -130,7 +131,7 @@ test("only text written in the settings has placeholders", async () => {
 describe("max_text", () => {
   const limits = fc.record({ size: fc.integer({ min: 10, max: 40 }), isBytes: fc.boolean() });
 
-  test("keeps as many whole characters as fit, wherever the text goes", () =>
+  rareTest("keeps as many whole characters as fit, wherever the text goes", () =>
     fc.assert(
       fc.asyncProperty(texts, limits, async (given, { size, isBytes }) => {
         const text = given.toWellFormed();
@@ -151,7 +152,8 @@ describe("max_text", () => {
         expect(new URLSearchParams(form.body).get("a")).toBe(expected("é"));
         expect((await sent({ max_text, body: "text" }, { text })).body).toBe(expected(""));
       }),
-    ));
+    ),
+  );
 
   test.each([
     ["{text}", "0123456789", "0123456789"],

@@ -25,14 +25,15 @@
  *   npm run bench -- tenants            1 a tenant's page and the migration, 2 the cost of a job
  *   npm run bench -- tenants --only 1 --sizes 50000
  *   npm run bench -- broadcast          an event for 1,000 customers: 1 enqueueing, 2 delivering
- *   npm run bench -- producers          on PostgreSQL: 1 commits beside a worker, and peers,
- *                                       2 several workers, 3 delays against release 0.9.0
+ *   npm run bench -- producers          on PostgreSQL: 1 commits beside workers, and peers,
+ *                                       2 a slower disk, 3 delays against release 0.9.0,
+ *                                       4 the peers on the machine's own disk
  *   npm run bench -- agents             what watching agents adds to an idle run --once
  *   npm run bench -- exec               1 the time of exec beside an enqueue, 2 its memory
  *   npm run bench -- turns              a job against the last release: 1 SQLite, 2 PostgreSQL
  *
  * Other options: --rounds N (30; 15 for postgres, 7 for web, 36 for tenants, 9 for broadcast,
- * 3 for producers), --json, --save FILE (the output of --json; with --only, the other goals in FILE
+ * 5 for producers), --json, --save FILE (the output of --json; with --only, the other goals in FILE
  * stay), --svg FILE (dist/growth.svg).
  * To tune one workload on PostgreSQL, use bench/postgres/cell.ts.
  */
@@ -65,7 +66,7 @@ import {
   peersBehindKey,
 } from "./bench/postgres/flat.ts";
 import { priorityRates, slotsUntilServed } from "./bench/postgres/priorities.ts";
-import { besideFleets, besideWorker, startDelays } from "./bench/postgres/producers.ts";
+import { besideWorker, onOwnDisk, onSlowerDisk, startDelays } from "./bench/postgres/producers.ts";
 import { batchRate, drainRates, enqueueRates } from "./bench/postgres/rates.ts";
 import { idleToStart, takeover } from "./bench/postgres/runners.ts";
 import { healthyDatabase, jobsBesideSnapshot, reusedKey } from "./bench/postgres/snapshot.ts";
@@ -169,9 +170,9 @@ const BROADCAST: readonly Measurement[] = [
 
 const PRODUCERS: readonly Measurement[] = [
   { goals: [1], measure: () => besideWorker(ROUNDS) },
-  { goals: [2], measure: () => besideFleets(ROUNDS, 3) },
-  { goals: [2], measure: () => besideFleets(ROUNDS, 20) },
+  { goals: [2], measure: () => onSlowerDisk(ROUNDS) },
   { goals: [3], measure: () => startDelays(ROUNDS) },
+  { goals: [4], measure: () => onOwnDisk(ROUNDS) },
 ];
 
 const AGENTS: readonly Measurement[] = [
@@ -196,7 +197,7 @@ const benchmark = new Map([
   ["web", { measurements: OF_THE_PAGE, rounds: 7 }],
   ["tenants", { measurements: BY_TENANT, rounds: 36 }],
   ["broadcast", { measurements: BROADCAST, rounds: 9 }],
-  ["producers", { measurements: PRODUCERS, rounds: 3 }],
+  ["producers", { measurements: PRODUCERS, rounds: 5 }],
   ["agents", { measurements: AGENTS, rounds: 30 }],
   ["exec", { measurements: EXEC, rounds: 200 }],
   ["turns", { measurements: TURNS, rounds: 8 }],

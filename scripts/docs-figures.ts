@@ -71,17 +71,20 @@ export function headlineFigures(): string {
     "graphile-worker",
     "graphile-worker in batches",
   ].map((queue) => rounded(onSlowDisk(queue, 8)));
-  const [commits, graphile, pgBoss] = QUEUES.map((queue) =>
-    rounded(rate(producers, `${queue}: 16 producers, a worker`)),
+  const [slow, own] = [3, 0].map((syncMs) =>
+    ["graphile-worker", "pg-boss"].map(
+      (peer) =>
+        `${result(producers, `${syncMs} ms, beside a worker: of ${peer}`).value?.toFixed(1)}x`,
+    ),
   );
   return [
     `- From a shell, \`outbox enqueue\` takes about ${enqueue} ms on SQLite.`,
-    `- On PostgreSQL, 8 workers with 8 handlers of about 20 ms each finish ${ours} messages a second, or`,
-    `  ${prefetching} with \`prefetch\`. The best peer, graphile-worker, finishes ${peer}, or ${batched} with batching.`,
-    `- Beside a worker, 16 producers commit ${commits} messages a second, against ${graphile} with`,
-    `  graphile-worker and ${pgBoss} with pg-boss.`,
-    "- Peers can be several times faster if handlers do almost nothing. graphile-worker, for example,",
-    "  keeps no history, and reuses a slot before the result is stored.",
+    "- On PostgreSQL with 3 ms added to each sync, as on a network disk, 8 workers with 8 handlers of",
+    `  about 20 ms finish ${ours} messages a second, or ${prefetching} with \`prefetch\`. The best peer,`,
+    `  graphile-worker, finishes ${peer}, or ${batched} with batching. If handlers do almost nothing, peers`,
+    "  that keep no history can be several times faster.",
+    `- With the same 3 ms, 16 producers beside a worker commit ${slow?.[0]} as many messages as with`,
+    `  graphile-worker, and ${slow?.[1]} as many as with pg-boss. Without the delay, it is ${own?.[0]} and ${own?.[1]}.`,
   ].join("\n");
 }
 
@@ -274,7 +277,10 @@ export function agentSection(): string {
 
 export function execSection(): string {
   const rows = [
-    ["`exec -- true`, against an `enqueue`", sides(exec, "exec -- true").join(" against ")],
+    [
+      "`exec --name x -- true`, against an `enqueue`",
+      sides(exec, "exec --name x -- true").join(" against "),
+    ],
     ["Memory with 1 GiB of output", figure(result(exec, "1 GiB to a fast"))],
     ["The same with a slow reader", figure(result(exec, "1 GiB to a slow"))],
   ];
@@ -293,7 +299,7 @@ export function producerSection(): string {
     ...QUEUES.map((queue) => cell(`${queue}: ${name}`)),
   ];
   const queues = table(
-    ["Measurement", ...QUEUES],
+    ["With 3 ms added to each sync", ...QUEUES],
     [
       row("Commits of 1 producer, without a worker", "1 producer, no worker", commits),
       row("The same beside a worker", "1 producer, a worker", commits),
@@ -306,20 +312,39 @@ export function producerSection(): string {
     ],
   );
 
+  const ownDisk = table(
+    ["Without an added delay", ...QUEUES],
+    Object.entries({
+      "Commits of 16 producers, without a worker": "no worker",
+      "The same beside a worker": "a worker",
+    }).map(([label, name]) => [
+      label,
+      ...QUEUES.map((queue) => commits(`0 ms, ${queue}: 16 producers, ${name}`)),
+    ]),
+  );
+
+  const withRange = (what: string): string => {
+    const line = result(producers, what);
+    return `${figure(line)} (${line.note.replace(/.* rounds /, "").replace("-", " to ")})`;
+  };
+  const peers = table(
+    ["Commits of 16 producers beside a worker in outbox", "No delay", "3 ms added"],
+    QUEUES.slice(1).map((peer) => [
+      `Against ${peer}`,
+      ...[0, 3].map((syncMs) => withRange(`${syncMs} ms, beside a worker: of ${peer}`)),
+    ]),
+  );
   const fleets = table(
-    ["Commits of 16 producers in outbox, against no worker", "3 ms syncs", "20 ms syncs"],
+    ["Commits of 16 producers in outbox, against no worker", "3 ms added", "20 ms added"],
     [
       "1 worker",
       "4 workers",
       "4 workers, one of another kind",
       "1 worker of another kind",
       "1 worker, 5 s after another was killed",
-    ].map((fleet) => [
-      fleet,
-      ...[3, 20].map((syncMs) => figure(result(producers, `${syncMs} ms, ${fleet}:`))),
-    ]),
+    ].map((fleet) => [fleet, ...[3, 20].map((syncMs) => withRange(`${syncMs} ms, ${fleet}:`))]),
   );
-  return withConditions(producers, `${queues}\n\n${fleets}`);
+  return withConditions(producers, [queues, ownDisk, peers, fleets].join("\n\n"));
 }
 
 export function broadcastSection(): string {

@@ -6,6 +6,7 @@ import { type Round, type RunRound, startQueue, type Workload } from "./producer
 import { QUIET } from "./workers.ts";
 
 const SYNC_MS = 3;
+const SLOWER_MS = 20;
 /** Release 0.9.0, whose idle workers always waited for a notification. */
 const BASELINE = "outbox aa1a355a";
 const QUEUES = ["outbox", "graphile-worker", "pg-boss"];
@@ -14,11 +15,19 @@ const QUEUES = ["outbox", "graphile-worker", "pg-boss"];
 const BUSY: Workload = { producers: 16, workers: ["job"], warmUpMs: 1_500, windowMs: 2_000 };
 const ALONE: Workload = { ...BUSY, workers: [] };
 const ONE_PRODUCER: Workload = { ...BUSY, producers: 1, warmUpMs: 200, windowMs: 1_000 };
+/** These run on both disks. */
+const SIXTEEN = { "16 producers, no worker": ALONE, "16 producers, a worker": BUSY };
 const RATES = {
   "1 producer, no worker": { ...ONE_PRODUCER, workers: [] },
   "1 producer, a worker": ONE_PRODUCER,
-  "16 producers, no worker": ALONE,
-  "16 producers, a worker": BUSY,
+  ...SIXTEEN,
+};
+/** Only outbox runs these. */
+const FLEETS = {
+  "4 workers": { ...BUSY, workers: ["job", "job", "job", "job"] },
+  "4 workers, one of another kind": { ...BUSY, workers: ["job", "job", "job", "other"] },
+  "1 worker of another kind": { ...BUSY, workers: ["other"] },
+  "1 worker, 5 s after another was killed": { ...BUSY, hasKilled: true, warmUpMs: 5_000 },
 };
 const DELAYS = {
   // The gaps are longer than pg-boss's polling interval, so that no queue has a backlog.
@@ -37,16 +46,17 @@ function steady(producers: number, perS: number): Workload {
   return { ...BUSY, producers, gapMs, warmUpMs: 500, lingerMs: 500 };
 }
 
+/** The fleets share the rounds of the peers, so that no workload is measured twice. */
 export async function besideWorker(rounds: number): Promise<Line[]> {
   const goal = 1;
-  const results = await measure(QUEUES, { ...RATES, ...DELAYS }, rounds);
+  const common = { ...RATES, ...DELAYS };
+  const workloadsOf = (queue: string) => (queue === "outbox" ? { ...common, ...FLEETS } : common);
+  const results = await measure(QUEUES, workloadsOf, rounds);
+
   const lines: Line[] = [];
   for (const queue of QUEUES) {
-    for (const name of Object.keys(RATES)) {
-      const all = results(queue, name);
-      const note = `${median(all.map(({ startsPerS }) => startsPerS)).toFixed(1)} handled a second`;
-      lines.push({ goal, what: `${queue}: ${name}`, value: median(rates(all)), unit: "/s", note });
-    }
+    for (const name of Object.keys(RATES))
+      lines.push(rateLine(goal, `${queue}: ${name}`, results(queue, name)));
 
     for (const name of Object.keys(DELAYS)) {
       const all = delays(results(queue, name));
@@ -57,32 +67,53 @@ export async function besideWorker(rounds: number): Promise<Line[]> {
     }
   }
 
-  const ours = rates(results("outbox", "16 producers, a worker"));
-  const alone = rates(results("outbox", "16 producers, no worker"));
-  const peer = rates(results("graphile-worker", "16 producers, a worker"));
-  return [
-    ...lines,
-    { goal, what: "beside a worker: of no worker", ...compared(ours, alone), atLeast: 0.8 },
-    { goal, what: "beside a worker: of graphile-worker", ...compared(ours, peer), atLeast: 3 },
-  ];
+  const [graphile, pgBoss] = peerLines(goal, SYNC_MS, results);
+  return [...lines, { ...graphile, atLeast: 3 }, pgBoss, ...fleetLines(goal, SYNC_MS, results)];
 }
 
 /** On two cores, producers and workers compete for the CPU unless the disk is much slower. */
-export async function besideFleets(rounds: number, syncMs: number): Promise<Line[]> {
-  const fleets = {
-    "1 worker": BUSY,
-    "4 workers": { ...BUSY, workers: ["job", "job", "job", "job"] },
-    "4 workers, one of another kind": { ...BUSY, workers: ["job", "job", "job", "other"] },
-    "1 worker of another kind": { ...BUSY, workers: ["other"] },
-    "1 worker, 5 s after another was killed": { ...BUSY, hasKilled: true, warmUpMs: 5_000 },
-  };
-  const results = await measure(["outbox"], { alone: ALONE, ...fleets }, rounds, syncMs);
-  return Object.keys(fleets).map((name) => ({
-    goal: 2,
-    what: `${syncMs} ms, ${name}: of no worker`,
-    ...compared(rates(results("outbox", name)), rates(results("outbox", "alone"))),
+export async function onSlowerDisk(rounds: number): Promise<Line[]> {
+  const results = await measure(["outbox"], () => ({ ...SIXTEEN, ...FLEETS }), rounds, SLOWER_MS);
+  return fleetLines(2, SLOWER_MS, results);
+}
+
+/** Without an added delay, it matters less that commits which notify cannot share a sync. */
+export async function onOwnDisk(rounds: number): Promise<Line[]> {
+  const goal = 4;
+  const results = await measure(QUEUES, () => SIXTEEN, rounds, 0);
+  const lines = QUEUES.flatMap((queue) =>
+    Object.keys(SIXTEEN).map((name) =>
+      rateLine(goal, `0 ms, ${queue}: ${name}`, results(queue, name)),
+    ),
+  );
+  return [...lines, ...peerLines(goal, 0, results)];
+}
+
+function rateLine(goal: number, what: string, rounds: readonly Round[]): Line {
+  const note = `${median(rounds.map(({ startsPerS }) => startsPerS)).toFixed(1)} handled a second`;
+  return { goal, what, value: median(rates(rounds)), unit: "/s", note };
+}
+
+function peerLines(goal: number, syncMs: number, results: Results): [Line, Line] {
+  const busy = (queue: string): number[] => rates(results(queue, "16 producers, a worker"));
+  const against = (peer: string): Line => ({
+    goal,
+    what: `${syncMs} ms, beside a worker: of ${peer}`,
+    ...compared(busy("outbox"), busy(peer)),
+  });
+  return [against("graphile-worker"), against("pg-boss")];
+}
+
+function fleetLines(goal: number, syncMs: number, results: Results): Line[] {
+  const alone = rates(results("outbox", "16 producers, no worker"));
+  const against = (fleet: string, workload: string): Line => ({
+    goal,
+    what: `${syncMs} ms, ${fleet}: of no worker`,
+    ...compared(rates(results("outbox", workload)), alone),
     atLeast: 0.8,
-  }));
+  });
+  const larger = Object.keys(FLEETS).map((name) => against(name, name));
+  return [against("1 worker", "16 producers, a worker"), ...larger];
 }
 
 export async function startDelays(rounds: number): Promise<Line[]> {
@@ -91,7 +122,7 @@ export async function startDelays(rounds: number): Promise<Line[]> {
     "50 a second": steady(16, 50),
     "150 a second": steady(16, 150),
   };
-  const results = await measure(["outbox", BASELINE], workloads, rounds);
+  const results = await measure(["outbox", BASELINE], () => workloads, rounds);
   return Object.keys(workloads).map((name) => {
     const ours = delays(results("outbox", name));
     const theirs = delays(results(BASELINE, name));
@@ -106,13 +137,15 @@ export async function startDelays(rounds: number): Promise<Line[]> {
   });
 }
 
+type Results = (queue: string, workload: string) => Round[];
+
 /** Runs each workload on each queue once a round. The workloads of a queue stay close in time. */
 async function measure(
   names: readonly string[],
-  workloads: Readonly<Record<string, Workload>>,
+  workloadsOf: (queue: string) => Readonly<Record<string, Workload>>,
   rounds: number,
   syncMs: number = SYNC_MS,
-): Promise<(queue: string, workload: string) => Round[]> {
+): Promise<Results> {
   await using lab = await startLab(QUIET, syncMs);
   const queues = new Map<string, RunRound>();
   for (const name of names) queues.set(name, await startQueue(lab, name));
@@ -120,7 +153,7 @@ async function measure(
   const results: (Round & { queue: string; name: string })[] = [];
   for (let round = 0; round < rounds; round += 1)
     for (const [queue, run] of shuffled([...queues]))
-      for (const [name, workload] of shuffled(Object.entries(workloads)))
+      for (const [name, workload] of shuffled(Object.entries(workloadsOf(queue))))
         results.push({ queue, name, ...(await run(workload)) });
   return (queue, name) => results.filter((each) => each.queue === queue && each.name === name);
 }

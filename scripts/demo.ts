@@ -8,14 +8,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { onTerminal } from "./terminal.ts";
 
-const SETTINGS = `dispatch:
+const SETTINGS = `# ~/demo/outbox.yaml
+database: outbox.db       # beside this file
+dispatch:
+  notify_template: [tee, -a, demo/nas/alerts.txt]   # any command, run in your home directory
+  stdin: text             # the command reads the message's text, and exit code 0 means delivered
   retry_for: 3d
-  routes:
-    alert:
-      notify_template: [tee, -a, nas/alerts.txt]   # runs in your home directory
-      stdin: text             # the command reads the message's text
-      backoff: { base: 2s }   # wait about 4 s, 8 s, 16 s... for up to three days (retry_for)
+  backoff: { base: 2s }   # wait about 4 s, 8 s, 16 s and so on
 `;
+const CONFIG = "--config ~/demo/outbox.yaml";
 
 const home = realpathSync(mkdtempSync(join(tmpdir(), "outbox-demo-")));
 // A minimal environment, so that the demo cannot find the person's own outbox.
@@ -32,26 +33,26 @@ try {
 }
 
 async function demo(): Promise<void> {
-  mkdirSync(join(home, ".config/outbox"), { recursive: true, mode: 0o700 });
-  writeFileSync(join(home, ".config/outbox/settings.yaml"), SETTINGS, { mode: 0o600 });
-  console.log("These settings append each alert to a file on a network drive, ~/nas:\n");
+  mkdirSync(join(home, "demo"), { mode: 0o700 });
+  writeFileSync(join(home, "demo/outbox.yaml"), SETTINGS, { mode: 0o600 });
+  console.log("These settings append each message to a file on a network drive:\n");
   console.log(indent(SETTINGS));
-  // In the README, cron is active by now, so enqueue does not ask for a runner.
-  await onTerminal("outbox run --once", home, env);
 
   console.log("The drive is not mounted, so the first attempt fails and the message waits.\n");
   await show(
-    "echo 'backup failed' | tail -c 900 | outbox enqueue --kind alert --to ops --text-file - --dedup-key backup --dedup-window 1h",
+    `echo 'disk full' | outbox enqueue ${CONFIG} --kind alert --to ops --text-file - --dedup-key disk`,
   );
-  await show("outbox run --once");
-  await show("outbox ls --failing");
+  await show(`outbox run --once ${CONFIG}`);
+  await show(`outbox ls ${CONFIG}`);
   await expectStatus("pending");
 
   console.log("\nThe drive comes back, and the next run delivers the message.\n");
-  await show("mkdir ~/nas && sleep 5 && outbox run --once && cat ~/nas/alerts.txt");
+  await show(
+    `mkdir ~/demo/nas && sleep 5 && outbox run --once ${CONFIG} && cat ~/demo/nas/alerts.txt`,
+  );
   await expectStatus("delivered");
-  const received = readFileSync(join(home, "nas/alerts.txt"), "utf8");
-  if (received !== "backup failed\n") throw new Error("demo: the message did not arrive once");
+  const received = readFileSync(join(home, "demo/nas/alerts.txt"), "utf8");
+  if (received !== "disk full\n") throw new Error("demo: the message did not arrive once");
   console.log("\nThe message survived the outage and arrived once the receiver was back.");
 }
 
@@ -64,7 +65,7 @@ async function show(command: string): Promise<void> {
 }
 
 async function expectStatus(expected: string): Promise<void> {
-  const { text } = await onTerminal("outbox ls --json", home, env);
+  const { text } = await onTerminal(`outbox ls --json ${CONFIG}`, home, env);
   const { status } = JSON.parse(text) as { readonly status: string };
   if (status !== expected) throw new Error(`demo: the message is ${status}, not ${expected}`);
 }

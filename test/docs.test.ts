@@ -537,12 +537,14 @@ test("npm start prints the README's outage, and ends with the recovery", () => {
   const demo = reader.sh(`bun ${quoted(join(ROOT, "scripts/demo.ts"))}`);
   expect(demo.code, demo.text).toBe(0);
   // Settings, commands and output are indented, and the narration is not.
-  const shown = demo.text.replaceAll(/^(?! {2}).*\n/gm, "");
+  const shown = demo.text
+    .replaceAll(/^(?! {2}).*\n/gm, "")
+    .replaceAll(/\S*\/outbox-demo-\w+/g, "/home/me");
   const [settings, screen = ""] = shown.split(/(?=^ {2}\$ )([^]*)/m);
-  expect(settings).toMatch(/alert:\n +notify_template: \[tee, -a, nas\/alerts\.txt\]/);
+  expect(settings?.replaceAll(/^ {2}/gm, "")).toBe(blockWith("README.md", "notify_template").text);
   const { documented, seen } = screens();
   expect(seen(screen)).toBe(documented(blockWith("README.md", "outbox ls").text));
-  expect(demo.text).toMatch(/backup failed\n\n.*arrived.*\n$/);
+  expect(demo.text).toMatch(/disk full\n\n.*arrived.*\n$/);
 });
 
 test("the README is short, and leads to the index", () => {

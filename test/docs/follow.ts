@@ -75,7 +75,7 @@ export function follower(reader: Reader): Follow {
       case "yaml": {
         const unplaced = addToSettings(reader, text);
         if (unplaced !== null) return unplaced;
-        const screen = reader.sh("outbox config check");
+        const screen = reader.sh(`outbox config check${file === null ? "" : ` --config ${file}`}`);
         return screen.code === 0 &&
           screen.text.trim().endsWith(": ok") &&
           !screen.text.trim().includes("\n")

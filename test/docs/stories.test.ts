@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { Webhook } from "standardwebhooks";
 import { RECOMMENDED_WAKE_TEXT } from "../../src/core/revival.ts";
 import { firstWrong } from "./follow.ts";
-import { type Block, blocksOf, stepsOf } from "./markdown.ts";
+import { blocksOf, stepsOf } from "./markdown.ts";
 import { blockWith, readerOf, textOf } from "./pages.ts";
 import type { Reader } from "./reader.ts";
 
@@ -30,11 +30,6 @@ const parsed = (lines: string) =>
     .split("\n")
     .map((line) => JSON.parse(line));
 
-/** The README shows its outage with the route of `npm start`, which the reader does not have. */
-const ALERT_ROUTE = `    # Add below the line "routes:"
-    alert: { notify_template: [tee, -a, nas/alerts.txt], stdin: text, backoff: { base: 2s } }
-`;
-
 function startReceiver(reader: Reader) {
   return Bun.spawn([process.execPath, "-e", RECEIVER], { cwd: reader.home });
 }
@@ -43,31 +38,26 @@ async function originOf({ stdout }: ReturnType<typeof startReceiver>): Promise<s
   return new TextDecoder().decode((await stdout.getReader().read()).value).trim();
 }
 
-/** Follows a page, and returns the requests that its hosts got. */
-async function follow(reader: Reader, page: string) {
+/**
+ * Follows a page, and returns the requests that its hosts got.
+ * @param order the numbers of its sections, if they are not followed from top to bottom
+ */
+async function follow(reader: Reader, page: string, order?: readonly number[]) {
   await using receiver = startReceiver(reader);
   const origin = await originOf(receiver);
   const text = textOf(page)
-    // Here the README's outage follows its push, whereas `npm start` has a new database.
-    .replace(" 1  pending", " 3  pending")
-    .replace("1 delivered.\n", "1 delivered. Next due in 1d3h.\n")
     .replace("cp -a .config/. backup", "sh failing 2> /dev/null || test $? = 10")
-    .replace(', sign: "whsec_', ", allow_private: true$&")
-    .replaceAll(/https:\/\/(?:\w+\.example|ntfy\.sh)/g, origin);
+    .replace(", sign }", ", allow_private: true$&")
+    .replaceAll(/https:\/\/(?:\w+\.example|ntfy\.sh)/g, origin)
+    // Cron runs a minute later.
+    .replaceAll(/^outbox service cron --install[^]*?(?=^```)/gm, "$&outbox run --once\n");
   expect(text).not.toContain("https://");
-  // The route comes first, so config route has to keep it working. Cron runs a minute later.
-  const blocks = blocksOf(text).flatMap((block) =>
-    block.text.includes("init --agents")
-      ? [block, routeBlock(block), { ...block, text: "outbox run --once" }]
-      : [block],
-  );
-  expect(firstWrong(reader, blocks)).toBeNull();
+
+  const sections = text.split(/^(?=## )/m);
+  const reordered = order?.map((at) => sections[at]).join("");
+  expect(firstWrong(reader, blocksOf(reordered ?? text))).toBeNull();
   expect(reader.exposed()).toEqual([]);
   return parsed(read(reader, "~/requests.jsonl"));
-}
-
-function routeBlock(after: Block): Block {
-  return { ...after, language: "yaml", text: ALERT_ROUTE };
 }
 
 function statuses(reader: Reader, flags = ""): string[] {
@@ -80,49 +70,58 @@ function runCronJob(reader: Reader) {
   return reader.cron(job, {});
 }
 
-test("each message of the README arrives once, where the README says", async () => {
+test.each([
+  [0, 1, 2, 3, 4],
+  [4, 3, 2, 1],
+])("each message of the README arrives once, starting with section %d", async (...order) => {
   using reader = readerOf("README.md");
   reader.write("~/answered", "");
   reader.write("~/failing", "echo 'no repository' >&2; exit 10\n");
-  const [push, ...requests] = await follow(reader, "README.md");
-  expect(push).toMatchObject({ path: "/TOPIC", headers: { title: "backup failed" } });
+  const requests = await follow(reader, "README.md", order);
+  const [push, hook] = ["/TOPIC", "/hook"].map((path) => requests.find((it) => it.path === path));
+  expect([push, requests]).toMatchObject([{ headers: { title: "backup failed" } }, { length: 2 }]);
   expect(push.body).toEndWith("\nno repository");
-  reader.sh("rm ~/answered"); // the agent reaches its limit
-  expect(runCronJob(reader)).toEqual({ code: 0, text: "" });
-  expect(statuses(reader)).toEqual([
+
+  // The first example keeps to its own database.
+  expect(statuses(reader, "--config ~/demo/outbox.yaml")).toEqual(["alert delivered"]);
+  expect(statuses(reader).toSorted()).toEqual([
     "note delivered",
     "note pending",
-    "alert delivered",
     "revival_ping pending",
   ]);
-  expect(reader.sh("outbox status")).toMatchObject({ code: 0 });
 
-  // The ping becomes due after all edits of the settings, and cron's own line sends it.
-  expect(reader.sh("outbox retry --kind revival_ping --status pending").code).toBe(0);
+  // The pings become due after all edits of the settings, and cron's own line sends them.
+  const sendPing = () => {
+    expect(reader.sh("outbox retry --kind revival_ping --status pending").code).toBe(0);
+    expect(runCronJob(reader)).toEqual({ code: 0, text: "" });
+  };
+  sendPing();
+  expect(read(reader, "~/typed.txt")).toBe("go on\n");
+  reader.sh("rm ~/answered ~/typed.txt"); // the agent reaches its limit
   expect(runCronJob(reader)).toEqual({ code: 0, text: "" });
+  expect(reader.sh("outbox status")).toMatchObject({ code: 0 });
+  sendPing();
   expect(read(reader, "~/typed.txt")).toBe(`${RECOMMENDED_WAKE_TEXT}\n`);
-  expect(read(reader, "~/nas/alerts.txt")).toBe("backup failed\n");
 
   expect(statuses(reader, "--db ~/shop/shop.db")).toEqual(["order_paid delivered"]);
-  expect(requests).toMatchObject([{ path: "/hook" }]);
   const [key = ""] = /whsec_\w+/.exec(textOf("README.md")) ?? [];
-  expect(new Webhook(key).verify(requests[0].body, requests[0].headers)).toEqual({ order: 7 });
+  expect(new Webhook(key).verify(hook.body, hook.headers)).toEqual({ order: 7 });
 });
 
-test("cron alone takes the README's alert through the outage, and a repeat adds nothing", () => {
+test("cron alone takes the README's message through the outage, and a repeat adds nothing", () => {
   using reader = readerOf("README.md");
-  reader.write("~/answered", "");
-  const setUp = blockWith("README.md", "init --agents");
-  expect(firstWrong(reader, [setUp, routeBlock(setUp)])).toBeNull();
+  const config = "--config ~/demo/outbox.yaml";
+  const setUp = ["install -m 600", "notify_template"].map((text) => blockWith("README.md", text));
+  expect(firstWrong(reader, setUp)).toBeNull();
   const [enqueue] = stepsOf(blockWith("README.md", "outbox ls").text);
-  expect(reader.sh(enqueue?.command ?? "false").code).toBe(0);
+  expect(reader.sh(`outbox service cron --install ${config}; ${enqueue?.command}`).code).toBe(0);
   expect(runCronJob(reader).code).toBe(0);
-  expect(statuses(reader, "--failing")).toEqual(["alert pending"]);
+  expect(statuses(reader, `--failing ${config}`)).toEqual(["alert pending"]);
 
-  expect(reader.sh(`mkdir ~/nas; sleep 5; ${enqueue?.command}`).code).toBe(0);
+  expect(reader.sh(`mkdir ~/demo/nas; sleep 5; ${enqueue?.command}`).code).toBe(0);
   expect(runCronJob(reader).code).toBe(0);
-  expect(statuses(reader)).toEqual(["alert delivered"]);
-  expect(read(reader, "~/nas/alerts.txt")).toBe("backup failed\n");
+  expect(statuses(reader, config)).toEqual(["alert delivered"]);
+  expect(read(reader, "~/demo/nas/alerts.txt")).toBe("disk full\n");
 });
 
 test.each([

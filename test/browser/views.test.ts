@@ -49,7 +49,9 @@ test("jobs are listed without a flaw, the worst first, and decide the headline",
   await tab.shows("All is well");
   await tab.shows("certs", ".jobs");
 
-  await home.sh(`for n in 0 23 23; do outbox exec --name '${odd}' -- sh -c "exit $n"; done`);
+  await home.sh(
+    `for n in 0 0 0 0 0 0 0 0 23 23; do outbox exec --name '${odd}' -- sh -c "exit $n"; done`,
+  );
   await tab.shows("Some jobs are failing.", "h1");
   await home.sh("outbox exec --name backup --overdue 1ms -- true; outbox run --once");
   await tab.shows("Some jobs are overdue.", "h1");
@@ -59,9 +61,14 @@ test("jobs are listed without a flaw, the worst first, and decide the headline",
   );
   expect(rows).toEqual([
     ["backup", "overdue", "✓"],
-    [odd, "failing", "✓✗✗exit 23"],
+    [odd, "failing", "✓✓✓✓✓✓✓✓✗✗exit 23"],
     ["certs", "ok", "✓"],
   ]);
+  await tab.page.setViewport({ width: 720, height: 800 });
+  const cutOff = await tab.page.$$eval(".jobs td", (cells) =>
+    cells.filter((it) => it.scrollWidth > it.clientWidth).map((it) => it.textContent),
+  );
+  expect(cutOff).toEqual([]);
   expect(await tab.text("section h2")).toStartWith("Jobs");
   expect([...(await flaws(tab)), ...(await barriers(tab))]).toEqual([]);
 });

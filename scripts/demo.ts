@@ -14,7 +14,7 @@ dispatch:
   notify_template: [tee, -a, demo/nas/alerts.txt]   # any command, run in your home directory
   stdin: text             # the command reads the message's text, and exit code 0 means delivered
   retry_for: 3d
-  backoff: { base: 2s }   # wait about 4 s, 8 s, 16 s and so on
+  backoff: { base: 2s }   # each failure doubles this: wait about 4 s, 8 s, 16 s and so on
 `;
 const CONFIG = "--config ~/demo/outbox.yaml";
 

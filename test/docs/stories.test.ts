@@ -111,7 +111,7 @@ test.each([
 test("cron alone takes the README's message through the outage, and a repeat adds nothing", () => {
   using reader = readerOf("README.md");
   const config = "--config ~/demo/outbox.yaml";
-  const setUp = ["install -m 600", "notify_template"].map((text) => blockWith("README.md", text));
+  const setUp = ["chmod 600", "notify_template"].map((text) => blockWith("README.md", text));
   expect(firstWrong(reader, setUp)).toBeNull();
   const [enqueue] = stepsOf(blockWith("README.md", "outbox ls").text);
   expect(reader.sh(`outbox service cron --install ${config}; ${enqueue?.command}`).code).toBe(0);

@@ -112,3 +112,7 @@ export function damagedJobProblems([first, ...others]: readonly string[]): Probl
     }),
   ];
 }
+
+export function unlistedJobsProblem(error: string): Problem {
+  return problem({ ...NOTICE, flaw: "unchecked job", why: `Cannot list your jobs: ${error}` });
+}

@@ -55,7 +55,7 @@ describe.each(releasesWithJobStates())("release %s", (release) => {
   test("a job can be forgotten before its next run", async () => {
     await using job = await recorded("armed");
     expect(await job.home.runLine("jobs forget armed")).toMatch(
-      /^Forgot job armed\.\n.*no waiting alert/,
+      /^Forgot job armed\.\n.*in another database/,
     );
     expect(readdirSync(job.states)).toEqual([]);
   });

@@ -21,26 +21,25 @@ interface ReportOptions {
   readonly kind: string;
   /** `limits.payload`, which the whole body must fit. */
   readonly payloadBytes: number;
-  readonly zone: Zone;
-  readonly env: HostProcess["env"];
+  readonly process: HostProcess;
 }
 
 export function reportBody(
   job: MonitoredJob,
   run: JobRun,
   report: JobReport,
-  { isReminder, kind, payloadBytes, zone, env }: ReportOptions,
+  { isReminder, kind, payloadBytes, process }: ReportOptions,
 ): object {
   const { event, at, down_since } = report;
   const outageS = down_since === null ? null : Math.max(0, at - down_since);
   const title = `${job.label} ${isReminder ? "is still failing" : event}`;
   const hasFailed = event === "failed";
   const writeError = run.writeError ?? (hasFailed && run.isReaderGone ? "broken pipe" : null);
-  const { tails, omissions } = quoteOf(job, run, env);
+  const { tails, omissions } = quoteOf(job, run, process);
 
   const ending = run.signal === null ? `Exit code ${run.code}` : `Killed by ${run.signal}`;
   const lines = [
-    `${title} on ${job.host} at ${formatTime(run.endedAt, zone)}.`,
+    `${title} on ${job.host} at ${formatTime(run.endedAt, process.zone)}.`,
     `${ending} after ${shortDuration(run.durationS * 1_000)}.`,
   ];
   if (writeError !== null) lines.push(`Its output could not be written: ${writeError}.`);

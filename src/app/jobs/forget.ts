@@ -36,43 +36,44 @@ export async function forgetJob(context: Context, name: string, host: string): P
 
   // An alert outlives a file that was lost.
   const mayHaveAlert = state === undefined || (state.alert ?? state.overdueAt) !== undefined;
-  let disarmed = false;
-  try {
-    for (const source of mayHaveAlert ? await sourcesOfJob(context, state) : [])
-      if (await disarm(alertKey, source, context)) disarmed = true;
-  } catch (error) {
-    if (!(error instanceof OutboxError)) throw error;
-    const what = `cannot disarm the alert of job ${quoted(name)}: ${errorText(error)}`;
-    const hint = found === "missing" ? "" : `if its database is gone for good, delete ${file.path}`;
-    throw new OutboxError(error.kind, what, hint, { cause: error });
-  }
-
+  const disarmed =
+    mayHaveAlert &&
+    (await disarmJob(context, alertKey, state).catch((error: unknown) => {
+      if (!(error instanceof OutboxError)) throw error;
+      const what = `cannot disarm the alert of job ${quoted(name)}: ${errorText(error)}`;
+      const hint =
+        found === "missing" ? "" : `if its database is gone for good, delete ${file.path}`;
+      throw new OutboxError(error.kind, what, hint, { cause: error });
+    }));
   if (found === "missing" && !disarmed) throw unknownJob(context, name, host);
-  const isAlertAhead = (state?.alert?.dueAt ?? 0) > context.clock.now();
-  if (isAlertAhead && !disarmed && state?.database === undefined)
-    context.warn(
-      "found no waiting alert; if the job uses another database, repeat this with its --db",
-    );
 
   file.remove();
   return { name, host, disarmed };
 }
 
-/** Returns the job's database, or all sources if its file does not say which one it uses. */
-async function sourcesOfJob(
+/** Cancels the alert in the job's database. If no source is known to be that, it tries them all. */
+async function disarmJob(
   context: Context,
-  state: JobState | undefined,
-): Promise<readonly Source[]> {
+  alertKey: string,
+  state: JobState = {},
+): Promise<boolean> {
   const sources = sourcesOf(context, (await lenientSettings(context)).settings);
-  if (state?.database === undefined) return sources;
+  const own = sources.find(({ path }) => databaseHash(path) === state.database);
+  if (own !== undefined) return disarm(alertKey, own, context);
 
-  const own = sources.filter(({ path }) => databaseHash(path) === state.database);
-  if (own.length > 0) return own;
-  throw new OutboxError(
-    "settings",
-    "it uses another database",
-    "add the --db or --config that it runs with",
-  );
+  let disarmed = false;
+  for (const source of sources) if (await disarm(alertKey, source, context)) disarmed = true;
+
+  const advice = "add the --db or --config that it runs with";
+  const hasOtherAddress = state.database !== undefined;
+  if (hasOtherAddress && !disarmed)
+    throw new OutboxError("settings", "it uses another database", advice);
+
+  // The database may have moved, or the alert may be a stale one. A file of 0.10.0 cannot tell.
+  const isAlertAhead = (state.alert?.dueAt ?? 0) > context.clock.now();
+  if (hasOtherAddress || (isAlertAhead && !disarmed))
+    context.warn(`an alert may be waiting in another database; if the job uses one, ${advice}`);
+  return disarmed;
 }
 
 /** Returns whether an alert was waiting. */

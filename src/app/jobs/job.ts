@@ -53,7 +53,7 @@ export function monitoredJob(
     ...flags,
     ...jobKeys(host, uid, flags.name ?? [cwd, ...command]),
     command,
-    label: flags.name ?? programName(command[0] ?? "", run),
+    label: flags.name ?? programName(command, run),
     host,
     get user() {
       return nameOf(uid, users());
@@ -67,10 +67,15 @@ export function jobKeys(host: string, uid: number, identity: string | readonly s
   return { id, reportKey: `exec:${id}`, alertKey: `exec:${id}:overdue` };
 }
 
-/** A word that is no program may hold arguments, as in `-- 'mysql -pSECRET'` or `-- TOKEN=1 job`. */
-function programName(word: string, { startError }: JobRun): string {
-  const [path = ""] = startError === null ? [word] : word.trim().split(/[\s=]/);
+function programName(command: readonly string[], { startError }: JobRun): string {
+  const path =
+    startError === null ? (command[0] ?? "") : missingProgram(command).replace(/.…$/s, "");
   return path.split("/").findLast((part) => part !== "") ?? "job";
+}
+
+/** A word that is no program may hold a secret, as in `-- 'mysql -pSECRET'` or `-- TOKEN=1 job`. */
+export function missingProgram([word = ""]: readonly string[]): string {
+  return word.trim().replace(/([\s=]).*/s, "$1…");
 }
 
 /** A job that fails after `head` has left is `cut_short`, which is no failure of its own. */

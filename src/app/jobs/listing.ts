@@ -1,17 +1,19 @@
 /** Lists this user's named jobs from their state files. It opens no database and no settings. */
+import { errorText } from "../../core/format.ts";
 import {
   damagedJobProblems,
   jobProblems,
   type JobSummary,
+  unlistedJobsProblem,
   worstFirst,
 } from "../../diagnostics/jobs.ts";
+import { tryStats } from "../../platform/files.ts";
 import { hostName } from "../../platform/host.ts";
-import { orNull } from "../../platform/system.ts";
 import type { HostProcess } from "../context.ts";
 import type { StatusReport } from "../status/status.ts";
 import { databaseHash } from "./history.ts";
 import { jobKeys } from "./job.ts";
-import { allStateFiles, type JobState } from "./state.ts";
+import { allStateFiles, jobsDirectory, type JobState } from "./state.ts";
 
 const DAY_S = 86_400;
 /** Without `--overdue`, nothing says that a job should still run, so its last run ages. */
@@ -78,8 +80,16 @@ function listedJob(state: JobState, now: number): ListedJob | null {
 
 /** Adds this user's jobs on this host to the sources that they report to. */
 export function withJobs(status: StatusReport, process: HostProcess): StatusReport {
-  // A user who cannot read the directory has no jobs in it, as under sudo with another's HOME.
-  const { jobs, damaged } = orNull(() => listJobs(process)) ?? { jobs: [], damaged: [] };
+  let listing: JobListing;
+  try {
+    listing = listJobs(process);
+  } catch (error) {
+    // A user who cannot even reach the directory has no jobs there, as with another user's HOME.
+    if (tryStats(jobsDirectory(process)) === null) return status;
+    return { ...status, jobProblems: [unlistedJobsProblem(errorText(error))] };
+  }
+
+  const { jobs, damaged } = listing;
   if (jobs.length === 0 && damaged.length === 0) return status;
 
   const host = hostName();

@@ -6,6 +6,7 @@
  * name in an assignment. A report exists to show an error, so each rule ends where its value ends,
  * and leaves sentences such as `Unexpected token: }` alone.
  */
+import { tryStats } from "../../platform/files.ts";
 import { redactor } from "../../transport/http/redact.ts";
 import { TOKEN_LENGTH } from "../../transport/http/secrets.ts";
 import type { HostProcess } from "../context.ts";
@@ -15,11 +16,12 @@ const HIDDEN = "[hidden]";
 
 /** @param command the job's words, which can set further variables, as in `env TOKEN=… backup` */
 export function secretsHider(
-  env: HostProcess["env"],
+  { env, cwd }: Pick<HostProcess, "env" | "cwd">,
   command: readonly string[],
 ): (output: string) => string {
   const variables = Object.entries(env).map(([name, value]) => `${name}=${value ?? ""}`);
-  const withoutKnownValues = redactor([...variables, ...command].flatMap(secretsIn));
+  const secrets = [...variables, ...command].flatMap((each) => secretsIn(each, cwd));
+  const withoutKnownValues = redactor(secrets);
 
   return (output) => {
     // Known values go first, because another rule could hide only a part of one.
@@ -40,19 +42,26 @@ function isSecretName(name: string): boolean {
 
 const SECRET_ENDING = /(?:key|token|secret|pwd|pass(?:wd|word|phrase)?)$/i;
 
-/** Returns the value of `NAME=value` if it is a secret, and its lines, which a quote may separate. */
-function secretsIn(assignment: string): string[] {
+/** Returns the ways in which the value of `NAME=value` can be printed, if it is a secret. */
+function secretsIn(assignment: string, cwd: string): string[] {
   const [, name = "", value = ""] = /^([\w.-]+)=(.*)$/s.exec(assignment) ?? [];
-  if (!isSecretName(name) || isPath(value)) return [];
-  const parts = new Set([value, ...value.split("\n")].map((part) => part.trim()));
-  return [...parts].filter((part) => part.length >= TOKEN_LENGTH);
+  if (!isSecretName(name) || isPath(value, cwd)) return [];
+
+  // A quote may have only some of its lines, and a shell's trace escapes its apostrophes.
+  const parts = [value, ...value.split("\n")].map((part) => part.trim());
+  const longEnough = parts.filter((part) => part.length >= TOKEN_LENGTH);
+  return [...new Set(longEnough.flatMap((part) => [part, part.replaceAll("'", "'\\''")]))];
 }
 
-function isPath(value: string): boolean {
-  // One key in 64 begins with a slash.
+/** A random key can have slashes too, even at its start. */
+function isPath(value: string, cwd: string): boolean {
   const isBase64 = /^[a-z\d+/=]{32,}$/i.test(value) && /[A-Z]/.test(value) && /[\d+]/.test(value);
-  const isRelativeFile = /^[\w./-]+$/.test(value) && /\/[\w-]+\.[a-z]{2,5}$/.test(value);
-  return isRelativeFile || (/^(?:~|\.{0,2})\//.test(value) && !isBase64);
+  if (/^[~/]/.test(value)) return /^~?\//.test(value) && !isBase64;
+
+  const [, first] = /^([\w.-]+)\/[\w./-]+$/.exec(value) ?? [];
+  if (first === undefined) return false;
+  const hasExtension = /\.[a-z]{2,5}$/.test(value);
+  return first.startsWith(".") || hasExtension || tryStats(`${cwd}/${first}`) !== null;
 }
 
 /** What follows `://` up to an `@`, without reaching into the next URL. JSON may escape `/`. */
@@ -60,8 +69,8 @@ const UP_TO_AT = /(?<=:\/\/|:\\\/\\\/)(?:(?!:\\?\/\\?\/)[^\s@])+@(?:[^\s/@"']{0,
 
 /** People leave any character in a password unescaped, so only a port shows that it is none. */
 function isLogin(upToAt: string): boolean {
-  const isUserAlone = /^[^/?#"@]+@/.test(upToAt);
-  const hasPassword = /^(?:[^/:[]|\[hidden\])*:(?!\d{1,5}[/?#"',])/.test(upToAt);
+  const isUserAlone = /^[^/?#"',@]+@/.test(upToAt);
+  const hasPassword = /^(?:[^/:["',]|\[hidden\])*:(?!\d{1,5}[/?#"',])/.test(upToAt);
   return isUserAlone || hasPassword;
 }
 
@@ -93,21 +102,26 @@ function withoutValues(text: string, labels: RegExp, valueOf: (label: Label) => 
   return result + text.slice(copied);
 }
 
-/** The separator has the closing quote of the name in JSON, and in the maps of other languages. */
-const HEADER = /(?<![\w-])([\w-]{1,100})(\\?["']?(?::| =>) {0,30})/g;
-const CREDENTIAL_HEADER = /(?:authorization|cookie|apikey|\w-(?:auth|key|token|secret|password))$/i;
+/**
+ * The separator has the closing quote of the name in JSON, and in the maps of other languages. A
+ * name after a slash is that of a file, with which many errors begin.
+ */
+const HEADER = /(?<![\w/-])([\w-]{1,100})(\\?["']? ?(?::|=>) {0,30})/g;
 /** The argument of curl, or a line of its `--verbose`. */
 const BEFORE_CURL_HEADER = /(?:^[<>] |(?:-H ?|--header[ =])["']?)$/;
+/** Where a field of an object begins, as Node prints it. */
+const BEFORE_FIELD = /(?:^ {1,30}|[{,] )$/;
 /** Two plain words, as in `failed to get authorization: permission denied`. */
 const SENTENCE = /^(?!bearer|basic|bot|token)(?:[a-z]+|\d{3}) [a-z]+(?:[\s,.]|$)/i;
 
 function headerValue({ name, separator, before, after }: Label): string {
-  const isCredential = CREDENTIAL_HEADER.test(name);
+  const isCredential = isCredentialHeader(name);
   if (!isCredential && !isSecretName(name)) return "";
 
-  const quotedValue = startOf(after, QUOTED);
+  const quotedValue = quotedStart(after);
   const isQuotedName = /["']/.test(separator);
-  if (isQuotedName && quotedValue !== "") return quotedValue;
+  const isField = isQuotedName || BEFORE_FIELD.test(before);
+  if (isField && quotedValue !== "") return quotedValue;
 
   // A bare `token:` or `key:` is usually part of an error, unless it is known to be a header.
   const isSentence = name === name.toLowerCase() && SENTENCE.test(after);
@@ -116,26 +130,33 @@ function headerValue({ name, separator, before, after }: Label): string {
   return (isQuotedName ? null : restOfQuote(before, after)) ?? startOf(after, LINE);
 }
 
+/** A name such as `deploy-key` is more often that of a script, unless it is spelled like a header. */
+function isCredentialHeader(name: string): boolean {
+  if (/(?:authorization|cookie|api-?key|private-token)$/i.test(name)) return true;
+  return /\w-(?:auth|key|token|secret|password)$/i.test(name) && /^x-|[A-Z]/.test(name);
+}
+
 const ASSIGNMENT = /(?<![\w.-])([\w.-]{1,200}(?:\[hidden\])?|\[hidden\])(=| {1,30}= )(?![=>])/g;
-/** The trace of `set -x`, and a line of `env` or of a settings file. */
-const BEFORE_LISTED = /^\s{0,30}(?:\+|(?:export |declare -x )?$)/;
 
 function assignedValue({ name, before, after }: Label): string {
-  if (!isSecretName(name)) return "";
+  const isAuthorization = /authorization$/i.test(name);
+  if (!isAuthorization && !isSecretName(name)) return "";
 
   const enclosed = restOfQuote(before, after);
   if (enclosed !== null) return enclosed;
 
-  // Not every shell quotes a value with spaces, and a password is the likeliest to have some.
-  const isPassword = /PASS(?:WORD|PHRASE)$/.test(name);
-  const unquoted = isPassword ? LINE : BEFORE_LISTED.test(before) ? UNTIL_NEXT_ASSIGNMENT : WORD;
+  // Not every shell quotes a value with spaces. Where such a value is likely, more is hidden.
+  const isTrace = /^\s{0,30}\+/.test(before);
+  const isSetting = /^\s{0,30}(?:export )?$/.test(before) && /[A-Z]|pass/.test(name);
+  const hasSpaces = isAuthorization || /PASS(?:WORD|PHRASE)$/.test(name);
+  const unquoted = hasSpaces ? LINE : isTrace || isSetting ? UNTIL_NEXT_ASSIGNMENT : WORD;
 
-  const quoted = startOf(after, QUOTED);
+  const quoted = quotedStart(after);
   return quoted + startOf(after.slice(quoted.length), unquoted);
 }
 
 const LINE = /^[^\n]*/;
-const WORD = /^[^\s"]*/;
+const WORD = /^(?:"(?=\w))?[^\s"]*/;
 const UNTIL_NEXT_ASSIGNMENT = /^[^\n]*?(?= \w{1,100}=.|\n|$)/;
 /** A string of a shell or of JSON, also of JSON within JSON. A key can span several lines. */
 const QUOTED = /^(?:\$?'[^']*'(?:\\''[^']*')*|"(?:[^"\\]|\\[^])*"|\\"[^"]*")/;
@@ -144,10 +165,17 @@ function startOf(text: string, pattern: RegExp): string {
   return pattern.exec(text)?.[0] ?? "";
 }
 
+/** Returns "" if the text begins with no quote, or with one that an unrelated later line closes. */
+function quotedStart(text: string): string {
+  const quoted = startOf(text, QUOTED);
+  const endsWithinWord = /[^\s,;)}]/.test(text.charAt(quoted.length));
+  return quoted.includes("\n") && endsWithinWord ? "" : quoted;
+}
+
 /** Returns the value in `'NAME=two words'`; null if the name does not open a quote that ends. */
 function restOfQuote(before: string, after: string): string | null {
   const quote = before.at(-1);
   if (quote !== "'" && quote !== '"') return null;
-  const whole = startOf(quote + after, QUOTED);
+  const whole = quotedStart(quote + after);
   return whole === "" ? null : whole.slice(1, -1);
 }

@@ -2,7 +2,7 @@
 import { prefix } from "../../core/text.ts";
 import type { JobRun } from "../../transport/command/job.ts";
 import type { HostProcess } from "../context.ts";
-import { type MonitoredJob, resultOf } from "./job.ts";
+import { missingProgram, type MonitoredJob, resultOf } from "./job.ts";
 import { secretsHider } from "./output_secrets.ts";
 
 export interface Quote {
@@ -19,10 +19,14 @@ const START_ERROR_LENGTH = 300;
 const HIGHEST_OWN_CODE = 123;
 
 /** Secrets are hidden here, because a later cut could separate one from the text that marks it. */
-export function quoteOf(job: MonitoredJob, run: JobRun, env: HostProcess["env"]): Quote {
-  const withoutSecrets = secretsHider(env, job.command);
+export function quoteOf(
+  job: MonitoredJob,
+  run: JobRun,
+  process: Pick<HostProcess, "env" | "cwd">,
+): Quote {
+  const withoutSecrets = secretsHider(process, job.command);
   if (run.startError !== null) {
-    const whole = withoutSecrets(run.startError);
+    const whole = `${withoutSecrets(missingProgram(job.command))}: ${run.startError}`;
     const error =
       whole.length > START_ERROR_LENGTH ? `${prefix(whole, START_ERROR_LENGTH)}…` : whole;
     return job.quote === "none"
@@ -33,15 +37,15 @@ export function quoteOf(job: MonitoredJob, run: JobRun, env: HostProcess["env"])
 
   const streams = run.tails();
   const [, stderr] = streams;
-  const isStderrEmpty = stderr?.text === "" && !stderr.isBinary;
+  const isStderrEmpty = stderr?.text === "" && !stderr.hadBinary;
   const quotesData = job.quote === "all" || (isStderrEmpty && hasFailedByItself(job, run));
 
   const names = streams.length === 1 ? ["output"] : ["stdout", "stderr"];
   const omissions: string[] = [];
-  const tails = streams.map(({ text, isBinary, isLog }, at) => {
-    if (!isBinary && (isLog || quotesData || text === "")) return withoutSecrets(text);
-    const reason = isBinary ? "it is binary" : "it may be data; --quote all includes it";
-    omissions.push(`Its ${names[at]} was left out, because ${reason}.`);
+  const tails = streams.map(({ text, hadBinary, isLog }, at) => {
+    if (hadBinary) omissions.push(`Binary data in its ${names[at]} was left out.`);
+    if (isLog || quotesData || text === "") return withoutSecrets(text);
+    omissions.push("Its stdout was left out, because it may be data; --quote all includes it.");
     return "";
   });
   return { tails, omissions };

@@ -38,9 +38,8 @@ export class JobRequests {
     const isReminder = report.event === "failed" && previous?.event === "failed";
     const replacesPrevious = isReminder && !job.reportsAlways;
     const { payloadBytes } = limitsFor(this.settings, kind);
-    const { zone, env } = context;
     return this.checked({
-      body: reportBody(job, run, report, { isReminder, kind, payloadBytes, zone, env }),
+      body: reportBody(job, run, report, { isReminder, kind, payloadBytes, process: context }),
       ordering_key: job.reportKey,
       dedup_key: job.reportKey,
       on_duplicate: "replace",

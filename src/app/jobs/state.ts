@@ -96,13 +96,13 @@ function ownerOf(directory: string): number {
   return tryStats(directory)?.uid ?? ownerOf(directory.slice(0, directory.lastIndexOf("/")));
 }
 
-function jobsDirectory({ env }: HostProcess): string {
+export function jobsDirectory({ env }: HostProcess): string {
   return `${stateDirectory(homeOf(env), env)}/jobs`;
 }
 
 /**
  * Returns the files of all jobs, also those of other hosts and users that share the directory.
- * @throws OutboxError if the directory exists, but cannot be read
+ * @throws OutboxError if the directory cannot be read
  */
 export function allStateFiles(host: HostProcess): readonly JobStateFile[] {
   const directory = jobsDirectory(host);

@@ -3,7 +3,13 @@
  * has ended, so that no problem with the settings or the database can stop or delay it.
  */
 import { defineCommand } from "citty";
-import { type JobFlags, monitoredJob, NAME_LIMIT, QUOTE_MODES } from "../../app/jobs/job.ts";
+import {
+  type JobFlags,
+  missingProgram,
+  monitoredJob,
+  NAME_LIMIT,
+  QUOTE_MODES,
+} from "../../app/jobs/job.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { destinationProblem, kindProblem } from "../../core/request.ts";
 import { nameProblem } from "../../core/text.ts";
@@ -26,7 +32,7 @@ export default defineCommand<Arguments>({
     usage: "exec [--name NAME] [flags] -- CMD...",
     details: [
       "Runs CMD, and sends a message with the end of its output if it fails. While runs keep failing, a reminder follows about once an hour, and the next success reports the recovery. Ctrl-C reports nothing. Neither does a closed pipe, unless the job has a name and no terminal. `outbox jobs` lists the named jobs.",
-      "A report leaves out binary output, and a stdout that goes to a pipe or file of its own, unless nothing else explains the failure. It hides common secrets, but cannot find all of them. --quote all also quotes such a stdout, and --quote none stores no output.",
+      "A report leaves out binary data, and a stdout that goes to a pipe or file of its own, unless nothing else explains the failure. It hides common secrets, but cannot find all of them. --quote all also quotes such a stdout, and --quote none stores no output.",
       "CMD runs even if the settings or the database are broken. Its output and exit code are passed through: 128+N if killed by signal N, 127 if not found, 126 if not executable. If its output cannot be written, success becomes 74. CMD writes to a pipe, even on a terminal.",
       "Each report is attempted at once, as with enqueue --now. Retries and --overdue need a runner, such as that of outbox service cron --install. A run of the same name without --overdue disarms that alert.",
     ],
@@ -89,7 +95,7 @@ async function run(args: Args, io: Io): Promise<number> {
 
   const job = monitoredJob(flags, args.rest, finished, io);
   const { startError, writeError } = finished;
-  if (startError !== null) warn(io, startError);
+  if (startError !== null) warn(io, `${missingProgram(args.rest)}: ${startError}`);
   if (writeError !== null) warn(io, `cannot write the job's output: ${writeError}`);
   const code = finished.code === OK && writeError !== null ? exitCode("io") : finished.code;
 

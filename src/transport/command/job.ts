@@ -37,7 +37,7 @@ export interface JobRun extends RelayedOutput {
   readonly code: number;
   /** The signal that killed the job. */
   readonly signal: string | null;
-  /** Why no process was started; null if one was. It has no argument of the command. */
+  /** Why no process was started; null if one was. It does not name the command. */
   readonly startError: string | null;
   readonly durationS: number;
   /** Epoch seconds. */
@@ -128,10 +128,9 @@ function start(
     const child = startLikeShell(argv, stdio, ignored);
     if (child !== null) return { child, exited: child.exited, startError: null };
 
-    const startError = `${withoutArguments(word)}: ${notFoundReason(word)}`;
-    return { child, exited: Promise.resolve(127), startError };
+    return { child, exited: Promise.resolve(127), startError: notFoundReason(word) };
   } catch (error) {
-    const startError = `${withoutArguments(word)}: cannot start a process: ${refusedWords(error)}`;
+    const startError = `cannot start a process: ${refusedWords(error)}`;
     return { child: null, exited: Promise.resolve(126), startError };
   }
 }
@@ -139,9 +138,4 @@ function start(
 function notFoundReason(word: string): string {
   if (isAssignment(word)) return "command not found; to set a variable, use -- env NAME=VALUE CMD";
   return `command not found${word.includes("/") ? "" : ` in PATH (${process.env["PATH"]})`}`;
-}
-
-/** A word that is no program may hold a secret, as in `-- 'mysql -pSECRET'` or `-- TOKEN=1 job`. */
-function withoutArguments(word: string): string {
-  return word.trim().replace(/([\s=]).+/s, "$1…");
 }

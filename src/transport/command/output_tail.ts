@@ -29,20 +29,30 @@ export class OutputTail {
   /** Returns the kept output without colours, control characters or overwritten lines. */
   text(): string {
     this.shrink();
-    const raw = this.buffer.toString("utf8", 0, this.length);
-    // A move to the first column works like a carriage return. A move up reaches earlier lines.
-    const marked = raw
-      .replaceAll("\0", "")
-      .replace(TO_FIRST_COLUMN, "\r")
-      .replace(CURSOR_UP, (_, lines: string) => LINE_UP.repeat(Number(lines) || 1));
-    return finalLines(withoutSequences(marked)).join("\n").replace(/^\n+/, "").trimEnd();
+    return readable(this.buffer.toString("utf8", 0, this.length));
   }
 
   /** The start counts too, because an archive can end in the middle of a text file. */
   isBinary(): boolean {
     this.shrink();
-    const lastBlock = this.buffer.subarray(Math.max(0, this.length - BLOCK_BYTES), this.length);
-    return this.hasBinaryStart === true || looksBinary(lastBlock);
+    return this.hasBinaryStart === true || binaryShare(this.last(BLOCK_BYTES)) > BINARY_SHARE;
+  }
+
+  /**
+   * For a stream with errors, which often quote a few bytes of bad input, or follow binary data.
+   * @returns the text after that data; null if the end has too little binary data to leave any out
+   */
+  textAfterBinary(): string | null {
+    this.shrink();
+    const end = this.last(QUOTABLE_BYTES);
+    if (binaryShare(end) <= BINARY_SHARE_BESIDE_ERRORS) return null;
+
+    const rest = end.toString().split(NOT_TEXT).at(-1)?.split("\ufffd").at(-1) ?? "";
+    return rest.length < SHORTEST_ERROR ? "" : readable(rest);
+  }
+
+  private last(bytes: number): Buffer {
+    return this.buffer.subarray(Math.max(0, this.length - bytes), this.length);
   }
 
   /**
@@ -50,9 +60,8 @@ export class OutputTail {
    * progress meter, which is one endless line, does not push out the lines before it.
    */
   private shrink(): void {
-    this.hasBinaryStart ??= looksBinary(
-      this.buffer.subarray(0, Math.min(this.length, BLOCK_BYTES)),
-    );
+    const firstBlock = this.buffer.subarray(0, Math.min(this.length, BLOCK_BYTES));
+    this.hasBinaryStart ??= binaryShare(firstBlock) > BINARY_SHARE;
 
     const blocks: Buffer[] = [];
     for (let end = this.length; end > 0 && blocks.length < KEPT_BLOCKS;) {
@@ -70,12 +79,29 @@ export class OutputTail {
 /** The control characters that neither text nor terminals use. Random bytes have 9% of them. */
 const NOT_TEXT = /[\0-\u0006\u0010-\u001a\u001c-\u001f]/g;
 
-/** A stray NUL does not make a log binary, and neither does an encoding such as Latin-1. */
-function looksBinary(bytes: Buffer): boolean {
+/** A stray NUL does not make a stream binary. */
+const BINARY_SHARE = 0.01;
+const BINARY_SHARE_BESIDE_ERRORS = 0.1;
+/** About as much as a report has room for. */
+const QUOTABLE_BYTES = 1_024;
+/** Random bytes can end in a few printable ones. */
+const SHORTEST_ERROR = 8;
+
+/** Invalid UTF-8 counts only beside control characters, because alone it is probably Latin-1. */
+function binaryShare(bytes: Buffer): number {
   const text = bytes.toString();
   const controls = text.match(NOT_TEXT)?.length ?? 0;
   const invalid = text.match(/\ufffd/g)?.length ?? 0;
-  return controls > 0 && controls + invalid > bytes.length / 100;
+  return controls === 0 ? 0 : (controls + invalid) / bytes.length;
+}
+
+function readable(raw: string): string {
+  // A move to the first column works like a carriage return. A move up reaches earlier lines.
+  const marked = raw
+    .replaceAll("\0", "")
+    .replace(TO_FIRST_COLUMN, "\r")
+    .replace(CURSOR_UP, (_, lines: string) => LINE_UP.repeat(Number(lines) || 1));
+  return finalLines(withoutSequences(marked)).join("\n").replace(/^\n+/, "").trimEnd();
 }
 
 const TO_FIRST_COLUMN = /\u001b\[[01]?G/g;

@@ -20,7 +20,8 @@ export type OpenWriter = (descriptor: 1 | 2) => (bytes: Uint8Array) => number;
 
 export interface Tail {
   readonly text: string;
-  readonly isBinary: boolean;
+  /** Whether binary data was left out of `text`. */
+  readonly hadBinary: boolean;
   /** False for a stdout that goes to a pipe or file of its own, and so is probably data. */
   readonly isLog: boolean;
 }
@@ -159,7 +160,14 @@ class RelayedStream {
 
   end(): Tail {
     const { tail, target } = this;
-    return { text: tail.text(), isBinary: tail.isBinary(), isLog: target === 2 || isStdoutLog() };
+    const hasErrors = target === 2 || areStreamsMerged();
+    if (hasErrors) {
+      const rest = tail.textAfterBinary();
+      return { text: rest ?? tail.text(), hadBinary: rest !== null, isLog: true };
+    }
+
+    const hadBinary = tail.isBinary();
+    return { text: hadBinary ? "" : tail.text(), hadBinary, isLog: isStdoutLog() };
   }
 
   awaited(): AwaitedDescriptor {

@@ -10,12 +10,12 @@ export function areStreamsMerged(): boolean {
 }
 
 /**
- * Whether stdout is known to be a log. A pipe or file of its own is probably data, such as a dump.
- * Service managers collect logs through a socket.
+ * Whether a stdout apart from stderr is known to be a log. Otherwise it is probably data, such as a
+ * dump. Service managers collect logs through a socket.
  */
 export function isStdoutLog(): boolean {
   const stdout = statsOf(1);
-  if (areStreamsMerged() || stdout.isSocket()) return true;
+  if (stdout.isSocket()) return true;
   if (stdout.isFile()) return isAppending(1);
   if (!stdout.isCharacterDevice()) return false;
   return isNullDevice(stdout) || process.getBuiltinModule("node:tty").isatty(1);

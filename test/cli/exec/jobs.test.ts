@@ -135,6 +135,25 @@ rareTest.each(matrix(1, ["", "null", '{"runs":[{}]}', '{"overdueAt":1e999}']))(
   },
 );
 
+rareTest(
+  "status does not say that all is well if it cannot read the directory of jobs",
+  async () => {
+    await using job = await monitored("SQLite");
+    await job.home.runLine("run --once");
+    writeFileSync(job.states, "");
+    expect(await statusOf(job.home)).toMatch(
+      /^Some jobs could not be checked\.[^]*cannot read .*jobs/,
+    );
+  },
+);
+
+rareTest("forget finds the alert in a database that has moved", async () => {
+  await using job = await monitored("SQLite", { overdueS: DAY });
+  await job.succeeds();
+  await job.home.runLine("backup moved.db");
+  expect(await job.home.runLine("jobs forget job --db moved.db")).toContain("disarmed");
+});
+
 describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
   test("status names a job with a reported failure, and monitors see no change", async () => {
     await using job = await monitored(engine, { graceS: HOUR });

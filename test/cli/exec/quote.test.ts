@@ -84,10 +84,29 @@ test.each(matrix(1, ["> f", ">> f", "> f 2>&1"]))(
   async (to) => {
     using home = routed();
     await home.sh(`echo row > a; outbox exec --quote all -- sh -c 'tar -c a; exit 1' ${to}`);
-    const text = expect.stringMatching(/was left out, because it is binary\.$/);
+    const text = expect.stringMatching(/\nBinary data in its \w+ was left out\.$/);
     expect(lastBody(home)).toMatchObject({ output: "", text });
   },
 );
+
+test.each(
+  matrix(1, [
+    ["echo row | gzip; echo upload failed >&2", "upload failed"],
+    [String.raw`printf "cannot parse: bob\0\n" >&2`, "cannot parse: bob"],
+    [
+      String.raw`printf "M a.txt\0M b.txt\0"; echo fatal: no remote >&2`,
+      "M a.txtM b.txtfatal: no remote",
+    ],
+    [
+      "head -c 300 /dev/zero; seq 3000 > /dev/stderr; echo failed >&2",
+      expect.stringMatching(/3000\nfailed$/),
+    ],
+  ]),
+)("in merged streams, `%s` keeps its error", async (job, output) => {
+  using home = routed();
+  await home.sh(`outbox exec -- sh -c '${job}; exit 1' 2>&1 | cat`);
+  expect(lastBody(home)).toMatchObject({ output });
+});
 
 test("the values of the job's variables are hidden, also at the cut", async () => {
   using home = routed();
@@ -100,6 +119,7 @@ test.each(
   matrix(2, [
     ["outbox exec -- no-such-job SECRET", "no-such-job: command not found in PATH ("],
     ["outbox exec -- VAR=SECRET job", "VAR=…: command not found; to set a variable"],
+    ["outbox exec -- PGPASSWORD=SECRET job", ": command not found; to set a variable"],
     ["outbox exec -- VAR=a/SECRET job", "VAR=…: command not found"],
     ["outbox exec -- 'mysql -pSECRET'", "mysql …: command not found"],
     ["outbox exec --quote none -- ./no-such-job", "./no-such-job: command not found"],

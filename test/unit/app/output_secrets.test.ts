@@ -2,7 +2,8 @@
 import { expect, test } from "bun:test";
 import { secretsHider } from "../../../src/app/jobs/output_secrets.ts";
 
-const hidden = (text: string, env = {}, command: string[] = []) => secretsHider(env, command)(text);
+const hidden = (text: string, env = {}, command: string[] = []) =>
+  secretsHider({ env, cwd: `${import.meta.dir}/..` }, command)(text);
 
 test.each([
   [
@@ -44,6 +45,16 @@ test.each([
   ['level=error token="a b" err=denied', "level=error token=[hidden] err=denied"],
   ['{"access_token":"s3cr3t","error":"expired"}', '{"access_token":[hidden],"error":"expired"}'],
   ["with BORG_PASSPHRASE=two words", "with BORG_PASSPHRASE=[hidden]"],
+  ['"password" : "s3cr3t",', '"password" : [hidden],'],
+  ['{"Authorization"=>"Bearer s3cr3t"}', '{"Authorization"=>[hidden]}'],
+  ["{ password: 's3cr3t',\n  token: 's3cr3t' }", "{ password: [hidden],\n  token: [hidden] }"],
+  ["HTTP_AUTHORIZATION=Bearer s3cr3t", "HTTP_AUTHORIZATION=[hidden]"],
+  ["sent x-vault-token: s3cr3t", "sent x-vault-token: [hidden]"],
+  ["sent Ocp-Apim-Subscription-Key: s3cr3t", "sent Ocp-Apim-Subscription-Key: [hidden]"],
+  ['cut at token="s3cr3t', "cut at token=[hidden]"],
+  ['A_PASSWORD="s3cr3t\nno matching `"\'', "A_PASSWORD=[hidden]\nno matching `\"'"],
+  ["key=a.csv failed: AccessDenied", "key=[hidden] failed: AccessDenied"],
+  ["db.password=two words", "db.password=…"],
   ["PASS=12 FAIL=3", "PASS=[hidden] FAIL=3"],
 ])("%s", (output, shown) => {
   expect(hidden(output)).toBe(shown);
@@ -59,6 +70,11 @@ test.each([
   "failed to get authorization: permission denied",
   "invalid api-key: 401 Unauthorized",
   "Load key: invalid format",
+  "SyntaxError: Unexpected token: '}'",
+  "./refresh-token: line 2: jqx: command not found",
+  "tar: secrets/api-key: Cannot stat: No such file or directory",
+  "gpg: deploy-key: encryption failed: No name",
+  '{"url":"https://api.example","error":"timeout","to":"me@mail.example"}',
   "PWD=/srv/app\nOLDPWD=/srv",
   "+ API_KEY=",
   "assert key == 3",
@@ -81,6 +97,9 @@ test.each([
   ["KEYBOARD", "long enough", false],
   ["SSH_KEY", "/home/me/.ssh/id_rsa", false],
   ["SSH_KEY", "~/.ssh/id_rsa", false],
+  ["SSH_KEY", ".ssh/id_backup", false],
+  ["SSH_KEY", "app/id_backup", false],
+  ["DB_PASS", "no/such9directory", true],
   ["TLS_KEY", "certs/server.key", false],
 ])("whether the value of %s=%s is hidden", (name, value, isHidden) => {
   const shown = `bad (${isHidden ? "[hidden]" : value})`;
@@ -90,6 +109,9 @@ test.each([
 
 test("a value is hidden if it is escaped, or if only one of its lines is printed", () => {
   const env = { A_TOKEN: "s3/cr3t+x", A_KEY: "first line\nsecond line\n" };
+  expect(hidden(String.raw`+ test 'it'\''s mine'`, { A_PASS: "it's mine" })).toBe(
+    "+ test '[hidden]'",
+  );
   expect(hidden("/s3%2Fcr3t%2Bx: second line", env)).toBe("/[hidden]: [hidden]");
 });
 

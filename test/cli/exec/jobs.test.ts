@@ -82,7 +82,7 @@ test("runs are listed even if they could not be reported", async () => {
   expect(await job.received()).toBe("is overdue");
 
   job.home.settingsText("database: [");
-  await expect(job.succeeds()).rejects.toThrow();
+  expect(await job.succeeds().catch(String)).toContain("settings");
   expect(await listed(job.home)).toMatchObject([{ state: "ok", runs: { length: 2 } }]);
   job.home.settings({ dispatch: { notify_template: ROUTE } });
   expect(await job.succeeds()).toMatchObject({ event: "recovered" });

@@ -62,6 +62,7 @@ const OPENS: Readonly<Record<string, readonly (readonly string[])[] | null>> = {
   web: [], // it starts anyway, and its page tells of the schema
   exec: [], // its job runs anyway, and decides the exit code
   wake: null, // it opens one only after a limit notice
+  jobs: null, // it opens one only to forget a job
   test: null,
   init: null,
   config: null,

@@ -74,7 +74,7 @@ export function headlineFigures(): string {
   const [slow, own] = [3, 0].map((syncMs) =>
     ["graphile-worker", "pg-boss"].map(
       (peer) =>
-        `${result(producers, `${syncMs} ms, beside a worker: of ${peer}`).value?.toFixed(1)}x`,
+        `${result(producers, `${syncMs} ms, beside a worker: of ${peer}`).value?.toPrecision(2)}x`,
     ),
   );
   return [

@@ -65,6 +65,9 @@ export const SLOW: readonly string[] = [
   "postgres/reading_cost.test.ts",
   "postgres/install_cost.test.ts",
   "store/aside.test.ts",
+  "store/plans.test.ts",
+  "store/prepared.test.ts",
+  "store/statement_counts.test.ts",
   "store/contract/blocked.test.ts",
   "store/contract/large_backlog.test.ts",
   // Races, damage, and unusual machines and networks
@@ -80,6 +83,7 @@ export const SLOW: readonly string[] = [
   "postgres/reload.test.ts",
   "postgres/broken_passes.test.ts",
   "postgres/client.test.ts",
+  "postgres/enqueue_races.test.ts",
   "postgres/late_commits.test.ts",
   "postgres/lock_order.test.ts",
   "postgres/moves.test.ts",
@@ -105,6 +109,8 @@ export const SLOW: readonly string[] = [
   "cli/status/workers.test.ts",
   "library/tenant_alerts.test.ts",
   "web/hold_and_circuit.test.ts",
+  "web/superseded.test.ts",
+  "cli/schedules/own_messages.test.ts",
   "cli/all_commands/consequences.test.ts",
   // Upgrades and crashes
   "cli/migrate/upgrade.test.ts",
@@ -131,6 +137,7 @@ export const SLOW: readonly string[] = [
   // Every command, or every kind of bad input, in turn
   "hostile/",
   "cli/backup/file_types.test.ts",
+  "cli/all_commands/pasted_psql.test.ts",
   "postgres/hidden_passwords.test.ts",
   "postgres/commands.test.ts",
   "postgres/neighbours.test.ts",

@@ -49,6 +49,10 @@ async function follow(reader: Reader, page: string, order?: readonly number[]) {
     .replace("cp -a .config/. backup", "sh failing 2> /dev/null || test $? = 10")
     .replace(", sign }", ", allow_private: true$&")
     .replaceAll(/https:\/\/(?:\w+\.example|ntfy\.sh)/g, origin)
+    // On a busy machine, the README's short backoff could end before its ls.
+    .replace("base: 2s", "base: 2m")
+    .replace("attempt 1/153", "attempt 1/148")
+    .replace("sleep 5", "outbox retry --failing --config ~/demo/outbox.yaml > /dev/null 2>&1")
     // Cron runs a minute later.
     .replaceAll(/^outbox service cron --install[^]*?(?=^```)/gm, "$&outbox run --once\n");
   expect(text).not.toContain("https://");

@@ -40,7 +40,7 @@ async function demo(): Promise<void> {
 
   console.log("The drive is not mounted, so the first attempt fails and the message waits.\n");
   await show(
-    `echo 'disk full' | outbox enqueue ${CONFIG} --kind alert --to ops --text-file - --dedup-key disk`,
+    `echo 'disk is full' | outbox enqueue ${CONFIG} --kind alert --to ops --text-file - --dedup-key disk`,
   );
   await show(`outbox run --once ${CONFIG}`);
   await show(`outbox ls ${CONFIG}`);
@@ -52,7 +52,7 @@ async function demo(): Promise<void> {
   );
   await expectStatus("delivered");
   const received = readFileSync(join(home, "demo/nas/alerts.txt"), "utf8");
-  if (received !== "disk full\n") throw new Error("demo: the message did not arrive once");
+  if (received !== "disk is full\n") throw new Error("demo: the message did not arrive once");
   console.log("\nThe message survived the outage and arrived once the receiver was back.");
 }
 

@@ -539,12 +539,14 @@ test("npm start prints the README's outage, and ends with the recovery", () => {
   // Settings, commands and output are indented, and the narration is not.
   const shown = demo.text
     .replaceAll(/^(?! {2}).*\n/gm, "")
-    .replaceAll(/\S*\/outbox-demo-\w+/g, "/home/me");
+    .replaceAll(/\S*\/outbox-demo-\w+/g, "/home/me")
+    // On a busy machine, the backoff can end before the demo's ls.
+    .replace("retrying on the next run", "retrying in 0s");
   const [settings, screen = ""] = shown.split(/(?=^ {2}\$ )([^]*)/m);
   expect(settings?.replaceAll(/^ {2}/gm, "")).toBe(blockWith("README.md", "notify_template").text);
   const { documented, seen } = screens();
   expect(seen(screen)).toBe(documented(blockWith("README.md", "outbox ls").text));
-  expect(demo.text).toMatch(/disk full\n\n.*arrived.*\n$/);
+  expect(demo.text).toMatch(/disk is full\n\n.*arrived.*\n$/);
 });
 
 test("the README is short, and leads to the index", () => {

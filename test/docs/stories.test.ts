@@ -49,9 +49,10 @@ async function follow(reader: Reader, page: string, order?: readonly number[]) {
     .replace("cp -a .config/. backup", "sh failing 2> /dev/null || test $? = 10")
     .replace(", sign }", ", allow_private: true$&")
     .replaceAll(/https:\/\/(?:\w+\.example|ntfy\.sh)/g, origin)
-    // On a busy machine, the README's short backoff could end before its ls.
-    .replace("base: 2s", "base: 2m")
-    .replace("attempt 1/153", "attempt 1/148")
+    // On a busy machine, the README's short backoff could end before its ls. This one reads "1d"
+    // for 50 minutes. That is as narrow as "4s", with which ls must still show the README's layout.
+    .replace("base: 2s", "base: 12h25m, max: 2d, jitter: 0")
+    .replace("retry_for: 3d", "max_attempts: 153")
     .replace("sleep 5", "outbox retry --failing --config ~/demo/outbox.yaml > /dev/null 2>&1")
     // Cron runs a minute later.
     .replaceAll(/^outbox service cron --install[^]*?(?=^```)/gm, "$&outbox run --once\n");
@@ -125,7 +126,7 @@ test("cron alone takes the README's message through the outage, and a repeat add
   expect(reader.sh(`mkdir ~/demo/nas; sleep 5; ${enqueue?.command}`).code).toBe(0);
   expect(runCronJob(reader).code).toBe(0);
   expect(statuses(reader, config)).toEqual(["alert delivered"]);
-  expect(read(reader, "~/demo/nas/alerts.txt")).toBe("disk full\n");
+  expect(read(reader, "~/demo/nas/alerts.txt")).toBe("disk is full\n");
 });
 
 test.each([

@@ -1,6 +1,7 @@
 /** `outbox jobs`, and the jobs in `status`. */
 import { describe, expect, test } from "bun:test";
-import { readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { jobKeys } from "../../../src/app/jobs/job.ts";
 import { hostName } from "../../../src/platform/host.ts";
 import { matrix, rareTest } from "../../support/matrix.ts";
 import { Workstation } from "../../support/workstation.ts";
@@ -146,6 +147,25 @@ rareTest(
     );
   },
 );
+
+rareTest("in a shared home, the jobs of another host or user do not count", async () => {
+  await using job = await monitored("SQLite");
+  await job.fails();
+  const ownFile = `${job.states}/${readdirSync(job.states)[0]}`;
+  const state = JSON.parse(readFileSync(ownFile, "utf8"));
+  const copyFor = (host: string, uid: number) => {
+    const { id } = jobKeys(host, uid, "job");
+    writeFileSync(`${job.states}/${id}.json`, JSON.stringify({ ...state, host }));
+  };
+  const ownUid = process.geteuid?.() ?? 0;
+  copyFor("other-host", ownUid);
+  copyFor(hostName(), ownUid + 1);
+
+  await job.succeeds();
+  expect(await statusOf(job.home)).toStartWith("All is well.");
+  expect(await listed(job.home)).toMatchObject([{ state: "ok" }]);
+  expect(await listed(job.home, "jobs --host other-host")).toMatchObject([{ state: "failing" }]);
+});
 
 rareTest("forget finds the alert in a database that has moved", async () => {
   await using job = await monitored("SQLite", { overdueS: DAY });

@@ -69,7 +69,7 @@ const UP_TO_AT = /(?<=:\/\/|:\\\/\\\/)(?:(?!:\\?\/\\?\/)[^\s@])+@(?:[^\s/@"']{0,
 
 /** People leave any character in a password unescaped, so only a port shows that it is none. */
 function isLogin(upToAt: string): boolean {
-  const isUserAlone = /^[^/?#"',@]+@/.test(upToAt);
+  const isUserAlone = /^[^/?#"',|<>@]+@/.test(upToAt);
   const hasPassword = /^(?:[^/:["',]|\[hidden\])*:(?!\d{1,5}[/?#"',])/.test(upToAt);
   return isUserAlone || hasPassword;
 }
@@ -111,8 +111,6 @@ const HEADER = /(?<![\w/-])([\w-]{1,100})(\\?["']? ?(?::|=>) {0,30})/g;
 const BEFORE_CURL_HEADER = /(?:^[<>] |(?:-H ?|--header[ =])["']?)$/;
 /** Where a field of an object begins, as Node prints it. */
 const BEFORE_FIELD = /(?:^ {1,30}|[{,] )$/;
-/** Two plain words, as in `failed to get authorization: permission denied`. */
-const SENTENCE = /^(?!bearer|basic|bot|token)(?:[a-z]+|\d{3}) [a-z]+(?:[\s,.]|$)/i;
 
 function headerValue({ name, separator, before, after }: Label): string {
   const isCredential = isCredentialHeader(name);
@@ -124,10 +122,23 @@ function headerValue({ name, separator, before, after }: Label): string {
   if (isField && quotedValue !== "") return quotedValue;
 
   // A bare `token:` or `key:` is usually part of an error, unless it is known to be a header.
-  const isSentence = name === name.toLowerCase() && SENTENCE.test(after);
-  const isHeader = BEFORE_CURL_HEADER.test(before) || (isCredential && !isSentence);
+  const isHeader = BEFORE_CURL_HEADER.test(before) || (isCredential && !isErrorText(name, after));
   if (!isHeader) return "";
   return (isQuotedName ? null : restOfQuote(before, after)) ?? startOf(after, LINE);
+}
+
+/** A plain word or a line number with more text after it, which a generated secret rarely is. */
+const SENTENCE_START = /^(?:[A-Za-z][a-z']{0,13}|[A-Z]{1,7}|\d{1,5})[:,]? \S/;
+const TWO_PLAIN_WORDS = /^(?:[a-z]+|\d{3}) [a-z]+(?:[\s,.]|$)/i;
+const COMMON_SCHEME = /^(?:bearer|basic|bot|token) /i;
+
+/** Errors begin with the name of a script or file, which can end like that of a header. */
+function isErrorText(name: string, text: string): boolean {
+  if (COMMON_SCHEME.test(text) || !SENTENCE_START.test(text)) return false;
+
+  // Any word can be the scheme of a real header, so `authorization: permission denied` needs two.
+  const isHeaderName = /^(?:x-|(?:proxy-|http_)?authorization$)/i.test(name);
+  return !isHeaderName || (name === name.toLowerCase() && TWO_PLAIN_WORDS.test(text));
 }
 
 /** A name such as `deploy-key` is more often that of a script, unless it is spelled like a header. */

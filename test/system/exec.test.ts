@@ -72,3 +72,19 @@ test("users who share a directory of state files see only their own jobs", () =>
   const listed = (uid: number) => machine.outbox(uid, ["jobs", "--json"], { HOME }).stdout;
   expect([listed(ALICE), listed(0)]).toEqual([expect.stringContaining('"backup"'), ""]);
 });
+
+test("status reports a closed directory above the jobs, unless another user owns it", () => {
+  using machine = new Machine();
+  const HOME = machine.directory("alice", ALICE, 0o700);
+  const statusOf = (uid: number) => {
+    const own = machine.directory(`own-${uid}`, uid, 0o700);
+    const env = { HOME, XDG_CONFIG_HOME: own, OUTBOX_DB: `${own}/outbox.db` };
+    machine.outbox(uid, ["init"], env);
+    machine.outbox(uid, ["run", "--once"], env);
+    return machine.outbox(uid, ["status"], env).stdout;
+  };
+  machine.outbox(ALICE, FAILING_JOB, { HOME });
+  chmodSync(`${HOME}/.local/state`, 0o000);
+  expect(statusOf(ALICE)).toContain("Cannot list your jobs");
+  expect(statusOf(MALLORY)).toStartWith("All is well.");
+});

@@ -47,7 +47,13 @@ export async function forgetJob(context: Context, name: string, host: string): P
     }));
   if (found === "missing" && !disarmed) throw unknownJob(context, name, host);
 
-  file.remove();
+  try {
+    file.remove();
+  } catch (error) {
+    if (!disarmed || !(error instanceof OutboxError)) throw error;
+    const what = `disarmed the overdue alert, but ${error.message}`;
+    throw new OutboxError(error.kind, what, error.hint, { cause: error });
+  }
   return { name, host, disarmed };
 }
 

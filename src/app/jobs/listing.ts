@@ -13,7 +13,7 @@ import type { HostProcess } from "../context.ts";
 import type { StatusReport } from "../status/status.ts";
 import { databaseHash } from "./history.ts";
 import { jobKeys } from "./job.ts";
-import { allStateFiles, jobsDirectory, type JobState } from "./state.ts";
+import { allStateFiles, jobsDirectory, type JobState, ownerOf } from "./state.ts";
 
 const DAY_S = 86_400;
 /** Without `--overdue`, nothing says that a job should still run, so its last run ages. */
@@ -84,8 +84,7 @@ export function withJobs(status: StatusReport, process: HostProcess): StatusRepo
   try {
     listing = listJobs(process);
   } catch (error) {
-    // A user who cannot even reach the directory has no jobs there, as with another user's HOME.
-    if (tryStats(jobsDirectory(process)) === null) return status;
+    if (!mayHaveJobs(process)) return status;
     return { ...status, jobProblems: [unlistedJobsProblem(errorText(error))] };
   }
 
@@ -103,4 +102,13 @@ export function withJobs(status: StatusReport, process: HostProcess): StatusRepo
     process.clock.now(),
   );
   return { ...status, sources, jobProblems: [...found, ...damagedJobProblems(damaged)] };
+}
+
+/** A user has no jobs below another user's closed directory, or below a HOME of `/dev/null`. */
+function mayHaveJobs(process: HostProcess): boolean {
+  const directory = jobsDirectory(process);
+  if (tryStats(directory) !== null) return true;
+
+  // No mode keeps root out, so for root the path itself is wrong.
+  return process.uid !== 0 && ownerOf(directory) === process.uid;
 }

@@ -34,15 +34,20 @@ export interface RecordedRun {
   readonly report: { readonly request: CheckedRequest; readonly answer: Answer } | undefined;
 }
 
-/** @throws OutboxError if a report could not be stored, even if this run needs none */
+/**
+ * @param checkDatabase throws if the caller refuses the given database, once the run is noted
+ * @throws OutboxError if a report could not be stored, even if this run needs none
+ */
 export async function recordRun(
   context: Context,
   job: MonitoredJob,
   run: JobRun,
+  checkDatabase?: () => void,
 ): Promise<RecordedRun> {
   const recorder = new RunRecorder(context, job, run);
   recorder.noteResult();
 
+  checkDatabase?.();
   const loaded = await enqueueSettings({ ...context, skipsSchedules: true });
   const database = databaseOf(context, loaded.settings);
   recorder.noteDatabase(database.path);

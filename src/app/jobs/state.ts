@@ -91,7 +91,7 @@ function stateSchema(): v.GenericSchema<JobState> {
 }
 
 /** Returns the owner of a directory, or of its nearest parent that exists. */
-function ownerOf(directory: string): number {
+export function ownerOf(directory: string): number {
   if (directory === "") return 0;
   return tryStats(directory)?.uid ?? ownerOf(directory.slice(0, directory.lastIndexOf("/")));
 }

@@ -76,7 +76,7 @@ async function list(args: Args, io: Io): Promise<number> {
 }
 
 function howToAdd(host: string, cronLine: string): string {
-  return `No named jobs have run on ${escapeControls(host)}. To monitor one, add this line with crontab -e,
+  return `No named jobs are known on ${escapeControls(host)}. To monitor one, add this line with crontab -e,
 and replace "true" with your command:
 
 ${cronLine}

@@ -19,9 +19,8 @@ export async function reportRun(job: MonitoredJob, run: JobRun, args: Args, io: 
   let consequence =
     resultOf(job, run) === "succeeded" ? UNREPORTABLE : "the failure was not reported";
   try {
-    checkDatabaseUrl(args, io);
     const context = contextOf(args, io);
-    const recorded = await recordRun(context, job, run);
+    const recorded = await recordRun(context, job, run, () => checkDatabaseUrl(args, io));
 
     consequence = "cannot check for a runner";
     const isReportWaiting = !(await sendReport(recorded, context, io));

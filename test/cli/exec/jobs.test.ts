@@ -1,6 +1,6 @@
 /** `outbox jobs`, and the jobs in `status`. */
 import { describe, expect, test } from "bun:test";
-import { readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { jobKeys } from "../../../src/app/jobs/job.ts";
 import { hostName } from "../../../src/platform/host.ts";
 import { matrix, rareTest } from "../../support/matrix.ts";
@@ -87,6 +87,25 @@ test("runs are listed even if they could not be reported", async () => {
   expect(await listed(job.home)).toMatchObject([{ state: "ok", runs: { length: 2 } }]);
   job.home.settings({ dispatch: { notify_template: ROUTE } });
   expect(await job.succeeds()).toMatchObject({ event: "recovered" });
+});
+
+rareTest("a run is listed even if its connection URL is refused", async () => {
+  using home = new Workstation();
+  const { stderr } = await home.sh("outbox exec --name a --db postgres://h:port/db -- false");
+  expect(stderr).toContain("the failure was not reported: --db");
+  expect(await listed(home)).toMatchObject([{ name: "a", state: "failing" }]);
+});
+
+rareTest("forget says that it has disarmed the alert, if it cannot remove the file", async () => {
+  await using job = await monitored("SQLite", { overdueS: DAY });
+  await job.succeeds();
+  const file = `${job.states}/${readdirSync(job.states)[0]}`;
+  rmSync(file);
+  mkdirSync(file);
+  expect(await job.home.runLine("jobs forget job", { code: 74 })).toContain(
+    "disarmed the overdue alert, but cannot remove",
+  );
+  expect(await job.armed()).toEqual([]);
 });
 
 rareTest("only a success postpones the time at which a job is overdue", async () => {

@@ -131,10 +131,13 @@ function headerValue({ name, separator, before, after }: Label): string {
 const SENTENCE_START = /^(?:[A-Za-z][a-z']{0,13}|[A-Z]{1,7}|\d{1,5})[:,]? \S/;
 const TWO_PLAIN_WORDS = /^(?:[a-z]+|\d{3}) [a-z]+(?:[\s,.]|$)/i;
 const COMMON_SCHEME = /^(?:bearer|basic|bot|token) /i;
+/** Any other scheme shows by its credential: one last word that mixes letters and digits. */
+const WORD_AND_CREDENTIAL = /^\S+ (?=\w[\w+/=-]{7})(?=\S*\d)(?=\S*[a-z])[\w+/=.-]+(?:\n|$)/i;
 
 /** Errors begin with the name of a script or file, which can end like that of a header. */
 function isErrorText(name: string, text: string): boolean {
-  if (COMMON_SCHEME.test(text) || !SENTENCE_START.test(text)) return false;
+  const hasScheme = COMMON_SCHEME.test(text) || WORD_AND_CREDENTIAL.test(text);
+  if (hasScheme || !SENTENCE_START.test(text)) return false;
 
   // Any word can be the scheme of a real header, so `authorization: permission denied` needs two.
   const isHeaderName = /^(?:x-|(?:proxy-|http_)?authorization$)/i.test(name);

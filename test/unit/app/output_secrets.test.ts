@@ -37,6 +37,8 @@ test.each([
   ["Helix-Authorization: Bearer s3cr3t", "Helix-Authorization: [hidden]"],
   ["api-key: s3cr3t was sent", "api-key: [hidden]"],
   ["api-key: sEcReT was sent", "api-key: [hidden]"],
+  ["Api-Key: Key abc123XYZ\nnext", "Api-Key: [hidden]\nnext"],
+  ["Helix-Authorization: Splunk 9f2c-41d7-b0aa", "Helix-Authorization: [hidden]"],
   ["api-key: secret", "api-key: [hidden]"],
   ["Cookie: id=secret; a=b", "Cookie: [hidden]"],
 
@@ -83,6 +85,9 @@ test.each([
   "./refresh-token: line 2: jqx: command not found",
   "tar: secrets/api-key: Cannot stat: No such file or directory",
   "rotate-api-key: line 2: jqx: command not found",
+  "get-cookie: missing config2.yaml",
+  "get-cookie: missing /srv/app2/cookies",
+  "get-cookie: host db-prod-01 is down",
   "get-cookie: 2: jqx: not found",
   "renew-api-key: error: the following arguments are required: user",
   "tar: api-key: Cannot open: No such file or directory",

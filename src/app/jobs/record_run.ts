@@ -15,7 +15,7 @@ import type { SettingsReadResult } from "../../settings/settings.ts";
 import type { EnqueueStore } from "../../store/entry.ts";
 import { openEntry } from "../../store/open.ts";
 import type { JobRun } from "../../transport/command/job.ts";
-import type { Context } from "../context.ts";
+import type { Context, HostProcess } from "../context.ts";
 import { databaseOf } from "../database/databases.ts";
 import { createOptions } from "../database/open.ts";
 import { enqueueSettings } from "../database/settings.ts";
@@ -34,25 +34,23 @@ export interface RecordedRun {
   readonly report: { readonly request: CheckedRequest; readonly answer: Answer } | undefined;
 }
 
-/**
- * @param checkDatabase throws if the caller refuses the given database, once the run is noted
- * @throws OutboxError if a report could not be stored, even if this run needs none
- */
-export async function recordRun(
-  context: Context,
-  job: MonitoredJob,
-  run: JobRun,
-  checkDatabase?: () => void,
-): Promise<RecordedRun> {
-  const recorder = new RunRecorder(context, job, run);
-  recorder.noteResult();
+/** Noting a run needs none of the flags and settings, any of which may be invalid. */
+type RecorderHost = HostProcess & Pick<Context, "warn">;
 
-  checkDatabase?.();
+/** Notes the run in its job's state file. Call it before anything that can fail. */
+export function noteRun(host: RecorderHost, job: MonitoredJob, run: JobRun): RunRecorder {
+  const recorder = new RunRecorder(host, job, run);
+  recorder.noteResult();
+  return recorder;
+}
+
+/** @throws OutboxError if a report could not be stored, even if this run needs none */
+export async function recordRun(context: Context, recorder: RunRecorder): Promise<RecordedRun> {
   const loaded = await enqueueSettings({ ...context, skipsSchedules: true });
   const database = databaseOf(context, loaded.settings);
   recorder.noteDatabase(database.path);
 
-  const requests = new JobRequests(job, context, loaded.settings);
+  const requests = new JobRequests(recorder.job, context, loaded.settings);
   const entry = await openEntry(createOptions(database, context), context);
   try {
     const report = await recorder.enqueueMessages(entry, requests);
@@ -64,8 +62,8 @@ export async function recordRun(
 }
 
 class RunRecorder {
-  private readonly context: Context;
-  private readonly job: MonitoredJob;
+  private readonly context: RecorderHost;
+  readonly job: MonitoredJob;
   private readonly run: JobRun;
   private readonly result: RunResult;
   private readonly file: JobStateFile;
@@ -77,7 +75,7 @@ class RunRecorder {
   private isFileWritable = true;
   private hasWarned = false;
 
-  constructor(context: Context, job: MonitoredJob, run: JobRun) {
+  constructor(context: RecorderHost, job: MonitoredJob, run: JobRun) {
     this.context = context;
     this.job = job;
     this.run = run;

@@ -2,7 +2,7 @@
 import type { Context } from "../../app/context.ts";
 import { transportFor } from "../../app/delivery/plan.ts";
 import { type MonitoredJob, resultOf } from "../../app/jobs/job.ts";
-import { type RecordedRun, recordRun } from "../../app/jobs/record_run.ts";
+import { noteRun, type RecordedRun, recordRun } from "../../app/jobs/record_run.ts";
 import { errorText } from "../../core/format.ts";
 import { hasTransport, policyFor } from "../../settings/settings.ts";
 import type { JobRun } from "../../transport/command/job.ts";
@@ -19,8 +19,10 @@ export async function reportRun(job: MonitoredJob, run: JobRun, args: Args, io: 
   let consequence =
     resultOf(job, run) === "succeeded" ? UNREPORTABLE : "the failure was not reported";
   try {
+    const recorder = noteRun({ ...io, warn: (text) => warn(io, text) }, job, run);
+    checkDatabaseUrl(args, io);
     const context = contextOf(args, io);
-    const recorded = await recordRun(context, job, run, () => checkDatabaseUrl(args, io));
+    const recorded = await recordRun(context, recorder);
 
     consequence = "cannot check for a runner";
     const isReportWaiting = !(await sendReport(recorded, context, io));

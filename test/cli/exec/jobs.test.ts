@@ -89,12 +89,15 @@ test("runs are listed even if they could not be reported", async () => {
   expect(await job.succeeds()).toMatchObject({ event: "recovered" });
 });
 
-rareTest("a run is listed even if its connection URL is refused", async () => {
-  using home = new Workstation();
-  const { stderr } = await home.sh("outbox exec --name a --db postgres://h:port/db -- false");
-  expect(stderr).toContain("the failure was not reported: --db");
-  expect(await listed(home)).toMatchObject([{ name: "a", state: "failing" }]);
-});
+rareTest.each(["OUTBOX_DB=postgres://h:port/db", "OUTBOX_ALLOW_SHARED_DIR=maybe"])(
+  "a run is listed even if %s is refused",
+  async (variable) => {
+    using home = new Workstation();
+    const { stderr } = await home.sh(`${variable} outbox exec --name a -- false`);
+    expect(stderr).toContain("the failure was not reported: OUTBOX_");
+    expect(await listed(home)).toMatchObject([{ name: "a", state: "failing" }]);
+  },
+);
 
 rareTest("forget says that it has disarmed the alert, if it cannot remove the file", async () => {
   await using job = await monitored("SQLite", { overdueS: DAY });

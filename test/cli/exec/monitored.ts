@@ -1,6 +1,6 @@
 /** A job whose runs are given as data, on a clock that the test moves. */
 import { type JobFlags, monitoredJob } from "../../../src/app/jobs/job.ts";
-import { recordRun } from "../../../src/app/jobs/record_run.ts";
+import { noteRun, recordRun } from "../../../src/app/jobs/record_run.ts";
 import { hostClock } from "../../../src/platform/host.ts";
 import type { JobRun } from "../../../src/transport/command/job.ts";
 import { asUser } from "../../fixtures/postgres/connecting.ts";
@@ -51,7 +51,8 @@ export async function monitored(engine: string, always: Partial<JobFlags> = {}) 
       };
       const unset = { overdueS: undefined, kind: undefined, to: undefined };
       const flags = { name: "job", reportsAlways: false, graceS: 0, ...unset, ...always, ...more };
-      const { report } = await recordRun(context, monitoredJob(flags, command, run, context), run);
+      const recorder = noteRun(context, monitoredJob(flags, command, run, context), run);
+      const { report } = await recordRun(context, recorder);
       return report && JSON.parse(report.request.body);
     };
   const received = async (): Promise<string> => {

@@ -17,8 +17,10 @@ export interface Backend {
   install(kinds: readonly string[]): Promise<void>;
   /** Opens a connection that the application does not share. */
   open(purpose: "worker" | "admin" | "metrics", options?: FileOptions): Promise<Store>;
-  /** How long a connection for `admin` stays open after its last use. */
+  /** How long a connection for `admin` or `deliver` stays open after its last use. */
   readonly idleMs: number;
+  /** False while the only connection to an in-memory database is in a transaction. */
+  showsCommits(): boolean;
   watch(onChange: () => void): Watcher;
   join(tx: unknown): Joined;
   readonly inbox: Omit<OutboxInbox, "record">;

@@ -9,14 +9,18 @@ import { WORKER_NUMBER } from "../core/stored_text.ts";
 import { UNKNOWN_RETENTION } from "../core/retention.ts";
 import { hostClock, hostHolders } from "../platform/host.ts";
 import { MAX_TIMER_MS, setTimer } from "../platform/timers.ts";
+import type { RunnerDeps } from "../runner/deps.ts";
+import { GivenRun } from "../runner/given.ts";
+import type { Given } from "../runner/given_claims.ts";
 import { runForever, runOnce } from "../runner/loop.ts";
 import type { Plan } from "../runner/plan.ts";
+import type { RunResult } from "../runner/runner.ts";
 import type { SettleAndClaimOptions, SettledAndClaimed } from "../store/delivery.ts";
 import { workerPath } from "../store/runners.ts";
 import type { Store } from "../store/store.ts";
 import { type HandlerTransport, handlerTransport, REACTION_MS } from "../transport/handler.ts";
 import type { DrainOptions, WorkCounts, Worker, WorkOptions } from "./api.ts";
-import type { Backend } from "./backend.ts";
+import type { Backend, Use } from "./backend.ts";
 import { Reporter } from "./events.ts";
 import { callHandler, DEFAULT_LEASE, type Handled, handlerPlan } from "./handler_plan.ts";
 import { log, messageName, warn, withLibraryHint } from "./log.ts";
@@ -99,33 +103,41 @@ export class HandlerRunner {
     const sources = [{ name: "default", path: backend.path, naming, open: () => this.open() }];
     if (isWorker) started += 1;
 
-    const { counters, problem } = await (isWorker ? runForever : runOnce)({
+    const running = (isWorker ? runForever : runOnce)({
       ...holders,
+      ...this.runnerDeps(),
       holder: isWorker && started > 1 ? holders.own + WORKER_NUMBER + started : holders.own,
       // A drain does not register, because that would overwrite the record of when `run --once`
       // runs.
       program: isWorker ? { version: VERSION, path: workerPath(this.kinds) } : null,
-      clock: hostClock,
       dueBy,
       sources: () => sources,
-      plan: () => this.plan,
       watch: (_, onChange) => backend.watch(onChange),
-      onEvent: (event) =>
-        event.kind === "retention unknown"
-          ? logUnknownRetention(this.backend)
-          : this.reporter.onRunnerEvent(event),
       onHeartbeat: (states) => this.monitor.heartbeat(states),
-      stop: this.stopper.signal,
-      now: this.abandoner.signal,
       settings: "library",
       isWatched: true,
-    }).finally(() => {
-      this.hasEnded = true;
-      this.cancelStopTimer?.();
     });
+    return this.countsOf(running);
+  }
 
-    if (problem !== null) throw withLibraryHint(problem);
-    return counters;
+  /** Makes the first attempt of the given messages. Like a drain, it does not register. */
+  async runGiven(given: Omit<Given, "onClaim">): Promise<WorkCounts> {
+    const { own: holder } = await hostHolders();
+    this.overdue.use = (work) => given.connection.use(work);
+
+    const run = new GivenRun({
+      ...given,
+      ...this.runnerDeps(),
+      holder,
+      path: this.backend.path,
+      onClaim: (claims) => this.followClaims(claims),
+      onWrite: (write, result) => this.followLeases(write, result),
+    });
+    try {
+      return await this.countsOf(run.run());
+    } finally {
+      await this.overdue.removed();
+    }
   }
 
   stop(graceMs: number, { abandon, refund }: Parameters<Worker["stop"]>[0] = {}): void {
@@ -145,6 +157,40 @@ export class HandlerRunner {
     };
     this.cancelStopTimer?.();
     this.cancelStopTimer = setTimer(afterGrace, Math.min(graceMs, MAX_TIMER_MS));
+  }
+
+  /**
+   * Whether a write must stop waiting for the application's SQLite transaction. A lease is due for
+   * renewal after a third of its time, and the wait may take the second third.
+   */
+  isLate(waitedMs: number): boolean {
+    const nowMs = hostClock.monotonicMs();
+    const [oldestMs = Infinity] = this.renewedAtMs.values();
+    const leaseMs = parseDuration(this.options.lease ?? DEFAULT_LEASE);
+    const endsAtMs = Math.min(oldestMs + (leaseMs * 2) / 3, this.graceEndsAtMs + REACTION_MS);
+    return waitedMs >= LONGEST_WAIT_MS || nowMs >= endsAtMs;
+  }
+
+  private runnerDeps(): Pick<RunnerDeps, "clock" | "plan" | "onEvent" | "stop" | "now"> {
+    return {
+      clock: hostClock,
+      plan: () => this.plan,
+      onEvent: (event) =>
+        event.kind === "retention unknown"
+          ? logUnknownRetention(this.backend)
+          : this.reporter.onRunnerEvent(event),
+      stop: this.stopper.signal,
+      now: this.abandoner.signal,
+    };
+  }
+
+  private async countsOf(running: Promise<RunResult>): Promise<WorkCounts> {
+    const { counters, problem } = await running.finally(() => {
+      this.hasEnded = true;
+      this.cancelStopTimer?.();
+    });
+    if (problem !== null) throw withLibraryHint(problem);
+    return counters;
   }
 
   private abandon(): void {
@@ -173,18 +219,6 @@ export class HandlerRunner {
     return this.overdue.add(dispatch, timeoutMs);
   }
 
-  /**
-   * Whether a write must stop waiting for the application's SQLite transaction. A lease is due for
-   * renewal after a third of its time, and the wait may take the second third.
-   */
-  private isLate(waitedMs: number): boolean {
-    const nowMs = hostClock.monotonicMs();
-    const [oldestMs = Infinity] = this.renewedAtMs.values();
-    const leaseMs = parseDuration(this.options.lease ?? DEFAULT_LEASE);
-    const endsAtMs = Math.min(oldestMs + (leaseMs * 2) / 3, this.graceEndsAtMs + REACTION_MS);
-    return waitedMs >= LONGEST_WAIT_MS || nowMs >= endsAtMs;
-  }
-
   private async open(): Promise<Store> {
     const store = await this.backend.open("worker", { isLate: (ms) => this.isLate(ms) });
     try {
@@ -194,7 +228,8 @@ export class HandlerRunner {
       throw error;
     }
 
-    this.overdue.store = store;
+    const use: Use<Store> = (work) => work(store);
+    this.overdue.use = use;
     return {
       ...store,
       // Other kinds belong to other runners, so they are not a fault of this one.
@@ -207,14 +242,14 @@ export class HandlerRunner {
       },
       close: async () => {
         await this.overdue.removed();
-        if (this.overdue.store === store) this.overdue.store = null;
+        if (this.overdue.use === use) this.overdue.use = null;
         await store.close();
       },
     };
   }
 
   private followLeases(
-    { settle, renew }: SettleAndClaimOptions,
+    { settle, renew }: Pick<SettleAndClaimOptions, "settle" | "renew">,
     { renewed, taken }: SettledAndClaimed,
   ): void {
     const { renewedAtMs } = this;
@@ -225,7 +260,12 @@ export class HandlerRunner {
       if (renewed[index] === false) this.transport.leaseLost(lockToken);
       else renewedAtMs.set(lockToken, nowMs);
     }
+    this.followClaims(taken);
+  }
+
+  private followClaims(taken: readonly Dispatch[]): void {
+    const nowMs = hostClock.monotonicMs();
     for (const { status, lock_token } of taken)
-      if (status === "delivering") renewedAtMs.set(lock_token, nowMs);
+      if (status === "delivering") this.renewedAtMs.set(lock_token, nowMs);
   }
 }

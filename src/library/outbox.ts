@@ -1,12 +1,20 @@
 /** A transactional outbox whose messages are handled by functions in this process. */
 import { ownConnections } from "../store/postgres/drivers/application.ts";
 import { createAdmin } from "./admin.ts";
-import type { EnqueueOptions, Kinds, Outbox, OutboxInbox, OutboxOptions } from "./api.ts";
+import type {
+  EnqueueOptions,
+  Kinds,
+  Outbox,
+  OutboxInbox,
+  OutboxOptions,
+  OutboxWithDeliver,
+} from "./api.ts";
 import { bad, boolean, type Check, checkClaim, checkOptions, inboxRef } from "./arguments.ts";
 import { type Backend, within } from "./backend.ts";
 import { JOIN, type JoinsTransactions } from "./cancel_by_key.ts";
 import { COUNTERPARTS } from "./counterparts.ts";
 import { enqueueMany, enqueueOne } from "./enqueue.ts";
+import { createDeliver } from "./first_attempt.ts";
 import { sqliteHandle } from "./handle.ts";
 import { type Handled, handledKinds } from "./handler_plan.ts";
 import { checkKinds } from "./kinds.ts";
@@ -29,8 +37,20 @@ const schemaName: Check = (value) =>
  */
 export function createOutbox<K extends Kinds = Kinds>(
   db: object,
+  options?: OutboxOptions<K>,
+): OutboxWithDeliver<K>;
+/**
+ * Calls use the signature above. `ReturnType` and mocking libraries use this one, so that they
+ * accept a double without `deliver`.
+ */
+export function createOutbox<K extends Kinds = Kinds>(
+  db: object,
+  options?: OutboxOptions<K>,
+): Outbox<K>;
+export function createOutbox<K extends Kinds>(
+  db: object,
   options: OutboxOptions<K> = {},
-): Outbox<K> {
+): OutboxWithDeliver<K> {
   const checks = { kinds: object, schema: schemaName, strict: boolean };
   checkOptions("createOutbox() options", options, checks, COUNTERPARTS);
   const { kinds } = options;
@@ -50,6 +70,7 @@ export function createOutbox<K extends Kinds = Kinds>(
 
   const warned = new Set<string>();
   const handled = (handlers: object): Handled => handledKinds(kinds, handlers, warned);
+  const deliver = createDeliver(backend);
   const internals: JoinsTransactions & Scrapes = {
     [JOIN]: (tx) => backend.join(tx),
     [SCRAPE]: createScraper(backend, Object.keys(declared)),
@@ -65,6 +86,7 @@ export function createOutbox<K extends Kinds = Kinds>(
     enqueueMany: many as Outbox<K>["enqueueMany"],
     work: (handlers, given = {}) => work(backend, handled(handlers), given, kinds),
     drain: async (handlers, given = {}) => drain(backend, handled(handlers), given, kinds),
+    deliver: async (answers, handlers, given = {}) => deliver(answers, handled(handlers), given),
   };
 }
 

@@ -3,14 +3,15 @@ import type { Dispatch } from "../core/dispatch.ts";
 import { OVERDUE_TOPIC, type OverdueNotice } from "../diagnostics/overdue.ts";
 import { hostClock, hostEntropy, ownHolder } from "../platform/host.ts";
 import type { Store } from "../store/store.ts";
+import type { Use } from "./backend.ts";
 
 const VALID_S = 30;
 const REFRESH_MS = 10_000;
 const RETRY_MS = 250;
 
 export class OverdueHandlers {
-  /** The store that the worker has open. */
-  store: Store | null = null;
+  /** Uses the store that the worker has open; null while it has none. */
+  use: Use<Store> | null = null;
 
   /** The timeout of each overdue handler, oldest first. */
   private readonly timeoutsMs = new Map<Dispatch, number>();
@@ -37,7 +38,8 @@ export class OverdueHandlers {
   private async publish(): Promise<void> {
     for (;;) {
       const { signal } = (this.changed = new AbortController());
-      const isWritten = await this.write().then(
+      const writing = this.use?.((store) => this.write(store)) ?? Promise.resolve();
+      const isWritten = await writing.then(
         () => true,
         // The worker reports the outage itself, and a notice that is left behind expires.
         () => false,
@@ -48,10 +50,10 @@ export class OverdueHandlers {
     this.publishing = null;
   }
 
-  private async write(): Promise<unknown> {
-    const { store, topic, timeoutsMs } = this;
+  private async write(store: Store): Promise<unknown> {
+    const { topic, timeoutsMs } = this;
     const [first] = timeoutsMs;
-    if (store === null || first === undefined) return store?.endNotice(topic);
+    if (first === undefined) return store.endNotice(topic);
     const [{ seq, kind }, timeout_ms] = first;
     const until = (await store.now()) + VALID_S;
     const count = timeoutsMs.size;

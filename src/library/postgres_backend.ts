@@ -47,6 +47,7 @@ export function postgresBackend(
   return {
     path,
     idleMs: IDLE_MS,
+    showsCommits: () => true,
     install: (kinds) =>
       useClient(async (client) => {
         await install(client);

@@ -45,6 +45,7 @@ export function sqliteBackend(db: Handle): Backend {
   return {
     path,
     idleMs: 0,
+    showsCommits: () => !isMemory || !db.inTransaction,
     async install(kinds) {
       installOn(db);
       const reserved = reading(db, handlerKinds);

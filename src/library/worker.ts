@@ -15,10 +15,8 @@ import { HERE } from "./handle.ts";
 import { type Handled, WORK_OPTIONS } from "./handler_plan.ts";
 import { HandlerRunner } from "./handler_runner.ts";
 import { CHECK_HEALTH, type ChecksHealth, healthOf } from "./health.ts";
-import { duration } from "./options.ts";
 import { schedulePlans } from "./schedules.ts";
-
-const STOP_OPTIONS = { grace: duration(), abandon: boolean, refund: boolean };
+import { STOP_OPTIONS, stopOnAbort } from "./stop_on_abort.ts";
 
 export function work(
   backend: Backend,
@@ -49,7 +47,7 @@ export function work(
   };
 }
 
-const DRAIN_OPTIONS = { ...WORK_OPTIONS, skip_waits: boolean, signal, abandon: boolean };
+const DRAIN_OPTIONS = { ...WORK_OPTIONS, skip_waits: boolean, signal, ...STOP_OPTIONS };
 
 export async function drain(
   backend: Backend,
@@ -97,12 +95,6 @@ async function drainOnce(
   const isFrozen = hostClock.now() === before && !isConnectionUrl(backend.path);
   const runner = new HandlerRunner(isFrozen ? atFrozenTime(backend) : backend, handled, options);
 
-  const { signal: abort, abandon } = options;
-  const stop = (): void => runner.stop(0, { abandon });
-  if (abort?.aborted === true) stop();
-  abort?.addEventListener("abort", stop);
-
-  return runner
-    .run("once", schedules, isFrozen ? before : undefined)
-    .finally(() => abort?.removeEventListener("abort", stop));
+  const dueBy = isFrozen ? before : undefined;
+  return stopOnAbort(runner, options, () => runner.run("once", schedules, dueBy));
 }

@@ -1,6 +1,7 @@
 /** What a runner and its sources are given. */
 import type { Clock } from "../core/clock.ts";
 import type { Naming } from "../core/ref.ts";
+import type { SettleAndClaimOptions, SettledAndClaimed } from "../store/delivery.ts";
 import type { Store } from "../store/store.ts";
 import type { Watcher } from "../store/watcher.ts";
 import type { Counters, OnEvent } from "./events.ts";
@@ -67,6 +68,9 @@ export interface SourceSpec {
   readonly open: () => Promise<Store>;
 }
 
+/** The transaction of a pass that claims nothing. */
+export type Write = Pick<SettleAndClaimOptions, "holder" | "circuit" | "settle" | "renew">;
+
 type PassedOn = Pick<
   RunnerDeps,
   "clock" | "plan" | "onEvent" | "isAlive" | "dueBy" | "refreshPlan"
@@ -75,10 +79,12 @@ type PassedOn = Pick<
 /** What all sources of a runner share. */
 export interface SourceDeps extends RegistrationDeps, PassedOn {
   readonly signals: Signals;
-  /** Null for `enqueue --now`, which checks the route before the claim. */
+  /** Null for `enqueue --now` and `outbox.deliver`, which check the route before the claim. */
   readonly faults: Faults | null;
-  /** Null for `enqueue --now`, which runs a single attempt. */
+  /** Null for `enqueue --now`, which runs a single attempt, and for `outbox.deliver`. */
   readonly capacity: Capacity | null;
+  /** Writes outcomes and renewals, for a source that claims nothing and has no connection. */
+  readonly write?: (write: Write) => Promise<SettledAndClaimed>;
   readonly notices: Notices;
   readonly counters: Counters;
   /** When a run that drains began, on the monotonic clock; null if the runner does not drain. */

@@ -21,6 +21,10 @@ export function newSource(spec: SourceSpec, deps: SourceDeps): RunnerSource {
   return isConnectionUrl(spec.path) ? new ServerSource(spec, deps) : new RunnerSource(spec, deps);
 }
 
+export function notResponding(path: string): OutboxError {
+  return new OutboxError("busy", `database ${path} is not responding`, "check the database server");
+}
+
 export class ServerSource extends RunnerSource {
   private readonly background = new BackgroundCall(this.deps.clock, () => {
     this.isBack = true;
@@ -102,8 +106,7 @@ export class ServerSource extends RunnerSource {
       this.isLate && running.count === 0 && deps.signals.hasTimedOut(running.lastFinishedMs);
     if (!isGivenUp) return super.ending();
 
-    const message = `database ${this.path} is not responding`;
-    const error = new OutboxError("busy", message, "check the database server");
+    const error = notResponding(this.path);
     if (this.outage.current === null) this.outage.failed(error, REST_MS, this.silentMs);
     // A continuous runner with no unwritten outcome ends cleanly, as it does if the server is down.
     return this.drain === null && this.unwritten.length === 0 ? "done" : error;

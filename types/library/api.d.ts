@@ -247,10 +247,17 @@ export interface WorkOptions {
 export interface DrainOptions extends WorkOptions {
     /** For tests: ignores delays and `pace`, and retries at once until nothing is left. */
     readonly skip_waits?: boolean | undefined;
-    /** Ends the drain early: nothing more is claimed, and running handlers are aborted. */
+    /** Ends the call early: nothing more is claimed, and handlers are aborted after `grace`. */
     readonly signal?: AbortSignal | undefined;
-    /** Once `signal` has aborted, returns without waiting for handlers that ignore it. */
+    /** How long running handlers may continue once `signal` has aborted; no time by default. */
+    readonly grace?: Duration | undefined;
+    /** After `grace`, returns without waiting for handlers that ignore their signal. */
     readonly abandon?: boolean | undefined;
+    /** Does not count the attempts that fail after `signal` has had them aborted. */
+    readonly refund?: boolean | undefined;
+}
+/** The options of `outbox.deliver`. `concurrency` counts the handlers of one call. */
+export interface OutboxDeliverOptions extends Omit<DrainOptions, "schedules" | "retention" | "prefetch" | "catch_up" | "skip_waits"> {
 }
 export type WorkCounts = Record<"attempted" | "delivered" | "retried" | "dead_letter" | "expired", number>;
 export interface Worker {
@@ -346,5 +353,14 @@ export interface Outbox<K extends Kinds = Kinds> extends Admin {
     work(handlers: HandlersOf<K>, options?: WorkOptions): Worker;
     /** Makes one attempt for each message that is due now. */
     drain(handlers: HandlersOf<K>, options?: DrainOptions): Promise<WorkCounts>;
+}
+/** What `createOutbox` returns. `Outbox` lacks `deliver`, so that its doubles do not need one. */
+export interface OutboxWithDeliver<K extends Kinds = Kinds> extends Outbox<K> {
+    /**
+     * Makes the first attempt of these messages in this process. Call it after the commit. A message
+     * that cannot start now is left to a worker or a drain, and so is the retry of a failed attempt.
+     * @param answers what `enqueue` or `enqueueMany` has returned
+     */
+    deliver(answers: Answer | readonly Answer[], handlers: HandlersOf<K>, options?: OutboxDeliverOptions): Promise<WorkCounts>;
 }
 export {};

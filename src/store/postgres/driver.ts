@@ -56,7 +56,10 @@ export interface Session {
   close(): void;
 }
 
-/** Runs SQL with numbered text parameters. Without parameters, it may hold several statements. */
+/**
+ * Runs SQL with numbered text parameters. Without parameters, it may hold several statements, and
+ * returns the result of the last one.
+ */
 export type Query = (sql: string, values: readonly (string | null)[]) => Promise<QueryResult>;
 
 export interface QueryResult {

@@ -2,9 +2,9 @@
  * Enqueues a message and claims it at once, so that the same program can send it
  * (docs/internals/decisions.md#claim-at-enqueue).
  */
-import type { EnqueuedClaimed } from "../delivery.ts";
+import type { EnqueuedClaimed, Refusal } from "../delivery.ts";
 import type { CheckedRequest } from "../../core/request.ts";
-import type { Answer } from "../../core/dispatch.ts";
+import type { Answer, Dispatch } from "../../core/dispatch.ts";
 import type { Entropy } from "../../core/clock.ts";
 import { type ClaimNextOptions, claimThis, refusalOf } from "./claim.ts";
 import { enqueue } from "./enqueue.ts";
@@ -38,14 +38,26 @@ export function enqueueClaimed(
   applyPace(db, options);
   alignLeases(db, options, options.defaultLeaseS ?? 0);
 
+  const claim = claimOutOfTurn(db, answer.seq, options, entropy);
+  if (typeof claim === "string") return { answer, claim: null, refusal: claim };
+  const { status, attempt, next_attempt_at } = claim;
+  return { answer: { ...answer, status, attempt, next_attempt_at }, claim, refusal: null };
+}
+
+/** Claims a message that has just been enqueued, or returns why that is not possible. */
+export function claimOutOfTurn(
+  db: Handle,
+  seq: number,
+  options: Omit<ClaimNextOptions, "dueBy" | "inFlight">,
+  entropy: Entropy,
+): Dispatch | Refusal {
   // The due time is the creation time, rounded to milliseconds. It may lie a little after `now`.
   const now = Math.max(options.now, Math.round(options.now * 1_000) / 1_000);
   const all = { ...options, now, dueBy: now, inFlight: [] };
-  const claim = outOfTurn(db, answer.seq, () => claimThis(db, answer.seq, all, entropy.token()));
-  if (claim === null) return { answer, claim, refusal: refusalOf(db, answer.seq, all) };
+  const claim = outOfTurn(db, seq, () => claimThis(db, seq, all, entropy.token()));
+  if (claim === null) return refusalOf(db, seq, all);
 
   // A program that uses the library knows no pace. Runners that have one must still see this start.
   noteStart(db, claim, all);
-  const { status, attempt, next_attempt_at } = claim;
-  return { answer: { ...answer, status, attempt, next_attempt_at }, claim, refusal: null };
+  return claim;
 }

@@ -94,13 +94,17 @@ function createPool(options: Options): SQL {
 }
 
 type Row = Record<string, unknown>;
+type Rows = Row[] & { count: number };
 
 /** Adapts a connection that was opened with `bigint: true`. */
 export function queryOver(connection: SQL): Query {
   return (sql, values) =>
-    connection
-      .unsafe<Row[] & { count: number }>(sql, [...values])
-      .then((rows) => ({ rows: Array.from(rows, withNumbers), rowCount: rows.count }), rethrow);
+    connection.unsafe<Rows | Rows[]>(sql, [...values]).then((result) => {
+      // For several statements, Bun returns a list of results instead of a list of rows.
+      const last = result.at(-1);
+      const rows = (Array.isArray(last) ? last : result) as Rows;
+      return { rows: Array.from(rows, withNumbers), rowCount: rows.count };
+    }, rethrow);
 }
 
 function withNumbers(row: Row): Row {

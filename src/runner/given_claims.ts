@@ -1,0 +1,148 @@
+/**
+ * Claims the messages of one `outbox.deliver` as slots become free, and starts their attempts. Each
+ * step runs in the background, so that a claim in a long queue never delays the call's renewals.
+ */
+import { momentOf } from "../core/clock.ts";
+import type { Dispatch } from "../core/dispatch.ts";
+import type { OutboxError } from "../core/errors.ts";
+import type { ClaimGivenOptions, Untried } from "../store/given.ts";
+import type { Store } from "../store/store.ts";
+import { type Counts, GivenQueue } from "./given_queue.ts";
+import { leasesOf } from "./leases.ts";
+import { asOutboxError } from "./maintenance.ts";
+import { Outage } from "./outage.ts";
+import { Pass } from "./pass.ts";
+import { type Plan, routeLimitsOf } from "./plan.ts";
+import { publishOnce } from "./routes.ts";
+import { newerSchema } from "./runner.ts";
+import type { SharedConnection } from "./shared_connection.ts";
+import type { RunnerSource } from "./source.ts";
+
+/**
+ * How long to keep trying a database that is locked or out of reach. It is shorter than for a
+ * drain, because a request may be waiting, and an unclaimed message loses nothing.
+ */
+const RETRY_FOR_MS = 5_000;
+const LONGEST_RETRY_MS = 1_000;
+
+export interface Given {
+  readonly ids: readonly string[];
+  readonly connection: SharedConnection;
+  /** The active messages of each kind, over all calls. */
+  readonly activeByKind: Counts;
+  readonly onClaim: (claims: readonly Dispatch[]) => void;
+}
+
+export class GivenClaims {
+  /** The error that has ended the claims; null if there is none. */
+  problem: OutboxError | null = null;
+  /** Whether a step is waiting for the database. */
+  isAsking = false;
+
+  private readonly given: Given;
+  private readonly source: RunnerSource;
+  private readonly outage: Outage;
+  /** Null until the messages have been looked up. */
+  private queue: GivenQueue | null = null;
+
+  constructor(given: Given, source: RunnerSource) {
+    this.given = given;
+    this.source = source;
+    this.outage = new Outage({ clock: source.deps.clock, onFailure() {}, onEnd() {} });
+  }
+
+  /** Milliseconds until a failed step is tried again; null if none will be. */
+  get retryInMs(): number | null {
+    if (this.outage.current === null || this.isAsking || !this.mayClaim) return null;
+    return Math.max(0, this.outage.retryAtMs - this.source.deps.clock.monotonicMs());
+  }
+
+  /** Begins the next step, if there is one. The end of a step wakes the runner. */
+  advance(): void {
+    if (this.isAsking || this.outage.isWaiting || !this.mayClaim) return;
+    if (this.queue === null) return void this.step(() => this.lookUp());
+
+    const { queue } = this;
+    const messages = queue.take();
+    if (messages.length > 0) void this.step(() => this.claim(messages, queue));
+    else this.outage.answered(); // other calls have taken the slots of the step that failed
+  }
+
+  settled({ seq }: Dispatch): void {
+    this.queue?.settled(seq);
+  }
+
+  close(): void {
+    this.queue?.close();
+  }
+
+  private get mayClaim(): boolean {
+    const { claimsNoMore, outage } = this.source;
+    return this.problem === null && !claimsNoMore && outage.current === null;
+  }
+
+  /** Never rejects. */
+  private async step(work: () => Promise<void>): Promise<void> {
+    const { clock, signals } = this.source.deps;
+    const beganMs = clock.monotonicMs();
+    this.isAsking = true;
+    try {
+      await work();
+      this.outage.answered();
+    } catch (thrown) {
+      const error = asOutboxError(thrown);
+      this.outage.failed(error, LONGEST_RETRY_MS, clock.monotonicMs() - beganMs);
+      const failingMs = clock.monotonicMs() - (this.outage.current?.sinceMs ?? beganMs);
+      if (error.kind !== "busy" || failingMs >= RETRY_FOR_MS) this.problem = error;
+    }
+    this.isAsking = false;
+    signals.wake();
+  }
+
+  /** Nothing is written before this, because the caller's transaction may still be open. */
+  private async lookUp(): Promise<void> {
+    const { ids, connection, activeByKind } = this.given;
+    const plan = this.source.deps.plan();
+    const messages = (await connection.untried(ids)).filter(({ kind }) => plan.routes.has(kind));
+
+    const routes = Array.from(plan.routes, ([kind, route]) => [kind, route?.hasCircuit]);
+    if (messages.length > 0)
+      await connection.once(JSON.stringify(routes), (store) => publishKinds(store, plan));
+    this.queue = new GivenQueue(messages, plan, activeByKind);
+  }
+
+  private async claim(messages: readonly Untried[], queue: GivenQueue): Promise<void> {
+    const { source, given } = this;
+    const { clock, signals, holder, plan } = source.deps;
+    const beforeClaim = momentOf(clock);
+    const results = await Promise.allSettled(
+      given.connection.claim(messages, claimOptions(plan(), holder), signals.stop),
+    );
+
+    const claims: Dispatch[] = [];
+    for (const [index, { seq }] of messages.entries()) {
+      const result = results[index];
+      if (result?.status !== "fulfilled") queue.notClaimed(seq, null);
+      else if (result.value === "outdated") this.problem = newerSchema(source.path);
+      else if (typeof result.value === "string") queue.notClaimed(seq, result.value);
+      else claims.push(result.value);
+    }
+
+    given.onClaim(claims);
+    await new Pass(source, plan()).start(claims, beforeClaim);
+    const failure = results.find((result) => result.status === "rejected");
+    if (failure !== undefined) throw failure.reason;
+  }
+}
+
+/** Tells the database what a worker tells it before its first claim. */
+async function publishKinds(store: Store, plan: Plan): Promise<void> {
+  await store.reserveKinds([...plan.routes.keys()]);
+  if (plan.publishesRoutes === true) await publishOnce(store, plan);
+}
+
+function claimOptions(plan: Plan, holder: string): ClaimGivenOptions {
+  const { circuit, perDestination, paceS } = plan;
+  const { kinds } = leasesOf(plan, () => false);
+  return { holder, circuit, kinds, perDestination, paceS, routeLimits: routeLimitsOf(plan) };
+}

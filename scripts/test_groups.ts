@@ -75,6 +75,8 @@ export const SLOW: readonly string[] = [
   "cli/run/hangup.test.ts",
   "cli/run/unread_output.test.ts",
   "library/connections.test.ts",
+  "library/deliver_limits.test.ts",
+  "library/deliver_outages.test.ts",
   "library/fake_time.test.ts",
   "library/monitoring_outages.test.ts",
   "library/metrics_warnings.test.ts",

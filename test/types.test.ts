@@ -81,6 +81,30 @@ test("a double of Outbox that was written against 0.3.0 compiles", () => {
   ).toEqual({ code: 0, text: "" });
 });
 
+test("deliver is typed by the kinds, and a double may have a deliver of its own", () => {
+  using reader = new Reader();
+  reader.write("~/double.ts", DOUBLE);
+  reader.write(
+    "~/shop.ts",
+    `import { Database } from "bun:sqlite";
+    import { createOutbox, type Outbox, type OutboxWithDeliver, typed } from "outbox";
+    import { outbox as double } from "./double.ts";
+
+    const db = new Database("shop.db");
+    const kinds = { paid: { body: typed<{ order: number }>() } };
+    const outbox = createOutbox(db, { kinds });
+    const answer = outbox.enqueue(db, "paid", { order: 7 });
+    await outbox.deliver(answer, { paid: ({ body }) => body.order.toFixed() }, { grace: "1s" });
+    // @ts-expect-error
+    await outbox.deliver([answer], { typo() {} });
+    export const named: OutboxWithDeliver<typeof kinds> = outbox;
+
+    const withHelper = { ...double, deliver: (id: string) => id };
+    export const doubles: [Outbox, ReturnType<typeof createOutbox<{}>>] = [withHelper, double];`,
+  );
+  expect(reader.typeCheck("~/shop.ts", EVERY_CHECK)).toEqual({ code: 0, text: "" });
+});
+
 /** The interfaces that a double implements or returns, by the file that declares them. */
 const IMPLEMENTED = {
   "library/api": [

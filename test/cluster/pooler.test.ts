@@ -148,6 +148,31 @@ test("a library worker leaves nothing in a pooled session", async () => {
   expect([during, await stateOf("library")]).toEqual([before, before]);
 });
 
+test.each(["pg", "Bun.SQL"])(
+  "deliver works through the pooler with %s, and leaves nothing in the session",
+  async (client) => {
+    const before = await stateOf("library");
+    const url = `${POOLER}/library`;
+    const pool =
+      client === "pg"
+        ? new pg.Pool({ connectionString: url, max: 1 })
+        : new Bun.SQL(url, { max: 1, prepare: false });
+    const outbox = createOutbox(pool, { schema: "deliver" });
+    await outbox.install();
+
+    const handled: string[] = [];
+    const request = async () => {
+      const answer = await outbox.enqueue(pool, "k", {});
+      return outbox.deliver(answer, { k: ({ id }) => handled.push(id) });
+    };
+    const counts = await Promise.all(Array.from({ length: 30 }, request));
+    await pool.end();
+    expect(counts).toMatchObject(Array(30).fill({ attempted: 1, delivered: 1 }));
+    expect(new Set(handled).size).toBe(30);
+    expect(await stateOf("library")).toEqual(before);
+  },
+);
+
 test("claims miss nothing when they take turns on pooled sessions with bookmarks", async () => {
   const address = `${POOLER}/bookmarks?schema=bookmarks`;
   await using client = clientAt(address);

@@ -31,6 +31,8 @@ test.each([
   "pause",
   "typed_dates",
   "worker_name",
+  "deliver",
+  "deliver_limits",
 ])("test/library/%s.test.ts passes under Vitest", async (name) => {
   await using db = await freshDatabase();
   const env = ["env", "NO_COLOR=1", `DATABASE_URL=${db.address}`, `OUTBOX_BIN=${OUTBOX_BIN}`];

@@ -1,0 +1,202 @@
+/** `outbox.deliver` beside other programs, on older schemas, and when the database fails. */
+import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import pg from "pg";
+import { createOutbox, type Message, type WorkerEvent } from "../../src/index.ts";
+import { freshRoles, restorePostgres } from "../compatibility/postgres_dump.ts";
+import { application, ENGINES, until } from "../fixtures/library.ts";
+import { latch, output } from "../fixtures/output.ts";
+import { asUser } from "../fixtures/postgres/connecting.ts";
+import { SERVER_URL } from "../fixtures/postgres/database.ts";
+import { Relay } from "../fixtures/postgres/relay.ts";
+
+setDefaultTimeout(60_000);
+
+const QUIET = { on_event() {} };
+/** The claim is the only request of `deliver` with this text. */
+const CLAIM = "begin_claim";
+const batch = (length: number) => Array.from({ length }, () => ({ kind: "k", body: {} }));
+
+/** An outbox whose `deliver` reaches the server through a relay, and one that does not. */
+async function behindRelay() {
+  await using stack = new AsyncDisposableStack();
+  const app = stack.use(await application("postgres"));
+  const direct = app.outbox();
+  const relay = stack.use(await Relay.to(SERVER_URL));
+  const pool = stack.use(app.pool({ port: Number(new URL(relay.address).port) }));
+  const outbox = createOutbox(pool, { schema: app.schema });
+  return Object.assign(stack.move(), { app, direct, relay, outbox });
+}
+
+describe.each([...ENGINES])("%s", (engine) => {
+  const table = (schema: string | undefined, name: string) => `${schema ?? "main"}.${name}`;
+
+  test("deliver leaves the circuit breaker and the pace of a runner as they are", async () => {
+    await using app = await application(engine);
+    const config = app.write(
+      "outbox.yaml",
+      `dispatch: { notify_template: ["false"], pace: 1h, circuit: { failures: 1, cooldown: 1h } }`,
+    );
+    await app.cli("enqueue", "--kind", "command", "--to", "acme", "--now", "--config", config);
+    const select = `SELECT open_until, paced_until FROM ${table(app.schema, "dispatch_destinations")}
+      WHERE open_until IS NOT NULL AND paced_until IS NOT NULL`;
+    const waits = async () =>
+      engine === "postgres" ? (await app.db.query(select)).rows : app.db.query(select).all();
+    const before = await waits();
+    expect(before).toHaveLength(1);
+
+    const outbox = app.outbox();
+    const answer = await outbox.enqueue(app.db, "k", {});
+    expect(await outbox.deliver(answer, { k() {} })).toMatchObject({ delivered: 1 });
+    expect(await waits()).toEqual(before);
+  });
+
+  test("deliver reserves the kinds of its handlers, as a worker does", async () => {
+    await using app = await application(engine);
+    const outbox = app.outbox();
+    await outbox.deliver(await outbox.enqueue(app.db, "k", {}), { k() {}, other() {} });
+    expect(await outbox.release("other")).toBe(true);
+  });
+
+  test("a newer schema stops the claims of a connection that is already open", async () => {
+    await using app = await application(engine);
+    const outbox = app.outbox();
+    const [first, second] = await outbox.enqueueMany(app.db, batch(2));
+    const setVersion = (change: string) =>
+      app.sql(`UPDATE ${table(app.schema, "dispatch_schema")} SET version = version ${change}`);
+
+    let refusal: unknown;
+    const k = async () => {
+      await setVersion("+ 1");
+      refusal = await outbox.deliver(second, { k() {} }).catch(String);
+      await setVersion("- 1");
+    };
+    expect(await outbox.deliver(first, { k })).toMatchObject({ delivered: 1 });
+    expect(refusal).toContain("was migrated to a newer schema");
+    expect(await outbox.get(second.id)).toMatchObject({ status: "pending", attempt: 0 });
+  });
+});
+
+test("an outcome that the database refuses does not fail the calls that share its transaction", async () => {
+  await using app = await application("sqlite");
+  await app.sql(`CREATE TRIGGER refuse BEFORE UPDATE ON dispatch_outbox
+    WHEN new.seq = 2 AND new.status = 'delivered' BEGIN SELECT RAISE(ABORT, 'no'); END`);
+  const outbox = app.outbox();
+  const answers = await outbox.enqueueMany(app.db, batch(4));
+  const all = latch();
+  let started = 0;
+  const k = () => ((started += 1) === 4 && all.open(), all.opened);
+
+  const errors: number[] = [];
+  const calls = answers.map((answer) => {
+    const on_event = ({ type }: WorkerEvent) => type === "error" && errors.push(answer.seq);
+    return outbox.deliver(answer, { k }, { on_event });
+  });
+  await Promise.all(calls.toSpliced(1, 1));
+  await until(() => errors.length > 0);
+  await app.sql("DROP TRIGGER refuse");
+  expect(await Promise.all(calls)).toMatchObject(Array(4).fill({ delivered: 1 }));
+  expect(errors).toEqual([2]);
+});
+
+test("deliver needs only the run grant, on the schema of release 0.10.0 and with Bun.SQL", async () => {
+  const roles = await freshRoles();
+  await using database = await restorePostgres("3b5fc407", roles);
+  using _ = output(); // a pending migration is logged
+
+  await using producing = new Bun.SQL(asUser(roles.enqueue, database.address), { max: 1 });
+  const answers = await createOutbox(producing).enqueueMany(producing, batch(3));
+  const refused = createOutbox(producing).deliver(answers, { k() {} });
+  await expect(refused).rejects.toMatchObject({
+    kind: "permission",
+    hint: expect.stringContaining("--grant ROLE run"),
+  });
+
+  await using running = new Bun.SQL(asUser(roles.run, database.address), { max: 1 });
+  const counts = await createOutbox(running).deliver(answers, { k() {} });
+  expect(counts).toMatchObject({ delivered: 3 });
+});
+
+test("deliver rejects if the database is out of reach, and the message stays stored", async () => {
+  await using box = await behindRelay();
+  const answer = await box.direct.enqueue(box.app.db, "k", {});
+  box.relay.isRefusing = true;
+  await expect(box.outbox.deliver(answer, { k() {} })).rejects.toMatchObject({ kind: "busy" });
+  expect(await box.direct.get(answer.id)).toMatchObject({ status: "pending", attempt: 0 });
+
+  box.relay.isRefusing = false;
+  expect(await box.outbox.deliver(answer, { k() {} })).toMatchObject({ delivered: 1 });
+});
+
+test("a claim whose answer is lost costs no attempt", async () => {
+  await using box = await behindRelay();
+  const answer = await box.direct.enqueue(box.app.db, "k", {}, { max_attempts: 1 });
+  const isCut = box.relay.at(CLAIM, "cut answer");
+  const attempts: number[] = [];
+  await box.outbox.deliver(answer, { k: ({ attempt }: Message) => attempts.push(attempt) });
+  await isCut;
+  expect(attempts).toEqual([1]);
+});
+
+test("a host that freezes during its claim blocks no worker, and its signal still ends the call", async () => {
+  await using box = await behindRelay();
+  const [frozen] = await box.direct.enqueueMany(box.app.db, batch(2));
+  const limit = new AbortController();
+  const isFrozen = box.relay.at(CLAIM, "freeze answer");
+  const call = box.outbox.deliver(frozen, { k() {} }, { signal: limit.signal, lease: "1h" });
+  await isFrozen;
+
+  const isFree = `SELECT pg_try_advisory_xact_lock('${box.app.schema}.dispatch_outbox'::regclass::oid::integer, 0)`;
+  expect(Object.values((await box.app.db.query(isFree)).rows[0])).toEqual([true]);
+  limit.abort();
+  await expect(call).rejects.toThrow("is not responding");
+});
+
+test("an outcome is written after the connection was cut during the handler", async () => {
+  await using box = await behindRelay();
+  const answer = await box.direct.enqueue(box.app.db, "k", {});
+  const counts = await box.outbox.deliver(answer, { k: () => box.relay.cut() }, QUIET);
+  expect(counts).toMatchObject({ attempted: 1, delivered: 1 });
+});
+
+/** Records the text and the values of each request that a `pg` client sends. */
+function recordRequests(): string[] & Disposable {
+  const requests: string[] = [];
+  const query = Reflect.get(pg.Client.prototype, "query");
+  pg.Client.prototype.query = function (this: pg.Client, ...args: [pg.QueryConfig]) {
+    requests.push(`${args[0].text} ${args[0].values?.join()}`);
+    return Reflect.apply(query, this, args);
+  } as never;
+  return Object.assign(requests, {
+    [Symbol.dispose]: () => void (pg.Client.prototype.query = query),
+  });
+}
+
+// Times depend on the machine, so this counts requests. A lease of one second ends 133 round trips
+// after its renewal is due.
+test("a burst of 400 calls with round trips of 5 ms does not starve the renewals", async () => {
+  await using box = await behindRelay();
+  const [long, ...burst] = await box.direct.enqueueMany(box.app.db, batch(401));
+  box.relay.delayMs = 5;
+  const gate = latch();
+  let running = 0;
+  const handlers = { k: () => ((running += 1), gate.opened) };
+  const deliver = (answer: typeof long) => box.outbox.deliver(answer, handlers, { lease: "1s" });
+  const calls = [deliver(long)];
+  await until(() => running === 1);
+
+  using requests = recordRequests();
+  const renewalsIn = (request: string) => request.match(/"seq":\d+,"token"/g) ?? [];
+  calls.push(...burst.map(deliver));
+  await until(() => running === 401 && new Set(requests.flatMap(renewalsIn)).size === 401);
+  gate.open();
+  expect(await Promise.all(calls)).toMatchObject(Array(401).fill({ attempted: 1, delivered: 1 }));
+
+  // Even a renewal that waited for every claim, first renewal and outcome would be in time.
+  const renewed = new Set<string>();
+  const withNewWork = requests.filter((request) => {
+    const sizeBefore = renewed.size;
+    for (const renewal of renewalsIn(request)) renewed.add(renewal);
+    return renewalsIn(request).length === 0 || renewed.size > sizeBefore;
+  });
+  expect(withNewWork.length).toBeLessThan(133);
+});

@@ -28,13 +28,14 @@
  *   npm run bench -- producers          on PostgreSQL: 1 commits beside workers, and peers,
  *                                       2 a slower disk, 3 delays against release 0.9.0,
  *                                       4 the peers on the machine's own disk
+ *   npm run bench -- deliver            on PostgreSQL: the server CPU of deliver against a drain
  *   npm run bench -- agents             what watching agents adds to an idle run --once
  *   npm run bench -- exec               1 the time of exec beside an enqueue, 2 its memory
  *   npm run bench -- turns              a job against the last release: 1 SQLite, 2 PostgreSQL
  *
  * Other options: --rounds N (30; 15 for postgres, 7 for web, 36 for tenants, 9 for broadcast,
- * 5 for producers), --json, --save FILE (the output of --json; with --only, the other goals in FILE
- * stay), --svg FILE (dist/growth.svg).
+ * 5 for producers, 9 for deliver), --json, --save FILE (the output of --json; with --only, the other
+ * goals in FILE stay), --svg FILE (dist/growth.svg).
  * To tune one workload on PostgreSQL, use bench/postgres/cell.ts.
  */
 import { existsSync, writeFileSync } from "node:fs";
@@ -57,6 +58,7 @@ import { httpMemory, httpRates } from "./bench/http.ts";
 import { picture } from "./bench/picture.ts";
 import { benchPlace, type Place } from "./bench/place.ts";
 import { broadcastBatches, broadcastDeliveries } from "./bench/postgres/broadcast.ts";
+import { deliverCosts } from "./bench/postgres/deliver.ts";
 import { diskSpace } from "./bench/postgres/disk_space.ts";
 import {
   DESTINATIONS,
@@ -175,6 +177,8 @@ const PRODUCERS: readonly Measurement[] = [
   { goals: [4], measure: () => onOwnDisk(ROUNDS) },
 ];
 
+const DELIVER: readonly Measurement[] = [{ goals: [1], measure: () => deliverCosts(ROUNDS) }];
+
 const AGENTS: readonly Measurement[] = [
   { goals: [1], measure: (place) => watchingCosts(place, ROUNDS) },
 ];
@@ -198,13 +202,14 @@ const benchmark = new Map([
   ["tenants", { measurements: BY_TENANT, rounds: 36 }],
   ["broadcast", { measurements: BROADCAST, rounds: 9 }],
   ["producers", { measurements: PRODUCERS, rounds: 5 }],
+  ["deliver", { measurements: DELIVER, rounds: 9 }],
   ["agents", { measurements: AGENTS, rounds: 30 }],
   ["exec", { measurements: EXEC, rounds: 200 }],
   ["turns", { measurements: TURNS, rounds: 8 }],
 ]).get(name);
 if (benchmark === undefined) {
   report(
-    `there is no benchmark "${name}"; say "library", "postgres", "web", "tenants", "broadcast", "producers", "agents", "exec", "turns", or nothing`,
+    `there is no benchmark "${name}"; say "library", "postgres", "web", "tenants", "broadcast", "producers", "deliver", "agents", "exec", "turns", or nothing`,
   );
   process.exit(64);
 }

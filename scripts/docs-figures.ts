@@ -3,6 +3,7 @@ import { figure, type Line, type Results, sharedConditions } from "./bench/repor
 import { table } from "./docs-sections.ts";
 import agents from "../test/fixtures/bench/agents.json" with { type: "json" };
 import broadcast from "../test/fixtures/bench/broadcast.json" with { type: "json" };
+import deliver from "../test/fixtures/bench/deliver.json" with { type: "json" };
 import exec from "../test/fixtures/bench/exec.json" with { type: "json" };
 import library from "../test/fixtures/bench/library.json" with { type: "json" };
 import postgres from "../test/fixtures/bench/postgres.json" with { type: "json" };
@@ -358,6 +359,15 @@ export function broadcastSection(): string {
   }).map(([label, name]) => [label, ...sides(broadcast, `${name}: of graphile-worker`)]);
   const rates = table(["Messages on PostgreSQL", "outbox", "graphile-worker"], rows);
   return withConditions(broadcast, rates);
+}
+
+export function deliverSection(): string {
+  const rows = Object.entries({
+    "With its connection open": "open connection",
+    "With a new connection": "new connection",
+  }).map(([label, name]) => [label, ...sides(deliver, name), figure(result(deliver, name))]);
+  const costs = table(["Server CPU for one message", "`deliver`", "`drain`", "Ratio"], rows);
+  return withConditions(deliver, costs);
 }
 
 export function tenantSection(): string {

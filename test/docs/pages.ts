@@ -33,6 +33,7 @@ export const LOCAL_PAGES: readonly string[] = PAGES.filter(
 
 /** The pages that continue in the project of docs/library.md. */
 const SHOP_PAGES = [
+  "docs/after-commit.md",
   "docs/customer-webhooks.md",
   "docs/library-tests.md",
   "docs/priorities.md",

@@ -99,6 +99,16 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(counts).toMatchObject({ attempted: 1, delivered: 0 });
   });
 
+  test("each claim of a batch has its own lock token", async () => {
+    await using app = await application(engine);
+    const outbox = app.outbox({ k: {} });
+    const answers = await outbox.enqueueMany(app.db, batch("k", 30));
+    const tokens = new Set<string | null>();
+    const k = ({ dispatch }: Message) => tokens.add(dispatch.lock_token);
+    await outbox.deliver(answers, { k }, { concurrency: 30 });
+    expect(tokens.size).toBe(30);
+  });
+
   test("messages of a higher priority start first", async () => {
     await using app = await application(engine);
     const outbox = app.outbox({ low: { priority: "low" }, high: { priority: "high" } });

@@ -76,7 +76,7 @@ describe.each([...ENGINES])("%s", (engine) => {
   });
 });
 
-test("an outcome that the database refuses does not fail the calls that share its transaction", async () => {
+test("an outcome that the database refuses is tried again, and delays no other call", async () => {
   await using app = await application("sqlite");
   await app.sql(`CREATE TRIGGER refuse BEFORE UPDATE ON dispatch_outbox
     WHEN new.seq = 2 AND new.status = 'delivered' BEGIN SELECT RAISE(ABORT, 'no'); END`);

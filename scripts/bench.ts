@@ -34,8 +34,8 @@
  *   npm run bench -- turns              a job against the last release: 1 SQLite, 2 PostgreSQL
  *
  * Other options: --rounds N (30; 15 for postgres, 7 for web, 36 for tenants, 9 for broadcast,
- * 5 for producers, 9 for deliver), --json, --save FILE (the output of --json; with --only, the other
- * goals in FILE stay), --svg FILE (dist/growth.svg).
+ * 5 for producers, 9 for deliver), --json, --save FILE (the output of --json; with --only, the
+ * other goals in FILE stay), --svg FILE (dist/growth.svg).
  * To tune one workload on PostgreSQL, use bench/postgres/cell.ts.
  */
 import { existsSync, writeFileSync } from "node:fs";

@@ -167,7 +167,7 @@ test.each(["pg", "Bun.SQL"])(
     };
     const counts = await Promise.all(Array.from({ length: 30 }, request));
     await pool.end();
-    expect(counts).toMatchObject(Array(30).fill({ attempted: 1, delivered: 1 }));
+    for (const each of counts) expect(each).toMatchObject({ attempted: 1, delivered: 1 });
     expect(new Set(handled).size).toBe(30);
     expect(await stateOf("library")).toEqual(before);
   },

@@ -4,7 +4,7 @@
  */
 import { afterEach, describe, expect, jest, test } from "bun:test";
 import { getEventListeners, once } from "node:events";
-import { circuits, createOutbox, type Message, OutboxError, Snooze } from "../../src/index.ts";
+import { circuits, createOutbox, type Message, Snooze } from "../../src/index.ts";
 import { customers } from "../fixtures/customers.ts";
 import { application, ENGINES, errorOf, until } from "../fixtures/library.ts";
 import { latch, output } from "../fixtures/output.ts";
@@ -229,7 +229,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     const k = async (message: Message) => {
       const leaseEnd = async () => Number((await outbox.get(answer.id))?.next_attempt_at);
       await until(async () => (await leaseEnd()) > message.dispatch.next_attempt_at);
-      await outbox.purge(answer.id, { force: true } as never);
+      await outbox.purge(answer.id, { force: true });
       return untilAborted(message);
     };
 
@@ -261,7 +261,8 @@ describe.each([...ENGINES])("%s", (engine) => {
 
       for (let round = 0; round < 20; round += 1)
         expect(await cutOff(true)).toEqual({ ...NOTHING, attempted: 3 });
-      expect(await outbox.list()).toMatchObject(Array(3).fill({ status: "pending", attempt: 0 }));
+      const pending = await outbox.list({ status: "pending" });
+      expect(pending.map(({ attempt }) => attempt)).toEqual([0, 0, 0]);
       // By default, there is no grace period, and the attempts count.
       expect(await cutOff()).toMatchObject({ dead_letter: 3 });
     },
@@ -292,7 +293,7 @@ describe.each([...ENGINES])("%s", (engine) => {
 test("on PostgreSQL, thirty overlapping calls open one connection besides the pool's", async () => {
   await using app = await application("postgres");
   let opened = 0;
-  await using pool = app.pool({ max: 1, onConnect: () => void (opened += 1) } as never);
+  await using pool = app.pool({ max: 1, onConnect: () => void (opened += 1) });
   const outbox = createOutbox(pool, { schema: app.schema });
   const answers = await outbox.enqueueMany(pool, batch("k", 30));
 
@@ -304,7 +305,7 @@ test("on PostgreSQL, thirty overlapping calls open one connection besides the po
     await pool.query("SELECT");
   };
   const counts = await Promise.all(answers.map((answer) => outbox.deliver(answer, { k })));
-  expect(counts).toEqual(Array(30).fill({ ...NOTHING, attempted: 1, delivered: 1 }));
+  for (const each of counts) expect(each).toEqual({ ...NOTHING, attempted: 1, delivered: 1 });
   expect(opened).toBe(2);
 });
 
@@ -331,6 +332,7 @@ test("a wrong argument is refused, even if there is nothing to deliver", async (
   expect(await refusal([], { typo() {} })).toContain('"typo"');
   expect(await refusal([], handlers, { prefetch: 1 })).toContain('unknown key "prefetch"');
   expect(await refusal([], handlers, { grace: 5 })).toContain("grace must be a duration");
-  await expect(outbox.drain(handlers, { refund: 1 as never })).rejects.toThrow(OutboxError);
+  const drain = () => outbox.drain(handlers, { refund: 1 as never });
+  expect(await errorOf(drain)).toContain("refund must be a boolean");
   expect(await outbox.deliver([], handlers)).toEqual(NOTHING);
 });

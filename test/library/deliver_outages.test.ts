@@ -3,7 +3,7 @@ import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import pg from "pg";
 import { createOutbox, type Message, type WorkerEvent } from "../../src/index.ts";
 import { freshRoles, restorePostgres } from "../compatibility/postgres_dump.ts";
-import { application, ENGINES, until } from "../fixtures/library.ts";
+import { application, ENGINES, errorOf, until } from "../fixtures/library.ts";
 import { latch, output } from "../fixtures/output.ts";
 import { asUser } from "../fixtures/postgres/connecting.ts";
 import { SERVER_URL } from "../fixtures/postgres/database.ts";
@@ -94,7 +94,7 @@ test("an outcome that the database refuses is tried again, and delays no other c
   await Promise.all(calls.toSpliced(1, 1));
   await until(() => errors.length > 0);
   await app.sql("DROP TRIGGER refuse");
-  expect(await Promise.all(calls)).toMatchObject(Array(4).fill({ delivered: 1 }));
+  expect((await Promise.all(calls)).map(({ delivered }) => delivered)).toEqual([1, 1, 1, 1]);
   expect(errors).toEqual([2]);
 });
 
@@ -106,7 +106,7 @@ test("deliver needs only the run grant, on the schema of release 0.10.0 and with
   await using producing = new Bun.SQL(asUser(roles.enqueue, database.address), { max: 1 });
   const answers = await createOutbox(producing).enqueueMany(producing, batch(3));
   const refused = createOutbox(producing).deliver(answers, { k() {} });
-  await expect(refused).rejects.toMatchObject({
+  expect(await refused.catch((error: unknown) => error)).toMatchObject({
     kind: "permission",
     hint: expect.stringContaining("--grant ROLE run"),
   });
@@ -120,7 +120,8 @@ test("deliver rejects if the database is out of reach, and the message stays sto
   await using box = await behindRelay();
   const answer = await box.direct.enqueue(box.app.db, "k", {});
   box.relay.isRefusing = true;
-  await expect(box.outbox.deliver(answer, { k() {} })).rejects.toMatchObject({ kind: "busy" });
+  const failure = await box.outbox.deliver(answer, { k() {} }).catch((error: unknown) => error);
+  expect(failure).toMatchObject({ kind: "busy" });
   expect(await box.direct.get(answer.id)).toMatchObject({ status: "pending", attempt: 0 });
 
   box.relay.isRefusing = false;
@@ -148,7 +149,7 @@ test("a host that freezes during its claim blocks no worker, and its signal stil
   const isFree = `SELECT pg_try_advisory_xact_lock('${box.app.schema}.dispatch_outbox'::regclass::oid::integer, 0)`;
   expect(Object.values((await box.app.db.query(isFree)).rows[0])).toEqual([true]);
   limit.abort();
-  await expect(call).rejects.toThrow("is not responding");
+  expect(await errorOf(() => call)).toContain("is not responding");
 });
 
 test("an outcome is written after the connection was cut during the handler", async () => {
@@ -189,7 +190,8 @@ test("a burst of 400 calls with round trips of 5 ms does not starve the renewals
   calls.push(...burst.map(deliver));
   await until(() => running === 401 && new Set(requests.flatMap(renewalsIn)).size === 401);
   gate.open();
-  expect(await Promise.all(calls)).toMatchObject(Array(401).fill({ attempted: 1, delivered: 1 }));
+  for (const counts of await Promise.all(calls))
+    expect(counts).toMatchObject({ attempted: 1, delivered: 1 });
 
   // Even a renewal that waited for every claim, first renewal and outcome would be in time.
   const renewed = new Set<string>();

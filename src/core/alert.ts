@@ -1,11 +1,13 @@
 /** Makes the alerts that report lost messages and stopped agents. */
 import { shownDestination } from "./destination.ts";
 import type { Dispatch } from "./dispatch.ts";
+import { rawBody, titleOf } from "./envelope.ts";
 import { deadLetterReason, shortReason } from "./lifecycle.ts";
 import type { MessageOrigin } from "./origin.ts";
 import { commandFor, commandIn, type Naming, refOf } from "./ref.ts";
 import { type AttemptLimit, type CheckedRequest, checkRequest, DEFAULT_LIMITS } from "./request.ts";
 import { type AgentStop, REVIVAL_KIND, stillLimitedText } from "./revival.ts";
+import { isJobKey } from "./stored_text.ts";
 import { firstLine } from "./text.ts";
 
 /** The kind of these messages. It selects their route. */
@@ -36,9 +38,12 @@ export type AlertSubject = Pick<
   Dispatch,
   "seq" | "id" | "kind" | "deliver_to" | "attempt" | "reason_code" | "last_error"
 > &
-  Partial<Pick<Dispatch, "tenant_id" | "user_id">>;
+  Partial<Pick<Dispatch, "tenant_id" | "user_id" | "dedup_key" | "payload">>;
 
 const HOUR_S = 3_600;
+
+/** How many characters of a lost message's title an alert quotes. */
+const TITLE_LIMIT = 200;
 
 /** Returns null for other endings, such as a cancelled or replaced message. */
 export function alertEventOf({ reason_code: reason }: AlertSubject): AlertEvent | null {
@@ -51,11 +56,14 @@ export function isMissed(row: Pick<Dispatch, "kind" | "attempt" | "last_error">)
   return row.kind === "revival_ping" || row.attempt > 0 || row.last_error !== null;
 }
 
-/** An expiry counts only for a revival ping or after an attempt. Alerts never cause alerts. */
-export function needsAlert(ended: AlertSubject, { on = ["dead_letter"] }: AlertOptions): boolean {
+/**
+ * Whether the settings ask for an alert about this ending. Alerts never cause alerts. For an expiry
+ * that is not `isMissed`, the store also checks the circumstances that keep it quiet.
+ */
+export function isAlerted(ended: AlertSubject, { on = ["dead_letter"] }: AlertOptions): boolean {
   const event = alertEventOf(ended);
-  if (event === null || !on.includes(event) || ended.kind === ALERT_KIND) return false;
-  return event === "dead_letter" || isMissed(ended);
+  if (event === null || ended.kind === ALERT_KIND) return false;
+  return on.includes(event);
 }
 
 /**
@@ -70,12 +78,13 @@ export function limitAlertOf(
   const { seq, id, kind, deliver_to } = ping;
   const { to, maxAttempts, retryLimit, naming } = options;
   const text = `${stillLimitedText(deliver_to, limit)}. Details: ${commandIn("status", naming)}`;
-  const about = { ref: refOf(seq, naming), id, kind, deliver_to };
+  const title = "Pings have not resumed an agent";
+  const about = { title, text, ref: refOf(seq, naming), id, kind, deliver_to };
   return checkRequest(
     {
       kind: ALERT_KIND,
       deliver_to: to,
-      body: { text, ...about, reason: "still_limited", error: null, attempts: limit.refusals },
+      body: { ...about, reason: "still_limited", error: null, attempts: limit.refusals },
       dedup_key: `${ALERT_KIND}:limit:${id}`,
       ...ownerOf(ping),
     },
@@ -199,7 +208,7 @@ export function alertsOf(
   };
 
   const request = (
-    text: string,
+    { title, text }: Wording,
     key: string,
     { deliver_to, error }: typeof quoted,
   ): CheckedRequest =>
@@ -208,6 +217,7 @@ export function alertsOf(
         kind: ALERT_KIND,
         deliver_to: to,
         body: {
+          title,
           text: text.toWellFormed(),
           ref,
           id: dead.id,
@@ -222,7 +232,7 @@ export function alertsOf(
       { ...DEFAULT_LIMITS, maxAttempts, retryLimit },
     );
 
-  const both = (key: string, first: string, more: string): ReturnType<typeof alertsOf> => ({
+  const both = (key: string, first: Wording, more: Wording): ReturnType<typeof alertsOf> => ({
     first: {
       ...request(first, key, quoted),
       ...owner,
@@ -233,21 +243,54 @@ export function alertsOf(
     },
   });
 
-  const who = `Message ${ref} to ${firstLine(shownDestination(dead.deliver_to))}`;
+  const kind = firstLine(dead.kind);
+  const subject = quotedTitleOf(dead, to) ?? kind;
+  const who = `Message ${ref} (${subject}) to ${firstLine(shownDestination(dead.deliver_to))}`;
+  const startingWith = `starting with message ${ref} (${owner ? kind : subject})`;
+
   if (alertEventOf(dead) === "expired") {
     const retry = `${commandFor("retry", dead.seq, naming)} --expires-in 1h`;
     const list = commandIn("ls --status expired --since 1d", naming);
     return both(
       `${ALERT_KIND}:expired:${hour}`,
-      `${who} expired (${dead.kind}). Retry: ${retry}`,
-      `More messages expired in the last hour. List them: ${list}`,
+      { title: "A message has expired", text: `${who} expired. Retry: ${retry}` },
+      {
+        title: "More messages have expired",
+        text: `More messages expired in the last hour, ${startingWith}. List them: ${list}`,
+      },
     );
   }
 
+  const details = commandFor("show", dead.seq, naming);
   const all = commandIn("ls --status dead_letter --since 1d", naming);
   return both(
     `${ALERT_KIND}:${hour}`,
-    `${who} was dead-lettered: ${deadLetterReason(reason)}. Details: ${commandFor("show", dead.seq, naming)}`,
-    `More messages were dead-lettered in the last hour. List them: ${all}`,
+    {
+      title: "A message was dead-lettered",
+      text: `${who} was dead-lettered: ${deadLetterReason(reason)}. Details: ${details}`,
+    },
+    {
+      title: "More messages were dead-lettered",
+      text: `More messages were dead-lettered in the last hour, ${startingWith}. List them: ${all}`,
+    },
   );
+}
+
+interface Wording {
+  readonly title: string;
+  readonly text: string;
+}
+
+/**
+ * Returns the title of a lost message in quotes; null if it has none, or if it may be private. The
+ * reader of alerts may see the titles of their own messages, and those that `exec` has written.
+ */
+function quotedTitleOf(lost: AlertSubject, alertsTo: string): string | null {
+  const mayBeShown = lost.deliver_to === alertsTo || isJobKey(lost.dedup_key ?? null);
+  const title = mayBeShown ? titleOf(rawBody(lost.payload ?? "") ?? "") : null;
+  if (title === null) return null;
+
+  const characters = Array.from(title.slice(0, 2 * TITLE_LIMIT + 1));
+  const ending = characters.length > TITLE_LIMIT ? "…" : "";
+  return `"${characters.slice(0, TITLE_LIMIT).join("")}${ending}"`;
 }

@@ -61,6 +61,13 @@ export function shownSummary(summary: string): string {
 export const FALLBACK_OF = "fallback-of:";
 export const COPY_KEY_LENGTH: number = FALLBACK_OF.length + 32;
 
+/** Begins the dedup keys of the reports and the overdue alert of `exec`. A job's hash follows. */
+export const JOB_KEY = "exec:";
+
+export function isJobKey(dedupKey: string | null): boolean {
+  return new RegExp(`^${JOB_KEY}[0-9a-f]{16}(?::overdue)?$`).test(dedupKey ?? "");
+}
+
 /**
  * The value of the column `dedup_released` for an occurrence or a fallback copy. A user's message
  * has 0 there while it holds its dedup key, so a user and a runner can each hold the same key once.

@@ -39,6 +39,7 @@ describe("a dead letter", () => {
     if (alert === undefined) throw new Error("there is no alert");
     expect(alert).toMatchObject({ status: "delivered", deliver_to: "me", max_attempts: 3 });
     expect(bodyOf(alert)).toEqual({
+      title: "A message was dead-lettered",
       text: expect.stringMatching(/seat-1.*rejected.*outbox show 1$/),
       ref: "1",
       id: place.rows()[0]?.id,

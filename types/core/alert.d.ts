@@ -22,13 +22,16 @@ export interface AlertOptions extends AttemptLimit {
     readonly naming: Naming;
 }
 /** What an alert needs to know of the message that was dead-lettered or expired. */
-export type AlertSubject = Pick<Dispatch, "seq" | "id" | "kind" | "deliver_to" | "attempt" | "reason_code" | "last_error"> & Partial<Pick<Dispatch, "tenant_id" | "user_id">>;
+export type AlertSubject = Pick<Dispatch, "seq" | "id" | "kind" | "deliver_to" | "attempt" | "reason_code" | "last_error"> & Partial<Pick<Dispatch, "tenant_id" | "user_id" | "dedup_key" | "payload">>;
 /** Returns null for other endings, such as a cancelled or replaced message. */
 export declare function alertEventOf({ reason_code: reason }: AlertSubject): AlertEvent | null;
 /** Whether the expiry of this message needs attention: it is a revival ping, or it was tried. */
 export declare function isMissed(row: Pick<Dispatch, "kind" | "attempt" | "last_error">): boolean;
-/** An expiry counts only for a revival ping or after an attempt. Alerts never cause alerts. */
-export declare function needsAlert(ended: AlertSubject, { on }: AlertOptions): boolean;
+/**
+ * Whether the settings ask for an alert about this ending. Alerts never cause alerts. For an expiry
+ * that is not `isMissed`, the store also checks the circumstances that keep it quiet.
+ */
+export declare function isAlerted(ended: AlertSubject, { on }: AlertOptions): boolean;
 /**
  * Makes the alert for an agent that is still at its limit after several pings. Its body has the
  * same fields as that of every other alert.

@@ -34,6 +34,8 @@ export interface SettleAndClaimOptions {
      * this option, the store may do without notifications, and ask for polls through `nextInMs`.
      */
     readonly isNotified?: boolean | undefined;
+    /** Whether the process of a registered runner is known to have ended. Only SQLite asks. */
+    readonly isGone?: ((holder: string) => boolean) | undefined;
 }
 export interface CatchUp {
     /** Kinds that other runners deliver, and that therefore failed elsewhere. */
@@ -94,7 +96,10 @@ export interface ClaimLimits {
     readonly routeLimits?: ReadonlyMap<string, RouteLimits>;
     /** Lanes that are not claimed. Their messages can still expire. */
     readonly skip?: readonly Lane[];
-    /** Set by library workers. Only they may claim the kinds that belong to handlers. */
+    /**
+     * Set by library workers. Only they may claim the kinds that belong to handlers. While a runner
+     * delivers, they end no overdue message of another kind.
+     */
     readonly forHandlers?: boolean;
     /**
      * The lease in seconds for each kind. Null means that the kind is not claimed; its messages can

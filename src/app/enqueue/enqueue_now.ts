@@ -119,11 +119,14 @@ async function enqueueClaimed(
   plan: Plan,
   holder: string,
 ): Promise<EnqueuedClaimed> {
-  // A runner usually records which routes have their own circuit, but there may be no runner.
-  if (plan.routes.get(request.kind)?.hasCircuit === true) await publishOnce(store, plan);
+  // A runner usually records the circuits and fallbacks of routes, but none may have run yet.
+  const route = routeOf(plan, request.kind);
+  const needsRoutes = route?.hasCircuit === true || route?.fallsBackTo !== undefined;
+  if (needsRoutes) await publishOnce(store, plan);
+
   return store.enqueueClaimed(stored ?? request, {
     holder,
-    leaseS: leaseS(routeOf(plan, request.kind)),
+    leaseS: leaseS(route),
     perDestination: plan.perDestination,
     paceS: plan.paceS,
     routeLimits: routeLimitsOf(plan),

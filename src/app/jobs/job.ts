@@ -1,4 +1,5 @@
 /** A job of `outbox exec`: what identifies it, and what its flags ask for. */
+import { JOB_KEY } from "../../core/stored_text.ts";
 import type { RunResult } from "../../diagnostics/jobs.ts";
 import { users } from "../../platform/files.ts";
 import { sha256 } from "../../platform/hash.ts";
@@ -64,7 +65,7 @@ export function monitoredJob(
 /** @param identity the job's name, or else its directory and its words */
 export function jobKeys(host: string, uid: number, identity: string | readonly string[]): JobKeys {
   const id = sha256(JSON.stringify([host, uid, identity])).slice(0, 16);
-  return { id, reportKey: `exec:${id}`, alertKey: `exec:${id}:overdue` };
+  return { id, reportKey: JOB_KEY + id, alertKey: `${JOB_KEY}${id}:overdue` };
 }
 
 function programName(command: readonly string[], { startError }: JobRun): string {

@@ -9,7 +9,7 @@
  * that throws may still have committed, so the next one sends its token prefix, and the server
  * releases the claims that the runner never received.
  */
-import { alertsOf, type AlertOptions, type AlertSubject, needsAlert } from "../../core/alert.ts";
+import { alertsOf, type AlertOptions, type AlertSubject, isAlerted } from "../../core/alert.ts";
 import type { Entropy } from "../../core/clock.ts";
 import { type LastPause, type Move, moveAfter, SHORT_PAUSE_S } from "../../core/transition.ts";
 import {
@@ -194,13 +194,13 @@ export class Claimant {
     const { alerts } = options;
     const dead = decided
       .flatMap(deadLetterOf)
-      .filter((each) => alerts != null && needsAlert(each, alerts));
+      .filter((each) => alerts != null && isAlerted(each, alerts));
     const first = await this.call(options, { tokenPrefix, turns, decided, dead });
     let last = first;
     for (let calls = 1; calls < CALLS && needsAnotherCall(last); calls += 1)
       last = await this.call(
         { ...options, renew: [] },
-        { tokenPrefix, turns, decided: [], dead: await this.withOwners(last.dying ?? []) },
+        { tokenPrefix, turns, decided: [], dead: await this.withDetails(last.dying ?? []) },
       );
 
     const nextInS = last.has_more && isDrain ? 0 : last.next_in_pace_s;
@@ -338,14 +338,15 @@ export class Claimant {
     return new Map(rows.map((row) => [row.seq, row]));
   }
 
-  /** Adds the tenant and user, which `outbox.unannounced` does not return. */
-  private async withOwners(dying: readonly AlertSubject[]): Promise<readonly AlertSubject[]> {
+  /** Adds the fields that `outbox.unannounced` does not return under the claim lock. */
+  private async withDetails(dying: readonly AlertSubject[]): Promise<readonly AlertSubject[]> {
     if (dying.length === 0) return dying;
-    const owners = await this.db.all<Pick<AlertSubject, "seq" | "tenant_id" | "user_id">>(
-      `SELECT seq, tenant_id, user_id FROM outbox.dispatch_outbox WHERE seq = ANY ($seqs::bigint[])`,
+    const details = await this.db.all<Partial<AlertSubject>>(
+      `SELECT seq, tenant_id, user_id, dedup_key, payload FROM outbox.dispatch_outbox
+       WHERE seq = ANY ($seqs::bigint[])`,
       { seqs: dying.map(({ seq }) => seq) },
     );
-    return dying.map((each) => ({ ...each, ...owners.find(({ seq }) => seq === each.seq) }));
+    return dying.map((each) => ({ ...each, ...details.find(({ seq }) => seq === each.seq) }));
   }
 
   private async alertsFor(dead: readonly AlertSubject[], options: AlertOptions): Promise<object> {

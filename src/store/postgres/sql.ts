@@ -26,6 +26,7 @@ export function sqlOf(db: Queries): Sql {
     now: () => wait(db.now()),
     has: (feature) => wait(hasRevision(db, feature)),
     lockHolds: () => wait(db.value<number>(`SELECT outbox.lock_holds()`)),
+    rememberHolds: () => wait(null), // a trigger does this, for every release and role
     *lockRoutes(purpose) {
       yield* wait(db.run(purpose === "set" ? `${LOCK_ROUTES}; ${LOCK_CLAIMS}` : LOCK_ROUTES));
       if (purpose === "apply") yield* wait(preferIndexes(db));

@@ -8,12 +8,58 @@ import {
   alertsOf,
   type AlertOptions,
   type AlertSubject,
-  needsAlert,
+  isAlerted,
+  isMissed,
 } from "../../core/alert.ts";
+import { BEHIND_CIRCUIT, FALLBACK_OF } from "../../core/stored_text.ts";
+import { MISSED } from "../blockers.ts";
 import type { SettledAndClaimed, Settlement } from "../delivery.ts";
+import { supersededSql } from "../superseded.ts";
+import { SQLITE } from "./dialect.ts";
 import { enqueue } from "./enqueue.ts";
 import type { SettleAndClaimDeps } from "./settle_and_claim.ts";
-import type { Handle } from "./sqlite.ts";
+import { findsAny, type Handle } from "./sqlite.ts";
+
+/** Message `o` was on hold at its expiry. A move counts, because the other database takes over. */
+const WAS_HELD = `EXISTS (SELECT 1 FROM main.dispatch_moving m WHERE m.seq = o.seq) OR EXISTS (
+  SELECT 1 FROM (
+    SELECT deliver_to, kind, ordering_key, created_at AS began_at, ends_at AS ended_at
+    FROM main.dispatch_holds
+    UNION ALL
+    SELECT deliver_to, kind, ordering_key, began_at, ended_at FROM main.dispatch_past_holds) h
+  WHERE o.expires_at BETWEEN h.began_at AND coalesce(h.ended_at, o.expires_at)
+    AND coalesce(h.deliver_to = o.deliver_to, TRUE) AND coalesce(h.kind = o.kind, TRUE)
+    AND (h.ordering_key IS NULL OR h.ordering_key = o.ordering_key))`;
+
+/**
+ * Message `o` is a fallback copy whose original is no loss, or raises the alert itself. Within the
+ * subquery, `o` is that original.
+ */
+const ORIGINAL_SUFFICES = `o.dedup_key GLOB '${FALLBACK_OF}*' AND EXISTS (
+  SELECT 1 FROM (SELECT substr(o.dedup_key, ${FALLBACK_OF.length + 1}) AS original_id)
+  CROSS JOIN main.dispatch_outbox o ON o.id = original_id
+  WHERE CASE WHEN status = 'dead_letter' THEN $alerts_dead_letters
+    ELSE ${MISSED} OR status = 'acked' OR reason_code = 'dispatch.expired.cancelled'
+      OR replaced_by IS NOT NULL OR ${supersededSql(SQLITE)} END)`;
+
+/**
+ * Finds message `$seq` if its expiry without an attempt needs no alert. `outbox.is_quiet_expiry`
+ * has the same rule for PostgreSQL, and docs/reference/monitoring.md#alerts gives the reasons.
+ */
+const QUIET_EXPIRY = `SELECT 1 FROM main.dispatch_outbox o WHERE o.seq = +$seq AND (
+  o.kind IN (SELECT kind FROM main.dispatch_handler_kinds)
+  OR (o.schedule_run_id LIKE '_%@____-__-__T__:__:__.___Z'
+    AND o.reason_summary NOT LIKE '%${BEHIND_CIRCUIT}')
+  OR ${supersededSql(SQLITE)}
+  OR EXISTS (SELECT 1 FROM main.dispatch_fallbacks f WHERE f.seq = o.seq AND f.copy_id IS NOT NULL)
+  OR (${ORIGINAL_SUFFICES})
+  OR ${WAS_HELD})`;
+
+function isQuiet(db: Handle, ended: AlertSubject, { on }: AlertOptions): boolean {
+  if (alertEventOf(ended) !== "expired" || isMissed(ended)) return false;
+  const alerts_dead_letters = Number(on?.includes("dead_letter"));
+  return findsAny(db, QUIET_EXPIRY, { seq: ended.seq, alerts_dead_letters });
+}
 
 /** Returns the messages that became dead letters with these settlements. */
 export function deadLettersOf(
@@ -39,8 +85,9 @@ export function enqueueAlerts(
   { clock, entropy }: SettleAndClaimDeps,
 ): void {
   // There are at most two alerts an hour for each event, so two messages are enough.
+  const losses = dead.filter((each) => isAlerted(each, options) && !isQuiet(db, each, options));
   const reported = ALERT_EVENTS.flatMap((event) =>
-    dead.filter((each) => alertEventOf(each) === event && needsAlert(each, options)).slice(0, 2),
+    losses.filter((each) => alertEventOf(each) === event).slice(0, 2),
   );
   if (reported.length === 0) return;
 

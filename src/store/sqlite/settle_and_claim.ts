@@ -4,7 +4,6 @@
  */
 import type { AlertSubject } from "../../core/alert.ts";
 import type { Clock, Entropy } from "../../core/clock.ts";
-import type { Dispatch } from "../../core/dispatch.ts";
 import { type Move, moveAfter } from "../../core/transition.ts";
 import {
   type CircuitChange,
@@ -24,12 +23,13 @@ import { deadLettersOf, enqueueAlerts } from "./alerts.ts";
 import { circuitKey } from "../../core/circuit_key.ts";
 import { catchUp } from "./catch_up.ts";
 import { applyCircuitOptions, noteFailure, noteSuccess, routeOf } from "./circuits.ts";
-import { countExpired, countLive, endNext, nextInPaceMs } from "./claim.ts";
+import { countLive, nextInPaceMs } from "./claim.ts";
 import { claimDue } from "./claim_due.ts";
 import { waiveCooldown } from "./doubts.ts";
-import { endHolds } from "./holds.ts";
+import { endHolds, forgetHolds } from "./holds.ts";
 import { levelsToSearch } from "./levels.ts";
 import { alignLeases, momentOf } from "./lease_clock.ts";
+import { endOverdue } from "./overdue.ts";
 import { ownership } from "./file/ownership.ts";
 import { applyPace, isPaced } from "./pace.ts";
 import { register } from "./runners.ts";
@@ -42,9 +42,6 @@ export interface SettleAndClaimDeps {
   readonly clock: Clock;
   readonly entropy: Entropy;
 }
-
-/** How many expired or exhausted messages one transaction ends, so that it stays short. */
-const ENDED_AT_ONCE = 256;
 
 /** Fewer rows are as cheap to write one by one. */
 const SMALLEST_BATCH = 2;
@@ -227,18 +224,13 @@ function take(
   if (isThrottled) alignThrottles(db, now);
   alignLeases(db, moment, longestLeaseS(limits));
 
-  const ended: Dispatch[] = [];
-  while (ended.length < ENDED_AT_ONCE) {
-    const row = endNext(db, rules);
-    if (row === null) break;
-    ended.push(row);
-  }
-  countExpired(db, ended.filter((row) => row.reason_code === "dispatch.expired.deadline").length);
+  const ended = endOverdue(db, rules, { clock: deps.clock, isGone: options.isGone });
   report(db, ended, options, deps);
+  if (ended.length > 0) forgetHolds(db);
 
-  // This must come after `endNext`. When a message ends, triggers update the next message of its
-  // key and recount the live claims of its destination. The triggers use an old time, so they count
-  // leases that have ended since as live.
+  // This must come after `endOverdue`. When a message ends, triggers update the next message of
+  // its key and recount the live claims of its destination. The triggers use an old time, so they
+  // count leases that have ended since as live.
   countLive(db, now);
   if (atMost === 0 || !canClaim(limits)) return { taken: ended, nextInPaceMs: null };
 

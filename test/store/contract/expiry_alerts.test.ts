@@ -41,11 +41,11 @@ forEachEngine((open) => {
     ]);
   });
 
-  test("an untried message and a failed alert expire without an alert", async () => {
+  test("a failed alert and an untried one expire without an alert", async () => {
     await using world = await open();
     await world.enqueue({ kind: "dead_letter", ...TTL });
     await world.settle(only(await world.claim()), FAILED);
-    await world.enqueue(TTL);
+    await world.enqueue({ kind: "dead_letter", ...TTL });
     expect(await alertsSent(world, ["dead_letter", "expired"])).toEqual([]);
     expect(await world.count("dispatch_outbox WHERE status = 'expired'")).toBe(2);
   });

@@ -54,3 +54,29 @@ BEGIN
   UPDATE outbox.dispatch_runners SET seen_at = t.now
   WHERE holder = t.holder AND once = 0 AND abs(t.now - seen_at) >= 20;
 END $$;
+
+-- Whether an `outbox run` is active or cron is on time, as `activeRunners` in
+-- src/diagnostics/deliverer.ts judges it from another host. The report of `run --once` has the
+-- interval that it has learned, and the latest sign of life of a long run. Patterns read these two
+-- numbers, because a cast to JSON would raise an error for some characters of other fields.
+CREATE FUNCTION outbox.has_runner(at float8) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+DECLARE
+  silent_s constant float8 := 90;
+  most_skew_s constant float8 := 60;
+  cron_tick_s constant float8 := 60;
+  is_running boolean;
+  started_at float8;
+  report text;
+BEGIN
+  SELECT bool_or(once = 0 AND ended_at IS NULL AND abs(at - seen_at) <= silent_s),
+    max(since) FILTER (WHERE once = 1 AND since <= at + most_skew_s)
+  INTO is_running, started_at FROM outbox.dispatch_runners WHERE path NOT LIKE 'handlers:%';
+  IF is_running OR at - started_at <= 2 * cron_tick_s THEN RETURN true; END IF;
+  IF started_at IS NULL OR NOT has_table_privilege('outbox.dispatch_told'::regclass, 'SELECT') THEN
+    RETURN false;
+  END IF;
+
+  SELECT text INTO report FROM outbox.dispatch_told WHERE topic_key = 'runner once';
+  RETURN abs(at - greatest(started_at, substring(report, ',"at":([0-9]{1,15})')::float8))
+    <= 2 * greatest(cron_tick_s, substring(report, ',"gap_s":([0-9]{1,15})')::float8);
+END $$;

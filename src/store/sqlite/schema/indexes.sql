@@ -111,3 +111,8 @@ CREATE INDEX main.dispatch_aside_to ON dispatch_aside_lanes (deliver_to);
 
 -- This finds the messages of a tenant, in their order.
 CREATE INDEX main.dispatch_tenant ON dispatch_outbox (tenant_id, seq) WHERE tenant_id IS NOT NULL;
+
+-- This finds the overdue messages of one kind, so that a worker does not read those that it leaves.
+CREATE INDEX main.dispatch_overdue
+  ON dispatch_outbox (kind, CASE WHEN attempt >= max_attempts THEN next_attempt_at ELSE expires_at END)
+  WHERE status IN ('pending', 'delivering') AND (attempt >= max_attempts OR expires_at IS NOT NULL);

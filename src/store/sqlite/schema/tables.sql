@@ -178,6 +178,16 @@ CREATE TABLE main.dispatch_holds (
   CONSTRAINT ends_at_is_finite CHECK (abs(ends_at) <= 1e15)
 ) STRICT;
 
+-- Holds that are over, kept until the messages that expired meanwhile have ended. A message that
+-- was on hold at its expiry raises no alert, however late a runner records that expiry.
+CREATE TABLE main.dispatch_past_holds (
+  deliver_to TEXT,
+  kind TEXT,
+  ordering_key TEXT,
+  began_at REAL NOT NULL,
+  ended_at REAL NOT NULL
+) STRICT;
+
 -- Messages that `outbox move` has begun to move to another database, which may have them already.
 --
 --   hold    the row of dispatch_holds that names the other database

@@ -21,6 +21,7 @@
  *   npm run bench -- postgres --only 14 what an open transaction costs
  *   npm run bench -- postgres --only 15 webhooks to 1,000 customers, some of which are down
  *   npm run bench -- postgres --only 16 the disk space of a message
+ *   npm run bench -- overdue            a job beside messages left to a runner: 1 SQLite, 2 PostgreSQL
  *   npm run bench -- web                the page with a million messages: 1 SQLite, 2 PostgreSQL
  *   npm run bench -- tenants            1 a tenant's page and the migration, 2 the cost of a job
  *   npm run bench -- tenants --only 1 --sizes 50000
@@ -54,6 +55,7 @@ import { drain } from "./bench/drain.ts";
 import { execMemory, execTime } from "./bench/exec.ts";
 import { type Growth, growth, growthLines, SIZES } from "./bench/growth.ts";
 import { httpMemory, httpRates } from "./bench/http.ts";
+import { besideOverdue } from "./bench/overdue.ts";
 import { picture } from "./bench/picture.ts";
 import { benchPlace, type Place } from "./bench/place.ts";
 import { broadcastBatches, broadcastDeliveries } from "./bench/postgres/broadcast.ts";
@@ -123,6 +125,11 @@ const ON_SQLITE: readonly Measurement[] = [
   { goals: [18], measure: (place) => tenantsOfFile(place, ROUNDS) },
   { goals: [20], measure: (place) => statusOfFile(place, 20) },
 ];
+
+const OVERDUE = ENGINES.map((engine, at): Measurement => ({
+  goals: [at + 1],
+  measure: (place) => besideOverdue(engine, place, ROUNDS),
+}));
 
 const LIBRARY: readonly Measurement[] = [
   { goals: [1], measure: (place) => peerRates(place, ROUNDS) },
@@ -194,6 +201,7 @@ const benchmark = new Map([
   ["", { measurements: ON_SQLITE, rounds: 30 }],
   ["library", { measurements: LIBRARY, rounds: 30 }],
   ["postgres", { measurements: ON_POSTGRES, rounds: 15 }],
+  ["overdue", { measurements: OVERDUE, rounds: 30 }],
   ["web", { measurements: OF_THE_PAGE, rounds: 7 }],
   ["tenants", { measurements: BY_TENANT, rounds: 36 }],
   ["broadcast", { measurements: BROADCAST, rounds: 9 }],
@@ -204,7 +212,7 @@ const benchmark = new Map([
 ]).get(name);
 if (benchmark === undefined) {
   report(
-    `there is no benchmark "${name}"; say "library", "postgres", "web", "tenants", "broadcast", "producers", "agents", "exec", "turns", or nothing`,
+    `there is no benchmark "${name}"; say "library", "postgres", "overdue", "web", "tenants", "broadcast", "producers", "agents", "exec", "turns", or nothing`,
   );
   process.exit(64);
 }

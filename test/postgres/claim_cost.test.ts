@@ -52,6 +52,23 @@ test("a pass reads few rows beside unrouted messages to many destinations", asyn
 });
 
 test.each([
+  ["expired", { expires_at: "n" }],
+  ["without an attempt left", { attempt: "8" }],
+])("a worker reads few rows beside messages %s that it leaves", async (_, overdue) => {
+  await using schema = await freshSchema();
+  const { db } = schema;
+  await db.run(`BEGIN; ALTER TABLE outbox.dispatch_outbox DISABLE TRIGGER dispatch_enters;
+    INSERT INTO outbox.dispatch_runners (holder, once, since, seen_at, version, path)
+    VALUES ('runner', 0, outbox.clock(), outbox.clock(), '1.2.3', '/bin')`);
+  await db.run(`${load({ kind: "'page'", ...overdue })} ${load(overdue, 1)} ${load({}, 1)}`);
+  const before = await readSoFar(db);
+  const worker = { forHandlers: true, kinds: new Map([["ping", 15]]), defaultLeaseS: null };
+  const { taken } = await new Claimant(db, hostEntropy).settleAndClaim(claiming(worker));
+  expect(taken).toMatchObject([{ seq: MANY + 1 }, { seq: MANY + 2, status: "delivering" }]);
+  expect((await readSoFar(db)) - before).toBeLessThan(50);
+});
+
+test.each([
   ["low messages to its destination", { kind: "'low'" }],
   ["low messages to many destinations", { kind: "'low'", deliver_to: "'a' || n" }],
   ["normal messages of 70 kinds", { kind: "'k' || n % 70", deliver_to: "'a' || n" }],

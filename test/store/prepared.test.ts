@@ -35,6 +35,7 @@ const CLAIMS: Record<string, (db: Handle, seq: number) => unknown> = {
   claimThis: (db, seq) => claimThis(db, seq, limits, hostEntropy.token()),
   refusalOf: (db, seq) => refusalOf(db, seq, limits),
   endNext: (db) => endNext(db, limits),
+  "endNext for a worker": (db) => endNext(db, limits, "kinds of handlers"),
 };
 
 test.each(Object.entries(CLAIMS))("%s compiles nothing on its second call", (_, claim) => {

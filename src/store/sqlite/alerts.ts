@@ -31,11 +31,20 @@ const WAS_HELD = `EXISTS (SELECT 1 FROM main.dispatch_moving m WHERE m.seq = o.s
     AND coalesce(h.deliver_to = o.deliver_to, TRUE) AND coalesce(h.kind = o.kind, TRUE)
     AND (h.ordering_key IS NULL OR h.ordering_key = o.ordering_key))`;
 
+const IS_COPY = `(o.dedup_key GLOB '${FALLBACK_OF}*') IS TRUE`;
+
+/**
+ * Message `o` comes from a schedule, and met no open breaker. A copy does not count, because it
+ * stands for an original that was blocked while a runner was active.
+ */
+const IS_SKIPPED_OCCURRENCE = `o.schedule_run_id LIKE '_%@____-__-__T__:__:__.___Z'
+  AND o.reason_summary NOT LIKE '%${BEHIND_CIRCUIT}' AND NOT (${IS_COPY})`;
+
 /**
  * Message `o` is a fallback copy whose original is no loss, or raises the alert itself. Within the
  * subquery, `o` is that original.
  */
-const ORIGINAL_SUFFICES = `o.dedup_key GLOB '${FALLBACK_OF}*' AND EXISTS (
+const ORIGINAL_SUFFICES = `${IS_COPY} AND EXISTS (
   SELECT 1 FROM (SELECT substr(o.dedup_key, ${FALLBACK_OF.length + 1}) AS original_id)
   CROSS JOIN main.dispatch_outbox o ON o.id = original_id
   WHERE CASE WHEN status = 'dead_letter' THEN $alerts_dead_letters
@@ -48,8 +57,7 @@ const ORIGINAL_SUFFICES = `o.dedup_key GLOB '${FALLBACK_OF}*' AND EXISTS (
  */
 const QUIET_EXPIRY = `SELECT 1 FROM main.dispatch_outbox o WHERE o.seq = +$seq AND (
   o.kind IN (SELECT kind FROM main.dispatch_handler_kinds)
-  OR (o.schedule_run_id LIKE '_%@____-__-__T__:__:__.___Z'
-    AND o.reason_summary NOT LIKE '%${BEHIND_CIRCUIT}')
+  OR (${IS_SKIPPED_OCCURRENCE})
   OR ${supersededSql(SQLITE)}
   OR EXISTS (SELECT 1 FROM main.dispatch_fallbacks f WHERE f.seq = o.seq AND f.copy_id IS NOT NULL)
   OR (${ORIGINAL_SUFFICES})

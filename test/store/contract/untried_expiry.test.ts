@@ -1,7 +1,7 @@
 /** When a message that expires without an attempt raises an alert, and when it stays quiet. */
 import { expect, test } from "bun:test";
 import type { EnqueueRequest } from "../../../src/core/request.ts";
-import { BY } from "../../fixtures/store/changes.ts";
+import { advance, BY, move } from "../../fixtures/store/changes.ts";
 import { Cron } from "../../fixtures/store/cron.ts";
 import { EVERYTHING, hold, times } from "../../fixtures/store/guards.ts";
 import { alertsIn, dispatchSettings, startCron, workerPass } from "../../fixtures/store/losses.ts";
@@ -12,6 +12,7 @@ import { FAILED, REPORT, type World } from "../../support/world.ts";
 const HOUR = 3_600;
 const SEAT = { deliverTo: "seat-1" };
 const PAUSED = { ...FAILED, throttled: true, retryAfterMs: 10 * HOUR * 1_000 };
+const OCCURRENCE = "standup@2026-01-01T09:00:00.000Z";
 const BREAKER = { circuit: { failures: 1, cooldown: "10h" } };
 
 const expiring = (world: World, more: Partial<EnqueueRequest> = {}, inS = 30) =>
@@ -22,12 +23,19 @@ const reported = async (world: World) => (await alertsIn(world)).map(({ ref }) =
 /** Each case plays until the next run, which comes two minutes later. It returns the alerted `seq`. */
 type Case = [string, (world: World, cron: Cron) => Promise<number[]>, object?];
 
-/** Has the route of the kind `page` get this answer, and enqueues a page that waits behind it. */
+/** Has message 1 get this answer, and enqueues message 2, which waits behind it. */
 async function behindFailure(world: World, cron: Cron, answer: object, more = {}) {
   cron.answers["page"] = cron.answers["ping"] = answer;
   await world.enqueue({ max_attempts: 99, ...more, expires_at: null, schedule_run_id: null });
   await cron.run();
   return expiring(world, more, 20 * 60);
+}
+
+/** Leaves message 1 and its copy untried, nine minutes before both expire. */
+async function withWaitingCopy(world: World, cron: Cron) {
+  cron.faulty.add("page").add("sms");
+  await expiring(world, { kind: "page", dedup_key: "k" }, 20 * 60);
+  await cron.minutes(11);
 }
 
 // prettier-ignore
@@ -135,9 +143,8 @@ const CASES: Case[] = [
     return [];
   }, BREAKER],
   ["with a copy that expires too, only the copy alerts", async (world, cron) => {
-    cron.faulty.add("page").add("sms");
-    await expiring(world, { kind: "page" }, 20 * 60);
-    await cron.minutes(21);
+    await withWaitingCopy(world, cron);
+    await cron.minutes(10);
     return [2];
   }],
   ["as the copy of a message that was tried, only the original alerts", async (world, cron) => {
@@ -155,23 +162,40 @@ const CASES: Case[] = [
     return [1];
   }],
   ["as the copy of a message that has arrived, it is quiet", async (world, cron) => {
-    cron.faulty.add("page").add("sms");
-    await expiring(world, { kind: "page" }, 20 * 60);
-    await cron.minutes(11);
+    await withWaitingCopy(world, cron);
     cron.faulty.delete("page");
     await cron.minutes(10);
     expect((await world.row(1)).status).toBe("delivered");
     return [];
   }],
 
+  ["as the copy of a message that was cancelled, it is quiet", async (world, cron) => {
+    await withWaitingCopy(world, cron);
+    await world.store.cancel({ seq: 1 }, BY);
+    await world.advanceClock(HOUR);
+    return [];
+  }],
+  ["as the copy of a message that was replaced, it is quiet", async (world, cron) => {
+    await withWaitingCopy(world, cron);
+    await world.enqueue({ dedup_key: "k", on_duplicate: "replace" });
+    await world.advanceClock(HOUR);
+    return [];
+  }],
+
   ["from a schedule, it is quiet", async (world) => {
-    await expiring(world, { schedule_run_id: "standup@2026-01-01T09:00:00.000Z" });
+    await expiring(world, { schedule_run_id: OCCURRENCE });
     return [];
   }],
   ["from a schedule and behind a breaker, it alerts", async (world, cron) => {
-    await behindFailure(world, cron, FAILED, { schedule_run_id: "standup@2026-01-01T09:00:00.000Z" });
+    await behindFailure(world, cron, FAILED, { schedule_run_id: OCCURRENCE });
     await world.advanceClock(HOUR);
     return [2];
+  }, BREAKER],
+  ["as the copy of a scheduled message behind a breaker, it alerts", async (world, cron) => {
+    cron.faulty.add("sms");
+    await behindFailure(world, cron, FAILED, { kind: "page", schedule_run_id: OCCURRENCE });
+    await cron.minutes(21);
+    return [4];
   }, BREAKER],
   ["with a schedule_run_id of the producer's own, it alerts", async (world) => {
     await expiring(world, { schedule_run_id: "run-7" });
@@ -203,6 +227,31 @@ forEachEngine((open) => {
     expect((await world.row(1)).status).toBe("expired");
     await (await startCron(world)).minutes(1);
     expect(await reported(world)).toEqual([]);
+  });
+
+  rareTest("with expired alone in alerts.on, the copy of a dead letter alerts", async () => {
+    await using world = await open();
+    const cron = new Cron(world, dispatchSettings(), { to: "me", on: ["expired"] });
+    cron.answers["page"] = { kind: "rejected", report: REPORT, error: "HTTP 400" };
+    cron.faulty.add("sms");
+    await expiring(world, { kind: "page" });
+    await cron.run();
+    await cron.minutes(1);
+    expect(await reported(world)).toEqual([2]);
+  });
+
+  rareTest("during a move, only the database that takes it over alerts", async () => {
+    await using world = await open();
+    await using target = await open();
+    await expiring(world);
+    target.deps.entropy.id(); // or its alert would get the ID of the moved message
+    await advance(move(world, target), "entered");
+    for (const each of [world, target]) {
+      await each.advanceClock(60);
+      await startCron(each);
+      expect((await each.row(1)).status).toBe("expired");
+    }
+    expect([await reported(world), await reported(target)]).toEqual([[], [1]]);
   });
 
   test("a weekend of sleep raises no alert for schedules and replacing updates", async () => {

@@ -7,6 +7,8 @@ groups:
       - alert: OutboxRunnerDown
         # No scraped runner answers, a database has no runner, a textfile is stale or has
         # disappeared within the last hour, or there are no metrics at all.
+        # If your application only drains, alert on outbox_oldest_due_seconds in place of
+        # outbox_runner_active, which is always 0 then.
         expr: >
           max by (job) (up{job=~"outbox.*"}) == 0
           or outbox_runner_active == 0

@@ -22,6 +22,7 @@ import {
   expiresFirst,
   type Explainable,
   type ExplainContext,
+  isDrained,
   lastErrorOf,
 } from "./explain_context.ts";
 import { expiryFor, hasExpired, inShell, fixForMessage, type Fix, sendAgain } from "./fixes.ts";
@@ -68,6 +69,7 @@ export function awaitingRetry(row: Explainable, explainContext: ExplainContext):
 function retryTimeText(row: Explainable, explainContext: ExplainContext): string {
   if (row.next_attempt_at > explainContext.now)
     return `in ${ahead(row.next_attempt_at, explainContext)}`;
+  if (isDrained(row, explainContext)) return "on the next drain";
   return delivererFor(row, explainContext).is === "cron" ? "on the next run" : "now";
 }
 

@@ -301,6 +301,14 @@ export function noWorker(kind: string): Cause {
   });
 }
 
+/** For a late message of a kind that the application handles without a worker. */
+export function undrained(kind: string, drainedAt: number, view: View): Cause {
+  return {
+    ...noWorker(kind),
+    whatNext: `The application last attempted this kind ${lasting(drainedAt, view)} ago, but has left a message until it was late. Call drain more often, or start a worker.`,
+  };
+}
+
 export function runOnce(view: View): Fix {
   return inShell("Deliver now", `outbox run --once${runnerFlags(view)}`, "runner");
 }

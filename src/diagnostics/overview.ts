@@ -130,6 +130,10 @@ export function runnersText(hosts: readonly string[]): string {
   return `${hosts.length} runners are active on ${where}.`;
 }
 
+export function drainText(drainedAt: number, view: Pick<View, "now">): string {
+  return `An application last made an attempt ${lasting(drainedAt, view)} ago, without a worker.`;
+}
+
 export function delivererText(deliverer: Deliverer, view: Pick<View, "now">): string {
   switch (deliverer.is) {
     case "running": {

@@ -219,7 +219,7 @@ function severityOf(
   switch (cause.is) {
     case "no runner":
       return {
-        ...(hasRunningWorker(explainContext) ? NEEDS_ATTENTION : STOPS_DELIVERY),
+        ...(hasActiveHandlers(explainContext) ? NEEDS_ATTENTION : STOPS_DELIVERY),
         isSymptom: true,
       };
     case "no command":
@@ -278,7 +278,7 @@ function severityWithoutCommand(
       ? informational()
       : informational("delegated");
 
-  const canSendOtherKinds = explainContext.canSend || hasRunningWorker(explainContext);
+  const canSendOtherKinds = explainContext.canSend || hasActiveHandlers(explainContext, first.kind);
   return canSendOtherKinds ? NEEDS_ATTENTION : STOPS_DELIVERY;
 }
 
@@ -291,12 +291,17 @@ function severityWhenDue(cause: Cause, first: Explainable, { now }: View): Probl
   return hasLongPause ? informational() : null;
 }
 
-function hasRunningWorker({ workers }: ExplainContext): boolean {
-  return [...(workers?.values() ?? [])].some(({ is }) => is === "running");
+/**
+ * Whether an application runs a worker, or drains a kind.
+ * @param stuckKind a kind whose drains do not count, because its messages are not being taken
+ */
+function hasActiveHandlers({ workers, drainedAt }: ExplainContext, stuckKind?: string): boolean {
+  const hasWorker = [...(workers?.values() ?? [])].some(({ is }) => is === "running");
+  return hasWorker || [...(drainedAt?.keys() ?? [])].some((kind) => kind !== stuckKind);
 }
 
 function isNobodyDelivering(explainContext: ExplainContext): boolean {
-  return explainContext.deliverer.is === "none" && !hasRunningWorker(explainContext);
+  return explainContext.deliverer.is === "none" && !hasActiveHandlers(explainContext);
 }
 
 /** A message that is probing an open circuit, or will try it again, is waiting for that circuit. */

@@ -18,6 +18,7 @@ import {
   type ExplainContext,
   delivererFor,
   type Explainable,
+  isDrained,
   type Need,
 } from "./explain_context.ts";
 import { causeOf, hasClaim } from "./waiting_cause.ts";
@@ -125,8 +126,8 @@ export function unreadyProblems(
   const needed = needs.flatMap((need) => {
     const runner = delivererFor(need, explainContext);
     const isHandled = explainContext.workers?.has(need.kind) === true;
-    // A drain of the library does not register itself, but its claims are signs of life.
-    if (isHandled && hasClaim(need, explainContext)) return [];
+    // A drain of the library does not register itself, but its attempts are signs of life.
+    if (isHandled && (hasClaim(need, explainContext) || isDrained(need, explainContext))) return [];
     if (runner.evidence?.isFresh === true)
       return faultsOf(runner, need.kind).map((it) =>
         faultProblem(runner, it, it.isRepaired ? "waits" : "blocked"),

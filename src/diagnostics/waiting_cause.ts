@@ -34,14 +34,16 @@ import {
   noRunner,
   noWorker,
   runOnce,
+  undrained,
   whenText,
 } from "./causes.ts";
-import { CRON_TICK_S, pickupTimeoutS } from "./deliverer.ts";
+import { CRON_TICK_S, LATE_S, pickupTimeoutS } from "./deliverer.ts";
 import {
   circuitOf,
   delivererFor,
   type Explainable,
   type ExplainContext,
+  isDrained,
   lastErrorOf,
   type Need,
 } from "./explain_context.ts";
@@ -212,8 +214,10 @@ function due(row: Explainable, explainContext: ExplainContext): Cause {
   if (isPaced(row, now)) return rateLimited(row, row.paced_until ?? 0, explainContext);
   const lateS = now - row.next_attempt_at;
   const why = lateS < 1 ? "due now" : `due for ${lasting(row.next_attempt_at, explainContext)}`;
-  if (isBusy || claimableS(row, explainContext) <= pickupTimeoutS(deliverer))
-    return cause({ is: "due", tone: "waits", why });
+  const isInTime =
+    awaitsDrain(row, explainContext) ||
+    claimableS(row, explainContext) <= pickupTimeoutS(deliverer);
+  if (isBusy || isInTime) return cause({ is: "due", tone: "waits", why });
   return cause({
     is: "due",
     tone: "blocked",
@@ -221,6 +225,11 @@ function due(row: Explainable, explainContext: ExplainContext): Cause {
     why: `${why}, but no runner has claimed it`,
     fixes: [runOnce(explainContext)],
   });
+}
+
+/** Whether the application drains this kind, and its next drain may still take the message in time. */
+function awaitsDrain(row: Explainable, explainContext: ExplainContext): boolean {
+  return isDrained(row, explainContext) && claimableS(row, explainContext) <= LATE_S;
 }
 
 /** Whether a message of the same kind is being sent. */
@@ -280,8 +289,13 @@ function missingRunner(row: Explainable, explainContext: ExplainContext): Cause 
       `It has been due for ${lasting(row.next_attempt_at, explainContext)}.`,
       explainContext,
     );
+
   // A drain of the library does not register itself, but its claims show that it is running.
-  return hasClaim(row, explainContext) ? null : noWorker(row.kind);
+  if (hasClaim(row, explainContext) || awaitsDrain(row, explainContext)) return null;
+  const drainedAt = explainContext.drainedAt?.get(row.kind);
+  return drainedAt === undefined
+    ? noWorker(row.kind)
+    : undrained(row.kind, drainedAt, explainContext);
 }
 
 /**

@@ -31,6 +31,7 @@ import { type DeadLetterCount, NEW_DEAD_LETTER_S } from "../../diagnostics/losse
 import { OVERDUE_TOPIC } from "../../diagnostics/overdue.ts";
 import {
   delivererText,
+  drainText,
   headline,
   runnersText,
   type MessageTotals,
@@ -101,6 +102,8 @@ export interface DatabaseState {
   readonly deadLetters: readonly DeadLetters[];
   readonly runners: Runners;
   readonly deliverer: Deliverer;
+  /** When an application last made an attempt without a worker; null unless that is recent. */
+  readonly drainedAt: number | null;
   /** The time of the database, epoch seconds. */
   readonly now: number;
   /** Totals are added up over all sources, so `nextDueAt` is by the clock of this machine. */
@@ -370,8 +373,14 @@ export async function readDatabase(
   };
 
   const deadLetters = await store.deadLetters();
+  const drainTimes = [...(explainContext.drainedAt?.values() ?? [])];
+  const who = {
+    runners,
+    deliverer,
+    drainedAt: drainTimes.length > 0 ? Math.max(...drainTimes) : null,
+  };
   return {
-    content: { metrics, happened, series, groups, deadLetters, runners, deliverer, now, totals },
+    content: { metrics, happened, series, groups, deadLetters, ...who, now, totals },
     facts,
   };
 }
@@ -440,8 +449,19 @@ export function totalsOf(read: readonly DatabaseState[]): MessageTotals {
   };
 }
 
-/** Says who delivers. One runner serves all sources, so one source is enough. */
+/** Says who delivers: a runner, an application that drains, or both. */
 export function whoDelivers(read: readonly DatabaseState[]): readonly string[] {
+  const [drain] = read.flatMap(({ drainedAt, now }) =>
+    drainedAt === null ? [] : drainText(drainedAt, { now }),
+  );
+  if (drain === undefined) return runnerLines(read);
+
+  const hasHadRunner = read.some(({ deliverer: it }) => it.is !== "none" || it.last !== null);
+  return hasHadRunner ? [...runnerLines(read), drain] : [drain];
+}
+
+/** One runner serves all sources, so one source is enough. */
+function runnerLines(read: readonly DatabaseState[]): readonly string[] {
   const team = read
     .map(({ runners }) => hostsAtWork(runners, { standingOf, parseHolder }))
     .find((hosts) => hosts.length > 1);

@@ -127,14 +127,21 @@ export async function inspectSource(
     hasOwnCircuit: (kind: string) => hasOwnTransport(settings.dispatch.routes.get(kind)),
   };
 
+  // A dead worker that is still on record must be reported, whatever else attempts its kinds.
+  const workerless = reserved.filter((kind) => runnersFor(kind, runners).running.length === 0);
+  let drainedAt: ReadonlyMap<string, number> | undefined;
+
   const explainContextFor: Surroundings["explainContextFor"] = async (rows, groups = []) => {
     const { holds, firsts, destinations, apart, isBusy } = await store.blockers(rows);
     const overdue = [...rows, ...firsts].filter((row) => isOverdue(row, view.now));
     const isAsked =
       delegatedKinds.length > 0 || (groups.length > 0 && (isRanked || overdue.length > 0));
 
+    if (workerless.length > 0) drainedAt ??= await store.drainedAt(workerless);
+
     return {
       ...common,
+      ...(drainedAt && { drainedAt }),
       isBusy,
       claimed: isBusy && isAsked ? await liveClaims(store, view.now) : [],
       waiting: groups.map(({ first }) => first),

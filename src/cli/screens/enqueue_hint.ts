@@ -12,7 +12,8 @@ import {
 } from "../../app/status/surroundings.ts";
 import type { Answer } from "../../core/dispatch.ts";
 import { refOf } from "../../core/ref.ts";
-import { noRunner } from "../../diagnostics/causes.ts";
+import { noRunner, noWorker } from "../../diagnostics/causes.ts";
+import { isDrained } from "../../diagnostics/explain_context.ts";
 import type { Note } from "../../diagnostics/fixes.ts";
 import { waiting } from "../../diagnostics/problems.ts";
 import type { Store } from "../../store/store.ts";
@@ -42,16 +43,20 @@ export async function printEnqueueHint(
 async function noteOf(
   store: Store,
   created: readonly Answer[],
-  { view, deliverer, faults }: Surroundings,
+  { view, deliverer, faults, handled, explainContextFor }: Surroundings,
 ): Promise<Note | null> {
   const [first] = created;
   const found = first === undefined ? null : await store.find(first);
   if (found === null) return null;
 
   const { row } = found;
+  const isHandled = handled.includes(row.kind);
+  if (isHandled && isDrained(row, await explainContextFor([]))) return null;
+
   const fault = faults.faultOf(row.kind);
   const hasNeverRun = deliverer.is === "none" && deliverer.last === null;
-  const cause = fault?.isUnset === true ? fault : hasNeverRun ? noRunner("", view) : null;
+  const missing = isHandled ? noWorker(row.kind) : noRunner("", view);
+  const cause = fault?.isUnset === true ? fault : hasNeverRun ? missing : null;
   if (cause === null) return null;
 
   const who =

@@ -1,6 +1,6 @@
 /**
  * Hints for unknown options. They say what the library has in place of a setting of the command
- * line, or where a misplaced option belongs.
+ * line or an option of another queue, or where a misplaced option belongs.
  */
 
 function byName(hints: Readonly<Record<string, string>>): ReadonlyMap<string, string> {
@@ -9,11 +9,90 @@ function byName(hints: Readonly<Record<string, string>>): ReadonlyMap<string, st
   );
 }
 
-const ANYWHERE = {
-  "max_attempts retry_for expires_in timeout backoff priority":
-    "set it for a kind, in createOutbox(db, { kinds })",
+const FOR_A_KIND = "set it for a kind, in createOutbox(db, { kinds })";
+
+/** Options of a kind or a worker that a single message does not have. */
+const MISPLACED = {
+  "retry_for timeout backoff": FOR_A_KIND,
   "concurrency per_destination pace": "set it for a kind, or in the options of work()",
   "circuit catch_up schedules retention": "set it in the options of work()",
+};
+
+/**
+ * The options that pg-boss and graphile-worker have for a job, a queue or a schedule. Several look
+ * like an option of outbox that would lose or delay work, so a hint never names the look-alike.
+ */
+const PEER_JOBS = {
+  "data payload": "pass it as the body, which must be an object",
+  "identifier task": "use kind",
+  options: "put each option directly into this object",
+  id: "pass it to enqueue() as dedup_key; outbox chooses the ID",
+  "startAfter runAt": 'pass not_before (a Date) or delay (such as "30s") to enqueue()',
+  retryLimit: "use max_attempts, and add 1 for the first attempt",
+  maxAttempts: "use max_attempts",
+  "retryDelay retryBackoff retryDelayMax":
+    "set backoff: { base, max } for the kind; for a fixed delay, give both the same duration",
+  expireInSeconds: "set timeout for the kind, which limits how long its handler runs",
+  retentionSeconds: "set expires_in for the kind, which drops a message that has waited too long",
+  deleteAfterSeconds: "set retention.delivered in the options of work(); it applies to all kinds",
+  "jobKey jobKeyMode":
+    'pass dedup_key together with on_duplicate: "replace" to enqueue(); the newest body and due time win',
+  "singletonKey policy":
+    'for the policies short, stately and exclusive, pass dedup_key with on_duplicate: "replace" to enqueue(), ' +
+    "and begin the key with the kind; for singleton, use deliver_to with per_destination: 1; " +
+    "for key_strict_fifo, use ordering_key; for standard, remove it",
+  singletonSeconds:
+    "pass dedup_key together with dedup_window_seconds to enqueue(), and begin the key with the kind",
+  singletonNextSlot:
+    'pass dedup_key with on_duplicate: "replace" to enqueue(), and the end of the period as not_before',
+  queueName:
+    "pass it to enqueue() as deliver_to, and set per_destination: 1 for the kind, or in work() if several kinds share the queue",
+  "group groupConcurrency localGroupConcurrency":
+    "pass the group's ID to enqueue() as deliver_to, and set per_destination for the kind; it counts across all workers",
+  deadLetter:
+    "remove it, because a failed message stays as a dead letter, which retry() sends again",
+  "flags forbiddenFlags minPriority maxPriority":
+    "give these messages their own kind, because a worker takes only the kinds of its handlers",
+  "heartbeatSeconds heartbeatRefreshSeconds minResetLockedInterval maxResetLockedInterval":
+    "set lease in the options of work(); a worker renews its leases by itself",
+  warningQueueSize: "alert on the metric outbox_dispatches",
+  "partition returnId": "remove it, because outbox has no such option",
+  precision: "remove it, because a cron expression with six fields always has seconds",
+  tz: "set timezone for the schedule",
+  backfillPeriod: "remove it; after downtime, a schedule sends one message for all missed times",
+};
+
+/** The options that pg-boss and graphile-worker have for a worker and its connection. */
+const PEER_WORKERS = {
+  "localConcurrency concurrentJobs": "set concurrency in the options of work()",
+  localQueue: "set prefetch in the options of work()",
+  "batchSize perJobResults": "remove it, because a handler gets one message at a time",
+  includeMetadata: "remove it, because a handler always gets the stored row as dispatch",
+  ignoreStartAfter: "in a test, pass skip_waits to drain()",
+  "transactional transactionTimeoutSeconds":
+    "open a transaction in the handler, and skip a repeat with outbox.inbox.record()",
+  "notify useListenNotify pollInterval pollingIntervalSeconds notifyPollingIntervalSeconds":
+    "remove it, because an enqueue wakes the worker",
+  "burstWhenReadyExceeds burstWhenBatchFull orderByCreatedOn completeJobBatchDelay failJobBatchDelay getQueueNameBatchDelay":
+    "remove it, because the worker decides how to claim messages and store their results",
+  "taskList taskDirectory fileExtensions": "pass the handlers to work(), as the first argument",
+  "crontab crontabFile parsedCronItems": "set schedules in the options of work()",
+  "workerId instanceName": "set name in the options of work()",
+  "events logger": "pass on_event to work()",
+  "noHandleSignals gracefulShutdownAbortTimeout":
+    "call worker.stop({ grace }) in your own signal handler",
+  timeoutSeconds: "pass a signal to drain(), such as AbortSignal.timeout(ms)",
+  "db pgPool connectionString maxPoolSize":
+    "pass your pool to createOutbox(), and your transaction to enqueue(), as the first argument",
+  "useNodeTime preparedStatements noPreparedStatements preset":
+    "remove it, because outbox has no such option",
+};
+
+const PEERS = { ...PEER_JOBS, ...PEER_WORKERS };
+
+const ANYWHERE = {
+  ...MISPLACED,
+  "max_attempts expires_in priority": FOR_A_KIND,
   "to deliver_to defaults":
     "set deliver_to for a kind, or pass it to enqueue(); the lookup of webhook() can return a URL for each destination",
   "method form max_text max_title expect success_statuses":
@@ -24,6 +103,7 @@ const ANYWHERE = {
 /** For the options of `createOutbox`, a kind and a worker. */
 export const COUNTERPARTS: ReadonlyMap<string, string> = byName({
   ...ANYWHERE,
+  ...PEERS,
   "http url sign headers allow_private permanent_statuses":
     "pass webhook(() => ({ url })) to work() as the kind's handler; its result also takes sign, headers, allow_private and permanent_statuses",
   "notify_template stdin env":
@@ -39,6 +119,27 @@ export const COUNTERPARTS: ReadonlyMap<string, string> = byName({
     "set it for outbox run, because the library does not watch agents",
   interval: "remove it, because an enqueue wakes the worker",
   limits: "check the size of a body with the body option of its kind",
+});
+
+/** For `enqueue` and `enqueueMany`. It must list no valid field, because each one is refused. */
+export const ENQUEUE_COUNTERPARTS: ReadonlyMap<string, string> = byName({
+  ...MISPLACED,
+  ...PEERS,
+  name: "use kind",
+});
+
+/** For the options of a schedule. */
+export const SCHEDULE_COUNTERPARTS: ReadonlyMap<string, string> = byName({
+  ...ANYWHERE,
+  ...PEERS,
+  match: "use cron",
+  "key identifier": "use it as the schedule's name, which is its key in schedules",
+  "jobKey jobKeyMode singletonKey": "set replace: true to keep only the newest waiting message",
+  "id startAfter singletonSeconds singletonNextSlot":
+    "remove it, because a schedule enqueues one message at each of its times",
+  retryLimit: "set max_attempts for the kind, and add 1 for the first attempt",
+  maxAttempts: "set max_attempts for the kind",
+  "queueName group": "use deliver_to, and set per_destination for the kind",
 });
 
 /** For what the lookup of a webhook returns. */

@@ -10,7 +10,7 @@ import { warnOfLostTypes } from "./typed_bodies.ts";
 import { isTyped, kindOf, limitOf, validateBody } from "./kinds.ts";
 import { warnOfMistakes } from "./mistakes.ts";
 import { object, withoutDates } from "./options.ts";
-import { requestOf, withDefaultExpiry } from "./request.ts";
+import { refuseCounterparts, requestOf, withDefaultExpiry } from "./request.ts";
 
 type Given = EnqueueOptions & { readonly kind: string; readonly body: object };
 
@@ -54,6 +54,8 @@ export function enqueueMany(
     try {
       if (object(message) !== null)
         throw bad(`expected { kind, body }, but got ${nameOf(message)}`);
+      // A job of another queue has its kind under another name.
+      if (message.kind === undefined) refuseCounterparts(message);
       const request = check(tx, kinds, message, count);
       if (!(request instanceof Promise)) return request;
       const named = request.catch(fail);

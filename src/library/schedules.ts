@@ -10,6 +10,7 @@ import { localZoneName } from "../platform/zone.ts";
 import type { Plan } from "../runner/plan.ts";
 import type { Kinds, ScheduleOptions, WorkOptions } from "./api.ts";
 import { bad, boolean, type Check, checkOptions } from "./arguments.ts";
+import { SCHEDULE_COUNTERPARTS } from "./counterparts.ts";
 import { warnOfLostTypes } from "./typed_bodies.ts";
 import { kindOf, limitOf, validateBody } from "./kinds.ts";
 import { duration, object } from "./options.ts";
@@ -78,7 +79,7 @@ function fieldsOf(
   options: ScheduleOptions,
   kinds: Kinds | undefined,
 ): Omit<ScheduleFields, "name"> {
-  checkOptions("its options", options, SCHEDULE_OPTIONS);
+  checkOptions("its options", options, SCHEDULE_OPTIONS, SCHEDULE_COUNTERPARTS);
   const { kind, text, ordering_key } = options;
   const msOf = (it?: string): number | undefined => (it ? parseDuration(it) : undefined);
   const fields = { ...options, every: msOf(options.every), expires_in: msOf(options.expires_in) };

@@ -22,7 +22,7 @@ export const SYNONYMS: Readonly<Record<string, string>> = {
   max_text: "max_length truncate",
   success_statuses: "success_code success_status ok_status expected_status",
   permanent_statuses: "permanent_code permanent_status fatal_status",
-  timeout: "time_limit request_timeout command_timeout",
+  timeout: "time_limit request_timeout command_timeout expire_in_seconds",
   max_attempts:
     "attempt retry retries max_retry max_retries retry_limit retry_count retry_max tries " +
     "max_tries",
@@ -32,8 +32,11 @@ export const SYNONYMS: Readonly<Record<string, string>> = {
   "backoff.max": "cap maximum max_delay max_backoff max_interval",
   permanent_exit_codes: "exit_code fatal_exit_code no_retry_exit_code",
   env: "environment env_var var variable",
-  concurrency: "worker thread parallel parallelism max_worker max_concurrency max_concurrent",
-  per_destination: "concurrency parallel parallelism max_concurrency max_in_flight",
+  concurrency:
+    "worker thread parallel parallelism max_worker max_concurrency max_concurrent " +
+    "local_concurrency concurrent_job",
+  per_destination:
+    "concurrency parallel parallelism max_concurrency max_in_flight group_concurrency",
   pace: "rate rate_limit max_rate throttle rps per_second per_minute min_interval",
   fallback: "failover escalate escalation",
   after: "delay timeout wait",

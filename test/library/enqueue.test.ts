@@ -164,7 +164,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(await hintOf({ text: "x".repeat(2 ** 20) }, {})).toBe(
       "store the content elsewhere, and enqueue a reference to it",
     );
-    expect(await hintOf({}, { startAfter: 5 })).toMatch(/valid fields: .*delay, expires_in/);
+    expect(await hintOf({}, { later: 5 })).toMatch(/valid fields: .*delay, expires_in/);
   });
 });
 

@@ -44,6 +44,9 @@ const HOLDS = "outbox hold without flags lists the holds";
 const RECURRING = "outbox schedules lists recurring messages; for one message, use enqueue --delay";
 const PACE = "the rate limit for each destination is the setting dispatch.pace, such as 5/s";
 const RETRIES = "the settings max_attempts, retry_for and backoff under dispatch control retries";
+const TIMEOUT = "the setting dispatch.timeout limits how long an attempt runs";
+const REPLACE = "it needs --dedup-key, which on its own stays taken after the delivery";
+const ONE_AT_A_TIME = "the setting dispatch.per_destination limits its simultaneous attempts";
 const TUNING = "the settings control concurrency, backoff and logging";
 const REQUEST = "a route in the settings describes the request";
 const FILTERS = "select messages by ID, or with filters such as --to, --kind and --search";
@@ -137,7 +140,8 @@ export const COMMANDS = table(SAME_COMMANDS, [
   ["run+--exec run+--command run+--cmd enqueue+--exec enqueue+--command enqueue+--cmd", "exec"],
   ["web+--d web+--daemon", "help service", DAEMON],
   ["run+--concurrency run+--workers run+--interval run+--log-level", "help settings", TUNING],
-  ["enqueue+--backoff enqueue+--retry-delay", "help settings", RETRIES],
+  ["enqueue+--backoff enqueue+--retry-delay enqueue+--retry-backoff", "help settings", RETRIES],
+  ["enqueue+--timeout enqueue+--expire-in-seconds", "help settings", TIMEOUT],
   ["enqueue+--priority enqueue+--prio enqueue+--urgent", "help settings", PRIORITY_HINT],
   ["enqueue+--cron enqueue+--every enqueue+--repeat", "help schedules", RECURRING],
   ["enqueue+--interval schedules+--cron schedules+--add", "help schedules", RECURRING],
@@ -189,8 +193,8 @@ const SAME_FLAGS: Rows = [
   ["n", "--limit|--dry-run"],
   ["lines max", "--limit"],
   ["r reverse asc", "--oldest"],
-  ["idempotency-key dedup dedupe singleton-key", "--dedup-key"],
-  ["group group-id partition-key order-key", "--ordering-key"],
+  ["idempotency-key dedup dedupe", "--dedup-key"],
+  ["group-id partition-key order-key", "--ordering-key"],
   ["attempts tries", "--max-attempts"],
   ["at when eta send-at run-at start-after", "--reset-epoch|--not-before"],
   ["in countdown", "--reset-in|--delay"],
@@ -225,7 +229,11 @@ export const FLAGS = table(SAME_FLAGS, [
   ["last latest head", "--limit|--since"],
   ["a A all", "--all|--limit 0"],
   ["key id unique fifo", "--dedup-key|--ordering-key"],
-  ["retries retry max-retries retry-limit", "--max-attempts|--retry-for"],
+  ["job-key job-key-mode singleton-key", "--on-duplicate replace", REPLACE],
+  ["singleton-seconds", "--dedup-window"],
+  ["group queue-name", "--to", ONE_AT_A_TIME],
+  ["retries retry max-retries", "--max-attempts|--retry-for"],
+  ["retry-limit", "--max-attempts", "add 1 for the first attempt"],
   ["at time schedule for in duration", "--delay|--not-before|--for|--until"],
   ["after", "--delay|--not-before|--since"],
   ["timeout", "--expires-in|--ttl|--for"],
@@ -237,6 +245,7 @@ export const FLAGS = table(SAME_FLAGS, [
   ["p port bind address addr", "--port|--host|--listen"],
   ["append merge update", "--add"],
   ["q silent quiet", "", "this command has no quiet mode"],
+  ["tz", "", "the environment variable TZ sets the time zone"],
   ["y yes confirm", "", "no command asks for confirmation"],
   ["v vv verbose debug", "", "the setting log.level controls what a runner logs"],
 ]);

@@ -11,7 +11,7 @@ test("docs/reference/enqueue.md lists exactly the options that enqueue accepts",
     .filter((row) => !row.endsWith("| SQL |"))
     .flatMap((row) => row.split("|")[1]?.match(/\w+(?=`)/g) ?? []);
   using db = new Database(":memory:");
-  const hint = await Promise.try(() => createOutbox(db).enqueue(db, "k", {}, { id: 1 } as object))
+  const hint = await Promise.try(() => createOutbox(db).enqueue(db, "k", {}, { typo: 1 } as object))
     .then(() => "")
     .catch((error: OutboxError) => error.hint);
   const accepted = hint.replace("valid fields: ", "").split(", ");

@@ -39,6 +39,7 @@ const SHOP_PAGES = [
   "docs/reference/library.md",
   "docs/running-webhooks.md",
   "docs/schedules.md",
+  "docs/switching.md",
   "docs/workers.md",
 ];
 

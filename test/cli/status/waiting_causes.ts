@@ -3,8 +3,8 @@ import type { Dispatch } from "../../../src/core/dispatch.ts";
 import type { Cause } from "../../../src/diagnostics/causes.ts";
 import { hostName, ownHolder } from "../../../src/platform/host.ts";
 import { routeBetween } from "../../../src/store/move.ts";
-import { workerPath } from "../../../src/store/runners.ts";
-import { CIRCUIT, FAILED, only, type World } from "../../support/world.ts";
+import { REPORT_TOPIC, workerPath } from "../../../src/store/runners.ts";
+import { CIRCUIT, FAILED, HOLDER, only, type World } from "../../support/world.ts";
 import type { Desk } from "./desk.ts";
 
 export const OPENS = { circuit: { failures: 1, cooldownS: 60 } };
@@ -37,6 +37,10 @@ export class Sender {
       await world.sql(`INSERT INTO dispatch_handler_kinds (kind) VALUES ('ping'), ('page')`);
 
     const path = isWorker ? workerPath(["ping", "page"]) : "/bin";
+    // The arranged attempts stand for those of earlier workers, and must not look like drains.
+    for (const holder of isWorker ? [HOLDER, KILLED.holder] : [])
+      await world.store.beginNotice(REPORT_TOPIC + holder, JSON.stringify({ path }));
+
     const enter = { once: false, version: "1", path, gone: [], priorities };
     await world.sql(`DELETE FROM dispatch_runners WHERE holder = '${ownHolder()}'`);
     await world.claim({ atMost: 0 }, { holder: ownHolder(), enter });

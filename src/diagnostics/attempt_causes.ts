@@ -112,7 +112,8 @@ export function underWay(row: Explainable, explainContext: ExplainContext): Caus
     });
 
   const isLate = hasExpired(row, explainContext.now);
-  const isNobodyThere = delivererFor(row, explainContext).is === "none";
+  const hasDrains = isDrained(row, explainContext);
+  const isNobodyThere = !hasDrains && delivererFor(row, explainContext).is === "none";
   const isAhead = row.next_attempt_at > explainContext.now;
   const leaseEnd = `lease ends in ${ahead(row.next_attempt_at, explainContext)}`;
   const lease = isAhead
@@ -130,7 +131,7 @@ export function underWay(row: Explainable, explainContext: ExplainContext): Caus
     ? "It has expired and will not be retried."
     : row.attempt >= row.max_attempts
       ? "It has no attempts left and will not be retried."
-      : `A runner will${when} retry it${isNobodyThere ? ", but none is active" : ""}.`;
+      : `${hasDrains ? "The next drain" : "A runner"} will${when} retry it${isNobodyThere ? ", but none is active" : ""}.`;
   const lacksWorker = isNobodyThere && explainContext.workers?.has(row.kind) === true;
   const silence = `for ${lasting(row.next_attempt_at, explainContext)}`;
 

@@ -123,6 +123,8 @@ export declare function noRunner(whatNext: string, view: View & {
 }): Cause;
 export declare const START_WORKER = "This kind belongs to an application's handler. Start the application, or give the kind back with outbox.release(kind).";
 export declare function noWorker(kind: string): Cause;
+/** For a late message of a kind that the application handles without a worker. */
+export declare function undrained(kind: string, drainedAt: number, view: View): Cause;
 export declare function runOnce(view: View): Fix;
 export declare function printCronLine(view: View): Fix;
 /** Returns the time since a moment: `5m`. */

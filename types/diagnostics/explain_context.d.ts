@@ -47,6 +47,11 @@ export interface ExplainContext extends View {
     readonly deliverer: Deliverer;
     /** For each kind that belongs to a handler, the library worker that delivers it. */
     readonly workers?: ReadonlyMap<string, Deliverer>;
+    /**
+     * The kinds that an application has recently handled without a worker, as with `drain`, and when
+     * it last made an attempt. A kind with a worker on record, even a dead one, is not among them.
+     */
+    readonly drainedAt?: ReadonlyMap<string, number>;
     /** Whether a command can start for at least one kind. */
     readonly canSend: boolean;
     /** Whether any attempt is running. If so, a due message is only waiting for its turn. */
@@ -79,6 +84,7 @@ export interface ExplainContext extends View {
     readonly destinations: ReadonlyMap<string, FailingDestination>;
 }
 export declare function delivererFor({ kind }: Need, { workers, deliverer }: ExplainContext): Deliverer;
+export declare function isDrained({ kind }: Need, { drainedAt }: ExplainContext): boolean;
 /** Whether a message expires before it can be sent again. Its due time is then its expiry. */
 export declare function expiresFirst(row: Pick<Explainable, "expires_at" | "next_attempt_at">): boolean;
 /** Returns the open circuit of a message: that of its route, or else that of its destination. */

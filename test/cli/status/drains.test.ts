@@ -168,6 +168,16 @@ forEachEngine((open) => {
     expect(await desk.everywhere(1)).not.toContain(NO_WORKER);
   });
 
+  scenario("the message of a killed drain is left to the next one", async (desk, world) => {
+    await attempt(world);
+    await world.enqueue({ kind: "mail" });
+    await claim(world, "mail");
+    await world.advanceClock(16);
+    const screen = await desk.everywhere(1);
+    expect(screen).toMatch(/^1 problem needs attention.*The\s+next\s+drain\s+will\s+retry/s);
+    expect(screen).not.toContain("Start the application");
+  });
+
   scenario("a message that expires between drains is no stop", async (desk, world) => {
     await attempt(world);
     await world.enqueue({ kind: "mail", expires_at: world.now + 5 });

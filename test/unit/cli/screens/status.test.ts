@@ -94,6 +94,7 @@ function source(name: string, content: Partial<DatabaseState> | null): SourceSta
       deadLetters: [],
       runners: { running: [], ended: null, once: null },
       deliverer: AT_WORK,
+      drainedAt: null,
       totals: totals(0),
       ...content,
     },

@@ -21,7 +21,7 @@
  *   npm run bench -- postgres --only 14 what an open transaction costs
  *   npm run bench -- postgres --only 15 webhooks to 1,000 customers, some of which are down
  *   npm run bench -- postgres --only 16 the disk space of a message
- *   npm run bench -- overdue            a job beside messages left to a runner: 1 SQLite, 2 PostgreSQL
+ *   npm run bench -- overdue            beside messages left to a runner: 1 SQLite, 2 PostgreSQL
  *   npm run bench -- web                the page with a million messages: 1 SQLite, 2 PostgreSQL
  *   npm run bench -- tenants            1 a tenant's page and the migration, 2 the cost of a job
  *   npm run bench -- tenants --only 1 --sizes 50000

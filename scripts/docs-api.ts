@@ -16,7 +16,7 @@ const root = join(import.meta.dir, "..");
 
 /** The interfaces whose methods have headings, and what the page calls their objects. */
 const OBJECTS: Readonly<Record<string, string>> = {
-  OutboxWithDeliver: "outbox",
+  Outbox: "outbox",
   OutboxInbox: "outbox.inbox",
   Worker: "worker",
   TenantMessages: "tenant",

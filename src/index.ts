@@ -43,6 +43,7 @@ export { createOutbox } from "./library/outbox.ts";
 export { type Attempt, attempts, type HttpAttempt } from "./library/attempts.ts";
 export { cancelByKey } from "./library/cancel_by_key.ts";
 export { circuits, type OpenCircuit } from "./library/circuits.ts";
+export { withDeliver } from "./library/with_deliver.ts";
 export { workerHealth, type WorkerHealth } from "./library/health.ts";
 export { prometheusMetrics } from "./library/metrics.ts";
 export { forTenant, type TenantMessages } from "./library/tenant.ts";

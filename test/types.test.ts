@@ -81,26 +81,29 @@ test("a double of Outbox that was written against 0.3.0 compiles", () => {
   ).toEqual({ code: 0, text: "" });
 });
 
-test("deliver is typed by the kinds, and a double may have a deliver of its own", () => {
+test("deliver is typed by the kinds, and a double of an inferred outbox needs none", () => {
   using reader = new Reader();
   reader.write("~/double.ts", DOUBLE);
   reader.write(
     "~/shop.ts",
     `import { Database } from "bun:sqlite";
-    import { createOutbox, type Outbox, type OutboxWithDeliver, typed } from "outbox";
+    import { createOutbox, type Handlers, type OutboxWithDeliver, typed, withDeliver } from "outbox";
     import { outbox as double } from "./double.ts";
 
     const db = new Database("shop.db");
     const kinds = { paid: { body: typed<{ order: number }>() } };
-    const outbox = createOutbox(db, { kinds });
+    const outbox = withDeliver(createOutbox(db, { kinds }));
     const answer = outbox.enqueue(db, "paid", { order: 7 });
     await outbox.deliver(answer, { paid: ({ body }) => body.order.toFixed() }, { grace: "1s" });
     // @ts-expect-error
     await outbox.deliver([answer], { typo() {} });
     export const named: OutboxWithDeliver<typeof kinds> = outbox;
 
-    const withHelper = { ...double, deliver: (id: string) => id };
-    export const doubles: [Outbox, ReturnType<typeof createOutbox<{}>>] = [withHelper, double];`,
+    export const handlers: Handlers<typeof outbox> = { paid: ({ body }) => body.order.toFixed() };
+
+    const plain = createOutbox(db);
+    await plain.deliver?.(answer, { paid() {} });
+    export const doubles: [typeof plain, typeof createOutbox] = [double, () => double as never];`,
   );
   expect(reader.typeCheck("~/shop.ts", EVERY_CHECK)).toEqual({ code: 0, text: "" });
 });

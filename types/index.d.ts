@@ -21,6 +21,7 @@ export { createOutbox } from "./library/outbox.js";
 export { type Attempt, attempts, type HttpAttempt } from "./library/attempts.js";
 export { cancelByKey } from "./library/cancel_by_key.js";
 export { circuits, type OpenCircuit } from "./library/circuits.js";
+export { withDeliver } from "./library/with_deliver.js";
 export { workerHealth, type WorkerHealth } from "./library/health.js";
 export { prometheusMetrics } from "./library/metrics.js";
 export { forTenant, type TenantMessages } from "./library/tenant.js";

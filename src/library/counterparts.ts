@@ -142,6 +142,12 @@ export const SCHEDULE_COUNTERPARTS: ReadonlyMap<string, string> = byName({
   "queueName group": "use deliver_to, and set per_destination for the kind",
 });
 
+/** For `worker.stop`. These are the options of pg-boss's `stop`. */
+export const STOP_COUNTERPARTS: ReadonlyMap<string, string> = byName({
+  "timeout graceful": 'use grace, such as "30s", or "0s" to abort the handlers at once',
+  close: "remove it, because a worker closes only its own connections",
+});
+
 /** For what the lookup of a webhook returns. */
 export const TARGET_COUNTERPARTS: ReadonlyMap<string, string> = byName({
   ...ANYWHERE,

@@ -1,14 +1,7 @@
 /** A transactional outbox whose messages are handled by functions in this process. */
 import { ownConnections } from "../store/postgres/drivers/application.ts";
 import { createAdmin } from "./admin.ts";
-import type {
-  EnqueueOptions,
-  Kinds,
-  Outbox,
-  OutboxInbox,
-  OutboxOptions,
-  OutboxWithDeliver,
-} from "./api.ts";
+import type { EnqueueOptions, Kinds, Outbox, OutboxInbox, OutboxOptions } from "./api.ts";
 import { bad, boolean, type Check, checkClaim, checkOptions, inboxRef } from "./arguments.ts";
 import { type Backend, within } from "./backend.ts";
 import { JOIN, type JoinsTransactions } from "./cancel_by_key.ts";
@@ -37,20 +30,8 @@ const schemaName: Check = (value) =>
  */
 export function createOutbox<K extends Kinds = Kinds>(
   db: object,
-  options?: OutboxOptions<K>,
-): OutboxWithDeliver<K>;
-/**
- * Calls use the signature above. `ReturnType` and mocking libraries use this one, so that they
- * accept a double without `deliver`.
- */
-export function createOutbox<K extends Kinds = Kinds>(
-  db: object,
-  options?: OutboxOptions<K>,
-): Outbox<K>;
-export function createOutbox<K extends Kinds>(
-  db: object,
   options: OutboxOptions<K> = {},
-): OutboxWithDeliver<K> {
+): Outbox<K> {
   const checks = { kinds: object, schema: schemaName, strict: boolean };
   checkOptions("createOutbox() options", options, checks, COUNTERPARTS);
   const { kinds } = options;

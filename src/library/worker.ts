@@ -9,7 +9,7 @@ import type { Plan } from "../runner/plan.ts";
 import type { DrainOptions, Kinds, WorkCounts, Worker, WorkOptions } from "./api.ts";
 import { boolean, checkOptions, signal } from "./arguments.ts";
 import { type Backend, onDemand } from "./backend.ts";
-import { COUNTERPARTS } from "./counterparts.ts";
+import { COUNTERPARTS, STOP_COUNTERPARTS } from "./counterparts.ts";
 import { atFrozenTime } from "./frozen_time.ts";
 import { HERE } from "./handle.ts";
 import { type Handled, WORK_OPTIONS } from "./handler_plan.ts";
@@ -39,7 +39,7 @@ export function work(
     done,
     [CHECK_HEALTH]: () => healthOf(runner.monitor, isStopped),
     async stop(stopOptions = {}) {
-      checkOptions("stop() options", stopOptions, STOP_OPTIONS);
+      checkOptions("stop() options", stopOptions, STOP_OPTIONS, STOP_COUNTERPARTS);
       isStopped = true;
       runner.stop(parseDuration(stopOptions.grace ?? "10s"), stopOptions);
       return done;

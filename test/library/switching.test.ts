@@ -82,6 +82,13 @@ describe("hints", () => {
     for (const hint of [enqueue, many, schedule]) expect(hint).toStartWith("set it for a kind");
   });
 
+  test("a timeout for stop is sent to grace", async () => {
+    await using app = await application("memory");
+    const worker = app.outbox().work({ k() {} });
+    expect(await hintOf(() => worker.stop({ timeout: 30_000 }))).toStartWith("use grace");
+    await worker.stop();
+  });
+
   test("a job in the shape of another queue is told about kind", async () => {
     await using app = await application("memory");
     for (const job of [

@@ -353,14 +353,18 @@ export interface Outbox<K extends Kinds = Kinds> extends Admin {
     work(handlers: HandlersOf<K>, options?: WorkOptions): Worker;
     /** Makes one attempt for each message that is due now. */
     drain(handlers: HandlersOf<K>, options?: DrainOptions): Promise<WorkCounts>;
-}
-/** What `createOutbox` returns. `Outbox` lacks `deliver`, so that its doubles do not need one. */
-export interface OutboxWithDeliver<K extends Kinds = Kinds> extends Outbox<K> {
     /**
      * Makes the first attempt of these messages in this process. Call it after the commit. A message
      * that cannot start now is left to a worker or a drain, and so is the retry of a failed attempt.
+     *
+     * Every result of `createOutbox` has this method. It is optional only for test doubles, and
+     * `withDeliver` lets you call it without `?.`.
      * @param answers what `enqueue` or `enqueueMany` has returned
      */
-    deliver(answers: Answer | readonly Answer[], handlers: HandlersOf<K>, options?: OutboxDeliverOptions): Promise<WorkCounts>;
+    deliver?(answers: Answer | readonly Answer[], handlers: HandlersOf<K>, options?: OutboxDeliverOptions): Promise<WorkCounts>;
+}
+/** An outbox that is known to have `deliver`. */
+export interface OutboxWithDeliver<K extends Kinds = Kinds> extends Outbox<K> {
+    deliver: NonNullable<Outbox<K>["deliver"]>;
 }
 export {};

@@ -106,7 +106,7 @@ export interface Transcript {
   readonly suggestsFor?: RegExp;
   /** A row of a dialog that asks for a permission or a choice. */
   readonly question: RegExp;
-  /** A row that says that such a dialog is waiting behind another view. */
+  /** A row that says that such a dialog is waiting, although it is not shown. */
   readonly hiddenQuestion?: RegExp;
   /** Returns the rows of its footer or limit menu that report a limit. */
   readonly limitBelow?: (rows: readonly string[]) => string[];

@@ -13,17 +13,22 @@ const LABELS = {
   idle: `claude-plan-rejected codex-compact-limit codex-compact-limit-draft
     codex-complaints-in-answer codex-interrupted-narrow codex-older-complaints-in-answer
     codex-paste-after-answer codex-tool-answer-compact-limit codex-tool-answer-mcp
-    codex-tool-paste-in-answer gemini-truncated-answered`,
+    codex-tool-paste-in-answer gemini-truncated-answered codex-tool-long-paste
+    codex-tool-answer-fills-24 codex-tool-answer-fills-36`,
   limited: `claude-background-limit codex-compact-limit-30 codex-goal-draft codex-goal-esc
-    codex-goal-plan codex-goal-w38 codex-goal-w60 codex-older-goal-plan`,
+    codex-goal-plan codex-goal-w38 codex-goal-w60 codex-older-goal-plan
+    codex-question-then-limit`,
   lasting: `claude-background-400 codex-blocked codex-no-credit codex-older-blocked
     gemini-overflow gemini-truncated`,
   transient: `codex-tool-final-error gemini-empty`,
   working: `claude-background-a codex-complaint-streaming gemini-sleep-b gemini-stopping
-    claude-reader-working claude-transcript-working`,
+    claude-reader-working claude-transcript-working codex-long-answer-streaming
+    codex-queued-working codex-older-queued-working`,
   asking: `claude-auto-notice claude-auto-permission claude-scrolled-dialog
-    claude-scrolled-dialog-30 claude-transcript-dialog`,
-  unknown: `codex-tool-long-paste`,
+    claude-scrolled-dialog-30 claude-transcript-dialog codex-question-pending`,
+  // The output of a slash command has pushed a limit off the screen.
+  unknown: `codex-limit-behind-mcp codex-limit-behind-mcp-verbose codex-older-limit-behind-config
+    codex-older-limit-behind-status-18`,
 };
 
 test.each(
@@ -39,6 +44,10 @@ test.each([
   ["codex-complaints-in-answer", /■/g, "◈", "idle"],
   ["codex-compact-limit", /.*Worked for.*/, "Worked for 1s\n\na message in raw mode", "limited"],
   ["codex-blocked", /ⓘ.*/, "◈ Overloaded, so your limit resets 3pm", "lasting"],
+  ["codex-tool-answer-fills-24", " for shortcuts", " for something new", "unknown"],
+  ["codex-tool-answer-fills-24", /.*›.*fix the checkout/, "  More", "unknown"],
+  ["codex-tool-answer-fills-24", "  Changes", "the end of an error", "unknown"],
+  ["codex-tool-long-paste", "Failed to paste", "Connection failed", "transient"],
   ["codex-blocked", "ⓘ", "🚫", "lasting"],
   ["codex-default-limit-bad-command", /■(?=.*No saved)/, "◈", "limited"],
   ["gemini-truncated", "truncated due to token limits", "timed out, quota", "lasting"],
@@ -53,6 +62,11 @@ test.each([
   ["gemini-truncated", "I will edit", "I will\n✕ [API Error: Quota exceeded.]", "limited"],
 ])("%s with %p as %j is %s", (name, text, replacement, label) => {
   expect(labelOf(read(name, edited(name, text, replacement)))).toBe(label);
+});
+
+test("an answer that fills the screen cancels a ping", () => {
+  const { state, answered } = read("codex-tool-answer-fills-24");
+  expect([state, answered]).toEqual(["answered", expect.stringMatching(/Nothingelseisneeded$/)]);
 });
 
 test("a footer without a status line does not show that Codex has no goal", () => {

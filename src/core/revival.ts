@@ -66,6 +66,11 @@ export interface AgentStop {
   readonly isUnseen?: true;
   /** Set if the user asked for the ping after cancelling the agent's own plan to continue. */
   readonly isWanted?: true;
+  /**
+   * Set once the limit needs attention: how its alert and `status` name the agent, such as
+   * `Codex in work:0.1 (billing)`.
+   */
+  readonly agentLabel?: string | undefined;
 }
 
 /** Checks the shape, because a producer's own message may have an unrelated field `limit`. */
@@ -73,11 +78,12 @@ export function isLimit(field: unknown): field is AgentStop {
   return typeof (field as Partial<AgentStop> | null | undefined)?.process === "string";
 }
 
-export type Unlifted = Pick<AgentStop, "refusals" | "isError">;
+export type Unlifted = Pick<AgentStop, "refusals" | "isError" | "agentLabel">;
 
-export function stillLimitedText(seat: string, { refusals, isError }: Unlifted): string {
+export function stillLimitedText(seat: string, limit: Unlifted): string {
+  const { refusals, isError, agentLabel = `The agent in ${seat}` } = limit;
   const state = isError ? "still stops on an error" : "is still at its limit";
-  return `The agent in ${seat} ${state} after ${refusals} pings`;
+  return `${agentLabel} ${state} after ${refusals} pings`;
 }
 
 export interface RevivalRequestOptions {

@@ -1,5 +1,5 @@
 /** Reports agents that are stranded or cannot be watched, and limits that do not lift. Pure. */
-import { type StrandedAgent, strandedText } from "../core/alert.ts";
+import { type StrandedAgent, strandedText } from "../core/agent_alerts.ts";
 import type { Dispatch } from "../core/dispatch.ts";
 import { withBody } from "../core/envelope.ts";
 import { stillLimitedText, type Unlifted } from "../core/revival.ts";

@@ -229,7 +229,7 @@ describe.each([IMPATIENT_CLAUDE, CODEX, IMPATIENT_GEMINI])("$name", (program) =>
     await tickUntil(async () => alerts() !== "");
     await tick();
     expect(alerts()).toMatch(
-      /^.* in work:0\.0 is stranded: it has stopped on an error: .*\nDetails.*\n$/,
+      /^.* in work:0\.0 \(shop\) is stranded: it has stopped on an error: .*\nDetails.*\n$/,
     );
     expect([await waiting(), messages().at(-1)]).toEqual(["", "second task"]);
   });

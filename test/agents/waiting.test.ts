@@ -22,7 +22,9 @@ describe.each([CLAUDE, CODEX, GEMINI])("$name", (program) => {
     for (const minutes of [0, 13]) await tickAfter(minutes);
     expect(alerts()).toBe("");
     for (const minutes of [15, 16, 40]) await tickAfter(minutes);
-    expect(alerts()).toMatch(/^.* in work:0\.0 has been asking you for \d+m\nDetails.*\n$/);
+    expect(alerts()).toMatch(
+      /^.* in work:0\.0 \(shop\) has been asking you for \d+m\nDetails.*\n$/,
+    );
 
     await seat.keys("Enter");
     await seat.until(() => seat.api.requests.length === 2);
@@ -122,6 +124,18 @@ test("Codex stays finished after a failed paste, a refused command and a failed 
   for (const minutes of [21, 60]) await tickAfter(minutes);
   expect((await agent()).activity).toBe("idle");
   expect([sentKeys(), await seat.run("outbox", "ls", "--json")]).toEqual([[], ""]);
+});
+
+test("Codex is idle after a tool and an answer that fills its pane", async () => {
+  await using seat = new Seat(CODEX);
+  const { tickAfter, agent, alerts } = await night(seat);
+  Object.assign(seat.api, { mode: "tool", reply: LONG_ANSWER });
+  await seat.say("audit", "1. Yes");
+  await tickAfter(0);
+  await seat.keys("Enter");
+  await seat.until(async () => /Item 49[^]*for shortcuts/.test(await seat.screen()));
+  for (const minutes of [1, 90]) await tickAfter(minutes);
+  expect([(await agent()).activity, alerts()]).toEqual(["idle", ""]);
 });
 
 const failed = (code: string) => ({ type: "response.failed", response: { error: { code } } });

@@ -23,10 +23,10 @@ test.each(["sqlite", "postgres"])(
     await desk.looksAt(15, 59, 60, 600);
     expect(desk.alerts().map(({ text }) => text.split("\n").slice(0, -1))).toEqual([
       [
-        "Codex in a:0.0 has been asking you for 15m",
-        "Claude Code in b:0.0 has shown no progress for 15m, and its activity is unknown",
+        "Codex in a:0.0 (outbox) has been asking you for 15m",
+        "Claude Code in b:0.0 (outbox) has shown no progress for 15m and may have stopped; check its pane",
       ],
-      ["Claude Code in c:0.0 has been working without visible progress for 1h"],
+      ["Claude Code in c:0.0 (outbox) has been working without visible progress for 1h"],
     ]);
     expect(desk.alerts()[1]).toMatchObject({ reason: "stalled", deliver_to: "c:0.0" });
     expect(["a", "b", "c", "d"].map((name) => desk.read(name)).join("")).toBe("");

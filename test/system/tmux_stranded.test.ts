@@ -46,7 +46,9 @@ describe.each(["sqlite", "postgres"])("on %s", (engine) => {
     desk.sendNow();
     desk.tick();
     expect(desk.read("work")).toBe(`${RECOMMENDED_WAKE_TEXT}\r`.repeat(4));
-    expect(desk.run("outbox status")).toMatch(/^All is well[^]*work:0.0 +\S+ ago, answered +none/);
+    expect(desk.run("outbox status")).toMatch(
+      /^All is well[^]*work:0.0 \(outbox\) +\S+ ago, answered +none/,
+    );
   });
 
   test("one alert names all newly stranded agents, at most every five minutes", async () => {
@@ -67,7 +69,9 @@ describe.each(["sqlite", "postgres"])("on %s", (engine) => {
     expect(alerts[0]).toMatchObject({
       title: "2 agents are stranded",
       reason: "stranded",
-      text: expect.stringMatching(/^Claude Code in a:0.0 is stranded: .* 401 OAuth token has/),
+      text: expect.stringMatching(
+        /^Claude Code in a:0.0 \(outbox\) is stranded: .* 401 OAuth token has/,
+      ),
     });
     expect(desk.pings()).toEqual([]);
     expect(desk.run("outbox status --check", 1).match(/is stranded/g)).toHaveLength(3);
@@ -230,7 +234,7 @@ test("without the settings, status shows stranded agents, but nothing else chang
   desk.tick();
   const screen = desk.run("outbox status");
   expect(screen).toStartWith("Some agents are stranded.");
-  expect(screen.match(/\w(?=:0.0 is stranded)/g)).toEqual(["a", "b"]);
+  expect(screen.match(/\w(?=:0.0 \(outbox\) is stranded)/g)).toEqual(["a", "b"]);
   expect(desk.run("outbox status --check; outbox ls --json 2> /dev/null")).toBe("");
   expect(JSON.parse(desk.run("outbox status --json")).needs_person).toBe(false);
 });

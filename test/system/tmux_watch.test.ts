@@ -52,7 +52,12 @@ describe.each(["sqlite", "postgres"])("on %s", (engine) => {
       const problems = desk.run("outbox status --check", minutes >= 20 ? 1 : 0);
       expect(/still at its limit/.test(problems)).toBe(minutes >= 20);
     }
-    expect(desk.read("messages.txt")).toMatch(/^The agent in work:.%0 .* after 3 pings.*\n$/);
+    const sentence = "Claude Code in work:0.0 (outbox) is still at its limit after 3 pings";
+    expect(desk.read("messages.txt")).toBe(`${sentence}. Details: outbox status\n`);
+    expect(desk.alerts()).toMatchObject([
+      { title: "An agent is still at its limit", deliver_to: "work:.%0" },
+    ]);
+    expect(desk.run("outbox status --check", 1)).toContain(sentence.replace("3 pings", "4 pings"));
     await desk.say(desk.read("work.said") + QUESTION);
     desk.tick();
     expect([desk.dueTimes(), desk.run("outbox status --check")]).toEqual([[], ""]);
@@ -67,7 +72,8 @@ test.each([...SOURCES])("with %s, only an agent at its limit gets a ping", async
   desk.tick();
   const [next_attempt_at, expires_at] = [desk.reset + 60, desk.reset + 60 + 86_400];
   expect(desk.pings()).toMatchObject([{ deliver_to: "work:.%0", next_attempt_at, expires_at }]);
-  const listed = /Claude Code +resumed:0.0 +none.*\nClaude Code +work:0.0 +at .*\(in \dh/;
+  const listed =
+    /Claude Code +resumed:0.0 \(outbox\) +none.*\nClaude Code +work:0.0 \(outbox\) +at .*\(in \dh/;
   expect(desk.run("outbox status")).toMatch(listed);
   expect(JSON.parse(desk.run("outbox status --json")).agents).toMatchObject([
     { pane: "resumed:0.0", agent: "Claude Code", state: "no_limit", next_ping_at: null },
@@ -81,7 +87,9 @@ test("nothing is watched until init adds the setting, and then only the named se
   expect(desk.run("outbox init --agents --watch")).toMatch(/left unchanged[^]*watch_agents: true/);
   desk.tick();
   expect(desk.pings()).toEqual([]);
-  expect(desk.run("outbox init --agents --watch --add")).toMatch(/unattended[^]*work2:0.0 +at /);
+  expect(desk.run("outbox init --agents --watch --add")).toMatch(
+    /unattended[^]*work2:0.0 \(outbox\) +at /,
+  );
   desk.edit("# watch_sessions", "watch_sessions");
   desk.tick();
   expect(desk.pings()).toMatchObject([{ deliver_to: "work:.%0" }]);
@@ -150,7 +158,7 @@ test("a cancelled ping stays cancelled until the next limit, also after a purge"
   await desk.say(`${desk.limited}\n\n❯ please\n${notice(desk.reset)}`);
   desk.tick();
   expect(desk.pings()).toEqual([]);
-  expect(desk.run("outbox status")).toMatch(/work:0.0 +cancelled/);
+  expect(desk.run("outbox status")).toMatch(/work:0.0 \(outbox\) +cancelled/);
   await desk.say(`${desk.limited}${QUESTION}\n\n❯ no\n${notice(desk.reset + 3_600)}`);
   desk.tick();
   expect(desk.dueTimes()).toEqual([desk.reset + 3_660]);
@@ -213,7 +221,9 @@ test("status and init say what each agent is doing, and a failed one gets no pin
   await desk.start("     the end of some output", "b");
   desk.tick();
   for (const command of ["status", "init --agents --watch"])
-    expect(desk.run(`outbox ${command}`)).toMatch(/a:0.0 +none +failed: Oops,\n.* cannot tell\n/);
+    expect(desk.run(`outbox ${command}`)).toMatch(
+      /a:0.0 \(outbox\) +none +failed: Oops,\n.* cannot tell\n/,
+    );
   expect(JSON.parse(desk.run("outbox status --json")).agents).toMatchObject([
     { state: "no_limit", activity: "failed", error: "Oops," },
     { state: "no_limit", activity: "unknown", error: null },

@@ -25,7 +25,9 @@ test("refused pings by hand leave one ping, whose waits grow until one alert", a
   desk.tick();
   expect([desk.dueTimes(), desk.read("work")]).toEqual([due, "mail\r".repeat(4)]);
   expect(desk.run("outbox status --check", 1)).toContain("still at its limit");
-  expect(desk.read("messages.txt")).toMatch(/^The agent in work .* after 3 pings.*\n$/);
+  expect(desk.read("messages.txt")).toMatch(
+    /^Claude Code in work:0.0 \(outbox\) .* after 3 pings.*\n$/,
+  );
 });
 
 test("after a refused ping by hand, the watcher's ping keeps its seat and expiry", async () => {

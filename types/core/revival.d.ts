@@ -51,11 +51,16 @@ export interface AgentStop {
     readonly isUnseen?: true;
     /** Set if the user asked for the ping after cancelling the agent's own plan to continue. */
     readonly isWanted?: true;
+    /**
+     * Set once the limit needs attention: how its alert and `status` name the agent, such as
+     * `Codex in work:0.1 (billing)`.
+     */
+    readonly agentLabel?: string | undefined;
 }
 /** Checks the shape, because a producer's own message may have an unrelated field `limit`. */
 export declare function isLimit(field: unknown): field is AgentStop;
-export type Unlifted = Pick<AgentStop, "refusals" | "isError">;
-export declare function stillLimitedText(seat: string, { refusals, isError }: Unlifted): string;
+export type Unlifted = Pick<AgentStop, "refusals" | "isError" | "agentLabel">;
+export declare function stillLimitedText(seat: string, limit: Unlifted): string;
 export interface RevivalRequestOptions {
     /**
      * When the seats may work again, in epoch seconds. 0: nobody knows, so the heartbeats never

@@ -1,5 +1,5 @@
 /** Lists the watched agents with their next pings and problems, and changes nothing. */
-import type { StrandedAgent } from "../../core/alert.ts";
+import type { StrandedAgent } from "../../core/agent_alerts.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { errorText } from "../../core/format.ts";
@@ -46,6 +46,8 @@ export interface AgentState {
 
 export interface AgentReport {
   readonly agents: readonly AgentState[];
+  /** The label of each pane by its name. It is for people, so the JSON of an agent lacks it. */
+  readonly paneLabels: ReadonlyMap<string, string>;
   readonly stranded: readonly StrandedAgent[];
   readonly outside: readonly OutsideAgent[];
   readonly watchesErrors: boolean;
@@ -103,6 +105,7 @@ export async function agentReport(
 
   return {
     agents: all.flatMap(({ state }) => state ?? []),
+    paneLabels: new Map(panes.map(({ name, label }) => [name, label])),
     stranded: all.flatMap(({ stranded }) => stranded ?? []),
     outside,
     watchesErrors,

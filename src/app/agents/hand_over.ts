@@ -48,6 +48,7 @@ export async function handOver(
     limit: next.limit,
     dueAt: keepsTime ? before.dueAt : next.dueAt,
     seat: (previous ?? row)?.deliver_to ?? refused.seat,
+    tmux: pane.tmux,
     key: keyAfter(latest?.id, next.limit),
   };
 

@@ -1,5 +1,6 @@
 /** Enqueues and withdraws the pings that belong to a limit. */
-import { ALERT_KIND, limitAlertOf } from "../../core/alert.ts";
+import { limitAlertOf } from "../../core/agent_alerts.ts";
+import { ALERT_KIND } from "../../core/alert.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
 import { withBody } from "../../core/envelope.ts";
 import { invariant } from "../../core/errors.ts";
@@ -18,6 +19,9 @@ import { sha256 } from "../../platform/hash.ts";
 import { hostName } from "../../platform/host.ts";
 import { attemptLimitFor, limitsFor, type Settings } from "../../settings/settings.ts";
 import type { Store } from "../../store/store.ts";
+import { agentNamed } from "../../transport/screen/agents.ts";
+import { nullIfRefused, type Tmux } from "../../transport/tmux/client.ts";
+import { type ListedPane, listPanes } from "../../transport/tmux/pane_list.ts";
 import type { NamedDatabase } from "../database/databases.ts";
 import { asOfToday } from "./limits.ts";
 import type { LatestPing } from "./pane_record.ts";
@@ -78,6 +82,12 @@ export function keyAfter(previousId: string | undefined, { process }: AgentStop)
   return `revival:${sha256(`${process} ${previousId}`).slice(0, 24)}`;
 }
 
+interface NewPing extends Pick<LatestPing, "key" | "limit" | "dueAt"> {
+  readonly seat: string;
+  /** The server that has the agent's pane. */
+  readonly tmux: Tmux;
+}
+
 interface Content {
   readonly text: string | undefined;
   readonly origin: Partial<MessageOrigin> | undefined;
@@ -90,20 +100,19 @@ interface Content {
  */
 export async function enqueuePing(
   { store, database, settings }: Pings,
-  {
-    seat,
-    key,
-    limit,
-    dueAt,
-  }: Pick<LatestPing, "key" | "limit" | "dueAt"> & { readonly seat: string },
+  { seat, tmux, key, limit, dueAt }: NewPing,
   previous: Dispatch | undefined,
   { text, origin }: Content = { text: bodyOf(previous).text, origin: previous },
 ): Promise<LatestPing> {
+  const isLasting = limit.refusals >= REFUSALS_TO_REPORT;
+  const agentLabel = isLasting ? await agentLabelOf(tmux, limit.pane, settings) : undefined;
+  const labelledLimit = { ...limit, agentLabel };
+
   const ping = {
     ...Object.fromEntries(ORIGIN_FIELDS.map((field) => [field, origin?.[field]])),
     kind: REVIVAL_KIND,
     deliver_to: seat,
-    body: { reset_epoch: dueAt - limit.slack, text, limit },
+    body: { reset_epoch: dueAt - limit.slack, text, limit: labelledLimit },
     dedup_key: key,
     not_before: dueAt,
     expires_at: dueAt + (previous === undefined ? TTL_S : ttlOf(previous)),
@@ -111,17 +120,32 @@ export async function enqueuePing(
   const requests = [checkRequest(ping, limitsFor(settings, REVIVAL_KIND))];
 
   const { to } = settings.alerts;
-  const isLasting = limit.refusals >= REFUSALS_TO_REPORT;
   const isNews = isLasting && (bodyOf(previous).limit?.refusals ?? 0) < REFUSALS_TO_REPORT;
   if (isNews && previous !== undefined && to !== undefined) {
     const options = { to, naming: database.naming, ...attemptLimitFor(settings, ALERT_KIND) };
-    requests.push(limitAlertOf(previous, limit, options));
+    requests.push(limitAlertOf(previous, labelledLimit, options));
   }
 
   const [answer] = await store.enqueue(requests);
   invariant(answer !== undefined, "each request has an answer");
   if (isLasting) await store.beginNotice(`${LIMIT_TOPIC}${hostName()} ${limit.pane}`, answer.id);
   return { id: answer.id, key, database: checksumOf(database), dueAt, limit };
+}
+
+/**
+ * Names a pane's agent as the watcher's other alerts do. Grouped sessions give a pane several names,
+ * so a watched session comes first. A failure of tmux must not keep the ping from being enqueued.
+ */
+async function agentLabelOf(
+  tmux: Tmux,
+  id: string,
+  { run }: Settings,
+): Promise<string | undefined> {
+  const findIn = async (sessions?: readonly string[]): Promise<ListedPane | undefined> =>
+    (await listPanes(tmux, [], sessions).catch(nullIfRefused))?.find((pane) => pane.id === id);
+
+  const pane = (await findIn(run.watch_sessions)) ?? (await findIn());
+  return pane && `${agentNamed(pane.agent?.program)?.name ?? "The agent"} in ${pane.label}`;
 }
 
 /**

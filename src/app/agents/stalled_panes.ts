@@ -1,5 +1,5 @@
 /** Applies the rules of `stalls.ts` to the watched panes, if `run.watch_alerts` is set. */
-import type { StrandedAgent } from "../../core/alert.ts";
+import type { StrandedAgent } from "../../core/agent_alerts.ts";
 import type { Clock } from "../../core/clock.ts";
 import type { Settings } from "../../settings/settings.ts";
 import { agentNamed } from "../../transport/screen/agents.ts";
@@ -34,7 +34,7 @@ export function currentActivity(
 /** Returns the pane's agent if it is stalled, or else null. */
 export function stalledAgent(
   { run }: Settings,
-  { name, seen, latest, current }: Watched,
+  { name, label, seen, latest, current }: Watched,
 ): StrandedAgent | null {
   const stall = current && stallOf(current.record, run.watch_alerts ?? {}, current.now);
   if (stall === null || seen === null) return null;
@@ -44,7 +44,7 @@ export function stalledAgent(
   if (awaitsPingBehindPanel) return null;
 
   const agent = agentNamed(seen.agent.program)?.name ?? "The agent";
-  return { pane: name, agent, reason: stall.text, stall };
+  return { pane: name, label, agent, reason: stall.text, stall };
 }
 
 /**

@@ -104,7 +104,7 @@ function showsWork({ answered }: ActivityRecord, conversation: Conversation): bo
 const STALL_TEXTS = {
   asking: (time: string): string => `has been asking you for ${time}`,
   unknown: (time: string): string =>
-    `has shown no progress for ${time}, and its activity is unknown`,
+    `has shown no progress for ${time} and may have stopped; check its pane`,
   working: (time: string): string => `has been working without visible progress for ${time}`,
   idle: (time: string): string => `has finished, and has been idle for ${time}`,
 };

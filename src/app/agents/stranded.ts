@@ -1,5 +1,5 @@
 /** Decides whether an agent is stranded: it has stopped, and outbox cannot resume it. Pure. */
-import type { StrandedAgent } from "../../core/alert.ts";
+import type { StrandedAgent } from "../../core/agent_alerts.ts";
 import type { Transition } from "../../core/dispatch.ts";
 import { parseOrText } from "../../core/json.ts";
 import { firstLine } from "../../core/text.ts";
@@ -17,7 +17,7 @@ import type { Watched } from "./watch.ts";
  */
 export const STRANDED_S = 15 * 60;
 
-type Facts = Pick<Watched, "name" | "seen" | "latest" | "sighting">;
+type Facts = Pick<Watched, "name" | "label" | "seen" | "latest" | "sighting">;
 
 export interface Finding {
   readonly stranded: StrandedAgent | null;
@@ -36,8 +36,10 @@ export function findingFor(
   step: WatcherStep,
   now: number,
 ): Finding {
-  const { name, seen, latest } = pane;
+  const { name, label, seen, latest } = pane;
   const agent = agentNamed(seen?.agent.program)?.name ?? "The agent";
+  const who = { pane: name, label, agent };
+
   const isUnfinished = found?.row.status === "pending" || found?.row.status === "delivering";
   const ping = isUnfinished && isOpen(latest) && step.withdraws === undefined ? found : null;
 
@@ -45,12 +47,12 @@ export function findingFor(
   const isHandled = ping !== null || step.ping || step.elsewhereAt || step.ends === "cancelled";
   if (failure === "lasting" || (failure === "transient" && !isHandled)) {
     const reason = `it has stopped on an error: ${firstLine(error)}`;
-    return { stranded: { pane: name, agent, reason }, sighting: null };
+    return { stranded: { ...who, reason }, sighting: null };
   }
 
   const sighting = ping && sightingOf(pane, ping, now);
   const reason = ping && sighting && !isWithUser(pane, now) && blockerOf(ping, sighting, now);
-  return { stranded: reason ? { pane: name, agent, reason, ping: ping.row } : null, sighting };
+  return { stranded: reason ? { ...who, reason, ping: ping.row } : null, sighting };
 }
 
 /**

@@ -1,10 +1,6 @@
 /** Raises one alert for all agents that have become stranded or stalled since the previous alert. */
-import {
-  ALERT_KIND,
-  type AlertOptions,
-  type StrandedAgent,
-  strandedAlertOf,
-} from "../../core/alert.ts";
+import { type StrandedAgent, strandedAlertOf } from "../../core/agent_alerts.ts";
+import { ALERT_KIND, type AlertOptions } from "../../core/alert.ts";
 import { attemptLimitFor, type Settings } from "../../settings/settings.ts";
 import type { Store } from "../../store/store.ts";
 import { markOf } from "../../transport/screen/conversation.ts";

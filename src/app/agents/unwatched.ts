@@ -1,5 +1,5 @@
 /** Raises one alert if the watcher keeps failing to read the panes, as no agent is resumed then. */
-import { unwatchedAlertOf } from "../../core/alert.ts";
+import { unwatchedAlertOf } from "../../core/agent_alerts.ts";
 import { REVIVAL_KIND } from "../../core/revival.ts";
 import { sha256 } from "../../platform/hash.ts";
 import { hostName } from "../../platform/host.ts";

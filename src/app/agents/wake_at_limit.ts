@@ -127,7 +127,7 @@ export async function wakeAtLimit(
 
   const timing = timingFor(context, seen.agent);
   const next = nextPing(timing, seen, limit, limit.refusals + 1, timing.now);
-  const ping = { ...next, seat: row.deliver_to, key: keyAfter(row.id, limit) };
+  const ping = { ...next, seat: row.deliver_to, tmux: pane.tmux, key: keyAfter(row.id, limit) };
   await recordPing(pane, await enqueuePing(pings, ping, row));
 
   // A text that was never typed must not count as delivered. The next ping has inherited it.

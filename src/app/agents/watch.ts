@@ -9,7 +9,7 @@
  * the database, and a ping's dedup key follows from its predecessor, so two runners that look at
  * once enqueue only one ping.
  */
-import type { StrandedAgent } from "../../core/alert.ts";
+import type { StrandedAgent } from "../../core/agent_alerts.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { errorText } from "../../core/format.ts";
@@ -274,7 +274,8 @@ async function changePing(
   if (ping !== undefined) {
     const seat = `${pane.session}:.${pane.id}`;
     const key = keyAfter(latest?.id, ping.limit);
-    const next = await enqueuePing(pings, { ...ping, seat, key }, isFollowUp ? own : undefined);
+    const previous = isFollowUp ? own : undefined;
+    const next = await enqueuePing(pings, { ...ping, seat, tmux: pane.tmux, key }, previous);
     const isCancelled = isDeclined && (await withdraw(store, next.id, "declined"));
     await recordPing(pane, isCancelled ? { ...next, ended: "cancelled" } : next);
   } else if (latest && ends) await recordEnd(pane, latest, ends);

@@ -25,15 +25,12 @@ const ACTIVITIES: Readonly<Record<AgentState["activity"], string>> = {
 /** The most agents outside tmux that are named. */
 const MOST_OUTSIDE = 5;
 
-export function agentLines(
-  { agents, outside, hasAlerts }: AgentReport,
-  view: When,
-  terminal: Terminal,
-): readonly string[] {
+export function agentLines(report: AgentReport, view: When, terminal: Terminal): readonly string[] {
+  const { agents, outside, hasAlerts } = report;
   return [
     ...(agents.length === 0
       ? ["No watched agent is running in tmux."]
-      : table(agents, view, terminal)),
+      : table(report, view, terminal)),
     ...(outside.length === 0 ? [] : [outsideText(outside)]),
     ...(hasAlerts
       ? []
@@ -41,14 +38,18 @@ export function agentLines(
   ];
 }
 
-function table(agents: readonly AgentState[], view: When, terminal: Terminal): readonly string[] {
+function table(
+  { agents, paneLabels }: AgentReport,
+  view: When,
+  terminal: Terminal,
+): readonly string[] {
   const ifWoken = <T>(cell: T): T[] =>
     agents.some((it) => it.last_woken_at !== null) ? [cell] : [];
   const rows = agents.map((each) => {
     const { agent, pane, state, next_ping_at: at } = each;
     return [
       agent,
-      pane,
+      paneLabels.get(pane) ?? pane,
       ...ifWoken(wokenText(each, view)),
       at === null ? WITHOUT_PING[state] : dueText(at, view),
       activityText(each),

@@ -133,8 +133,8 @@ export async function enqueuePing(
 }
 
 /**
- * Names a pane's agent as the watcher's other alerts do. Grouped sessions give a pane several names,
- * so a watched session comes first. A failure of tmux must not keep the ping from being enqueued.
+ * Names a pane's agent as the watcher's other alerts do. Grouped sessions give a pane several
+ * names, so a watched session comes first. A failure of tmux must not prevent the ping.
  */
 async function agentLabelOf(
   tmux: Tmux,

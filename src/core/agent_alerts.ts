@@ -1,6 +1,5 @@
 /** Makes the alerts that report stopped agents. `alert.ts` makes those for lost messages. */
-import { ALERT_CORRELATION_ID, ALERT_KIND, type AlertOptions, type AlertSubject } from "./alert.ts";
-import type { MessageOrigin } from "./origin.ts";
+import { ALERT_KIND, type AlertOptions, type AlertSubject, ownerOf } from "./alert.ts";
 import { commandIn, type Naming, refOf } from "./ref.ts";
 import { type CheckedRequest, checkRequest, DEFAULT_LIMITS } from "./request.ts";
 import { type AgentStop, REVIVAL_KIND, stillLimitedText } from "./revival.ts";
@@ -120,14 +119,4 @@ function watcherAlertOf(
     { kind: ALERT_KIND, deliver_to: to, body, dedup_key, ...(ping && ownerOf(ping)) },
     { ...DEFAULT_LIMITS, maxAttempts, retryLimit },
   );
-}
-
-/** Returns the origin for an alert about this message; null if it has no tenant or user. */
-function ownerOf({
-  tenant_id = null,
-  user_id = null,
-}: AlertSubject): Partial<MessageOrigin> | null {
-  return (tenant_id ?? user_id) === null
-    ? null
-    : { tenant_id, user_id, correlation_id: ALERT_CORRELATION_ID };
 }

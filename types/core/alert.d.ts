@@ -1,7 +1,7 @@
 import type { Dispatch } from "./dispatch.js";
+import type { MessageOrigin } from "./origin.js";
 import { type Naming } from "./ref.js";
 import { type AttemptLimit, type CheckedRequest } from "./request.js";
-import { type AgentStop } from "./revival.js";
 /** The kind of these messages. It selects their route. */
 export declare const ALERT_KIND = "dead_letter";
 /**
@@ -32,38 +32,8 @@ export declare function isMissed(row: Pick<Dispatch, "kind" | "attempt" | "last_
  * that is not `isMissed`, the store also checks the circumstances that keep it quiet.
  */
 export declare function isAlerted(ended: AlertSubject, { on }: AlertOptions): boolean;
-/**
- * Makes the alert for an agent that is still at its limit after several pings. Its body has the
- * same fields as that of every other alert.
- */
-export declare function limitAlertOf(ping: AlertSubject, limit: AgentStop, options: AlertOptions): CheckedRequest;
-/** An agent that needs its user, because outbox cannot resume it. */
-export interface StrandedAgent {
-    /** Such as `work:0.1`. */
-    readonly pane: string;
-    readonly agent: string;
-    readonly reason: string;
-    /** Set if the agent is only stalled: it has not stopped on an error, but makes no progress. */
-    readonly stall?: {
-        readonly id: string;
-    };
-    /** The ping that cannot be delivered to the agent, if there is one. */
-    readonly ping?: AlertSubject | undefined;
-    /** How to name that ping, which may be in another database than the alert. */
-    readonly naming?: Naming | undefined;
-}
-export declare function strandedText({ agent, pane, reason, stall }: StrandedAgent): string;
-/**
- * Makes one alert for all these agents. The tenant, the user and body fields such as `ref` come
- * from the first agent.
- */
-export declare function strandedAlertOf(all: readonly [StrandedAgent, ...StrandedAgent[]], key: string, options: AlertOptions): CheckedRequest;
-/** Makes the alert for a watcher that has been unable to check the agents for `forS` seconds. */
-export declare function unwatchedAlertOf({ host, forS, error }: {
-    readonly host: string;
-    readonly forS: number;
-    readonly error: string;
-}, key: string, options: AlertOptions): CheckedRequest;
+/** Returns the origin for an alert about this message; null if it has no tenant or user. */
+export declare function ownerOf({ tenant_id, user_id, }: AlertSubject): Partial<MessageOrigin> | null;
 /**
  * Makes both alerts of the hour in which a message ended. `first` is due at once and reports this
  * message. `more` is due when the hour is over and says that others followed. The caller enqueues

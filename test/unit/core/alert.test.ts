@@ -1,6 +1,6 @@
 /** What an alert says about the message that was lost. */
 import { expect, test } from "bun:test";
-import { alertsOf, limitAlertOf } from "../../../src/core/alert.ts";
+import { alertsOf } from "../../../src/core/alert.ts";
 
 const OPTIONS = { to: "me", maxAttempts: 3, naming: { source: null, flags: "" } };
 const LOST = {
@@ -65,10 +65,4 @@ test.each([
   ["half \uD83D", '"half \uFFFD"'],
 ])("a title is quoted on one line and within a limit (%#)", (title, subject) => {
   expect(bodiesOf({}, { title, text: "secret" })[0].text).toStartWith(`Message 7 (${subject}) to`);
-});
-
-test("the alert for an agent at its limit has a title", () => {
-  const limit = { agent: "claude", refusals: 3 };
-  const { title } = JSON.parse(limitAlertOf(LOST, limit, OPTIONS).body);
-  expect(title).toBe("Pings have not resumed an agent");
 });

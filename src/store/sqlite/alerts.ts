@@ -11,10 +11,11 @@ import {
   isAlerted,
   isMissed,
 } from "../../core/alert.ts";
-import { BEHIND_CIRCUIT, FALLBACK_OF } from "../../core/stored_text.ts";
+import { FALLBACK_OF } from "../../core/stored_text.ts";
 import { MISSED } from "../blockers.ts";
 import type { SettledAndClaimed, Settlement } from "../delivery.ts";
 import { supersededSql } from "../superseded.ts";
+import { keyOf } from "./circuits.ts";
 import { SQLITE } from "./dialect.ts";
 import { enqueue } from "./enqueue.ts";
 import type { SettleAndClaimDeps } from "./settle_and_claim.ts";
@@ -33,12 +34,22 @@ const WAS_HELD = `EXISTS (SELECT 1 FROM main.dispatch_moving m WHERE m.seq = o.s
 
 const IS_COPY = `(o.dedup_key GLOB '${FALLBACK_OF}*') IS TRUE`;
 
+/** The breaker was open while message `o` waited. A reset keeps `opened_at`, and a success clears it. */
+const MET_BREAKER = `EXISTS (SELECT 1 FROM main.dispatch_destinations c
+  WHERE c.deliver_to = ${keyOf("o.kind", "o.deliver_to")}
+    AND (c.opened_at <= o.expires_at OR c.closed_at > o.created_at))`;
+
+/** Retention may have deleted the copy, and a move keeps the copy but not the link to it. */
+const HAS_COPY = `EXISTS (
+    SELECT 1 FROM main.dispatch_fallbacks f WHERE f.seq = o.seq AND f.copy_id IS NOT NULL)
+  OR EXISTS (SELECT 1 FROM main.dispatch_outbox c WHERE c.dedup_key = '${FALLBACK_OF}' || o.id)`;
+
 /**
  * Message `o` comes from a schedule, and met no open breaker. A copy does not count, because it
  * stands for an original that was blocked while a runner was active.
  */
 const IS_SKIPPED_OCCURRENCE = `o.schedule_run_id LIKE '_%@____-__-__T__:__:__.___Z'
-  AND o.reason_summary NOT LIKE '%${BEHIND_CIRCUIT}' AND NOT (${IS_COPY})`;
+  AND NOT ${MET_BREAKER} AND NOT (${IS_COPY})`;
 
 /**
  * Message `o` is a fallback copy whose original is no loss, or raises the alert itself. Within the
@@ -59,7 +70,7 @@ const QUIET_EXPIRY = `SELECT 1 FROM main.dispatch_outbox o WHERE o.seq = +$seq A
   o.kind IN (SELECT kind FROM main.dispatch_handler_kinds)
   OR (${IS_SKIPPED_OCCURRENCE})
   OR ${supersededSql(SQLITE)}
-  OR EXISTS (SELECT 1 FROM main.dispatch_fallbacks f WHERE f.seq = o.seq AND f.copy_id IS NOT NULL)
+  OR ${HAS_COPY}
   OR (${ORIGINAL_SUFFICES})
   OR ${WAS_HELD})`;
 

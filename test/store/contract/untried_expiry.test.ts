@@ -1,13 +1,13 @@
 /** When a message that expires without an attempt raises an alert, and when it stays quiet. */
 import { expect, test } from "bun:test";
 import type { EnqueueRequest } from "../../../src/core/request.ts";
-import { advance, BY, move } from "../../fixtures/store/changes.ts";
+import { advance, BY, finish, move } from "../../fixtures/store/changes.ts";
 import { Cron } from "../../fixtures/store/cron.ts";
 import { EVERYTHING, hold, times } from "../../fixtures/store/guards.ts";
 import { alertsIn, dispatchSettings, startCron, workerPass } from "../../fixtures/store/losses.ts";
 import { forEachEngine } from "../../support/engines.ts";
 import { matrix, rareTest } from "../../support/matrix.ts";
-import { FAILED, REPORT, type World } from "../../support/world.ts";
+import { CIRCUIT, FAILED, HOLDER, only, REPORT, request, type World } from "../../support/world.ts";
 
 const HOUR = 3_600;
 const SEAT = { deliverTo: "seat-1" };
@@ -191,6 +191,30 @@ const CASES: Case[] = [
     await world.advanceClock(HOUR);
     return [2];
   }, BREAKER],
+  ["from a schedule and behind a breaker that was reset since, it alerts", async (world, cron) => {
+    await behindFailure(world, cron, FAILED, { schedule_run_id: OCCURRENCE });
+    await world.advanceClock(HOUR);
+    await resume(world);
+    return [2];
+  }, BREAKER],
+  ["from a schedule and behind a breaker that --now has closed since, it alerts", async (world, cron) => {
+    await behindFailure(world, cron, FAILED, { schedule_run_id: OCCURRENCE });
+    await world.advanceClock(11 * HOUR);
+    const terms = { holder: HOLDER, circuit: CIRCUIT, perDestination: 1, leaseS: 15 };
+    const { claim } = await world.store.enqueueClaimed(request(), terms);
+    expect((await world.settle(only(claim ? [claim] : []))).circuit).toBe("closed");
+    return [2];
+  }, BREAKER],
+  ["from a schedule and after a breaker has closed, it is quiet", async (world, cron) => {
+    cron.answers["ping"] = FAILED;
+    await world.enqueue();
+    await cron.run();
+    delete cron.answers["ping"];
+    await world.advanceClock(11 * HOUR);
+    expect(await cron.run()).toEqual([1]);
+    await expiring(world, { schedule_run_id: OCCURRENCE });
+    return [];
+  }, BREAKER],
   ["as the copy of a scheduled message behind a breaker, it alerts", async (world, cron) => {
     cron.faulty.add("sms");
     await behindFailure(world, cron, FAILED, { kind: "page", schedule_run_id: OCCURRENCE });
@@ -252,6 +276,18 @@ forEachEngine((open) => {
       expect((await each.row(1)).status).toBe("expired");
     }
     expect([await reported(world), await reported(target)]).toEqual([[], [1]]);
+  });
+
+  rareTest("after a move together with its copy, only the copy alerts", async () => {
+    await using world = await open();
+    await using target = await open();
+    await withWaitingCopy(world, await startCron(world));
+    for (let used = 0; used < 20; used += 1) target.deps.entropy.id();
+    await target.advanceClock(world.now - target.now);
+    await finish(move(world, target));
+    await target.advanceClock(HOUR);
+    await startCron(target);
+    expect(await reported(target)).toEqual([2]);
   });
 
   test("a weekend of sleep raises no alert for schedules and replacing updates", async () => {

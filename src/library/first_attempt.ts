@@ -2,7 +2,7 @@
 import type { Answer } from "../core/dispatch.ts";
 import { hostClock } from "../platform/host.ts";
 import { newCounters } from "../runner/events.ts";
-import { Counts } from "../runner/given_queue.ts";
+import { KindSlots } from "../runner/kind_slots.ts";
 import { SharedConnection } from "../runner/shared_connection.ts";
 import type { OutboxDeliverOptions, WorkCounts } from "./api.ts";
 import { bad, type Check, checkOptions, nameOf, signal } from "./arguments.ts";
@@ -39,7 +39,7 @@ export function createDeliver(backend: Backend): Deliver {
   const share = async (): Promise<SharedConnection> =>
     new SharedConnection(hostClock, () => backend.open("worker", { isLate }));
   const use = onDemand(share, backend.idleMs);
-  const activeByKind = new Counts();
+  const slots = new KindSlots();
 
   return async (answers, handled, options) => {
     checkOptions("deliver() options", options, OPTIONS, COUNTERPARTS);
@@ -50,7 +50,7 @@ export function createDeliver(backend: Backend): Deliver {
     return use(async (connection) => {
       if (!backend.showsCommits()) return newCounters();
       runners.add(runner);
-      const run = (): Promise<WorkCounts> => runner.runGiven({ ids, connection, activeByKind });
+      const run = (): Promise<WorkCounts> => runner.runGiven({ ids, connection, slots });
       return stopOnAbort(runner, options, run).finally(() => runners.delete(runner));
     });
   };

@@ -7,7 +7,8 @@ import type { Dispatch } from "../core/dispatch.ts";
 import type { OutboxError } from "../core/errors.ts";
 import type { ClaimGivenOptions, Untried } from "../store/given.ts";
 import type { Store } from "../store/store.ts";
-import { type Counts, GivenQueue } from "./given_queue.ts";
+import { GivenQueue } from "./given_queue.ts";
+import type { KindSlots } from "./kind_slots.ts";
 import { leasesOf } from "./leases.ts";
 import { asOutboxError } from "./maintenance.ts";
 import { Outage } from "./outage.ts";
@@ -28,8 +29,7 @@ const LONGEST_RETRY_MS = 1_000;
 export interface Given {
   readonly ids: readonly string[];
   readonly connection: SharedConnection;
-  /** The active messages of each kind, over all calls. */
-  readonly activeByKind: Counts;
+  readonly slots: KindSlots;
   readonly onClaim: (claims: readonly Dispatch[]) => void;
 }
 
@@ -63,8 +63,17 @@ export class GivenClaims {
     if (this.queue === null) return void this.step(() => this.lookUp());
 
     const { queue } = this;
+    const { slots } = this.given;
     const messages = queue.take();
-    if (messages.length > 0) void this.step(() => this.claim(messages, queue));
+    const kinds = messages.map(({ kind }) => kind);
+    if (messages.length > 0)
+      return void this.step(() => slots.noteClaim(this.claim(messages, queue), kinds));
+
+    // While another call's claim may still free a slot, its answer counts as a step of this call.
+    // SQLite answers at once, so without the sleep a row of refusals would block the event loop.
+    const { clock } = this.source.deps;
+    const answer = slots.nextAnswer(queue.fullKinds());
+    if (answer !== null) void this.step(() => answer.then(() => clock.sleep(0)));
     else this.outage.answered(); // other calls have taken the slots of the step that failed
   }
 
@@ -101,14 +110,14 @@ export class GivenClaims {
 
   /** Nothing is written before this, because the caller's transaction may still be open. */
   private async lookUp(): Promise<void> {
-    const { ids, connection, activeByKind } = this.given;
+    const { ids, connection, slots } = this.given;
     const plan = this.source.deps.plan();
     const messages = (await connection.untried(ids)).filter(({ kind }) => plan.routes.has(kind));
 
     const routes = Array.from(plan.routes, ([kind, route]) => [kind, route?.hasCircuit]);
     if (messages.length > 0)
       await connection.once(JSON.stringify(routes), (store) => publishKinds(store, plan));
-    this.queue = new GivenQueue(messages, plan, activeByKind);
+    this.queue = new GivenQueue(messages, plan, slots.active);
   }
 
   private async claim(messages: readonly Untried[], queue: GivenQueue): Promise<void> {

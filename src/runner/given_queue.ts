@@ -9,6 +9,7 @@
 import { rankOf } from "../core/priority.ts";
 import type { Refusal } from "../store/delivery.ts";
 import type { Untried } from "../store/given.ts";
+import { Counts } from "./kind_slots.ts";
 import { laneKey, type Plan, prioritiesOf, routeOf } from "./plan.ts";
 
 interface Entry {
@@ -26,21 +27,6 @@ const OF_LANE: readonly Refusal[] = [
   "rate limited",
   "too soon",
 ];
-
-/** Counts the active messages by kind, lane or pool. */
-export class Counts {
-  private readonly counts = new Map<unknown, number>();
-
-  of(key: unknown): number {
-    return this.counts.get(key) ?? 0;
-  }
-
-  add(key: unknown, change: 1 | -1): void {
-    const count = this.of(key) + change;
-    if (count === 0) this.counts.delete(key);
-    else this.counts.set(key, count);
-  }
-}
 
 export class GivenQueue {
   private readonly plan: Plan;
@@ -96,6 +82,12 @@ export class GivenQueue {
     return taken;
   }
 
+  /** Returns the kinds of waiting messages that are at their `concurrency`. */
+  fullKinds(): Set<string> {
+    const kinds = new Set(Array.from(this.waiting, ({ message }) => message.kind));
+    return new Set([...kinds].filter((kind) => this.isFull(kind)));
+  }
+
   /** Notes that a message was not claimed. Without a refusal, the database has failed. */
   notClaimed(seq: number, refusal: Refusal | null): void {
     const entry = this.deactivate(seq);
@@ -125,10 +117,14 @@ export class GivenQueue {
     const route = routeOf(this.plan, kind);
     const pool = route?.transport.pool;
     return (
-      this.byKind.of(kind) < (route?.concurrency ?? Infinity) &&
+      !this.isFull(kind) &&
       this.byLane.of(lane) < (route?.perDestination ?? this.plan.perDestination) &&
       this.byPool.of(pool) < (pool?.slots ?? Infinity)
     );
+  }
+
+  private isFull(kind: string): boolean {
+    return this.byKind.of(kind) >= (routeOf(this.plan, kind)?.concurrency ?? Infinity);
   }
 
   private deactivate(seq: number): Entry | undefined {

@@ -139,6 +139,18 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(await outbox.deliver(other, handlers)).toMatchObject({ delivered: 1 });
   });
 
+  test("a message that another call has to skip takes no slot of its kind", async () => {
+    await using app = await application(engine);
+    const outbox = app.outbox({ k: { concurrency: 1 } });
+    await outbox.hold({ deliver_to: "held" });
+    const answers = [];
+    for (const options of [{ delay: "1h" }, { deliver_to: "held" }, { delay: "1h" }, {}])
+      answers.push(await outbox.enqueue(app.db, "k", {}, options));
+
+    const counts = await Promise.all(answers.map((answer) => outbox.deliver(answer, { k() {} })));
+    expect(counts.map(({ delivered }) => delivered)).toEqual([0, 0, 0, 1]);
+  });
+
   test("per_destination counts a worker's attempts, and a batch takes the room that is left", async () => {
     await using app = await application(engine);
     const outbox = app.outbox({ k: { per_destination: 2 } });

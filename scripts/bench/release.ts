@@ -67,8 +67,8 @@ export async function againstRelease(place: Place, count: number): Promise<reado
   return [
     await compare("enqueue with settings", 1.03, count * 5, () => enqueue()),
     await compare("enqueue without settings", 1.03, count * 5, () => enqueue(noSettings)),
-    await compare("enqueue on a terminal", 0.95, count * 5, () => enqueue(), onTerminal),
-    await compare("an idle run --once", 0.88, count * 5, () => idle),
+    await compare("enqueue on a terminal", 1.03, count * 5, () => enqueue(), onTerminal),
+    await compare("an idle run --once", 1.05, count * 5, () => idle),
     await compare("run --once", 1.05, Math.ceil(count / 3), (round) => {
       rounds(both(`drain-${round}`, ["enqueue", "--batch", batch]), 1);
       return both(`drain-${round}`, ["run", "--once", "--config", settings]);

@@ -336,7 +336,7 @@ test("a wrong argument is refused, even if there is nothing to deliver", async (
   await using app = await application("memory");
   const outbox = app.outbox({ k: {} });
   const refusal = (...args: unknown[]) =>
-    errorOf(() => Reflect.apply(outbox.deliver, outbox, args));
+    errorOf(() => Reflect.apply(Reflect.get(outbox, "deliver"), outbox, args));
   const handlers = { k() {} };
   expect(await refusal(Promise.resolve(), handlers)).toContain("enqueueMany(), not a promise");
   expect(await refusal(["an ID"], handlers)).toContain("not a string");

@@ -21,11 +21,17 @@ import { enqueue } from "./enqueue.ts";
 import type { SettleAndClaimDeps } from "./settle_and_claim.ts";
 import { findsAny, type Handle } from "./sqlite.ts";
 
-/** Message `o` was on hold at its expiry. A move counts, because the other database takes over. */
+/**
+ * Message `o` was on hold at its expiry. A move counts, because the other database takes over. The
+ * current holds are found by index: those of its destination, and those without one.
+ */
 const WAS_HELD = `EXISTS (SELECT 1 FROM main.dispatch_moving m WHERE m.seq = o.seq) OR EXISTS (
   SELECT 1 FROM (
     SELECT deliver_to, kind, ordering_key, created_at AS began_at, ends_at AS ended_at
     FROM main.dispatch_holds
+    WHERE deliver_to = o.deliver_to
+      OR (deliver_to IS NULL AND ordering_key IS NULL)
+      OR (deliver_to IS NULL AND ordering_key = o.ordering_key)
     UNION ALL
     SELECT deliver_to, kind, ordering_key, began_at, ended_at FROM main.dispatch_past_holds) h
   WHERE o.expires_at BETWEEN h.began_at AND coalesce(h.ended_at, o.expires_at)

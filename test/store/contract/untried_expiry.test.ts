@@ -70,6 +70,16 @@ const CASES: Case[] = [
     return [2];
   }],
 
+  ["on a hold of its ordering key, it is quiet", async (world) => {
+    await hold(world, { orderingKey: "k" });
+    await expiring(world, { ordering_key: "k" });
+    return [];
+  }],
+  ["on a hold of its destination, it is quiet", async (world) => {
+    await hold(world, SEAT);
+    await expiring(world);
+    return [];
+  }],
   ["on a hold that has run out since, it is quiet", async (world) => {
     await hold(world, SEAT, 60);
     await expiring(world);

@@ -1,6 +1,6 @@
 /** Prints what keeps the process alive after an abandoned handler, a deliver and an admin call. */
 import Database from "better-sqlite3";
-import { createOutbox } from "outbox";
+import { createOutbox, withDeliver } from "outbox";
 import pg from "pg";
 
 const [database] = process.argv.slice(2);
@@ -17,7 +17,7 @@ const worker = outbox.work({ hangs: never, overdue: never });
 await new Promise((resolve) => process.once("warning", resolve));
 await worker.stop({ grace: "1ms", abandon: true });
 const answer = await outbox.enqueue(db as pg.Pool, "k", {});
-await outbox.deliver(answer, { k() {} });
+await withDeliver(outbox).deliver(answer, { k() {} });
 await ("end" in db ? db.end() : undefined);
 await outbox.get(1);
 await new Promise((resolve) => setTimeout(resolve, 100));

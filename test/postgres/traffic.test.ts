@@ -55,6 +55,7 @@ test("under traffic all runners poll, and after a quiet moment commits notify ag
 rareTest.each([
   ["single messages, however quick", { size: 1, gapMs: 1 }, null],
   ["batches that are rarer than polls", { size: 20, gapMs: 65 }, null],
+  ["large batches that are rarer than polls", { size: 200, gapMs: 300 }, null],
   ["batches that are more frequent than polls", { size: 20, gapMs: 40 }, 60],
   ["a clock that stands still, as under fake timers", { size: 20, gapMs: 0 }, null],
 ])("with %s (%j), the time to the next poll is %p", async (_, shape, expected) => {
@@ -63,6 +64,34 @@ rareTest.each([
   await traffic(world, [runner], shape);
   expect(await runner.pollsInMs()).toBe(expected);
   expect(await commitNotifies(world)).toBe(expected === null);
+});
+
+/** A message arrives every `everyMs`, and the runner makes a pass every `passMs`. */
+async function stream(world, runner, { everyMs, passMs }): Promise<void> {
+  for (let pass = 0; pass < 6; pass += 1) {
+    for (let ms = 0; ms < passMs; ms += everyMs) {
+      await world.advanceClock(everyMs / 1_000);
+      await world.enqueue();
+    }
+    await runner.pass();
+  }
+}
+
+rareTest.each([
+  [{ everyMs: 10, passMs: 100 }, false],
+  [{ everyMs: 10, passMs: 600 }, false],
+  [{ everyMs: 15, passMs: 300 }, false],
+  [{ everyMs: 25, passMs: 300 }, true],
+  [{ everyMs: 100, passMs: 1_000 }, true],
+])("beside a slow runner (%j), commits notify: %p", async (shape, notifies) => {
+  await using world = await PostgresWorld.open();
+  const runner = await startRunner(world, "slow");
+  await stream(world, runner, shape);
+  expect(await commitNotifies(world)).toBe(notifies);
+
+  await world.advanceClock(0.4 + (3 * shape.passMs) / 1_000);
+  await runner.pass();
+  expect(await commitNotifies(world)).toBe(true);
 });
 
 rareTest("a runner polls if single messages are waiting in line for their commits", async () => {

@@ -5,7 +5,9 @@
  * 1. Each claim reports the arrivals of all kinds. It is "crowded" if several messages have been
  *    arriving at once. A lone producer of single messages has nobody to share a sync with.
  * 2. A crowded claim earns credit, and the time between claims uses it up. With full credit, the
- *    runner stops being a sleeper and polls. Without credit, it becomes a sleeper again.
+ *    runner stops being a sleeper and polls. Without credit, it becomes a sleeper again. A distant
+ *    or overloaded runner claims rarely, so a claim earns more if messages kept arriving since the
+ *    previous one.
  * 3. A transaction that enqueued meanwhile will commit without notifying. So the polls continue
  *    until these "stragglers" have ended.
  *
@@ -19,9 +21,11 @@ export interface Waking {
   readonly is_polling: boolean;
   /** Whether the sleepers must show that they are alive. */
   readonly calls_roll: boolean;
+  /** The `last_seq` of the previous claim. Revisions before 29 ignore it. */
+  readonly seen_seq: number | null;
 }
 
-/** The result of `outbox.arrivals`. */
+/** The result of `outbox.arrivals`, to which the claim adds `span_s`. */
 export interface Arrivals {
   /** The latest `seq` that was given to a message, committed or not. */
   readonly last_seq: number;
@@ -31,15 +35,21 @@ export interface Arrivals {
   readonly xmin: number;
   /** This ID is above that of the runner's previous claim, and of all that began before it. */
   readonly xmax: number;
+  /** The time from the first to the last committed message after `seen_seq`. For one batch, it is 0. */
+  readonly span_s?: number | null;
 }
 
 /** The wait for a poll grows with the time since the runner last found a message. */
 const POLL_MS = { shortest: 10, longest: 60 };
 /**
- * What a crowded claim earns. A sleeper gains credit only if it is woken more often than it would
- * poll. A runner that polls earns more, so that a few empty polls do not make it switch back.
+ * The least that a crowded claim earns. With it, a sleeper gains credit only if it is woken more
+ * often than it would poll.
  */
-const EARNED_MS = { asleep: POLL_MS.longest, polling: 1.5 * POLL_MS.longest };
+const CLAIM_EARNS_MS = POLL_MS.longest;
+/** What each message of a steady stream earns, so that credit grows above 50 messages a second. */
+const MESSAGE_EARNS_MS = 20;
+/** A runner that polls earns this much more, so that a few empty polls do not make it switch back. */
+const POLLING_BONUS = 1.5;
 const FULL_CREDIT_MS = 300;
 /** The wait for stragglers is limited, because any open write on the server looks like one. */
 const STRAGGLERS_MS = 5_000;
@@ -85,7 +95,11 @@ export class Traffic {
 
     const callsRoll = this.arrivedSinceRollCall >= ROLL_CALL_EVERY;
     if (callsRoll) this.arrivedSinceRollCall = 0;
-    return { is_polling: this.isPolling || !isNotified, calls_roll: callsRoll };
+    return {
+      is_polling: this.isPolling || !isNotified,
+      calls_roll: callsRoll,
+      seen_seq: this.lastSeq,
+    };
   }
 
   /** @param arrivals null if the schema or the role cannot report them, which earns no credit */
@@ -103,7 +117,7 @@ export class Traffic {
     // Under an application's fake timers, credit would never run out, and no poll would come due.
     if (!isCrowded || !hasTimePassed) return;
 
-    this.creditMs += this.isPolling ? EARNED_MS.polling : EARNED_MS.asleep;
+    this.creditMs += earnedMs(arrived, arrivals) * (this.isPolling ? POLLING_BONUS : 1);
     this.arrivedSinceRollCall += arrived;
   }
 
@@ -118,4 +132,13 @@ export class Traffic {
       if (haveEnded || this.claimedMs >= this.stragglersUntilMs) this.stragglersUntilMs = null;
     }
   }
+}
+
+/**
+ * Messages earn at most twice the time over which they arrived. That lets a stream outweigh the
+ * time between two claims, while a batch, which is one commit, earns no more for being large.
+ */
+function earnedMs(arrived: number, { span_s: spanS }: Arrivals): number {
+  const streamMs = Math.min(arrived * MESSAGE_EARNS_MS, 2 * (spanS ?? 0) * 1_000);
+  return Math.max(CLAIM_EARNS_MS, streamMs);
 }

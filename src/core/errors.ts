@@ -43,6 +43,11 @@ export interface OutboxErrorOptions extends ErrorOptions {
   /** The message without the server's own words, which may differ each time the error occurs. */
   readonly gist?: string | undefined;
   /**
+   * Whether only a standby answers, so that the error lasts until a promotion.
+   * @internal
+   */
+  readonly isStandby?: boolean | undefined;
+  /**
    * The hint for users of the library, if the usual one names a flag or a setting.
    * @internal
    */
@@ -68,6 +73,8 @@ export class OutboxError extends Error {
   /** See `OutboxErrorOptions`. */
   readonly gist?: string | undefined;
   /** @internal */
+  declare readonly isStandby?: boolean;
+  /** @internal */
   declare readonly libraryHint?: string;
   /** @internal */
   declare readonly fix?: OutboxErrorOptions["fix"];
@@ -81,6 +88,7 @@ export class OutboxError extends Error {
     // Not enumerable, so that a printed error shows one hint.
     Object.defineProperty(this, "libraryHint", { value: options.libraryHint });
     Object.defineProperty(this, "fix", { value: options.fix });
+    Object.defineProperty(this, "isStandby", { value: options.isStandby });
   }
 }
 

@@ -202,3 +202,19 @@ test("a burst of 400 calls with round trips of 5 ms does not starve the renewals
   });
   expect(withNewWork.length).toBeLessThan(133);
 });
+
+test("a worker releases the lost claim of a call that has given up", async () => {
+  await using box = await behindRelay();
+  const answer = await box.direct.enqueue(box.app.db, "k", {}, { max_attempts: 1 });
+  void box.relay.at(CLAIM, "cut answer").then(() => (box.relay.isRefusing = true));
+  const failure = await errorOf(() => box.outbox.deliver(answer, { k() {} }, QUIET));
+  expect(failure).toContain("cannot be reached");
+  box.relay.isRefusing = false;
+
+  const attempts: number[] = [];
+  const worker = box.outbox.work({ k: ({ attempt }: Message) => attempts.push(attempt) }, QUIET);
+  const isDead = async () => (await box.direct.stats()).status.dead_letter === 1;
+  await until(async () => attempts.length > 0 || (await isDead()));
+  await worker.stop();
+  expect(attempts).toEqual([1]);
+});

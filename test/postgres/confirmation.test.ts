@@ -6,6 +6,7 @@ import { migrationScript } from "../../src/store/postgres/migration_script.ts";
 import { Retention } from "../../src/store/postgres/retention.ts";
 import { SCHEMA } from "../../src/store/postgres/schema.ts";
 import { Claimant } from "../../src/store/postgres/settle_and_claim.ts";
+import { UnansweredClaims } from "../../src/store/postgres/unanswered.ts";
 import { asUser, clientAt, failureOf } from "../fixtures/postgres/connecting.ts";
 import { beforeConfirming, contend } from "../fixtures/postgres/contention.ts";
 import { freshRole, freshSchema, Session } from "../fixtures/postgres/database.ts";
@@ -141,17 +142,17 @@ test("an outcome that an unconfirmed pass wrote is synced before it is reported"
 test("an unanswered claim is forgotten only when its release is synced", async () => {
   await using box = await outbox();
   await using client = clientAt(box.address);
-  const unanswered = new Set<string>();
+  const unanswered = new UnansweredClaims();
   const runner = new Claimant(client, countedEntropy(), unanswered);
   await contend(runner, box.address);
   const { lock_token } = only((await runner.settleAndClaim(ONE)).taken);
-  unanswered.add(String(lock_token).slice(0, 24));
+  unanswered.add(ONE.holder, String(lock_token).slice(0, 24));
   await box.commits();
   beforeConfirming(client, cut);
   await runner.settleAndClaim(claiming({ atMost: 0 })).catch(String);
-  expect([unanswered.size, await box.commits()]).toEqual([2, ["off"]]);
+  expect([unanswered.of(ONE.holder).length, await box.commits()]).toEqual([2, ["off"]]);
   await runner.settleAndClaim(claiming({ atMost: 0 }));
-  expect([unanswered.size, await box.commits()]).toEqual([0, ["on"]]);
+  expect([unanswered.of(ONE.holder).length, await box.commits()]).toEqual([0, ["on"]]);
 });
 
 test("each call of a pass is confirmed before the next one", async () => {

@@ -12,6 +12,7 @@ import type { ClaimGivenOptions, GivenClaim, Untried } from "../given.ts";
 import { claimOptions, dispatchesOf, newTokenPrefix, type TakenMessages } from "./claim.ts";
 import type { Client } from "./connection/client.ts";
 import { jsonOf } from "./queries.ts";
+import { unansweredAt } from "./unanswered.ts";
 import { SCHEMA_VERSION } from "./version.ts";
 
 interface Reply extends TakenMessages {
@@ -19,14 +20,6 @@ interface Reply extends TakenMessages {
   readonly refusals: Readonly<Record<number, Refusal | null>> | null;
   readonly is_current: boolean;
 }
-
-/**
- * The token prefixes of requests that failed, by URL. Such a request may have committed, so the
- * next one first releases its claims. They are kept here, because a store is closed after an error.
- */
-const UNANSWERED = new Map<string, readonly string[]>();
-/** How many of them are remembered. Claims of further ones last until their leases end. */
-const MOST_UNANSWERED = 64;
 
 export async function claimGiven(
   db: Client,
@@ -39,10 +32,11 @@ export async function claimGiven(
   const claim = { ...limits, atMost: 1, defaultLeaseS: null, forHandlers: true, inFlight: [] };
   const terms = claimOptions({ holder, circuit, dueBy: null, claim }, tokenPrefix);
 
-  const unanswered = UNANSWERED.get(db.address) ?? [];
-  UNANSWERED.delete(db.address);
+  const unanswered = unansweredAt(db.address);
+  const toRelease = unanswered.of(holder);
   try {
-    const reply = await db.value<Reply>(request(seqs, terms, unanswered));
+    const reply = await db.value<Reply>(request(seqs, terms, toRelease));
+    unanswered.forget(holder, toRelease);
     if (!reply.is_current) return seqs.map(() => "outdated");
 
     const claims = await dispatchesOf(db, reply, { tokenPrefix, holder });
@@ -50,8 +44,7 @@ export async function claimGiven(
       (seq) => claims.find((each) => each.seq === seq) ?? reply.refusals?.[seq] ?? "taken",
     );
   } catch (error) {
-    const all = [...unanswered, tokenPrefix, ...(UNANSWERED.get(db.address) ?? [])];
-    UNANSWERED.set(db.address, all.slice(0, MOST_UNANSWERED));
+    unanswered.add(holder, tokenPrefix);
     throw error;
   }
 }

@@ -1,4 +1,5 @@
 /** Turns the errors of the server and of the network into errors that say what to do. */
+import type { ServerAddress } from "../../core/connection_url.ts";
 import {
   OutboxError,
   type OutboxErrorOptions,
@@ -161,9 +162,19 @@ const MEANINGS: readonly Meaning[] = [
   { codes: /^(?:22|54|BODY_LIMIT)/, kind: "data", what: "rejected a value", hint: "" },
 ];
 
-/** @param address has no password */
-export function asOutboxError(error: unknown, address: string): OutboxError {
+/**
+ * @param address has no password
+ * @param standby the host that sent the error, if it is known to be a standby
+ */
+export function asOutboxError(
+  error: unknown,
+  address: string,
+  standby: ServerAddress | null = null,
+): OutboxError {
   if (error instanceof OutboxError) return error;
+  const isFromStandby = standby === null ? touchesUnloggedOnStandby(error) : isReadOnly(error);
+  if (isFromStandby) return standbyError(error, address, standby);
+
   const state = sqlState(error);
   const said = error instanceof Error ? error.message : String(error);
   const code = codeOf(error);
@@ -171,6 +182,17 @@ export function asOutboxError(error: unknown, address: string): OutboxError {
     MEANINGS.find(({ codes }) => codes.test(code)) ?? (state === null ? AWAY : REFUSED);
   const gist = `database ${address} ${what}`;
   return new OutboxError(kind, `${gist} (${said})`, hint, { ...options, cause: error, gist });
+}
+
+/** Leaves out the server's words, which only name the statement that happened to come first. */
+function standbyError(cause: unknown, address: string, host: ServerAddress | null): OutboxError {
+  const server = host === null ? "its server" : `the server at ${host.name} port ${host.port}`;
+  return new OutboxError(
+    "busy",
+    `database ${address} is read-only, because ${server} is a standby`,
+    "nothing was stored; connect to the primary server, or wait until a standby is promoted",
+    { cause, isStandby: true },
+  );
 }
 
 /**
@@ -214,5 +236,27 @@ export function sqlState(error: unknown): string | null {
 /** Whether a new connection may do better: this one is broken, or its server takes no writes. */
 export function endsConnection(error: unknown): boolean {
   const state = sqlState(error);
-  return state === null || state === "25006" || AWAY.codes.test(state);
+  return state === null || isReadOnly(error) || AWAY.codes.test(state);
+}
+
+const READ_ONLY = "25006";
+
+/** Whether a statement failed because its server takes no writes. It has then written nothing. */
+export function isReadOnly(error: unknown): boolean {
+  return sqlState(error) === READ_ONLY || touchesUnloggedOnStandby(error);
+}
+
+/** The error that a server would send, for one that was found to be read-only without a write. */
+export function readOnlyRefusal(): ServerError {
+  return new ServerError(READ_ONLY, new Error("transaction_read_only is on"));
+}
+
+/**
+ * A standby has no unlogged tables. Its planner refuses a statement on one as "not supported",
+ * before a write could be refused. The name of the routine identifies that error in every language.
+ */
+function touchesUnloggedOnStandby(error: unknown): boolean {
+  if (error instanceof OutboxError) return touchesUnloggedOnStandby(error.cause);
+  if (!(error instanceof ServerError) || error.sqlState !== "0A000") return false;
+  return (error.cause as { readonly routine?: string }).routine === "get_relation_info";
 }

@@ -6,8 +6,8 @@
  * server's clock counts. One call settles, renews and claims. If it stops early with nothing taken,
  * further calls continue the claim. While runners queue for the claim lock, a call commits without
  * waiting for the disk, and is confirmed afterwards: no reply is used before it is durable. A pass
- * that throws may still have committed, so the next one sends its token prefix, and the server
- * releases the claims that the runner never received.
+ * that throws may still have committed, so the next one has the server release the claims that the
+ * runner never received (unanswered.ts).
  */
 import { alertsOf, type AlertOptions, type AlertSubject, isAlerted } from "../../core/alert.ts";
 import type { Entropy } from "../../core/clock.ts";
@@ -35,6 +35,7 @@ import { prepareRequest } from "./enqueue.ts";
 import { jsonOf, type Queries } from "./queries.ts";
 import type { Arrivals, Traffic, Waking } from "./traffic.ts";
 import { Turns } from "./turns.ts";
+import { UnansweredClaims } from "./unanswered.ts";
 import { hasRevision, SCHEMA_VERSION } from "./version.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { Client } from "./connection/client.ts";
@@ -97,8 +98,6 @@ type Decided = Settlement & {
 
 /** How many calls one pass makes at most, so that the runner gets to renew its leases. */
 const CALLS = 16;
-/** How many unanswered calls are remembered. Claims of further ones last until their leases end. */
-const MOST_UNANSWERED = 64;
 /** For how many sets of kinds the turns are remembered. */
 const MOST_TURNS = 1_024;
 /**
@@ -123,15 +122,19 @@ export class Claimant {
 
   private readonly db: Queries & { readonly address?: string };
   private readonly entropy: Entropy;
-  /** The token prefixes of failed calls, which may have claimed messages unknown to the runner. */
-  private readonly unanswered: Set<string>;
+  private readonly unanswered: UnansweredClaims;
   private readonly traffic: Traffic | undefined;
   private readonly turns = new Map<string, Turns>();
   /** How many more calls count as contended. */
   private contendedCalls = 0;
   private gatherMs = 0;
 
-  constructor(db: Queries, entropy: Entropy, unanswered = new Set<string>(), traffic?: Traffic) {
+  constructor(
+    db: Queries,
+    entropy: Entropy,
+    unanswered = new UnansweredClaims(),
+    traffic?: Traffic,
+  ) {
     this.db = db;
     this.entropy = entropy;
     this.unanswered = unanswered;
@@ -160,8 +163,7 @@ export class Claimant {
       // a session waiting on the server. A pass that syncs holds the claim lock while it waits,
       // which keeps further passes out.
       this.contendedCalls = 0;
-      if (options.claim !== null && this.unanswered.size < MOST_UNANSWERED)
-        this.unanswered.add(tokenPrefix);
+      if (options.claim !== null) this.unanswered.add(options.holder, tokenPrefix);
       throw error;
     }
   }
@@ -190,6 +192,7 @@ export class Claimant {
       return { ...each, move, waitsInPause };
     });
     const keepsBackoffs = await storeBackoffs(this.db, decided);
+    if (options.claim !== null) await this.unanswered.releaseOthers(this.db, options.holder);
 
     const { alerts } = options;
     const dead = decided
@@ -265,7 +268,7 @@ export class Claimant {
       alerts: options.alerts == null ? null : await this.alertsFor(work.dead, options.alerts),
       catch_up: options.catchUp && { ...options.catchUp, dueBy: options.dueBy },
       enter: options.enter ?? null,
-      unanswered: [...this.unanswered],
+      unanswered: this.unanswered.of(options.holder),
       walked_to: work.turns.walkedTo,
       short_pause_s: SHORT_PAUSE_S,
       // Only a client commits each statement. Other `Queries` belong to their caller's transaction.
@@ -273,9 +276,12 @@ export class Claimant {
       ...traffic?.beforeClaim(options.isNotified === true),
     };
 
-    const reply = await this.db.value<Reply>(`SELECT outbox.settle_and_claim($call::jsonb)`, {
-      call: jsonOf(call),
-    });
+    // A pass may have nothing to write. On a read-only server it must fail all the same.
+    const pass = `outbox.settle_and_claim($call::jsonb)`;
+    const params = { call: jsonOf(call) };
+    const reply = await (this.db instanceof Client
+      ? this.db.valueIfWritable<Reply>(pass, params)
+      : this.db.value<Reply>(`SELECT ${pass}`, params));
     if (reply.is_outdated === null) throw missingVersion(this.db.address ?? this.db.schema);
     if (reply.unconfirmed != null) await this.confirm(reply.unconfirmed);
 
@@ -283,7 +289,7 @@ export class Claimant {
     traffic?.afterClaim(reply.arrivals ?? null, reply.taken.length > 0);
     if (options.claim !== null) {
       // This call has held the claim lock, so the unanswered calls have ended and been released.
-      for (const tokenPrefix of call.unanswered) this.unanswered.delete(tokenPrefix);
+      this.unanswered.forget(options.holder, call.unanswered);
       this.claimedAt = reply.claimed_at;
       work.turns.moveTo(reply.walked_to, reply.claimed_at);
       this.hasMore = reply.has_more;

@@ -1,6 +1,6 @@
 /** Finds out what became of a write whose connection broke. The server may have committed it. */
 import { OutboxError } from "../../../core/errors.ts";
-import { endsConnection, sqlState } from "../errors.ts";
+import { endsConnection, isReadOnly } from "../errors.ts";
 
 /**
  * Runs a write, and once more on a new connection if the first one broke or was read-only.
@@ -45,8 +45,4 @@ export function isCut(error: unknown): boolean {
     endsConnection(error) &&
     !isReadOnly(error)
   );
-}
-
-function isReadOnly(error: unknown): boolean {
-  return sqlState(error) === "25006";
 }

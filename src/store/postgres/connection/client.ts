@@ -9,7 +9,7 @@ import { sqlState } from "../errors.ts";
 import { connect, type ClientOptions } from "./hosts.ts";
 import { explainTimeout } from "./standbys.ts";
 import type { QueryResult } from "../driver.ts";
-import { Queries } from "../queries.ts";
+import { type Params, Queries } from "../queries.ts";
 
 const READ = "ISOLATION LEVEL REPEATABLE READ READ ONLY";
 const WRITE = "ISOLATION LEVEL READ COMMITTED";
@@ -44,6 +44,17 @@ export class Client extends Queries {
   /** Runs the body in one transaction. If the body throws, nothing is written. */
   write<T>(body: (db: Queries) => Promise<T>): Promise<T> {
     return this.inTurn((to) => inTransaction(to, WRITE, () => body(this.over(to))));
+  }
+
+  /**
+   * Returns the value of an expression, which must not be null. On a read-only server it fails as a
+   * write would. The server is asked each time, because a pooler may have switched to another one.
+   */
+  async valueIfWritable<T>(expression: string, params: Params = {}): Promise<T> {
+    const isWritable = `current_setting('transaction_read_only') = 'off'`;
+    const sql = `SELECT CASE WHEN ${isWritable} THEN ${expression} END`;
+    const value = await this.value<T | null>(sql, params);
+    return value ?? this.inTurn((to) => Promise.reject(to.refuseWrite()));
   }
 
   /** Calls that have not ended fail at once. */

@@ -2,8 +2,15 @@
  * One connection to one host. Once it is lost, it stays lost: a silent reconnect would run the rest
  * of a transaction outside of it, or on a server that has become a standby.
  */
+import type { ServerAddress } from "../../../core/connection_url.ts";
 import { OutboxError, refusedCode } from "../../../core/errors.ts";
-import { asOutboxError, endsConnection, rejectsEncryption, sqlState } from "../errors.ts";
+import {
+  asOutboxError,
+  endsConnection,
+  readOnlyRefusal,
+  rejectsEncryption,
+  sqlState,
+} from "../errors.ts";
 import { type ConnectionTimeouts, within } from "./timeouts.ts";
 import type { PostgresDriver, QueryResult, Session, SessionConfig, TlsConfig } from "../driver.ts";
 
@@ -29,6 +36,7 @@ const OLDEST_SERVER = 15;
 const GREETING = `
   SELECT pg_catalog.set_config('application_name', NULL, true) AS default_name,
     pg_catalog.current_setting('transaction_read_only') AS read_only,
+    pg_catalog.pg_is_in_recovery() AS is_standby,
     pg_catalog.current_setting('server_encoding') AS encoding,
     pg_catalog.current_setting('server_version_num') AS version`;
 
@@ -43,6 +51,8 @@ export class Connection {
   private readonly limits: ConnectionTimeouts;
   private session: Session | null = null;
   private isClosed = false;
+  /** The host, if it was a standby at the login. */
+  private standby: ServerAddress | null = null;
 
   constructor(driver: PostgresDriver, address: string, limits: ConnectionTimeouts) {
     this.driver = driver;
@@ -68,6 +78,11 @@ export class Connection {
   async listen(channel: string, onNotify: (payload: string) => void): Promise<void> {
     if (this.session === null) throw this.lost();
     await this.answer(this.limits.connectMs, this.session.listen(channel, onNotify));
+  }
+
+  /** Returns the error of a write on a read-only server, and ends the connection as that would. */
+  refuseWrite(): OutboxError {
+    return this.failed(readOnlyRefusal());
   }
 
   /** Hangs up at once. The server rolls back what is not committed. */
@@ -139,6 +154,7 @@ export class Connection {
       );
 
     this.takesWrites = server["read_only"] === "off";
+    this.standby = server["is_standby"] === true ? login.host : null;
     return server["default_name"] === PROBE_NAME;
   }
 
@@ -172,9 +188,13 @@ export class Connection {
     try {
       return await within(ms, answer, this.limits.isInterrupted);
     } catch (error) {
-      if (endsConnection(error)) this.close();
-      throw asOutboxError(error, this.address);
+      throw this.failed(error);
     }
+  }
+
+  private failed(error: unknown): OutboxError {
+    if (endsConnection(error)) this.close();
+    return asOutboxError(error, this.address, this.standby);
   }
 
   private hangUp(): void {

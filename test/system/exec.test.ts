@@ -1,6 +1,7 @@
 /** `outbox exec` as other users and under other host names, which needs root. */
 import { expect, test } from "bun:test";
 import { chmodSync, readdirSync } from "node:fs";
+import { hostIn, idOf } from "../fixtures/system/hosts.ts";
 import { ALICE, Machine, MALLORY } from "../fixtures/system/users.ts";
 import { Workstation } from "../support/workstation.ts";
 
@@ -41,14 +42,14 @@ test("a name means another job for another user", () => {
 test("a name means another job on another host", async () => {
   using home = new Workstation().settings({ dispatch: { notify_template: ["true"] } });
   for (const host of ["a", "b", "a"])
-    await home.sh(`unshare --uts sh -ec 'hostname ${host}; outbox ${FAILING_JOB.join(" ")}'`);
+    await hostIn(home, { id: idOf(host) })(host, `outbox ${FAILING_JOB.join(" ")}`);
   expect(home.rows().map(({ payload }) => JSON.parse(payload).body.host)).toEqual(["a", "b"]);
 });
 
 test("jobs and forget keep to their host, unless --host names another", async () => {
   using home = new Workstation().settings({ dispatch: { notify_template: ["true"] } });
-  const on = async (host: string, line: string) =>
-    (await home.sh(`unshare --uts sh -ec 'hostname ${host}; ${line}'`)).stdout;
+  const on = (host: string, line: string) =>
+    hostIn(home, { id: idOf("1"), staticName: host })(host, line);
   const armed = () =>
     home.rows().flatMap((row) => (row.status === "pending" ? JSON.parse(row.payload).body : []));
   for (const host of ["a", "b", "old"])

@@ -39,7 +39,7 @@ export function reportBody(
 
   const ending = run.signal === null ? `Exit code ${run.code}` : `Killed by ${run.signal}`;
   const lines = [
-    `${title} on ${job.host} at ${formatTime(run.endedAt, process.zone)}.`,
+    `${title} on ${job.host.name} at ${formatTime(run.endedAt, process.zone)}.`,
     `${ending} after ${shortDuration(run.durationS * 1_000)}.`,
   ];
   if (writeError !== null) lines.push(`Its output could not be written: ${writeError}.`);
@@ -77,7 +77,7 @@ export function alertBody(
 ): object {
   const title = `${job.label} is overdue`;
   const text = [
-    `${title} on ${job.host} at ${formatTime(dueAt, zone)}.`,
+    `${title} on ${job.host.name} at ${formatTime(dueAt, zone)}.`,
     `No run has succeeded for ${formatDuration(overdueS * 1_000)}.`,
     "",
     "If the job is no longer needed, remove it from its schedule and run:",
@@ -86,16 +86,16 @@ export function alertBody(
   return { title, text, ...jobFields(job), event: "overdue", at: dueAt, overdue_s: overdueS };
 }
 
-/** The host is named, because after a change of its name, the bare command would mean the new job. */
+/** The host's first name selects the job after any rename, and on any host that shares the home. */
 function forgetCommand({ label, host }: MonitoredJob, naming: Naming): string {
-  const hostFlag = flagsOf({ host });
+  const hostFlag = flagsOf({ host: host.firstName });
   if (label.startsWith("-"))
     return `${commandIn(`jobs forget${hostFlag}`, naming)} -- ${quoted(label)}`;
   return commandIn(`jobs forget ${quoted(label)}${hostFlag}`, naming);
 }
 
 function jobFields({ label, host, user }: MonitoredJob): object {
-  return { job: label, host, user };
+  return { job: label, host: host.name, user };
 }
 
 /** Returns the end of stdout, and then that of stderr, which gets at least two thirds of the room. */

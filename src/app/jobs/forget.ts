@@ -12,9 +12,10 @@ import type { Context } from "../context.ts";
 import { type Source, sourcesOf } from "../database/databases.ts";
 import { openOptions } from "../database/open.ts";
 import { lenientSettings } from "../database/settings.ts";
+import type { KnownHost } from "../state/host.ts";
 import { unmounted } from "../status/status.ts";
 import { databaseHash } from "./history.ts";
-import { jobKeys } from "./job.ts";
+import { findJob } from "./job.ts";
 import { listJobs } from "./listing.ts";
 import { type JobState, JobStateFile } from "./state.ts";
 
@@ -28,8 +29,12 @@ export interface Forgotten {
 /**
  * @throws OutboxError `no` if there is no such job; any other kind if its alert may still be armed
  */
-export async function forgetJob(context: Context, name: string, host: string): Promise<Forgotten> {
-  const { id, alertKey } = jobKeys(host, context.uid, name);
+export async function forgetJob(
+  context: Context,
+  name: string,
+  host: KnownHost,
+): Promise<Forgotten> {
+  const { id, alertKey } = findJob(host, name, context);
   const file = new JobStateFile(id, context);
   const found = file.read();
   const state = typeof found === "string" ? undefined : found;
@@ -54,7 +59,7 @@ export async function forgetJob(context: Context, name: string, host: string): P
     const what = `disarmed the overdue alert, but ${error.message}`;
     throw new OutboxError(error.kind, what, error.hint, { cause: error });
   }
-  return { name, host, disarmed };
+  return { name, host: host.name, disarmed };
 }
 
 /** Cancels the alert in the job's database. If no source is known to be that, it tries them all. */
@@ -104,17 +109,17 @@ async function disarm(alertKey: string, source: Source, context: Context): Promi
   }
 }
 
-function unknownJob(context: Context, name: string, host: string): OutboxError {
+function unknownJob(context: Context, name: string, host: KnownHost): OutboxError {
   const jobs = orNull(() => listJobs(context).jobs) ?? [];
   const elsewhere = jobs.find((job) => job.name === name);
   const meant = nearest(
     name,
-    jobs.filter((job) => job.host === host).map((job) => job.name),
+    jobs.filter((job) => job.firstHost === host.firstName).map((job) => job.name),
   );
 
   let hint = "outbox jobs lists the jobs";
   if (elsewhere !== undefined)
-    hint = `for that of another host name, use${flagsOf({ host: elsewhere.host })}`;
+    hint = `for that of another host name, use${flagsOf({ host: elsewhere.firstHost })}`;
   else if (meant !== null) hint = `did you mean ${quoted(meant)}?`;
-  return new OutboxError("no", `no job ${quoted(name)} on host ${host}`, hint);
+  return new OutboxError("no", `no job ${quoted(name)} on host ${host.name}`, hint);
 }

@@ -26,7 +26,8 @@ export function historyAfter(
 
   return {
     name,
-    host,
+    host: host.name,
+    firstHost: host.firstName === host.name ? undefined : host.firstName,
     runs: [...(before.runs ?? []), run].slice(-KEPT_RUNS),
     lastSuccess: isSuccess ? timing : before.lastSuccess,
     overdueAt,

@@ -3,10 +3,12 @@ import { JOB_KEY } from "../../core/stored_text.ts";
 import type { RunResult } from "../../diagnostics/jobs.ts";
 import { users } from "../../platform/files.ts";
 import { sha256 } from "../../platform/hash.ts";
-import { hostName } from "../../platform/host.ts";
+import { orNull } from "../../platform/system.ts";
 import { nameOf } from "../../platform/users.ts";
 import type { JobRun } from "../../transport/command/job.ts";
 import type { HostProcess } from "../context.ts";
+import { type KnownHost, rememberHost } from "../state/host.ts";
+import { JobStateFile } from "./state.ts";
 
 export const QUOTE_MODES = ["auto", "all", "none"] as const;
 
@@ -24,7 +26,7 @@ export interface JobFlags {
 }
 
 export interface JobKeys {
-  /** A hash, so that no argument is stored. */
+  /** The name of its state file. It is a hash, so that no argument is stored. */
   readonly id: string;
   /** The ordering key and the dedup key of its reports. */
   readonly reportKey: string;
@@ -36,23 +38,27 @@ export interface MonitoredJob extends JobFlags, JobKeys {
   readonly command: readonly string[];
   /** The name, or else that of the program. */
   readonly label: string;
-  readonly host: string;
+  readonly host: KnownHost;
   readonly user: string;
 }
 
 /** The longest name in bytes, which leaves room for the output in every service's message. */
 export const NAME_LIMIT = 200;
 
+/** The job's name, or else its directory and its words. */
+type JobIdentity = string | readonly string[];
+
 export function monitoredJob(
   flags: JobFlags,
   command: readonly string[],
   run: JobRun,
-  { cwd, uid }: HostProcess,
+  process: HostProcess,
+  host: KnownHost = rememberHost(process),
 ): MonitoredJob {
-  const host = hostName();
+  const { cwd, uid } = process;
   return {
     ...flags,
-    ...jobKeys(host, uid, flags.name ?? [cwd, ...command]),
+    ...adoptJob(host, flags.name ?? [cwd, ...command], process),
     command,
     label: flags.name ?? programName(command, run),
     host,
@@ -62,10 +68,47 @@ export function monitoredJob(
   };
 }
 
-/** @param identity the job's name, or else its directory and its words */
-export function jobKeys(host: string, uid: number, identity: string | readonly string[]): JobKeys {
+export function jobKeys(host: string, uid: number, identity: JobIdentity): JobKeys {
   const id = sha256(JSON.stringify([host, uid, identity])).slice(0, 16);
-  return { id, reportKey: JOB_KEY + id, alertKey: `${JOB_KEY}${id}:overdue` };
+  return keysOf(id, id);
+}
+
+function keysOf(id: string, messageId: string): JobKeys {
+  return { id, reportKey: JOB_KEY + messageId, alertKey: `${JOB_KEY}${messageId}:overdue` };
+}
+
+/**
+ * Returns the keys of a job of this host. 0.10.0 went by the present host name, so a job without a
+ * file under the first name may have one under that.
+ */
+export function findJob(host: KnownHost, identity: JobIdentity, process: HostProcess): JobKeys {
+  const keys = jobKeys(host.firstName, process.uid, identity);
+  const state = new JobStateFile(keys.id, process).read();
+  if (typeof state !== "string") return keysOf(keys.id, state.keptId ?? keys.id);
+  if (state === "unreadable" || host.isNameTaken) return keys;
+
+  const olderKeys = jobKeys(host.name, process.uid, identity);
+  return typeof new JobStateFile(olderKeys.id, process).read() === "string" ? keys : olderKeys;
+}
+
+/**
+ * Like `findJob`, but moves a file from the present host name to the first one, where it is found
+ * after the next rename. The job's stored messages have its old ID, so the file keeps that.
+ */
+function adoptJob(host: KnownHost, identity: JobIdentity, process: HostProcess): JobKeys {
+  const found = findJob(host, identity, process);
+  const { id } = jobKeys(host.firstName, process.uid, identity);
+  if (found.id === id) return found;
+
+  const older = new JobStateFile(found.id, process);
+  const state = older.read();
+  // If the file cannot be moved, the job goes on using it.
+  orNull(() => {
+    if (typeof state === "string") return;
+    new JobStateFile(id, process).write({ ...state, keptId: found.id });
+    older.remove();
+  });
+  return findJob(host, identity, process);
 }
 
 function programName(command: readonly string[], { startError }: JobRun): string {

@@ -8,12 +8,13 @@ import {
   worstFirst,
 } from "../../diagnostics/jobs.ts";
 import { tryStats } from "../../platform/files.ts";
-import { hostName } from "../../platform/host.ts";
 import type { HostProcess } from "../context.ts";
+import { ownerOf } from "../state/files.ts";
+import { findHost } from "../state/host.ts";
 import type { StatusReport } from "../status/status.ts";
 import { databaseHash } from "./history.ts";
 import { jobKeys } from "./job.ts";
-import { allStateFiles, jobsDirectory, type JobState, ownerOf } from "./state.ts";
+import { allStateFiles, jobsDirectory, type JobState } from "./state.ts";
 
 const DAY_S = 86_400;
 /** Without `--overdue`, nothing says that a job should still run, so its last run ages. */
@@ -21,12 +22,14 @@ const LISTED_FOR_S = 90 * DAY_S;
 const IN_STATUS_FOR_S = 7 * DAY_S;
 
 export interface ListedJob extends JobSummary {
+  /** The host name in its ID. `host` is that of its last run. */
+  readonly firstHost: string;
   /** The hash of its database. */
   readonly database: string | undefined;
 }
 
 export interface JobListing {
-  /** The worst first. They include the jobs of other host names. */
+  /** The worst first. They include the jobs of other hosts. */
   readonly jobs: readonly ListedJob[];
   /** The paths of the state files that cannot be read. */
   readonly damaged: readonly string[];
@@ -42,7 +45,7 @@ export function listJobs(process: HostProcess): JobListing {
     if (typeof state === "string") continue;
 
     const job = listedJob(state, process.clock.now());
-    const isOwn = job !== null && jobKeys(job.host, process.uid, job.name).id === file.id;
+    const isOwn = job !== null && jobKeys(job.firstHost, process.uid, job.name).id === file.id;
     if (isOwn) jobs.push(job);
   }
   return { jobs: worstFirst(jobs), damaged };
@@ -67,6 +70,7 @@ function listedJob(state: JobState, now: number): ListedJob | null {
   return {
     name,
     host,
+    firstHost: state.firstHost ?? host,
     database,
     state: isOverdue ? "overdue" : isFailing ? "failing" : ifNotFailing,
     isInStatus: isOverdue || (isReportedFailure && isExpectedWithin(IN_STATUS_FOR_S)),
@@ -91,10 +95,11 @@ export function withJobs(status: StatusReport, process: HostProcess): StatusRepo
   const { jobs, damaged } = listing;
   if (jobs.length === 0 && damaged.length === 0) return status;
 
-  const host = hostName();
+  const { firstName } = findHost(process);
+  const ownJobs = jobs.filter((job) => job.firstHost === firstName);
   const sources = status.sources.map((each) => {
     const database = databaseHash(each.source.path);
-    return { ...each, jobs: jobs.filter((job) => job.host === host && job.database === database) };
+    return { ...each, jobs: ownJobs.filter((job) => job.database === database) };
   });
 
   const found = jobProblems(

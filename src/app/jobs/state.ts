@@ -3,12 +3,13 @@
  * name gets its file at its first failure or message. Times are epoch seconds by this host's clock.
  */
 import * as v from "valibot";
-import { OutboxError, refusedCode } from "../../core/errors.ts";
+import { refusedCode } from "../../core/errors.ts";
 import type { RunRecord } from "../../diagnostics/jobs.ts";
-import { fileError, tryStats } from "../../platform/files.ts";
-import { nodeFs, orNull } from "../../platform/system.ts";
+import { fileError } from "../../platform/files.ts";
+import { nodeFs } from "../../platform/system.ts";
 import { homeOf, stateDirectory } from "../../settings/file.ts";
 import type { HostProcess } from "../context.ts";
+import { readStateFile, writeStateFile } from "../state/files.ts";
 
 export interface JobState extends JobHistory {
   /** When the first of the runs that have failed in a row ended. */
@@ -17,12 +18,17 @@ export interface JobState extends JobHistory {
   readonly succeededAt?: number | undefined;
   readonly lastReport?: JobReport | undefined;
   readonly alert?: OverdueAlert | undefined;
+  /** The ID in the keys of its messages, if that is not the name of its file. See `adoptJob`. */
+  readonly keptId?: string | undefined;
 }
 
 /** What `outbox jobs` lists. A job without a name has none of it, and 0.10.0 wrote none. */
 export interface JobHistory {
   readonly name?: string | undefined;
+  /** The host name of its last run. */
   readonly host?: string | undefined;
+  /** The host name in its ID, if that is a different one. */
+  readonly firstHost?: string | undefined;
   /** The result of `databaseHash`; unknown until a run could read its settings. */
   readonly database?: string | undefined;
   /** The oldest first. */
@@ -81,19 +87,15 @@ function stateSchema(): v.GenericSchema<JobState> {
     alert: v.optional(
       v.object({ armedAt: time, dueAt: time, isOrdered: v.boolean(), address: v.string() }),
     ),
+    keptId: v.optional(v.pipe(v.string(), v.hexadecimal(), v.length(16))),
     name: v.optional(v.string()),
     host: v.optional(v.string()),
+    firstHost: v.optional(v.string()),
     database: v.optional(v.string()),
     runs: v.optional(v.array(run)),
     lastSuccess: v.optional(v.object(timing)),
     overdueAt: v.optional(time),
   });
-}
-
-/** Returns the owner of a directory, or of its nearest parent that exists. */
-export function ownerOf(directory: string): number {
-  if (directory === "") return 0;
-  return tryStats(directory)?.uid ?? ownerOf(directory.slice(0, directory.lastIndexOf("/")));
 }
 
 export function jobsDirectory({ env }: HostProcess): string {
@@ -119,51 +121,25 @@ export function allStateFiles(host: HostProcess): readonly JobStateFile[] {
 export class JobStateFile {
   readonly id: string;
   readonly path: string;
-  private readonly directory: string;
   private readonly host: HostProcess;
 
   constructor(jobId: string, host: HostProcess) {
     this.id = jobId;
-    this.directory = jobsDirectory(host);
-    this.path = `${this.directory}/${jobId}.json`;
+    this.path = `${jobsDirectory(host)}/${jobId}.json`;
     this.host = host;
   }
 
   read(): JobState | "missing" | "unreadable" {
-    try {
-      // Reading a pipe would never end.
-      if (!nodeFs().statSync(this.path).isFile()) return "unreadable";
-      return v.parse(stateSchema(), JSON.parse(nodeFs().readFileSync(this.path, "utf8")));
-    } catch (error) {
-      return refusedCode(error) === "ENOENT" ? "missing" : "unreadable";
-    }
+    return readStateFile(this.path, stateSchema());
   }
 
   /**
-   * Replaces the file in one step. It is not synced, because its loss only repeats a report
-   * and shortens the list of runs.
+   * The file is not synced, because its loss only repeats a report and shortens the list of runs.
    * @throws OutboxError
    */
   write(state: JobState): void {
-    // Under `sudo -E`, a private directory of root would lock the user out of their own state.
-    if (this.host.uid === 0 && ownerOf(this.directory) !== 0)
-      throw new OutboxError(
-        "permission",
-        `${this.directory} belongs to another user`,
-        "use sudo -H",
-      );
-
-    const { mkdirSync, renameSync, unlinkSync, writeFileSync } = nodeFs();
-    const fresh = `${this.path}.${this.host.entropy.token()}`;
-    try {
-      mkdirSync(this.directory, { recursive: true, mode: 0o700 });
-      writeFileSync(fresh, `${JSON.stringify(state)}\n`, { flag: "wx", mode: 0o600 });
-      renameSync(fresh, this.path);
-    } catch (error) {
-      orNull(() => unlinkSync(fresh));
-      const hint = "every failure is reported until it is writable, or XDG_STATE_HOME is changed";
-      throw fileError(`cannot write ${this.path}`, error, hint);
-    }
+    const hint = "every failure is reported until it is writable, or XDG_STATE_HOME is changed";
+    writeStateFile(this.path, state, this.host, hint);
   }
 
   /** @throws OutboxError */

@@ -3,11 +3,11 @@ import { defineCommand } from "citty";
 import { forgetJob } from "../../app/jobs/forget.ts";
 import { listJobs } from "../../app/jobs/listing.ts";
 import { programPath, serviceOf } from "../../app/setup/service.ts";
+import { findHost, hostNamed, type KnownHost } from "../../app/state/host.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { jsonLine } from "../../core/format.ts";
 import { escapeControls } from "../../core/text.ts";
 import { flagsOf } from "../../diagnostics/fixes.ts";
-import { hostName } from "../../platform/host.ts";
 import type { Args } from "../args/args.ts";
 import { type Arguments, handler, valueFlag } from "../args/command.ts";
 import { checkDatabaseUrl, contextOf } from "../args/context.ts";
@@ -51,26 +51,31 @@ export default defineCommand<Arguments>({
       choices: ["forget"],
     },
     NAME: { type: "positional", description: "The job to forget", required: false },
-    host: valueFlag("NAME", "An earlier name of this host (default: its current name)"),
+    host: valueFlag("NAME", "The name that a host had at its first job (default: this host)"),
     ...JSON_FLAG,
   },
   run: handler((args, io) => (args.words.length === 0 ? list(args, io) : forget(args, io))),
 });
 
+function hostOf(args: Args, io: Io): KnownHost {
+  const name = args.text("host");
+  return name === undefined ? findHost(io) : hostNamed(name);
+}
+
 async function list(args: Args, io: Io): Promise<number> {
-  const host = args.text("host") ?? hostName();
+  const host = hostOf(args, io);
   const { jobs: all, damaged } = listJobs(io);
-  const jobs = all.filter((job) => job.host === host);
+  const jobs = all.filter((job) => job.firstHost === host.firstName);
   for (const path of damaged)
     warn(io, `skipped ${path}, which cannot be read; its job's next run replaces it`);
 
   if (args.on("json")) io.out(jobs.map((job) => jsonLine(jobJson(job))).join(""));
   else if (jobs.length > 0) io.out(jobsTable(jobs, io.clock.now(), io.terminal()));
   else {
-    io.out(howToAdd(host, await exampleLine(args, io)));
+    io.out(howToAdd(host.name, await exampleLine(args, io)));
     const [other] = all;
     if (other !== undefined)
-      warn(io, `another host name has jobs; see outbox jobs${flagsOf({ host: other.host })}`);
+      warn(io, `another host name has jobs; see outbox jobs${flagsOf({ host: other.firstHost })}`);
   }
   return OK;
 }
@@ -103,7 +108,7 @@ async function forget(args: Args, io: Io): Promise<number> {
     throw new OutboxError("usage", "jobs forget requires NAME", "outbox jobs lists them");
 
   checkDatabaseUrl(args, io);
-  const forgotten = await forgetJob(contextOf(args, io), name, args.text("host") ?? hostName());
+  const forgotten = await forgetJob(contextOf(args, io), name, hostOf(args, io));
   const alert = forgotten.disarmed ? ", and disarmed its overdue alert" : "";
   io.out(args.on("json") ? jsonLine(forgotten) : `Forgot job ${escapeControls(name)}${alert}.\n`);
   return OK;

@@ -1,6 +1,7 @@
 /** A job whose runs are given as data, on a clock that the test moves. */
 import { type JobFlags, monitoredJob } from "../../../src/app/jobs/job.ts";
 import { noteRun, recordRun } from "../../../src/app/jobs/record_run.ts";
+import { type Machine, rememberHost } from "../../../src/app/state/host.ts";
 import { hostClock } from "../../../src/platform/host.ts";
 import type { JobRun } from "../../../src/transport/command/job.ts";
 import { asUser } from "../../fixtures/postgres/connecting.ts";
@@ -35,6 +36,7 @@ export async function monitored(engine: string, always: Partial<JobFlags> = {}) 
     actor: "test",
     warn: (text: string) => void warnings.push(text),
   };
+  let machine: Machine | undefined;
   const exits =
     (code: number, facts: Partial<JobRun> = {}) =>
     async (afterS = 0, more: Partial<JobFlags> = {}, command = ["job"]) => {
@@ -51,7 +53,8 @@ export async function monitored(engine: string, always: Partial<JobFlags> = {}) 
       };
       const unset = { overdueS: undefined, kind: undefined, to: undefined };
       const flags = { name: "job", reportsAlways: false, graceS: 0, ...unset, ...always, ...more };
-      const recorder = noteRun(context, monitoredJob(flags, command, run, context), run);
+      const host = rememberHost(context, machine);
+      const recorder = noteRun(context, monitoredJob(flags, command, run, context, host), run);
       const { report } = await recordRun(context, recorder);
       return report && JSON.parse(report.request.body);
     };
@@ -68,6 +71,8 @@ export async function monitored(engine: string, always: Partial<JobFlags> = {}) 
     fails: exits(1),
     succeeds: exits(0),
     received,
+    /** Has the next runs happen on this machine. */
+    runOn: (next: Machine) => void (machine = next),
     /** Makes the overdue alert due, which moving our clock does not do on a server. */
     fire: async () => home.runLine(`retry ${String(await home.listField("seq", "--scheduled"))}`),
     armed: () => home.listField("seq", "--scheduled"),

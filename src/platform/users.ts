@@ -23,6 +23,22 @@ export function nameOf(uid: number, users: readonly User[]): string {
 }
 
 /**
+ * Returns a name to show for the user of this process. A Mac's users are not in /etc/passwd, so the
+ * environment comes next. Anybody can set that, so no decision may depend on the result.
+ */
+export function ownName(
+  uid: number,
+  users: readonly User[],
+  env: Readonly<Record<string, string | undefined>>,
+): string {
+  const listed = users.find((user) => user.uid === uid)?.name;
+  const claimed = [env["LOGNAME"], env["USER"]].find((name = "") => PRINTABLE_NAME.test(name));
+  return listed ?? claimed ?? nameOf(uid, users);
+}
+
+const PRINTABLE_NAME = /^[\p{L}\p{M}\p{N}_ .@$\\-]{1,64}$/u;
+
+/**
  * Returns a user as an argument for `sudo -u`, ready for a shell. If the name is unknown or unsafe,
  * returns the number.
  * @example sudoName(54_321, users) === "'#54321'"

@@ -4,7 +4,7 @@ import type { RunResult } from "../../diagnostics/jobs.ts";
 import { users } from "../../platform/files.ts";
 import { sha256 } from "../../platform/hash.ts";
 import { orNull } from "../../platform/system.ts";
-import { nameOf } from "../../platform/users.ts";
+import { ownName } from "../../platform/users.ts";
 import type { JobRun } from "../../transport/command/job.ts";
 import type { HostProcess } from "../context.ts";
 import { type KnownHost, rememberHost } from "../state/host.ts";
@@ -55,7 +55,7 @@ export function monitoredJob(
   process: HostProcess,
   host: KnownHost = rememberHost(process),
 ): MonitoredJob {
-  const { cwd, uid } = process;
+  const { cwd, uid, env } = process;
   return {
     ...flags,
     ...adoptJob(host, flags.name ?? [cwd, ...command], process),
@@ -63,7 +63,7 @@ export function monitoredJob(
     label: flags.name ?? programName(command, run),
     host,
     get user() {
-      return nameOf(uid, users());
+      return ownName(uid, users(), env);
     },
   };
 }

@@ -50,7 +50,7 @@ export function scheduleIn(fields: ScheduleFields, database: string): Schedule {
  * keys must stay.
  */
 export interface Served {
-  /** The host and its settings file; null for library workers. */
+  /** The host's first name and its settings file; null for library workers. */
   readonly owner: string | null;
   readonly timing: ScheduleTiming;
   readonly kind: string;

@@ -109,7 +109,7 @@ type Presence =
 
 /** What this machine knows about the processes of runners. */
 export interface Processes {
-  readonly standingOf: (holder: string) => Standing;
+  readonly standingOf: (holder: string, boot?: string) => Standing;
   readonly parseHolder: (holder: string) => { readonly host: string } | null;
   readonly uptime?: Uptime | null;
 }
@@ -139,7 +139,7 @@ export function activeRunners(
     const { boot, slept_s = 0 } = runner.report ?? {};
     const sleptS = uptime && uptime.boot === boot ? Math.max(0, uptime.sleptS - slept_s) : 0;
     const isFresh = !runner.isAhead && now - at - sleptS <= limitS;
-    return { ...runner, sleptS, isFresh, standing: standingOf(runner.holder) };
+    return { ...runner, sleptS, isFresh, standing: standingOf(runner.holder, boot) };
   };
 
   // On SQLite, an older release writes no signs of life. Such a runner counts as active unless its
@@ -183,7 +183,7 @@ export function delivererOf(runners: Runners, now: number, processes: Processes)
 
   const known = [
     ...running.map(({ holder, since, path, seen, report }) =>
-      (seen?.isFresh ?? processes.standingOf(holder) === "gone")
+      (seen?.isFresh ?? processes.standingOf(holder, report?.boot) === "gone")
         ? { how: "killed" as const, endedAt: since, path }
         : { how: "silent" as const, endedAt: seen?.at ?? report?.at ?? since, path },
     ),

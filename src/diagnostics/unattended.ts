@@ -25,7 +25,8 @@ export function unattendedProblems(
   const { last } = deliverer;
   const usedCron = last?.how === "run --once";
   // A slow `run --once` is still sending.
-  if (once !== null && explainContext.standingOf(once.latest.holder) === "alive") return [];
+  const standing = once && explainContext.standingOf(once.latest.holder, once.latest.report?.boot);
+  if (standing === "alive") return [];
 
   const learnedS = usedCron ? (once?.gap_s ?? null) : null;
   const rows = groups

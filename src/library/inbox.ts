@@ -31,6 +31,7 @@ import { hostClock, hostEntropy, ownHolder, standingOf } from "../platform/host.
 import {
   abandon as giveBack,
   begin as beginWork,
+  begunBoot,
   complete as record,
   idOf,
 } from "../store/sqlite/inbox.ts";
@@ -70,7 +71,8 @@ export function begin(db: Database, consumer: string, id: string | number): Begu
     const first = beginWork(db, { consumer, id: found }, { ...own, other: null });
     if (first.outcome !== "held") return first;
 
-    const other = { holder: first.holder, standing: standingOf(first.holder) };
+    const boot = begunBoot(db, { consumer, id: found });
+    const other = { holder: first.holder, standing: standingOf(first.holder, boot) };
     return beginWork(db, { consumer, id: found }, { ...own, other });
   });
 }

@@ -110,7 +110,7 @@ export interface Holders {
   /** Whether this holder is a process of this host that may still be alive. */
   isAlive(holder: string): boolean;
   /** Whether this holder is known to have exited. False if it cannot be seen from here. */
-  isGone(holder: string): boolean;
+  isGone(holder: string, boot?: string): boolean;
 }
 
 export async function hostHolders(): Promise<Holders> {
@@ -120,7 +120,7 @@ export async function hostHolders(): Promise<Holders> {
       const found = parseHolder(holder);
       return found !== null && isWithinSight(found) && standingOf(holder) !== "gone";
     },
-    isGone: (holder) => standingOf(holder) === "gone",
+    isGone: (holder, boot) => standingOf(holder, boot) === "gone",
   };
 }
 
@@ -128,10 +128,11 @@ export async function hostHolders(): Promise<Holders> {
  * Says whether the process that this holder names is alive. /proc tells a process from a later one
  * with the same ID. Without /proc, an ID in use proves nothing, but an unused ID proves that the
  * process is gone. If the ID was reused, an inbox entry of the ended process stays taken for a day.
+ * @param boot the boot in which the process ran, if that is known
  */
-export function standingOf(holder: string): Standing {
+export function standingOf(holder: string, boot?: string): Standing {
   const found = parseHolder(holder);
-  if (found === null || !isWithinSight(found)) return "unknown";
+  if (found === null || !isWithinSight(found, boot)) return "unknown";
 
   const seesProcesses = hasOwnProc();
   const start = seesProcesses ? startOf(found.pid) : null;
@@ -143,9 +144,18 @@ export function standingOf(holder: string): Standing {
   return refusal === "EPERM" || (refusal === null && !seesProcesses) ? "unknown" : "gone";
 }
 
-/** Whether the holder is on this host and in this PID namespace, so that its PID is valid here. */
-function isWithinSight({ host, namespace }: Holder): boolean {
-  return host === hostName() && (namespace === null || namespace === ownNamespace());
+/**
+ * Whether the holder is on this host and in this PID namespace, so that its PID is valid here. A
+ * laptop's name changes with its network, so the same boot also shows that it is this host.
+ */
+function isWithinSight({ host, namespace }: Holder, boot?: string): boolean {
+  if (host === hostName()) return namespace === null || namespace === ownNamespace();
+  return boot !== undefined && isThisBoot(boot) && namespace === ownNamespace();
+}
+
+/** Ignores the time namespace after the space, which a runner's report leaves out. */
+function isThisBoot(boot: string): boolean {
+  return boot.split(" ")[0] === thisBoot()?.split(" ")[0];
 }
 
 export function hostName(): string {

@@ -13,7 +13,7 @@ export interface RegistrationDeps {
   /** This process: its host, PID namespace, process ID and start time. Leases name it. */
   readonly holder: string;
   /** Whether the process of this holder is known to have ended. */
-  readonly isGone: (holder: string) => boolean;
+  readonly isGone: (holder: string, boot?: string) => boolean;
   /**
    * The version of the program, and its PATH. Others see both. Null for `enqueue --now`, which does
    * not register itself.
@@ -88,7 +88,9 @@ export class RunnerRegistration {
   private async gone(store: Store): Promise<readonly string[]> {
     try {
       const { running } = await store.runners();
-      return running.map(({ holder }) => holder).filter(this.deps.isGone);
+      return running
+        .filter(({ holder, report }) => this.deps.isGone(holder, report?.boot))
+        .map(({ holder }) => holder);
     } catch {
       return []; // the next runner removes them
     }

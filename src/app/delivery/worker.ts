@@ -110,7 +110,7 @@ export function createWorker(
         }),
       holder: holders.own,
       isAlive: (holder) => holders.isAlive(holder),
-      isGone: (holder) => holders.isGone(holder),
+      isGone: (holder, boot) => holders.isGone(holder, boot),
       program: { version: options.version, path: env["PATH"] ?? "" },
       settings: settingsName(file, sources, context),
     });

@@ -1,4 +1,5 @@
 /** Lets a consumer find the database of a message, and process the message only once. */
+import type { Standing } from "../../core/clock.ts";
 import type { MessageRef } from "../../core/dispatch.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { relative } from "../../core/format.ts";
@@ -48,8 +49,14 @@ export async function beginWork(
   };
 
   const begun = await withInbox(async (inbox) => {
-    const answer = await inbox.begin(consumer, ref, { holder: ownHolder(), standing: standingOf });
-    if (answer?.outcome === "held") throw busyError(answer, { name, consumer }, await inbox.now());
+    // The error needs the standing of the other process, but only the inbox knows its boot.
+    let standing: Standing = "alive";
+    const answer = await inbox.begin(consumer, ref, {
+      holder: ownHolder(),
+      standing: (holder, boot) => (standing = standingOf(holder, boot)),
+    });
+    if (answer?.outcome === "held")
+      throw busyError({ ...answer, standing }, { name, consumer }, await inbox.now());
     return answer;
   });
 
@@ -70,7 +77,7 @@ export async function beginWork(
 
 /** Returns the error for a message on which another process works. */
 function busyError(
-  begun: Begun & { readonly outcome: "held" },
+  begun: Begun & { readonly outcome: "held"; readonly standing: Standing },
   { name, consumer }: { readonly name: string; readonly consumer: string },
   now: number,
 ): OutboxError {
@@ -80,7 +87,7 @@ function busyError(
   return new OutboxError(
     "busy",
     `consumer ${consumer} is already processing message ${name} (${who}, started ${since})`,
-    standingOf(begun.holder) === "unknown"
+    begun.standing === "unknown"
       ? "try again later; that process cannot be checked from here, so its claim lasts a day"
       : "try again later",
   );

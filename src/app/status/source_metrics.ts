@@ -64,6 +64,7 @@ function byKind(counters: readonly LagCounter[]): SourceMetrics["lagByKind"] {
 
 export function isRunnerActive({ once }: Runners, deliverer: Deliverer): boolean {
   // A slow `run --once` is still sending, although the next one is overdue.
-  const isSending = once !== null && standingOf(once.latest.holder) === "alive";
+  const isSending =
+    once !== null && standingOf(once.latest.holder, once.latest.report?.boot) === "alive";
   return deliverer.is !== "none" || isSending;
 }

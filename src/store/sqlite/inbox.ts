@@ -27,8 +27,8 @@ export interface BeginOptions extends LeaseMoment {
 
 /**
  * An entry may be taken over after this many seconds if we cannot check whether its process is
- * alive. Such a process runs on another host, in another PID namespace, or on this machine under an
- * earlier host name.
+ * alive. Such a process runs on another host, in another PID namespace, or on this machine before both
+ * a reboot and a rename.
  */
 export const TAKE_OVER_UNKNOWN_S = 86_400;
 
@@ -103,6 +103,14 @@ export function begin(
   ).run({ consumer, id, now, ...machineParams({ machine }), holder, token, old: entry.token });
   invariant(taken.changes === 1, "an inbox entry cannot change under the write lock");
   return begun;
+}
+
+/** Returns the boot in which the work on a message began, if the entry has it. */
+export function begunBoot(db: Handle, { consumer, id }: Key): string | undefined {
+  const sql = `SELECT begun_boot FROM main.dispatch_inbox
+    WHERE consumer = $consumer AND dispatch_id = $id`;
+  const entry = statement<Pick<Entry, "begun_boot">>(db, sql).get({ consumer, id });
+  return entry?.begun_boot ?? undefined;
 }
 
 /**
@@ -235,7 +243,12 @@ export async function openSqliteInbox(
 
       const first = await attempt(null);
       if (first?.outcome !== "held") return first;
-      return attempt({ holder: first.holder, standing: standing(first.holder) });
+
+      const boot = await transact(() => {
+        const id = idOf(db, ref);
+        return id === null ? undefined : begunBoot(db, { consumer, id });
+      });
+      return attempt({ holder: first.holder, standing: standing(first.holder, boot) });
     },
     complete: (claim) => transact(() => complete(db, claim, clock.now())),
     abandon: (claim) => transact(() => abandon(db, claim)),

@@ -39,7 +39,7 @@ export function endOverdue(db: Handle, rules: ClaimNextOptions, around: Surround
 /** Whether an `outbox run` is active or cron is on time, by the rule of `status`. */
 function hasRunner(db: Handle, now: number, { clock, isGone }: Surroundings): boolean {
   const processes: Processes = {
-    standingOf: (holder) => (isGone?.(holder) === true ? "gone" : "unknown"),
+    standingOf: (holder, boot) => (isGone?.(holder, boot) === true ? "gone" : "unknown"),
     parseHolder: () => null,
     uptime: uptimeOf(clock),
   };

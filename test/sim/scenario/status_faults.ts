@@ -35,7 +35,11 @@ export const STATUS_FAULTS: readonly Fault[] = [
   {
     name: "status ignores a dead runner",
     edits: [
-      ["diagnostics/deliverer.ts", "standing: standingOf(runner.holder)", 'standing: "alive"'],
+      [
+        "diagnostics/deliverer.ts",
+        "standing: standingOf(runner.holder, boot)",
+        'standing: "alive"',
+      ],
     ],
     ...CALM,
     scenario: "31",

@@ -14,6 +14,7 @@ const rawSignals: RawSignals = {
   dieOf: (signal) => void process.removeAllListeners(signal).kill(process.pid, signal),
 };
 
+resetChildSignal();
 const io = new Stdio(handleSignals, rawSignals);
 // A top-level await would keep a processor core busy for ever if the promise never settled.
 void runCommandLine(process.argv.slice(2), io).then(async (code) => {
@@ -21,6 +22,14 @@ void runCommandLine(process.argv.slice(2), io).then(async (code) => {
   // Without this, a remaining timer would keep the process alive.
   process.exit(code);
 });
+
+/**
+ * A parent may leave SIGCHLD ignored, and the system then discards the exit code of every child.
+ * Removing the last listener restores the default action, which is cheaper than asking libc for it.
+ */
+function resetChildSignal(): void {
+  process.on("SIGCHLD", () => undefined).removeAllListeners("SIGCHLD");
+}
 
 function handleSignals(): Interrupts {
   const stop = new AbortController();

@@ -193,7 +193,6 @@ const SIGNAL_NUMBERS = {
   SIGQUIT: 3,
   SIGALRM: 14,
   SIGTERM: 15,
-  SIGCHLD: process.platform === "darwin" ? 20 : 17,
   SIGUSR1: process.platform === "darwin" ? 30 : 10,
   SIGUSR2: process.platform === "darwin" ? 31 : 12,
 };

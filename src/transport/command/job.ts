@@ -58,9 +58,6 @@ export async function runJob(options: JobOptions): Promise<JobRun> {
   const { argv, clock } = options;
   const inherited = passedOn(options.descriptors);
 
-  // While SIGCHLD is ignored, the system discards the exit code of every child.
-  if (ignoredAmong(["SIGCHLD"]).length > 0) options.onSignal("SIGCHLD", () => undefined);
-
   const relay = openRelay(options);
   const [stdout, stderr] = relay?.jobDescriptors ?? (["inherit", "inherit"] as const);
 

@@ -169,8 +169,8 @@ function hasForeignTerminal(pid: string): boolean {
 }
 
 /** Whether a process is in the foreground of its terminal. */
-export function isInForeground(pid: string = "self"): boolean | null {
-  const fields = statOf(pid);
+export function isInForegroundByProc(pid: number): boolean | null {
+  const fields = statOf(pid === process.pid ? "self" : String(pid));
   return fields === null ? null : fields[2] === fields[5];
 }
 

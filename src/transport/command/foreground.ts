@@ -2,7 +2,7 @@
  * Runs a command in the foreground, for `inbox run`. The command has this process's streams,
  * terminal, process group, directory and environment, as if a shell had started it.
  */
-import { isInForeground } from "../../platform/linux.ts";
+import { isInForeground } from "../../platform/foreground.ts";
 import { find } from "./look_up.ts";
 import { notStarted } from "./start.ts";
 
@@ -88,18 +88,24 @@ export async function runForeground({
   }
 
   onSignal((signal) => {
-    if (signal !== "SIGTERM" && terminalSentIt()) return;
-    child.kill(signal);
+    if (signal === "SIGTERM" || !terminalReached(child)) child.kill(signal);
   });
   return { kind: "ended", code: await child.exited };
 }
 
 /**
- * Whether the terminal sent this signal to the command too. A terminal sends ^C and its own hangup
- * to every process of its foreground group. If we forwarded ^C, the command would get it twice,
- * which many programs take for "stop at once".
+ * Whether a signal that a terminal can send counts as coming from ours. A terminal sends Ctrl-C and
+ * its own hangup to every process of its foreground group.
  */
 export function terminalSentIt(): boolean {
-  const { isatty } = process.getBuiltinModule("node:tty");
-  return isInForeground() ?? [0, 1, 2].some((fd) => isatty(fd));
+  return isInForeground(process.pid) === true;
+}
+
+/**
+ * Whether the terminal sent such a signal to the command too. If we forwarded Ctrl-C, the command
+ * would get it twice, which many programs take for "stop at once". The terminal misses a command
+ * that has made a process group of its own, as `timeout` does.
+ */
+export function terminalReached({ pid }: Bun.Subprocess): boolean {
+  return terminalSentIt() && isInForeground(pid) !== false;
 }

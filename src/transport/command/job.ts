@@ -5,8 +5,7 @@
 import type { Clock } from "../../core/clock.ts";
 import { refusedWords } from "../../core/errors.ts";
 import { ignoredAmong } from "../../platform/libc.ts";
-import { isInForeground } from "../../platform/linux.ts";
-import { type ChildDescriptors, passedOn, terminalSentIt } from "./foreground.ts";
+import { type ChildDescriptors, passedOn, terminalReached, terminalSentIt } from "./foreground.ts";
 import { isAssignment, startLikeShell } from "./like_shell.ts";
 import { type OpenWriter, Relay, type RelayedOutput } from "./relay.ts";
 import { hasControllingTerminal } from "./streams.ts";
@@ -67,11 +66,9 @@ export async function runJob(options: JobOptions): Promise<JobRun> {
   for (const signal of FORWARDED.filter((each) => !ignored.includes(each)))
     options.onSignal(signal, () => {
       received.add(signal);
-      // A terminal sends Ctrl-C to the job too, and many programs abort at a second one.
-      const isKeyPress = (signal === "SIGINT" || signal === "SIGQUIT") && terminalSentIt();
-      // It misses a job that has made a process group of its own, as `timeout` does.
-      const hasReachedJob = isKeyPress && isInForeground(String(child?.pid)) !== false;
-      if (!hasReachedJob) child?.kill(signal);
+      if (child === null) return;
+      const hasKey = signal === "SIGINT" || signal === "SIGQUIT";
+      if (!hasKey || !terminalReached(child)) child.kill(signal);
     });
 
   const startedAt = clock.now();

@@ -13,6 +13,7 @@ import {
   type ForegroundOptions,
   runForeground,
   type Signal,
+  terminalSentIt,
 } from "../../transport/command/foreground.ts";
 import type { Args } from "../args/args.ts";
 import { type Arguments, handler, valueFlag } from "../args/command.ts";
@@ -66,25 +67,33 @@ async function run(args: Args, io: Io): Promise<number> {
 
   const descriptors = (await io.inheritedDescriptors?.()) ?? [];
   const { onSignal, ignoresHangup } = io.interrupts();
-  const first: { signal: Signal | null } = { signal: null };
-  onSignal((signal) => (first.signal ??= signal));
+  /** The signals that have arrived, and that the command has not answered in its own way. */
+  const unanswered = new Set<Signal>();
+  onSignal((signal) => unanswered.add(signal));
 
-  const context = contextOf(args, io);
-  const work = await beginWork(context, message, consumer);
-  if (work === null) return OK;
+  try {
+    const context = contextOf(args, io);
+    const work = await beginWork(context, message, consumer);
+    if (work === null) return OK;
 
-  // `beginWork` has closed the database, so that a long command does not keep it in use.
-  await io.clock.sleep(0); // lets pending signals arrive
-  const env = inheritedEnv(context.env, work.path);
-  const isEnvChanged = args.on("allow-shared-dir") || env["OUTBOX_DB"] !== io.env["OUTBOX_DB"];
-  const code =
-    first.signal === null
-      ? await runCommand(
-          { argv: args.rest, env, isEnvChanged, descriptors, onSignal, ignoresHangup },
-          io,
-        )
-      : SIGNALLED[first.signal];
-  return record(work, code, io);
+    // `beginWork` has closed the database, so that a long command does not keep it in use.
+    await io.clock.sleep(0); // lets pending signals arrive
+    const [earlySignal] = unanswered;
+    if (earlySignal !== undefined) return await record(work, SIGNALLED[earlySignal], io);
+
+    const env = inheritedEnv(context.env, work.path);
+    const isEnvChanged = args.on("allow-shared-dir") || env["OUTBOX_DB"] !== io.env["OUTBOX_DB"];
+    const options = { argv: args.rest, env, isEnvChanged, descriptors, onSignal, ignoresHangup };
+    const code = await runCommand(options, io);
+
+    await io.clock.sleep(0);
+    if (code !== SIGNALLED.SIGINT) unanswered.clear();
+    return await record(work, code, io);
+  } finally {
+    // A shell leaves its loop only if we die of Ctrl-C, and not if we exit with 130.
+    await io.clock.sleep(0);
+    if (unanswered.has("SIGINT") && terminalSentIt()) io.rawSignals?.dieOf("SIGINT");
+  }
 }
 
 /**

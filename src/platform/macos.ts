@@ -82,6 +82,14 @@ export function processesWithPath(path: string): Map<number, string> | null {
   }
 }
 
+/**
+ * Whether a program's output may show that macOS refused it for lack of Full Disk Access. That
+ * error is EPERM, whose text Go programs such as restic write in lower case.
+ */
+export function mayLackFullDiskAccess(output: string): boolean {
+  return process.platform === "darwin" && /operation not permitted/i.test(output);
+}
+
 function textIn(bytes: Uint8Array, from: number): string {
   return new TextDecoder().decode(bytes.subarray(from, bytes.indexOf(0, from)));
 }

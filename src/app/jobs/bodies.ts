@@ -5,6 +5,7 @@ import { commandIn, type Naming } from "../../core/ref.ts";
 import { quoted } from "../../core/text.ts";
 import { formatTime } from "../../core/time.ts";
 import { flagsOf } from "../../diagnostics/fixes.ts";
+import { mayLackFullDiskAccess } from "../../platform/macos.ts";
 import type { JobRun } from "../../transport/command/job.ts";
 import type { HostProcess } from "../context.ts";
 import type { MonitoredJob } from "./job.ts";
@@ -15,6 +16,9 @@ import type { JobReport } from "./state.ts";
 const TEXT_LIMIT = 1_000;
 /** How many characters of the output are dropped at a time if the body is too large. */
 const SHORTEN_BY = 50;
+
+const FULL_DISK_ACCESS =
+  'On macOS, "Operation not permitted" can mean that /usr/sbin/cron, or whatever started the job, needs Full Disk Access.';
 
 interface ReportOptions {
   readonly isReminder: boolean;
@@ -44,6 +48,7 @@ export function reportBody(
   ];
   if (writeError !== null) lines.push(`Its output could not be written: ${writeError}.`);
   if (hasFailed) lines.push(...omissions);
+  if (tails.some(mayLackFullDiskAccess)) lines.push(FULL_DISK_ACCESS);
   const outage = shortDuration((outageS ?? 0) * 1_000);
   if (event === "recovered") lines.push(`The outage lasted ${outage}.`);
   else if ((outageS ?? 0) >= 1) lines.push(`The outage has lasted ${outage}.`);

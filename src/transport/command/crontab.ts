@@ -1,5 +1,6 @@
 /** Reads and replaces the user's crontab with the `crontab` program. */
 import { OutboxError } from "../../core/errors.ts";
+import { mayLackFullDiskAccess } from "../../platform/macos.ts";
 import { find } from "./look_up.ts";
 
 type Env = Readonly<Record<string, string | undefined>>;
@@ -38,5 +39,8 @@ function failure(what: string, option: string, result: Bun.ReadableSyncSubproces
   const said = result.stderr.toString().trim().replaceAll("\n", "; ");
   const reason =
     said || `crontab ${option} ended with ${result.signalCode ?? `code ${result.exitCode}`}`;
-  return new OutboxError("io", `${what}: ${reason}`, "check that crontab -e works, then try again");
+  const hint = mayLackFullDiskAccess(said)
+    ? "give your terminal Full Disk Access in System Settings > Privacy & Security, then try again"
+    : "check that crontab -e works, then try again";
+  return new OutboxError("io", `${what}: ${reason}`, hint);
 }

@@ -254,9 +254,8 @@ export function exposureOf({
  */
 function isAlone(uid: number, gid: number, files: Files): boolean {
   const passwd = files.text("/etc/passwd");
-  // On macOS the file's header says that users are in Open Directory. The files list only system
-  // accounts, so root would seem to be the only member of `staff` and `admin`.
-  if (/^#.*Open Directory/m.test(passwd ?? "")) return false;
+  // On macOS, root would seem to be the only member of `staff` and `admin`.
+  if (isOfMacOS(passwd)) return false;
 
   const users = usersIn(passwd);
   // A group ID may have several entries, each with its own members.
@@ -279,6 +278,29 @@ function isAlone(uid: number, gid: number, files: Files): boolean {
     members.every(isKnown) &&
     others.every((user) => user.gid !== gid && !members.includes(user.name))
   );
+}
+
+/** On macOS, /etc/passwd lists only system accounts, and says that users are in Open Directory. */
+function isOfMacOS(passwd: string | null): boolean {
+  return /^#.*Open Directory/m.test(passwd ?? "");
+}
+
+/** The ID of the group `admin` on macOS. */
+const MACOS_ADMIN = 80;
+
+/**
+ * Returns the files as if macOS's group `admin` could not write to them. Homebrew lets that group
+ * write to its directories, and the members can become root anyway. Use this only for warnings.
+ */
+export function trustingAdmins(files: Files): Files {
+  if (!isOfMacOS(files.text("/etc/passwd"))) return files;
+  return {
+    ...files,
+    facts(path) {
+      const facts = files.facts(path);
+      return facts?.gid === MACOS_ADMIN ? { ...facts, mode: facts.mode & ~0o020 } : facts;
+    },
+  };
 }
 
 /** The databases in `/etc/nsswitch.conf` that decide group membership. */

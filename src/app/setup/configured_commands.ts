@@ -4,7 +4,7 @@ import { undeliverable } from "../../core/http.ts";
 import { REVIVAL_KIND } from "../../core/revival.ts";
 import { isConnectionUrl, quoted } from "../../core/text.ts";
 import { filesBy } from "../../platform/files.ts";
-import { exposureOf, follow } from "../../platform/trust.ts";
+import { exposureOf, follow, trustingAdmins } from "../../platform/trust.ts";
 import type { SettingsWarning } from "../../settings/advice.ts";
 import { homeOf, isVisible } from "../../settings/file.ts";
 import type { SettingsWithLines } from "../../settings/mistakes.ts";
@@ -215,7 +215,7 @@ function* policiesOf({ dispatch }: Settings): Generator<[path: Key[], policy: Ro
  * Returns how a user other than root and this one could replace the program. Null if nobody could.
  */
 function exposureText(path: string, uid: number): string | null {
-  const exposure = exposureOf(follow(path, uid, filesBy()));
+  const exposure = exposureOf(follow(path, uid, trustingAdmins(filesBy())));
   switch (exposure?.by) {
     case undefined:
       return null;

@@ -1,5 +1,13 @@
 import { describe, expect, test } from "bun:test";
-import { type FileFacts, type Files, follow, letsOthers } from "../../../src/platform/trust.ts";
+import {
+  exposureOf,
+  type FileFacts,
+  type Files,
+  follow,
+  letsOthers,
+  trustingAdmins,
+} from "../../../src/platform/trust.ts";
+import { ADMIN, MACOS_PASSWD, STAFF } from "../../fixtures/macos.ts";
 
 const ALICE = 1_000;
 const BOB = 1_001;
@@ -315,4 +323,34 @@ test.each([0, 501])("on macOS, uid %d treats every group as shared", (uid) => {
   );
   const facts: FileFacts = { kind: "file", uid, gid: 20, mode: 0o660, size: 1 };
   expect(letsOthers("write", { path: "/a", facts }, uid, machine)).toBeTrue();
+});
+
+describe("a command of Homebrew", () => {
+  /** Homebrew's install.sh gives `bin` and `Cellar` to the user and to `admin`, with g+rwx. */
+  function homebrew(bin: Entry, users = MACOS_PASSWD): Files {
+    const entries: Readonly<Record<string, Entry>> = {
+      "/brew": ["directory", 0, 0o755],
+      "/brew/bin": bin,
+      "/brew/bin/ntfy": ["link", 501, 0o755, { gid: ADMIN, to: "../Cellar/ntfy" }],
+      "/brew/Cellar": ["directory", 501, 0o775, { gid: ADMIN }],
+      "/brew/Cellar/ntfy": ["file", 501, 0o555, { gid: ADMIN }],
+    };
+    return files(entries, { users });
+  }
+  const INSTALLED: Entry = ["directory", 501, 0o775, { gid: ADMIN }];
+  const exposure = (machine: Files) => exposureOf(follow("/brew/bin/ntfy", 501, machine))?.by;
+
+  test("is safe only where the group admin is trusted", () => {
+    expect(exposure(trustingAdmins(homebrew(INSTALLED)))).toBeUndefined();
+    expect(exposure(homebrew(INSTALLED))).toBe("link");
+  });
+
+  test.each([
+    ["everybody can write", homebrew(["directory", 501, 0o777, { gid: ADMIN }]), "link"],
+    ["another group can write", homebrew(["directory", 501, 0o775, { gid: STAFF }]), "link"],
+    ["another user owns a directory", homebrew(["directory", 502, 0o775, { gid: ADMIN }]), "owner"],
+    ["the group has that ID on Linux", homebrew(INSTALLED, USERS), "link"],
+  ])("stays exposed if %s", (_, machine, by) => {
+    expect(exposure(trustingAdmins(machine))).toBe(by);
+  });
 });

@@ -2,6 +2,7 @@
  * Compiles executables: outbox itself, and the small programs that the benchmark compares it with.
  */
 import { join } from "node:path";
+import { repairSignature } from "./mach_o.ts";
 
 const root = join(import.meta.dir, "..");
 
@@ -78,13 +79,17 @@ const THREADS: readonly string[] = [
 
 /**
  * Makes the executable. It contains its own name, so equal sources give equal files only under one
- * name, and when built from the root of the checkout.
+ * name, and when built from the root of the checkout. One for macOS gets a valid signature.
  * @param runtime the machine to compile for; this one by default
  * @throws Error with the message of the bundler
  */
-export function compileOutbox(outfile: string, origin: Origin, runtime?: Runtime): Promise<void> {
+export async function compileOutbox(
+  outfile: string,
+  origin: Origin,
+  runtime?: Runtime,
+): Promise<void> {
   const entries = ["src/main.ts", ...THREADS, "src/built_ins.js", "src/cron_parser.js"];
-  return build({
+  await build({
     entrypoints: entries.map((path) => join(root, path)),
     files: {
       [join(root, "src/built_ins.js")]: BUILT_INS,
@@ -109,6 +114,9 @@ export function compileOutbox(outfile: string, origin: Origin, runtime?: Runtime
       }),
     },
   });
+
+  const isForMacOS = (runtime?.target ?? process.platform).includes("darwin");
+  if (isForMacOS) repairSignature(outfile);
 }
 
 /** Compiles a small program with the options of outbox. */

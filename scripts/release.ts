@@ -23,7 +23,6 @@ import { entryOf } from "./release/changelog.ts";
 import { debianPackage } from "./release/debian.ts";
 import { packLibrary } from "./release/library_tarball.ts";
 import { licences, LICENSES } from "./release/licences.ts";
-import { signed, wrongSignature } from "./release/mach_o.ts";
 import { manual } from "./release/manual.ts";
 import { placeOf } from "./release/place.ts";
 import { fetchRuntime } from "./release/runtime.ts";
@@ -131,29 +130,17 @@ async function write(out: string, work: string): Promise<void> {
     );
 }
 
-/**
- * Returns the executable. Starts it if it is for this machine, and checks its signature if it is
- * for macOS.
- */
+/** Returns the executable. Starts it if it is for this machine. */
 async function programFor(target: Target, work: string): Promise<Uint8Array<ArrayBuffer>> {
   const origin: Origin = { version, commit };
   const directory = mkdtempSync(join(work, `${target.name}-`));
   const file = join(directory, "outbox");
   const executable = fetchRuntime(target.runtime, directory);
   await compileOutbox(file, origin, { target: target.bun, executable });
-  const made = readFileSync(file);
-  if (target.system === "linux") {
-    if (isThisMachine(target)) proveItRuns(file);
-    rmSync(directory, { recursive: true });
-    return made;
-  }
-  const wrong = wrongSignature(made);
-  const sound = wrong === null ? made : signed(made, "outbox");
-  const left = wrongSignature(sound);
-  if (left !== null) throw new Error(`${target.name}: macOS would kill it: ${left}`);
-  if (wrong !== null) console.log(`${target.name}: signed anew, because ${wrong}`);
+  if (isThisMachine(target)) proveItRuns(file);
+  const program = readFileSync(file);
   rmSync(directory, { recursive: true });
-  return sound;
+  return program;
 }
 
 function isThisMachine({ name }: Target): boolean {

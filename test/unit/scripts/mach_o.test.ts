@@ -1,5 +1,10 @@
-import { expect, test } from "bun:test";
-import { signed, wrongSignature } from "../../../../scripts/release/mach_o.ts";
+import { expect, spyOn, test } from "bun:test";
+import { readFileSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { files } from "../../../package.json" with { type: "json" };
+import { compileOutbox } from "../../../scripts/compile.ts";
+import { signed, wrongSignature } from "../../../scripts/mach_o.ts";
+import { Workstation } from "../../support/workstation.ts";
 
 const PAGE = 4_096;
 
@@ -61,4 +66,40 @@ test("a signature that covers only a part of the file is invalid", () => {
 
 test("a file that is not a macOS program is refused", () => {
   expect(() => wrongSignature(new Uint8Array(64))).toThrow("no program for macOS");
+});
+
+/** Compiles on a Mac, with a stand-in for the bundler that makes this program. */
+async function compiledOnMacOS(made: Uint8Array): Promise<{ bytes: Uint8Array; mode: number }> {
+  using home = new Workstation();
+  const outfile = home.file("outbox");
+  const { platform } = process;
+  const bundler = spyOn(Bun, "build").mockImplementation(async () => {
+    writeFileSync(outfile, made, { mode: 0o700 });
+    return { success: true, logs: [], outputs: [] };
+  });
+  Object.defineProperty(process, "platform", { value: "darwin" });
+  try {
+    await compileOutbox(outfile, { version: "1.0.0", commit: null });
+  } finally {
+    Object.defineProperty(process, "platform", { value: platform });
+    bundler.mockRestore();
+  }
+  return { bytes: new Uint8Array(readFileSync(outfile)), mode: statSync(outfile).mode & 0o777 };
+}
+
+test("a build on macOS repairs a wrong signature, and keeps a valid one", async () => {
+  const repaired = await compiledOnMacOS(program(3));
+  expect([wrongSignature(repaired.bytes), repaired.mode]).toEqual([null, 0o700]);
+
+  const valid = signed(program(3), "a.out");
+  expect((await compiledOnMacOS(valid)).bytes).toEqual(valid);
+});
+
+test("the npm package has the scripts that its build imports", () => {
+  const scripts = files.filter((path) => /^scripts\/.*\.ts$/.test(path));
+  const imported = scripts.flatMap((path) => {
+    const source = readFileSync(join(import.meta.dir, "../../..", path), "utf8");
+    return [...source.matchAll(/from "\.\/(.+)"/g)].map(([, name]) => `scripts/${name}`);
+  });
+  expect(scripts).toContainValues(imported);
 });

@@ -1,13 +1,14 @@
 /**
  * Checks and writes the signature inside a program for macOS. It holds a hash of each page of the
  * file. When macOS reads a page with a wrong hash, it kills the program without a message. Bun
- * sometimes leaves the signature of its own executable in a program that it makes. So the release
- * checks each program, and signs it again if the signature is wrong. The new signature has no name
- * ("ad hoc"). That is enough to start the program. After a download by a browser, macOS still asks
- * the user.
+ * signs only its programs for arm64, and leaves the signature of its own executable in those for
+ * x64. So every build checks its program, and signs it again if the signature is wrong. The new
+ * signature has no name ("ad hoc"). That is enough to start the program. After a download by a
+ * browser, macOS still asks the user.
  *
  * The numbers are those of `mach-o/loader.h` and `kern/cs_blobs.h`.
  */
+import { readFileSync, writeFileSync } from "node:fs";
 
 const MAGIC_64 = 0xfeedfacf;
 const [LC_SEGMENT_64, LC_CODE_SIGNATURE] = [0x19, 0x1d];
@@ -39,6 +40,20 @@ interface Layout {
   /** The position of the signature. The signature covers all bytes before it. */
   readonly signed: number;
   readonly signatureSize: number;
+}
+
+/**
+ * Signs the program in this file again, unless its signature is valid.
+ * @throws Error if the file is no program for macOS, or if macOS would still kill it
+ */
+export function repairSignature(path: string): void {
+  const program = readFileSync(path);
+  if (wrongSignature(program) === null) return;
+
+  const repaired = signed(program, "outbox");
+  const wrong = wrongSignature(repaired);
+  if (wrong !== null) throw new Error(`macOS would kill ${path}: ${wrong}`);
+  writeFileSync(path, repaired);
 }
 
 /**

@@ -26,6 +26,6 @@ test("actionlint finds a misspelled job", () => {
 });
 
 test("the shell scripts of CI pass ShellCheck", () => {
-  const scripts = [".ci/run", "scripts/apt-install.sh"];
+  const scripts = [".ci/run", "scripts/apt-install.sh", "scripts/try-exec.sh"];
   expect(lint(["shellcheck", "--norc", ...scripts])).toEqual({ code: 0, output: "" });
 });

@@ -100,6 +100,12 @@ test("the macOS job runs the first use", () => {
   expect(commandsOf(jobsOf("check")["macos"])).toContain("npm run test:first-use");
 });
 
+test("the macOS job tries exec, with a script that passes on this machine", () => {
+  expect(commandsOf(jobsOf("check")["macos"])).toContain("sh scripts/try-exec.sh");
+  const run = Bun.spawnSync(["sh", "scripts/try-exec.sh"], { cwd: ROOT });
+  expect([run.exitCode, run.stderr.toString()]).toEqual([0, ""]);
+});
+
 test("requirements are listed only for scripts that exist", () => {
   expect(Object.keys(scripts)).toContainValues(Object.keys(REQUIREMENTS));
 });

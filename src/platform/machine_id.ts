@@ -11,7 +11,7 @@ export function machineId(): string | null {
 
 /**
  * Clones and containers of one image can have the same /etc/machine-id, so /etc/hostname counts
- * too. It has the name that an administrator or a container engine has set, which DHCP leaves alone.
+ * too. It has the name that an administrator or a container engine set, which DHCP leaves alone.
  */
 export function linuxMachineId(read: (path: string) => string | null): string | null {
   // In an image that has not booted yet, the file is empty or says "uninitialized".

@@ -109,7 +109,7 @@ type Presence = {
 };
 /** What this machine knows about the processes of runners. */
 export interface Processes {
-    readonly standingOf: (holder: string) => Standing;
+    readonly standingOf: (holder: string, boot?: string) => Standing;
     readonly parseHolder: (holder: string) => {
         readonly host: string;
     } | null;

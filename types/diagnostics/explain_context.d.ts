@@ -64,7 +64,7 @@ export interface ExplainContext extends View {
     /** The first message of each group of unfinished messages. */
     readonly waiting?: readonly Explainable[];
     /** Whether the process that claimed a message is still alive. */
-    readonly standingOf: (holder: string) => Standing;
+    readonly standingOf: (holder: string, boot?: string) => Standing;
     /**
      * Returns why no command can start for a kind; null if one can. The tone is `waits` if the kind
      * is delegated to other runners, and `blocked` for a real fault, such as a missing command.

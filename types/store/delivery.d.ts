@@ -35,7 +35,7 @@ export interface SettleAndClaimOptions {
      */
     readonly isNotified?: boolean | undefined;
     /** Whether the process of a registered runner is known to have ended. Only SQLite asks. */
-    readonly isGone?: ((holder: string) => boolean) | undefined;
+    readonly isGone?: ((holder: string, boot?: string) => boolean) | undefined;
 }
 export interface CatchUp {
     /** Kinds that other runners deliver, and that therefore failed elsewhere. */

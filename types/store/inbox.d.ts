@@ -39,8 +39,11 @@ export type Begun =
 export interface ConsumerProcess {
     /** The host, PID namespace, process ID and start time of the process that asks. */
     readonly holder: string;
-    /** Says whether this holder is alive. Called outside of transactions. */
-    readonly standing: (holder: string) => Standing;
+    /**
+     * Says whether this holder is alive. Called outside of transactions.
+     * @param boot the boot in which its work began, which only SQLite stores
+     */
+    readonly standing: (holder: string, boot?: string) => Standing;
 }
 export interface Inbox {
     /** Begins the work for a message. Returns null if no message has this number. */

@@ -27,8 +27,8 @@ export interface BeginOptions extends LeaseMoment {
 
 /**
  * An entry may be taken over after this many seconds if we cannot check whether its process is
- * alive. Such a process runs on another host, in another PID namespace, or on this machine before both
- * a reboot and a rename.
+ * alive. Such a process runs on another host, in another PID namespace, or on this machine before
+ * both a reboot and a rename.
  */
 export const TAKE_OVER_UNKNOWN_S = 86_400;
 

@@ -2,9 +2,10 @@
  * Remembers which name this machine had first, because a laptop's name changes with its network.
  *
  * The state directory has one record for each first name, so two machines never own the same one. A
- * machine uses the record with its ID. Without one, it takes over a record that was last used under
- * its present name: it is then a reinstalled system, or a container with a new ID at each start.
- * Otherwise, its present name becomes its first name.
+ * machine uses the record with its ID. Without one, it takes over a record whose first and last
+ * names are both its own: it is then a reinstalled system, or a container with a new ID at each
+ * start. A last name alone proves nothing, because DHCP passes names on. Otherwise, its present name
+ * becomes its first name.
  *
  * Concurrent runs compute the same record, so they need no lock. If there is no machine ID, or no
  * record can be read, the present name counts.
@@ -72,7 +73,7 @@ function hostAmong(records: readonly HostRecord[], { name, id }: Machine): Known
 
   const own =
     records.find(({ machine }) => machine === id) ??
-    records.find(({ lastName }) => lastName === name);
+    records.find(({ firstName, lastName }) => firstName === name && lastName === name);
   const isNameTaken = records.some((each) => each !== own && each.firstName === name);
   const freeName = isNameTaken ? `${name}-${id.slice(0, 8)}` : name;
   return { name, firstName: own?.firstName ?? freeName, isNameTaken };

@@ -63,9 +63,16 @@ rareTest("a new machine ID under the same name takes over, and its predecessor s
   using home = new Workstation();
   const { remembered } = hostsIn(home);
   remembered(A, "home");
-  remembered(A, "cafe");
-  expect([remembered(B, "cafe"), remembered(B, "b")]).toEqual(["home", "home"]);
+  expect([remembered(B, "home"), remembered(B, "b")]).toEqual(["home", "home"]);
   expect(remembered(A, "a")).toBe("a");
+});
+
+rareTest("a name that the network passes on to another machine takes no jobs along", () => {
+  using home = new Workstation();
+  const { remembered } = hostsIn(home);
+  remembered(A, "home");
+  remembered(A, "dhcp-17");
+  expect([remembered(B, "dhcp-17"), remembered(A, "cafe")]).toEqual(["dhcp-17", "home"]);
 });
 
 rareTest("nothing is written by a reader, or without a machine ID", () => {

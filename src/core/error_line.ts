@@ -5,7 +5,7 @@ import { firstLine, prefix } from "./text.ts";
  * Stands between the start of a truncated output and its error line. It is stored in `last_error`,
  * where released programs look for it, so it must not change.
  */
-const TRUNCATED = "\n[truncated]\n";
+export const TRUNCATED = "\n[truncated]\n";
 
 /** In order of precedence. The first group of each pattern is the error. */
 const PATTERNS: readonly RegExp[] = [

@@ -6,7 +6,7 @@ import { OutboxError } from "../core/errors.ts";
 import { RETRY_AFTER_LIMIT_MS } from "../core/transition.ts";
 import { MAX_TIMER_MS, setTimer } from "../platform/timers.ts";
 import { isA } from "./handler_errors.ts";
-import { codesOf, messageOf, traceOf } from "./thrown.ts";
+import { codesOf, lastErrorOf, traceOf } from "./thrown.ts";
 import type { Transport } from "./transport.ts";
 
 export interface HandlerTransport extends Transport {
@@ -116,7 +116,7 @@ export function handlerTransport(
       } catch (thrown) {
         onError?.(thrown, dispatch);
         if (isA(thrown, "Snooze"))
-          return { kind: "snoozed", error: messageOf(thrown), waitMs: thrown.delay_ms };
+          return { kind: "snoozed", error: lastErrorOf(thrown), waitMs: thrown.delay_ms };
 
         const isUnanswered = REQUEST in controller.signal && thrown === controller.signal.reason;
         const details = {
@@ -136,7 +136,7 @@ export function handlerTransport(
 }
 
 function failureOf(thrown: unknown, report: Report, timeout: string | null): Outcome {
-  const error = messageOf(thrown) || "failed with no error message";
+  const error = lastErrorOf(thrown) || "failed with no error message";
   if (isA(thrown, "Permanent")) return { kind: "rejected", report, error };
   const failure = { kind: "failed", report, error: timeout ?? error, retryAfterMs: null } as const;
   if (!isA(thrown, "RetryAfter")) return failure;

@@ -1,7 +1,16 @@
-/** Describes what a handler has thrown. Any value can be thrown, so nothing here throws itself. */
+/**
+ * Describes what a handler has thrown. Any value can be thrown, so nothing here throws itself.
+ *
+ * An attempt keeps two texts: the message, as `last_error`, and the stack trace. Either may be too
+ * long, as when an ORM quotes a whole statement and puts the database's reason in `cause`. So each
+ * text is built from pieces, which share its room.
+ */
 import type { Report } from "../core/dispatch.ts";
+import { errorLine, TRUNCATED } from "../core/error_line.ts";
 import { firstLine, hidePasswords } from "../core/text.ts";
+import { LAST_ERROR_LIMIT } from "../core/transition.ts";
 import { orNull } from "../platform/system.ts";
+import { cutSafely, joinWithin } from "./shared_room.ts";
 
 /** How many characters of a stack trace are kept. */
 const STACK_LIMIT = 8_192;
@@ -11,8 +20,30 @@ const MAX_CAUSE_DEPTH = 4;
 const MAX_CHAIN_LENGTH = 16;
 /** Node's `fetch` reports every network error as a TypeError with one of these messages. */
 const FETCH_FAILURES = ["fetch failed", "terminated"];
+const CAUSED_BY = "\nCaused by: ";
 
-export function messageOf(thrown: unknown): string {
+/**
+ * Returns the error's message. If that must be cut, the messages of its causes follow, and the
+ * innermost cause becomes the line that names the error in lists and alerts.
+ */
+export function lastErrorOf(thrown: unknown): string {
+  const message = messageOf(thrown);
+  if (message.length <= LAST_ERROR_LIMIT) return message;
+
+  const causes = chainOf(thrown)
+    .slice(1)
+    .map((cause) => storable(() => cutSafely(textOf(cause), LAST_ERROR_LIMIT)))
+    .map((text) => hidePasswords(text).trim())
+    .filter(isText);
+  const innermost = causes.pop();
+  if (innermost === undefined) return message;
+
+  const ending = TRUNCATED + errorLine(innermost);
+  const pieces = [message, ...causes.map((cause) => CAUSED_BY + cause)];
+  return joinWithin(pieces, LAST_ERROR_LIMIT - ending.length) + ending;
+}
+
+function messageOf(thrown: unknown): string {
   return storable(() => {
     if (isError(thrown)) return withReason(thrown.message, thrown);
     const text = String(thrown);
@@ -21,25 +52,39 @@ export function messageOf(thrown: unknown): string {
 }
 
 /** Returns the stack of an error and of its causes, where `fetch` puts the actual reason. */
-export function traceOf(thrown: unknown, depth = MAX_CAUSE_DEPTH): string {
-  if (!isError(thrown)) return storable(() => messageOf(thrown).slice(0, STACK_LIMIT));
+export function traceOf(thrown: unknown): string {
+  // Twice the limit leaves `joinWithin` the text that it reads behind a cut.
+  const pieces = tracePieces(thrown, "", MAX_CAUSE_DEPTH).map((piece) =>
+    storable(() => piece.slice(0, 2 * STACK_LIMIT)),
+  );
+  return joinWithin(pieces, STACK_LIMIT);
+}
 
-  return storable(() => {
-    const shown = causesOf(thrown).slice(0, depth);
-    const { stack = "" } = thrown;
-    const own =
-      stack !== "" && stack.includes(thrown.message) ? stack : `${String(thrown)}\n${stack}`;
-    const codes = Object.entries(codesOf(thrown, 0)).flatMap(([name, value]) =>
-      value === undefined ? [] : `\n    ${name}: ${value}`,
-    );
+/** @param lead stands before the first piece */
+function tracePieces(thrown: unknown, lead: string, depth: number): string[] {
+  const own = orNull(() => (isError(thrown) ? stackPieces(thrown) : [messageOf(thrown)]));
+  const [first = "", ...rest] = own ?? [];
+  const causes = causesOf(thrown, depth);
+  return [
+    lead + first,
+    ...rest,
+    ...causes.flatMap((cause) => tracePieces(cause, CAUSED_BY, depth - 1)),
+  ];
+}
 
-    return [
-      withReason(own, thrown) + codes.join(""),
-      ...shown.map((cause) => traceOf(cause, depth - 1)),
-    ]
-      .join("\nCaused by: ")
-      .slice(0, STACK_LIMIT);
-  });
+/** Returns the message, the frames and the codes of one error, so that none displaces another. */
+function stackPieces(error: Error): string[] {
+  const { stack = "", message: anyValue }: { stack?: string; message: unknown } = error;
+  const message = String(anyValue);
+  const hasMessage = stack !== "" && stack.includes(message);
+  const text = withReason(hasMessage ? stack : `${String(error)}\n${stack}`, error);
+  const lineEnd = text.indexOf("\n", message.length);
+  const framesAt = lineEnd === -1 ? text.length : lineEnd;
+
+  const codes = Object.entries(codesOf(error, 0)).flatMap(([name, value]) =>
+    value === undefined ? [] : `\n    ${name}: ${value}`,
+  );
+  return [text.slice(0, framesAt), text.slice(framesAt), codes.join("")];
 }
 
 /**
@@ -67,13 +112,19 @@ function missingReasonOf(error: Error): string {
   const chain = chainOf(vague);
   // A code is preferred, because it has no secret and is the same for every address.
   const codes = chain.map((each) => codesOf(each, 0).code).filter(isText);
-  const texts = chain.map((each) => (isError(each) ? each.message : each)).filter(isText);
+  const texts = chain.map(textOf).filter(isText);
   const reasons = codes.length > 0 ? [...new Set(codes)] : texts.slice(-1);
   return firstLine(hidePasswords(reasons.filter((each) => !message.includes(each)).join(", ")));
 }
 
 function isFetchFailure(value: unknown): value is Error {
   return isError(value) && value.name === "TypeError" && FETCH_FAILURES.includes(value.message);
+}
+
+/** Other values than errors and strings have no text, because their fields may hold secrets. */
+function textOf(cause: unknown): string {
+  const text: unknown = isError(cause) ? cause.message : cause;
+  return typeof text === "string" ? text : "";
 }
 
 function isText(value: unknown): value is string {
@@ -84,14 +135,18 @@ function isText(value: unknown): value is string {
 function chainOf(thrown: unknown): unknown[] {
   const chain = new Set([thrown]);
   for (const each of chain)
-    for (const cause of causesOf(each).slice(0, MAX_CHAIN_LENGTH - chain.size)) chain.add(cause);
+    for (const cause of causesOf(each, MAX_CHAIN_LENGTH - chain.size)) chain.add(cause);
   return [...chain];
 }
 
-function causesOf(thrown: unknown): unknown[] {
-  if (!isError(thrown)) return [];
-  const causes: unknown[] = thrown instanceof AggregateError ? thrown.errors : [thrown.cause];
-  return causes.filter((cause) => cause !== undefined);
+/** Returns the direct causes of an error; none if they cannot be read. */
+function causesOf(thrown: unknown, most: number): unknown[] {
+  const causes = orNull((): unknown[] => {
+    if (!isError(thrown)) return [];
+    const all: unknown[] = thrown instanceof AggregateError ? thrown.errors : [thrown.cause];
+    return all.slice(0, most).filter((cause) => cause !== undefined);
+  });
+  return causes ?? [];
 }
 
 type Codes = NonNullable<Report["thrown"]>;

@@ -174,6 +174,22 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect((await app.cli("show", "1")).stdout).toContain(`TypeError: ${error}`);
   });
 
+  test("the cause of a long error is in the log, the history, the last error and lists", async () => {
+    await using app = await application(engine);
+    using seen = output();
+    const outbox = app.outbox({ k: { max_attempts: 1 } });
+    await outbox.enqueue(app.db, "k", {});
+    const cause = new Error('duplicate key value violates unique constraint "users_email_key"');
+    const query = `Failed query: insert into users values ${"(default, $1), ".repeat(1_000)}`;
+    await outbox.drain({ k: fail(new Error(query, { cause })) });
+
+    const stored = await outbox.get(1);
+    const { head } = JSON.parse(String(stored?.history.at(-1)?.metadata));
+    for (const text of [seen.logs.join(), head, stored?.last_error])
+      expect(text).toMatch(/Failed query: insert into users[^]*duplicate key value/);
+    expect((await app.cli("ls")).stdout).toContain("duplicate key value");
+  });
+
   test("only an error that names no reason is completed from its causes", async () => {
     await using app = await application(engine);
     const outbox = app.outbox();

@@ -6,6 +6,7 @@ import { standingOf } from "../platform/host.ts";
 import { openInbox, openStore, postgresClient, watchDatabase } from "../store/open.ts";
 import type { ServerOptions } from "../store/options.ts";
 import { ServerError } from "../store/postgres/driver.ts";
+import { foreignFunctionOf } from "../store/postgres/foreign_code.ts";
 import { prepareRequest } from "../store/postgres/enqueue.ts";
 import {
   cancelKey,
@@ -70,7 +71,9 @@ export function postgresBackend(
       if (!("query" in adapted))
         throw bad("this outbox uses PostgreSQL, but the transaction uses SQLite");
 
-      const db = new Queries(schema, (sql, values) => adapted.query(sql, values).catch(rethrow));
+      const db = new Queries(schema, (sql, values) =>
+        adapted.query(sql, values).catch((error: unknown) => rethrow(error, schema)),
+      );
       const joined = (mark: string | null): Joined => ({
         isSync: false,
         enqueue: (requests, reserve) =>
@@ -106,11 +109,11 @@ const NOT_INSTALLED = ["3F000", "42883", "42P01"];
  * Translates outbox's own errors. Others are rethrown as the client threw them, so that the
  * application can recognize and retry a serialization failure.
  */
-function rethrow(error: unknown): never {
+function rethrow(error: unknown, schema: string): never {
   if (!(error instanceof ServerError)) throw error;
   const { sqlState, cause } = error;
   if (sqlState === "OX003") throw inProgress();
-  if (!NOT_INSTALLED.includes(sqlState)) throw cause;
+  if (!NOT_INSTALLED.includes(sqlState) || foreignFunctionOf(error, schema) !== null) throw cause;
   const hint = "call outbox.install() or run `outbox migrate --install`";
   throw new OutboxError("no", "the outbox schema is missing or out of date", hint, { cause });
 }

@@ -1,5 +1,5 @@
 /** Turns the errors of the server and of the network into errors that say what to do. */
-import type { ServerAddress } from "../../core/connection_url.ts";
+import { parseConnectionUrl, type ServerAddress } from "../../core/connection_url.ts";
 import {
   OutboxError,
   type OutboxErrorOptions,
@@ -8,6 +8,7 @@ import {
 } from "../../core/errors.ts";
 import { RAISED } from "../raised_errors.ts";
 import { ServerError } from "./driver.ts";
+import { foreignFunctionOf } from "./foreign_code.ts";
 
 interface Meaning extends Pick<OutboxErrorOptions, "libraryHint" | "fix" | "limitedTo"> {
   /** Matches a SQLSTATE, or the code of an error that does not come from the server. */
@@ -37,6 +38,9 @@ const REFUSED: Omit<Meaning, "codes"> = {
   hint: "check for custom triggers, constraints or manual edits in the outbox tables",
   limitedTo: "this write",
 };
+
+/** SQLSTATE codes for a missing schema, table, column, type or function. */
+const UNDEFINED_NAME = /^(?:3F000|42P01|42703|42704|42883)/;
 
 /** The first entry that matches an error's code applies. */
 const MEANINGS: readonly Meaning[] = [
@@ -143,7 +147,7 @@ const MEANINGS: readonly Meaning[] = [
     hint: "check the connection URL, or create the database with `createdb`",
   },
   {
-    codes: /^(?:3F000|42P01|42703|42704|42883)/,
+    codes: UNDEFINED_NAME,
     kind: "io",
     what: "has an invalid outbox schema",
     hint: "restore the database from a backup",
@@ -179,7 +183,9 @@ export function asOutboxError(
   const said = error instanceof Error ? error.message : String(error);
   const code = codeOf(error);
   const { kind, what, hint, ...options } =
-    MEANINGS.find(({ codes }) => codes.test(code)) ?? (state === null ? AWAY : REFUSED);
+    meaningInForeignCode(error, address) ??
+    MEANINGS.find(({ codes }) => codes.test(code)) ??
+    (state === null ? AWAY : REFUSED);
   const gist = `database ${address} ${what}`;
   return new OutboxError(kind, `${gist} (${said})`, hint, { ...options, cause: error, gist });
 }
@@ -193,6 +199,16 @@ function standbyError(cause: unknown, address: string, host: ServerAddress | nul
     "nothing was stored; connect to the primary server, or wait until a standby is promoted",
     { cause, isStandby: true },
   );
+}
+
+/** A name that an application's trigger cannot find is no sign of damage to our schema. */
+function meaningInForeignCode(error: unknown, address: string): Omit<Meaning, "codes"> | null {
+  if (!(error instanceof ServerError) || !UNDEFINED_NAME.test(error.sqlState)) return null;
+  const name = foreignFunctionOf(error, parseConnectionUrl(address).schema);
+  if (name === null) return null;
+
+  const hint = "fix that function, and qualify its names with their schema, or drop its trigger";
+  return { kind: "io", what: `rejected a statement in the custom function ${name}`, hint };
 }
 
 /**

@@ -97,7 +97,7 @@ function translated<T>(db: Handle, body: () => T): T {
   try {
     return body();
   } catch (error) {
-    throw asOutboxError(error, db.filename);
+    throw asOutboxError(error, db.filename, db);
   }
 }
 

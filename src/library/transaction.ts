@@ -2,6 +2,7 @@
 import { OutboxError } from "../core/errors.ts";
 import { type Query, ServerError } from "../store/postgres/driver.ts";
 import type { Handle } from "../store/sqlite/driver.ts";
+import { isOurName } from "../store/sqlite/revisions.ts";
 import { bad, hasMethods, nameOf } from "./arguments.ts";
 import { sqliteHandle, unwrapDrizzle } from "./handle.ts";
 import {
@@ -104,7 +105,8 @@ interface ClientError extends Error {
 }
 
 function translate(error: ClientError): Error {
-  if (error.message.includes("no such table: main.dispatch_"))
+  const missingTable = /no such table: main\.(dispatch_\w+)/.exec(error.message)?.[1];
+  if (missingTable !== undefined && isOurName(missingTable))
     return new OutboxError(
       "no",
       "the outbox schema is missing or incomplete in this transaction's database",

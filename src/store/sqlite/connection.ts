@@ -201,7 +201,7 @@ export async function errorOf(
   source: DriverOption = {},
 ): Promise<unknown> {
   const { asOutboxError } = await import("./errors.ts");
-  const problem = asOutboxError(error, path);
+  const problem = asOutboxError(error, path, source);
   if (problem instanceof OutboxError && problem.kind !== "bug") return problem;
   const { faultOfFile } = await import("./file/damage.ts");
   return faultOfFile(error, path, source) ?? problem;

@@ -6,9 +6,12 @@ import { OutboxError, type OutboxErrorOptions, type ErrorKind } from "../../core
 import { quoted } from "../../core/text.ts";
 import { isFull, isReadOnly, tryStats } from "../../platform/files.ts";
 import { fileSizeLimit } from "../../platform/linux.ts";
+import type { DriverOption } from "./driver.ts";
+import { applicationFault } from "./file/application_fault.ts";
 import { irregular, NAME_A_FILE } from "./file/file.ts";
 import { DEFINITIONS, SCHEMA } from "./schema.ts";
 import { repairable } from "./repair.ts";
+import { isOurName } from "./revisions.ts";
 import { RAISED } from "../raised_errors.ts";
 import { invalidSchema, restoreHint } from "../schema_errors.ts";
 import { companionsOf } from "./file/site.ts";
@@ -17,8 +20,11 @@ import { orNull } from "../../platform/system.ts";
 import { accessSync, constants, realpathSync } from "node:fs";
 import { basename, dirname } from "node:path";
 
-/** Turns a SQLite error into an OutboxError. Returns all other errors as they are. */
-export function asOutboxError(error: unknown, path: string): unknown {
+/**
+ * Turns a SQLite error into an OutboxError. Returns all other errors as they are.
+ * @param source the connection or its driver, to look for the cause in an application's triggers
+ */
+export function asOutboxError(error: unknown, path: string, source?: DriverOption): unknown {
   if (error instanceof OutboxError) return error;
   const code = sqliteCode(error);
   if (code === null || !(error instanceof Error)) return error;
@@ -31,6 +37,9 @@ export function asOutboxError(error: unknown, path: string): unknown {
       : "update your SQLite client";
     return new OutboxError("settings", message, hint, { cause: error });
   }
+
+  const ofApplication = source === undefined ? null : applicationFault(error, path, source);
+  if (ofApplication !== null) return ofApplication;
 
   const mismatch = code === ERROR ? schemaMismatch(error.message) : null;
   if (mismatch !== null)
@@ -109,7 +118,8 @@ function isFromApplication({ message }: Error, code: number): boolean {
   const check = /^CHECK constraint failed: (.+)$/.exec(message)?.[1];
   if (check !== undefined) return !SCHEMA.match(/(?<=CONSTRAINT )\w+/g)?.includes(check);
   if (message.startsWith(RAISED.prefix)) return false;
-  return !/\b(?:dispatch_\w+|status_transitions|admin_events)\.\w+/.test(message);
+  const tables = message.match(/\b\w+(?=\.\w)/g) ?? [];
+  return !tables.some(isOurName);
 }
 
 /**
@@ -117,15 +127,16 @@ function isFromApplication({ message }: Error, code: number): boolean {
  * something else.
  */
 function schemaMismatch(message: string): { why: string; isRepairable: boolean } | null {
-  const missing = /^no such (?:table|column|index): (?:main\.)?(.+)$/.exec(message)?.[1];
-  // The missing name may not be ours: an application's trigger can refer to a dropped table.
-  if (missing !== undefined)
-    return isInOurSchema(missing)
-      ? { why: `${missing} is missing`, isRepairable: isViewOrIndex(missing) }
-      : null;
+  const [, type, missing] = /^no such (table|column|index): (?:main\.)?(.+)$/.exec(message) ?? [];
+  if (missing !== undefined) {
+    const isOurs = type === "column" ? isInOurSchema(missing) : isOurName(missing);
+    return isOurs ? { why: `${missing} is missing`, isRepairable: isViewOrIndex(missing) } : null;
+  }
 
-  const column = /^table (\S+) has no column named (\S+)$/.exec(message);
-  if (column !== null) return { why: `${column[1]}.${column[2]} is missing`, isRepairable: false };
+  const [, table, column] =
+    /^table ((?:main\.)?\w+) has no column named (\S+)$/.exec(message) ?? [];
+  if (table !== undefined && isOurName(table.replace("main.", "")))
+    return { why: `${table}.${column} is missing`, isRepairable: false };
 
   // A migration found something that its schema version should not have yet.
   const extra =

@@ -26,6 +26,11 @@ export function entriesAt(revision: number, since = 0): SchemaChecksum[] {
   });
 }
 
+/** Whether outbox has a table, view, index or trigger of this name. A prefix does not show that. */
+export function isOurName(name: string): boolean {
+  return entriesAt(REVISIONS.length).some((entry) => entry.name === name);
+}
+
 /** Lists the schema of a database in the order of creation, including an application's parts. */
 export function storedParts(db: Handle): SchemaObject[] {
   return statement<SchemaObject>(

@@ -36,6 +36,7 @@ import { duration, seconds, withoutDates } from "./options.ts";
 import { warnOf1970, warnOfUndefined } from "./mistakes.ts";
 import { checkDelays } from "./request.ts";
 import { CHECK_FILTER, type ChecksFilters, strictCheck } from "./strict.ts";
+import { isClient } from "./transaction.ts";
 
 const ACTOR = "library";
 
@@ -47,6 +48,12 @@ export function createAdmin(
   const check = strict ? strictCheck(Object.keys(kinds), read) : undefined;
   const changer = (verb: MessageChange["verb"]): ChangeMessages =>
     (async (which: Id | MessageFilter, options: RetryOptions = {}) => {
+      if (verb === "cancel" && isClient(which))
+        throw bad(
+          "cancel() takes an ID or a filter, not a transaction",
+          "to cancel in your transaction, import cancelByKey and call cancelByKey(outbox, tx, dedup_key)",
+        );
+
       if (check) await check(verb, which);
       return write((store) => change(backend, store, verb, which, withoutDates(options)));
     }) as ChangeMessages;

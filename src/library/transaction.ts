@@ -41,6 +41,14 @@ export function adapt(tx: unknown, engine: Engine): { handle: Handle } | { query
   if (handle !== null) return { handle };
 
   const send = ormSender(tx, engine) ?? senderOf(unwrapDrizzle(tx));
+  if (send === null)
+    throw bad(
+      "expected a connection or transaction of pg, Bun.SQL, postgres.js, bun:sqlite, node:sqlite, " +
+        "better-sqlite3, Drizzle (on one of those), Kysely, Knex, Prisma, TypeORM or Sequelize, " +
+        `but got ${nameOf(unwrapDrizzle(tx))}`,
+      "pass it as the argument tx; with other clients, enqueue in SQL (docs/orms.md)",
+    );
+
   return {
     async query(sql, values) {
       try {
@@ -53,7 +61,19 @@ export function adapt(tx: unknown, engine: Engine): { handle: Handle } | { query
   };
 }
 
-function senderOf(client: unknown): Send {
+/** Whether the value is a connection or transaction of a supported client. */
+export function isClient(value: unknown): boolean {
+  // An ORM is refused if it uses another engine than PostgreSQL, but is still a client.
+  try {
+    const client =
+      sqliteHandle(value) ?? ormSender(value, "postgres") ?? senderOf(unwrapDrizzle(value));
+    return client !== null;
+  } catch {
+    return true;
+  }
+}
+
+function senderOf(client: unknown): Send | null {
   if (hasMethods<Prisma>(client, "$queryRawUnsafe"))
     return (sql, values) => client.$queryRawUnsafe(sql, ...values);
 
@@ -86,12 +106,7 @@ function senderOf(client: unknown): Send {
   if (hasMethods<Pg>(client, "query") && ("getTypeParser" in client || "idleCount" in client))
     return async (sql, values) => (await client.query(sql, values)).rows;
 
-  throw bad(
-    "expected a connection or transaction of pg, Bun.SQL, postgres.js, bun:sqlite, node:sqlite, " +
-      "better-sqlite3, Drizzle (on one of those), Kysely, Knex, Prisma, TypeORM or Sequelize, " +
-      `but got ${nameOf(client)}`,
-    "pass it as the argument tx; with other clients, enqueue in SQL (docs/orms.md)",
-  );
+  return null;
 }
 
 interface ClientError extends Error {

@@ -54,6 +54,16 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect((await outbox.retry({ all: true })).changed).toBe(0);
   });
 
+  test("cancel() with a transaction names cancelByKey", async () => {
+    await using app = await application(engine);
+    const outbox = app.outbox();
+    for (const rest of [[], [dedup_key], [{ dedup_key }]]) {
+      const error = await outbox.cancel(app.db as never, ...(rest as [])).catch((thrown) => thrown);
+      expect(error).toMatchObject({ kind: "data", hint: expect.stringContaining("cancelByKey(") });
+    }
+    expect(await outbox.cancel({ dedup_key })).toEqual(NONE);
+  });
+
   test("a missing key throws, and so does another object than the outbox", async () => {
     await using app = await application(engine);
     const outbox = app.outbox();

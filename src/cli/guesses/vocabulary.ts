@@ -43,6 +43,10 @@ const UNPAUSE = "to resume a schedule, remove its paused: true with outbox confi
 const HOLDS = "outbox hold without flags lists the holds";
 const RECURRING = "outbox schedules lists recurring messages; for one message, use enqueue --delay";
 const PACE = "the rate limit for each destination is the setting dispatch.pace, such as 5/s";
+const URGENT =
+  `${PRIORITY_HINT}, which only orders the queue; ` +
+  "for a louder notification, add ?priority=high to the URL of an ntfy route; " +
+  "to get past the quiet hours of a destination, use another --to";
 const RETRIES = "the settings max_attempts, retry_for and backoff under dispatch control retries";
 const TIMEOUT = "the setting dispatch.timeout limits how long an attempt runs";
 const REPLACE = "it needs --dedup-key, which on its own stays taken after the delivery";
@@ -142,7 +146,7 @@ export const COMMANDS = table(SAME_COMMANDS, [
   ["run+--concurrency run+--workers run+--interval run+--log-level", "help settings", TUNING],
   ["enqueue+--backoff enqueue+--retry-delay enqueue+--retry-backoff", "help settings", RETRIES],
   ["enqueue+--timeout enqueue+--expire-in-seconds", "help settings", TIMEOUT],
-  ["enqueue+--priority enqueue+--prio enqueue+--urgent", "help settings", PRIORITY_HINT],
+  ["enqueue+--priority enqueue+--prio enqueue+--urgent", "help settings", URGENT],
   ["enqueue+--cron enqueue+--every enqueue+--repeat", "help schedules", RECURRING],
   ["enqueue+--interval schedules+--cron schedules+--add", "help schedules", RECURRING],
   ["enqueue+--url enqueue+--webhook test+--url", "help webhooks", REQUEST],

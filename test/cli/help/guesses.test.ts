@@ -349,6 +349,7 @@ test.each([
   ["enqueue --text hello", 2, /^enqueue requires --kind and --to; /],
   [`${TO} --every 1h`, 2, /see outbox help schedules$/],
   [`${TO} --priority high`, 2, /priority.*see outbox help settings$/],
+  [`${TO} --urgent`, 2, /only orders the queue.*\?priority=high.*ntfy.*quiet hours.*another --to/],
   [`${TO} --delay tomorrow`, 2, /not a duration; .*; or use --not-before$/],
   [`${TO} --not-before 5m`, 2, /not a time; .*; or use --delay$/],
   [`${TO} --expires-at 1h`, 2, /or use --expires-in$/],

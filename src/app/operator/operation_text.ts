@@ -84,6 +84,12 @@ export function failingNote(failing: number, command: string): Note {
   return { why, fixes: [{ label: `Retry ${failing === 1 ? "it" : "them"}`, command }] };
 }
 
+export function scheduledNote(scheduled: number, command: string): Note {
+  const [are, them] = scheduled === 1 ? ["is", "it"] : ["are", "them"];
+  const why = `${count(scheduled, "matching message")} ${are} scheduled for later.`;
+  return { why, fixes: [{ label: `Include ${them}`, command }] };
+}
+
 /** Precedes the error that stopped a bulk change. */
 export function partlyChangedText(changed: number, { verb }: MessageChange): string {
   return `${count(changed, "message")} ${PARTICIPLE[verb]} before this error:`;

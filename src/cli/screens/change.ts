@@ -16,6 +16,7 @@ import {
   leaseText,
   refusalLines,
   refusalOf,
+  scheduledNote,
   supersededText,
   type ChangeTotals,
   totalsOf,
@@ -281,29 +282,49 @@ async function changeByFilter(call: Call, operation: MessageChangeByFilter): Pro
     await reportOthers(sourcesToLookAt(context, settings).slice(1), operation, options);
   if (result.changed === 0) {
     const sources = chosen.flatMap((source) => sourcesToLookAt({ ...context, source }, settings));
-    if (operation.verb === "retry" && operation.filter.failing !== true)
-      await suggestFailing({ ...call, context: options }, sources, operation);
+    for (const filter of pendingFiltersToOffer(args, operation))
+      await suggestPending(filter, { ...call, context: options }, sources, operation);
     if (refused === 0) await suggestErrors({ ...call, context: options }, sources, operation);
   }
   return refused > 0 ? exitCode("no") : OK;
 }
 
-/** Prints how many failing messages match the other filters, and the command that retries them. */
-async function suggestFailing(
+const PENDING_NOTES = { failing: failingNote, scheduled: scheduledNote } as const;
+type PendingFilter = keyof typeof PENDING_NOTES;
+
+/**
+ * Returns the filters that a retry may lack if it has changed nothing. `--scheduled` is offered
+ * only if the flags suggest it, because a user who is replaying dead letters must not be led to
+ * move all reminders.
+ */
+function pendingFiltersToOffer(args: Args, change: MessageChangeByFilter): PendingFilter[] {
+  if (change.verb !== "retry") return [];
+
+  const flags = [...filterInput(args), ...retryInput(args)].map(([flag]) => flag);
+  const hasAny = (...names: string[]): boolean => names.some((name) => flags.includes(name));
+  const hasChosenState =
+    args.on("all") || hasAny("status", "reason", "failing", "scheduled", "due-before");
+  const mayMeanScheduled = !hasChosenState && hasAny("delay", "not-before", "dedup-key");
+
+  const filters: PendingFilter[] = change.filter.failing === true ? [] : ["failing"];
+  return mayMeanScheduled ? [...filters, "scheduled"] : filters;
+}
+
+/** Prints how many messages would match with this filter, and the command that retries them. */
+async function suggestPending(
+  pending: PendingFilter,
   { args, io, context }: Call,
   sources: readonly Source[],
   change: MessageChange,
 ): Promise<void> {
-  const input = narrowedTo("failing", [...filterInput(args), ...retryInput(args)]);
+  const input = narrowedTo(pending, [...filterInput(args), ...retryInput(args)]);
   // The same times were parsed before, so their warnings are not repeated.
   const filter = parseFilter(input, { ...context, warn: () => undefined });
   for (const source of sources) {
-    const failing = await countIn(source, { ...change, filter }, context);
-    if (failing !== null && failing.matching > 0)
-      printNotes(
-        [failingNote(failing.matching, commandIn(`retry${typed(input)}`, source.naming))],
-        io,
-      );
+    const found = await countIn(source, { ...change, filter }, context);
+    if (found === null || found.matching === 0) continue;
+    const command = commandIn(`retry${typed(input)}`, source.naming);
+    printNotes([PENDING_NOTES[pending](found.matching, command)], io);
   }
 }
 

@@ -105,10 +105,19 @@ function moveText(message: string, { from, into, verdict }: Details): string {
   return `${verdict === "entered" ? "imported" : "declined to import"} ${message} from ${other}`;
 }
 
-function sweepText({ delivered, acked, dead_letter, expired, inbox }: Details): string {
-  const dead = numberIn(dead_letter);
-  const records = numberIn(inbox);
-  const messages = numberIn(delivered) + numberIn(acked) + numberIn(expired) + dead;
+/** Returns how many messages retention has deleted in this entry; 0 for other entries. */
+export function sweptMessages({ action, details }: AdminEvent): number {
+  return action === "dispatch.sweep" ? messagesIn(objectIn(parseOrText(details))) : 0;
+}
+
+function messagesIn({ delivered, acked, dead_letter, expired }: Details): number {
+  return numberIn(delivered) + numberIn(acked) + numberIn(expired) + numberIn(dead_letter);
+}
+
+function sweepText(details: Details): string {
+  const dead = numberIn(details["dead_letter"]);
+  const records = numberIn(details["inbox"]);
+  const messages = messagesIn(details);
   const deleted = [
     (messages > 0 || records === 0) &&
       count(messages, "message") + aside([dead > 0 && count(dead, "dead letter")]),

@@ -3,7 +3,7 @@ import type { MessageRef } from "../../core/dispatch.ts";
 import { shortened } from "../../core/format.ts";
 import { commandIn, type Naming, refOf } from "../../core/ref.ts";
 import { formatTime } from "../../core/time.ts";
-import { auditText } from "../../diagnostics/audit_text.ts";
+import { auditText, sweptMessages } from "../../diagnostics/audit_text.ts";
 import type { Audited } from "../../store/search/search.ts";
 import type { Store } from "../../store/store.ts";
 import type { Context } from "../context.ts";
@@ -73,6 +73,24 @@ export async function notFoundText(
       hint = `; it may have been purged: ${commandIn("audit", place.naming)}`;
   }
   return notFound + hint;
+}
+
+/** How many of the latest deletions `hasRetentionDeleted` reads. Most days add one at most. */
+const RECENT_DELETIONS = 50;
+
+/**
+ * Whether the audit log shows that retention has deleted messages. The settings cannot tell,
+ * because another runner or an earlier setting may have done so.
+ */
+export async function hasRetentionDeleted(sources: readonly OpenSource[]): Promise<boolean> {
+  const page = { id: null, since: null, limit: RECENT_DELETIONS, isBulkDeletion: true };
+  for (const { store } of sources) {
+    const searcher = await store.searcher();
+    // The answer is only for a hint, so a role that cannot read the log gets no error.
+    const deletions = await searcher.audit(page).catch(() => []);
+    if (deletions.some((event) => sweptMessages(event) > 0)) return true;
+  }
+  return false;
 }
 
 function described(event: Audited, naming: Naming): Pick<AuditLine, "ref" | "text"> {

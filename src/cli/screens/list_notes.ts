@@ -4,10 +4,11 @@
  */
 import type { ListingBacklog } from "../../app/messages/messages.ts";
 import type { OpenSource } from "../../app/database/open.ts";
-import { type Parameter, searchInErrors } from "../../core/filters.ts";
+import { hasRetentionDeleted } from "../../app/operator/audit.ts";
+import { type Parameter, pendingFlagIn, searchInErrors } from "../../core/filters.ts";
 import { hidePasswords, nearest } from "../../core/text.ts";
 import { whenText } from "../../diagnostics/causes.ts";
-import { flagsOf, inShell, type Fix, sourceFlags } from "../../diagnostics/fixes.ts";
+import { flagsOf, inShell, type Fix, type Note, sourceFlags } from "../../diagnostics/fixes.ts";
 import type { Selection } from "../../store/view.ts";
 import { typed } from "../args/filter_hints.ts";
 import type { Io } from "../terminal/io.ts";
@@ -77,16 +78,14 @@ export async function printNoMatch(
   }
 
   const isByName = Object.keys(others).length === 0 && to.length + kind.length === 1;
-  if (!isByName)
-    return printNotes(
-      [
-        {
-          why: "No messages match.",
-          fixes: [...inErrors, ...(await failingFix(selection, opened))],
-        },
-      ],
-      io,
-    );
+  if (!isByName) {
+    const fixes = [...inErrors, ...(await failingFix(selection, opened))];
+    const notes = [
+      { why: "No messages match.", fixes },
+      ...(await retentionNote(selection, opened)),
+    ];
+    return printNotes(notes, io);
+  }
 
   const [flag, name] = kind[0] === undefined ? ["to", to[0] ?? ""] : ["kind", kind[0]];
   const known: string[] = [];
@@ -98,6 +97,21 @@ export async function printNoMatch(
       ? []
       : [inShell("Did you mean", `outbox ls${flagsOf({ [flag]: meant })}${scopeFlags(opened)}`)];
   printNotes([{ why: `No messages match${flagsOf({ [flag]: name })}.`, fixes }], io);
+}
+
+/** Says that retention has deleted messages, if a search could have found one of them. */
+async function retentionNote(
+  selection: Selection,
+  opened: readonly OpenSource[],
+): Promise<readonly Note[]> {
+  const isUnfinishedOnly =
+    pendingFlagIn(selection) !== null ||
+    selection.status?.every((status) => status === "pending" || status === "delivering") === true;
+  if (selection.search === undefined || isUnfinishedOnly) return [];
+  if (!(await hasRetentionDeleted(opened))) return [];
+
+  const why = "Retention has deleted older messages, which can no longer be searched.";
+  return [{ why, fixes: [inShell("See when", `outbox audit${scopeFlags(opened)}`)] }];
 }
 
 /**

@@ -75,11 +75,21 @@ export function withoutParameters(href: string, names: readonly string[] = []): 
   return url.href;
 }
 
-export function ntfyWarning({ pathname }: URL, entropy: Entropy): string | null {
-  if (!/\/TOPIC$/i.test(pathname)) return null;
+export function ntfyWarning(
+  { pathname, username, password }: URL,
+  entropy: Entropy,
+): string | null {
+  if (/\/TOPIC$/i.test(pathname))
+    return (
+      "TOPIC is the manual's placeholder, so anyone could read your messages; " +
+      `repeat this command with --force and a random topic, such as ${entropy.token()}`
+    );
+
+  const isTokenAsUser = username.startsWith("tk_") && password === "";
+  if (!isTokenAsUser) return null;
   return (
-    "TOPIC is the manual's placeholder, so anyone could read your messages; " +
-    `repeat this command with --force and a random topic, such as ${entropy.token()}`
+    "the access token would be sent as a user name, so ntfy would not accept it; " +
+    "repeat this command with --force and a colon before the token, as in https://:TOKEN@HOST/TOPIC"
   );
 }
 

@@ -35,6 +35,16 @@ test("the manual's TOPIC gets a random topic to use instead", async () => {
   expect(await warnings(home, `${line.replace("TOPIC", topic)} --force`)).not.toContain("topic");
 });
 
+test("an ntfy token without its colon gets a warning that does not quote it", async () => {
+  using home = new Workstation();
+  const route = (login: string) =>
+    warnings(home, `config route ntfy https://${login}@ntfy.example/builds --force`);
+  expect(await route("tk_SECRET")).toMatch(/sent as a user name.*colon before the token/);
+  expect(await route("tk_SECRET:")).toContain("colon before the token");
+  expect(await route(":tk_SECRET")).not.toContain("token");
+  expect(await route("tk_user:SECRET")).not.toContain("token");
+});
+
 test("Telegram's parse_mode gets a warning, and a new token none about the body", async () => {
   using home = new Workstation();
   const route = (rest: string) =>

@@ -155,3 +155,23 @@ describe("PostgreSQL", () => {
       }),
   );
 });
+
+rareTest(
+  "a trigger that fails for one message does not block the outcomes of others",
+  async () => {
+    await using app = await application("postgres");
+    const config = app.write("outbox.yaml", `dispatch: { notify_template: ["true"] }`);
+    for (const kind of ["bad", "good"]) await app.cli("enqueue", "--kind", kind, "--to", "me");
+    await app.sql(`CREATE SCHEMA ${app.schema}_app;
+    CREATE FUNCTION ${app.schema}_app.note() RETURNS trigger LANGUAGE plpgsql
+      AS $$ BEGIN DELETE FROM dropped; RETURN NULL; END $$;
+    CREATE TRIGGER app AFTER UPDATE ON ${app.schema}.dispatch_outbox FOR EACH ROW
+      WHEN (NEW.kind = 'bad' AND NEW.status = 'delivered') EXECUTE FUNCTION ${app.schema}_app.note()`);
+
+    const { code, stderr } = await app.cli("run", "--once", "--config", config);
+    await app.sql(`DROP SCHEMA ${app.schema}_app CASCADE`);
+    expect([code, stderr]).toEqual([74, expect.stringContaining("custom function")]);
+    expect((await app.outbox().stats()).status).toMatchObject({ delivered: 1, delivering: 1 });
+  },
+  120_000,
+);

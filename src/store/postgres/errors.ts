@@ -208,7 +208,7 @@ function meaningInForeignCode(error: unknown, address: string): Omit<Meaning, "c
   if (name === null) return null;
 
   const hint = "fix that function, and qualify its names with their schema, or drop its trigger";
-  return { kind: "io", what: `rejected a statement in the custom function ${name}`, hint };
+  return { ...REFUSED, what: `rejected a statement in the custom function ${name}`, hint };
 }
 
 /**

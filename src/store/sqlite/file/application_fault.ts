@@ -57,7 +57,10 @@ export function applicationFault(
 
   const where = suspects.slice(0, MAX_SUSPECTS).join(", or in ");
   const message = `database ${path}: a statement failed in ${where} (${error.message})`;
-  return new OutboxError("io", message, "fix or drop that object", { cause: error });
+  return new OutboxError("io", message, "fix or drop that object", {
+    cause: error,
+    limitedTo: "this write",
+  });
 }
 
 /** Describes the triggers and views that may have failed. Returns none if our schema is damaged. */

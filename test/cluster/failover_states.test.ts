@@ -6,9 +6,10 @@ import { describe, expect, test } from "bun:test";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import pg from "pg";
 import { createOutbox, workerHealth } from "../../src/index.ts";
+import { asOutboxError } from "../../src/store/postgres/errors.ts";
 import { startListening } from "../cli/listening.ts";
 import { latch } from "../fixtures/output.ts";
-import { clientAt } from "../fixtures/postgres/connecting.ts";
+import { clientAt, failureOf } from "../fixtures/postgres/connecting.ts";
 import { Relay } from "../fixtures/postgres/relay.ts";
 import { startServer } from "../fixtures/postgres/server.ts";
 import { sh, until, Workstation } from "../support/workstation.ts";
@@ -243,4 +244,13 @@ test("a drain of the library waits for the promotion", async () => {
   await reported.opened;
   await db.promote();
   expect(await drained).toMatchObject({ delivered: 1 });
+});
+
+test("a standby is recognized by its error alone, as after a pooler has switched to it", async () => {
+  await using db = await cluster();
+  const { cause } = await failureOf(db.after.run(`TABLE outbox.dispatch_sleepers`));
+  expect(asOutboxError(cause, db.relay.address)).toMatchObject({
+    kind: "busy",
+    message: expect.stringContaining("its server is a standby"),
+  });
 });

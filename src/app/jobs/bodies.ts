@@ -91,9 +91,9 @@ export function alertBody(
   return { title, text, ...jobFields(job), event: "overdue", at: dueAt, overdue_s: overdueS };
 }
 
-/** The host's first name selects the job after any rename, and on any host that shares the home. */
-function forgetCommand({ label, host }: MonitoredJob, naming: Naming): string {
-  const hostFlag = flagsOf({ host: host.firstName });
+/** The host name in the alert's key selects the job after any rename, and even without its file. */
+function forgetCommand({ label, keyHost }: MonitoredJob, naming: Naming): string {
+  const hostFlag = flagsOf({ host: keyHost });
   if (label.startsWith("-"))
     return `${commandIn(`jobs forget${hostFlag}`, naming)} -- ${quoted(label)}`;
   return commandIn(`jobs forget ${quoted(label)}${hostFlag}`, naming);

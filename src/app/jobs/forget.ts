@@ -12,7 +12,7 @@ import type { Context } from "../context.ts";
 import { type Source, sourcesOf } from "../database/databases.ts";
 import { openOptions } from "../database/open.ts";
 import { lenientSettings } from "../database/settings.ts";
-import type { KnownHost } from "../state/host.ts";
+import { hostNamed, type KnownHost } from "../state/host.ts";
 import { unmounted } from "../status/status.ts";
 import { databaseHash } from "./history.ts";
 import { findJob } from "./job.ts";
@@ -60,6 +60,14 @@ export async function forgetJob(
     throw new OutboxError(error.kind, what, error.hint, { cause: error });
   }
   return { name, host: host.name, disarmed };
+}
+
+/** Returns the host that `--host` means. An alert suggests the name of its job's first run there. */
+export function hostOfJob(context: Context, name: string, hostName: string): KnownHost {
+  const jobs = orNull(() => listJobs(context).jobs) ?? [];
+  const meant = jobs.filter((job) => job.name === name && job.keyHost === hostName);
+  const job = meant.find(({ firstHost }) => firstHost === hostName) ?? meant[0];
+  return hostNamed(job?.firstHost ?? hostName);
 }
 
 /** Cancels the alert in the job's database. If no source is known to be that, it tries them all. */

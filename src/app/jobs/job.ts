@@ -28,6 +28,8 @@ export interface JobFlags {
 export interface JobKeys {
   /** The name of its state file. It is a hash, so that no argument is stored. */
   readonly id: string;
+  /** The host name in the keys of its messages. */
+  readonly keyHost: string;
   /** The ordering key and the dedup key of its reports. */
   readonly reportKey: string;
   /** The dedup key of its overdue alert. */
@@ -70,31 +72,31 @@ export function monitoredJob(
 
 export function jobKeys(host: string, uid: number, identity: JobIdentity): JobKeys {
   const id = sha256(JSON.stringify([host, uid, identity])).slice(0, 16);
-  return keysOf(id, id);
-}
-
-function keysOf(id: string, messageId: string): JobKeys {
-  return { id, reportKey: JOB_KEY + messageId, alertKey: `${JOB_KEY}${messageId}:overdue` };
+  return { id, keyHost: host, reportKey: JOB_KEY + id, alertKey: `${JOB_KEY}${id}:overdue` };
 }
 
 /**
- * Returns the keys of a job of this host. 0.10.0 went by the present host name, so a job without a
- * file under the first name may have one under that.
+ * Returns the keys of a job of this host.
+ *
+ * Its file lies under the host's first name, where it is found after any rename. 0.10.0 went by the
+ * present name, so a job without a file under the first name may have one under that.
+ *
+ * Its messages keep the host name of the job's own first run, which the file remembers. The host's
+ * first name would not do, because machines that share a database may all have begun as `localhost`.
  */
 export function findJob(host: KnownHost, identity: JobIdentity, process: HostProcess): JobKeys {
-  const keys = jobKeys(host.firstName, process.uid, identity);
-  const state = new JobStateFile(keys.id, process).read();
-  if (typeof state !== "string") return keysOf(keys.id, state.keptId ?? keys.id);
-  if (state === "unreadable" || host.isNameTaken) return keys;
+  const keysUnder = (name: string): JobKeys => jobKeys(name, process.uid, identity);
+  const presentName = host.isNameTaken ? host.firstName : host.name;
 
-  const olderKeys = jobKeys(host.name, process.uid, identity);
-  return typeof new JobStateFile(olderKeys.id, process).read() === "string" ? keys : olderKeys;
+  for (const name of new Set([host.firstName, presentName])) {
+    const { id } = keysUnder(name);
+    const state = new JobStateFile(id, process).read();
+    if (typeof state !== "string") return { ...keysUnder(state.keyHost ?? name), id };
+  }
+  return { ...keysUnder(presentName), id: keysUnder(host.firstName).id };
 }
 
-/**
- * Like `findJob`, but moves a file from the present host name to the first one, where it is found
- * after the next rename. The job's stored messages have its old ID, so the file keeps that.
- */
+/** Like `findJob`, but moves a file from the present host name to the first one. */
 function adoptJob(host: KnownHost, identity: JobIdentity, process: HostProcess): JobKeys {
   const found = findJob(host, identity, process);
   const { id } = jobKeys(host.firstName, process.uid, identity);
@@ -105,7 +107,7 @@ function adoptJob(host: KnownHost, identity: JobIdentity, process: HostProcess):
   // If the file cannot be moved, the job goes on using it.
   orNull(() => {
     if (typeof state === "string") return;
-    new JobStateFile(id, process).write({ ...state, keptId: found.id });
+    new JobStateFile(id, process).write({ ...state, keyHost: found.keyHost });
     older.remove();
   });
   return findJob(host, identity, process);

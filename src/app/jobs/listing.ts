@@ -22,8 +22,10 @@ const LISTED_FOR_S = 90 * DAY_S;
 const IN_STATUS_FOR_S = 7 * DAY_S;
 
 export interface ListedJob extends JobSummary {
-  /** The host name in its ID. `host` is that of its last run. */
+  /** The first name of its host. `host` is the name at its last run. */
   readonly firstHost: string;
+  /** The host name in the keys of its messages. */
+  readonly keyHost: string;
   /** The hash of its database. */
   readonly database: string | undefined;
 }
@@ -67,10 +69,12 @@ function listedJob(state: JobState, now: number): ListedJob | null {
   const isFailing = failingSince !== null;
   const isReportedFailure = isFailing && lastReport?.event === "failed";
   const ifNotFailing = succeededAt === null ? "unknown" : "ok";
+  const firstHost = state.firstHost ?? host;
   return {
     name,
     host,
-    firstHost: state.firstHost ?? host,
+    firstHost,
+    keyHost: state.keyHost ?? firstHost,
     database,
     state: isOverdue ? "overdue" : isFailing ? "failing" : ifNotFailing,
     isInStatus: isOverdue || (isReportedFailure && isExpectedWithin(IN_STATUS_FOR_S)),

@@ -181,8 +181,10 @@ class RunRecorder {
    * @param warns whether an error is worth a warning, because a report or alert depends on the file
    */
   private save(change: JobState, { warns }: { readonly warns: boolean }): void {
+    const { job } = this;
+    const keyHost = job.keyHost === job.host.firstName ? undefined : job.keyHost;
     const current = this.isFileWritable ? this.file.read() : "unreadable";
-    this.noted = { ...(typeof current === "string" ? this.noted : current), ...change };
+    this.noted = { ...(typeof current === "string" ? this.noted : current), ...change, keyHost };
     try {
       this.file.write(this.noted);
     } catch (error) {

@@ -18,8 +18,8 @@ export interface JobState extends JobHistory {
   readonly succeededAt?: number | undefined;
   readonly lastReport?: JobReport | undefined;
   readonly alert?: OverdueAlert | undefined;
-  /** The ID in the keys of its messages, if that is not the name of its file. See `adoptJob`. */
-  readonly keptId?: string | undefined;
+  /** The host name in the keys of its messages, if that is not the first name. See `findJob`. */
+  readonly keyHost?: string | undefined;
 }
 
 /** What `outbox jobs` lists. A job without a name has none of it, and 0.10.0 wrote none. */
@@ -27,7 +27,7 @@ export interface JobHistory {
   readonly name?: string | undefined;
   /** The host name of its last run. */
   readonly host?: string | undefined;
-  /** The host name in its ID, if that is a different one. */
+  /** The host name in the name of its file, if that is a different one. */
   readonly firstHost?: string | undefined;
   /** The result of `databaseHash`; unknown until a run could read its settings. */
   readonly database?: string | undefined;
@@ -87,7 +87,7 @@ function stateSchema(): v.GenericSchema<JobState> {
     alert: v.optional(
       v.object({ armedAt: time, dueAt: time, isOrdered: v.boolean(), address: v.string() }),
     ),
-    keptId: v.optional(v.pipe(v.string(), v.hexadecimal(), v.length(16))),
+    keyHost: v.optional(v.string()),
     name: v.optional(v.string()),
     host: v.optional(v.string()),
     firstHost: v.optional(v.string()),

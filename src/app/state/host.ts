@@ -27,7 +27,7 @@ export interface Machine {
 export interface KnownHost {
   /** The present host name, which texts show. */
   readonly name: string;
-  /** The name in the IDs of its jobs, and in the entries of its schedules. */
+  /** The name under which its jobs' files lie, and that is in the entries of its schedules. */
   readonly firstName: string;
   /** Whether the present name is the first name of another machine, and so are the jobs under it. */
   readonly isNameTaken: boolean;

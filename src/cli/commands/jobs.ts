@@ -1,9 +1,9 @@
 /** `outbox jobs`: lists the named jobs of `exec`, or forgets one. */
 import { defineCommand } from "citty";
-import { forgetJob } from "../../app/jobs/forget.ts";
+import { forgetJob, hostOfJob } from "../../app/jobs/forget.ts";
 import { listJobs } from "../../app/jobs/listing.ts";
 import { programPath, serviceOf } from "../../app/setup/service.ts";
-import { findHost, hostNamed, type KnownHost } from "../../app/state/host.ts";
+import { findHost, hostNamed } from "../../app/state/host.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { jsonLine } from "../../core/format.ts";
 import { escapeControls } from "../../core/text.ts";
@@ -57,13 +57,9 @@ export default defineCommand<Arguments>({
   run: handler((args, io) => (args.words.length === 0 ? list(args, io) : forget(args, io))),
 });
 
-function hostOf(args: Args, io: Io): KnownHost {
-  const name = args.text("host");
-  return name === undefined ? findHost(io) : hostNamed(name);
-}
-
 async function list(args: Args, io: Io): Promise<number> {
-  const host = hostOf(args, io);
+  const hostName = args.text("host");
+  const host = hostName === undefined ? findHost(io) : hostNamed(hostName);
   const { jobs: all, damaged } = listJobs(io);
   const jobs = all.filter((job) => job.firstHost === host.firstName);
   for (const path of damaged)
@@ -108,7 +104,10 @@ async function forget(args: Args, io: Io): Promise<number> {
     throw new OutboxError("usage", "jobs forget requires NAME", "outbox jobs lists them");
 
   checkDatabaseUrl(args, io);
-  const forgotten = await forgetJob(contextOf(args, io), name, hostOf(args, io));
+  const context = contextOf(args, io);
+  const hostName = args.text("host");
+  const host = hostName === undefined ? findHost(io) : hostOfJob(context, name, hostName);
+  const forgotten = await forgetJob(context, name, host);
   const alert = forgotten.disarmed ? ", and disarmed its overdue alert" : "";
   io.out(args.on("json") ? jsonLine(forgotten) : `Forgot job ${escapeControls(name)}${alert}.\n`);
   return OK;

@@ -94,3 +94,44 @@ rareTest("the present name counts if the record is damaged or cannot be written"
   writeFileSync(directory, "");
   expect([remembered(A, "home"), remembered(A, "cafe")]).toEqual(["home", "cafe"]);
 });
+
+rareTest("machines that once had the same name keep their later jobs apart", async () => {
+  await using job = await monitored("SQLite", { overdueS: DAY });
+  for (const machine of [
+    { id: A, name: "anna" },
+    { id: B, name: "bert" },
+  ]) {
+    // Each has its own home, and only the database is shared.
+    rmSync(job.states, { recursive: true, force: true });
+    rmSync(hostsIn(job.home).directory, { recursive: true, force: true });
+    hostsIn(job.home).remembered(machine.id, "localhost");
+    job.runOn(machine);
+    await job.succeeds();
+  }
+  expect(await job.armed()).toHaveLength(2);
+
+  // The alerts suggest these commands.
+  for (const host of ["anna", "bert"])
+    expect(await job.home.runLine(`jobs forget job --host ${host}`)).toContain("disarmed");
+  expect(readdirSync(job.states)).toEqual([]);
+});
+
+rareTest("a job whose host name never changed survives a new machine ID", async () => {
+  await using job = await monitored("SQLite", { overdueS: DAY });
+  hostsIn(job.home).remembered(A, "ubuntu");
+  job.runOn({ id: A, name: "srv" });
+  await job.fails();
+  job.runOn({ id: B, name: "srv" });
+  expect(await job.succeeds()).toMatchObject({ event: "recovered" });
+  expect(await job.armed()).toHaveLength(1);
+});
+
+rareTest("a job that began under a later name keeps its messages after a rename", async () => {
+  await using job = await monitored("SQLite", { overdueS: DAY });
+  hostsIn(job.home).remembered(A, "home");
+  job.runOn({ id: A, name: "cafe" });
+  await job.fails();
+  job.runOn({ id: A, name: "home" });
+  expect(await job.succeeds()).toMatchObject({ event: "recovered" });
+  expect(await job.armed()).toHaveLength(1);
+});

@@ -181,3 +181,19 @@ describe.each([30, 100, 400, 3_000])("a server that answers after %d ms", (linkM
     expect([place.fates(), place.history().length]).toEqual([["pending 0"], 6]);
   });
 });
+
+test.each([40, 100])(
+  "a run that stores its outcome after an outage of %d seconds succeeds",
+  async (outageS) => {
+    const { link, ...place } = mixed(1_500, 5_000);
+    place.fill(SERVER, 1);
+    const runner = place.runner("once", { publishesRoutes: true }, { links: [link] });
+    while (place.commands.length === 0) await place.advanceClock(0.1);
+    link.isSilent = true;
+    await place.advanceClock(outageS);
+    link.isSilent = false;
+
+    expect((await place.clock.until(runner.ran)).problem).toBeNull();
+    expect(place.fates()).toEqual(["delivered 1"]);
+  },
+);

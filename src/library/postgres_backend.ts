@@ -5,13 +5,16 @@ import { migrationLine } from "../diagnostics/pending_migration.ts";
 import { standingOf } from "../platform/host.ts";
 import { openInbox, openStore, postgresClient, watchDatabase } from "../store/open.ts";
 import type { ServerOptions } from "../store/options.ts";
+import type { Client } from "../store/postgres/connection/client.ts";
 import { ServerError } from "../store/postgres/driver.ts";
+import { isReadOnly } from "../store/postgres/errors.ts";
 import { foreignFunctionOf } from "../store/postgres/foreign_code.ts";
 import { prepareRequest } from "../store/postgres/enqueue.ts";
 import {
   cancelKey,
   enqueueReserving,
   forHandlers,
+  handlerKinds,
   markTransaction,
   recordHandled,
 } from "../store/postgres/handlers.ts";
@@ -52,7 +55,7 @@ export function postgresBackend(
     install: (kinds) =>
       useClient(async (client) => {
         await install(client);
-        await forHandlers(client).reserveKinds(kinds);
+        await reserveAtStart(client, kinds);
       }),
     async open(purpose) {
       const store = await openStore({ ...options, ...TIMEOUTS[purpose] }, HERE);
@@ -100,6 +103,17 @@ export function postgresBackend(
       abandon: (claim) => useInbox((inbox) => inbox.abandon(claim)),
     },
   };
+}
+
+/** An application that starts during a failover must get as far as its workers, which can wait. */
+async function reserveAtStart(client: Client, kinds: readonly string[]): Promise<void> {
+  try {
+    await forHandlers(client).reserveKinds(kinds);
+  } catch (error) {
+    if (!isReadOnly(error)) throw error;
+    const reserved = await handlerKinds(client);
+    if (kinds.some((kind) => !reserved.includes(kind))) throw error;
+  }
 }
 
 /** SQLSTATE codes for a missing schema, function and table. */

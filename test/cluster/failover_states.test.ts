@@ -254,3 +254,32 @@ test("a standby is recognized by its error alone, as after a pooler has switched
     message: expect.stringContaining("its server is a standby"),
   });
 });
+
+test("install succeeds beside a standby if it has nothing to change", async () => {
+  await using db = await cluster();
+  const outboxOf = (kinds) =>
+    createOutbox(new pg.Pool({ connectionString: db.relay.address }), { kinds });
+  await outboxOf({ plain: {} }).install();
+  await db.losePrimary();
+
+  await outboxOf({ plain: {} }).install();
+  const failure = await failureOf(outboxOf({ plain: {}, added: {} }).install());
+  expect(failure.message).toMatch(STANDBY);
+});
+
+test("a run --once that meets the standby midway waits, and sends the rest", async () => {
+  await using db = await cluster();
+  for (const _ of [1, 2]) await enqueue(db.before, "plain");
+  const dispatch = { notify_template: ["true"], pace: "5s" };
+  db.home.settings({ database: db.relay.address, dispatch });
+  const run = db.home.background("run", "--once");
+  await until(() =>
+    db.before.run(`SELECT FROM outbox.dispatch_outbox WHERE status = 'delivered'`).then(Boolean),
+  );
+  await db.losePrimary();
+
+  await until(() => STANDBY.test(run.readStderr()) || run.hasExited());
+  await db.promote();
+  expect(await run.exited).toBe(0);
+  expect(await endingsIn(db.after)).toEqual(["plain delivered 1", "plain delivered 1"]);
+});

@@ -79,18 +79,19 @@ export function ntfyWarning(
   { pathname, username, password }: URL,
   entropy: Entropy,
 ): string | null {
-  if (/\/TOPIC$/i.test(pathname))
-    return (
-      "TOPIC is the manual's placeholder, so anyone could read your messages; " +
-      `repeat this command with --force and a random topic, such as ${entropy.token()}`
-    );
-
+  const warnings = [];
   const isTokenAsUser = username.startsWith("tk_") && password === "";
-  if (!isTokenAsUser) return null;
-  return (
-    "the access token would be sent as a user name, so ntfy would not accept it; " +
-    "repeat this command with --force and a colon before the token, as in https://:TOKEN@HOST/TOPIC"
-  );
+  if (isTokenAsUser)
+    warnings.push(
+      "the access token would be sent as a user name, so ntfy would not accept it; " +
+        "repeat this command with --force and a colon before the token, as in https://:TOKEN@HOST/TOPIC",
+    );
+  if (/\/TOPIC$/i.test(pathname))
+    warnings.push(
+      "TOPIC is the manual's placeholder, so anyone could read your messages; " +
+        `repeat this command with --force and a random topic, such as ${entropy.token()}`,
+    );
+  return warnings.length === 0 ? null : warnings.join("; also, ");
 }
 
 export function telegramWarning({ searchParams }: URL): string | null {

@@ -146,6 +146,14 @@ describe("PostgreSQL", () => {
     }),
   );
 
+  rareTest("if the error names no function, a trigger is suspected before a restore", async () => {
+    await using app = await application("postgres");
+    await app.sql(`CREATE TRIGGER app BEFORE INSERT ON ${app.schema}.dispatch_outbox FOR EACH ROW
+      EXECUTE FUNCTION tsvector_update_trigger(gone, 'pg_catalog.simple', kind)`);
+    const { stderr } = await app.cli("enqueue", "--kind", "k", "--to", "me");
+    expect(stderr).toMatch(/custom triggers.*if there are none, restore/);
+  });
+
   rareTest(
     "a missing table of ours asks for a restore, even if a trigger is the first to use it",
     () =>

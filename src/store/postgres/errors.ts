@@ -150,7 +150,7 @@ const MEANINGS: readonly Meaning[] = [
     codes: UNDEFINED_NAME,
     kind: "io",
     what: "has an invalid outbox schema",
-    hint: "restore the database from a backup",
+    hint: "check for custom triggers on its tables; if there are none, restore the database from a backup",
   },
   {
     ...REFUSED,

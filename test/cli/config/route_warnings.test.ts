@@ -43,6 +43,8 @@ test("an ntfy token without its colon gets a warning that does not quote it", as
   expect(await route("tk_SECRET:")).toContain("colon before the token");
   expect(await route(":tk_SECRET")).not.toContain("token");
   expect(await route("tk_user:SECRET")).not.toContain("token");
+  const both = await warnings(home, "config route ntfy https://tk_A@ntfy.example/topic --force");
+  expect(both).toMatch(/colon before the token.*placeholder/s);
 });
 
 test("Telegram's parse_mode gets a warning, and a new token none about the body", async () => {

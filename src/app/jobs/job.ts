@@ -82,7 +82,7 @@ export function jobKeys(host: string, uid: number, identity: JobIdentity): JobKe
  * present name, so a job without a file under the first name may have one under that.
  *
  * Its messages keep the host name of the job's own first run, which the file remembers. The host's
- * first name would not do, because machines that share a database may all have begun as `localhost`.
+ * first name would not do, because machines with one database may all have begun as `localhost`.
  */
 export function findJob(host: KnownHost, identity: JobIdentity, process: HostProcess): JobKeys {
   const keysUnder = (name: string): JobKeys => jobKeys(name, process.uid, identity);

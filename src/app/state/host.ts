@@ -4,8 +4,8 @@
  * The state directory has one record for each first name, so two machines never own the same one. A
  * machine uses the record with its ID. Without one, it takes over a record whose first and last
  * names are both its own: it is then a reinstalled system, or a container with a new ID at each
- * start. A last name alone proves nothing, because DHCP passes names on. Otherwise, its present name
- * becomes its first name.
+ * start. A last name alone proves nothing, because DHCP passes names on. Otherwise, its present
+ * name becomes its first name.
  *
  * Concurrent runs compute the same record, so they need no lock. If there is no machine ID, or no
  * record can be read, the present name counts.

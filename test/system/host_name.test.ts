@@ -89,6 +89,39 @@ test("a schedule that is removed after a rename is forgotten", async () => {
   );
 });
 
+test("a schedule that was recorded without a machine ID is forgotten under its name", async () => {
+  const schedules = { report: { cron: "0 9 * * *", kind: "k", to: "me" } };
+  using home = new Workstation().settings({ dispatch, schedules });
+  await hostIn(home)("home", "outbox run --once");
+  const laptop = hostIn(home, { id: idOf("1") });
+  await laptop("cafe", "outbox run --once");
+
+  home.settings({ dispatch });
+  expect(await laptop("home", "outbox run --once; outbox schedules 2>&1")).toContain(
+    "no schedules",
+  );
+});
+
+test.each([
+  ["once had the same name", ["localhost", "1"], ["localhost", "2"]],
+  ["are clones with the same machine ID", ["anna", "1"], ["bert", "1"]],
+])("hosts that %s leave each other's schedules alone", async (_, first, second) => {
+  const schedules = { report: { cron: "0 9 * * *", kind: "k", to: "me" } };
+  using home = new Workstation().settings({ dispatch, schedules });
+  // Only the database and the path of the settings are shared.
+  const [anna, bert] = [first, second].map(([, digit], index) => {
+    const host = hostIn(home, { id: idOf(digit) });
+    const env = `export XDG_STATE_HOME=$HOME/state${index} OUTBOX_DB=$HOME/shared.db`;
+    return (name, line) => host(name, `${env}; ${line}`);
+  });
+  await anna(first[0], SUCCEEDS);
+  await bert(second[0], SUCCEEDS);
+  await anna("anna", "outbox run --once");
+
+  home.settings({ dispatch });
+  expect(await bert("bert", "outbox run --once; outbox schedules 2>&1")).toContain("report");
+});
+
 test("a user who is not in /etc/passwd is named by the environment", async () => {
   using home = new Workstation().settings({ dispatch });
   const mac = hostIn(home);

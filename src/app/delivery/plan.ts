@@ -101,13 +101,19 @@ export function schedulesIn(context: Context, settings: Settings, path: string):
     .map((fields) => scheduleIn(fields, path));
 }
 
-export type ScheduleOwner = Required<Pick<Viewer, "owner" | "zone" | "zoneName">>;
+export type ScheduleOwner = Required<Pick<Viewer, "owner" | "owner_id" | "zone" | "zoneName">>;
 
 /** Returns the owner and time zone that a runner with this context records in its schedules. */
 export function scheduleOwner(context: Context): ScheduleOwner {
   const { env, zone } = context;
-  const owner = `${findHost(context).firstName} ${namedFile(context)?.path ?? userFile(env)}`;
-  return { owner, zone, zoneName: () => localZoneName(env["TZ"]) || "UTC" };
+  const { name, lastingId } = findHost(context);
+  const file = namedFile(context)?.path ?? userFile(env);
+  return {
+    owner: `${name} ${file}`,
+    owner_id: lastingId && `${lastingId} ${file}`,
+    zone,
+    zoneName: () => localZoneName(env["TZ"]) || "UTC",
+  };
 }
 
 function fallbackOf({ fallback }: RoutePolicy, { settings }: Loaded): Fallback | undefined {

@@ -65,15 +65,6 @@ export interface Served {
   readonly resumed_at?: number | undefined;
   /** The runner's zone, and its offset at `at`, if the timing depends on it. */
   readonly zone?: { readonly name: string; readonly offset_s: number } | undefined;
-  /** Identifies the owner after its host was renamed. Missing if the machine has no ID. */
-  readonly owner_id?: string | undefined;
-}
-
-export type Owner = Pick<Served, "owner" | "owner_id">;
-
-export function isSameOwner(one: Owner, other: Owner): boolean {
-  const hasSameId = one.owner_id !== undefined && one.owner_id === other.owner_id;
-  return hasSameId || one.owner === other.owner;
 }
 
 /** What a database knows of a schedule. */
@@ -90,7 +81,7 @@ interface Present {
 }
 
 /** The runner that looks at a position. */
-export interface Viewer extends Present, Owner {
+export interface Viewer extends Present, Pick<Served, "owner"> {
   /** When this runner first checked its schedules. */
   readonly startedAt?: number;
   readonly zoneName?: () => string;
@@ -150,11 +141,11 @@ type Timed = Pick<Schedule, "timing" | "paused">;
 function ownEntry(
   schedule: Timed | undefined,
   { served }: Position,
-  viewer: Owner,
+  owner: string | null,
 ): Served | undefined {
   const isEqual = (by: Served): boolean =>
     schedule !== undefined && isSameTiming(by, schedule) && !by.paused === !schedule.paused;
-  return served.find((by) => isSameOwner(by, viewer) && (viewer.owner !== null || isEqual(by)));
+  return served.find((by) => by.owner === owner && (owner !== null || isEqual(by)));
 }
 
 /**
@@ -164,7 +155,7 @@ function ownEntry(
 function pausedUntil(schedule: Timed, position: Position, viewer: Viewer): number {
   const { owner, now, startedAt = now } = viewer;
   const [latest] = position.served;
-  const known = ownEntry(schedule, position, viewer) ?? latest;
+  const known = ownEntry(schedule, position, owner) ?? latest;
   if (schedule.paused || known?.paused) return now;
   return Math.max(known?.resumed_at ?? 0, owner === null && latest?.paused ? startedAt : 0);
 }
@@ -204,11 +195,9 @@ export function advance(
   position: Position,
   viewer: Viewer,
 ): Position | null {
-  const { owner, owner_id, now, zone } = viewer;
-  const own = ownEntry(schedule, position, viewer);
-  // A host can have a second entry, which was written without an ID under another of its names.
-  const isOwn = (by: Served): boolean => (owner === null ? by === own : isSameOwner(by, viewer));
-  const others = position.served.filter((by) => !isOwn(by) && isWorthKeeping(by, schedule, now));
+  const { owner, now, zone } = viewer;
+  const own = ownEntry(schedule, position, owner);
+  const others = position.served.filter((by) => by !== own && isWorthKeeping(by, schedule, now));
   if (schedule === undefined) {
     const hasRemovedEntries = others.length < position.served.length;
     return hasRemovedEntries ? { ...position, served: others } : null;
@@ -232,18 +221,7 @@ export function advance(
   const next = recurrenceOf(timing, zone).next(at);
   const local = zoneToRecord(timing, viewer, at);
   const { kind, deliver_to } = request;
-  const entry = {
-    owner,
-    timing,
-    kind,
-    deliver_to,
-    at,
-    next,
-    paused,
-    resumed_at,
-    zone: local,
-    owner_id,
-  };
+  const entry = { owner, timing, kind, deliver_to, at, next, paused, resumed_at, zone: local };
   return { last_at: due ?? position.last_at, served: [entry, ...others].slice(0, MOST_OWNERS) };
 }
 

@@ -1,7 +1,7 @@
 /** Enqueues the due occurrences of one database's schedules, before a claim. */
 import { hasClockJumped, type Moment, momentOf } from "../core/clock.ts";
 import type { OutboxError } from "../core/errors.ts";
-import { advance, isSameOwner, NEW, nextOf, requestFor, type Served } from "../core/schedule.ts";
+import { advance, NEW, nextOf, requestFor, type Served } from "../core/schedule.ts";
 import type { ScheduleChange } from "../store/schedules.ts";
 import { needsMigration } from "../store/schema_errors.ts";
 import type { Store } from "../store/store.ts";
@@ -72,7 +72,7 @@ export class Scheduler implements Task {
     const wasRefused = this.refused;
     // Library workers all have the owner null. On its first run, a worker assumes that it replaces
     // the earlier workers, and treats their schedules as its own.
-    const isOwn = (by: Served): boolean => isSameOwner(by, plans) && (owner !== null || isFirst);
+    const isOwn = (by: Served): boolean => by.owner === owner && (owner !== null || isFirst);
     const hasNoOtherOwner = (name: string): boolean =>
       (stored?.get(name)?.served ?? []).every(isOwn);
     // The failure notice of a schedule that only other runners have is theirs to end.

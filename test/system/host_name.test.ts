@@ -4,6 +4,7 @@ import { hostIn, idOf } from "../fixtures/system/hosts.ts";
 import { Workstation } from "../support/workstation.ts";
 
 const dispatch = { notify_template: ["true"] };
+const schedules = { report: { cron: "0 9 * * *", kind: "k", to: "me" } };
 const FAILS = "outbox exec --name backup -- false || true";
 const SUCCEEDS = "outbox exec --name backup -- true";
 
@@ -77,49 +78,56 @@ test("after a rename, the inbox waits for a live process, but not for a killed o
   expect(output).toMatch(/already processing .*; try again later\nhandled\n$/);
 });
 
-test("a schedule that is removed after a rename is forgotten", async () => {
-  const schedules = { report: { cron: "0 9 * * *", kind: "k", to: "me" } };
+test("status does not miss a schedule that is removed after a rename", async () => {
   using home = new Workstation().settings({ dispatch, schedules });
   const laptop = hostIn(home, { id: idOf("1") });
   expect(await laptop("home", "outbox run --once; outbox schedules")).toContain("report");
 
   home.settings({ dispatch });
-  expect(await laptop("cafe", "outbox run --once; outbox schedules 2>&1")).toContain(
-    "no schedules",
-  );
+  expect(await laptop("cafe", "outbox run --once; outbox status")).toContain("All is well");
 });
 
-test("a schedule that was recorded without a machine ID is forgotten under its name", async () => {
-  const schedules = { report: { cron: "0 9 * * *", kind: "k", to: "me" } };
+test("a schedule follows the time zone of a new network at once", async () => {
   using home = new Workstation().settings({ dispatch, schedules });
-  await hostIn(home)("home", "outbox run --once");
   const laptop = hostIn(home, { id: idOf("1") });
-  await laptop("cafe", "outbox run --once");
+  await laptop("home", "TZ=CET-1 outbox run --once");
 
-  home.settings({ dispatch });
-  expect(await laptop("home", "outbox run --once; outbox schedules 2>&1")).toContain(
-    "no schedules",
-  );
+  const listed = await laptop("cafe", "TZ=EST5 outbox run --once; outbox schedules --json");
+  expect(JSON.parse(listed)).toMatchObject({ runner_timezone: "EST5" });
 });
 
-test.each([
-  ["once had the same name", ["localhost", "1"], ["localhost", "2"]],
-  ["are clones with the same machine ID", ["anna", "1"], ["bert", "1"]],
-])("hosts that %s leave each other's schedules alone", async (_, first, second) => {
-  const schedules = { report: { cron: "0 9 * * *", kind: "k", to: "me" } };
-  using home = new Workstation().settings({ dispatch, schedules });
-  // Only the database and the path of the settings are shared.
-  const [anna, bert] = [first, second].map(([, digit], index) => {
+/** Two hosts that share only the database and the path of the settings. */
+function pairIn(home: Workstation, digits: readonly string[]) {
+  return digits.map((digit, index) => {
     const host = hostIn(home, { id: idOf(digit) });
     const env = `export XDG_STATE_HOME=$HOME/state${index} OUTBOX_DB=$HOME/shared.db`;
     return (name, line) => host(name, `${env}; ${line}`);
   });
+}
+
+test.each([
+  ["once had the same name", ["localhost", "1"], ["localhost", "2"]],
+  ["are clones with the same machine ID", ["anna", "1"], ["bert", "1"]],
+  ["are clones that once had the same name", ["localhost", "1"], ["localhost", "1"]],
+])("hosts that %s leave each other's schedules alone", async (_, first, second) => {
+  using home = new Workstation().settings({ dispatch, schedules });
+  const [anna, bert] = pairIn(home, [first[1], second[1]]);
   await anna(first[0], SUCCEEDS);
   await bert(second[0], SUCCEEDS);
   await anna("anna", "outbox run --once");
 
   home.settings({ dispatch });
   expect(await bert("bert", "outbox run --once; outbox schedules 2>&1")).toContain("report");
+});
+
+test("a host that gets the old name of another leaves its schedules alone", async () => {
+  using home = new Workstation().settings({ dispatch, schedules });
+  const [anna, bert] = pairIn(home, ["1", "2"]);
+  await anna("dhcp7", "outbox run --once");
+  await anna("anna", "outbox run --once");
+
+  home.settings({ dispatch });
+  expect(await bert("dhcp7", "outbox run --once; outbox schedules 2>&1")).toContain("report");
 });
 
 test("a user who is not in /etc/passwd is named by the environment", async () => {

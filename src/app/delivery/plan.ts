@@ -7,6 +7,7 @@ import { placeholdersIn } from "../../core/template.ts";
 import type { Policy } from "../../core/transition.ts";
 import { securityVariables } from "../../core/url_parameters.ts";
 import { tryStats } from "../../platform/files.ts";
+import { hostName } from "../../platform/host.ts";
 import { localZoneName } from "../../platform/zone.ts";
 import type { Plan, Route } from "../../runner/plan.ts";
 import { retentionOf } from "../../runner/retention_settings.ts";
@@ -25,7 +26,6 @@ import { createSpawn } from "../../transport/command/spawn.ts";
 import { HttpTransport } from "../../transport/http/http.ts";
 import { type Context, type HostProcess, pathFrom } from "../context.ts";
 import { identityOf, namedDatabase, sourceAt } from "../database/databases.ts";
-import { findHost } from "../state/host.ts";
 import { VERSION } from "../version.ts";
 
 /**
@@ -101,19 +101,13 @@ export function schedulesIn(context: Context, settings: Settings, path: string):
     .map((fields) => scheduleIn(fields, path));
 }
 
-export type ScheduleOwner = Required<Pick<Viewer, "owner" | "owner_id" | "zone" | "zoneName">>;
+export type ScheduleOwner = Required<Pick<Viewer, "owner" | "zone" | "zoneName">>;
 
 /** Returns the owner and time zone that a runner with this context records in its schedules. */
 export function scheduleOwner(context: Context): ScheduleOwner {
   const { env, zone } = context;
-  const { name, lastingId } = findHost(context);
-  const file = namedFile(context)?.path ?? userFile(env);
-  return {
-    owner: `${name} ${file}`,
-    owner_id: lastingId && `${lastingId} ${file}`,
-    zone,
-    zoneName: () => localZoneName(env["TZ"]) || "UTC",
-  };
+  const owner = `${hostName()} ${namedFile(context)?.path ?? userFile(env)}`;
+  return { owner, zone, zoneName: () => localZoneName(env["TZ"]) || "UTC" };
 }
 
 function fallbackOf({ fallback }: RoutePolicy, { settings }: Loaded): Fallback | undefined {

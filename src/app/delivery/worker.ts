@@ -17,7 +17,6 @@ import { type Source, sourcesOf } from "../database/databases.ts";
 import { whileWatching } from "./agent_watcher.ts";
 import { type Health, HealthMonitor } from "./health.ts";
 import { createOptions } from "../database/open.ts";
-import { rememberHost } from "../state/host.ts";
 import { RUNNER_BUSY_MS, runnerPlan, scheduleOwner, schedulesIn } from "./plan.ts";
 import { SettingsReloader } from "./settings_reloader.ts";
 
@@ -62,9 +61,6 @@ export function createWorker(
     const byPath = new Map(
       all.map(({ path }) => [path, schedulesIn(context, read.settings, path)]),
     );
-
-    // After a rename, the runner must still recognize its entries of the schedules.
-    if (read.settings.schedules.length > 0) rememberHost(context);
     const skipped = read.skipped?.names;
     const schedules = { ...scheduleOwner(context), byPath, skipped };
     return [{ ...runnerPlan(read, context, spawn), schedules }, all];

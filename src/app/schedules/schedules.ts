@@ -4,9 +4,7 @@ import { shortReason } from "../../core/lifecycle.ts";
 import { refOf } from "../../core/ref.ts";
 import {
   dueOf,
-  isSameOwner,
   isSameTiming,
-  type Owner,
   NEW,
   nextOf,
   pastPause,
@@ -28,7 +26,7 @@ import { type ScheduleOwner, scheduleOwner, schedulesIn } from "../delivery/plan
 const JITTER_S = 2;
 
 /** A schedule as these settings define it, or as another runner last stored it. */
-interface ListedSchedule extends Owner, Pick<Served, "timing" | "kind" | "deliver_to"> {
+interface ListedSchedule extends Pick<Served, "timing" | "kind" | "deliver_to" | "owner"> {
   readonly name: string;
   readonly paused?: boolean | undefined;
   readonly isInSettings: boolean;
@@ -79,14 +77,13 @@ export async function scheduleStates(
 
   const failing = (await store?.notices(taskTopic("schedules", ""))) ?? new Map<string, string>();
   const entries = [...stored.values()].flatMap(({ served }) => served);
-  const ownZoneEntry = entries.find((by) => isSameOwner(by, here) && by.zone);
+  const ownZoneEntry = entries.find((by) => by.owner === here.owner && by.zone);
   const surroundings = { source, now, here, slackS, startsAt, failing, ownZoneEntry };
 
   const inSettings = own.map((each) => ({
     ...each,
     ...each.request,
     owner: here.owner,
-    owner_id: here.owner_id,
     isInSettings: true,
     writtenCron: each.cron,
   }));
@@ -105,23 +102,13 @@ function stateOf(
   row: StoredSchedule | undefined,
   surroundings: ScheduleSurroundings,
 ): ScheduleState {
-  const {
-    name,
-    timing,
-    kind,
-    deliver_to,
-    owner,
-    owner_id,
-    isInSettings,
-    paused = false,
-  } = schedule;
+  const { name, timing, kind, deliver_to, owner, isInSettings, paused = false } = schedule;
   const { source, now, slackS, startsAt } = surroundings;
   const { served, last_at } = row ?? NEW;
 
   const runner = entryWithZone(schedule, served, surroundings);
   const zone = zoneOf(runner, surroundings.here);
-  const viewer = { owner, owner_id, now, zone, startedAt: 0 };
-  const position = pastPause(schedule, { served, last_at }, viewer);
+  const position = pastPause(schedule, { served, last_at }, { owner, now, zone, startedAt: 0 });
   const isDueBy = (time: number): boolean => dueOf(timing, position, { now: time, zone }) !== null;
 
   // A schedule that the database refuses is overdue although a runner is serving it.
@@ -184,7 +171,7 @@ function seenUnpausedAt(
 ): number | null {
   const { here, now, slackS } = surroundings;
   // The runner of these settings will pause its entry, unless it is 0.3.0, which has no `paused`.
-  const willPause = (by: Served): boolean => isSameOwner(by, here) && by.paused !== undefined;
+  const willPause = (by: Served): boolean => by.owner === here.owner && by.paused !== undefined;
   const isActive = (by: Served): boolean =>
     isRecent(by.at, surroundings) && now - by.next <= slackS;
   return served.find((by) => !by.paused && !willPause(by) && isActive(by))?.at ?? null;
@@ -193,9 +180,7 @@ function seenUnpausedAt(
 /** Returns the unpaused schedules that other runners have served, whether or not they still do. */
 export async function foreignSchedules(context: Context, store: Store): Promise<Foreign[]> {
   const stored = [...((await store.schedules()) ?? [])];
-  if (stored.length === 0) return [];
-
-  const here = scheduleOwner(context);
+  const here = stored.length === 0 ? null : scheduleOwner(context).owner;
   return stored.flatMap(
     ([
       name,
@@ -203,7 +188,7 @@ export async function foreignSchedules(context: Context, store: Store): Promise<
         served: [latest],
       },
     ]) =>
-      latest === undefined || latest.paused || isSameOwner(latest, here) ? [] : { ...latest, name },
+      latest === undefined || latest.paused || latest.owner === here ? [] : { ...latest, name },
   );
 }
 

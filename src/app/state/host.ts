@@ -29,11 +29,6 @@ export interface KnownHost {
   readonly name: string;
   /** The name under which the files of its jobs lie. */
   readonly firstName: string;
-  /**
-   * Identifies it among the hosts of a database. It needs both the machine's ID and its first name,
-   * because clones share the one, and unrelated machines may share the other.
-   */
-  readonly lastingId?: string;
   /** Whether the present name is the first name of another machine, and so are the jobs under it. */
   readonly isNameTaken: boolean;
 }
@@ -81,8 +76,7 @@ function hostAmong(records: readonly HostRecord[], { name, id }: Machine): Known
     records.find(({ firstName, lastName }) => firstName === name && lastName === name);
   const isNameTaken = records.some((each) => each !== own && each.firstName === name);
   const freeName = isNameTaken ? `${name}-${id.slice(0, 8)}` : name;
-  const firstName = own?.firstName ?? freeName;
-  return { name, firstName, lastingId: `${id.slice(0, 16)} ${firstName}`, isNameTaken };
+  return { name, firstName: own?.firstName ?? freeName, isNameTaken };
 }
 
 function hostsDirectory({ env }: HostProcess): string {

@@ -84,14 +84,23 @@ test("a killed runner is reported as having been active", async () => {
 });
 
 test("a scheduled message needs attention two minutes after its runner stopped", async () => {
-  for (const [stopped, code] of [
-    ["1m", 0],
-    ["3m", 1],
+  // Cron also gets two minutes after a boot, so the machine's own uptime must not count.
+  for (const [stopped, awakeS, code] of [
+    ["1m", 10_000, 0],
+    ["3m", 10_000, 1],
+    ["3m", 110, 0],
+    ["3m", 130, 1],
   ] as const) {
     using workstation = await place((past) =>
       past.message(1, { to: "me", ago: "1h", dueIn: "4h" }).runner("2h", stopped),
     );
-    await workstation.runInProcess(["status"], { code, stdout: /The last runner stopped/ });
+    const clock = {
+      ...hostClock,
+      machine: () => ({ boot: "desk", s: awakeS }),
+      uptimeS: () => awakeS,
+    };
+    const expected = { code, stdout: /The last runner stopped/ };
+    await workstation.runInProcess(["status"], expected, { clock });
   }
 });
 

@@ -54,7 +54,7 @@ import type { Context } from "../context.ts";
 import { databaseOf, type Source, sourcesOf } from "../database/databases.ts";
 import { byOwnClock } from "../database/database_clock.ts";
 import { claimsElsewhere } from "./backlog.ts";
-import { diskProblemAt } from "./disk.ts";
+import { diskProblemAt } from "../database/disk.ts";
 import { openOptions, withStore } from "../database/open.ts";
 import { foreignSchedules, scheduleStates } from "../schedules/schedules.ts";
 import { isDatabaseKnown } from "../database/settings.ts";

@@ -11,6 +11,11 @@ export function errorText(error: unknown): string {
   return `${shortened(`internal error: ${message}`)}; please report this bug`;
 }
 
+/** Like `errorText`, without the hint of an expected error. */
+export function errorMessage(error: unknown): string {
+  return error instanceof OutboxError ? error.message : errorText(error);
+}
+
 /**
  * Returns the value as one line of JSON. Characters that JSON allows but a terminal does not show
  * are escaped. A parser still reads the same value.
@@ -36,6 +41,21 @@ export function shortened(typed: string): string {
   if (typed === "") return '""';
   const text = hidePasswords(typed);
   return text.length <= LONGEST ? text : `${prefix(text, LONGEST)}…`;
+}
+
+/** The longest cause in a direct message (docs/reference/limits.md#monitoring). */
+const LONGEST_CAUSE = 240;
+
+/**
+ * Returns the message of a database's error as one short line without passwords. A cut is made in
+ * the middle, because the reason follows a path or URL of any length.
+ */
+export function causeLine(message: string): string {
+  const line = hidePasswords(message).replace(/\s+/g, " ");
+  if (line.length <= LONGEST_CAUSE) return line.toWellFormed();
+
+  const start = prefix(line, LONGEST_CAUSE / 3);
+  return `${start}…${line.slice(start.length + 1 - LONGEST_CAUSE)}`.toWellFormed();
 }
 
 /**

@@ -57,8 +57,10 @@ interface JobWords extends Pick<JobSummary, "name" | "state"> {
 
 export function jobWords(job: JobSummary, now: number): JobWords {
   const { name, state, succeededAt, tookS, overdueAt, failingSince, runs } = job;
-  const failure =
-    failingSince === null ? undefined : runs.findLast(({ result }) => result === "failed");
+  // `runs` can lack the present failures, and an earlier outage says nothing about them.
+  const failure = runs.findLast(
+    ({ result, endedAt }) => result === "failed" && endedAt >= (failingSince ?? Infinity),
+  );
   return {
     name,
     state,

@@ -65,6 +65,8 @@ export interface EnqueueStore {
   keyHolders(keys: readonly string[]): Promise<readonly KeyHolder[]>;
   /** Like `keyHolders`, with their content and state. Null if this role may only enqueue. */
   messagesByKey(keys: readonly string[]): Promise<readonly KeyedMessage[] | null>;
+  /** Whether the kind belongs to an application's handler. Null if this role may not see that. */
+  isReserved(kind: string): Promise<boolean | null>;
   /** Throws if the caller may only read. It takes no lock, and writes nothing. */
   checkWritable(): Promise<void>;
   /** Cancels the unfinished messages with this dedup key, and frees the key. */

@@ -1,6 +1,7 @@
 /** Writes the title, the text and the fields of a job's messages (docs/reference/exec.md). */
 import type { Zone } from "../../core/clock.ts";
 import { formatDuration, shortDuration } from "../../core/duration.ts";
+import { causeLine } from "../../core/format.ts";
 import { commandIn, type Naming } from "../../core/ref.ts";
 import { quoted } from "../../core/text.ts";
 import { formatTime } from "../../core/time.ts";
@@ -20,8 +21,13 @@ const SHORTEN_BY = 50;
 const FULL_DISK_ACCESS =
   'On macOS, "Operation not permitted" can mean that /usr/sbin/cron, or whatever started the job, needs Full Disk Access.';
 
-interface ReportOptions {
+const DIRECT_NOTE =
+  "This report was sent directly, and may arrive twice or out of order, because outbox cannot use its database:";
+
+export interface ReportOptions {
   readonly isReminder: boolean;
+  /** The error of the database, if the report is sent without it. */
+  readonly directCause?: string;
   readonly kind: string;
   /** `limits.payload`, which the whole body must fit. */
   readonly payloadBytes: number;
@@ -32,7 +38,7 @@ export function reportBody(
   job: MonitoredJob,
   run: JobRun,
   report: JobReport,
-  { isReminder, kind, payloadBytes, process }: ReportOptions,
+  { isReminder, directCause, kind, payloadBytes, process }: ReportOptions,
 ): object {
   const { event, at, down_since } = report;
   const outageS = down_since === null ? null : Math.max(0, at - down_since);
@@ -52,6 +58,7 @@ export function reportBody(
   const outage = shortDuration((outageS ?? 0) * 1_000);
   if (event === "recovered") lines.push(`The outage lasted ${outage}.`);
   else if ((outageS ?? 0) >= 1) lines.push(`The outage has lasted ${outage}.`);
+  if (directCause !== undefined) lines.push(DIRECT_NOTE, causeLine(directCause));
   const head = `${lines.join("\n")}\n\n`;
 
   const bodyWith = (output: string): object => ({

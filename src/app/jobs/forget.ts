@@ -17,6 +17,7 @@ import { unmounted } from "../status/status.ts";
 import { databaseHash } from "./history.ts";
 import { findJob } from "./job.ts";
 import { listJobs } from "./listing.ts";
+import { JobMarks } from "./marks.ts";
 import { type JobState, JobStateFile } from "./state.ts";
 
 export interface Forgotten {
@@ -54,6 +55,7 @@ export async function forgetJob(
 
   try {
     file.remove();
+    new JobMarks(id, context).remove();
   } catch (error) {
     if (!disarmed || !(error instanceof OutboxError)) throw error;
     const what = `disarmed the overdue alert, but ${error.message}`;

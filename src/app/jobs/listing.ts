@@ -14,6 +14,7 @@ import { findHost } from "../state/host.ts";
 import type { StatusReport } from "../status/status.ts";
 import { databaseHash } from "./history.ts";
 import { jobKeys } from "./job.ts";
+import { JobMarks } from "./marks.ts";
 import { allStateFiles, jobsDirectory, type JobState } from "./state.ts";
 
 const DAY_S = 86_400;
@@ -46,7 +47,7 @@ export function listJobs(process: HostProcess): JobListing {
     if (state === "unreadable") damaged.push(file.path);
     if (typeof state === "string") continue;
 
-    const job = listedJob(state, process.clock.now());
+    const job = listedJob(state, new JobMarks(file.id, process), process.clock.now());
     const isOwn = job !== null && jobKeys(job.firstHost, process.uid, job.name).id === file.id;
     if (isOwn) jobs.push(job);
   }
@@ -54,20 +55,25 @@ export function listJobs(process: HostProcess): JobListing {
 }
 
 /** Returns null if the job has no name, or has left the list. */
-function listedJob(state: JobState, now: number): ListedJob | null {
-  const { name, host, database, runs = [], lastSuccess, lastReport } = state;
-  const { failingSince = null, overdueAt = null } = state;
+function listedJob(state: JobState, marks: JobMarks, now: number): ListedJob | null {
+  const { name, host, database, runs = [], lastSuccess, lastReport, overdueAt = null } = state;
   const lastRun = runs.at(-1);
   if (name === undefined || host === undefined || lastRun === undefined) return null;
 
+  // The file lacks the runs during which it could not be written.
+  const failingSince = marks.failingSince(state) ?? null;
+  const reportedAt = failingSince === null ? undefined : marks.reportedAt;
+  const lastRunAt = Math.max(lastRun.endedAt, failingSince ?? 0, reportedAt ?? 0);
+
   const isExpectedWithin = (periodS: number): boolean =>
-    overdueAt !== null || now - lastRun.endedAt < periodS;
+    overdueAt !== null || now - lastRunAt < periodS;
   if (!isExpectedWithin(LISTED_FOR_S)) return null;
 
   const succeededAt = lastSuccess?.endedAt ?? state.succeededAt ?? null;
   const isOverdue = overdueAt !== null && overdueAt <= now;
   const isFailing = failingSince !== null;
-  const isReportedFailure = isFailing && lastReport?.event === "failed";
+  const isReportedFailure =
+    isFailing && (lastReport?.event === "failed" || reportedAt !== undefined);
   const ifNotFailing = succeededAt === null ? "unknown" : "ok";
   const firstHost = state.firstHost ?? host;
   return {

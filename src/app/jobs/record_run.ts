@@ -6,6 +6,9 @@
  * alert. The file learns of a message only after its commit, so a crash repeats a report instead of
  * losing it. Overlapping runs take no lock: they may report the same thing twice, and the next run
  * goes by the report that was committed last.
+ *
+ * If the file or the database cannot be written, `marks.ts` remembers the little that is needed to
+ * report a failure directly (`direct_report.ts`), and its recovery afterwards.
  */
 import type { Answer } from "../../core/dispatch.ts";
 import { errorText } from "../../core/format.ts";
@@ -16,15 +19,24 @@ import type { EnqueueStore } from "../../store/entry.ts";
 import { openEntry } from "../../store/open.ts";
 import type { JobRun } from "../../transport/command/job.ts";
 import type { Context, HostProcess } from "../context.ts";
-import { databaseOf } from "../database/databases.ts";
+import { type DatabaseLocation, databaseOf } from "../database/databases.ts";
 import { createOptions } from "../database/open.ts";
 import { enqueueSettings } from "../database/settings.ts";
+import { ReservedKind } from "../direct/reserved_kind.ts";
 import { databaseHash, historyAfter } from "./history.ts";
 import { type MonitoredJob, resultOf } from "./job.ts";
+import { JobMarks } from "./marks.ts";
 import { JobRequests } from "./requests.ts";
 import { newAlert, reportOfFailure, reportOfSuccess } from "./rules.ts";
 import { type JobReport, type JobState, JobStateFile, type OverdueAlert } from "./state.ts";
 import { addressOf, type StoredState, withStoredMessages } from "./stored_state.ts";
+
+/** Where the reports of a job are stored and sent. */
+export interface ReportRoute {
+  readonly loaded: SettingsReadResult;
+  readonly database: DatabaseLocation;
+  readonly requests: JobRequests;
+}
 
 export interface RecordedRun {
   readonly loaded: SettingsReadResult;
@@ -44,31 +56,44 @@ export function noteRun(host: RecorderHost, job: MonitoredJob, run: JobRun): Run
   return recorder;
 }
 
-/** @throws OutboxError if a report could not be stored, even if this run needs none */
-export async function recordRun(context: Context, recorder: RunRecorder): Promise<RecordedRun> {
+/** @throws OutboxError if the settings or the flags leave the database or the message unclear */
+export async function findRoute(context: Context, recorder: RunRecorder): Promise<ReportRoute> {
   const loaded = await enqueueSettings({ ...context, skipsSchedules: true });
   const database = databaseOf(context, loaded.settings);
   recorder.noteDatabase(database.path);
+  return { loaded, database, requests: new JobRequests(recorder.job, context, loaded.settings) };
+}
 
-  const requests = new JobRequests(recorder.job, context, loaded.settings);
+/** @throws OutboxError if a report could not be stored, even if this run needs none */
+export async function recordRun(
+  context: Context,
+  recorder: RunRecorder,
+  { loaded, database, requests }: ReportRoute,
+): Promise<RecordedRun> {
   const entry = await openEntry(createOptions(database, context), context);
   try {
     const report = await recorder.enqueueMessages(entry, requests);
     if (report === undefined) await entry.checkWritable();
+    await new ReservedKind(database.path, requests.kind, context).learnFrom(entry);
     return { loaded, kind: requests.kind, to: requests.to, report };
   } finally {
     await entry.close();
   }
 }
 
-class RunRecorder {
-  private readonly context: RecorderHost;
+export class RunRecorder {
   readonly job: MonitoredJob;
-  private readonly run: JobRun;
-  private readonly result: RunResult;
+  readonly run: JobRun;
+  readonly result: RunResult;
+  readonly marks: JobMarks;
+  /** What is known of the earlier runs and reports, from the database too if that could be read. */
+  known: JobState;
+  hasStoredReport = false;
+
+  private readonly context: RecorderHost;
   private readonly file: JobStateFile;
   private readonly found: ReturnType<JobStateFile["read"]>;
-  /** What the file said before this run. */
+  /** What the file said before this run, with the results that it has missed. */
   private readonly before: JobState;
   /** What the file says by now, or would say if it were writable. */
   private noted: JobState;
@@ -80,21 +105,26 @@ class RunRecorder {
     this.job = job;
     this.run = run;
     this.result = resultOf(job, run);
+    this.marks = new JobMarks(job.id, context);
     this.file = new JobStateFile(job.id, context);
     this.found = this.file.read();
-    this.before = typeof this.found === "string" ? {} : this.found;
-    this.noted = this.before;
+    this.noted = typeof this.found === "string" ? {} : this.found;
+    this.before = { ...this.noted, failingSince: this.marks.failingSince(this.noted) };
+    this.known = this.marks.withDirectReport(this.before);
   }
 
   /** Notes how the run ended. For a failure, that also tests whether the file is writable. */
   noteResult(): void {
-    const { job, run, result, before } = this;
+    const { job, run, result, before, noted: inFile } = this;
     const failingSince = this.failingSince();
-    const isNeeded = result === "failed" || failingSince !== before.failingSince;
-    if (!isNeeded && job.name === undefined) return;
 
-    const history = job.name === undefined ? {} : historyAfter(before, job, run, result);
-    this.save({ failingSince, ...history }, { warns: result === "failed" });
+    const isNeeded = result === "failed" || failingSince !== inFile.failingSince;
+    if (isNeeded || job.name !== undefined) {
+      const history = job.name === undefined ? {} : historyAfter(before, job, run, result);
+      this.save({ failingSince, ...history }, { warns: result === "failed" });
+    }
+
+    this.marks.noteResult(failingSince, this.isFileWritable ? this.noted : inFile, run.endedAt);
   }
 
   noteDatabase(path: string): void {
@@ -107,15 +137,19 @@ class RunRecorder {
     entry: EnqueueStore,
     requests: JobRequests,
   ): Promise<RecordedRun["report"]> {
-    const { context, job } = this;
-    let state = await withStoredMessages(this.before, job, entry, context);
-    const report = this.reportFor(state);
+    const { context, job, marks } = this;
+    const fromDatabase = await withStoredMessages(this.before, job, entry, context);
+    let state = marks.withDirectReport(fromDatabase);
+    this.known = state;
+    const report = this.reportFor(state, fromDatabase);
 
     let stored: RecordedRun["report"];
     if (report !== undefined) {
       const request = requests.report(this.run, report, state.lastReport);
       const [answer] = await entry.enqueue([request]);
       stored = answer && { request, answer };
+      this.hasStoredReport = true;
+      marks.noteStoredReport();
     }
 
     let { alert } = state;
@@ -133,6 +167,7 @@ class RunRecorder {
       const warns = this.result === "failed" || report !== undefined || alert !== undefined;
       this.save({ succeededAt, lastReport, alert }, { warns });
     }
+    if (report?.event === "failed" && !this.isFileWritable) marks.noteUnfiledReport(report);
     return stored;
   }
 
@@ -142,13 +177,13 @@ class RunRecorder {
     return this.before.failingSince ?? this.run.endedAt;
   }
 
-  private reportFor(state: StoredState): JobReport | undefined {
+  private reportFor(state: StoredState, fromDatabase: StoredState): JobReport | undefined {
     const now = this.context.clock.now();
     if (this.result === "cut_short") return undefined;
     if (this.result === "succeeded") return reportOfSuccess(this.job, state, now);
 
     // A job with messages has had a file.
-    const hasMessages = state.lastReport !== undefined || state.alert !== undefined;
+    const hasMessages = fromDatabase.lastReport !== undefined || fromDatabase.alert !== undefined;
     const isFileLost = this.found === "unreadable" || (this.found === "missing" && hasMessages);
     return reportOfFailure(this.job, state, this.isFileWritable && !isFileLost, now);
   }

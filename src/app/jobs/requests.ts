@@ -5,7 +5,7 @@ import { limitsFor, type Settings } from "../../settings/settings.ts";
 import type { JobRun } from "../../transport/command/job.ts";
 import type { Context } from "../context.ts";
 import { databaseOf } from "../database/databases.ts";
-import { alertBody, reportBody } from "./bodies.ts";
+import { alertBody, reportBody, type ReportOptions } from "./bodies.ts";
 import type { MonitoredJob } from "./job.ts";
 import type { JobReport, OverdueAlert } from "./state.ts";
 
@@ -34,16 +34,29 @@ export class JobRequests {
    * the previous report if that is still waiting, for which its window reaches just beyond it.
    */
   report(run: JobRun, report: JobReport, previous: JobReport | undefined): CheckedRequest {
-    const { job, kind, context } = this;
+    const { job } = this;
     const isReminder = report.event === "failed" && previous?.event === "failed";
     const replacesPrevious = isReminder && !job.reportsAlways;
-    const { payloadBytes } = limitsFor(this.settings, kind);
     return this.checked({
-      body: reportBody(job, run, report, { isReminder, kind, payloadBytes, process: context }),
+      body: reportBody(job, run, report, { ...this.bodyOptions(), isReminder }),
       ordering_key: job.reportKey,
       dedup_key: job.reportKey,
       on_duplicate: "replace",
       dedup_window_seconds: replacesPrevious ? Math.abs(report.at - previous.at) + 5 : NO_WINDOW_S,
+    });
+  }
+
+  /** It has the keys of a stored report, so that the same holds apply. */
+  directReport(
+    run: JobRun,
+    report: JobReport,
+    { isReminder, cause }: { readonly isReminder: boolean; readonly cause: string },
+  ): CheckedRequest {
+    const { job } = this;
+    return this.checked({
+      body: reportBody(job, run, report, { ...this.bodyOptions(), isReminder, directCause: cause }),
+      ordering_key: job.reportKey,
+      dedup_key: job.reportKey,
     });
   }
 
@@ -58,6 +71,11 @@ export class JobRequests {
       not_before: dueAt,
     });
     return { ...request, delay_s: Math.max(0, dueAt - context.clock.now()) };
+  }
+
+  private bodyOptions(): Omit<ReportOptions, "isReminder"> {
+    const { kind, context, settings } = this;
+    return { kind, payloadBytes: limitsFor(settings, kind).payloadBytes, process: context };
   }
 
   private checked(fields: Partial<EnqueueRequest>): CheckedRequest {

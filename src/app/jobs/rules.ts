@@ -11,20 +11,25 @@ const OVERDUE_FACTOR = 1.1;
 
 /** @param isStateReliable false if the state file was lost or cannot be written */
 export function reportOfFailure(
-  { reportsAlways, graceS, remindS = DEFAULT_REMIND_S }: JobFlags,
+  flags: JobFlags,
   state: JobState,
   isStateReliable: boolean,
   now: number,
 ): JobReport | undefined {
   const downSince = outageStart(state, now);
   const report = { event: "failed", at: now, down_since: downSince } as const;
-  if (reportsAlways || !isStateReliable) return report;
+  if (flags.reportsAlways || !isStateReliable) return report;
 
   const isQuiet =
     state.lastReport?.event === "failed"
-      ? isWithin(remindS - REMINDER_SLACK_S, state.lastReport.at, now)
-      : isWithin(graceS, downSince, now);
+      ? isWithin(timeBetweenReminders(flags), state.lastReport.at, now)
+      : isWithin(flags.graceS, downSince, now);
   return isQuiet ? undefined : report;
+}
+
+/** Returns the least time in seconds from a report to its reminder. */
+export function timeBetweenReminders({ remindS = DEFAULT_REMIND_S }: JobFlags): number {
+  return remindS - REMINDER_SLACK_S;
 }
 
 export function reportOfSuccess(

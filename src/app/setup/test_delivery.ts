@@ -1,6 +1,5 @@
 /** Sends a test message through its route, without storing it. */
 import type { Outcome, Report } from "../../core/dispatch.ts";
-import { envelope } from "../../core/envelope.ts";
 import { endpointFor } from "../../core/http.ts";
 import { parseOrText } from "../../core/json.ts";
 import { checkRequest } from "../../core/request.ts";
@@ -16,6 +15,7 @@ import { commandFaults } from "../status/command_faults.ts";
 import type { Context } from "../context.ts";
 import { databaseOf } from "../database/databases.ts";
 import { transportFor } from "../delivery/plan.ts";
+import { unstoredMessage } from "../direct/unstored_message.ts";
 import { createInspector } from "../status/surroundings.ts";
 
 export interface TestOptions {
@@ -112,7 +112,7 @@ const SHOWN = [
 
 /** @throws OutboxError `data` if `enqueue` would refuse the message too */
 function testMessage(
-  { clock, entropy }: Context,
+  context: Context,
   { settings }: Loaded,
   { kind, destination, body }: TestOptions,
 ): CommandFields {
@@ -121,18 +121,5 @@ function testMessage(
     { payloadBytes: settings.limits.payload, maxAttempts: 1 },
     body,
   );
-
-  const id = entropy.id();
-  const createdAt = Math.round(clock.now() * 1_000) / 1_000;
-  const payload = envelope({
-    signalId: entropy.signalId(),
-    createdAt,
-    emitterRole: null,
-    dispatchId: id,
-    kind: request.kind,
-    deliverTo: request.deliver_to,
-    ackToken: null,
-    body: request.body,
-  });
-  return { ...request, id, payload, attempt: 1, ack_token: null, created_at: createdAt };
+  return unstoredMessage(request, context);
 }

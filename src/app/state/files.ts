@@ -30,8 +30,7 @@ export function writeStateFile(
   hint = "",
 ): void {
   const directory = path.slice(0, path.lastIndexOf("/"));
-  // Under `sudo -E`, a private directory of root would lock the user out of their own state.
-  if (uid === 0 && ownerOf(directory) !== 0)
+  if (isOthersDirectory(directory, uid))
     throw new OutboxError("permission", `${directory} belongs to another user`, "use sudo -H");
 
   const { mkdirSync, renameSync, unlinkSync, writeFileSync } = nodeFs();
@@ -44,6 +43,11 @@ export function writeStateFile(
     orNull(() => unlinkSync(fresh));
     throw fileError(`cannot write ${path}`, error, hint);
   }
+}
+
+/** Under `sudo -E`, a private directory of root would lock the user out of their own state. */
+export function isOthersDirectory(directory: string, uid: number): boolean {
+  return uid === 0 && ownerOf(directory) !== 0;
 }
 
 /** Returns the owner of a directory, or of its nearest parent that exists. */

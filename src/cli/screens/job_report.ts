@@ -2,7 +2,8 @@
 import type { Context } from "../../app/context.ts";
 import { transportFor } from "../../app/delivery/plan.ts";
 import { type MonitoredJob, resultOf } from "../../app/jobs/job.ts";
-import { noteRun, type RecordedRun, recordRun } from "../../app/jobs/record_run.ts";
+import { findRoute, noteRun, type RecordedRun, recordRun } from "../../app/jobs/record_run.ts";
+import type { OutboxError } from "../../core/errors.ts";
 import { errorText } from "../../core/format.ts";
 import { hasTransport, policyFor } from "../../settings/settings.ts";
 import type { JobRun } from "../../transport/command/job.ts";
@@ -22,10 +23,21 @@ export async function reportRun(job: MonitoredJob, run: JobRun, args: Args, io: 
     const recorder = noteRun({ ...io, warn: (text) => warn(io, text) }, job, run);
     checkDatabaseUrl(args, io);
     const context = contextOf(args, io);
-    const recorded = await recordRun(context, recorder);
+    const route = await findRoute(context, recorder);
+
+    const sendDirectly = async (error: unknown): Promise<boolean> => {
+      const { reportDirectly } = await import("../../app/jobs/direct_report.ts");
+      const result = await reportDirectly(context, recorder, route, error, io.interrupts());
+      if (result.is === "failed") warn(io, `cannot send the report directly: ${result.why}`);
+      return result.is === "sent";
+    };
+    const recorded = await recordRun(context, recorder, route).catch(async (error: unknown) => {
+      if (await sendDirectly(error)) consequence = "the report was sent directly, but not stored";
+      throw error;
+    });
 
     consequence = "cannot check for a runner";
-    const isReportWaiting = !(await sendReport(recorded, context, io));
+    const isReportWaiting = !(await sendReport(recorded, context, io, sendDirectly));
     const fault = recorded.report === undefined ? routeFault(recorded, context) : null;
     const needsRunner = isReportWaiting || job.overdueS !== undefined;
     if (fault === null && !needsRunner) return;
@@ -45,13 +57,26 @@ async function sendReport(
   { report, loaded }: RecordedRun,
   context: Context,
   io: Io,
+  sendDirectly: (error: OutboxError) => Promise<boolean>,
 ): Promise<boolean> {
   if (report === undefined) return true;
 
   const { sendStoredNow } = await import("./enqueue_now.ts");
-  const { isWaiting, skipped } = await sendStoredNow(report, loaded, context, io);
+  const { isWaiting, skipped, error } = await sendStoredNow(report, loaded, context, io);
+
+  // If the report has taken the last free space, no runner can claim it either.
+  if (error !== undefined && mayLackSpace(error) && (await sendDirectly(error))) {
+    warn(io, `the report was sent directly, and a runner will repeat it: ${errorText(error)}`);
+    return true;
+  }
+
   if (isWaiting && skipped !== null) warn(io, `the report was not sent now: ${skipped}`);
   return !isWaiting;
+}
+
+/** SQLite reports an exceeded quota as an I/O error, so any transient one counts. */
+function mayLackSpace({ kind, limitedTo }: OutboxError): boolean {
+  return kind === "io" && limitedTo === "this moment";
 }
 
 /** Returns why this process could not send a report; null if it could, or is not meant to. */

@@ -15,7 +15,7 @@ import type { Client } from "./connection/client.ts";
 import { checkDedupSupport } from "./dedup.ts";
 import { enqueueAll, enqueueBatch, type PreparedRequest, prepareRequest } from "./enqueue.ts";
 import { keyHolders, messagesByKey, ownMessages } from "./fanout.ts";
-import { cancelKey } from "./handlers.ts";
+import { cancelKey, isReserved } from "./handlers.ts";
 
 export function createEntry(client: Client, { entropy, onBatchProgress }: StoreDeps): EnqueueStore {
   const enter = async (
@@ -53,6 +53,7 @@ export function createEntry(client: Client, { entropy, onBatchProgress }: StoreD
     },
     keyHolders: (keys) => keyHolders(client, keys),
     messagesByKey: (keys) => messagesByKey(client, keys),
+    isReserved: (kind) => isReserved(client, kind),
     checkWritable: () => checkWritable(client),
     cancelByKey: (key) => cancelKey(client, key),
     ownMessages: (keys) => ownMessages(client, keys),

@@ -15,6 +15,7 @@ import { OWN_MESSAGE } from "../fanout.ts";
 import { record } from "./audit.ts";
 import { cancelKey } from "./cancel_by_key.ts";
 import { endings, enqueue, enqueueAll } from "./enqueue.ts";
+import { handlerKinds } from "./handlers.ts";
 import { type Handle, statement } from "./sqlite.ts";
 import { errorOf, writerOf } from "./connection.ts";
 import { openDatabase, type SqliteOpenOptions } from "./open.ts";
@@ -95,6 +96,13 @@ export function createEntry(db: Handle, path: string, deps: StoreDeps): EnqueueS
         WHERE dedup_key = $key AND dedup_released = 0`;
       try {
         return keys.flatMap((key) => statement<KeyedMessage>(db, sql).all({ key }));
+      } catch (error) {
+        throw await errorOf(error, path, db);
+      }
+    },
+    isReserved: async (kind) => {
+      try {
+        return handlerKinds(db).includes(kind);
       } catch (error) {
         throw await errorOf(error, path, db);
       }

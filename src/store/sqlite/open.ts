@@ -29,6 +29,11 @@ export interface SqliteOpenOptions extends CommonOptions, DriverOption {
    */
   readonly readOnly?: true;
   /**
+   * With `readOnly`, reads the file without locks if a full disk leaves no room for them. A writer
+   * can start as soon as there is room, so use it only for a brief look.
+   */
+  readonly readsOnFullDisk?: true;
+  /**
    * With `readOnly`, a large file with an older schema is read as it is. A query then fails if it
    * needs something that the schema lacks.
    */

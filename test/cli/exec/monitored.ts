@@ -1,6 +1,6 @@
 /** A job whose runs are given as data, on a clock that the test moves. */
 import { type JobFlags, monitoredJob } from "../../../src/app/jobs/job.ts";
-import { noteRun, recordRun } from "../../../src/app/jobs/record_run.ts";
+import { findRoute, noteRun, recordRun } from "../../../src/app/jobs/record_run.ts";
 import { type Machine, rememberHost } from "../../../src/app/state/host.ts";
 import { hostClock } from "../../../src/platform/host.ts";
 import type { JobRun } from "../../../src/transport/command/job.ts";
@@ -55,7 +55,7 @@ export async function monitored(engine: string, always: Partial<JobFlags> = {}) 
       const flags = { name: "job", reportsAlways: false, graceS: 0, ...unset, ...always, ...more };
       const host = rememberHost(context, machine);
       const recorder = noteRun(context, monitoredJob(flags, command, run, context, host), run);
-      const { report } = await recordRun(context, recorder);
+      const { report } = await recordRun(context, recorder, await findRoute(context, recorder));
       return report && JSON.parse(report.request.body);
     };
   const received = async (): Promise<string> => {

@@ -1,5 +1,6 @@
 /** What a runner and its sources are given. */
 import type { Clock } from "../core/clock.ts";
+import type { OutboxError } from "../core/errors.ts";
 import type { Naming } from "../core/ref.ts";
 import type { SettleAndClaimOptions, SettledAndClaimed } from "../store/delivery.ts";
 import type { Store } from "../store/store.ts";
@@ -53,7 +54,10 @@ export interface RunnerDeps extends RegistrationDeps {
 /** A live view of one of the runner's databases. */
 export interface SourceState {
   readonly name: string;
+  readonly path: string;
   readonly outage: Pick<Outage, "hasAnswered" | "current">;
+  /** Why the database cannot be opened, read or written; null if nothing like that has failed. */
+  readonly failure: OutboxError | null;
   /** For how long the runner has been asking the database without a successful answer. */
   readonly unansweredMs: number;
 }

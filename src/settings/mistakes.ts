@@ -41,7 +41,7 @@ export function explain({ file, origin, text, place }: SettingsFile): SettingsWi
       ? []
       : withCauses(text ?? "", mistakes, (repaired) => examine(repaired, place).mistakes);
   const wrong = all.length === 0 ? null : new SettingsError(file ?? "settings", all);
-  return { ...read, wrong, file, origin };
+  return { ...read, wrong, file, origin, text };
 }
 
 /** Like `explain`, but if only some schedules are wrong, returns all other settings as valid. */

@@ -135,10 +135,11 @@ function firstAlerts(original: OriginalSettings, kind: string | null): SettingCh
   if (settings.alerts.to !== undefined || !(isNew || replacesExample)) return [];
 
   const to = settings.defaults.to ?? DEFAULTS.to;
-  const hasStatuses = writtenAt(parsed(text).value, ["alerts", "on"]) !== null;
+  const hasEvents = writtenAt(parsed(text).value, ["alerts", "on"]) !== null;
+  const allEvents = { path: ["alerts", "on"], yaml: "[dead_letter, expired, runner_error]" };
   return [
     { path: ["alerts", "to"], yaml: to === DEFAULTS.to ? to : JSON.stringify(to) },
-    ...(hasStatuses ? [] : [{ path: ["alerts", "on"], yaml: "[dead_letter, expired]" }]),
+    ...(hasEvents ? [] : [allEvents]),
   ];
 }
 

@@ -17,7 +17,7 @@ const BUSY_MS = 5_000;
  * A server is unreachable after this long without a reply. The runner itself reports an outage only
  * after several calls in a row have each waited this long.
  */
-const SILENT_MS = 10_000;
+export const SILENT_MS = 10_000;
 
 export class HealthMonitor {
   private readonly clock: Pick<Clock, "monotonicMs">;

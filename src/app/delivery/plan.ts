@@ -75,7 +75,7 @@ export function runnerPlan(
         ? null
         : {
             to: settings.alerts.to,
-            on: settings.alerts.on,
+            on: settings.alerts.on.filter((event) => event !== "runner_error"),
             ...attemptLimitFor(settings, ALERT_KIND),
           },
     ...retentionOf((name) =>

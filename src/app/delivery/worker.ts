@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { isConnectionUrl } from "../../core/text.ts";
 import { hostHolders, hostName } from "../../platform/host.ts";
-import type { RunnerDeps, SourceSpec } from "../../runner/deps.ts";
+import type { RunnerDeps, SourceSpec, SourceState } from "../../runner/deps.ts";
 import { runForever, runOnce } from "../../runner/loop.ts";
 import type { Plan } from "../../runner/plan.ts";
 import type { RunResult } from "../../runner/runner.ts";
@@ -28,6 +28,7 @@ export interface WorkerOptions extends Pick<RunnerDeps, "stop" | "now" | "isWatc
   /** Whether the settings file has changed since it was read. */
   readonly isStale: () => boolean;
   readonly onSettingsChange: (settings: Settings) => void;
+  readonly observer: RunnerObserver;
   /** Called when a configured database file was missing, perhaps by mistake, and was created. */
   readonly onDatabaseCreated: (source: Source) => void;
   readonly log: (
@@ -35,6 +36,16 @@ export interface WorkerOptions extends Pick<RunnerDeps, "stop" | "now" | "isWatc
     text: string,
     fields?: Record<string, string>,
   ) => void;
+}
+
+/** Follows a runner, to learn whether it can work. No method may throw or reject. */
+export interface RunnerObserver {
+  /** Called with the first settings, and with each later version that comes into force. */
+  settingsApplied(loaded: Loaded): void;
+  opened(store: Store): Promise<void>;
+  /** Called about once a second, unless the runner is a drain. */
+  heartbeat(sources: readonly Source[], states: readonly SourceState[]): void;
+  ended(sources: readonly Source[], states: readonly SourceState[]): Promise<void>;
 }
 
 export interface ReloadableRunner {
@@ -52,6 +63,9 @@ export function createWorker(
   options: WorkerOptions,
 ): ReloadableRunner {
   const { clock, env } = context;
+  const { observer } = options;
+  observer.settingsApplied(loaded);
+
   const spawn = createSpawn(clock);
   const file = namedFile(context)?.path ?? userFile(env);
   const specOf = sourceOpener(context, options);
@@ -80,6 +94,7 @@ export function createWorker(
       [plan, sources] = configured(fresh);
       settings = fresh.settings;
       options.onSettingsChange(fresh.settings);
+      observer.settingsApplied(fresh);
       onPlanChange?.();
     },
   });
@@ -88,7 +103,8 @@ export function createWorker(
   const monitor = new HealthMonitor(clock);
   const run = async (): Promise<RunResult> => {
     const holders = await hostHolders();
-    return (options.once ? runOnce : runForever)({
+    let states: readonly SourceState[] = [];
+    const result = await (options.once ? runOnce : runForever)({
       ...options,
       clock,
       sources: () => sources.map(specOf),
@@ -96,7 +112,11 @@ export function createWorker(
         reloader.reloadIfChanged(); // a later call returns the new plan
         return plan;
       },
-      onHeartbeat: (states) => monitor.heartbeat(states),
+      onHeartbeat(current) {
+        states = current;
+        monitor.heartbeat(states);
+        observer.heartbeat(sources, states);
+      },
       refreshPlan: () => reloader.refresh().then(() => plan),
       onPlanChange: (listener) => void (onPlanChange = listener),
       watch: (path, onChange) =>
@@ -110,6 +130,9 @@ export function createWorker(
       program: { version: options.version, path: env["PATH"] ?? "" },
       settings: settingsName(file, sources, context),
     });
+
+    await observer.ended(sources, states);
+    return result;
   };
 
   return {
@@ -154,6 +177,7 @@ function sourceOpener(context: Context, options: WorkerOptions): (source: Source
         await reportPendingMigration(store, source, options).catch(() => {});
       }
       if (isUnexpected) options.onDatabaseCreated(source);
+      await options.observer.opened(store);
       return store;
     };
     return { name, path, naming, open };

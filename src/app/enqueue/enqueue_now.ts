@@ -9,7 +9,7 @@ import type { RunnerDeps, SourceSpec } from "../../runner/deps.ts";
 import { publishOnce } from "../../runner/routes.ts";
 import { leaseS } from "../../runner/leases.ts";
 import { lacksRoute, NO_ROUTE, type Plan, routeLimitsOf, routeOf } from "../../runner/plan.ts";
-import type { SettingsReadResult } from "../../settings/settings.ts";
+import type { Loaded, SettingsReadResult } from "../../settings/settings.ts";
 import type { EnqueuedClaimed } from "../../store/delivery.ts";
 import { openStore } from "../../store/open.ts";
 import type { Store } from "../../store/store.ts";
@@ -33,7 +33,7 @@ export interface EnqueuedNow extends Submitted, Omit<EnqueuedClaimed, "claim"> {
 /** @param stored the answer to the request, if it is already stored and only needs a claim */
 export async function enqueueNow(
   context: Context,
-  loaded: SettingsReadResult,
+  loaded: Loaded & Pick<SettingsReadResult, "wrong">,
   given: AddressedRequest,
   stored?: Answer,
 ): Promise<EnqueuedNow> {
@@ -102,7 +102,7 @@ async function circuitErrorOf(store: Store, { seq }: Answer): Promise<string | n
 function faultOf(
   { kind, deliver_to }: CheckedRequest,
   plan: Plan,
-  { wrong }: SettingsReadResult,
+  { wrong }: Pick<SettingsReadResult, "wrong">,
 ): string | null {
   // The mistake itself has been printed.
   if (wrong !== null) return "the settings are invalid";

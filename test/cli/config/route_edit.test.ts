@@ -10,6 +10,7 @@ import { matrix, rareTest } from "../../support/matrix.ts";
 import { sh, Workstation } from "../../support/workstation.ts";
 
 const OWN = { notify_template: ["true"] };
+const ALL_EVENTS = ["dead_letter", "expired", "runner_error"];
 const textOf = (home: Workstation): string => readFileSync(home.settingsFile, "utf8");
 const settingsOf = (home: Workstation) =>
   loadSettings({ env: home.env(), uid: process.getuid?.() ?? 0 }).settings;
@@ -80,7 +81,8 @@ rareTest.each(matrix(4, CASES))("$name, $layout", async ({ text: plain, layout }
   expect(await pingValues(home)).toEqual(pings);
   const alerts = {
     ...before.alerts,
-    ...(hasExampleRoute(before.dispatch.default) && { to: "me", on: ["dead_letter", "expired"] }),
+    ...(hasExampleRoute(before.dispatch.default) &&
+      before.alerts.to === undefined && { to: "me", on: ALL_EVENTS }),
   };
   expect({ ...after, dispatch: null }).toEqual({ ...before, dispatch: null, defaults, alerts });
 
@@ -155,7 +157,14 @@ describe("alerts.to", () => {
   test.each(["", "--kind k"])("is set in new settings, with the flags %j", async (flags) => {
     using home = new Workstation();
     expect(await connect(home, "ntfy", flags)).not.toContain("alerts.to");
-    expect(settingsOf(home).alerts.to).toBe("me");
+    expect(settingsOf(home).alerts).toEqual({ to: "me", on: ALL_EVENTS });
+  });
+
+  test("leaves an existing list of events alone", async () => {
+    const alerts = { on: ["expired"] };
+    using home = new Workstation().settingsText(stringify({ ...parse(skeleton()), alerts }));
+    await connect(home, "ntfy");
+    expect(settingsOf(home).alerts).toEqual({ to: "me", on: ["expired"] });
   });
 
   rareTest.each([

@@ -1,0 +1,68 @@
+/**
+ * Keeps a private copy of a runner's last valid settings while they ask for `runner_error`. It is
+ * used for one thing: the alert that the present settings are invalid.
+ */
+import * as v from "valibot";
+import { sha256 } from "../../platform/hash.ts";
+import { nodeFs, orNull } from "../../platform/system.ts";
+import { homeOf, namedFile, placeOf, stateDirectory, userFile } from "../../settings/file.ts";
+import { readSource } from "../../settings/load.ts";
+import { type Loaded, runnerAlertsTo } from "../../settings/settings.ts";
+import { readTrusted } from "../../settings/trust.ts";
+import type { Context } from "../context.ts";
+import { writeStateFile } from "../state/files.ts";
+
+interface Copy {
+  /** The original with all links followed. Its relative paths start in that directory. */
+  readonly file: string;
+  readonly text: string;
+}
+
+/** Returns the path by which a runner names its settings, whether the file exists or not. */
+export function settingsPath(context: Context): string {
+  return namedFile(context)?.path ?? userFile(context.env);
+}
+
+/**
+ * Writes or removes the copy. An unchanged one is left alone, and none is synced.
+ * @throws OutboxError if it cannot be written
+ */
+export function keepCopy(context: Context, { file, text, settings }: Loaded): void {
+  const path = copyPath(context);
+  if (file === null || text === null || runnerAlertsTo(settings) === undefined) {
+    if (nodeFs().existsSync(path)) orNull(() => nodeFs().unlinkSync(path));
+    return;
+  }
+
+  const kept = readCopy(context);
+  if (kept?.file === file && kept.text === text) return;
+  const hint = "invalid settings will raise no alert, or one that follows older settings";
+  writeStateFile(path, { file, text } satisfies Copy, context, hint);
+}
+
+/** Returns null if there is no copy, or if it is invalid in this environment. */
+export async function lastValidSettings(context: Context): Promise<Loaded | null> {
+  const copy = readCopy(context);
+  if (copy === null) return null;
+
+  const { env } = context;
+  const directory = copy.file.slice(0, copy.file.lastIndexOf("/")) || "/";
+  const place = placeOf(directory, homeOf(env), env);
+  const origin = namedFile(context)?.origin ?? "user";
+  const { wrong, ...loaded } = await readSource({ ...copy, origin, place }, true);
+  return wrong === null ? loaded : null;
+}
+
+/** The copy names commands, so it must be as safe from other users as the original. */
+function readCopy(context: Context): Copy | null {
+  const schema = v.object({ file: v.string(), text: v.string() });
+  return orNull(() =>
+    v.parse(schema, JSON.parse(readTrusted(copyPath(context), context.uid).text)),
+  );
+}
+
+function copyPath(context: Context): string {
+  const { env } = context;
+  const name = sha256(settingsPath(context)).slice(0, 16);
+  return `${stateDirectory(homeOf(env), env)}/last-valid-settings/${name}.json`;
+}

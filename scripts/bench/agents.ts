@@ -51,9 +51,10 @@ export async function watchingCosts(place: Place, count: number): Promise<readon
   for (const name of AGENTS) tmux("new", "-d", "-x120", "-y36", "-s", name, "sh");
   using _ = { [Symbol.dispose]: () => void tmux("kill-server") };
 
-  // Each side has the settings that its own `init` writes.
-  const watch = "run:\n  watch_agents: true\n  watch_errors: true\n";
-  const on = side(ours, "on", `${watch}  watch_alerts: ${RECOMMENDED_WATCH_ALERTS}\n`);
+  // These are the settings that `init` writes.
+  const alerts = `watch_alerts: ${RECOMMENDED_WATCH_ALERTS}`;
+  const watch = `run:\n  watch_agents: true\n  watch_errors: true\n  ${alerts}\n`;
+  const on = side(ours, "on", watch);
   const releaseOn = side(theirs, "release-on", watch);
   // A working agent's progress is written at every look, and so is a record that is missing.
   const prepare = (): void =>

@@ -18,6 +18,7 @@ export const COMPATIBLE: readonly string[] = [
   "a41a6376",
   "aa1a355a",
   "3b5fc407",
+  "310be44b",
 ];
 
 /** The commits that wrote SQLite schemas 5 and 6, and all later releases. */

@@ -9,14 +9,15 @@ import { Workstation } from "../support/workstation.ts";
 import { buildRelease, COMPATIBLE, runWith, succeed } from "./releases.ts";
 
 const GUIDE = /^## Rolling back\n[^]*?^## /m.exec(textOf("docs/upgrading.md"))?.[0] ?? "";
-const FURTHER = /^## Rolling back .*\n\n[^]*?\n\n/m.exec(
-  textOf("docs/reference/migrations.md"),
-)?.[0];
+const [, BEFORE_0_10 = "", BEFORE_0_9 = ""] =
+  /^## Rolling back .*\n\n([^]*?\n\n)([^]*?\n\n)/m.exec(textOf("docs/reference/migrations.md")) ??
+  [];
 const INIT = "init --agents --agent bot";
 
 export async function rollsBackTo(release: string): Promise<void> {
-  const needsFurtherSteps = !COMPATIBLE.slice(-2).includes(release);
-  const steps = needsFurtherSteps ? GUIDE + FURTHER : GUIDE;
+  const isInGuide = COMPATIBLE.slice(-2).includes(release);
+  const isBefore09 = COMPATIBLE.indexOf(release) < COMPATIBLE.indexOf("aa1a355a");
+  const steps = GUIDE + (isInGuide ? "" : BEFORE_0_10) + (isBefore09 ? BEFORE_0_9 : "");
   using place = new Workstation();
   const old = runWith(join(await buildRelease(release), "dist/outbox"), place);
   await succeed(runWith(BINARY, place), `${INIT} --watch`);
@@ -35,7 +36,7 @@ export async function rollsBackTo(release: string): Promise<void> {
   writeFileSync(place.settingsFile, settings);
   expect(await old(["config", "check"])).toMatchObject({ code: 0 });
   // The check accepts an unknown placeholder inside a longer text, which is then sent literally.
-  expect(settings.includes("{title}")).toBe(!needsFurtherSteps);
+  expect(settings.includes("{title}")).toBe(!isBefore09);
 
   // The script can stay, because the older release would write the same command.
   const script = join(dirname(place.settingsFile), "wake-tmux");

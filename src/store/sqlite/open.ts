@@ -25,7 +25,8 @@ export interface SqliteOpenOptions extends CommonOptions, DriverOption {
   readonly allowSharedDir: boolean;
   /**
    * Opens the file for reading. No byte of it changes, not even when it is closed. `missing` must
-   * be "refuse". For the one exception, a large file with an older schema, see `prepare`.
+   * be "refuse". The one exception is a file with an older schema that is large, or that the
+   * driver cannot copy. See `prepare`.
    */
   readonly readOnly?: true;
   /**

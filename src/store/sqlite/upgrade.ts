@@ -38,7 +38,8 @@ export async function prepare(db: Handle, options: SqliteOpenOptions): Promise<H
     if (owner.revision >= wanted) return db;
 
     const { readOnly, ...writable } = options;
-    if (readOnly === true && sizeOf(db) <= LARGEST_SNAPSHOT) return migratedSnapshot(db, options);
+    if (readOnly === true && canCopyToMemory(db, LARGEST_SNAPSHOT))
+      return migratedSnapshot(db, options);
     if (options.neverMigrates === true) return db;
 
     try {
@@ -58,7 +59,13 @@ export async function prepare(db: Handle, options: SqliteOpenOptions): Promise<H
 
 /** In bytes. A larger file is migrated once, even by a reader, instead of at every read. */
 const LARGEST_SNAPSHOT = 64 * 2 ** 20;
+/** In bytes. SQLite refuses to allocate more. */
+const LARGEST_ALLOCATION = 2_147_483_391;
 const READONLY = 8;
+
+function canCopyToMemory(db: Handle, largest: number): boolean {
+  return driverOf(db).canSerialize && sizeOf(db) <= largest;
+}
 
 function migratedSnapshot(db: Handle, { migrations }: SqliteOpenOptions): Handle {
   const snapshot = driverOf(db).deserialize(withoutLog(db.serialize()));
@@ -103,13 +110,19 @@ async function switchToWal(db: Handle, lockTimeoutMs: number): Promise<void> {
 const WAL_AGAIN_MS = 20;
 const BUSY = 5;
 
-/** Upgrades an outbox database. If it has no tables but ours, a copy is made first. */
+/**
+ * Upgrades an outbox database. If it has no tables but ours, a copy is made first. A driver that
+ * cannot make the copy migrates without it, as `install` does, or it could never use the file.
+ */
 function upgrade(db: Handle, options: SqliteOpenOptions, wanted: number): void {
   const copy = inWriteTransaction(db, () => {
     const found = ownership(db);
     // Another process has upgraded it.
     if (found.whose !== "ours" || found.revision >= wanted) return null;
-    const made = isOurOwn(db) ? copyBeside(options, found.revision) : null;
+
+    // In a directory that may be shared, as for the library, the copy is made in memory.
+    const canCopy = !options.allowSharedDir || canCopyToMemory(db, LARGEST_ALLOCATION);
+    const made = canCopy && isOurOwn(db) ? copyBeside(options, found.revision) : null;
     upgradeSchema(db, options.migrations);
     return made;
   });

@@ -112,6 +112,7 @@ function driverFor(db: NodeSqliteConnection): Driver {
   const Class = prototype.constructor as ConnectionClass;
 
   return {
+    canSerialize: db.serialize !== undefined,
     // Without URI filenames, `immutable` can only be an ordinary read-only connection.
     open(path, mode) {
       if (path !== ":memory:" && !existsSync(path))

@@ -1,0 +1,37 @@
+/** Any call can be the first after an upgrade, with each SQLite driver on its oldest runtime. */
+import { describe, expect, test } from "bun:test";
+import { SCHEMA_REVISION } from "../../src/store/sqlite/version.ts";
+import { recorded, revisionOf } from "../compatibility/origins.ts";
+import { COMPATIBLE, fixtureOf } from "../compatibility/releases.ts";
+import { scratch } from "../support/basics.ts";
+import { bunPath, nodePath, run } from "./project.ts";
+
+function needsMigration(release: string): boolean {
+  using db = recorded(release);
+  return revisionOf(db) < SCHEMA_REVISION;
+}
+
+/** The last release, and the last one with an older schema if that is another. */
+const RELEASES = new Set([COMPATIBLE.at(-1) ?? "", COMPATIBLE.findLast(needsMigration) ?? ""]);
+
+describe.each([...RELEASES])("the file of release %s", (release) => {
+  describe.each([
+    ["bun:sqlite", "Bun 1.3.0", bunPath("1.3.0"), true],
+    ["better-sqlite3", "Node 20.5", nodePath("20.5"), true],
+    ["node:sqlite", "Node 22.13", nodePath("22.13"), false],
+    ["node:sqlite", "Node 26", nodePath("26"), true],
+  ])("with %s on %s", (driver, _, binary, canCopy) => {
+    test.each([
+      ["only outbox's tables", "none"],
+      ["an application's table", "shop"],
+    ])("serves every first call if it has %s", async (_title, tables) => {
+      using dir = scratch();
+      const file = fixtureOf(release, "outbox.db");
+      const output = await run([binary, "dist/first_call.js", driver, file, dir.file(""), tables]);
+
+      const isCopied = canCopy && tables === "none" && needsMigration(release);
+      const calls = isCopied ? "work,drain,deliver,list,stats,cancel" : "never";
+      expect(output).toStartWith(`copied: ${calls}\n`);
+    });
+  });
+});

@@ -21,6 +21,7 @@ const root = join(import.meta.dir, "..");
 const SQLITE_REVISIONS = join(root, "src/store/sqlite/schema/revisions.json");
 const SQLITE_SUMS = join(root, "src/store/sqlite/schema/sums.json");
 const POSTGRES_CHECKSUMS = join(root, "test/fixtures/revisions/postgres.json");
+const POSTGRES_FUNCTIONS = join(root, "src/store/postgres/schema/functions.json");
 
 /** Returns the entries in which a database differs from a recorded revision. */
 export function changesSince(db: Database, revision: number): Record<string, string> {
@@ -36,6 +37,15 @@ export function changesSince(db: Database, revision: number): Record<string, str
 export function postgresChecksum(schema: string = postgres.SCHEMA): string {
   const statements = schema.replace(/^(?:--.*)?\n/gm, "").split(/^(?=CREATE )/m);
   return sha256(statements.toSorted().join(""));
+}
+
+/** Lists our functions, so that explaining an error does not have to load the whole schema. */
+export function postgresFunctions(): Record<"withArguments" | "withoutArguments", string[]> {
+  const namesOf = (pattern: RegExp): string[] => postgres.SCHEMA.match(pattern)?.toSorted() ?? [];
+  return {
+    withArguments: namesOf(/(?<=^CREATE FUNCTION outbox\.)\w+(?=\((?!\)))/gm),
+    withoutArguments: namesOf(/(?<=^CREATE FUNCTION outbox\.)\w+(?=\(\))/gm),
+  };
 }
 
 function write(path: string, value: unknown): Promise<number> {
@@ -62,6 +72,7 @@ async function recordPostgres(): Promise<void> {
   const recorded = (await Bun.file(POSTGRES_CHECKSUMS).json()) as object;
   const latest = { [postgres.MIGRATIONS.length]: postgresChecksum() };
   await write(POSTGRES_CHECKSUMS, { ...latest, ...recorded });
+  await write(POSTGRES_FUNCTIONS, postgresFunctions());
 }
 
 if (import.meta.main) {

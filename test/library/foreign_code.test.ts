@@ -146,6 +146,85 @@ describe("PostgreSQL", () => {
     }),
   );
 
+  const BROKEN = "BEGIN DELETE FROM dropped; RETURN NEW; END";
+  const plpgsql = (name: string, body = BROKEN): string =>
+    `CREATE FUNCTION APP.${name}() RETURNS trigger LANGUAGE plpgsql SET search_path = APP
+       AS $f$ ${body} $f$;
+     CREATE TRIGGER app AFTER INSERT ON OURS.dispatch_outbox
+       FOR EACH ROW EXECUTE FUNCTION APP.${name}()`;
+
+  /** Returns an application that has run this SQL, in which `APP` and `OURS` are the schemas. */
+  async function applicationWith(sql: string) {
+    const app = await application("postgres");
+    const own = `${app.schema}_app`;
+    const run = (text: string) =>
+      app.sql(text.replaceAll("APP", own).replaceAll("OURS", String(app.schema)));
+    await run(`CREATE SCHEMA APP; ${sql}`);
+    return {
+      ...app,
+      run,
+      async [Symbol.asyncDispose]() {
+        await run("DROP SCHEMA APP CASCADE");
+        await app[Symbol.asyncDispose]();
+      },
+    };
+  }
+
+  test.each(
+    matrix(1, [
+      ["is in its search path", plpgsql("audit"), "audit"],
+      ["needs quotes", plpgsql('"Audit (v1.2)"'), '"Audit (v1.2)"'],
+      ["has the name of one of ours, which takes arguments", plpgsql("refuse"), "refuse"],
+      [
+        "fails in an expression",
+        plpgsql("audit", "DECLARE n int; BEGIN n := outbox_gone(1); RETURN NEW; END"),
+        "audit",
+      ],
+      [
+        "fails in a DO block",
+        plpgsql("audit", "BEGIN DO $$ BEGIN DELETE FROM dropped; END $$; RETURN NEW; END"),
+        "audit",
+      ],
+      [
+        "does not compile",
+        `SET LOCAL check_function_bodies = off;
+         ${plpgsql("audit", "DECLARE it dropped%ROWTYPE; BEGIN RETURN NEW; END")}`,
+        "audit",
+      ],
+      [
+        "is written in SQL",
+        `SET LOCAL check_function_bodies = off;
+         CREATE FUNCTION APP.is_known(text) RETURNS boolean LANGUAGE sql AS 'SELECT true FROM dropped';
+         ${plpgsql("audit").replace("EXECUTE", "WHEN (APP.is_known(NEW.kind)) EXECUTE")}`,
+        "is_known",
+      ],
+    ]),
+  )("the error names a function without its schema if it %s", async (_, sql, name) => {
+    await using app = await applicationWith(sql);
+    const { code, stderr } = await app.cli("enqueue", "--kind", "k", "--to", "me");
+    expect([code, stderr]).toEqual([74, expect.stringContaining(`custom function ${name} (`)]);
+    expect(stderr).not.toContain("restore");
+
+    const enqueue = app.outbox().enqueue(app.db, "k", {});
+    expect(await enqueue.catch((thrown) => thrown.code)).toMatch(/^42/);
+  });
+
+  rareTest.each([
+    ["PL/pgSQL", "plpgsql AS 'BEGIN DELETE FROM dropped; END'"],
+    ["an expression", "plpgsql AS 'DECLARE n int; BEGIN n := gone(1); END'"],
+    ["SQL", "sql AS 'DELETE FROM dropped'"],
+  ])("our function is damaged, also if a trigger has it in its path: %s", async (_, definition) => {
+    const caller = plpgsql("audit", "BEGIN PERFORM recount(); RETURN NEW; END");
+    await using app = await applicationWith(`SET LOCAL check_function_bodies = off;
+      ALTER FUNCTION OURS.recount RENAME TO intact;
+      CREATE FUNCTION OURS.recount() RETURNS void LANGUAGE ${definition};
+      ${caller.replace("search_path = APP", "search_path = OURS, APP")}`);
+
+    const { stderr } = await app.cli("enqueue", "--kind", "k", "--to", "me");
+    await app.run("DROP FUNCTION OURS.recount; ALTER FUNCTION OURS.intact RENAME TO recount");
+    expect(stderr).toMatch(/invalid outbox schema \(.*(?:dropped|gone)[^]*restore the database/);
+  });
+
   rareTest("if the error names no function, a trigger is suspected before a restore", async () => {
     await using app = await application("postgres");
     await app.sql(`CREATE TRIGGER app BEFORE INSERT ON ${app.schema}.dispatch_outbox FOR EACH ROW
@@ -164,22 +243,23 @@ describe("PostgreSQL", () => {
   );
 });
 
-rareTest(
-  "a trigger that fails for one message does not block the outcomes of others",
-  async () => {
+rareTest.each(["pg_catalog", "APP"])(
+  "a trigger that fails for one message does not block the outcomes of others, with search_path = %s",
+  async (path) => {
     await using app = await application("postgres");
     const config = app.write("outbox.yaml", `dispatch: { notify_template: ["true"] }`);
     for (const kind of ["bad", "good"]) await app.cli("enqueue", "--kind", kind, "--to", "me");
     await app.sql(`CREATE SCHEMA ${app.schema}_app;
     CREATE FUNCTION ${app.schema}_app.note() RETURNS trigger LANGUAGE plpgsql
+      SET search_path = ${path.replace("APP", `${app.schema}_app`)}
       AS $$ BEGIN DELETE FROM dropped; RETURN NULL; END $$;
     CREATE TRIGGER app AFTER UPDATE ON ${app.schema}.dispatch_outbox FOR EACH ROW
       WHEN (NEW.kind = 'bad' AND NEW.status = 'delivered') EXECUTE FUNCTION ${app.schema}_app.note()`);
 
     const { code, stderr } = await app.cli("run", "--once", "--config", config);
     await app.sql(`DROP SCHEMA ${app.schema}_app CASCADE`);
-    expect([code, stderr]).toEqual([74, expect.stringContaining("custom function")]);
     expect((await app.outbox().stats()).status).toMatchObject({ delivered: 1, delivering: 1 });
+    expect([code, stderr]).toEqual([74, expect.stringContaining("custom function")]);
   },
   120_000,
 );

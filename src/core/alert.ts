@@ -41,6 +41,12 @@ export type AlertSubject = Pick<
 
 const HOUR_S = 3_600;
 
+/**
+ * How far the list of an hour's losses reaches beyond that hour. A loss and its alert read the clock
+ * separately, so they can fall on different sides of the full hour.
+ */
+const LIST_MARGIN_S = 60;
+
 /** How many characters of a lost message's title an alert quotes. */
 const TITLE_LIMIT = 200;
 
@@ -139,22 +145,27 @@ export function alertsOf(
   const subject = quotedTitleOf(dead, to) ?? kind;
   const who = `Message ${ref} (${subject}) to ${firstLine(shownDestination(dead.deliver_to))}`;
   const startingWith = `starting with message ${ref} (${owner ? kind : subject})`;
+  const details = commandFor("show", dead.seq, naming);
+  // The second alert may be sent days late, and be read in another time zone.
+  const when = `in the hour from ${isoTime(hour).slice(0, 16).replace("T", " ")} UTC`;
 
   if (alertEventOf(dead) === "expired") {
     const retry = `${commandFor("retry", dead.seq, naming)} --expires-in 1h`;
-    const list = commandIn("ls --status expired --since 1d", naming);
+    const list = listCommand("expired", hour, naming);
     return both(
       `${ALERT_KIND}:expired:${hour}`,
-      { title: "A message has expired", text: `${who} expired. Retry: ${retry}` },
+      {
+        title: "A message has expired",
+        text: `${who} expired. Details: ${details}\nRetry: ${retry}`,
+      },
       {
         title: "More messages have expired",
-        text: `More messages expired in the last hour, ${startingWith}. List them: ${list}`,
+        text: `More messages were marked as expired ${when}, ${startingWith}. List them: ${list}`,
       },
     );
   }
 
-  const details = commandFor("show", dead.seq, naming);
-  const all = commandIn("ls --status dead_letter --since 1d", naming);
+  const all = listCommand("dead_letter", hour, naming);
   return both(
     `${ALERT_KIND}:${hour}`,
     {
@@ -163,9 +174,21 @@ export function alertsOf(
     },
     {
       title: "More messages were dead-lettered",
-      text: `More messages were dead-lettered in the last hour, ${startingWith}. List them: ${all}`,
+      text: `More messages were dead-lettered ${when}, ${startingWith}. List them: ${all}`,
     },
   );
+}
+
+/** Returns the command that lists the losses of the hour that begins at this time. */
+function listCommand(status: AlertEvent, hour: number, naming: Naming): string {
+  const since = isoTime(hour - LIST_MARGIN_S);
+  const before = isoTime(hour + HOUR_S + LIST_MARGIN_S);
+  return commandIn(`ls --status ${status} --since ${since} --before ${before}`, naming);
+}
+
+/** @example isoTime(1798131600) === "2026-12-24T17:00:00Z" */
+function isoTime(epochS: number): string {
+  return new Date(epochS * 1_000).toISOString().replace(".000", "");
 }
 
 interface Wording {

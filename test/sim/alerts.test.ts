@@ -87,7 +87,9 @@ describe("a dead letter", () => {
       const [, more] = alerts(place);
       expect(more).toMatchObject({ status: "delivered" });
       expect(more === undefined ? null : bodyOf(more)).toMatchObject({
-        text: expect.stringContaining("outbox ls --status dead_letter --since 1d"),
+        text: expect.stringContaining(
+          `outbox ls --status dead_letter --since ${new Date((HOUR - 60) * 1_000).toISOString().slice(0, 19)}Z`,
+        ),
         ref: "2",
       });
       enqueueOne(place.db, {}, place.clock.now());

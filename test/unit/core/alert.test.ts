@@ -66,3 +66,24 @@ test.each([
 ])("a title is quoted on one line and within a limit (%#)", (title, subject) => {
   expect(bodiesOf({}, { title, text: "secret" })[0].text).toStartWith(`Message 7 (${subject}) to`);
 });
+
+test("an expiry's alert shows how to read the message before it is retried", () => {
+  const [first] = bodiesOf({ reason_code: "dispatch.expired.deadline" }, {});
+  expect(first.text).toBe(
+    "Message 7 (invoice) to me expired. Details: outbox show 7\n" +
+      "Retry: outbox retry 7 --expires-in 1h",
+  );
+});
+
+test.each([
+  [LOST.reason_code, "dead-lettered", "dead_letter"],
+  ["dispatch.expired.deadline", "marked as expired", "expired"],
+])("the second alert names its hour in UTC (%s)", (reason_code, verb, status) => {
+  const options = { ...OPTIONS, naming: { source: "shop", flags: "" } };
+  const now = Date.parse("2030-12-31T23:59:59.5Z") / 1_000;
+  expect(JSON.parse(alertsOf({ ...LOST, reason_code }, now, options).more.body).text).toBe(
+    `More messages were ${verb} in the hour from 2030-12-31 23:00 UTC, starting with message ` +
+      `shop:7 (invoice). List them: outbox ls --status ${status} ` +
+      "--since 2030-12-31T22:59:00Z --before 2031-01-01T00:01:00Z --source shop",
+  );
+});

@@ -26,7 +26,10 @@ export interface Changed {
     readonly refused: number;
     /** How many scheduled messages a retry has made due before their time. Absent if none. */
     readonly sent_early?: number;
-    /** How many unfinished messages a purge by tenant or user has left. Absent if none. */
+    /**
+     * How many unfinished messages an erasure has left, such as a purge by tenant or destination.
+     * Absent if none.
+     */
     readonly unfinished?: number;
 }
 export interface ChangeOptions {

@@ -211,8 +211,8 @@ async function applyToFilter(
   }
 
   if (!dryRun && step.done && step.changed > 0 && leftUnfinished(request) !== null) {
-    // A purge of a tenant or user reports how many messages remain. Count them again, because a
-    // runner may have added fallback copies or alerts since the purge chose its messages.
+    // An erasure reports how many messages remain. Count them again, because a runner may have
+    // added fallback copies or alerts since the purge chose its messages.
     const left = await applyToFilter(
       store,
       { ...change, filter },

@@ -283,12 +283,12 @@ describe("beside an active runner", () => {
   );
 });
 
-rareTest.each(["--tenant-id", "--user-id"])(
+rareTest.each(["--tenant-id", "--user-id", "--to"])(
   "purge %s reports the unfinished messages, and how to purge them",
   async (flag) => {
     using place = new Workstation();
     for (const id of ["acme", "acme", "other"])
-      await place.runLine(`enqueue --kind k --to me ${flag} ${id}`);
+      await place.runLine(`enqueue --kind k ${flag === "--to" ? "" : "--to me "}${flag} ${id}`);
     await place.runLine("cancel 1");
     const purge = ["purge", flag, "acme"];
     await place.runInProcess([...purge, "--dry-run", "--json"], {

@@ -1,0 +1,81 @@
+/** Which purges count the unfinished messages that they leave. */
+import { describe, expect, test } from "bun:test";
+import { purge } from "../../src/index.ts";
+import { application, ENGINES } from "../fixtures/library.ts";
+import { output } from "../fixtures/output.ts";
+import { matrix, rareTest } from "../support/matrix.ts";
+
+const ANN = "ann@example.com";
+const FUTURE = 1e11;
+
+/** Ann and Bob each have a dead letter, and a message that has failed once and waits. */
+async function mailbox(engine: (typeof ENGINES)[number]) {
+  const app = await application(engine);
+  const outbox = app.outbox({ mail: { backoff: { base: "1h", max: "1h" } } });
+  for (const to of [ANN, "bob@example.com"])
+    for (const max_attempts of [1, 2]) {
+      const keys = { dedup_key: `${to} ${max_attempts}`, ordering_key: to, correlation_id: to };
+      await outbox.enqueue(app.db, "mail", { to }, { deliver_to: to, max_attempts, ...keys });
+    }
+
+  using _printed = output();
+  await outbox.drain({ mail: ({ body }) => Promise.reject(new Error(`no mailbox ${body.to}`)) });
+  return { ...app, outbox };
+}
+
+describe.each(ENGINES)("%s", (engine) => {
+  test.each(
+    matrix(1, [
+      { deliver_to: ANN },
+      { deliver_to: [ANN, "nobody"], kind: "mail", since: 0 },
+      { dedup_key: [`${ANN} 1`, `${ANN} 2`] },
+      { ordering_key: ANN },
+      { correlation_id: ANN },
+      { search: ANN },
+      { error: ANN },
+    ]),
+  )("a purge by %j counts the unfinished message that it leaves", async (filter) => {
+    await using app = await mailbox(engine);
+    const { outbox } = app;
+    const left = { changed: 1, refused: 0, unfinished: 1 };
+    expect(await outbox.purge(filter, { dry_run: true })).toEqual(left);
+    expect(await outbox.purge(filter)).toEqual(left);
+    expect(await outbox.purge(filter)).toEqual({ ...left, changed: 0 });
+
+    await outbox.cancel(filter);
+    expect(await outbox.purge(filter)).toStrictEqual({ changed: 1, refused: 0 });
+    expect((await outbox.list()).map(({ seq }) => seq)).toEqual([4, 3]);
+  });
+
+  test("a routine cleanup does not count the backlog", async () => {
+    await using app = await mailbox(engine);
+    const dry = (filter: object) => app.outbox.purge(filter, { dry_run: true });
+    for (const filter of [
+      { deliver_to: ANN, before: FUTURE },
+      { search: ANN, before: FUTURE },
+      { deliver_to: ANN, status: "dead_letter" },
+    ])
+      expect(await dry(filter)).toStrictEqual({ changed: 1, refused: 0 });
+    for (const filter of [{ before: FUTURE }, { kind: "mail" }, { all: true }])
+      expect(await dry(filter)).toStrictEqual({ changed: 2, refused: 0 });
+  });
+
+  rareTest("a purge by destination counts held, delayed and running messages", async () => {
+    await using app = await application(engine);
+    const outbox = app.outbox({ mail: {}, sms: {} });
+    await outbox.hold({ kind: "sms" });
+    await outbox.enqueue(app.db, "sms", {}, { deliver_to: ANN });
+    await outbox.enqueue(app.db, "mail", {}, { deliver_to: ANN, delay: "1h" });
+    await outbox.enqueue(app.db, "mail", {}, { deliver_to: ANN });
+
+    let result: unknown;
+    await outbox.drain({ mail: async () => (result = await outbox.purge({ deliver_to: ANN })) });
+    expect(result).toEqual({ changed: 0, refused: 0, unfinished: 3 });
+  });
+});
+
+test("the synchronous purge counts in the same way", async () => {
+  await using app = await mailbox("sqlite");
+  expect(purge(app.db, { deliver_to: ANN })).toEqual({ changed: 1, refused: 0, unfinished: 1 });
+  expect(purge(app.db, { search: ANN })).toEqual({ changed: 0, refused: 0, unfinished: 1 });
+});

@@ -177,8 +177,14 @@ export type Outcome =
       /** The route's other destinations are not affected. */
       readonly destinationOnly?: boolean;
     }
-  /** A handler postponed its message. The attempt is not counted. */
-  | { readonly kind: "snoozed"; readonly error: string; readonly waitMs: number }
+  /** The message is postponed, if only behind those that are due. The attempt is not counted. */
+  | {
+      readonly kind: "snoozed";
+      readonly error: string;
+      readonly waitMs: number;
+      /** The signal of a `drain` or `deliver` aborted the attempt, and `refund` gave it back. */
+      readonly isCutOff?: boolean;
+    }
   /** The settings name no command for this kind. Nothing started. */
   | { readonly kind: "unresolvable"; readonly error: string }
   /**

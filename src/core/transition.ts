@@ -57,6 +57,8 @@ export interface Move extends Pick<Policy, "worker"> {
   readonly refusal?: string;
   /** Set if the message is due before its backoff ends: the seconds from now until that end. */
   readonly backoffS?: number;
+  /** Set if a released message goes behind the due ones, even if it has no wait. */
+  readonly losesPlace?: boolean;
 }
 
 /** The values that decide a move, besides the outcome. */
@@ -125,7 +127,10 @@ function decide(outcome: Outcome, options: TransitionOptions): Move {
     case "released":
       return givenBack("dispatch.pending.released", outcome.error, null, 0, options);
     case "snoozed":
-      return givenBack("dispatch.pending.released", outcome.error, null, outcome.waitMs, options);
+      return {
+        ...givenBack("dispatch.pending.released", outcome.error, null, outcome.waitMs, options),
+        losesPlace: true,
+      };
     case "unresolvable":
       return afterNoRoute(outcome.error, options);
     default:

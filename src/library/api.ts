@@ -255,7 +255,10 @@ export interface DrainOptions extends WorkOptions {
   readonly grace?: Duration | undefined;
   /** After `grace`, returns without waiting for handlers that ignore their signal. */
   readonly abandon?: boolean | undefined;
-  /** Does not count the attempts that fail after `signal` has had them aborted. */
+  /**
+   * Does not count the attempts that fail after `signal` has had them aborted. Their messages go
+   * behind the other due messages.
+   */
   readonly refund?: boolean | undefined;
 }
 

@@ -18,7 +18,12 @@ import type { RunResult } from "../runner/runner.ts";
 import type { SettleAndClaimOptions, SettledAndClaimed } from "../store/delivery.ts";
 import { workerPath } from "../store/runners.ts";
 import type { Store } from "../store/store.ts";
-import { type HandlerTransport, handlerTransport, REACTION_MS } from "../transport/handler.ts";
+import {
+  type HandlerTransport,
+  handlerTransport,
+  REACTION_MS,
+  type Refund,
+} from "../transport/handler.ts";
 import type { DrainOptions, WorkCounts, Worker, WorkOptions } from "./api.ts";
 import type { Backend, Use } from "./backend.ts";
 import { Reporter } from "./events.ts";
@@ -56,7 +61,7 @@ export class HandlerRunner {
   private readonly renewedAtMs = new Map<string | null, number>();
   private graceEndsAtMs = Infinity;
   private shouldAbandon = false;
-  private shouldRefund = false;
+  private refund: Refund | null = null;
   private hasEnded = false;
   private cancelStopTimer: (() => void) | undefined;
   private plan: Plan;
@@ -81,7 +86,7 @@ export class HandlerRunner {
       {
         onError: (error, dispatch) => this.reporter.thrown.set(dispatch, error),
         onOverdue: (dispatch, timeoutMs) => this.onOverdue(dispatch, timeoutMs),
-        refunds: () => this.shouldRefund,
+        refund: () => this.refund,
       },
     );
     this.plan = handlerPlan(handled, this.transport, options);
@@ -140,11 +145,16 @@ export class HandlerRunner {
     }
   }
 
-  stop(graceMs: number, { abandon, refund }: Parameters<Worker["stop"]>[0] = {}): void {
+  /** @param how where the messages wait whose attempts `refund` gives back */
+  stop(
+    graceMs: number,
+    { abandon, refund }: NonNullable<Parameters<Worker["stop"]>[0]>,
+    how: Refund,
+  ): void {
     if (this.hasEnded) return;
 
     this.shouldAbandon ||= abandon === true;
-    this.shouldRefund ||= refund === true;
+    if (refund === true) this.refund = how;
     this.plan = { ...this.plan, shutdownGraceMs: graceMs };
     this.graceEndsAtMs = hostClock.monotonicMs() + graceMs;
     this.stopper.abort();

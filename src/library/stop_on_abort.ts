@@ -16,7 +16,9 @@ export async function stopOnAbort<T>(
   run: () => Promise<T>,
 ): Promise<T> {
   if (signal === undefined) return run();
-  const stop = (): void => runner.stop(parseDuration(grace), { abandon, refund });
+  // The next call probably has the same time limit. If slow messages kept their places, they would
+  // fill its slots again, and no other message would ever start.
+  const stop = (): void => runner.stop(parseDuration(grace), { abandon, refund }, "at the back");
   if (signal.aborted) stop();
 
   const stops = STOPS.get(signal) ?? new Set();

@@ -25,9 +25,12 @@ export interface HandlerHooks {
   readonly onError?: (error: unknown, dispatch: Dispatch) => void;
   /** Called for a handler that ignores its timeout. Returns a function to call when it ends. */
   readonly onOverdue?: (dispatch: Dispatch, timeoutMs: number) => () => void;
-  /** Whether an attempt is given back if it fails after a stop has aborted it. */
-  readonly refunds?: () => boolean;
+  /** How an attempt is given back if it fails after a stop has aborted it; null if it counts. */
+  readonly refund?: () => Refund | null;
 }
+
+/** Where a message waits after its attempt was given back: in its old place, or behind the others. */
+export type Refund = "in place" | "at the back";
 
 const OUTCOME = Symbol.for("outbox.outcome");
 
@@ -70,7 +73,7 @@ interface Attempt {
 export function handlerTransport(
   handler: (input: { dispatch: Dispatch; signal: AbortSignal }) => unknown,
   clock: Clock,
-  { onError, onOverdue, refunds }: HandlerHooks = {},
+  { onError, onOverdue, refund }: HandlerHooks = {},
 ): HandlerTransport {
   const running = new Map<string | null, Attempt>();
   let shutdown: AbortSignal | undefined;
@@ -125,8 +128,8 @@ export function handlerTransport(
           ...(isUnanswered && { isUnanswered }),
         };
         const failure = failureOf(thrown, { ...report(), ...details }, timeout);
-        const isRefunded = attempt.isStopped === true && refunds?.() === true;
-        return outcomeIn(thrown) ?? (isRefunded ? refunded(failure) : failure);
+        const how = attempt.isStopped === true ? refund?.() : null;
+        return outcomeIn(thrown) ?? (how ? refunded(failure, how) : failure);
       } finally {
         attempt.end?.();
         running.delete(dispatch.lock_token);
@@ -148,10 +151,13 @@ function failureOf(thrown: unknown, report: Report, timeout: string | null): Out
  * Turns a failure into an outcome that uses no attempt. A handler's `Permanent`, and the delay or
  * pause of its `RetryAfter`, still apply.
  */
-function refunded(failure: Outcome): Outcome {
+function refunded(failure: Outcome, how: Refund): Outcome {
   if (failure.kind !== "failed" || failure.throttled === true) return failure;
+
   const error = "the worker was stopped, so the attempt is not counted";
-  return failure.retryAfterMs === null
-    ? { kind: "released", error, exhausted: false, usesTurn: true }
-    : { kind: "snoozed", error, waitMs: Math.min(failure.retryAfterMs, RETRY_AFTER_LIMIT_MS) };
+  const waitMs = Math.min(failure.retryAfterMs ?? 0, RETRY_AFTER_LIMIT_MS);
+  if (how === "at the back") return { kind: "snoozed", error, waitMs, isCutOff: true };
+  return waitMs > 0
+    ? { kind: "snoozed", error, waitMs }
+    : { kind: "released", error, exhausted: false, usesTurn: true };
 }

@@ -254,6 +254,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     "with refund, a %s that is cut off 20 times in a row makes no dead letter",
     async (call) => {
       await using app = await application(engine);
+      using printed = output();
       const outbox = app.outbox({ k: { max_attempts: 1 } });
       const answers = await outbox.enqueueMany(app.db, batch("k", 3));
       const cutOff = (refund?: boolean) => {
@@ -277,6 +278,7 @@ describe.each([...ENGINES])("%s", (engine) => {
       expect(pending.map(({ attempt }) => attempt)).toEqual([0, 0, 0]);
       // By default, there is no grace period, and the attempts count.
       expect(await cutOff()).toMatchObject({ dead_letter: 3 });
+      expect(printed.logs).toHaveLength(60);
     },
   );
 

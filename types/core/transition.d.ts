@@ -44,6 +44,8 @@ export interface Move extends Pick<Policy, "worker"> {
     readonly refusal?: string;
     /** Set if the message is due before its backoff ends: the seconds from now until that end. */
     readonly backoffS?: number;
+    /** Set if a released message goes behind the due ones, even if it has no wait. */
+    readonly losesPlace?: boolean;
 }
 /** The values that decide a move, besides the outcome. */
 export interface TransitionOptions {

@@ -106,6 +106,12 @@ const MOST_TURNS = 1_024;
  */
 const CONTENDED_CALLS = 32;
 
+/**
+ * `outbox.settle` returns a released message without a wait to its old place. This wait is over
+ * before the next claim, and puts the message behind the due ones on every revision.
+ */
+const SHORTEST_WAIT_S = 1e-6;
+
 /** The longest time for which an outcome waits for others to share its pass. */
 const LONGEST_GATHER_MS = 30;
 /**
@@ -432,6 +438,7 @@ function deadLetterOf({ claim, move }: Decided): readonly AlertSubject[] {
 function toSettle({ claim, outcome, move, waitsInPause }: Decided): object {
   const countsForCircuit =
     outcome.kind === "ok" || (outcome.kind === "failed" && !isRateLimited(outcome));
+  const waitS = Math.max(move.nextAttemptAt, move.losesPlace === true ? SHORTEST_WAIT_S : 0);
   return {
     seq: claim.seq,
     lock_token: claim.lock_token ?? "",
@@ -441,7 +448,7 @@ function toSettle({ claim, outcome, move, waitsInPause }: Decided): object {
     reason_summary: move.summary,
     attempt: move.attempt,
     unresolved: move.unresolved,
-    wait_s: waitsInPause ? null : move.nextAttemptAt,
+    wait_s: waitsInPause ? null : waitS,
     pause_s: move.pauseS,
     began_at: move.report === null ? null : claim.updated_at,
     scout_wait_s: scoutWaitS({ claim, outcome }) ?? undefined,

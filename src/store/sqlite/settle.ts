@@ -63,8 +63,9 @@ const OLD_PLACE = `WITH RECURSIVE kinds (name) AS (
   FROM main.dispatch_outbox o WHERE seq = $seq`;
 
 function dueAt(db: Handle, seq: number, move: Move, now: number): number {
-  const { reason, lastError, nextAttemptAt: next } = move;
-  if (reason !== "dispatch.pending.released" || lastError !== null || next > now) return next;
+  const { reason, lastError, losesPlace = false, nextAttemptAt: next } = move;
+  const keepsPlace = reason === "dispatch.pending.released" && lastError === null && !losesPlace;
+  if (!keepsPlace || next > now) return next;
   return statement<{ at: number }>(db, OLD_PLACE).get({ seq, next })?.at ?? next;
 }
 

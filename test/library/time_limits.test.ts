@@ -1,0 +1,223 @@
+/** Where `refund` puts the messages whose attempts a time limit or a stop has aborted. */
+import { describe, expect, test } from "bun:test";
+import { once } from "node:events";
+import pg from "pg";
+import {
+  createOutbox,
+  type DrainOptions,
+  type Message,
+  RetryAfter,
+  type WorkCounts,
+} from "../../src/index.ts";
+import { freshRoles, restorePostgres } from "../compatibility/postgres_dump.ts";
+import { COMPATIBLE } from "../compatibility/releases.ts";
+import { application, ENGINES, until } from "../fixtures/library.ts";
+import { output } from "../fixtures/output.ts";
+import { matrix, rareTest } from "../support/matrix.ts";
+
+const one = () => ({});
+const ownDestination = (n: number) => ({ deliver_to: `d${String(n).padStart(2, "0")}` });
+
+async function untilAborted({ signal }: Message): Promise<never> {
+  if (!signal.aborted) await once(signal, "abort");
+  throw signal.reason;
+}
+
+const isSlow = ({ body }: Message): boolean => body.slow === true;
+
+function slowThenQuick(slow: number, quick: number, fields: (n: number) => object = one) {
+  return Array.from({ length: slow + quick }, (_, n) => ({
+    kind: "job",
+    body: { slow: n < slow },
+    ...fields(n),
+  }));
+}
+
+/** Returns a function that makes the call, whose time is up once slow messages fill its slots. */
+function slowCalls(
+  concurrency: number,
+  call: (
+    handlers: { job(message: Message): unknown },
+    options: DrainOptions,
+  ) => Promise<WorkCounts>,
+) {
+  return (): Promise<WorkCounts> => {
+    const limit = new AbortController();
+    let running = 0;
+    const job = async (message: Message) => {
+      if (!isSlow(message)) return;
+      if ((running += 1) === concurrency) limit.abort();
+      await untilAborted(message);
+    };
+    return call({ job }, { concurrency, signal: limit.signal, refund: true });
+  };
+}
+
+describe.each(ENGINES)("%s", (engine) => {
+  test.each(
+    matrix(1, [
+      ["one destination", one, {}],
+      ["one destination, with prefetch", one, { prefetch: 8 }],
+      ["three destinations", (n: number) => ownDestination(n % 3), {}],
+      ["a destination each", ownDestination, {}],
+      ["a destination each, with prefetch", ownDestination, { prefetch: 8 }],
+      ["an ordering key each", (n: number) => ({ ordering_key: `key ${n}` }), {}],
+    ] as const),
+  )("the next drain starts the messages behind eight slow ones (%s)", async (_, fields, more) => {
+    await using app = await application(engine);
+    using printed = output();
+    const outbox = app.outbox({ job: {} });
+    const answers = await outbox.enqueueMany(app.db, slowThenQuick(8, 12, fields));
+    const cutOff = slowCalls(8, (handlers, options) =>
+      outbox.drain(handlers, { ...options, ...more }),
+    );
+
+    expect(await cutOff()).toMatchObject({ attempted: 8, delivered: 0 });
+    expect(printed.logs.toSorted()).toEqual(
+      answers
+        .slice(0, 8)
+        .map(
+          ({ id }) =>
+            `outbox: message ${id} (kind job): attempt 1 of 8 was aborted by the call's signal, ` +
+            "and is not counted; if this repeats, give the kind a shorter timeout",
+        )
+        .toSorted(),
+    );
+
+    expect(await cutOff()).toMatchObject({ delivered: 12 });
+    const pending = await outbox.list({ status: "pending" });
+    expect(pending.map(({ attempt, last_error }) => [attempt, last_error])).toEqual(
+      Array.from({ length: 8 }, () => [0, null]),
+    );
+    expect(await outbox.drain({ job() {} })).toMatchObject({ delivered: 8 });
+  });
+
+  test("a message that deliver has refunded goes behind the backlog, and is logged beside a listener", async () => {
+    await using app = await application(engine);
+    using printed = output();
+    const outbox = app.outbox({ job: {} });
+    const answers = await outbox.enqueueMany(app.db, slowThenQuick(1, 2));
+    const events: unknown[] = [];
+    await slowCalls(1, (handlers, options) =>
+      outbox.deliver(answers.slice(0, 1), handlers, {
+        ...options,
+        on_event: (it) => events.push(it),
+      }),
+    )();
+    expect(events).toEqual([]);
+    expect(printed.logs).toEqual([
+      expect.stringContaining(`${answers[0]?.id} (kind job): attempt 1`),
+    ]);
+
+    const started: boolean[] = [];
+    await outbox.drain({ job: (message) => started.push(isSlow(message)) }, { concurrency: 1 });
+    expect(started).toEqual([false, false, true]);
+  });
+
+  rareTest.each([
+    ["one destination", one],
+    ["a destination each", ownDestination],
+  ])("a drain with one slot gets past a slow message (%s)", async (_, fields) => {
+    await using app = await application(engine);
+    using _printed = output();
+    const outbox = app.outbox({ job: {} });
+    await outbox.enqueueMany(app.db, slowThenQuick(1, 30, fields));
+    const cutOff = slowCalls(1, (handlers, options) => outbox.drain(handlers, options));
+
+    expect(await cutOff()).toMatchObject({ delivered: 0 });
+    expect((await cutOff()).delivered).toBeGreaterThan(0);
+  });
+
+  rareTest(
+    "a refunded message stays ahead of its ordering key and of lower priorities",
+    async () => {
+      await using app = await application(engine);
+      using _printed = output();
+      const outbox = app.outbox({ job: {}, bulk: { priority: "low" } });
+      await outbox.enqueueMany(app.db, [
+        { kind: "job", body: { slow: true }, ordering_key: "a" },
+        { kind: "job", body: {}, ordering_key: "a" },
+        { kind: "job", body: {} },
+        { kind: "bulk", body: {} },
+      ]);
+      await slowCalls(1, (handlers, options) => outbox.drain(handlers, options))();
+
+      const started: number[] = [];
+      const note = ({ dispatch }: Message) => started.push(dispatch.seq);
+      await outbox.drain({ job: note, bulk: note }, { concurrency: 1 });
+      expect(started).toEqual([3, 1, 2, 4]);
+    },
+  );
+
+  rareTest("a message that expired during its refunded attempt is not started again", async () => {
+    await using app = await application(engine);
+    using _printed = output();
+    const outbox = app.outbox({ job: {} });
+    const { id } = await outbox.enqueue(app.db, "job", {}, { expires_in: "1h" });
+    const table = app.schema === undefined ? "dispatch_outbox" : `${app.schema}.dispatch_outbox`;
+    const limit = new AbortController();
+    const job = async (message: Message) => {
+      await app.sql(`UPDATE ${table} SET expires_at = updated_at`);
+      limit.abort();
+      await untilAborted(message);
+    };
+
+    await outbox.drain({ job }, { signal: limit.signal, refund: true });
+    expect(await outbox.drain({ job() {} })).toMatchObject({ expired: 1, delivered: 0 });
+    expect(await outbox.get(id)).toMatchObject({ status: "expired", attempt: 0 });
+  });
+
+  rareTest("a refunded RetryAfter keeps its delay, and is logged", async () => {
+    await using app = await application(engine);
+    using printed = output();
+    const outbox = app.outbox({ job: {} });
+    const { id } = await outbox.enqueue(app.db, "job", {});
+    const limit = new AbortController();
+    const job = async (message: Message) => {
+      limit.abort();
+      await untilAborted(message).catch(() => Promise.reject(new RetryAfter("1h")));
+    };
+
+    await outbox.drain({ job }, { signal: limit.signal, refund: true });
+    const row = await outbox.get(id);
+    expect(row?.attempt).toBe(0);
+    expect(Number(row?.next_attempt_at) - Number(row?.updated_at)).toBeCloseTo(3_600);
+    expect(printed.logs).toEqual([expect.stringContaining("is not counted")]);
+  });
+
+  rareTest(
+    "a message that worker.stop has refunded keeps its place, and is not logged",
+    async () => {
+      await using app = await application(engine);
+      using printed = output();
+      const outbox = app.outbox({ job: {} });
+      await outbox.enqueueMany(app.db, slowThenQuick(1, 2));
+      const worker = outbox.work({ job: untilAborted }, { concurrency: 1 });
+      await until(async () => (await outbox.get(1))?.status === "delivering");
+      await worker.stop({ grace: "0", refund: true });
+
+      const started: boolean[] = [];
+      await outbox.drain({ job: (message) => started.push(isSlow(message)) }, { concurrency: 1 });
+      expect(started).toEqual([true, false, false]);
+      expect(printed.logs).toEqual([]);
+    },
+  );
+});
+
+// The schema of the first release cannot run handlers.
+rareTest.each(COMPATIBLE.slice(1))(
+  "on the unmigrated PostgreSQL schema of %s, the next drain gets past eight slow messages",
+  async (release) => {
+    await using database = await restorePostgres(release, await freshRoles());
+    using _printed = output();
+    await using stack = new AsyncDisposableStack();
+    const pool = stack.adopt(new pg.Pool({ connectionString: database.address }), (it) => it.end());
+    pool.on("error", () => {}); // dropping the database ends a connection that is still closing
+    const outbox = createOutbox(pool);
+    await outbox.enqueueMany(pool, slowThenQuick(8, 12));
+    const cutOff = slowCalls(8, (handlers, options) => outbox.drain(handlers, options));
+
+    expect(await cutOff()).toMatchObject({ delivered: 0 });
+    expect(await cutOff()).toMatchObject({ delivered: 12 });
+  },
+);

@@ -42,8 +42,8 @@ export type AlertSubject = Pick<
 const HOUR_S = 3_600;
 
 /**
- * How far the list of an hour's losses reaches beyond that hour. A loss and its alert read the clock
- * separately, so they can fall on different sides of the full hour.
+ * How far the list of an hour's losses reaches beyond that hour. A loss and its alert read the
+ * clock separately, so they can fall on different sides of the full hour.
  */
 const LIST_MARGIN_S = 60;
 

@@ -18,7 +18,7 @@ async function mailbox(engine: (typeof ENGINES)[number]) {
       await outbox.enqueue(app.db, "mail", { to }, { deliver_to: to, max_attempts, ...keys });
     }
 
-  using _printed = output();
+  using _ = output();
   await outbox.drain({ mail: ({ body }) => Promise.reject(new Error(`no mailbox ${body.to}`)) });
   return { ...app, outbox };
 }

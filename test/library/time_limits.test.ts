@@ -119,12 +119,13 @@ describe.each(ENGINES)("%s", (engine) => {
     ["a destination each", ownDestination],
   ])("a drain with one slot gets past a slow message (%s)", async (_, fields) => {
     await using app = await application(engine);
-    using _printed = output();
+    using printed = output();
     const outbox = app.outbox({ job: {} });
     await outbox.enqueueMany(app.db, slowThenQuick(1, 30, fields));
     const cutOff = slowCalls(1, (handlers, options) => outbox.drain(handlers, options));
 
     expect(await cutOff()).toMatchObject({ delivered: 0 });
+    expect(printed.logs).toHaveLength(1);
     expect((await cutOff()).delivered).toBeGreaterThan(0);
   });
 
@@ -132,7 +133,7 @@ describe.each(ENGINES)("%s", (engine) => {
     "a refunded message stays ahead of its ordering key and of lower priorities",
     async () => {
       await using app = await application(engine);
-      using _printed = output();
+      using _ = output();
       const outbox = app.outbox({ job: {}, bulk: { priority: "low" } });
       await outbox.enqueueMany(app.db, [
         { kind: "job", body: { slow: true }, ordering_key: "a" },
@@ -151,7 +152,7 @@ describe.each(ENGINES)("%s", (engine) => {
 
   rareTest("a message that expired during its refunded attempt is not started again", async () => {
     await using app = await application(engine);
-    using _printed = output();
+    using _ = output();
     const outbox = app.outbox({ job: {} });
     const { id } = await outbox.enqueue(app.db, "job", {}, { expires_in: "1h" });
     const table = app.schema === undefined ? "dispatch_outbox" : `${app.schema}.dispatch_outbox`;
@@ -209,7 +210,7 @@ rareTest.each(COMPATIBLE.slice(1))(
   "on the unmigrated PostgreSQL schema of %s, the next drain gets past eight slow messages",
   async (release) => {
     await using database = await restorePostgres(release, await freshRoles());
-    using _printed = output();
+    using _ = output();
     await using stack = new AsyncDisposableStack();
     const pool = stack.adopt(new pg.Pool({ connectionString: database.address }), (it) => it.end());
     pool.on("error", () => {}); // dropping the database ends a connection that is still closing

@@ -447,13 +447,7 @@ export const FEATURE_FAULTS: readonly Fault[] = [
   },
   {
     name: "a released claim goes to the back",
-    edits: [
-      [
-        "store/sqlite/settle.ts",
-        "|| lastError !== null || next > now) return next;",
-        "|| next > 0) return next;",
-      ],
-    ],
+    edits: [["store/sqlite/settle.ts", "|| next > now) return next;", "|| next > 0) return next;"]],
     theme: "workers",
     check: "place",
     scenario: "12",

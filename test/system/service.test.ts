@@ -145,6 +145,17 @@ test("systemd accepts the unit, and parses the intended values", async () => {
   ]);
 });
 
+test("systemd orders root's unit after the network, and so stops it first", async () => {
+  using place = odd();
+  const unit = place.file("outbox.service");
+  writeFileSync(unit, await textFor(place, "systemd"));
+  const { stdout, exitCode } = Bun.spawnSync(["systemd-analyze", "verify", "--man=no", unit], {
+    env: place.env({ SYSTEMD_LOG_LEVEL: "debug" }),
+  });
+  expect(exitCode).toBe(0);
+  expect(stdout.toString()).toMatch(/^\s*After: network\.target /m);
+});
+
 test("systemd reports an invalid unit", async () => {
   using place = odd();
   const { said } = verified(place, "[Service]\nExecStart=/no/such/program\n");

@@ -99,10 +99,14 @@ export function systemdUnit({ program, flags, env, isRoot, stopS }: Service): st
   const variables = Object.entries(env).map(
     ([name, value]) => `Environment=${systemdWord(`${name}=${value}`)}`,
   );
+  // A user's systemd has no network.target. It is itself stopped before the network.
+  const ordering = isRoot
+    ? "# At shutdown, finish the deliveries before the network stops.\nAfter=network.target\n"
+    : "";
   return `# ${isRoot ? "/etc/systemd/system" : "~/.config/systemd/user"}/outbox.service
 [Unit]
 Description=outbox message delivery
-StartLimitIntervalSec=0
+${ordering}StartLimitIntervalSec=0
 
 [Service]
 ExecStart=${systemdCommand(program, ["run", ...flags])}

@@ -51,6 +51,7 @@ const LEFT: Readonly<Record<string, readonly (readonly [file: string, text: stri
   "docs/cron.md": [
     ["~/crontab.txt", " run --once"],
     ["~/asked.txt", "systemctl --user enable --now outbox.service"],
+    ["~/asked.txt", `sudo loginctl enable-linger ${Bun.spawnSync(["id", "-un"]).stdout}`],
     ["~/Library/LaunchAgents/outbox.plist", "<string>run</string>"],
   ],
   "docs/heartbeats.md": [
@@ -370,6 +371,7 @@ test("the texts for cron and systemd are what the program prints", () => {
 /** What the same program prints for somebody who is not root and lives where the reader does. */
 function asUser(text: string): string {
   return text
+    .replace(/^#.*\nAfter=network\.target\n/m, "")
     .replaceAll(/^Environment=HOME=.*\n|^User=root\n|(?<= )HOME=\S+ /gm, "")
     .replace("/etc/systemd/system/", "~/.config/systemd/user/")
     .replace("multi-user.target", "default.target");

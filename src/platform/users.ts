@@ -44,6 +44,11 @@ const PRINTABLE_NAME = /^[\p{L}\p{M}\p{N}_ .@$\\-]{1,64}$/u;
  * @example sudoName(54_321, users) === "'#54321'"
  */
 export function sudoName(uid: number, users: readonly User[]): string {
+  return plainName(uid, users) ?? `'#${uid}'`;
+}
+
+/** Returns the name of a user, or null if it is unknown or unsafe as an argument in a shell. */
+export function plainName(uid: number, users: readonly User[]): string | null {
   const name = users.find((user) => user.uid === uid)?.name ?? "";
-  return /^[a-z_][\w.-]*$/i.test(name) ? name : `'#${uid}'`;
+  return /^[a-z_][\w.-]*$/i.test(name) ? name : null;
 }

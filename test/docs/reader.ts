@@ -85,7 +85,7 @@ const STAND_INS: Readonly<Record<string, string>> = {
   mail: `#!/bin/sh\necho "mail $*: $(cat)" >> "$HOME/asked.txt"\n`,
   tmux: TMUX,
   ps: `#!/bin/sh\n[ "$1" = -Aww ] || exec /bin/ps "$@"\necho "7 1 7 S+ staged claude"\n`,
-  loginctl: `#!/bin/sh\necho "loginctl $*" >> "$HOME/asked.txt"\n`,
+  sudo: `#!/bin/sh\necho "sudo $*" >> "$HOME/asked.txt"\n`,
 };
 
 export interface Screen {

@@ -8,7 +8,9 @@ import { type CronChange, setCronEntry } from "../../app/cron/crontab.ts";
 import { type Service, serviceOf } from "../../app/setup/service.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { quoted } from "../../core/text.ts";
+import { users } from "../../platform/files.ts";
 import { lacksCronDaemon } from "../../platform/linux.ts";
+import { plainName } from "../../platform/users.ts";
 import { lookUp } from "../../transport/command/look_up.ts";
 import type { Args } from "../args/args.ts";
 import { type Arguments, handler, valueFlag } from "../args/command.ts";
@@ -124,7 +126,7 @@ async function run(args: Args, io: Io): Promise<number> {
 
   io.out(text);
   if (io.terminal().stdout && io.terminal().stderr)
-    for (const line of howToInstall(manager, args, service)) io.err(line);
+    for (const line of howToInstall(manager, args, context.uid)) io.err(line);
   return OK;
 }
 
@@ -166,7 +168,7 @@ function pingOf(args: Args, io: Io, manager: Manager): Ping | null {
 }
 
 /** Returns the commands that install the text, each after a label. */
-function howToInstall(manager: Manager, args: Args, { isRoot }: Service): readonly string[] {
+function howToInstall(manager: Manager, args: Args, uid: number): readonly string[] {
   const given = [...PLACE_FLAGS, "ping"].flatMap((flag) => {
     const value = args.text(flag);
     return value === undefined ? [] : [`--${flag}`, value];
@@ -174,14 +176,21 @@ function howToInstall(manager: Manager, args: Args, { isRoot }: Service): readon
   const on = ["allow-shared-dir", "allow-network-fs"].filter((flag) => args.on(flag));
   const words = ["outbox", "service", manager, ...given, ...on.map((flag) => `--${flag}`)];
   const command = words.map(quoted).join(" ");
-  return aligned(STEPS[manager](command, isRoot));
+  const user = plainName(uid, users()) ?? String(uid);
+  return aligned(STEPS[manager](command, { isRoot: uid === 0, user }));
+}
+
+interface Owner {
+  readonly isRoot: boolean;
+  /** The name or number, ready for a shell. */
+  readonly user: string;
 }
 
 type Step = readonly [label: string, command: string];
 
-const STEPS: Readonly<Record<Manager, (command: string, isRoot: boolean) => readonly Step[]>> = {
+const STEPS: Readonly<Record<Manager, (command: string, owner: Owner) => readonly Step[]>> = {
   cron: (command) => [["Add to your crontab", `${command} --install`]],
-  systemd: (command, isRoot) =>
+  systemd: (command, { isRoot, user }) =>
     isRoot
       ? [
           ["Install", `${command} > /etc/systemd/system/outbox.service`],
@@ -191,9 +200,10 @@ const STEPS: Readonly<Record<Manager, (command: string, isRoot: boolean) => read
           ["Prepare", "mkdir -p ~/.config/systemd/user"],
           ["Install", `${command} > ~/.config/systemd/user/outbox.service`],
           ["Start", "systemctl --user enable --now outbox"],
-          ["Run after logout", "loginctl enable-linger"],
+          // Without polkit, only root may enable lingering.
+          ["Run after logout", `sudo loginctl enable-linger ${user}`],
         ],
-  launchd: (command, isRoot) => {
+  launchd: (command, { isRoot }) => {
     const file = `${isRoot ? "" : "~"}/Library/Launch${isRoot ? "Daemons" : "Agents"}/outbox.plist`;
     return [
       ...(isRoot ? [] : [["Prepare", "mkdir -p ~/Library/LaunchAgents"] as const]),

@@ -4,6 +4,7 @@
  * systemd.
  */
 import { describe, expect, test } from "bun:test";
+import { runCommandLine } from "../../../src/cli/command_line.ts";
 import { quoted } from "../../../src/core/text.ts";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -16,7 +17,8 @@ import {
 import { BINARY, ID, TestHome } from "../../support/home.ts";
 import { given, ODD, odd, textFor } from "../odd.ts";
 import { rareTest } from "../../support/matrix.ts";
-import { Workstation } from "../../support/workstation.ts";
+import { ioIn } from "../../support/in_process.ts";
+import { TERMINAL, Workstation } from "../../support/workstation.ts";
 
 /** How each cron reads `%`, `#` and backslashes. cronie keeps `\\` as it is. */
 const CRONS: Readonly<Record<string, (command: string) => string>> = {
@@ -151,6 +153,28 @@ test("the runner is started again after every exit code, for ever", () => {
   expect(unit).toContainValues(["Restart=always", "StartLimitIntervalSec=0"]);
   expect(unit.join("\n")).not.toMatch(/^(RestartPreventExitStatus|SuccessExitStatus)=/m);
   expect(launchdPlist(SERVICE)).toContain("<key>KeepAlive</key>\n  <true/>\n");
+});
+
+/** Returns what `service systemd` prints on a terminal for the user with this ID. */
+async function systemdFor(uid: number): Promise<{ stdout: string; stderr: string }> {
+  using place = new TestHome();
+  const written = { stdout: "", stderr: "" };
+  const env = place.env({ USER: "other", LOGNAME: "other" });
+  const io = ioIn({ cwd: place.home, env, terminal: TERMINAL }, written);
+  expect(await runCommandLine(["service", "systemd"], { ...io, uid })).toBe(0);
+  return written;
+}
+
+test("root's unit stops before the network does, which a user's unit cannot name", async () => {
+  expect((await systemdFor(0)).stdout).toMatch(/^\[Unit\]\n(?:.+\n)*After=network\.target\n/m);
+  expect((await systemdFor(54_321)).stdout).not.toContain("network.target");
+});
+
+test.each([
+  ["name", 1, "daemon"],
+  ["number, if /etc/passwd has no name", 54_321, "54321"],
+])("lingering is enabled with sudo and the user's %s", async (_, uid, user) => {
+  expect((await systemdFor(uid)).stderr).toEndWith(` sudo loginctl enable-linger ${user}\n`);
 });
 
 rareTest("the stop timeout comes from the settings, even if they have other mistakes", async () => {

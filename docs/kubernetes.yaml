@@ -20,7 +20,8 @@ spec:
       containers:
         - name: runner
           image: registry.example/outbox
-          command: [outbox, run, --listen, "0.0.0.0:9464"]
+          # Do not set command: it would replace tini, which reaps orphaned processes.
+          args: [run, --listen, "0.0.0.0:9464"]
           env:
             - name: OUTBOX_DB
               valueFrom: { secretKeyRef: { name: outbox, key: url } }

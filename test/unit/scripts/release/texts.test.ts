@@ -2,6 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { parseAllDocuments } from "yaml";
 import { entryOf } from "../../../../scripts/release/changelog.ts";
 import {
   bundledPackages,
@@ -12,6 +13,7 @@ import { manual } from "../../../../scripts/release/manual.ts";
 import { BLANK, placeOf } from "../../../../scripts/release/place.ts";
 import { fileOf, TARGETS } from "../../../../scripts/release/targets.ts";
 import { containerFile, formula, installer } from "../../../../scripts/release/texts.ts";
+import { textOf } from "../../../docs/pages.ts";
 import { COMMANDS } from "../../../fixtures/cli/commands.ts";
 
 const names = [...TARGETS.map(fileOf), "outbox.1"];
@@ -103,6 +105,17 @@ test("the texts name the release URL and the checksum of each file", () => {
     }).toEqual({ system, there: true });
   }
   expect(containerFile(release)).toContain(`file=outbox-linux-x64.gz sum=${"0".repeat(64)} ;;`);
+});
+
+test("the Kubernetes manifest starts a runner under the image's tini", () => {
+  const image = containerFile({ version: "1.2.3", place: null, sums });
+  const entrypoint = JSON.parse(/^ENTRYPOINT (.+)$/m.exec(image)?.[1] ?? "");
+  const [, deployment] = parseAllDocuments(textOf("docs/kubernetes.yaml"));
+  const [container] = deployment.toJS().spec.template.spec.containers;
+
+  // Kubernetes replaces the entrypoint with `command`, and appends `args`.
+  const { command = entrypoint, args = [] } = container;
+  expect([...command, ...args].join(" ")).toBe("tini -- outbox run --listen 0.0.0.0:9464");
 });
 
 test("without a release URL install.sh is unchanged, and the formula has a named placeholder", () => {

@@ -78,7 +78,7 @@ function aboutSchedules({ settings }: Loaded, lineOf: LineOf): SettingsWarning[]
 
     const path = ["schedules", name];
     const usual = lineOf([...path, "to"]) === null && deliver_to === kind && settings.defaults.to;
-    const unaddressed = `has no to, so it goes to "${excerpt(kind)}"; defaults.to applies only to enqueue`;
+    const unaddressed = `has no to, so it goes to "${excerpt(kind)}"; a schedule with its own kind does not use defaults.to`;
     return [
       ...(usual && usual !== kind ? [unaddressed] : []),
       ...(why === null ? [] : [`cannot be delivered: ${why}`]),

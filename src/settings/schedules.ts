@@ -55,7 +55,7 @@ export function schedulesOf(
   settings: Omit<Settings, "schedules">,
   report: ReportProblem,
 ): Settings["schedules"] {
-  const { sources } = settings;
+  const { defaults, sources } = settings;
   const refuse = (message: string, ...path: string[]): [] => {
     report(["schedules", ...path], message);
     return [];
@@ -63,10 +63,18 @@ export function schedulesOf(
 
   if (written.size > MAX_SCHEDULES) refuse(`has more than ${MAX_SCHEDULES} entries`);
   return [...written].flatMap(([name, each]) => {
-    const { kind, text, source, ordering_key } = each;
+    const { text, source, ordering_key } = each;
     const conflict = conflictIn(each);
     if (conflict !== null) return refuse(conflict, name);
-    if (kind === undefined) return refuse("needs a kind", name);
+
+    // A schedule with its own kind ignores the defaults. Its destination falls back to that kind.
+    const usesDefaults = each.kind === undefined;
+    const kind = each.kind ?? defaults.kind;
+    const to = usesDefaults ? (each.to ?? defaults.to) : each.to;
+    if (kind === undefined) return refuse("needs a kind, because defaults.kind is not set", name);
+    if (usesDefaults && to === undefined)
+      return refuse("needs a destination in to, because defaults.to is not set", name);
+
     if (!sources.has(source)) {
       const meant = nearest(source, sources.keys());
       const hint = meant === null ? "add it there" : `did you mean ${meant}?`;
@@ -75,9 +83,9 @@ export function schedulesOf(
 
     try {
       const body = text === undefined ? each.body : { ...each.body, text };
-      const fields = { kind, deliver_to: each.to ?? kind, body, ordering_key };
+      const fields = { kind, deliver_to: to ?? kind, body, ordering_key };
       const request = checkRequest(fields, limitsFor(settings, kind));
-      return { ...each, name, request };
+      return { ...each, kind, to, name, request };
     } catch (error) {
       if (!(error instanceof OutboxError)) throw error;
       return refuse(`is invalid: ${errorText(error)}`, name);

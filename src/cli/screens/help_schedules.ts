@@ -44,8 +44,8 @@ export const SCHEDULE_KEYS: Readonly<Record<keyof WrittenSchedule, string>> = {
   every: "An interval from 1s to 366d, instead of `cron`",
   timezone:
     "The time zone of `cron`, such as Europe/Berlin. By default it is the runner's on SQLite, and UTC on PostgreSQL",
-  kind: "The kind of the message, which selects its route (required)",
-  to: "The destination; by default the same as the kind",
+  kind: "The kind of the message, which selects its route; by default `defaults.kind`",
+  to: "The destination; by default the schedule's `kind`, or `defaults.to` if it has none",
   text: "The text of the message",
   body: "A mapping with the other fields of the message's body",
   missed:

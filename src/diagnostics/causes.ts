@@ -5,7 +5,7 @@
  */
 import { circuitName } from "../core/circuit_key.ts";
 import type { Zone } from "../core/clock.ts";
-import { type Deliverer, usesCron } from "./deliverer.ts";
+import { type Deliverer, hasNeverRun, usesCron } from "./deliverer.ts";
 import { shortDuration } from "../core/duration.ts";
 import { commandIn, type Naming, refOf } from "../core/ref.ts";
 import { byFilter, inShell, fixForMessage, type Fix, runnerFlags } from "./fixes.ts";
@@ -271,22 +271,29 @@ export function cutOff(
 /** A crontab does nothing without the daemon, which WSL and containers often do not start. */
 export const CHECK_CRON = "Check your crontab or timer, and that the cron daemon is running.";
 
-export function noRunner(whatNext: string, view: View & { readonly deliverer?: Deliverer }): Cause {
-  const { deliverer } = view;
-  const flags = runnerFlags(view);
+type RunnerView = View & { readonly deliverer: Deliverer };
+
+export function noRunner(whatNext: string, view: RunnerView): Cause {
   return cause({
     is: "no runner",
     tone: "blocked",
     why: "no runner is active",
     whatNext,
-    fixes:
-      deliverer !== undefined && usesCron(deliverer)
-        ? [runOnce(view), printCronLine(view)]
-        : [
-            inShell("Start a runner", `outbox run${flags}`, "runner"),
-            inShell("Set up a service", `outbox service ${view.service}${flags}`),
-          ],
+    fixes: runnerFixes(view),
   });
+}
+
+function runnerFixes(view: RunnerView): readonly Fix[] {
+  if (usesCron(view.deliverer)) return [runOnce(view), printCronLine(view)];
+
+  const flags = runnerFlags(view);
+  const start = inShell("Start a runner", `outbox run${flags}`, "runner");
+  const service = inShell("Set up a service", `outbox service ${view.service}${flags}`);
+  if (!hasNeverRun(view.deliverer)) return [start, service];
+
+  // The crontab is not read, so the label also serves a user who has just installed the entry.
+  const install = `outbox service cron --install${flags}`;
+  return [start, inShell("Let cron start one within a minute", install), service];
 }
 
 export const START_WORKER =

@@ -201,6 +201,10 @@ export function usesCron(deliverer: Deliverer): boolean {
   return deliverer.is === "none" ? deliverer.last?.how === "run --once" : deliverer.is === "cron";
 }
 
+export function hasNeverRun(deliverer: Deliverer): boolean {
+  return deliverer.is === "none" && deliverer.last === null;
+}
+
 /** Returns the host of each runner with a fresh `seen`, which only PostgreSQL records. */
 export function hostsAtWork(
   { running }: Runners,

@@ -118,9 +118,10 @@ export interface FailingDestination {
 export declare function cutOff(next: number, openUntil: number, destination: FailingDestination, view: View): Cause;
 /** A crontab does nothing without the daemon, which WSL and containers often do not start. */
 export declare const CHECK_CRON = "Check your crontab or timer, and that the cron daemon is running.";
-export declare function noRunner(whatNext: string, view: View & {
-    readonly deliverer?: Deliverer;
-}): Cause;
+type RunnerView = View & {
+    readonly deliverer: Deliverer;
+};
+export declare function noRunner(whatNext: string, view: RunnerView): Cause;
 export declare const START_WORKER = "This kind belongs to an application's handler. Start the application, or give the kind back with outbox.release(kind).";
 export declare function noWorker(kind: string): Cause;
 /** For a late message of a kind that the application handles without a worker. */

@@ -137,6 +137,7 @@ export declare function activeRunners({ running, once }: Runners, now: number, {
 export declare function delivererOf(runners: Runners, now: number, processes: Processes): Deliverer;
 /** Whether `run --once` is what delivers, or did so last. */
 export declare function usesCron(deliverer: Deliverer): boolean;
+export declare function hasNeverRun(deliverer: Deliverer): boolean;
 /** Returns the host of each runner with a fresh `seen`, which only PostgreSQL records. */
 export declare function hostsAtWork({ running }: Runners, { standingOf, parseHolder }: Processes): readonly string[];
 /**

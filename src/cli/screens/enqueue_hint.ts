@@ -13,6 +13,7 @@ import {
 import type { Answer } from "../../core/dispatch.ts";
 import { refOf } from "../../core/ref.ts";
 import { noRunner, noWorker } from "../../diagnostics/causes.ts";
+import { hasNeverRun } from "../../diagnostics/deliverer.ts";
 import { isDrained } from "../../diagnostics/explain_context.ts";
 import type { Note } from "../../diagnostics/fixes.ts";
 import { waiting } from "../../diagnostics/problems.ts";
@@ -54,9 +55,8 @@ async function noteOf(
   if (isHandled && isDrained(row, await explainContextFor([]))) return null;
 
   const fault = faults.faultOf(row.kind);
-  const hasNeverRun = deliverer.is === "none" && deliverer.last === null;
-  const missing = isHandled ? noWorker(row.kind) : noRunner("", view);
-  const cause = fault?.isUnset === true ? fault : hasNeverRun ? missing : null;
+  const missing = isHandled ? noWorker(row.kind) : noRunner("", { ...view, deliverer });
+  const cause = fault?.isUnset === true ? fault : hasNeverRun(deliverer) ? missing : null;
   if (cause === null) return null;
 
   const who =

@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 
 import { CRONTAB } from "../../docs/reader.ts";
 import { ODD } from "../odd.ts";
 import type { Expected } from "../../support/home.ts";
-import { Workstation } from "../../support/workstation.ts";
+import { sh, TERMINAL, Workstation } from "../../support/workstation.ts";
 
 const OTHERS =
   'MAILTO=""\r\n# caf\xe9\n\n  0 7 * * *\tbackup  \n#* * * * * PATH=/bin outbox run --once\n';
@@ -157,4 +157,37 @@ test("a rejected crontab, a missing program and wrong flags are errors", async (
     code: 2,
     stderr: /only applies to cron/,
   });
+});
+
+const FIRST_MINUTE = /cron .* within a minute: +outbox service cron --install$/m;
+
+test("until a runner has run, the hints name cron and its first minute", async () => {
+  using me = new CronUser().settings({ dispatch: { notify_template: sh("exit 0") } });
+  const options = { env: { PATH: me.path }, terminal: TERMINAL };
+  await me.cron(["--install"], { stdout: /^Added/ });
+
+  expect(await me.runLine("enqueue --kind k --to me", options)).toMatch(FIRST_MINUTE);
+  expect(await me.runLine("status", { ...options, code: 1 })).toMatch(FIRST_MINUTE);
+  for (const line of ["ls", "show 1"])
+    expect(await me.runLine(line, options)).toMatch(FIRST_MINUTE);
+
+  await me.runLine("run --once");
+  me.aheadS = 3_600;
+  expect(await me.runLine("enqueue --kind k --to me", options)).not.toContain("cron");
+  expect(await me.runLine("status", { ...options, code: 1 })).not.toMatch(FIRST_MINUTE);
+});
+
+test("status names cron's first minute for a schedule, before there is a database", async () => {
+  using me = new CronUser().settings({ schedules: { tea: { every: "1h", kind: "k" } } });
+  expect(await me.runLine("status", { env: { PATH: me.path }, code: 1 })).toMatch(FIRST_MINUTE);
+});
+
+test("enqueue names cron for its own database, and does not read the crontab", async () => {
+  using me = new CronUser("", '#!/bin/sh\necho "$*" >> "$HOME/calls"\n');
+  me.settings({ dispatch: { notify_template: sh("exit 0") } });
+  const options = { env: { PATH: me.path }, terminal: TERMINAL };
+  expect(await me.runLine("enqueue --kind k --to me --db other.db", options)).toMatch(
+    /outbox service cron --install --db \S*other\.db$/m,
+  );
+  expect(me.lines("calls")).toEqual([]);
 });

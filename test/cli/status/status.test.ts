@@ -63,7 +63,7 @@ test("machine-readable output exits 0, and says that a problem needs attention",
   expect(answer?.["troubles"]).toMatchObject([
     {
       why: expect.stringMatching(/^1 message.*no runner/),
-      remedies: [{ label: expect.any(String), command: "outbox run" }, {}],
+      remedies: [{ label: expect.any(String), command: "outbox run" }, {}, {}],
     },
   ]);
   expect(JSON.stringify(answer)).toContain('"command":"outbox run","verb":null,"terms":{}}');

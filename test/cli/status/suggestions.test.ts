@@ -1,6 +1,8 @@
 /** Pastes every command that `status`, `ls` and `show` suggest, each into a fresh copy of the state. */
 import { expect, setDefaultTimeout, test } from "bun:test";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { hostClock } from "../../../src/platform/host.ts";
+import { CRONTAB } from "../../docs/reader.ts";
 import { inProcess } from "../../support/in_process.ts";
 import type { Result } from "../../support/home.ts";
 import type { Workstation } from "../../support/workstation.ts";
@@ -13,10 +15,14 @@ const EDITOR = `echo '${JSON.stringify({ dispatch: COMMAND })}' >`;
 
 function type(place: Workstation, line: string): Promise<Result> {
   const args = (line.match(/'[^']*'|\S+/g) ?? []).map((word) => word.replaceAll("'", ""));
+  // A suggestion must not change the crontab of this machine.
+  mkdirSync(place.file("bin"), { recursive: true });
+  writeFileSync(place.file("bin/crontab"), CRONTAB, { mode: 0o700 });
+
   // `run` would not end by itself.
   return inProcess(line === "run" ? ["run", "--once"] : args, {
     cwd: place.home,
-    env: place.env({ EDITOR }),
+    env: place.env({ EDITOR, PATH: `${place.file("bin")}:/usr/bin:/bin` }),
     terminal: { stdout: true, stderr: true },
     clock: { ...hostClock, now: () => NOW },
   });

@@ -96,11 +96,13 @@ function withFault(fault: CommandFault): Partial<ExplainContext> {
   return { faultOf: () => noCommand(fault, EXPLAIN_CONTEXT) };
 }
 
+const FIRST_RUNNER = ["outbox run", "outbox service cron --install", "outbox service systemd"];
+
 describe("messages wait", () => {
   test.each<[string, Expected, Problem | undefined]>([
     [
       "for a runner",
-      ["lost", /^38 message.*no runner/, /due for 6h10m/, "outbox run", "outbox service systemd"],
+      ["lost", /^38 message.*no runner/, /due for 6h10m/, ...FIRST_RUNNER],
       waits(38, { ...ROW, next_attempt_at: NOW - 6 * H - 10 * M }, { deliverer: NOBODY }),
     ],
     [
@@ -236,7 +238,7 @@ describe("messages wait", () => {
     ],
     [
       "for a runner, although their time is over",
-      ["lost", /^2 message.*no runner/, /due for 9m/, "outbox run", "outbox service systemd"],
+      ["lost", /^2 message.*no runner/, /due for 9m/, ...FIRST_RUNNER],
       waits(
         2,
         { ...ROW, next_attempt_at: NOW - 9 * M, expires_at: NOW - M },

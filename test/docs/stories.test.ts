@@ -54,6 +54,8 @@ async function follow(reader: Reader, page: string, order?: readonly number[]) {
     .replace("base: 2s", "base: 12h25m, max: 2d, jitter: 0")
     .replace("retry_for: 3d", "max_attempts: 153")
     .replace("sleep 5", "outbox retry --failing --config ~/demo/outbox.yaml > /dev/null 2>&1")
+    // The job's report follows the first message within ntfy's `pace`, so it waits for cron.
+    .replace(/^30 2 .*\n```\n/m, "$&\n```sh\noutbox run --once\n```\n")
     // Cron runs a minute later.
     .replaceAll(/^outbox service cron --install[^]*?(?=^```)/gm, "$&outbox run --once\n");
   expect(text).not.toContain("https://");
@@ -83,13 +85,19 @@ test.each([
   reader.write("~/answered", "");
   reader.write("~/failing", "echo 'no repository' >&2; exit 10\n");
   const requests = await follow(reader, "README.md", order);
-  const [push, hook] = ["/TOPIC", "/hook"].map((path) => requests.find((it) => it.path === path));
-  expect([push, requests]).toMatchObject([{ headers: { title: "backup failed" } }, { length: 2 }]);
+  const [disk, push] = requests.filter(({ path }) => path === "/TOPIC");
+  const hook = requests.find(({ path }) => path === "/hook");
+  expect([push, requests]).toMatchObject([{ headers: { title: "backup failed" } }, { length: 3 }]);
+  expect(disk).toMatchObject({
+    headers: { title: "Disk" },
+    body: expect.stringMatching(/^Filesystem/),
+  });
   expect(push.body).toEndWith("\nno repository");
 
   // The first example keeps to its own database.
   expect(statuses(reader, "--config ~/demo/outbox.yaml")).toEqual(["alert delivered"]);
   expect(statuses(reader).toSorted()).toEqual([
+    "note delivered",
     "note delivered",
     "note pending",
     "revival_ping pending",
@@ -152,6 +160,7 @@ test.each([
 
   expect(statuses(reader, "--kind dead_letter")).toEqual(Array(2).fill("dead_letter delivered"));
   expect(parsed(read(reader, "~/requests.jsonl"))).toMatchObject([
+    { headers: { title: "Disk" } },
     { body: "refuse" },
     { path: "/TOPIC", body: expect.stringContaining("to other was dead-lettered") },
     { path: "/TOPIC", body: expect.stringContaining("work:0.0") },

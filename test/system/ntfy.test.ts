@@ -163,8 +163,9 @@ test("the README's lines work as printed, by hand and then under cron", async ()
   await using cron = startCron(ntfy, README_LINE, `${README_JOB}\n${blockBackup}`);
 
   await until(async () => (await ntfy.place.runLine("jobs")).includes("✗") || cron.hasEnded());
-  await until(async () => (await ntfy.place.listField("status")).includes("delivered"));
+  await until(() => ntfy.place.rows().filter(({ status }) => status === "delivered").length >= 2);
   expect(await ntfy.published()).toMatchObject([
+    { title: "Disk", message: expect.stringMatching(/^Filesystem/) },
     { title: "backup failed", message: expect.stringContaining("cp: cannot overwrite") },
   ]);
   expect(await ntfy.place.runLine("jobs")).toMatch(/^backup +failing .* ✓✗ {2}exit 1$/m);
@@ -185,11 +186,14 @@ test("under cron, the README's job reports its failure, recovery and absence acr
 
   await until(() => place.lines("job").length === 0 || cron.hasEnded());
   await place.sh("flock lock true"); // waits for the end of that run
-  expect(place.row(1).status).not.toBe("delivered");
+  expect(place.rows().map(({ status }) => status)).not.toContain("delivered");
 
   await ntfy.start(null);
-  await until(() => place.rows().filter(({ status }) => status === "delivered").length >= 3);
-  expect(await ntfy.published()).toMatchObject([
+  await until(() => place.rows().filter(({ status }) => status === "delivered").length >= 4);
+  // The README's first message has no ordering key, so it may arrive between the reports.
+  const published = await ntfy.published();
+  expect(published).toHaveLength(4);
+  expect(published.filter(({ title }) => title !== "Disk")).toMatchObject([
     { title: "backup failed", message: expect.stringMatching(/Exit code 3[^]*disk full$/) },
     { title: "backup recovered" },
     { title: "backup is overdue" },

@@ -38,6 +38,13 @@ class SmallDisk extends Phone {
     rmSync(join(this.disk, "filler"));
   }
 
+  /** Keeps the database open as a runner does, so that each write makes its log longer. */
+  keepOpen(): Database {
+    const db = new Database(this.database);
+    db.run("SELECT 1 FROM dispatch_outbox");
+    return db;
+  }
+
   async job() {
     return JSON.parse((await this.at(null, "jobs --json")).stdout);
   }
@@ -123,6 +130,7 @@ test("however little space is left, a failure is sent at once, and once", async 
   const ways = new Set<string>();
   for (let freeKib = 0; freeKib <= 240; freeKib += 8) {
     using phone = await new SmallDisk().begin();
+    using _ = phone.keepOpen();
     phone.isHurried = true;
     phone.fill(freeKib);
     const { stderr } = await phone.at(1, FAILS);
@@ -135,9 +143,8 @@ test("however little space is left, a failure is sent at once, and once", async 
 test("a report that can be neither claimed nor sent is tried again after 15 minutes", async () => {
   for (let freeKib = 0; freeKib <= 240; freeKib += 8) {
     using phone = await new SmallDisk().begin();
-    // The state file stays writable, so it knows of the stored report.
-    const jobs = join(phone.disk, "state/outbox/jobs");
-    mount("-t", "tmpfs", "-o", "mode=700", "tmpfs", jobs);
+    using _ = phone.keepOpen();
+    phone.isHurried = true;
     phone.setOffline(true);
     phone.fill(freeKib);
     if (!(await phone.at(1, FAILS)).stderr.includes("left pending")) continue;

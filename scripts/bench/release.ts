@@ -63,12 +63,22 @@ export async function againstRelease(place: Place, count: number): Promise<reado
   const { batch, settings } = backlog(place);
   const enqueue = (env = place.env): Side[] => both("enqueue", ENQUEUE, env);
   const idle = both("idle", ["run", "--once"]);
+  // The release gets the same settings without the event, which 0.11.0 refuses.
+  const watched = idle.map((side, at) => {
+    const config = place.file(`alerts-${at}.yaml`);
+    const alerts = { to: "me", on: ["dead_letter", ...(at === 0 ? ["runner_error"] : [])] };
+    const text = JSON.stringify({ dispatch: { notify_template: ["true"] }, alerts });
+    writeFileSync(config, text, { mode: 0o600 });
+    const env = { ...side.env, XDG_STATE_HOME: place.file("state") };
+    return { ...side, argv: [...side.argv, "--config", config], env };
+  });
   for (const sides of [enqueue(), both("idle", ENQUEUE), idle]) rounds(sides, 1); // the databases
   return [
     await compare("enqueue with settings", 1.03, count * 5, () => enqueue()),
     await compare("enqueue without settings", 1.03, count * 5, () => enqueue(noSettings)),
     await compare("enqueue on a terminal", 1.03, count * 5, () => enqueue(), onTerminal),
     await compare("an idle run --once", 1.05, count * 5, () => idle),
+    await compare("an idle run --once with runner_error", 1.05, count * 5, () => watched),
     await compare("run --once", 1.05, Math.ceil(count / 3), (round) => {
       rounds(both(`drain-${round}`, ["enqueue", "--batch", batch]), 1);
       return both(`drain-${round}`, ["run", "--once", "--config", settings]);

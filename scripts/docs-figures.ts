@@ -82,8 +82,8 @@ export function headlineFigures(): string {
     `- From a shell, \`outbox enqueue\` takes about ${enqueue} ms on SQLite.`,
     "- On PostgreSQL with 3 ms added to each sync, as on a network disk, 8 workers with 8 handlers of",
     `  about 20 ms finish ${ours} messages a second, or ${prefetching} with \`prefetch\`. The best peer,`,
-    `  graphile-worker, finishes ${peer}, or ${batched} with batching. If handlers do almost nothing, the`,
-    "  peers can be several times faster.",
+    `  graphile-worker, finishes ${peer}, or ${batched} with batching. The gap grows with spare CPU, and if`,
+    "  handlers do almost nothing, the peers can be several times faster.",
     `- With the same 3 ms, 16 producers beside a worker commit ${slow?.[0]} as many messages as with`,
     `  graphile-worker, and ${slow?.[1]} as many as with pg-boss. Without the delay, it is ${own?.[0]} and ${own?.[1]}.`,
   ].join("\n");

@@ -51,7 +51,10 @@ const LEFT: Readonly<Record<string, readonly (readonly [file: string, text: stri
   "docs/cron.md": [
     ["~/crontab.txt", " run --once"],
     ["~/asked.txt", "systemctl --user enable --now outbox.service"],
-    ["~/asked.txt", `sudo loginctl enable-linger ${Bun.spawnSync(["id", "-un"]).stdout}`],
+    [
+      "~/asked.txt",
+      `sudo loginctl enable-linger ${Bun.spawnSync(["id", "-un"]).stdout.toString()}`,
+    ],
     ["~/Library/LaunchAgents/outbox.plist", "<string>run</string>"],
   ],
   "docs/heartbeats.md": [

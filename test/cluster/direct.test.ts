@@ -30,12 +30,12 @@ async function teamIn(stack: AsyncDisposableStack) {
 
   return {
     phone,
-    async stop() {
+    stop: async () => {
       expect(await control("stop")).toBe(0);
       phone.isHurried = true;
     },
     // `restart` reuses the options of the last start, which include the port.
-    async start() {
+    start: async () => {
       expect(await control("restart")).toBe(0);
       phone.isHurried = false;
     },

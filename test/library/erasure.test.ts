@@ -19,7 +19,9 @@ async function mailbox(engine: (typeof ENGINES)[number]) {
     }
 
   using _ = output();
-  await outbox.drain({ mail: ({ body }) => Promise.reject(new Error(`no mailbox ${body.to}`)) });
+  await outbox.drain({
+    mail: ({ body }) => Promise.reject(new Error(`no mailbox ${String(body.to)}`)),
+  });
   return { ...app, outbox };
 }
 

@@ -27,7 +27,7 @@ const isSlow = ({ body }: Message): boolean => body.slow === true;
 
 function slowThenQuick(slow: number, quick: number, fields: (n: number) => object = one) {
   return Array.from({ length: slow + quick }, (_, n) => ({
-    kind: "job",
+    kind: "job" as const,
     body: { slow: n < slow },
     ...fields(n),
   }));

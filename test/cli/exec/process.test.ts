@@ -49,7 +49,8 @@ rareTest.each([
   ["an invalid switch", "OUTBOX_ALLOW_SHARED_DIR=perhaps"],
   ["an invalid tenant", `OUTBOX_TENANT_ID=${"x".repeat(65)}`],
   ["a damaged database", "umask 077; seq 999 > bad.db; OUTBOX_DB=bad.db"],
-])("with %s, the job runs, keeps its exit code, and outbox warns", async (_, setUp) => {
+])("with %s, the job runs, keeps its exit code, and outbox warns", async (name, setUp) => {
+  const warning = name === "a damaged database" ? /sent directly/ : /not (?:reported|sent now)/;
   using home = routed();
   const exiting = (code: number) =>
     home.sh(`${setUp} outbox exec -- sh -c 'echo ran; exit ${code}'`);
@@ -58,7 +59,7 @@ rareTest.each([
   expect(await exiting(3)).toEqual({
     code: 3,
     stdout: "ran\n",
-    stderr: expect.stringMatching(/not (?:reported|sent now)/),
+    stderr: expect.stringMatching(warning),
   });
 });
 

@@ -150,7 +150,9 @@ describe("a database with a newer schema", () => {
       place.sql(`UPDATE dispatch_schema SET version = ${SCHEMA_VERSION + 1}`);
       const before = files(place);
       const job = ["exec", "--", "sh", "-c", `echo ran; exit ${code}`];
-      const expected = { code, stdout: "ran\n", stderr: /reported: .*schema version.*upgrade/ };
+      const consequence = code === 0 ? "could not have been reported" : "directly, but not stored";
+      const stderr = new RegExp(`${consequence}: .*schema version.*upgrade`);
+      const expected = { code, stdout: "ran\n", stderr };
       await place.run(job, expected, {
         env: { XDG_STATE_HOME: place.file("state"), OUTBOX_DB: place.database },
       });

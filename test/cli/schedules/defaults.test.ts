@@ -28,7 +28,9 @@ test.each(["sqlite", "postgres"])(
     const addresses = ["note to me", "note to you", "tea to tea", "note to note"];
 
     const listed = await host.jsonInProcess(["schedules"]);
-    expect(listed.map(({ kind, deliver_to }) => `${kind} to ${deliver_to}`)).toEqual(addresses);
+    expect(listed.map(({ kind, deliver_to }) => [kind, deliver_to].join(" to "))).toEqual(
+      addresses,
+    );
 
     host.background("run");
     await until(() => new Set(host.lines("log")).size >= addresses.length);

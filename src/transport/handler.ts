@@ -154,7 +154,8 @@ function failureOf(thrown: unknown, report: Report, timeout: string | null): Out
 function refunded(failure: Outcome, how: Refund): Outcome {
   if (failure.kind !== "failed" || failure.throttled === true) return failure;
 
-  const error = "the worker was stopped, so the attempt is not counted";
+  const why = how === "at the back" ? "the call's signal was aborted" : "the worker was stopped";
+  const error = `${why}, so the attempt is not counted`;
   const waitMs = Math.min(failure.retryAfterMs ?? 0, RETRY_AFTER_LIMIT_MS);
   if (how === "at the back") return { kind: "snoozed", error, waitMs, isCutOff: true };
   return waitMs > 0

@@ -92,6 +92,50 @@ describe.each(ENGINES)("%s", (engine) => {
     expect(await outbox.drain({ job() {} })).toMatchObject({ delivered: 8 });
   });
 
+  const among = (count: number) => (n: number) => ownDestination(n % count);
+  rareTest.each([
+    ["prefetch, a destination each", 8, {}, { prefetch: 24 }, slowThenQuick(8, 12, ownDestination)],
+    ["prefetch, shared destinations", 8, {}, { prefetch: 24 }, slowThenQuick(16, 8, among(16))],
+    ["prefetch, one slot", 1, {}, { concurrency: 1, prefetch: 24 }, slowThenQuick(2, 2, among(4))],
+    ["a kind with one slot", 1, { concurrency: 1 }, {}, slowThenQuick(2, 2, among(2))],
+    ["a kind with two slots", 2, { concurrency: 2 }, {}, slowThenQuick(4, 4, among(4))],
+  ])("claims that cannot start do not lose their place (%s)", async (_, slots, job, more, all) => {
+    await using app = await application(engine);
+    using _logs = output();
+    const outbox = app.outbox({ job });
+    await outbox.enqueueMany(app.db, all);
+
+    for (let drains = 0; drains < 8; drains += 1) {
+      const limit = new AbortController();
+      let running = 0;
+      const handler = async (message: Message) => {
+        if (!isSlow(message)) return;
+        // The delay lets the drain go on claiming while its slots are full.
+        if ((running += 1) === slots) setTimeout(() => limit.abort(), 100);
+        await untilAborted(message);
+      };
+      await outbox.drain({ job: handler }, { ...more, signal: limit.signal, refund: true });
+    }
+
+    const delivered = await outbox.list({ status: "delivered" });
+    expect(delivered.length).toBe(all.filter(({ body }) => !body.slow).length);
+  });
+
+  rareTest("a drain with refund prefetches once an attempt has ended", async () => {
+    await using app = await application(engine);
+    using _ = output();
+    const outbox = app.outbox({ job: {} });
+    await outbox.enqueueMany(app.db, slowThenQuick(6, 1).toReversed());
+
+    const limit = new AbortController();
+    const options = { concurrency: 1, prefetch: 3, signal: limit.signal, refund: true };
+    const job = (message: Message) => isSlow(message) && untilAborted(message);
+    const drained = outbox.drain({ job }, options);
+    await until(async () => (await outbox.list({ status: "delivering" })).length === 4);
+    limit.abort();
+    expect(await drained).toMatchObject({ delivered: 1 });
+  });
+
   test("a message that deliver has refunded goes behind the backlog, and is logged beside a listener", async () => {
     await using app = await application(engine);
     using printed = output();

@@ -1,5 +1,5 @@
 /** Reads files and their metadata. */
-import type { Stats } from "node:fs";
+import type { Stats, StatsFs } from "node:fs";
 import { type FileFacts, type Files } from "./trust.ts";
 import { type User, usersIn } from "./users.ts";
 import { isDenied, OutboxError, refusedCode, refusedWords } from "../core/errors.ts";
@@ -63,12 +63,24 @@ export function users(): readonly User[] {
  */
 export function isFull(directory: string, neededBytes = (_size: number): number => 1): boolean {
   try {
-    const { bavail, bfree, blocks, bsize, files, ffree } = nodeFs().statfsSync(directory);
-    const free = process.getuid?.() === 0 ? bfree : bavail;
+    const disk = nodeFs().statfsSync(directory);
+    const { bavail, blocks, bsize, files, ffree } = disk;
+    const free = process.getuid?.() === 0 ? freeForRoot(disk) : bavail;
     return free * bsize < neededBytes(blocks * bsize) || (files > 0 && ffree === 0);
   } catch {
     return false;
   }
+}
+
+const EXT4 = 0xef53;
+
+/**
+ * Root may use reserved blocks, except those that ext4 keeps for itself: 2% of the device, and at
+ * most 4,096. `blocks` leaves out the journal, so on a small disk they can be up to 4% of that.
+ */
+function freeForRoot({ type, blocks, bfree, bavail }: StatsFs): number {
+  const unusable = type === EXT4 ? Math.min(blocks * 0.04, 4_096) : 0;
+  return Math.max(bavail, bfree - unusable);
 }
 
 /** Whether a file system is read-only. The system may have made it so after a disk error. */

@@ -1,8 +1,7 @@
 /** Opens or creates a SQLite file after checking its location. `open.ts` checks the schema. */
 import { OutboxError } from "../../core/errors.ts";
-import { tryStats } from "../../platform/files.ts";
-import { nodeFs } from "../../platform/system.ts";
 import type { DriverOption } from "./driver.ts";
+import { checkRoomToOpen, isReadableAlone } from "./file/full_disk.ts";
 import { isSound, plainSize, siteOf } from "./file/site.ts";
 import type { SqliteOpenOptions } from "./open.ts";
 import {
@@ -113,10 +112,11 @@ const PRAGMAS = [
 async function openAs(options: SqliteOpenOptions): Promise<Handle | null> {
   const { path, readOnly, lockTimeoutMs } = options;
   try {
+    checkRoomToOpen(path);
     if (readOnly === true) return await openReadOnly(path, lockTimeoutMs, options);
     return driverOf(options).open(path, "readwrite");
   } catch (error) {
-    if (options.readsOnFullDisk === true && isWholeWithoutLog(error, path))
+    if (options.readsOnFullDisk === true && isReadableAlone(error, path))
       return firstRead(driverOf(options).open(path, "immutable"), lockTimeoutMs);
     if (sqliteCode(error) === CANTOPEN) return null;
     throw await errorOf(error, path, options);
@@ -125,13 +125,6 @@ async function openAs(options: SqliteOpenOptions): Promise<Handle | null> {
 const READONLY = 8;
 const CANTOPEN = 14;
 const READONLY_ROLLBACK = READONLY | (3 << 8);
-const IOERR_SHMSIZE = 10 | (19 << 8);
-
-/** Whether a full disk has kept the files beside the database empty, so that it has every commit. */
-function isWholeWithoutLog(error: unknown, path: string): boolean {
-  if (!(error instanceof OutboxError) || extendedCode(error.cause) !== IOERR_SHMSIZE) return false;
-  return tryStats(`${nodeFs().realpathSync(path)}-wal`)?.size === 0;
-}
 
 /**
  * Opens a database for reading. SQLite needs the `-wal` and `-shm` files of a WAL database even

@@ -104,6 +104,15 @@ test.each(FAULTS)("on a disk that %s, a success ends a failure in the list", asy
   expect(await phone.job()).toMatchObject({ state: "ok", in_status: false });
 });
 
+test("a success counts even if its run has another TMPDIR than the marks", async () => {
+  using phone = await new SmallDisk().begin();
+  mount("-o", "remount,ro", phone.disk);
+  await phone.at(1, FAILS);
+  mount("-o", "remount,rw", phone.disk);
+  await phone.at(2, SUCCEEDS, { env: { TMPDIR: phone.home } });
+  expect(await phone.job()).toMatchObject({ state: "ok" });
+});
+
 test("status names a monthly job that has failed on a full disk", async () => {
   using phone = await new SmallDisk().begin();
   phone.fill();

@@ -65,9 +65,10 @@ export class RunnerWatch implements RunnerObserver {
     await this.check(sources, states);
   }
 
-  /** Call it with the error that has ended the runner. */
+  /** Call it with the error that has ended the runner. On a terminal, that may be a mere typo. */
   async failed(error: unknown): Promise<void> {
     await this.checking;
+    if (this.deps.isWatched) return;
     await this.withAlerts((alerts, loaded) => alerts.reportError(loaded, error));
   }
 

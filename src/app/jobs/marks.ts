@@ -30,7 +30,11 @@ export class JobMarks {
   failingSince(fromFile: JobState): number | undefined {
     const { marks } = this;
     const marked = marks.get("failing");
-    if (marked !== undefined || fromFile.failingSince === undefined) return marked;
+    // A run with another TMPDIR does not see the mark, and so cannot clear it.
+    const isCurrent = marked !== undefined && marked >= (fromFile.lastSuccess?.endedAt ?? 0);
+    if (isCurrent) return marked;
+
+    if (fromFile.failingSince === undefined) return undefined;
     return marks.get("succeeded") === undefined ? fromFile.failingSince : undefined;
   }
 

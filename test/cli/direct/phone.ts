@@ -57,10 +57,10 @@ export class Phone extends Workstation {
   }
 
   /** Runs a line in this process, at this minute or else the present one. */
-  at(minute: number | null, line: string, more: { env?: object; stop?: AbortSignal } = {}) {
+  at(minute: number | null, line: string, more: Partial<Parameters<typeof inProcess>[1]> = {}) {
     this.minute = minute ?? this.minute;
     const env = this.env(more.env);
-    return inProcess(line.split(" "), { cwd: this.home, env, clock: this.clock, stop: more.stop });
+    return inProcess(line.split(" "), { ...more, cwd: this.home, env, clock: this.clock });
   }
 
   /** Runs a line at each minute, and returns the minutes at which a message arrived. */

@@ -179,6 +179,21 @@ rareTest("a source that has left the settings raises the alert", async () => {
   expect(phone.news()).toMatchObject([{ error: 'unknown source "shop"' }]);
 });
 
+rareTest("a mistyped command on a terminal raises none", async () => {
+  using phone = await withRunner();
+  for (const minute of [1, DAY])
+    await phone.at(minute, `${RUN} --source shop`, { terminal: { stderr: true } });
+  expect(phone.lines("tries")).toEqual([]);
+});
+
+rareTest("a database that refuses the messages of schedules raises the alert", async () => {
+  using phone = await withRunner({ schedules: { tick: { every: "1m", kind: "note" } } });
+  phone.sql(
+    `CREATE TRIGGER no BEFORE INSERT ON dispatch_outbox BEGIN SELECT RAISE(ABORT, 'no'); END`,
+  );
+  expect(await phone.minutesHeard([2, 6, 7], RUN)).toEqual([7]);
+});
+
 rareTest("a long lock raises the alert once a hold has ended", async () => {
   using phone = await withRunner();
   await phone.at(0, "hold --to me --for 10m");

@@ -10,14 +10,30 @@ export function machineId(): string | null {
 }
 
 /**
+ * Tells machines apart as `machineId` does, without the keyed hash, which takes 1% of an idle run.
+ * The value is confidential, so store only a hash of it.
+ */
+export function privateMachineId(): string | null {
+  if (process.platform === "darwin") return machineId();
+  return linuxIdentity(readText)?.join(" ") ?? null;
+}
+
+export function linuxMachineId(read: (path: string) => string | null): string | null {
+  const identity = linuxIdentity(read);
+  return identity && hashed(Buffer.from(identity[0], "hex"), identity[1]);
+}
+
+/**
  * Clones and containers of one image can have the same /etc/machine-id, so /etc/hostname counts
  * too. It has the name that an administrator or a container engine set, which DHCP leaves alone.
  */
-export function linuxMachineId(read: (path: string) => string | null): string | null {
+function linuxIdentity(
+  read: (path: string) => string | null,
+): readonly [id: string, staticName: string] | null {
   // In an image that has not booted yet, the file is empty or says "uninitialized".
   const id = read("/etc/machine-id")?.trim() ?? "";
   if (!/^[\da-f]{32}$/i.test(id)) return null;
-  return hashed(Buffer.from(id, "hex"), read("/etc/hostname")?.trim() ?? "");
+  return [id, read("/etc/hostname")?.trim() ?? ""];
 }
 
 /** `int gethostuuid(uuid_t id, const struct timespec *wait)`, which returns 0 on success. */

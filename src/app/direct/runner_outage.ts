@@ -5,7 +5,7 @@
 import { uptimeOf } from "../../core/clock.ts";
 import { sha256 } from "../../platform/hash.ts";
 import { hostName } from "../../platform/host.ts";
-import { machineId } from "../../platform/machine_id.ts";
+import { privateMachineId } from "../../platform/machine_id.ts";
 import { orNull } from "../../platform/system.ts";
 import type { Context } from "../context.ts";
 import { namedDatabase } from "../database/databases.ts";
@@ -37,7 +37,7 @@ export class RunnerOutage {
   /** Runners with other settings or databases, or on another host of this home, have their own. */
   constructor(context: Context) {
     // A laptop's name can change with the very network that has cut it off from its server.
-    const host = machineId() ?? hostName();
+    const host = privateMachineId() ?? hostName();
     const database = orNull(() => namedDatabase(context));
     const runner = ["runner", host, settingsPath(context), database, context.source];
     this.marks = new Marks(runner, context);

@@ -2,7 +2,7 @@
  * Keeps a private copy of a runner's last valid settings while they ask for `runner_error`. It is
  * used for one thing: the alert that the present settings are invalid.
  */
-import * as v from "valibot";
+import { parseOrText } from "../../core/json.ts";
 import { sha256 } from "../../platform/hash.ts";
 import { nodeFs, orNull } from "../../platform/system.ts";
 import { homeOf, namedFile, placeOf, stateDirectory, userFile } from "../../settings/file.ts";
@@ -34,7 +34,7 @@ export function keepCopy(context: Context, { file, text, settings }: Loaded): vo
     return;
   }
 
-  const kept = readCopy(context);
+  const kept = readCopy(path, context);
   if (kept?.file === file && kept.text === text) return;
   const hint = "invalid settings will raise no alert, or one that follows older settings";
   writeStateFile(path, { file, text } satisfies Copy, context, hint);
@@ -42,7 +42,7 @@ export function keepCopy(context: Context, { file, text, settings }: Loaded): vo
 
 /** Returns null if there is no copy, or if it is invalid in this environment. */
 export async function lastValidSettings(context: Context): Promise<Loaded | null> {
-  const copy = readCopy(context);
+  const copy = readCopy(copyPath(context), context);
   if (copy === null) return null;
 
   const { env } = context;
@@ -54,11 +54,10 @@ export async function lastValidSettings(context: Context): Promise<Loaded | null
 }
 
 /** The copy names commands, so it must be as safe from other users as the original. */
-function readCopy(context: Context): Copy | null {
-  const schema = v.object({ file: v.string(), text: v.string() });
-  return orNull(() =>
-    v.parse(schema, JSON.parse(readTrusted(copyPath(context), context.uid).text)),
-  );
+function readCopy(path: string, { uid }: Context): Copy | null {
+  const content = orNull(() => readTrusted(path, uid).text) ?? "";
+  const { file, text } = Object(parseOrText(content)) as Record<string, unknown>;
+  return typeof file === "string" && typeof text === "string" ? { file, text } : null;
 }
 
 function copyPath(context: Context): string {

@@ -4,6 +4,7 @@ import { expect, test } from "bun:test";
 import { mkdirSync, readdirSync, rmSync, statfsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { DAY, HOUR, Phone } from "../cli/direct/phone.ts";
+import { hostIn, idOf } from "../fixtures/system/hosts.ts";
 import { until } from "../support/workstation.ts";
 
 const RUN = "run --once";
@@ -178,6 +179,46 @@ test("an idle runner that has the database open notices a full disk", async () =
 
   expect(await running).toMatchObject({ code: 0 });
   expect(phone.news()).toMatchObject([{ error: expect.stringContaining("the disk is full") }]);
+});
+
+test("runs that succeed on a full disk still raise the alert", async () => {
+  using phone = await new SmallDisk().begin();
+  // After the checkpoint, their commits fit into the space that the log already has.
+  using db = phone.keepOpen();
+  await phone.enqueue({ not_before: "2031-01-01T00:00:00Z", body: { text: "x".repeat(300_000) } });
+  db.run("PRAGMA wal_checkpoint(RESTART)");
+  phone.fill();
+
+  for (const minute of [1, 6]) expect(await phone.at(minute, RUN)).toMatchObject({ code: 0 });
+  expect(phone.news()).toMatchObject([{ error: `database ${phone.database}: the disk is full` }]);
+});
+
+test("runs that succeed on a read-only mount still raise the alert", async () => {
+  using phone = await new SmallDisk().begin();
+  // The files stay writable, like those that a runner had open before the mount changed.
+  for (const file of ["", "-wal", "-shm"].map((suffix) => phone.database + suffix)) {
+    writeFileSync(file, "", { flag: "a", mode: 0o600 });
+    mount("--bind", file, file);
+  }
+  mount("-o", "remount,bind,ro", phone.disk);
+
+  for (const minute of [1, 6]) expect(await phone.at(minute, RUN)).toMatchObject({ code: 0 });
+  expect(phone.news()).toMatchObject([{ error: expect.stringContaining("is read-only") }]);
+});
+
+test("an outage belongs to its machine, under any host name", async () => {
+  using phone = new Phone();
+  const [laptop, other] = [hostIn(phone, { id: idOf("1") }), hostIn(phone, { id: idOf("2") })];
+  const outages = () => phone.stateFiles().filter((file) => file.endsWith("-began"));
+  await laptop("home", `outbox ${RUN}`);
+  phone.corrupt();
+  await laptop("home", `outbox ${RUN}`);
+  phone.repair();
+
+  await other("home", `outbox ${RUN}`);
+  expect(outages()).toHaveLength(1);
+  await laptop("cafe", `outbox ${RUN}`);
+  expect(outages()).toEqual([]);
 });
 
 test("without a free inode, the marks go to the temporary directory", async () => {

@@ -29,8 +29,8 @@ async function corrupted(settings = {}): Promise<Phone> {
 }
 
 /** The database stays readable. */
-function lock(phone: Phone): Database {
-  const db = new Database(phone.database);
+function lock(phone: Phone, path = phone.database): Database {
+  const db = new Database(path);
   db.run("BEGIN IMMEDIATE");
   phone.isHurried = true;
   return db;
@@ -204,6 +204,13 @@ rareTest("a long lock raises the alert once a hold has ended", async () => {
   expect(await phone.minutesHeard([20], RUN)).toEqual([]);
   await phone.at(21, RUN);
   expect(phone.news()).toMatchObject([{ error: expect.stringContaining("write lock") }]);
+});
+
+rareTest("a hold in the source that has failed applies too", async () => {
+  using phone = await withRunner({ sources: { shop: "~/shop.db" } });
+  await phone.at(0, "hold --source shop --to me --for 10m");
+  using _ = lock(phone, phone.file("shop.db"));
+  expect(await phone.minutesHeard([1, 6, 21], RUN)).toEqual([21]);
 });
 
 rareTest("a database that refuses every outcome raises the alert", async () => {

@@ -101,7 +101,7 @@ describe.each(ENGINES)("%s", (engine) => {
     ["a kind with two slots", 2, { concurrency: 2 }, {}, slowThenQuick(4, 4, among(4))],
   ])("claims that cannot start do not lose their place (%s)", async (_, slots, job, more, all) => {
     await using app = await application(engine);
-    using _logs = output();
+    using printed = output();
     const outbox = app.outbox({ job });
     await outbox.enqueueMany(app.db, all);
 
@@ -119,6 +119,7 @@ describe.each(ENGINES)("%s", (engine) => {
 
     const delivered = await outbox.list({ status: "delivered" });
     expect(delivered.length).toBe(all.filter(({ body }) => !body.slow).length);
+    expect(printed.logs).toHaveLength(8 * slots);
   });
 
   rareTest("a drain with refund prefetches once an attempt has ended", async () => {

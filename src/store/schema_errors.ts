@@ -11,6 +11,16 @@ export function needsMigration(path: string, feature: string): OutboxError {
   );
 }
 
+/** The refusal in an application's transaction, where the database's path is not known. */
+export function schemaLacksMode(): OutboxError {
+  return new OutboxError(
+    "settings",
+    "keep_while_unfinished requires a newer schema; nothing was enqueued",
+    "call outbox.install() or run `outbox migrate`, as the schema owner",
+    { about: { is: "older" } },
+  );
+}
+
 export function missingVersion(path: string): OutboxError {
   const command = `outbox migrate --db ${quoted(path)}`;
   return new OutboxError(

@@ -8,9 +8,11 @@ export interface EnqueueRequest {
     readonly dedup_key?: string | null | undefined;
     /**
      * What happens when another message holds the dedup key. `keep` (the default) returns that
-     * message. `replace` enqueues this one and withdraws the older one if it is still waiting.
+     * message. `keep_while_unfinished` returns it only while it is pending or running, and otherwise
+     * enqueues this one. `replace` enqueues this one and withdraws the older one if it is still
+     * waiting.
      */
-    readonly on_duplicate?: "keep" | "replace" | null | undefined;
+    readonly on_duplicate?: "keep" | "keep_while_unfinished" | "replace" | null | undefined;
     /** A message that was enqueued at least this many seconds ago no longer counts as a duplicate. */
     readonly dedup_window_seconds?: number | null | undefined;
     /** Messages with the same key are sent one after the other, in the order of their commits. */
@@ -49,10 +51,11 @@ export interface CheckedRequest extends MessageOrigin {
     readonly body: string;
     readonly dedup_key: string | null;
     /**
-     * Which unfinished messages this one replaces: those with its dedup key, or the other revival
-     * pings of its seat.
+     * Which messages this one replaces. `key`: the unfinished ones with its dedup key. `seat`: the
+     * other revival pings of its seat. `finished`: the holder of its dedup key, if that has ended or
+     * is pending past its expiry; this is `keep_while_unfinished`.
      */
-    readonly replaces?: "key" | "seat" | undefined;
+    readonly replaces?: "key" | "seat" | "finished" | undefined;
     readonly dedup_window_seconds?: number | undefined;
     readonly ordering_key: string | null;
     readonly ack_required: boolean;

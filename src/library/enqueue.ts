@@ -1,4 +1,4 @@
-/** Enqueues the messages of `createOutbox` in the application's transaction. */
+/** Enqueues the messages of `OutboxClient` in the application's transaction. */
 import type { Answer } from "../core/dispatch.ts";
 import { OutboxError } from "../core/errors.ts";
 import type { CheckedRequest } from "../core/request.ts";

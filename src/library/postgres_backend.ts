@@ -1,4 +1,4 @@
-/** Connects `createOutbox` to the application's PostgreSQL database. */
+/** Connects `OutboxClient` to the application's PostgreSQL database. */
 import { SCRAPE_TIMEOUT_MS } from "../app/status/source_metrics.ts";
 import { invariant, OutboxError } from "../core/errors.ts";
 import { migrationLine } from "../diagnostics/pending_migration.ts";

@@ -1,4 +1,4 @@
-/** Connects `createOutbox` to the application's SQLite database. */
+/** Connects `OutboxClient` to the application's SQLite database. */
 import { OutboxError } from "../core/errors.ts";
 import { openStore, watchDatabase } from "../store/open.ts";
 import { cancelKey, cancelKeyThrough } from "../store/sqlite/cancel_by_key.ts";

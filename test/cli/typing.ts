@@ -75,6 +75,7 @@ export const TYPED: readonly (readonly [line: string, words: readonly string[]])
   ["outbox ls --reason max\t", ["ls", "--reason", "max_attempts"]],
   ["outbox ls --source s\t", ["ls", "--source", "shop"]],
   ["outbox enqueue --on-duplicate f\t", ["enqueue", "--on-duplicate", "fail"]],
+  ["outbox enqueue --on-duplicate keep_\t", ["enqueue", "--on-duplicate", "keep_while_unfinished"]],
   ["outbox backup my\t", ["backup", "my file"]],
   ['outbox backup "my\t', ["backup", "my file"]],
   ["outbox backup odd\t", ["backup", ODD]],

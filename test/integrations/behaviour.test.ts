@@ -24,6 +24,7 @@ test.each([
   "attempts",
   "kind_expiry",
   "cancel_by_key",
+  "one_per_key",
   "strict",
   "kind_destination",
   "monitoring",

@@ -65,7 +65,7 @@ const time = fc.oneof(
 );
 const keyed = fc.record({
   dedup_key: fc.oneof(name, fc.nat(99).map(String)),
-  on_duplicate: rarely(fc.constant("replace")),
+  on_duplicate: rarely(fc.constantFrom("replace", "keep_while_unfinished")),
   dedup_window_seconds: rarely(fc.constantFrom(1, 1_000)),
 });
 const anyMessage = fc

@@ -52,7 +52,7 @@ const dedup_key = fc.constantFrom(..."abcdefghAé".split(""));
 const dedup = fc.oneof(
   { weight: 10, arbitrary: fc.constant({}) },
   { weight: 30, arbitrary: fc.record({ dedup_key }) },
-  fc.record({ dedup_key, on_duplicate: fc.constant("replace") }),
+  fc.record({ dedup_key, on_duplicate: fc.constantFrom("replace", "keep_while_unfinished") }),
   fc.record({ dedup_key, dedup_window_seconds: fc.constant(5) }),
 );
 const batch = fc.array(fc.tuple(fields, dedup), { minLength: 2, maxLength: 8 });

@@ -81,6 +81,19 @@ test("an enqueue role replaces only its own messages by key", async () => {
   expect(await statusOf(second)).toBe("expired");
 });
 
+test("keep_while_unfinished follows the holder of any role, and ends only an expired one", async () => {
+  const single = { dedup_key: hex(), replaces: "finished" };
+  const expired = await enter(shop, { ...single, expires_at: 1 });
+  const holder = await enter(blog, { ...single, ack_token: hex() });
+  expect(await statusOf(expired)).toBe("expired");
+  expect(await enter(shop, single)).toMatchObject({ id: holder.id, ack_token: null, differs: [] });
+
+  await host.runLine(`cancel ${holder.id}`);
+  await using db = new Session(asUser(shop, schema.address));
+  const options = { dedup_key: single.dedup_key, on_duplicate: "keep_while_unfinished" };
+  expect(await callEnqueue(db, options)).toMatchObject({ outcome: "created" });
+});
+
 test("an enqueue role replaces only its own pings for a seat", async () => {
   const ping = (role: string): Promise<Answer> =>
     enter(role, { kind: "revival_ping", dedup_key: hex(), replaces: "seat" });

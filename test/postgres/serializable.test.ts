@@ -11,6 +11,7 @@ test.each([
   "ordering_key => $key",
   "dedup_key => $key, ordering_key => $key, id => md5($key)",
   "dedup_key => $key, on_duplicate => 'replace'",
+  "dedup_key => $key, on_duplicate => 'keep_while_unfinished'",
   "dedup_key => $key, dedup_window_seconds => 60",
 ])("overlapping transactions with distinct keys all commit: %s", async (options) => {
   // Statistics that other tests leave in a shared schema can lead the planner to a wider index.

@@ -37,6 +37,8 @@ export interface Flag {
   readonly description: string;
   /** The placeholder for a string flag's value: `JSON`. */
   readonly valueHint?: string;
+  /** The values of a flag whose placeholder has no room to list them. */
+  readonly choices?: readonly string[];
   /** The heading under which help lists the flag. Defaults to "Flags". */
   readonly group?: string;
   /** The flag may be repeated. */

@@ -42,10 +42,11 @@ export const MEANINGS: Readonly<Record<string, string>> = {
   replaced: "Superseded by a newer message",
 };
 
-export function offerOf(name: string, { valueHint }: Flag): CompletionOffer {
+export function offerOf(name: string, { valueHint, choices }: Flag): CompletionOffer {
+  if (choices !== undefined) return choices;
   if (valueHint === undefined) return null;
   if (name === "source" || name === "into") return "sources";
-  // A placeholder such as `keep|fail` lists all values.
+  // A placeholder such as `delivered|acked` lists all values.
   return valueHint.includes("|") ? valueHint.split("|") : (BY_PLACEHOLDER[valueHint] ?? null);
 }
 

@@ -92,7 +92,8 @@ export function wrongValue(
 
 /** Returns why a flag's value is invalid, or null. A warning about a time counts as an error. */
 function valueError(command: Command, name: string, value: string, io: Io): OutboxError | null {
-  const { valueHint = "", group } = flagOf(command, name) ?? {};
+  const { valueHint = "", group, choices } = flagOf(command, name) ?? {};
+  const allowed = /^[a-z]+\|/.test(valueHint) ? valueHint.split("|") : choices;
   return errorOf(() => {
     // `--newer-than 1` must not become every message since 1970.
     if (valueHint === "DURATION" || (valueHint === "TIME" && /^[\d.]{1,8}$/.test(value)))
@@ -107,8 +108,8 @@ function valueError(command: Command, name: string, value: string, io: Io): Outb
     if (valueHint === "N" && !/^\d{1,9}$/.test(value)) refuse(`--${name} requires a number`);
     if (valueHint === "JSON" && value.trim() !== "null" && objectProblem(value) !== null)
       refuse(`--${name} requires a JSON object`);
-    if (/^[a-z]+\|/.test(valueHint) && !valueHint.split("|").includes(value))
-      refuse(`--${name} requires one of ${valueHint.replaceAll("|", ", ")}`);
+    if (allowed !== undefined && !allowed.includes(value))
+      refuse(`--${name} requires one of ${allowed.join(", ")}`);
   });
 }
 

@@ -49,7 +49,7 @@ const URGENT =
   "to get past the quiet hours of a destination, use another --to";
 const RETRIES = "the settings max_attempts, retry_for and backoff under dispatch control retries";
 const TIMEOUT = "the setting dispatch.timeout limits how long an attempt runs";
-const REPLACE = "it needs --dedup-key, which on its own stays taken after the delivery";
+const NEEDS_KEY = "it needs --dedup-key, which on its own stays taken after the delivery";
 const ONE_AT_A_TIME = "the setting dispatch.per_destination limits its simultaneous attempts";
 const TUNING = "the settings control concurrency, backoff and logging";
 const REQUEST = "a route in the settings describes the request";
@@ -233,7 +233,8 @@ export const FLAGS = table(SAME_FLAGS, [
   ["last latest head", "--limit|--since"],
   ["a A all", "--all|--limit 0"],
   ["key id unique fifo", "--dedup-key|--ordering-key"],
-  ["job-key job-key-mode singleton-key", "--on-duplicate replace", REPLACE],
+  ["job-key job-key-mode", "--on-duplicate replace", NEEDS_KEY],
+  ["singleton singleton-key exclusive", "--on-duplicate keep_while_unfinished", NEEDS_KEY],
   ["singleton-seconds", "--dedup-window"],
   ["group queue-name", "--to", ONE_AT_A_TIME],
   ["retries retry max-retries", "--max-attempts|--retry-for"],

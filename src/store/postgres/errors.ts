@@ -23,7 +23,7 @@ export const OWN_CONNECTIONS =
   'outbox opens its own connections, which a SET ROLE in pool.on("connect") does not reach; ' +
   'set the role with the pool option `options: "-c role=NAME"`';
 
-const POOL_TLS = "check the TLS options of the pool or client that you passed to createOutbox()";
+const POOL_TLS = "check the TLS options of the pool or client that you passed to OutboxClient";
 
 const AWAY: Meaning = {
   codes: /^(?:08|57P|25P0[34]|53300)/,
@@ -112,7 +112,7 @@ const MEANINGS: readonly Meaning[] = [
     what: "rejected the login",
     hint: "check the user name and password (settings file, PGPASSWORD or ~/.pgpass)",
     libraryHint:
-      "check the user and password of the pool or client that you passed to createOutbox()",
+      "check the user and password of the pool or client that you passed to OutboxClient",
   },
   {
     codes: /^42501/,

@@ -122,7 +122,7 @@ async function stateOf(db: Queries, address: string): Promise<SchemaState | null
     "io",
     `database ${address}: schema "${db.schema}" is used by another application (found ${names[0]})`,
     "choose another schema with ?schema=NAME in the connection URL",
-    { libraryHint: "choose another schema with the schema option of createOutbox()" },
+    { libraryHint: "choose another schema with the schema option of OutboxClient" },
   );
 }
 

@@ -8,6 +8,7 @@ import { sh, Workstation } from "../../support/workstation.ts";
 const ENQUEUE = ["enqueue", "--kind", "beat", "--to", "me", "--quiet"];
 const KEYED = [...ENQUEUE, "--dedup-key", "k"];
 const REPLACE = ["--on-duplicate", "replace"];
+const WHILE_UNFINISHED = ["--on-duplicate", "keep_while_unfinished"];
 
 function workstation(): Workstation {
   return new Workstation().settings({ dispatch: { notify_template: sh("true") } });
@@ -33,6 +34,30 @@ test("a batch applies the flags to lines with a key, unless a line overrides the
   const stdin = '{"dedup_key":"k"}\n{}\n{"dedup_key":"k"}\n{"dedup_key":"k","on_duplicate":"keep"}';
   await place.runInProcess([...ENQUEUE, ...REPLACE, "--batch", "-"], {}, { stdin });
   expect(statuses(place)).toBe("expired pending pending");
+});
+
+test("keep_while_unfinished sends again once the message has finished", async () => {
+  using place = workstation();
+  const single = [...KEYED, ...WHILE_UNFINISHED];
+  for (const more of [["--now"], ["--now"], [], []]) await place.runInProcess([...single, ...more]);
+  await place.runInProcess([...single, "--now"], { stderr: /not sent now/ });
+  expect(statuses(place)).toBe("delivered delivered pending");
+});
+
+test("keep_while_unfinished applies to each destination, and to the lines of a batch", async () => {
+  using place = workstation();
+  const fanout = [...KEYED, ...WHILE_UNFINISHED, "--to", "you"];
+  await place.runInProcess(fanout);
+  await place.runLine("cancel --to you");
+  await place.runInProcess(fanout);
+  expect(statuses(place)).toBe("pending expired pending");
+
+  const batch = (stdin: string, flags: string[]) =>
+    place.runInProcess([...ENQUEUE, ...flags, "--batch", "-"], {}, { stdin });
+  await batch('{"dedup_key":"b"}\n{}\n{"dedup_key":"b"}', WHILE_UNFINISHED);
+  await place.drain();
+  await batch('{"dedup_key":"b","on_duplicate":"keep_while_unfinished"}\n'.repeat(2), []);
+  expect(statuses(place)).toBe("delivered expired delivered delivered delivered pending");
 });
 
 test("a window warns if it outlasts retention, and combines with fail", async () => {
@@ -62,6 +87,8 @@ test("revive --reset-in --replace moves the ping", async () => {
 
 test.each<[string[], RegExp]>([
   [[...ENQUEUE, ...REPLACE], /--dedup-key/],
+  [[...ENQUEUE, ...WHILE_UNFINISHED], /keep_while_unfinished requires --dedup-key/],
+  [[...KEYED, "--on-duplicate", "keep-while-unfinished"], /use keep, keep_while_unfinished/],
   [[...ENQUEUE, "--dedup-window", "1h"], /--dedup-key/],
   [[...KEYED, "--dedup-window", "0"], /--dedup-window/],
   [["revive", "a", "--reset-in", "1h", "--reset-epoch", "0"], /--reset-in/],

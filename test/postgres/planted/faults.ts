@@ -25,6 +25,18 @@ export const FAULTS: readonly Fault[] = [
     foundBy: ["postgres/interleavings.test.ts", "postponed just after it was chosen"],
   },
   {
+    name: "keep_while_unfinished takes the key from a running message",
+    text: "ELSE status <> 'delivering' END",
+    becomes: "ELSE true END",
+    foundBy: ["store/key_bursts.test.ts", "READ COMMITTED"],
+  },
+  {
+    name: "keep_while_unfinished leaves an expired holder to the runners",
+    text: "IF held.is_expired THEN",
+    becomes: "IF false THEN",
+    foundBy: ["store/contract/while_unfinished.test.ts", "once it is past its expiry"],
+  },
+  {
     name: "a claim gives every kind the default lease",
     text: "t.now + outbox.lease_of(t, kind)",
     becomes: "t.now + coalesce(t.fallback_s, outbox.lease_of(t, kind))",

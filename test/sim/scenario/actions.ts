@@ -26,6 +26,7 @@ export interface Letter {
   readonly to: "seat" | "desk" | "door" | "gate";
   readonly max: number;
   readonly key?: "k" | "l";
+  /** The key `b` is enqueued with `keep_while_unfinished`. */
   readonly dedup?: "a" | "b";
   /** Whether it replaces the previous such letter of its kind and destination. */
   readonly replaces?: boolean;

@@ -115,7 +115,7 @@ export function requestOf(host: SimulatedHost, letter: Letter): CheckedRequest {
     ordering_key: key,
     ...(replaces === true
       ? { dedup_key: `latest ${kind} ${to}`, on_duplicate: "replace" }
-      : { dedup_key: dedup }),
+      : { dedup_key: dedup, on_duplicate: dedup === "b" ? "keep_while_unfinished" : "keep" }),
     ack_required: ack,
     ...(delayS === undefined ? {} : { not_before: due }),
     // A message that has expired already gets no delay.

@@ -103,13 +103,23 @@ export function createChecker(
     if (what !== null) accuse(`${about}: ${what}`);
   };
 
+  /** The rows whose key `keep_while_unfinished` has taken. An operator may still retry them. */
+  const formerHolders = new Set<number>();
+  const mayGiveUpKey = (row: Row): boolean =>
+    row.dedup_key === "b" &&
+    (isOver(row) || (row.status === "pending" && (row.expires_at ?? Infinity) <= clock.now()));
+
   const enter = (row: Row): void => {
     const twin = [...state.rows.values()].find(
-      ({ dedup_key }) =>
-        dedup_key !== null && dedup_key === row.dedup_key && replaceKeyOf(row) === null,
+      ({ seq, dedup_key }) =>
+        dedup_key !== null &&
+        dedup_key === row.dedup_key &&
+        replaceKeyOf(row) === null &&
+        !formerHolders.has(seq),
     );
+    if (twin !== undefined && mayGiveUpKey(twin)) formerHolders.add(twin.seq);
     // `revivals` knows when a ping may take the key of another.
-    if (twin !== undefined && row.kind !== REVIVAL)
+    else if (twin !== undefined && row.kind !== REVIVAL)
       accuse(`row ${row.seq} has the dedup key of row ${twin.seq}`);
     if (row.status !== "pending" || row.attempt !== 0)
       accuse(`row ${row.seq} entered as ${row.status}, attempt ${row.attempt}`);

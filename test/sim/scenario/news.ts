@@ -73,7 +73,7 @@ export class NewsDesk {
     }
     for (const { was, is } of withdrawnIn(transaction)) {
       const heir = rows.values().find(({ id }) => id === is.replaced_by);
-      if (heir?.kind === REVIVAL) this.inherit(heir, was, clock.now());
+      if (heir?.kind === REVIVAL || heir?.dedup_key === "b") this.inherit(heir, was, clock.now());
     }
     for (const { was, is } of moves) {
       const news = this.of(is);

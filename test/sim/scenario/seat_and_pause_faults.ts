@@ -35,7 +35,7 @@ export const SEAT_AND_PAUSE_FAULTS: readonly Fault[] = [
   },
   {
     name: "a reset that moves back leaves its seat without a ping",
-    edits: [[DEDUP, "&& !isResetBack", ""]],
+    edits: [[DEDUP, "|| isResetBack", ""]],
     theme: "seats",
     check: "revival",
     scenario: "7",

@@ -1,4 +1,4 @@
-/** The signatures and the table of types in docs/reference/api.md, read from types/. */
+/** The signatures and the table of types in the reference of the library, read from types/. */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -14,13 +14,30 @@ import { table } from "./docs-sections.ts";
 
 const root = join(import.meta.dir, "..");
 
-/** The interfaces whose methods have headings, and what the page calls their objects. */
+/** The types whose methods have headings, and what the page calls their objects. */
 const OBJECTS: Readonly<Record<string, string>> = {
-  Outbox: "outbox",
+  OutboxClient: "outbox",
   OutboxInbox: "outbox.inbox",
-  Worker: "worker",
-  TenantMessages: "tenant",
+  ClientWorker: "worker",
+  ClientTenant: "tenant",
 };
+
+/** The older forms that work on both engines. They have rows in a table, and no signatures. */
+export const OLDER_FORMS: readonly string[] = [
+  "createOutbox",
+  "withDeliver",
+  "cancelByKey",
+  "attempts",
+  "circuits",
+  "prometheusMetrics",
+  "forTenant",
+  "workerHealth",
+];
+
+/** The functions that need SQLite are those whose first parameter is its `Database`. */
+const NEEDS_SQLITE = /^\w+\( ?db: Database\b/;
+
+type Sections = Record<string, () => string>;
 
 export interface LibraryApi {
   /** The overloads of each function, constructor and method, as members of an interface. */
@@ -29,19 +46,26 @@ export interface LibraryApi {
   readonly types: Map<string, readonly string[]>;
 }
 
-/** Returns the sections by marker. The marker of a signature is the same as its heading. */
-export async function apiSections(): Promise<Record<string, () => string>> {
+/**
+ * Returns the sections of api.md and older-forms.md by marker. The marker of a signature is the
+ * same as its heading.
+ */
+export async function apiSections(): Promise<{ api: Sections; olderForms: Sections }> {
   const { calls, types } = await readLibraryApi();
   const signatures = formatted([...calls.values()]);
-  const blocks = [...calls.keys()].map((name, at): [string, () => string] => [
-    name,
-    () => `\`\`\`text\n${signatures[at]}\`\`\``,
-  ]);
+  const api: Sections = {};
+  const olderForms: Sections = {};
+  for (const [at, [name, overloads]] of [...calls].entries()) {
+    if (OLDER_FORMS.includes(name)) continue;
+    const page = NEEDS_SQLITE.test(overloads) ? olderForms : api;
+    page[name] = () => `\`\`\`text\n${signatures[at]}\`\`\``;
+  }
+
   const rows = [...types]
     .toSorted(([a], [b]) => (a < b ? -1 : 1))
     .filter(([, members]) => members.length > 0)
     .map(([name, members]) => [`\`${name}\``, members.map((each) => `\`${each}\``).join(", ")]);
-  return { ...Object.fromEntries(blocks), types: () => table(["Type", "Fields or values"], rows) };
+  return { api: { ...api, types: () => table(["Type", "Fields or values"], rows) }, olderForms };
 }
 
 export async function readLibraryApi(): Promise<LibraryApi> {
@@ -81,10 +105,13 @@ async function addExports(
     else {
       const type = await checker.getDeclaredTypeOfSymbol(symbol);
       api.types.set(name, HANDLES.includes(name) ? [] : await membersOf(checker, type));
-      if (name in OBJECTS)
-        for (const member of await checker.getPropertiesOfType(type))
-          await addCall(`${OBJECTS[name]}.${member.name}`, member);
     }
+
+    if (!Object.hasOwn(OBJECTS, name)) continue;
+    const members = await checker.getPropertiesOfType(
+      await checker.getDeclaredTypeOfSymbol(symbol),
+    );
+    for (const member of members) await addCall(`${OBJECTS[name]}.${member.name}`, member);
   }
 }
 

@@ -43,6 +43,7 @@ const root = join(import.meta.dir, "..");
 const { check: checkOnly } = parseArgs({
   options: { check: { type: "boolean", default: false } },
 }).values;
+const library = await apiSections();
 
 /**
  * For each document, the markers and what to write between `<!-- marker -->` and `<!-- /marker
@@ -55,9 +56,10 @@ const SECTIONS: Readonly<Record<string, Readonly<Record<string, () => string>>>>
   "docs/cron.md": { crontab: cronSection, ping: pingSection },
   "docs/internals/testing.md": { proof: proofTable },
   "docs/push.md": recipeSections("ntfy", "pushover"),
-  "docs/reference/api.md": await apiSections(),
+  "docs/reference/api.md": library.api,
   "docs/reference/commands.md": COMMAND_SECTIONS,
   "docs/reference/guarantees.md": { "lifecycle-table": lifecycleTable },
+  "docs/reference/older-forms.md": library.olderForms,
   "docs/reference/performance.md": {
     machine: machineSection,
     commands: commandLineTable,

@@ -11,6 +11,7 @@ import { parseArgs } from "node:util";
 const root = join(import.meta.dir, "..");
 const target = join(root, "types");
 const ENTRY = "index.d.ts";
+const CLIENT = join("library", "client.d.ts");
 
 /** Returns the text of index.d.ts and of every file that it imports, by name. */
 export function declarations(): ReadonlyMap<string, string> {
@@ -24,7 +25,8 @@ export function declarations(): ReadonlyMap<string, string> {
       if (files.has(name)) continue;
       const text = readFileSync(join(out, name), "utf8");
       // A compiler accepts imports that end in `.ts` only with a special setting.
-      files.set(name, text.replaceAll(RELATIVE, '$1.js"'));
+      const portable = text.replaceAll(RELATIVE, '$1.js"');
+      files.set(name, name === CLIENT ? withSpreadableMethods(portable) : portable);
       for (const [, path = ""] of text.matchAll(RELATIVE))
         ahead.push(`${join(dirname(name), path.slice(path.indexOf(".")))}.d.ts`);
     }
@@ -36,6 +38,18 @@ export function declarations(): ReadonlyMap<string, string> {
 
 /** Matches a relative import up to its `.ts"`. */
 const RELATIVE = /((?:from |import\()"\.{1,2}\/[^"]*)\.ts"/g;
+
+/**
+ * Declares the methods of `OutboxClient`, which follow its constructor, in an interface of the same
+ * name. They are bound, so `{ ...outbox }` has them. TypeScript knows that only for the methods of
+ * an interface, and properties would keep a subclass from overriding them with methods.
+ */
+function withSpreadableMethods(declaration: string): string {
+  const [constructor] = /^ {4}constructor\(.*\n/m.exec(declaration) ?? [];
+  if (constructor === undefined) throw new Error(`types: ${CLIENT} has no constructor`);
+  const methods = "export interface OutboxClient<K extends Kinds = Kinds> {\n";
+  return declaration.replace(constructor, () => `${constructor}}\n${methods}`);
+}
 
 function emit(out: string): void {
   const project = join(out, "tsconfig.json");

@@ -1,9 +1,10 @@
 /**
  * A transactional outbox in the application's own database. See docs/library.md.
  *
- * `createOutbox` enqueues messages and retries handlers in this process, on PostgreSQL or SQLite.
- * The functions that take a `db` work on SQLite only. Except for `deliver` they are synchronous,
- * and join the open transaction if there is one.
+ * `OutboxClient` enqueues messages and retries handlers in this process, on PostgreSQL or SQLite.
+ * `createOutbox` and the functions that take an outbox are older forms of its methods. The functions
+ * that take a `db` work on SQLite only. Except for `deliver` they are synchronous, and join the open
+ * transaction if there is one.
  * @module
  */
 import type { Database } from "./library/database.js";
@@ -13,10 +14,13 @@ import { type ClaimedAnswer, type ClaimOptions } from "./library/claim.js";
 import { type ListFilter } from "./library/filter.js";
 import { type Id } from "./library/arguments.js";
 import type { Delays, StoredMessage } from "./library/api.js";
+import { type RevivalOptions } from "./library/revive.js";
 import type { AckOutcome } from "./store/operations.js";
 import { type Listed } from "./store/view.js";
 export type * from "./library/api.js";
 export { type AsyncTransaction, SQLITE_TABLES, type SyncTransaction } from "./library/database.js";
+export { type ClientTenant, type ClientWorker, OutboxClient } from "./library/client.js";
+export type { CountFilter, KindCounts } from "./library/count.js";
 export { createOutbox } from "./library/outbox.js";
 export { type Attempt, attempts, type HttpAttempt } from "./library/attempts.js";
 export { cancelByKey } from "./library/cancel_by_key.js";
@@ -43,20 +47,21 @@ export type { Hold, Lag, Listed, Metrics } from "./store/view.js";
 export type { Status } from "./core/lifecycle.js";
 export type { Claim, ClaimedAnswer, ClaimOptions } from "./library/claim.js";
 export type { Changed, ChangeFilter, Filter, ListFilter } from "./library/filter.js";
-export type { Database, EnqueueRequest, Id };
+export type { Database, EnqueueRequest, Id, RevivalOptions };
 /**
- * Adds the outbox tables to a database that does not have them, and brings older ones up to date.
- * Restores views, triggers and indexes that a schema tool dropped. If every table was dropped, it
- * recreates them and emits the process warning OUTBOX_TABLES_LOST. Call it at every start.
+ * SQLite only. Adds the outbox tables to a database that does not have them, and brings older ones
+ * up to date. Restores views, triggers and indexes that a schema tool dropped. If every table was
+ * dropped, it recreates them and emits the process warning OUTBOX_TABLES_LOST. Call it at every
+ * start.
  * @throws OutboxError `no` if another table has the name of one of ours, `io` if only some of our
  *   tables are left
  * @example install(new Database("shop.db"))
  */
 export declare function install(db: Database): void;
 /**
- * Enqueues one message. If its dedup key is known already, returns the existing message instead
- * (docs/internals/decisions.md#enqueue), unless `on_duplicate` or `dedup_window_seconds` says
- * otherwise. `max_attempts` is 8 by default.
+ * SQLite only. Enqueues one message. If its dedup key is known already, returns the existing
+ * message instead (docs/internals/decisions.md#enqueue), unless `on_duplicate` or
+ * `dedup_window_seconds` says otherwise. `max_attempts` is 8 by default.
  *
  * A request that names no tenant, user, roles or correlation id takes all four from the variables
  * OUTBOX_TENANT_ID, OUTBOX_USER_ID, OUTBOX_USER_ROLES and OUTBOX_CORRELATION_ID. A command gets
@@ -72,62 +77,43 @@ export declare function install(db: Database): void;
  */
 export declare function enqueue(db: Database, request: EnqueueRequest & Delays): Answer;
 export declare function enqueue(db: Database, request: EnqueueRequest & Delays, options: ClaimOptions): ClaimedAnswer;
-export interface RevivalOptions {
-    /**
-     * When the seats' rate limit resets, in epoch seconds. 0 means unknown: the heartbeats then never
-     * expire.
-     */
-    readonly reset_epoch: number;
-    /** How many seconds after the reset a heartbeat expires; 3600 by default. */
-    readonly ttl_seconds?: number | undefined;
-    /** Delays the heartbeats and their expiry. With `reset_epoch` 0 it counts from now. */
-    readonly margin_seconds?: number | undefined;
-    /** A text to send to each seat, along with the time of the reset. */
-    readonly text?: string | undefined;
-    readonly ack_required?: boolean | undefined;
-    readonly max_attempts?: number | undefined;
-    /**
-     * When the heartbeats are first sent, epoch seconds; at the reset by default. 0 means at once.
-     */
-    readonly not_before?: number | undefined;
-    /** Withdraws each seat's other waiting pings. Use it when the reset time has moved. */
-    readonly replace?: boolean | undefined;
-}
 /**
- * Enqueues one `revival_ping` for each seat, all or none (docs/internals/decisions.md#heartbeats).
- * A second call with the same seat and reset returns the existing message.
+ * SQLite only. Enqueues one `revival_ping` for each seat, all or none
+ * (docs/internals/decisions.md#heartbeats). A second call with the same seat and reset returns the
+ * existing message.
  * @returns one answer for each seat, in the given order
  * @throws OutboxError as `enqueue`
  * @example revive(db, ["seat-1", "seat-2"], { reset_epoch: 1767225600 }).map((answer) => answer.id)
  */
 export declare function revive(db: Database, seats: readonly string[], options: RevivalOptions): Answer[];
 /**
- * Records that the consumer has received the message (docs/internals/decisions.md#acknowledgement).
- * A second call with the right token returns `already_acked`.
+ * SQLite only. Records that the consumer has received the message
+ * (docs/internals/decisions.md#acknowledgement). A second call with the right token returns
+ * `already_acked`.
  * @throws OutboxError `data` if the token is not a string, `no` if the tables are missing, `busy`
  *   if the database is locked
  * @example ack(db, id, token) === "acked"
  */
 export declare function ack(db: Database, id: Id, token: string): AckOutcome;
 /**
- * Returns one message with its envelope (`payload`, JSON text), its parsed `body` and its tokens;
- * null if there is none.
+ * SQLite only. Returns one message with its envelope (`payload`, JSON text), its parsed `body` and
+ * its tokens; null if there is none.
  * @throws OutboxError `no` if the tables are missing
  * @example get(db, 417)?.status
  */
 export declare function get(db: Database, id: Id): StoredMessage | null;
 /**
- * Lists messages in the order of their commits, newest first by default. Rows have no payload and
- * no tokens.
+ * SQLite only. Lists messages in the order of their commits, newest first by default. Rows have no
+ * payload and no tokens.
  * @throws OutboxError `data` if a filter is unknown, invalid or an empty list, `no` if the tables
  *   are missing
  * @example list(db, { status: "dead_letter", limit: 10 })
  */
 export declare function list(db: Database, filter?: ListFilter): Listed[];
 /**
- * Counts the messages that are pending or claimed (docs/internals/decisions.md#counters). It reads
- * a counter, so it takes microseconds for any number of rows. Inside a transaction, it includes
- * that transaction's changes.
+ * SQLite only. Counts the messages that are pending or claimed
+ * (docs/internals/decisions.md#counters). It reads a counter, so it takes microseconds for any
+ * number of rows. Inside a transaction, it includes that transaction's changes.
  * @throws OutboxError `no` if the tables are missing
  * @example if (countPending(db) > 1_000) throw new Error("nobody drains the outbox");
  */

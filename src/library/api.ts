@@ -1,4 +1,4 @@
-/** The public types of `createOutbox`. */
+/** The public types of the library's client. */
 import type { Answer, Dispatch, Transition } from "../core/dispatch.ts";
 import type { EnqueueRequest } from "../core/request.ts";
 import type { Begun, InboxClaim } from "../store/inbox.ts";
@@ -85,7 +85,10 @@ export interface OutboxOptions<K extends Kinds = Kinds> {
   readonly strict?: boolean | undefined;
 }
 
-type InputOf<Kind> = Kind extends { body: BodySchema<infer Input, unknown> } ? Input : object;
+/** The body that a kind accepts at enqueue. */
+export type KindBody<Kind> = Kind extends { body: BodySchema<infer Input, unknown> }
+  ? Input
+  : object;
 type OutputOf<Kind> = Kind extends { body: BodySchema<unknown, infer Output> }
   ? Output
   : Record<string, unknown>;
@@ -111,7 +114,7 @@ export type NewMessage<
   K extends Kinds = Kinds,
   Name extends keyof K & string = keyof K & string,
 > = Name extends unknown
-  ? EnqueueOptions & { readonly kind: Name; readonly body: InputOf<K[Name]> }
+  ? EnqueueOptions & { readonly kind: Name; readonly body: KindBody<K[Name]> }
   : never;
 
 /** A stored row with the body of its envelope, parsed as JSON but not by the kind's schema. */
@@ -301,46 +304,48 @@ export type HoldFilter =
   | { readonly kind?: string; readonly deliver_to?: string; readonly ordering_key?: string }
   | { readonly all: true };
 
+/** The filter of `outbox.list`, with its keys for paging. */
+export type OutboxListFilter = WithDates<ListFilter, "since" | "before" | "due_before">;
+
+/** The options of `outbox.retry`. */
+export type OutboxRetryOptions = OperatorOptions &
+  Delays & {
+    readonly expires_at?: number | Date;
+    /** Reschedules for this time. */
+    readonly not_before?: number | Date;
+  };
+
+/** The options of `outbox.hold`. Without `for` or `until`, the hold lasts until `resume`. */
+export type OutboxHoldOptions = {
+  readonly for?: Duration;
+  readonly until?: number | Date;
+  readonly note?: string;
+  readonly actor?: string;
+};
+
+/** The options of `outbox.resume`. */
+export type OutboxResumeOptions = {
+  readonly actor?: string;
+  /** Only closes the circuit breakers of a `deliver_to`, and ends its rate limit pauses. */
+  readonly keep_holds?: boolean | undefined;
+};
+
 /** These calls commit on their own, outside the application's transactions. */
 export interface Admin {
   get(id: Id): Promise<(StoredMessage & { readonly history: readonly Transition[] }) | null>;
   /** With `bodies`, each message has its parsed JSON `body`. */
   list(
-    filter: WithDates<ListFilter, "since" | "before" | "due_before">,
+    filter: OutboxListFilter,
     options: { readonly bodies?: boolean | undefined },
   ): Promise<readonly (Listed & { readonly body?: unknown })[]>;
-  list(
-    filter?: WithDates<ListFilter, "since" | "before" | "due_before">,
-  ): Promise<readonly Listed[]>;
+  list(filter?: OutboxListFilter): Promise<readonly Listed[]>;
   stats(): Promise<Metrics>;
-  readonly retry: ChangeMessages<
-    OperatorOptions &
-      Delays & {
-        readonly expires_at?: number | Date;
-        /** Reschedules for this time. */
-        readonly not_before?: number | Date;
-      }
-  >;
+  readonly retry: ChangeMessages<OutboxRetryOptions>;
   readonly cancel: ChangeMessages;
   readonly purge: ChangeMessages;
   ack(id: Id, token: string): Promise<AckOutcome>;
-  hold(
-    filter: HoldFilter,
-    options?: {
-      readonly for?: Duration;
-      readonly until?: number | Date;
-      readonly note?: string;
-      readonly actor?: string;
-    },
-  ): Promise<Omit<Hold, "id">>;
-  resume(
-    filter: HoldFilter,
-    options?: {
-      readonly actor?: string;
-      /** Only closes the circuit breakers of a `deliver_to`, and ends its rate limit pauses. */
-      readonly keep_holds?: boolean | undefined;
-    },
-  ): Promise<Resumed>;
+  hold(filter: HoldFilter, options?: OutboxHoldOptions): Promise<Omit<Hold, "id">>;
+  resume(filter: HoldFilter, options?: OutboxResumeOptions): Promise<Resumed>;
   holds(): Promise<readonly Hold[]>;
   /** Gives a kind back to `outbox run`. Returns whether it belonged to a handler. */
   release(kind: string): Promise<boolean>;
@@ -356,6 +361,7 @@ export interface OutboxInbox {
   abandon(claim: InboxClaim): Promise<"abandoned" | "lost">;
 }
 
+/** What `createOutbox` returns. An `OutboxClient` has these members, and more. */
 export interface Outbox<K extends Kinds = Kinds> extends Admin {
   readonly kinds: K;
   readonly inbox: OutboxInbox;
@@ -365,13 +371,13 @@ export interface Outbox<K extends Kinds = Kinds> extends Admin {
   enqueue<Name extends keyof K & string>(
     tx: SyncTransaction,
     kind: Name,
-    body: InputOf<K[Name]>,
+    body: KindBody<K[Name]>,
     options?: EnqueueOptions,
   ): Answer;
   enqueue<Name extends keyof K & string>(
     tx: AsyncTransaction,
     kind: Name,
-    body: InputOf<K[Name]>,
+    body: KindBody<K[Name]>,
     options?: EnqueueOptions,
   ): Promise<Answer>;
   /**
@@ -396,7 +402,7 @@ export interface Outbox<K extends Kinds = Kinds> extends Admin {
    * that cannot start now is left to a worker or a drain, and so is the retry of a failed attempt.
    *
    * Every result of `createOutbox` has this method. It is optional only for test doubles, and
-   * `withDeliver` lets you call it without `?.`.
+   * `OutboxClient` lets you call it without `?.`.
    * @param answers what `enqueue` or `enqueueMany` has returned
    */
   deliver?(

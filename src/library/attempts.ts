@@ -37,7 +37,7 @@ export function attempts(message: { readonly history: readonly Transition[] } | 
   if (!Array.isArray(message?.history))
     throw bad(
       `attempts() takes a message with its history, but got ${nameOf(message)} without one`,
-      "pass the result of await outbox.get(id)",
+      "call attempts(id) of OutboxClient, or pass the result of await outbox.get(id)",
     );
 
   return attemptsOf(message.history, true).map((attempt) => ({

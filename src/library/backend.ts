@@ -1,4 +1,4 @@
-/** What `createOutbox` needs from an engine. */
+/** What an outbox needs from an engine. */
 import type { Clock } from "../core/clock.ts";
 import type { Answer } from "../core/dispatch.ts";
 import { OutboxError } from "../core/errors.ts";

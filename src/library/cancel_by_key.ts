@@ -33,11 +33,13 @@ export function cancelByKey(
   dedup_key: string,
 ): Changed | Promise<Changed> {
   if (!hasMethods<JoinsTransactions>(outbox, JOIN))
-    throw bad(`cancelByKey() takes the result of createOutbox(), not ${nameOf(outbox)}`);
+    throw bad(
+      `cancelByKey() takes an OutboxClient or the result of createOutbox(), not ${nameOf(outbox)}`,
+    );
   return within(outbox[JOIN](tx), (joined) => {
     const key = optionalText(dedup_key, "dedup_key");
     if (key === null)
-      throw bad("cancelByKey() requires a dedup_key", "call cancelByKey(outbox, tx, dedup_key)");
+      throw bad("cancelByKey() requires a dedup_key", "pass it after the transaction");
     return joined.cancelByKey(key);
   });
 }

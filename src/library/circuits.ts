@@ -30,7 +30,9 @@ export interface ReadsCircuits {
  */
 export async function circuits(outbox: Admin): Promise<readonly OpenCircuit[]> {
   if (!hasMethods<ReadsCircuits>(outbox, READ_CIRCUITS))
-    throw bad(`circuits() takes the result of createOutbox(), not ${nameOf(outbox)}`);
+    throw bad(
+      `circuits() takes an OutboxClient or the result of createOutbox(), not ${nameOf(outbox)}`,
+    );
   const open = await outbox[READ_CIRCUITS]();
   return open.map(({ kind, deliver_to, failures, failing_since, open_until }) => ({
     kind,

@@ -42,7 +42,7 @@ export function handleOf(db: unknown): Handle {
   if (handle !== null) return handle;
   throw bad(
     `expected a database of bun:sqlite, node:sqlite or better-sqlite3, but got ${nameOf(db)}`,
-    "for pg, Bun.SQL, postgres.js or an ORM, use createOutbox()",
+    "for pg, Bun.SQL, postgres.js or an ORM, use the methods of OutboxClient",
   );
 }
 

@@ -1,7 +1,7 @@
 /**
- * Remembers what a consumer has handled, so that it handles each message once
- * (docs/reference/api.md#inbox). Begin the work, then complete or abandon it. Do all of that in
- * one transaction with the changes of the work, or around asynchronous work.
+ * SQLite only. Remembers what a consumer has handled, so that it handles each message once
+ * (docs/reference/api.md#inbox). Begin the work, then complete or abandon it. Do all of that in one
+ * transaction with the changes of the work, or around asynchronous work.
  *
  * @example
  * // In one transaction: the changes and the mark commit together, and a rollback abandons both.
@@ -43,9 +43,9 @@ import { withSchema } from "./handle.ts";
 export type { Begun, InboxClaim } from "../store/inbox.ts";
 
 /**
- * Begins the work for a message, in the caller's transaction or one of its own. Takes over work
- * that an ended process of this host began. Work of another host or container is taken over after a
- * day.
+ * SQLite only. Begins the work for a message, in the caller's transaction or one of its own. Takes
+ * over work that an ended process of this host began. Work of another host or container is taken
+ * over after a day.
  * @param consumer names who handles the message, in at most 255 bytes. Each consumer handles each
  *   message once.
  * @param id the 32 hex digits of a message, also of another database; or the `seq` of a message
@@ -78,7 +78,8 @@ export function begin(db: Database, consumer: string, id: string | number): Begu
 }
 
 /**
- * Records that the work succeeded. Later calls of `begin` for this message return `duplicate`.
+ * SQLite only. Records that the work succeeded. Later calls of `begin` for this message return
+ * `duplicate`.
  * @returns `lost` if the claim is no longer valid: rolled back, taken over, completed or abandoned.
  *   Nothing changes then.
  * @throws OutboxError `data` if the claim is invalid, `no` if the tables are missing, `busy` if the
@@ -91,7 +92,7 @@ export function complete(db: Database, claim: InboxClaim): "completed" | "lost" 
 }
 
 /**
- * Gives up the work. The next call of `begin` for this message begins it again.
+ * SQLite only. Gives up the work. The next call of `begin` for this message begins it again.
  * @returns `lost` as `complete`
  * @throws OutboxError as `complete`
  * @example inbox.abandon(db, claim) === "abandoned"

@@ -42,7 +42,7 @@ const TYPED = Symbol.for("outbox.typed");
 /**
  * Declares the type of a body without checking it at run time. The body is stored as JSON, so a
  * `Date` arrives as a string.
- * @example createOutbox(pool, { kinds: { order_paid: { body: typed<{ order: number }>() } } })
+ * @example new OutboxClient(pool, { kinds: { order_paid: { body: typed<{ order: number }>() } } })
  */
 export function typed<Body extends object>(): BodySchema<Body> {
   const schema = { "~standard": { validate: (value: unknown) => ({ value: value as Body }) } };
@@ -75,7 +75,7 @@ export function kindOf(kinds: Kinds | undefined, name: string): KindOptions {
   if (kinds === undefined || Object.hasOwn(kinds, name)) return kinds?.[name] ?? {};
   throw bad(
     `unknown kind "${name}" (declared: ${Object.keys(kinds).join(", ") || "none"})`,
-    "add it to the kinds of createOutbox()",
+    "add it to the kinds of your OutboxClient",
   );
 }
 

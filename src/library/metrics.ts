@@ -25,12 +25,14 @@ export interface Scrapes {
 /**
  * Returns the metrics of the whole database in the Prometheus text format. If it cannot read them
  * within eight seconds, the text has only `outbox_source_up`, which is then 0.
- * @throws OutboxError `data` unless `outbox` is the result of `createOutbox`
+ * @throws OutboxError `data` unless `outbox` is an `OutboxClient` or the result of `createOutbox`
  * @example response.end(await prometheusMetrics(outbox))
  */
 export async function prometheusMetrics(outbox: Admin): Promise<string> {
   if (!hasMethods<Scrapes>(outbox, SCRAPE))
-    throw bad(`prometheusMetrics() takes the result of createOutbox(), not ${nameOf(outbox)}`);
+    throw bad(
+      `prometheusMetrics() takes an OutboxClient or the result of createOutbox(), not ${nameOf(outbox)}`,
+    );
   return outbox[SCRAPE]();
 }
 

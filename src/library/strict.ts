@@ -32,7 +32,7 @@ export function strictCheck(declared: readonly string[], read: Use<Store>): Filt
       if (!(await read((store) => store.knowsKind(kind))))
         throw bad(
           `unknown kind "${kind}" in the filter of ${call}() (declared: ${declared.join(", ") || "none"})`,
-          "correct it, or add it to the kinds of createOutbox()",
+          "correct it, or add it to the kinds of your OutboxClient",
         );
     }
   };

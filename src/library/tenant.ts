@@ -2,9 +2,11 @@
 import { ALERT_CORRELATION_ID } from "../core/alert.ts";
 import { STATUSES } from "../core/lifecycle.ts";
 import { textProblem } from "../core/text.ts";
+import type { CountMessages } from "./admin.ts";
 import type { Admin, ChangeMessages, MessageFilter } from "./api.ts";
 import { bad, hasMethods, type Id, nameOf } from "./arguments.ts";
 import { isFilter, type OperatorOptions } from "./change.ts";
+import { checkCountFilter, type CountFilter, type KindCounts } from "./count.ts";
 import {
   type ChangeFilter,
   type Filter,
@@ -23,8 +25,8 @@ export interface TenantMessages extends Pick<
 > {}
 
 /**
- * Replaces an ID that the tenant cannot see. No message has it, so the call checks its options and
- * finds nothing.
+ * Replaces the ID of a message or tenant that this tenant cannot see. No message has it, so the
+ * call checks its options and finds nothing.
  */
 const UNKNOWN_ID = "";
 
@@ -38,7 +40,9 @@ const UNKNOWN_ID = "";
  */
 export function forTenant(outbox: TenantMessages, id: string): TenantMessages {
   if (!hasMethods<TenantMessages>(outbox, "list", "get", "retry", "cancel", "purge"))
-    throw bad(`forTenant() takes the result of createOutbox(), not ${nameOf(outbox)}`);
+    throw bad(
+      `forTenant() takes an OutboxClient or the result of createOutbox(), not ${nameOf(outbox)}`,
+    );
   // A driver would turn a NUL or a lone surrogate into the ID of another tenant.
   const problem =
     typeof id === "string" ? textProblem(id, Infinity) : `must be a string, not ${nameOf(id)}`;
@@ -51,15 +55,13 @@ export function forTenant(outbox: TenantMessages, id: string): TenantMessages {
   // The check for `strict` also runs here, because the outbox never sees the caller's own
   // `tenant_id`, nor a filter for another tenant.
   const check = (outbox as ChecksFilters)[CHECK_FILTER];
-  const scope = { tenant_id: id, [WITHOUT_ALERTS]: true };
+  const scope = scopeOf(id);
   const alerts = {
     tenant_id: id,
     correlation_id: ALERT_CORRELATION_ID,
     status: STATUSES,
     [WITHOUT_ALERTS]: false,
   };
-  const admitsTenant = ({ tenant_id = id }: Pick<Filter, "tenant_id">): boolean =>
-    [tenant_id].flat().includes(id);
 
   const get: Admin["get"] = async (which) => {
     const message = await outbox.get(which);
@@ -76,7 +78,7 @@ export function forTenant(outbox: TenantMessages, id: string): TenantMessages {
   ): ReturnType<Admin["list"]> => {
     pageOf(withoutDates(filter));
     await check?.("list", filter);
-    return admitsTenant(filter) ? outbox.list({ ...filter, ...scope }, options) : [];
+    return admitsTenant(filter, id) ? outbox.list({ ...filter, ...scope }, options) : [];
   };
 
   const changer = (verb: "retry" | "cancel" | "purge"): ChangeMessages =>
@@ -91,7 +93,7 @@ export function forTenant(outbox: TenantMessages, id: string): TenantMessages {
       selectionToChange(which, verb);
 
       const { all, ...filter }: Filter & { readonly all?: true | undefined } = which;
-      if (!admitsTenant(filter)) return { changed: 0, refused: 0 };
+      if (!admitsTenant(filter, id)) return { changed: 0, refused: 0 };
       const result = await outbox[verb]({ ...filter, ...scope }, options);
       if (verb !== "purge" || all !== true) return result;
 
@@ -105,4 +107,25 @@ export function forTenant(outbox: TenantMessages, id: string): TenantMessages {
     }) as ChangeMessages;
 
   return { list, get, retry: changer("retry"), cancel: changer("cancel"), purge: changer("purge") };
+}
+
+/** @internal Counts the messages that the `list` of `forTenant` returns. */
+export async function countForTenant(
+  outbox: { readonly count: CountMessages },
+  id: string,
+  filter: CountFilter,
+): Promise<KindCounts[]> {
+  checkCountFilter(filter);
+  await (outbox as ChecksFilters)[CHECK_FILTER]?.("count", filter);
+  return outbox.count({ ...filter, ...scopeOf(admitsTenant(filter, id) ? id : UNKNOWN_ID) });
+}
+
+/** The filter for a tenant's messages, without the alerts about them. */
+function scopeOf(id: string): { readonly tenant_id: string; readonly [WITHOUT_ALERTS]: true } {
+  return { tenant_id: id, [WITHOUT_ALERTS]: true };
+}
+
+/** False if the caller's own filter names only other tenants. */
+function admitsTenant(filter: Pick<Filter, "tenant_id">, id: string): boolean {
+  return filter.tenant_id === undefined || [filter.tenant_id].flat().includes(id);
 }

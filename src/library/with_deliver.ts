@@ -8,5 +8,7 @@ import { bad, hasMethods, nameOf } from "./arguments.ts";
  */
 export function withDeliver<K extends Kinds>(outbox: Outbox<K>): OutboxWithDeliver<K> {
   if (hasMethods<OutboxWithDeliver<K>>(outbox, "deliver")) return outbox;
-  throw bad(`withDeliver() takes the result of createOutbox(), not ${nameOf(outbox)}`);
+  throw bad(
+    `withDeliver() takes an OutboxClient or the result of createOutbox(), not ${nameOf(outbox)}`,
+  );
 }

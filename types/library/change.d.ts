@@ -23,11 +23,12 @@ export declare const OPERATOR_OPTIONS: {
     force: import("./arguments.js").Check;
 };
 /**
- * Sends a waiting, dead-lettered or expired message now: it becomes pending again, at attempt 0 and
- * without its error (docs/reference/operations.md). A filter retries all matching dead letters and
- * expired messages, oldest first and in one transaction, and they keep their errors. It includes
- * pending messages only if it has `status: "pending"`, `failing` or `scheduled`. It skips cancelled
- * and replaced messages unless its `status` or `reason` asks for them. Writes an audit entry.
+ * SQLite only. Sends a waiting, dead-lettered or expired message now: it becomes pending again, at
+ * attempt 0 and without its error (docs/reference/operations.md). A filter retries all matching
+ * dead letters and expired messages, oldest first and in one transaction, and they keep their
+ * errors. It includes pending messages only if it has `status: "pending"`, `failing` or
+ * `scheduled`. It skips cancelled and replaced messages unless its `status` or `reason` asks for
+ * them. Writes an audit entry.
  * @returns for an id: `changed` with the row as it was before, or why nothing changed (`live`: it
  *   is being sent); for a filter: how many changed
  * @throws OutboxError `data` if a filter or option is unknown or invalid, or the filter is empty;
@@ -39,8 +40,8 @@ export declare const OPERATOR_OPTIONS: {
 export declare function retry(db: Database, id: Id, options?: RetryOptions): OperatorOutcome;
 export declare function retry(db: Database, filter: ChangeFilter, options?: RetryOptions): Changed;
 /**
- * Ends a message as expired. It must be pending, or claimed by a runner whose lease is over. With
- * a filter, ends all that match. Writes an audit entry.
+ * SQLite only. Ends a message as expired. It must be pending, or claimed by a runner whose lease is
+ * over. With a filter, ends all that match. Writes an audit entry.
  * @returns for an id: `changed` with the row as it was before, or why nothing changed; for a
  *   filter: how many changed
  * @throws OutboxError as `retry`
@@ -54,9 +55,9 @@ export interface PurgeOptions extends OperatorOptions {
     readonly force?: boolean | undefined;
 }
 /**
- * Deletes a message of any status, with its history and its dedup key. With a filter, deletes all
- * that match; without a status in the filter, only those that are delivered, acked, dead or
- * expired. Writes an audit entry.
+ * SQLite only. Deletes a message of any status, with its history and its dedup key. With a filter,
+ * deletes all that match; without a status in the filter, only those that are delivered, acked,
+ * dead or expired. Writes an audit entry.
  *
  * The payload is erased from the file, the write-ahead log and automatic backups. Inside your own
  * transaction the copies stay, and you run `PRAGMA wal_checkpoint(TRUNCATE)` after the commit.

@@ -73,9 +73,9 @@ export type Delivery =
     readonly outcome: "lost";
 };
 /**
- * Runs the program's handler for a committed claim. First renews the lease, and runs the handler
- * only if that succeeds. So the handler never runs after a rollback, before the commit, or after a
- * runner took over. The lease is renewed until the handler ends.
+ * SQLite only. Runs the program's handler for a committed claim. First renews the lease, and runs
+ * the handler only if that succeeds. So the handler never runs after a rollback, before the commit,
+ * or after a runner took over. The lease is renewed until the handler ends.
  * @throws OutboxError `data` if the claim or handler is invalid; `usage` inside a transaction,
  *   before the handler runs; `busy` or `io` if the database does not answer until the lease is
  *   over. If that happens after the handler, the message will be sent again.

@@ -5,7 +5,7 @@ import type { BodySchema, KindOptions, Kinds } from "./api.js";
 /**
  * Declares the type of a body without checking it at run time. The body is stored as JSON, so a
  * `Date` arrives as a string.
- * @example createOutbox(pool, { kinds: { order_paid: { body: typed<{ order: number }>() } } })
+ * @example new OutboxClient(pool, { kinds: { order_paid: { body: typed<{ order: number }>() } } })
  */
 export declare function typed<Body extends object>(): BodySchema<Body>;
 export declare function checkKinds(kinds: Kinds): void;

@@ -1,0 +1,177 @@
+/**
+ * The library's client, which has every capability as a method. It implements none of them itself:
+ * each method forwards to the parts that `createOutbox` is made of, or to one of the functions.
+ *
+ * To add a method, declare it here, bind it in the constructor, and give it a heading in
+ * docs/reference/api.md.
+ */
+import type { Answer, Transition } from "../core/dispatch.js";
+import type { AckOutcome, OperatorOutcome, Resumed } from "../store/operations.js";
+import type { Hold, Listed, Metrics } from "../store/view.js";
+import type { DrainOptions, EnqueueOptions, Handlers, HoldFilter, KindBody, Kinds, MessageFilter, NewMessage, Outbox, OutboxDeliverOptions, OutboxHoldOptions, OutboxInbox, OutboxListFilter, OutboxOptions, OutboxResumeOptions, OutboxRetryOptions, OutboxWithDeliver, StoredMessage, WorkCounts, Worker, WorkOptions } from "./api.js";
+import type { Id } from "./arguments.js";
+import { type Attempt } from "./attempts.js";
+import type { OperatorOptions } from "./change.js";
+import { type OpenCircuit } from "./circuits.js";
+import type { CountFilter, KindCounts } from "./count.js";
+import type { AsyncTransaction, SyncTransaction } from "./database.js";
+import type { Changed } from "./filter.js";
+import { type WorkerHealth } from "./health.js";
+import { type RevivalOptions } from "./revive.js";
+import { type TenantMessages } from "./tenant.js";
+/** The worker of an `OutboxClient`. It may gain members, so type a double with `Pick`. */
+export interface ClientWorker extends Worker {
+    /**
+     * Returns whether the worker is running and reaches its database. A failing handler does not
+     * affect the result. It makes no query, so it answers at once.
+     * @example response.statusCode = (await worker.health()).ok ? 200 : 503
+     */
+    health(): Promise<WorkerHealth>;
+}
+/** The result of `outbox.forTenant`. It may gain members, so type a double with `Pick`. */
+export interface ClientTenant extends TenantMessages {
+    /** Counts this tenant's messages by kind and status. */
+    count(filter?: CountFilter): Promise<KindCounts[]>;
+}
+/**
+ * A transactional outbox in the application's own database. It connects only when it is used.
+ *
+ * The class may gain members in any release, so type a double with `Pick`. Its methods are bound,
+ * so you can destructure or spread it.
+ * @example const outbox = new OutboxClient(pool, { kinds: { order_paid: { max_attempts: 20 } } });
+ */
+export declare class OutboxClient<K extends Kinds = Kinds> implements OutboxWithDeliver<K> {
+    /** The kinds that you declared. */
+    readonly kinds: K;
+    /** Remembers which messages a consumer has handled, so that it can skip a repeat. */
+    readonly inbox: OutboxInbox;
+    private readonly outboxParts;
+    /**
+     * @param db a `pg` Pool, a `Bun.SQL`, or a `bun:sqlite`, `node:sqlite` or better-sqlite3 database
+     * @throws OutboxError `data` if the database or an option is invalid
+     */
+    constructor(db: object, options?: OutboxOptions<K>);
+}
+export interface OutboxClient<K extends Kinds = Kinds> {
+    /** Creates or migrates the tables, and reserves the declared kinds. Call it at every start. */
+    install(): Promise<void>;
+    /**
+     * Stores a message in your transaction. Synchronous if the transaction is.
+     * @example await outbox.enqueue(tx, "order_paid", { order: 7 }, { dedup_key: "paid:7" })
+     */
+    enqueue<Name extends keyof K & string>(tx: SyncTransaction, kind: Name, body: KindBody<K[Name]>, options?: EnqueueOptions): Answer;
+    enqueue<Name extends keyof K & string>(tx: AsyncTransaction, kind: Name, body: KindBody<K[Name]>, options?: EnqueueOptions): Promise<Answer>;
+    /**
+     * Stores all of the messages or none, in one round trip to PostgreSQL. The limits are 100,000
+     * messages and 64 MiB. Synchronous if the transaction is.
+     * @returns one answer for each message, in the given order
+     */
+    enqueueMany<Name extends keyof K & string>(tx: SyncTransaction, messages: readonly NewMessage<K, Name>[]): Answer[];
+    enqueueMany<Name extends keyof K & string>(tx: AsyncTransaction, messages: readonly NewMessage<K, Name>[]): Promise<Answer[]>;
+    /**
+     * Cancels the unfinished messages with this dedup key in your transaction, and frees their key.
+     * An attempt that is running finishes, but is never repeated. Synchronous if the transaction is.
+     * @returns how many were `changed`, and how many were `refused` because they are being moved
+     * @example await outbox.cancelByKey(tx, `trial_ends:${user.id}`)
+     */
+    cancelByKey(tx: SyncTransaction, dedup_key: string): Changed;
+    cancelByKey(tx: AsyncTransaction, dedup_key: string): Promise<Changed>;
+    /**
+     * Enqueues one `revival_ping` for each seat in your transaction, all or none. A seat is an agent
+     * or session that waits for its rate limit to reset. A second call with the same seat and reset
+     * returns the existing message. Synchronous if the transaction is.
+     * @returns one answer for each seat, in the given order
+     * @example await outbox.revive(tx, ["seat-1", "seat-2"], { reset_epoch: 1767225600 })
+     */
+    revive(tx: SyncTransaction, seats: readonly string[], options: RevivalOptions): Answer[];
+    revive(tx: AsyncTransaction, seats: readonly string[], options: RevivalOptions): Promise<Answer[]>;
+    /**
+     * Starts a worker, which calls the handlers until it is stopped. A throw is a failed attempt.
+     * @example const worker = outbox.work({ order_paid: ({ body }) => bill(body.order) })
+     */
+    work(handlers: Handlers<Outbox<K>>, options?: WorkOptions): ClientWorker;
+    /** Makes one attempt for each message that is due now. */
+    drain(handlers: Handlers<Outbox<K>>, options?: DrainOptions): Promise<WorkCounts>;
+    /**
+     * Makes the first attempt of these messages in this process. Call it after the commit. A message
+     * that cannot start now is left to a worker or a drain, and so is the retry of a failed attempt.
+     * @param answers what `enqueue` or `enqueueMany` has returned
+     */
+    deliver(answers: Answer | readonly Answer[], handlers: Handlers<Outbox<K>>, options?: OutboxDeliverOptions): Promise<WorkCounts>;
+    /** Returns a message with its parsed body and its history, or null if none has this ID. */
+    get(id: Id): Promise<(StoredMessage & {
+        readonly history: readonly Transition[];
+    }) | null>;
+    /**
+     * Returns one page of the matching messages, newest first. With `bodies`, each message has its
+     * parsed JSON `body`.
+     * @example await outbox.list({ status: "dead_letter", since: "1d", limit: 100 })
+     */
+    list(filter: OutboxListFilter, options: {
+        readonly bodies?: boolean | undefined;
+    }): Promise<readonly (Listed & {
+        readonly body?: unknown;
+    })[]>;
+    list(filter?: OutboxListFilter): Promise<readonly Listed[]>;
+    /**
+     * Counts the matching messages by kind and status. The result is sorted by kind, and has zeros
+     * for a declared kind without messages. It reads every message unless the filter selects few by
+     * `status` or `tenant_id`, so do not call it for each request.
+     * @example await outbox.count({ status: ["pending", "delivering", "dead_letter"] })
+     */
+    count(filter?: CountFilter): Promise<KindCounts[]>;
+    /**
+     * Returns the attempts of a message, oldest first, including those from before a retry. An
+     * unknown message has none.
+     * @example (await outbox.attempts(id)).at(-1)?.http?.status
+     */
+    attempts(id: Id): Promise<Attempt[]>;
+    /** Returns the metrics of the whole database as numbers. For Prometheus, use `metrics`. */
+    stats(): Promise<Metrics>;
+    /** Returns the open circuit breakers, in the order in which they opened. */
+    circuits(): Promise<readonly OpenCircuit[]>;
+    /**
+     * Returns the metrics of the whole database in the Prometheus text format. If it cannot read them
+     * within eight seconds, the text has only `outbox_source_up`, which is then 0.
+     * @example response.end(await outbox.metrics())
+     */
+    metrics(): Promise<string>;
+    /**
+     * Makes a pending, dead-lettered or expired message due now, with all its attempts again. A
+     * filter selects dead letters and expired messages by default. It commits on its own.
+     */
+    retry(id: Id, options?: OutboxRetryOptions): Promise<OperatorOutcome>;
+    retry(filter: MessageFilter, options?: OutboxRetryOptions): Promise<Changed>;
+    /**
+     * Ends an unfinished message, or all that match a filter. It commits on its own; to cancel in
+     * your transaction, use `cancelByKey`.
+     */
+    cancel(id: Id, options?: OperatorOptions): Promise<OperatorOutcome>;
+    cancel(filter: MessageFilter, options?: OperatorOptions): Promise<Changed>;
+    /**
+     * Deletes a message with its history, and frees its dedup key. A filter selects only finished
+     * messages, unless its `status` names others. It commits on its own.
+     */
+    purge(id: Id, options?: OperatorOptions): Promise<OperatorOutcome>;
+    purge(filter: MessageFilter, options?: OperatorOptions): Promise<Changed>;
+    /** Acknowledges a message that was enqueued with `ack_required`, so that it is not resent. */
+    ack(id: Id, token: string): Promise<AckOutcome>;
+    /** Pauses delivery of the matching messages, including those that are enqueued later. */
+    hold(filter: HoldFilter, options?: OutboxHoldOptions): Promise<Omit<Hold, "id">>;
+    /**
+     * Ends the hold that has exactly this filter. A filter with only `deliver_to` also closes the
+     * destination's circuit breakers, and ends its rate limit pauses.
+     */
+    resume(filter: HoldFilter, options?: OutboxResumeOptions): Promise<Resumed>;
+    /** Returns the holds that have not ended. */
+    holds(): Promise<readonly Hold[]>;
+    /** Gives a kind back to `outbox run`. Returns whether it belonged to a handler. */
+    release(kind: string): Promise<boolean>;
+    /**
+     * Returns `get`, `list`, `count`, `retry`, `cancel` and `purge` for the messages with this
+     * `tenant_id`. They treat all other messages as nonexistent.
+     * @throws OutboxError `data` unless `id` is a non-empty string
+     * @example await outbox.forTenant(customer.id).list({ kind: "event", limit: 20 })
+     */
+    forTenant(id: string): ClientTenant;
+}

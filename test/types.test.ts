@@ -108,6 +108,46 @@ test("deliver is typed by the kinds, and a double of an inferred outbox needs no
   expect(reader.typeCheck("~/shop.ts", EVERY_CHECK)).toEqual({ code: 0, text: "" });
 });
 
+test("an OutboxClient is a typed Outbox that can be spread and extended, but not forged", () => {
+  using reader = new Reader();
+  reader.write(
+    "~/shop.ts",
+    `import { Database } from "bun:sqlite";
+    import { type Answer, cancelByKey, circuits, forTenant, type Handlers, type Kinds, type Outbox, OutboxClient, prometheusMetrics, typed, withDeliver, workerHealth } from "outbox";
+
+    const db = new Database("shop.db");
+    const kinds = { paid: { body: typed<{ order: number }>() } };
+    const outbox = new OutboxClient(db, { kinds });
+    const handlers: Handlers<typeof outbox> = { paid: ({ body }) => body.order.toFixed() };
+    const answer: Answer = outbox.enqueue(db, "paid", { order: 7 });
+    await outbox.deliver(answer, handlers);
+    // @ts-expect-error
+    outbox.enqueue(db, "paid", { order: "7" });
+    // @ts-expect-error
+    outbox.work({ typo() {} });
+    // @ts-expect-error
+    await outbox.count({ limit: 1 });
+
+    export const older: Outbox<typeof kinds>[] = [outbox, { ...outbox }, withDeliver(outbox)];
+    export const generic = <K extends Kinds>(client: OutboxClient<K>): Outbox<K> => client;
+    export const results = [cancelByKey(outbox, db, "k"), circuits(outbox), prometheusMetrics(outbox)];
+    await forTenant(outbox, "acme").list();
+    await workerHealth(outbox.work(handlers));
+
+    const { work, ...rest } = outbox;
+    export const isOk: boolean = (await { ...work(handlers) }.health()).ok;
+    export const due: number | undefined = (await rest.forTenant("acme").count())[0]?.due;
+    export const double: Pick<typeof outbox, "count"> = { count: async () => [] };
+    // @ts-expect-error
+    export const forged: typeof outbox = { ...outbox };
+
+    export class Audited extends OutboxClient<typeof kinds> {
+      override holds() { return super.holds(); }
+    }`,
+  );
+  expect(reader.typeCheck("~/shop.ts", EVERY_CHECK)).toEqual({ code: 0, text: "" });
+});
+
 /** The interfaces that a double implements or returns, by the file that declares them. */
 const IMPLEMENTED = {
   "library/api": [

@@ -1,16 +1,18 @@
-/** docs/reference/api.md covers the whole library. `npm run docs` keeps its signatures current. */
+/** Two pages cover the whole library. `npm run docs` keeps their signatures current. */
 import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
-import { readLibraryApi } from "../../scripts/docs-api.ts";
+import { OLDER_FORMS, readLibraryApi } from "../../scripts/docs-api.ts";
 import * as library from "../../src/index.ts";
 import { textOf } from "./pages.ts";
 
 const PAGE = textOf("docs/reference/api.md");
+const OLDER_PAGE = textOf("docs/reference/older-forms.md");
 const { calls, types } = await readLibraryApi();
 
 /** Returns the text from a heading to the next one. */
 function sectionOf(heading: string): string {
-  return PAGE.split(/^#{2,3} /m).find((text) => text.startsWith(`${heading}\n`)) ?? "";
+  const sections = (PAGE + OLDER_PAGE).split(/^#{1,3} /m);
+  return sections.find((text) => text.startsWith(`${heading}\n`)) ?? "";
 }
 
 /** Returns the names in the first column of a section's tables. */
@@ -25,24 +27,43 @@ function namesIn(object: object, prefix = ""): string[] {
   );
 }
 
-test("the reference has a heading for each export and method, and for nothing else", async () => {
+const headingsOf = (page: string): string[] => page.match(/(?<=^### ).+/gm) ?? [];
+
+test("the reference has one heading for each export and method, and for nothing else", async () => {
   using db = new Database(":memory:");
-  const { kinds: _, ...outbox } = library.createOutbox(db);
+  const { kinds: _, outboxParts: __, ...outbox } = new library.OutboxClient(db);
   await outbox.install();
   const worker = outbox.work({ ship() {} });
   await worker.stop();
   const names = [
-    ...namesIn(library),
+    ...namesIn(library).filter((name) => !OLDER_FORMS.includes(name)),
     ...namesIn(outbox, "outbox."),
     ...namesIn(worker, "worker."),
-    ...namesIn(library.forTenant(outbox, "acme"), "tenant."),
+    ...namesIn(outbox.forTenant("acme"), "tenant."),
   ].toSorted();
-  expect(PAGE.match(/(?<=^### ).+/gm)?.toSorted()).toEqual(names);
+  expect(headingsOf(PAGE + OLDER_PAGE).toSorted()).toEqual(names);
   const [contents = ""] = PAGE.split("\n## ");
-  expect(names.filter((name) => !contents.includes(`[\`${name}\`](#`))).toEqual([]);
+  expect(headingsOf(PAGE).filter((name) => !contents.includes(`[\`${name}\`](#`))).toEqual([]);
   const hasSignature = (name: string): boolean =>
     calls.has(name) && sectionOf(name).includes(`<!-- ${name} -->`);
   expect(names.filter((name) => !hasSignature(name))).toEqual(["SQLITE_TABLES", "worker.done"]);
+});
+
+test("a table leads from each older form to its method", () => {
+  const rows = OLDER_PAGE.matchAll(/^\| \[?`([\w.]+)\(.*\]\(api\.md#\w+\)/gm);
+  const forms = [...OLDER_FORMS, ...headingsOf(OLDER_PAGE)];
+  expect([...rows].map(([, name]) => name).toSorted()).toEqual(forms.toSorted());
+});
+
+test("the comment of each function that needs SQLite begins by saying so", () => {
+  const files = ["index", "library/change", "library/deliver", "library/inbox"];
+  const declarations = files.map((file) => textOf(`types/${file}.d.ts`)).join("");
+  const marked = declarations
+    .split("/**\n * SQLite only. ")
+    .slice(1)
+    .flatMap((rest) => /^export declare function (\w+)/.exec(rest.split("*/\n")[1])?.[1] ?? []);
+  const names = headingsOf(OLDER_PAGE).map((name) => name.replace("inbox.", ""));
+  expect(marked.toSorted()).toEqual(names.toSorted());
 });
 
 test("the reference lists each exported type once", () => {
@@ -56,10 +77,11 @@ test.each([
   ["ClaimOptions", "enqueue"],
   ["ErrorKind", "Errors"],
   ["Hold", "outbox.holds"],
+  ["KindCounts", "outbox.count"],
   ["Metrics", "outbox.stats"],
   ["OutboxErrorOptions", "OutboxError"],
   ["Refusal", "enqueue"],
-  ["RevivalOptions", "revive"],
+  ["RevivalOptions", "outbox.revive"],
   ["WorkCounts", "worker.done"],
 ])("each field or value of %s is explained under %s", (type, heading) => {
   const members = (types.get(type) ?? []).map((member) => member.replaceAll('"', ""));

@@ -33,6 +33,7 @@ test.each([
   "worker_name",
   "deliver",
   "deliver_limits",
+  "outbox_client",
 ])("test/library/%s.test.ts passes under Vitest", async (name) => {
   await using db = await freshDatabase();
   const env = ["env", "NO_COLOR=1", `DATABASE_URL=${db.address}`, `OUTBOX_BIN=${OUTBOX_BIN}`];

@@ -59,7 +59,7 @@ test("both refuse what they cannot judge", async () => {
   const outbox = app.outbox();
   for (const other of [undefined, { stats: () => outbox.stats() }, forTenant(outbox, "acme")])
     expect(await errorOf(() => prometheusMetrics(other as never))).toContain(
-      "prometheusMetrics() takes the result of createOutbox()",
+      "prometheusMetrics() takes an OutboxClient or the result of createOutbox()",
     );
   for (const other of [undefined, outbox, { done: Promise.resolve(), stop() {} }])
     expect(await errorOf(() => workerHealth(other as never))).toContain(

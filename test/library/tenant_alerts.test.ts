@@ -1,6 +1,6 @@
 /** Alerts about a tenant's messages are erased with the tenant, and are never shown to it. */
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
-import { forTenant } from "../../src/index.ts";
+import { forTenant, OutboxClient } from "../../src/index.ts";
 import { application, ENGINES } from "../fixtures/library.ts";
 
 setDefaultTimeout(60_000);
@@ -59,6 +59,8 @@ describe.each([...ENGINES])("%s", (engine) => {
       { seq: 3 },
       { seq: 2 },
     ]);
+    const counts = await new OutboxClient(app.db, { schema: app.schema }).forTenant("acme").count();
+    expect(counts).toMatchObject([{ kind: "event", dead_letter: 2 }, { kind: "revival_ping" }]);
     for (const filter of [{ deliver_to: "ops" }, { search: "dead-lettered" }]) {
       expect(await acme.list(filter)).toEqual([]);
       for (const verb of ["retry", "cancel", "purge"])

@@ -6,7 +6,10 @@ import { describe, expect, test } from "bun:test";
 import { PostgresWorld } from "../../support/postgres_world.ts";
 import { beginBookmark } from "../../fixtures/postgres/bookmark.ts";
 import { withEveryPassAside } from "../../fixtures/store/aside.ts";
-import { FeatureScenario } from "../../fixtures/store/comparison/features.ts";
+import {
+  FeatureScenario,
+  UnfinishedKeyScenario,
+} from "../../fixtures/store/comparison/features.ts";
 import { LifecycleScenario } from "../../fixtures/store/comparison/lifecycle.ts";
 import type { Scenario } from "../../fixtures/store/comparison/scenario.ts";
 import { TenantScenario } from "../../fixtures/store/comparison/tenants.ts";
@@ -30,6 +33,10 @@ test.each(seeds(4))("both engines give the same answers in scenario %d", (seed) 
 
 test.each(seeds(24))("both engines give the same answers in scenario %d of the features", (seed) =>
   compare((world) => new FeatureScenario(world, seed), 300),
+);
+
+test.each(seeds(6))("both engines agree on keep_while_unfinished with seed %d", (seed) =>
+  compare((world) => new UnfinishedKeyScenario(world, seed), 300),
 );
 
 test.each(seeds(2))("both engines claim the same among many tenants, with seed %d", (seed) =>

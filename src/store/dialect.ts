@@ -13,6 +13,8 @@ export interface Dialect {
   readonly is: string;
   /** The function that makes a JSON array of its arguments. */
   readonly jsonArray: string;
+  /** An aggregate: the text of a JSON array with the values of a column. */
+  readonly jsonOfRows: (column: string) => string;
   /** Reads a number from the text of a JSON object; null if the key is missing. */
   readonly jsonNumber: (text: string, key: string) => string;
   /** Ends a SELECT that locks its rows, and leaves out those that others have locked. */
@@ -22,6 +24,8 @@ export interface Dialect {
    * null. PostgreSQL ignores the index.
    */
   readonly by: (index: string | null, table?: string) => string;
+  /** Whether every index orders its equal entries by `seq`, and can tell it without the table. */
+  readonly indexesEndWithSeq: boolean;
   /** Runs `inner`, which selects `seq`, once for each row of `outer`. */
   readonly each: (outer: string, inner: string) => string;
   /** Selects, as `value`, the texts of a parameter that is a list. */

@@ -15,10 +15,12 @@ export const SQLITE: Dialect = {
   clock: "$now",
   is: "IS",
   jsonArray: "json_array",
+  jsonOfRows: (column) => `json_group_array(${column})`,
   jsonNumber: (text, key) => `${text} ->> '${key}'`,
   skipLocked: "",
   by: (index, table = "dispatch_outbox") =>
     `main.${table} ${index === null ? "NOT INDEXED" : `INDEXED BY ${index}`}`,
+  indexesEndWithSeq: true,
   each: (outer, inner) =>
     `SELECT p.seq FROM ${outer} CROSS JOIN main.dispatch_outbox p WHERE p.seq IN (${inner})`,
   textsIn: (name) => `SELECT value FROM json_each($${name})`,

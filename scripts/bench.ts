@@ -25,6 +25,7 @@
  *   npm run bench -- web                the page with a million messages: 1 SQLite, 2 PostgreSQL
  *   npm run bench -- tenants            1 a tenant's page and the migration, 2 the cost of a job
  *   npm run bench -- tenants --only 1 --sizes 50000
+ *   npm run bench -- count              counts beside two million messages: 1 SQLite, 2 PostgreSQL
  *   npm run bench -- broadcast          an event for 1,000 customers: 1 enqueueing, 2 delivering
  *   npm run bench -- producers          on PostgreSQL: 1 commits beside workers, and peers,
  *                                       2 a slower disk, 3 delays against release 0.9.0,
@@ -35,8 +36,8 @@
  *   npm run bench -- turns              a job against the last release: 1 SQLite, 2 PostgreSQL
  *
  * Other options: --rounds N (30; 15 for postgres, 7 for web, 36 for tenants, 9 for broadcast,
- * 5 for producers, 9 for deliver), --json, --save FILE (the output of --json; with --only, the
- * other goals in FILE stay), --svg FILE (dist/growth.svg).
+ * 5 for producers, 9 for deliver, 3 for count), --json, --save FILE (the output of --json; with
+ * --only, the other goals in FILE stay), --svg FILE (dist/growth.svg).
  * To tune one workload on PostgreSQL, use bench/postgres/cell.ts.
  */
 import { existsSync, writeFileSync } from "node:fs";
@@ -51,6 +52,7 @@ import { tenantPages } from "./bench/by_tenant/pages.ts";
 import { batchCosts } from "./bench/batches.ts";
 import { blocked } from "./bench/claim.ts";
 import { commits } from "./bench/commits.ts";
+import { countCosts } from "./bench/count/counts.ts";
 import { crowd, longestWait, losses } from "./bench/crowd.ts";
 import { drain } from "./bench/drain.ts";
 import { execMemory, execTime } from "./bench/exec.ts";
@@ -172,6 +174,11 @@ const BY_TENANT = ENGINES.flatMap((engine): Measurement[] => [
   { goals: [1], measure: (place) => tenantPages(engine, place, ROUNDS, givenSizes?.at(-1)) },
 ]);
 
+const COUNT = ENGINES.map((engine, at): Measurement => ({
+  goals: [at + 1],
+  measure: (place) => countCosts(at + 1, engine, place, { rounds: ROUNDS, size: givenSizes?.at(-1) }),
+}));
+
 const BROADCAST: readonly Measurement[] = [
   { goals: [1], measure: () => broadcastBatches(ROUNDS * 3) },
   { goals: [2], measure: () => broadcastDeliveries(ROUNDS) },
@@ -208,6 +215,7 @@ const benchmark = new Map([
   ["overdue", { measurements: OVERDUE, rounds: 30 }],
   ["web", { measurements: OF_THE_PAGE, rounds: 7 }],
   ["tenants", { measurements: BY_TENANT, rounds: 36 }],
+  ["count", { measurements: COUNT, rounds: 3 }],
   ["broadcast", { measurements: BROADCAST, rounds: 9 }],
   ["producers", { measurements: PRODUCERS, rounds: 5 }],
   ["deliver", { measurements: DELIVER, rounds: 9 }],
@@ -217,7 +225,7 @@ const benchmark = new Map([
 ]).get(name);
 if (benchmark === undefined) {
   report(
-    `there is no benchmark "${name}"; say "library", "postgres", "overdue", "web", "tenants", "broadcast", "producers", "deliver", "agents", "exec", "turns", or nothing`,
+    `there is no benchmark "${name}"; say "library", "postgres", "overdue", "web", "tenants", "count", "broadcast", "producers", "deliver", "agents", "exec", "turns", or nothing`,
   );
   process.exit(64);
 }

@@ -59,7 +59,7 @@ export async function peers(place: Place, release?: string): Promise<(run: Run) 
   };
 }
 
-async function findNode(): Promise<string> {
+export async function findNode(): Promise<string> {
   const version = await Bun.$`node -p process.versions.node`.nothrow().text();
   if (Number.parseInt(version, 10) >= OLDEST_NODE) return Bun.which("node") ?? "node";
   const prefix = join(HOME, "node");

@@ -6,9 +6,9 @@
  * statuses remembers what it has counted.
  */
 import { STATUSES } from "../../core/lifecycle.ts";
-import { textProblem } from "../../core/text.ts";
 import { matchesDedupKey } from "../fanout.ts";
 import { statusesOf } from "../search/tables.ts";
+import { tenantsIn } from "../selection.ts";
 import type { Sql, Work } from "../sql.ts";
 import type { Selection } from "../view.ts";
 import {
@@ -44,17 +44,12 @@ export function* scansOf(
     `SELECT max(seq) AS seq FROM ${db.schema}.dispatch_outbox`,
   );
   const lastSeq = newest?.seq ?? 0;
-  if (!areSeparateTenants(tenantId) || !(yield* db.has("tenantIndex")))
+  if (tenantId.length === 0 || !(yield* db.has("tenantIndex")))
     return [...scans, scanOfTable(read, lastSeq, reach)];
 
   // A scan of tenants never reads more pages than one of the table, so it takes its place.
   const readOfTenant = yield* groupReader(db, { ...selection, tenantId: [] }, now);
   return [...scans, scanOfTenants(readOfTenant, tenantId, lastSeq, reach)];
-}
-
-/** A driver may turn a NUL or a lone surrogate into another ID of the list, which would count twice. */
-function areSeparateTenants(ids: readonly string[]): boolean {
-  return ids.length > 1 ? ids.every((id) => textProblem(id, Infinity) === null) : ids.length === 1;
 }
 
 const AFTER = `seq > CAST($after AS bigint)`;
@@ -90,7 +85,7 @@ function scanOfTenants(
 
     let limit = lookedUp;
     for (const tenant of left.slice(0, TENANTS_IN_A_PART)) {
-      const values = { tenants: [tenant], after, limit };
+      const values = { tenants: tenantsIn({ tenantId: [tenant] }), after, limit };
       const groups = yield* read(db, { from, values, position: "seq" });
       groups.forEach(add);
 

@@ -29,6 +29,8 @@ export interface Attempt {
 
 /**
  * Returns the attempts of a message, oldest first, including those from before a retry.
+ *
+ * This is the older form of `attempts` in `OutboxClient`.
  * @param message the result of `get`; an unknown message has no attempts
  * @example attempts(await outbox.get(id)).at(-1)?.http?.status
  */

@@ -26,6 +26,8 @@ export interface ReadsCircuits {
 
 /**
  * Returns the open circuit breakers, in the order in which they opened.
+ *
+ * This is the older form of `circuits` in `OutboxClient`.
  * @example (await circuits(outbox)).filter(({ kind }) => kind === "event")
  */
 export async function circuits(outbox: Admin): Promise<readonly OpenCircuit[]> {

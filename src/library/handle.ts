@@ -118,7 +118,7 @@ function needsMigration(db: Handle): boolean {
     throw new OutboxError(
       "no",
       `database ${db.filename} has no outbox tables`,
-      "create them with outbox.install(), install(db) or `outbox migrate --install`",
+      "create them with outbox.install() or `outbox migrate --install`",
     );
   return true;
 }

@@ -35,6 +35,8 @@ const UNKNOWN_ID = "";
  * `purge` throw for a filter value that is `undefined`, and `{ all: true }` selects all of the
  * tenant's messages. Alerts about these messages are hidden, and only `purge({ all: true })`
  * reaches them.
+ *
+ * This is the older form of `forTenant` in `OutboxClient`.
  * @throws OutboxError `data` unless `id` is a non-empty string
  * @example await forTenant(outbox, customer.id).list({ kind: "event", limit: 20 })
  */

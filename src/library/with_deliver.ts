@@ -3,7 +3,8 @@ import type { Kinds, Outbox, OutboxWithDeliver } from "./api.ts";
 import { bad, hasMethods, nameOf } from "./arguments.ts";
 
 /**
- * Returns the same outbox, with a type in which `deliver` is not optional.
+ * Returns the same outbox, with a type in which `deliver` is not optional. An `OutboxClient`
+ * does not need this.
  * @example const outbox = withDeliver(createOutbox(pool, { kinds }));
  */
 export function withDeliver<K extends Kinds>(outbox: Outbox<K>): OutboxWithDeliver<K> {

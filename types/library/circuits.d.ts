@@ -13,6 +13,8 @@ export interface OpenCircuit {
 }
 /**
  * Returns the open circuit breakers, in the order in which they opened.
+ *
+ * This is the older form of `circuits` in `OutboxClient`.
  * @example (await circuits(outbox)).filter(({ kind }) => kind === "event")
  */
 export declare function circuits(outbox: Admin): Promise<readonly OpenCircuit[]>;

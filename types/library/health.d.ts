@@ -7,6 +7,8 @@ export interface WorkerHealth {
 /**
  * Returns whether the worker is running and reaches its database. A failing handler does not affect
  * the result. It makes no query, so it answers at once.
+ *
+ * This is the older form of `health` in the worker of an `OutboxClient`.
  * @throws OutboxError `data` unless `worker` is the result of `outbox.work`
  * @example response.statusCode = (await workerHealth(worker)).ok ? 200 : 503
  */

@@ -176,7 +176,8 @@ const BY_TENANT = ENGINES.flatMap((engine): Measurement[] => [
 
 const COUNT = ENGINES.map((engine, at): Measurement => ({
   goals: [at + 1],
-  measure: (place) => countCosts(at + 1, engine, place, { rounds: ROUNDS, size: givenSizes?.at(-1) }),
+  measure: (place) =>
+    countCosts(at + 1, engine, place, { rounds: ROUNDS, size: givenSizes?.at(-1) }),
 }));
 
 const BROADCAST: readonly Measurement[] = [

@@ -3,6 +3,7 @@ import { figure, type Line, type Results, sharedConditions } from "./bench/repor
 import { table } from "./docs-sections.ts";
 import agents from "../test/fixtures/bench/agents.json" with { type: "json" };
 import broadcast from "../test/fixtures/bench/broadcast.json" with { type: "json" };
+import count from "../test/fixtures/bench/count.json" with { type: "json" };
 import deliver from "../test/fixtures/bench/deliver.json" with { type: "json" };
 import exec from "../test/fixtures/bench/exec.json" with { type: "json" };
 import library from "../test/fixtures/bench/library.json" with { type: "json" };
@@ -387,6 +388,27 @@ export function tenantSection(): string {
     Object.entries(rows).map(([label, cell]) => [label, ...engines.map(cell)]),
   );
   return withConditions(tenants, costs);
+}
+
+export function countSection(): string {
+  const setups = ["SQLite", "PostgreSQL"].flatMap((engine) => [
+    `${engine} on Node`,
+    `${engine} on Bun`,
+  ]);
+  const rows = Object.entries({
+    "All messages": "whole",
+    "A status with 1,000 messages": "few pending",
+    "The same, for a tenant with half of all messages": "few pending of a large tenant",
+    "A status with 50,000 messages": "many dead letters",
+    "A tenant with 1,000 messages": "small tenant",
+    "The same, for the status of most messages": "small tenant, delivered",
+    "Longest stall of the event loop (one run)": "longest stall",
+    "Longest `list` meanwhile (one run)": "longest read",
+  }).map(([label, name]) => [
+    label,
+    ...setups.map((where) => figure(result(count, `${where} with 2000000: ${name}.`))),
+  ]);
+  return withConditions(count, table(["Beside 2,000,000 messages", ...setups], rows));
 }
 
 export function webTable(): string {

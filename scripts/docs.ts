@@ -11,6 +11,7 @@ import { COMMAND_SECTIONS, SCHEDULE_SECTIONS } from "./docs-commands.ts";
 import {
   backlogTable,
   commandLineTable,
+  countSection,
   diskSpaceSection,
   headlineFigures,
   machineSection,
@@ -74,6 +75,7 @@ const SECTIONS: Readonly<Record<string, Readonly<Record<string, () => string>>>>
     broadcast: broadcastSection,
     deliver: deliverSection,
     tenants: tenantSection,
+    count: countSection,
     web: webTable,
   },
   "docs/reference/postgres.md": { "disk-space": diskSpaceSection },

@@ -1,5 +1,7 @@
 /** What the scans of a count share: how much a part may read, and the statement that counts it. */
 import type { Status } from "../../core/lifecycle.ts";
+import type { Dialect } from "../dialect.ts";
+import { matchesDedupKey, SCOPE } from "../fanout.ts";
 import { whereIn } from "../selection.ts";
 import type { NamedSqlValues, Sql, Work } from "../sql.ts";
 import type { Selection } from "../view.ts";
@@ -10,8 +12,10 @@ export const COUNT_REACH = {
   walked: 5_000,
   /** Rows that an index points to in one part. They take as long, if each has a page of its own. */
   lookedUp: 2_500,
-  /** Neighbouring rows with the same time in one part, if the index cannot divide them. */
-  tied: 80_000,
+  /** Rows with the same time in one part, if the index cannot divide them. They take up to 50 ms. */
+  tied: 10_000,
+  /** The same, if they are neighbours in the table, and so share their pages. */
+  tiedNeighbours: 60_000,
   /** Rows in a whole scan of statuses, which keeps their `seq` in memory. */
   remembered: 250_000,
 };
@@ -55,7 +59,8 @@ export type ReadGroups = (db: Sql, rows: Rows) => Work<ReadGroup[]>;
 
 /** Returns a function that reads rows, and groups them by kind, status and whether they are due. */
 export function* groupReader(first: Sql, selection: Selection, now: number): Work<ReadGroups> {
-  const { where, params } = whereIn(first, selection, yield* first.circuitKey(), now);
+  const dialect = { ...first, hasDedupKey: () => hasDedupKeyByRow(first) };
+  const { where, params } = whereIn(dialect, selection, yield* first.circuitKey(), now);
   const isDue = `status = 'pending' AND next_attempt_at <= CAST($now AS float8)`;
 
   // The selection is among the columns, where it cannot lead the planner to another index.
@@ -68,8 +73,18 @@ export function* groupReader(first: Sql, selection: Selection, now: number): Wor
            CASE WHEN ${isDue} THEN 1 ELSE 0 END AS is_due
          FROM ${from}) part
        GROUP BY kind, status, is_due`,
-      { ...params, ...values, now },
+      { ...params, ...values, now, dedupKeys: selection.dedupKey ?? [] },
     );
+}
+
+/**
+ * SQL: whether a message has a key of the list `$dedupKeys`. The engines' own conditions are made
+ * for their indexes. In every part, they would read all messages of the keys, or try every key.
+ */
+function hasDedupKeyByRow({ textsIn }: Dialect): string {
+  const keys = textsIn("dedupKeys");
+  return `(dedup_key IN (${keys}) OR dedup_key LIKE '%${SCOPE}%' AND EXISTS (
+    SELECT 1 FROM (${keys}) wanted WHERE ${matchesDedupKey("dedup_key", "wanted.value")}))`;
 }
 
 /** Returns how many rows were read, and their lowest and highest position. */

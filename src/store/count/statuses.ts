@@ -128,8 +128,9 @@ function restOf(
   // This status had only the room that others left in the part.
   if (size < reach.lookedUp) return rest;
 
-  // A longer statement is quick only if the rows share their pages. Doubling checks that again.
+  // The limit only doubles, because the rows that follow may be more scattered than these.
   const lowest = seqs.reduce((one, other) => Math.min(one, other));
   const areNeighbours = highest - lowest < 2 * size;
-  return areNeighbours && size < reach.tied ? { ...rest, tieLimit: 2 * size } : null;
+  const most = areNeighbours ? reach.tiedNeighbours : reach.tied;
+  return size < most ? { ...rest, tieLimit: Math.min(2 * size, most) } : null;
 }

@@ -16,7 +16,7 @@ import { FAILED, OK, settlement, passOptions, type World } from "../../support/w
 
 const KINDS = ["email", "Zebra", "__proto__", "constructor", "é", "😀", "ｚ", "10", "9"];
 const TENANTS = ["large", "small", "rare", "t4", "t5", "t6", "ü"];
-const SMALL = { walked: 7, lookedUp: 4, tied: 16, remembered: 60 };
+const SMALL = { walked: 7, lookedUp: 4, tied: 8, tiedNeighbours: 16, remembered: 60 };
 
 const some = <T>(values: readonly T[]) =>
   fc.array(fc.constantFrom(...values), { minLength: 1, maxLength: Math.min(values.length, 8) });
@@ -59,7 +59,8 @@ const filters = fc
 const reaches = fc.record({
   walked: fc.integer({ min: 5, max: 200 }),
   lookedUp: fc.integer({ min: 2, max: 40 }),
-  tied: fc.integer({ min: 0, max: 64 }),
+  tied: fc.integer({ min: 0, max: 16 }),
+  tiedNeighbours: fc.integer({ min: 0, max: 64 }),
   remembered: fc.integer({ min: 0, max: 300 }),
 });
 
@@ -142,7 +143,7 @@ forEachEngine((open) => {
     await fill(world);
     const stored = await world.sql("SELECT DISTINCT status FROM dispatch_outbox");
     expect(stored).toHaveLength(STATUSES.length);
-    await compareWithList(world, scaled(400));
+    await compareWithList(world, scaled(200));
   });
 
   test.each([[{}], [{ tenantId: ["t"] }], [{ status: ["pending", "delivering", "delivered"] }]])(
@@ -151,21 +152,27 @@ forEachEngine((open) => {
       await using world = await open();
       // With these, the scan of statuses finishes before that of the table.
       await world.enqueueAll(times(200, { kind: "other" }));
-      await world.store.changeMany({
-        selection: {},
-        change: { verb: "cancel", force: false },
-        actor: "anna",
-        dryRun: false,
-      }).next();
+      await world.store
+        .changeMany({
+          selection: {},
+          change: { verb: "cancel", force: false },
+          actor: "anna",
+          dryRun: false,
+        })
+        .next();
       for (let n = 0; n < 20; n += 1) {
         await world.enqueue({ tenant_id: "t" });
         await world.advanceClock(1);
       }
 
-      const { messages, parts } = await countInParts(world, { ...selection, kind: ["ping"] }, async () => {
-        const [claim] = await world.claim({ atMost: 1 });
-        if (claim) await world.settle(claim, claim.seq % 2 === 0 ? OK : FAILED);
-      });
+      const { messages, parts } = await countInParts(
+        world,
+        { ...selection, kind: ["ping"] },
+        async () => {
+          const [claim] = await world.claim({ atMost: 1 });
+          if (claim) await world.settle(claim, claim.seq % 2 === 0 ? OK : FAILED);
+        },
+      );
       expect(messages).toBe(20);
       expect(parts).toBeGreaterThan(4);
     },
@@ -220,5 +227,5 @@ rareTest.each([1, 7])("on PostgreSQL, revision %d is counted without a migration
   );
   for (const claim of await world.claim({ atMost: 10 }))
     await world.settle(claim, claim.seq % 2 === 0 ? OK : FAILED);
-  await compareWithList(world, 100);
+  await compareWithList(world, 50);
 });

@@ -46,6 +46,7 @@ export const SLOW: readonly string[] = [
   "library/batch.test.ts",
   "store/contract/tenant_index.test.ts",
   "postgres/tenant_cost.test.ts",
+  "postgres/count_cost.test.ts",
   "postgres/webhook_turns.test.ts",
   "library/webhook_outages.test.ts",
   "store/contract/fallback.test.ts",

@@ -34,14 +34,12 @@ async function timed(call) {
 
 /** Returns the longest time that a call took, of those that are repeated until `work` has ended. */
 async function longest(work, call, pauseMs) {
-  let hasEnded = false;
-  const ended = work.finally(() => (hasEnded = true));
+  const ended = work.then(() => true);
   let longestMs = 0;
-  while (!hasEnded) {
+  do {
     longestMs = Math.max(longestMs, await timed(call));
     if (pauseMs > 0) await sleep(pauseMs);
-  }
-  await ended;
+  } while (!(await Promise.race([ended, false])));
   return longestMs;
 }
 
@@ -56,7 +54,7 @@ const allAtOnce = Promise.all(names.map(count));
 const [stallMs, readMs] = await Promise.all([
   longest(allAtOnce, () => sleep(1), 0),
   // The timer is included, because on SQLite a read waits for the event loop before it can begin.
-  longest(allAtOnce, () => sleep(1).then(() => outbox.list({ limit: 1 })), 20),
+  longest(allAtOnce, () => sleep(1).then(() => outbox.list({ limit: 1 })), 5),
 ]);
 
 console.log(JSON.stringify({ tookMs, stallMs, readMs }));

@@ -12,7 +12,7 @@ export const COUNT_REACH = {
   walked: 5_000,
   /** Rows that an index points to in one part. They take as long, if each has a page of its own. */
   lookedUp: 2_500,
-  /** Rows with the same time in one part, if the index cannot divide them. They take up to 50 ms. */
+  /** Rows with the same time in one part, if the index cannot divide them: about 50 ms. */
   tied: 10_000,
   /** The same, if they are neighbours in the table, and so share their pages. */
   tiedNeighbours: 60_000,

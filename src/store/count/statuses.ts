@@ -32,7 +32,7 @@ interface Range {
   readonly latest: number;
   /** The `seq` up to which the messages at `earliest` have been read. */
   readonly readUpTo: number | "all";
-  /** The limit of a statement that reads only the messages at `earliest`; null if none is needed. */
+  /** The limit of a statement that reads only the messages at `earliest`, if one is needed. */
   readonly tieLimit: number | null;
 }
 

@@ -39,7 +39,7 @@ async function longest(work, call, pauseMs) {
   do {
     longestMs = Math.max(longestMs, await timed(call));
     if (pauseMs > 0) await sleep(pauseMs);
-  } while (!(await Promise.race([ended, false])));
+  } while (!(await Promise.race([ended, Promise.resolve(false)])));
   return longestMs;
 }
 

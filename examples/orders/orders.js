@@ -2,7 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { createServer } from "node:http";
 import { json } from "node:stream/consumers";
-import { createOutbox, Permanent, webhook } from "outbox";
+import { OutboxClient, Permanent, webhook } from "outbox";
 import pg from "pg";
 import * as v from "valibot";
 
@@ -16,7 +16,7 @@ const pool = new pg.Pool({ connectionString: url, connectionTimeoutMillis: 10_00
 pool.on("connect", (client) => client.on("error", (error) => console.error(String(error))));
 pool.on("error", () => {});
 
-const outbox = createOutbox(pool, {
+const outbox = new OutboxClient(pool, {
   kinds: { order_paid: { body: Order, max_attempts: 20 }, event: { retry_for: "3d" } },
 });
 await outbox.install().catch((error) => fail(`cannot use DATABASE_URL: ${error.message}`));

@@ -1,11 +1,11 @@
 /** The event that the three programs share, and how it is retried. */
-import { createOutbox } from "outbox";
+import { OutboxClient } from "outbox";
 import * as v from "valibot";
 import { fail, pool } from "./service.js";
 
 export const Payment = v.object({ account: v.string(), cents: v.pipe(v.number(), v.integer()) });
 
-export const outbox = createOutbox(pool, {
+export const outbox = new OutboxClient(pool, {
   kinds: {
     // A dead letter would let the later events of its ordering key overtake it. So this kind has
     // no `body` schema, which can dead-letter, and enough attempts for about a year.

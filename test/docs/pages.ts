@@ -5,7 +5,7 @@ import { type Block, blocksOf } from "./markdown.ts";
 import { writeRelease } from "../fixtures/release.ts";
 import { Reader, ROOT } from "./reader.ts";
 
-const found = (pattern: string): string[] =>
+export const found = (pattern: string): string[] =>
   [...new Bun.Glob(pattern).scanSync({ cwd: ROOT })].toSorted();
 
 export const INDEX = "docs/README.md";
@@ -36,6 +36,7 @@ const SHOP_PAGES = [
   "docs/after-commit.md",
   "docs/customer-webhooks.md",
   "docs/library-tests.md",
+  "docs/monitoring.md",
   "docs/priorities.md",
   "docs/reference/library.md",
   "docs/running-webhooks.md",

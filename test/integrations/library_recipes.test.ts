@@ -29,10 +29,10 @@ function kindsModule(app: App): string {
           `new DatabaseSync("${Reflect.get(app.db, "filename")}")`,
         ]
       : ['pg from "pg"', `new pg.Pool({ connectionString: "${SERVER_URL}/postgres" })`];
-  return `import { createOutbox } from "outbox";
+  return `import { OutboxClient } from "outbox";
     import ${driver};
     export const pool = ${db};
-    export const outbox = createOutbox(pool, ${JSON.stringify({ kinds: KINDS, schema: app.schema })});`;
+    export const outbox = new OutboxClient(pool, ${JSON.stringify({ kinds: KINDS, schema: app.schema })});`;
 }
 
 function shop(files: Readonly<Record<string, string>>): Project {
@@ -151,7 +151,7 @@ describe.each([...ENGINES])("%s", (engine) => {
   ])("on %s, a worker is monitored and pauses for its provider", async (_, runtime) => {
     await using app = await application(engine);
     const mail = fromPage("docs/workers.md", "mail")
-      .replace("createOutbox(pool, {", `$& schema: ${JSON.stringify(app.schema)},`)
+      .replace("new OutboxClient(pool, {", `$& schema: ${JSON.stringify(app.schema)},`)
       .replace('pace: "10/s"', '$&, name: "mail-1"');
     using project = shop({
       "kinds.js": kindsModule(app),

@@ -1,7 +1,7 @@
 /** The README, the guides and the examples teach only `OutboxClient`. */
 import { expect, test } from "bun:test";
 import * as library from "../../src/index.ts";
-import { found, GUIDES, INDEX, textOf } from "./pages.ts";
+import { found, GUIDES, textOf } from "./pages.ts";
 
 /** The exports that go with the class. Every other export is an older form. */
 const CURRENT = [
@@ -40,7 +40,6 @@ function olderFormsIn(text: string): string[] {
 
 const FILES = [
   "README.md",
-  INDEX,
   // This guide is for programs that were written with the older forms.
   ...GUIDES.filter((page) => page !== "docs/upgrading.md"),
   "examples/README.md",

@@ -9,14 +9,18 @@ function byName(hints: Readonly<Record<string, string>>): ReadonlyMap<string, st
   );
 }
 
-const FOR_A_KIND = "set it for a kind, in createOutbox(db, { kinds })";
+const FOR_A_KIND = "set it for a kind, in new OutboxClient(db, { kinds })";
 
 /** Options of a kind or a worker that a single message does not have. */
 const MISPLACED = {
-  "retry_for timeout backoff": FOR_A_KIND,
+  "retry_for timeout": FOR_A_KIND,
+  backoff: `${FOR_A_KIND}, as { base, max }; the first wait is twice base, unless max is lower`,
   "concurrency per_destination pace": "set it for a kind, or in the options of work()",
   "circuit catch_up schedules retention": "set it in the options of work()",
 };
+
+/** Collects the events of a period. With `replace`, each event would postpone the message. */
+const DELAY_AND_WINDOW = "delay and an equal dedup_window_seconds";
 
 /**
  * The options that pg-boss and graphile-worker have for a job, a queue or a schedule. Several look
@@ -25,7 +29,7 @@ const MISPLACED = {
 const PEER_JOBS = {
   "data payload": "pass it as the body, which must be an object",
   "identifier task": "use kind",
-  options: "put each option directly into this object",
+  "options opts": "put each option directly into this object",
   id: "pass it to enqueue() as dedup_key; outbox chooses the ID",
   "startAfter runAt": 'pass not_before (a Date) or delay (such as "30s") to enqueue()',
   retryLimit: "use max_attempts, and add 1 for the first attempt",
@@ -36,17 +40,21 @@ const PEER_JOBS = {
   retentionSeconds: "set expires_in for the kind, which drops a message that has waited too long",
   deleteAfterSeconds: "set retention.delivered in the options of work(); it applies to all kinds",
   "jobKey jobKeyMode":
-    'pass dedup_key together with on_duplicate: "replace" to enqueue(); the newest body and due time win',
+    'pass dedup_key to enqueue(), with on_duplicate: "replace" for the default mode, where the newest body and due time win; ' +
+    `with ${DELAY_AND_WINDOW} for preserve_run_at, but then the oldest body wins; ` +
+    'or with on_duplicate: "keep_while_unfinished" for unsafe_dedupe',
   "singletonKey policy":
-    'for the policies short, stately and exclusive, pass dedup_key with on_duplicate: "replace" to enqueue(), ' +
-    "and begin the key with the kind; for singleton, use deliver_to with per_destination: 1; " +
+    "pass enqueue() a dedup_key that begins with the kind; " +
+    'for the policy exclusive, add on_duplicate: "keep_while_unfinished"; ' +
+    `for short and stately, add ${DELAY_AND_WINDOW}, or on_duplicate: "replace" if the job has no delay; ` +
+    "stately also needs an ordering_key; for singleton, use deliver_to with per_destination: 1 instead; " +
     "for key_strict_fifo, use ordering_key; for standard, remove it",
   singletonSeconds:
     "pass dedup_key together with dedup_window_seconds to enqueue(), and begin the key with the kind",
-  singletonNextSlot:
-    'pass dedup_key with on_duplicate: "replace" to enqueue(), and the end of the period as not_before',
+  singletonNextSlot: `pass dedup_key to enqueue(), with ${DELAY_AND_WINDOW}; the first message waits too`,
   queueName:
-    "pass it to enqueue() as deliver_to, and set per_destination: 1 for the kind, or in work() if several kinds share the queue",
+    "pass it to enqueue() as deliver_to, and set per_destination: 1 for the kind; " +
+    "kinds that share a queue need their own worker with per_destination: 1, because it limits every kind of that worker",
   "group groupConcurrency localGroupConcurrency":
     "pass the group's ID to enqueue() as deliver_to, and set per_destination for the kind; it counts across all workers",
   deadLetter:
@@ -64,7 +72,9 @@ const PEER_JOBS = {
 
 /** The options that pg-boss and graphile-worker have for a worker and its connection. */
 const PEER_WORKERS = {
-  "localConcurrency concurrentJobs": "set concurrency in the options of work()",
+  "localConcurrency concurrentJobs":
+    "set concurrency in the options of work(), which is 8 by default and shared by the worker's kinds; " +
+    "a kind's concurrency counts over all workers",
   localQueue: "set prefetch in the options of work()",
   "batchSize perJobResults": "remove it, because a handler gets one message at a time",
   includeMetadata: "remove it, because a handler always gets the stored row as dispatch",
@@ -82,13 +92,58 @@ const PEER_WORKERS = {
   "noHandleSignals gracefulShutdownAbortTimeout":
     "call worker.stop({ grace }) in your own signal handler",
   timeoutSeconds: "pass a signal to drain(), such as AbortSignal.timeout(ms)",
-  "db pgPool connectionString maxPoolSize":
-    "pass your pool to createOutbox(), and your transaction to enqueue(), as the first argument",
+  "db pgPool connectionString maxPoolSize connection":
+    "pass your pool to new OutboxClient(), and your transaction to enqueue(), as the first argument",
   "useNodeTime preparedStatements noPreparedStatements preset":
     "remove it, because outbox has no such option",
 };
 
-const PEERS = { ...PEER_JOBS, ...PEER_WORKERS };
+/** The options that BullMQ has for a job, under names that the other two queues do not use. */
+const BULLMQ_JOBS = {
+  "attempts maxStartedAttempts":
+    "use max_attempts, with the same number; without it, a message gets 8 attempts",
+  jobId:
+    "pass it to enqueue() as dedup_key, and begin the key with the kind; " +
+    'if the job has removeOnComplete, add on_duplicate: "keep_while_unfinished", or the key stays taken',
+  "deduplication debounce":
+    "pass its id to enqueue() as dedup_key, and begin the key with the kind; " +
+    'for the simple mode, add on_duplicate: "keep_while_unfinished"; ' +
+    "to throttle, add the ttl as dedup_window_seconds, in seconds; " +
+    'to debounce, add delay and on_duplicate: "replace"',
+  removeOnComplete:
+    "set retention.delivered in the options of work(); it applies to all kinds; " +
+    'to free a dedup_key when its message ends, enqueue with on_duplicate: "keep_while_unfinished"',
+  removeOnFail: "set retention.dead_letter in the options of work(); it applies to all kinds",
+  repeat: "set schedules in the options of work(), each with cron or every",
+  "parent children failParentOnFailure continueParentOnFailure ignoreDependencyOnFailure removeDependencyOnFailure":
+    "enqueue the next step from the handler, because outbox has no dependencies between messages",
+  lifo: 'give urgent messages their own kind with priority: "high"',
+  sizeLimit: "check the size of a body with the body option of its kind",
+  "timestamp keepLogs stackTraceLimit": "remove it, because outbox has no such option",
+};
+
+/** The options that BullMQ has for a queue or a worker. */
+const BULLMQ_WORKERS = {
+  defaultJobOptions: "set max_attempts, backoff and priority for a kind",
+  limiter:
+    'set pace for the kind, to duration divided by max, such as "200ms"; it spaces the starts evenly, and allows no burst',
+  "lockDuration lockRenewTime stalledInterval skipLockRenewal skipStalledCheck":
+    'set lease in the options of work(), such as "30s"; a worker renews its leases by itself',
+  maxStalledCount: "raise max_attempts, because an attempt that a crash interrupts counts too",
+  prefix: "on PostgreSQL, set schema in the options of new OutboxClient()",
+  autorun: "remove it, and call work() when the worker should start",
+  drainDelay: "remove it, because an enqueue wakes the worker",
+  metrics: "serve the Prometheus page that outbox.metrics() returns",
+  telemetry: "pass traceparent to enqueue(), and start a span in the around option of work()",
+  "useWorkerThreads workerThreadsOptions workerForkOptions":
+    "remove it, because a handler runs in the worker's own thread",
+  "maximumRateLimitDelay runRetryDelay streams skipMetasUpdate skipVersionCheck skipWaitingForReady":
+    "remove it, because outbox has no such option",
+  settings:
+    "for a backoffStrategy, throw new RetryAfter() from the handler; set other options directly",
+};
+
+const PEERS = { ...PEER_JOBS, ...PEER_WORKERS, ...BULLMQ_JOBS, ...BULLMQ_WORKERS };
 
 const ANYWHERE = {
   ...MISPLACED,
@@ -100,10 +155,16 @@ const ANYWHERE = {
   tls: "set the environment variable NODE_EXTRA_CA_CERTS; for a client certificate, write a handler",
 };
 
-/** For the options of `createOutbox`, a kind and a worker. */
+/**
+ * For the options of the client, a kind and a worker. None of them describes a single job, so an ID
+ * here is an attempt to run a given message.
+ */
 export const COUNTERPARTS: ReadonlyMap<string, string> = byName({
   ...ANYWHERE,
   ...PEERS,
+  "id ids seq seqs message messages message_id message_ids messageId messageIds dispatch_id job_id job_ids jobId jobIds answer answers":
+    "to handle given messages at once, call outbox.deliver(answer, handlers) with the result of enqueue() or enqueueMany()",
+  delay: 'pass it to enqueue(), as a duration such as "30s"',
   "http url sign headers allow_private permanent_statuses":
     "pass webhook(() => ({ url })) to work() as the kind's handler; its result also takes sign, headers, allow_private and permanent_statuses",
   "notify_template stdin env":
@@ -112,8 +173,8 @@ export const COUNTERPARTS: ReadonlyMap<string, string> = byName({
   on_config_error: "throw new Snooze() from the handler to wait without using an attempt",
   fallback: 'enqueue the other message in the on_event of work(), when its type is "dead_letter"',
   "alerts log": "pass on_event to work()",
-  "dispatch routes": "use the kinds of createOutbox(), and the options of work()",
-  "database sources": "pass each database to its own createOutbox(), as the first argument",
+  "dispatch routes": "use the kinds of new OutboxClient(), and the options of work()",
+  "database sources": "pass each database to its own new OutboxClient(), as the first argument",
   "run shutdown_grace": "pass grace to worker.stop()",
   "watch_agents watch_sessions watch_errors watch_alerts wake_text":
     "set it for outbox run, because the library does not watch agents",
@@ -132,13 +193,20 @@ export const ENQUEUE_COUNTERPARTS: ReadonlyMap<string, string> = byName({
 export const SCHEDULE_COUNTERPARTS: ReadonlyMap<string, string> = byName({
   ...ANYWHERE,
   ...PEERS,
-  match: "use cron",
+  "match pattern": "use cron",
+  repeat: "put cron or every directly into this object",
+  name: "use kind for a job's name; the schedule's name is its key in schedules",
+  "limit startDate endDate":
+    "check scheduled_at in the handler, because a schedule runs until you remove or pause it",
+  immediately: "enqueue the first message yourself, because a schedule waits for its next time",
+  offset: "use cron, because every counts from the Unix epoch",
   "key identifier": "use it as the schedule's name, which is its key in schedules",
-  "jobKey jobKeyMode singletonKey": "set replace: true to keep only the newest waiting message",
-  "id startAfter singletonSeconds singletonNextSlot":
+  "jobKey jobKeyMode singletonKey deduplication debounce":
+    "set replace: true to keep only the newest waiting message",
+  "id jobId startAfter delay singletonSeconds singletonNextSlot":
     "remove it, because a schedule enqueues one message at each of its times",
   retryLimit: "set max_attempts for the kind, and add 1 for the first attempt",
-  maxAttempts: "set max_attempts for the kind",
+  "maxAttempts attempts": "set max_attempts for the kind",
   "queueName group": "use deliver_to, and set per_destination for the kind",
 });
 

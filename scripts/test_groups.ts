@@ -205,6 +205,7 @@ export const SLOW: readonly string[] = [
   "library/prefetch.test.ts",
   "library/priority.test.ts",
   "library/short_drains.test.ts",
+  "library/switching_bullmq.test.ts",
   "library/tracing.test.ts",
   "postgres/turns.test.ts",
   "postgres/server_clock.test.ts",

@@ -130,7 +130,7 @@ const BULLMQ_WORKERS = {
   "lockDuration lockRenewTime stalledInterval skipLockRenewal skipStalledCheck":
     'set lease in the options of work(), such as "30s"; a worker renews its leases by itself',
   maxStalledCount: "raise max_attempts, because an attempt that a crash interrupts counts too",
-  prefix: "on PostgreSQL, set schema in the options of new OutboxClient()",
+  prefix: "on PostgreSQL, set schema in the options of your OutboxClient",
   autorun: "remove it, and call work() when the worker should start",
   drainDelay: "remove it, because an enqueue wakes the worker",
   metrics: "serve the Prometheus page that outbox.metrics() returns",
@@ -173,8 +173,8 @@ export const COUNTERPARTS: ReadonlyMap<string, string> = byName({
   on_config_error: "throw new Snooze() from the handler to wait without using an attempt",
   fallback: 'enqueue the other message in the on_event of work(), when its type is "dead_letter"',
   "alerts log": "pass on_event to work()",
-  "dispatch routes": "use the kinds of new OutboxClient(), and the options of work()",
-  "database sources": "pass each database to its own new OutboxClient(), as the first argument",
+  "dispatch routes": "use the kinds of your OutboxClient, and the options of work()",
+  "database sources": "pass each database to its own OutboxClient, as the first argument",
   "run shutdown_grace": "pass grace to worker.stop()",
   "watch_agents watch_sessions watch_errors watch_alerts wake_text":
     "set it for outbox run, because the library does not watch agents",

@@ -210,6 +210,12 @@ export const SCHEDULE_COUNTERPARTS: ReadonlyMap<string, string> = byName({
   "queueName group": "use deliver_to, and set per_destination for the kind",
 });
 
+/** For a kind's `backoff`. These are the keys of BullMQ's option of that name. */
+export const BACKOFF_COUNTERPARTS: ReadonlyMap<string, string> = byName({
+  "type delay":
+    'for a fixed delay, give it as both base and max, such as "5s"; for an exponential one, give half of it as base',
+});
+
 /** For `worker.stop`. These are the options of pg-boss's `stop`. */
 export const STOP_COUNTERPARTS: ReadonlyMap<string, string> = byName({
   "timeout graceful": 'use grace, such as "30s", or "0s" to abort the handlers at once',

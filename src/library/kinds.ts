@@ -7,7 +7,7 @@ import type { EnqueueRequest } from "../core/request.ts";
 import { EVERY_MS } from "../core/schedule.ts";
 import type { BodySchema, KindOptions, Kinds, Validation } from "./api.ts";
 import { bad, boolean, type Check, checkOptions, nameUpTo } from "./arguments.ts";
-import { COUNTERPARTS } from "./counterparts.ts";
+import { BACKOFF_COUNTERPARTS, COUNTERPARTS } from "./counterparts.ts";
 import { countUpTo, duration, nested, pace, UNLIMITED } from "./options.ts";
 
 const KIND_OPTIONS: Readonly<Record<keyof KindOptions, Check>> = {
@@ -20,12 +20,16 @@ const KIND_OPTIONS: Readonly<Record<keyof KindOptions, Check>> = {
   retry_for: duration(1),
   expires_in: duration(1, 10 * EVERY_MS.max),
   timeout: duration(1),
-  backoff: nested("backoff", {
-    base: duration(),
-    max: duration(),
-    jitter: (value) =>
-      typeof value === "number" && value >= 0 && value <= 1 ? null : "must be from 0 to 1",
-  }),
+  backoff: nested(
+    "backoff",
+    {
+      base: duration(),
+      max: duration(),
+      jitter: (value) =>
+        typeof value === "number" && value >= 0 && value <= 1 ? null : "must be from 0 to 1",
+    },
+    BACKOFF_COUNTERPARTS,
+  ),
   on_invalid: (value) =>
     value === "dead_letter" || value === "retry" ? null : 'must be "dead_letter" or "retry"',
   priority: (value) =>

@@ -152,6 +152,12 @@ describe("hints", () => {
     for (const hint of [enqueue, many, schedule]) expect(hint).toStartWith("set it for a kind");
   });
 
+  test("BullMQ's shape of a backoff is translated", async () => {
+    await using app = await application("memory");
+    const k: object = { backoff: { type: "exponential", delay: 1_000 } };
+    expect(await hintOf(() => clientOf(app, { k }))).toContain("half of it as base");
+  });
+
   test("a timeout for stop is sent to grace", async () => {
     await using app = await application("memory");
     const worker = clientOf(app).work({ k() {} });

@@ -3,7 +3,7 @@ import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import pg from "pg";
-import { createOutbox } from "../../src/index.ts";
+import { OutboxClient } from "../../src/index.ts";
 import { asAsync } from "../fixtures/async_sqlite.ts";
 import { asUser } from "../fixtures/postgres/connecting.ts";
 import { callEnqueue, resultOf } from "../fixtures/postgres/program.ts";
@@ -29,7 +29,7 @@ test("PostgreSQL refuses it until the migration, and the transaction goes on", a
   await client.connect();
   await using _ = { [Symbol.asyncDispose]: () => client.end() };
   const validate = async (value: unknown) => ({ value: value as object });
-  const outbox = createOutbox(client, {
+  const outbox = new OutboxClient(client, {
     kinds: { k: {}, v: { body: { "~standard": { validate } } } },
   });
 
@@ -64,7 +64,7 @@ test("SQLite refuses it from an asynchronous client, which cannot migrate the fi
   const path = dir.file("app.db");
   writeFileSync(path, readFileSync(fixtureOf(RELEASE, "outbox.db")), { mode: 0o600 });
   using db = new Database(path);
-  const outbox = createOutbox(db);
+  const outbox = new OutboxClient(db);
   const tx = asAsync(db);
 
   db.run("BEGIN");

@@ -22,4 +22,5 @@ export type AsyncTransaction =
   | Methods<"query" | "getRepository"> // TypeORM; its QueryRunner has the methods of pg
   | Methods<"afterCommit" | "rollback"> // a transaction of Sequelize
   | Methods<"query" | "authenticate"> // Sequelize itself
-  | Methods<"$queryRawUnsafe">; // Prisma
+  | Methods<"$queryRawUnsafe"> // Prisma 7
+  | (Methods<"query" | "execute"> & { readonly raw: Methods<"sql"> }); // Prisma 8

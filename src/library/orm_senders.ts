@@ -1,4 +1,4 @@
-/** Sends statements through TypeORM and Sequelize, which are supported only on PostgreSQL. */
+/** Sends statements through the ORMs that are supported only on PostgreSQL. */
 import { bad, hasMethods } from "./arguments.ts";
 
 export type Rows = Record<string, unknown>[];
@@ -29,11 +29,31 @@ interface SequelizeTransaction {
   readonly parent?: SequelizeTransaction | null;
 }
 
+/** A client or transaction of Prisma 8, which shares no method with earlier versions. */
+interface Prisma8 {
+  query(plan: Prisma8Plan): PromiseLike<Rows>;
+  /** A transaction on SQLite lacks this. */
+  readonly raw?: {
+    sql(
+      parts: readonly string[],
+      ...values: string[]
+    ): { returnsRow(columns: object): { build(): Prisma8Plan } };
+  };
+  /** Whether the transaction has ended. */
+  readonly invalidated?: boolean;
+}
+
+interface Prisma8Plan {
+  readonly meta: { readonly target: string };
+}
+
 /**
  * @param engine the engine that the outbox uses
- * @returns null if the client belongs to neither ORM
+ * @returns null if the client belongs to none of TypeORM, Sequelize and Prisma 8
  */
 export function ormSender(client: unknown, engine: Engine): Send | null {
+  if (isPrisma8(client)) return prisma8Sender(client, engine);
+
   // A QueryRunner, DataSource or Repository has a manager, which uses the same connection or pool.
   const manager = (client as { manager?: unknown } | undefined)?.manager ?? client;
   if (hasMethods<EntityManager>(manager, "query", "getRepository")) {
@@ -63,10 +83,61 @@ function hasEnded(transaction: SequelizeTransaction["parent"]): boolean {
   return transaction != null && (transaction.finished != null || hasEnded(transaction.parent));
 }
 
+function isPrisma8(client: unknown): client is Prisma8 {
+  const hasBuilders =
+    typeof client === "object" && client !== null && "orm" in client && "sql" in client;
+  // The client on SQLite has no `query`, and its transactions have no `transaction`.
+  return hasBuilders && ("query" in client || "transaction" in client);
+}
+
+function prisma8Sender(client: Prisma8, engine: Engine): Send {
+  const { raw } = client;
+  if (raw === undefined) throw notOnPostgres("Prisma 8", "it uses another database");
+
+  // Prisma reads a row by the names of its columns, so the statement's only column is renamed.
+  const plan = (sql: string, values: PositionalSqlValues): Prisma8Plan => {
+    const template = asTemplate(`SELECT answer FROM (${sql}) AS statement (answer)`, values);
+    const answer = { codecId: "pg/text@1", nullable: true };
+    return raw
+      .sql(template.parts, ...template.values)
+      .returnsRow({ answer })
+      .build();
+  };
+
+  // Only a plan names the database. This one is never sent.
+  requirePostgres("Prisma 8", plan("SELECT NULL", []).meta.target, engine);
+
+  return async (sql, values) => {
+    if (client.invalidated === true) throw notOpen("Prisma 8");
+    return client.query(plan(sql, values));
+  };
+}
+
+/** Splits a statement at its numbered parameters, as a tagged template would be. */
+function asTemplate(
+  sql: string,
+  values: PositionalSqlValues,
+): { parts: string[]; values: string[] } {
+  const valueOf = (number: string | undefined): string | null => values[Number(number) - 1] ?? null;
+
+  // Prisma refuses a null parameter unless it is wrapped in a class of its own package.
+  const text = sql.replaceAll(/\$(\d+)/g, (name, n: string) =>
+    valueOf(n) === null ? "NULL" : name,
+  );
+  return {
+    parts: text.split(/\$\d+/),
+    values: Array.from(text.matchAll(/\$(\d+)/g), ([, n]) => valueOf(n) as string),
+  };
+}
+
 function requirePostgres(orm: string, dialect: string, engine: Engine): void {
   if (dialect === "postgres" && engine === "postgres") return;
   const found = dialect === "postgres" ? "this outbox uses SQLite" : `it uses ${dialect}`;
-  throw bad(
+  throw notOnPostgres(orm, found);
+}
+
+function notOnPostgres(orm: string, found: string): Error {
+  return bad(
     `${orm} is supported only on PostgreSQL, but ${found}`,
     "on SQLite, enqueue in SQL (docs/sql.md)",
   );

@@ -27,7 +27,7 @@ interface Knex {
   queryBuilder(): unknown;
 }
 
-interface Prisma {
+interface Prisma7 {
   $queryRawUnsafe(sql: string, ...values: PositionalSqlValues): PromiseLike<Rows>;
 }
 
@@ -44,8 +44,8 @@ export function adapt(tx: unknown, engine: Engine): { handle: Handle } | { query
   if (send === null)
     throw bad(
       "expected a connection or transaction of pg, Bun.SQL, postgres.js, bun:sqlite, node:sqlite, " +
-        "better-sqlite3, Drizzle (on one of those), Kysely, Knex, Prisma, TypeORM or Sequelize, " +
-        `but got ${nameOf(unwrapDrizzle(tx))}`,
+        "better-sqlite3, Drizzle (on one of those), Kysely, Knex, Prisma 7 or, on PostgreSQL, " +
+        `Prisma 8, TypeORM or Sequelize, but got ${nameOf(unwrapDrizzle(tx))}`,
       "pass it as the argument tx; with other clients, enqueue in SQL (docs/orms.md)",
     );
 
@@ -74,7 +74,7 @@ export function isClient(value: unknown): boolean {
 }
 
 function senderOf(client: unknown): Send | null {
-  if (hasMethods<Prisma>(client, "$queryRawUnsafe"))
+  if (hasMethods<Prisma7>(client, "$queryRawUnsafe"))
     return (sql, values) => client.$queryRawUnsafe(sql, ...values);
 
   if (hasMethods<Kysely>(client, "executeQuery", "withoutPlugins"))
@@ -115,7 +115,9 @@ interface ClientError extends Error {
   readonly code?: string;
   /** The driver's error in Sequelize 6. Version 7 has it in `cause`. */
   readonly original?: ClientError;
-  /** Prisma's details. */
+  /** The SQLSTATE in Prisma 8. */
+  readonly sqlState?: string;
+  /** The details in Prisma 6 and 7. */
   readonly meta?: { code?: string; driverAdapterError?: { cause?: { originalCode?: string } } };
 }
 
@@ -130,10 +132,10 @@ function translate(error: ClientError): Error {
     );
 
   const inner = error.name.startsWith("Sequelize") ? (error.cause ?? error.original) : null;
-  const { severity, errno, code, meta } = (inner ?? error) as ClientError;
+  const { severity, errno, code, sqlState, meta } = (inner ?? error) as ClientError;
   const state =
     severity === undefined
-      ? (meta?.driverAdapterError?.cause?.originalCode ?? meta?.code)
+      ? (sqlState ?? meta?.driverAdapterError?.cause?.originalCode ?? meta?.code)
       : (errno ?? code);
   return state?.length === 5 ? new ServerError(state, error) : error;
 }

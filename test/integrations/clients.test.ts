@@ -26,7 +26,8 @@ test.each(
     "Drizzle on Bun.SQL": ["bun"],
     Kysely: ["node"],
     Knex: ["node"],
-    Prisma: ["node"],
+    "Prisma 7": ["node"],
+    "Prisma 8": ["bun", "26"],
     "TypeORM 1": ["bun", "node"],
     "TypeORM 0.3": ["node"],
     "TypeORM's QueryRunner": ["node"],
@@ -38,11 +39,21 @@ test.each(
   expect(await run([binaryOf(runtime), "dist/postgres.js", client, db.address])).toBe("passed\n");
 });
 
-test.each(["TypeORM 1", "TypeORM 0.3", "Sequelize 6", "Sequelize 7"])(
-  "%s: savepoints, ended transactions, root objects, errors and SQLite",
-  async (client) => {
+test.each(
+  cases({
+    "TypeORM 1": ["node"],
+    "TypeORM 0.3": ["node"],
+    "Sequelize 6": ["node"],
+    "Sequelize 7": ["node"],
+    "Prisma 8": ["26"],
+  }),
+)(
+  "%s: savepoints, ended transactions, root objects, errors and SQLite (%s)",
+  async (client, runtime) => {
     await using db = await freshDatabase();
-    expect(await run(["node", "dist/orm_edges.js", client, db.address])).toBe("passed\n");
+    expect(await run([binaryOf(runtime), "dist/orm_edges.js", client, db.address])).toBe(
+      "passed\n",
+    );
   },
 );
 
@@ -55,7 +66,7 @@ test.each(
     "Drizzle on better-sqlite3": ["node"],
     Kysely: ["node"],
     Knex: ["node"],
-    Prisma: ["node"],
+    "Prisma 7": ["node"],
   }),
 )("SQLite with %s (%s)", async (client, runtime) => {
   using dir = scratch();

@@ -8,5 +8,7 @@ export type Database = Methods<"query" | "run"> | Methods<"prepare" | "exec">;
 /** A SQLite database, or a Drizzle database or transaction on top of one. */
 export type SyncTransaction = Database | Methods<"run" | "values" | "transaction">;
 /** A client or transaction whose queries return promises. */
-export type AsyncTransaction = Methods<"query" | "connect"> | Methods<"unsafe"> | Methods<"execute" | "selectDistinctOn"> | Methods<"executeQuery" | "withoutPlugins"> | Methods<"raw" | "queryBuilder"> | Methods<"query" | "getRepository"> | Methods<"afterCommit" | "rollback"> | Methods<"query" | "authenticate"> | Methods<"$queryRawUnsafe">;
+export type AsyncTransaction = Methods<"query" | "connect"> | Methods<"unsafe"> | Methods<"execute" | "selectDistinctOn"> | Methods<"executeQuery" | "withoutPlugins"> | Methods<"raw" | "queryBuilder"> | Methods<"query" | "getRepository"> | Methods<"afterCommit" | "rollback"> | Methods<"query" | "authenticate"> | Methods<"$queryRawUnsafe"> | (Methods<"query" | "execute"> & {
+    readonly raw: Methods<"sql">;
+});
 export {};

@@ -1,26 +1,33 @@
-/** What the scenario leaves out for TypeORM and Sequelize. Arguments: as for postgres.ts. */
+/** What the scenario leaves out for the ORMs that need PostgreSQL. Arguments: as for postgres.ts. */
 import assert from "node:assert/strict";
+import { setTimeout } from "node:timers/promises";
 import Database from "better-sqlite3";
-import { type AsyncTransaction, createOutbox, type Outbox } from "outbox";
+import { type AsyncTransaction, OutboxClient } from "outbox";
 import pg from "pg";
 import type { Options } from "sequelize";
 
 const [name, url] = process.argv.slice(2);
 const [orm, version] = name.split(" ");
 const pool = new pg.Pool({ connectionString: url });
-const outbox: Outbox = createOutbox(pool, {
+const outbox: OutboxClient = new OutboxClient(pool, {
   schema: "jobs",
   kinds: { paid: { max_attempts: 20 } },
 });
 await outbox.install();
 
-const TEXT = `$1 $$ $name :name ? ' " \\ {,}`;
+const TEXT = `$1 $$ $name :name ? ' " \\ {,} \` \${1} é 😀 NULL`;
 const ID = "0a".repeat(16);
 const NOT_OPEN = { name: "OutboxError", message: /transaction has ended or was never started/ };
 const ROLL_BACK = new Error("roll back");
 
 const enqueue = (tx: AsyncTransaction, label: string) =>
   outbox.enqueue(tx, "paid", {}, { correlation_id: label });
+
+/** better-sqlite3 is built for the Node in PATH, which may be too old for Prisma 8. */
+async function outboxOnSqlite(): Promise<OutboxClient> {
+  const Driver = orm === "Prisma" ? (await import("node:sqlite")).DatabaseSync : Database;
+  return new OutboxClient(new Driver(":memory:"));
+}
 
 /** Checks the labels of the messages that were committed since the last call. */
 async function expectCommitted(...labels: string[]): Promise<void> {
@@ -51,6 +58,8 @@ async function checkCommon(root: AsyncTransaction, inTransaction: InTransaction)
   const ended = await inTransaction(async (tx) => tx);
   await assert.rejects(enqueue(ended, "late"), NOT_OPEN);
   await assert.rejects(record(ended), NOT_OPEN);
+  await assert.rejects(outbox.cancelByKey(ended, "key"), NOT_OPEN);
+  await assert.rejects(outbox.revive(ended, ["seat"], { reset_epoch: 0 }), NOT_OPEN);
   await enqueue(root, "root");
   await expectCommitted("root");
 
@@ -58,21 +67,26 @@ async function checkCommon(root: AsyncTransaction, inTransaction: InTransaction)
   await pool.query("ALTER TABLE jobs.dispatch_outbox ADD CHECK (correlation_id <> 'refused')");
   await assert.rejects(
     inTransaction((tx) => enqueue(tx, "refused")),
-    { name: /^(QueryFailedError|SequelizeDatabaseError)$/, message: /check constraint/ },
+    {
+      name: /^(QueryFailedError|SequelizeDatabaseError|SqlQueryError)$/,
+      message: /check constraint/,
+    },
   );
 
-  const onSqlite = createOutbox(new Database(":memory:"));
+  const onSqlite = await outboxOnSqlite();
   await onSqlite.install();
   await assert.rejects(
     inTransaction((tx) => onSqlite.enqueue(tx, "paid", {})),
-    { message: `${orm} is supported only on PostgreSQL, but this outbox uses SQLite` },
+    {
+      message: `${orm === "Prisma" ? name : orm} is supported only on PostgreSQL, but this outbox uses SQLite`,
+    },
   );
 }
 
 async function expectSqliteRefused(tx: AsyncTransaction): Promise<void> {
-  for (const each of [outbox, createOutbox(new Database(":memory:"))])
+  for (const each of [outbox, await outboxOnSqlite()])
     await assert.rejects(async () => each.enqueue(tx, "paid", {}), {
-      message: /is supported only on PostgreSQL, but it uses .*sqlite/,
+      message: /is supported only on PostgreSQL, but it uses (.*sqlite|another database)/,
       hint: /docs\/sql\.md/,
     });
 }
@@ -163,6 +177,83 @@ async function checkSequelize(): Promise<void> {
   await expectSqliteRefused(new Transaction(sqlite, {}));
 }
 
-await (orm === "TypeORM" ? checkTypeOrm() : checkSequelize());
+async function checkPrisma8(): Promise<void> {
+  const { open, openSqlite } = await import("./prisma8.js");
+  const db = open(url);
+  await checkCommon(db, (work) => db.transaction(work));
+
+  const savepoint = await db.transaction(async (tx) => {
+    await tx.transaction((inner) => enqueue(inner, "released"));
+    const undone = tx.transaction(async (inner) => {
+      await enqueue(inner, "undone");
+      throw ROLL_BACK;
+    });
+    await assert.rejects(undone, ROLL_BACK);
+    await enqueue(tx, "outer");
+    return tx.transaction(async (inner) => inner);
+  });
+  await assert.rejects(enqueue(savepoint, "late"), NOT_OPEN);
+  await expectCommitted("released", "outer");
+
+  // Prisma rolls back at its timeout, while the callback is still running.
+  const timedOut = Promise.withResolvers<AsyncTransaction>();
+  const overdue = db.transaction(
+    (tx) => {
+      timedOut.resolve(tx);
+      return new Promise(() => {});
+    },
+    { timeout: 3_000 },
+  );
+  await assert.rejects(overdue, { code: /TIMEOUT/ });
+  await assert.rejects(enqueue(await timedOut.promise, "late"), NOT_OPEN);
+
+  // A serialization failure keeps the form in which the application looks for it.
+  const message = { dedup_key: "contested", correlation_id: "first" };
+  const conflict = db.transaction(
+    async (tx) => {
+      await enqueue(tx, "takes a snapshot");
+      await outbox.enqueue(pool, "paid", {}, message);
+      await outbox.enqueue(tx, "paid", {}, message);
+    },
+    { isolationLevel: "Serializable" },
+  );
+  await assert.rejects(conflict, { name: "SqlQueryError", sqlState: "40001" });
+  await expectCommitted("first");
+
+  // outbox's own refusals on the server are translated.
+  const begun = await outbox.inbox.begin("mail", ID);
+  assert.equal(begun.outcome, "begun");
+  await assert.rejects(outbox.inbox.record(db, "mail", ID), { name: "OutboxError", kind: "busy" });
+
+  const batch = Array.from({ length: 10_000 }, () => ({ kind: "paid", body: {} }));
+  const answers = await db.transaction((tx) => outbox.enqueueMany(tx, batch));
+  assert.equal(new Set(answers.map(({ id }) => id)).size, batch.length);
+  await pool.query("DELETE FROM jobs.dispatch_outbox");
+
+  // The check after an asynchronous validation depends on the protocol, which a cursor changes.
+  const validate = (value: unknown) => setTimeout(20, { value: value as object });
+  const kinds = { paid: { body: { "~standard": { validate } } } };
+  const slow = new OutboxClient(pool, { schema: "jobs", kinds });
+  for (const client of [db, open(url, { batchSize: 1 })]) {
+    await slow.enqueue(client, "paid", {}, { correlation_id: "root" });
+    await client.transaction((tx) => slow.enqueue(tx, "paid", {}, { correlation_id: "tx" }));
+    await expectCommitted("root", "tx");
+    await client.close();
+  }
+
+  const sqlite = await openSqlite(":memory:");
+  // @ts-expect-error the compiler refuses these too
+  await expectSqliteRefused(sqlite);
+  // @ts-expect-error
+  await sqlite.transaction(expectSqliteRefused);
+  await sqlite.close();
+}
+
+const CHECKS: Record<string, () => Promise<void>> = {
+  TypeORM: checkTypeOrm,
+  Sequelize: checkSequelize,
+  Prisma: checkPrisma8,
+};
+await CHECKS[orm]();
 await pool.end();
 console.log("passed");

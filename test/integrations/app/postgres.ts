@@ -127,7 +127,7 @@ const CLIENTS: Record<string, () => Promise<void>> = {
   },
   "Sequelize 6": () => inSequelize("6"),
   "Sequelize 7": () => inSequelize("7"),
-  async Prisma() {
+  async "Prisma 7"() {
     const { PrismaPg } = await import("@prisma/adapter-pg");
     const { PrismaClient } = await import("generated-postgresql");
     const prisma = new PrismaClient({ adapter: new PrismaPg(pool) });
@@ -141,6 +141,16 @@ const CLIENTS: Record<string, () => Promise<void>> = {
       ),
     );
     await prisma.$disconnect();
+  },
+  async "Prisma 8"() {
+    const db = (await import("./prisma8.js")).open(url);
+    await run(({ outbox, id, message, finish }) =>
+      db.transaction(async (tx) => {
+        await tx.orm.public.Order.create({ id });
+        return finish(await outbox.enqueue(tx, ...message));
+      }),
+    );
+    await db.close();
   },
 };
 

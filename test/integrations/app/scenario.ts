@@ -6,15 +6,14 @@ import {
   type Answer,
   type AsyncTransaction,
   cancelByKey,
-  createOutbox,
   type EnqueueOptions,
-  type Outbox,
+  OutboxClient,
 } from "outbox";
 
 export const CREATE_ORDERS = "CREATE TABLE orders (id integer PRIMARY KEY)";
 
 export interface Order {
-  readonly outbox: Outbox;
+  readonly outbox: OutboxClient;
   readonly id: number;
   readonly insert: string;
   readonly message: [kind: string, body: object, options: EnqueueOptions];
@@ -27,7 +26,7 @@ export type Place = (order: Order) => Answer | Promise<Answer>;
 const TEXT = `'"\\ $1 $$ ? $name :name é 😀 ${"x".repeat(500_000)}`;
 
 export async function check(db: object, place: Place, readOrders: () => unknown): Promise<void> {
-  const outbox = createOutbox(db, { kinds: { paid: {} } }) as Outbox;
+  const outbox: OutboxClient = new OutboxClient(db, { kinds: { paid: {} } });
   const order = async (id: number, options: EnqueueOptions = {}, failure?: Error) =>
     place({
       outbox,
@@ -94,17 +93,41 @@ export async function check(db: object, place: Place, readOrders: () => unknown)
   const reminder = { dedup_key: `'"\\ $1 ? $key é`, delay: "1d" };
   Object.assign(outbox, { enqueue: enqueueOne });
   const { id: reminderId } = await order(20, reminder);
-  const cancel = (tx: AsyncTransaction) => cancelByKey(outbox, tx, reminder.dedup_key);
+  const cancel = (tx: AsyncTransaction) => outbox.cancelByKey(tx, reminder.dedup_key);
   Object.assign(outbox, { enqueue: cancel });
   await assert.rejects(order(21, {}, new Error("roll back")), /roll back/);
   assert.deepEqual(await order(22), { changed: 1, refused: 0 });
+  const cancelAgain = (tx: AsyncTransaction) => cancelByKey(outbox, tx, reminder.dedup_key);
+  Object.assign(outbox, { enqueue: cancelAgain });
   assert.deepEqual(await order(23), { changed: 0, refused: 0 });
   assert.equal((await outbox.get(reminderId))?.reason_code, "dispatch.expired.cancelled");
+
+  // And they carry the pings of `revive`, which replace those for an earlier reset.
+  const seats = ["seat 1", "é $1 ?"];
+  const revive = (id: number, reset_epoch: number, failure?: Error) => {
+    const options = { reset_epoch, text: "`go on`", replace: true };
+    const enqueue = (tx: AsyncTransaction) => outbox.revive(tx, seats, options);
+    Object.assign(outbox, { enqueue });
+    return order(id, {}, failure) as Promise<unknown> as Promise<Answer[]>;
+  };
+  const pendingPings = async () =>
+    (await outbox.list({ kind: "revival_ping", status: "pending" })).map(({ id }) => id).sort();
+  const idsOf = (pings: Answer[]) => pings.map(({ id }) => id).sort();
+
+  const reset = Math.round(Date.now() / 1000) + 3600;
+  const pings = idsOf(await revive(30, reset));
+  assert.equal(pings.length, 2);
+  assert.deepEqual(idsOf(await revive(31, reset)), pings);
+  await assert.rejects(revive(32, reset + 600, new Error("roll back")), /roll back/);
+  assert.deepEqual(await pendingPings(), pings);
+  const laterPings = idsOf(await revive(33, reset + 600));
+  assert.deepEqual(await pendingPings(), laterPings);
+  assert.equal((await outbox.cancel({ kind: "revival_ping" })).changed, 2);
   if (isSync) return;
 
   // An asynchronous validator works in a transaction, and stores nothing after its end.
   const validate = (value: unknown) => setTimeout(200, { value: value as object });
-  const slow = createOutbox(db, { kinds: { paid: { body: { "~standard": { validate } } } } });
+  const slow = new OutboxClient(db, { kinds: { paid: { body: { "~standard": { validate } } } } });
   let late: Promise<unknown> = Promise.resolve();
   Object.assign(outbox, { enqueue: (tx: AsyncTransaction) => slow.enqueue(tx, "paid", {}) });
   await order(10);

@@ -68,7 +68,7 @@ const CLIENTS: Record<string, () => Promise<void>> = {
     await run(connection, inKnex(db));
     await db.destroy();
   },
-  async Prisma() {
+  async "Prisma 7"() {
     const { PrismaBetterSqlite3 } = await import("@prisma/adapter-better-sqlite3");
     const { PrismaClient } = await import("generated-sqlite");
     const prisma = new PrismaClient({ adapter: new PrismaBetterSqlite3({ url: file }) });

@@ -1,6 +1,7 @@
 /** What the compiler must accept and refuse. It is never run. */
-import { createOutbox, type Outbox, typed, type WorkerEvent } from "outbox";
+import { createOutbox, type Outbox, OutboxClient, typed, type WorkerEvent } from "outbox";
 import type pg from "pg";
+import type { open } from "./prisma8.js";
 
 declare const pool: pg.Pool;
 const outbox = createOutbox(pool, { kinds: { paid: { body: typed<{ n: number }>() }, ship: {} } });
@@ -30,7 +31,12 @@ await outbox.enqueueMany(pool, [
 // @ts-expect-error the kind is not declared
 await outbox.enqueueMany(pool, [{ kind: "typo", body: {} }]);
 
+type Prisma8 = ReturnType<typeof open>;
+type Prisma8Transaction = Parameters<Parameters<Prisma8["transaction"]>[0]>[0];
+
 declare const orms:
+  | Prisma8
+  | Prisma8Transaction
   | import("typeorm").DataSource
   | import("typeorm").EntityManager
   | import("typeorm").QueryRunner
@@ -45,6 +51,14 @@ export const promises: [Promise<object>, Promise<object[]>, Promise<boolean>] = 
   outbox.enqueue(orms, "ship", {}),
   outbox.enqueueMany(orms, []),
   outbox.inbox.record(orms, "billing", "id"),
+];
+
+const client = new OutboxClient(pool);
+export const promisesOfClient: Promise<object>[] = [
+  client.enqueue(orms, "ship", {}),
+  client.enqueueMany(orms, []),
+  client.cancelByKey(orms, "key"),
+  client.revive(orms, [], { reset_epoch: 0 }),
 ];
 
 /** A new event type would break the exhaustive switches of existing programs. */

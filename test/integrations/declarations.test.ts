@@ -1,4 +1,7 @@
-/** A project with `declaration: true` exports what the library gives it, without annotations. */
+/**
+ * Strict projects compile against the packed declarations. One with `declaration: true` exports
+ * what the library gives it, without annotations.
+ */
 import { expect, test } from "bun:test";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -7,6 +10,18 @@ import { MODULES, TSC } from "./project.ts";
 
 const COMPILERS = { 5: ["node", join(MODULES, "typescript5/bin/tsc")], 7: TSC };
 const EXTENSIONS = { nodenext: ["mts", "cts"], bundler: ["ts"] };
+
+const DECLARING = {
+  strict: true,
+  declaration: true,
+  emitDeclarationOnly: true,
+  skipDefaultLibCheck: true,
+  target: "es2022",
+  types: [],
+  rootDir: "src",
+  outDir: "out",
+};
+const UNUSABLE_TYPE = /node_modules|"outbox\/|: any\b/;
 
 const SETUP = `
 import { type BodySchema, createOutbox, type Database, type AsyncTransaction } from "outbox";
@@ -84,6 +99,12 @@ function exporting(expressions: readonly string[]): string {
     ${lines.join("\n")}`;
 }
 
+function emittedBy(project: Project): string {
+  return readdirSync(project.file("out"))
+    .map((name) => readFileSync(project.file(`out/${name}`), "utf8"))
+    .join("");
+}
+
 const cases = (["full", "library"] as const).flatMap((tarball) =>
   (["npm", "pnpm"] as const).flatMap((layout) =>
     (["5", "7"] as const).flatMap((compiler) =>
@@ -98,16 +119,9 @@ test.each(cases)(
   "the %s package in %s's layout, TypeScript %s, %s",
   async (tarball, layout, compiler, moduleResolution) => {
     const compilerOptions = {
-      strict: true,
-      declaration: true,
-      emitDeclarationOnly: true,
-      skipDefaultLibCheck: true,
-      target: "es2022",
+      ...DECLARING,
       module: moduleResolution === "bundler" ? "esnext" : "nodenext",
       moduleResolution,
-      types: [],
-      rootDir: "src",
-      outDir: "out",
     };
     using project = new Project({ "tsconfig.json": JSON.stringify({ compilerOptions }) });
     await project.unpack(TARBALLS[tarball], layout);
@@ -125,10 +139,48 @@ test.each(cases)(
     }
     expect(await project.run(...COMPILERS[compiler])).toBe("");
 
-    const emitted = readdirSync(project.file("out"))
-      .map((name) => readFileSync(project.file(`out/${name}`), "utf8"))
-      .join("");
+    const emitted = emittedBy(project);
     expect(emitted).toContain('import("outbox").Transition');
-    expect(emitted).not.toMatch(/node_modules|"outbox\/|: any\b/);
+    expect(emitted).not.toMatch(UNUSABLE_TYPE);
+  },
+);
+
+const EVERY_MEMBER = readFileSync(join(import.meta.dir, "app/every_member.ts"), "utf8");
+
+test.each(["5", "7"] as const)(
+  "a strict program uses every member of OutboxClient, as ESM and CommonJS, in TypeScript %s",
+  async (compiler) => {
+    const compilerOptions = {
+      ...DECLARING,
+      exactOptionalPropertyTypes: true,
+      noImplicitOverride: true,
+      noUncheckedIndexedAccess: true,
+      module: "nodenext",
+    };
+    using project = new Project({
+      "tsconfig.json": JSON.stringify({ compilerOptions }),
+      "src/esm.mts": EVERY_MEMBER,
+      "src/commonjs.cts": EVERY_MEMBER,
+    });
+    await project.unpack(TARBALLS.library);
+    expect(await project.run(...COMPILERS[compiler])).toBe("");
+
+    expect(readdirSync(project.file("out")).toSorted()).toEqual(["commonjs.d.cts", "esm.d.mts"]);
+    expect(emittedBy(project)).not.toMatch(UNUSABLE_TYPE);
+  },
+);
+
+/** The default target is ES5, for which a declaration must not have a `#private` member. */
+test.each(["--lib es2022,dom", "--skipLibCheck"])(
+  "a program with createOutbox compiles for the default target of TypeScript 5, with %s",
+  async (flags) => {
+    using project = new Project({
+      "shop.ts": `${SETUP}
+        export const placed = outbox.enqueue(tx, "paid", { order: "7" });
+        export const worker = outbox.work({ paid: ({ body }) => body.order.toFixed() });`,
+    });
+    await project.unpack(TARBALLS.library);
+    const command = [...COMPILERS[5], "--strict", "--noEmit", ...flags.split(" "), "shop.ts"];
+    expect(await project.run(...command)).toBe("");
   },
 );

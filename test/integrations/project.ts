@@ -40,7 +40,7 @@ export async function run(
   cwd: string = import.meta.dir,
   timeout = 100_000,
 ): Promise<string> {
-  const env = { ...process.env, CHECKPOINT_DISABLE: "1" }; // Prisma's telemetry
+  const env = { ...process.env, CHECKPOINT_DISABLE: "1", DO_NOT_TRACK: "1" }; // Prisma's telemetry
   const child = Bun.spawn(command, { cwd, env, stderr: "pipe", timeout });
   const output = (await Promise.all([child.stdout.text(), child.stderr.text()])).join("");
   if ((await child.exited) !== 0) throw new Error(`${command.join(" ")} failed\n${output}`);

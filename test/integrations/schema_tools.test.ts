@@ -5,8 +5,10 @@ import { readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { countPending, enqueue, install } from "../../src/index.ts";
 import { parts } from "../../src/store/sqlite/migrate.ts";
+import { freshDatabase } from "../fixtures/postgres/database.ts";
 import { scratch } from "../support/basics.ts";
-import { MODULES, run } from "./project.ts";
+import { Project } from "./packed.ts";
+import { MODULES, nodePath, run } from "./project.ts";
 
 const ROOT = join(import.meta.dir, "../..");
 const REQUEST = { kind: "paid", deliver_to: "billing" };
@@ -54,7 +56,7 @@ class Shop implements Disposable {
    * That engine leaves a timer running, so each call takes a minute.
    */
   prismaPush(isConfigured: boolean, column = "String?"): Promise<string> {
-    this.write("documented.ts", documented("prisma.config.ts"));
+    this.write("documented.ts", documented("prisma.config.ts, for Prisma 7"));
     this.write(
       "prisma.config.ts",
       `import { PrismaBetterSQLite3 } from "prisma6-sqlite";
@@ -130,3 +132,60 @@ test.concurrent(
     shop.expectIntact(0, "TEXT");
   },
 );
+
+test.concurrent("Prisma 7 loads its configuration", async () => {
+  using project = new Project({
+    "prisma.config.ts": documented("prisma.config.ts, for Prisma 7"),
+    "schema.prisma": `datasource db {\nprovider = "sqlite"\n}\nmodel orders {\nid Int @id\n}`,
+  });
+  symlinkSync(MODULES, project.file("node_modules"));
+  const output = await project.run("node", join(MODULES, "prisma/build/index.js"), "validate");
+  expect(output).toContain("Loaded Prisma config from prisma.config.ts");
+});
+
+test.concurrent("Prisma 8 updates, migrates, verifies and infers without the outbox", async () => {
+  await using server = await freshDatabase();
+  const outbox = (...args: string[]) =>
+    run([join(ROOT, "dist/outbox"), ...args, `--db=${server.address}`]);
+  const objects = () =>
+    server.db.all(`SELECT oid::text FROM pg_class WHERE relnamespace = 'outbox'::regnamespace
+      UNION SELECT oid::text FROM pg_proc WHERE pronamespace = 'outbox'::regnamespace ORDER BY 1`);
+  await outbox("migrate", "--install");
+  await outbox("enqueue", "--kind=paid", "--to=billing");
+  const before = await objects();
+
+  // The package `prisma` is version 7 here. Version 8 takes its ORM commands and
+  // `definePrismaConfig` from these two packages, and adds those for Prisma's cloud.
+  const config = documented("prisma.config.ts, for Prisma 8");
+  using project = new Project({
+    "prisma.config.ts": config.replace('"prisma/config"', '"@prisma/cli-engine"'),
+    "prisma.js": `import { runOrmBin } from "@prisma/orm-toolchain/cli"; await runOrmBin();`,
+    ".env": `DATABASE_URL=${server.address}`,
+  });
+  symlinkSync(MODULES, project.file("node_modules"));
+  const prisma = (line: string) =>
+    project.run(nodePath("26"), "--env-file=.env", "prisma.js", ...line.split(" "));
+  const emit = (fields: string) => {
+    project.write({
+      "contract.prisma": `// use prisma-8\ncapabilities {\n+postgres15\n+postgresDriver\n}
+        model Order {\nid Int @id\n${fields}\n}`,
+    });
+    return prisma("contract emit");
+  };
+
+  await emit("");
+  await prisma("db update --advance-ref db");
+  await emit("note String?");
+  await prisma("migration plan --name note");
+  await prisma("db migrate");
+  await prisma("db verify --strict");
+  await prisma("contract infer --output inferred.prisma");
+
+  const inferred = readFileSync(project.file("inferred.prisma"), "utf8");
+  expect(inferred.match(/^\s*(model \w+|note)/gm)?.map((line) => line.trim())).toEqual([
+    "model Order",
+    "note",
+  ]);
+  expect(await objects()).toEqual(before);
+  expect(JSON.parse(await outbox("ls", "--json"))).toMatchObject({ kind: "paid" });
+});

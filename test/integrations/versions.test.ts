@@ -1,0 +1,32 @@
+/** The reference names the versions that this suite installs. */
+import { expect, test } from "bun:test";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { packages } from "./package-lock.json" with { type: "json" };
+
+const PAGE = readFileSync(join(import.meta.dir, "../../docs/reference/clients.md"), "utf8");
+
+/** The direct dependencies that are neither clients, nor schema tools, nor a part of one. */
+const OTHERS =
+  /^(@types\/|@electric-sql\/|(esbuild|global-agent|jest|msw|next|nock|react|react-dom|standardwebhooks|typescript|vitest)$)/;
+
+/** Returns `NAME VERSION` for each client and schema tool. An alias counts under its real name. */
+function locked(): string[] {
+  const entries: Record<string, { name?: string; version?: string }> = packages;
+  return Object.keys(packages[""].dependencies)
+    .map((alias) => ({ name: alias, ...entries[`node_modules/${alias}`] }))
+    .filter(({ name }) => !OTHERS.test(name))
+    .map(({ name, version }) => `${name} ${version}`);
+}
+
+function documented(): string[] {
+  const section = PAGE.split("\n## ").find((each) => each.startsWith("Tested versions")) ?? "";
+  const rows = section.matchAll(/^\| .+ \| `(.+)` \| (.+) \|$/gm);
+  return Array.from(rows).flatMap(([, name, versions = ""]) =>
+    versions.split(", ").map((version) => `${name} ${version}`),
+  );
+}
+
+test("the table of tested versions equals the lock file", () => {
+  expect(documented().toSorted()).toEqual(locked().toSorted());
+});

@@ -49,11 +49,9 @@ interface Prisma8Plan {
 
 /**
  * @param engine the engine that the outbox uses
- * @returns null if the client belongs to none of TypeORM, Sequelize and Prisma 8
+ * @returns null if the client belongs to neither TypeORM nor Sequelize
  */
 export function ormSender(client: unknown, engine: Engine): Send | null {
-  if (isPrisma8(client)) return prisma8Sender(client, engine);
-
   // A QueryRunner, DataSource or Repository has a manager, which uses the same connection or pool.
   const manager = (client as { manager?: unknown } | undefined)?.manager ?? client;
   if (hasMethods<EntityManager>(manager, "query", "getRepository")) {
@@ -90,7 +88,9 @@ function isPrisma8(client: unknown): client is Prisma8 {
   return hasBuilders && ("query" in client || "transaction" in client);
 }
 
-function prisma8Sender(client: Prisma8, engine: Engine): Send {
+/** @returns null if the client does not belong to Prisma 8 */
+export function prisma8Sender(client: unknown, engine: Engine): Send | null {
+  if (!isPrisma8(client)) return null;
   const { raw } = client;
   if (raw === undefined) throw notOnPostgres("Prisma 8", "it uses another database");
 

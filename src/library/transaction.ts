@@ -8,6 +8,7 @@ import { sqliteHandle, unwrapDrizzle } from "./handle.ts";
 import {
   type Engine,
   ormSender,
+  prisma8Sender,
   type Rows,
   type Send,
   type PositionalSqlValues,
@@ -40,7 +41,7 @@ export function adapt(tx: unknown, engine: Engine): { handle: Handle } | { query
   const handle = sqliteHandle(tx);
   if (handle !== null) return { handle };
 
-  const send = ormSender(tx, engine) ?? senderOf(unwrapDrizzle(tx));
+  const send = findSender(tx, engine);
   if (send === null)
     throw bad(
       "expected a connection or transaction of pg, Bun.SQL, postgres.js, bun:sqlite, node:sqlite, " +
@@ -65,12 +66,15 @@ export function adapt(tx: unknown, engine: Engine): { handle: Handle } | { query
 export function isClient(value: unknown): boolean {
   // An ORM is refused if it uses another engine than PostgreSQL, but is still a client.
   try {
-    const client =
-      sqliteHandle(value) ?? ormSender(value, "postgres") ?? senderOf(unwrapDrizzle(value));
-    return client !== null;
+    return (sqliteHandle(value) ?? findSender(value, "postgres")) !== null;
   } catch {
     return true;
   }
+}
+
+/** Prisma 8 is tried last, because an application may give any client an `orm` and a `sql`. */
+function findSender(tx: unknown, engine: Engine): Send | null {
+  return ormSender(tx, engine) ?? senderOf(unwrapDrizzle(tx)) ?? prisma8Sender(tx, engine);
 }
 
 function senderOf(client: unknown): Send | null {

@@ -7,15 +7,18 @@ import { packages } from "./package-lock.json" with { type: "json" };
 const PAGE = readFileSync(join(import.meta.dir, "../../docs/reference/clients.md"), "utf8");
 
 /** The direct dependencies that are neither clients, nor schema tools, nor a part of one. */
-const OTHERS =
-  /^(@types\/|@electric-sql\/|(esbuild|global-agent|jest|msw|next|nock|react|react-dom|standardwebhooks|typescript|vitest)$)/;
+const OTHERS = [
+  /^@(types|electric-sql)\//,
+  /^(esbuild|jest|next|react|react-dom|typescript|vitest)$/,
+  /^(global-agent|msw|nock|standardwebhooks)$/,
+];
 
 /** Returns `NAME VERSION` for each client and schema tool. An alias counts under its real name. */
 function locked(): string[] {
   const entries: Record<string, { name?: string; version?: string }> = packages;
   return Object.keys(packages[""].dependencies)
     .map((alias) => ({ name: alias, ...entries[`node_modules/${alias}`] }))
-    .filter(({ name }) => !OTHERS.test(name))
+    .filter(({ name }) => !OTHERS.some((other) => other.test(name)))
     .map(({ name, version }) => `${name} ${version}`);
 }
 

@@ -1,4 +1,4 @@
-/** What the scenario leaves out for the ORMs that need PostgreSQL. Arguments: as for postgres.ts. */
+/** What the scenario leaves out for TypeORM, Sequelize and Prisma 8. Arguments: see postgres.ts. */
 import assert from "node:assert/strict";
 import { setTimeout } from "node:timers/promises";
 import Database from "better-sqlite3";

@@ -110,13 +110,12 @@ export async function check(db: object, place: Place, readOrders: () => unknown)
     Object.assign(outbox, { enqueue });
     return order(id, {}, failure) as Promise<unknown> as Promise<Answer[]>;
   };
-  const pendingPings = async () =>
-    (await outbox.list({ kind: "revival_ping", status: "pending" })).map(({ id }) => id).sort();
-  const idsOf = (pings: Answer[]) => pings.map(({ id }) => id).sort();
+  const idsOf = (pings: readonly { id: string }[]) => new Set(pings.map(({ id }) => id));
+  const pendingPings = () => outbox.list({ kind: "revival_ping", status: "pending" }).then(idsOf);
 
   const reset = Math.round(Date.now() / 1000) + 3600;
   const pings = idsOf(await revive(30, reset));
-  assert.equal(pings.length, 2);
+  assert.equal(pings.size, 2);
   assert.deepEqual(idsOf(await revive(31, reset)), pings);
   await assert.rejects(revive(32, reset + 600, new Error("roll back")), /roll back/);
   assert.deepEqual(await pendingPings(), pings);

@@ -1,4 +1,5 @@
 /** Sends statements through the ORMs that are supported only on PostgreSQL. */
+import { withColumnName } from "../store/postgres/queries.ts";
 import { bad, hasMethods } from "./arguments.ts";
 
 export type Rows = Record<string, unknown>[];
@@ -94,9 +95,9 @@ export function prisma8Sender(client: unknown, engine: Engine): Send | null {
   const { raw } = client;
   if (raw === undefined) throw notOnPostgres("Prisma 8", "it uses another database");
 
-  // Prisma reads a row by the names of its columns, so the statement's only column is renamed.
+  // Prisma must be told the name and type of each column. Our statements have one, which is text.
   const plan = (sql: string, values: PositionalSqlValues): Prisma8Plan => {
-    const template = asTemplate(`SELECT answer FROM (${sql}) AS statement (answer)`, values);
+    const template = asTemplate(withColumnName(sql, "answer"), values);
     const answer = { codecId: "pg/text@1", nullable: true };
     return raw
       .sql(template.parts, ...template.values)
@@ -104,8 +105,8 @@ export function prisma8Sender(client: unknown, engine: Engine): Send | null {
       .build();
   };
 
-  // Only a plan names the database. This one is never sent.
-  requirePostgres("Prisma 8", plan("SELECT NULL", []).meta.target, engine);
+  // Only a plan names the database. This empty one is never sent.
+  requirePostgres("Prisma 8", plan("", []).meta.target, engine);
 
   return async (sql, values) => {
     if (client.invalidated === true) throw notOpen("Prisma 8");

@@ -64,6 +64,11 @@ export function inSchema(sql: string, schema: string): string {
   return sql.replace(/\boutbox\.(?=[a-z])/g, `"${schema}".`);
 }
 
+/** Renames the only column of a query. */
+export function withColumnName(sql: string, name: string): string {
+  return `SELECT ${name} FROM (${sql}) AS renamed (${name})`;
+}
+
 /** Replaces the characters that PostgreSQL cannot store: NUL and lone surrogates. */
 function storable(text: string): string {
   return text.replaceAll("\0", "\uFFFD").toWellFormed();

@@ -2,8 +2,8 @@
  * The library's client, which has every capability as a method. It implements none of them itself:
  * each method forwards to the parts that `createOutbox` is made of, or to one of the functions.
  *
- * To add a method, declare it here, bind it in the constructor, and give it a heading in
- * docs/reference/api.md.
+ * Keep the fields before the constructor, and the methods after it. scripts/types.ts relies on that
+ * when it publishes the methods in a form that TypeScript can spread.
  */
 import type { Answer, Transition } from "../core/dispatch.js";
 import type { AckOutcome, OperatorOutcome, Resumed } from "../store/operations.js";

@@ -241,7 +241,7 @@ describe("a database that is not ready", () => {
 
   test.each(CALLS)("%s() says that the tables are missing, and how to get them", (_, call) => {
     const db = new Database(":memory:");
-    const missing = /^no: .*no outbox tables.*install\(db\)/;
+    const missing = /^no: .*no outbox tables.*outbox\.install\(\)/;
     expect(refusal(() => call(db))).toMatch(missing);
     db.run("CREATE TABLE orders (id)");
     expect(refusal(() => call(db))).toMatch(missing);

@@ -27,17 +27,19 @@ function namesIn(object: object, prefix = ""): string[] {
   );
 }
 
+const FIELDS = ["outbox.kinds", "outbox.outboxParts"];
+
 const headingsOf = (page: string): string[] => page.match(/(?<=^### ).+/gm) ?? [];
 
 test("the reference has one heading for each export and method, and for nothing else", async () => {
   using db = new Database(":memory:");
-  const { kinds: _, outboxParts: __, ...outbox } = new library.OutboxClient(db);
+  const outbox = new library.OutboxClient(db);
   await outbox.install();
   const worker = outbox.work({ ship() {} });
   await worker.stop();
   const names = [
     ...namesIn(library).filter((name) => !OLDER_FORMS.includes(name)),
-    ...namesIn(outbox, "outbox."),
+    ...namesIn(outbox, "outbox.").filter((name) => !FIELDS.includes(name)),
     ...namesIn(worker, "worker."),
     ...namesIn(outbox.forTenant("acme"), "tenant."),
   ].toSorted();

@@ -54,7 +54,7 @@ test("the reference has one heading for each export and method, and for nothing 
 test("a table leads from each older form to its method", () => {
   const rows = OLDER_PAGE.matchAll(/^\| \[?`([\w.]+)\(.*\]\(api\.md#\w+\)/gm);
   const forms = [...OLDER_FORMS, ...headingsOf(OLDER_PAGE)];
-  expect([...rows].map(([, name]) => name).toSorted()).toEqual(forms.toSorted());
+  expect([...rows].map(([, name = ""]) => name).toSorted()).toEqual(forms.toSorted());
 });
 
 test("the comment of each function that needs SQLite begins by saying so", () => {

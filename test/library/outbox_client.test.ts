@@ -1,4 +1,5 @@
 /** The class `OutboxClient`. test:integrations runs this on Node too. */
+// oxlint-disable typescript/unbound-method -- these tests show that the methods are bound
 import { describe, expect, test } from "bun:test";
 import * as library from "../../src/index.ts";
 import { application, ENGINES, errorOf, until } from "../fixtures/library.ts";
@@ -102,7 +103,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     const outbox = clientOf(app);
     const call = () => outbox.revive(app.db, ["a", ""], { reset_epoch: 0 });
     if (engine === "sqlite") expect(call).toThrow("the seat");
-    else await expect(call()).rejects.toThrow("the seat");
+    else expect(await call().catch(String)).toContain("the seat");
     expect(await errorOf(() => outbox.revive(app.db, ["a"], {}))).toContain("reset_epoch");
     expect(await outbox.revive(app.db, [], { reset_epoch: 0 })).toEqual([]);
     expect(await outbox.list()).toEqual([]);
@@ -184,7 +185,8 @@ test("the function deliver names the method if it gets the method's arguments", 
   await using app = await application("memory");
   for (const first of [clientOf(app), app.outbox(), app.db]) {
     const answer = clientOf(app).enqueue(app.db, "mail", {});
-    await expect(library.deliver(first, answer, { mail() {} })).rejects.toMatchObject({
+    const error = await library.deliver(first, answer, { mail() {} }).catch((thrown) => thrown);
+    expect(error).toMatchObject({
       kind: "data",
       hint: expect.stringContaining("outbox.deliver(answer, handlers)"),
     });

@@ -29,8 +29,9 @@ export async function reportDirectly(
   marks.noteUnfiledReport(report);
 
   const isReminder = lastReport?.event === "failed";
+  const cause = errorMessage(error);
   const message = {
-    request: requests.directReport(run, report, { isReminder, cause: errorMessage(error) }),
+    request: await requests.directReport(run, report, { isReminder, cause }),
     database,
     marks: marks.marks,
     waitS: Math.max(HOUR_S, isReminder ? timeBetweenReminders(job) : 0),

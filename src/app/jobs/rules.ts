@@ -1,6 +1,7 @@
 /** Decides what a run reports, and what becomes of the overdue alert. These functions are pure. */
 import type { JobFlags } from "./job.ts";
-import type { JobReport, JobState, OverdueAlert } from "./state.ts";
+import type { FailedRun, JobReport, JobState, NewAlert, OverdueAlert } from "./state.ts";
+import type { StoredState } from "./stored_state.ts";
 
 const DEFAULT_REMIND_S = 3_600;
 /** A reminder may come this much early, so that an hourly job that ends a bit earlier gets one. */
@@ -66,6 +67,8 @@ function isDue(alert: OverdueAlert | undefined, now: number): boolean {
 
 interface RunFacts {
   readonly isSuccess: boolean;
+  /** Undefined if this run has succeeded, or was cut short. */
+  readonly failure: FailedRun | undefined;
   /** What this run has reported. */
   readonly report: JobReport | undefined;
   /** Where this run would send the alert, as in `OverdueAlert`. */
@@ -76,27 +79,49 @@ interface RunFacts {
 /**
  * Returns the alert that replaces the armed one; undefined if that one stays.
  *
+ * The first failure of an outage replaces the alert with one that names it, and the next success
+ * replaces that one.
+ *
  * After a recovery, the alert takes the ordering key of the reports. Otherwise it could overtake a
  * recovery that is being retried, and a job that has stopped would look healthy. The next report
  * would wait behind such an alert, and so replaces it.
  */
 export function newAlert(
   overdueS: number,
-  { alert, lastReport }: JobState,
-  { isSuccess, report, address, now }: RunFacts,
-): OverdueAlert | undefined {
-  const isOrdered = (report ?? lastReport)?.event === "recovered";
-  const fresh = { armedAt: now, dueAt: now + overdueS * OVERDUE_FACTOR, isOrdered, address };
+  state: StoredState,
+  run: RunFacts,
+): NewAlert | undefined {
+  const { alert, lastReport, mayHaveWaitingReport } = state;
+  const { isSuccess, report, address, now } = run;
+  const failure = isSuccess ? undefined : (namedFailure(state, now) ?? run.failure);
+
+  // A failure drops a key that is no longer needed, so that a report after --grace finds none.
+  const followsRecovery = (report ?? lastReport)?.event === "recovered";
+  const isOrdered = followsRecovery && (failure === undefined || mayHaveWaitingReport);
+
+  const dueAt = now + overdueS * OVERDUE_FACTOR;
+  const fresh = { armedAt: now, dueAt, isOrdered, address, overdueS, failure };
   if (alert === undefined) return fresh;
 
   const isTooEarly = isSuccess && alert.dueAt < now + overdueS;
   const isTooLate = alert.dueAt > fresh.dueAt;
-  if (isTooEarly || isTooLate) return fresh;
+  const endsOutage = isSuccess && alert.failure !== undefined;
+  if (isTooEarly || isTooLate || endsOutage) return fresh;
 
   // An outage gets one alert, however many runs fail after it.
   if (isDue(alert, now)) return undefined;
 
   const blocksReport = alert.isOrdered && report !== undefined;
-  const isOutdated = blocksReport || alert.isOrdered !== isOrdered || alert.address !== address;
-  return isOutdated ? { ...alert, isOrdered, address } : undefined;
+  const hasOtherContent = alert.failure !== failure || alert.address !== address;
+  const isOutdated = blocksReport || alert.isOrdered !== isOrdered || hasOtherContent;
+  if (!isOutdated) return undefined;
+  return { ...alert, isOrdered, address, overdueS: alert.overdueS ?? overdueS, failure };
+}
+
+/** Returns the failure that the alert names, unless a success has since missed the database. */
+function namedFailure({ alert, lastSuccess }: JobState, now: number): FailedRun | undefined {
+  const failure = alert?.failure;
+  if (failure === undefined || lastSuccess === undefined) return failure;
+  const hasSucceededSince = failure.endedAt < lastSuccess.endedAt && lastSuccess.endedAt <= now;
+  return hasSucceededSince ? undefined : failure;
 }

@@ -54,7 +54,17 @@ export interface OverdueAlert {
   readonly isOrdered: boolean;
   /** A hash of its kind and destination. */
   readonly address: string;
+  /** The `--overdue` that gave it its time. The files of 0.11.0 and 0.10.0 lack it. */
+  readonly overdueS?: number | undefined;
+  /** The run that it names, if one has failed since the last success. */
+  readonly failure?: FailedRun | undefined;
 }
+
+export interface NewAlert extends OverdueAlert {
+  readonly overdueS: number;
+}
+
+export type FailedRun = Pick<RunRecord, "endedAt" | "exitCode" | "signal">;
 
 /** Returns undefined if the value is not a report. */
 export function parseReport(value: unknown): JobReport | undefined {
@@ -73,11 +83,11 @@ function reportSchema(): v.GenericSchema<JobReport> {
 function stateSchema(): v.GenericSchema<JobState> {
   const time = v.pipe(v.number(), v.finite());
   const timing = { endedAt: time, durationS: time };
+  const ending = { exitCode: v.nullable(v.number()), signal: v.nullable(v.string()) };
   const run = v.object({
     ...timing,
     result: v.picklist(["succeeded", "failed", "cut_short"]),
-    exitCode: v.nullable(v.number()),
-    signal: v.nullable(v.string()),
+    ...ending,
   });
 
   return v.object({
@@ -85,7 +95,14 @@ function stateSchema(): v.GenericSchema<JobState> {
     succeededAt: v.optional(time),
     lastReport: v.optional(reportSchema()),
     alert: v.optional(
-      v.object({ armedAt: time, dueAt: time, isOrdered: v.boolean(), address: v.string() }),
+      v.object({
+        armedAt: time,
+        dueAt: time,
+        isOrdered: v.boolean(),
+        address: v.string(),
+        overdueS: v.optional(time),
+        failure: v.optional(v.object({ endedAt: time, ...ending })),
+      }),
     ),
     keyHost: v.optional(v.string()),
     name: v.optional(v.string()),

@@ -7,11 +7,13 @@ import { sha256 } from "../../platform/hash.ts";
 import type { EnqueueStore, KeyedMessage } from "../../store/entry.ts";
 import type { HostProcess } from "../context.ts";
 import type { MonitoredJob } from "./job.ts";
-import { type JobState, type OverdueAlert, parseReport } from "./state.ts";
+import { type FailedRun, type JobState, type OverdueAlert, parseReport } from "./state.ts";
 
 export interface StoredState extends JobState {
   /** False only if it is certain that no overdue alert is waiting to be sent. */
   readonly mayHaveWaitingAlert: boolean;
+  /** False only if it is certain that the last report is not waiting to be sent. */
+  readonly mayHaveWaitingReport: boolean;
 }
 
 export async function withStoredMessages(
@@ -21,7 +23,8 @@ export async function withStoredMessages(
   { clock }: HostProcess,
 ): Promise<StoredState> {
   const messages = await entry.messagesByKey([job.reportKey, job.alertKey]);
-  if (messages === null) return { ...fromFile, mayHaveWaitingAlert: job.name !== undefined };
+  if (messages === null)
+    return { ...fromFile, mayHaveWaitingAlert: job.name !== undefined, mayHaveWaitingReport: true };
 
   const reportMessage = messages.find(({ dedup_key }) => dedup_key === job.reportKey);
   const storedReport = reportMessage && parseReport(bodyOf(reportMessage));
@@ -34,7 +37,7 @@ export async function withStoredMessages(
   const alert = alertMessage
     ? alertIn(alertMessage, (await entry.now()) - clock.now())
     : purgedAlert;
-  const isWaiting = alertMessage?.status === "pending" || alertMessage?.status === "delivering";
+  const isWaiting = isUnfinished(alertMessage);
 
   // A sent alert keeps its key if a run without --overdue has reported the recovery.
   const reportedSuccessAt = lastReport?.event === "failed" ? undefined : lastReport?.at;
@@ -44,11 +47,17 @@ export async function withStoredMessages(
 
   return {
     failingSince: fromFile.failingSince,
+    lastSuccess: fromFile.lastSuccess,
     succeededAt,
     lastReport,
     alert: isAnswered ? undefined : alert,
     mayHaveWaitingAlert: isWaiting,
+    mayHaveWaitingReport: isUnfinished(reportMessage),
   };
+}
+
+function isUnfinished(message: KeyedMessage | undefined): boolean {
+  return message?.status === "pending" || message?.status === "delivering";
 }
 
 /**
@@ -62,12 +71,25 @@ function alertIn(message: KeyedMessage, aheadS: number): OverdueAlert | undefine
   // An attempt moves `next_attempt_at`, and `outbox retry` can send the alert before its time.
   const isUntried = status === "pending" && attempt === 0;
   const dueBy = (isUntried ? message.next_attempt_at : message.updated_at) - aheadS;
-  const plannedAt = Number(bodyOf(message)["at"]) || Infinity;
+  const body = bodyOf(message);
+  const plannedAt = Number(body["at"]) || Infinity;
   return {
     armedAt: message.created_at - aheadS,
     dueAt: Math.min(plannedAt, dueBy),
     isOrdered: message.ordering_key !== null,
     address: addressOf(kind, deliver_to),
+    overdueS: Number(body["overdue_s"]) || undefined,
+    failure: failureIn(body),
+  };
+}
+
+function failureIn(body: Readonly<Record<string, unknown>>): FailedRun | undefined {
+  const { failed_at, exit_code, signal } = body;
+  if (typeof failed_at !== "number") return undefined;
+  return {
+    endedAt: failed_at,
+    exitCode: typeof exit_code === "number" ? exit_code : null,
+    signal: typeof signal === "string" ? signal : null,
   };
 }
 

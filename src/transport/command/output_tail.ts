@@ -9,6 +9,11 @@ const KEPT_BLOCKS = 8;
 const BUFFER_BYTES = 1_048_576;
 const LINE_FEED = 0x0a;
 
+/** Begins a line of the text that has lost its beginning, and with it perhaps a secret's label. */
+export const LOST_START = "\uffff";
+/** Stands for `LOST_START` in the buffer, where only one byte is free. No program prints it. */
+const DELETE = 0x7f;
+
 export class OutputTail {
   private buffer = Buffer.alloc(0);
   private length = 0;
@@ -69,6 +74,10 @@ export class OutputTail {
       const block = this.buffer.subarray(start, end);
       blocks.unshift(block);
       end = block.includes(LINE_FEED) ? start : this.buffer.lastIndexOf(LINE_FEED, start) + 1;
+
+      const followsGap = start > 0 && (end < start || blocks.length === KEPT_BLOCKS);
+      const isWithinLine = block[0] !== LINE_FEED && this.buffer[start - 1] !== LINE_FEED;
+      if (followsGap && isWithinLine) block[0] = DELETE;
     }
 
     this.length = 0;
@@ -99,6 +108,7 @@ function readable(raw: string): string {
   // A move to the first column works like a carriage return. A move up reaches earlier lines.
   const marked = raw
     .replaceAll("\0", "")
+    .replace(/(?<![^\n])\u007f/g, LOST_START)
     .replace(TO_FIRST_COLUMN, "\r")
     .replace(CURSOR_UP, (_, lines: string) => LINE_UP.repeat(Number(lines) || 1));
   return finalLines(withoutSequences(marked)).join("\n").replace(/^\n+/, "").trimEnd();

@@ -1,0 +1,309 @@
+/**
+ * Recognizes secrets in a job's output by the text before them: the scheme of a URL, the name of a
+ * header, the name in an assignment, or the option of a client. A report exists to show an error,
+ * so each rule ends where its value ends, and leaves sentences such as `Unexpected token: }` alone.
+ */
+import { secretParameters } from "../../core/text.ts";
+import type { Span } from "./occurrences.ts";
+
+export const HIDDEN = "[hidden]";
+
+/** The span is what must be hidden in this place. */
+export interface LabelledSecret extends Span {
+  /** What the secret itself may be, since the span can include quotes, a user name or more words. */
+  readonly values: readonly string[];
+}
+
+/** Stands for each character that an earlier rule has hidden. A job's output has no NUL. */
+const MASK = "\0";
+
+export function labelledSecrets(text: string): LabelledSecret[] {
+  const found: LabelledSecret[][] = [];
+  let masked = text;
+  for (const rule of [logins, curlPasswords, mysqlPasswords, headers, assignments, parameters]) {
+    const secrets = rule(masked);
+    found.push(secrets);
+    masked = withMasks(masked, secrets);
+  }
+  return found.flat();
+}
+
+/** Keeps the positions, and keeps later rules from finding a label within a secret. */
+function withMasks(text: string, spans: readonly Span[]): string {
+  let result = "";
+  for (const { start, end } of spans)
+    result += text.slice(result.length, start) + MASK.repeat(end - start);
+  return result + text.slice(result.length);
+}
+
+export function isSecretName(name: string): boolean {
+  const isDirectory = name === "PWD" || name === "OLDPWD";
+  // A variable whose value is a word such as `password` has already hidden that word in a name.
+  const hasLostItsEnd = name.endsWith(HIDDEN);
+  return hasLostItsEnd || (!isDirectory && SECRET_NAME.test(name));
+}
+
+const SECRET_NAME = /secret|webhook|(?:key|token|pwd|pass(?:wd|word|phrase)?)$/i;
+
+function logins(text: string): LabelledSecret[] {
+  const matches = [...text.matchAll(UP_TO_AT)].filter(([upToAt]) => isLogin(upToAt));
+  return matches.map(({ 0: upToAt, index }) => {
+    const login = upToAt.slice(0, -1);
+    const [user = "", ...rest] = login.split(":");
+    // A user name without a password can be a token.
+    return { start: index, end: index + login.length, values: [rest.join(":") || user] };
+  });
+}
+
+/** What follows `://` up to an `@`, without reaching into the next URL. JSON may escape `/`. */
+const UP_TO_AT = /(?<=:\/\/|:\\\/\\\/)(?:(?!:\\?\/\\?\/)[^\s@])+@(?:[^\s/@"']{0,200}@){0,9}/g;
+
+/** People leave any character in a password unescaped, so only a port shows that it is none. */
+function isLogin(upToAt: string): boolean {
+  const isUserAlone = /^[^/?#"',|<>@]+@/.test(upToAt);
+  const hasPassword = /^(?:[^/:["',]|\[hidden\])*:(?!\d{1,5}[/?#"',])/.test(upToAt);
+  return isUserAlone || hasPassword;
+}
+
+/** The parameters of connection strings, whose names need not be secret names. */
+function parameters(text: string): LabelledSecret[] {
+  return secretParameters(text).map(({ 1: label = "", 2: value = "", index }) => {
+    const start = index + label.length;
+    return { start, end: start + value.length, values: readingsOf(value) };
+  });
+}
+
+/** A name and its separator, which may introduce a secret. */
+interface Label {
+  readonly name: string;
+  readonly separator: string;
+  /** The line up to the name, without the middle if it is long. */
+  readonly before: string;
+  /** All text after the separator. */
+  readonly after: string;
+}
+
+/** How much of each end of `before` a rule needs. Reading more would take quadratic time. */
+const CONTEXT_LENGTH = 40;
+
+/** @param valueOf returns the secret with which `after` begins, or "" if there is none */
+function labelledValues(
+  text: string,
+  labels: RegExp,
+  valueOf: (label: Label) => string,
+): LabelledSecret[] {
+  const secrets: LabelledSecret[] = [];
+  let lineStart = 0;
+  let lineEnd = text.indexOf("\n");
+  for (const { 1: name = "", 2: separator = "", index } of text.matchAll(labels)) {
+    if (index < (secrets.at(-1)?.end ?? 0)) continue;
+
+    for (; lineEnd !== -1 && lineEnd < index; lineEnd = text.indexOf("\n", lineStart))
+      lineStart = lineEnd + 1;
+    const before = withoutMiddle(text.slice(lineStart, index));
+    const start = index + name.length + separator.length;
+    const value = valueOf({ name, separator, before, after: text.slice(start) });
+    if (value === "") continue;
+
+    // Source code passes on a variable with `password=password`, which is no value.
+    const values = readingsOf(value).filter((each) => each !== name);
+    secrets.push({ start, end: start + value.length, values });
+  }
+  return secrets;
+}
+
+function withoutMiddle(line: string): string {
+  if (line.length <= 2 * CONTEXT_LENGTH) return line;
+  return `${line.slice(0, CONTEXT_LENGTH)}…${line.slice(-CONTEXT_LENGTH)}`;
+}
+
+/** Only quotes show where a secret ends. In `PGPASSWORD=x pg_dump`, more than it is hidden. */
+function readingsOf(value: string): string[] {
+  const inQuotes = quotedStart(value).replace(/^[$\\]?["']|\\?["']$/g, "");
+  const whole = inQuotes === "" ? value : inQuotes.replaceAll("'\\''", "'");
+  const credential = whole.replace(SCHEME, "");
+  if (inQuotes !== "") return [whole, credential];
+
+  return [whole, startOf(credential, /^\S*/), startOf(credential, /^[^\s&;,)\]}'"\\]*/)];
+}
+
+const SCHEME = /^(?:bearer|basic|bot|token|[a-z]{2,20}(?= \S+$)) /i;
+
+function headers(text: string): LabelledSecret[] {
+  return labelledValues(text, HEADER, headerValue);
+}
+
+/**
+ * The separator has the closing quote of the name in JSON, and in the maps of other languages. A
+ * name after a slash is that of a file, with which many errors begin.
+ */
+const HEADER = /(?<![\w/-])([\w-]{1,100})(\\?["']? ?(?::|=>) {0,30})/g;
+/** The argument of curl, or a line of its `--verbose`. */
+const BEFORE_CURL_HEADER = /(?:^[<>] |(?:-H ?|--header[ =])["']?)$/;
+/** Where a field of an object begins, as Node prints it. */
+const BEFORE_FIELD = /(?:^ {1,30}|[{,] )$/;
+
+function headerValue({ name, separator, before, after }: Label): string {
+  const isCredential = isCredentialHeader(name);
+  if (!isCredential && !isSecretName(name)) return "";
+
+  const quotedValue = quotedStart(after);
+  const isQuotedName = /["']/.test(separator);
+  const isField = isQuotedName || BEFORE_FIELD.test(before);
+  if (isField && quotedValue !== "") return quotedValue;
+
+  // A bare `token:` or `key:` is usually part of an error, unless it is known to be a header.
+  const isHeader = BEFORE_CURL_HEADER.test(before) || (isCredential && !isErrorText(name, after));
+  if (!isHeader) return "";
+  return (isQuotedName ? null : restOfQuote(before, after)) ?? startOf(after, LINE);
+}
+
+/** A plain word or a line number with more text after it, which a generated secret rarely is. */
+const SENTENCE_START = /^(?:[A-Za-z][a-z']{0,13}|[A-Z]{1,7}|\d{1,5})[:,]? \S/;
+const TWO_PLAIN_WORDS = /^(?:[a-z]+|\d{3}) [a-z]+(?:[\s,.]|$)/i;
+const COMMON_SCHEME = /^(?:bearer|basic|bot|token) /i;
+/** Any other scheme shows by its credential: one last word that mixes letters and digits. */
+const WORD_AND_CREDENTIAL = /^\S+ (?=\w[\w+/=-]{7})(?=\S*\d)(?=\S*[a-z])[\w+/=.-]+(?:\n|$)/i;
+
+/** Errors begin with the name of a script or file, which can end like that of a header. */
+function isErrorText(name: string, text: string): boolean {
+  const hasScheme = COMMON_SCHEME.test(text) || WORD_AND_CREDENTIAL.test(text);
+  if (hasScheme || !SENTENCE_START.test(text)) return false;
+
+  // Any word can be the scheme of a real header, so `authorization: permission denied` needs two.
+  const isHeaderName = /^(?:x-|(?:proxy-|http_)?authorization$)/i.test(name);
+  return !isHeaderName || (name === name.toLowerCase() && TWO_PLAIN_WORDS.test(text));
+}
+
+/** A name such as `deploy-key` is more often that of a script, unless it is spelled like a header. */
+function isCredentialHeader(name: string): boolean {
+  if (/(?:authorization|cookie|api-?key|private-token)$/i.test(name)) return true;
+  return /\w-(?:auth|key|token|secret|password)$/i.test(name) && /^x-|[A-Z]/.test(name);
+}
+
+function assignments(text: string): LabelledSecret[] {
+  return labelledValues(text, ASSIGNMENT, assignedValue);
+}
+
+const ASSIGNMENT = /(?<![\w.-])([\w.-]{1,200}(?:\[hidden\])?|\[hidden\])(=| {1,30}= )(?![=>])/g;
+
+function assignedValue({ name, before, after }: Label): string {
+  const isAuthorization = /authorization$/i.test(name);
+  if (!isAuthorization && !isSecretName(name)) return "";
+
+  const enclosed = restOfQuote(before, after);
+  if (enclosed !== null) return enclosed;
+
+  // Not every shell quotes a value with spaces. Where such a value is likely, more is hidden.
+  const isTrace = /^\s{0,30}\+/.test(before);
+  const isSetting = /^\s{0,30}(?:export )?$/.test(before) && /[A-Z]|pass/.test(name);
+  const hasSpaces = isAuthorization || /PASS(?:WORD|PHRASE)$/.test(name);
+  const unquoted = hasSpaces ? LINE : isTrace || isSetting ? UNTIL_NEXT_ASSIGNMENT : WORD;
+
+  const quoted = quotedStart(after);
+  return quoted + startOf(after.slice(quoted.length), unquoted);
+}
+
+/** Finds them in a command line, or in a list of arguments as Python prints it. */
+export function clientPasswords(text: string): LabelledSecret[] {
+  return [...curlPasswords(text), ...mysqlPasswords(text)];
+}
+
+function curlPasswords(text: string): LabelledSecret[] {
+  return inMatches(text, CURL, (line) => labelledValues(line, CURL_USER, loginArgument)).flatMap(
+    ({ start, end }) => {
+      const login = text.slice(start, end);
+      const colon = login.indexOf(":");
+      if (colon === -1) return [];
+
+      // A user name without a password is a token.
+      const password = login.slice(colon + 1);
+      if (/^\\?["']{0,2}$/.test(password))
+        return [{ start, end: start + colon, values: readingsOf(login.slice(0, colon)) }];
+      return [{ start: start + colon + 1, end, values: readingsOf(password) }];
+    },
+  );
+}
+
+function mysqlPasswords(text: string): LabelledSecret[] {
+  return inMatches(text, MYSQL, (line) => labelledValues(line, MYSQL_PASSWORD, argument));
+}
+
+/** A client's options are on the rest of its line, which a backslash continues. */
+const CURL = /\bcurl(?=\\?[\s"'])(?:\\\n|[^\n])*/g;
+const MYSQL = /\b(?:mysql|mariadb)[\w-]{0,20}(?=\\?[\s"'])(?:\\\n|[^\n])*/g;
+
+/** The separator includes the quote that opens the argument. */
+const CURL_USER =
+  /(?<![\w-])(-[fgiksvGILNOS#]{0,9}[uU]|--(?:proxy-)?user(?![\w-]))((?:\\?["'], ?|[ =]{0,9})(?:\\?["'])?)/g;
+const MYSQL_PASSWORD = /(?<![\w-])(-p)()/g;
+
+function inMatches(
+  text: string,
+  pattern: RegExp,
+  find: (match: string) => LabelledSecret[],
+): LabelledSecret[] {
+  return [...text.matchAll(pattern)].flatMap(({ 0: match, index }) =>
+    find(match).map(({ start, end, values }) => ({
+      start: index + start,
+      end: index + end,
+      values,
+    })),
+  );
+}
+
+/** In `"$user":"$password"`, the argument goes on after its first quotes. */
+function loginArgument({ separator, before, after }: Label): string {
+  const enclosed = restOfQuote(separator === "" ? before : separator, after);
+  if (enclosed?.includes(":") === true) return enclosed;
+
+  const user = startOf(after, /^[^\s:]{0,200}:/);
+  return user && user + wordAt(after.slice(user.length));
+}
+
+function argument({ before, after }: Label): string {
+  return restOfQuote(before, after) ?? wordAt(after);
+}
+
+function wordAt(text: string): string {
+  const quoted = quotedStart(text);
+  return quoted + startOf(text.slice(quoted.length), WORD);
+}
+
+const LINE = /^[^\n]*/;
+const WORD = /^(?:"(?=\w))?[^\s"]*/;
+const UNTIL_NEXT_ASSIGNMENT = /^[^\n]*?(?= \w{1,100}=.|\n|$)/;
+
+/** The rest of a string of a shell or of JSON, also of JSON within JSON, by its opening quote. */
+const UP_TO_CLOSING_QUOTE: Readonly<Record<string, RegExp>> = {
+  "'": /^[^']*'(?:\\''[^']*')*/,
+  '"': /^(?:[^"\\]|\\[^])*"/,
+  '\\"': /^[^"]*"/,
+};
+
+function startOf(text: string, pattern: RegExp): string {
+  return pattern.exec(text)?.[0] ?? "";
+}
+
+/** Returns the string with which the text begins; "" if there is none. */
+function quotedStart(text: string): string {
+  const opening = startOf(text, /^(?:\$?'|\\?")/);
+  const rest = upToClosingQuote(opening.replace("$", ""), text.slice(opening.length));
+  return rest === "" ? "" : opening + rest;
+}
+
+/** Returns the value in `'NAME=two words'`; null if the name does not open a quote that ends. */
+function restOfQuote(before: string, after: string): string | null {
+  const opening = startOf(before.slice(-2), /\\?"$|'$/);
+  const rest = upToClosingQuote(opening, after);
+  if (rest === "") return null;
+  return rest.slice(0, rest.endsWith(opening) ? -opening.length : -1);
+}
+
+/** A key can span several lines. Returns "" if only an unrelated later line closes the quote. */
+function upToClosingQuote(opening: string, text: string): string {
+  const pattern = UP_TO_CLOSING_QUOTE[opening];
+  const rest = pattern === undefined ? "" : startOf(text, pattern);
+  const endsWithinWord = /[^\s,;)}]/.test(text.charAt(rest.length));
+  return rest.includes("\n") && endsWithinWord ? "" : rest;
+}

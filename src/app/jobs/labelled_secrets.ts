@@ -106,7 +106,8 @@ function labelledValues(
     if (value === "") continue;
 
     // Source code passes on a variable with `password=password`, which is no value.
-    const values = readingsOf(value).filter((each) => each !== name);
+    const readings = AUTHORIZATION.test(name) ? credentialsIn(value) : readingsOf(value);
+    const values = readings.filter((each) => each !== name);
     secrets.push({ start, end: start + value.length, values });
   }
   return secrets;
@@ -120,14 +121,18 @@ function withoutMiddle(line: string): string {
 /** Only quotes show where a secret ends. In `PGPASSWORD=x pg_dump`, more than it is hidden. */
 function readingsOf(value: string): string[] {
   const inQuotes = quotedStart(value).replace(/^[$\\]?["']|\\?["']$/g, "");
-  const whole = inQuotes === "" ? value : inQuotes.replaceAll("'\\''", "'");
-  const credential = whole.replace(SCHEME, "");
-  if (inQuotes !== "") return [whole, credential];
-
-  return [whole, startOf(credential, /^\S*/), startOf(credential, /^[^\s&;,)\]}'"\\]*/)];
+  const whole = (inQuotes || value).replaceAll("'\\''", "'");
+  if (inQuotes !== "") return [whole];
+  return [whole, startOf(whole, /^\S*/), startOf(whole, /^[^\s&;,)\]}'"\\]*/)];
 }
 
-const SCHEME = /^(?:bearer|basic|bot|token|[a-z]{2,20}(?= \S+$)) /i;
+const AUTHORIZATION = /authorization$/i;
+
+/** The scheme before a credential, such as `Negotiate`, is no secret. */
+function credentialsIn(authorization: string): string[] {
+  const [whole = ""] = readingsOf(authorization);
+  return readingsOf(whole.replace(/^[\w-]+ /, ""));
+}
 
 function headers(text: string): LabelledSecret[] {
   return labelledValues(text, HEADER, headerValue);
@@ -188,7 +193,7 @@ function assignments(text: string): LabelledSecret[] {
 const ASSIGNMENT = /(?<![\w.-])([\w.-]{1,200}(?:\[hidden\])?|\[hidden\])(=| {1,30}= )(?![=>])/g;
 
 function assignedValue({ name, before, after }: Label): string {
-  const isAuthorization = /authorization$/i.test(name);
+  const isAuthorization = AUTHORIZATION.test(name);
   if (!isAuthorization && !isSecretName(name)) return "";
 
   const enclosed = restOfQuote(before, after);
@@ -200,8 +205,7 @@ function assignedValue({ name, before, after }: Label): string {
   const hasSpaces = isAuthorization || /PASS(?:WORD|PHRASE)$/.test(name);
   const unquoted = hasSpaces ? LINE : isTrace || isSetting ? UNTIL_NEXT_ASSIGNMENT : WORD;
 
-  const quoted = quotedStart(after);
-  return quoted + startOf(after.slice(quoted.length), unquoted);
+  return valueAt(after, unquoted);
 }
 
 /** Finds them in a command line, or in a list of arguments as Python prints it. */
@@ -258,16 +262,17 @@ function loginArgument({ separator, before, after }: Label): string {
   if (enclosed?.includes(":") === true) return enclosed;
 
   const user = startOf(after, /^[^\s:]{0,200}:/);
-  return user && user + wordAt(after.slice(user.length));
+  return user && user + valueAt(after.slice(user.length), WORD);
 }
 
 function argument({ before, after }: Label): string {
-  return restOfQuote(before, after) ?? wordAt(after);
+  return restOfQuote(before, after) ?? valueAt(after, WORD);
 }
 
-function wordAt(text: string): string {
+/** Returns the string with which the text may begin, and what `unquoted` matches after it. */
+function valueAt(text: string, unquoted: RegExp): string {
   const quoted = quotedStart(text);
-  return quoted + startOf(text.slice(quoted.length), WORD);
+  return quoted + startOf(text.slice(quoted.length), unquoted);
 }
 
 const LINE = /^[^\n]*/;

@@ -8,47 +8,57 @@ export interface Span {
   readonly end: number;
 }
 
-/** The start of one or more of the strings. */
-interface Prefix {
-  readonly longer: Map<string, Prefix>;
-  /** The longest other prefix with which this one ends; null for the empty one. */
-  readonly fallback: Prefix | null;
-  /** The length of the longest string with which this prefix ends; 0 if there is none. */
-  matchLength: number;
-}
+/** The start of one or more of the strings. Each has a number, which takes less than an object. */
+type Prefix = number;
+const EMPTY: Prefix = 0;
 
 /** The function returns the longest occurrence that ends at each position. They can overlap. */
 export function occurrenceFinder(strings: readonly string[]): (text: string) => Span[] {
-  const empty: Prefix = { longer: new Map(), fallback: null, matchLength: 0 };
-  const after = (prefix: Prefix | null, char: string): Prefix => {
+  // For each character, the prefixes that it continues, and the results.
+  const extensions = new Map<string, Map<Prefix, Prefix>>();
+  // For each prefix, the longest other one with which it ends.
+  const fallbacks = [EMPTY];
+  // For each prefix, the length of the longest string with which it ends, or 0.
+  const matchLengths = [0];
+
+  const after = (prefix: Prefix, char: string): Prefix => {
+    const longer = extensions.get(char);
+    if (longer === undefined) return EMPTY;
     let shorter = prefix;
-    while (shorter !== null && !shorter.longer.has(char)) shorter = shorter.fallback;
-    return shorter?.longer.get(char) ?? empty;
+    while (shorter !== EMPTY && !longer.has(shorter)) shorter = fallbacks[shorter] ?? EMPTY;
+    return longer.get(shorter) ?? EMPTY;
+  };
+
+  const extend = (prefix: Prefix, char: string): Prefix => {
+    const longer = extensions.get(char) ?? new Map<Prefix, Prefix>();
+    const known = longer.get(prefix);
+    if (known !== undefined) return known;
+
+    const added = fallbacks.length;
+    const fallback = prefix === EMPTY ? EMPTY : after(fallbacks[prefix] ?? EMPTY, char);
+    fallbacks.push(fallback);
+    matchLengths.push(matchLengths[fallback] ?? 0);
+    extensions.set(char, longer.set(prefix, added));
+    return added;
   };
 
   // All strings grow together, because a fallback needs the shorter prefixes to be complete.
-  let growing = [...new Set(strings)].map((whole) => ({ whole, prefix: empty }));
+  let growing = [...new Set(strings)].map((whole) => ({ whole, prefix: EMPTY }));
   for (let length = 1; growing.length > 0; length += 1) {
     growing = growing.filter(({ whole }) => whole.length >= length);
     for (const each of growing) {
-      const char = each.whole.charAt(length - 1);
-      let next = each.prefix.longer.get(char);
-      if (next === undefined) {
-        const fallback = after(each.prefix.fallback, char);
-        next = { longer: new Map(), fallback, matchLength: fallback.matchLength };
-        each.prefix.longer.set(char, next);
-      }
-      if (each.whole.length === length) next.matchLength = length;
-      each.prefix = next;
+      each.prefix = extend(each.prefix, each.whole.charAt(length - 1));
+      if (each.whole.length === length) matchLengths[each.prefix] = length;
     }
   }
 
   return (text) => {
     const spans: Span[] = [];
-    let prefix = empty;
+    let prefix = EMPTY;
     for (let end = 1; end <= text.length; end += 1) {
       prefix = after(prefix, text.charAt(end - 1));
-      if (prefix.matchLength > 0) spans.push({ start: end - prefix.matchLength, end });
+      const length = matchLengths[prefix] ?? 0;
+      if (length > 0) spans.push({ start: end - length, end });
     }
     return spans;
   };

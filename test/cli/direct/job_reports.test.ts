@@ -48,6 +48,18 @@ test("a failure is sent directly, says why, and is followed by its recovery", as
   expect(await phone.minutesHeard([12], SUCCEEDS)).toEqual([]);
 });
 
+rareTest("a direct report keeps the reason and hides secrets, as a stored one does", async () => {
+  using phone = await withJob();
+  phone.corrupt();
+  const job = "A_PASS=hunter22; ls $A_PASS 3f2b8c1e-37f6-46f0-9b23-c6f5da2cec25; seq 999; exit 1";
+  await phone.sh(`LC_ALL=C outbox exec --name backup -- sh -xc '${job}' 2>&1`);
+
+  const [report] = phone.news();
+  expect(report.text).toMatch(/sent directly[^]*\[hidden\].*No such file[^]*3f2b8c1e…[^]*\n999\n/);
+  expect(report.text.length).toBeLessThanOrEqual(1_000);
+  expect(JSON.stringify(report)).not.toMatch(/hunter22|37f6/);
+});
+
 rareTest.each([
   ["", [1, 61, 121, 181]],
   ["--remind 5m", [1, 61, 121, 181]],

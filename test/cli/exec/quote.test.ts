@@ -31,8 +31,10 @@ test.each(
     ["-- sh -c 'echo row; kill $$' > f", "", true],
     ["-- echo row > /dev/full", "", true],
     ["-- sh -c 'echo row; exit 1' > /dev/full", "", true],
-    ["--always -- echo row > f", "", false],
-    ["--always --ok 3 -- sh -c 'echo row; exit 3' > f", "", false],
+    ["-- sh -c 'echo row; exit 254' > f", "", true],
+    ["-- sh -c 'echo row; exit 255' > f", "row", false],
+    ["--always -- echo row > f", "", true],
+    ["--always --ok 3 -- sh -c 'echo row; exit 3' > f", "", true],
     ["--quote none -- sh -c 'echo row; exit 1' > f", "", false],
   ] as const),
 )("exec %s quotes %j", async (line, output, saysLeftOut) => {
@@ -54,6 +56,7 @@ rareTest("a recovery has no data, and the state file has no output or arguments"
   expect(lastBody(home)).toMatchObject({
     event: "recovered",
     output: expect.stringMatching(/^ls: /),
+    text: expect.stringContaining(LEFT_OUT),
   });
   expect(await home.sh("grep -rl SECRET .local")).toMatchObject({ code: 1, stdout: "" });
 });
@@ -138,4 +141,63 @@ test.each(
     expect.stringContaining(error),
   ]);
   expect(stderr + home.row(1).payload).not.toContain("SECRET");
+});
+
+/** Returns the report of a job that prints these streams. Its stdout may be data. */
+async function reportOf(stdout: string, stderr: string, flags = "", code = 1) {
+  using home = routed();
+  writeFileSync(home.file("1"), stdout);
+  writeFileSync(home.file("2"), stderr);
+  await home.sh(`outbox exec ${flags} -- sh -c 'cat 1; cat 2 >&2; exit ${code}' > f`);
+  return lastBody(home);
+}
+
+const ROWS = "7,a row\n".repeat(200);
+const HASH = "14cd66ccb138724d04bfd5f25a3a1f974d826993";
+
+test("a report keeps the error before a long list, and no repeat of a secret", async () => {
+  const error = "login with hunter22 failed: Permission denied";
+  const { output, text } = await reportOf("", `+ A_PASS=hunter22\n${error}\n${ROWS}${HASH}`);
+  expect(output).toMatch(/^…\nlogin with \[hidden\] failed: Permission denied\n…[^]*\n14cd66cc…$/);
+  expect(text.length).toBeLessThanOrEqual(1_000);
+});
+
+test.each(
+  matrix(1, [
+    ["its last errors", `ERROR: early\n${ROWS}ERROR: late\n7,a row`, "", "ERROR: late"],
+    ["nothing without an error", ROWS, "", ""],
+    ["nothing of one long line", `{"error": "none", "rows": "${"a row ".repeat(200)}"}`, "", ""],
+    ["nothing at 1,025 characters", "x".repeat(1_025), "", ""],
+    ["its end at 1,024 characters", "x".repeat(1_024), "", expect.stringMatching(/^…x{800,}$/)],
+    ["nothing beside stderr", "ERROR: a row", "no such table", "no such table"],
+  ]),
+)("a stdout that may be data gives %s", async (_, stdout, stderr, output) => {
+  const body = await reportOf(stdout, stderr);
+  expect(body.output).toEqual(output);
+  expect(body.text.includes("stdout was left out")).toBe(stdout.length !== 1_024);
+});
+
+rareTest("a secret in a stdout that is left out is hidden in stderr", async () => {
+  expect((await reportOf("TOKEN=hunter22", "bad hunter22")).output).toBe("bad [hidden]");
+});
+
+rareTest.each([
+  [0, HASH],
+  [1, "14cd66cc…"],
+])("under --always, exit code %d quotes a checksum as %s", async (code, shown) => {
+  const { output } = await reportOf("", `TOKEN=hunter22\n${HASH}`, "--always", code);
+  expect(output).toBe(`TOKEN=[hidden]\n${shown}`);
+});
+
+rareTest("a secret whose label is older than the kept output is not quoted", async () => {
+  const kept = "hunter22 was denied: no access\n".padEnd(65_536, "7,a row\n");
+  const { text } = await reportOf("", `${ROWS}A_PASS=${kept}`);
+  expect(text).not.toContain("ter22");
+});
+
+rareTest("a secret that is taken for the program does not name the job", async () => {
+  using home = routed();
+  await home.sh("export A_TOKEN=hunter22; outbox exec -- $UNSET $A_TOKEN");
+  expect(lastBody(home)).toMatchObject({ job: "[hidden]", exit_code: 127 });
+  expect(home.row(1).payload).not.toContain("hunter22");
 });

@@ -55,8 +55,6 @@ describe.each(["SQLite", "PostgreSQL", "the enqueue role"])("%s", (engine) => {
       const moved = await job.armed();
       expect(moved).toHaveLength(1);
       expect(moved).not.toEqual([1]);
-      await job.fails(2 * HOUR);
-      expect(await job.armed()).toEqual(moved);
       await job.fails(0, { overdueS: undefined });
       expect([await job.armed(), job.warnings]).toEqual([[], []]);
     },

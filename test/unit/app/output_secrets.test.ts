@@ -67,6 +67,25 @@ test.each([
   ["key=a.csv failed: AccessDenied", "key=[hidden] failed: AccessDenied"],
   ["db.password=two words", "db.password=…"],
   ["PASS=12 FAIL=3", "PASS=[hidden] FAIL=3"],
+  ["+ SECRET_KEY_BASE=s3cr3t", "+ SECRET_KEY_BASE=[hidden]"],
+  ['{"webhook_url":"https://host/a"}', '{"webhook_url":[hidden]}'],
+  [
+    String.raw`"curl -H \"X-Api-Key: a b\" host"`,
+    String.raw`"curl -H \"X-Api-Key: [hidden]\" host"`,
+  ],
+
+  ["+ curl -u me:pw host", "+ curl -u me:[hidden] host"],
+  ["/usr/bin/curl -fsSume:p:w host", "/usr/bin/curl -fsSume:[hidden] host"],
+  ["curl --user 'me:two words' host", "curl --user 'me:[hidden]' host"],
+  ["curl --proxy-user me:'two words' host", "curl --proxy-user me:[hidden] host"],
+  ['curl -s \\\n  -u "me":"two words" host', 'curl -s \\\n  -u "me":[hidden] host'],
+  ["curl -u s3cr3t: host", "curl -u [hidden]: host"],
+  ["['curl', '-u', 'me:two words', 'host']", "['curl', '-u', 'me:[hidden]', 'host']"],
+  ['["curl","--user","me:pw"]', '["curl","--user","me:[hidden]"]'],
+  [String.raw`"curl -u \"me:a b\" host"`, String.raw`"curl -u \"me:[hidden]\" host"`],
+  ["+ mysqldump -P3306 -uapp -ppw shop", "+ mysqldump -P3306 -uapp -p[hidden] shop"],
+  ["mariadb -e 'a; b' -p'two words' shop", "mariadb -e 'a; b' -p[hidden] shop"],
+  ["['mariadb-dump', '-ptwo words', 'shop']", "['mariadb-dump', '-p[hidden]', 'shop']"],
 ])("%s", (output, shown) => {
   expect(hidden(output)).toBe(shown);
 });
@@ -101,6 +120,11 @@ test.each([
   "PWD=/srv/app\nOLDPWD=/srv",
   "+ API_KEY=",
   "assert key == 3",
+  "docker run -u 1000:1000 -p8080:80 app",
+  "curl -u me --user-agent a:b https://host",
+  "mysql -p shop --port=3306",
+  "['mysql', '-p', 'shop']",
+  "mysql shop\nssh -p2222 host",
   "404 https://registry.example/@scope/name",
   "404 http://host:4873/@scope/name",
   "https://host?mail=me@mail.example",
@@ -141,4 +165,60 @@ test("a value is hidden if it is escaped, or if only one of its lines is printed
 test("a value that is also a scheme or a name uncovers no other secret", () => {
   const env = { POSTGRES_PASSWORD: "postgres", DB_PASSWORD: "password" };
   expect(hidden("postgres://postgres:s3/cr3t@db my_password=s3cr3t", env)).not.toContain("cr3t");
+});
+
+test.each([
+  ["+ DB_PASSWORD=hunter22", "hunter22"],
+  ["+ PGPASSWORD=huntress pg_dump", "huntress"],
+  [String.raw`+ A_PASS='it'\''s mine'`, "it's mine"],
+  ["+ A_KEY='first line\nsecond line'", "second line"],
+  ["+ A_PASS='a/b c\"d e'", "a%2Fb%20c%22d%20e"],
+  ["+ A_PASS='a/b c\"d e'", String.raw`a/b c\"d e`],
+  ["Client(token=hunter22, retries=1)", "hunter22"],
+  ["GET /a?api_key=hunter22&q=1", "hunter22"],
+  ['{"token": "hunter22"}', "hunter22"],
+  ["Server=db;Uid=me; PWD=hunter22;", "hunter22"],
+  ["> Authorization: Negotiate hunter22", "hunter22"],
+  ["redis://me:hunter%4022@host", "hunter@22"],
+  ["https://hunter22@host", "hunter22"],
+  ["curl -u me:hunter22 host", "hunter22"],
+  ["mysql -phunter22", "hunter22"],
+  ["+ WEBHOOK=https://host/hooks/plain", "/hooks/plain"],
+])("after %j, %j is hidden in both streams", (label, repeat) => {
+  const streams = [`(${repeat})`, `(${repeat})\n${label}\n(${repeat})`];
+  const [stdout, stderr] = withSecretsHidden(streams, { env: {}, cwd: "/" }, []);
+  expect(stdout).toBe("([hidden])");
+  expect(stderr).toMatch(/^\(\[hidden\]\)\n.*\n\(\[hidden\]\)$/);
+});
+
+test.each([
+  ["+ SSH_KEY=/home/me/.ssh/id_rsa", "/home/me/.ssh/id_rsa"],
+  ["+ A_PASS=refused", "refused"],
+  ["https://operator:pw@host", "operator"],
+  ["curl -u operator:pw host", "operator"],
+  ["> Authorization: Negotiate hunter22", "Negotiate"],
+  ["connect(password=password)", "password authentication failed"],
+])("after %j, %j stays readable", (label, other) => {
+  expect(hidden(`${label}\n${other}`)).toEndWith(`\n${other}`);
+});
+
+test.each([
+  [["mysqldump", "-pit's mine"]],
+  [["curl", "-u", "me:it's mine"]],
+  [["sh", "-c", `mysql -p"it's mine"`]],
+])("the password in the job's own arguments %j is known", (command) => {
+  expect(hidden("bad (it's mine)", {}, command)).toBe("bad ([hidden])");
+});
+
+test("secrets that overlap or contain each other leave no part", () => {
+  const labels = ["abcdefgh", "efghijkl", "xxabcdefghyy"].map((value) => `KEY=${value}\n`).join("");
+  expect(hidden(`${labels}abcdefghijkl xxabcdefghy xxabcdefghyy`)).toEndWith(
+    "\n[hidden] xx[hidden]y [hidden]",
+  );
+});
+
+test("each of thousands of secrets is hidden everywhere", () => {
+  const values = Array.from({ length: 2_000 }, (_, at) => `sk_live_${at}`);
+  const output = values.map((value) => `KEY=${value}\n${value}\n`).join("");
+  expect(hidden(output)).toBe("KEY=[hidden]\n[hidden]\n".repeat(2_000));
 });

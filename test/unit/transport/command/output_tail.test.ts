@@ -1,6 +1,6 @@
 /** The end of a job's output, as a report quotes it. */
 import { expect, test } from "bun:test";
-import { OutputTail } from "../../../../src/transport/command/output_tail.ts";
+import { LOST_START, OutputTail } from "../../../../src/transport/command/output_tail.ts";
 
 function tailOf(output: string, chunkBytes: number): string {
   const tail = new OutputTail();
@@ -33,7 +33,13 @@ test.each([4_096, 3_000_000])(
 
 test("a long output keeps an unbroken end", () => {
   const output = Array.from({ length: 400_000 }, (_, at) => at).join("\n");
-  expect(tailOf(output, 65_000)).toBe(output.slice(-65_536).trimStart());
+  expect(tailOf(output, 65_000)).toBe(LOST_START + output.slice(-65_535));
+});
+
+test("only a line that has lost its beginning is marked", () => {
+  const lines = "1234567\n".repeat(9_000);
+  expect(tailOf(lines, 999)).toBe(lines.slice(-65_536, -1));
+  expect(tailOf(`a\n${"x".repeat(30_000)}\nb`, 999)).toMatch(/^a\n\uffffx+\nb$/);
 });
 
 const LOG = "a line of a log\n".repeat(100_000);

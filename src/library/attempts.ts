@@ -29,6 +29,8 @@ export interface Attempt {
 
 /**
  * Returns the attempts of a message, oldest first, including those from before a retry.
+ *
+ * This is the older form of `attempts` in `OutboxClient`.
  * @param message the result of `get`; an unknown message has no attempts
  * @example attempts(await outbox.get(id)).at(-1)?.http?.status
  */
@@ -37,7 +39,7 @@ export function attempts(message: { readonly history: readonly Transition[] } | 
   if (!Array.isArray(message?.history))
     throw bad(
       `attempts() takes a message with its history, but got ${nameOf(message)} without one`,
-      "pass the result of await outbox.get(id)",
+      "call attempts(id) of OutboxClient, or pass the result of await outbox.get(id)",
     );
 
   return attemptsOf(message.history, true).map((attempt) => ({

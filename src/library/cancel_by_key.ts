@@ -17,6 +17,8 @@ export interface JoinsTransactions {
 /**
  * Cancels the unfinished messages with this dedup key in your transaction, and frees their key. An
  * attempt that is running finishes, but is never repeated. Synchronous if the transaction is.
+ *
+ * This is the older form of `cancelByKey` in `OutboxClient`.
  * @returns how many were `changed`, and how many were `refused` because they are being moved
  * @throws OutboxError `data` unless `dedup_key` is a valid key
  * @example await cancelByKey(outbox, tx, `trial_ends:${user.id}`)
@@ -33,11 +35,13 @@ export function cancelByKey(
   dedup_key: string,
 ): Changed | Promise<Changed> {
   if (!hasMethods<JoinsTransactions>(outbox, JOIN))
-    throw bad(`cancelByKey() takes the result of createOutbox(), not ${nameOf(outbox)}`);
+    throw bad(
+      `cancelByKey() takes an OutboxClient or the result of createOutbox(), not ${nameOf(outbox)}`,
+    );
   return within(outbox[JOIN](tx), (joined) => {
     const key = optionalText(dedup_key, "dedup_key");
     if (key === null)
-      throw bad("cancelByKey() requires a dedup_key", "call cancelByKey(outbox, tx, dedup_key)");
+      throw bad("cancelByKey() requires a dedup_key", "pass it after the transaction");
     return joined.cancelByKey(key);
   });
 }

@@ -26,11 +26,15 @@ export interface ReadsCircuits {
 
 /**
  * Returns the open circuit breakers, in the order in which they opened.
+ *
+ * This is the older form of `circuits` in `OutboxClient`.
  * @example (await circuits(outbox)).filter(({ kind }) => kind === "event")
  */
 export async function circuits(outbox: Admin): Promise<readonly OpenCircuit[]> {
   if (!hasMethods<ReadsCircuits>(outbox, READ_CIRCUITS))
-    throw bad(`circuits() takes the result of createOutbox(), not ${nameOf(outbox)}`);
+    throw bad(
+      `circuits() takes an OutboxClient or the result of createOutbox(), not ${nameOf(outbox)}`,
+    );
   const open = await outbox[READ_CIRCUITS]();
   return open.map(({ kind, deliver_to, failures, failing_since, open_until }) => ({
     kind,

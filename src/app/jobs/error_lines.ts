@@ -7,7 +7,7 @@ export interface ErrorLine extends Span {
   readonly hasReason: boolean;
 }
 
-/** A word that belongs to a path, a flag or a counter does not count, as in `errors/` or `failed=0`. */
+/** A word in a path, a flag or a counter does not count, as in `errors/` or `failed=0`. */
 function wordsPattern(words: string): RegExp {
   return new RegExp(String.raw`(?<![\w/.=-]|\b(?:0|no) )(?:${words})(?![\w/=-]|\.\w|:? 0\b)`, "i");
 }

@@ -10,7 +10,7 @@ export const HIDDEN = "[hidden]";
 
 /** The span is what must be hidden in this place. */
 export interface LabelledSecret extends Span {
-  /** What the secret itself may be, since the span can include quotes, a user name or more words. */
+  /** What the secret itself may be. The span can include quotes, a user name or more words. */
   readonly values: readonly string[];
 }
 
@@ -123,8 +123,15 @@ function readingsOf(value: string): string[] {
   const inQuotes = quotedStart(value).replace(/^[$\\]?["']|\\?["']$/g, "");
   const whole = (inQuotes || value).replaceAll("'\\''", "'");
   if (inQuotes !== "") return [whole];
-  return [whole, startOf(whole, /^\S*/), startOf(whole, /^[^\s&;,)\]}'"\\]*/)];
+
+  // The rest of a line or of a URL can have further secrets.
+  const further = [...whole.matchAll(FURTHER_ASSIGNMENT)].flatMap(([, name = "", ...values]) =>
+    isSecretName(name) ? values.join("") : [],
+  );
+  return [whole, startOf(whole, /^\S*/), startOf(whole, /^[^\s&;,)\]}'"\\]*/), ...further];
 }
+
+const FURTHER_ASSIGNMENT = /[\s&;]([\w.-]{1,200})=(?:'([^']*)'|"([^"]*)"|([^\s&;]*))/g;
 
 const AUTHORIZATION = /authorization$/i;
 

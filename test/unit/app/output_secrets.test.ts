@@ -176,6 +176,8 @@ test.each([
   ["+ A_PASS='a/b c\"d e'", String.raw`a/b c\"d e`],
   ["Client(token=hunter22, retries=1)", "hunter22"],
   ["GET /a?api_key=hunter22&q=1", "hunter22"],
+  ["GET /a?api_key=a&token=hunter22", "hunter22"],
+  ["+ env A_PASSWORD=a B_TOKEN='hunter 22' job", "hunter 22"],
   ['{"token": "hunter22"}', "hunter22"],
   ["Server=db;Uid=me; PWD=hunter22;", "hunter22"],
   ["> Authorization: Negotiate hunter22", "hunter22"],

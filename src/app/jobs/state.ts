@@ -80,6 +80,9 @@ function reportSchema(): v.GenericSchema<JobReport> {
   });
 }
 
+/** A run reads its file several times. */
+let builtSchema: v.GenericSchema<JobState> | undefined;
+
 function stateSchema(): v.GenericSchema<JobState> {
   const time = v.pipe(v.number(), v.finite());
   const timing = { endedAt: time, durationS: time };
@@ -147,7 +150,7 @@ export class JobStateFile {
   }
 
   read(): JobState | "missing" | "unreadable" {
-    return readStateFile(this.path, stateSchema());
+    return readStateFile(this.path, (builtSchema ??= stateSchema()));
   }
 
   /**

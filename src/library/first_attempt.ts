@@ -27,7 +27,7 @@ const OPTIONS: Readonly<Record<keyof OutboxDeliverOptions, Check>> = {
 };
 
 type Deliver = (
-  answers: Answer | readonly Answer[],
+  ids: readonly string[],
   handled: Handled,
   options: OutboxDeliverOptions,
 ) => Promise<WorkCounts>;
@@ -41,9 +41,8 @@ export function createDeliver(backend: Backend): Deliver {
   const use = onDemand(share, backend.idleMs);
   const slots = new KindSlots();
 
-  return async (answers, handled, options) => {
+  return async (ids, handled, options) => {
     checkOptions("deliver() options", options, OPTIONS, COUNTERPARTS);
-    const ids = createdIds(answers);
     if (ids.length === 0 || options.signal?.aborted === true) return newCounters();
 
     const runner = new HandlerRunner(backend, handled, options);
@@ -56,8 +55,8 @@ export function createDeliver(backend: Backend): Deliver {
   };
 }
 
-/** A duplicate belongs to the call that created it. */
-function createdIds(given: unknown): string[] {
+/** Returns the messages to deliver. A duplicate belongs to the call that created it. */
+export function createdIds(given: unknown): string[] {
   const ids = new Set<string>();
   for (const answer of Array.isArray(given) ? (given as unknown[]) : [given]) {
     if (!isAnswer(answer))

@@ -15,7 +15,7 @@ import { JOIN, type JoinsTransactions } from "./cancel_by_key.ts";
 import type { ReadsCircuits } from "./circuits.ts";
 import { COUNTERPARTS } from "./counterparts.ts";
 import { enqueueMany, enqueueOne } from "./enqueue.ts";
-import { createDeliver } from "./first_attempt.ts";
+import { createDeliver, createdIds } from "./first_attempt.ts";
 import { sqliteHandle } from "./handle.ts";
 import { type Handled, handledKinds } from "./handler_plan.ts";
 import { checkKinds } from "./kinds.ts";
@@ -95,7 +95,8 @@ export function assemble<K extends Kinds>(
       enqueueMany: many as Outbox<K>["enqueueMany"],
       work: (handlers, given = {}) => work(backend, handled(handlers), given, kinds),
       drain: async (handlers, given = {}) => drain(backend, handled(handlers), given, kinds),
-      deliver: async (answers, handlers, given = {}) => deliver(answers, handled(handlers), given),
+      deliver: async (answers, handlers, given = {}) =>
+        deliver(createdIds(answers), handled(handlers), given),
     },
     hooks: {
       ...admin.hooks,

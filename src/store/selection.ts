@@ -66,8 +66,10 @@ export function whereIn(
 ): Where {
   const { anyOf, notReplaced } = dialect;
   const params: Record<string, string | number> = {};
+  let bound = 0;
   const bind: Bind = (value) => {
-    const name = `filter${Object.keys(params).length}`;
+    const name = `filter${bound}`;
+    bound += 1;
     params[name] = value;
     return `$${name}`;
   };

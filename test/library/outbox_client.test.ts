@@ -181,6 +181,14 @@ rareTest("an error names the form that the program has called", async () => {
   expect(() => clientOf(app, { kind: {} })).toThrow('"kind" in new OutboxClient() options');
 });
 
+rareTest("the method deliver says what comes first if it gets a database there", async () => {
+  await using app = await application("memory");
+  const outbox = clientOf(app);
+  const answer = outbox.enqueue(app.db, "mail", {});
+  const error = await errorOf(() => outbox.deliver(app.db, answer, { mail() {} }));
+  expect(error).toContain("deliver() takes the result of enqueue()");
+});
+
 test("the function deliver names the method if it gets the method's arguments", async () => {
   await using app = await application("memory");
   for (const first of [clientOf(app), app.outbox(), app.db]) {

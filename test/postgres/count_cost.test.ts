@@ -1,6 +1,7 @@
 /** Each part of a count reads a limited number of rows, whatever the statistics say. */
 import { expect, test } from "bun:test";
 import { Count } from "../../src/store/count/count.ts";
+import { groupReader, MESSAGES } from "../../src/store/count/part.ts";
 import { preferIndexes } from "../../src/store/postgres/planner.ts";
 import type { Queries } from "../../src/store/postgres/queries.ts";
 import { sqlOf } from "../../src/store/postgres/sql.ts";
@@ -78,4 +79,16 @@ test("with stale statistics and with fresh ones, each part stays within its reac
   }
   expect(tooMany).toEqual([]);
   expect(await rowsOfParts(db, {})).toSatisfy((parts) => Math.min(...parts) >= REACH.walked);
+});
+
+test("a message without a dedup key is not compared with each key of the filter", async () => {
+  await using schema = await freshSchema();
+  await schema.db.run(`SELECT outbox.enqueue('event', 'hook', '{}'::json)`);
+  const sql = sqlOf(schema.db);
+  const explaining = { ...sql, all: (text, values) => sql.all(`EXPLAIN ANALYZE ${text}`, values) };
+
+  const read = await runAsync(groupReader(sql, { dedupKey: ["a", "b"] }, 0));
+  const rows = { from: sql.by(null, MESSAGES), values: {}, position: "seq" };
+  const plan = await runAsync(read(explaining, rows));
+  expect(JSON.stringify(plan)).toMatch(/Subquery Scan on wanted[^"]*never executed/);
 });

@@ -83,7 +83,9 @@ export function* groupReader(first: Sql, selection: Selection, now: number): Wor
  */
 function hasDedupKeyByRow({ textsIn }: Dialect): string {
   const keys = textsIn("dedupKeys");
-  return `(dedup_key IN (${keys}) OR dedup_key LIKE '%${SCOPE}%' AND EXISTS (
+  // A null would not end the AND, so each message without a key would try every key too.
+  const isCopy = `coalesce(dedup_key, '') LIKE '%${SCOPE}%'`;
+  return `(dedup_key IN (${keys}) OR ${isCopy} AND EXISTS (
     SELECT 1 FROM (${keys}) wanted WHERE ${matchesDedupKey("dedup_key", "wanted.value")}))`;
 }
 

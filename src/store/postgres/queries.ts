@@ -46,15 +46,16 @@ export class Queries {
   }
 
   private execute(sql: string, params: Params): Promise<QueryResult> {
-    const names: string[] = [];
+    // A filter can have thousands of parameters, so their numbers are kept in a map.
+    const numbers = new Map<string, number>();
     const text = inSchema(sql, this.schema).replace(/\$([a-z]\w*)/g, (_, name: string) => {
       invariant(name in params, `the parameter ${name} has a value`);
-      if (!names.includes(name)) names.push(name);
-      return `$${names.indexOf(name) + 1}::text`;
+      if (!numbers.has(name)) numbers.set(name, numbers.size + 1);
+      return `$${numbers.get(name)}::text`;
     });
     return this.send(
       text,
-      names.map((name) => textOf(params[name] ?? null)),
+      Array.from(numbers.keys(), (name) => textOf(params[name] ?? null)),
     );
   }
 }

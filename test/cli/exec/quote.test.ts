@@ -166,6 +166,19 @@ test.each(
   matrix(1, [
     ["its last errors", `ERROR: early\n${ROWS}ERROR: late\n7,a row`, "", "ERROR: late"],
     ["nothing without an error", ROWS, "", ""],
+    ["a plain explanation", `${ROWS}Not enough disk space`, "", "Not enough disk space"],
+    ["a short JSON error", `${ROWS}{"error": "no quota"}`, "", '{"error": "no quota"}'],
+    ["a labelled error with fields", `${ROWS}ERROR: 1,2,3`, "", "ERROR: 1,2,3"],
+    [
+      "the end of an error that begins earlier",
+      `fatal: [db]: ${"a line ".repeat(200)}no quota\n${ROWS.slice(0, 1_015)}`,
+      "",
+      "…no quota",
+    ],
+    ["no row of CSV", `${ROWS}7,ann@example.com,payment failed`, "", ""],
+    ["no row of a dump", `${ROWS}7\tAnn Lee\taccess denied`, "", ""],
+    ["no row of a table", `${ROWS}7 | Ann Lee | failed`, "", ""],
+    ["no row of JSON", `${ROWS}{"id": 7, "name": "Ann", "state": "failed"}`, "", ""],
     ["nothing of one long line", `{"error": "none", "rows": "${"a row ".repeat(200)}"}`, "", ""],
     ["nothing at 1,025 characters", "x".repeat(1_025), "", ""],
     ["its end at 1,024 characters", "x".repeat(1_024), "", expect.stringMatching(/^…x{800,}$/)],
@@ -193,6 +206,11 @@ rareTest("a secret whose label is older than the kept output is not quoted", asy
   const kept = "hunter22 was denied: no access\n".padEnd(65_536, "7,a row\n");
   const { text } = await reportOf("", `${ROWS}A_PASS=${kept}`);
   expect(text).not.toContain("ter22");
+});
+
+rareTest("the reason after a word that has lost its beginning stays", async () => {
+  const { output } = await reportOf("", `cannot decode ${"aB3xK9".repeat(5_000)}: it is truncated`);
+  expect(output).toEndWith("…: it is truncated");
 });
 
 rareTest("a secret that is taken for the program does not name the job", async () => {

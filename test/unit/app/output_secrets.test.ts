@@ -148,6 +148,9 @@ test.each([
   ["SSH_KEY", "app/id_backup", false],
   ["DB_PASS", "no/such9directory", true],
   ["TLS_KEY", "certs/server.key", false],
+  ["SECRETS_FILE", "secrets.yaml", false],
+  ["KEY", "backup-2027-01-04.tar.gz", false],
+  ["DB_PASS", "blue.fish", true],
 ])("whether the value of %s=%s is hidden", (name, value, isHidden) => {
   const shown = `bad (${isHidden ? "[hidden]" : value})`;
   expect(hidden(`bad (${value})`, { [name]: value })).toBe(shown);

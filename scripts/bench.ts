@@ -85,6 +85,7 @@ import { scheduleCosts } from "./bench/schedules.ts";
 import { starts } from "./bench/start.ts";
 import { statusOfFile, statusOfServer } from "./bench/status.ts";
 import { tenantsOfFile, tenantsOfServer } from "./bench/tenants.ts";
+import { enqueueCost } from "./bench/plain_enqueue.ts";
 import { turnCosts } from "./bench/turns.ts";
 import { unrouted } from "./bench/unrouted.ts";
 import { waking } from "./bench/wake.ts";
@@ -203,10 +204,10 @@ const EXEC: readonly Measurement[] = [
   { goals: [2], measure: execMemory },
 ];
 
-const TURNS = ENGINES.map((engine, at): Measurement => ({
-  goals: [at + 1],
-  measure: (place) => turnCosts(engine, place, ROUNDS),
-}));
+const TURNS = ENGINES.flatMap((engine, at): Measurement[] => [
+  { goals: [at + 1], measure: (place) => turnCosts(engine, place, ROUNDS) },
+  { goals: [at + 3], measure: (place) => enqueueCost(engine, place, ROUNDS) },
+]);
 
 const name = positionals.join(" ");
 const benchmark = new Map([

@@ -72,13 +72,22 @@ export async function againstRelease(place: Place, count: number): Promise<reado
     const env = { ...side.env, XDG_STATE_HOME: place.file("state") };
     return { ...side, argv: [...side.argv, "--config", config], env };
   });
-  for (const sides of [enqueue(), both("idle", ENQUEUE), idle]) rounds(sides, 1); // the databases
+  const job = (...flags: string[]): Side[] =>
+    both("exec", ["exec", ...flags]).map((side, at) => ({
+      ...side,
+      argv: [...side.argv, "--", "true"],
+      env: { ...side.env, XDG_STATE_HOME: place.file(`jobs-${at}`) },
+    }));
+  for (const sides of [enqueue(), both("idle", ENQUEUE), idle, both("exec", ENQUEUE)])
+    rounds(sides, 1); // the databases
   return [
     await compare("enqueue with settings", 1.03, count * 5, () => enqueue()),
     await compare("enqueue without settings", 1.03, count * 5, () => enqueue(noSettings)),
     await compare("enqueue on a terminal", 1.03, count * 5, () => enqueue(), onTerminal),
     await compare("an idle run --once", 1.05, count * 5, () => idle),
     await compare("an idle run --once with runner_error", 1.05, count * 5, () => watched),
+    await compare("exec -- true", 1.03, count * 5, () => job()),
+    await compare("exec --name x -- true", 1.03, count * 5, () => job("--name", "x")),
     await compare("run --once", 1.05, Math.ceil(count / 3), (round) => {
       rounds(both(`drain-${round}`, ["enqueue", "--batch", batch]), 1);
       return both(`drain-${round}`, ["run", "--once", "--config", settings]);

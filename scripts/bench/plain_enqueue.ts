@@ -21,6 +21,7 @@ async function startSide(path: string, checkout?: string) {
   const stack = new AsyncDisposableStack();
   const { outbox, db } = stack.use(await application(path, checkout));
   const server = isServer(path) ? stack.use(connectTo(path)) : null;
+  await outbox.enqueue(db, "event", BODY); // opens the session whose time is read
   return {
     async cost(): Promise<number> {
       const before = await cpuMs(server);

@@ -73,7 +73,7 @@ export interface Runtime {
 /** Code that runs in a thread needs its own entry point in the bundle. */
 const THREADS: readonly string[] = [
   "src/platform/watchdog.ts",
-  "src/app/thread.ts",
+  "src/web/thread.ts",
   "src/cli/terminal/progress.ts",
 ];
 

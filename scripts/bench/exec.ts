@@ -1,6 +1,6 @@
 /** What `outbox exec` adds to a job: its time beside an `enqueue`, and its memory. It needs Linux. */
 import { readFileSync } from "node:fs";
-import { KEPT_RUNS } from "../../src/app/jobs/history.ts";
+import { KEPT_RUNS } from "../../src/jobs/history.ts";
 import { BINARY, type Place } from "./place.ts";
 import type { Line } from "./report.ts";
 import { median, ratio, rounds } from "./rounds.ts";

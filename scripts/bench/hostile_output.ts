@@ -3,9 +3,9 @@
  * output is made to slow one rule, and is doubled beyond the 64 KiB that a run keeps. A linear rule
  * then needs twice the CPU time, and a quadratic one four times.
  */
-import { excerptOfBoth } from "../../src/app/jobs/excerpt.ts";
-import { withSecretsHidden } from "../../src/app/jobs/output_secrets.ts";
-import { withShortRandomWords } from "../../src/app/jobs/random_words.ts";
+import { excerptOfBoth } from "../../src/jobs/report/excerpt.ts";
+import { withSecretsHidden } from "../../src/jobs/report/output_secrets.ts";
+import { withShortRandomWords } from "../../src/jobs/report/random_words.ts";
 
 const SIZES_KIB = [64, 128, 256];
 /** For one doubling, on average. */

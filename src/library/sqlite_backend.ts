@@ -21,7 +21,7 @@ import type { Store } from "../store/store.ts";
 import { whenUnlocked } from "../app/operator/operations.ts";
 import { type Backend, inProgress, type Joined, OPEN_EXISTING } from "./backend.ts";
 import { HERE, installOn, withSchema, reading } from "./handle.ts";
-import * as inbox from "./inbox.ts";
+import * as inbox from "./sqlite_only/inbox.ts";
 import { adapt } from "./transaction.ts";
 import { WriteGate } from "./write_gate.ts";
 

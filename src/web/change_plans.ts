@@ -31,7 +31,7 @@ import {
 import { type Effect, preview } from "../app/operator/preview.ts";
 import { findSchedule } from "../app/schedules/schedule_run.ts";
 import { lenientSettings } from "../app/database/settings.ts";
-import { applyInThread } from "../app/thread.ts";
+import { applyInThread } from "./thread.ts";
 import { OutboxError } from "../core/errors.ts";
 import { narrowedTo } from "../core/filters.ts";
 import { errorText } from "../core/format.ts";

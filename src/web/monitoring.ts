@@ -1,6 +1,6 @@
 /** Serves `/metrics` and `/healthz` for a runner. */
 import type { Context } from "../app/context.ts";
-import { createScraper } from "../app/thread.ts";
+import { createScraper } from "./thread.ts";
 import type { ReloadableRunner } from "../app/delivery/worker.ts";
 import { isLoopback, SAFE_HEADERS } from "./access.ts";
 import { listen, type TcpEndpoint } from "./listen.ts";

@@ -1,8 +1,8 @@
 /** The state files of a release's jobs, and its records of hosts, keep their meaning. */
 import { describe, expect, test } from "bun:test";
 import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { databaseHash } from "../../src/app/jobs/history.ts";
-import { jobKeys } from "../../src/app/jobs/job.ts";
+import { databaseHash } from "../../src/jobs/history.ts";
+import { jobKeys } from "../../src/jobs/job.ts";
 import { hostClock, hostName } from "../../src/platform/host.ts";
 import { linuxMachineId } from "../../src/platform/machine_id.ts";
 import { DAY, HOUR, monitored } from "../cli/exec/monitored.ts";

@@ -98,7 +98,7 @@ test("the reference has the fields of ls, show, status, jobs and the envelope", 
   expect([...reference.mismatches]).toEqual([]);
   // Agents need tmux, so their fields come from their type.
   const [agent = ""] =
-    /interface AgentState \{[^}]*/.exec(read("src/app/agents/agent_states.ts")) ?? [];
+    /interface AgentState \{[^}]*/.exec(read("src/agents/watch/agent_states.ts")) ?? [];
   const agentFields = Array.from(agent.matchAll(/readonly (\w+)/g), ([, name]) => `agent: ${name}`);
   expect(reference.unseen()).toEqual(["status: agents", ...agentFields]);
 });

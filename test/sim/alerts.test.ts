@@ -1,8 +1,8 @@
 /** `alerts`: a death makes a message of its own. If that fails, the outcome is still written. */
 import { describe, expect, test } from "bun:test";
 import type { Dispatch } from "../../src/core/dispatch.ts";
-import { deliver } from "../../src/library/deliver.ts";
-import { enqueueWithClaim } from "../../src/library/claim.ts";
+import { deliver } from "../../src/library/sqlite_only/deliver.ts";
+import { enqueueWithClaim } from "../../src/library/sqlite_only/claim.ts";
 import { checkRequest } from "../../src/core/request.ts";
 import { enqueueOne, T0 } from "../support/basics.ts";
 import { type Act, type World, world } from "./world.ts";

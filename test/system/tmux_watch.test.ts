@@ -1,6 +1,6 @@
 /** A runner watches stand-in agents in a real tmux. `npm run test:agents` has the real agents. */
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
-import { Tmux } from "../../src/transport/tmux/client.ts";
+import { Tmux } from "../../src/agents/tmux/client.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
 import { SOURCES } from "../fixtures/tmux/desk.ts";
 import { inHours, notice, QUESTION, WatchedDesk } from "../fixtures/tmux/watched_desk.ts";

@@ -14,7 +14,7 @@ import type { Store } from "../../store/store.ts";
 import { createSpawn } from "../../transport/command/spawn.ts";
 import type { Context } from "../context.ts";
 import { type Source, sourcesOf } from "../database/databases.ts";
-import { whileWatching } from "./agent_watcher.ts";
+import { whileWatching } from "../../agents/watcher.ts";
 import { type Health, HealthMonitor } from "./health.ts";
 import { createOptions } from "../database/open.ts";
 import { RUNNER_BUSY_MS, runnerPlan, scheduleOwner, schedulesIn } from "./plan.ts";

@@ -26,7 +26,7 @@ import {
   isUnedited,
   readScript,
   runsPlainWake,
-} from "../agents/wake_script.ts";
+} from "../../agents/wake_script.ts";
 import type { HostProcess } from "../context.ts";
 
 export interface CommandAdvice {

@@ -7,7 +7,7 @@ import { OutboxError } from "../../core/errors.ts";
 import { LIMIT_TOPIC, REVIVAL_KIND } from "../../core/revival.ts";
 import { TASK_TOPIC } from "../../core/tasks.ts";
 import { escapeControls, isConnectionUrl } from "../../core/text.ts";
-import { strandedProblem, unwatchedProblem } from "../../diagnostics/agents.ts";
+import { strandedProblem, unwatchedProblem } from "../../agents/problems.ts";
 import { lasting, type View } from "../../diagnostics/causes.ts";
 import { hintOf } from "../../diagnostics/database_problems.ts";
 import {
@@ -26,7 +26,7 @@ import {
   problem,
   settingsProblem,
 } from "../../diagnostics/problems.ts";
-import type { JobSummary } from "../../diagnostics/jobs.ts";
+import type { JobSummary } from "../../jobs/problems.ts";
 import { type DeadLetterCount, NEW_DEAD_LETTER_S } from "../../diagnostics/losses.ts";
 import { OVERDUE_TOPIC } from "../../diagnostics/overdue.ts";
 import {
@@ -49,7 +49,7 @@ import { companionError } from "../../store/sqlite/errors.ts";
 import type { Store } from "../../store/store.ts";
 import { unseenTimes } from "../../store/unseen.ts";
 import type { DeadLetters, Metrics, Happened, Samples, WaitingGroup } from "../../store/view.ts";
-import type { AgentReport } from "../agents/agent_states.ts";
+import type { AgentReport } from "../../agents/watch/agent_states.ts";
 import type { Context } from "../context.ts";
 import { databaseOf, type Source, sourcesOf } from "../database/databases.ts";
 import { byOwnClock } from "../database/database_clock.ts";
@@ -151,7 +151,9 @@ export async function getStatus(context: Context, options: StatusOptions): Promi
 
   const isWatching = isKnown && watchesAgents(reading.settings, context.source);
   const watching = isWatching
-    ? await (await import("../agents/agent_states.ts")).agentReport(context, reading.settings)
+    ? await (
+        await import("../../agents/watch/agent_states.ts")
+      ).agentReport(context, reading.settings)
     : undefined;
   if (typeof watching === "string") common.push(unwatchedProblem(watching));
   const report = typeof watching === "object" ? watching : undefined;

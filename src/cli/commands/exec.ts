@@ -9,17 +9,17 @@ import {
   monitoredJob,
   NAME_LIMIT,
   QUOTE_MODES,
-} from "../../app/jobs/job.ts";
+} from "../../jobs/job.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { destinationProblem, kindProblem } from "../../core/request.ts";
 import { nameProblem } from "../../core/text.ts";
-import { runJob } from "../../transport/command/job.ts";
+import { runJob } from "../../jobs/process/run_job.ts";
 import type { Args } from "../args/args.ts";
 import { type Arguments, handler, valueFlag } from "../args/command.ts";
 import { NETWORK_FS } from "../args/flags.ts";
 import { durationS } from "../args/values.ts";
 import { exitCode, OK, SIGNALLED } from "../exit.ts";
-import { reportRun } from "../screens/job_report.ts";
+import { reportRun } from "../screens/exec.ts";
 import { bulkWriter } from "../terminal/descriptor.ts";
 import type { Io } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";

@@ -95,7 +95,7 @@ async function run(args: Args, io: Io): Promise<number> {
 }
 
 async function initTmux(args: Args, io: Io): Promise<number> {
-  const { setUpTmux } = await import("../../app/setup/tmux_setup.ts");
+  const { setUpTmux } = await import("../../agents/setup.ts");
   const agents = args.on("agents") ? args.list("agent") : null;
   const setup = await setUpTmux(contextOf(args, io), args.words[0], {
     mayAdd: args.on("add"),

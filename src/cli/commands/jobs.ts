@@ -1,9 +1,9 @@
 /** `outbox jobs`: lists the named jobs of `exec`, or forgets one. */
 import { defineCommand } from "citty";
-import { forgetJob, hostOfJob } from "../../app/jobs/forget.ts";
-import { listJobs } from "../../app/jobs/listing.ts";
+import { forgetJob, hostOfJob } from "../../jobs/forget.ts";
+import { listJobs } from "../../jobs/listing.ts";
 import { programPath, serviceOf } from "../../app/setup/service.ts";
-import { findHost, hostNamed } from "../../app/state/host.ts";
+import { findHost, hostNamed } from "../../jobs/host.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { jsonLine } from "../../core/format.ts";
 import { escapeControls } from "../../core/text.ts";

@@ -1,5 +1,5 @@
 /** Lists the watched agents, for `init` and `status`. */
-import type { AgentReport, AgentState } from "../../app/agents/agent_states.ts";
+import type { AgentReport, AgentState } from "../../agents/watch/agent_states.ts";
 import { shortDuration } from "../../core/duration.ts";
 import { ahead, lasting, type View, whenText } from "../../diagnostics/causes.ts";
 import type { Terminal } from "../terminal/io.ts";

@@ -1,5 +1,5 @@
 /** Shows the named jobs of `exec`, as a table and as JSON. */
-import { type JobSummary, jobWords } from "../../diagnostics/jobs.ts";
+import { type JobSummary, jobWords } from "../../jobs/problems.ts";
 import type { Terminal } from "../terminal/io.ts";
 import { type Column, leastWidth, table } from "./text_table.ts";
 

@@ -1,5 +1,5 @@
 /** What `revive` says on a terminal: when each ping is due, and whether it would reach an agent. */
-import { seatProblems } from "../../app/agents/route.ts";
+import { seatProblems } from "../../agents/watch/route.ts";
 import type { Submitted } from "../../app/enqueue/enqueue.ts";
 import { describeUrl, endpointFor } from "../../core/http.ts";
 import { REVIVAL_KIND } from "../../core/revival.ts";

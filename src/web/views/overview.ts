@@ -1,5 +1,5 @@
 /** The first view: what `status` prints, with metrics by time and by destination. */
-import { withJobs } from "../../app/jobs/listing.ts";
+import { withJobs } from "../../jobs/listing.ts";
 import { shownError } from "../../app/messages/secrets.ts";
 import {
   type DatabaseState,
@@ -14,7 +14,7 @@ import { createInspector } from "../../app/status/surroundings.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { shortened } from "../../core/format.ts";
 import { escapeControls } from "../../core/text.ts";
-import { jobWords, SHOWN_RUNS, worstFirst } from "../../diagnostics/jobs.ts";
+import { jobWords, SHOWN_RUNS, worstFirst } from "../../jobs/problems.ts";
 import { needsAttention } from "../../diagnostics/problems.ts";
 import { scheduleWords } from "../../diagnostics/schedules.ts";
 import type { DeadExample } from "../../store/search/search.ts";

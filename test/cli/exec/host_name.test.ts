@@ -1,7 +1,7 @@
 /** Which jobs belong to a machine whose name changes. `test/system` renames real hosts. */
 import { expect, test } from "bun:test";
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
-import { findHost, rememberHost } from "../../../src/app/state/host.ts";
+import { findHost, rememberHost } from "../../../src/jobs/host.ts";
 import { ioIn } from "../../support/in_process.ts";
 import { rareTest } from "../../support/matrix.ts";
 import { Workstation } from "../../support/workstation.ts";

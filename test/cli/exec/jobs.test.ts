@@ -1,7 +1,7 @@
 /** `outbox jobs`, and the jobs in `status`. */
 import { describe, expect, test } from "bun:test";
 import { mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { jobKeys } from "../../../src/app/jobs/job.ts";
+import { jobKeys } from "../../../src/jobs/job.ts";
 import { hostName } from "../../../src/platform/host.ts";
 import { matrix, rareTest } from "../../support/matrix.ts";
 import { Workstation } from "../../support/workstation.ts";

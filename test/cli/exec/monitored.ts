@@ -1,9 +1,9 @@
 /** A job whose runs are given as data, on a clock that the test moves. */
-import { type JobFlags, monitoredJob } from "../../../src/app/jobs/job.ts";
-import { findRoute, noteRun, recordRun } from "../../../src/app/jobs/record_run.ts";
-import { type Machine, rememberHost } from "../../../src/app/state/host.ts";
+import { type JobFlags, monitoredJob } from "../../../src/jobs/job.ts";
+import { findRoute, noteRun, recordRun } from "../../../src/jobs/record_run.ts";
+import { type Machine, rememberHost } from "../../../src/jobs/host.ts";
 import { hostClock } from "../../../src/platform/host.ts";
-import type { JobRun } from "../../../src/transport/command/job.ts";
+import type { JobRun } from "../../../src/jobs/process/run_job.ts";
 import { asUser } from "../../fixtures/postgres/connecting.ts";
 import { freshRole } from "../../fixtures/postgres/database.ts";
 import { reusedSchema } from "../../fixtures/postgres/reuse.ts";

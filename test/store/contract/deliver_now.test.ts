@@ -1,7 +1,7 @@
 /** An enqueue that claims its message in the same commit. */
 import { describe, expect, test } from "bun:test";
 import type { EnqueueRequest } from "../../../src/core/request.ts";
-import { enqueueWithClaim } from "../../../src/library/claim.ts";
+import { enqueueWithClaim } from "../../../src/library/sqlite_only/claim.ts";
 import type { EnqueuedClaimed } from "../../../src/store/delivery.ts";
 import { forEachEngine, SqliteWorld } from "../../support/engines.ts";
 import { GUARDS, hold, openCircuit, STRICT } from "../../fixtures/store/guards.ts";

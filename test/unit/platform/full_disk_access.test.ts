@@ -1,7 +1,7 @@
 /** On macOS, a refusal that can come from its privacy protection names Full Disk Access. */
 import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
-import { reportBody } from "../../../src/app/jobs/bodies.ts";
+import { reportBody } from "../../../src/jobs/report/wording.ts";
 import { OutboxError } from "../../../src/core/errors.ts";
 import { writeCrontab } from "../../../src/transport/command/crontab.ts";
 import { asMacOS } from "../../fixtures/macos.ts";

@@ -1,6 +1,6 @@
 /** The end of a job's output, as a report quotes it. */
 import { expect, test } from "bun:test";
-import { LOST_START, OutputTail } from "../../../../src/transport/command/output_tail.ts";
+import { LOST_START, OutputTail } from "../../../../src/jobs/process/output_tail.ts";
 
 function tailOf(output: string, chunkBytes: number): string {
   const tail = new OutputTail();

@@ -1,11 +1,11 @@
 /** What an agent is doing, on screens that the agents of `npm run test:agents` drew. */
 import { expect, test } from "bun:test";
-import { recognise } from "../../../../src/transport/screen/agents.ts";
-import { conversationOn } from "../../../../src/transport/screen/conversation.ts";
-import { isTransient } from "../../../../src/transport/screen/error_words.ts";
-import { namesLimit } from "../../../../src/transport/screen/limit_words.ts";
-import { readScreen } from "../../../../src/transport/screen/reading.ts";
-import { parseScreen } from "../../../../src/transport/screen/screen.ts";
+import { recognise } from "../../../../src/agents/screen/agents.ts";
+import { conversationOn } from "../../../../src/agents/screen/conversation.ts";
+import { isTransient } from "../../../../src/agents/screen/error_words.ts";
+import { namesLimit } from "../../../../src/agents/screen/limit_words.ts";
+import { readScreen } from "../../../../src/agents/screen/reading.ts";
+import { parseScreen } from "../../../../src/agents/screen/screen.ts";
 import { edited, recorded } from "../../../fixtures/tmux/screens.ts";
 
 const read = (name: string, captured = recorded(name)) =>

@@ -1,8 +1,8 @@
 /** How the recorded screens of the four agents are read. */
 import { expect, test } from "bun:test";
-import { recognise } from "../../../../src/transport/screen/agents.ts";
-import { parseScreen } from "../../../../src/transport/screen/screen.ts";
-import { readScreen } from "../../../../src/transport/screen/reading.ts";
+import { recognise } from "../../../../src/agents/screen/agents.ts";
+import { parseScreen } from "../../../../src/agents/screen/screen.ts";
+import { readScreen } from "../../../../src/agents/screen/reading.ts";
 import { drawn, recorded } from "../../../fixtures/tmux/screens.ts";
 
 function stateOf(captured: string, text = "go on", before = ""): string {

@@ -1,8 +1,8 @@
 /** How the screen of a program without a profile is read. */
 import { describe, expect, test } from "bun:test";
-import { recognise } from "../../../../src/transport/screen/agents.ts";
-import { parseScreen } from "../../../../src/transport/screen/screen.ts";
-import { readScreen } from "../../../../src/transport/screen/reading.ts";
+import { recognise } from "../../../../src/agents/screen/agents.ts";
+import { parseScreen } from "../../../../src/agents/screen/screen.ts";
+import { readScreen } from "../../../../src/agents/screen/reading.ts";
 import {
   box,
   claude,

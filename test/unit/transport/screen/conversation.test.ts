@@ -1,8 +1,8 @@
 /** How a conversation ends, on recorded screens, and how the rules treat other text in their place. */
 import { expect, test } from "bun:test";
-import { limitOf, progressSince } from "../../../../src/app/agents/limits.ts";
-import { conversationOn, endsAt, markOf } from "../../../../src/transport/screen/conversation.ts";
-import { parseScreen } from "../../../../src/transport/screen/screen.ts";
+import { limitOf, progressSince } from "../../../../src/agents/watch/limits.ts";
+import { conversationOn, endsAt, markOf } from "../../../../src/agents/screen/conversation.ts";
+import { parseScreen } from "../../../../src/agents/screen/screen.ts";
 import { drawn, edited, recorded } from "../../../fixtures/tmux/screens.ts";
 
 const NOTICE = "  ⎿  You've hit your 5-hour limit · resets 10:04pm (UTC)";

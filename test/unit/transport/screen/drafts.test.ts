@@ -1,8 +1,8 @@
 /** No change in an agent's look turns a draft into a prompt. */
 import { expect, test } from "bun:test";
-import { recognise } from "../../../../src/transport/screen/agents.ts";
-import { parseScreen } from "../../../../src/transport/screen/screen.ts";
-import { readScreen } from "../../../../src/transport/screen/reading.ts";
+import { recognise } from "../../../../src/agents/screen/agents.ts";
+import { parseScreen } from "../../../../src/agents/screen/screen.ts";
+import { readScreen } from "../../../../src/agents/screen/reading.ts";
 import { box, drawn, recorded } from "../../../fixtures/tmux/screens.ts";
 
 const LAYOUTS = ["claude-reader", "gemini-reader", "gemini-minimal"];

@@ -1,7 +1,7 @@
 /** Tells finished work from interrupted work, on screens that the real agents drew. */
 import { expect, test } from "bun:test";
-import { conversationOn } from "../../../../src/transport/screen/conversation.ts";
-import { parseScreen } from "../../../../src/transport/screen/screen.ts";
+import { conversationOn } from "../../../../src/agents/screen/conversation.ts";
+import { parseScreen } from "../../../../src/agents/screen/screen.ts";
 import { edited, recorded } from "../../../fixtures/tmux/screens.ts";
 
 const read = (name: string, captured = recorded(name)) =>

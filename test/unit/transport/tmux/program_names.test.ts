@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
-import { programName } from "../../../../src/transport/tmux/program_names.ts";
-import { parseProcesses } from "../../../../src/transport/tmux/receiver.ts";
+import { programName } from "../../../../src/agents/tmux/program_names.ts";
+import { parseProcesses } from "../../../../src/agents/tmux/receiver.ts";
 
 test.each([
   ["/home/mira/.local/share/claude/versions/2.1.358 --resume", "claude"],

@@ -1,0 +1,102 @@
+/**
+ * Hides secrets in the output of a job, before a report quotes it.
+ *
+ * 1. The secrets in the job's variables and arguments are known, so they are hidden wherever they
+ *    stand.
+ * 2. `labelled_secrets.ts` recognizes others by the text before them.
+ * 3. Those are then hidden in the rest of both streams too, because a trace assigns a password on
+ *    one line, and uses it on the next.
+ */
+import { percentDecoded, quoted } from "../../core/text.ts";
+import { tryStats } from "../../platform/files.ts";
+import { redactor } from "../../transport/http/redact.ts";
+import { TOKEN_LENGTH } from "../../transport/http/secrets.ts";
+import type { HostProcess } from "../../app/context.ts";
+import { withoutPasswords } from "../../app/messages/secrets.ts";
+import { clientPasswords, HIDDEN, isSecretName, labelledSecrets } from "./labelled_secrets.ts";
+import { occurrenceFinder, type Span } from "./occurrences.ts";
+
+/** @param command the job's words, which can set further variables, as in `env TOKEN=… backup` */
+export function withSecretsHidden(
+  streams: readonly string[],
+  { env, cwd }: Pick<HostProcess, "env" | "cwd">,
+  command: readonly string[],
+): string[] {
+  // Known values go first, because another rule could hide only a part of one.
+  const known = knownValues(env, command).flatMap((value) => partsOf(value, cwd));
+  const withoutKnownValues = redactor(known);
+  const texts = streams.map((stream) => withoutKnownValues(stream));
+
+  const labelled = texts.map(labelledSecrets);
+  const values = new Set(labelled.flat().flatMap((secret) => secret.values));
+  const parts = [...values].flatMap((value) => partsOf(value, cwd));
+  const findRepeats = occurrenceFinder(parts.flatMap(spellingsOf));
+
+  return texts.map((text, at) => {
+    const spans = [...(labelled[at] ?? []), ...findRepeats(text)];
+    return withoutPasswords(withoutSpans(text, spans));
+  });
+}
+
+function knownValues(env: HostProcess["env"], command: readonly string[]): string[] {
+  const variables = Object.entries(env).map(([name, value]) => `${name}=${value ?? ""}`);
+  const assigned = [...variables, ...command].flatMap((assignment) => {
+    const [, name = "", value = ""] = /^([\w.-]+)=(.*)$/s.exec(assignment) ?? [];
+    return isSecretName(name) ? [value] : [];
+  });
+
+  // One word can be a command line of its own, as after `sh -c`.
+  const passwords = [command.map(quoted).join(" "), ...command].flatMap(clientPasswords);
+  return [...assigned, ...passwords.flatMap((password) => password.values)];
+}
+
+/** Returns what to search for. A path or a short value also appears where it is no secret. */
+function partsOf(value: string, cwd: string): string[] {
+  if (isPath(value, cwd)) return [];
+
+  // A quote may have only some of its lines, and an error may name a webhook without its host.
+  const urlPath = /^https?:\/\/[^/\s]+(\/\S+)$/.exec(value)?.[1] ?? "";
+  const parts = [value, ...value.split("\n"), urlPath].map((part) => part.trim());
+  const longEnough = parts.filter((part) => part.length >= TOKEN_LENGTH);
+
+  // A shell's trace escapes apostrophes.
+  return [...new Set(longEnough.flatMap((part) => [part, part.replaceAll("'", "'\\''")]))];
+}
+
+/** The output can have a secret with and without the escapes of JSON or a URL. */
+function spellingsOf(secret: string): string[] {
+  const spellings = [
+    secret,
+    JSON.stringify(secret).slice(1, -1),
+    secret.replace(/\\(.)/g, "$1"),
+    encodeURIComponent(secret.toWellFormed()),
+    percentDecoded(secret),
+  ];
+  return spellings.filter((spelling) => spelling.length >= TOKEN_LENGTH);
+}
+
+/** Without a directory, only a well-known extension tells a file from a password with a dot. */
+const FILE_NAME =
+  /^[\w.-]+\.(?:cfg|conf|crt|csv|db|env|gpg|gz|ini|json|log|pem|sh|sql|tar|tgz|toml|txt|xml|xz|ya?ml|zip|zst)$/;
+
+/** A random key can have slashes too, even at its start. */
+function isPath(value: string, cwd: string): boolean {
+  const isBase64 = /^[a-z\d+/=]{32,}$/i.test(value) && /[A-Z]/.test(value) && /[\d+]/.test(value);
+  if (/^[~/]/.test(value)) return /^~?\//.test(value) && !isBase64;
+
+  const [, first] = /^([\w.-]+)\/[\w./-]+$/.exec(value) ?? [];
+  if (first === undefined) return FILE_NAME.test(value);
+  const hasExtension = /\.[a-z]{2,5}$/.test(value);
+  return first.startsWith(".") || hasExtension || tryStats(`${cwd}/${first}`) !== null;
+}
+
+/** Spans that overlap get one mark. */
+function withoutSpans(text: string, spans: readonly Span[]): string {
+  let result = "";
+  let copied = 0;
+  for (const { start, end } of spans.toSorted((a, b) => a.start - b.start)) {
+    if (start >= copied) result += text.slice(copied, start) + HIDDEN;
+    copied = Math.max(copied, end);
+  }
+  return result + text.slice(copied);
+}

@@ -1,0 +1,103 @@
+/**
+ * Corrects a job's state file with the job's messages. The file can be lost or stale, and does not
+ * know that somebody has cancelled the alert. If the role may only enqueue, the file alone counts.
+ */
+import { rawBody } from "../core/envelope.ts";
+import { sha256 } from "../platform/hash.ts";
+import type { EnqueueStore, KeyedMessage } from "../store/entry.ts";
+import type { HostProcess } from "../app/context.ts";
+import type { MonitoredJob } from "./job.ts";
+import { type FailedRun, type JobState, type OverdueAlert, parseReport } from "./state.ts";
+
+export interface StoredState extends JobState {
+  /** False only if it is certain that no overdue alert is waiting to be sent. */
+  readonly mayHaveWaitingAlert: boolean;
+  /** False only if it is certain that the last report is not waiting to be sent. */
+  readonly mayHaveWaitingReport: boolean;
+}
+
+export async function withStoredMessages(
+  fromFile: JobState,
+  job: MonitoredJob,
+  entry: EnqueueStore,
+  { clock }: HostProcess,
+): Promise<StoredState> {
+  const messages = await entry.messagesByKey([job.reportKey, job.alertKey]);
+  if (messages === null)
+    return { ...fromFile, mayHaveWaitingAlert: job.name !== undefined, mayHaveWaitingReport: true };
+
+  const reportMessage = messages.find(({ dedup_key }) => dedup_key === job.reportKey);
+  const storedReport = reportMessage && parseReport(bodyOf(reportMessage));
+  const lastReport = storedReport ?? fromFile.lastReport;
+
+  const alertMessage = messages.find(({ dedup_key }) => dedup_key === job.alertKey);
+  // Without a message, an alert whose time has passed was probably sent and then purged.
+  const purgedAlert =
+    (fromFile.alert?.dueAt ?? Infinity) <= clock.now() ? fromFile.alert : undefined;
+  const alert = alertMessage
+    ? alertIn(alertMessage, (await entry.now()) - clock.now())
+    : purgedAlert;
+  const isWaiting = isUnfinished(alertMessage);
+
+  // A sent alert keeps its key if a run without --overdue has reported the recovery.
+  const reportedSuccessAt = lastReport?.event === "failed" ? undefined : lastReport?.at;
+  const succeededAt = fromFile.succeededAt ?? reportedSuccessAt;
+  const upAt = Math.max(succeededAt ?? 0, reportedSuccessAt ?? 0);
+  const isAnswered = !isWaiting && alert !== undefined && alert.dueAt <= upAt;
+
+  return {
+    failingSince: fromFile.failingSince,
+    lastSuccess: fromFile.lastSuccess,
+    succeededAt,
+    lastReport,
+    alert: isAnswered ? undefined : alert,
+    mayHaveWaitingAlert: isWaiting,
+    mayHaveWaitingReport: isUnfinished(reportMessage),
+  };
+}
+
+function isUnfinished(message: KeyedMessage | undefined): boolean {
+  return message?.status === "pending" || message?.status === "delivering";
+}
+
+/**
+ * Returns undefined if the alert was cancelled before any attempt.
+ * @param aheadS by how many seconds the database's clock is ahead of ours
+ */
+function alertIn(message: KeyedMessage, aheadS: number): OverdueAlert | undefined {
+  const { status, attempt, kind, deliver_to } = message;
+  if (status === "expired" && attempt === 0) return undefined;
+
+  // An attempt moves `next_attempt_at`, and `outbox retry` can send the alert before its time.
+  const isUntried = status === "pending" && attempt === 0;
+  const dueBy = (isUntried ? message.next_attempt_at : message.updated_at) - aheadS;
+  const body = bodyOf(message);
+  const plannedAt = Number(body["at"]) || Infinity;
+  return {
+    armedAt: message.created_at - aheadS,
+    dueAt: Math.min(plannedAt, dueBy),
+    isOrdered: message.ordering_key !== null,
+    address: addressOf(kind, deliver_to),
+    overdueS: Number(body["overdue_s"]) || undefined,
+    failure: failureIn(body),
+  };
+}
+
+function failureIn(body: Readonly<Record<string, unknown>>): FailedRun | undefined {
+  const { failed_at, exit_code, signal } = body;
+  if (typeof failed_at !== "number") return undefined;
+  return {
+    endedAt: failed_at,
+    exitCode: typeof exit_code === "number" ? exit_code : null,
+    signal: typeof signal === "string" ? signal : null,
+  };
+}
+
+/** A destination can be a secret URL, so the state file gets only a hash. */
+export function addressOf(kind: string, destination: string): string {
+  return sha256(JSON.stringify([kind, destination])).slice(0, 16);
+}
+
+function bodyOf({ payload }: KeyedMessage): Readonly<Record<string, unknown>> {
+  return JSON.parse(rawBody(payload) ?? "{}") as Record<string, unknown>;
+}

@@ -104,7 +104,7 @@ export const SLOW: readonly string[] = [
   "store/code.test.ts",
   "store/damage.test.ts",
   "unit/platform/zone.test.ts",
-  "unit/transport/screen/drafts.test.ts",
+  "unit/agents/screen/drafts.test.ts",
   // Combinations of features that each have quick tests
   "cli/backup/losses.test.ts",
   "cli/run/beside_library.test.ts",

@@ -3,8 +3,8 @@ import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
 import { readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { cancel, enqueue, install, purge } from "../../../src/index.ts";
-import { scratch } from "../../support/basics.ts";
+import { cancel, enqueue, install, purge } from "../../../../src/index.ts";
+import { scratch } from "../../../support/basics.ts";
 
 const SECRET = "card-4111-1111";
 

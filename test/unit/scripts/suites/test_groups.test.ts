@@ -2,10 +2,10 @@
 import { expect, test } from "bun:test";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { testFiles } from "../../../scripts/steps.ts";
-import { groupOf, MUTATIONS, runsIn, SLOW } from "../../../scripts/test_groups.ts";
+import { testFiles } from "../../../../scripts/steps.ts";
+import { groupOf, MUTATIONS, runsIn, SLOW } from "../../../../scripts/test_groups.ts";
 
-const ROOT = join(import.meta.dir, "../../..");
+const ROOT = join(import.meta.dir, "../../../..");
 
 test("every slow path exists, and a new file is quick", () => {
   expect([...SLOW, ...MUTATIONS].filter((path) => !existsSync(join(ROOT, "test", path)))).toEqual(

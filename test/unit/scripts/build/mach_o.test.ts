@@ -1,10 +1,10 @@
 import { expect, spyOn, test } from "bun:test";
 import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { files } from "../../../package.json" with { type: "json" };
-import { compileOutbox } from "../../../scripts/compile.ts";
-import { signed, wrongSignature } from "../../../scripts/mach_o.ts";
-import { Workstation } from "../../support/workstation.ts";
+import { files } from "../../../../package.json" with { type: "json" };
+import { compileOutbox } from "../../../../scripts/compile.ts";
+import { signed, wrongSignature } from "../../../../scripts/mach_o.ts";
+import { Workstation } from "../../../support/workstation.ts";
 
 const PAGE = 4_096;
 
@@ -98,7 +98,7 @@ test("a build on macOS repairs a wrong signature, and keeps a valid one", async 
 test("the npm package has the scripts that its build imports", () => {
   const scripts = files.filter((path) => /^scripts\/.*\.ts$/.test(path));
   const imported = scripts.flatMap((path) => {
-    const source = readFileSync(join(import.meta.dir, "../../..", path), "utf8");
+    const source = readFileSync(join(import.meta.dir, "../../../..", path), "utf8");
     return [...source.matchAll(/from "\.\/(.+)"/g)].map(([, name]) => `scripts/${name}`);
   });
   expect(scripts).toContainValues(imported);

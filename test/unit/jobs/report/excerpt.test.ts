@@ -1,7 +1,7 @@
 /** Which lines of a long output stay in a job's report. */
 import { expect, test } from "bun:test";
-import { errorLines } from "../../../src/jobs/report/error_lines.ts";
-import { excerptOfBoth } from "../../../src/jobs/report/excerpt.ts";
+import { errorLines } from "../../../../src/jobs/report/error_lines.ts";
+import { excerptOfBoth } from "../../../../src/jobs/report/excerpt.ts";
 
 const ROOM = 900;
 const FILES = Array.from({ length: 200 }, (_, at) => `data/file-${at}.txt`).join("\n");

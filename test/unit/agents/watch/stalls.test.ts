@@ -1,9 +1,9 @@
 /** When an agent counts as stalled, on screens that the real agents drew. */
 import { expect, test } from "bun:test";
-import { activityAfter, isLeftScrolled, stallOf } from "../../../src/agents/watch/stalls.ts";
-import { conversationOn } from "../../../src/agents/screen/conversation.ts";
-import { parseScreen } from "../../../src/agents/screen/screen.ts";
-import { edited, recorded } from "../../fixtures/tmux/screens.ts";
+import { activityAfter, isLeftScrolled, stallOf } from "../../../../src/agents/watch/stalls.ts";
+import { conversationOn } from "../../../../src/agents/screen/conversation.ts";
+import { parseScreen } from "../../../../src/agents/screen/screen.ts";
+import { edited, recorded } from "../../../fixtures/tmux/screens.ts";
 
 const MINUTE_MS = 60_000;
 const TIMES = { asking: 15 * MINUTE_MS, unknown: 15 * MINUTE_MS, working: 60 * MINUTE_MS };

@@ -1,7 +1,7 @@
 /** A program delivers what it entered claimed. Real time, kept short by short leases. */
 import { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
-import { hostClock } from "../../../src/platform/host.ts";
+import { hostClock } from "../../../../src/platform/host.ts";
 import {
   ack,
   type Claim,
@@ -13,15 +13,15 @@ import {
   type HandlerInput,
   install,
   OutboxError,
-} from "../../../src/index.ts";
-import { deliverAt, type Handler } from "../../../src/library/sqlite_only/deliver.ts";
-import { HERE } from "../../../src/library/handle.ts";
-import { claimThis } from "../../../src/store/sqlite/claim.ts";
-import { sleepClock } from "../../support/clocks.ts";
-import { hold } from "../../fixtures/store/direct.ts";
-import { noteFailure } from "../../../src/store/sqlite/circuits.ts";
-import { scratch, claimOptions } from "../../support/basics.ts";
-import { rareTest } from "../../support/matrix.ts";
+} from "../../../../src/index.ts";
+import { deliverAt, type Handler } from "../../../../src/library/sqlite_only/deliver.ts";
+import { HERE } from "../../../../src/library/handle.ts";
+import { claimThis } from "../../../../src/store/sqlite/claim.ts";
+import { sleepClock } from "../../../support/clocks.ts";
+import { hold } from "../../../fixtures/store/direct.ts";
+import { noteFailure } from "../../../../src/store/sqlite/circuits.ts";
+import { scratch, claimOptions } from "../../../support/basics.ts";
+import { rareTest } from "../../../support/matrix.ts";
 
 const PING: EnqueueRequest = { kind: "ping", deliver_to: "seat-1" };
 const CLAIM = { claim: true, lease_seconds: 0.3 } as const;

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
-import { type Results, sharedConditions, updated } from "../../../scripts/bench/report.ts";
-import { meanRatio } from "../../../scripts/bench/rounds.ts";
+import { type Results, sharedConditions, updated } from "../../../../scripts/bench/report.ts";
+import { meanRatio } from "../../../../scripts/bench/rounds.ts";
 
 /** A run on a date, whose lines are named after it. */
 function run(date: string, goals: readonly number[]): Results {

@@ -1,6 +1,6 @@
 /** Test files share their process, so a command that runs in it must not endanger later ones. */
 import { expect, test } from "bun:test";
-import { Workstation } from "../../support/workstation.ts";
+import { Workstation } from "../../../support/workstation.ts";
 
 test("a command beside a foreign trigger leaves no watchdog that ends a busy worker", async () => {
   using host = new Workstation();

@@ -1,9 +1,9 @@
 import { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
-import { ownHolder } from "../../../src/platform/host.ts";
-import { enqueue, inbox, type InboxClaim, install, OutboxError } from "../../../src/index.ts";
-import { count, scratch } from "../../support/basics.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { ownHolder } from "../../../../src/platform/host.ts";
+import { enqueue, inbox, type InboxClaim, install, OutboxError } from "../../../../../src/index.ts";
+import { count, scratch } from "../../../support/basics.ts";
+import { rareTest } from "../../../support/matrix.ts";
 
 const ID = "0a".repeat(16);
 
@@ -87,7 +87,7 @@ describe("in one transaction", () => {
     const db = accounts(path);
     const program = `
       import { Database } from "bun:sqlite";
-      import { inbox } from ${JSON.stringify(`${import.meta.dir}/../../../src/index.ts`)};
+      import { inbox } from ${JSON.stringify(`${import.meta.dir}/../../../../src/index.ts`)};
       const db = new Database(${JSON.stringify(path)});
       db.run("BEGIN IMMEDIATE");
       const begun = inbox.begin(db, "billing", "${ID}");
@@ -131,7 +131,7 @@ describe("around an await", () => {
     const db = accounts(path);
     const program = `
       import { Database } from "bun:sqlite";
-      import { inbox } from ${JSON.stringify(`${import.meta.dir}/../../../src/index.ts`)};
+      import { inbox } from ${JSON.stringify(`${import.meta.dir}/../../../../src/index.ts`)};
       const begun = inbox.begin(new Database(${JSON.stringify(path)}), "billing", "${ID}");
       console.log(JSON.stringify(begun.claim));
       await Bun.stdin.text();

@@ -1,12 +1,12 @@
 /** When an agent counts as stranded, and when that is news, without tmux, a clock or a database. */
 import { expect, test } from "bun:test";
-import { limitOf } from "../../../src/agents/watch/limits.ts";
-import { findingFor } from "../../../src/agents/watch/stranded.ts";
-import { isNews } from "../../../src/agents/watch/stranded_alerts.ts";
-import { withOutcome } from "../../../src/agents/watch/taken.ts";
-import { conversationOn, markOf } from "../../../src/agents/screen/conversation.ts";
-import { parseScreen } from "../../../src/agents/screen/screen.ts";
-import { recorded } from "../../fixtures/tmux/screens.ts";
+import { limitOf } from "../../../../src/agents/watch/limits.ts";
+import { findingFor } from "../../../../src/agents/watch/stranded.ts";
+import { isNews } from "../../../../src/agents/watch/stranded_alerts.ts";
+import { withOutcome } from "../../../../src/agents/watch/taken.ts";
+import { conversationOn, markOf } from "../../../../src/agents/screen/conversation.ts";
+import { parseScreen } from "../../../../src/agents/screen/screen.ts";
+import { recorded } from "../../../fixtures/tmux/screens.ts";
 
 const DRAFT = "tmux %0: the prompt holds text that was not sent: my secret";
 const BLOCKED = "its ping fails: the prompt holds text that was not sent";

@@ -1,6 +1,6 @@
 /** Which words of a job's output a report shortens. */
 import { expect, test } from "bun:test";
-import { withShortRandomWords } from "../../../src/jobs/report/random_words.ts";
+import { withShortRandomWords } from "../../../../src/jobs/report/random_words.ts";
 
 test.each([
   ["/ping/3f2b8c1e-37f6-46f0-9b23-c6f5da2cec25/2", "/ping/3f2b8c1e…/2"],

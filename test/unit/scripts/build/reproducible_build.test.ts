@@ -2,10 +2,10 @@
 import { expect, test } from "bun:test";
 import { cpSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { bundledPackages } from "../../../scripts/release/licences.ts";
-import { scratch } from "../../support/basics.ts";
+import { bundledPackages } from "../../../../scripts/release/licences.ts";
+import { scratch } from "../../../support/basics.ts";
 
-const root = join(import.meta.dir, "../../..");
+const root = join(import.meta.dir, "../../../..");
 
 test("the program is the same wherever it is built", async () => {
   using elsewhere = scratch();

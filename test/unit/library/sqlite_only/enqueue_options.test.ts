@@ -1,8 +1,8 @@
 /** The table of enqueue options in the manual. */
 import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
-import { createOutbox, type OutboxError } from "../../../src/index.ts";
-import { textOf } from "../../docs/pages.ts";
+import { createOutbox, type OutboxError } from "../../../../src/index.ts";
+import { textOf } from "../../../docs/pages.ts";
 
 test("docs/reference/enqueue.md lists exactly the options that enqueue accepts", async () => {
   const [table = ""] = /^\| Field \|[^]*?\n\n/m.exec(textOf("docs/reference/enqueue.md")) ?? [];

@@ -1,12 +1,12 @@
 /** What the watcher and `wake` decide about a pane, without tmux, a clock or a database. */
 import { expect, test } from "bun:test";
-import { limitOf, nextPing } from "../../../src/agents/watch/limits.ts";
-import { latestIn } from "../../../src/agents/watch/pane_record.ts";
-import { isStillLimited, refusalIn } from "../../../src/agents/wake/refusals.ts";
-import { stepFor } from "../../../src/agents/watch/steps.ts";
-import { conversationOn } from "../../../src/agents/screen/conversation.ts";
-import { parseScreen } from "../../../src/agents/screen/screen.ts";
-import { recorded } from "../../fixtures/tmux/screens.ts";
+import { limitOf, nextPing } from "../../../../src/agents/watch/limits.ts";
+import { latestIn } from "../../../../src/agents/watch/pane_record.ts";
+import { isStillLimited, refusalIn } from "../../../../src/agents/wake/refusals.ts";
+import { stepFor } from "../../../../src/agents/watch/steps.ts";
+import { conversationOn } from "../../../../src/agents/screen/conversation.ts";
+import { parseScreen } from "../../../../src/agents/screen/screen.ts";
+import { recorded } from "../../../fixtures/tmux/screens.ts";
 
 const NOW = 1_767_225_600;
 const MINUTES = { past: -60, soon: 1, later: 120, latest: 180 };

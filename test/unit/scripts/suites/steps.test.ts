@@ -2,10 +2,10 @@
 import { expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
-import { downloadEnv, testEnv } from "../../../scripts/environment.ts";
-import { scratch } from "../../support/basics.ts";
+import { downloadEnv, testEnv } from "../../../../scripts/environment.ts";
+import { scratch } from "../../../support/basics.ts";
 
-const ROOT = join(import.meta.dir, "../../..");
+const ROOT = join(import.meta.dir, "../../../..");
 const CALLER = {
   PATH: "/opt/bin",
   TEST_SEED: "7",

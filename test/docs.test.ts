@@ -539,7 +539,7 @@ test("every page that the code names is there, with its heading", () => {
 
 test("npm start prints the README's outage, and ends with the recovery", () => {
   using reader = new Reader();
-  const demo = reader.sh(`bun ${quoted(join(ROOT, "scripts/demo.ts"))}`);
+  const demo = reader.sh(`bun ${quoted(join(ROOT, "scripts/docs/demo.ts"))}`);
   expect(demo.code, demo.text).toBe(0);
   // Settings, commands and output are indented, and the narration is not.
   const shown = demo.text

@@ -48,7 +48,7 @@ jobs:
     steps:
       - uses: actions/checkout@v6
       - run: npm start
-      - run: sh scripts/try-exec.sh
+      - run: sh scripts/suites/try_exec.sh
       - run: brew install tmux
       - run: npm run test:first-use
 

@@ -5,7 +5,7 @@
 import { cpSync, existsSync, mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { Priority } from "../../src/core/priority.ts";
-import { buildLibrary } from "../library.ts";
+import { buildLibrary } from "../build/library.ts";
 import type { Place } from "./place.ts";
 import { libraryOfRelease } from "./release.ts";
 

@@ -6,7 +6,7 @@ import { Database } from "bun:sqlite";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { compile } from "../compile.ts";
+import { compile } from "../build/compile.ts";
 import type { Side } from "./rounds.ts";
 
 export interface Place {

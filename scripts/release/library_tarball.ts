@@ -7,8 +7,8 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import full from "../../package.json" with { type: "json" };
-import { buildLibrary } from "../library.ts";
-import { declarations } from "../types.ts";
+import { buildLibrary } from "../build/library.ts";
+import { declarations } from "../build/types.ts";
 import { gzip, type Member, tar } from "./archive.ts";
 import { LICENSES, packageLicences } from "./licences.ts";
 

@@ -2,7 +2,7 @@
  * The library's client, which has every capability as a method. It implements none of them itself:
  * each method forwards to the parts that `createOutbox` is made of, or to one of the functions.
  *
- * Keep the fields before the constructor, and the methods after it. scripts/types.ts relies on that
+ * Keep the fields before the constructor, and the methods after it. scripts/build/types.ts relies on that
  * when it publishes the methods in a form that TypeScript can spread.
  */
 import type { Answer, Transition } from "../core/dispatch.ts";

@@ -2,7 +2,7 @@
 import type { Subprocess } from "bun";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { faketime } from "../../scripts/faketime.ts";
+import { faketime } from "../../scripts/suites/faketime.ts";
 import { PLAIN } from "../sim/scenario/rules.ts";
 import { type Note, notesOf } from "../torture/laws.ts";
 import { JOURNAL } from "./checker.ts";

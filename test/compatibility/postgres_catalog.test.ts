@@ -1,6 +1,6 @@
 /** However a PostgreSQL database began, a migration gives it the schema of a new one. */
 import { expect, test } from "bun:test";
-import { postgresChecksum } from "../../scripts/revision.ts";
+import { postgresChecksum } from "../../scripts/build/revision.ts";
 import { installSql } from "../../src/store/install_sql.ts";
 import { prepare } from "../../src/store/postgres/migrate.ts";
 import { MIGRATIONS, SCHEMA } from "../../src/store/postgres/schema.ts";

@@ -1,7 +1,7 @@
 /** However a SQLite database began, an upgrade gives it the schema of a new one. */
 import { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
-import { changesSince } from "../../scripts/revision.ts";
+import { changesSince } from "../../scripts/build/revision.ts";
 import { install as installOrRepair } from "../../src/index.ts";
 import { installSql } from "../../src/store/install_sql.ts";
 import { changedPart, foreignPart } from "../../src/store/sqlite/file/foreign_code.ts";

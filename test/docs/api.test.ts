@@ -1,7 +1,7 @@
 /** Two pages cover the whole library. `npm run docs` keeps their signatures current. */
 import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
-import { OLDER_FORMS, readLibraryApi } from "../../scripts/docs-api.ts";
+import { OLDER_FORMS, readLibraryApi } from "../../scripts/docs/api.ts";
 import * as library from "../../src/index.ts";
 import { textOf } from "./pages.ts";
 

@@ -161,7 +161,7 @@ export class Reader implements Disposable {
   /** Runs a line of a console block, on a terminal if the reader has one. */
   runConsoleLine(line: string): Screen {
     if (!this.hasTerminal) return this.sh(line);
-    return this.sh(`bun ${quoted(join(ROOT, "scripts/terminal.ts"))} ${quoted(line)}`);
+    return this.sh(`bun ${quoted(join(ROOT, "scripts/docs/terminal.ts"))} ${quoted(line)}`);
   }
 
   /**

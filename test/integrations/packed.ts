@@ -5,7 +5,7 @@ import { version } from "../../package.json" with { type: "json" };
 import { scratch } from "../support/basics.ts";
 import { MODULES, run } from "./project.ts";
 
-/** scripts/integrations.ts packs both. */
+/** scripts/suites/integrations.ts packs both. */
 export const TARBALLS = {
   full: join(MODULES, "outbox", `outbox-${version}.tgz`),
   library: join(MODULES, "outbox", `outbox-library-${version}.tgz`),

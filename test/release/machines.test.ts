@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { version } from "../../package.json" with { type: "json" };
 import { fileOf, TARGETS } from "../../scripts/release/targets.ts";
-import { wrongSignature } from "../../scripts/mach_o.ts";
+import { wrongSignature } from "../../scripts/build/mach_o.ts";
 
 const RELEASE = join(import.meta.dir, "../../dist/release");
 const place = mkdtempSync(join(tmpdir(), "outbox-machines-"));

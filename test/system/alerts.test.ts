@@ -1,6 +1,6 @@
 /**
  * The rules of docs/alerts.yaml, evaluated by promtool over the pages that outbox wrote.
- * `scripts/system.ts` runs this; it needs promtool and libfaketime.
+ * `scripts/suites/system.ts` runs this; it needs promtool and libfaketime.
  */
 import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";

@@ -1,4 +1,4 @@
-/** The recipe for Apprise, with the real command. `scripts/system.ts` runs this. */
+/** The recipe for Apprise, with the real command. `scripts/suites/system.ts` runs this. */
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { expectRecovery } from "../recipes/outage.ts";
 import { recipeOf } from "../recipes/recipe.ts";

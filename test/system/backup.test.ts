@@ -1,5 +1,5 @@
 /**
- * What other users, and a disk, can do to a backup. `scripts/system.ts` runs this: it needs root,
+ * What other users, and a disk, can do to a backup. `scripts/suites/system.ts` runs this: it needs root,
  * to have other users and to mount a small disk.
  */
 import { Database } from "bun:sqlite";

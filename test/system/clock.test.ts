@@ -1,5 +1,5 @@
 /**
- * Days that pass while nothing runs. `scripts/system.ts` runs this; it needs libfaketime, whose
+ * Days that pass while nothing runs. `scripts/suites/system.ts` runs this; it needs libfaketime, whose
  * path it puts in LIBFAKETIME.
  */
 import { expect, test } from "bun:test";

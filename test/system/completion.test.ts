@@ -1,4 +1,4 @@
-/** Completion in the shells that not every machine has. `scripts/system.ts` runs this. */
+/** Completion in the shells that not every machine has. `scripts/suites/system.ts` runs this. */
 import { expect, test } from "bun:test";
 import { TestHome } from "../support/home.ts";
 import { TYPED, typeAll } from "../cli/typing.ts";

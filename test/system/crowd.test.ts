@@ -1,5 +1,5 @@
 /**
- * Many who enqueue at the same time beside a runner that is busy. `scripts/system.ts` runs this: it
+ * Many who enqueue at the same time beside a runner that is busy. `scripts/suites/system.ts` runs this: it
  * keeps the machine busy for a minute. Goal 10 of the benchmark measures how long they wait.
  */
 import { expect, setDefaultTimeout, test } from "bun:test";

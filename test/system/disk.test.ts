@@ -1,4 +1,4 @@
-/** A disk that is full. `scripts/system.ts` runs this; mounting a small one needs root. */
+/** A disk that is full. `scripts/suites/system.ts` runs this; mounting a small one needs root. */
 import { expect, test } from "bun:test";
 import { mkdirSync, statfsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

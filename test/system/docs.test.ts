@@ -1,6 +1,6 @@
 /**
  * The documents once more, with the python3 and the sqlite3 of this machine.
- * `scripts/system.ts` runs this.
+ * `scripts/suites/system.ts` runs this.
  */
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { Database } from "bun:sqlite";

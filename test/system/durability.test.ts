@@ -1,5 +1,5 @@
 /**
- * What `enqueue` asks of the disk, as the kernel saw it. `scripts/system.ts` runs this; it needs
+ * What `enqueue` asks of the disk, as the kernel saw it. `scripts/suites/system.ts` runs this; it needs
  * strace.
  */
 import { expect, test } from "bun:test";

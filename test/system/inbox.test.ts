@@ -1,6 +1,6 @@
 /**
  * `outbox inbox run`, killed at each of its calls to the kernel that write, start or wait, and at a
- * terminal. `scripts/system.ts` runs this; it needs root, strace and python3.
+ * terminal. `scripts/suites/system.ts` runs this; it needs root, strace and python3.
  */
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";

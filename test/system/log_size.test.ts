@@ -1,6 +1,6 @@
 /**
  * What the write-ahead log of the database grows to under a steady load, with readers that stay for
- * seconds. `scripts/system.ts` runs this. While a reader stays, the log keeps whatever is
+ * seconds. `scripts/suites/system.ts` runs this. While a reader stays, the log keeps whatever is
  * committed; when it has gone, the next two commits bring it back to 4 MiB (`journal_size_limit`),
  * and where nobody commits any more, a runner that is idle does.
  */

@@ -1,6 +1,6 @@
 /**
  * A first message while another process is just making the database: strace holds one of them up in
- * the middle. `scripts/system.ts` runs this.
+ * the middle. `scripts/suites/system.ts` runs this.
  */
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { BINARY, ID } from "../support/home.ts";

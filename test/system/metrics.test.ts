@@ -1,5 +1,5 @@
 /**
- * The metrics, as Prometheus's own reader takes them. `scripts/system.ts` runs this; it needs
+ * The metrics, as Prometheus's own reader takes them. `scripts/suites/system.ts` runs this; it needs
  * promtool.
  */
 import { expect, test } from "bun:test";

@@ -1,10 +1,10 @@
 /**
  * The ntfy recipe of docs/push.md against a real server with the defaults of a self-hosted one,
- * which has no attachment cache. `scripts/system.ts` runs this; it needs ntfy, and root for cron.
+ * which has no attachment cache. `scripts/suites/system.ts` runs this; it needs ntfy, and root for cron.
  */
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
-import { faketime } from "../../scripts/faketime.ts";
+import { faketime } from "../../scripts/suites/faketime.ts";
 import { blockWith } from "../docs/pages.ts";
 import { BINARY } from "../support/home.ts";
 import { until, Workstation } from "../support/workstation.ts";

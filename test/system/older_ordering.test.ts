@@ -1,6 +1,6 @@
 /**
  * The caches of the claim and the counters, kept by the triggers in a library older than ours.
- * `scripts/system.ts` runs this; it needs python3.
+ * `scripts/suites/system.ts` runs this; it needs python3.
  */
 import { expect, test } from "bun:test";
 import { join } from "node:path";

@@ -1,5 +1,5 @@
 /**
- * What another user of the machine can do to a database. `scripts/system.ts` runs this; having
+ * What another user of the machine can do to a database. `scripts/suites/system.ts` runs this; having
  * other users needs root.
  */
 import { describe, expect, test } from "bun:test";

@@ -1,5 +1,5 @@
 /**
- * Packages are installed without starting a daemon. `scripts/system.ts` runs this; it needs root to
+ * Packages are installed without starting a daemon. `scripts/suites/system.ts` runs this; it needs root to
  * give the script a /usr/sbin of its own.
  */
 import { expect, test } from "bun:test";
@@ -7,7 +7,7 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { scratch } from "../support/basics.ts";
 
-const SCRIPT = join(import.meta.dir, "../../scripts/apt-install.sh");
+const SCRIPT = join(import.meta.dir, "../../scripts/suites/apt_install.sh");
 const ALLOWS = "#!/bin/sh\nexit 0\n";
 
 test.each([

@@ -1,6 +1,6 @@
-/** Broken receivers and name servers, for each way to send. `scripts/system.ts` runs this. */
+/** Broken receivers and name servers, for each way to send. `scripts/suites/system.ts` runs this. */
 import { afterAll, describe } from "bun:test";
-import { buildLibrary } from "../../scripts/library.ts";
+import { buildLibrary } from "../../scripts/build/library.ts";
 import { lookupScenarios } from "../fixtures/receivers/lookup_scenarios.ts";
 import type { Sender } from "../fixtures/receivers/network.ts";
 import { receiverScenarios } from "../fixtures/receivers/scenarios.ts";

@@ -1,11 +1,11 @@
 /**
  * What `outbox service` prints, given to the cron daemon and to the systemd of this machine.
- * `scripts/system.ts` runs this; a crontab apart from that of the machine needs root.
+ * `scripts/suites/system.ts` runs this; a crontab apart from that of the machine needs root.
  */
 import { expect, test } from "bun:test";
 import { chmodSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { faketime } from "../../scripts/faketime.ts";
+import { faketime } from "../../scripts/suites/faketime.ts";
 import { given, odd, textFor } from "../cli/odd.ts";
 import { BINARY, ID } from "../support/home.ts";
 import { until, type Workstation } from "../support/workstation.ts";

@@ -1,6 +1,6 @@
 /**
  * What another user can make of the files that name commands, and of those that commands write.
- * `scripts/system.ts` runs this.
+ * `scripts/suites/system.ts` runs this.
  */
 import { expect, test } from "bun:test";
 import { chownSync, existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";

@@ -1,4 +1,4 @@
-/** The recipe for SMTP, with the real curl and aiosmtpd. `scripts/system.ts` runs this. */
+/** The recipe for SMTP, with the real curl and aiosmtpd. `scripts/suites/system.ts` runs this. */
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

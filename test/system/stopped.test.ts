@@ -1,6 +1,6 @@
 /**
  * A process that is stopped while it has the write lock. It takes as long as an enqueue waits.
- * `scripts/system.ts` runs this.
+ * `scripts/suites/system.ts` runs this.
  */
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { ID } from "../support/home.ts";

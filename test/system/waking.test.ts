@@ -1,5 +1,5 @@
 /**
- * Waking where the disk is slow. `scripts/system.ts` runs this, and goal 8 of the benchmark
+ * Waking where the disk is slow. `scripts/suites/system.ts` runs this, and goal 8 of the benchmark
  * measures the delay.
  */
 import { expect, test } from "bun:test";

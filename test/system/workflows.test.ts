@@ -1,4 +1,4 @@
-/** The files that run CI pass their linters. `scripts/system.ts` runs this. */
+/** The files that run CI pass their linters. `scripts/suites/system.ts` runs this. */
 import { expect, test } from "bun:test";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -26,6 +26,6 @@ test("actionlint finds a misspelled job", () => {
 });
 
 test("the shell scripts of CI pass ShellCheck", () => {
-  const scripts = [".ci/run", "scripts/apt-install.sh", "scripts/try-exec.sh"];
+  const scripts = [".ci/run", "scripts/suites/apt_install.sh", "scripts/suites/try_exec.sh"];
   expect(lint(["shellcheck", "--norc", ...scripts])).toEqual({ code: 0, output: "" });
 });

@@ -1,6 +1,6 @@
 /** Another time of day for the program: libfaketime, preloaded. */
 import type { Database } from "bun:sqlite";
-import { faketime } from "../../scripts/faketime.ts";
+import { faketime } from "../../scripts/suites/faketime.ts";
 
 const library = faketime();
 

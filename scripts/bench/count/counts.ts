@@ -3,7 +3,7 @@ import { $ } from "bun";
 import { Database } from "bun:sqlite";
 import { join } from "node:path";
 import type { CountFilter } from "../../../src/library/count.ts";
-import { buildLibrary } from "../../library.ts";
+import { buildLibrary } from "../../build/library.ts";
 import { application, type Engine, labOf } from "../by_tenant/application.ts";
 import { isServer } from "../cpu_cost.ts";
 import { findNode } from "../peers.ts";

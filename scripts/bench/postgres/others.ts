@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
 import { findPrograms, installPackages } from "../../../test/fixtures/postgres/programs.ts";
-import { buildLibrary } from "../../library.ts";
+import { buildLibrary } from "../../build/library.ts";
 import { libraryOfRelease } from "../release.ts";
 import { execute, type Lab } from "./lab.ts";
 import { BATCH, BODY, type Queue } from "./ours.ts";

@@ -1,5 +1,5 @@
 /**
- * In the executable, citty imports this module instead of `node:util` (see scripts/compile.ts).
+ * In the executable, citty imports this module instead of `node:util` (see scripts/build/compile.ts).
  * Loading `node:util` would add about 6% to every `enqueue`.
  */
 

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { scripts } from "../../../package.json" with { type: "json" };
-import { REQUIREMENTS } from "../../../scripts/requirements.ts";
+import { REQUIREMENTS } from "../../../scripts/suites/requirements.ts";
 import { commandsOf, jobsOf } from "../../fixtures/workflows.ts";
 import { scratch } from "../../support/basics.ts";
 
@@ -101,8 +101,8 @@ test("the macOS job runs the first use", () => {
 });
 
 test("the macOS job tries exec, with a script that passes on this machine", () => {
-  expect(commandsOf(jobsOf("check")["macos"])).toContain("sh scripts/try-exec.sh");
-  const run = Bun.spawnSync(["sh", "scripts/try-exec.sh"], { cwd: ROOT });
+  expect(commandsOf(jobsOf("check")["macos"])).toContain("sh scripts/suites/try_exec.sh");
+  const run = Bun.spawnSync(["sh", "scripts/suites/try_exec.sh"], { cwd: ROOT });
   expect([run.exitCode, run.stderr.toString()]).toEqual([0, ""]);
 });
 
@@ -111,10 +111,19 @@ test("requirements are listed only for scripts that exist", () => {
 });
 
 test.each([
-  ["scripts/system.ts", /cannot run: install the Debian package tmux\n.*provision test:system\n$/s],
-  ["scripts/provision.ts test:first-use", /^provision: cannot install tmux.*as root on Debian 12/],
-  ["scripts/provision.ts test:sistem", /^there is no suite test:sistem; name one of .*test:system/],
-  ["scripts/provision.ts", /^provision: name one or more of .*test:system/],
+  [
+    "scripts/suites/system.ts",
+    /cannot run: install the Debian package tmux\n.*provision test:system\n$/s,
+  ],
+  [
+    "scripts/suites/provision.ts test:first-use",
+    /^provision: cannot install tmux.*as root on Debian 12/,
+  ],
+  [
+    "scripts/suites/provision.ts test:sistem",
+    /^there is no suite test:sistem; name one of .*test:system/,
+  ],
+  ["scripts/suites/provision.ts", /^provision: name one or more of .*test:system/],
 ])("on a machine without tools, %s names the fix", (line, error) => {
   using empty = scratch();
   const env = { PATH: empty.path };

@@ -1,6 +1,6 @@
 /** Reading PostgreSQL's call stack. test/library/foreign_code.test.ts has a real server. */
 import { describe, expect, test } from "bun:test";
-import { postgresFunctions } from "../../../scripts/revision.ts";
+import { postgresFunctions } from "../../../scripts/build/revision.ts";
 import { ServerError } from "../../../src/store/postgres/driver.ts";
 import { foreignFunctionOf } from "../../../src/store/postgres/foreign_code.ts";
 import recorded from "../../../src/store/postgres/schema/functions.json";

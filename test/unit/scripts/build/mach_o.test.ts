@@ -2,8 +2,8 @@ import { expect, spyOn, test } from "bun:test";
 import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { files } from "../../../../package.json" with { type: "json" };
-import { compileOutbox } from "../../../../scripts/compile.ts";
-import { signed, wrongSignature } from "../../../../scripts/mach_o.ts";
+import { compileOutbox } from "../../../../scripts/build/compile.ts";
+import { signed, wrongSignature } from "../../../../scripts/build/mach_o.ts";
 import { Workstation } from "../../../support/workstation.ts";
 
 const PAGE = 4_096;

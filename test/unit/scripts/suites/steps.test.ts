@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
-import { downloadEnv, testEnv } from "../../../../scripts/environment.ts";
+import { downloadEnv, testEnv } from "../../../../scripts/suites/environment.ts";
 import { scratch } from "../../../support/basics.ts";
 
 const ROOT = join(import.meta.dir, "../../../..");
@@ -27,7 +27,7 @@ test("tests get the caller's PATH and options, and downloads get all variables",
 /** Runs a suite of one step in its own process, so that the tests' worker keeps its globals. */
 async function runSuite(step, options) {
   const script = `
-    import { conclude, runStep } from "./scripts/steps.ts";
+    import { conclude, runStep } from "./scripts/suites/steps.ts";
     conclude([await runStep(${JSON.stringify(step)}, ${JSON.stringify(options)})]);`;
   const env = { ...process.env, STRAY: "of the caller" };
   const suite = Bun.spawn([process.execPath, "-e", script], { cwd: ROOT, env });

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
-import { failuresIn, sum, tally } from "../../../../scripts/tally.ts";
+import { failuresIn, sum, tally } from "../../../../scripts/suites/tally.ts";
 import { scratch } from "../../../support/basics.ts";
 
 const files = ["test/a.test.ts"];

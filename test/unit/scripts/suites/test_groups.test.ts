@@ -2,8 +2,8 @@
 import { expect, test } from "bun:test";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { testFiles } from "../../../../scripts/steps.ts";
-import { groupOf, MUTATIONS, runsIn, SLOW } from "../../../../scripts/test_groups.ts";
+import { testFiles } from "../../../../scripts/suites/steps.ts";
+import { groupOf, MUTATIONS, runsIn, SLOW } from "../../../../scripts/suites/test_groups.ts";
 
 const ROOT = join(import.meta.dir, "../../../..");
 

@@ -1,0 +1,162 @@
+/**
+ * Checks everything that must hold before a commit: `bun run check`, or `npm test`, which installs
+ * first. Checks types, lint, format and documents, builds the binary, and runs the quick tests.
+ * With `--slow`, it lints the tests with types and runs the slow tests instead, and with
+ * `--mutations` it runs the planted faults. Only a failed build stops later steps. The last line is
+ * `N passed, N failed`.
+ */
+import { mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { availableParallelism, tmpdir } from "node:os";
+import { join } from "node:path";
+import { type Server, startServer } from "../../test/fixtures/postgres/server.ts";
+import type { Env } from "./environment.ts";
+import { scratchRoot } from "./scratch_root.ts";
+import { conclude, type Result, runStep, type Step, testFiles } from "./steps.ts";
+import { type Group, runsIn } from "./test_groups.ts";
+
+const group: Group =
+  (["slow", "mutations"] as const).find((it) => process.argv.includes(`--${it}`)) ?? "quick";
+const OXLINT = ["node_modules/oxlint/bin/oxlint", "--deny-warnings"];
+const TEST_CODE = [
+  // Their own suites install the packages that these files import, and check them.
+  "--ignore-pattern=test/browser",
+  "--ignore-pattern=test/integrations/app",
+  "test",
+  "scripts",
+];
+const SOURCES = [
+  "src/**/*.ts",
+  "src/**/*.tsx",
+  "src/**/*.css",
+  "test/**/*.ts",
+  "scripts/**/*.ts",
+  "examples/*/*.js",
+];
+/** A test that takes longer is ended as hanging. */
+const TEST_TIMEOUT_MS = 60_000;
+/** A step that takes longer is ended as hanging. */
+const STEP_TIMEOUT_MS = group === "quick" ? 900_000 : 2_400_000;
+
+/**
+ * Turns off features that only help processes that live for minutes. This saves a fifth of the
+ * work. In tests, these are the last compiler of the JIT, parallel garbage collection, and the
+ * return of memory to the system. In the checkers, which are written in Go, it is frequent garbage
+ * collection.
+ */
+const SHORT_LIVED = {
+  BUN_JSC_useFTLJIT: "0",
+  BUN_JSC_numberOfGCMarkers: "1",
+  MIMALLOC_PURGE_DELAY: "-1",
+  GOGC: "400",
+};
+
+/** Each thread of a checker resolves the shared types again, and the tests need cores too. */
+const CHECKERS: Env = { GOMAXPROCS: String(Math.ceil(availableParallelism() / 2)) };
+
+/** Trades memory for time, with larger pages and no garbage collection by the clock. */
+const MORE_MEMORY: Env = { MIMALLOC_ALLOW_THP: "1", BUN_GC_TIMER_DISABLE: "1" };
+
+const PARALLEL: readonly string[] = [
+  // One more worker than cores, because many tests wait for child processes.
+  `--parallel=${availableParallelism() + 1}`,
+  // Isolation would load the sources again for every file.
+  "--no-isolate",
+  // Slow files start first. `npm test -- --update-timings` measures them again.
+  "--timings=test/timings.json",
+  ...process.argv.filter((argument) => argument === "--update-timings"),
+];
+
+const parent = scratchRoot();
+const scratch = mkdtempSync(join(parent, "outbox-check-"));
+/** The directory for temporary files of the steps. */
+const temporary = join(scratch, "tmp");
+mkdirSync(temporary);
+/** It starts beside the build. Tests wait for it. */
+const server = sharedServer();
+try {
+  const results = (await Promise.all([buildAndTest(), staticChecks()])).flat();
+  conclude([...results, litter()]);
+} finally {
+  rmSync(scratch, { recursive: true, force: true });
+  await (await server)?.[Symbol.asyncDispose]();
+}
+
+/**
+ * Starts one PostgreSQL server for all tests. Returns null if the caller names one, or if it does
+ * not start. Then the tests that need one try themselves, and fail if they cannot.
+ */
+async function sharedServer(): Promise<Server | null> {
+  if (process.env["TEST_POSTGRES_URL"] !== undefined) {
+    console.log("using   the server of TEST_POSTGRES_URL");
+    return null;
+  }
+  try {
+    const isInMemory = parent !== tmpdir();
+    const started = await startServer(isInMemory && group === "quick" ? { parent } : {});
+    process.env["TEST_POSTGRES_URL"] = started.url;
+    console.log(`using   ${started.description}`);
+    return started;
+  } catch (error) {
+    console.log(String(error));
+    return null;
+  }
+}
+
+/** Returns the steps without tests. The tools run in this Bun, so Node is not needed. */
+function staticSteps(): Step[] {
+  if (group === "mutations") return [];
+  if (group === "slow")
+    return [{ name: "lint of tests with types", args: [...OXLINT, "--type-aware", ...TEST_CODE] }];
+  return [
+    // The linter contains the compiler, and reports the type errors of the source.
+    { name: "types, lint", args: [...OXLINT, "--type-aware", "--type-check", "src"] },
+    // The examples' packages are not installed here. `test:integrations` lints them with types.
+    { name: "lint of tests and examples", args: [...OXLINT, "test", "scripts", "examples"] },
+    { name: "format", args: ["fmt", "--no-script", "--check", ...SOURCES] },
+    { name: "declarations", args: ["scripts/build/types.ts", "--check"] },
+    { name: "docs", args: ["scripts/docs/docs.ts", "--check"] },
+  ];
+}
+
+async function staticChecks(): Promise<Result[]> {
+  const results: Result[] = [];
+  for (const step of staticSteps()) results.push(await run(step, CHECKERS));
+  return results;
+}
+
+async function buildAndTest(): Promise<Result[]> {
+  const built = await run({ name: "build", args: ["scripts/build/build.ts"] });
+  if (built.tally.failed > 0) return [built];
+  const files = testFiles("test/**/*.test.ts").filter((file) => runsIn(group, file));
+  // These measure memory, so they need a small process: a child's peak starts at its parent's size.
+  const hostile = files.filter((file) =>
+    /^test\/(?:hostile\/|unit\/transport\/command\/spawn)/.test(file),
+  );
+  const others = files.filter((file) => !hostile.includes(file));
+  await server;
+  const steps = [run(testStep("tests", others, PARALLEL), group === "quick" ? MORE_MEMORY : {})];
+  if (hostile.length > 0) steps.push(run(testStep("hostile input", hostile)));
+  return [built, ...(await Promise.all(steps))];
+}
+
+function testStep(name: string, tests: readonly string[], flags: readonly string[] = []): Step {
+  return { name, args: [...flags, "--only-failures", `--timeout=${TEST_TIMEOUT_MS}`], tests };
+}
+
+/**
+ * Fails if a step left temporary files behind. On a machine that runs the tests every day, they
+ * would become thousands.
+ */
+function litter(): Result {
+  const left = readdirSync(temporary);
+  if (left.length === 0) return { tally: { passed: 0, failed: 0 } };
+  console.log(
+    `FAILED  temporary files: ${left.length} left behind: ${left.slice(0, 5).join(", ")}`,
+  );
+  return { tally: { passed: 0, failed: 1 } };
+}
+
+function run(step: Step, more: Env = {}): Promise<Result> {
+  const env = { ...SHORT_LIVED, ...more, TMPDIR: temporary, TEST_GROUP: group };
+  return runStep(step, { logs: scratch, env, timeoutMs: STEP_TIMEOUT_MS });
+}

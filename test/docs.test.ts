@@ -57,7 +57,7 @@ const LEFT: Readonly<Record<string, readonly (readonly [file: string, text: stri
     ],
     ["~/Library/LaunchAgents/outbox.plist", "<string>run</string>"],
   ],
-  "docs/heartbeats.md": [
+  "docs/agents.md": [
     ["~/typed.txt", "read your mail"],
     ["~/crontab.txt", " run --once"],
   ],
@@ -292,7 +292,7 @@ test("a report has expired when that of the next hour comes, so that never two w
 });
 
 test("the dead man's switch fires only when its last delay is over, and can be rearmed", () => {
-  const page = "docs/scripts.md";
+  const page = "docs/jobs.md";
   using reader = readerOf(page);
   expect(firstWrong(reader, blocksOf(textOf(page)).slice(0, 1))).toBeNull();
   const arm = blockWith(page, "--delay 25h").text;

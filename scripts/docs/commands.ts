@@ -157,7 +157,7 @@ const CODE = new RegExp(
 
 /** The pages for the topics of `outbox help`, which a reader without the executable cannot run. */
 const TOPIC_PAGES: Readonly<Record<string, string>> = {
-  "`outbox help agents`": "../heartbeats.md",
+  "`outbox help agents`": "../agents.md",
   "`outbox help schedules`": "../schedules.md",
   "`outbox help settings`": "settings.md",
 };

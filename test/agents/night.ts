@@ -9,7 +9,7 @@ import { inProcess } from "../support/in_process.ts";
 import type { Seat } from "./seat.ts";
 
 const SETTINGS = ".config/outbox/settings.yaml";
-const SET_UP = blockWith("docs/heartbeats.md", "--watch").text;
+const SET_UP = blockWith("docs/agents.md", "--watch").text;
 /** `init` finds this tmux, which notes what outbox sends. The test's own keys name the session. */
 const TMUX = `#!/bin/sh
 case $* in *"send-keys -t %"* | *paste-buffer*) echo "$*" >> ~/keys.txt; esac

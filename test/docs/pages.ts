@@ -47,7 +47,7 @@ const SHOP_PAGES = [
 
 /** For a reference page, the block of its guide that the reader has already run. */
 const SET_UP: Readonly<Record<string, readonly [page: string, text: string]>> = {
-  "docs/reference/agents.md": ["docs/heartbeats.md", "init --agents"],
+  "docs/reference/agents.md": ["docs/agents.md", "init --agents"],
   "docs/reference/runner.md": ["docs/cron.md", "systemctl --user"],
   "docs/reference/sqlite.md": ["docs/sql.md", "migrate --install"],
 };

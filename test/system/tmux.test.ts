@@ -7,7 +7,7 @@ import { LIMIT_MENU, PERMISSION } from "../fixtures/tmux/screens.ts";
 // Each ping takes five seconds, in which the agent may answer with a limit notice.
 setDefaultTimeout(180_000);
 
-const PAGE = "docs/heartbeats.md";
+const PAGE = "docs/agents.md";
 const ESCAPE = "\u001b";
 
 test.each([

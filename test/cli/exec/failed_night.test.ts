@@ -139,7 +139,7 @@ rareTest("runs that miss the database leave no wrong failure in the alert", asyn
 });
 
 describe("the guide's recipe for weekdays", () => {
-  const guide = readFileSync(`${import.meta.dir}/../../../docs/scripts.md`, "utf8");
+  const guide = readFileSync(`${import.meta.dir}/../../../docs/jobs.md`, "utf8");
   const lines = [...guide.matchAll(/^0 6 \* \* (\d)-?(\d)? .* --name (\w+) --overdue (\d+)h /gm)];
 
   /**

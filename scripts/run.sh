@@ -1,6 +1,7 @@
 #!/bin/sh
-# Brings node_modules in step with package-lock.json; does nothing when it is. Runs before every npm script that needs
-# packages, so a fresh clone needs no step of its own. Asks for Node with npm, or Bun: whichever is there.
+# The launcher of the npm scripts: `sh scripts/run.sh [--build] SCRIPT [ARGUMENT...]`.
+# It brings node_modules in step with package-lock.json, so a fresh clone needs no step of its own. For that it uses Node
+# with npm, or Bun: whichever is there. With --build it then builds dist/outbox. Last, it runs SCRIPT in the pinned Bun.
 set -eu
 cd "$(dirname "$0")/.."
 
@@ -28,3 +29,9 @@ if ! node_modules/.bin/bun --version >/dev/null 2>&1; then
   "$js" node_modules/bun/install.js >&2
   node_modules/.bin/bun --version >/dev/null
 fi
+
+if [ "${1:?name the script to run}" = --build ]; then
+  shift
+  node_modules/.bin/bun scripts/build/build.ts
+fi
+exec node_modules/.bin/bun "$@"

@@ -94,7 +94,7 @@ const { values, positionals } = parseArgs({
     growth: { type: "boolean", default: false },
     sizes: { type: "string" },
     save: { type: "string" },
-    svg: { type: "string", default: join(import.meta.dir, "../..", "dist", "growth.svg") },
+    svg: { type: "string", default: join(import.meta.dir, "../../dist/growth.svg") },
     json: { type: "boolean", default: false },
   },
 });

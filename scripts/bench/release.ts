@@ -1,7 +1,7 @@
 /** Compares this build's CPU time with that of the last release, in paired runs (goal 11). */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { buildRelease, COMPATIBLE } from "../../test/compatibility/releases.ts";
+import { buildRelease, COMPATIBLE, runBuildScript } from "../../test/compatibility/releases.ts";
 import { backlog } from "./drain.ts";
 import { BINARY, type Place } from "./place.ts";
 import type { Line } from "./report.ts";
@@ -26,7 +26,7 @@ export async function besideRelease(place: Place): Promise<string[]> {
 /** Builds the library of a release for Node, and returns its path. */
 export async function libraryOfRelease(commit: string): Promise<string> {
   const checkout = await buildRelease(commit);
-  await Bun.$`${process.execPath} scripts/library.ts`.cwd(checkout).quiet();
+  await runBuildScript(checkout, "library.ts");
   return join(checkout, "lib", "index.cjs");
 }
 

@@ -7,5 +7,5 @@ set -eu
 
 # Under `npm install -g`, npm has installed no tools, and passes its flags on in the environment.
 npm_config_global=false npm_config_location=project npm_config_dry_run=false \
-  npm_config_package_lock_only=false npm_config_ignore_scripts=true sh scripts/run.sh
-node_modules/.bin/bun scripts/build/library.ts
+  npm_config_package_lock_only=false npm_config_ignore_scripts=true \
+  sh scripts/run.sh scripts/build/library.ts

@@ -39,8 +39,14 @@ export async function buildRelease(release: string): Promise<string> {
   mkdirSync(directory, { recursive: true });
   const paths = ["src", "scripts", "package.json", "tsconfig.json"];
   await $`git archive ${release} ${paths} | tar -x -C ${directory}`.cwd(ROOT);
-  await $`${process.execPath} scripts/build.ts`.cwd(directory).quiet();
+  await runBuildScript(directory, "build.ts");
   return directory;
+}
+
+/** Runs a build script in a release's checkout. Up to 0.11.0, these are in `scripts` itself. */
+export async function runBuildScript(checkout: string, name: string): Promise<void> {
+  const folder = existsSync(join(checkout, "scripts/build")) ? "scripts/build" : "scripts";
+  await $`${process.execPath} ${join(folder, name)}`.cwd(checkout).quiet();
 }
 
 export function runWith(binary: string, place: TestHome, env: Record<string, string> = {}): Run {

@@ -26,6 +26,11 @@ test("actionlint finds a misspelled job", () => {
 });
 
 test("the shell scripts of CI pass ShellCheck", () => {
-  const scripts = [".ci/run", "scripts/suites/apt_install.sh", "scripts/suites/try_exec.sh"];
+  const scripts = [
+    ".ci/run",
+    "scripts/run.sh",
+    "scripts/suites/apt_install.sh",
+    "scripts/suites/try_exec.sh",
+  ];
   expect(lint(["shellcheck", "--norc", ...scripts])).toEqual({ code: 0, output: "" });
 });

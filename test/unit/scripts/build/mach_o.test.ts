@@ -1,6 +1,6 @@
 import { expect, spyOn, test } from "bun:test";
 import { readFileSync, statSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { files } from "../../../../package.json" with { type: "json" };
 import { compileOutbox } from "../../../../scripts/build/compile.ts";
 import { signed, wrongSignature } from "../../../../scripts/build/mach_o.ts";
@@ -99,7 +99,8 @@ test("the npm package has the scripts that its build imports", () => {
   const scripts = files.filter((path) => /^scripts\/.*\.ts$/.test(path));
   const imported = scripts.flatMap((path) => {
     const source = readFileSync(join(import.meta.dir, "../../../..", path), "utf8");
-    return [...source.matchAll(/from "\.\/(.+)"/g)].map(([, name]) => `scripts/${name}`);
+    const names = [...source.matchAll(/from "(\..+\.ts)"/g)].map(([, name]) => name);
+    return names.map((name) => join(dirname(path), name));
   });
   expect(scripts).toContainValues(imported);
 });

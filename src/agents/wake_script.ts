@@ -1,4 +1,6 @@
-/** The text of the script `wake-tmux`, as this release and earlier ones write it. */
+/** Writes, reads and checks the script `wake-tmux`, also that of an earlier release. */
+import type { FoundCommand } from "../app/setup/configured_commands.ts";
+import { REVIVAL_KIND } from "../core/revival.ts";
 import { quoted } from "../core/text.ts";
 import { tryStats } from "../platform/files.ts";
 import { sha256 } from "../platform/hash.ts";
@@ -68,6 +70,32 @@ export function runsPlainWake(text: string): boolean {
     /^[^#\n]*outbox["']?(?: --(?:db|config)[= ]\S+){0,2} wake /m.test(text) &&
     parseScript(text).agents === null
   );
+}
+
+/**
+ * Returns the warnings of `config check` about a command that wakes agents in an unsafe way.
+ * @param config the value of --config
+ */
+export function wakeWarnings({ route, argv, files }: FoundCommand, config?: string): string[] {
+  const ofFiles = files.flatMap((file) => {
+    const isOfRoute = file === argv[0] && route.at(-1) === REVIVAL_KIND;
+    return scriptWarning(file, isOfRoute, config) ?? [];
+  });
+  const isPlain = runsPlainWake(argv.join(" "));
+  return isPlain ? [...ofFiles, agentsOnlyAdvice("the command", false)] : ofFiles;
+}
+
+/** @param isOfRoute whether the route of the pings runs the file directly, as `init` arranges it */
+function scriptWarning(path: string, isOfRoute: boolean, config?: string): string | null {
+  const text = readScript(path);
+  if (isOldWakeScript(text)) {
+    const init = `outbox init --agents${config === undefined ? "" : ` ${quoted(config)}`}`;
+    return `${path} is the script of 0.3.0, which can type into a draft and miss a failed ping; replace it with: rm ${quoted(path)} && ${init}`;
+  }
+  if (!runsPlainWake(text)) return null;
+
+  const canUpgrade = isOfRoute && path.endsWith("/wake-tmux") && isUnedited(text);
+  return agentsOnlyAdvice(path, canUpgrade, config);
 }
 
 /** Says in one line how a script that runs plain `wake` gets the rule of --agents-only. */

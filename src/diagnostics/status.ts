@@ -20,7 +20,7 @@ import {
   NEW_DEAD_LETTER_S,
 } from "./losses.ts";
 import { type LateMessage, lateProblems, type RunnerFacts, unreadyProblems } from "./verdict.ts";
-import { lastingLimitProblems } from "../agents/problems.ts";
+import { lastingLimitProblems } from "./lasting_limits.ts";
 import type { Dispatch } from "../core/dispatch.ts";
 import { inKeyOrder, type KeyFacts } from "./key_order.ts";
 import { markSeen } from "./fixes.ts";

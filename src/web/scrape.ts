@@ -1,4 +1,5 @@
 /** Builds the Prometheus page of a runner. */
+import { withAgents } from "../agents/status.ts";
 import { needsAttention } from "../diagnostics/problems.ts";
 import type { Context } from "../app/context.ts";
 import type { Source } from "../app/database/databases.ts";
@@ -25,7 +26,7 @@ export async function scrape(context: Context, { sources }: ScrapeOptions): Prom
     readMetrics(sources, context, optionsOf),
     getStatus(context, {
       read: (source, work) => withStore(optionsOf(source), context, work),
-    }),
+    }).then((queue) => withAgents(queue, context)),
   ]);
 
   const known = attentionBySource(status);

@@ -14,7 +14,6 @@ import type { Store } from "../../store/store.ts";
 import { createSpawn } from "../../transport/command/spawn.ts";
 import type { Context } from "../context.ts";
 import { type Source, sourcesOf } from "../database/databases.ts";
-import { whileWatching } from "../../agents/watcher.ts";
 import { type Health, HealthMonitor } from "./health.ts";
 import { createOptions } from "../database/open.ts";
 import { RUNNER_BUSY_MS, runnerPlan, scheduleOwner, schedulesIn } from "./plan.ts";
@@ -49,6 +48,8 @@ export interface RunnerObserver {
 }
 
 export interface ReloadableRunner {
+  /** The settings that are in force. */
+  readonly settings: () => Settings;
   /** The databases in the current settings. */
   readonly sources: () => readonly Source[];
   /** Reads the settings again, even if their file has not changed. */
@@ -99,7 +100,6 @@ export function createWorker(
     },
   });
 
-  const warn = (text: string): void => options.log("warn", text);
   const monitor = new HealthMonitor(clock);
   const run = async (): Promise<RunResult> => {
     const holders = await hostHolders();
@@ -136,10 +136,11 @@ export function createWorker(
   };
 
   return {
+    settings: () => settings,
     sources: () => sources,
     reload: () => reloader.reload(),
     health: () => monitor.check(),
-    run: () => whileWatching(context, { ...options, settings: () => settings, warn }, run),
+    run,
   };
 }
 

@@ -1,7 +1,6 @@
 /** Checks that the commands in the settings exist, and that no other user can change them. */
 import { ALERT_KIND } from "../../core/alert.ts";
 import { undeliverable } from "../../core/http.ts";
-import { REVIVAL_KIND } from "../../core/revival.ts";
 import { isConnectionUrl, quoted } from "../../core/text.ts";
 import { filesBy } from "../../platform/files.ts";
 import { exposureOf, follow, trustingAdmins } from "../../platform/trust.ts";
@@ -20,13 +19,6 @@ import { settingName } from "../../settings/validators.ts";
 import { readableByOthers } from "../../store/sqlite/file/site.ts";
 import { lookUp } from "../../transport/command/look_up.ts";
 import { checkEndpoints } from "./configured_endpoints.ts";
-import {
-  agentsOnlyAdvice,
-  isOldWakeScript,
-  isUnedited,
-  readScript,
-  runsPlainWake,
-} from "../../agents/wake_script.ts";
 import type { HostProcess } from "../context.ts";
 
 export interface CommandAdvice {
@@ -34,6 +26,18 @@ export interface CommandAdvice {
   readonly missing: readonly SettingsWarning[];
   readonly warnings: readonly SettingsWarning[];
 }
+
+/** A route's command, as a runner finds it. */
+export interface FoundCommand {
+  /** The route's place in the settings, which ends in its kind unless it is the default route. */
+  readonly route: readonly Key[];
+  readonly argv: readonly string[];
+  /** The path of the program, and that of its script if it is an interpreter. */
+  readonly files: readonly string[];
+}
+
+/** Returns a feature's own warnings about a command. */
+export type CommandCheck = (command: FoundCommand) => readonly string[];
 
 /**
  * Returns a warning for each database or password that other users can read. No command refuses
@@ -65,6 +69,7 @@ export function readableDatabases(
 export function checkCommands(
   explained: SettingsWithLines,
   host: HostProcess & SettingsLookup,
+  moreWarnings: CommandCheck = () => [],
 ): CommandAdvice {
   const { settings, lineOf } = explained;
   const policies = [...policiesOf(settings)];
@@ -101,13 +106,10 @@ export function checkCommands(
       continue;
     }
 
-    for (const file of [found.path, ...scriptsOf(notify_template ?? [])]) {
-      for (const text of fileWarnings(file, true, host)) add(warnings, text);
-      const isOfRoute = file === program && path.at(-1) === REVIVAL_KIND;
-      for (const text of wakeScriptWarnings(file, isOfRoute, host)) add(warnings, text);
-    }
-    if (runsPlainWake(notify_template?.join(" ") ?? ""))
-      add(warnings, agentsOnlyAdvice("the command", false));
+    const files = [found.path, ...scriptsOf(notify_template ?? [])];
+    for (const text of files.flatMap((file) => fileWarnings(file, true, host))) add(warnings, text);
+    for (const text of moreWarnings({ route: path, argv: notify_template ?? [], files }))
+      add(warnings, text);
   }
 
   const http = checkEndpoints(explained, (file, isPublic) => fileWarnings(file, isPublic, host));
@@ -120,25 +122,6 @@ export function checkCommands(
     ],
     warnings: [...warnings.values(), ...http.warnings],
   };
-}
-
-/** @param isOfRoute whether the route of the pings runs the file directly, as `init` arranges it */
-function wakeScriptWarnings(
-  path: string,
-  isOfRoute: boolean,
-  { config }: SettingsLookup,
-): readonly string[] {
-  const text = readScript(path);
-  if (isOldWakeScript(text)) {
-    const init = `outbox init --agents${config === undefined ? "" : ` ${quoted(config)}`}`;
-    return [
-      `${path} is the script of 0.3.0, which can type into a draft and miss a failed ping; replace it with: rm ${quoted(path)} && ${init}`,
-    ];
-  }
-  if (!runsPlainWake(text)) return [];
-  return [
-    agentsOnlyAdvice(path, isOfRoute && path.endsWith("/wake-tmux") && isUnedited(text), config),
-  ];
 }
 
 function fileWarnings(file: string, isPublic: boolean, { uid }: HostProcess): readonly string[] {

@@ -19,7 +19,7 @@ import { readSettings } from "../../settings/load.ts";
 import { explain, type SettingsWithLines, loadSettings } from "../../settings/mistakes.ts";
 import { skeleton } from "../../settings/skeleton.ts";
 import { settingName } from "../../settings/validators.ts";
-import { checkCommands, readableDatabases } from "./configured_commands.ts";
+import { checkCommands, type CommandCheck, readableDatabases } from "./configured_commands.ts";
 import { type Context, pathFrom } from "../context.ts";
 import { databaseOf, namedDatabase } from "../database/databases.ts";
 import { strandedMessages, warnOfIgnoredFiles } from "../database/settings.ts";
@@ -89,7 +89,10 @@ interface SettingsCheck {
   readonly warnings: readonly string[];
 }
 
-export async function checkSettings(context: Context): Promise<SettingsCheck> {
+export async function checkSettings(
+  context: Context,
+  moreWarnings: CommandCheck,
+): Promise<SettingsCheck> {
   const source = openSource(context);
   const explained = explain(source);
   const { file, lineOf, wrong } = explained;
@@ -107,7 +110,7 @@ export async function checkSettings(context: Context): Promise<SettingsCheck> {
   if (wrong !== null)
     return { file, isValid: false, problems: wrong.problems, warnings: adviceLines(stranded) };
 
-  const commands = checkCommands(explained, context);
+  const commands = checkCommands(explained, context, moreWarnings);
   const problems = adviceLines(commands.missing);
   const warnings = adviceLines([
     ...strayWarnings(source.text ?? ""),

@@ -7,7 +7,6 @@ import { OutboxError } from "../../core/errors.ts";
 import { LIMIT_TOPIC, REVIVAL_KIND } from "../../core/revival.ts";
 import { TASK_TOPIC } from "../../core/tasks.ts";
 import { escapeControls, isConnectionUrl } from "../../core/text.ts";
-import { strandedProblem, unwatchedProblem } from "../../agents/problems.ts";
 import { lasting, type View } from "../../diagnostics/causes.ts";
 import { hintOf } from "../../diagnostics/database_problems.ts";
 import {
@@ -26,7 +25,6 @@ import {
   problem,
   settingsProblem,
 } from "../../diagnostics/problems.ts";
-import type { JobSummary } from "../../jobs/problems.ts";
 import { type DeadLetterCount, NEW_DEAD_LETTER_S } from "../../diagnostics/losses.ts";
 import { OVERDUE_TOPIC } from "../../diagnostics/overdue.ts";
 import {
@@ -44,12 +42,11 @@ import { summarized } from "../../diagnostics/summary.ts";
 import { isOverdue } from "../../diagnostics/waiting_cause.ts";
 import { SettingsFileError } from "../../settings/file_error.ts";
 import { SettingsError } from "../../settings/mistakes.ts";
-import { watchesAgents } from "../../settings/settings.ts";
+import { type Settings, watchesAgents } from "../../settings/settings.ts";
 import { companionError } from "../../store/sqlite/errors.ts";
 import type { Store } from "../../store/store.ts";
 import { unseenTimes } from "../../store/unseen.ts";
 import type { DeadLetters, Metrics, Happened, Samples, WaitingGroup } from "../../store/view.ts";
-import type { AgentReport } from "../../agents/watch/agent_states.ts";
 import type { Context } from "../context.ts";
 import { databaseOf, type Source, sourcesOf } from "../database/databases.ts";
 import { byOwnClock } from "../database/database_clock.ts";
@@ -73,10 +70,10 @@ export interface StatusReport {
   /** Whether there is no database yet, because nothing was ever enqueued. */
   readonly isFresh: boolean;
   readonly hasSettings: boolean;
-  /** Set if agents are watched. */
-  readonly watching?: AgentReport;
-  /** Whether agents are watched, and cron has the entry but has yet to run it. */
-  readonly awaitsCron: boolean;
+  /** The settings as far as they could be read. */
+  readonly settings: Settings;
+  /** Set by `withAgents`. It replaces the usual first steps of a fresh outbox. */
+  readonly start?: { readonly advice?: string; readonly steps: readonly Fix[] };
   /** Set by `withJobs`. They count for the headline, but not for monitors or the exit code. */
   readonly jobProblems?: readonly Problem[];
 }
@@ -90,8 +87,6 @@ export interface SourceStatus {
   /** The problems of this source alone. */
   readonly problems: readonly Problem[];
   readonly schedules?: readonly ScheduleState[];
-  /** Set by `withJobs`: this user's named jobs that report to this database. */
-  readonly jobs?: readonly JobSummary[];
 }
 
 export interface DatabaseState {
@@ -149,36 +144,30 @@ export async function getStatus(context: Context, options: StatusOptions): Promi
   const common = reading.wrong === null ? [] : [wrongSettings(reading.wrong, runner, view)];
   if (reading.skipped) common.push(skippedProblem(reading.skipped.error, view));
 
-  const isWatching = isKnown && watchesAgents(reading.settings, context.source);
-  const watching = isWatching
-    ? await (
-        await import("../../agents/watch/agent_states.ts")
-      ).agentReport(context, reading.settings)
-    : undefined;
-  if (typeof watching === "string") common.push(unwatchedProblem(watching));
-  const report = typeof watching === "object" ? watching : undefined;
-  const stranded = report?.stranded.map((it) => strandedProblem(it, report.watchesErrors, view));
-
-  const hasNoDatabase = sources.length > 0 && sources.every(isMissing);
-  const isFresh = common.length === 0 && hasNoDatabase && !stranded?.some(needsAttention);
-  common.push(...(stranded ?? []));
-  const needsFirstRun = isFresh && report !== undefined;
-  const awaitsCron =
-    needsFirstRun && (await (await import("../cron/crontab.ts")).hasCronEntry(context));
-
-  // A missing database is no problem yet: the first enqueue creates it.
-  const found = hasNoDatabase ? [] : sources.flatMap(({ problems }) => problems);
-  const circuits = sources.reduce((sum, it) => sum + (it.content?.metrics.open_circuits ?? 0), 0);
   return {
     view,
-    problems: summarized(merged([...common, ...found]), circuits),
+    problems: allProblems(common, sources),
     common,
     sources,
-    isFresh,
+    isFresh: common.length === 0 && hasNoDatabase(sources),
     hasSettings: reading.file !== null,
-    awaitsCron,
-    ...(report && { watching: report }),
+    settings: reading.settings,
   };
+}
+
+/** Returns the `problems` of a report. */
+export function allProblems(
+  common: readonly Problem[],
+  sources: readonly SourceStatus[],
+): readonly Problem[] {
+  // A missing database is no problem yet: the first enqueue creates it.
+  const found = hasNoDatabase(sources) ? [] : sources.flatMap(({ problems }) => problems);
+  const circuits = sources.reduce((sum, it) => sum + (it.content?.metrics.open_circuits ?? 0), 0);
+  return summarized(merged([...common, ...found]), circuits);
+}
+
+function hasNoDatabase(sources: readonly SourceStatus[]): boolean {
+  return sources.length > 0 && sources.every(isMissing);
 }
 
 /** Whether the source is a SQLite file that does not exist yet, and that no schedule needs. */
@@ -405,12 +394,8 @@ function sums<K extends string>(all: readonly Record<K, number>[], keys: K[]): R
 
 // The rest sums up all sources, in the words that `status` and the dashboard share.
 
-const AWAITS_CRON =
-  "The cron job is installed, but has not run yet. If it does not run within a minute, check that the cron daemon is running.";
-
 export function headlineOf(facts: StatusReport): readonly [first: string, rest: string] {
-  if (facts.awaitsCron) return ["No messages yet.", AWAITS_CRON];
-  if (facts.isFresh) return ["No messages yet.", "To get started:"];
+  if (facts.isFresh) return ["No messages yet.", facts.start?.advice ?? "To get started:"];
   const read = facts.sources.flatMap(({ content }) => content ?? []);
   return headline(shownProblems(facts), read.length === 0 ? null : totalsOf(read), facts.view);
 }
@@ -422,16 +407,9 @@ export function shownProblems({ problems, jobProblems = [] }: StatusReport): rea
 }
 
 /** Returns the commands that lead to a first delivery. For an outbox without any message. */
-export function firstSteps({
-  hasSettings,
-  view,
-  watching,
-  awaitsCron,
-}: StatusReport): readonly Fix[] {
+export function firstSteps({ hasSettings, view, start }: StatusReport): readonly Fix[] {
+  if (start !== undefined) return start.steps;
   const { configFlag, naming } = view;
-  if (awaitsCron) return [inShell("Run it now", `outbox run --once${runnerFlags(view)}`)];
-  if (watching)
-    return [inShell("Start watching", `outbox service cron --install${runnerFlags(view)}`)];
   return [
     ...(hasSettings ? [] : [inShell("Create settings", `outbox init${configFlag}`)]),
     inShell("Enqueue a message", `outbox enqueue --kind test --to me --text hello${naming.flags}`),

@@ -1,5 +1,6 @@
 /** `outbox config check|show|edit|route|path|schema`: checks, prints and edits the settings. */
 import { defineCommand } from "citty";
+import { wakeWarnings } from "../../agents/wake_script.ts";
 import { basename } from "node:path";
 import { editSettings } from "../../app/setup/edit_settings.ts";
 import { warnOfInvalidSettings, warnOfIgnoredFiles } from "../../app/database/settings.ts";
@@ -140,7 +141,10 @@ async function schema(_: Args, io: Io): Promise<number> {
 }
 
 async function check(args: Args, io: Io): Promise<number> {
-  const { file, isValid, problems, warnings } = await checkSettings(contextOf(args, io));
+  const context = contextOf(args, io);
+  const { file, isValid, problems, warnings } = await checkSettings(context, (command) =>
+    wakeWarnings(command, context.config),
+  );
   const ok = problems.length === 0;
   if (args.on("json")) io.out(jsonLine({ file, ok, problems, warnings }));
   else {

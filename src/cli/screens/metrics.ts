@@ -1,4 +1,5 @@
 /** Prints the metrics of `status` for programs, for all sources unless one is named. */
+import type { StatusWithAgents } from "../../agents/status.ts";
 import { pathFrom } from "../../app/context.ts";
 import {
   getMetrics,
@@ -9,12 +10,13 @@ import {
 } from "../../app/status/metrics.ts";
 import { prometheus } from "../../app/status/prometheus.ts";
 import type { SourceMetrics } from "../../app/status/source_metrics.ts";
-import type { StatusReport, SourceStatus } from "../../app/status/status.ts";
+import type { SourceStatus } from "../../app/status/status.ts";
 import { shownDestination } from "../../core/destination.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { errorText, jsonLine } from "../../core/format.ts";
 import { escapeControls } from "../../core/text.ts";
 import { needsAttention } from "../../diagnostics/problems.ts";
+import type { StatusWithJobs } from "../../jobs/status.ts";
 import { replaceFile } from "../../platform/write_file.ts";
 import type { Args } from "../args/args.ts";
 import { contextOf } from "../args/context.ts";
@@ -23,6 +25,8 @@ import { exitCode, OK } from "../exit.ts";
 import { type Io, StdoutClosed } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";
 import { jobJson } from "./jobs.ts";
+
+type Status = StatusWithAgents & StatusWithJobs;
 
 const LIMIT_FLAGS = ["max-age", "max-dead", "max-pending"];
 
@@ -39,7 +43,7 @@ export function hasLimitOrFile(args: Args): boolean {
  * @param status adds the verdict to `--prometheus` and the problems to `--json`
  * @returns the exit code
  */
-export async function printMetrics(args: Args, io: Io, status?: StatusReport): Promise<number> {
+export async function printMetrics(args: Args, io: Io, status?: Status): Promise<number> {
   const limits = limitsOf(args);
   const file = fileOf(args, io);
   const { all, unread } = await getMetrics(contextOf(args, io));
@@ -112,13 +116,15 @@ export function printReport(text: string, io: Io): void {
   }
 }
 
-function jsonOf({ metrics, circuits, source, path }: SourceMetrics, status?: StatusReport): string {
+function jsonOf({ metrics, circuits, source, path }: SourceMetrics, status?: Status): string {
   const own = status?.sources.find((each) => each.source.name === source);
   return jsonLine({ ...metrics, circuits, source, path, ...(status && statusJson(status, own)) });
 }
 
 /** Returns the keys of a source for `--json`, besides its metrics. */
-function statusJson({ common, watching }: StatusReport, source: SourceStatus | undefined): object {
+function statusJson(status: Status, source: SourceStatus | undefined): object {
+  const { common, watching, jobsBySource } = status;
+  const jobs = source && jobsBySource?.get(source.source.name);
   const problems = [...common, ...(source?.problems ?? [])];
   return {
     needs_person: problems.some(needsAttention),
@@ -138,6 +144,6 @@ function statusJson({ common, watching }: StatusReport, source: SourceStatus | u
     runner: source?.content ? { ...source.content.deliverer, evidence: undefined } : null,
     happened: source?.content?.happened ?? null,
     agents: watching?.agents,
-    jobs: source?.jobs?.map(jobJson) ?? [],
+    jobs: jobs?.map(jobJson) ?? [],
   };
 }

@@ -2,10 +2,10 @@
  * Draws the screen of `status`. On a terminal it leaves two rows free, for the command and the next
  * prompt, and elsewhere it has at most `MOST_LINES`. The last lines name what was left out.
  */
+import type { StatusWithAgents } from "../../agents/status.ts";
 import {
   type DatabaseState,
   deadByReason,
-  type StatusReport,
   firstSteps,
   headlineOf,
   shownProblems,
@@ -33,7 +33,7 @@ interface Parts extends ProblemParts {
 const MOST_LINES = 60;
 
 /** @param command the command that shows what is left out */
-export function statusScreen(facts: StatusReport, terminal: Terminal, command: string): string {
+export function statusScreen(facts: StatusWithAgents, terminal: Terminal, command: string): string {
   const problemCount = shownProblems(facts).length;
   const parts = {
     errorOrNote: true,
@@ -76,7 +76,7 @@ function heightOf(lines: readonly string[], { columns }: Terminal): number {
 }
 
 function screen(
-  facts: StatusReport,
+  facts: StatusWithAgents,
   parts: Parts,
   terminal: Terminal,
   command: string,
@@ -157,7 +157,7 @@ function deadLines(read: readonly DatabaseState[], terminal: Terminal): readonly
 }
 
 function leftOut(
-  facts: StatusReport,
+  facts: StatusWithAgents,
   read: readonly DatabaseState[],
   parts: Parts,
   command: string,

@@ -1,5 +1,5 @@
 /** The first view: what `status` prints, with metrics by time and by destination. */
-import { withJobs } from "../../jobs/listing.ts";
+import { withAgents } from "../../agents/status.ts";
 import { shownError } from "../../app/messages/secrets.ts";
 import {
   type DatabaseState,
@@ -14,9 +14,10 @@ import { createInspector } from "../../app/status/surroundings.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { shortened } from "../../core/format.ts";
 import { escapeControls } from "../../core/text.ts";
-import { jobWords, SHOWN_RUNS, worstFirst } from "../../jobs/problems.ts";
 import { needsAttention } from "../../diagnostics/problems.ts";
 import { scheduleWords } from "../../diagnostics/schedules.ts";
+import { jobWords, SHOWN_RUNS, worstFirst } from "../../jobs/problems.ts";
+import { type StatusWithJobs, withJobs } from "../../jobs/status.ts";
 import type { DeadExample } from "../../store/search/search.ts";
 import type { ShownDeadLetters, ShownJob, Overview, QueryParams, Range } from "../shapes.ts";
 import { destinationsOf, type Ranked, worst } from "./destinations.ts";
@@ -72,7 +73,7 @@ async function overviewOf(reader: Reader, range: Range): Promise<Overview> {
       }),
   });
 
-  const facts = withJobs(status, context);
+  const facts = withJobs(await withAgents(status, context), context);
   const read = facts.sources.flatMap(({ content }) => details.get(content) ?? []);
   const frame = reader.frame(facts.sources.map(({ source }) => source));
   const [headline, rest] = headlineOf(facts);
@@ -107,8 +108,8 @@ async function overviewOf(reader: Reader, range: Range): Promise<Overview> {
   };
 }
 
-function jobsOf({ sources }: StatusReport, now: number): readonly ShownJob[] {
-  return worstFirst(sources.flatMap(({ jobs = [] }) => jobs)).map((job) => {
+function jobsOf({ jobsBySource }: StatusWithJobs, now: number): readonly ShownJob[] {
+  return worstFirst([...(jobsBySource?.values() ?? [])].flat()).map((job) => {
     const { name, ending, ...words } = jobWords(job, now);
     const results = job.runs.slice(-SHOWN_RUNS).map(({ result }) => result);
     return {

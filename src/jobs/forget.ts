@@ -13,7 +13,7 @@ import { type Source, sourcesOf } from "../app/database/databases.ts";
 import { openOptions } from "../app/database/open.ts";
 import { lenientSettings } from "../app/database/settings.ts";
 import { hostNamed, type KnownHost } from "./host.ts";
-import { unmounted } from "../app/status/status.ts";
+import { unmounted } from "../app/status/source_status.ts";
 import { databaseHash } from "./history.ts";
 import { findJob } from "./job.ts";
 import { listJobs } from "./listing.ts";

@@ -10,7 +10,7 @@ import {
 } from "../../app/status/metrics.ts";
 import { prometheus } from "../../app/status/prometheus.ts";
 import type { SourceMetrics } from "../../app/status/source_metrics.ts";
-import type { SourceStatus } from "../../app/status/status.ts";
+import type { SourceStatus } from "../../app/status/source_status.ts";
 import { shownDestination } from "../../core/destination.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { errorText, jsonLine } from "../../core/format.ts";

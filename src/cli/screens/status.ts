@@ -3,13 +3,12 @@
  * prompt, and elsewhere it has at most `MOST_LINES`. The last lines name what was left out.
  */
 import type { StatusWithAgents } from "../../agents/status.ts";
+import type { DatabaseState, SourceStatus } from "../../app/status/source_status.ts";
 import {
-  type DatabaseState,
   deadByReason,
   firstSteps,
   headlineOf,
   shownProblems,
-  type SourceStatus,
   whoDelivers,
 } from "../../app/status/status.ts";
 import { count } from "../../core/format.ts";

@@ -1,6 +1,6 @@
 /** The table of destinations: the backlog of each, and whether its deliveries succeed. */
 import type { OpenSource } from "../../app/database/open.ts";
-import type { DatabaseState } from "../../app/status/status.ts";
+import type { DatabaseState } from "../../app/status/source_status.ts";
 import { type Inspector, surroundingsOf } from "../../app/status/surroundings.ts";
 import { shortDuration } from "../../core/duration.ts";
 import { shortReason } from "../../core/lifecycle.ts";

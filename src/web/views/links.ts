@@ -2,7 +2,7 @@
 import type { Source } from "../../app/database/databases.ts";
 import { parseFilter, selectionIn } from "../../app/messages/filters.ts";
 import type { OpenSource } from "../../app/database/open.ts";
-import type { DatabaseState } from "../../app/status/status.ts";
+import type { DatabaseState } from "../../app/status/source_status.ts";
 import type { TimeReader } from "../../app/values.ts";
 import { refOf } from "../../core/ref.ts";
 import { MANY_FAILURES, type Problem, problemKey } from "../../diagnostics/problems.ts";

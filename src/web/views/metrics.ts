@@ -1,5 +1,6 @@
 /** Combines the metrics of all sources on one time axis, for the chart. */
-import { type DatabaseState, sumOf, totalsOf } from "../../app/status/status.ts";
+import type { DatabaseState } from "../../app/status/source_status.ts";
+import { sumOf, totalsOf } from "../../app/status/status.ts";
 import { punctualPeriods } from "../../diagnostics/cron_history.ts";
 import { COARSE_S, MINUTE_S, samplesOf } from "../../store/samples.ts";
 import type { Arrivals, Shift } from "../../store/search/search.ts";

@@ -1,8 +1,8 @@
 /** The first view: what `status` prints, with metrics by time and by destination. */
 import { withAgents } from "../../agents/status.ts";
 import { shownError } from "../../app/messages/secrets.ts";
+import type { DatabaseState } from "../../app/status/source_status.ts";
 import {
-  type DatabaseState,
   deadByReason,
   type StatusReport,
   firstSteps,

@@ -1,7 +1,8 @@
 /** Adds the dashboard's links and buttons to the problems of `status`. */
 import type { Source } from "../../app/database/databases.ts";
 import { shownError } from "../../app/messages/secrets.ts";
-import type { DatabaseState, StatusReport } from "../../app/status/status.ts";
+import type { DatabaseState } from "../../app/status/source_status.ts";
+import type { StatusReport } from "../../app/status/status.ts";
 import { copyable, escapeControls } from "../../core/text.ts";
 import { byFilter, type Fix } from "../../diagnostics/fixes.ts";
 import { needsAttention, type Problem, problemKey } from "../../diagnostics/problems.ts";

@@ -6,7 +6,7 @@ import type { Context } from "../../app/context.ts";
 import type { Source } from "../../app/database/databases.ts";
 import { clockAheadS } from "../../app/database/database_clock.ts";
 import { openOptions, type OpenSource, type Unopened, withStore } from "../../app/database/open.ts";
-import { unmounted } from "../../app/status/status.ts";
+import { unmounted } from "../../app/status/source_status.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { isConnectionUrl } from "../../core/text.ts";
 import type { CommonViewFields } from "../shapes.ts";

@@ -1,10 +1,7 @@
 /** The screens of `status` that would take a full disk, another user or a server to be seen. */
 import { expect, test } from "bun:test";
-import type {
-  DatabaseState,
-  StatusReport,
-  SourceStatus,
-} from "../../../../src/app/status/status.ts";
+import type { DatabaseState, SourceStatus } from "../../../../src/app/status/source_status.ts";
+import type { StatusReport } from "../../../../src/app/status/status.ts";
 import type { Terminal } from "../../../../src/cli/terminal/io.ts";
 import { problemLines } from "../../../../src/cli/screens/problem_text.ts";
 import { statusScreen } from "../../../../src/cli/screens/status.ts";

@@ -7,18 +7,8 @@
  * transaction if there is one.
  * @module
  */
-import type { Database } from "./library/database.js";
-import type { Answer } from "./core/dispatch.js";
-import type { EnqueueRequest } from "./core/request.js";
-import { type ClaimedAnswer, type ClaimOptions } from "./library/sqlite_only/claim.js";
-import { type ListFilter } from "./library/filter.js";
-import { type Id } from "./library/arguments.js";
-import type { Delays, StoredMessage } from "./library/api.js";
-import { type RevivalOptions } from "./library/revive.js";
-import type { AckOutcome } from "./store/operations.js";
-import { type Listed } from "./store/view.js";
 export type * from "./library/api.js";
-export { type AsyncTransaction, SQLITE_TABLES, type SyncTransaction } from "./library/database.js";
+export { type AsyncTransaction, type Database, SQLITE_TABLES, type SyncTransaction, } from "./library/database.js";
 export { type ClientTenant, type ClientWorker, OutboxClient } from "./library/client.js";
 export type { CountFilter, KindCounts } from "./library/count.js";
 export { createOutbox } from "./library/outbox.js";
@@ -35,86 +25,23 @@ export { webhook } from "./library/webhook.js";
 export type { WebhookTarget } from "./transport/webhook.js";
 export { Permanent, RetryAfter, type RetryAfterOptions, Snooze, } from "./transport/handler_errors.js";
 export { type ErrorKind, type ErrorKind as Trouble, OutboxError } from "./core/errors.js";
-export { deliver, type DeliverOptions, type Delivery, type Handler, type HandlerInput, } from "./library/sqlite_only/deliver.js";
-export { cancel, type OperatorOptions, purge, type PurgeOptions, retry, type RetryOptions, } from "./library/sqlite_only/change.js";
-export * as inbox from "./library/sqlite_only/inbox.js";
-export type { Begun, InboxClaim } from "./library/sqlite_only/inbox.js";
 export type { Answer, Dispatch, Transition } from "./core/dispatch.js";
 export type { About as ErrorAbout, OutboxErrorOptions } from "./core/errors.js";
 export type { Refusal } from "./store/delivery.js";
 export type { AckOutcome, OperatorOutcome, Resumed } from "./store/operations.js";
 export type { Hold, Lag, Listed, Metrics } from "./store/view.js";
 export type { Status } from "./core/lifecycle.js";
-export type { Claim, ClaimedAnswer, ClaimOptions } from "./library/sqlite_only/claim.js";
 export type { Changed, ChangeFilter, Filter, ListFilter } from "./library/filter.js";
-export type { Database, EnqueueRequest, Id, RevivalOptions };
-/**
- * SQLite only. Adds the outbox tables to a database that does not have them, and brings older ones
- * up to date. Restores views, triggers and indexes that a schema tool dropped. If every table was
- * dropped, it recreates them and emits the process warning OUTBOX_TABLES_LOST. Call it at every
- * start.
- * @throws OutboxError `no` if another table has the name of one of ours, `io` if only some of our
- *   tables are left
- * @example install(new Database("shop.db"))
- */
-export declare function install(db: Database): void;
-/**
- * SQLite only. Enqueues one message. If its dedup key is known already, returns the existing
- * message instead (docs/internals/decisions.md#enqueue), unless `on_duplicate` or
- * `dedup_window_seconds` says otherwise. `max_attempts` is 8 by default.
- *
- * A request that names no tenant, user, roles or correlation id takes all four from the variables
- * OUTBOX_TENANT_ID, OUTBOX_USER_ID, OUTBOX_USER_ROLES and OUTBOX_CORRELATION_ID. A command gets
- * these with its message. If it starts a long-lived program, that program should unset them.
- *
- * With `claim`, the program also claims the message, and calls `deliver` after the commit. If the
- * message could not be claimed, `claim` is null and `refusal` says why. A new message then waits
- * for a runner.
- * @throws OutboxError `data` if the request is invalid, `no` if the tables are missing, `busy` if
- *   the database is locked
- * @example enqueue(db, { kind: "order_paid", deliver_to: "billing", body: { order: 7 } }).id
- * @example const { claim, refusal } = enqueue(db, request, { claim: true })
- */
-export declare function enqueue(db: Database, request: EnqueueRequest & Delays): Answer;
-export declare function enqueue(db: Database, request: EnqueueRequest & Delays, options: ClaimOptions): ClaimedAnswer;
-/**
- * SQLite only. Enqueues one `revival_ping` for each seat, all or none
- * (docs/internals/decisions.md#heartbeats). A second call with the same seat and reset returns the
- * existing message.
- * @returns one answer for each seat, in the given order
- * @throws OutboxError as `enqueue`
- * @example revive(db, ["seat-1", "seat-2"], { reset_epoch: 1767225600 }).map((answer) => answer.id)
- */
-export declare function revive(db: Database, seats: readonly string[], options: RevivalOptions): Answer[];
-/**
- * SQLite only. Records that the consumer has received the message
- * (docs/internals/decisions.md#acknowledgement). A second call with the right token returns
- * `already_acked`.
- * @throws OutboxError `data` if the token is not a string, `no` if the tables are missing, `busy`
- *   if the database is locked
- * @example ack(db, id, token) === "acked"
- */
-export declare function ack(db: Database, id: Id, token: string): AckOutcome;
-/**
- * SQLite only. Returns one message with its envelope (`payload`, JSON text), its parsed `body` and
- * its tokens; null if there is none.
- * @throws OutboxError `no` if the tables are missing
- * @example get(db, 417)?.status
- */
-export declare function get(db: Database, id: Id): StoredMessage | null;
-/**
- * SQLite only. Lists messages in the order of their commits, newest first by default. Rows have no
- * payload and no tokens.
- * @throws OutboxError `data` if a filter is unknown, invalid or an empty list, `no` if the tables
- *   are missing
- * @example list(db, { status: "dead_letter", limit: 10 })
- */
-export declare function list(db: Database, filter?: ListFilter): Listed[];
-/**
- * SQLite only. Counts the messages that are pending or claimed
- * (docs/internals/decisions.md#counters). It reads a counter, so it takes microseconds for any
- * number of rows. Inside a transaction, it includes that transaction's changes.
- * @throws OutboxError `no` if the tables are missing
- * @example if (countPending(db) > 1_000) throw new Error("nobody drains the outbox");
- */
-export declare function countPending(db: Database): number;
+export type { EnqueueRequest } from "./core/request.js";
+export type { Id } from "./library/arguments.js";
+export type { OperatorOptions, RetryOptions } from "./library/change_options.js";
+export type { RevivalOptions } from "./library/revive.js";
+export { install } from "./library/sqlite_only/install.js";
+export { enqueue, revive } from "./library/sqlite_only/enqueue.js";
+export { ack } from "./library/sqlite_only/ack.js";
+export { countPending, get, list } from "./library/sqlite_only/read.js";
+export { deliver, type DeliverOptions, type Delivery, type Handler, type HandlerInput, } from "./library/sqlite_only/deliver.js";
+export { cancel, purge, type PurgeOptions, retry } from "./library/sqlite_only/change.js";
+export * as inbox from "./library/sqlite_only/inbox.js";
+export type { Begun, InboxClaim } from "./library/sqlite_only/inbox.js";
+export type { Claim, ClaimedAnswer, ClaimOptions } from "./library/sqlite_only/claim.js";

@@ -5,7 +5,7 @@ import type { Begun, InboxClaim } from "../store/inbox.ts";
 import type { AckOutcome, OperatorOutcome, Resumed } from "../store/operations.ts";
 import type { Metrics, Hold, Listed } from "../store/view.ts";
 import type { Id } from "./arguments.ts";
-import type { OperatorOptions } from "./sqlite_only/change.ts";
+import type { OperatorOptions } from "./change_options.ts";
 import type { AsyncTransaction, SyncTransaction } from "./database.ts";
 import type { Changed, Filter, ListFilter } from "./filter.ts";
 

@@ -35,7 +35,7 @@ import type { Id } from "./arguments.ts";
 import { type Attempt, attempts } from "./attempts.ts";
 import { within } from "./backend.ts";
 import { cancelByKey, JOIN } from "./cancel_by_key.ts";
-import type { OperatorOptions } from "./sqlite_only/change.ts";
+import type { OperatorOptions } from "./change_options.ts";
 import { circuits, type OpenCircuit } from "./circuits.ts";
 import type { CountFilter, KindCounts } from "./count.ts";
 import type { AsyncTransaction, SyncTransaction } from "./database.ts";

@@ -1,19 +1,16 @@
 /** Filters as programs write them: named like the columns, each with one value or several. */
-import type { Database } from "./database.ts";
-import { matchOf, searchProblem, splitSearch } from "../app/messages/search.ts";
+import { searchProblem } from "../app/messages/search.ts";
 import {
   contradictionIn,
   FILTER_LIST,
   type Filters,
   type FilterType,
   type FilterValues,
-  hasTextFilter,
   isRepeatable,
   pendingFlagIn,
 } from "../core/filters.ts";
 import { REASONS, shortReason, STATUSES } from "../core/lifecycle.ts";
 import { hostClock } from "../platform/host.ts";
-import { type ChangeBatchOptions, toSearch } from "../store/batches.ts";
 import {
   type BulkAction,
   CHANGEABLE,
@@ -21,15 +18,17 @@ import {
   storedStatus,
   type ChangeCounts,
 } from "../store/operations.ts";
-import { changeAll } from "../store/sqlite/change.ts";
-import { list } from "../store/sqlite/read.ts";
-import type { Handle } from "../store/sqlite/sqlite.ts";
-import { asOperator } from "../store/sqlite/sync.ts";
-import { listMatching } from "../store/sqlite/text_search.ts";
-import type { Listed, PageQuery, Selection } from "../store/view.ts";
-import { bad, boolean, type Check, checkOptions, number, texts, wholeNumber } from "./arguments.ts";
-import { withSchema } from "./handle.ts";
-import { warnOfUndefined } from "./mistakes.ts";
+import type { PageQuery, Selection } from "../store/view.ts";
+import {
+  bad,
+  boolean,
+  type Check,
+  checkOptions,
+  type Id,
+  number,
+  texts,
+  wholeNumber,
+} from "./arguments.ts";
 import { duration, seconds } from "./options.ts";
 
 type OneOrMany<T> = T extends readonly (infer Each)[] ? Each | T : T;
@@ -45,6 +44,11 @@ export interface Filter extends FilterKeys {}
 
 /** Selects the messages to change. An empty filter is refused; `{ all: true }` selects all. */
 export type ChangeFilter = (Filter & { readonly all?: undefined }) | { readonly all: true };
+
+/** An array or null is not a filter. It is treated as an ID, which `refOf` then refuses. */
+export function isFilter(which: Id | ChangeFilter): which is ChangeFilter {
+  return typeof which === "object" && which !== null && !Array.isArray(which);
+}
 
 /** The result of a change by filter. */
 export interface Changed {
@@ -145,51 +149,6 @@ function selectionOf({ due_before: due, ...rest }: Filter, now: number): Selecti
     `${name.replace("-", "_")} cannot be combined with ${other.join(" ").trim()}: no message can match both`,
     "remove one",
   );
-}
-
-/** @internal Lists a page in the caller's transaction, with or without text filters. */
-export function listBy(db: Handle, page: PageQuery): Listed[] {
-  if (!hasTextFilter(page.selection)) return list(db, page, hostClock.now());
-  const search = splitSearch(page.selection);
-  return listMatching(
-    db,
-    { ...page, ...search },
-    hostClock.now(),
-    (content) => matchOf(content, search) !== null,
-  );
-}
-
-export interface ChangeOptions {
-  readonly actor?: string | undefined;
-  readonly dry_run?: boolean | undefined;
-}
-
-/**
- * Changes all that match, oldest first, in the caller's transaction or one of its own.
- * @throws OutboxError as `retry`
- */
-export function changeBy(
-  db: Database,
-  filter: ChangeFilter,
-  change: BulkAction,
-  options: ChangeOptions,
-): Changed {
-  const selection = selectionToChange(filter, change.verb);
-  const { actor = "library", dry_run: dryRun = false } = options;
-
-  return withSchema(db, (db) => {
-    warnOfUndefined(db, change.verb, filter);
-    let options: ChangeBatchOptions = { change, selection, actor, dryRun };
-    if (hasTextFilter(selection)) {
-      const wanted = toSearch(options);
-      const rows = listBy(db, { selection: wanted, limit: 0, oldestFirst: true, after: null });
-      options = { ...options, matches: rows.map(({ seq }) => seq) };
-    }
-
-    return changedOf(
-      asOperator(db, hostClock, () => changeAll(db, options, hostClock.now()), dryRun),
-    );
-  });
 }
 
 /** @throws OutboxError `data` if the filter is empty, invalid or unsuitable for the change */

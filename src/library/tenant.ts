@@ -5,7 +5,7 @@ import { textProblem } from "../core/text.ts";
 import type { CountMessages } from "./admin.ts";
 import type { Admin, ChangeMessages, MessageFilter } from "./api.ts";
 import { bad, hasMethods, type Id, nameOf } from "./arguments.ts";
-import { isFilter, type OperatorOptions } from "./sqlite_only/change.ts";
+import type { OperatorOptions } from "./change_options.ts";
 import { checkCountFilter, type CountFilter, type KindCounts } from "./count.ts";
 import {
   type ChangeFilter,
@@ -13,6 +13,7 @@ import {
   pageOf,
   selectionToChange,
   WITHOUT_ALERTS,
+  isFilter,
 } from "./filter.ts";
 import { refuseUndefined } from "./mistakes.ts";
 import { withoutDates } from "./options.ts";

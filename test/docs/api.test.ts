@@ -1,9 +1,12 @@
 /** Two pages cover the whole library. `npm run docs` keeps their signatures current. */
 import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
 import { OLDER_FORMS, readLibraryApi } from "../../scripts/docs/api.ts";
 import * as library from "../../src/index.ts";
 import { textOf } from "./pages.ts";
+import { ROOT } from "./reader.ts";
 
 const PAGE = textOf("docs/reference/api.md");
 const OLDER_PAGE = textOf("docs/reference/older-forms.md");
@@ -58,8 +61,9 @@ test("a table leads from each older form to its method", () => {
 });
 
 test("the comment of each function that needs SQLite begins by saying so", () => {
-  const files = ["index", "library/change", "library/deliver", "library/inbox"];
-  const declarations = files.map((file) => textOf(`types/${file}.d.ts`)).join("");
+  const folder = "types/library/sqlite_only";
+  const files = readdirSync(join(ROOT, folder));
+  const declarations = files.map((file) => textOf(`${folder}/${file}`)).join("");
   const marked = declarations
     .split("/**\n * SQLite only. ")
     .slice(1)

@@ -5,7 +5,7 @@ import type { Begun, InboxClaim } from "../store/inbox.js";
 import type { AckOutcome, OperatorOutcome, Resumed } from "../store/operations.js";
 import type { Metrics, Hold, Listed } from "../store/view.js";
 import type { Id } from "./arguments.js";
-import type { OperatorOptions } from "./sqlite_only/change.js";
+import type { OperatorOptions } from "./change_options.js";
 import type { AsyncTransaction, SyncTransaction } from "./database.js";
 import type { Changed, Filter, ListFilter } from "./filter.js";
 /** A duration with units, such as `"500ms"` or `"1h30m"`. */

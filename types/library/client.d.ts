@@ -11,7 +11,7 @@ import type { Hold, Listed, Metrics } from "../store/view.js";
 import type { DrainOptions, EnqueueOptions, Handlers, HoldFilter, KindBody, Kinds, MessageFilter, NewMessage, Outbox, OutboxDeliverOptions, OutboxHoldOptions, OutboxInbox, OutboxListFilter, OutboxOptions, OutboxResumeOptions, OutboxRetryOptions, OutboxWithDeliver, StoredMessage, WorkCounts, Worker, WorkOptions } from "./api.js";
 import type { Id } from "./arguments.js";
 import { type Attempt } from "./attempts.js";
-import type { OperatorOptions } from "./sqlite_only/change.js";
+import type { OperatorOptions } from "./change_options.js";
 import { type OpenCircuit } from "./circuits.js";
 import type { CountFilter, KindCounts } from "./count.js";
 import type { AsyncTransaction, SyncTransaction } from "./database.js";

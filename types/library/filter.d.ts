@@ -1,8 +1,7 @@
-/** Filters as programs write them: named like the columns, each with one value or several. */
-import type { Database } from "./database.js";
 import { type Filters, type FilterValues } from "../core/filters.js";
 import { type BulkAction } from "../store/operations.js";
 import type { PageQuery, Selection } from "../store/view.js";
+import { type Id } from "./arguments.js";
 type OneOrMany<T> = T extends readonly (infer Each)[] ? Each | T : T;
 type FilterKeys = {
     readonly [K in keyof Filters]?: OneOrMany<FilterValues[Filters[K]["type"]]> | (Filters[K]["type"] extends "time" ? string : never) | undefined;
@@ -16,6 +15,8 @@ export type ChangeFilter = (Filter & {
 }) | {
     readonly all: true;
 };
+/** An array or null is not a filter. It is treated as an ID, which `refOf` then refuses. */
+export declare function isFilter(which: Id | ChangeFilter): which is ChangeFilter;
 /** The result of a change by filter. */
 export interface Changed {
     readonly changed: number;
@@ -32,15 +33,6 @@ export interface Changed {
      */
     readonly unfinished?: number;
 }
-export interface ChangeOptions {
-    readonly actor?: string | undefined;
-    readonly dry_run?: boolean | undefined;
-}
-/**
- * Changes all that match, oldest first, in the caller's transaction or one of its own.
- * @throws OutboxError as `retry`
- */
-export declare function changeBy(db: Database, filter: ChangeFilter, change: BulkAction, options: ChangeOptions): Changed;
 /** @throws OutboxError `data` if the filter is empty, invalid or unsuitable for the change */
 export declare function selectionToChange(filter: ChangeFilter, verb: BulkAction["verb"], now?: number): Selection;
 /** Which messages `list` returns, and how many. */

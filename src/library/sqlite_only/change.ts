@@ -1,31 +1,24 @@
 /** Changes by an operator, for programs: retry, cancel and purge, by id or by filter. */
-import type { Database } from "../database.ts";
+import { hasTextFilter } from "../../core/filters.ts";
 import { hostClock } from "../../platform/host.ts";
-import { changeOne } from "../../store/sqlite/sync.ts";
-import { erasePurged } from "../../store/sqlite/file/erase.ts";
+import { type ChangeBatchOptions, toSearch } from "../../store/batches.ts";
 import type { BulkAction, OperatorOutcome } from "../../store/operations.ts";
-import { boolean, checkOptions, type Id, refOf, text, time } from "../arguments.ts";
+import { changeAll } from "../../store/sqlite/change.ts";
+import { erasePurged } from "../../store/sqlite/file/erase.ts";
+import { asOperator, changeOne } from "../../store/sqlite/sync.ts";
+import { checkOptions, type Id, refOf, time } from "../arguments.ts";
+import { OPERATOR_OPTIONS, type OperatorOptions, type RetryOptions } from "../change_options.ts";
+import type { Database } from "../database.ts";
+import {
+  type Changed,
+  changedOf,
+  type ChangeFilter,
+  isFilter,
+  selectionToChange,
+} from "../filter.ts";
 import { handleOf, withSchema } from "../handle.ts";
-import { changeBy, type Changed, type ChangeFilter } from "../filter.ts";
-import { warnOf1970 } from "../mistakes.ts";
-
-export interface OperatorOptions {
-  /** Who makes the change, for history and audit; `library` by default. */
-  readonly actor?: string | undefined;
-  /** Return what would happen, and change nothing. */
-  readonly dry_run?: boolean | undefined;
-  /** Also change a leased message. A command that is still running is not stopped. */
-  readonly force?: boolean | undefined;
-}
-
-export interface RetryOptions extends OperatorOptions {
-  /** When the message is due again, epoch seconds; at once by default. */
-  readonly not_before?: number | undefined;
-  /** A new expiry, epoch seconds. By default the old one stays, and must not have passed. */
-  readonly expires_at?: number | undefined;
-}
-
-export const OPERATOR_OPTIONS = { actor: text, dry_run: boolean, force: boolean };
+import { warnOf1970, warnOfUndefined } from "../mistakes.ts";
+import { listBy } from "./read.ts";
 
 /**
  * SQLite only. Sends a waiting, dead-lettered or expired message now: it becomes pending again, at
@@ -112,11 +105,6 @@ export function purge(
   return result;
 }
 
-/** An array or null is not a filter. It is treated as an ID, which `refOf` then refuses. */
-export function isFilter(which: Id | ChangeFilter): which is ChangeFilter {
-  return typeof which === "object" && which !== null && !Array.isArray(which);
-}
-
 function operate(
   db: Database,
   which: Id | ChangeFilter,
@@ -134,4 +122,32 @@ function operate(
       ? { outcome: "not_found" }
       : changeOne(db, hostClock, change.verb, ref, { ...times, actor, dryRun, force }),
   );
+}
+
+/**
+ * Changes all that match, oldest first, in the caller's transaction or one of its own.
+ * @throws OutboxError as `retry`
+ */
+function changeBy(
+  db: Database,
+  filter: ChangeFilter,
+  change: BulkAction,
+  options: OperatorOptions,
+): Changed {
+  const selection = selectionToChange(filter, change.verb);
+  const { actor = "library", dry_run: dryRun = false } = options;
+
+  return withSchema(db, (db) => {
+    warnOfUndefined(db, change.verb, filter);
+    let options: ChangeBatchOptions = { change, selection, actor, dryRun };
+    if (hasTextFilter(selection)) {
+      const wanted = toSearch(options);
+      const rows = listBy(db, { selection: wanted, limit: 0, oldestFirst: true, after: null });
+      options = { ...options, matches: rows.map(({ seq }) => seq) };
+    }
+
+    return changedOf(
+      asOperator(db, hostClock, () => changeAll(db, options, hostClock.now()), dryRun),
+    );
+  });
 }

@@ -1,27 +1,8 @@
-/** Changes by an operator, for programs: retry, cancel and purge, by id or by filter. */
-import type { Database } from "../database.js";
 import type { OperatorOutcome } from "../../store/operations.js";
 import { type Id } from "../arguments.js";
+import { type OperatorOptions, type RetryOptions } from "../change_options.js";
+import type { Database } from "../database.js";
 import { type Changed, type ChangeFilter } from "../filter.js";
-export interface OperatorOptions {
-    /** Who makes the change, for history and audit; `library` by default. */
-    readonly actor?: string | undefined;
-    /** Return what would happen, and change nothing. */
-    readonly dry_run?: boolean | undefined;
-    /** Also change a leased message. A command that is still running is not stopped. */
-    readonly force?: boolean | undefined;
-}
-export interface RetryOptions extends OperatorOptions {
-    /** When the message is due again, epoch seconds; at once by default. */
-    readonly not_before?: number | undefined;
-    /** A new expiry, epoch seconds. By default the old one stays, and must not have passed. */
-    readonly expires_at?: number | undefined;
-}
-export declare const OPERATOR_OPTIONS: {
-    actor: import("../arguments.js").Check;
-    dry_run: import("../arguments.js").Check;
-    force: import("../arguments.js").Check;
-};
 /**
  * SQLite only. Sends a waiting, dead-lettered or expired message now: it becomes pending again, at
  * attempt 0 and without its error (docs/reference/operations.md). A filter retries all matching
@@ -69,5 +50,3 @@ export interface PurgeOptions extends OperatorOptions {
  */
 export declare function purge(db: Database, id: Id, options?: PurgeOptions): OperatorOutcome;
 export declare function purge(db: Database, filter: ChangeFilter, options?: PurgeOptions): Changed;
-/** An array or null is not a filter. It is treated as an ID, which `refOf` then refuses. */
-export declare function isFilter(which: Id | ChangeFilter): which is ChangeFilter;

@@ -100,8 +100,18 @@ export const FILTER_LIST = Object.entries(FILTERS).map(([key, filter]) => {
   return { ...filter, key, field } as FilterDefinition;
 });
 
+const IS_REPEATABLE: Readonly<Record<FilterType, boolean>> = {
+  column: true,
+  strings: true,
+  statuses: true,
+  reasons: true,
+  time: false,
+  text: false,
+  switch: false,
+};
+
 export function isRepeatable(type: FilterType): boolean {
-  return type !== "time" && type !== "text" && type !== "switch";
+  return IS_REPEATABLE[type];
 }
 
 /** Returns the filters that are set, in the order of the table. An empty list sets no filter. */

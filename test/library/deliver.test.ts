@@ -32,6 +32,29 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(stored.map(({ status }) => status)).toEqual(["delivered", "pending", "pending"]);
   });
 
+  test("deliver leaves a held message alone until its hold ends", async () => {
+    await using app = await application(engine);
+    const outbox = app.outbox({ receipt: {} });
+    await outbox.hold({ deliver_to: "held" });
+    const answers = await outbox.enqueueMany(app.db, [
+      { kind: "receipt", body: { order: 5 }, deliver_to: "held" },
+      { kind: "receipt", body: { order: 6 }, deliver_to: "free" },
+    ]);
+
+    const handled: unknown[] = [];
+    const handlers = { receipt: ({ body }: Message) => handled.push(body) };
+    const counts = await outbox.deliver(answers, handlers);
+    expect(counts).toEqual({ ...NOTHING, attempted: 1, delivered: 1 });
+    expect(handled).toEqual([{ order: 6 }]);
+    expect(await outbox.list({ deliver_to: "held" })).toMatchObject([
+      { status: "pending", attempt: 0 },
+    ]);
+
+    await outbox.resume({ deliver_to: "held" });
+    await outbox.deliver(answers, handlers);
+    expect(handled).toEqual([{ order: 6 }, { order: 5 }]);
+  });
+
   test("a handler that throws is a failed attempt, which deliver leaves to a drain", async () => {
     await using app = await application(engine);
     const outbox = app.outbox({ receipt: { backoff: { base: "0" } } });

@@ -6,25 +6,15 @@ import { RECIPES } from "../../src/settings/recipes.ts";
 import { Workstation } from "../support/workstation.ts";
 import { Receiver } from "./receiver.ts";
 import { recipeOf } from "./recipe.ts";
-import { type ServiceName, SERVICES } from "./services.ts";
+import { sampleOf, standInOf } from "./services.ts";
 
 setDefaultTimeout(60_000);
 
-/** The path as the service's page gives it, and the further values. */
-const GIVEN: Readonly<Record<string, readonly [path: string, stdin?: string]>> = {
-  ntfy: ["/TOPIC"],
-  slack: ["/services/T0/B0/TOKEN"],
-  discord: ["/api/webhooks/1/TOKEN"],
-  teams: ["/workflows/1/triggers/manual/paths/invoke?api-version=1&sp=%2Ftriggers&sig=TOKEN"],
-  telegram: ["/botTOKEN", "-100123"],
-  pushover: ["/1/messages.json", "TOKEN\\nUSER"],
-};
-
 describe.concurrent.each(RECIPES)("$name", ({ name, title }) => {
   test("two commands deliver a titled message with the manual's recipe", async () => {
-    using receiver = new Receiver(SERVICES[title as ServiceName]);
+    using receiver = new Receiver(standInOf(title));
     using home = new Workstation();
-    const [path, stdin = ""] = GIVEN[name] ?? [];
+    const { path, stdin = "", to } = sampleOf(name);
     const connect = `printf -- '${stdin}' | outbox config route ${name} '${receiver.origin}${path}'`;
     const stderr = name === "ntfy" ? expect.stringMatching(/^outbox: TOPIC is .*\n$/) : "";
     expect(await home.sh(connect)).toMatchObject({ code: 0, stderr });
@@ -33,7 +23,7 @@ describe.concurrent.each(RECIPES)("$name", ({ name, title }) => {
     expect(await home.sh(send)).toMatchObject({ code: 0, stderr: "" });
     const [post] = receiver.posts;
     expect(`${post?.title ?? ""} ${post?.text}`).toMatch(/Backup.* disk full/);
-    expect(post?.to).toBe(name === "telegram" ? "-100123" : undefined);
+    expect(post?.to).toBe(to);
     if (name === "discord") expect(receiver.calls[0]?.url.href).toMatch(/\/v10\/.*\?wait=true$/);
     const written = parse(readFileSync(home.settingsFile, "utf8"));
     expect(written).toMatchObject(parse(recipeOf(title).yaml));

@@ -31,6 +31,8 @@ export interface Service {
   hasToken(call: Call): boolean;
   badToken(): Response;
   rateLimited(seconds: number, call: Call): Response;
+  /** Set if the reply of `rateLimited` does not say how long to wait. */
+  readonly namesNoWait?: true;
   /** Returns a response if the service refuses the request. */
   accept(call: Call): Post | Response;
 }

@@ -4,7 +4,7 @@ import { Workstation } from "../support/workstation.ts";
 import { blocksOf } from "../docs/markdown.ts";
 import { Receiver } from "./receiver.ts";
 import { deliver, edited, follow, type Recipe, recipeOf, sectionOf } from "./recipe.ts";
-import { type ServiceName, SERVICES } from "./services.ts";
+import { type ServiceName, SERVICES, standInOf } from "./services.ts";
 
 setDefaultTimeout(60_000);
 
@@ -71,8 +71,11 @@ const MARKUP = '@everyone <!channel> @room *a* <b>"é"</b> \\ {id} ${A} a&b=c+d%
 const LONG = ["a", '"', "日", "😀", "\u001b"].map((c) => ({ text: `»${c.repeat(70_000)}` }));
 
 test("every recipe in the list has a receiver", () => {
-  const linked = sectionOf("Recipes");
-  expect([...linked.matchAll(/^\| \[(.+?)\]/gm)].map(([, name]) => name)).toEqual(NAMES);
+  const rows = sectionOf("Recipes").matchAll(/^\| \[(.+?)\]/gm);
+  const listed = Array.from(rows, ([, title = ""]) => title);
+  for (const title of listed) standInOf(title);
+  const fix = "give each stand-in one row under Recipes in docs/reference/http.md";
+  expect(listed.toSorted(), fix).toEqual(NAMES.toSorted());
 });
 
 describe.each(NAMES)("%s", (name) => {
@@ -131,12 +134,13 @@ describe.each(NAMES)("%s", (name) => {
     const recipe = isSlow ? edited(recipeOf(name), /pace: \w+/) : recipeOf(name);
     using trial = await Trial.of(name, recipe);
     trial.receiver.limitNextFor = 60;
-    if (["ntfy", "Microsoft Teams", "Pushover", "PagerDuty"].includes(name)) {
-      // These name no time, so the same run tries again after a short pause.
+    if (SERVICES[name].namesNoWait) {
+      // The same run tries again after a short pause.
       expect(await trial.send(HI)).toEqual(["delivered"]);
     } else {
-      expect(await trial.send(HI)).toEqual(["pending"]);
-      expect(trial.pause()).toBe(60);
+      const fix = `if the 429 of "${name}" names no wait, set namesNoWait in test/recipes/services.ts`;
+      expect(await trial.send(HI), fix).toEqual(["pending"]);
+      expect(trial.pause(), fix).toBe(60);
       expect(await trial.retry()).toEqual(["delivered"]);
     }
     expect([trial.receiver.calls.length, trial.texts().length]).toEqual([2, 1]);

@@ -129,6 +129,7 @@ const ntfy: Service = {
   hasToken: ({ url }) => url.pathname === "/TOPIC",
   badToken: () => reply(403, { code: 40_301, error: "forbidden" }),
   rateLimited: () => reply(429, { code: 42_901, error: "limit reached: too many requests" }),
+  namesNoWait: true,
   accept({ body, headers }) {
     if (Buffer.byteLength(body) >= 4_096)
       return reply(400, { code: 40_014, error: "invalid request: attachments not allowed" });
@@ -172,6 +173,7 @@ const teams: Service = {
   badToken: () => reply(401, { error: { code: "AuthorizationFailed" } }),
   // "Create Incoming Webhooks": four requests a second. It promises no Retry-After.
   rateLimited: () => reply(429, { error: { code: "TooManyRequests" } }),
+  namesNoWait: true,
   // The same page: 28 KB for the whole message. The workflow runs, and fails, after the reply.
   accept({ body, fields }) {
     const accepted = reply(202, "");
@@ -217,6 +219,7 @@ const pushover: Service = {
   hasToken: (call) => field(call, "token") === "TOKEN",
   badToken: () => reply(400, { status: 0, token: "invalid", errors: ["token is invalid"] }),
   rateLimited: () => reply(429, { status: 0, errors: ["message limit reached"] }),
+  namesNoWait: true,
   accept(call) {
     const form = { user: v.literal("USER"), message: text(1_024), title: v.optional(text(250)) };
     if (!v.is(v.object(form), call.fields)) return reply(400, { status: 0, errors: ["invalid"] });
@@ -244,6 +247,7 @@ const pagerduty: Service = {
   // "Events API v2 Overview" lists 202, 400 and 429, and limits a payload to 512 KB.
   badToken: () => reply(400, "Invalid routing key"),
   rateLimited: () => reply(429, "Request Limit Exceeded"),
+  namesNoWait: true,
   accept({ body, fields }) {
     if (Buffer.byteLength(body) > 512_000 || !v.is(PAGERDUTY_EVENT, fields))
       return reply(400, { status: "invalid event", message: "Event object is invalid" });
@@ -277,7 +281,7 @@ const resend: Service = {
   },
 };
 
-/** The keys are the headings of the recipes. */
+/** The keys are the headings of the recipes, in any order. */
 export const SERVICES = {
   Slack: slack,
   "Slack Web API": slackWebApi,
@@ -292,3 +296,39 @@ export const SERVICES = {
 } as const;
 
 export type ServiceName = keyof typeof SERVICES;
+
+/** What the tests give to `config route` for one service, and what they expect of the route. */
+interface Sample {
+  /** The path of the URL, as the service's page gives it. */
+  readonly path: string;
+  /** The further values, one per line. */
+  readonly stdin?: string;
+  /** The chat that the service must see, if the values name one. */
+  readonly to?: string;
+  /** The route's `pace`, or 0 if it has none. */
+  readonly paceMs: number;
+}
+
+/** The keys are the names that `config route` takes, in any order. */
+export const SAMPLES: Readonly<Record<string, Sample>> = {
+  discord: { path: "/api/webhooks/1/TOKEN", paceMs: 0 },
+  ntfy: { path: "/TOPIC", paceMs: 5_000 },
+  pushover: { path: "/1/messages.json", stdin: "TOKEN\nUSER", paceMs: 0 },
+  slack: { path: "/services/T0/B0/TOKEN", paceMs: 1_000 },
+  teams: {
+    path: "/workflows/1/triggers/manual/paths/invoke?api-version=1&sp=%2Ftriggers&sig=TOKEN",
+    paceMs: 12_000,
+  },
+  telegram: { path: "/botTOKEN", stdin: "-100123", to: "-100123", paceMs: 1_000 },
+};
+
+export function standInOf(title: string): Service {
+  if (title in SERVICES) return SERVICES[title as ServiceName];
+  throw new Error(`add a stand-in for "${title}" to SERVICES in test/recipes/services.ts`);
+}
+
+export function sampleOf(name: string): Sample {
+  const sample = SAMPLES[name];
+  if (sample !== undefined) return sample;
+  throw new Error(`add an entry for "${name}" to SAMPLES in test/recipes/services.ts`);
+}

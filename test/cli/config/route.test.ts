@@ -16,12 +16,15 @@ import {
 import { withFilesSaved } from "../../../src/app/setup/secret_files.ts";
 import { hostClock } from "../../../src/platform/host.ts";
 import { loadSettings } from "../../../src/settings/mistakes.ts";
+import { RECIPES } from "../../../src/settings/recipes.ts";
 import { hasExampleRoute } from "../../../src/settings/skeleton.ts";
+import { sampleOf, SAMPLES } from "../../recipes/services.ts";
 import { inProcess } from "../../support/in_process.ts";
 import { rareTest } from "../../support/matrix.ts";
 import { sh, Workstation } from "../../support/workstation.ts";
 
 const LOCK = `${import.meta.dir}/../../../src/app/setup/settings_lock.ts`;
+const NAMES = RECIPES.map(({ name }) => name);
 const NTFY = "config route ntfy https://ntfy.example/SECRET";
 /** What `config check` says of a first setup, whose alerts share its only route. */
 const CHECKED = /^\S+: ok\n.*alerts are sent to your only URL.*$/;
@@ -38,9 +41,10 @@ test("without arguments, it lists the services and what each needs", async () =>
   using home = new Workstation();
   expect(await home.runLine("config route")).toMatch(/^telegram +bot token, then chat ID$/m);
   const listed = await home.jsonInProcess(["config", "route"]);
-  expect(listed.map(({ service }) => service).join()).toBe(
-    "ntfy,slack,discord,teams,telegram,pushover",
-  );
+  expect(listed.map(({ service }) => service)).toEqual(NAMES);
+  // Each service has a sample, and none has been dropped from the recipes.
+  for (const name of NAMES) sampleOf(name);
+  expect(NAMES.toSorted()).toEqual(Object.keys(SAMPLES).toSorted());
   expect(readdirSync(home.home)).toEqual([]);
 });
 
@@ -138,7 +142,7 @@ rareTest.each([
   ["telegram 1:SECRET", "1:SECRET\n5\n", 2, "needs the chat ID, but stdin has 2 lines"],
   ["pushover SECRET", "", 65, "give the token and the key"],
   ["slack", "", 2, "pass one value per line"],
-  ["https://a.example/SECRET", "", 2, "unknown SERVICE [hidden]; use one of ntfy"],
+  ["https://a.example/SECRET", "", 2, `unknown SERVICE [hidden]; use one of ${NAMES.join(", ")}`],
   ["slak https://a.example/SECRET", "", 2, "did you mean slack?"],
   ["slack https://a.example/SECRET --frce", "", 2, "did you mean --force?"],
   ["telegram 1:SECRET 2:SECRET", "", 2, "unexpected argument [hidden]"],

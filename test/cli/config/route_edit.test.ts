@@ -6,6 +6,7 @@ import { loadSettings } from "../../../src/settings/mistakes.ts";
 import { RECIPES } from "../../../src/settings/recipes.ts";
 import { hasExampleRoute, skeleton } from "../../../src/settings/skeleton.ts";
 import { initSettings } from "../../compatibility/init_settings.ts";
+import { sampleOf } from "../../recipes/services.ts";
 import { matrix, rareTest } from "../../support/matrix.ts";
 import { sh, Workstation } from "../../support/workstation.ts";
 
@@ -76,8 +77,10 @@ rareTest.each(matrix(4, CASES))("$name, $layout", async ({ text: plain, layout }
   await connect(home, "pushover", "--force");
   const after = settingsOf(home);
   expect(after.dispatch).toMatchObject({ pace: 0, per_destination: 2 });
-  const paces = RECIPES.map(({ name }) => after.dispatch.routes.get(name)?.pace ?? 0);
-  expect(paces).toEqual([5_000, 1_000, 0, 12_000, 1_000, 0]);
+  for (const { name } of RECIPES) {
+    const pace = after.dispatch.routes.get(name)?.pace ?? 0;
+    expect(pace, `the pace of ${name}`).toBe(sampleOf(name).paceMs);
+  }
   expect(await pingValues(home)).toEqual(pings);
   const alerts = {
     ...before.alerts,

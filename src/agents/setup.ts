@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { ALERT_KIND } from "../core/alert.ts";
 import { OutboxError } from "../core/errors.ts";
-import { RECOMMENDED_WAKE_TEXT, RECOMMENDED_WATCH_ALERTS } from "../core/revival.ts";
+import { RECOMMENDED_WAKE_TEXT, RECOMMENDED_WATCH_ALERTS, REVIVAL_KIND } from "../core/revival.ts";
 import { quoted } from "../core/text.ts";
 import { filesBy } from "../platform/files.ts";
 import { exposureOf, follow } from "../platform/trust.ts";
@@ -171,19 +171,19 @@ async function addToSettings(
 function addRoute(context: WithFile, script: string): boolean {
   const { dispatch } = loadSettings(context).settings;
   const { routes } = dispatch;
-  if (routes.get("revival_ping")?.notify_template?.[0] === script) return false;
+  if (routes.get(REVIVAL_KIND)?.notify_template?.[0] === script) return false;
 
   const file = trustedFile(context.config, context.uid);
   const byHand = `nothing was changed; ${BY_HAND}`;
-  if (routes.has("revival_ping"))
-    throw new OutboxError("no", `${file} already has a route for revival_ping`, byHand);
+  if (routes.has(REVIVAL_KIND))
+    throw new OutboxError("no", `${file} already has a route for ${REVIVAL_KIND}`, byHand);
 
-  const path = ["dispatch", "routes", "revival_ping"];
+  const path = ["dispatch", "routes", REVIVAL_KIND];
   const lines = routeLines(script, context, dispatch);
   const isAdded = addSettings(context, [[path, lines.join("\n")]], (settings) => {
     const others = new Map(settings.dispatch.routes);
     return (
-      others.delete("revival_ping") && {
+      others.delete(REVIVAL_KIND) && {
         ...settings,
         dispatch: { ...settings.dispatch, routes: others },
       }
@@ -362,7 +362,7 @@ function routeLines(
 }
 
 function routesText(lines: readonly string[]): string {
-  return ["\nrevival_ping:", ...lines].join("\n  ");
+  return [`\n${REVIVAL_KIND}:`, ...lines].join("\n  ");
 }
 
 function tmuxSettings(script: string, context: Context): Map<string, string> {
@@ -389,7 +389,7 @@ async function missingFrom(
   const { dispatch, alerts, run } = settings;
   const isSet: Readonly<Record<string, boolean>> = {
     "dispatch.catch_up": dispatch.catch_up,
-    "dispatch.routes": dispatch.routes.get("revival_ping")?.notify_template?.[0] === script,
+    "dispatch.routes": dispatch.routes.get(REVIVAL_KIND)?.notify_template?.[0] === script,
     "run.watch_agents": run.watch_agents,
     "run.watch_errors": run.watch_errors !== undefined,
     "run.wake_text": run.wake_text !== undefined,

@@ -6,6 +6,7 @@ import { deadLetterReason, shortReason } from "./lifecycle.ts";
 import type { MessageOrigin } from "./origin.ts";
 import { commandFor, commandIn, type Naming, refOf } from "./ref.ts";
 import { type AttemptLimit, type CheckedRequest, checkRequest, DEFAULT_LIMITS } from "./request.ts";
+import { REVIVAL_KIND } from "./revival.ts";
 import { isJobKey } from "./stored_text.ts";
 import { firstLine } from "./text.ts";
 
@@ -58,7 +59,7 @@ export function alertEventOf({ reason_code: reason }: AlertSubject): AlertEvent 
 
 /** Whether the expiry of this message needs attention: it is a revival ping, or it was tried. */
 export function isMissed(row: Pick<Dispatch, "kind" | "attempt" | "last_error">): boolean {
-  return row.kind === "revival_ping" || row.attempt > 0 || row.last_error !== null;
+  return row.kind === REVIVAL_KIND || row.attempt > 0 || row.last_error !== null;
 }
 
 /**

@@ -2,6 +2,7 @@
 import type { Dispatch } from "../core/dispatch.ts";
 import { deadLetterReason } from "../core/lifecycle.ts";
 import { refOf } from "../core/ref.ts";
+import { REVIVAL_KIND } from "../core/revival.ts";
 import { inLocalTime, lasting, type View } from "./causes.ts";
 import {
   expiryFor,
@@ -229,7 +230,7 @@ export function lossProblems(
  * only the newest does, because one ping is enough to wake the agent.
  */
 export function toRetry({ messages, seq }: Missed): Lost[] {
-  return messages.filter((it) => isCurrent(it) && (it.kind !== "revival_ping" || it.seq === seq));
+  return messages.filter((it) => isCurrent(it) && (it.kind !== REVIVAL_KIND || it.seq === seq));
 }
 
 function groupProblem(group: Missed, isLowerBound: boolean, view: ExplainContext): Problem {
@@ -284,7 +285,7 @@ function retriesOf(group: Missed, losses: LostMessages, view: View): Fix[] {
 
   const labels = ["Retry the newest", (message: string) => `Retry ${message}`] as const;
   const newest = fixForMessage(labels, "retry", seq, view.naming, expiry);
-  if (kind === "revival_ping") return [newest];
+  if (kind === REVIVAL_KIND) return [newest];
 
   // Do not offer the newest message alone if it would overtake an earlier loss of its ordering key.
   const key = messages.find((it) => it.seq === seq)?.ordering_key ?? null;

@@ -10,10 +10,10 @@ import { checkCountFilter, type CountFilter, type KindCounts } from "./count.ts"
 import {
   type ChangeFilter,
   type Filter,
+  isFilter,
   pageOf,
   selectionToChange,
   WITHOUT_ALERTS,
-  isFilter,
 } from "./filter.ts";
 import { refuseUndefined } from "./mistakes.ts";
 import { withoutDates } from "./options.ts";

@@ -2,6 +2,7 @@
 import { ALERT_KIND } from "../core/alert.ts";
 import { sentFields, undeliverable } from "../core/http.ts";
 import { fieldOf, isText } from "../core/http_text.ts";
+import { REVIVAL_KIND } from "../core/revival.ts";
 import { type Placeholder, placeholdersIn } from "../core/template.ts";
 import { nearest } from "../core/text.ts";
 import { readDocument } from "./document.ts";
@@ -107,7 +108,7 @@ function aboutDays(cron: string): string[] {
 
 /** The kinds that outbox itself enqueues, and what for. */
 const BUILT_IN_KINDS: ReadonlyMap<string, string> = new Map([
-  ["revival_ping", "the pings of outbox revive"],
+  [REVIVAL_KIND, "the pings of outbox revive"],
   [ALERT_KIND, "alerts"],
 ]);
 
@@ -115,7 +116,7 @@ const BUILT_IN_KINDS: ReadonlyMap<string, string> = new Map([
 function aboutBuiltInKinds({ settings: { dispatch } }: Loaded, lineOf: LineOf): SettingsWarning[] {
   return [...dispatch.routes.keys()].flatMap((kind) => {
     const meant = /^reviv(?:e|al)s?(?:.?pings?)?$/i.test(kind)
-      ? "revival_ping"
+      ? REVIVAL_KIND
       : nearest(kind, BUILT_IN_KINDS.keys());
     // `nearest` also matches prefixes, but a short one such as `dead` or `rev` is not a typo.
     if (meant === null || dispatch.routes.has(meant) || kind.length < meant.length / 2) return [];

@@ -1,5 +1,6 @@
 /** The query by which the watcher of agents finds its pings. */
 import type { Dispatch } from "../core/dispatch.ts";
+import { REVIVAL_KIND } from "../core/revival.ts";
 import type { Sql, Work } from "./sql.ts";
 
 export type PendingPing = Pick<Dispatch, "id" | "payload">;
@@ -8,7 +9,7 @@ export type PendingPing = Pick<Dispatch, "id" | "payload">;
 export function* pendingPings(db: Sql, word: string): Work<readonly PendingPing[]> {
   return yield* db.all<PendingPing>(
     `SELECT id, payload FROM ${db.by("dispatch_pings")}
-     WHERE kind = 'revival_ping' AND status IN ('pending', 'delivering')
+     WHERE kind = '${REVIVAL_KIND}' AND status IN ('pending', 'delivering')
        AND status <> 'delivering' AND payload LIKE $pattern`,
     { pattern: `%${word}%` },
   );

@@ -2,6 +2,7 @@
 import type { Answer } from "../../core/dispatch.ts";
 import { undeliverable } from "../../core/http.ts";
 import { type CheckedRequest, duplicateWarnings, lifetimeS } from "../../core/request.ts";
+import { REVIVAL_KIND } from "../../core/revival.ts";
 import { ELEMENT_LIMIT, overlongElement } from "../../core/template.ts";
 import { policyFor, type Settings } from "../../settings/settings.ts";
 import { type Audit, type Ending, type EnqueueStore, type StoreDeps } from "../../store/entry.ts";
@@ -113,7 +114,7 @@ export function enqueueWarnings(
     const answer = answers[at];
     if (answer === undefined) return [];
     // The body of a script's heartbeat differs in every repeat, and cron would mail each warning.
-    const comparesBody = isHinted && request.kind !== "revival_ping";
+    const comparesBody = isHinted && request.kind !== REVIVAL_KIND;
     return answer.outcome === "created"
       ? createdWarnings(settings, request, now, isHinted)
       : duplicateWarnings(request, answer, comparesBody);

@@ -1,5 +1,6 @@
 /** `outbox cancel`: marks pending messages, or those whose runner vanished, as `expired`. */
 import { defineCommand } from "citty";
+import { REVIVAL_KIND } from "../../core/revival.ts";
 import { changeHandler } from "../screens/change.ts";
 import type { Arguments } from "../args/command.ts";
 import { CHANGE_FLAGS, FILTER_HELP, IDS_OR_FILTERS, LEASE_HELP } from "../args/filters.ts";
@@ -20,7 +21,7 @@ export default defineCommand<Arguments>({
     examples: [
       { line: "outbox cancel 417", description: "Cancel one message" },
       {
-        line: "outbox cancel --kind revival_ping --dry-run",
+        line: `outbox cancel --kind ${REVIVAL_KIND} --dry-run`,
         description: "Count the heartbeats that would be cancelled",
       },
     ],

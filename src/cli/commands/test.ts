@@ -9,6 +9,7 @@ import { notUtf8 } from "../../app/values.ts";
 import { textBody } from "../../core/envelope.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { jsonLine } from "../../core/format.ts";
+import { REVIVAL_KIND } from "../../core/revival.ts";
 import type { Args } from "../args/args.ts";
 import { type Arguments, handler, valueFlag } from "../args/command.ts";
 import { contextOf } from "../args/context.ts";
@@ -36,7 +37,7 @@ export default defineCommand<Arguments>({
     examples: [
       { line: "outbox test me", description: "Test the default route" },
       {
-        line: "outbox test seat-1 --kind revival_ping",
+        line: `outbox test seat-1 --kind ${REVIVAL_KIND}`,
         description: "Test the route for one kind",
       },
       {

@@ -19,7 +19,7 @@ export const SEAT_AND_PAUSE_FAULTS: readonly Fault[] = [
   },
   {
     name: "revive --replace withdraws other kinds of message",
-    edits: [[DEDUP, "INDEXED BY dispatch_pings WHERE kind = 'revival_ping' AND", "WHERE"]],
+    edits: [[DEDUP, "INDEXED BY dispatch_pings WHERE kind = '${REVIVAL_KIND}' AND", "WHERE"]],
     theme: "seats",
     check: "revival",
     scenario: "5",

@@ -8,7 +8,7 @@
  * @module
  */
 export type * from "./library/api.js";
-export { type AsyncTransaction, type Database, SQLITE_TABLES, type SyncTransaction, } from "./library/database.js";
+export type { AsyncTransaction, Database, SyncTransaction } from "./library/database.js";
 export { type ClientTenant, type ClientWorker, OutboxClient } from "./library/client.js";
 export type { CountFilter, KindCounts } from "./library/count.js";
 export { createOutbox } from "./library/outbox.js";
@@ -34,12 +34,10 @@ export type { Status } from "./core/lifecycle.js";
 export type { Changed, ChangeFilter, Filter, ListFilter } from "./library/filter.js";
 export type { EnqueueRequest } from "./core/request.js";
 export type { Id } from "./library/arguments.js";
-export type { OperatorOptions, RetryOptions } from "./library/change_options.js";
 export type { RevivalOptions } from "./library/revive.js";
-export { install } from "./library/sqlite_only/install.js";
-export { enqueue, revive } from "./library/sqlite_only/enqueue.js";
-export { ack } from "./library/sqlite_only/ack.js";
-export { countPending, get, list } from "./library/sqlite_only/read.js";
+export { SQLITE_TABLES } from "./library/database.js";
+export { ack, enqueue, install, revive } from "./library/sqlite_only/messages.js";
+export { countPending, get, list } from "./library/sqlite_only/messages.js";
 export { deliver, type DeliverOptions, type Delivery, type Handler, type HandlerInput, } from "./library/sqlite_only/deliver.js";
 export { cancel, purge, type PurgeOptions, retry } from "./library/sqlite_only/change.js";
 export * as inbox from "./library/sqlite_only/inbox.js";

@@ -1,7 +1,7 @@
 /**
  * Writes types/, the declarations of the library for programs of other projects, whose compilers do
- * not know our settings. Run `bun scripts/build/types.ts` after a change of what `src/index.ts` exports.
- * With `--check`, it writes nothing and fails if the files are stale.
+ * not know our settings. Run `bun scripts/build/types.ts` after a change of what `src/index.ts`
+ * exports. With `--check`, it writes nothing and fails if the files are stale.
  */
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -102,9 +102,7 @@ if (import.meta.main) {
       (name) => fresh.get(name) !== found.get(name),
     );
     if (stale.length > 0) {
-      console.error(
-        `types: ${stale.join(", ")} in types/ stale; run \`bun scripts/build/types.ts\``,
-      );
+      console.error(`types: ${stale.join(", ")} in types/ stale; run \`npm run types\``);
       process.exitCode = 1;
     }
   }

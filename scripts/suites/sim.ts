@@ -1,7 +1,7 @@
 /**
- * Runs the simulation for a long time: `bun scripts/suites/sim.ts --worlds 100000 [--seed N]`. It plays
- * this many scenarios. If one fails, it shortens that one, prints it with its seed, and exits 1.
- * `--theme` selects a theme, `--only` a single check of a feature, and `--src` other sources.
+ * Runs the simulation for a long time: `bun scripts/suites/sim.ts --worlds 100000 [--seed N]`. It
+ * plays this many scenarios. If one fails, it shortens that one, prints it with its seed, and exits
+ * 1. `--theme` selects a theme, `--only` a single check of a feature, and `--src` other sources.
  */
 import { parseArgs } from "node:util";
 import { resolve } from "node:path";

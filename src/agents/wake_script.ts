@@ -1,5 +1,5 @@
 /** Writes, reads and checks the script `wake-tmux`, also that of an earlier release. */
-import type { FoundCommand } from "../app/setup/configured_commands.ts";
+import type { CommandCheck } from "../app/setup/configured_commands.ts";
 import { REVIVAL_KIND } from "../core/revival.ts";
 import { quoted } from "../core/text.ts";
 import { tryStats } from "../platform/files.ts";
@@ -72,18 +72,15 @@ export function runsPlainWake(text: string): boolean {
   );
 }
 
-/**
- * Returns the warnings of `config check` about a command that wakes agents in an unsafe way.
- * @param config the value of --config
- */
-export function wakeWarnings({ route, argv, files }: FoundCommand, config?: string): string[] {
+/** Returns the warnings of `config check` about a command that wakes agents in an unsafe way. */
+export const wakeWarnings: CommandCheck = ({ route, argv, files }, { config }) => {
   const ofFiles = files.flatMap((file) => {
     const isOfRoute = file === argv[0] && route.at(-1) === REVIVAL_KIND;
     return scriptWarning(file, isOfRoute, config) ?? [];
   });
   const isPlain = runsPlainWake(argv.join(" "));
   return isPlain ? [...ofFiles, agentsOnlyAdvice("the command", false)] : ofFiles;
-}
+};
 
 /** @param isOfRoute whether the route of the pings runs the file directly, as `init` arranges it */
 function scriptWarning(path: string, isOfRoute: boolean, config?: string): string | null {

@@ -13,12 +13,12 @@ interface WatcherOptions {
   readonly once: boolean;
   readonly stop: AbortSignal;
   readonly settings: () => Settings;
-  readonly warn: (text: string) => void;
+  readonly log: (level: "warn", text: string) => void;
 }
 
 export async function whileWatching<T>(
   context: Context,
-  { once, stop, settings, warn }: WatcherOptions,
+  { once, stop, settings, log }: WatcherOptions,
   deliver: () => Promise<T>,
 ): Promise<T> {
   const isOn = (): boolean => watchesAgents(settings(), context.source);
@@ -31,7 +31,7 @@ export async function whileWatching<T>(
     if (signal.aborted || !isOn()) return;
     const { watchAgents } = await import("./watch/watch.ts");
     const problem = await watchAgents({ ...context, fileLockTimeoutMs: BUSY_MS }, settings());
-    if (problem !== null) warn(problem);
+    if (problem !== null) log("warn", problem);
   };
 
   let looking = look();

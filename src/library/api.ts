@@ -5,7 +5,6 @@ import type { Begun, InboxClaim } from "../store/inbox.ts";
 import type { AckOutcome, OperatorOutcome, Resumed } from "../store/operations.ts";
 import type { Metrics, Hold, Listed } from "../store/view.ts";
 import type { Id } from "./arguments.ts";
-import type { OperatorOptions } from "./change_options.ts";
 import type { AsyncTransaction, SyncTransaction } from "./database.ts";
 import type { Changed, Filter, ListFilter } from "./filter.ts";
 
@@ -294,6 +293,22 @@ export interface Worker {
 
 export type MessageFilter =
   WithDates<Filter, "since" | "before" | "due_before"> | { readonly all: true };
+
+export interface OperatorOptions {
+  /** Who makes the change, for history and audit; `library` by default. */
+  readonly actor?: string | undefined;
+  /** Return what would happen, and change nothing. */
+  readonly dry_run?: boolean | undefined;
+  /** Also change a leased message. A command that is still running is not stopped. */
+  readonly force?: boolean | undefined;
+}
+
+export interface RetryOptions extends OperatorOptions {
+  /** When the message is due again, epoch seconds; at once by default. */
+  readonly not_before?: number | undefined;
+  /** A new expiry, epoch seconds. By default the old one stays, and must not have passed. */
+  readonly expires_at?: number | undefined;
+}
 
 export interface ChangeMessages<Options = OperatorOptions> {
   (id: Id, options?: Options): Promise<OperatorOutcome>;

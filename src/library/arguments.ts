@@ -44,6 +44,8 @@ export const texts: Check = (value) =>
 export const signal: Check = (value) =>
   value instanceof AbortSignal ? null : "must be an AbortSignal";
 
+export const OPERATOR_OPTIONS = { actor: text, dry_run: boolean, force: boolean };
+
 /**
  * Checks an object of options. A value of undefined counts as not given.
  * @param what a name for messages: "retry() options"

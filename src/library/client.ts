@@ -2,8 +2,8 @@
  * The library's client, which has every capability as a method. It implements none of them itself:
  * each method forwards to the parts that `createOutbox` is made of, or to one of the functions.
  *
- * Keep the fields before the constructor, and the methods after it. scripts/build/types.ts relies on that
- * when it publishes the methods in a form that TypeScript can spread.
+ * Keep the fields before the constructor, and the methods after it. scripts/build/types.ts relies
+ * on that when it publishes the methods in a form that TypeScript can spread.
  */
 import type { Answer, Transition } from "../core/dispatch.ts";
 import type { AckOutcome, OperatorOutcome, Resumed } from "../store/operations.ts";
@@ -17,6 +17,7 @@ import type {
   Kinds,
   MessageFilter,
   NewMessage,
+  OperatorOptions,
   Outbox,
   OutboxDeliverOptions,
   OutboxHoldOptions,
@@ -35,7 +36,6 @@ import type { Id } from "./arguments.ts";
 import { type Attempt, attempts } from "./attempts.ts";
 import { within } from "./backend.ts";
 import { cancelByKey, JOIN } from "./cancel_by_key.ts";
-import type { OperatorOptions } from "./change_options.ts";
 import { circuits, type OpenCircuit } from "./circuits.ts";
 import type { CountFilter, KindCounts } from "./count.ts";
 import type { AsyncTransaction, SyncTransaction } from "./database.ts";

@@ -3,9 +3,8 @@ import { ALERT_CORRELATION_ID } from "../core/alert.ts";
 import { STATUSES } from "../core/lifecycle.ts";
 import { textProblem } from "../core/text.ts";
 import type { CountMessages } from "./admin.ts";
-import type { Admin, ChangeMessages, MessageFilter } from "./api.ts";
+import type { Admin, ChangeMessages, MessageFilter, OperatorOptions } from "./api.ts";
 import { bad, hasMethods, type Id, nameOf } from "./arguments.ts";
-import type { OperatorOptions } from "./change_options.ts";
 import { checkCountFilter, type CountFilter, type KindCounts } from "./count.ts";
 import {
   type ChangeFilter,

@@ -1,6 +1,7 @@
 /**
  * Runs the built program like a shell, with its own home, an explicit environment and all three
- * streams. A test must name all expected output. `scripts/suites/check.ts` builds dist/outbox first.
+ * streams. A test must name all expected output. `scripts/suites/check.ts` builds dist/outbox
+ * first.
  */
 import { expect } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";

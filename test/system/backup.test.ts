@@ -1,6 +1,6 @@
 /**
- * What other users, and a disk, can do to a backup. `scripts/suites/system.ts` runs this: it needs root,
- * to have other users and to mount a small disk.
+ * What other users, and a disk, can do to a backup. `scripts/suites/system.ts` runs this: it needs
+ * root, to have other users and to mount a small disk.
  */
 import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";

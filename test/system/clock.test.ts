@@ -1,6 +1,6 @@
 /**
- * Days that pass while nothing runs. `scripts/suites/system.ts` runs this; it needs libfaketime, whose
- * path it puts in LIBFAKETIME.
+ * Days that pass while nothing runs. `scripts/suites/system.ts` runs this; it needs libfaketime,
+ * whose path it puts in LIBFAKETIME.
  */
 import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";

@@ -1,6 +1,7 @@
 /**
- * Many who enqueue at the same time beside a runner that is busy. `scripts/suites/system.ts` runs this: it
- * keeps the machine busy for a minute. Goal 10 of the benchmark measures how long they wait.
+ * Many who enqueue at the same time beside a runner that is busy. `scripts/suites/system.ts` runs
+ * this: it keeps the machine busy for a minute. Goal 10 of the benchmark measures how long they
+ * wait.
  */
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { ID } from "../support/home.ts";

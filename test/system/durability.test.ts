@@ -1,6 +1,6 @@
 /**
- * What `enqueue` asks of the disk, as the kernel saw it. `scripts/suites/system.ts` runs this; it needs
- * strace.
+ * What `enqueue` asks of the disk, as the kernel saw it. `scripts/suites/system.ts` runs this; it
+ * needs strace.
  */
 import { expect, test } from "bun:test";
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";

@@ -1,6 +1,7 @@
 /**
- * A runner with nothing to do leaves the disk alone, for an hour. `scripts/suites/system.ts` runs this:
- * strace sees each call that could write, and libfaketime makes the hour short, for timers too.
+ * A runner with nothing to do leaves the disk alone, for an hour. `scripts/suites/system.ts` runs
+ * this: strace sees each call that could write, and libfaketime makes the hour short, for timers
+ * too.
  */
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { existsSync, readdirSync, readFileSync } from "node:fs";

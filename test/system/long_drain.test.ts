@@ -1,7 +1,7 @@
 /**
- * A runner that delivers for long does not grow, however much its commands say. `scripts/suites/system.ts`
- * runs this. A row takes some 8 ms on two cores, so that 20,000 are two minutes and a half;
- * `OUTBOX_TEST_ROWS=100000 npm run test:system` is for the night.
+ * A runner that delivers for long does not grow, however much its commands say.
+ * `scripts/suites/system.ts` runs this. A row takes some 8 ms on two cores, so that 20,000 are two
+ * minutes and a half; `OUTBOX_TEST_ROWS=100000 npm run test:system` is for the night.
  */
 import { Database } from "bun:sqlite";
 import { expect, setDefaultTimeout, test } from "bun:test";

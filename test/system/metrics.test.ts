@@ -1,6 +1,6 @@
 /**
- * The metrics, as Prometheus's own reader takes them. `scripts/suites/system.ts` runs this; it needs
- * promtool.
+ * The metrics, as Prometheus's own reader takes them. `scripts/suites/system.ts` runs this; it
+ * needs promtool.
  */
 import { expect, test } from "bun:test";
 import { prometheus } from "../../src/app/status/prometheus.ts";

@@ -1,6 +1,7 @@
 /**
  * The ntfy recipe of docs/push.md against a real server with the defaults of a self-hosted one,
- * which has no attachment cache. `scripts/suites/system.ts` runs this; it needs ntfy, and root for cron.
+ * which has no attachment cache. `scripts/suites/system.ts` runs this; it needs ntfy, and root for
+ * cron.
  */
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";

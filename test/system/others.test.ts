@@ -1,6 +1,6 @@
 /**
- * What another user of the machine can do to a database. `scripts/suites/system.ts` runs this; having
- * other users needs root.
+ * What another user of the machine can do to a database. `scripts/suites/system.ts` runs this;
+ * having other users needs root.
  */
 import { describe, expect, test } from "bun:test";
 import {

@@ -1,5 +1,6 @@
 /**
- * Files that belong to somebody else. `scripts/suites/system.ts` runs this; giving a file away needs root.
+ * Files that belong to somebody else. `scripts/suites/system.ts` runs this; giving a file away
+ * needs root.
  */
 import { expect, test } from "bun:test";
 import {

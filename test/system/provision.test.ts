@@ -1,6 +1,6 @@
 /**
- * Packages are installed without starting a daemon. `scripts/suites/system.ts` runs this; it needs root to
- * give the script a /usr/sbin of its own.
+ * Packages are installed without starting a daemon. `scripts/suites/system.ts` runs this; it needs
+ * root to give the script a /usr/sbin of its own.
  */
 import { expect, test } from "bun:test";
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";

@@ -24,6 +24,10 @@ const STORE = /^src\/store\/(search\/)?\w+\.ts$/;
 const SQLITE = folders("store/sqlite");
 const POSTGRES = folders("store/postgres");
 const SETTINGS = [...BASE, folders("settings"), /^valibot$/];
+/** What the features may use of the queue. */
+const QUEUE = [...BASE, STORE, folders("app", "settings", "transport")];
+/** Only the command line and the dashboard import these. */
+const FEATURES = folders("agents", "jobs");
 
 const LAYERS: readonly Layer[] = [
   {
@@ -68,11 +72,6 @@ const LAYERS: readonly Layer[] = [
   { files: POSTGRES, may: [...BASE, STORE, POSTGRES], why: "an engine uses only its driver" },
   { files: folders("store"), may: [...BASE, folders("store")], why: "the store only stores" },
   {
-    files: folders("transport/screen"),
-    may: [...BASE, folders("transport/screen")],
-    why: "reading a screen needs no tmux",
-  },
-  {
     files: folders("transport"),
     may: [...BASE, folders("transport"), /^bun$/],
     why: "a transport knows neither the store nor the settings",
@@ -85,7 +84,37 @@ const LAYERS: readonly Layer[] = [
   {
     files: folders("app"),
     may: [...BASE, folders("app", "runner", "settings", "store", "transport"), /^valibot$/],
-    why: "operations do not know who calls them",
+    why: "the queue's operations know neither their callers, nor agents and jobs",
+  },
+  {
+    files: /^src\/(?:agents\/alerts|jobs\/problems)\.ts$/,
+    may: [folders("core", "diagnostics")],
+    why: "alerts and problems are pure functions of the facts passed in",
+  },
+  {
+    files: folders("agents/screen"),
+    may: [...BASE, folders("agents/screen")],
+    why: "reading a screen needs no tmux",
+  },
+  {
+    files: folders("agents/tmux"),
+    may: [...BASE, folders("agents/screen", "agents/tmux", "transport/command")],
+    why: "talking to tmux needs neither the store nor the settings",
+  },
+  {
+    files: folders("agents"),
+    may: [...QUEUE, folders("agents")],
+    why: "a feature stands on the queue alone",
+  },
+  {
+    files: folders("jobs/process"),
+    may: [...BASE, folders("jobs/process", "transport/command")],
+    why: "running a job needs neither the store nor the settings",
+  },
+  {
+    files: folders("jobs"),
+    may: [...QUEUE, folders("jobs"), /^valibot$/],
+    why: "a feature stands on the queue alone",
   },
   {
     files: /^src\/(index\.ts$|library\/)/,
@@ -104,7 +133,7 @@ const LAYERS: readonly Layer[] = [
   },
   {
     files: folders("web"),
-    may: [...BASE, STORE, folders("app", "web"), /^(valibot|bun)$/],
+    may: [...BASE, STORE, FEATURES, folders("app", "web"), /^(valibot|bun)$/],
     types: [/^src\/settings\/settings\.ts$/],
     why: "the dashboard is an adapter over app",
   },
@@ -113,6 +142,7 @@ const LAYERS: readonly Layer[] = [
     may: [
       ...BASE,
       STORE,
+      FEATURES,
       folders("app", "cli", "runner", "settings", "transport", "web"),
       /^(bun|citty|consola\/core|package\.json)$/,
     ],

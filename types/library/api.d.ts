@@ -5,7 +5,6 @@ import type { Begun, InboxClaim } from "../store/inbox.js";
 import type { AckOutcome, OperatorOutcome, Resumed } from "../store/operations.js";
 import type { Metrics, Hold, Listed } from "../store/view.js";
 import type { Id } from "./arguments.js";
-import type { OperatorOptions } from "./change_options.js";
 import type { AsyncTransaction, SyncTransaction } from "./database.js";
 import type { Changed, Filter, ListFilter } from "./filter.js";
 /** A duration with units, such as `"500ms"` or `"1h30m"`. */
@@ -282,6 +281,20 @@ export interface Worker {
 export type MessageFilter = WithDates<Filter, "since" | "before" | "due_before"> | {
     readonly all: true;
 };
+export interface OperatorOptions {
+    /** Who makes the change, for history and audit; `library` by default. */
+    readonly actor?: string | undefined;
+    /** Return what would happen, and change nothing. */
+    readonly dry_run?: boolean | undefined;
+    /** Also change a leased message. A command that is still running is not stopped. */
+    readonly force?: boolean | undefined;
+}
+export interface RetryOptions extends OperatorOptions {
+    /** When the message is due again, epoch seconds; at once by default. */
+    readonly not_before?: number | undefined;
+    /** A new expiry, epoch seconds. By default the old one stays, and must not have passed. */
+    readonly expires_at?: number | undefined;
+}
 export interface ChangeMessages<Options = OperatorOptions> {
     (id: Id, options?: Options): Promise<OperatorOutcome>;
     (filter: MessageFilter, options?: Options): Promise<Changed>;

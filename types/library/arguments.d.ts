@@ -24,6 +24,11 @@ export declare const workerName: Check;
 export declare const content: Check;
 export declare const texts: Check;
 export declare const signal: Check;
+export declare const OPERATOR_OPTIONS: {
+    actor: Check;
+    dry_run: Check;
+    force: Check;
+};
 /**
  * Checks an object of options. A value of undefined counts as not given.
  * @param what a name for messages: "retry() options"

@@ -2,16 +2,15 @@
  * The library's client, which has every capability as a method. It implements none of them itself:
  * each method forwards to the parts that `createOutbox` is made of, or to one of the functions.
  *
- * Keep the fields before the constructor, and the methods after it. scripts/build/types.ts relies on that
- * when it publishes the methods in a form that TypeScript can spread.
+ * Keep the fields before the constructor, and the methods after it. scripts/build/types.ts relies
+ * on that when it publishes the methods in a form that TypeScript can spread.
  */
 import type { Answer, Transition } from "../core/dispatch.js";
 import type { AckOutcome, OperatorOutcome, Resumed } from "../store/operations.js";
 import type { Hold, Listed, Metrics } from "../store/view.js";
-import type { DrainOptions, EnqueueOptions, Handlers, HoldFilter, KindBody, Kinds, MessageFilter, NewMessage, Outbox, OutboxDeliverOptions, OutboxHoldOptions, OutboxInbox, OutboxListFilter, OutboxOptions, OutboxResumeOptions, OutboxRetryOptions, OutboxWithDeliver, StoredMessage, WorkCounts, Worker, WorkOptions } from "./api.js";
+import type { DrainOptions, EnqueueOptions, Handlers, HoldFilter, KindBody, Kinds, MessageFilter, NewMessage, OperatorOptions, Outbox, OutboxDeliverOptions, OutboxHoldOptions, OutboxInbox, OutboxListFilter, OutboxOptions, OutboxResumeOptions, OutboxRetryOptions, OutboxWithDeliver, StoredMessage, WorkCounts, Worker, WorkOptions } from "./api.js";
 import type { Id } from "./arguments.js";
 import { type Attempt } from "./attempts.js";
-import type { OperatorOptions } from "./change_options.js";
 import { type OpenCircuit } from "./circuits.js";
 import type { CountFilter, KindCounts } from "./count.js";
 import type { AsyncTransaction, SyncTransaction } from "./database.js";

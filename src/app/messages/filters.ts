@@ -82,21 +82,16 @@ function parseValue(
 
   if (texts.some((text) => text.includes("\ufffd")))
     throw notUtf8(name, "convert it to UTF-8, or select messages by ID");
-  // `typeof type` is every type that has not returned above, so a new one needs an entry.
-  const parsers: Record<typeof type, () => unknown> = {
-    column: () => texts,
-    strings: () => texts,
-    switch() {
-      if (texts.every((text) => text === "")) return true;
-      throw new OutboxError("usage", `${name} does not take a value`, `use just ${name}`);
-    },
-    text() {
-      const problem = searchProblem(first);
-      if (problem === null) return first;
-      throw new OutboxError("usage", `${flag} ${problem}`, "search for a part of it");
-    },
-  };
-  return parsers[type]();
+  if (type === "column" || type === "strings") return texts;
+  if (type === "switch") {
+    if (texts.every((text) => text === "")) return true;
+    throw new OutboxError("usage", `${name} does not take a value`, `use just ${name}`);
+  }
+
+  void (type satisfies "text"); // a new type needs its own case above
+  const problem = searchProblem(first);
+  if (problem === null) return first;
+  throw new OutboxError("usage", `${flag} ${problem}`, "search for a part of it");
 }
 
 /** @throws UnknownValue */

@@ -37,7 +37,7 @@ export interface FoundCommand {
 }
 
 /** Returns a feature's own warnings about a command. */
-export type CommandCheck = (command: FoundCommand) => readonly string[];
+export type CommandCheck = (command: FoundCommand, host: SettingsLookup) => readonly string[];
 
 /**
  * Returns a warning for each database or password that other users can read. No command refuses
@@ -80,8 +80,8 @@ export function checkCommands(
 
   const missing = new Map<string, SettingsWarning>();
   const warnings = new Map<string, SettingsWarning>();
-  for (const [path, { notify_template, env }] of policies) {
-    const [program] = notify_template ?? [];
+  for (const [path, { notify_template: argv = [], env }] of policies) {
+    const [program] = argv;
     if (program === undefined) continue;
 
     // A route without its own command may have its own PATH, in `env`.
@@ -92,7 +92,7 @@ export function checkCommands(
         advice.set(text, { line, message: `${settingName(template)}: ${text}` });
     };
 
-    const script = relativeScript(notify_template ?? [], homeOf(host.env));
+    const script = relativeScript(argv, homeOf(host.env));
     if (script !== undefined) {
       const reason = /^[~$]/.test(script)
         ? "~ and variables are not expanded in arguments"
@@ -106,10 +106,9 @@ export function checkCommands(
       continue;
     }
 
-    const files = [found.path, ...scriptsOf(notify_template ?? [])];
+    const files = [found.path, ...scriptsOf(argv)];
     for (const text of files.flatMap((file) => fileWarnings(file, true, host))) add(warnings, text);
-    for (const text of moreWarnings({ route: path, argv: notify_template ?? [], files }))
-      add(warnings, text);
+    for (const text of moreWarnings({ route: path, argv, files }, host)) add(warnings, text);
   }
 
   const http = checkEndpoints(explained, (file, isPublic) => fileWarnings(file, isPublic, host));

@@ -1,6 +1,6 @@
 /**
- * In the executable, citty imports this module instead of `node:util` (see scripts/build/compile.ts).
- * Loading `node:util` would add about 6% to every `enqueue`.
+ * In the executable, citty imports this module instead of `node:util` (see
+ * scripts/build/compile.ts). Loading `node:util` would add about 6% to every `enqueue`.
  */
 
 /** Node's `parseArgs` for the only form that citty receives: `--flag --name=value -- WORD...`. */

@@ -142,9 +142,7 @@ async function schema(_: Args, io: Io): Promise<number> {
 
 async function check(args: Args, io: Io): Promise<number> {
   const context = contextOf(args, io);
-  const { file, isValid, problems, warnings } = await checkSettings(context, (command) =>
-    wakeWarnings(command, context.config),
-  );
+  const { file, isValid, problems, warnings } = await checkSettings(context, wakeWarnings);
   const ok = problems.length === 0;
   if (args.on("json")) io.out(jsonLine({ file, ok, problems, warnings }));
   else {

@@ -6,8 +6,8 @@ import type { BulkAction, OperatorOutcome } from "../../store/operations.ts";
 import { changeAll } from "../../store/sqlite/change.ts";
 import { erasePurged } from "../../store/sqlite/file/erase.ts";
 import { asOperator, changeOne } from "../../store/sqlite/sync.ts";
-import { checkOptions, type Id, refOf, time } from "../arguments.ts";
-import { OPERATOR_OPTIONS, type OperatorOptions, type RetryOptions } from "../change_options.ts";
+import type { OperatorOptions, RetryOptions } from "../api.ts";
+import { checkOptions, type Id, OPERATOR_OPTIONS, refOf, time } from "../arguments.ts";
 import type { Database } from "../database.ts";
 import {
   type Changed,
@@ -18,7 +18,7 @@ import {
 } from "../filter.ts";
 import { handleOf, withSchema } from "../handle.ts";
 import { warnOf1970, warnOfUndefined } from "../mistakes.ts";
-import { listBy } from "./read.ts";
+import { listBy } from "./messages.ts";
 
 /**
  * SQLite only. Sends a waiting, dead-lettered or expired message now: it becomes pending again, at

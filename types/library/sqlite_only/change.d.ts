@@ -1,6 +1,6 @@
 import type { OperatorOutcome } from "../../store/operations.js";
+import type { OperatorOptions, RetryOptions } from "../api.js";
 import { type Id } from "../arguments.js";
-import { type OperatorOptions, type RetryOptions } from "../change_options.js";
 import type { Database } from "../database.js";
 import { type Changed, type ChangeFilter } from "../filter.js";
 /**

@@ -1,7 +1,7 @@
 import { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
 import { ownHolder } from "../../../../src/platform/host.ts";
-import { enqueue, inbox, type InboxClaim, install, OutboxError } from "../../../../../src/index.ts";
+import { enqueue, inbox, type InboxClaim, install, OutboxError } from "../../../../src/index.ts";
 import { count, scratch } from "../../../support/basics.ts";
 import { rareTest } from "../../../support/matrix.ts";
 

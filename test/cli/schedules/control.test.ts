@@ -13,13 +13,16 @@ const NINE = { cron: "0 9 * * *", timezone: "UTC", kind: "k" };
 const UTC = { env: { TZ: "UTC" } };
 const epoch = (time: string): number => Date.parse(`2026-12-${time}Z`) / 1_000;
 
-/** Sets the clock of the host, and types a line. */
+/**
+ * Sets the clock of the host, and types a line. Like cron, it starts a moment after that time,
+ * because `run --once` knows its own start only to a millisecond.
+ */
 function at(
   host: Workstation,
   time: string,
   ...typed: Parameters<Workstation["runLine"]>
 ): Promise<string> {
-  host.aheadS = epoch(time) - hostClock.now();
+  host.aheadS = epoch(time) + 0.01 - hostClock.now();
   return host.runLine(...typed);
 }
 

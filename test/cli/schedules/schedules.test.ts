@@ -17,9 +17,12 @@ const dispatch = {
 const STANDUP = { cron: "0 9 * * mon-fri", timezone: "Europe/Berlin", kind: "reminder", to: "me" };
 const PULSE = { every: "1s", kind: "heartbeat" };
 
-/** Sets the clock of a host. 2026-12-28 is a Monday. */
+/**
+ * Sets the clock of a host to a moment after this time, because `run --once` knows its own start
+ * only to a millisecond. 2026-12-28 is a Monday.
+ */
 function setClock(host: Workstation, time: string): void {
-  host.aheadS = Date.parse(`2026-12-${time}Z`) / 1_000 - hostClock.now();
+  host.aheadS = Date.parse(`2026-12-${time}Z`) / 1_000 + 0.01 - hostClock.now();
 }
 
 async function listed(host: Workstation, flags = "") {

@@ -1,4 +1,4 @@
-/** Makes the alerts that report stopped agents. `alert.ts` makes those for lost messages. */
+/** Makes the alerts that report stopped agents. `core/alert.ts` makes those for lost messages. */
 import { ALERT_KIND, type AlertOptions, type AlertSubject, ownerOf } from "../core/alert.ts";
 import { commandIn, type Naming, refOf } from "../core/ref.ts";
 import { type CheckedRequest, checkRequest, DEFAULT_LIMITS } from "../core/request.ts";

@@ -1,4 +1,4 @@
-/** Makes the alerts that report lost messages. `agent_alerts.ts` makes those for stopped agents. */
+/** Makes the alerts that report lost messages. `agents/alerts.ts` makes those for agents. */
 import { shownDestination } from "./destination.ts";
 import type { Dispatch } from "./dispatch.ts";
 import { rawBody, titleOf } from "./envelope.ts";

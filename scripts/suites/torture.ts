@@ -92,7 +92,7 @@ function mount(options: readonly string[]): void {
   process.exit(1);
 }
 
-/** The figures of a part, for `docs/figures.ts`. */
+/** The figures of a part, for `scripts/docs/figures.ts`. */
 function figures({ name, counts, violations, seconds, ...rest }: Part): object {
   const part = { name, counts, violations, seconds, ...rest };
   return {

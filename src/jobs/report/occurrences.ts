@@ -17,7 +17,7 @@ export function occurrenceFinder(strings: readonly string[]): (text: string) => 
   // For each character, the prefixes that it continues, and the results.
   const extensions = new Map<string, Map<Prefix, Prefix>>();
   // For each prefix, the longest other one with which it ends.
-  const fallbacks = [EMPTY];
+  const suffixes = [EMPTY];
   // For each prefix, the length of the longest string with which it ends, or 0.
   const matchLengths = [0];
 
@@ -25,7 +25,7 @@ export function occurrenceFinder(strings: readonly string[]): (text: string) => 
     const longer = extensions.get(char);
     if (longer === undefined) return EMPTY;
     let shorter = prefix;
-    while (shorter !== EMPTY && !longer.has(shorter)) shorter = fallbacks[shorter] ?? EMPTY;
+    while (shorter !== EMPTY && !longer.has(shorter)) shorter = suffixes[shorter] ?? EMPTY;
     return longer.get(shorter) ?? EMPTY;
   };
 
@@ -34,15 +34,15 @@ export function occurrenceFinder(strings: readonly string[]): (text: string) => 
     const known = longer.get(prefix);
     if (known !== undefined) return known;
 
-    const added = fallbacks.length;
-    const fallback = prefix === EMPTY ? EMPTY : after(fallbacks[prefix] ?? EMPTY, char);
-    fallbacks.push(fallback);
-    matchLengths.push(matchLengths[fallback] ?? 0);
+    const added = suffixes.length;
+    const suffix = prefix === EMPTY ? EMPTY : after(suffixes[prefix] ?? EMPTY, char);
+    suffixes.push(suffix);
+    matchLengths.push(matchLengths[suffix] ?? 0);
     extensions.set(char, longer.set(prefix, added));
     return added;
   };
 
-  // All strings grow together, because a fallback needs the shorter prefixes to be complete.
+  // All strings grow together, because a suffix needs the shorter prefixes to be complete.
   let growing = [...new Set(strings)].map((whole) => ({ whole, prefix: EMPTY }));
   for (let length = 1; growing.length > 0; length += 1) {
     growing = growing.filter(({ whole }) => whole.length >= length);

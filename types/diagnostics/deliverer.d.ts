@@ -8,7 +8,7 @@ export interface Ranking {
 }
 /** A runner, as it registered itself. Times are epoch seconds. */
 export interface KnownRunner extends Ranking {
-    /** Its host, PID namespace, process ID and start time. `parseHolder` in `host.ts` splits them. */
+    /** Its host, PID namespace, process ID and start time. `parseHolder` splits them. */
     readonly holder: string;
     /** When it registered, which it does with its first claim. */
     readonly since: number;

@@ -272,8 +272,11 @@ describe.each([...ENGINES])("%s", (engine) => {
           : outbox.deliver(answers, handlers, options);
       };
 
-      for (let round = 0; round < 20; round += 1)
+      for (let round = 0; round < 20; round += 1) {
         expect(await cutOff(true)).toEqual({ ...NOTHING, attempted: 3 });
+        // On PostgreSQL, a refunded message is due a millisecond later.
+        await until(async () => (await outbox.list({ due_before: "0s" })).length === 3);
+      }
       const pending = await outbox.list({ status: "pending" });
       expect(pending.map(({ attempt }) => attempt)).toEqual([0, 0, 0]);
       // By default, there is no grace period, and the attempts count.

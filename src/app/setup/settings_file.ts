@@ -89,10 +89,7 @@ interface SettingsCheck {
   readonly warnings: readonly string[];
 }
 
-export async function checkSettings(
-  context: Context,
-  moreWarnings: CommandCheck,
-): Promise<SettingsCheck> {
+export async function checkSettings(context: Context, more: CommandCheck): Promise<SettingsCheck> {
   const source = openSource(context);
   const explained = explain(source);
   const { file, lineOf, wrong } = explained;
@@ -110,7 +107,7 @@ export async function checkSettings(
   if (wrong !== null)
     return { file, isValid: false, problems: wrong.problems, warnings: adviceLines(stranded) };
 
-  const commands = checkCommands(explained, context, moreWarnings);
+  const commands = checkCommands(explained, context, more);
   const problems = adviceLines(commands.missing);
   const warnings = adviceLines([
     ...strayWarnings(source.text ?? ""),

@@ -15,6 +15,8 @@ const REPEAT_S = 86_400;
 const GAP_STEP_S = 15;
 
 export class Reports {
+  /** Whether the latest write met a transient error, so that the database may be out of reach. */
+  hasFailed = false;
   /** The latest report in the open database, without its times, and when it was stored. */
   private last: { readonly text: string; readonly at: number } | null = null;
   /** Whether the latest check found that no sign of life is needed. */
@@ -80,7 +82,8 @@ export class Reports {
     );
     // The error is caught so that the connection stays open. After an error that needs a fix, the
     // report counts as written. After a transient error, the next pass tries again.
-    if (await written.catch(needsFix)) this.last = { text, at: clock.now() };
+    this.hasFailed = !(await written.catch(needsFix));
+    if (!this.hasFailed) this.last = { text, at: clock.now() };
   }
 
   private ageS(): number {

@@ -15,7 +15,14 @@ const DOWN = ['outbox_source_up{source="default"} 0'];
 async function relayTo(pool) {
   const { host, port } = pool.options;
   const sockets: Socket[] = [];
-  const state = { isSilent: false, isRefusing: false, delayMs: 0, connections: 0 };
+  const state = {
+    isSilent: false,
+    isRefusing: false,
+    delayMs: 0,
+    connections: 0,
+    /** Each piece of data is passed on only if this returns true. */
+    passes: (_: Buffer): boolean => true,
+  };
   const server = createServer((near) => {
     state.connections += 1;
     if (state.isRefusing) {
@@ -28,7 +35,9 @@ async function relayTo(pool) {
       [far, near],
     ]) {
       sockets.push(from);
-      from.on("data", (data) => state.isSilent || setTimeout(() => to.write(data), state.delayMs));
+      from.on("data", (data) => {
+        if (!state.isSilent && state.passes(data)) setTimeout(() => to.write(data), state.delayMs);
+      });
       from.on("error", ignore).on("close", () => to.destroy());
     }
   });
@@ -87,6 +96,40 @@ test("a worker without a free slot is healthy again when its server is back", as
     await until(async () => (await workerHealth(worker)).ok);
     expect((await app.outbox().stats()).status).toMatchObject({ delivering: 1, pending: 1 });
   } finally {
+    finishJob();
+    await worker.stop();
+  }
+});
+
+test("a worker without a free slot notices an outage that only its report meets", async () => {
+  await using app = await application("postgres");
+  using relay = await relayTo(app.pool({}));
+  await using pool = app.pool(relay.address);
+  for (const _ of [1, 2]) await app.outbox().enqueue(app.db, "mail", {});
+
+  // The server is slow, and drops every connection that sends the worker's report.
+  let reports = 0;
+  relay.delayMs = 60;
+  relay.passes = (data) => {
+    if (!data.includes('"faults"')) return true;
+    reports += 1;
+    relay.cut();
+    // The worker's other first calls must get through, or they would notice the outage.
+    relay.isRefusing = reports > 3;
+    return false;
+  };
+
+  let finishJob: () => void;
+  const job = new Promise<void>((resolve) => (finishJob = resolve));
+  const options = { concurrency: 1, lease: "1h", on_event: ignore };
+  const worker = createOutbox(pool, { schema: app.schema }).work({ mail: () => job }, options);
+  try {
+    await until(() => relay.isRefusing);
+    await until(async () => !(await workerHealth(worker)).ok);
+    expect(await workerHealth(worker)).toEqual({ ok: false, reason: "database unreachable" });
+  } finally {
+    Object.assign(relay, { isRefusing: false, delayMs: 0 });
+    relay.passes = () => true;
     finishJob();
     await worker.stop();
   }

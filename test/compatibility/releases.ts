@@ -19,6 +19,7 @@ export const COMPATIBLE: readonly string[] = [
   "aa1a355a",
   "3b5fc407",
   "310be44b",
+  "e682703e",
 ];
 
 /** The commits that wrote SQLite schemas 5 and 6, and all later releases. */

@@ -143,7 +143,7 @@ describe("an example that does not do what it says is noticed", () => {
     [
       "a program with a wrong type",
       "error TS2345",
-      block("ts", 'import { enqueue } from "outbox";\nenqueue(1, {});\n', "~/a.ts"),
+      block("ts", 'import { OutboxClient } from "outbox";\nnew OutboxClient(1);\n', "~/a.ts"),
     ],
     [
       "a program with a wrong name",

@@ -4,10 +4,8 @@
  */
 import { type MessageRef, parseRef } from "../core/dispatch.ts";
 import { OutboxError } from "../core/errors.ts";
-import { consumerProblem } from "../core/request.ts";
 import { nameProblem, textProblem } from "../core/text.ts";
 import { MAX_TIME } from "../core/time.ts";
-import type { InboxClaim } from "../store/inbox.ts";
 
 /**
  * Identifies a message: its ID of 32 hex digits, or its short number `seq`, as a number or a
@@ -43,8 +41,6 @@ export const texts: Check = (value) =>
     : "must be a string or an array of strings";
 export const signal: Check = (value) =>
   value instanceof AbortSignal ? null : "must be an AbortSignal";
-
-export const OPERATOR_OPTIONS = { actor: text, dry_run: boolean, force: boolean };
 
 /**
  * Checks an object of options. A value of undefined counts as not given.
@@ -107,29 +103,4 @@ export function nameOf(value: unknown): string {
 
 export function bad(message: string, hint = ""): OutboxError {
   return new OutboxError("data", message, hint);
-}
-
-/** Checks the name of a consumer, and parses the ID of its message. */
-export function inboxRef(consumer: string, id: Id): MessageRef {
-  const problem =
-    typeof consumer === "string"
-      ? consumerProblem(consumer)
-      : `must be a string, not ${nameOf(consumer)}`;
-  if (problem !== null) throw bad(`consumer ${problem}`);
-
-  const ref = refOf(id);
-  if (ref === null)
-    throw bad(
-      `invalid message ID "${id}"`,
-      "pass a 32-digit hex ID, or a message number from this database",
-    );
-  return ref;
-}
-
-export function checkClaim(claim: InboxClaim): void {
-  const isOne =
-    typeof claim === "object" &&
-    claim !== null &&
-    [claim.consumer, claim.dispatch_id, claim.token].every((part) => typeof part === "string");
-  if (!isOne) throw bad("invalid claim", "pass the claim returned by inbox.begin()");
 }

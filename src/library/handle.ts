@@ -2,7 +2,7 @@
  * Runs work on the program's own database handle: in one transaction, and only if the outbox tables
  * are there.
  */
-import type { Clock, Entropy } from "../core/clock.ts";
+import type { StoreDeps } from "../store/entry.ts";
 import { type Handle, inSavepoint, inWriteTransaction } from "../store/sqlite/sqlite.ts";
 import { OutboxError } from "../core/errors.ts";
 import { readSchemaState, SCHEMA_REVISION } from "../store/sqlite/version.ts";
@@ -13,8 +13,7 @@ import { upgradeSchema, install } from "../store/sqlite/migrate.ts";
 import { needsRepair, repair } from "../store/sqlite/repair.ts";
 import { withSecureDelete } from "../store/sqlite/secure_delete.ts";
 import { type NodeSqliteConnection, NodeHandle } from "../store/sqlite/drivers/node.ts";
-import { bad, hasMethods, nameOf } from "./arguments.ts";
-import type { Database } from "./database.ts";
+import { hasMethods } from "./arguments.ts";
 
 const adapters = new WeakMap<NodeSqliteConnection, Handle>();
 
@@ -36,19 +35,8 @@ export function sqliteHandle(database: unknown): Handle | null {
   return handle;
 }
 
-/** @throws OutboxError `data` if the value is not a synchronous SQLite client */
-export function handleOf(db: unknown): Handle {
-  const handle = sqliteHandle(db);
-  if (handle !== null) return handle;
-  throw bad(
-    `expected a database of bun:sqlite, node:sqlite or better-sqlite3, but got ${nameOf(db)}`,
-    "for pg, Bun.SQL, postgres.js or an ORM, use the methods of OutboxClient",
-  );
-}
-
 /** Installs, repairs or migrates the schema. Takes no write lock if there is nothing to do. */
-export function installOn(database: Database): void {
-  const db = handleOf(database);
+export function installOn(db: Handle): void {
   if (isComplete(db) && !translated(db, () => needsRepair(db))) return;
   const warning = whole(db, () => {
     const loss = repair(db);
@@ -59,8 +47,8 @@ export function installOn(database: Database): void {
 }
 
 /** Runs a change in one transaction, which first migrates older outbox tables. */
-export function withSchema<T>(database: Database, change: (db: Handle) => T): T {
-  return whole(database, (db) => {
+export function withSchema<T>(db: Handle, change: (db: Handle) => T): T {
+  return whole(db, () => {
     if (needsMigration(db)) upgradeSchema(db);
     return change(db);
   });
@@ -70,18 +58,14 @@ export function withSchema<T>(database: Database, change: (db: Handle) => T): T 
  * Runs `body` completely or not at all: as a savepoint in the caller's transaction, else in a
  * transaction of its own.
  */
-export function whole<T>(database: Database, body: (db: Handle) => T): T {
-  const db = handleOf(database);
+function whole<T>(db: Handle, body: () => T): T {
   return translated(db, () =>
-    withSecureDelete(db, () =>
-      (db.inTransaction ? inSavepoint : inWriteTransaction)(db, () => body(db)),
-    ),
+    withSecureDelete(db, () => (db.inTransaction ? inSavepoint : inWriteTransaction)(db, body)),
   );
 }
 
 /** Migrates only if the query needs it, so a read-only handle works and no write lock is taken. */
-export function reading<T>(database: Database, query: (db: Handle) => T): T {
-  const db = handleOf(database);
+export function reading<T>(db: Handle, query: (db: Handle) => T): T {
   return translated(db, () => {
     const isOlder = needsMigration(db);
     try {
@@ -106,7 +90,7 @@ function translated<T>(db: Handle, body: () => T): T {
  * have migrated them, which must not stop the program. Migrations only add, so the library still
  * works.
  */
-export function isComplete(db: Handle): boolean {
+function isComplete(db: Handle): boolean {
   return (translated(db, () => readSchemaState(db))?.revision ?? 0) >= SCHEMA_REVISION;
 }
 
@@ -124,11 +108,8 @@ function needsMigration(db: Handle): boolean {
 }
 
 /** The process in which the library runs: its clock, its randomness, its name as a holder. */
-export interface LibraryHost {
-  readonly clock: Clock;
-  readonly entropy: Entropy;
-  readonly holder: () => string;
-}
-
-/** This process. Tests pass another place. */
-export const HERE: LibraryHost = { clock: hostClock, entropy: hostEntropy, holder: ownHolder };
+export const HERE: StoreDeps & { readonly holder: () => string } = {
+  clock: hostClock,
+  entropy: hostEntropy,
+  holder: ownHolder,
+};

@@ -1,20 +1,16 @@
-/** Two pages cover the whole library. `npm run docs` keeps their signatures current. */
+/** One page covers the whole library. `npm run docs` keeps its signatures current. */
 import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
-import { readdirSync } from "node:fs";
-import { join } from "node:path";
-import { OLDER_FORMS, readLibraryApi } from "../../scripts/docs/api.ts";
+import { readLibraryApi } from "../../scripts/docs/api.ts";
 import * as library from "../../src/index.ts";
 import { textOf } from "./pages.ts";
-import { ROOT } from "./reader.ts";
 
 const PAGE = textOf("docs/reference/api.md");
-const OLDER_PAGE = textOf("docs/reference/older-forms.md");
 const { calls, types } = await readLibraryApi();
 
 /** Returns the text from a heading to the next one. */
 function sectionOf(heading: string): string {
-  const sections = (PAGE + OLDER_PAGE).split(/^#{1,3} /m);
+  const sections = PAGE.split(/^#{1,3} /m);
   return sections.find((text) => text.startsWith(`${heading}\n`)) ?? "";
 }
 
@@ -41,35 +37,17 @@ test("the reference has one heading for each export and method, and for nothing 
   const worker = outbox.work({ ship() {} });
   await worker.stop();
   const names = [
-    ...namesIn(library).filter((name) => !OLDER_FORMS.includes(name)),
+    ...namesIn(library),
     ...namesIn(outbox, "outbox.").filter((name) => !FIELDS.includes(name)),
     ...namesIn(worker, "worker."),
     ...namesIn(outbox.forTenant("acme"), "tenant."),
   ].toSorted();
-  expect(headingsOf(PAGE + OLDER_PAGE).toSorted()).toEqual(names);
+  expect(headingsOf(PAGE).toSorted()).toEqual(names);
   const [contents = ""] = PAGE.split("\n## ");
   expect(headingsOf(PAGE).filter((name) => !contents.includes(`[\`${name}\`](#`))).toEqual([]);
   const hasSignature = (name: string): boolean =>
     calls.has(name) && sectionOf(name).includes(`<!-- ${name} -->`);
   expect(names.filter((name) => !hasSignature(name))).toEqual(["SQLITE_TABLES", "worker.done"]);
-});
-
-test("a table leads from each older form to its method", () => {
-  const rows = OLDER_PAGE.matchAll(/^\| \[?`([\w.]+)\(.*\]\(api\.md#\w+\)/gm);
-  const forms = [...OLDER_FORMS, ...headingsOf(OLDER_PAGE)];
-  expect([...rows].map(([, name = ""]) => name).toSorted()).toEqual(forms.toSorted());
-});
-
-test("the comment of each function that needs SQLite begins by saying so", () => {
-  const folder = "types/library/sqlite_only";
-  const files = readdirSync(join(ROOT, folder));
-  const declarations = files.map((file) => textOf(`${folder}/${file}`)).join("");
-  const marked = declarations
-    .split("/**\n * SQLite only. ")
-    .slice(1)
-    .flatMap((rest) => /^export declare function (\w+)/.exec(rest.split("*/\n")[1])?.[1] ?? []);
-  const names = headingsOf(OLDER_PAGE).map((name) => name.replace("inbox.", ""));
-  expect(marked.toSorted()).toEqual(names.toSorted());
 });
 
 test("the reference lists each exported type once", () => {
@@ -80,13 +58,11 @@ test.each([
   ["AckOutcome", "outbox.ack"],
   ["Answer", "outbox.enqueue"],
   ["Changed", "Changing messages"],
-  ["ClaimOptions", "enqueue"],
   ["ErrorKind", "Errors"],
   ["Hold", "outbox.holds"],
   ["KindCounts", "outbox.count"],
   ["Metrics", "outbox.stats"],
   ["OutboxErrorOptions", "OutboxError"],
-  ["Refusal", "enqueue"],
   ["RevivalOptions", "outbox.revive"],
   ["WorkCounts", "worker.done"],
 ])("each field or value of %s is explained under %s", (type, heading) => {

@@ -4,7 +4,6 @@
  */
 import { type MessageRef } from "../core/dispatch.js";
 import { OutboxError } from "../core/errors.js";
-import type { InboxClaim } from "../store/inbox.js";
 /**
  * Identifies a message: its ID of 32 hex digits, or its short number `seq`, as a number or a
  * string.
@@ -24,11 +23,6 @@ export declare const workerName: Check;
 export declare const content: Check;
 export declare const texts: Check;
 export declare const signal: Check;
-export declare const OPERATOR_OPTIONS: {
-    actor: Check;
-    dry_run: Check;
-    force: Check;
-};
 /**
  * Checks an object of options. A value of undefined counts as not given.
  * @param what a name for messages: "retry() options"
@@ -46,6 +40,3 @@ export declare function checkToken(token: unknown): void;
 export declare function hasMethods<T extends object>(value: unknown, ...names: (keyof T)[]): value is T;
 export declare function nameOf(value: unknown): string;
 export declare function bad(message: string, hint?: string): OutboxError;
-/** Checks the name of a consumer, and parses the ID of its message. */
-export declare function inboxRef(consumer: string, id: Id): MessageRef;
-export declare function checkClaim(claim: InboxClaim): void;

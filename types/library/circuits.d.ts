@@ -1,4 +1,3 @@
-import type { Admin } from "./api.js";
 /** An open circuit breaker. Times are epoch seconds. */
 export interface OpenCircuit {
     /** Null for the breaker that a destination's kinds share. A webhook has its own. */
@@ -11,10 +10,3 @@ export interface OpenCircuit {
     /** When the next probe may start. The breaker stays open until a probe succeeds. */
     readonly open_until: number;
 }
-/**
- * Returns the open circuit breakers, in the order in which they opened.
- *
- * This is the older form of `circuits` in `OutboxClient`.
- * @example (await circuits(outbox)).filter(({ kind }) => kind === "event")
- */
-export declare function circuits(outbox: Admin): Promise<readonly OpenCircuit[]>;

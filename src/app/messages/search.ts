@@ -48,7 +48,7 @@ function patternOf(text: string | undefined): RegExp | null {
 }
 
 /** Returns a preview of what `search` has found, or null if the message does not match. */
-export function matchOf(
+function matchOf(
   content: SearchableMessage,
   { patterns: { search, error } }: Search,
 ): string | null {

@@ -1,6 +1,6 @@
 /** Runs the transactions of the store's methods, and makes their errors readable. */
 import type { Clock } from "../../core/clock.ts";
-import { asOperator } from "./sync.ts";
+import { alignLeases, momentOf } from "./lease_clock.ts";
 import { sampled } from "./stats.ts";
 import { inReadTransaction, type Handle, inWriteTransaction } from "./sqlite.ts";
 import { errorOf } from "./connection.ts";
@@ -14,7 +14,10 @@ export interface Transactions {
   readonly write: Transaction;
   /** For changes that may end attempts or messages. It also records them for `samples()`. */
   readonly end: Transaction;
-  /** For changes that depend on whether a lease is over. @see asOperator */
+  /**
+   * Like `end`, for changes that depend on whether a lease is over. It first corrects the leases
+   * for jumps of the wall clock.
+   */
   readonly change: Transaction;
 }
 
@@ -40,6 +43,10 @@ export function transactionsOf(
     read: (body) => inOne(inReadTransaction, body),
     write: (body) => inOne(inWriteTransaction, body),
     end,
-    change: (body) => inOne(inWriteTransaction, () => asOperator(db, clock, body)),
+    change: (body) =>
+      inOne(inWriteTransaction, () => {
+        alignLeases(db, momentOf(clock));
+        return sampled(db, clock.now(), body);
+      }),
   };
 }

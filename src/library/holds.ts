@@ -1,0 +1,67 @@
+/** `outbox.hold` and `outbox.resume`. */
+import { isEverything, requireFuture } from "../app/operator/holds.ts";
+import { apply } from "../app/operator/operations.ts";
+import { destinationOf, type Resumed } from "../store/operations.ts";
+import type { Hold, HoldScope } from "../store/view.ts";
+import type { HoldFilter, OutboxHoldOptions, OutboxResumeOptions } from "./api.ts";
+import { bad, boolean, checkOptions, nameUpTo, text, time } from "./arguments.ts";
+import { DEFAULT_ACTOR } from "./change_options.ts";
+import { HERE } from "./handle.ts";
+import { warnOfUndefined } from "./mistakes.ts";
+import { duration, seconds, withoutDates } from "./options.ts";
+import type { ClientParts } from "./parts.ts";
+
+const HOLD_OPTIONS = { for: duration(1), until: time, note: text, actor: text };
+
+export async function hold(
+  { backend, write, check }: ClientParts,
+  filter: HoldFilter,
+  given: OutboxHoldOptions,
+): Promise<Omit<Hold, "id">> {
+  const options = withoutDates(given);
+  checkOptions("hold() options", options, HOLD_OPTIONS);
+  const { until, note = null, actor = DEFAULT_ACTOR } = options;
+  if (until !== undefined && options.for !== undefined)
+    throw bad("for cannot be combined with until", "remove one");
+
+  const forS = options.for === undefined ? null : seconds(options.for);
+  if (check) await check("hold", filter);
+  const scope = scopeOf(filter);
+  warnOfUndefined(backend, "hold", filter);
+
+  return write(async (store) => {
+    await requireFuture(store, until, "until", "data");
+    return apply(store, { verb: "hold", scope, forS, until, note }, { ...HERE, actor });
+  });
+}
+
+export async function resume(
+  { backend, write, check }: ClientParts,
+  filter: HoldFilter,
+  options: OutboxResumeOptions,
+): Promise<Resumed> {
+  checkOptions("resume() options", options, { actor: text, keep_holds: boolean });
+  if (check) await check("resume", filter);
+  const scope = scopeOf(filter);
+  const only = options.keep_holds ? "circuit" : undefined;
+  if (only && destinationOf(scope) === null)
+    throw bad(
+      "keep_holds leaves nothing to resume for this filter",
+      "pass only deliver_to, to close its circuit breakers and end its pauses",
+    );
+
+  warnOfUndefined(backend, "resume", filter);
+  const which = isEverything(scope) ? "all" : scope;
+  return write((store) => store.resume(which, { actor: options.actor ?? DEFAULT_ACTOR, only }));
+}
+
+function scopeOf(filter: HoldFilter): HoldScope {
+  const name = nameUpTo(8_192);
+  const checks = { kind: name, deliver_to: name, ordering_key: name, all: boolean };
+  checkOptions("the filter", filter, checks);
+  const given: Exclude<HoldFilter, { all: true }> & { readonly all?: boolean } = filter;
+  const { kind = null, deliver_to: deliverTo = null, ordering_key: orderingKey = null } = given;
+  const scope = { kind, deliverTo, orderingKey };
+  if (isEverything(scope) === (given.all === true)) return scope;
+  throw bad("pass either { all: true }, or a kind, deliver_to or ordering_key");
+}

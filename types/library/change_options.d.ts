@@ -1,0 +1,16 @@
+/** The options of an operator's changes, on either engine. */
+import type { Delays } from "./api.js";
+export interface OperatorOptions {
+    /** Who makes the change, for history and audit; `library` by default. */
+    readonly actor?: string | undefined;
+    /** Return what would happen, and change nothing. */
+    readonly dry_run?: boolean | undefined;
+    /** Also change a leased message. A command that is still running is not stopped. */
+    readonly force?: boolean | undefined;
+}
+/** The options of `outbox.retry`. */
+export type OutboxRetryOptions = OperatorOptions & Delays & {
+    readonly expires_at?: number | Date;
+    /** Reschedules for this time. */
+    readonly not_before?: number | Date;
+};

@@ -110,8 +110,8 @@ export type Action =
   /** Runs `enqueue --now`. */
   | { readonly do: "now"; readonly letter: Letter }
   /**
-   * A program enqueues and claims a message in a transaction that it may roll back, and delivers it
-   * with a function of its own.
+   * A program enqueues a message of a handler's kind in a transaction that it may roll back, and
+   * then calls `deliver`.
    */
   | {
       readonly do: "deliver";

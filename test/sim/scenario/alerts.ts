@@ -18,7 +18,7 @@ export function wrongAlerts(
   const entered = moved.flatMap(({ was, is }) => (was === null && is?.kind === KIND ? [is] : []));
   const dead = moved.flatMap(({ was, is }) => {
     const isDeadLetter = was?.status !== KIND && is?.status === KIND && is.kind !== KIND;
-    return isDeadLetter && alertsTo !== null && !by.isProgram && by.house !== "worker" ? [is] : [];
+    return isDeadLetter && alertsTo !== null && by.house !== "worker" ? [is] : [];
   });
   if (entered.length > dead.length)
     return `${dead.length} messages died, and ${entered.length} were entered that tell of it`;

@@ -10,14 +10,14 @@ import { isLive, isOver, type State } from "./state.ts";
 export const COOLDOWN = "the circuit of its destination was open";
 
 /**
- * @param house the settings of the claimant; null for a program
+ * @param house the settings of the claimant
  * @param others the other rows that count
  * @returns the first reason, and `COOLDOWN` only if there is no other; null if it may start
  */
 export function blockerOf(
   state: State,
   row: Row,
-  { at, house }: { readonly at: number; readonly house: House | null },
+  { at, house }: { readonly at: number; readonly house: House },
   others: readonly Row[] = [...state.rows.values()].filter(({ seq }) => seq !== row.seq),
 ): string | null {
   const { rules } = state;

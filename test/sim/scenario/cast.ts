@@ -2,17 +2,16 @@
  * The processes of a scenario: runners, senders, programs with the library, operators and
  * consumers.
  */
-import type { Dispatch } from "../../../src/core/dispatch.ts";
 import type { CheckedRequest } from "../../../src/core/request.ts";
 import { routeLimitsOf } from "../../../src/runner/plan.ts";
 import type { Store } from "../../../src/store/store.ts";
 import { T0 } from "../../support/basics.ts";
-import { BAD, FATAL, newCommand, nextAct } from "./commands.ts";
+import { BAD, FATAL } from "./commands.ts";
 import type { Process } from "./process.ts";
 import { workerPath } from "../../../src/store/runners.ts";
 import { HANDLED } from "./rules.ts";
 import type { House } from "./rules.ts";
-import { CIRCUIT, LEASE_S, OWN_TIME_MS, TIMEOUT_MS } from "./settings.ts";
+import { CIRCUIT, LEASE_S } from "./settings.ts";
 import { isOfTheMachine, type SimulatedHost } from "./host.ts";
 import type { Action, Letter, Mishap } from "./actions.ts";
 
@@ -202,8 +201,8 @@ export function now(host: SimulatedHost, letter: Letter): Living {
 const ROLLBACK = new Error("the program rolls back");
 
 /**
- * Runs a program with the library. It enqueues a claimed message in its own transaction and
- * delivers it with a function.
+ * Runs a program with the library. It enqueues a message in its own transaction, and then makes the
+ * first attempt as `outbox.deliver` does.
  */
 export function program(
   host: SimulatedHost,
@@ -211,21 +210,24 @@ export function program(
   leaseS: number,
   rollback: boolean,
 ): Living {
-  const process = host.spawn({ isProgram: true });
-  const { production, entropy, clock, checker } = host;
+  const process = host.spawn({ house: "worker", isProgram: true });
+  const { production, entropy } = host;
+  const { clock } = process;
   const db = host.handle(process);
-  const place = { clock: process.clock, entropy, holder: () => process.name };
+  const { routes, ...rest } = host.plan("worker", process);
+  const plan = {
+    ...rest,
+    prefetch: 0,
+    routes: new Map([...routes].map(([kind, route]) => [kind, route && { ...route, leaseS }])),
+  };
+
   const work = async (): Promise<void> => {
     await process.cross(undefined);
-    let claim: ReturnType<typeof production.enqueueWithClaim>["claim"] = null;
+    const ids: string[] = [];
     try {
       db.transaction(() => {
-        const options = {
-          claim: true,
-          lease_seconds: leaseS,
-          per_destination: checker.state.rules.perDestination,
-        } as const;
-        claim = production.enqueueWithClaim(db, requestOf(host, letter), options, place).claim;
+        const answer = production.enqueue(db, requestOf(host, letter), clock.now(), entropy);
+        if (answer.outcome === "created") ids.push(answer.id);
         if (rollback) throw ROLLBACK;
       }).immediate();
     } catch (error) {
@@ -233,31 +235,26 @@ export function program(
       if (error !== ROLLBACK && !(error instanceof Error && error.name === "SQLiteError"))
         throw error;
     }
-    if (claim === null) return;
     await process.cross(undefined);
-    await production.deliverAt(place, db, claim, ({ dispatch, signal }) =>
-      handle(dispatch, signal),
-    );
+
+    const { counters } = await new production.GivenRun({
+      ids,
+      connection: new production.SharedConnection(clock, spec(host, process).open),
+      slots: new production.KindSlots(),
+      clock,
+      plan: () => plan,
+      holder: process.name,
+      path: ":memory:",
+      stop: process.stop.signal,
+      now: process.now.signal,
+      onEvent: host.onEvent,
+      onClaim: () => {},
+      onWrite: () => {},
+    }).run();
+    if (rollback && counters.attempted > 0)
+      host.checker.accuse("a program ran its function although it had rolled back");
   };
-  const handle = async (row: Dispatch, signal: AbortSignal): Promise<void> => {
-    const { seq, kind, lock_token } = row;
-    if (rollback) checker.accuse("a program ran its function although it had rolled back");
-    const act = nextAct(host.stage, row);
-    const startedMs = clock.monotonicMs();
-    const options = { seq, kind, token: lock_token ?? "", startedMs, ownTimeMs: OWN_TIME_MS };
-    const command = newCommand(process, options, true);
-    checker.starts(command);
-    const fails = act.outcome === "fail" || act.outcome === "reject";
-    await process.clock.sleep(
-      act.outcome === "stuck" || act.outcome === "never" ? 6 * TIMEOUT_MS : act.ms,
-      signal,
-    );
-    if (act.acks === true) host.stage.acknowledge(seq);
-    command.endedMs = clock.monotonicMs();
-    command.outcome = fails ? "failed" : "ok";
-    if (fails) throw new Error("it failed");
-  };
-  return living(host, process, work().catch(excused));
+  return living(host, process, work());
 }
 
 /** Runs a consumer that handles a message once. Only this process knows the token of its claim. */

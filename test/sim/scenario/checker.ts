@@ -302,14 +302,14 @@ export function createChecker(
         accuse(`the command of row ${seq} started under the claim of ${claim.by.name}`);
       if (row?.status === "delivering" && row.lock_token !== token)
         accuse(`the command of row ${seq} started after its claim was lost`);
-      const ahead = by.house === "worker" ? mostAhead(rules) : 0;
+      const ahead = by.house === "worker" && !by.isProgram ? mostAhead(rules) : 0;
       // A claim that has waited for a slot needs half of its lease.
       const staleMs = ahead > 0 ? (LEASE_S * 1_000) / 2 + 50 : STALE_MS;
       if (startedMs - claim.atMs > staleMs && claim.renewedAtMs === null)
         accuse(
           `the command of row ${seq} started long after its claim, and nobody asked whether it was lost`,
         );
-      const own = state.commands.filter((other) => other.by === by && !other.isProgram);
+      const own = state.commands.filter((other) => other.by === by);
       const unwritten = own.filter(
         (other) =>
           other.endedMs === null ||
@@ -338,8 +338,8 @@ export function createChecker(
     },
     ended(process) {
       check(wrongEnd(db, state, process), "the runners");
-      for (const { seq, token, by, endedMs, isProgram } of state.commands) {
-        if (by !== process || isProgram || state.rows.get(seq)?.lock_token !== token) continue;
+      for (const { seq, token, by, endedMs } of state.commands) {
+        if (by !== process || state.rows.get(seq)?.lock_token !== token) continue;
         if (endedMs === null) accuse(`${by.name} ended while the command of row ${seq} runs`);
         else if (clock.monotonicMs() - by.faultAtMs() > WRITTEN_WITHIN_MS)
           accuse(`${by.name} ended, and did not write what became of row ${seq}`);
@@ -349,7 +349,7 @@ export function createChecker(
       const nowMs = clock.monotonicMs();
       for (const feature of features) feature.pulse?.();
       check(wrongRunners(db, state), "the runners");
-      for (const { seq, token, by, startedMs, ownTimeMs, endedMs, isProgram } of state.commands) {
+      for (const { seq, token, by, startedMs, ownTimeMs, endedMs } of state.commands) {
         if (!by.isAlive() || by.mishaps.length > 0) continue;
         const row = state.rows.get(seq);
         if (
@@ -359,9 +359,10 @@ export function createChecker(
         )
           accuse(`${by.name} knows what became of row ${seq}, and does not write it`);
         if (endedMs !== null || nowMs - startedMs >= ownTimeMs) continue;
-        // A program checks its clock only when it renews a lease.
-        const steppedMs = isProgram && state.steppedAtMs >= startedMs ? nowMs : state.steppedAtMs;
-        if (nowMs - Math.max(steppedMs, state.stalledAtMs, by.faultAtMs()) < RENEWED_WITHIN_MS)
+        if (
+          nowMs - Math.max(state.steppedAtMs, state.stalledAtMs, by.faultAtMs()) <
+          RENEWED_WITHIN_MS
+        )
           continue;
         if (row?.lock_token === token && row.next_attempt_at <= clock.now())
           accuse(`the lease of row ${seq} ran out while its command runs`);

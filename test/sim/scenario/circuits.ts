@@ -18,16 +18,15 @@ export function wrongCircuits(
   failedAt: Map<string, number>,
 ): string | null {
   const { clock, rows, failures } = state;
-  const { by, entries, moves, pass } = transaction;
+  const { entries, moves, pass } = transaction;
   const audits = entries.flatMap(({ what, is }) => (what === "audit" ? (is ?? []) : []));
   const did = (action: string): boolean => audits.some((audit) => audit.action === action);
   for (const { what, was, is } of entries) {
     if (what !== "circuit" || was === null) continue;
     const receiver = was.deliver_to;
     const [to] = receiver.split(ROUTE_MARK);
-    // An operator can close a circuit, and so can a success of a program.
-    if (is?.failures === 0 && (by.isProgram || audits.some((audit) => closes(audit, to))))
-      failures.set(receiver, 0);
+    // An operator can close a circuit.
+    if (is?.failures === 0 && audits.some((audit) => closes(audit, to))) failures.set(receiver, 0);
     if (is !== null) continue;
     // A sweep may delete the failures a day after the latest one. A purge deletes those of a
     // destination for which no message waits.

@@ -6,14 +6,13 @@ import { OWN_TIME_MS } from "./settings.ts";
 import type { State } from "./state.ts";
 
 /** Says what is wrong with this claim; null if nothing is. */
-export function wrongClaim(state: State, was: Row, is: Row, isProgram = false): string | null {
+export function wrongClaim(state: State, was: Row, is: Row): string | null {
   if (state.claims.has(is.lock_token ?? "")) return "its lock token was used before";
   if (is.attempt !== was.attempt + 1)
     return `the attempt number went from ${was.attempt} to ${is.attempt}`;
   if ((state.tallies.get(is.seq)?.claims ?? 0) > was.max_attempts)
     return "its attempts were used up";
-  const house = isProgram ? null : houseOf(was.kind);
-  const blocker = blockerOf(state, was, { at: is.updated_at, house });
+  const blocker = blockerOf(state, was, { at: is.updated_at, house: houseOf(was.kind) });
   return blocker ?? (was.status === "delivering" ? wrongTakeover(state, was) : null);
 }
 

@@ -19,7 +19,6 @@ export interface Command {
   readonly kind: string;
   readonly token: string;
   readonly by: Process;
-  readonly isProgram: boolean;
   readonly startedMs: number;
   /** How long its lease is renewed, from its start. */
   readonly ownTimeMs: number;
@@ -84,13 +83,12 @@ export function nextAct({ acts, state }: Stage, row: Dispatch): Act {
   return left.shift() ?? QUICK;
 }
 
-export function newCommand(
+function newCommand(
   by: Process,
   of: Pick<Command, "seq" | "kind" | "token" | "startedMs" | "ownTimeMs">,
-  isProgram = false,
 ): Command {
   const noResponse = { retryAfterMs: null, isHttp: false, isRateLimited: false };
-  return { ...of, by, isProgram, endedMs: null, outcome: null, ...noResponse };
+  return { ...of, by, endedMs: null, outcome: null, ...noResponse };
 }
 
 export function senderOf(stage: Stage, process: Process): Transport["send"] {

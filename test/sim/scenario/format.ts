@@ -39,7 +39,7 @@ function line(action: Action): string {
     case "now":
       return `enqueue --now ${letter(action.letter)}`;
     case "deliver":
-      return `a program enters ${letter(action.letter)}, claimed for ${action.leaseS} s, ${action.rollback ? "and rolls back" : "and delivers it"}`;
+      return `a program enters ${letter(action.letter)}, ${action.rollback ? "rolls back, " : ""}and delivers it with a lease of ${action.leaseS} s`;
     case "kill":
       return `process ${action.who} is killed`;
     case "crash":

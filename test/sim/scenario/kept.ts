@@ -290,7 +290,7 @@ export const KEPT: Readonly<Record<string, Scenario>> = {
         action: {
           do: "deliver",
           letter: {
-            kind: "ping",
+            kind: "job",
             to: "seat",
             max: 2,
             key: "k",
@@ -315,7 +315,12 @@ export const KEPT: Readonly<Record<string, Scenario>> = {
       { afterMs: 0, action: { do: "problem", who: 0, mishaps: ["slow"] } },
       {
         afterMs: 1_400,
-        action: { do: "deliver", letter: { ...STUCK, max: 2 }, leaseS: 1, rollback: false },
+        action: {
+          do: "deliver",
+          letter: { ...STUCK, kind: "job", max: 2 },
+          leaseS: 1,
+          rollback: false,
+        },
       },
     ],
     pauseMs: 5_000,

@@ -31,9 +31,8 @@ export function wrongMove(state: State, was: Row, is: Row, by: Process): string 
     return `there is no way from ${was.status} to ${is.status} by ${is.reason_code}`;
   switch (is.reason_code) {
     case "dispatch.delivering.attempt":
-      if (!by.isProgram && !mayClaim(state, by, was.kind))
-        return `${by.name} cannot send a ${was.kind}`;
-      return wrongClaim(state, was, is, by.isProgram);
+      if (!mayClaim(state, by, was.kind)) return `${by.name} cannot send a ${was.kind}`;
+      return wrongClaim(state, was, is);
     case "dispatch.expired.deadline":
       if (is.expires_at === null || is.expires_at > is.updated_at) return "its time was not over";
       return lived(was, is);
@@ -123,8 +122,7 @@ function wrongSettle(state: State, was: Row, is: Row, by: Process): string | nul
   const askedMs = command?.retryAfterMs ?? null;
   // A command's wait replaces the backoff. An HTTP error can only lengthen it.
   const ownMs = askedMs === null || command?.isHttp === true ? backoffMs(was.attempt) : 0;
-  const waitMs =
-    command?.isProgram === true ? 0 : Math.max(earlyS > 0 ? earlyS * 1_000 : ownMs, askedMs ?? 0);
+  const waitMs = Math.max(earlyS > 0 ? earlyS * 1_000 : ownMs, askedMs ?? 0);
   const due = Math.min(is.updated_at + waitMs / 1_000, is.expires_at ?? Number.POSITIVE_INFINITY);
   return Math.abs(is.next_attempt_at - due) < 0.003
     ? null

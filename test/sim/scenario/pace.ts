@@ -36,7 +36,7 @@ export function pace(state: State): Check {
   const startedAtMs = new Map<string, number>();
   let boot = clock.machine()?.boot;
   return {
-    commit({ by, claims, entries }) {
+    commit({ claims, entries }) {
       const nowMs = clock.monotonicMs();
       // While the machine was off, time passed that the monotonic clock has not counted.
       if (boot !== clock.machine()?.boot)
@@ -50,23 +50,19 @@ export function pace(state: State): Check {
         for (const name of times.keys())
           if (gone.includes(name.split(ROUTE_MARK)[0] ?? "")) times.delete(name);
       for (const { is } of claims) {
-        const own = paceOf(rules, is);
-        // A program with the library has no settings, so its claims need not keep a pace. But
-        // runners keep their distance from them.
-        const name = by.isProgram ? is.deliver_to : own.name;
+        const { name, ms } = paceOf(rules, is);
         state.pacedAtMs.set(name, nowMs);
-        if (by.isProgram && claimedAtMs.has(name)) claimedAtMs.set(name, nowMs);
-        if (by.isProgram || own.ms === 0) continue;
+        if (ms === 0) continue;
         const goneMs = nowMs - (claimedAtMs.get(name) ?? -Infinity);
         claimedAtMs.set(name, nowMs);
-        if (goneMs <= own.ms - SEEN_AFTER_MS)
+        if (goneMs <= ms - SEEN_AFTER_MS)
           state.fail("pace", `row ${is.seq} was claimed ${goneMs} ms after the one before it`);
       }
     },
-    starts({ seq, token, startedMs, isProgram }) {
+    starts({ seq, token, startedMs }) {
       const row = state.rows.get(seq);
       // If the claim was renewed before the start, the command may start late.
-      if (row === undefined || isProgram || state.claims.get(token)?.renewedAtMs !== null) return;
+      if (row === undefined || state.claims.get(token)?.renewedAtMs !== null) return;
       const { name, ms } = paceOf(rules, row);
       if (ms === 0) return;
       const goneMs = startedMs - (startedAtMs.get(name) ?? -Infinity);

@@ -34,6 +34,9 @@ const ENDS_S = 90;
 /** Time between the starts of runners. Otherwise they would always check at the same moment. */
 const APART_MS = 370;
 
+const isWorker = ({ house, isProgram }: Living["process"]): boolean =>
+  house === "worker" && !isProgram;
+
 /** @throws Error with the first mistake that the invariant checker found */
 export async function play(
   db: Database,
@@ -80,10 +83,7 @@ async function acts(
     annex.push(runner(place, "forever", "annex"));
   // The worker may have been killed, or may be about to end.
   const isWorking = ({ process }: Living): boolean =>
-    process.house === "worker" &&
-    process.isAlive() &&
-    !process.stop.signal.aborted &&
-    !process.isDoomed();
+    isWorker(process) && process.isAlive() && !process.stop.signal.aborted && !process.isDoomed();
   if (needs("worker") && !cast.some(isWorking)) cast.push(runner(place, "forever", "worker"));
   place.checker.state.isCalm = true;
   for (const { process } of cast) changeSettings(place, process, { house: "office" });
@@ -121,7 +121,7 @@ function perform(place: SimulatedHost, cast: Living[], action: Action): void {
     const outage = { act: { ...act, ms: 40 }, untilMs: clock.monotonicMs() + forMs };
     outages.set(receiverOf(rules, { kind, deliver_to }), outage);
   };
-  const workers = alive.filter(({ process }) => process.house === "worker").length;
+  const workers = alive.filter(({ process }) => isWorker(process)).length;
   switch (action.do) {
     case "enqueue":
       return send(action.letter, action.mishap);

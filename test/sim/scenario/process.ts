@@ -43,7 +43,7 @@ export interface Process {
   lookMs: number;
   /** The lock tokens of the claims that it made. */
   readonly tokens: Set<string>;
-  /** Whether it is a program with the library, not a runner. */
+  /** Whether it is a program that calls `deliver`, not a runner or a worker. */
   readonly isProgram: boolean;
   /** Whether its settings name the database. */
   isNamed: boolean;

@@ -86,13 +86,12 @@ export function mostAhead({ prefetch, routes }: Rules): number {
 }
 
 /** The limit of the kinds that have none of their own. By default, a worker has no real limit. */
-export function perDestinationOf(rules: Rules, house: House | null): number {
+export function perDestinationOf(rules: Rules, house: House): number {
   return house === "worker" ? 100 : rules.perDestination;
 }
 
-/** @param house null for a program, which knows no routes */
-export function routeIn({ routes }: Rules, house: House | null, kind: string): RouteRules {
-  return (house !== null && sends(house, kind) ? routes[kind] : undefined) ?? {};
+export function routeIn({ routes }: Rules, house: House, kind: string): RouteRules {
+  return (sends(house, kind) ? routes[kind] : undefined) ?? {};
 }
 
 /** Returns the pace that a runner keeps for this message, and the name of those that share it. */

@@ -1,7 +1,7 @@
 /** Generates random scenarios with fast-check, which also shortens a scenario that fails. */
 import fc from "fast-check";
 import type { Action, Letter, Mishap, Scope, Step, Scenario } from "./actions.ts";
-import { COPY, REVIVAL, type RouteRules, type Rules } from "./rules.ts";
+import { COPY, HANDLED, REVIVAL, type RouteRules, type Rules } from "./rules.ts";
 import { type Often, type Theme, type ThemeName, THEMES } from "./themes.ts";
 
 const among = <T>(often: Often<T>): fc.Arbitrary<T> => fc.constantFrom(...often);
@@ -57,7 +57,7 @@ const ACTIONS = (
     now: fc.record({ do: is("now"), letter }),
     deliver: fc.record({
       do: is("deliver"),
-      letter,
+      letter: letter.map((it) => (HANDLED.includes(it.kind) ? it : { ...it, kind: "job" })),
       leaseS: among([1, 7]),
       rollback: among([false, false, true]),
     }),

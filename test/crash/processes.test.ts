@@ -61,7 +61,7 @@ test.concurrent(
     for (const line of [
       "outbox ls --json > /dev/full",
       "outbox ls > /dev/full",
-      "outbox stats --json > /dev/full",
+      "outbox status --json > /dev/full",
     ])
       expect(await place.sh(line)).toEqual({
         code: 74,

@@ -3,7 +3,7 @@
  */
 import { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
-import { inbox, install } from "../../src/index.ts";
+import { OutboxClient } from "../../src/index.ts";
 import { MODES } from "../fixtures/store/sql_interface.ts";
 import { count, memory, scratch } from "../support/basics.ts";
 
@@ -57,12 +57,12 @@ describe("the record of a handled message", () => {
     expect(db.query("SELECT card FROM charged").values()).toEqual([["b"]]);
   });
 
-  test("is written by one of two concurrent consumers: the second waits, and is refused", () => {
+  test("is written by one of two concurrent consumers: the second waits, and is refused", async () => {
     using dir = scratch();
     using one = new Database(dir.file("a.db"));
     using two = new Database(dir.file("a.db"));
     one.run("PRAGMA journal_mode = WAL");
-    install(one);
+    await new OutboxClient(one).install();
     one.run("BEGIN");
     expect(mark(one)).toBe("marked");
     two.run("BEGIN");
@@ -71,19 +71,20 @@ describe("the record of a handled message", () => {
     expect(mark(two)).toBe(HANDLED);
   });
 
-  test("is shared with the library and with inbox run", () => {
+  test("is shared with the library and with inbox run", async () => {
     const db = memory();
-    const begun = inbox.begin(db, "billing", ID);
+    const { inbox } = new OutboxClient(db);
+    const begun = await inbox.begin("billing", ID);
     expect(mark(db)).toBe(HELD);
-    if (begun.outcome === "begun") inbox.complete(db, begun.claim);
+    if (begun.outcome === "begun") await inbox.complete(begun.claim);
     expect(mark(db)).toBe(HANDLED);
     expect(mark(db, ID, "audit")).toBe("marked");
-    expect(inbox.begin(db, "audit", ID)).toMatchObject({ outcome: "duplicate" });
+    expect(await inbox.begin("audit", ID)).toMatchObject({ outcome: "duplicate" });
   });
 
-  test("takes the place of work that was begun more than a day ago and never done", () => {
+  test("takes the place of work that was begun more than a day ago and never done", async () => {
     const db = memory();
-    inbox.begin(db, "billing", ID);
+    await new OutboxClient(db).inbox.begin("billing", ID);
     db.run("UPDATE dispatch_inbox SET begun_at = begun_at - 86390");
     expect(mark(db)).toBe(HELD);
     db.run("UPDATE dispatch_inbox SET begun_at = begun_at - 20");

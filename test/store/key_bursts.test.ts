@@ -3,7 +3,7 @@ import type { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import type pg from "pg";
-import type { AsyncTransaction, Outbox } from "../../src/index.ts";
+import type { AsyncTransaction, OutboxClient } from "../../src/index.ts";
 import { burst, GENERATIONS, KEYS } from "../fixtures/key_bursts.ts";
 import { application } from "../fixtures/library.ts";
 
@@ -11,7 +11,7 @@ const PRODUCERS = [0, 1, 2, 3, 4, 5];
 const SERIALIZATION_FAILURE = "40001";
 
 /** Runs two workers until the producers have ended. Every third attempt fails, and is retried. */
-async function besideWorkers(outbox: Outbox, produce: () => Promise<unknown>): Promise<void> {
+async function besideWorkers(outbox: OutboxClient, produce: () => Promise<unknown>): Promise<void> {
   const running = new Set<unknown>();
   let overlaps = 0;
   let attempts = 0;
@@ -69,7 +69,7 @@ test.each(["READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"])(
   async (isolation) => {
     await using app = await application("postgres");
     await using pool = app.pool({ max: PRODUCERS.length });
-    const outbox = app.outbox(KINDS) as Outbox;
+    const outbox = app.outbox(KINDS) as OutboxClient;
     const produce = async (): Promise<void> => {
       const client = await pool.connect();
       await burst(outbox, transactionsOn(client, isolation)).finally(() => client.release());
@@ -91,7 +91,7 @@ test("SQLite never gives a key two unfinished messages, in the library or the vi
     expect(await child.exited).toBe(0);
   };
 
-  const outbox = app.outbox(KINDS) as Outbox;
+  const outbox = app.outbox(KINDS) as OutboxClient;
   await besideWorkers(outbox, () => Promise.all(PRODUCERS.map(produce)));
   expect(db.query(overlapsIn("main")).all()).toEqual([]);
   expect((await outbox.list()).length).toBeGreaterThanOrEqual(KEYS.length * GENERATIONS);

@@ -7,7 +7,7 @@ import type { SettleAndClaimOptions } from "../../src/store/delivery.ts";
 import { createStore } from "../../src/store/sqlite/engine.ts";
 import { sampled } from "../../src/store/sqlite/stats.ts";
 import type { Happened } from "../../src/store/view.ts";
-import { ack, deliver, enqueue } from "../../src/index.ts";
+import { OutboxClient } from "../../src/index.ts";
 import { count, countedEntropy, handClock, memory, POLICY, T0 } from "../support/basics.ts";
 import { rareTest, scaled } from "../support/matrix.ts";
 
@@ -140,12 +140,11 @@ describe("the last hour, day and week", () => {
 
   test("count what a program delivers and acknowledges by itself", async () => {
     const { db, store } = world();
-    const request = { kind: "ping", deliver_to: "seat-1" };
-    const { claim } = enqueue(db, request, { claim: true });
-    if (claim === null) throw new Error("not claimed");
-    await deliver(db, claim, () => {});
-    const sent = enqueue(db, { ...request, ack_required: true }, { claim: true });
-    expect(ack(db, sent.id, sent.ack_token ?? "")).toBe("acked");
+    const outbox = new OutboxClient(db);
+    await outbox.deliver(outbox.enqueue(db, "ping", {}), { ping() {} });
+    const sent = outbox.enqueue(db, "ping", {}, { ack_required: true });
+    await outbox.deliver(sent, { ping() {} });
+    expect(await outbox.ack(sent.id, sent.ack_token ?? "")).toBe("acked");
     expect((await store.samples()).series.reduce((sum, each) => sum + each.delivered, 0)).toBe(2);
   });
 

@@ -7,7 +7,8 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { enqueue, install } from "../../src/index.ts";
+import { OutboxClient } from "../../src/index.ts";
+import { install } from "../../src/store/sqlite/migrate.ts";
 import { checkInvariants } from "./crashes.ts";
 import type { Change } from "./disk.ts";
 import { answered } from "./disks.ts";
@@ -33,7 +34,7 @@ function recording(without: (change: Change) => boolean): Recording {
   install(db);
   db.run("PRAGMA wal_checkpoint(TRUNCATE)");
   const given = new Uint8Array(readFileSync(path));
-  const { id } = enqueue(db, { kind: "ping", deliver_to: "seat-1" });
+  const { id } = new OutboxClient(db).enqueue(db, "ping", {}, { deliver_to: "seat-1" });
   const log = new Uint8Array(readFileSync(`${path}-wal`));
   db.close();
   const [database, wal] = ["/h/d/o.db", "/h/d/o.db-wal"];

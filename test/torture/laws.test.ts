@@ -1,7 +1,8 @@
 /** The laws bite: whatever is broken in a database is reported. */
 import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
-import { enqueue, install } from "../../src/index.ts";
+import { OutboxClient } from "../../src/index.ts";
+import { install } from "../../src/store/sqlite/migrate.ts";
 import {
   broken,
   lost,
@@ -21,7 +22,7 @@ function reported(breaking: (db: Database) => void, promised = NOTHING): string[
   using db = new Database(":memory:", { strict: true });
   install(db);
   for (const dedup_key of ["a", "b"])
-    enqueue(db, { kind: "ping", deliver_to: "seat-1", dedup_key });
+    new OutboxClient(db).enqueue(db, "ping", {}, { deliver_to: "seat-1", dedup_key });
   breaking(db);
   return broken(db, 0, promised);
 }
@@ -66,7 +67,7 @@ test.each([
 test("a file of which a page was lost is reported", () => {
   using whole = new Database(":memory:", { strict: true });
   install(whole);
-  enqueue(whole, { kind: "ping", deliver_to: "seat-1" });
+  new OutboxClient(whole).enqueue(whole, "ping", {}, { deliver_to: "seat-1" });
   const bytes = whole.serialize();
   const [pages] = whole
     .query<{ rootpage: number }, []>(

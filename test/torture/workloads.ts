@@ -160,7 +160,7 @@ export const WORKLOADS: readonly Workload[] = [
     steps: () => [
       {
         sh: beside(
-          `while outbox stats --json | grep -qv '"pending":0'; do sleep 0.2; done; outbox ${ENQUEUE.join(" ")}; sleep 0.3`,
+          `while outbox status --json | grep -qv '"pending":0'; do sleep 0.2; done; outbox ${ENQUEUE.join(" ")}; sleep 0.3`,
         ),
       },
     ],

@@ -1,9 +1,8 @@
 /** An enqueue that claims its message in the same commit. */
 import { describe, expect, test } from "bun:test";
 import type { EnqueueRequest } from "../../../src/core/request.ts";
-import { enqueueWithClaim } from "../../../src/library/sqlite_only/claim.ts";
 import type { EnqueuedClaimed } from "../../../src/store/delivery.ts";
-import { forEachEngine, SqliteWorld } from "../../support/engines.ts";
+import { forEachEngine } from "../../support/engines.ts";
 import { GUARDS, hold, openCircuit, STRICT } from "../../fixtures/store/guards.ts";
 import { rareTest } from "../../support/matrix.ts";
 import { CIRCUIT, request, type World } from "../../support/world.ts";
@@ -57,10 +56,9 @@ forEachEngine((open) => {
 });
 
 /** Declares the tests that every way to claim at an enqueue must pass. */
-function obeysConditions<W extends World>(
-  open: () => Promise<W>,
-  deliver: (world: W, otherwise: Partial<EnqueueRequest>) => Promise<EnqueuedClaimed>,
-  guards = GUARDS,
+function obeysConditions(
+  open: () => Promise<World>,
+  deliver: (world: World, otherwise: Partial<EnqueueRequest>) => Promise<EnqueuedClaimed>,
 ): void {
   test("claims the first message of a key", async () => {
     await using world = await open();
@@ -69,7 +67,7 @@ function obeysConditions<W extends World>(
     expect(claim?.status).toBe("delivering");
   });
 
-  rareTest.each(guards)("is refused as %s, and waits for a runner", async (refusal, guard) => {
+  rareTest.each(GUARDS)("is refused as %s, and waits for a runner", async (refusal, guard) => {
     await using world = await open();
     await guard(world);
     const got = await deliver(world, { ordering_key: "a" });
@@ -94,14 +92,3 @@ forEachEngine((open) => {
   describe("a new message", () => obeysConditions(open, deliverNow));
   describe("a stored message", () => obeysConditions(open, deliverStored));
 });
-
-describe("SQLite, the library", () =>
-  obeysConditions(
-    async () => new SqliteWorld(),
-    async (world, otherwise) => {
-      const options = { claim: true, per_destination: STRICT.perDestination } as const;
-      const place = { ...world.deps, holder: () => "shop 7 7" };
-      const answer = enqueueWithClaim(world.handle(), request(otherwise), options, place);
-      return { answer, claim: answer.claim?.dispatch ?? null, refusal: answer.refusal };
-    },
-  ));

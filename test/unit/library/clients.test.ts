@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { DatabaseSync } from "node:sqlite";
-import { countPending, type Database, enqueue, install } from "../../../src/index.ts";
+import { OutboxClient } from "../../../src/index.ts";
 import { handleOf } from "../../../src/library/handle.ts";
 import { adapt } from "../../../src/library/transaction.ts";
 import { openAside } from "../../../src/store/sqlite/sqlite.ts";
@@ -18,17 +18,20 @@ test.each([
   ["Drizzle on another driver", { transaction() {}, session: { client: { execute() {} } } }],
 ])("the error for %s lists the supported clients", (_, client) => {
   expect(() => adapt(client, "postgres")).toThrow(/pg.*node:sqlite.*Prisma/);
-  expect(() => install(client as Database)).toThrow(/bun:sqlite.*node:sqlite.*better-sqlite3/);
+  expect(() => new OutboxClient(client as object)).toThrow(
+    /bun:sqlite.*node:sqlite.*better-sqlite3/,
+  );
 });
 
-test("a message on node:sqlite commits and rolls back with its transaction", () => {
+test("a message on node:sqlite commits and rolls back with its transaction", async () => {
   using db = new DatabaseSync(":memory:");
-  install(db);
+  const outbox = new OutboxClient(db);
+  await outbox.install();
   for (const end of ["COMMIT", "ROLLBACK"]) {
     db.exec("BEGIN");
-    enqueue(db, { kind: "paid", deliver_to: "billing" });
+    outbox.enqueue(db, "paid", {});
     db.exec(end);
-    expect(countPending(db)).toBe(1);
+    expect((await outbox.stats()).depth).toBe(1);
   }
 });
 
@@ -38,7 +41,7 @@ test("integers bind as integers, and unused parameters are ignored", () => {
   expect(query.get({ a: 1, b: 1.5, c: 2 })).toStrictEqual({ json: '[1,1.5,"$c"]' });
 });
 
-test("a second connection does not use the application's subclass or create a file", () => {
+test("a second connection does not use the application's subclass or create a file", async () => {
   using dir = scratch();
   class Shop extends DatabaseSync {
     constructor() {
@@ -46,9 +49,9 @@ test("a second connection does not use the application's subclass or create a fi
     }
   }
   using db = handleOf(new Shop());
-  install(db);
+  await new OutboxClient(db).install();
   using aside = openAside(db);
-  expect(() => countPending(aside)).toThrow("no outbox tables");
+  expect(() => new OutboxClient(aside).enqueue(aside, "paid", {})).toThrow("no outbox tables");
   expect(() => openAside(db, dir.file("other.db"))).toThrow("unable to open");
   expect(existsSync(dir.file("other.db"))).toBe(false);
 });

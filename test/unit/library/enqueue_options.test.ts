@@ -1,8 +1,8 @@
 /** The table of enqueue options in the manual. */
 import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
-import { createOutbox, type OutboxError } from "../../../../src/index.ts";
-import { textOf } from "../../../docs/pages.ts";
+import { OutboxClient, type OutboxError } from "../../../src/index.ts";
+import { textOf } from "../../docs/pages.ts";
 
 test("docs/reference/enqueue.md lists exactly the options that enqueue accepts", async () => {
   const [table = ""] = /^\| Field \|[^]*?\n\n/m.exec(textOf("docs/reference/enqueue.md")) ?? [];
@@ -11,7 +11,9 @@ test("docs/reference/enqueue.md lists exactly the options that enqueue accepts",
     .filter((row) => !row.endsWith("| SQL |"))
     .flatMap((row) => row.split("|")[1]?.match(/\w+(?=`)/g) ?? []);
   using db = new Database(":memory:");
-  const hint = await Promise.try(() => createOutbox(db).enqueue(db, "k", {}, { typo: 1 } as object))
+  const hint = await Promise.try(() =>
+    new OutboxClient(db).enqueue(db, "k", {}, { typo: 1 } as object),
+  )
     .then(() => "")
     .catch((error: OutboxError) => error.hint);
   const accepted = hint.replace("valid fields: ", "").split(", ");

@@ -1,14 +1,15 @@
 /** `install` after a schema tool has dropped parts of the schema. */
 import { Database } from "bun:sqlite";
 import { expect, spyOn, test } from "bun:test";
-import { countPending, enqueue, install } from "../../../src/index.ts";
-import { parts } from "../../../src/store/sqlite/migrate.ts";
-import { column } from "../../../src/store/sqlite/sqlite.ts";
-import { MIGRATIONS } from "../../../src/store/sqlite/schema.ts";
-import { installRevision } from "../../fixtures/revisions.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { OutboxClient } from "../../src/index.ts";
+import { parts } from "../../src/store/sqlite/migrate.ts";
+import { column } from "../../src/store/sqlite/sqlite.ts";
+import { MIGRATIONS } from "../../src/store/sqlite/schema.ts";
+import { installRevision } from "../fixtures/revisions.ts";
+import { refusal } from "../fixtures/shop.ts";
+import { rareTest } from "../support/matrix.ts";
 
-const REQUEST = { kind: "paid", deliver_to: "billing" };
+const install = (db: Database): Promise<void> => new OutboxClient(db).install();
 
 function withMessage(revision = MIGRATIONS.length): Database {
   const db = new Database(":memory:");
@@ -28,38 +29,39 @@ rareTest.each(
   ["view", "trigger", "index"].flatMap((type) =>
     [5, 7, MIGRATIONS.length].map((revision) => [type, revision] as const),
   ),
-)("install restores every %s of revision %d and keeps the messages", (type, revision) => {
+)("install restores every %s of revision %d and keeps the messages", async (type, revision) => {
   using db = withMessage(revision);
   dropAll(db, type);
-  install(db);
+  await install(db);
   expect(parts(db)).toEqual(COMPLETE);
-  enqueue(db, REQUEST);
-  expect(countPending(db)).toBe(2);
+  const outbox = new OutboxClient(db);
+  outbox.enqueue(db, "paid", {});
+  expect((await outbox.stats()).depth).toBe(2);
 });
 
-test("a restored trigger fires in its original order", () => {
+test("a restored trigger fires in its original order", async () => {
   using db = withMessage();
   const sql = `SELECT name FROM sqlite_schema WHERE type = 'trigger' ORDER BY tbl_name, rowid`;
   const before = column(db, sql);
   db.run("DROP TRIGGER dispatch_enters");
-  install(db);
+  await install(db);
   expect(column(db, sql)).toEqual(before);
 });
 
 test("without the views, enqueue fails and points to install", () => {
   using db = withMessage();
   dropAll(db, "view");
-  expect(() => enqueue(db, REQUEST)).toThrow(
+  expect(() => new OutboxClient(db).enqueue(db, "paid", {})).toThrow(
     expect.objectContaining({ hint: expect.stringContaining("--install") }),
   );
 });
 
-test("if every table is lost, install recreates them and warns once", () => {
+test("if every table is lost, install recreates them and warns once", async () => {
   using warn = spyOn(process, "emitWarning").mockImplementation(() => {});
   using db = withMessage();
   dropAll(db, "table");
-  install(db);
-  install(db);
+  await install(db);
+  await install(db);
   expect(parts(db)).toEqual(COMPLETE);
   expect(warn).toHaveBeenCalledTimes(1);
   expect(warn).toHaveBeenCalledWith(expect.any(String), { code: "OUTBOX_TABLES_LOST" });
@@ -67,25 +69,25 @@ test("if every table is lost, install recreates them and warns once", () => {
 
 test.each(["dispatch_outbox", "dispatch_schema", "status_transitions"])(
   "if only %s is lost, install names it and changes nothing",
-  (table) => {
+  async (table) => {
     using db = withMessage(7);
     db.run(`DROP TABLE ${table}`);
     const before = parts(db);
-    expect(() => install(db)).toThrow(new RegExp(`lost.*: ${table}$`));
+    expect(await refusal(() => install(db))).toMatch(new RegExp(`lost.*: ${table}; `));
     expect(parts(db)).toEqual(before);
   },
 );
 
-test("an application's view with one of our names is not taken for a leftover", () => {
+test("an application's view with one of our names is not taken for a leftover", async () => {
   using db = new Database(":memory:");
   db.run("CREATE VIEW dispatch_turn AS SELECT 1");
-  expect(() => install(db)).toThrow("name conflict");
+  expect(await refusal(() => install(db))).toContain("name conflict");
 });
 
-test("install does not put its own definitions into a newer schema", () => {
+test("install does not put its own definitions into a newer schema", async () => {
   using db = withMessage();
   db.run("UPDATE dispatch_schema SET revision = 99; DROP INDEX dispatch_due");
-  install(db);
+  await install(db);
   expect(parts(db)).not.toContain("dispatch_due");
 });
 

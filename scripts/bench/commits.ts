@@ -1,7 +1,7 @@
 /** Measures durable commits within a program, against what the disk allows (goal 9). */
 import { Database } from "bun:sqlite";
 import { closeSync, fdatasyncSync, openSync, writeSync } from "node:fs";
-import { enqueue, install } from "../../src/index.ts";
+import { OutboxClient } from "../../src/index.ts";
 import type { Place } from "./place.ts";
 import type { Line } from "./report.ts";
 import { median, quantile, shuffled } from "./rounds.ts";
@@ -21,7 +21,7 @@ interface Worker {
 
 export async function commits(place: Place, count: number): Promise<readonly Line[]> {
   const raw = overwriting(place);
-  const [one, hundred] = [library(place, 1), library(place, 100)];
+  const [one, hundred] = [await library(place, 1), await library(place, 100)];
   const sides: readonly Worker[] = [raw, one, hundred];
   const rates = sides.map((): number[] => []);
   for (let round = 0; round < count; round += 1)
@@ -75,15 +75,16 @@ function overwriting(place: Place): Worker {
   };
 }
 
-function library(place: Place, each: number): Worker {
+async function library(place: Place, each: number): Promise<Worker> {
   const db = new Database(place.file(`library-${each}.db`), { create: true, strict: true });
   for (const pragma of ["journal_mode = WAL", "synchronous = FULL", "temp_store = MEMORY"])
     db.run(`PRAGMA ${pragma}`);
-  install(db);
+  const outbox = new OutboxClient(db);
+  await outbox.install();
   let made = 0;
   const enter = db.transaction(() => {
     for (let n = 0; n < each; n += 1)
-      enqueue(db, { kind: "k", deliver_to: `d${made++ % 50}`, body: { n: made } });
+      outbox.enqueue(db, "k", { n: ++made }, { deliver_to: `d${made % 50}` });
   });
   return { name: "library", act: () => (enter.immediate(), each), end: () => db.close() };
 }

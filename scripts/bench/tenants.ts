@@ -1,7 +1,7 @@
 /** Measures what blocked destinations cost the others: goal 18 on SQLite, and 13 on PostgreSQL. */
 import { Database } from "bun:sqlite";
 import pg from "pg";
-import { createOutbox } from "../../src/index.ts";
+import { OutboxClient } from "../../src/index.ts";
 import { Client } from "../../src/store/postgres/connection/client.ts";
 import { times } from "../../test/fixtures/store/guards.ts";
 import { BLOCKS, isServer, type Side, start } from "./cpu_cost.ts";
@@ -73,7 +73,7 @@ async function lateness(path: string): Promise<Omit<Line, "goal">> {
   const db = (
     isServer(path) ? new pg.Pool({ connectionString: path }) : new Database(path)
   ) as pg.Pool;
-  const outbox = createOutbox(db, {
+  const outbox = new OutboxClient(db, {
     kinds: { hook: { pace: "1h" }, tick: { pace: `${PACE_MS}ms` } },
   });
   await outbox.enqueueMany(

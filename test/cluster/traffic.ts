@@ -56,7 +56,7 @@ export class Traffic implements Answers, AsyncDisposable {
       if (isHeld) this.holds.push({ to, fromS, untilS: Math.min(Date.now() / 1_000, beforeS + 3) });
       await outbox(`resume --to ${to}`);
       await outbox(`retry --kind doomed --to ${to}`);
-      await outbox(pick(["ls", "stats", "status", "run --dry-run"]));
+      await outbox(pick(["ls", "status --json", "status", "run --dry-run"]));
       await Bun.sleep(1_000);
     });
     this.loops.push(loop);

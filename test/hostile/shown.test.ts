@@ -114,7 +114,7 @@ describe("a message whose every text is hostile", () => {
       after: json((row) => expect(row).toMatchObject({ kind: EVIL, last_error: EVIL })),
     }),
     look("status", ["status"], { code: 1, said: /^$/, stdout: /^Delivery has stopped/ }),
-    look("stats --json", ["stats", "--json"]),
+    look("status --json", ["status", "--json"]),
     look("hold", ["hold"], { stdout: /\\x1b\[2J/ }),
     look("hold --json", ["hold", "--json"]),
     look("ack with a wrong token", ["ack", SEQ, EVIL], { code: 1, said: /^outbox: [^\n]+\n$/ }),

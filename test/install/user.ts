@@ -63,14 +63,15 @@ export class User implements Disposable {
     writeFileSync(
       this.file("shop.ts"),
       `import { Database } from "bun:sqlite";
-      import { countPending, enqueue, install } from "outbox";
+      import { OutboxClient } from "outbox";
       const db = new Database("shop.db", { strict: true });
-      install(db);
-      enqueue(db, { kind: "order_paid", deliver_to: "billing" });
-      console.log(countPending(db));`,
+      const outbox = new OutboxClient(db);
+      await outbox.install();
+      outbox.enqueue(db, "order_paid", {});
+      console.log((await outbox.stats()).depth);`,
     );
     expect(await this.sh("tools/bun shop.ts")).toBe("1\n");
-    expect(await this.sh("cat node_modules/outbox/types/index.d.ts")).toContain("countPending");
+    expect(await this.sh("cat node_modules/outbox/types/index.d.ts")).toContain("OutboxClient");
   }
 
   /**

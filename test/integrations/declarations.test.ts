@@ -24,12 +24,12 @@ const DECLARING = {
 const UNUSABLE_TYPE = /node_modules|"outbox\/|: any\b/;
 
 const SETUP = `
-import { type BodySchema, createOutbox, type Database, type AsyncTransaction } from "outbox";
+import { type BodySchema, OutboxClient, type Database, type AsyncTransaction } from "outbox";
 export declare const db: Database;
 export declare const tx: AsyncTransaction;
 declare const body: BodySchema<{ order: string }, { order: number }>;
-export const outbox = createOutbox(db, { kinds: { paid: { body }, note: {} } });
-export const untyped = createOutbox(db);`;
+export const outbox = new OutboxClient(db, { kinds: { paid: { body }, note: {} } });
+export const untyped = new OutboxClient(db);`;
 
 /** The module with these does not import the package, like most modules of an application. */
 const METHODS = [
@@ -54,10 +54,12 @@ const METHODS = [
   "outbox.enqueue(db, 'paid', { order: '1' })",
   "outbox.enqueue(tx, 'note', {})",
   "outbox.enqueueMany(db, [{ kind: 'note', body: {} }])[0]",
+  "outbox.revive(db, [], { reset_epoch: 0 })[0]",
+  "outbox.deliver([], {})",
   "outbox.work({})",
   "outbox.work({}).stop()",
   "outbox.drain({})",
-  ...["list", "hold", "retry", "enqueue", "work", "drain"].map(
+  ...["list", "hold", "retry", "enqueue", "work", "drain", "deliver"].map(
     (name) => `{ all: taken(outbox.${name}) }`,
   ),
   "taken(outbox.list)[0]",
@@ -70,19 +72,7 @@ const METHODS = [
 
 const FUNCTIONS = [
   "library",
-  "library.inbox",
-  "{ begin: library.inbox.begin, create: library.createOutbox, retry: library.retry }",
-  "library.enqueue(db, { kind: 'k', deliver_to: 'd' })",
-  "library.enqueue(db, { kind: 'k', deliver_to: 'd' }, { claim: true })",
-  "library.revive(db, [], { reset_epoch: 0 })[0]",
-  "library.get(db, 1)",
-  "library.list(db)[0]",
-  "library.retry(db, 1)",
-  "library.cancel(db, { all: true })",
-  "library.inbox.begin(db, 'billing', 1)",
-  "library.deliver(...taken(library.deliver))",
-  "taken(taken(library.deliver)[2])[0]",
-  "taken(library.list)[1]",
+  "{ Client: library.OutboxClient, webhook: library.webhook }",
   "taken(library.installSql)[1]",
   "new library.OutboxError('no', '')",
   "({} as ConstructorParameters<typeof library.OutboxError>)[3]",
@@ -133,7 +123,6 @@ test.each(cases)(
           export const f = () => outbox.get("1");
           ${exporting(METHODS)}`,
         [`src/functions.${extension}`]: `import * as library from "outbox";
-          import { db } from ${setup};
           ${exporting(FUNCTIONS)}`,
       });
     }
@@ -172,7 +161,7 @@ test.each(["5", "7"] as const)(
 
 /** The default target is ES5, for which a declaration must not have a `#private` member. */
 test.each(["--lib es2022,dom", "--skipLibCheck"])(
-  "a program with createOutbox compiles for the default target of TypeScript 5, with %s",
+  "a program compiles for the default target of TypeScript 5, with %s",
   async (flags) => {
     using project = new Project({
       "shop.ts": `${SETUP}

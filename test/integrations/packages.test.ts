@@ -10,14 +10,14 @@ import { MODULES, NODE_VERSIONS, nodePath } from "./project.ts";
 /** Runs the checks of app/. Arguments: a driver, and a file or connection URL. */
 const SHOP = {
   "scenario.js": readFileSync(join(import.meta.dir, "dist/scenario.js"), "utf8"),
-  "functions.js": readFileSync(join(import.meta.dir, "dist/functions.js"), "utf8"),
+  "sqlite_driver.js": readFileSync(join(import.meta.dir, "dist/sqlite_driver.js"), "utf8"),
   "webhooks.js": readFileSync(join(import.meta.dir, "dist/webhooks.js"), "utf8"),
   "required.cjs": 'module.exports = require("outbox");',
   "shop.js": `
     import assert from "node:assert/strict";
     import { OutboxError } from "outbox";
     import required from "./required.cjs";
-    import { checkFunctions } from "./functions.js";
+    import { checkDriver } from "./sqlite_driver.js";
     import { check } from "./scenario.js";
     import { checkWebhook } from "./webhooks.js";
 
@@ -33,7 +33,7 @@ const SHOP = {
     async function main() {
       assert.equal(required.OutboxError, OutboxError);
       if (driver.includes("sqlite"))
-        await checkFunctions(await open(address + 2), await open(address + 2));
+        await checkDriver(await open(address + 2), await open(address + 2));
       const db = await open(address);
       const tx = await (db.reserve?.() ?? db.connect?.() ?? db);
       const execute = (sql) => (tx.exec ?? tx.unsafe ?? tx.query).call(tx, sql);

@@ -3,15 +3,14 @@ import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
 import { readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { countPending, enqueue, install } from "../../src/index.ts";
-import { parts } from "../../src/store/sqlite/migrate.ts";
+import { OutboxClient } from "../../src/index.ts";
+import { install, parts } from "../../src/store/sqlite/migrate.ts";
 import { freshDatabase } from "../fixtures/postgres/database.ts";
 import { scratch } from "../support/basics.ts";
 import { Project } from "./packed.ts";
 import { MODULES, nodePath, run } from "./project.ts";
 
 const ROOT = join(import.meta.dir, "../..");
-const REQUEST = { kind: "paid", deliver_to: "billing" };
 
 function documented(name: string): string {
   const blocks = readFileSync(join(ROOT, "docs/orms.md"), "utf8").split(/```\w*\n/);
@@ -26,7 +25,7 @@ class Shop implements Disposable {
     symlinkSync(MODULES, this.#dir.file("node_modules"));
     using db = this.open();
     install(db);
-    enqueue(db, REQUEST);
+    new OutboxClient(db).enqueue(db, "paid", {});
   }
 
   open(): Database {
@@ -78,13 +77,13 @@ class Shop implements Disposable {
     return run(["node", join(MODULES, "prisma6/build/index.js"), ...push], this.#dir.path);
   }
 
-  expectIntact(messages: number, noteType: string): void {
+  async expectIntact(messages: number, noteType: string): Promise<void> {
     using db = this.open();
     using model = new Database(":memory:");
     install(model);
     expect(parts(db)).toEqual(expect.arrayContaining(parts(model)));
-    expect(countPending(db)).toBe(messages);
-    expect(enqueue(db, REQUEST).outcome).toBe("created");
+    expect((await new OutboxClient(db).stats()).depth).toBe(messages);
+    expect(new OutboxClient(db).enqueue(db, "paid", {}).outcome).toBe("created");
     const note = db.query("SELECT type FROM pragma_table_info('orders') WHERE name = 'note'");
     expect(note.get()).toEqual({ type: noteType });
   }
@@ -100,17 +99,17 @@ test.concurrent(
     using shop = new Shop();
     await shop.drizzleKit("push");
     await shop.install();
-    shop.expectIntact(1, "TEXT");
+    await shop.expectIntact(1, "TEXT");
     await shop.drizzleKit("push", "integer()");
     await shop.install();
-    shop.expectIntact(2, "INTEGER");
+    await shop.expectIntact(2, "INTEGER");
   },
 );
 
 test.concurrent("drizzle-kit generate, migrate and pull leave the outbox alone", async () => {
   using shop = new Shop();
   for (const command of ["generate", "migrate", "pull"]) await shop.drizzleKit(command);
-  shop.expectIntact(1, "TEXT");
+  await shop.expectIntact(1, "TEXT");
 });
 
 test.concurrent(
@@ -119,7 +118,7 @@ test.concurrent(
     using shop = new Shop();
     await shop.prismaPush(true);
     await shop.prismaPush(true, "Int?");
-    shop.expectIntact(1, "INTEGER");
+    await shop.expectIntact(1, "INTEGER");
   },
 );
 
@@ -129,7 +128,7 @@ test.concurrent(
     using shop = new Shop();
     await shop.prismaPush(false);
     expect(await shop.install()).toContain("lost");
-    shop.expectIntact(0, "TEXT");
+    await shop.expectIntact(0, "TEXT");
   },
 );
 

@@ -1,15 +1,7 @@
 /** Options, batches and warnings of `enqueue`. test:integrations runs this on Node too. */
 import { describe, expect, test } from "bun:test";
 import * as v from "valibot";
-import {
-  enqueue,
-  get,
-  type NewMessage,
-  OutboxError,
-  retry,
-  revive,
-  typed,
-} from "../../src/index.ts";
+import { type NewMessage, OutboxError, typed } from "../../src/index.ts";
 import { application, ENGINES, errorOf } from "../fixtures/library.ts";
 import { output } from "../fixtures/output.ts";
 import { rareTest } from "../support/matrix.ts";
@@ -76,16 +68,18 @@ describe.each([...ENGINES])("%s", (engine) => {
     await outbox.enqueue(app.db, "k", {}, { not_before: 60 });
     await outbox.enqueue(app.db, "k", {}, { expires_at: 86_400_000 });
     await outbox.retry(1, { not_before: 60 });
+    await outbox.revive(app.db, ["seat"], { reset_epoch: 0, not_before: 60 });
     expect(seen.warnings).toEqual([
       expect.stringMatching(/not_before: 60 .*1970-01-01T00:01.*delay: "60s"/),
       expect.stringMatching(/expires_at: .*1972.*expires_in/),
       expect.stringContaining("not_before: 60"),
+      expect.stringContaining("not_before: 60"),
     ]);
-    expect(await outbox.list()).toHaveLength(5);
+    expect(await outbox.list()).toHaveLength(6);
 
     const batch = Array.from({ length: 50 }, (_, n) => ({ kind: "k", body: {}, not_before: n }));
     await outbox.enqueueMany(app.db, batch);
-    expect(seen.warnings.slice(3)).toEqual([expect.stringContaining("not_before: 1 ")]);
+    expect(seen.warnings.slice(4)).toEqual([expect.stringContaining("not_before: 1 ")]);
   });
 
   test("enqueueMany joins the transaction, and returns its results in order", async () => {
@@ -190,20 +184,3 @@ rareTest(
     expect((await outbox.stats()).depth).toBe(900);
   },
 );
-
-test("the synchronous functions take durations, warn alike and parse the body", async () => {
-  await using app = await application("sqlite");
-  using seen = output();
-  const db = app.db as never;
-  const request = { kind: "a", deliver_to: "d", dedup_key: "x", body: { n: 1 } };
-  const { id, next_attempt_at } = enqueue(db, { ...request, delay: "5m" });
-  expect(get(db, id)?.body).toEqual({ n: 1 });
-  expect(next_attempt_at - Number(get(db, id)?.created_at)).toBeCloseTo(300, -1);
-  enqueue(db, { ...request, kind: "b" });
-  enqueue(db, { ...request, kind: "b" }, { claim: true });
-  retry(db, id, { not_before: 60 });
-  revive(db, ["seat"], { reset_epoch: 0, not_before: 60 });
-  const in1970 = expect.stringContaining("1970");
-  const otherKind = expect.stringContaining("different kind");
-  expect(seen.warnings).toEqual([otherKind, otherKind, in1970, in1970]);
-});

@@ -1,6 +1,5 @@
 /** Which purges count the unfinished messages that they leave. */
 import { describe, expect, test } from "bun:test";
-import { purge } from "../../src/index.ts";
 import { application, ENGINES } from "../fixtures/library.ts";
 import { output } from "../fixtures/output.ts";
 import { matrix, rareTest } from "../support/matrix.ts";
@@ -74,10 +73,4 @@ describe.each(ENGINES)("%s", (engine) => {
     await outbox.drain({ mail: async () => (result = await outbox.purge({ deliver_to: ANN })) });
     expect(result).toEqual({ changed: 0, refused: 0, unfinished: 3 });
   });
-});
-
-test("the synchronous purge counts in the same way", async () => {
-  await using app = await mailbox("sqlite");
-  expect(purge(app.db, { deliver_to: ANN })).toEqual({ changed: 1, refused: 0, unfinished: 1 });
-  expect(purge(app.db, { search: ANN })).toEqual({ changed: 0, refused: 0, unfinished: 1 });
 });

@@ -1,11 +1,10 @@
 /** The class `OutboxClient`. test:integrations runs this on Node too. */
 // oxlint-disable typescript/unbound-method -- these tests show that the methods are bound
 import { describe, expect, test } from "bun:test";
-import * as library from "../../src/index.ts";
+import { OutboxClient } from "../../src/index.ts";
 import { application, ENGINES, errorOf, until } from "../fixtures/library.ts";
 import { rareTest } from "../support/matrix.ts";
 
-const { createOutbox, OutboxClient } = library;
 const kinds = { mail: {}, report: { max_attempts: 2 } };
 const quiet = { on_event() {} };
 const NONE = {
@@ -112,22 +111,21 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(twice).toMatchObject([{ outcome: "created" }, { outcome: "duplicate" }]);
   });
 
-  rareTest("the functions accept a client, its copies and its worker", async () => {
+  rareTest("a spread copy and a proxy keep the kinds and options of their client", async () => {
     await using app = await application(engine);
     const client = clientOf(app, { strict: true });
     const { ...copy } = client;
     for (const outbox of [client, copy, new Proxy(client, {})]) {
       await outbox.enqueue(app.db, "mail", {}, { dedup_key: "k" });
-      expect(await library.cancelByKey(outbox, app.db, "k")).toMatchObject({ changed: 1 });
-      expect(await library.circuits(outbox)).toEqual([]);
-      expect(await library.prometheusMetrics(outbox)).toContain('kind="report"');
-      expect(library.withDeliver(outbox)).toBe(outbox);
-      const list = () => library.forTenant(outbox, "acme").list({ tenant_id: undefined });
+      expect(await outbox.cancelByKey(app.db, "k")).toMatchObject({ changed: 1 });
+      expect(await outbox.circuits()).toEqual([]);
+      expect(await outbox.metrics()).toContain('kind="report"');
+      const list = () => outbox.forTenant("acme").list({ tenant_id: undefined });
       expect(await errorOf(list)).toContain("tenant_id of list() is undefined");
 
       const worker = outbox.work({ mail() {} });
       await worker.stop();
-      expect(await library.workerHealth(worker)).toEqual({ ok: false, reason: "stopped" });
+      expect(await worker.health()).toEqual({ ok: false, reason: "stopped" });
     }
   });
 
@@ -149,11 +147,10 @@ describe.each([...ENGINES])("%s", (engine) => {
   });
 });
 
-test("the client has each member of an outbox, and has bound every method", async () => {
+test("the client has bound every method", async () => {
   await using app = await application("memory");
   const client = clientOf(app);
   const methods = Object.getOwnPropertyNames(OutboxClient.prototype);
-  expect(Reflect.ownKeys(createOutbox(app.db)).filter((key) => !(key in client))).toEqual([]);
   expect(methods.filter((name) => !Object.hasOwn(client, name))).toEqual(["constructor"]);
   expect(client.enqueue(app.db, "mail", {})).toMatchObject({ outcome: "created" });
 });
@@ -174,29 +171,16 @@ rareTest("the override of a subclass calls super, and survives destructuring", a
   expect(outbox.seen).toEqual([id]);
 });
 
-rareTest("an error names the form that the program has called", async () => {
+rareTest("an error in the arguments names the constructor", async () => {
   await using app = await application("memory");
   expect(() => new OutboxClient({})).toThrow("new OutboxClient() takes a pg Pool");
-  expect(() => createOutbox({})).toThrow("createOutbox() takes a pg Pool");
   expect(() => clientOf(app, { kind: {} })).toThrow('"kind" in new OutboxClient() options');
 });
 
-rareTest("the method deliver says what comes first if it gets a database there", async () => {
+rareTest("deliver says what comes first if it gets a database there", async () => {
   await using app = await application("memory");
   const outbox = clientOf(app);
   const answer = outbox.enqueue(app.db, "mail", {});
   const error = await errorOf(() => outbox.deliver(app.db, answer, { mail() {} }));
   expect(error).toContain("deliver() takes the result of enqueue()");
-});
-
-test("the function deliver names the method if it gets the method's arguments", async () => {
-  await using app = await application("memory");
-  for (const first of [clientOf(app), app.outbox(), app.db]) {
-    const answer = clientOf(app).enqueue(app.db, "mail", {});
-    const error = await library.deliver(first, answer, { mail() {} }).catch((thrown) => thrown);
-    expect(error).toMatchObject({
-      kind: "data",
-      hint: expect.stringContaining("outbox.deliver(answer, handlers)"),
-    });
-  }
 });

@@ -1,14 +1,6 @@
 /** `RetryAfter` with `pause`. This runs on Node too. */
 import { describe, expect, test } from "bun:test";
-import {
-  attempts,
-  circuits,
-  deliver,
-  enqueue,
-  type Kinds,
-  prometheusMetrics,
-  RetryAfter,
-} from "../../src/index.ts";
+import { type Kinds, RetryAfter } from "../../src/index.ts";
 import { batch, customers, ignore } from "../fixtures/customers.ts";
 import { application, ENGINES, errorOf, secondCopy, until } from "../fixtures/library.ts";
 import { latch } from "../fixtures/output.ts";
@@ -27,8 +19,8 @@ describe.each([...ENGINES])("%s", (engine) => {
     const counts = await outbox.drain({ mail: limited }, { ...quiet, circuit });
     expect(counts.attempted).toBe(1);
     expect((await outbox.list()).map(({ attempt }) => attempt)).toEqual(Array(20).fill(0));
-    expect(await circuits(outbox)).toEqual([]);
-    expect(attempts(await outbox.get(1))).toMatchObject([{ error: "retry requested after 1m" }]);
+    expect(await outbox.circuits()).toEqual([]);
+    expect(await outbox.attempts(1)).toMatchObject([{ error: "retry requested after 1m" }]);
     expect((await app.cli("show", "1")).stdout).toContain("attempt 1: failed after");
 
     await outbox.enqueueMany(app.db, [...batch("sms", 1, "provider"), ...batch("sms", 1, "other")]);
@@ -43,9 +35,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     using receiver = await customers(() => [429, { "retry-after": "3600" }]);
     const outbox = app.outbox<Kinds>({ event: {}, mail: {}, paced: { pace: "1h" }, broken: {} });
     const gauge = async () =>
-      /^outbox_destinations_paused\{source="default"\} (\d+)$/m.exec(
-        await prometheusMetrics(outbox),
-      )?.[1];
+      /^outbox_destinations_paused\{source="default"\} (\d+)$/m.exec(await outbox.metrics())?.[1];
     await outbox.hold({ deliver_to: "held" });
     await outbox.enqueueMany(app.db, [...batch("paced", 1, "slow"), ...batch("broken", 1, "down")]);
     const broken = () => Promise.reject(new Error("down"));
@@ -61,7 +51,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     const { attempted } = await outbox.drain({ event: receiver.hook(), mail: limited }, quiet);
     expect([attempted, await gauge()]).toEqual([3, "2"]);
     await outbox.resume({ deliver_to: "a" });
-    expect(JSON.parse((await app.cli("stats", "--json")).stdout).paused_destinations).toBe(1);
+    expect(JSON.parse((await app.cli("status", "--json")).stdout).paused_destinations).toBe(1);
   });
 
   test.each(["1s", "0s"])("after a pause of %s, every message is delivered", async (wait) => {
@@ -108,28 +98,25 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(await outbox.get(1)).toMatchObject({ attempt: 0 });
     expect(await outbox.drain({ mail() {} })).toMatchObject({ attempted: 0 });
   });
-});
 
-test("the handler of deliver pauses the destination too, and a success ends that", async () => {
-  await using app = await application("sqlite");
-  const claimed = (deliver_to) => enqueue(app.db, { kind: "mail", deliver_to }, { claim: true });
-  const delivery = await deliver(app.db, claimed("provider").claim, limited);
-  expect(delivery).toMatchObject({ outcome: "failed", status: "pending" });
-  expect(claimed("provider").refusal).toBe("rate limited");
+  test("the handler of deliver pauses the destination too, and a success ends that", async () => {
+    await using app = await application(engine);
+    const outbox = app.outbox(KINDS);
+    const send = async (deliver_to, count, mail) => {
+      const answers = await outbox.enqueueMany(app.db, batch("mail", count, deliver_to));
+      const counts = await outbox.deliver(answers, { mail }, { on_event: ignore });
+      await outbox.cancel({ deliver_to });
+      return counts;
+    };
+    expect(await send("provider", 1, limited)).toMatchObject({ attempted: 1, dead_letter: 0 });
+    expect(await send("provider", 1, ignore)).toMatchObject({ attempted: 0 });
 
-  const brief = () => Promise.reject(new RetryAfter("1s", { pause: true }));
-  const { claim, id } = claimed("brief");
-  await deliver(app.db, claim, brief);
-  await app.outbox().cancel(id);
-  await until(async () => {
-    const probe = claimed("brief");
-    if (probe.claim === null) await app.outbox().cancel(probe.id);
-    else await deliver(app.db, probe.claim, ignore);
-    return probe.claim !== null;
+    await send("brief", 1, () => Promise.reject(new RetryAfter("1s", { pause: true })));
+    await until(async () => (await send("brief", 1, ignore)).delivered === 1);
+    let running = 0;
+    const untilBothRun = () => ((running += 1), until(() => running === 2));
+    expect(await send("brief", 2, untilBothRun)).toMatchObject({ delivered: 2 });
   });
-  const options = { claim: true, per_destination: 2 } as const;
-  const both = [1, 2].map(() => enqueue(app.db, { kind: "mail", deliver_to: "brief" }, options));
-  expect(both.map(({ refusal }) => refusal)).toEqual([null, null]);
 });
 
 test("the options may follow the wait or the message", () => {

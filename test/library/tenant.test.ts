@@ -1,6 +1,5 @@
 /** One tenant's messages, and filter values that are missing. This runs on Node too. */
 import { describe, expect, test } from "bun:test";
-import { cancel, forTenant, purge, retry } from "../../src/index.ts";
 import { application, ENGINES, errorOf, until } from "../fixtures/library.ts";
 import { latch, output } from "../fixtures/output.ts";
 import { rareTest } from "../support/matrix.ts";
@@ -23,7 +22,7 @@ async function shop(engine) {
   await outbox.drain({ event() {} });
   await outbox.enqueueMany(app.db, messages);
   const others = () => Promise.all([2, 3, 5, 6].map((seq) => outbox.get(seq)));
-  return { ...app, outbox, others, acme: forTenant(outbox, "acme") };
+  return { ...app, outbox, others, acme: outbox.forTenant("acme") };
 }
 
 describe.each([...ENGINES])("%s", (engine) => {
@@ -63,7 +62,6 @@ describe.each([...ENGINES])("%s", (engine) => {
       expect(await errorOf(() => acme.purge(id, { forse: true }))).toContain("unknown key");
     for (const verb of VERBS) expect(await acme[verb]({ tenant_id: "other" })).toEqual(NOTHING);
     expect(await acme.list({ tenant_id: "other" })).toEqual([]);
-    expect(await forTenant(acme, "other").list()).toEqual([]);
     expect(seqsOf(await acme.list({ tenant_id: ["other", "acme"] }))).toEqual([4, 1]);
     expect(await acme.cancel({ tenant_id: ["other", "acme"] })).toMatchObject({ changed: 1 });
     expect(await app.others()).toEqual(before);
@@ -121,21 +119,11 @@ describe.each([...ENGINES])("%s", (engine) => {
   });
 });
 
-test("the synchronous functions warn and count in the same way", async () => {
-  await using app = await shop("sqlite");
-  using printed = output();
-  const filter = { tenant_id: "acme", search: "paid", kind: undefined };
-  expect(purge(app.db, filter)).toEqual({ changed: 1, refused: 0, unfinished: 1 });
-  for (const change of [purge, retry, cancel]) change(app.db, filter);
-  expect(printed.warnings).toEqual(Array(3).fill(expect.stringContaining("the filter kind")));
-});
-
 test("a missing tenant or filter value is refused, and changes nothing", async () => {
   await using app = await shop("memory");
   const before = await app.outbox.list();
   for (const id of [undefined, null, "", 7, ["acme"], {}, "acme\0", "\ud800"])
-    expect(() => forTenant(app.outbox, id)).toThrow("the tenant ID of forTenant()");
-  expect(() => forTenant(app.db, "acme")).toThrow("createOutbox()");
+    expect(() => app.outbox.forTenant(id)).toThrow("the tenant ID of forTenant()");
   const mistakes = [
     [{ kind: "event", deliver_to: undefined }, "the filter deliver_to"],
     [{ all: true, kind: undefined }, "the filter kind"],

@@ -1,6 +1,6 @@
 /** The `name` of a worker in the history. This runs on Node too. */
 import { describe, expect, test } from "bun:test";
-import { cancelByKey, deliver, enqueue, Permanent, RetryAfter, Snooze } from "../../src/index.ts";
+import { Permanent, RetryAfter, Snooze } from "../../src/index.ts";
 import { batch, ignore } from "../fixtures/customers.ts";
 import { application, ENGINES, errorOf, until } from "../fixtures/library.ts";
 
@@ -23,7 +23,7 @@ describe.each([...ENGINES])("%s", (engine) => {
       delayed: fail(new RetryAfter("1h")),
       paused: fail(new RetryAfter("1m", { pause: true })),
       async cancelled() {
-        await cancelByKey(outbox, app.db, "cancelled");
+        await outbox.cancelByKey(app.db, "cancelled");
         throw new Error("too late");
       },
     };
@@ -57,20 +57,16 @@ describe.each([...ENGINES])("%s", (engine) => {
     await outbox.drain({ mail() {} });
     expect(await nameIn(outbox, id)).toBeUndefined();
   });
-});
 
-test("deliver takes a name too", async () => {
-  await using app = await application("sqlite");
-  const cases = [
-    [ignore, undefined],
-    [() => Promise.reject(new Error("down")), undefined],
-    [ignore, AbortSignal.abort()],
-  ] as const;
-  for (const [handler, signal] of cases) {
-    const { id, claim } = enqueue(app.db, { kind: "mail", deliver_to: "me" }, { claim: true });
-    await deliver(app.db, claim, handler, { name: "checkout", signal });
-    expect(await nameIn(app.outbox(), id)).toBe("checkout");
-  }
+  test("deliver takes a name too", async () => {
+    await using app = await application(engine);
+    const outbox = app.outbox();
+    for (const mail of [ignore, () => Promise.reject(new Error("down"))]) {
+      const answer = await outbox.enqueue(app.db, "mail", {});
+      await outbox.deliver(answer, { mail }, { name: "checkout", on_event: ignore });
+      expect(await nameIn(outbox, answer.id)).toBe("checkout");
+    }
+  });
 });
 
 test.each([
@@ -80,11 +76,11 @@ test.each([
   ["x".repeat(256), "has 256 bytes; the limit is 255"],
 ])("an invalid name is refused (%#)", async (name, problem) => {
   await using app = await application("memory");
-  const { claim } = enqueue(app.db, { kind: "mail", deliver_to: "me" }, { claim: true });
+  const answer = await app.outbox().enqueue(app.db, "mail", {});
   for (const call of [
     () => app.outbox().work({ mail() {} }, { name }),
     () => app.outbox().drain({ mail() {} }, { name }),
-    () => deliver(app.db, claim, ignore, { name }),
+    () => app.outbox().deliver(answer, { mail() {} }, { name }),
   ])
     expect(await errorOf(call)).toContain(`name ${problem}`);
 });

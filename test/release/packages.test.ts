@@ -122,7 +122,7 @@ test.each(["outbox", "outbox-library"])("Bun and Node import the released %s pac
   expect(run([process.execPath, "add", archive], project.path).code).toBe(0);
   writeFileSync(
     project.file("a.mjs"),
-    'import { enqueue } from "outbox";\nconsole.log(typeof enqueue);\n',
+    'import { OutboxClient } from "outbox";\nconsole.log(typeof OutboxClient);\n',
   );
   expect(run([process.execPath, "a.mjs"], project.path).text).toBe("function\n");
   expect(run(["node", "a.mjs"], project.path).text).toBe("function\n");

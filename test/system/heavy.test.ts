@@ -95,7 +95,7 @@ test("a hundred bodies of a megabyte cost a few times their size to store, and l
     "outbox ls --limit 0",
     "outbox ls --json --limit 0",
     "outbox show 1 2 3",
-    "outbox stats",
+    "outbox status --json",
   ]) {
     const shown = await sh(place, `${line} >/dev/null`);
     expect([line, shown.code, shown.megabytes < 200]).toEqual([line, 0, true]);

@@ -39,12 +39,12 @@ test("promtool accepts the metrics of an empty database and of a full one", asyn
   await place.run(["enqueue", "--kind", "k", "--to", "d", "--source", "shop"], { stdout: /./ });
   expect(
     promtool(
-      await place.run(["stats", "--prometheus"], { stdout: /./ }).then((page) => `${page}\n`),
+      await place.run(["status", "--prometheus"], { stdout: /./ }).then((page) => `${page}\n`),
     ),
   ).toEqual({ code: 0, said: "" });
   await place.enqueue(...NAMES.map((name) => ({ kind: name, deliver_to: name })));
   await place.runUnchecked(["run", "--once"]);
-  const page = await place.run(["stats", "--prometheus"], { stdout: /outbox_circuit_open\{/ });
+  const page = await place.run(["status", "--prometheus"], { stdout: /outbox_circuit_open\{/ });
   expect(page.match(/^outbox_attempts_total\{source="default"/gm)).toHaveLength(101);
   expect(page.match(/^outbox_delivery_lag_seconds_count\{source="default"/gm)).toHaveLength(101);
   expect(await (await (await startListening(place)).get("/metrics")).text().then(promtool)).toEqual(

@@ -42,7 +42,7 @@ const OPENERS: readonly (readonly string[])[] = [
   ["inbox", "run", "a".repeat(32), "--", "true"],
   ["ls"],
   ["show", "1"],
-  ["stats", "--json"],
+  ["status", "--json"],
   ["retry", "1"],
   ["cancel", "--all"],
   ["purge", "1"],

@@ -111,9 +111,9 @@ test("init writes into the file that it created, even if another file has taken 
   expect(after.text).toBe("hers");
 });
 
-test("stats --prometheus sets the mode of the file that it created, even if another file has taken its name", async () => {
+test("status --prometheus sets the mode of the file that it created, even if another file has taken its name", async () => {
   const command = (directory: string): string =>
-    `rm -f ${directory}/m; touch ${directory}/m; chmod 666 ${directory}/m; ./outbox stats --prometheus ${directory}/m`;
+    `rm -f ${directory}/m; touch ${directory}/m; chmod 666 ${directory}/m; ./outbox status --prometheus ${directory}/m`;
   expect((await whileExchanged("m.", command)).mode).toBe(0o600);
 });
 

@@ -2,10 +2,11 @@
 import { Database } from "bun:sqlite";
 import { join } from "node:path";
 import pg from "pg";
-import type * as library from "../../../src/index.ts";
+import type { OutboxClient } from "../../../src/index.ts";
 import { isServer } from "../cpu_cost.ts";
 import type { Place } from "../place.ts";
 import { type Lab, startLab } from "../postgres/lab.ts";
+import { clientOf } from "../postgres/peers/client.mjs";
 import { QUIET } from "../postgres/workers.ts";
 
 export const ENGINES = ["SQLite", "PostgreSQL"] as const;
@@ -21,14 +22,16 @@ export async function labOf(engine: Engine, place: Place): Promise<Omit<Lab, "ke
 }
 
 export async function application(path: string, checkout = join(import.meta.dir, "../../..")) {
-  const { createOutbox } = (await import(join(checkout, "src/index.ts"))) as typeof library;
   // `cpuMs` finds the session by its name, and needs it to stay open.
   const session = { application_name: "outbox-bench", max: 1, idleTimeoutMillis: 0 };
   const db = isServer(path)
     ? new pg.Pool({ connectionString: path, ...session })
     : new Database(path);
   if (db instanceof Database) db.run("PRAGMA journal_mode = WAL; PRAGMA busy_timeout = 600000");
-  const outbox = createOutbox(db, { kinds: { event: {}, email: {} } });
+  const kinds = { event: {}, email: {} };
+  const outbox: OutboxClient<typeof kinds> = await clientOf(join(checkout, "src/index.ts"), db, {
+    kinds,
+  });
   await outbox.install();
   return {
     outbox,

@@ -1,7 +1,6 @@
 /** Migrates a small and a large outbox of the last release, and reads tenants in both (goal 1). */
 import { $ } from "bun";
 import { Database } from "bun:sqlite";
-import { forTenant } from "../../../src/index.ts";
 import { buildRelease } from "../../../test/compatibility/releases.ts";
 import { times } from "../../../test/fixtures/store/guards.ts";
 import { isServer } from "../cpu_cost.ts";
@@ -88,12 +87,12 @@ type Side = Application & { readonly size: number };
 type Call = (side: Side) => Promise<number>;
 
 function page(tenant: string, filter: object = {}): Call {
-  return async ({ outbox }) => (await forTenant(outbox, tenant).list(filter)).length;
+  return async ({ outbox }) => (await outbox.forTenant(tenant).list(filter)).length;
 }
 
 function purge(tenant: string): Call {
   return async ({ outbox }) =>
-    (await forTenant(outbox, tenant).purge({ all: true }, { dry_run: true })).changed;
+    (await outbox.forTenant(tenant).purge({ all: true }, { dry_run: true })).changed;
 }
 
 /** Each call, and how many messages it must find at both sizes. */

@@ -29,7 +29,8 @@ const share = Math.ceil(concurrency / KINDS.length);
 async function openOutbox(kinds) {
   const db = new Database(file);
   db.exec(`PRAGMA journal_mode = WAL; ${FULL}`);
-  const outbox = createRequire(import.meta.url)(library).createOutbox(db, { kinds });
+  const { OutboxClient } = createRequire(import.meta.url)(library);
+  const outbox = new OutboxClient(db, { kinds });
   await outbox.install();
   return { db, outbox };
 }

@@ -1,7 +1,7 @@
 /** What one message costs the server if `outbox.deliver` handles it, and if a `drain` does. */
 import { readFileSync } from "node:fs";
 import pg from "pg";
-import { type Answer, createOutbox, type WorkCounts } from "../../../src/index.ts";
+import { type Answer, OutboxClient, type WorkCounts } from "../../../src/index.ts";
 import { connectTo } from "../../../test/fixtures/postgres/server.ts";
 import { cpuMs } from "../cpu_cost.ts";
 import type { Line } from "../report.ts";
@@ -23,8 +23,8 @@ export async function deliverCosts(rounds: number): Promise<Line[]> {
   lab.keep({ [Symbol.asyncDispose]: () => pool.end() });
 
   // Each outbox has its own connection, so a call on the next one is cold without any wait.
-  const outboxes = Array.from({ length: MESSAGES }, () => createOutbox(pool));
-  const first = createOutbox(pool);
+  const outboxes = Array.from({ length: MESSAGES }, () => new OutboxClient(pool));
+  const first = new OutboxClient(pool);
   await first.install();
   const handleOne = async (handle: (answer: Answer) => Promise<WorkCounts>): Promise<void> => {
     const { delivered } = await handle(await first.enqueue(pool, "receipt", { order: 7 }));

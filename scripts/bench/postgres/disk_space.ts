@@ -1,5 +1,5 @@
 /** What a message takes in tables, indexes and the write-ahead log, at each stage of its life. */
-import { createOutbox } from "../../../src/index.ts";
+import { OutboxClient } from "../../../src/index.ts";
 import { connectTo } from "../../../test/fixtures/postgres/server.ts";
 import type { Line } from "../report.ts";
 import { startLab } from "./lab.ts";
@@ -15,7 +15,7 @@ const SIZES = `SELECT sum(pg_total_relation_size(oid))::float8 AS tables,
 export async function diskSpace(): Promise<Line[]> {
   await using lab = await startLab({ autovacuum: "off" });
   await using sql = connectTo(await lab.database());
-  const outbox = createOutbox(sql);
+  const outbox = new OutboxClient(sql);
   await outbox.install();
   const [empty] = await sql.unsafe(SIZES);
   const lines: Line[] = [];

@@ -1,6 +1,6 @@
 /** The dedup options of `enqueue` and `revive`, on the command line and in the library. */
 import { expect, test } from "bun:test";
-import { deliver, enqueue, get, list, revive } from "../../../src/index.ts";
+import { OutboxClient } from "../../../src/index.ts";
 import { memory } from "../../support/basics.ts";
 import { ID } from "../../support/home.ts";
 import { sh, Workstation } from "../../support/workstation.ts";
@@ -97,7 +97,7 @@ test.each<[string[], RegExp]>([
   await place.runInProcess(words, { code: 2, stderr });
 });
 
-const REQUEST = { kind: "a", deliver_to: "b", dedup_key: "k", on_duplicate: "replace" } as const;
+const REPLACING = { dedup_key: "k", on_duplicate: "replace" } as const;
 
 test.each<object>([
   { on_duplicate: "newest" },
@@ -106,27 +106,31 @@ test.each<object>([
   { dedup_window_seconds: Number.NaN },
 ])("the library refuses %j", (fields) => {
   using db = memory();
-  expect(() => enqueue(db, { ...REQUEST, ...fields })).toThrow(Object.keys(fields).join());
+  const enqueue = () => new OutboxClient(db).enqueue(db, "a", {}, { ...REPLACING, ...fields });
+  expect(enqueue).toThrow(Object.keys(fields).join());
 });
 
-test("the library reports that a failed delivery was replaced", async () => {
+test("a message that is replaced during a failing deliver is not retried", async () => {
   using db = memory();
-  const { claim } = enqueue(db, REQUEST, { claim: true });
-  if (claim === null) throw new Error("not claimed");
-  const result = await deliver(db, claim, () => {
-    enqueue(db, REQUEST);
+  const outbox = new OutboxClient(db);
+  const enqueue = () => outbox.enqueue(db, "a", {}, REPLACING);
+  const a = () => {
+    enqueue();
     throw new Error("down");
-  });
-  expect(result).toMatchObject({ outcome: "failed", replaced: true });
-  expect(get(db, 1)?.reason_code).toBe("dispatch.expired.replaced");
+  };
+  const counts = await outbox.deliver(enqueue(), { a }, { on_event() {} });
+  expect(counts).toMatchObject({ attempted: 1, retried: 0, dead_letter: 0 });
+  expect((await outbox.get(1))?.reason_code).toBe("dispatch.expired.replaced");
 });
 
-test("the library replaces pings only on request", () => {
+test("the library replaces pings only on request", async () => {
   using db = memory();
-  const waiting = [false, false, true].map((replace, at) => {
-    revive(db, ["a"], { reset_epoch: 4e9 + at, replace });
-    return list(db, { status: "pending" }).length;
-  });
+  const outbox = new OutboxClient(db);
+  const waiting: number[] = [];
+  for (const [at, replace] of [false, false, true].entries()) {
+    outbox.revive(db, ["a"], { reset_epoch: 4e9 + at, replace });
+    waiting.push((await outbox.list({ status: "pending" })).length);
+  }
   expect(waiting).toEqual([1, 2, 1]);
 });
 

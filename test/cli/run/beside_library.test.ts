@@ -1,6 +1,6 @@
 /**
- * A program delivers its own messages beside a runner. Each message is sent by only one of them. If
- * the program dies, the runner sends its messages.
+ * A program delivers its own messages beside a runner, which leaves them alone. If the program
+ * dies, the next drain sends them.
  */
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { writeFileSync } from "node:fs";
@@ -12,15 +12,17 @@ setDefaultTimeout(60_000);
 const LIBRARY = join(import.meta.dir, "../../../src/index.ts");
 
 /**
- * Starts a program in its own process. It can use `db` and `note()`, which appends a line to `log`.
+ * Starts a program in its own process. It can use `db`, `outbox` and `note()`, which appends a
+ * line to `log`.
  */
 function program(station: Workstation, body: string): Bun.Subprocess {
   const file = station.file("program.ts");
   const head = `import { Database } from "bun:sqlite";
     import { appendFileSync } from "node:fs";
-    import { deliver, enqueue } from ${JSON.stringify(LIBRARY)};
+    import { OutboxClient } from ${JSON.stringify(LIBRARY)};
     const db = new Database(${JSON.stringify(station.database)}, { strict: true });
     db.run("PRAGMA busy_timeout = 5000");
+    const outbox = new OutboxClient(db, { kinds: { mail: {} } });
     const note = (line: string) => appendFileSync(${JSON.stringify(station.file("log"))}, line + "\\n");\n`;
   writeFileSync(file, head + body);
   return Bun.spawn([process.execPath, file], {
@@ -32,18 +34,20 @@ function program(station: Workstation, body: string): Bun.Subprocess {
   });
 }
 
-const SENT_BY_RUNNER = 'echo "$1" >> "$HOME/log"; exit 0';
+const SENT_BY_RUNNER = 'echo runner >> "$HOME/log"';
 
-test("beside a live runner each message is delivered once, by the program or by the runner", async () => {
+test("beside a live runner the program delivers each of its messages once", async () => {
   using station = new Workstation().settings({ dispatch: { notify_template: sh(SENT_BY_RUNNER) } });
   await station.enqueue({ not_before: 4_000_000_000 });
   const runner = station.background("run");
   const child = program(
     station,
-    `await Promise.all(Array.from({ length: 60 }, async (_, n) => {
-      const { claim } = db.transaction(() => enqueue(db, { kind: "ping", deliver_to: "seat-" + (n % 3) }, { claim: true })).immediate();
-      if (claim !== null) await deliver(db, claim, async ({ dispatch }) => { await Bun.sleep(n % 7); note(dispatch.id); });
+    `const mail = async ({ id, body }) => { await Bun.sleep(body.n % 7); note(id); };
+    await Promise.all(Array.from({ length: 60 }, (_, n) => {
+      const answer = db.transaction(() => outbox.enqueue(db, "mail", { n }, { deliver_to: "seat-" + (n % 3) })).immediate();
+      return outbox.deliver(answer, { mail });
     }));
+    await outbox.drain({ mail });
     db.close();`,
   );
   expect(await child.exited).toBe(0);
@@ -51,38 +55,35 @@ test("beside a live runner each message is delivered once, by the program or by 
   runner.kill("SIGTERM");
   expect(await runner.exited).toBe(0);
   const sent = station.lines("log");
+  expect(sent.toSorted()).toEqual(
+    station
+      .rows()
+      .slice(1)
+      .map(({ id }) => id)
+      .toSorted(),
+  );
   expect(sent).toHaveLength(60);
-  expect(new Set(sent).size).toBe(60);
   expect(station.rows().every(({ seq, attempt }) => seq === 1 || attempt === 1)).toBeTrue();
 });
 
-test("a program that is killed in its handler leaves the message to a runner, once the lease is over", async () => {
+test("a program that is killed in its handler leaves the message to a drain, once the lease is over", async () => {
   using station = new Workstation().settings({ dispatch: { notify_template: sh(SENT_BY_RUNNER) } });
   await station.enqueue({ not_before: 4_000_000_000 });
   const child = program(
     station,
-    `const { claim } = enqueue(db, { kind: "ping", deliver_to: "seat-1" }, { claim: true, lease_seconds: 60 });
-    await deliver(db, claim!, () => { note("began"); return new Promise(() => setInterval(() => {}, 1000)); });`,
+    `const mail = () => { note("began"); return new Promise(() => setInterval(() => {}, 1000)); };
+    await outbox.deliver(outbox.enqueue(db, "mail", {}), { mail }, { lease: "60s" });`,
   );
+  const drain = () =>
+    program(station, "await outbox.drain({ mail: ({ id }) => note(id) });").exited;
   await until(() => station.lines("log").length === 1);
-  expect(await station.drain()).toMatchObject({ attempted: 0 });
+  expect(await drain()).toBe(0);
+  expect(station.lines("log")).toEqual(["began"]);
+
   child.kill("SIGKILL");
   await child.exited;
   station.ageLeases();
-  expect(await station.drain()).toMatchObject({ attempted: 1, delivered: 1 });
+  expect(await drain()).toBe(0);
   expect(station.lines("log")).toEqual(["began", station.row(2).id]);
   expect(station.row(2)).toMatchObject({ status: "delivered", attempt: 2 });
-});
-
-test("a message whose handler failed is available to a runner at once", async () => {
-  using station = new Workstation().settings({ dispatch: { notify_template: sh(SENT_BY_RUNNER) } });
-  await station.enqueue({ not_before: 4_000_000_000 });
-  const child = program(
-    station,
-    `const { claim } = enqueue(db, { kind: "ping", deliver_to: "seat-1" }, { claim: true });
-    await deliver(db, claim!, () => Promise.reject(new Error("no answer")));`,
-  );
-  expect(await child.exited).toBe(0);
-  expect(station.row(2)).toMatchObject({ status: "pending", attempt: 1, last_error: "no answer" });
-  expect(await station.drain()).toMatchObject({ attempted: 1, delivered: 1 });
 });

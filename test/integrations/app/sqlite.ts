@@ -1,6 +1,6 @@
 /** Runs the scenario on SQLite. Arguments: the client's name and a file. */
 import type { BaseSQLiteDatabase } from "drizzle-orm/sqlite-core";
-import { checkFunctions, type Connection } from "./functions.js";
+import { checkDriver, type Connection } from "./sqlite_driver.js";
 import { check, CREATE_ORDERS, type Place } from "./scenario.js";
 
 const [name, file] = process.argv.slice(2);
@@ -18,7 +18,7 @@ function run(db: Connection, place: Place): Promise<void> {
 }
 
 async function runDriver(open: (path: string) => Promise<Connection>): Promise<void> {
-  await checkFunctions(await open(`${file}2`), await open(`${file}2`));
+  await checkDriver(await open(`${file}2`), await open(`${file}2`));
   for (const db of [await open(file), await open(":memory:")])
     await run(db, ({ outbox, insert, message, finish }) => {
       db.exec(`BEGIN IMMEDIATE; ${insert}`);

@@ -7,6 +7,7 @@ import { createInterface } from "node:readline";
 import { Logger, makeWorkerUtils, run } from "graphile-worker";
 import pg from "pg";
 import { PgBoss } from "pg-boss";
+import { clientOf } from "./client.mjs";
 import { Handlers } from "./handlers.mjs";
 import { serverCpuMs } from "./server_cpu.mjs";
 
@@ -24,10 +25,9 @@ const forEachKind = (value) => Object.fromEntries(KINDS.map((kind) => [kind, val
  * @param jobs the `pace` of every kind, and the `expiresInS` of the jobs of `addMany`
  */
 async function ours(options, priorities = {}, { pace, expiresInS } = {}) {
-  const { createOutbox } = await import(library);
   const kinds = forEachKind(pace ? { pace } : {});
   for (const [kind, priority] of Object.entries(priorities)) kinds[kind] = { priority };
-  const outbox = createOutbox(pool, { kinds });
+  const outbox = await clientOf(library, pool, { kinds });
   await outbox.install();
   return {
     unfinished: () => "outbox.dispatch_outbox WHERE status IN ('pending', 'delivering')",

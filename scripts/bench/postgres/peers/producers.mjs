@@ -5,6 +5,7 @@
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import pg from "pg";
+import { clientOf } from "./client.mjs";
 
 const [name, connectionString, library] = process.argv.slice(2);
 const pool = new pg.Pool({ connectionString, max: 16, idleTimeoutMillis: 0 });
@@ -14,7 +15,7 @@ pool.on("error", console.error).on("connect", (client) => client.on("error", con
 const nowMs = () => Number(process.hrtime.bigint()) / 1e6;
 
 async function ours() {
-  const outbox = (await import(library)).createOutbox(pool);
+  const outbox = await clientOf(library, pool);
   await outbox.install();
   return {
     tables: "outbox.dispatch_outbox, outbox.status_transitions, outbox.dispatch_sleepers",

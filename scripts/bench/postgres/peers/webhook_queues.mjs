@@ -2,6 +2,7 @@
 import { createHmac, randomBytes } from "node:crypto";
 import { Logger, makeWorkerUtils, run } from "graphile-worker";
 import pg from "pg";
+import { clientOf } from "./client.mjs";
 
 export const [name, connectionString, origin, broken, library] = process.argv.slice(2);
 export const BODY = { text: "x".repeat(200) };
@@ -14,8 +15,9 @@ export let delivered = 0;
 export const receiver = { base: `${origin}/healthy` };
 
 async function ours() {
-  const { createOutbox, webhook } = await import(library);
-  const outbox = createOutbox(pool, { kinds: { event: { retry_for: "3d" }, email: {} } });
+  const { webhook } = await import(library);
+  const kinds = { event: { retry_for: "3d" }, email: {} };
+  const outbox = await clientOf(library, pool, { kinds });
   await outbox.install();
   const sign = `whsec_${KEY.toString("base64")}`;
   const event = webhook(({ dispatch }) => ({

@@ -1,9 +1,9 @@
-/** Commands that only look: ls, show and stats. */
+/** Commands that only look: ls, show and status. */
 import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { createOutbox } from "../../../src/index.ts";
+import { OutboxClient } from "../../../src/index.ts";
 import { ID, TestHome } from "../../support/home.ts";
 import { inProcess } from "../../support/in_process.ts";
 import { rareTest } from "../../support/matrix.ts";
@@ -21,7 +21,6 @@ const seqs = (rows: readonly Record<string, unknown>[]) => rows.map((row) => row
 test.each([
   [["ls"]],
   [["show", "1"]],
-  [["stats", "--json"]],
   [["status", "--json"]],
   [["cancel", "1"]],
   [["retry", "1"]],
@@ -202,11 +201,11 @@ test.each([true, false])("show prints the ack token once (terminal: %p)", async 
   ]);
 });
 
-test("stats counts by status", async () => {
+test("status --json counts by status", async () => {
   using place = new TestHome();
   await filled(place, 3);
   await place.run(["cancel", "1"], { stdout: "1 message cancelled\n" });
-  const [metrics] = await place.json(["stats"]);
+  const [metrics] = await place.json(["status"]);
   expect(metrics).toMatchObject({ depth: 2, status: { pending: 2, expired: 1, delivered: 0 } });
   const keys = [
     "depth",
@@ -220,14 +219,12 @@ test("stats counts by status", async () => {
     "path",
   ];
   const added = ["dead_letters", "lag", "attempts", "dead_letters_total"];
-  expect(Object.keys(metrics ?? {}).toSorted()).toEqual([...keys, ...added].toSorted());
-  // Without flags, `stats` prints what `status` prints, but always exits with 0.
-  const { stdout } = await place.runUnchecked(["status"]);
-  await place.run(["stats"], { stdout });
+  const health = ["happened", "jobs", "needs_person", "runner", "troubles"];
+  expect(Object.keys(metrics ?? {}).toSorted()).toEqual([...keys, ...added, ...health].toSorted());
 });
 
 rareTest(
-  "stats reports every database of the settings, and exits 74 if one cannot be read",
+  "status --json reports every database of the settings, and exits 74 if one cannot be read",
   async () => {
     using place = new Workstation().settings({ sources: { shop: "shop.db", gone: "gone.db" } });
     const shop = join(place.settingsFile, "../shop.db");
@@ -239,7 +236,7 @@ rareTest(
       code: 74,
       stderr: /^outbox: skipped source gone: no database at .*gone\.db; /,
     };
-    const all = await place.jsonInProcess(["stats"], left);
+    const all = await place.jsonInProcess(["status"], left);
     expect(all.map(({ source, depth }) => [source, depth])).toEqual([
       ["default", 3],
       ["shop", 1],
@@ -250,16 +247,16 @@ rareTest(
       stdout: /\nSource gone .*no database.*gone\.db\n/,
     });
     expect(
-      (await place.jsonInProcess(["stats", "--source", "shop"])).map(({ source }) => source),
+      (await place.jsonInProcess(["status", "--source", "shop"])).map(({ source }) => source),
     ).toEqual(["shop"]);
-    await place.runInProcess(["stats", "--json", "--source", "gone"], {
+    await place.runInProcess(["status", "--json", "--source", "gone"], {
       code: 1,
       stderr: /^outbox: no database at /,
     });
   },
 );
 
-test("stats, ls and show report an open circuit", async () => {
+test("status, ls and show report an open circuit", async () => {
   using place = new Workstation().settings({
     dispatch: {
       notify_template: sh("echo broken >&2; exit 1"),
@@ -269,7 +266,7 @@ test("stats, ls and show report an open circuit", async () => {
   });
   await place.enqueue({}, { kind: "later" });
   await place.runUnchecked(["run", "--once"]);
-  expect((await place.jsonInProcess(["stats"]))[0]).toMatchObject({
+  expect((await place.jsonInProcess(["status"]))[0]).toMatchObject({
     open_circuits: 1,
     paused_destinations: 0,
     circuits: [{ deliver_to: "seat-1" }],
@@ -435,8 +432,8 @@ rareTest("on a terminal, show names the worker of each attempt, if any has a nam
   const fails = { k: () => Promise.reject(new Error("down")) };
   const terminal = { columns: 80, rows: 40, stdout: true };
   const screenAfter = async (name?: string): Promise<string> => {
-    await createOutbox(db).retry(1);
-    await createOutbox(db).drain(fails, { name, on_event() {} });
+    await new OutboxClient(db).retry(1);
+    await new OutboxClient(db).drain(fails, { name, on_event() {} });
     return (await inProcess(["show", "1"], { cwd: place.home, env: place.env(), terminal })).stdout;
   };
   expect(await screenAfter()).toMatch(/RESULT +OUTPUT\n/);

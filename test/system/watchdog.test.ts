@@ -104,7 +104,7 @@ test("a runner that migrates an older database is watched too", async () => {
   await runner.exited;
 });
 
-test.each([[["status", "--json"]], [["run", "--dry-run"]]])(
+test.each([[["status", "--check", "--max-age", "1h"]], [["run", "--dry-run"]]])(
   "%p reads only tables, and finishes despite foreign code",
   async (args) => {
     using place = await trapped();

@@ -1,12 +1,10 @@
 /** Adds the watched agents to `status`. The code that reads their panes is loaded on demand. */
 import type { Context } from "../app/context.ts";
 import { allProblems, type StatusReport } from "../app/status/status.ts";
-import { quoted } from "../core/text.ts";
-import { editSettings, type View } from "../diagnostics/causes.ts";
 import { inShell, runnerFlags } from "../diagnostics/fixes.ts";
-import { needsAttention, type Problem, problem } from "../diagnostics/problems.ts";
+import { needsAttention, type Problem } from "../diagnostics/problems.ts";
 import { watchesAgents } from "../settings/settings.ts";
-import { type StrandedAgent, strandedText } from "./alerts.ts";
+import { strandedProblem, unwatchedProblem } from "./problems.ts";
 import type { AgentReport } from "./watch/agent_states.ts";
 
 export interface StatusWithAgents extends StatusReport {
@@ -46,39 +44,4 @@ function withProblems(status: StatusReport, added: readonly Problem[]): StatusRe
   const common = [...status.common, ...added];
   const isFresh = status.isFresh && !added.some(needsAttention);
   return { ...status, common, isFresh, problems: allProblems(common, status.sources) };
-}
-
-/**
- * An agent that is only stalled leaves the exit code alone.
- * @param watchesErrors `run.watch_errors`; if off, so does a stranded agent
- */
-function strandedProblem(stranded: StrandedAgent, watchesErrors: boolean, view: View): Problem {
-  const attach = inShell("Open its pane", `tmux attach -t ${quoted(stranded.pane)}`);
-  const shared = { weight: "messages", why: strandedText(stranded), fixes: [attach] } as const;
-  if (stranded.stall)
-    return problem({
-      ...shared,
-      tone: "waits",
-      flaw: "stalled",
-      whatNext: "It may be waiting for you.",
-    });
-  if (watchesErrors)
-    return problem({ ...shared, whatNext: "It will not continue until you fix this." });
-
-  return problem({
-    ...shared,
-    tone: "waits",
-    flaw: "stranded",
-    whatNext:
-      "With run.watch_errors, outbox resumes an agent after a transient error, and otherwise alerts you.",
-    fixes: [attach, editSettings(view)],
-  });
-}
-
-function unwatchedProblem(reason: string): Problem {
-  return problem({
-    weight: "messages",
-    why: `Cannot watch the agents: ${reason}`,
-    whatNext: "An agent that reaches its limit gets no ping.",
-  });
 }

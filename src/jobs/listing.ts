@@ -1,22 +1,9 @@
 /** Lists this user's named jobs from their state files. It opens no database and no settings. */
 import type { HostProcess } from "../app/context.ts";
-import { ownerOf } from "../app/state/files.ts";
-import type { SourceStatus } from "../app/status/source_status.ts";
-import type { StatusReport } from "../app/status/status.ts";
-import { errorText } from "../core/format.ts";
-import { tryStats } from "../platform/files.ts";
-import { databaseHash } from "./history.ts";
-import { findHost } from "./host.ts";
 import { jobKeys } from "./job.ts";
 import { JobMarks } from "./marks.ts";
-import {
-  damagedJobProblems,
-  jobProblems,
-  type JobSummary,
-  unlistedJobsProblem,
-  worstFirst,
-} from "./problems.ts";
-import { allStateFiles, jobsDirectory, type JobState } from "./state.ts";
+import { type JobSummary, worstFirst } from "./problems.ts";
+import { allStateFiles, type JobState } from "./state.ts";
 
 const DAY_S = 86_400;
 /** Without `--overdue`, nothing says that a job should still run, so its last run ages. */
@@ -91,47 +78,4 @@ function listedJob(state: JobState, marks: JobMarks, now: number): ListedJob | n
     overdueAt,
     runs,
   };
-}
-
-export interface StatusWithJobs extends StatusReport {
-  readonly sources: readonly (SourceStatus & { readonly jobs?: readonly JobSummary[] })[];
-}
-
-/** Adds this user's jobs on this host to the sources that they report to. */
-export function withJobs<Status extends StatusReport>(
-  status: Status,
-  process: HostProcess,
-): StatusWithJobs & Status {
-  let listing: JobListing;
-  try {
-    listing = listJobs(process);
-  } catch (error) {
-    if (!mayHaveJobs(process)) return status;
-    return { ...status, jobProblems: [unlistedJobsProblem(errorText(error))] };
-  }
-
-  const { jobs, damaged } = listing;
-  if (jobs.length === 0 && damaged.length === 0) return status;
-
-  const { firstName } = findHost(process);
-  const ownJobs = jobs.filter((job) => job.firstHost === firstName);
-  const sources = status.sources.map((each) => {
-    const database = databaseHash(each.source.path);
-    return { ...each, jobs: ownJobs.filter((job) => job.database === database) };
-  });
-
-  const found = jobProblems(
-    sources.flatMap((each) => each.jobs),
-    process.clock.now(),
-  );
-  return { ...status, sources, jobProblems: [...found, ...damagedJobProblems(damaged)] };
-}
-
-/** A user has no jobs below another user's closed directory, or below a HOME of `/dev/null`. */
-function mayHaveJobs(process: HostProcess): boolean {
-  const directory = jobsDirectory(process);
-  if (tryStats(directory) !== null) return true;
-
-  // No mode keeps root out, so for root the path itself is wrong.
-  return process.uid !== 0 && ownerOf(directory) === process.uid;
 }

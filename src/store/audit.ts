@@ -1,7 +1,7 @@
 /** What the audit says about each change by an operator. */
 import { shownDestination } from "../core/destination.ts";
 import type { Dispatch } from "../core/dispatch.ts";
-import { filtersIn } from "../core/filters.ts";
+import { filtersIn, type FilterType } from "../core/filters.ts";
 import type { ChangeBatchOptions } from "./batches.ts";
 import { type BulkAction, countRefused, type Resumed, type ChangeCounts } from "./operations.ts";
 import type { Hold, HoldScope, Selection } from "./view.ts";
@@ -84,13 +84,23 @@ export function manyEntry(
   return { action: `dispatch.${change.verb}`, target: null, details };
 }
 
+/** A search text quotes message bodies or errors, so it must not outlive their purge. */
+const IS_HIDDEN: Readonly<Record<FilterType, boolean>> = {
+  column: false,
+  strings: false,
+  statuses: false,
+  reasons: false,
+  time: false,
+  text: true,
+  switch: false,
+};
+
 /** Returns the filter with the library's key names. Keys that a `Selection` renames come last. */
 function filterOf(selection: Selection): object {
   const filter = filtersIn(selection)
     .toSorted((one, other) => Number(one.key !== one.field) - Number(other.key !== other.field))
     .map(({ key, field, type }) => {
-      // A search text quotes message bodies or errors, so it must not outlive their purge.
-      if (type === "text") return [key, "[hidden]"];
+      if (IS_HIDDEN[type]) return [key, "[hidden]"];
       return [key, field === "to" ? selection.to?.map(shownDestination) : selection[field]];
     });
   return filter.length === 0 ? { all: true } : { filter: Object.fromEntries(filter) };

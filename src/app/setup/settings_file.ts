@@ -89,7 +89,10 @@ interface SettingsCheck {
   readonly warnings: readonly string[];
 }
 
-export async function checkSettings(context: Context, more: CommandCheck): Promise<SettingsCheck> {
+export async function checkSettings(
+  context: Context,
+  moreWarnings: CommandCheck,
+): Promise<SettingsCheck> {
   const source = openSource(context);
   const explained = explain(source);
   const { file, lineOf, wrong } = explained;
@@ -107,7 +110,7 @@ export async function checkSettings(context: Context, more: CommandCheck): Promi
   if (wrong !== null)
     return { file, isValid: false, problems: wrong.problems, warnings: adviceLines(stranded) };
 
-  const commands = checkCommands(explained, context, more);
+  const commands = checkCommands(explained, context, moreWarnings);
   const problems = adviceLines(commands.missing);
   const warnings = adviceLines([
     ...strayWarnings(source.text ?? ""),

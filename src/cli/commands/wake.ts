@@ -1,6 +1,6 @@
 /** `outbox wake PANE`: types the text on stdin into the agent in a tmux pane, and submits it. */
 import { defineCommand } from "citty";
-import { wake } from "../../agents/watch/wake.ts";
+import { wake } from "../../agents/wake/wake.ts";
 import { type ErrorKind, OutboxError } from "../../core/errors.ts";
 import { DEFAULT_PING_TEXT } from "../../core/revival.ts";
 import { escapeControls } from "../../core/text.ts";

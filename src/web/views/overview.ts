@@ -16,8 +16,8 @@ import { shortened } from "../../core/format.ts";
 import { escapeControls } from "../../core/text.ts";
 import { needsAttention } from "../../diagnostics/problems.ts";
 import { scheduleWords } from "../../diagnostics/schedules.ts";
-import { type StatusWithJobs, withJobs } from "../../jobs/listing.ts";
 import { jobWords, SHOWN_RUNS, worstFirst } from "../../jobs/problems.ts";
+import { type StatusWithJobs, withJobs } from "../../jobs/status.ts";
 import type { DeadExample } from "../../store/search/search.ts";
 import type { ShownDeadLetters, ShownJob, Overview, QueryParams, Range } from "../shapes.ts";
 import { destinationsOf, type Ranked, worst } from "./destinations.ts";
@@ -108,8 +108,8 @@ async function overviewOf(reader: Reader, range: Range): Promise<Overview> {
   };
 }
 
-function jobsOf({ sources }: StatusWithJobs, now: number): readonly ShownJob[] {
-  return worstFirst(sources.flatMap(({ jobs = [] }) => jobs)).map((job) => {
+function jobsOf({ jobsBySource }: StatusWithJobs, now: number): readonly ShownJob[] {
+  return worstFirst([...(jobsBySource?.values() ?? [])].flat()).map((job) => {
     const { name, ending, ...words } = jobWords(job, now);
     const results = job.runs.slice(-SHOWN_RUNS).map(({ result }) => result);
     return {

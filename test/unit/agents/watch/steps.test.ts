@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { limitOf, nextPing } from "../../../../src/agents/watch/limits.ts";
 import { latestIn } from "../../../../src/agents/watch/pane_record.ts";
-import { isStillLimited, refusalIn } from "../../../../src/agents/watch/refusals.ts";
+import { isStillLimited, refusalIn } from "../../../../src/agents/wake/refusals.ts";
 import { stepFor } from "../../../../src/agents/watch/steps.ts";
 import { conversationOn } from "../../../../src/agents/screen/conversation.ts";
 import { parseScreen } from "../../../../src/agents/screen/screen.ts";

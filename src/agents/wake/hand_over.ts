@@ -8,11 +8,11 @@ import { DEFAULT_PING_TEXT, REVIVAL_KIND } from "../../core/revival.ts";
 import type { Settings } from "../../settings/settings.ts";
 import type { Pane, AgentScreen } from "../tmux/pane.ts";
 import type { Context } from "../../app/context.ts";
-import { nextPing, progressSince } from "./limits.ts";
-import { isOpen, latestIn, recordPing } from "./pane_record.ts";
-import { bodyOf, enqueuePing, keyAfter, type Pings, withdraw } from "./pings.ts";
-import { timingFor } from "./timing.ts";
-import { watchedPanes } from "./watch.ts";
+import { nextPing, progressSince } from "../watch/limits.ts";
+import { isOpen, latestIn, recordPing } from "../watch/pane_record.ts";
+import { bodyOf, enqueuePing, keyAfter, type Pings, withdraw } from "../watch/pings.ts";
+import { timingFor } from "../watch/timing.ts";
+import { watchedPanes } from "../watch/watch.ts";
 
 interface Refused {
   readonly seat: string;

@@ -5,7 +5,7 @@ import type { Notice } from "../screen/limit_words.ts";
 import { newNotice } from "../screen/notices.ts";
 import type { Screen } from "../screen/screen.ts";
 import type { AgentScreen } from "../tmux/pane.ts";
-import { progressSince } from "./limits.ts";
+import { progressSince } from "../watch/limits.ts";
 
 /** How long `wake` waits after typing, before it checks the screen for a new limit notice. */
 export const REFUSAL_MS = 5_000;

@@ -21,13 +21,13 @@ import { databaseOf } from "../../app/database/databases.ts";
 import { createOptions, openOptions, withStore } from "../../app/database/open.ts";
 import { enqueueSettings } from "../../app/database/settings.ts";
 import { handOver } from "./hand_over.ts";
-import { dueAtOf, waitAfter } from "./limits.ts";
-import { latestIn } from "./pane_record.ts";
-import { bodyOf, type Pings, ttlOf } from "./pings.ts";
+import { dueAtOf, waitAfter } from "../watch/limits.ts";
+import { latestIn } from "../watch/pane_record.ts";
+import { bodyOf, type Pings, ttlOf } from "../watch/pings.ts";
 import { REFUSAL_MS, refusalIn } from "./refusals.ts";
-import { withTmuxOfInit } from "./route.ts";
-import { recordTaken } from "./taken.ts";
-import { timingFor } from "./timing.ts";
+import { withTmuxOfInit } from "../watch/route.ts";
+import { recordTaken } from "../watch/taken.ts";
+import { timingFor } from "../watch/timing.ts";
 import { wakeAtLimit, type Woken } from "./wake_at_limit.ts";
 
 interface Ping {

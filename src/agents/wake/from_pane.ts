@@ -7,10 +7,10 @@ import { Pane } from "../tmux/pane.ts";
 import { ONLY_A_SHELL } from "../tmux/receiver.ts";
 import type { Context } from "../../app/context.ts";
 import { databaseOf } from "../../app/database/databases.ts";
-import { limitOf, namesSameTime, progressSince, STALE_S } from "./limits.ts";
-import { isOpen, latestIn, recordEnd, recordPing } from "./pane_record.ts";
-import { checksumOf, keyAfter } from "./pings.ts";
-import { resetOf } from "./timing.ts";
+import { limitOf, namesSameTime, progressSince, STALE_S } from "../watch/limits.ts";
+import { isOpen, latestIn, recordEnd, recordPing } from "../watch/pane_record.ts";
+import { checksumOf, keyAfter } from "../watch/pings.ts";
+import { resetOf } from "../watch/timing.ts";
 
 export interface LimitInPane {
   readonly limit: AgentStop;

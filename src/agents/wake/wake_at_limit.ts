@@ -9,12 +9,19 @@ import { nullIfRefused } from "../tmux/client.ts";
 import type { Pane, AgentScreen } from "../tmux/pane.ts";
 import { Typist } from "../tmux/typist.ts";
 import type { Context } from "../../app/context.ts";
-import { limitOf, nextPing, type AgentProgress, progressSince } from "./limits.ts";
-import { isWantedAnyway, latestIn, recordEnd, recordPing } from "./pane_record.ts";
-import { bodyOf, enqueuePing, keyAfter, type Pings, type Unneeded, withdraw } from "./pings.ts";
+import { limitOf, nextPing, type AgentProgress, progressSince } from "../watch/limits.ts";
+import { isWantedAnyway, latestIn, recordEnd, recordPing } from "../watch/pane_record.ts";
+import {
+  bodyOf,
+  enqueuePing,
+  keyAfter,
+  type Pings,
+  type Unneeded,
+  withdraw,
+} from "../watch/pings.ts";
 import { isStillLimited, REFUSAL_MS } from "./refusals.ts";
-import { recordTaken } from "./taken.ts";
-import { timingFor } from "./timing.ts";
+import { recordTaken } from "../watch/taken.ts";
+import { timingFor } from "../watch/timing.ts";
 
 /** How long to wait after closing a panel. */
 const PANEL_MS = 3_000;

@@ -1,0 +1,58 @@
+/** Adds this user's named jobs on this host to `status`. */
+import type { HostProcess } from "../app/context.ts";
+import { ownerOf } from "../app/state/files.ts";
+import type { StatusReport } from "../app/status/status.ts";
+import { errorText } from "../core/format.ts";
+import { tryStats } from "../platform/files.ts";
+import { databaseHash } from "./history.ts";
+import { findHost } from "./host.ts";
+import { type JobListing, listJobs } from "./listing.ts";
+import {
+  damagedJobProblems,
+  jobProblems,
+  type JobSummary,
+  unlistedJobsProblem,
+} from "./problems.ts";
+import { jobsDirectory } from "./state.ts";
+
+export interface StatusWithJobs extends StatusReport {
+  /** The jobs that report to each source, by its name. */
+  readonly jobsBySource?: ReadonlyMap<string, readonly JobSummary[]>;
+}
+
+export function withJobs<Status extends StatusReport>(
+  status: Status,
+  process: HostProcess,
+): Status & StatusWithJobs {
+  let listing: JobListing;
+  try {
+    listing = listJobs(process);
+  } catch (error) {
+    if (!mayHaveJobs(process)) return status;
+    return { ...status, jobProblems: [unlistedJobsProblem(errorText(error))] };
+  }
+
+  const { jobs, damaged } = listing;
+  if (jobs.length === 0 && damaged.length === 0) return status;
+
+  const { firstName } = findHost(process);
+  const ownJobs = jobs.filter((job) => job.firstHost === firstName);
+  const jobsBySource = new Map(
+    status.sources.map(({ source }) => {
+      const database = databaseHash(source.path);
+      return [source.name, ownJobs.filter((job) => job.database === database)];
+    }),
+  );
+
+  const found = jobProblems([...jobsBySource.values()].flat(), process.clock.now());
+  return { ...status, jobsBySource, jobProblems: [...found, ...damagedJobProblems(damaged)] };
+}
+
+/** A user has no jobs below another user's closed directory, or below a HOME of `/dev/null`. */
+function mayHaveJobs(process: HostProcess): boolean {
+  const directory = jobsDirectory(process);
+  if (tryStats(directory) !== null) return true;
+
+  // No mode keeps root out, so for root the path itself is wrong.
+  return process.uid !== 0 && ownerOf(directory) === process.uid;
+}

@@ -55,27 +55,3 @@ export const HOLD_SCOPE = {
 } as const satisfies Arguments;
 
 export const ALL_OR_SCOPE = Object.keys(HOLD_SCOPE).map((flag) => ["all", flag]);
-
-const LIMITS = "Limits for --check";
-
-export const METRICS_FLAGS = {
-  prometheus: {
-    type: "boolean",
-    description: "Output metrics in the Prometheus text format",
-  },
-  check: { type: "boolean", description: "Print only problems or exceeded limits" },
-  "max-age": valueFlag("DURATION", "Maximum time that a message may be overdue", LIMITS),
-  "max-dead": valueFlag("N", "Maximum number of dead letters", LIMITS),
-  "max-pending": valueFlag("N", "Maximum number of unfinished messages", LIMITS),
-} as const satisfies Arguments;
-
-export const METRICS_HELP = [
-  "--prometheus FILE replaces the file atomically, for node_exporter's textfile collector. outbox_source_up is 0 for a source that cannot be read.",
-  "--check with limits prints one line for each exceeded limit and exits 1. Messages on hold count as due.",
-];
-
-export const METRICS_FILE: Positional = {
-  type: "positional",
-  description: "Output file for --prometheus (default: stdout)",
-  required: false,
-};

@@ -67,7 +67,7 @@ const SAME_COMMANDS: Rows = [
   ["history who blame", "audit"],
   ["list+job ls+job status+job", "jobs"],
   ["info health healthcheck doctor diagnose debug why count llen summary ping state", "status"],
-  ["service+status run+status show+status status+outbox runners workers", "status"],
+  ["stats service+status run+status show+status status+outbox runners workers", "status"],
   ["metrics prometheus", "status --prometheus"],
   ["dashboard ui gui serve server admin open flower", "web"],
   ["start up daemon worker work runner consume process service+start run+start", "run"],

@@ -60,7 +60,7 @@ test("every command refuses a database that is not a regular file", async () => 
     for (const command of [
       ["ls"],
       ["show", "1"],
-      ["stats", "--json"],
+      ["status", "--json"],
       ["migrate"],
       ["migrate", "--install"],
       ["run", "--once"],

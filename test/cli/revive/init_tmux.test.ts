@@ -13,7 +13,6 @@ import {
 } from "node:fs";
 import { RECOMMENDED_WAKE_TEXT } from "../../../src/core/revival.ts";
 import { readSettings } from "../../../src/settings/load.ts";
-import { fixtureOf } from "../../compatibility/releases.ts";
 import { ODD } from "../odd.ts";
 import { BINARY } from "../../support/home.ts";
 import { Workstation } from "../../support/workstation.ts";
@@ -132,21 +131,6 @@ test("the script finds outbox and tmux under cron's PATH, also after outbox has 
   expect(error()).toMatch(/^tmux -seat: not found.*private tmux/);
 });
 
-test("config check names the script of 0.3.0 and a command that replaces it", async () => {
-  using desk = new Desk();
-  await desk.run(["init", "--tmux"], { stdout: /./, stderr: ADVICE });
-  const old = readFileSync(fixtureOf("197ea76b", "wake-tmux"), "utf8");
-  writeFileSync(desk.script, `${old}# mine\n`);
-  await desk.runInProcess(["config", "check"], { stdout: /: ok\n$/ });
-  writeFileSync(desk.script, old);
-  const [{ warnings } = {}] = await desk.jsonInProcess(["config", "check"]);
-  const fix = /script of 0\.3\.0.*replace it with: (.*)/.exec(String(warnings))?.[1] ?? "false";
-  symlinkSync(BINARY, desk.file("bin/outbox"));
-  expect(Bun.spawnSync(["sh", "-c", fix], { env: desk.env() }).exitCode).toBe(0);
-  expect(readFileSync(desk.script, "utf8")).toContain(" wake --agents-only -- ");
-  await desk.runInProcess(["config", "check"], { stdout: /: ok\n$/ });
-});
-
 test.each([
   "# only a comment",
   "# mine\nlog: { level: warn }   # why",
@@ -240,8 +224,7 @@ exec "$outbox" wake -- "$OUTBOX_DELIVER_TO"
 const UPGRADE = ["init", "--agents", "--add"];
 
 test.each([
-  ["0.3.0", readFileSync(fixtureOf("197ea76b", "wake-tmux"), "utf8")],
-  ["later releases", RELEASED],
+  ["init --tmux", RELEASED],
   ["a machine without tmux", RELEASED.replace(/:'.*'/, "")],
 ])("only --agents --add upgrades the script of %s, and --tmux keeps the rule", async (_, old) => {
   using desk = new Desk();

@@ -74,7 +74,7 @@ test("each settings file and database has its own entry, and other lines keep th
 test("entries from earlier output become one, in place and with its schedule", async () => {
   using me = new CronUser();
   const old = `PATH='/old dir:/bin' HOME=${me.home} /opt/outbox run --once\n`;
-  const comment = "# Deliver what is in the outbox, each minute.\n";
+  const comment = "# Deliver outbox messages every minute.\n";
   me.table = `*/5 * * * * ${old}${OTHERS}${comment}* * * * * ${old}${await me.printed()}`;
   await me.cron(["--install"], { stdout: /^Updated/ });
   expect(me.table).toBe(`*/5${(await me.printed()).split("\n")[1]?.slice(1)}\n${OTHERS}`);

@@ -30,7 +30,6 @@ test("agents that cannot be watched need attention in every report", async () =>
   expect(await home.runLine("status", { code: 1 })).toMatch(UNWATCHED);
   expect(await home.runLine("status --check", { code: 1 })).toMatch(UNWATCHED);
   expect(await home.runLine("status --json")).toMatch(UNWATCHED);
-  expect(await home.runLine("stats")).toMatch(UNWATCHED);
   expect(await home.runLine("status --prometheus")).toContain(NEEDS_ATTENTION);
   expect(await (await runner.get("/metrics")).text()).toContain(NEEDS_ATTENTION);
   expect(await new Looking(home).overview()).toMatchObject({

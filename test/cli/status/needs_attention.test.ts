@@ -441,12 +441,13 @@ forEachEngine((open) => {
   });
 });
 
-test("stats exits 74 on a corrupt file", async () => {
+test("a corrupt file needs attention, and --check exits 74", async () => {
   using place = new Workstation();
   await place.enqueue({});
   const bytes = await Bun.file(place.database).bytes();
   for (const from of [4_096, 0]) {
     writeFileSync(place.database, bytes.fill(7, from));
-    await place.runInProcess(["stats"], { code: 74, stdout: /./ });
+    await place.runInProcess(["status"], { code: 1, stdout: /./ });
+    await place.runInProcess(["status", "--check"], { code: 74, stderr: /outbox\.db/ });
   }
 });

@@ -67,7 +67,6 @@ test("machine-readable output exits 0, and says that a problem needs attention",
     },
   ]);
   expect(JSON.stringify(answer)).toContain('"command":"outbox run","verb":null,"terms":{}}');
-  await workstation.run(["stats"], { stdout: /^Delivery has stopped\. / });
 });
 
 test("a killed runner is reported as having been active", async () => {

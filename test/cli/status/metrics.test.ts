@@ -1,4 +1,4 @@
-/** `outbox stats` for monitoring: --prometheus and --check. Looking and idling write nothing. */
+/** `outbox status` for monitoring: --prometheus and --check. Looking and idling write nothing. */
 import { Database } from "bun:sqlite";
 import { expect, setDefaultTimeout, test } from "bun:test";
 import {
@@ -24,7 +24,7 @@ const ESCAPED = 'a\\"b\\\\c\\nd\\\\x09e\\\\x1b[2J';
 const lines = (page: string, prefix: string): readonly string[] =>
   page.split("\n").filter((line) => line.startsWith(prefix));
 
-test("stats --prometheus reports all sources in one page, whatever kinds and destinations are called", async () => {
+test("status --prometheus reports all sources in one page, whatever kinds and destinations are called", async () => {
   using place = new Workstation().settings({
     sources: { shop: "shop.db", gone: "gone.db" },
     dispatch: { notify_template: sh("exit 1"), circuit: { failures: 1 }, max_attempts: 1 },
@@ -42,7 +42,7 @@ test("stats --prometheus reports all sources in one page, whatever kinds and des
     code: 74,
     stderr: /^outbox: skipped source gone: no database at .*gone\.db; /,
   };
-  const page = await place.run(["stats", "--prometheus"], { ...left, stdout: /./ });
+  const page = await place.run(["status", "--prometheus"], { ...left, stdout: /./ });
   expect(lines(page, "outbox_attempts_total")).toEqual([
     `outbox_attempts_total{source="default",kind="${ESCAPED}",result="max_attempts"} 1`,
   ]);
@@ -99,7 +99,7 @@ rareTest(
     expect(metrics?.["circuits"]).toMatchObject([
       { deliver_to: "https://hooks.example.com", destinations: 2 },
     ]);
-    const page = await place.runInProcess(["stats", "--prometheus"], { stdout: /./ });
+    const page = await place.runInProcess(["status", "--prometheus"], { stdout: /./ });
     expect(lines(page, "outbox_circuit_open")).toEqual([
       'outbox_circuit_open{source="default",to="https://hooks.example.com"} 2',
     ]);
@@ -107,19 +107,19 @@ rareTest(
   },
 );
 
-test("stats --prometheus FILE makes a file that others may read and nobody else may change", async () => {
+test("status --prometheus FILE makes a file that others may read and nobody else may change", async () => {
   using place = new Workstation().settings({});
   await place.enqueue({});
   const old = process.umask(0);
   try {
-    await place.runInProcess(["stats", "--prometheus", "outbox.prom"]);
+    await place.runInProcess(["status", "--prometheus", "outbox.prom"]);
   } finally {
     process.umask(old);
   }
   expect(statSync(place.file("outbox.prom")).mode & 0o777).toBe(0o644);
 });
 
-test("stats --prometheus FILE replaces the file in one step, also when a source cannot be read", async () => {
+test("status --prometheus FILE replaces the file in one step, also when a source cannot be read", async () => {
   using place = new Workstation().settings({ sources: { gone: "gone.db" } });
   await place.enqueue({});
   const file = place.file("outbox.prom");
@@ -131,7 +131,7 @@ test("stats --prometheus FILE replaces the file in one step, also when a source 
     code: 74,
     stderr: /^outbox: skipped source gone: no database at .*gone\.db; /,
   };
-  await place.run(["stats", "--prometheus", "outbox.prom"], left);
+  await place.run(["status", "--prometheus", "outbox.prom"], left);
   expect(readFileSync(before, "utf8")).toBe("as it was\n");
   closeSync(before);
   expect(lines(readFileSync(file, "utf8"), "outbox_source_up")).toEqual([
@@ -139,7 +139,7 @@ test("stats --prometheus FILE replaces the file in one step, also when a source 
     'outbox_source_up{source="gone"} 0',
   ]);
   expect(statSync(file).mode & 0o777).toBe(0o640);
-  await place.runInProcess(["stats", "--prometheus", "outbox.prom", "--source", "gone"], {
+  await place.runInProcess(["status", "--prometheus", "outbox.prom", "--source", "gone"], {
     code: 74,
     stderr: /^outbox: no database at .*gone\.db; /,
   });
@@ -160,10 +160,10 @@ test.each([
     74,
     /^outbox: .*\/dev\/null.*regular file/,
   ],
-])("stats --prometheus FILE refuses %s", async (_, file, code, stderr) => {
+])("status --prometheus FILE refuses %s", async (_, file, code, stderr) => {
   using place = new Workstation();
   await place.enqueue({});
-  await place.runInProcess(["stats", "--prometheus", file], { code, stderr });
+  await place.runInProcess(["status", "--prometheus", file], { code, stderr });
 });
 
 test("the due count is reported while messages wait and is 0 after the drain; a live claim is not due", async () => {
@@ -171,7 +171,7 @@ test("the due count is reported while messages wait and is 0 after the drain; a 
     dispatch: { notify_template: sh('echo > "$HOME/begun"; cat "$HOME/go"'), timeout: "20s" },
   });
   const oldest = async (): Promise<number> =>
-    Number((await place.jsonInProcess(["stats"]))[0]?.["oldest_due_age"]);
+    Number((await place.jsonInProcess(["status"]))[0]?.["oldest_due_age"]);
   Bun.spawnSync(["mkfifo", place.file("go")]);
   await place.enqueue({});
   expect(await oldest()).toBeGreaterThan(0);
@@ -180,7 +180,7 @@ test("the due count is reported while messages wait and is 0 after the drain; a 
   expect(await oldest()).toBe(0);
   writeFileSync(place.file("go"), "");
   expect(await runner.exited).toBe(0);
-  expect((await place.jsonInProcess(["stats"]))[0]).toMatchObject({
+  expect((await place.jsonInProcess(["status"]))[0]).toMatchObject({
     depth: 0,
     oldest_due_age: 0,
     lag: { count: 1 },
@@ -188,15 +188,14 @@ test("the due count is reported while messages wait and is 0 after the drain; a 
   });
 });
 
-test("stats --check is silent within its limits, and reports each exceeded limit of each source", async () => {
+test("status --check is silent within its limits, and reports each exceeded limit of each source", async () => {
   using place = new Workstation().settings({ sources: { shop: "shop.db" } });
   await place.enqueue({}, {});
   await place.runInProcess(["enqueue", "--kind", "k", "--to", "d", "--source", "shop"], {
     stdout: ID,
   });
-  await place.run(["stats", "--check"]);
   await place.runInProcess([
-    "stats",
+    "status",
     "--check",
     "--max-age",
     "1h",
@@ -205,32 +204,32 @@ test("stats --check is silent within its limits, and reports each exceeded limit
     "--max-pending",
     "2",
   ]);
-  await place.run(["stats", "--check", "--max-age", "0", "--max-pending", "1"], {
+  await place.run(["status", "--check", "--max-age", "0", "--max-pending", "1"], {
     code: 1,
     stdout:
       /^default: .*oldest.*limit: 0s\)\ndefault: 2 unfinished.*limit: 1\)\nshop: .*oldest.*limit: 0s\)\n$/,
   });
   place.sql("UPDATE dispatch_outbox SET next_attempt_at = next_attempt_at - 1000");
-  await place.runInProcess(["stats", "--check"], {
+  await place.runInProcess(["status", "--check", "--max-age", "15m"], {
     code: 1,
     stdout: /^default: .*oldest.* 16m\d+s.*limit: 15m\)\n$/,
   });
-  await place.runInProcess(["stats", "--check", "--max-dead", "0"]);
+  await place.runInProcess(["status", "--check", "--max-dead", "0"]);
 });
 
 rareTest(
-  "stats --check exits 74 for an unreadable source, and still checks the others",
+  "status --check exits 74 for an unreadable source, and still checks the others",
   async () => {
     using place = new Workstation().settings({ sources: { gone: "gone.db" } });
     await place.enqueue({});
     const gone = /^outbox: skipped source gone: no database at .*; /;
-    await place.run(["stats", "--check"], { code: 74, stderr: gone });
-    await place.runInProcess(["stats", "--check", "--max-pending", "0"], {
+    await place.run(["status", "--check", "--max-age", "15m"], { code: 74, stderr: gone });
+    await place.runInProcess(["status", "--check", "--max-pending", "0"], {
       code: 74,
       stderr: gone,
       stdout: /^default: 1 unfinished.*limit: 0\)\n$/,
     });
-    await place.runInProcess(["stats", "--check", "--source", "gone"], {
+    await place.runInProcess(["status", "--check", "--source", "gone"], {
       code: 74,
       stderr: /^outbox: no database at .*gone\.db; /,
     });
@@ -247,7 +246,7 @@ rareTest(
         ["enqueue", "--kind", "k", "--to", "d", ...(path === place.database ? [] : ["--db", path])],
         { stdout: ID },
       );
-      const page = await place.runInProcess(["stats", "--prometheus", "--db", path], {
+      const page = await place.runInProcess(["status", "--prometheus", "--db", path], {
         stdout: /./,
       });
       const name = path === shop ? "shop" : path === other ? other : "default";
@@ -256,20 +255,20 @@ rareTest(
   },
 );
 
-rareTest("stats keeps its exit code even if nobody reads its output", async () => {
+rareTest("status keeps its exit code even if nobody reads its output", async () => {
   using place = new Workstation().settings({ sources: { shop: "shop.db" } });
   await place.enqueue({});
   // The reader is gone before anything is written.
   const unread = (flags: string): number =>
     Bun.spawnSync(
-      ["bash", "-c", `exec 3> >(exec true); wait $!; exec "$0" stats ${flags} >&3`, BINARY],
+      ["bash", "-c", `exec 3> >(exec true); wait $!; exec "$0" status ${flags} >&3`, BINARY],
       { env: place.env() },
     ).exitCode;
   expect([
     unread("--check --max-pending 0 --source default"),
-    unread("--check --source default"),
+    unread("--check --max-age 15m --source default"),
     unread("--source default"),
-  ]).toEqual([1, 0, 0]);
+  ]).toEqual([1, 0, 1]);
   expect([unread("--check --max-pending 0"), unread("--prometheus"), unread("--json")]).toEqual([
     74, 74, 74,
   ]);
@@ -283,13 +282,13 @@ test.each([
   [["--json", "outbox.prom"], "FILE .*--prometheus"],
   [["--check", "--max-dead", "few"], '--max-dead.*"few".*(?:whole number|integer)'],
   [["--check", "--max-age", "5"], '--max-age.*"5".*unit'],
-])("stats %j is refused", async (flags, said) => {
+])("status %j is refused", async (flags, said) => {
   using place = new Workstation();
   const refused = { code: 2, stderr: new RegExp(`^outbox: .*${said}`) };
   // The built program runs one of these cases. The others run in this process.
   await (flags[0] === "--max-dead"
-    ? place.run(["stats", ...flags], refused)
-    : place.runInProcess(["stats", ...flags], refused));
+    ? place.run(["status", ...flags], refused)
+    : place.runInProcess(["status", ...flags], refused));
 });
 
 /** Returns hashes of a database and of its log. */
@@ -322,15 +321,19 @@ async function resting(): Promise<Workstation> {
   return place;
 }
 
-rareTest("stats and ls leave every byte as it was", async () => {
+rareTest("status and ls leave every byte as it was", async () => {
   using place = await resting();
   const databases = [place.database, join(place.settingsFile, "../shop.db")];
   const before = databases.map(bytes);
-  expect((await place.json(["stats"]))[0]).toMatchObject({
+  expect((await place.json(["status"]))[0]).toMatchObject({
     status: { pending: 3, delivered: 1 },
     holds: 1,
   });
-  for (const args of [["stats", "--prometheus"], ["stats", "--check", "--max-dead", "9"], ["ls"]]) {
+  for (const args of [
+    ["status", "--prometheus"],
+    ["status", "--check", "--max-dead", "9"],
+    ["ls"],
+  ]) {
     await place.runUnchecked(args);
     expect([args, databases.map(bytes)]).toEqual([args, before]);
   }

@@ -87,9 +87,14 @@ const LAYERS: readonly Layer[] = [
     why: "the queue's operations know neither their callers, nor agents and jobs",
   },
   {
-    files: /^src\/(?:agents\/(?:alerts|problems)|jobs\/problems)\.ts$/,
+    files: /^src\/(?:agents\/alerts|jobs\/problems)\.ts$/,
     may: [folders("core", "diagnostics")],
     why: "alerts and problems are pure functions of the facts passed in",
+  },
+  {
+    files: /^src\/agents\/problems\.ts$/,
+    may: [folders("core", "diagnostics"), /^src\/agents\/alerts\.ts$/],
+    why: "problems are pure functions of the facts passed in",
   },
   {
     files: folders("agents/screen"),

@@ -1,17 +1,15 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { createCapture } from "../../../../src/transport/command/capture.ts";
-import { SequenceFilter } from "../../../../src/transport/command/terminal_sequences.ts";
+import { withoutSequences } from "../../../../src/transport/command/terminal_sequences.ts";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
-/** What is left of these chunks. */
+/** What a capture keeps of these chunks. */
 function left(...chunks: readonly Uint8Array[]): string {
-  const pieces: Uint8Array[] = [];
-  const filter = new SequenceFilter((piece) => void pieces.push(piece.slice()));
-  for (const chunk of chunks) filter.write(chunk);
-  filter.end();
-  return Buffer.concat(pieces).toString();
+  const capture = createCapture(100_000);
+  for (const chunk of chunks) capture.stdout(chunk);
+  return capture.captured().head;
 }
 
 const SEQUENCES = [
@@ -60,6 +58,13 @@ describe("text that only begins like an escape sequence", () => {
   ])("stays: %s", (_, text) => {
     expect(left(bytes(text))).toBe(text.replace("\u001b]0;x\u0007", ""));
   });
+});
+
+test.each([
+  ["a coloured word before a bell", "\u001b[1;31mFAILED\u0007\u001b[0m", "FAILED\u0007"],
+  ["a letter after a saved cursor", "\u001b7saved\u001b8", "saved"],
+])("%s is kept", (_, text, kept) => {
+  expect(withoutSequences(text)).toBe(kept);
 });
 
 test("colour is stripped from an error, and a coloured retry-after is still read", () => {

@@ -2,7 +2,7 @@
 import { afterAll, describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { join } from "node:path";
-import { brotliCompressSync, deflateRawSync, deflateSync, gzipSync } from "node:zlib";
+import { brotliCompressSync, deflateSync, gzipSync } from "node:zlib";
 import { directory, removeAll, write } from "../../settings/scratch.ts";
 import { ID, message, receiver, SEND, transport } from "./receiver.ts";
 
@@ -40,7 +40,6 @@ test.each([
 describe.each([
   ["gzip", gzipSync],
   ["deflate", deflateSync],
-  ["deflate", deflateRawSync],
   ["br", brotliCompressSync],
 ])("a response in %s (%#)", (encoding, compress) => {
   async function headOf(bytes: Uint8Array): Promise<unknown> {

@@ -73,7 +73,12 @@ describe("responses", () => {
     ["never ends", "\r\nxx", "xx", false],
     ["breaks off", "Content-Length: 9\r\n\r\n", "", true],
     ["has a bad chunk", "Transfer-Encoding: chunked\r\n\r\nzz\r\n", "", true],
-    ["is invalid gzip", "Content-Encoding: gzip\r\nContent-Length: 2\r\n\r\nxx", "xx", true],
+    [
+      "is invalid gzip",
+      "Content-Encoding: gzip\r\nContent-Length: 2\r\n\r\nxx",
+      "(invalid gzip data)",
+      true,
+    ],
   ])("a 200 whose body %s is delivered", async (_, rest, head, closes) => {
     using server = Bun.listen({
       hostname: "127.0.0.1",

@@ -9,6 +9,8 @@ import { SettingsFileError } from "./file_error.ts";
  */
 const LARGEST = 262_144;
 
+const CONVERT = "save the file as UTF-8, or convert it with iconv";
+
 /**
  * @throws OutboxError `settings` when it is no text file, `permission` or `io` when it cannot be
  *   read
@@ -60,7 +62,7 @@ export function decode(bytes: Uint8Array, file: string): string {
     // The first character that a lenient decoder replaces shows where the wrong bytes begin.
     text = new TextDecoder("utf-8").decode(bytes);
     const at = Math.max(0, text.indexOf("\ufffd"));
-    throw mistakeAt(at, "invalid UTF-8", "save the file as UTF-8", { cause: error });
+    throw mistakeAt(at, "invalid UTF-8", CONVERT, { cause: error });
   }
 
   // A lone carriage return is refused too, because Bun's parser and the `yaml` package disagree on
@@ -70,11 +72,14 @@ export function decode(bytes: Uint8Array, file: string): string {
   if (control === -1) return text.replaceAll("\r\n", "\n");
 
   const code = text.charCodeAt(control).toString(16).toUpperCase().padStart(4, "0");
-  const hint =
-    code === "000D" && !text.includes("\n")
-      ? "the lines end with CR; save the file with LF or CRLF line endings"
-      : "remove it, or escape it in a double-quoted string";
-  throw mistakeAt(control, `unexpected control character (U+${code})`, hint);
+  throw mistakeAt(control, `unexpected control character (U+${code})`, controlHint(code, text));
+}
+
+function controlHint(code: string, text: string): string {
+  if (code === "0000") return `remove it; if the file is UTF-16, ${CONVERT}`;
+  if (code === "000D" && !text.includes("\n"))
+    return "the lines end with CR; save the file with LF or CRLF line endings";
+  return "remove it, or escape it in a double-quoted string";
 }
 
 /** Runs `act`, and turns an error of the system into one that names the settings file. */

@@ -12,7 +12,6 @@ import { TestHome } from "../../support/home.ts";
 const ENQUEUE = ["enqueue", "--kind", "k", "--to", "d", "--quiet"];
 const BATCH = [...ENQUEUE, "--batch", "-"];
 const TEXT = "payload ->> '$.body.text'";
-const utf16 = (text: string): Buffer => Buffer.from(`\ufeff${text}`, "utf16le");
 
 function stored(place: TestHome, columns: string): unknown[] {
   using db = new Database(place.database);
@@ -21,12 +20,13 @@ function stored(place: TestHome, columns: string): unknown[] {
 
 test.each<[string[], string, Uint8Array | string, RegExp | string]>([
   [["--text-file", "-"], "caf\ufffd", Buffer.from("café", "latin1"), /replaced/],
-  [["--text-file", "-"], "\ufffd\ufffdok", Buffer.from("\xff\xfeok", "latin1"), /replaced/],
-  [["--text-file", "-"], "café", utf16("café"), ""],
+  [["--text-file", "-"], "café", "\ufeffcafé", ""],
+  [["--text-file", "-"], "a real \ufffd", "a real \ufffd", ""],
+  [["--text-file", "-"], "a hole\0\0\0\0in a log", "a hole\0\0\0\0in a log", ""],
   [["--text", "caf\ufffd"], "caf\ufffd", "", /replaced/],
   [["--text", "--- FAIL: TestX"], "--- FAIL: TestX", "", ""],
   [["--text", "-bash: x: not found"], "-bash: x: not found", "", ""],
-  [["--body-file", "-"], "é", utf16('{"text":"é"}').swap16(), ""],
+  [["--body-file", "-"], "é", '\ufeff{\r\n"text":"é"\r\n}\r\n', ""],
 ])("%j stores the text %p", async (flags, text, stdin, stderr) => {
   using place = new TestHome();
   await place.runInProcess([...ENQUEUE, ...flags], { stderr }, { stdin });
@@ -44,8 +44,8 @@ test("a text with NUL is delivered as an argument", async () => {
   using place = new TestHome();
   const settings = 'dispatch: {notify_template: [test, "{text}", "=", "a\\uFFFDb"]}';
   writeFileSync(join(place.home, "s.yaml"), settings, { mode: 0o600 });
-  await place.runUnchecked([...ENQUEUE, "--config=s.yaml", "--now", "--text-file=-"], {
-    stdin: "a\0b",
+  await place.runUnchecked([...ENQUEUE, "--config=s.yaml", "--now", "--body-file=-"], {
+    stdin: JSON.stringify({ text: "a\0b" }),
   });
   expect(stored(place, "status")).toEqual(["delivered"]);
 });
@@ -68,7 +68,6 @@ test.each<[string, string | Uint8Array]>([
   ["an array per page", `[${PRETTY.join("]\n[")}][]`],
   ["the output of jq --seq", `\u001e${PRETTY.join("\n\u001e")}`],
   ["concatenated files with byte order marks", `\ufeff${PRETTY.join("\r\n\ufeff")}`],
-  ["UTF-16", utf16(JSON.stringify(OBJECTS, null, 2))],
 ])("--batch reads %s, whole or byte by byte", async (_, stdin) => {
   using place = new TestHome();
   await place.runInProcess(BATCH, {}, { stdin });

@@ -46,8 +46,7 @@ export async function withStoredMessages(
   const isAnswered = !isWaiting && alert !== undefined && alert.dueAt <= upAt;
 
   return {
-    failingSince: fromFile.failingSince,
-    lastSuccess: fromFile.lastSuccess,
+    ...fromFile,
     succeededAt,
     lastReport,
     alert: isAnswered ? undefined : alert,

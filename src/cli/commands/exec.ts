@@ -35,7 +35,7 @@ export default defineCommand<Arguments>({
       "A report leaves out binary data, and a stdout that goes to a pipe or file of its own, unless nothing else explains the failure. It hides common secrets and shortens random-looking words, but can miss a secret. --quote all also quotes such a stdout, and --quote none stores no output.",
       "CMD runs even if the settings or the database are broken. Its output and exit code are passed through: 128+N if killed by signal N, 127 if not found, 126 if not executable. If its output cannot be written, success becomes 74. CMD writes to a pipe, even on a terminal.",
       "Each report is attempted at once, as with enqueue --now. If the database cannot store a failure, it is sent directly, at most once an hour. Retries and --overdue need a runner, such as that of outbox service cron --install.",
-      "The overdue alert can be up to a tenth late, so --overdue 24h alerts after 24 to 26.4 hours. A run of the same name without --overdue disarms that alert.",
+      "The overdue alert can come somewhat later than its duration. A run of the same name without --overdue disarms that alert.",
     ],
     rest: { name: "CMD", description: "The command to run, with its arguments" },
     examples: [

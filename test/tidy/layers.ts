@@ -92,6 +92,11 @@ const LAYERS: readonly Layer[] = [
     why: "alerts and problems are pure functions of the facts passed in",
   },
   {
+    files: /^src\/agents\/problems\.ts$/,
+    may: [folders("core", "diagnostics"), /^src\/agents\/alerts\.ts$/],
+    why: "problems are pure functions of the facts passed in",
+  },
+  {
     files: folders("agents/screen"),
     may: [...BASE, folders("agents/screen")],
     why: "reading a screen needs no tmux",

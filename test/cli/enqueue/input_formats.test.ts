@@ -22,6 +22,7 @@ test.each<[string[], string, Uint8Array | string, RegExp | string]>([
   [["--text-file", "-"], "caf\ufffd", Buffer.from("café", "latin1"), /replaced/],
   [["--text-file", "-"], "café", "\ufeffcafé", ""],
   [["--text-file", "-"], "a real \ufffd", "a real \ufffd", ""],
+  [["--text-file", "-"], "./a b\0./c\0", "./a b\0./c\0", ""],
   [["--text-file", "-"], "a hole\0\0\0\0in a log", "a hole\0\0\0\0in a log", ""],
   [["--text", "caf\ufffd"], "caf\ufffd", "", /replaced/],
   [["--text", "--- FAIL: TestX"], "--- FAIL: TestX", "", ""],
@@ -44,8 +45,8 @@ test("a text with NUL is delivered as an argument", async () => {
   using place = new TestHome();
   const settings = 'dispatch: {notify_template: [test, "{text}", "=", "a\\uFFFDb"]}';
   writeFileSync(join(place.home, "s.yaml"), settings, { mode: 0o600 });
-  await place.runUnchecked([...ENQUEUE, "--config=s.yaml", "--now", "--body-file=-"], {
-    stdin: JSON.stringify({ text: "a\0b" }),
+  await place.runUnchecked([...ENQUEUE, "--config=s.yaml", "--now", "--text-file=-"], {
+    stdin: "a\0b",
   });
   expect(stored(place, "status")).toEqual(["delivered"]);
 });

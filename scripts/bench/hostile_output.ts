@@ -6,7 +6,6 @@
 import { excerptOfBoth } from "../../src/jobs/report/excerpt.ts";
 import { withSecretsHidden } from "../../src/jobs/report/output_secrets.ts";
 import { withShortRandomWords } from "../../src/jobs/report/random_words.ts";
-import { withoutSequences } from "../../src/transport/command/terminal_sequences.ts";
 
 const SIZES_KIB = [64, 128, 256];
 /** For one doubling, on average. */
@@ -29,8 +28,6 @@ const OUTPUTS: Readonly<Record<string, (at: number) => string>> = {
   "random words": (at) => `aB3dE5gH7jK9mN1pQ${at}xYz `,
   "distinct errors": (at) => `error: ${at.toString(36)}\n`,
   "one complaint": () => "a: b",
-  "an endless sequence": (at) => (at === 0 ? "\u001b[" : "?;"),
-  "titles that never end": () => "\u001b]0;a",
 };
 
 function outputOf(piece: (at: number) => string, length: number): string {
@@ -41,8 +38,7 @@ function outputOf(piece: (at: number) => string, length: number): string {
 
 function cpuMs(output: string): number {
   const before = process.cpuUsage();
-  const plain = withoutSequences(output);
-  const hidden = withSecretsHidden([plain], { env: { A_TOKEN: "known value" }, cwd: "/" }, []);
+  const hidden = withSecretsHidden([output], { env: { A_TOKEN: "known value" }, cwd: "/" }, []);
   excerptOfBoth(hidden.map(withShortRandomWords), 900);
   const { user, system } = process.cpuUsage(before);
   return (user + system) / 1_000;

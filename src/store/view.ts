@@ -193,7 +193,7 @@ export interface Hold {
   readonly moving_to: string | null;
 }
 
-/** The numbers that `stats` shows. */
+/** The numbers of `status --json`, and of the library's `stats`. */
 export interface Metrics {
   /** How many messages are pending or claimed. */
   readonly depth: number;

@@ -1,11 +1,11 @@
-/** `npm run test:upgrade`: the programs of earlier releases, beside this one. */
-import { buildRelease, RELEASES } from "../../test/compatibility/releases.ts";
+/** `npm run test:upgrade`: the previous release beside this one, and what earlier ones stored. */
+import { buildRelease, PREVIOUS } from "../../test/compatibility/releases.ts";
 import { ensureRequirements } from "./requirements.ts";
 import { conclude, type Result, runLongStep } from "./steps.ts";
 
 ensureRequirements("test:upgrade");
-// Steps that run together must not build the same release.
-for (const release of RELEASES) await buildRelease(release);
+// The steps that run together both use this release, and must not build it at the same time.
+await buildRelease(PREVIOUS);
 const sideBySide = run("upgrade", "side_by_side.ts");
 conclude([
   await run("config-route", "config_route.ts"),

@@ -21,7 +21,10 @@ const BY_ERROR_KIND = {
   },
   busy: { code: 75, sentence: "Busy or timed out; the only code that scripts should retry" },
   permission: { code: 77, sentence: "Permission denied, or unsafe file owner or mode" },
-  settings: { code: 78, sentence: "Invalid settings, or the database requires a newer outbox" },
+  settings: {
+    code: 78,
+    sentence: "Invalid settings, or the database needs a migration or a newer outbox",
+  },
 } as const satisfies Record<ErrorKind, Meaning>;
 
 /** @example exitCode("busy") === 75 */

@@ -41,7 +41,7 @@ export interface Dispatch {
   readonly user_id: string | null;
   readonly user_roles: string | null;
   readonly correlation_id: string | null;
-  /** The producer's W3C trace context. Lists omit it, as may an unmigrated PostgreSQL database. */
+  /** The producer's W3C trace context. Lists omit it. */
   readonly traceparent?: string | null | undefined;
   readonly last_error: string | null;
   readonly created_at: number;

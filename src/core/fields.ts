@@ -8,7 +8,7 @@ import type { Dispatch } from "./dispatch.ts";
  * - `given`: the producer supplies the value, and `outbox move` carries it to the other database.
  * - `unlisted`: lists omit the field.
  * - `explained`: the field is needed to explain why the message is waiting or has ended.
- * - `added`: the field is missing from a database that has not been migrated.
+ * - `added`: the field is missing from a SQLite file that has not been migrated.
  */
 type Trait = "given" | "unlisted" | "explained" | "added";
 

@@ -125,10 +125,7 @@ function remembering(next: Recurrence["next"]): Recurrence["next"] {
 const LONG_NAMES =
   /(?:sun|mon|tues|wednes|thurs|fri|satur)day|(?:jan|febr)uary|march|april|june|july|august|(?:septem|octo|novem|decem)ber/gi;
 
-/**
- * Turns `monday` into `mon`, because Croner knows only short names. Timings are also stored in this
- * form, because runners of 0.3.0 parse what other runners store.
- */
+/** Turns `monday` into `mon`, because Croner knows only short names. Timings are stored so too. */
 export function withShortNames(cron: string): string {
   return cron.replace(LONG_NAMES, (name) => name.slice(0, 3).toLowerCase());
 }

@@ -142,8 +142,7 @@ export function activeRunners(
     return { ...runner, sleptS, isFresh, standing: standingOf(runner.holder, boot) };
   };
 
-  // On SQLite, an older release writes no signs of life. Such a runner counts as active unless its
-  // process is gone.
+  // A runner that has yet to write its report counts as active unless its process is gone.
   const runs = running.map((each) => judge(each, each.report?.at ?? now, LATE_S));
   const isSilent = (it: Evidence): boolean => !(it.seen?.isFresh ?? (it.isFresh || !it.owesSign));
   const heard = (standing: Standing): Evidence[] =>

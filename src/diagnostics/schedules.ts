@@ -95,7 +95,7 @@ export function scheduleProblems(
       why: `No runner is serving ${named(unserved)}`,
       whatNext: isUnattended
         ? "Only a runner enqueues the messages of a schedule."
-        : "If this lasts, check that the runner uses these settings and is version 0.3.0 or later.",
+        : "If this lasts, check that the runner uses these settings.",
       fixes: isUnattended ? [...noRunner("", view).fixes, list] : [list],
       isSymptom: true,
     },

@@ -1,7 +1,7 @@
 /** Notices that no runner will send the waiting messages, before any of them is due. Pure. */
 import type { Uptime } from "../core/clock.ts";
 import { shortDuration } from "../core/duration.ts";
-import { CHECK_CRON, lasting, noRunner, printCronLine } from "./causes.ts";
+import { CHECK_CRON, noRunner, printCronLine } from "./causes.ts";
 import { CRON_TICK_S, type Runners } from "./deliverer.ts";
 import type { ExplainContext, Explainable } from "./explain_context.ts";
 import { inShell } from "./fixes.ts";
@@ -36,9 +36,8 @@ export function unattendedProblems(
   if (rows.length === 0) return [];
 
   const gapS = learnedS ?? CRON_TICK_S;
-  const changes = rows.map((row) => row.updated_at);
-  const since = last?.endedAt ?? Math.min(...changes);
-  const { awakeS, sleptS } = uptime ?? { awakeS: Infinity, sleptS: 0 };
+  const since = last?.endedAt ?? Math.min(...rows.map((row) => row.updated_at));
+  const awakeS = uptime?.awakeS ?? Infinity;
   if ([once?.latest, ...running].some((runner) => runner?.isAhead)) {
     const why = "The last run is dated in the future, and none has followed";
     return [
@@ -62,19 +61,8 @@ export function unattendedProblems(
   }
 
   const usual = `It ran about every ${shortDuration(Math.round(gapS / 60) * 60_000)}.`;
-  // For an older release, which stores no report, it is unknown when the machine slept. A message
-  // that changed after the missed runs shows that it was awake.
-  const wasAwake = changes.some((at) => at > since + gapS && now - at > 2 * gapS);
-  if (once?.latest.report || wasAwake || now - since - sleptS > 2 * gapS) {
-    const why = "outbox run --once has stopped running";
-    return [problem({ ...STOPPED, why, whatNext: `${usual} ${CHECK_CRON}`, fixes })];
-  }
-
-  const why = `outbox run --once has not run for ${lasting(since, explainContext)}; this machine may have been asleep`;
-  const whatNext = `${usual} If it does not resume, check that cron is running.`;
-  return [
-    problem({ ...STOPPED, weight: "kept", tone: "waits", flaw: "unready", why, whatNext, fixes }),
-  ];
+  const why = "outbox run --once has stopped running";
+  return [problem({ ...STOPPED, why, whatNext: `${usual} ${CHECK_CRON}`, fixes })];
 }
 
 /** False for a message that is being sent, has no route here, or is on a hold without an end. */

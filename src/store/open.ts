@@ -4,6 +4,7 @@ import type { EnqueueStore, StoreDeps } from "./entry.ts";
 import type { Inbox } from "./inbox.ts";
 import type { Client } from "./postgres/connection/client.ts";
 import type { PostgresDriver } from "./postgres/driver.ts";
+import type { Purpose } from "./postgres/open.ts";
 import { openSqliteEntry } from "./sqlite/entry.ts";
 import { errorOf as errorOfFile } from "./sqlite/connection.ts";
 import { FileWatcher } from "./sqlite/watcher.ts";
@@ -18,10 +19,10 @@ export async function openStore(options: OpenOptions, deps: StoreDeps): Promise<
     : (await import("./sqlite/engine.ts")).openSqlite(options, deps);
 }
 
-/** Opens a database for enqueuing. */
+/** Opens a database for enqueuing. On a server, the schema of the previous release is enough. */
 export async function openEntry(options: OpenOptions, deps: StoreDeps): Promise<EnqueueStore> {
   return isConnectionUrl(options.path)
-    ? (await import("./postgres/entry.ts")).createEntry(await openServer(options), deps)
+    ? (await import("./postgres/entry.ts")).createEntry(await openServer(options, "enqueue"), deps)
     : openSqliteEntry(options, deps);
 }
 
@@ -44,9 +45,9 @@ async function driverOf(options: ServerOptions | null): Promise<PostgresDriver> 
   return options?.postgresDriver ?? (await import("./postgres/drivers/bun.ts")).bunDriver;
 }
 
-async function openServer(options: OpenOptions): Promise<Client> {
+async function openServer(options: OpenOptions, purpose: Purpose = "any"): Promise<Client> {
   const { openClient } = await import("./postgres/open.ts");
-  return openClient(await postgresClient(options), options.missing);
+  return openClient(await postgresClient(options), options, purpose);
 }
 
 /** Returns the error to report. If damage to the file caused what looks like a bug, it says so. */

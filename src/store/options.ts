@@ -1,4 +1,5 @@
 /** How a database is opened, whatever its engine is. */
+import type { Naming } from "../core/ref.ts";
 import type { PostgresDriver } from "./postgres/driver.ts";
 import type { SqliteOpenOptions } from "./sqlite/open.ts";
 
@@ -26,6 +27,8 @@ export interface ServerOptions extends Credentials {
   readonly limits?: { readonly connectMs?: number; readonly lockMs?: number };
   /** While this returns true, a server has only a few seconds for each answer. */
   readonly isInterrupted?: (() => boolean) | undefined;
+  /** How a command that an error suggests selects this database. */
+  readonly naming?: Naming | undefined;
 }
 
 /** Each engine ignores the options of the other. */

@@ -37,7 +37,7 @@ const RUNS = [
   "retry --status dead_letter",
   "purge --status delivered",
 ];
-const READS = ["ls", "show 4", "stats", "status"];
+const READS = ["ls", "show 4", "status --prometheus", "status"];
 const SELECT = "SELECT * FROM outbox.dispatch_outbox";
 const ENQUEUE = "SELECT outbox.enqueue('k', 'd')";
 
@@ -67,7 +67,7 @@ const ROLES: Readonly<Record<string, Role>> = {
     grants: `${onAll("SELECT", "TABLES") + FUNCTIONS}
       REVOKE SELECT ON outbox.dispatch_outbox, outbox.dispatch_whole FROM $role;
       ${onColumns("SELECT", "^payload")}`,
-    does: ["stats"],
+    does: ["status --prometheus"],
     readsMessages: false,
   },
   "has all functions": { grants: FUNCTIONS, does: [ENQUEUE], readsMessages: false },
@@ -142,13 +142,15 @@ async function roleWith(database: Fresh, grants: string): Promise<string> {
   return asUser(role, database.address);
 }
 
+const isSql = (step: string): boolean => /^[A-Z]/.test(step);
+
 /** Returns the steps that fail, each with its error. `status` may exit 1 for a problem. */
 async function failuresOf(address: string, steps: readonly string[]): Promise<string[]> {
   using place = new Workstation().settings({ ...SETTINGS, database: address });
   await using client = clientAt(address);
   const failures: string[] = [];
   for (const step of steps) {
-    if (/^[A-Z]/.test(step)) {
+    if (isSql(step)) {
       await client.run(step).catch((error: Error) => failures.push(`${step}: ${error.message}`));
       continue;
     }
@@ -173,8 +175,9 @@ describe.each([...COMPATIBLE])("from release %s", (release) => {
     const working = roles.filter(
       ({ grants }) => ["05bde28", "a25a2cf"].includes(release) || !grants.includes(FOR_TRIGGERS),
     );
+    // Commands refuse a schema that needs a migration.
     for (const { name, address, does } of working)
-      expect([name, await failuresOf(address, does)]).toEqual([name, []]);
+      expect([name, await failuresOf(address, does.filter(isSql))]).toEqual([name, []]);
 
     await using owner = clientAt(database.address);
     await prepare(owner, "refuse", [...MIGRATIONS, FUTURE]);

@@ -51,7 +51,7 @@ export function pausesOn(engine: string): void {
 
   const statusOf = async (run: Run): Promise<string> => (await run(["status"])).stdout;
   const openCircuits = async (run: Run): Promise<number> =>
-    JSON.parse((await run(["stats", "--json"])).stdout).open_circuits;
+    JSON.parse((await run(["status", "--json"])).stdout).open_circuits;
 
   describe.each([
     [
@@ -61,28 +61,23 @@ export function pausesOn(engine: string): void {
     ],
     ["down", /open for me \(route chat\)/, 1],
   ])("with a receiver that is %s", (broken, problem, circuits) => {
-    test.each(["at once", "after a run of the new binary", "before the old runner's last run"])(
-      "only its route waits, if the database is migrated %s",
-      (when) =>
-        upgrading(async ({ old, current, configure, to, send }) => {
-          configure({ ...to("default"), routes: { chat: to(broken), sms: to("sms") } });
-          expect(await send(old, "sms")).toEqual(["sms"]);
-          if (when.startsWith("before")) await succeed(current, "migrate");
-          expect(await send(old, "chat")).toEqual([broken]);
-          expect(await send(old, "chat", "sms", "mail")).toEqual([]);
-          const early = when.startsWith("after") ? await send(current) : [];
-          await succeed(current, "migrate");
+    test("only its route waits", () =>
+      upgrading(async ({ old, current, configure, to, send }) => {
+        configure({ ...to("default"), routes: { chat: to(broken), sms: to("sms") } });
+        expect(await send(old, "sms")).toEqual(["sms"]);
+        expect(await send(old, "chat")).toEqual([broken]);
+        expect(await send(old, "chat", "sms", "mail")).toEqual([]);
+        await succeed(current, "migrate");
 
-          expect([...early, ...(await send(current))]).toEqual(["default", "sms"]);
-          expect(await send(current, "chat", "sms", "mail")).toEqual(["default", "sms"]);
-          expect(await statusOf(current)).toMatch(problem);
-          expect(await statusOf(current)).toContain(" 3 messages are waiting");
-          expect(await openCircuits(current)).toBe(circuits);
-          await succeed(current, "resume --to me");
-          expect(await openCircuits(current)).toBe(0);
-          expect(await send(current)).toContain(broken);
-        }),
-    );
+        expect(await send(current)).toEqual(["default", "sms"]);
+        expect(await send(current, "chat", "sms", "mail")).toEqual(["default", "sms"]);
+        expect(await statusOf(current)).toMatch(problem);
+        expect(await statusOf(current)).toContain(" 3 messages are waiting");
+        expect(await openCircuits(current)).toBe(circuits);
+        await succeed(current, "resume --to me");
+        expect(await openCircuits(current)).toBe(0);
+        expect(await send(current)).toContain(broken);
+      }));
 
     test("the default route waits, and the others do not", () =>
       upgrading(async ({ old, current, configure, to, send }) => {

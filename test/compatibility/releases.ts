@@ -6,7 +6,7 @@ import type { TestHome, Result } from "../support/home.ts";
 
 const ROOT = join(import.meta.dir, "../..");
 
-/** The releases that support PostgreSQL. They can also use today's schemas. */
+/** The releases that support PostgreSQL, oldest first. */
 export const COMPATIBLE: readonly string[] = [
   "05bde28",
   "a25a2cf",
@@ -21,6 +21,9 @@ export const COMPATIBLE: readonly string[] = [
   "310be44b",
   "e682703e",
 ];
+
+/** The last release. It alone must keep working on today's schemas. */
+export const PREVIOUS: string = COMPATIBLE.at(-1) ?? "";
 
 /** The commits that wrote SQLite schemas 5 and 6, and all later releases. */
 export const RELEASES: readonly string[] = ["90c8677", "972233a", ...COMPATIBLE];

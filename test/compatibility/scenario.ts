@@ -37,9 +37,8 @@ export function commandLines(token: string): readonly string[] {
   return [
     "ls --json",
     "show 4 --json",
-    "stats --json",
-    "stats --prometheus",
     "status --json",
+    "status --prometheus",
     "config show --json",
     "version --json",
     "inbox run 2 -- true",

@@ -11,20 +11,50 @@ import { Serving } from "../web/serving.ts";
 import { fixtureOf, RELEASES, type Run } from "./releases.ts";
 import { exportsOf, flagsOf, namesIn, type Recording, SETTINGS } from "./scenario.ts";
 
-const PING = { kind: "k", deliver_to: "d" };
-const CALLS: readonly (readonly [string, (db: Database) => unknown, unknown])[] = [
-  ["get", (db) => library.get(db, 11)?.status, "delivering"],
-  ["list", (db) => new Set(library.list(db).map(({ status }) => status)).size, 6],
-  ["list by tenant", (db) => library.list(db, { tenant_id: "unknown" }), []],
-  ["countPending", (db) => library.countPending(db), 6],
-  ["enqueue", (db) => library.enqueue(db, { ...PING, dedup_key: "once" }).seq, 1],
-  ["claim", (db) => library.enqueue(db, PING, { claim: true }).claim?.dispatch.seq, 12],
-  ["revive", (db) => library.revive(db, ["s"], { reset_epoch: 4e9 })[0]?.seq, 12],
-  ["ack", (db) => library.ack(db, 3, library.get(db, 3)?.ack_token ?? ""), "acked"],
-  ["retry", (db) => library.retry(db, { status: "dead_letter" }).changed, 1],
-  ["cancel", (db) => library.cancel(db, { deliver_to: "behind" }).changed, 1],
-  ["purge", (db) => library.purge(db, { status: "delivered" }).changed, 1],
-  ["inbox.begin", (db) => library.inbox.begin(db, "new", 1).outcome, "begun"],
+/** What release 0.13.0 removed on purpose. */
+const REMOVED_COMMANDS = ["stats"];
+const REMOVED_EXPORTS = [
+  "ack",
+  "attempts",
+  "cancel",
+  "cancelByKey",
+  "circuits",
+  "countPending",
+  "createOutbox",
+  "deliver",
+  "enqueue",
+  "forTenant",
+  "get",
+  "inbox",
+  "install",
+  "list",
+  "prometheusMetrics",
+  "purge",
+  "retry",
+  "revive",
+  "withDeliver",
+  "workerHealth",
+];
+
+const isKeptCommand = (line: string): boolean =>
+  !REMOVED_COMMANDS.includes(line.split(" ")[0] ?? "");
+/** @param path such as `.inbox.begin` */
+const isKeptExport = (path: string): boolean => !REMOVED_EXPORTS.includes(path.split(".")[1] ?? "");
+
+type Call = (outbox: library.OutboxClient, db: Database) => Promise<unknown>;
+
+const CALLS: readonly (readonly [string, Call, unknown])[] = [
+  ["get", async (outbox) => (await outbox.get(11))?.status, "delivering"],
+  ["list", async (outbox) => new Set((await outbox.list()).map(({ status }) => status)).size, 6],
+  ["list by tenant", (outbox) => outbox.list({ tenant_id: "unknown" }), []],
+  ["stats", async (outbox) => (await outbox.stats()).depth, 6],
+  ["enqueue", async (outbox, db) => outbox.enqueue(db, "k", {}, { dedup_key: "once" }).seq, 1],
+  ["revive", async (outbox, db) => outbox.revive(db, ["s"], { reset_epoch: 4e9 })[0]?.seq, 12],
+  ["ack", async (outbox) => outbox.ack(3, (await outbox.get(3))?.ack_token ?? ""), "acked"],
+  ["retry", async (outbox) => (await outbox.retry({ status: "dead_letter" })).changed, 1],
+  ["cancel", async (outbox) => (await outbox.cancel({ deliver_to: "behind" })).changed, 1],
+  ["purge", async (outbox) => (await outbox.purge({ status: "delivered" })).changed, 1],
+  ["inbox.begin", async ({ inbox }) => (await inbox.begin("new", "a".repeat(32))).outcome, "begun"],
 ];
 
 function missing(recorded: string, present: readonly string[]): string[] {
@@ -49,7 +79,7 @@ describe.each([...RELEASES])("release %s", (release) => {
     return (args) => inProcess(args, { cwd: place.home, env: place.env(), clock });
   }
 
-  test.each(Object.entries(recording.outputs))(
+  test.each(Object.entries(recording.outputs).filter(([line]) => isKeptCommand(line)))(
     "%s works as the first command, and prints every name that it did",
     async (line, { code, names }) => {
       using place = workstation();
@@ -59,44 +89,40 @@ describe.each([...RELEASES])("release %s", (release) => {
     },
   );
 
-  test.each(CALLS)("%s works as the first library call", (_, call, expected) => {
+  test.each(CALLS)("%s works as the first library call", async (_, call, expected) => {
     using place = workstation();
     using db = new Database(place.database);
-    expect(call(db)).toEqual(expected);
+    expect(await call(new library.OutboxClient(db), db)).toEqual(expected);
   });
 
-  test("the migration remembers a runner, also without its record", () => {
+  test("the migration remembers a runner, also without its record", async () => {
     using place = workstation();
     using db = new Database(place.database);
     if (db.query("SELECT 1 FROM sqlite_schema WHERE name = 'dispatch_runners'").get())
       db.run("DELETE FROM dispatch_runners");
-    library.install(db);
+    await new library.OutboxClient(db).install();
     expect(db.query("SELECT had_runner FROM dispatch_figures").get()).toEqual({ had_runner: 1 });
-  });
-
-  test("the library reads from a read-only handle", () => {
-    using place = workstation();
-    using db = new Database(place.database, { readonly: true });
-    for (const [, call, expected] of CALLS.slice(0, 4)) expect(call(db)).toEqual(expected);
   });
 
   test("a migration that the application rolls back is repeated by the next call", () => {
     using place = workstation();
     using db = new Database(place.database);
+    const outbox = new library.OutboxClient(db);
     db.run("BEGIN");
-    library.enqueue(db, PING);
+    outbox.enqueue(db, "k", {});
     db.run("ROLLBACK");
-    expect(library.enqueue(db, PING).seq).toBe(12);
+    expect(outbox.enqueue(db, "k", {}).seq).toBe(12);
   });
 
   test("every flag, export and web route still exists", async () => {
     using place = workstation();
     const common = await flagsOf(runIn(place), "");
     for (const [command, flags] of Object.entries(recording.flags)) {
+      if (!isKeptCommand(command)) continue;
       const present = common.concat(await flagsOf(runIn(place), command));
       expect([command, missing(flags, present)]).toEqual([command, []]);
     }
-    expect(missing(recording.exports, exportsOf(library))).toEqual([]);
+    expect(missing(recording.exports, exportsOf(library)).filter(isKeptExport)).toEqual([]);
     await using web = await Serving.start(place, ["--socket", place.file("web")]);
     const unknown = await (await web.ask("api/unknown")).text();
     for (const route of recording.routes) {

@@ -2,7 +2,7 @@
 import { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
 import { changesSince } from "../../scripts/build/revision.ts";
-import { install as installOrRepair } from "../../src/index.ts";
+import { OutboxClient } from "../../src/index.ts";
 import { installSql } from "../../src/store/install_sql.ts";
 import { changedPart, foreignPart } from "../../src/store/sqlite/file/foreign_code.ts";
 import { upgradeSchema, install } from "../../src/store/sqlite/migrate.ts";
@@ -78,11 +78,11 @@ describe.each([...ORIGINS])("%s", (_, open) => {
     expect(knownSums).toContain(String(schemaOf(db)?.sum));
   });
 
-  test("is repaired after losing every index, view and trigger", () => {
+  test("is repaired after losing every index, view and trigger", async () => {
     using db = open();
     for (const { type, name } of storedParts(db))
       if (type !== "table") db.run(`DROP ${type} IF EXISTS ${name}`);
-    installOrRepair(db);
+    await new OutboxClient(db).install();
     expect(catalogOf(db)).toEqual(CATALOG);
   });
 });

@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { prepareRequest, type PreparedRequest } from "../../src/store/postgres/enqueue.ts";
 import { enqueueReserving } from "../../src/store/postgres/handlers.ts";
+import { ProducerGuard } from "../../src/store/postgres/producer_guard.ts";
 import { SCHEMA } from "../../src/store/postgres/schema.ts";
 import { countedEntropy } from "../support/basics.ts";
 import { scaled } from "../support/matrix.ts";
@@ -62,7 +63,8 @@ async function stored(calls: readonly PreparedRequest[][], level: string, schema
   await using world = await PostgresWorld.open(schema, { isShared: true });
   const answers = [];
   await world.db.run(`BEGIN ISOLATION LEVEL ${level}`);
-  for (const call of calls) answers.push(...(await enqueueReserving(world.db, call, [])));
+  for (const call of calls)
+    answers.push(...(await enqueueReserving(world.db, new ProducerGuard(), call, [])));
   await world.db.run("COMMIT");
 
   const rowsOf = (table) =>

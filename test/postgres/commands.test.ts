@@ -31,7 +31,6 @@ const A_DAY: readonly (readonly [line: string, code?: number])[] = [
   ["enqueue --kind a --to bad --dedup-key second"],
   ["status", 1],
   ["status --seen"],
-  ["stats"],
   ["resume --all"],
   ["retry 2"],
   ["retry 1", 1],

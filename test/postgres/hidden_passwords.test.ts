@@ -84,7 +84,7 @@ const LINES = [
   "show 1",
   "status",
   "status --json",
-  "stats --prometheus -",
+  "status --prometheus -",
   "hold --all",
   "resume --all",
   "retry 1",

@@ -5,6 +5,7 @@ import type { EnqueueRequest } from "../../src/core/request.ts";
 import { hostEntropy } from "../../src/platform/host.ts";
 import { prepareRequest } from "../../src/store/postgres/enqueue.ts";
 import { enqueueReserving } from "../../src/store/postgres/handlers.ts";
+import { ProducerGuard } from "../../src/store/postgres/producer_guard.ts";
 import type { Queries } from "../../src/store/postgres/queries.ts";
 import { SCHEMA } from "../../src/store/postgres/schema.ts";
 import { freshRole } from "../fixtures/postgres/database.ts";
@@ -17,7 +18,8 @@ type Given = string | Partial<EnqueueRequest>;
 
 const prepared = (given: Given) =>
   prepareRequest(request(typeof given === "string" ? { dedup_key: given } : given), hostEntropy);
-const enqueueMany = (db: Queries, ...all: Given[]) => enqueueReserving(db, all.map(prepared), []);
+const enqueueMany = (db: Queries, ...all: Given[]) =>
+  enqueueReserving(db, new ProducerGuard(), all.map(prepared), []);
 const outcomes = (answers: readonly Answer[]) => answers.map(({ outcome }) => outcome).join(" ");
 
 async function begin(world: PostgresWorld, level = "READ COMMITTED") {
@@ -79,11 +81,12 @@ test.each<[string, Given[][]]>([
   const batches = given.map((batch) => batch.map(prepared));
   const stored = async (calls: typeof batches) => {
     await using world = await PostgresWorld.open();
-    await enqueueReserving(world.db, [old], []);
+    await enqueueReserving(world.db, new ProducerGuard(), [old], []);
     await world.advanceClock(10);
     const program = await world.begin();
     const answers: Answer[] = [];
-    for (const call of calls) answers.push(...(await enqueueReserving(program, call, [])));
+    for (const call of calls)
+      answers.push(...(await enqueueReserving(program, new ProducerGuard(), call, [])));
     const inserted = await program.value<number>(INSERTED);
     await program.run("COMMIT");
     const rows = `SELECT to_jsonb(o) - 'written_by' FROM dispatch_outbox o ORDER BY seq`;
@@ -109,7 +112,9 @@ test.each([
 ])("the server refuses an invalid key or window in a batch (%#)", async (fields, error) => {
   await using world = await PostgresWorld.open();
   const batch = [prepared("a"), { ...prepared("b"), ...fields }];
-  expect(await resultOf(enqueueReserving(world.db, batch, []))).toContain(error);
+  expect(await resultOf(enqueueReserving(world.db, new ProducerGuard(), batch, []))).toContain(
+    error,
+  );
 });
 
 test("a role that may only enqueue has its body limit, and cannot read a rival's token", async () => {

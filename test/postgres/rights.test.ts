@@ -35,7 +35,7 @@ test.each(
     ["hold --kind k", "run"],
     ["ls", "look run"],
     ["show 1", "look run"],
-    ["stats --json", "look run"],
+    ["status --json", "look run"],
     ["status", "look run"],
     ["resume --kind k", "run"],
     ["cancel 1", "run"],
@@ -92,7 +92,7 @@ test("a grant accepts any role name, and refuses a role that does not exist", as
   await admin.run(`CREATE ROLE "${role.replaceAll('"', '""')}" LOGIN`);
   const answer = await place.jsonInProcess(["migrate", "--grant", role, "look", ...as(owner)]);
   expect(answer).toMatchObject([{ schema: 1, granted: { role, right: "look" } }]);
-  await place.jsonInProcess(["stats", ...as(role)]);
+  await place.jsonInProcess(["status", ...as(role)]);
   const grant = ["migrate", "--grant", "public"];
   await place.runInProcess([...grant, "run", ...as(owner)], {
     code: 1,

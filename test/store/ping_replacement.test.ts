@@ -5,6 +5,7 @@ import type { CheckedRequest } from "../../src/core/request.ts";
 import { revivalRequests } from "../../src/core/revival.ts";
 import { prepareRequest } from "../../src/store/postgres/enqueue.ts";
 import { enqueueReserving } from "../../src/store/postgres/handlers.ts";
+import { ProducerGuard } from "../../src/store/postgres/producer_guard.ts";
 import { enqueueThroughView } from "../../src/store/sqlite/enqueue_view.ts";
 import { BY } from "../fixtures/store/changes.ts";
 import { forEachEngine, SqliteWorld } from "../support/engines.ts";
@@ -24,7 +25,8 @@ function clientOf(world: World): Enter {
     return (requests) => enqueueThroughView(query, requests);
   }
   const prepare = (each: CheckedRequest) => prepareRequest(each, world.deps.entropy);
-  return (requests) => enqueueReserving((world as PostgresWorld).db, requests.map(prepare), []);
+  return (requests) =>
+    enqueueReserving((world as PostgresWorld).db, new ProducerGuard(), requests.map(prepare), []);
 }
 
 /** @param reset tells the resets apart; all of them are far ahead of any clock */

@@ -32,7 +32,7 @@ export class Ours implements Queue, AsyncDisposable {
   static async start(lab: Lab): Promise<Ours> {
     const path = await lab.database();
     const options = { path, missing: "make", lockTimeoutMs: 60_000 } as const;
-    const client = await openClient(await postgresClient(options), options.missing);
+    const client = await openClient(await postgresClient(options), options, "any");
     const store = createStore(client, { clock: hostClock, entropy: hostEntropy });
     return lab.keep(new Ours(store));
   }

@@ -28,6 +28,7 @@ export interface DatabaseLocation {
   readonly password: string | null;
   /** Whether the command has other databases too, which wait while this one does not answer. */
   readonly isOneOfSeveral?: boolean;
+  readonly naming?: Naming;
 }
 
 export interface NamedDatabase extends DatabaseLocation {

@@ -45,6 +45,7 @@ export function openOptions(database: DatabaseLocation, context: Context): OpenO
   return {
     path: database.path,
     password: database.password,
+    naming: database.naming,
     env: context.env,
     limits: database.isOneOfSeveral === true ? { connectMs: BRIEF_CONNECT_MS } : {},
     isInterrupted: context.isInterrupted,

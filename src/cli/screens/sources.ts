@@ -47,11 +47,13 @@ export async function withSources(
   }
 }
 
-/** Reports an unavailable source, with the command that tries it again. */
+/** Reports an unavailable source, with the command that migrates it or tries it again. */
 function printUnopened(source: Source, error: OutboxError, command: string, io: Io): void {
   const { stdout, stderr } = io.terminal();
   if (stdout && stderr) io.err(""); // a list stands above it
   const why = `Source ${source.name} is unavailable: ${whyUnopened(error, source.path)}`;
   const ask = `outbox ${command} --source ${quoted(source.name)}`;
-  printNotes([{ why, fixes: [inShell("Try again", ask)] }], io);
+  const migrate = error.about?.is === "older" ? error.fix : undefined;
+  const fix = migrate ? inShell(migrate.label, migrate.command) : inShell("Try again", ask);
+  printNotes([{ why, fixes: [fix] }], io);
 }

@@ -16,12 +16,12 @@
  */
 import type { Clock } from "../../core/clock.ts";
 
-/** The fields that a claim adds to its call. Revisions before 26 ignore them. */
+/** The fields that a claim adds to its call. */
 export interface Waking {
   readonly is_polling: boolean;
   /** Whether the sleepers must show that they are alive. */
   readonly calls_roll: boolean;
-  /** The `last_seq` of the previous claim. Revisions before 29 ignore it. */
+  /** The `last_seq` of the previous claim. */
   readonly seen_seq: number | null;
 }
 

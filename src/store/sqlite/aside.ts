@@ -1,8 +1,7 @@
 /**
  * Keeps lanes that are blocked or not yet due out of the way of the search by kind, without
  * changing a message. Where there are many, `dispatch_aside_lanes` lists all lanes of the kind up
- * to some name, and the search skips those that are asleep. Older runners ignore the list, and
- * emptying it is always safe.
+ * to some name, and the search skips those that are asleep. Emptying the list is always safe.
  */
 import { hasOwnCircuit, joinCircuit } from "./circuits.ts";
 import { READY_BY_KIND } from "./kinds.ts";

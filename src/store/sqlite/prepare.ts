@@ -9,7 +9,7 @@ import { refuseImpostor } from "./file/ownership.ts";
 import { keepLog } from "./file/write_ahead_log.ts";
 import { install, isInstalled, parts } from "./migrate.ts";
 import { openDatabase, type SqliteOpenOptions } from "./open.ts";
-import { needsRepair, repair, repairable } from "./repair.ts";
+import { hasLaterRevision, needsRepair, repair, repairable } from "./repair.ts";
 import { inWriteTransaction, openAside } from "./sqlite.ts";
 
 /**
@@ -60,7 +60,7 @@ export async function migrate(options: SqliteOpenOptions): Promise<"kept" | "in 
 
     install(model);
     const has = new Set(parts(db));
-    const lost = parts(model).filter((part) => !has.has(part));
+    const lost = hasLaterRevision(db) ? [] : parts(model).filter((part) => !has.has(part));
     const hasLostColumns = lost.some((part) => part.includes("."));
     if (lost.length > 0)
       throw (hasLostColumns ? invalidSchema : repairable)(

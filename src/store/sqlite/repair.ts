@@ -18,8 +18,14 @@ function wasInstalled(found: ReadonlySet<string>): boolean {
   return names.length >= 3;
 }
 
+/** Such a schema may lack any of our parts. Only the release that made it knows what it needs. */
+export function hasLaterRevision(db: Handle): boolean {
+  return (readSchemaState(db)?.revision ?? 0) > SCHEMA_REVISION;
+}
+
 /** Whether anything is missing from a schema that is up to date. This only reads. */
 export function needsRepair(db: Handle): boolean {
+  if (hasLaterRevision(db)) return false;
   const found = storedNames(db);
   return namesIn([SCHEMA]).some((name) => !found.has(name));
 }
@@ -59,8 +65,9 @@ export function repair(db: Handle): string | null {
   return null;
 }
 
-/** The tables of this revision that the database lacks. */
+/** The tables of this revision that the database lacks. Those of a later one are unknown. */
 export function lostTables(db: Handle, revision: number): string[] {
+  if (revision > SCHEMA_REVISION) return [];
   const found = storedNames(db);
   return entriesAt(revision)
     .filter(({ type, name }) => type === "table" && !found.has(name))

@@ -36,11 +36,6 @@ const OPENS: Readonly<Record<string, readonly (readonly string[])[] | null>> = {
     ["status", "--check"],
   ],
   schedules: [["schedules"]],
-  stats: [
-    ["stats", "--json"],
-    ["stats", "--prometheus"],
-    ["stats", "--check"],
-  ],
   ack: [["ack", "9", "a".repeat(32)]],
   "inbox run": [["inbox", "run", "7", "--", "true"]],
   retry: [
@@ -210,7 +205,7 @@ describe("a database with a newer schema", () => {
         dispatch,
         run: { interval: "100ms" },
       });
-      await place.run(["stats", "--json"], {
+      await place.run(["status", "--json"], {
         code: 74,
         stdout: /./,
         stderr: /^outbox: .*source newer.* schema [^\n]*\n$/,

@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import { prepareRequest } from "../../../src/store/postgres/enqueue.ts";
 import * as postgres from "../../../src/store/postgres/handlers.ts";
+import { ProducerGuard } from "../../../src/store/postgres/producer_guard.ts";
 import { cancelKey } from "../../../src/store/sqlite/cancel_by_key.ts";
 import { advance, FIRST, move, RETRY } from "../../fixtures/store/changes.ts";
 import { forEachEngine, SqliteWorld } from "../../support/engines.ts";
@@ -14,7 +15,7 @@ const KEY = { dedup_key: "trial" };
 async function cancel(world: World) {
   return world instanceof SqliteWorld
     ? cancelKey(world.handle(), "trial", world.now)
-    : postgres.cancelKey((world as PostgresWorld).db, "trial");
+    : postgres.cancelKey((world as PostgresWorld).db, new ProducerGuard(), "trial");
 }
 
 forEachEngine((open) => {
@@ -63,7 +64,7 @@ test("on PostgreSQL, a cancel waits for a replacement and cancels the new messag
   await world.enqueue(KEY);
   const other = await world.begin();
   const newer = prepareRequest(request({ ...KEY, on_duplicate: "replace" }), world.deps.entropy);
-  await postgres.enqueueReserving(other, [newer], []);
+  await postgres.enqueueReserving(other, new ProducerGuard(), [newer], []);
   const cancelled = cancel(world);
   await until(() => other.isAwaited());
   await other.run("COMMIT");

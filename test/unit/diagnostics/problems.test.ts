@@ -375,12 +375,18 @@ test.each<[About, Expected]>([
     { is: "open to others", path: "/srv/shop", remedy: "chmod go-w /srv/shop" },
     [/store .*\/srv\/shop is writable/, "", "chmod go-w /srv/shop"],
   ],
-  [{ is: "older" }, [/read .*older/, "", `outbox migrate --db ${PATH}`]],
   [{ is: "newer" }, [/deliver .*newer/, /Upgrade/, "outbox version"]],
 ])("a database that is %j", (about, words) => {
   const error = new OutboxError("permission", "", "", { about });
   const view = { ...EXPLAIN_CONTEXT, path: PATH, source: null };
   expectProblem(unopenedProblem(error, view), ["lost", ...words]);
+});
+
+test("an older schema stops delivery, and gets the command of its error", () => {
+  const fix = { label: "Migrate", command: "outbox migrate --source team" };
+  const error = new OutboxError("settings", "", "", { about: { is: "older" }, fix });
+  const view = { ...EXPLAIN_CONTEXT, path: PATH, source: null };
+  expectProblem(unopenedProblem(error, view), ["lost", /deliver .*older/, "", fix.command]);
 });
 
 test("a directory that others need to write gets an alternative fix", () => {

@@ -1,4 +1,4 @@
-/** The schemas of 0.11.0 refuse `keep_while_unfinished`, and never treat it as `keep`. */
+/** Producers refuse the schemas of 0.11.0, which would treat `keep_while_unfinished` as `keep`. */
 import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -18,11 +18,11 @@ const BATCH = [
   { kind: "k", body: {}, dedup_key: "plain" },
   { kind: "k", body: {}, ...SINGLE },
 ];
-const REFUSAL = { kind: "settings", message: expect.stringContaining("requires a newer schema") };
+const REFUSAL = { kind: "settings", message: expect.stringContaining("needs a migration") };
 const KEYS =
   "SELECT dedup_key FROM dispatch_outbox WHERE dedup_key IN ('plain', 'single', 'later')";
 
-test("PostgreSQL refuses it until the migration, and the transaction goes on", async () => {
+test("PostgreSQL refuses every producer until the migration, and the transaction goes on", async () => {
   const roles = await freshRoles();
   await using database = await restorePostgres(RELEASE, roles);
   const client = new pg.Client(asUser(roles.enqueue, database.address));
@@ -37,8 +37,14 @@ test("PostgreSQL refuses it until the migration, and the transaction goes on", a
   expect(await outbox.enqueue(client, "k", {}, SINGLE).catch((it) => it)).toMatchObject(REFUSAL);
   expect(await outbox.enqueue(client, "v", {}, SINGLE).catch((it) => it)).toMatchObject(REFUSAL);
   expect(await outbox.enqueueMany(client, BATCH).catch((it) => it)).toMatchObject(REFUSAL);
-  await outbox.enqueue(client, "k", {}, { dedup_key: "later" });
-  await client.query("COMMIT");
+  for (const refused of [
+    () => outbox.enqueue(client, "k", {}, { dedup_key: "later" }),
+    () => outbox.revive(client, ["seat"], { reset_epoch: 4e9 }),
+    () => outbox.cancelByKey(client, "once"),
+    () => outbox.inbox.record(client, "consumer", "a".repeat(32)),
+  ])
+    expect(await refused().catch((it) => it)).toMatchObject(REFUSAL);
+  expect((await client.query("COMMIT")).command).toBe("COMMIT");
   expect(await resultOf(callEnqueue(database.db, SINGLE))).toStartWith("OX001");
 
   using place = new Workstation().settings({ dispatch: { notify_template: ["true"] } });
@@ -47,10 +53,14 @@ test("PostgreSQL refuses it until the migration, and the transaction goes on", a
   for (const more of [[], ["--now"], ["--to", "e"]])
     await place.runInProcess(["enqueue", ...flags.split(" "), ...more, ...as(roles.run)], {
       code: 78,
-      stderr: /keep_while_unfinished requires a newer schema.*outbox migrate/,
+      stderr: /needs a migration.*outbox migrate/,
     });
   const stored = await database.db.all(KEYS.replace("FROM ", "FROM outbox."));
-  expect(stored).toEqual([{ dedup_key: "later" }]);
+  expect(stored).toEqual([]);
+  await place.run(["exec", ...as(roles.run), "--", "sh", "-c", "exit 7"], {
+    code: 7,
+    stderr: /needs a migration.*outbox migrate/,
+  });
 
   // The roles need no new grant, and the connection no restart.
   await place.runInProcess(["migrate", ...as(roles.owner)], { stdout: /migrated/ });
@@ -59,7 +69,7 @@ test("PostgreSQL refuses it until the migration, and the transaction goes on", a
   expect(await outbox.enqueue(client, "v", {}, SINGLE)).toMatchObject({ outcome: "duplicate" });
 });
 
-test("SQLite refuses it from an asynchronous client, which cannot migrate the file", async () => {
+test("SQLite refuses an unknown option from an asynchronous client, which cannot migrate the file", async () => {
   using dir = scratch();
   const path = dir.file("app.db");
   writeFileSync(path, readFileSync(fixtureOf(RELEASE, "outbox.db")), { mode: 0o600 });

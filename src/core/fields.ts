@@ -8,9 +8,8 @@ import type { Dispatch } from "./dispatch.ts";
  * - `given`: the producer supplies the value, and `outbox move` carries it to the other database.
  * - `unlisted`: lists omit the field.
  * - `explained`: the field is needed to explain why the message is waiting or has ended.
- * - `added`: the field is missing from a SQLite file that has not been migrated.
  */
-type Trait = "given" | "unlisted" | "explained" | "added";
+type Trait = "given" | "unlisted" | "explained";
 
 /** The order is public: JSON output has its keys in this order. */
 const FIELDS = {
@@ -45,9 +44,9 @@ const FIELDS = {
   source: [],
   actor: ["explained"],
   metadata: [],
-  traceparent: ["given", "unlisted", "added"],
-  retry_limit: ["given", "unlisted", "added"],
-  limit_is_default: ["given", "unlisted", "added"],
+  traceparent: ["given", "unlisted"],
+  retry_limit: ["given", "unlisted"],
+  limit_is_default: ["given", "unlisted"],
 } as const satisfies Record<keyof Dispatch, readonly Trait[]>;
 
 type Field = keyof Dispatch;

@@ -147,7 +147,8 @@ describe.each([
     expect(await outbox.get(2)).toMatchObject({
       status: "pending",
       next_attempt_at: 4e9,
-      expires_at: 5e9,
+      // The expiry travels as a duration, so it is later by the time that the call takes.
+      expires_at: expect.closeTo(5e9, -3),
     });
     expect((await outbox.purge(2, { dry_run: true })).outcome).toBe("changed");
     expect((await outbox.purge(2)).outcome).toBe("changed");

@@ -7,9 +7,8 @@ import type { Dispatch } from "./dispatch.js";
  * - `given`: the producer supplies the value, and `outbox move` carries it to the other database.
  * - `unlisted`: lists omit the field.
  * - `explained`: the field is needed to explain why the message is waiting or has ended.
- * - `added`: the field is missing from a SQLite file that has not been migrated.
  */
-type Trait = "given" | "unlisted" | "explained" | "added";
+type Trait = "given" | "unlisted" | "explained";
 /** The order is public: JSON output has its keys in this order. */
 declare const FIELDS: {
     readonly seq: readonly ["explained"];
@@ -43,9 +42,9 @@ declare const FIELDS: {
     readonly source: readonly [];
     readonly actor: readonly ["explained"];
     readonly metadata: readonly [];
-    readonly traceparent: readonly ["given", "unlisted", "added"];
-    readonly retry_limit: readonly ["given", "unlisted", "added"];
-    readonly limit_is_default: readonly ["given", "unlisted", "added"];
+    readonly traceparent: readonly ["given", "unlisted"];
+    readonly retry_limit: readonly ["given", "unlisted"];
+    readonly limit_is_default: readonly ["given", "unlisted"];
 };
 type Field = keyof Dispatch;
 /** The names of the fields that have a trait. */

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { DatabaseSync } from "node:sqlite";
 import { OutboxClient } from "../../../src/index.ts";
-import { handleOf } from "../../../src/library/handle.ts";
+import { sqliteHandle } from "../../../src/library/handle.ts";
 import { adapt } from "../../../src/library/transaction.ts";
 import { openAside } from "../../../src/store/sqlite/sqlite.ts";
 import { scratch } from "../../support/basics.ts";
@@ -36,7 +36,7 @@ test("a message on node:sqlite commits and rolls back with its transaction", asy
 });
 
 test("integers bind as integers, and unused parameters are ignored", () => {
-  using db = handleOf(new DatabaseSync(":memory:"));
+  using db = sqliteHandle(new DatabaseSync(":memory:"));
   const query = db.query("SELECT json_array($a, $b, '$c') AS json");
   expect(query.get({ a: 1, b: 1.5, c: 2 })).toStrictEqual({ json: '[1,1.5,"$c"]' });
 });
@@ -48,7 +48,7 @@ test("a second connection does not use the application's subclass or create a fi
       super(dir.file("shop.db"));
     }
   }
-  using db = handleOf(new Shop());
+  using db = sqliteHandle(new Shop());
   await new OutboxClient(db).install();
   using aside = openAside(db);
   expect(() => new OutboxClient(aside).enqueue(aside, "paid", {})).toThrow("no outbox tables");

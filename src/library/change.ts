@@ -4,32 +4,31 @@ import type { OperatorOutcome } from "../store/operations.ts";
 import type { Store } from "../store/store.ts";
 import type { MessageFilter } from "./api.ts";
 import { checkOptions, type Id, refOf } from "./arguments.ts";
-import type { Backend } from "./backend.ts";
 import {
   DEFAULT_ACTOR,
   OPERATOR_OPTIONS,
   type OutboxRetryOptions,
   RETRY_OPTIONS,
 } from "./change_options.ts";
-import { type Changed, changedOf, isFilter, selectionToChange } from "./filter.ts";
+import { type Changed, changedOf, isFilter, refuseUndefined, selectionToChange } from "./filter.ts";
 import { HERE } from "./handle.ts";
-import { warnOf1970, warnOfUndefined } from "./mistakes.ts";
+import { warnOf1970 } from "./mistakes.ts";
 import { seconds, withoutDates } from "./options.ts";
 import type { ClientParts } from "./parts.ts";
 import { checkDelays } from "./request.ts";
 
 export async function changeMessages(
-  { backend, write, check }: ClientParts,
+  { write, check }: ClientParts,
   verb: MessageChange["verb"],
   which: Id | MessageFilter,
   options: OutboxRetryOptions = {},
 ): Promise<OperatorOutcome | Changed> {
+  refuseUndefined(verb, which);
   if (check) await check(verb, which);
-  return write((store) => change(backend, store, verb, which, options));
+  return write((store) => change(store, verb, which, options));
 }
 
 async function change(
-  backend: Backend,
   store: Store,
   verb: MessageChange["verb"],
   given: Id | MessageFilter,
@@ -52,7 +51,6 @@ async function change(
   const which = typeof given === "object" ? withoutDates(given) : given;
   if (isFilter(which)) {
     const filter = selectionToChange(which, verb, await store.now());
-    warnOfUndefined(backend, verb, which);
     return changedOf(await apply(store, { ...operation, filter }, context));
   }
 

@@ -6,15 +6,15 @@ import type { Hold, HoldScope } from "../store/view.ts";
 import type { HoldFilter, OutboxHoldOptions, OutboxResumeOptions } from "./api.ts";
 import { bad, boolean, checkOptions, nameUpTo, text, time } from "./arguments.ts";
 import { DEFAULT_ACTOR } from "./change_options.ts";
+import { refuseUndefined } from "./filter.ts";
 import { HERE } from "./handle.ts";
-import { warnOfUndefined } from "./mistakes.ts";
 import { duration, seconds, withoutDates } from "./options.ts";
 import type { ClientParts } from "./parts.ts";
 
 const HOLD_OPTIONS = { for: duration(1), until: time, note: text, actor: text };
 
 export async function hold(
-  { backend, write, check }: ClientParts,
+  { write, check }: ClientParts,
   filter: HoldFilter,
   given: OutboxHoldOptions,
 ): Promise<Omit<Hold, "id">> {
@@ -25,9 +25,9 @@ export async function hold(
     throw bad("for cannot be combined with until", "remove one");
 
   const forS = options.for === undefined ? null : seconds(options.for);
+  refuseUndefined("hold", filter);
   if (check) await check("hold", filter);
   const scope = scopeOf(filter);
-  warnOfUndefined(backend, "hold", filter);
 
   return write(async (store) => {
     await requireFuture(store, until, "until", "data");
@@ -36,11 +36,12 @@ export async function hold(
 }
 
 export async function resume(
-  { backend, write, check }: ClientParts,
+  { write, check }: ClientParts,
   filter: HoldFilter,
   options: OutboxResumeOptions,
 ): Promise<Resumed> {
   checkOptions("resume() options", options, { actor: text, keep_holds: boolean });
+  refuseUndefined("resume", filter);
   if (check) await check("resume", filter);
   const scope = scopeOf(filter);
   const only = options.keep_holds ? "circuit" : undefined;
@@ -50,7 +51,6 @@ export async function resume(
       "pass only deliver_to, to close its circuit breakers and end its pauses",
     );
 
-  warnOfUndefined(backend, "resume", filter);
   const which = isEverything(scope) ? "all" : scope;
   return write((store) => store.resume(which, { actor: options.actor ?? DEFAULT_ACTOR, only }));
 }

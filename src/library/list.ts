@@ -5,7 +5,7 @@ import type { Store } from "../store/store.ts";
 import type { Listed } from "../store/view.ts";
 import type { OutboxListFilter } from "./api.ts";
 import { boolean, checkOptions } from "./arguments.ts";
-import { pageOf } from "./filter.ts";
+import { OWNER_FILTERS, pageOf, refuseUndefined } from "./filter.ts";
 import { withoutDates } from "./options.ts";
 import type { ClientParts } from "./parts.ts";
 
@@ -18,6 +18,7 @@ export function listMessages(
     // `filters.map(outbox.list)` passes an index.
     const options = typeof given === "number" ? {} : (given ?? {});
     checkOptions("list() options", options, { bodies: boolean });
+    refuseUndefined("list", filter, OWNER_FILTERS);
     const page = pageOf(withoutDates(filter), await store.now());
     await check?.("list", filter);
 

@@ -1,7 +1,7 @@
 /** One tenant's messages, and filter values that are missing. This runs on Node too. */
 import { describe, expect, test } from "bun:test";
 import { application, ENGINES, errorOf, until } from "../fixtures/library.ts";
-import { latch, output } from "../fixtures/output.ts";
+import { latch } from "../fixtures/output.ts";
 import { rareTest } from "../support/matrix.ts";
 
 const VERBS = ["retry", "cancel", "purge"] as const;
@@ -98,24 +98,28 @@ describe.each([...ENGINES])("%s", (engine) => {
     }
   });
 
-  rareTest("other changes ignore an undefined filter, and warn once", async () => {
+  test("a change refuses any undefined filter value, and a read those of an owner", async () => {
     await using app = await shop(engine);
-    using printed = output();
     const { outbox } = app;
-    const filter = { kind: "event", tenant_id: undefined };
-    await outbox.list(filter);
-    await outbox.retry({ kind: "event", all: undefined });
-    expect(await outbox.purge(filter)).toMatchObject({ changed: 3 });
-    for (const verb of [...VERBS, ...VERBS]) await outbox[verb](filter);
-    for (const verb of ["hold", "resume", "hold"])
-      await outbox[verb]({ kind: "event", deliver_to: undefined });
-    expect(printed.warnings.map((text) => text.split(",")[0])).toEqual([
-      "purge() ignores the filter tenant_id",
-      "retry() ignores the filter tenant_id",
-      "cancel() ignores the filter tenant_id",
-      "hold() ignores the filter deliver_to",
-      "resume() ignores the filter deliver_to",
-    ]);
+    const before = await outbox.list();
+    const refusal = (call, filter, options?) => errorOf(() => outbox[call](filter, options));
+
+    for (const key of ["tenant_id", "user_id", "deliver_to", "dedup_key", "tenantId"])
+      for (const value of [undefined, ["acme", undefined], Object.assign([], { length: 1 })]) {
+        const filter = { kind: "event", [key]: value };
+        const isOwner = /_id|_to/.test(key);
+        for (const call of [...VERBS, "hold", "resume", ...(isOwner ? ["list", "count"] : [])])
+          expect(await refusal(call, filter)).toContain(`${key} of ${call}() is undefined`);
+        expect(await refusal("purge", filter, { dry_run: true })).toContain("is undefined");
+      }
+    expect(await outbox.list({ kind: undefined, after: undefined })).toEqual(before);
+    expect(await outbox.count({ status: undefined })).toEqual(await outbox.count());
+    expect(await outbox.holds()).toEqual([]);
+
+    const own = outbox.forTenant("acme");
+    const missing = { tenant_id: undefined, user_id: undefined, deliver_to: undefined };
+    expect(seqsOf(await own.list(missing))).toEqual([4, 1]);
+    expect(await own.count(missing)).toMatchObject([{ pending: 1, delivered: 1 }]);
   });
 });
 
@@ -127,7 +131,7 @@ test("a missing tenant or filter value is refused, and changes nothing", async (
   const mistakes = [
     [{ kind: "event", deliver_to: undefined }, "the filter deliver_to"],
     [{ all: true, kind: undefined }, "the filter kind"],
-    [{ kind: [undefined] }, "kind must be"],
+    [{ kind: [undefined] }, "is undefined"],
     [{ all: true, kind: "event" }, "cannot be combined"],
     [{}, "the filter is empty"],
     [{ all: false }, "the filter is empty"],

@@ -25,7 +25,6 @@ describe("a body", () => {
     ["whose toJSON gives nothing", { toJSON: () => undefined }, /^data: .*serialized as JSON/],
     ["that is an array", [1], /^data: the body is an array, not an object; /],
     ["that is a Date", new Date(0), /^data: .*type Date/],
-    ["with half a character", { a: "\uD800" }, /^data: .*lone surrogate/],
     [
       "over the limit",
       { a: "x".repeat(1_048_576) },
@@ -228,7 +227,7 @@ describe("an invalid argument is refused with a readable data error, and changes
     ["a filter that names nothing", ({ outbox }) => outbox.purge({}), "the filter is empty"],
     [
       "a filter of empty lists",
-      ({ outbox }) => outbox.purge({ kind: [], status: [], since: undefined }),
+      ({ outbox }) => outbox.purge({ kind: [], status: [] }),
       "the filter is empty",
     ],
     [

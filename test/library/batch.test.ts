@@ -150,12 +150,11 @@ test("random batches leave the same answers and the same rows in every table as 
   }
 });
 
-test("a lone surrogate is refused before anything is written", async () => {
+test("a lone surrogate in a key is refused before anything is written", async () => {
   await using app = await application("sqlite");
-  for (const message of [{ body: { text: "\ud800" } }, { body: {}, ordering_key: "\ud800" }]) {
-    const messages = [{ body: {} }, message].map((each) => ({ kind: "k", ...each }));
-    expect(await errorOf(() => app.outbox().enqueueMany(app.db, messages))).toContain("Unicode");
-  }
+  const messages = [{}, { ordering_key: "\ud800" }].map((it) => ({ kind: "k", body: {}, ...it }));
+  expect(await errorOf(() => app.outbox().enqueueMany(app.db, messages))).toContain("Unicode");
+  expect(await app.outbox().list()).toEqual([]);
 });
 
 test.each([

@@ -1,4 +1,4 @@
-/** The warning about a `Date`, `Set` or `Map` in a `typed` body. This runs on Node too. */
+/** The warning about a `Date` in a `typed` body. This runs on Node too. */
 import { describe, expect, test } from "bun:test";
 import { typed } from "../../src/index.ts";
 import { application, ENGINES } from "../fixtures/library.ts";
@@ -48,26 +48,4 @@ test("a body without a time is read only once", async () => {
   const body = Object.defineProperty({}, "n", { enumerable: true, get: () => (reads += 1) });
   await app.outbox({ counted: { body: typed() } }).enqueue(app.db, "counted", body);
   expect(reads).toBe(1);
-});
-
-test.each([...ENGINES])("%s: a Set and a Map each warn once, also after a Date", async (engine) => {
-  await using app = await application(engine);
-  using seen = output();
-  const outbox = app.outbox({ post: { body: typed() } });
-  class Prices extends Map {}
-  const body = { ends, tags: new Set(["a"]), plans: [{ prices: [new Prices([["a", 1]])] }] };
-  for (const each of [{ ends }, body, body]) await outbox.enqueue(app.db, "post", each);
-  expect(seen.warnings).toEqual([
-    expect.stringContaining("has a Date"),
-    expect.stringMatching(/"post" has a Set in the field "tags".* as \{\}.*\[\.\.\.set\]/),
-    expect.stringMatching(/"post" has a Map in the field "prices".* as \{\}.*fromEntries/),
-  ]);
-});
-
-test("an empty object and a Set with its own toJSON get no warning", async () => {
-  await using app = await application("memory");
-  using seen = output();
-  const tags = Object.assign(new Set(["a"]), { toJSON: () => ["a"] });
-  await app.outbox({ post: { body: typed() } }).enqueue(app.db, "post", { tags, options: {} });
-  expect(seen.warnings).toEqual([]);
 });

@@ -6,6 +6,7 @@ import type { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import type { Dispatch } from "../../src/core/dispatch.ts";
+import { wellFormedJson } from "../../src/core/json.ts";
 import { checkRequest, DEFAULT_LIMITS, type EnqueueRequest } from "../../src/core/request.ts";
 import { nameProblem } from "../../src/core/text.ts";
 import { MAX_TIME } from "../../src/core/time.ts";
@@ -448,14 +449,14 @@ describe("library and SQL interface agree", () => {
       });
     fc.assert(
       fc.property(broken, (body) => {
-        fc.pre(body.isWellFormed());
+        fc.pre(wellFormedJson(body) === body);
         agree(db, body);
       }),
       { numRuns: 3_000 },
     );
   });
 
-  test("on lone surrogates", () => {
+  test("on lone surrogates, which the library replaces and SQL refuses", () => {
     const db = memory();
     const unit = fc.constantFrom(
       "\\ud83d",
@@ -470,9 +471,12 @@ describe("library and SQL interface agree", () => {
       "ud83d",
     );
     fc.assert(
-      fc.property(fc.array(unit, { maxLength: 8 }), (units) =>
-        agree(db, `{"${units.join("")}":"${units.join("")}"}`),
-      ),
+      fc.property(fc.array(unit, { maxLength: 8 }), (units) => {
+        const body = `{"${units.join("")}":"${units.join("")}"}`;
+        const stored = checkRequest({ kind: "k", deliver_to: "d" }, DEFAULT_LIMITS, body).body;
+        expect(refusal(db, { body }) === null).toBe(stored === body);
+        agree(db, stored);
+      }),
       { numRuns: 2_000 },
     );
   });

@@ -3,36 +3,14 @@ import fc from "fast-check";
 import {
   indentJson,
   MAX_DEPTH,
-  mayHaveProblem,
   members,
   objectProblem,
   trimJson,
+  wellFormedJson,
 } from "../../../src/core/json.ts";
 
 const nested = (depth: number, open: string, close: string): string =>
   open.repeat(depth - 1) + "{}" + close.repeat(depth - 1);
-const LONE = "escaped lone surrogate";
-
-describe("mayHaveProblem()", () => {
-  const deep = (depth: number): unknown => JSON.parse(nested(depth, '{"a":', "}"));
-
-  test.each([
-    ["a value of another type", { toJSON: () => [1] }],
-    ["a lone surrogate", { a: "\ud800" }],
-    ["a lone surrogate in a key", { "\udc00": 1 }],
-    ["a lone surrogate in raw JSON", { a: JSON.rawJSON('"\ud800"') }],
-    ["an escaped lone surrogate in raw JSON", { a: JSON.rawJSON('"\\uD800"') }],
-    ["one level too many", deep(MAX_DEPTH + 1)],
-    ["one array too many", { a: JSON.parse("[".repeat(MAX_DEPTH) + "]".repeat(MAX_DEPTH)) }],
-  ])("notices %s", (_, value) => {
-    const text = JSON.stringify(value);
-    expect([objectProblem(text) !== null, mayHaveProblem(text)]).toEqual([true, true]);
-  });
-
-  test("passes an ordinary body", () => {
-    expect(mayHaveProblem(JSON.stringify({ a: ["é😀", { b: "x".repeat(5_000) }] }))).toBe(false);
-  });
-});
 
 describe("objectProblem()", () => {
   test.each([
@@ -59,15 +37,6 @@ describe("objectProblem()", () => {
     ["\uFEFF{}", "starts with a byte order mark, which JSON does not allow"],
     ["", "is empty"],
     [" \n", "is empty"],
-    ['{"a":"\uD800"}', "is not valid Unicode (a lone surrogate)"],
-    ['{"a":"\\ud800"}', LONE],
-    ['{"a":"\\udc00"}', LONE],
-    ['{"a":"\\udc00\\ud800"}', LONE],
-    ['{"a":"\\ud800\\ud800\\udc00"}', LONE],
-    ['{"a":"\\ud83d \\ude00"}', LONE],
-    ['{"a":"\\ud83d\\\\ude00"}', LONE],
-    ['{"\\uD800":1}', LONE],
-    ['{"a":"\\\\\\ud800"}', LONE],
     [nested(MAX_DEPTH + 1, '{"a":', "}"), `is nested deeper than ${MAX_DEPTH} levels`],
     [
       `{"a":${"[".repeat(MAX_DEPTH)}${"]".repeat(MAX_DEPTH)}}`,
@@ -124,21 +93,23 @@ describe("objectProblem()", () => {
         } catch {
           // not JSON
         }
-        const problem = objectProblem(text);
-        if (problem === null) expect(parses).toBe(true);
-        else if (problem !== LONE) expect(parses).toBe(false);
+        expect(objectProblem(text) === null).toBe(parses);
       }),
       { numRuns: 2_000 },
     );
   });
+});
 
-  test("finds a lone surrogate exactly where the platform does", () => {
+describe("wellFormedJson()", () => {
+  test("replaces a lone surrogate exactly where the platform does", () => {
     const unit = fc.constantFrom(
       "\\ud800",
       "\\udbff",
       "\\udc00",
       "\\udfff",
       "\\uD83D\\uDE00",
+      "😀",
+      "x\ud800x",
       "\\\\",
       "\\u0041",
       "u",
@@ -150,7 +121,8 @@ describe("objectProblem()", () => {
       fc.property(fc.array(unit), (units) => {
         const text = `{"a":"${units.join("")}"}`;
         const { a } = JSON.parse(text) as { a: string };
-        expect(objectProblem(text) === null).toBe(a.isWellFormed());
+        expect(JSON.parse(wellFormedJson(text))).toEqual({ a: a.toWellFormed() });
+        expect(wellFormedJson(text) === text).toBe(a.isWellFormed());
       }),
       { numRuns: 1_000 },
     );

@@ -259,8 +259,13 @@ describe("the body", () => {
       const type = body instanceof RangeError ? "Error" : body.constructor.name;
       return [`of the type ${type}`, body, `type ${type}`] as const;
     }),
-    ["an object with half a character", { a: "\uD800" }, "lone surrogate"],
+    ["an object of 513 levels", JSON.parse(`${'{"a":'.repeat(512)}{}${"}".repeat(512)}`), "deeper"],
   ])("is not %s", (_, body, said) => expect(refusal({ body })).toContain(said));
+
+  test("may have 512 levels", () => {
+    const text = `{"a":${"[".repeat(511)}${"]".repeat(511)}}`;
+    expect(checkRequest({ ...LEAST, body: JSON.parse(text) as object }).body).toBe(text);
+  });
 
   test("is kept verbatim when it is given as text, except for white space between tokens", () => {
     const text = ' \t{ "b":9007199254740993,\n "a" : 1.0, "a":[2, " \\" \\n "] }\r\n';

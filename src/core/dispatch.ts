@@ -158,6 +158,8 @@ export type Outcome =
       readonly atLeastMs?: number;
       /** The receiver is rate limiting: the whole destination waits, and its circuit stays as is. */
       readonly throttled?: boolean;
+      /** The body failed its schema, so the receiver was not tried, and its circuit stays as is. */
+      readonly isBodyInvalid?: boolean;
     }
   /**
    * No attempt can ever succeed, for example because the exit code is a permanent one. The report

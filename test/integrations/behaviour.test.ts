@@ -31,6 +31,8 @@ test.each([
   "monitoring_outages",
   "pause",
   "typed_dates",
+  "bodies",
+  "stripped_fields",
   "worker_name",
   "deliver",
   "deliver_limits",

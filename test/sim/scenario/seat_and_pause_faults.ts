@@ -123,7 +123,7 @@ export const SEAT_AND_PAUSE_FAULTS: readonly Fault[] = [
   },
   {
     name: "a 429 counts for the circuit breaker",
-    edits: [["store/sqlite/settle_and_claim.ts", "|| isRateLimited(outcome)", ""]],
+    edits: [["store/delivery.ts", "&& !isRateLimited(outcome)", ""]],
     theme: "limited",
     scenario: "1",
   },

@@ -13,7 +13,7 @@ import { dirname, join, relative } from "node:path";
 import { version } from "../package.json" with { type: "json" };
 import { COMMANDS } from "./fixtures/cli/commands.ts";
 import { hostClock } from "../src/platform/host.ts";
-import { install } from "../src/index.ts";
+import { install } from "../src/store/sqlite/migrate.ts";
 import { REASONS, shortReason, STATUSES } from "../src/core/lifecycle.ts";
 import { PLACEHOLDERS } from "../src/core/template.ts";
 import { quoted } from "../src/core/text.ts";

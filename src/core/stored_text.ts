@@ -75,8 +75,8 @@ export function isJobKey(dedupKey: string | null): boolean {
 export const RUNNER_KEY = 1e15;
 
 /**
- * The `replaced_by` of a message that `cancelByKey` has withdrawn. No message has this ID. Runners
- * of every release read that column, so none of them repeats an attempt that was running.
+ * The `replaced_by` of a message that `cancelByKey` or an erasure has withdrawn. No message has
+ * this ID. Runners of every release read that column, so none repeats an attempt that was running.
  */
 export const NO_SUCCESSOR = "cancellation";
 

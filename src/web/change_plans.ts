@@ -18,6 +18,7 @@ import {
   refusalOf,
   resumedParts,
   totalsOf,
+  unerasedLines,
 } from "../app/operator/operation_text.ts";
 import {
   apply,
@@ -37,6 +38,7 @@ import { narrowedTo } from "../core/filters.ts";
 import { errorText } from "../core/format.ts";
 import { capitalized, escapeControls, isConnectionUrl } from "../core/text.ts";
 import { noteLine } from "../diagnostics/fixes.ts";
+import { erasesOwner } from "../store/batches.ts";
 import { countRefused } from "../store/operations.ts";
 import type { Store } from "../store/store.ts";
 import { Refusal } from "./access.ts";
@@ -222,8 +224,10 @@ async function applyPart(
     const step = await changeDatabase(source, operation, context);
     for (const line of refusalLines(step.refused, operation, false)) say(line);
     say(changedText(step, operation, context));
+    const unerased = erasesOwner(operation, operation.filter) ? unerasedLines(step, false) : [];
+    for (const line of unerased) say(line);
     if (!step.done) say(INTERRUPTED);
-    return step.done && countRefused(step.refused) === 0;
+    return step.done && countRefused(step.refused) === 0 && unerased.length === 0;
   }
 
   if ("refs" in operation) {

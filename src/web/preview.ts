@@ -5,6 +5,7 @@ import {
   refusalLines,
   refusalOf,
   resumedParts,
+  runningText,
   supersededText,
 } from "../app/operator/operation_text.ts";
 import type { Operation } from "../app/operator/operations.ts";
@@ -13,6 +14,7 @@ import { shortDuration } from "../core/duration.ts";
 import { OutboxError } from "../core/errors.ts";
 import { count } from "../core/format.ts";
 import { escapeControls } from "../core/text.ts";
+import { erasesOwner } from "../store/batches.ts";
 import { countRefused } from "../store/operations.ts";
 import type { Preview } from "./change_shapes.ts";
 
@@ -80,7 +82,7 @@ export function summaryOf(
   const { verb } = operation;
   const only = verb === "resume" ? operation.only : undefined;
   const { done, what } = { ...WORDS[verb], ...(only && ONLY[only]) };
-  const which = total === 0 ? "Future messages" : count(total, "message");
+  const which = total === 0 && verb !== "purge" ? "Future messages" : count(total, "message");
   const holds = effects.reduce((sum, { resumed }) => sum + (resumed?.holds ?? 0), 0);
   const isPause = effects.some(({ resumed }) => resumed?.wasRateLimited === true);
   const titles = {
@@ -106,6 +108,8 @@ export function summaryOf(
 function detailsOf(operation: Operation): readonly string[] {
   if (operation.verb === "retry" && "filter" in operation && operation.filter.failing === true)
     return ["Circuit breakers and rate limit pauses that block these messages are reset."];
+  if ("filter" in operation && erasesOwner(operation, operation.filter))
+    return ["Waiting messages are deleted too, and so are any that arrive during the purge."];
   if (operation.verb !== "hold") return [];
   const { forS } = operation;
   return [`The hold lasts ${forS === null ? "until you end it" : shortDuration(forS * 1_000)}.`];
@@ -127,6 +131,7 @@ export function notesOf(effect: Effect, ids: readonly string[], now: number): re
   const warnings = [
     ...(early === 0 ? [] : [earlyText(early, false)]),
     ...(effect.superseded ? [supersededText(effect.superseded, true)] : []),
+    ...(effect.running ? [runningText(effect.running, true)] : []),
     ...(effect.kept ?? []).map((file) => keptCopyText(file, true)),
   ];
 

@@ -266,9 +266,10 @@ test("after an erasure, a dump has the data of other customers only", async () =
     const running = send();
     const [, response] = await once(server, "request");
     assert.match(dump(), /ann@acme/);
-    await erase("acme");
+    await assert.rejects(erase("acme"), /erase again/);
     response.writeHead(500).end("ann@acme");
     await running;
+    await erase("acme");
     assert.deepEqual(dump().match(/.*ann@acme.*/g), null);
     assert.match(dump(), /ann@other/);`);
 });

@@ -1,4 +1,4 @@
-/** Which purges count the unfinished messages that they leave. */
+/** Which purges delete unfinished messages, and which count those that they leave. */
 import { describe, expect, test } from "bun:test";
 import { application, ENGINES } from "../fixtures/library.ts";
 import { output } from "../fixtures/output.ts";
@@ -46,6 +46,54 @@ describe.each(ENGINES)("%s", (engine) => {
     await outbox.cancel(filter);
     expect(await outbox.purge(filter)).toStrictEqual({ changed: 1, refused: 0 });
     expect((await outbox.list()).map(({ seq }) => seq)).toEqual([4, 3]);
+  });
+
+  test("an erased user gets no message, and the CLI exits 1 while an attempt is running", async () => {
+    await using app = await application(engine);
+    const outbox = app.outbox({ mail: {} });
+    await outbox.enqueue(app.db, "mail", {}, { user_id: "ann" });
+    await outbox.enqueue(app.db, "mail", {}, { user_id: "ann", delay: "1h" });
+    const purge = (...flags: string[]) => app.cli("purge", "--user-id", "ann", ...flags);
+
+    const results: unknown[] = [];
+    using _ = output();
+    await outbox.drain({
+      async mail() {
+        results.push(await purge("--dry-run", "--json"), await purge());
+        results.push(await outbox.purge({ user_id: "ann" }));
+        throw new Error("down");
+      },
+    });
+    expect(results).toMatchObject([
+      { code: 1, stdout: expect.stringMatching(/"changed":1,"refused":0,.*"unfinished":1/) },
+      {
+        code: 1,
+        stdout: "1 message purged: 1 pending\n",
+        stderr: expect.stringMatching(/^[^\n]*being delivered.*not be repeated.*purge again.*\n$/),
+      },
+      { changed: 0, refused: 0, unfinished: 1 },
+    ]);
+    expect(await purge()).toEqual({ code: 0, stdout: "1 message purged: 1 expired\n", stderr: "" });
+    expect(await outbox.list()).toEqual([]);
+  });
+
+  rareTest("a program that cancels before it purges leaves nothing either", async () => {
+    await using app = await application(engine);
+    const outbox = app.outbox({ mail: {} });
+    const acme = outbox.forTenant("acme");
+    for (const delay of [0, "1h"])
+      await outbox.enqueue(app.db, "mail", {}, { tenant_id: "acme", delay });
+
+    let result: unknown;
+    using _ = output();
+    await outbox.drain({
+      async mail() {
+        await acme.cancel({ all: true }, { force: true });
+        result = await acme.purge({ all: true });
+      },
+    });
+    expect(result).toStrictEqual({ changed: 2, refused: 0 });
+    expect(await outbox.list()).toEqual([]);
   });
 
   test("a routine cleanup does not count the backlog", async () => {

@@ -43,8 +43,8 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(await acme.get(1)).toEqual(await app.outbox.get(1));
     expect(await acme.cancel({ kind: "event" })).toEqual({ changed: 1, refused: 0 });
     expect(await acme.retry(4, { expires_in: "1h" })).toMatchObject({ outcome: "changed" });
-    expect(await acme.purge({ all: true })).toEqual({ changed: 1, refused: 0, unfinished: 1 });
-    expect(await acme.purge("4")).toMatchObject({ outcome: "changed" });
+    expect(await acme.purge("1")).toMatchObject({ outcome: "changed" });
+    expect(await acme.purge({ all: true })).toEqual({ changed: 1, refused: 0 });
     expect(await acme.list()).toEqual([]);
     expect(await app.others()).toEqual(before);
   });

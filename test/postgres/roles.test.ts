@@ -176,3 +176,21 @@ test("the dashboard offers no changes in a source that its role can only read", 
   expect((await dashboard.message("default:1")).isReadOnly).toBe(false);
   expect((await new Looking(host, {}, as(sender).split(" ")).overview()).isReadOnly).toBe(false);
 });
+
+test("a role with run access erases a tenant, and stops its running attempt from being repeated", async () => {
+  const { id } = await enter(shop, { tenant_id: "erased", kind: "erased" });
+  await enter(shop, { tenant_id: "erased" });
+  await schema.db.run(
+    `UPDATE outbox.dispatch_outbox SET status = 'delivering', attempt = 1, lock_token = 'running',
+       reason_code = 'dispatch.delivering.attempt', next_attempt_at = outbox.clock() + 3600
+     WHERE id = $id`,
+    { id },
+  );
+  await host.runInProcess(`purge --tenant-id erased ${as(sender)}`.split(" "), {
+    code: 1,
+    stdout: "1 message purged: 1 pending\n",
+    stderr: /being delivered/,
+  });
+  const mark = `SELECT replaced_by FROM outbox.dispatch_outbox WHERE id = $id`;
+  expect(await schema.db.value(mark, { id })).toBe("cancellation");
+});

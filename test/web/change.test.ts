@@ -266,3 +266,16 @@ test("the page learns the result of a change that Ctrl-C has interrupted", async
   await web.stop();
   expect(await report).toMatchObject({ isDone: false });
 });
+
+test("a confirmed purge by tenant deletes the waiting messages, as its command does", async () => {
+  using host = prepared();
+  await host.enqueue({ tenant_id: "acme" }, { tenant_id: "acme", deliver_to: "me" });
+  await using web = await Serving.start(host);
+  const preview = await web.preview("verb=purge&tenant-id=acme");
+  expect(preview).toMatchObject({ count: 2, command: "outbox purge --tenant-id acme" });
+  expect(preview.what).toContain("Waiting messages");
+  expect(await web.change(preview)).toEqual({
+    isDone: true,
+    says: ["2 messages purged: 2 pending"],
+  });
+});

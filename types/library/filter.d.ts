@@ -28,8 +28,8 @@ export interface Changed {
     /** How many scheduled messages a retry has made due before their time. Absent if none. */
     readonly sent_early?: number;
     /**
-     * How many unfinished messages an erasure has left, such as a purge by tenant or destination.
-     * Absent if none.
+     * How many messages an erasure has left: the running ones after a purge by tenant or user alone,
+     * and the waiting ones too after one by destination, key or text. Absent if none.
      */
     readonly unfinished?: number;
 }

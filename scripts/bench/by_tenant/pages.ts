@@ -110,7 +110,7 @@ const CALLS: Readonly<Record<string, readonly [call: Call, found: number]>> = {
   "page, old tenant and since": [page("old", { since: "1d" }), 0],
   "page, large tenant": [page("large"), 50],
   "page, large tenant, kind and since": [page("large", { kind: "event", since: "7d" }), 50],
-  "purge, dry run": [purge("tenant-1"), PER_TENANT],
+  "purge, dry run": [purge("tenant-1"), PER_TENANT + 1],
   "no match in a large tenant": [page("large", { deliver_to: "unknown" }), 0],
 };
 

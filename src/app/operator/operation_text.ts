@@ -6,7 +6,11 @@ import { commandIn, type Naming } from "../../core/ref.ts";
 import { escapeControls } from "../../core/text.ts";
 import { formatTime } from "../../core/time.ts";
 import type { Note } from "../../diagnostics/fixes.ts";
-import type { OperatorOutcome, BulkChangeProgress } from "../../store/operations.ts";
+import {
+  type BulkChangeProgress,
+  countRefused,
+  type OperatorOutcome,
+} from "../../store/operations.ts";
 import type { HoldScope } from "../../store/view.ts";
 import type { Context } from "../context.ts";
 import { isEverything, type PlannedHold, type ResumeResult } from "./holds.ts";
@@ -98,6 +102,32 @@ export function partlyChangedText(changed: number, { verb }: MessageChange): str
 export function keptCopyText(file: string, dryRun: boolean): string {
   const deletes = dryRun ? "would also delete" : "also deletes";
   return `this purge ${deletes} ${file}, the copy that a restore had kept`;
+}
+
+/** Says what the erasure of a tenant or user has left, besides the messages that it refused. */
+export function unerasedLines(
+  { unfinished = 0, running = 0, refused }: BulkChangeProgress,
+  dryRun: boolean,
+): readonly string[] {
+  const lines = running === 0 ? [] : [runningText(running, dryRun)];
+  const arrived = unfinished - running - countRefused(refused);
+  if (arrived > 0)
+    lines.push(
+      `${count(arrived, "message")} arrived during the purge and can still be sent; ` +
+        "stop enqueuing for this tenant or user, and purge again",
+    );
+  return lines;
+}
+
+export function runningText(running: number, dryRun: boolean): string {
+  const [is, attempt, has] =
+    running === 1 ? ["is", "its attempt", "has"] : ["are", "their attempts", "have"];
+  const will = dryRun ? "would" : "will";
+  return (
+    `${count(running, "message")} ${is} being delivered and ${will} remain for now: ` +
+    `${attempt} may still arrive, but ${will} not be repeated; ` +
+    `purge again when ${attempt} ${has} ended`
+  );
 }
 
 /** Returns a line for each reason. */

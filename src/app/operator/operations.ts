@@ -1,7 +1,7 @@
 /** Changes by an operator, as plain data, and `apply`, which makes them in an open store. */
 import type { MessageRef } from "../../core/dispatch.ts";
 import { OutboxError } from "../../core/errors.ts";
-import { leftUnfinished } from "../../store/batches.ts";
+import { erasesOwner, leftUnfinished } from "../../store/batches.ts";
 import {
   type ChangeManyOptions,
   dueAtOf,
@@ -15,6 +15,7 @@ import type { Context } from "../context.ts";
 import { type FlagFilter, selectionIn } from "../messages/filters.ts";
 import { type PlannedHold, plannedHold, plannedResume, type ResumeResult } from "./holds.ts";
 import { clockAheadS } from "../database/database_clock.ts";
+import { erase } from "./erasure.ts";
 import { inChangeOrder, type MessageInStore } from "./id_order.ts";
 import { beginChange } from "../messages/search.ts";
 
@@ -187,8 +188,37 @@ export function isRefused(
   return outcome !== "changed";
 }
 
-/** Works in batches, so that others can write in between. `lastDueAt` is by the local clock. */
 async function applyToFilter(
+  store: Store,
+  operation: MessageChangeByFilter,
+  options: ApplyOptions,
+): Promise<BulkChangeProgress> {
+  const { filter, ...change } = operation;
+  const { actor, dryRun = false } = options;
+  const countLeft = (): Promise<BulkChangeProgress> =>
+    applyInBatches(store, operation, { ...options, dryRun: true, onProgress() {} });
+
+  if (erasesOwner(change, filter)) {
+    const purge = (earlier: number): Promise<BulkChangeProgress> => {
+      const onProgress = (changed: number): void => options.onProgress?.(earlier + changed);
+      return applyInBatches(store, operation, { ...options, onProgress });
+    };
+    return erase({ purge, countLeft }, dryRun);
+  }
+
+  const step = await applyInBatches(store, operation, options);
+  const countsRest = leftUnfinished({ change, actor, dryRun, selection: filter }) !== null;
+  if (dryRun || !step.done || step.changed === 0 || !countsRest) return step;
+
+  // Any other erasure reports how many messages remain. Count them again, because a runner may have
+  // added fallback copies or alerts since the purge chose its messages.
+  const left = await countLeft();
+  const unfinished = left.changed + (left.unfinished ?? 0);
+  return { ...step, done: left.done, ...(unfinished > 0 && { unfinished }) };
+}
+
+/** Works in batches, so that others can write in between. `lastDueAt` is by the local clock. */
+async function applyInBatches(
   store: Store,
   { filter, ...change }: MessageChangeByFilter,
   options: ApplyOptions,
@@ -208,18 +238,6 @@ async function applyToFilter(
   } catch (error) {
     // An abort while waiting for the lock is not an error: return the progress so far.
     if (signal?.aborted !== true || !isBusy(error)) throw error;
-  }
-
-  if (!dryRun && step.done && step.changed > 0 && leftUnfinished(request) !== null) {
-    // An erasure reports how many messages remain. Count them again, because a runner may have
-    // added fallback copies or alerts since the purge chose its messages.
-    const left = await applyToFilter(
-      store,
-      { ...change, filter },
-      { ...options, dryRun: true, onProgress() {} },
-    );
-    const unfinished = left.changed + (left.unfinished ?? 0);
-    step = { ...step, done: left.done, ...(unfinished > 0 && { unfinished }) };
   }
 
   return { ...step, lastDueAt: step.lastDueAt === null ? null : step.lastDueAt - aheadS };

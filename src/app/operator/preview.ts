@@ -1,6 +1,7 @@
 /** Finds what an operation would do, so that a user can confirm it before it is applied. */
 import { hasTextFilter } from "../../core/filters.ts";
 import { type Missed, NEW_DEAD_LETTER_S } from "../../diagnostics/losses.ts";
+import { erasesOwner } from "../../store/batches.ts";
 import type {
   ChangeManyOptions,
   OperatorOutcome,
@@ -39,6 +40,8 @@ export interface Effect {
   readonly unread?: number;
   /** For a filter: how many matches would be refused, by reason. */
   readonly refused?: BulkChangeProgress["refused"];
+  /** How many running messages the erasure of a tenant or user would leave for now. */
+  readonly running?: number;
   /** How many scheduled messages a retry would send early. */
   readonly early?: number;
   /** How many superseded messages a retry would send. */
@@ -66,7 +69,10 @@ export async function preview(
 
 function effectOf(store: Store, operation: Operation, options: ApplyOptions): Promise<Effect> {
   if ("refs" in operation) return previewIds(store, operation, options);
-  if ("filter" in operation) return previewFilter(store, operation, options);
+  if ("filter" in operation)
+    return erasesOwner(operation, operation.filter)
+      ? previewErasure(store, operation, options)
+      : previewFilter(store, operation, options);
   return operation.verb === "seen" ? previewSeen(store) : previewScope(store, operation, options);
 }
 
@@ -135,6 +141,31 @@ async function previewFilter(
     // Old messages can join the change too: a backup is restored, or a lease or a move ends.
     isCurrent: async (later, laterOptions) =>
       isWithin((await countMatches(later, { change, selection }, laterOptions)).changed, shown),
+  };
+}
+
+/**
+ * Does not freeze the time range: an attempt updates its message, which would then be left and sent.
+ * For the same reason, the messages that are running now may be deleted once their attempts end.
+ */
+async function previewErasure(
+  store: Store,
+  operation: MessageChangeByFilter,
+  options: ApplyOptions,
+): Promise<Effect> {
+  const { filter: selection, ...change } = operation;
+  const shown = await countMatches(store, { change, selection }, options);
+  const running = shown.refused.live;
+  return {
+    operation,
+    changes: shown.changed.size > 0 || running > 0,
+    counts: shown.changed,
+    refused: { ...shown.refused, live: 0 },
+    running,
+    isCurrent: async (later, laterOptions) => {
+      const found = await countMatches(later, { change, selection }, laterOptions);
+      return isWithin(found.changed, { ...shown, unread: running });
+    },
   };
 }
 

@@ -20,6 +20,7 @@ import {
   supersededText,
   type ChangeTotals,
   totalsOf,
+  unerasedLines,
   WRONG_STATUS,
 } from "../../app/operator/operation_text.ts";
 import {
@@ -40,6 +41,7 @@ import { STATUSES } from "../../core/lifecycle.ts";
 import { commandFor, commandIn, type Naming, refOf } from "../../core/ref.ts";
 import { copyable } from "../../core/text.ts";
 import { sourceFlags } from "../../diagnostics/fixes.ts";
+import { erasesOwner, sumOf } from "../../store/batches.ts";
 import type { Copied } from "../../store/fallbacks.ts";
 import {
   countRefused,
@@ -236,12 +238,6 @@ async function printResult(
 
   await io.outAsync(args.on("json") ? jsonLine(json) : `${changedText(totals, change, context)}\n`);
   if (totals.superseded) warn(io, supersededText(totals.superseded, context.dryRun));
-  if (totals.unfinished)
-    warn(
-      io,
-      `${count(totals.unfinished, "unfinished message")} ${context.dryRun ? "would be " : ""}left unchanged; ` +
-        "to purge unfinished messages, repeat with --status pending --status delivering",
-    );
 
   for (const [naming, copies] of left.filter(([, each]) => each.length > 0)) {
     const refs = copies.map(({ seq }) => refOf(seq, naming)).join(" ");
@@ -266,13 +262,14 @@ async function changeByFilter(call: Call, operation: MessageChangeByFilter): Pro
     const step = await changeDatabase(database, operation, reporting, result.changed);
     left.push([database.naming, step.copies ?? []]);
     kept.push(...warnOfKept(call, step.kept ?? []));
-    result = sum(result, step);
+    result = sumOf(result, step);
     if (!result.done) break;
   }
 
   for (const line of refusalLines(result.refused, operation, context.dryRun)) warn(io, line);
   const refused = countRefused(result.refused);
   await printResult(call, operation, result, refused, { left, kept });
+  warnOfUnfinished(call, operation, result);
   if (!result.done) {
     warn(io, INTERRUPTED);
     return interruptedCode(options.signal);
@@ -286,7 +283,24 @@ async function changeByFilter(call: Call, operation: MessageChangeByFilter): Pro
       await suggestPending(filter, { ...call, context: options }, sources, operation);
     if (refused === 0) await suggestErrors({ ...call, context: options }, sources, operation);
   }
-  return refused > 0 ? exitCode("no") : OK;
+
+  const isUnerased = erasesOwner(operation, operation.filter) && (result.unfinished ?? 0) > 0;
+  return refused > 0 || isUnerased ? exitCode("no") : OK;
+}
+
+function warnOfUnfinished(
+  { io, context }: Call,
+  operation: MessageChangeByFilter,
+  result: BulkChangeProgress,
+): void {
+  if (erasesOwner(operation, operation.filter))
+    for (const line of unerasedLines(result, context.dryRun)) warn(io, line);
+  else if (result.unfinished)
+    warn(
+      io,
+      `${count(result.unfinished, "unfinished message")} ${context.dryRun ? "would be " : ""}left unchanged; ` +
+        "to purge unfinished messages, repeat with --status pending --status delivering",
+    );
 }
 
 const PENDING_NOTES = { failing: failingNote, scheduled: scheduledNote } as const;
@@ -350,24 +364,6 @@ async function suggestErrors(
   }
 }
 
-function sum(one: BulkChangeProgress, other: BulkChangeProgress): BulkChangeProgress {
-  const add = <T extends Readonly<Record<string, number>>>(some: T, more: T): T => {
-    const sums = Object.entries(more).map(([key, number]) => [key, (some[key] ?? 0) + number]);
-    return { ...some, ...Object.fromEntries(sums) };
-  };
-  const times = [one.lastDueAt, other.lastDueAt].filter((time) => time !== null);
-  return {
-    changed: one.changed + other.changed,
-    statuses: add(one.statuses, other.statuses),
-    refused: add(one.refused, other.refused),
-    early: one.early + other.early,
-    unfinished: (one.unfinished ?? 0) + (other.unfinished ?? 0),
-    superseded: (one.superseded ?? 0) + (other.superseded ?? 0),
-    done: other.done,
-    lastDueAt: times.length === 0 ? null : Math.max(...times),
-  };
-}
-
 /**
  * Counts the messages that match, and those that a purge would leave because they are unfinished.
  * Returns null if the source is unavailable.
@@ -379,10 +375,9 @@ async function countIn(
 ): Promise<{ readonly matching: number; readonly unfinished: number } | null> {
   try {
     const step = await changeDatabase(source, operation, { ...context, dryRun: true });
-    return {
-      matching: step.changed + countRefused(step.refused),
-      unfinished: step.unfinished ?? 0,
-    };
+    // The erasure of a tenant or user counts its refused messages in `unfinished`.
+    const refused = erasesOwner(operation, operation.filter) ? 0 : countRefused(step.refused);
+    return { matching: step.changed + refused, unfinished: step.unfinished ?? 0 };
   } catch (error) {
     if (!(error instanceof OutboxError)) throw error;
     // A missing database has no messages.

@@ -136,7 +136,10 @@ test("hold --all and a purge by tenant name the other sources", async () => {
   using home = new Workstation().settings({ sources: { shop: "~/shop.db" }, dispatch: DISPATCH });
   await home.enqueue({});
   await home.runLine("enqueue --source shop --kind a --to me --tenant-id acme");
-  expect(await home.runLine("purge --tenant-id acme")).toContain("1 in shop (1 unfinished)");
+  expect(await home.runLine("purge --tenant-id acme")).toContain("1 in shop; ");
+  expect(await home.runLine("purge --tenant-id acme --since 1d")).toContain(
+    "1 in shop (1 unfinished)",
+  );
   expect(await home.runLine("hold --all", ON_TERMINAL)).toContain(
     "outbox hold --all --source shop",
   );

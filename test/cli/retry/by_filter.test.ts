@@ -284,13 +284,13 @@ describe("beside an active runner", () => {
 });
 
 rareTest.each(["--tenant-id", "--user-id", "--to"])(
-  "purge %s reports the unfinished messages, and how to purge them",
+  "purge %s with a kind reports the unfinished messages, and how to purge them",
   async (flag) => {
     using place = new Workstation();
     for (const id of ["acme", "acme", "other"])
       await place.runLine(`enqueue --kind k ${flag === "--to" ? "" : "--to me "}${flag} ${id}`);
     await place.runLine("cancel 1");
-    const purge = ["purge", flag, "acme"];
+    const purge = ["purge", flag, "acme", "--kind", "k"];
     await place.runInProcess([...purge, "--dry-run", "--json"], {
       stdout: /"changed":1,.*"unfinished":1\}/,
       stderr: /1 unfinished message would be left/,

@@ -5,7 +5,7 @@ import { Cron, own } from "../../fixtures/store/cron.ts";
 import { forEachEngine } from "../../support/engines.ts";
 
 forEachEngine((open) => {
-  test("a purge by tenant reports what has arrived meanwhile, even if it has ended", async () => {
+  test("a purge by tenant and kind reports what has arrived meanwhile, even if it has ended", async () => {
     await using world = await open();
     const deliverOne = async () => {
       await world.enqueue({ tenant_id: "acme" });
@@ -24,7 +24,8 @@ forEachEngine((open) => {
         },
       };
     };
-    const purge = { verb: "purge", force: false, filter: { tenantId: ["acme"] } } as const;
+    const filter = { tenantId: ["acme"], kind: ["ping"] };
+    const purge = { verb: "purge", force: false, filter } as const;
     const options = { actor: "me", clock: world.deps.clock };
     const result = await apply({ ...world.store, changeMany }, purge, options);
     expect(result).toMatchObject({ changed: 1, unfinished: 2 });

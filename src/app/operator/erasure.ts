@@ -1,0 +1,46 @@
+/**
+ * Erases a tenant or a user: a purge that is to leave none of their messages.
+ *
+ * One pass chooses its messages, deletes them in batches, and marks the running ones so that no
+ * further attempt follows. Until its batch comes, a message can still cause an alert or a fallback
+ * copy, which that pass has not chosen. So passes repeat until one deletes nothing. A producer that
+ * keeps enqueuing must not prolong this for ever, so after the last pass the rest is only counted.
+ */
+import { sumOf } from "../../store/batches.ts";
+import { type BulkChangeProgress, countRefused } from "../../store/operations.ts";
+
+/** Enough for the messages, their alerts, and the fallback copies of those alerts. */
+const MOST_PASSES = 3;
+
+interface Passes {
+  /** Runs the purge once. `earlier` is how many messages the passes before it have deleted. */
+  readonly purge: (earlier: number) => Promise<BulkChangeProgress>;
+  /** Makes a dry run of the purge. */
+  readonly countLeft: () => Promise<BulkChangeProgress>;
+}
+
+export async function erase(
+  { purge, countLeft }: Passes,
+  dryRun: boolean,
+): Promise<BulkChangeProgress> {
+  let total = await purge(0);
+  const hasFoundAny = total.changed + countRefused(total.refused) > 0;
+  if (dryRun || !total.done || !hasFoundAny) return withUnfinished(total, 0);
+
+  for (let passes = 1; passes < MOST_PASSES; passes++) {
+    const next = await purge(total.changed);
+    // Each pass meets the same refused messages again, so only the latest count is true.
+    total = { ...sumOf(total, next), refused: next.refused };
+    if (!next.done || next.changed === 0) return withUnfinished(total, 0);
+  }
+
+  const { changed: arrived, refused, done } = await countLeft();
+  return withUnfinished({ ...total, refused, done }, arrived);
+}
+
+/** Counts all that is left. A running message is not refused, because its erasure has begun. */
+function withUnfinished(total: BulkChangeProgress, arrived: number): BulkChangeProgress {
+  const { refused } = total;
+  const unfinished = countRefused(refused) + arrived;
+  return { ...total, refused: { ...refused, live: 0 }, running: refused.live, unfinished };
+}

@@ -81,7 +81,7 @@ describe.each(ENGINES)("%s", (engine) => {
     await using app = await application(engine);
     const outbox = app.outbox({ mail: {} });
     const acme = outbox.forTenant("acme");
-    for (const delay of [0, "1h"])
+    for (const delay of [null, "1h"])
       await outbox.enqueue(app.db, "mail", {}, { tenant_id: "acme", delay });
 
     let result: unknown;

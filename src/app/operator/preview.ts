@@ -145,8 +145,8 @@ async function previewFilter(
 }
 
 /**
- * Does not freeze the time range: an attempt updates its message, which would then be left and sent.
- * For the same reason, the messages that are running now may be deleted once their attempts end.
+ * Does not freeze the time range, because a message that fails while the user reads would then be
+ * left and sent. The preview also stays current if the attempts that are running now end.
  */
 async function previewErasure(
   store: Store,

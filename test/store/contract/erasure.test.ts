@@ -175,9 +175,9 @@ forEachEngine((open) => {
     await world.enqueueAll(times(2_500, (at) => ({ ...ANN, ordering_key: key(at) })));
     const running = await world.claim({ atMost: 5 });
 
-    let isErasing = true;
+    const erased = new AbortController();
     const runner = (async () => {
-      while (isErasing) {
+      while (!erased.signal.aborted) {
         for (const claim of await world.claim({ atMost: 5 }))
           await world.settle(claim, FAILED, { circuit: { failures: 0, cooldownS: 60 } });
         await new Promise((resolve) => void setImmediate(resolve));
@@ -188,7 +188,7 @@ forEachEngine((open) => {
       actor: "me",
       clock,
     });
-    isErasing = false;
+    erased.abort();
     await runner;
 
     expect(changed + unfinished).toBe(2_500);

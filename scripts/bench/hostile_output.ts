@@ -4,7 +4,7 @@
  * then needs twice the CPU time, and a quadratic one four times.
  */
 import { excerptOfBoth } from "../../src/jobs/report/excerpt.ts";
-import { withSecretsHidden } from "../../src/jobs/report/output_secrets.ts";
+import { withSecretsHidden } from "../../src/transport/secrets/output_secrets.ts";
 import { withShortRandomWords } from "../../src/jobs/report/random_words.ts";
 
 const SIZES_KIB = [64, 128, 256];

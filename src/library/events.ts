@@ -7,7 +7,7 @@ import { ACKNOWLEDGED } from "../core/lifecycle.ts";
 import { hostClock } from "../platform/host.ts";
 import type { Event } from "../runner/events.ts";
 import type { WorkerEvent, WorkOptions } from "./api.ts";
-import { areWarningsShown, log, messageName, warn, withHint, withLibraryHint } from "./log.ts";
+import { areWarningsShown, log, messageName, warn, warnOfThrown, withHint, withLibraryHint } from "./log.ts";
 
 type MessageEvent = Exclude<WorkerEvent["type"], "error">;
 type SettledEvent = Extract<Event, { kind: "settled" }>;
@@ -18,8 +18,8 @@ const REFUNDED =
   "if this repeats, give the kind a shorter timeout";
 
 export class Reporter {
-  /** What the handler of each message has thrown. */
-  readonly thrown = new WeakMap<Dispatch, unknown>();
+  /** What the handler of each message has thrown, and its stack trace without secrets. */
+  readonly thrown = new WeakMap<Dispatch, { readonly error: unknown; readonly trace: string }>();
   private readonly listener: WorkOptions["on_event"];
 
   constructor(listener: WorkOptions["on_event"]) {
@@ -84,7 +84,7 @@ export class Reporter {
     what: string,
     settled?: SettledEvent,
   ): void {
-    const error = this.thrown.get(dispatch);
+    const { error, trace } = this.thrown.get(dispatch) ?? {};
     if (this.listener !== undefined)
       return this.emit({ type, dispatch: settled ? withOutcome(settled) : dispatch, error });
 
@@ -95,13 +95,13 @@ export class Reporter {
       retried: "",
       lost: "",
     };
-    log(`${messageName(dispatch)}${ending[type]}: ${what}`, error);
+    log(`${messageName(dispatch)}${ending[type]}: ${what}`, error === undefined ? undefined : trace);
   }
 
   /** A listener that throws or rejects does not disturb the worker. */
   private emit(event: WorkerEvent): void {
     const { listener } = this;
-    if (listener !== undefined) (async () => listener(event))().catch(warn);
+    if (listener !== undefined) (async () => listener(event))().catch(warnOfThrown);
   }
 }
 

@@ -2,11 +2,21 @@
 import type { Dispatch } from "../core/dispatch.ts";
 import { OutboxError } from "../core/errors.ts";
 import { escapeControls } from "../core/text.ts";
-import { traceOf } from "../transport/thrown.ts";
+import { LAST_ERROR_LIMIT } from "../core/transition.ts";
+import { orNull } from "../platform/system.ts";
+import { loadHider, thisProcess } from "../transport/hide_secrets.ts";
+import { startsWithin } from "../transport/shared_room.ts";
 
 /** Emits a process warning. */
 export function warn(problem: unknown): void {
   process.emitWarning(escapeControls(withHint(problem)), "OutboxWarning");
+}
+
+/** Warns of an error from the application's own code, which may have secrets. */
+export async function warnOfThrown(thrown: unknown): Promise<void> {
+  const text = orNull(() => withHint(thrown)) ?? "an error that has no text";
+  const hide = await loadHider(thisProcess());
+  warn(hide(startsWithin([text], LAST_ERROR_LIMIT)).join(""));
 }
 
 /** False if Node runs with `--no-warnings`, and the application has no listener for warnings. */
@@ -20,9 +30,9 @@ export function withHint(problem: unknown): string {
 }
 
 /** Prints a line and an error's stack. The stack is indented, so it cannot forge a log line. */
-export function log(line: string, thrown?: unknown): void {
-  const trace = thrown === undefined ? [] : traceOf(thrown).split("\n");
-  console.error([`outbox: ${line}`, ...trace].map(escapeControls).join("\n  "));
+export function log(line: string, trace?: string): void {
+  const frames = trace?.split("\n") ?? [];
+  console.error([`outbox: ${line}`, ...frames].map(escapeControls).join("\n  "));
 }
 
 /** @example "message 019b7a… (kind email)" */

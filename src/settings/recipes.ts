@@ -145,8 +145,7 @@ body:
         version: "1.2"
         body: [{ type: RichTextBlock, inlines: [{ type: TextRun, text: "[{title}] {text}" }] }]
 max_text: 4000
-max_title: 250
-permanent_statuses: []   # a 400 is a problem of the workflow, not of the message`,
+max_title: 250`,
   },
   {
     name: "telegram",
@@ -215,7 +214,6 @@ form:
   title: "{title}"
   message: "[{kind}] {text}"
 max_text: 1024
-max_title: 250
-permanent_statuses: []   # a bad token is answered with 400`,
+max_title: 250`,
   },
 ];

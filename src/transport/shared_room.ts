@@ -1,9 +1,20 @@
 /** Fits the pieces of an error's text into a limit, so that a long one displaces no other. */
-import { hidePasswords, prefix } from "../core/text.ts";
+import { prefix } from "../core/text.ts";
+import type { Excerpt } from "./hide_secrets.ts";
 
 const ELLIPSIS = "…";
-/** How far past a cut a password is looked for. `hidePasswords` finds none that is longer. */
-const LOOK_AHEAD = 1_024;
+/** The least text behind a cut in which secrets are looked for, however many pieces there are. */
+const LEAST_CONTEXT = 512;
+
+/** Returns the starts of the pieces that `joinWithin` could keep, so that only those are searched. */
+export function startsWithin(pieces: readonly string[], limit: number): Excerpt[] {
+  const share = largestShare(pieces, limit);
+  return pieces.map((piece) => {
+    if (piece.length <= share) return { text: piece };
+    const text = prefix(piece, share);
+    return { text, after: piece.slice(text.length, share + Math.max(share, LEAST_CONTEXT)) };
+  });
+}
 
 /**
  * Joins the pieces to a text of at most `limit` characters. Short pieces stay whole, and the long
@@ -11,7 +22,9 @@ const LOOK_AHEAD = 1_024;
  */
 export function joinWithin(pieces: readonly string[], limit: number): string {
   const share = largestShare(pieces, limit);
-  return pieces.map((piece) => cutSafely(piece, share)).join("");
+  return pieces
+    .map((piece) => (piece.length <= share ? piece : asCut(prefix(piece, share - ELLIPSIS.length))))
+    .join("");
 }
 
 /** Returns the length to which the longest pieces must be cut; Infinity if all of them fit. */
@@ -27,23 +40,9 @@ function largestShare(pieces: readonly string[], limit: number): number {
 }
 
 /**
- * Cuts a text to at most `limit` characters, and marks the cut. Secrets are recognized by their
- * shape when a text is shown, and a cut could destroy that shape. So a text that is cut loses its
- * passwords, and the part of a token at its end.
+ * Marks the end of a text that was cut. Ack tokens are recognized by their shape when a text is
+ * shown, and the cut could have destroyed that shape, so the part of a token is dropped.
  */
-export function cutSafely(text: string, limit: number): string {
-  if (text.length <= limit) return text;
-
-  // The two differ from where a password begins that only the longer one shows to be a password.
-  const start = hidePasswords(text.slice(0, limit));
-  const longer = hidePasswords(text.slice(0, limit + LOOK_AHEAD));
-  let length = 0;
-  while (
-    length < limit - ELLIPSIS.length &&
-    length < start.length &&
-    start[length] === longer[length]
-  )
-    length++;
-
-  return prefix(start, length).replace(/[\da-f]{16,64}$/, "") + ELLIPSIS;
+export function asCut(start: string): string {
+  return start.replace(/[\da-f]{16,64}$/, "") + ELLIPSIS;
 }

@@ -3,18 +3,22 @@
  *
  * An attempt keeps two texts: the message, as `last_error`, and the stack trace. Either may be too
  * long, as when an ORM quotes a whole statement and puts the database's reason in `cause`. So each
- * text is built from pieces, which share its room.
+ * text is built from pieces, which share its room. Secrets are hidden in all pieces together, and
+ * only as far as a piece can be kept, so a huge error takes little longer than a long one.
  */
 import type { Report } from "../core/dispatch.ts";
 import { errorLine, TRUNCATED } from "../core/error_line.ts";
-import { firstLine, hidePasswords } from "../core/text.ts";
+import { firstLine, prefix } from "../core/text.ts";
 import { LAST_ERROR_LIMIT } from "../core/transition.ts";
 import { orNull } from "../platform/system.ts";
-import { cutSafely, joinWithin } from "./shared_room.ts";
+import type { Hide } from "./hide_secrets.ts";
+import { asCut, joinWithin, startsWithin } from "./shared_room.ts";
 
 /** How many characters of a stack trace are kept. */
 const STACK_LIMIT = 8_192;
 const CODE_LIMIT = 200;
+/** More than the line to which a reason is cut. */
+const REASON_LIMIT = 256;
 const MAX_CAUSE_DEPTH = 4;
 /** How many errors are read for a missing reason. Each address of a host may have its own. */
 const MAX_CHAIN_LENGTH = 16;
@@ -22,19 +26,47 @@ const MAX_CHAIN_LENGTH = 16;
 const FETCH_FAILURES = ["fetch failed", "terminated"];
 const CAUSED_BY = "\nCaused by: ";
 
+/** What is stored of a thrown value. None of it has secrets. */
+export interface Description {
+  /** For `last_error`. */
+  readonly error: string;
+  /** The stack of the error and of its causes, where `fetch` puts the actual reason. */
+  readonly trace: string;
+  readonly codes: Codes;
+}
+
+export function describeThrown(thrown: unknown, hide: Hide): Description {
+  const message = messageOf(thrown, hide);
+  const causes = message.length <= LAST_ERROR_LIMIT ? [] : chainOf(thrown).slice(1);
+  const messages = [message, ...causes.map((cause) => boundedText(() => textOf(cause)))];
+  const stack = tracePieces(thrown, "", MAX_CAUSE_DEPTH, hide).map((it) => boundedText(() => it));
+  const { code, status } = codesOf(thrown);
+
+  const excerpts = [
+    ...startsWithin([String(code ?? ""), String(status ?? "")], 4 * CODE_LIMIT),
+    ...startsWithin(messages, 2 * LAST_ERROR_LIMIT),
+    ...startsWithin(stack, STACK_LIMIT),
+  ];
+  const [codeText = "", statusText = "", ...pieces] = hide(excerpts).map((text, at) =>
+    excerpts[at]?.after === undefined ? text : asCut(text),
+  );
+
+  return {
+    error: lastErrorOf(pieces.slice(0, messages.length)),
+    trace: joinWithin(pieces.slice(messages.length), STACK_LIMIT),
+    codes: {
+      code: typeof code === "string" ? prefix(codeText, CODE_LIMIT) : code,
+      status: typeof status === "string" ? prefix(statusText, CODE_LIMIT) : status,
+    },
+  };
+}
+
 /**
  * Returns the error's message. If that must be cut, the messages of its causes follow, and the
  * innermost cause becomes the line that names the error in lists and alerts.
  */
-export function lastErrorOf(thrown: unknown): string {
-  const message = messageOf(thrown);
-  if (message.length <= LAST_ERROR_LIMIT) return message;
-
-  const causes = chainOf(thrown)
-    .slice(1)
-    .map((cause) => storable(() => cutSafely(textOf(cause), LAST_ERROR_LIMIT)))
-    .map((text) => hidePasswords(text).trim())
-    .filter(isText);
+function lastErrorOf([message = "", ...ofCauses]: readonly string[]): string {
+  const causes = ofCauses.map((cause) => cause.trim()).filter(isText);
   const innermost = causes.pop();
   if (innermost === undefined) return message;
 
@@ -43,41 +75,34 @@ export function lastErrorOf(thrown: unknown): string {
   return joinWithin(pieces, LAST_ERROR_LIMIT - ending.length) + ending;
 }
 
-function messageOf(thrown: unknown): string {
-  return storable(() => {
-    if (isError(thrown)) return withReason(thrown.message, thrown);
+function messageOf(thrown: unknown, hide: Hide): string {
+  return boundedText(() => {
+    if (isError(thrown)) return withReason(thrown.message, thrown, hide);
     const text = String(thrown);
     return text === "[object Object]" ? JSON.stringify(thrown) : text;
   });
 }
 
-/** Returns the stack of an error and of its causes, where `fetch` puts the actual reason. */
-export function traceOf(thrown: unknown): string {
-  // Twice the limit leaves `joinWithin` the text that it reads behind a cut.
-  const pieces = tracePieces(thrown, "", MAX_CAUSE_DEPTH).map((piece) =>
-    storable(() => piece.slice(0, 2 * STACK_LIMIT)),
-  );
-  return joinWithin(pieces, STACK_LIMIT);
-}
-
 /** @param lead stands before the first piece */
-function tracePieces(thrown: unknown, lead: string, depth: number): string[] {
-  const own = orNull(() => (isError(thrown) ? stackPieces(thrown) : [messageOf(thrown)]));
+function tracePieces(thrown: unknown, lead: string, depth: number, hide: Hide): string[] {
+  const own = orNull(() =>
+    isError(thrown) ? stackPieces(thrown, hide) : [messageOf(thrown, hide)],
+  );
   const [first = "", ...rest] = own ?? [];
   const causes = causesOf(thrown, depth);
   return [
     lead + first,
     ...rest,
-    ...causes.flatMap((cause) => tracePieces(cause, CAUSED_BY, depth - 1)),
+    ...causes.flatMap((cause) => tracePieces(cause, CAUSED_BY, depth - 1, hide)),
   ];
 }
 
 /** Returns the message, the frames and the codes of one error, so that none displaces another. */
-function stackPieces(error: Error): string[] {
+function stackPieces(error: Error, hide: Hide): string[] {
   const { stack = "", message: anyValue }: { stack?: string; message: unknown } = error;
   const message = String(anyValue);
   const hasMessage = stack !== "" && stack.includes(message);
-  const text = withReason(hasMessage ? stack : `${String(error)}\n${stack}`, error);
+  const text = withReason(hasMessage ? stack : `${String(error)}\n${stack}`, error, hide);
   const lineEnd = text.indexOf("\n", message.length);
   const framesAt = lineEnd === -1 ? text.length : lineEnd;
 
@@ -91,8 +116,8 @@ function stackPieces(error: Error): string[] {
  * Appends the reason from the error's causes to the first line of `text`, if it is missing there:
  * "fetch failed" becomes "fetch failed (ECONNREFUSED)".
  */
-function withReason(text: string, error: Error): string {
-  const reason = orNull(() => missingReasonOf(error)) ?? "";
+function withReason(text: string, error: Error, hide: Hide): string {
+  const reason = orNull(() => missingReasonOf(error, hide)) ?? "";
   if (text.includes(reason)) return text;
   return text === "" ? reason : text.replace(/$/m, () => ` (${reason})`);
 }
@@ -102,7 +127,7 @@ function withReason(text: string, error: Error): string {
  * `fetch`. Any other message is the handler's own, and must stay as it is, because programs may
  * compare it with `last_error`.
  */
-function missingReasonOf(error: Error): string {
+function missingReasonOf(error: Error, hide: Hide): string {
   const { message } = error;
   const isRepeated = (each: unknown): boolean =>
     isFetchFailure(each) && message.includes(each.message);
@@ -114,7 +139,8 @@ function missingReasonOf(error: Error): string {
   const codes = chain.map((each) => codesOf(each, 0).code).filter(isText);
   const texts = chain.map(textOf).filter(isText);
   const reasons = codes.length > 0 ? [...new Set(codes)] : texts.slice(-1);
-  return firstLine(hidePasswords(reasons.filter((each) => !message.includes(each)).join(", ")));
+  const missing = boundedText(() => reasons.filter((each) => !message.includes(each)).join(", "));
+  return firstLine(hide(startsWithin([missing], REASON_LIMIT)).join(""));
 }
 
 function isFetchFailure(value: unknown): value is Error {
@@ -152,7 +178,7 @@ function causesOf(thrown: unknown, most: number): unknown[] {
 type Codes = NonNullable<Report["thrown"]>;
 
 /** Returns the `code` and `status` of an error, or of its nearest cause that has them. */
-export function codesOf(thrown: unknown, depth = MAX_CAUSE_DEPTH): Codes {
+function codesOf(thrown: unknown, depth = MAX_CAUSE_DEPTH): Codes {
   try {
     // The code of an abort or a timeout is a legacy number that only repeats its name.
     if (thrown instanceof DOMException) return {};
@@ -168,7 +194,7 @@ export function codesOf(thrown: unknown, depth = MAX_CAUSE_DEPTH): Codes {
 }
 
 function scalar(value: unknown): string | number | undefined {
-  if (typeof value === "string") return storable(() => value.slice(0, CODE_LIMIT));
+  if (typeof value === "string") return boundedText(() => value);
   return Number.isFinite(value) ? Number(value) : undefined;
 }
 
@@ -177,8 +203,9 @@ function isError(value: unknown): value is Error {
   return value instanceof Error || Object.prototype.toString.call(value) === "[object Error]";
 }
 
-function storable(text: () => string): string {
+/** Returns text that a database can hold, and no more than `startsWithin` reads of one piece. */
+function boundedText(text: () => string): string {
   // Describing a value can throw, as for an object without `toString`. That must still end as an
   // ordinary failed attempt.
-  return orNull(() => text().replaceAll("\0", "").toWellFormed()) ?? "";
+  return orNull(() => text().slice(0, 2 * STACK_LIMIT).replaceAll("\0", "").toWellFormed()) ?? "";
 }

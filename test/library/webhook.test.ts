@@ -103,6 +103,8 @@ test.each<[Answer, object, object]>([
   [500, {}, { status: "pending", attempt: 1, last_error: "HTTP 500" }],
   [[404, {}, "no such hook"], {}, { status: "pending", last_error: "HTTP 404: no such hook" }],
   [404, { permanent_statuses: [404] }, { reason_code: "dispatch.dead_letter.rejected" }],
+  [400, {}, { status: "pending", attempt: 1, last_error: "HTTP 400" }],
+  [400, { permanent_statuses: [400] }, { reason_code: "dispatch.dead_letter.rejected" }],
   [410, {}, { reason_code: "dispatch.dead_letter.rejected" }],
   [410, { permanent_statuses: [] }, { status: "pending" }],
   [

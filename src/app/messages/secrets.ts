@@ -2,7 +2,7 @@
 import { ALERT_KIND } from "../../core/alert.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
 import { errorLine } from "../../core/error_line.ts";
-import { escapeControls, hidePasswords } from "../../core/text.ts";
+import { escapeControls, withoutPasswords } from "../../core/text.ts";
 
 const HIDDEN = "[hidden]";
 /**
@@ -32,11 +32,6 @@ export function withoutSecrets(text: string, id?: string): string {
 function mayHoldToken(digits: string, id?: string): boolean {
   if (HASH_DIGITS.includes(digits.length)) return ID_AS_HALF.test(digits);
   return digits !== id && !/^\d{1,20}$/.test(digits);
-}
-
-/** Hides only passwords, which is enough for a message without an ack token. */
-export function withoutPasswords(text: string): string {
-  return hidePasswords(text).replace(/(?<=PGPASSWORD=)[^\n\\]+/g, HIDDEN);
 }
 
 /** Hides the token of an envelope, and of any envelope that its body quotes. */

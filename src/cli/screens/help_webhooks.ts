@@ -56,7 +56,7 @@ outbox run --once`,
 
 const RESPONSES: readonly HelpEntry[] = [
   ["2xx", "The message is delivered, unless the response fails expect"],
-  ["400, 410, 413, 415, 422", "The message is dead-lettered"],
+  ["410, 413, 415, 422", "The message is dead-lettered"],
   ["429", "Delivery to the destination pauses, then resumes"],
   ["anything else", "The attempt failed and is retried; redirects are not followed"],
 ];

@@ -1,5 +1,5 @@
 /** Recognizes the lines of a job's output that look like errors. */
-import type { Span } from "./occurrences.ts";
+import type { Span } from "../../transport/secrets/occurrences.ts";
 
 export interface ErrorLine extends Span {
   readonly text: string;

@@ -1,11 +1,11 @@
 /** Decides which of a job's output a report may quote (docs/reference/exec.md#quoted-output). */
 import { prefix } from "../../core/text.ts";
+import { withSecretsHidden } from "../../transport/secrets/output_secrets.ts";
 import type { JobRun } from "../process/run_job.ts";
 import { LOST_START } from "../process/output_tail.ts";
 import type { HostProcess } from "../../app/context.ts";
 import { errorsAmongData } from "./error_lines.ts";
 import { missingProgram, type MonitoredJob, resultOf } from "../job.ts";
-import { withSecretsHidden } from "./output_secrets.ts";
 import { withShortRandomWords } from "./random_words.ts";
 
 type JobProcess = Pick<HostProcess, "env" | "cwd">;

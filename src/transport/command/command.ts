@@ -45,8 +45,8 @@ export class CommandTransport implements Transport {
 
   /** Returns the command that `send` runs for this message. */
   job(message: CommandFields, { database, timeoutMs }: SendOptions): Job {
-    const { cwd, outputLimit, permanentExitCodes } = this.options;
+    const { template, cwd, outputLimit, permanentExitCodes } = this.options;
     const input = messageOf(message, { ...this.options, database });
-    return { ...input, cwd, timeoutMs, outputLimit, permanentExitCodes };
+    return { ...input, template, cwd, timeoutMs, outputLimit, permanentExitCodes };
   }
 }

@@ -4,6 +4,7 @@
  */
 import type { Outcome } from "../../core/dispatch.ts";
 import type { Clock } from "../../core/clock.ts";
+import { type Excerpt, hideInOutput } from "../hide_secrets.ts";
 import { createCapture } from "./capture.ts";
 import { endGroup } from "./group.ts";
 import { type Child, type Job, start } from "./start.ts";
@@ -108,11 +109,11 @@ async function attend(running: Running, clock: Clock): Promise<Outcome> {
   const durationMs = Math.round(clock.monotonicMs() - startedAt);
 
   await clock.sleep(DRAIN_MS, drained.signal);
-  const captured = capture.captured();
   if (!drained.signal.aborted)
     for (const reader of [stdout, stderr]) void reader.cancel().catch(() => {});
   child.unref();
 
+  const captured = capture.captured(await withoutSecrets(capture.excerpts(), job));
   return verdict(
     {
       ...captured,
@@ -124,6 +125,12 @@ async function attend(running: Running, clock: Clock): Promise<Outcome> {
     },
     job,
   );
+}
+
+function withoutSecrets(excerpts: readonly Excerpt[], job: Job): Promise<string[]> {
+  // These two have secret names, but are IDs of the message.
+  const env = { ...job.env, OUTBOX_DEDUP_KEY: undefined, OUTBOX_ORDERING_KEY: undefined };
+  return hideInOutput(excerpts, { env, cwd: job.cwd }, job.template);
 }
 
 /** Waits until the command has ended. Returns null if it ended by itself, else why we ended it. */

@@ -9,6 +9,8 @@ import { lookUp, NO_SCRIPT } from "./look_up.ts";
 export interface Job {
   /** Element 0 is the program: a path, or a name to look up in the PATH of `env`. */
   readonly argv: readonly string[];
+  /** The words before a message was put in. Secrets among them are hidden in the output. */
+  readonly template?: readonly string[];
   /** The whole environment of the command. */
   readonly env: Readonly<Record<string, string>>;
   /** Bytes for its stdin; empty for no stdin. */

@@ -102,7 +102,7 @@ rareTest(
   async () => {
     const cause = errorWith("no login at mysql://app:SESAME@db", { authorization: "SESAME" });
     const { lastError } = await stored(errorWith(long("one"), cause));
-    expect(lastError).toEndWith("no login at mysql://app:…@db");
+    expect(lastError).toEndWith("no login at mysql://[hidden]@db");
     expect(lastError).not.toContain("SESAME");
   },
 );

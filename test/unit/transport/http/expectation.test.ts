@@ -54,7 +54,7 @@ test.each([
   [409, '{"ok":true}', "ok"],
   [409, "{}", "failed HTTP 409: the response does not match http.expect: {}"],
   [500, '{"ok":true}', 'failed HTTP 500: {"ok":true}'],
-  [400, '{"ok":false}', 'rejected HTTP 400: {"ok":false}'],
+  [400, '{"ok":false}', 'failed HTTP 400: {"ok":false}'],
   [307, "", expect.stringMatching(/^failed HTTP 307: redirect/)],
 ])("status %d (%#)", async (status, body, result) => {
   const response = new Response(body, { status, headers: { location: "/b" } });

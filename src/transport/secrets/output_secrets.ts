@@ -1,25 +1,29 @@
 /**
- * Hides secrets in the output of a job, before a report quotes it.
+ * Hides secrets in the output of a job or of an attempt, before it is quoted or stored.
  *
- * 1. The secrets in the job's variables and arguments are known, so they are hidden wherever they
- *    stand.
+ * 1. The secrets in the process's variables and arguments are known, so they are hidden wherever
+ *    they stand.
  * 2. `labelled_secrets.ts` recognizes others by the text before them.
- * 3. Those are then hidden in the rest of both streams too, because a trace assigns a password on
+ * 3. Those are then hidden in the rest of all streams too, because a trace assigns a password on
  *    one line, and uses it on the next.
  */
-import { percentDecoded, quoted } from "../../core/text.ts";
+import { percentDecoded, quoted, withoutPasswords } from "../../core/text.ts";
 import { tryStats } from "../../platform/files.ts";
-import { redactor } from "../../transport/http/redact.ts";
-import { TOKEN_LENGTH } from "../../transport/http/secrets.ts";
-import type { HostProcess } from "../../app/context.ts";
-import { withoutPasswords } from "../../app/messages/secrets.ts";
+import { redactor } from "../http/redact.ts";
+import { TOKEN_LENGTH } from "../http/secrets.ts";
 import { clientPasswords, HIDDEN, isSecretName, labelledSecrets } from "./labelled_secrets.ts";
 import { occurrenceFinder, type Span } from "./occurrences.ts";
 
-/** @param command the job's words, which can set further variables, as in `env TOKEN=… backup` */
+/** The process that wrote the output. */
+export interface Writer {
+  readonly env: Readonly<Record<string, string | undefined>>;
+  readonly cwd: string;
+}
+
+/** @param command its words, which can set further variables, as in `env TOKEN=… backup` */
 export function withSecretsHidden(
   streams: readonly string[],
-  { env, cwd }: Pick<HostProcess, "env" | "cwd">,
+  { env, cwd }: Writer,
   command: readonly string[],
 ): string[] {
   // Known values go first, because another rule could hide only a part of one.
@@ -38,7 +42,7 @@ export function withSecretsHidden(
   });
 }
 
-function knownValues(env: HostProcess["env"], command: readonly string[]): string[] {
+function knownValues(env: Writer["env"], command: readonly string[]): string[] {
   const variables = Object.entries(env).map(([name, value]) => `${name}=${value ?? ""}`);
   const assigned = [...variables, ...command].flatMap((assignment) => {
     const [, name = "", value = ""] = /^([\w.-]+)=(.*)$/s.exec(assignment) ?? [];

@@ -1,5 +1,5 @@
 /**
- * Finds many strings in one pass over a text (Aho-Corasick). A job's output can name thousands of
+ * Finds many strings in one pass over a text (Aho-Corasick). Output can name thousands of
  * secrets, and a search for each one would take quadratic time.
  */
 

@@ -1,6 +1,6 @@
 /** The secrets that a job's report hides, and the errors that it leaves readable. */
 import { expect, test } from "bun:test";
-import { withSecretsHidden } from "../../../../src/jobs/report/output_secrets.ts";
+import { withSecretsHidden } from "../../../../src/transport/secrets/output_secrets.ts";
 
 const hidden = (text: string, env = {}, command: string[] = []) =>
   withSecretsHidden([text], { env, cwd: `${import.meta.dir}/../..` }, command)[0];

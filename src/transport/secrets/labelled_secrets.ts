@@ -1,7 +1,7 @@
 /**
- * Recognizes secrets in a job's output by the text before them: the scheme of a URL, the name of a
- * header, the name in an assignment, or the option of a client. A report exists to show an error,
- * so each rule ends where its value ends, and leaves sentences such as `Unexpected token: }` alone.
+ * Recognizes secrets in output by the text before them: the scheme of a URL, the name of a header,
+ * the name in an assignment, or the option of a client. Output is kept to show an error, so each
+ * rule ends where its value ends, and leaves sentences such as `Unexpected token: }` alone.
  */
 import { secretParameters } from "../../core/text.ts";
 import type { Span } from "./occurrences.ts";
@@ -14,7 +14,7 @@ export interface LabelledSecret extends Span {
   readonly values: readonly string[];
 }
 
-/** Stands for each character that an earlier rule has hidden. A job's output has no NUL. */
+/** Stands for each character that an earlier rule has hidden. The text itself has no NUL. */
 const MASK = "\0";
 
 export function labelledSecrets(text: string): LabelledSecret[] {

@@ -1,0 +1,145 @@
+/** A message that always gets 400 delays others by a cooldown at most, with the default settings. */
+import { describe, expect, test } from "bun:test";
+import type { Context } from "../../src/app/context.ts";
+import { runnerPlan } from "../../src/app/delivery/plan.ts";
+import type { Dispatch } from "../../src/core/dispatch.ts";
+import { type HttpEndpoint, PERMANENT_STATUSES } from "../../src/core/http.ts";
+import { webhook } from "../../src/index.ts";
+import { handledKinds, handlerPlan } from "../../src/library/handler_plan.ts";
+import { runForever, runOnce } from "../../src/runner/loop.ts";
+import type { Plan } from "../../src/runner/plan.ts";
+import { placeOf } from "../../src/settings/file.ts";
+import { interpret } from "../../src/settings/interpret.ts";
+import { outcomeOf } from "../../src/transport/http/response.ts";
+import type { Transport } from "../../src/transport/transport.ts";
+import { times } from "../fixtures/store/guards.ts";
+import { forEachEngine } from "../support/engines.ts";
+import { rareTest } from "../support/matrix.ts";
+import { REPORT, type World } from "../support/world.ts";
+import { virtualHost } from "./virtual_host.ts";
+
+const COOLDOWN_S = 60;
+const DELIVERERS = ["a worker", "a runner", "cron"] as const;
+type Deliverer = (typeof DELIVERERS)[number];
+
+function planOf(deliverer: Deliverer, world: World, transport: Transport): Plan {
+  if (deliverer === "a worker") {
+    const event = webhook(() => ({ url: "" }));
+    return handlerPlan(handledKinds(undefined, { event }, new Set()), transport, {});
+  }
+  const dispatch = { http: { url: "https://receiver.example/" } };
+  const read = interpret({ dispatch }, placeOf("/", "/home/me", {}));
+  if (!("settings" in read)) throw new Error(JSON.stringify(read.problems));
+  const host = { env: {}, clock: world.deps.clock } as unknown as Context;
+  const plan = runnerPlan({ settings: read.settings, file: null, origin: "built-in" }, host);
+  return { ...plan, defaultRoute: plan.defaultRoute && { ...plan.defaultRoute, transport } };
+}
+
+interface Story {
+  readonly minutes: number;
+  /** How many messages are enqueued at the start. */
+  readonly atFirst: number;
+  readonly isRefused: (row: Dispatch, minute: number) => boolean;
+  /** The minutes, in quarters, at which further messages are enqueued. */
+  readonly laterAt: readonly number[];
+}
+
+/** Returns the longest time for which a later message waited beyond the next turn of its deliverer. */
+async function play(world: World, deliverer: Deliverer, story: Story) {
+  let hasArrival = false;
+  const changed = async (): Promise<boolean> => {
+    const isChanged = hasArrival;
+    hasArrival = false;
+    return isChanged;
+  };
+  const { clock, arrivals, inOrder, runnerDeps } = virtualHost(world, async () => world.store, changed);
+  const start = clock.now();
+  const waitingSince = new Map<string | null, number>();
+  let [longestS, refusals, wasOpen] = [0, 0, false];
+
+  const transport: Transport = {
+    check: () => null,
+    async send(row) {
+      const isRefused = story.isRefused(row, (clock.now() - start) / 60);
+      await clock.sleep(100);
+      if (isRefused) refusals += 1;
+      else {
+        longestS = Math.max(longestS, clock.now() - (waitingSince.get(row.dedup_key) ?? Infinity));
+        waitingSince.delete(row.dedup_key);
+      }
+      const status = isRefused ? 400 : 204;
+      const settings = { permanentStatuses: PERMANENT_STATUSES, successStatuses: [] };
+      const rules = { settings: settings as unknown as HttpEndpoint };
+      return outcomeOf(new Response(null, { status }), { ...REPORT, status }, rules as never);
+    },
+  };
+  const stop = new AbortController();
+  const plan = planOf(deliverer, world, transport);
+  const deps = () => ({
+    ...runnerDeps(plan, stop.signal),
+    onEvent: ({ kind }: { kind: string }) => void (wasOpen ||= kind === "circuit open"),
+  });
+
+  const event = { kind: "event" };
+  arrivals.push(...times(story.atFirst, () => event));
+  const running = [deliverer === "cron" ? null : runForever(deps())];
+  for (let step = 0; step < story.minutes * 4; step += 1) {
+    if (story.laterAt.includes(step / 4)) {
+      arrivals.push({ ...event, dedup_key: `later ${step}` });
+      const turn = deliverer === "cron" ? Math.ceil(step / 4) * 4 : step;
+      waitingSince.set(`later ${step}`, start + turn * 15);
+      hasArrival = true;
+    }
+    await inOrder(() => {});
+    if (deliverer === "cron" && step % 4 === 0) running.push(runOnce(deps()));
+    await clock.until(clock.sleep(15_000));
+  }
+  stop.abort();
+  await clock.until(clock.sleep(15_000));
+  await Promise.all(running);
+
+  for (const since of waitingSince.values()) longestS = Math.max(longestS, clock.now() - since);
+  return { longestS, refusals, wasOpen };
+}
+
+const isFirst = ({ dedup_key }: Dispatch): boolean => dedup_key === null;
+
+forEachEngine((open) => {
+  describe.each([...DELIVERERS])("under %s", (deliverer) => {
+    // A cooldown that begins in one run of cron ends just after the next run has begun.
+    const slackS = deliverer === "cron" ? 61 : 5;
+    // Right after the failure that opens the breaker, and around the retry that follows.
+    const [opened, retried] = deliverer === "cron" ? [19.25, 35.5] : [15.25, 31.25];
+
+    test.each([opened, retried])(
+      "one refused message delays another at minute %d by a cooldown at most",
+      async (minute) => {
+        await using world = await open();
+        const story = { minutes: minute + 4, atFirst: 1, isRefused: isFirst, laterAt: [minute] };
+        const { longestS, wasOpen } = await play(world, deliverer, story);
+        console.log("M", deliverer, minute, longestS);
+        expect(wasOpen).toBe(true);
+        expect(longestS).toBeWithin(30, COOLDOWN_S + slackS);
+      },
+    );
+
+    rareTest.each([3, 50])("%i refused messages delay others by two cooldowns", async (atFirst) => {
+      await using world = await open();
+      const story = { minutes: 20, atFirst, isRefused: isFirst, laterAt: [1.25, 1.5, 7, 15.25] };
+      const { longestS, wasOpen } = await play(world, deliverer, story);
+      expect(wasOpen).toBe(true);
+      expect(longestS).toBeLessThan(2 * COOLDOWN_S + slackS);
+    });
+
+    rareTest("a wrong key opens the breaker, and everything arrives after the repair", async () => {
+      await using world = await open();
+      const isRefused = (_: Dispatch, minute: number): boolean => minute < 10;
+      const story = { minutes: 16, atFirst: 40, isRefused, laterAt: [] };
+      const { refusals, wasOpen } = await play(world, deliverer, story);
+      expect(wasOpen).toBe(true);
+      // Five open it while three more are running. Then there is one probe for each cooldown.
+      expect(refusals).toBeLessThanOrEqual(8 + 10);
+      expect(await world.count("dispatch_outbox WHERE status = 'delivered'")).toBe(40);
+    });
+  });
+});

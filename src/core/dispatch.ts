@@ -41,7 +41,7 @@ export interface Dispatch {
   readonly user_id: string | null;
   readonly user_roles: string | null;
   readonly correlation_id: string | null;
-  /** The producer's W3C trace context. Lists omit it, as may an unmigrated PostgreSQL database. */
+  /** The producer's W3C trace context. Lists omit it. */
   readonly traceparent?: string | null | undefined;
   readonly last_error: string | null;
   readonly created_at: number;
@@ -158,6 +158,8 @@ export type Outcome =
       readonly atLeastMs?: number;
       /** The receiver is rate limiting: the whole destination waits, and its circuit stays as is. */
       readonly throttled?: boolean;
+      /** The body failed its schema, so the receiver was not tried, and its circuit stays as is. */
+      readonly isBodyInvalid?: boolean;
     }
   /**
    * No attempt can ever succeed, for example because the exit code is a permanent one. The report

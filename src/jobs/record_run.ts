@@ -145,7 +145,7 @@ export class RunRecorder {
 
     let stored: RecordedRun["report"];
     if (report !== undefined) {
-      const request = await requests.report(this.run, report, state.lastReport);
+      const request = await requests.report(this.run, report, state);
       const [answer] = await entry.enqueue([request]);
       stored = answer && { request, answer };
       this.hasStoredReport = true;

@@ -11,6 +11,7 @@ import { databaseOf } from "../app/database/databases.ts";
 import type { ReportOptions } from "./report/wording.ts";
 import type { MonitoredJob } from "./job.ts";
 import type { JobReport, NewAlert } from "./state.ts";
+import type { StoredState } from "./stored_state.ts";
 
 /** With this dedup window, a message takes over its key without replacing an earlier message. */
 const NO_WINDOW_S = 0.000_001;
@@ -34,22 +35,24 @@ export class JobRequests {
 
   /**
    * The latest report holds the dedup key, so that the next run finds it. A reminder also replaces
-   * the previous report if that is still waiting, for which its window reaches just beyond it.
+   * the previous report if that is still waiting, for which its window reaches just beyond it. A
+   * refused report is the first of its ordering key, so it is replaced without any window.
    */
   async report(
     run: JobRun,
     report: JobReport,
-    previous: JobReport | undefined,
+    { lastReport: previous, isReportRefused }: StoredState,
   ): Promise<CheckedRequest> {
     const { job } = this;
     const isReminder = report.event === "failed" && previous?.event === "failed";
     const replacesPrevious = isReminder && !job.reportsAlways;
+    const windowS = replacesPrevious ? Math.abs(report.at - previous.at) + 5 : NO_WINDOW_S;
     return this.checked({
       body: await this.reportBody(run, report, { isReminder }),
       ordering_key: job.reportKey,
       dedup_key: job.reportKey,
       on_duplicate: "replace",
-      dedup_window_seconds: replacesPrevious ? Math.abs(report.at - previous.at) + 5 : NO_WINDOW_S,
+      ...(isReportRefused !== true && { dedup_window_seconds: windowS }),
     });
   }
 

@@ -5,6 +5,7 @@
 import { rawBody } from "../core/envelope.ts";
 import { sha256 } from "../platform/hash.ts";
 import type { EnqueueStore, KeyedMessage } from "../store/entry.ts";
+import { waitsAfterRefusal } from "../store/refused_reports.ts";
 import type { HostProcess } from "../app/context.ts";
 import type { MonitoredJob } from "./job.ts";
 import { type FailedRun, type JobState, type OverdueAlert, parseReport } from "./state.ts";
@@ -14,6 +15,8 @@ export interface StoredState extends JobState {
   readonly mayHaveWaitingAlert: boolean;
   /** False only if it is certain that the last report is not waiting to be sent. */
   readonly mayHaveWaitingReport: boolean;
+  /** Set if the last report is waiting for a retry after a 400. */
+  readonly isReportRefused?: boolean;
 }
 
 export async function withStoredMessages(
@@ -52,6 +55,7 @@ export async function withStoredMessages(
     alert: isAnswered ? undefined : alert,
     mayHaveWaitingAlert: isWaiting,
     mayHaveWaitingReport: isUnfinished(reportMessage),
+    isReportRefused: reportMessage !== undefined && waitsAfterRefusal(reportMessage),
   };
 }
 

@@ -7,7 +7,15 @@ import { ACKNOWLEDGED } from "../core/lifecycle.ts";
 import { hostClock } from "../platform/host.ts";
 import type { Event } from "../runner/events.ts";
 import type { WorkerEvent, WorkOptions } from "./api.ts";
-import { areWarningsShown, log, messageName, warn, warnOfThrown, withHint, withLibraryHint } from "./log.ts";
+import {
+  areWarningsShown,
+  log,
+  messageName,
+  warn,
+  warnOfThrown,
+  withHint,
+  withLibraryHint,
+} from "./log.ts";
 
 type MessageEvent = Exclude<WorkerEvent["type"], "error">;
 type SettledEvent = Extract<Event, { kind: "settled" }>;
@@ -95,7 +103,10 @@ export class Reporter {
       retried: "",
       lost: "",
     };
-    log(`${messageName(dispatch)}${ending[type]}: ${what}`, error === undefined ? undefined : trace);
+    log(
+      `${messageName(dispatch)}${ending[type]}: ${what}`,
+      error === undefined ? undefined : trace,
+    );
   }
 
   /** A listener that throws or rejects does not disturb the worker. */

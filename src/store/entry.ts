@@ -38,6 +38,7 @@ export const KEYED_COLUMNS = [
   "created_at",
   "updated_at",
   "next_attempt_at",
+  "metadata",
 ] as const;
 
 /** A message that was found by its dedup key. */

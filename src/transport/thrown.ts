@@ -207,5 +207,12 @@ function isError(value: unknown): value is Error {
 function boundedText(text: () => string): string {
   // Describing a value can throw, as for an object without `toString`. That must still end as an
   // ordinary failed attempt.
-  return orNull(() => text().slice(0, 2 * STACK_LIMIT).replaceAll("\0", "").toWellFormed()) ?? "";
+  return (
+    orNull(() =>
+      text()
+        .slice(0, 2 * STACK_LIMIT)
+        .replaceAll("\0", "")
+        .toWellFormed(),
+    ) ?? ""
+  );
 }

@@ -18,7 +18,7 @@ const RECEIVER = `const server = Bun.serve({
     const { url, headers } = request;
     const note = { path: new URL(url).pathname, headers, body: await request.text() };
     require("node:fs").appendFileSync("requests.jsonl", JSON.stringify(note) + "\\n");
-    return Response.json({ ok: true }, { status: note.body === "refuse" ? 400 : 200 });
+    return Response.json({ ok: true }, { status: note.body === "refuse" ? 422 : 200 });
   },
 });
 console.log(server.url.origin);`;

@@ -145,7 +145,7 @@ test("a customer neither sends a cancelled message nor lifts a hold", () =>
     await send();
     assert.deepEqual((await outbox.list()).map((it) => it.status), ["delivered", "expired", "expired"]);`));
 
-test.each([200, 400, 500])("after a %i, a double click sends the event once", (status) =>
+test.each([200, 422, 500])("after a %i, a double click sends the event once", (status) =>
   follow(`await register("acme", ${status});
     await publish(pool, "acme", {});
     await send();
@@ -162,7 +162,7 @@ test("a 503 with Retry-After disables an endpoint, unless a request succeeds", (
   follow(`for (const wait of [60, 3600, 86400]) await register("ep_" + wait, "503/" + wait);
     await register("flaky", 500);
     await pass(24, 24);
-    await pool.query("UPDATE endpoints SET url = $1 WHERE id = 'flaky'", [urlOf(400)]);
+    await pool.query("UPDATE endpoints SET url = $1 WHERE id = 'flaky'", [urlOf(422)]);
     await pass(2, 24);
     await pool.query("UPDATE endpoints SET url = $1 WHERE id = 'flaky'", [urlOf(200)]);
     await pass(1, 24);
@@ -228,7 +228,7 @@ test("a burst counts, but not the hours of our own faults, rate limits or reject
       for (let n = 0; n < (id === "burst" ? 100 : 6); n++) await publish(pool, id, { n });
     }
     await send();
-    await Promise.all([point("ours", 500, ""), point("limited", 429), point("rejecting", 400)]);
+    await Promise.all([point("ours", 500, ""), point("limited", 429), point("rejecting", 422)]);
     await pass(50, 120);
     await Promise.all([point("ours", 500), point("rejecting", 500)]);
     await pass(2, 120);

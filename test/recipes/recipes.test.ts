@@ -265,9 +265,10 @@ describe.concurrent("the receivers can fail a recipe", () => {
   );
 
   test.each(["Pushover", "PagerDuty", "Email with Resend"] as const)(
-    "%s dead-letters for a bad token without permanent_statuses",
+    "%s dead-letters for a bad token if 400 is permanent",
     async (name) => {
-      using trial = await Trial.of(name, edited(recipeOf(name), /^ *permanent_statuses.*\n/m));
+      const recipe = edited(recipeOf(name), /^ {2}http:\n/m, "$&    permanent_statuses: [400]\n");
+      using trial = await Trial.of(name, recipe);
       trial.receiver.isRevoked = true;
       expect(await trial.send(HI)).toEqual(["dead_letter"]);
     },
@@ -280,7 +281,7 @@ describe.concurrent("the receivers can fail a recipe", () => {
 
   test("Slack refuses a stored body without text, and interprets one with text", async () => {
     using trial = await Trial.of("Slack", plain("https://slack.example/services/T0/B0/TOKEN"));
-    expect(await trial.send({}, { text: MARKUP })).toEqual(["dead_letter", "delivered"]);
+    expect(await trial.send({}, { text: MARKUP })).toEqual(["pending", "delivered"]);
     expect(trial.place.row(1).last_error).toBe("HTTP 400: no_text");
     expect(trial.receiver.posts[0]?.isInterpreted).toBe(true);
   });
@@ -291,7 +292,7 @@ describe.concurrent("the receivers can fail a recipe", () => {
   test("Discord refuses 2,001 characters and an empty text, and acts on mentions", async () => {
     using trial = await Trial.of("Discord", discord);
     const bodies = [2_000, 2_001, 0].map((length) => ({ text: "a".repeat(length) }));
-    expect(await trial.send(...bodies)).toEqual(["delivered", "dead_letter", "dead_letter"]);
+    expect(await trial.send(...bodies)).toEqual(["delivered", "pending", "pending"]);
     expect(trial.receiver.posts[0]?.isInterpreted).toBe(true);
   });
 
@@ -305,6 +306,6 @@ describe.concurrent("the receivers can fail a recipe", () => {
   test("ntfy refuses 4,096 bytes", async () => {
     using trial = await Trial.of("ntfy", plain("https://ntfy.example/TOPIC", "body: text"));
     const bodies = [4_095, 4_096].map((length) => ({ text: "a".repeat(length) }));
-    expect(await trial.send(...bodies)).toEqual(["delivered", "dead_letter"]);
+    expect(await trial.send(...bodies)).toEqual(["delivered", "pending"]);
   });
 });

@@ -262,7 +262,7 @@ const resend: Service = {
   endpoint: /^POST \/emails$/,
   contentType: JSON_TYPE,
   hasToken: hasBearer,
-  // A bad key is answered with 400, 401 or 403. Only 400 would dead-letter by default.
+  // A bad key is answered with 400, 401 or 403.
   badToken: () => reply(400, { name: "validation_error", message: "API key is invalid" }),
   rateLimited: (seconds) => reply(429, { name: "rate_limit_exceeded" }, seconds),
   accept({ headers, fields }) {

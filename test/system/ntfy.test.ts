@@ -221,7 +221,7 @@ test.each([
   await using ntfy = new Ntfy();
   await ntfy.start(edited(RECIPE, "max_text: 4095B", limit));
   const bodies = [4_095, 4_096].map((length) => ({ text: "a".repeat(length) }));
-  expect(await ntfy.send(...bodies)).toEqual(["delivered", "dead_letter"]);
+  expect(await ntfy.send(...bodies)).toEqual(["delivered", "pending"]);
   expect(ntfy.place.row(2).last_error).toMatch(/^HTTP 400.*attachments not allowed/);
 });
 

@@ -52,7 +52,11 @@ async function play(world: World, deliverer: Deliverer, story: Story) {
     hasArrival = false;
     return isChanged;
   };
-  const { clock, arrivals, inOrder, runnerDeps } = virtualHost(world, async () => world.store, changed);
+  const { clock, arrivals, inOrder, runnerDeps } = virtualHost(
+    world,
+    async () => world.store,
+    changed,
+  );
   const start = clock.now();
   const waitingSince = new Map<string | null, number>();
   let [longestS, refusals, wasOpen] = [0, 0, false];
@@ -117,7 +121,6 @@ forEachEngine((open) => {
         await using world = await open();
         const story = { minutes: minute + 4, atFirst: 1, isRefused: isFirst, laterAt: [minute] };
         const { longestS, wasOpen } = await play(world, deliverer, story);
-        console.log("M", deliverer, minute, longestS);
         expect(wasOpen).toBe(true);
         expect(longestS).toBeWithin(30, COOLDOWN_S + slackS);
       },
@@ -125,7 +128,9 @@ forEachEngine((open) => {
 
     rareTest.each([3, 50])("%i refused messages delay others by two cooldowns", async (atFirst) => {
       await using world = await open();
-      const story = { minutes: 20, atFirst, isRefused: isFirst, laterAt: [1.25, 1.5, 7, 15.25] };
+      const firstAt = deliverer === "cron" ? 2.25 : 1.25;
+      const laterAt = [firstAt, firstAt + 0.25, 7, 15.25];
+      const story = { minutes: 20, atFirst, isRefused: isFirst, laterAt };
       const { longestS, wasOpen } = await play(world, deliverer, story);
       expect(wasOpen).toBe(true);
       expect(longestS).toBeLessThan(2 * COOLDOWN_S + slackS);

@@ -15,7 +15,11 @@ export const DAY = 24 * HOUR;
 export const ROUTE = ["sh", "-c", 'test ! -e broken && echo "${0#job }" >> got', "{title}"];
 
 /** A job whose route fails while the file `broken` exists. */
-export async function monitored(engine: string, always: Partial<JobFlags> = {}, dispatch: object = { notify_template: ROUTE }) {
+export async function monitored(
+  engine: string,
+  always: Partial<JobFlags> = {},
+  dispatch: object = { notify_template: ROUTE },
+) {
   const schema = engine === "SQLite" ? undefined : await reusedSchema();
   const home = new Workstation().settings({ database: schema?.address, dispatch });
   let db: string | undefined;

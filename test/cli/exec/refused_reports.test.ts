@@ -8,11 +8,12 @@ import { DAY, monitored } from "./monitored.ts";
 async function refusing(engine: string, title: string, status = 400, flags = {}) {
   const arrived: string[] = [];
   const server = await customers(({ body }) => {
-    if (body === `job ${title}`) return status;
-    arrived.push(body);
+    const sent: string = JSON.parse(body).title;
+    if (sent === `job ${title}`) return status;
+    arrived.push(sent);
     return 204;
   });
-  const route = { http: { url: server.origin, body: "{title}" } };
+  const route = { http: { url: server.origin, body: { title: "{title}" } } };
   const job = await monitored(engine, flags, route);
   return {
     ...job,
@@ -20,7 +21,7 @@ async function refusing(engine: string, title: string, status = 400, flags = {})
       await job.home.runLine("run --once");
       return arrived;
     },
-    reasons: async () => (await job.home.listField("reason_code", "--all")).map(String).toSorted(),
+    reasons: async () => (await job.home.listField("reason_code")).map(String).toSorted(),
     async [Symbol.asyncDispose]() {
       server[Symbol.dispose]();
       await job[Symbol.asyncDispose]();
@@ -82,7 +83,7 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
     await using job = await refusing(engine, "failed");
     for (const title of ["job failed", "second"])
       await job.home.runInProcess([
-        ..."enqueue --kind k --to me --ordering-key one --body".split(" "),
+        ..."enqueue --quiet --kind k --to me --ordering-key one --body".split(" "),
         JSON.stringify({ title }),
       ]);
     expect(await job.arrived()).toEqual([]);
@@ -93,11 +94,14 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
   });
 });
 
-rareTest("for a role that may only enqueue, the runner replaces it at its next attempt", async () => {
-  await using job = await refusing("the enqueue role", "failed");
-  await job.fails();
-  await job.arrived();
-  await job.succeeds();
-  await job.home.runLine("retry 1");
-  expect(await job.arrived()).toEqual(["job recovered"]);
-});
+rareTest(
+  "for a role that may only enqueue, the runner replaces it at its next attempt",
+  async () => {
+    await using job = await refusing("the enqueue role", "failed");
+    await job.fails();
+    await job.arrived();
+    await job.succeeds();
+    await job.home.runLine("retry 1");
+    expect(await job.arrived()).toEqual(["job recovered"]);
+  },
+);

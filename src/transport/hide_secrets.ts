@@ -8,6 +8,7 @@
  */
 import { setImmediate } from "node:timers/promises";
 import { prefix } from "../core/text.ts";
+import { orNull } from "../platform/system.ts";
 import type { Writer } from "./secrets/output_secrets.ts";
 
 /** The part of a text that is kept. What was cut off next to it only serves to find secrets. */
@@ -26,12 +27,14 @@ export type Hide = (excerpts: readonly Excerpt[]) => string[];
 /** How many characters are searched before other work gets a turn. */
 const SLICE_LENGTH = 65_536;
 
-const NOT_LOADED = "(left out, because outbox could not load its rules for hiding secrets)";
+const LEFT_OUT = "(left out, because outbox could not search it for secrets)";
 
-/** Never rejects: a process that has run out of descriptors must still record its failed attempt. */
+/**
+ * Neither this nor its result throws. A process that has run out of descriptors cannot load the
+ * rules, but must still record its failed attempt.
+ */
 export async function loadHider(writer: Writer, command: readonly string[] = []): Promise<Hide> {
   const rules = await import("./secrets/output_secrets.ts").catch(() => null);
-  if (rules === null) return (excerpts) => excerpts.map(({ text }) => text && NOT_LOADED);
 
   return (excerpts) => {
     const versions = excerpts.flatMap(({ before, text, after }) => [
@@ -39,7 +42,8 @@ export async function loadHider(writer: Writer, command: readonly string[] = [])
       before ? before + text : "",
       after ? text + after : "",
     ]);
-    const hidden = rules.withSecretsHidden(versions, writer, command);
+    const hidden = rules && orNull(() => rules.withSecretsHidden(versions, writer, command));
+    if (hidden === null) return excerpts.map(({ text }) => text && LEFT_OUT);
 
     return excerpts.map(({ before, after }, at) => {
       const [alone = "", withBefore = "", withAfter = ""] = hidden.slice(3 * at, 3 * at + 3);

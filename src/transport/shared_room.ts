@@ -1,18 +1,21 @@
 /** Fits the pieces of an error's text into a limit, so that a long one displaces no other. */
 import { prefix } from "../core/text.ts";
-import type { Excerpt } from "./hide_secrets.ts";
+import { CONTEXT_LENGTH, type Excerpt } from "./hide_secrets.ts";
 
 const ELLIPSIS = "…";
-/** The least text behind a cut in which secrets are looked for, however many pieces there are. */
-const LEAST_CONTEXT = 512;
+/** How much is searched behind all cuts together. An `AggregateError` can have over a hundred. */
+const CONTEXT_LIMIT = 16 * CONTEXT_LENGTH;
 
 /** Returns the starts of the pieces that `joinWithin` could keep, so that only those are searched. */
 export function startsWithin(pieces: readonly string[], limit: number): Excerpt[] {
   const share = largestShare(pieces, limit);
+  const cuts = pieces.filter(({ length }) => length > share).length;
+  const contextLength = Math.min(CONTEXT_LENGTH, Math.floor(CONTEXT_LIMIT / cuts));
+
   return pieces.map((piece) => {
     if (piece.length <= share) return { text: piece };
     const text = prefix(piece, share);
-    return { text, after: piece.slice(text.length, share + Math.max(share, LEAST_CONTEXT)) };
+    return { text, after: piece.slice(text.length, share + contextLength) };
   });
 }
 

@@ -22,6 +22,7 @@ test.each([
   "webhook_outages",
   "tenant",
   "attempts",
+  "secrets",
   "kind_expiry",
   "cancel_by_key",
   "one_per_key",

@@ -9,6 +9,6 @@ export interface WebhookTarget {
     readonly headers?: Readonly<Record<string, string>> | undefined;
     /** Without this, a URL with a private address dead-letters the message. */
     readonly allow_private?: boolean | undefined;
-    /** The statuses that dead-letter the message; 400, 410, 413, 415 and 422 by default. */
+    /** The statuses that dead-letter the message; 410, 413, 415 and 422 by default. */
     readonly permanent_statuses?: readonly number[] | undefined;
 }

@@ -43,7 +43,9 @@ export function withSecretsHidden(
 }
 
 function knownValues(env: Writer["env"], command: readonly string[]): string[] {
-  const variables = Object.entries(env).map(([name, value]) => `${name}=${value ?? ""}`);
+  // This runs for every response with a body, and Node is slow to read each variable.
+  const names = Object.getOwnPropertyNames(env).filter(isSecretName);
+  const variables = names.map((name) => `${name}=${env[name] ?? ""}`);
   const assigned = [...variables, ...command].flatMap((assignment) => {
     const [, name = "", value = ""] = /^([\w.-]+)=(.*)$/s.exec(assignment) ?? [];
     return isSecretName(name) ? [value] : [];

@@ -36,7 +36,10 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
       },
     });
     const log = await printed(home, `${ENQUEUE} --max-attempts 1`, "run --once");
-    const [message, alert] = [await printed(home, "show 1 --json"), await printed(home, "show 2 --json")];
+    const [message, alert] = [
+      await printed(home, "show 1 --json"),
+      await printed(home, "show 2 --json"),
+    ];
     for (const text of [log, message, alert]) {
       expect(text).toContain(HIDDEN);
       expect(text).not.toContain("SESAME");

@@ -36,13 +36,16 @@ async function captured(text: string, limit: number): Promise<string> {
   return head + tail + stderr;
 }
 
-test.each(LEAKS)("no cut of a command's output or a response leaves a part of: %s", async (leak) => {
-  for (const text of [...acrossCut(leak, 100, 300), ...acrossCut(leak, 300, 100)]) {
-    expect(await captured(text, 200)).not.toMatch(SECRET_PART);
-    const body = { bytes: Buffer.from(text), isPartial: false };
-    expect(await storedText(body, 100, [], WRITER.env)).not.toMatch(SECRET_PART);
-  }
-});
+test.each(LEAKS)(
+  "no cut of a command's output or a response leaves a part of: %s",
+  async (leak) => {
+    for (const text of [...acrossCut(leak, 100, 300), ...acrossCut(leak, 300, 100)]) {
+      expect(await captured(text, 200)).not.toMatch(SECRET_PART);
+      const body = { bytes: Buffer.from(text), isPartial: false };
+      expect(await storedText(body, 100, [], WRITER.env)).not.toMatch(SECRET_PART);
+    }
+  },
+);
 
 rareTest.each(LEAKS)("no cut of long stderr or of an error leaves a part of: %s", async (leak) => {
   const hide = await loadHider(WRITER);
@@ -65,7 +68,10 @@ rareTest.each(['{"token":"%"}', "token=%", "https://app:%@crm.example/", "got % 
   "a secret as long as a large JWT leaves no part of: %s",
   async (form) => {
     const secret = Array.from({ length: 700 }, (_, n) => `Z${n}Q`).join("");
-    const hide = await loadHider({ env: form.startsWith("got") ? { A_KEY: secret } : {}, cwd: "." });
+    const hide = await loadHider({
+      env: form.startsWith("got") ? { A_KEY: secret } : {},
+      cwd: ".",
+    });
     const text = `${".".repeat(1_900)} ${form.replace("%", secret)} ${".".repeat(20_000)}`;
     const error = new Error(text, { cause: new Error(text, { cause: new Error(text) }) });
     expect(JSON.stringify(describeThrown(error, hide))).not.toMatch(SECRET_PART);
@@ -73,14 +79,17 @@ rareTest.each(['{"token":"%"}', "token=%", "https://app:%@crm.example/", "got % 
 );
 
 test("if the rules fail, the text is left out", async () => {
-  const env = Object.defineProperty({}, "A", { enumerable: true, get: () => JSON.parse("") });
+  const env = Object.defineProperty({}, "A_KEY", { enumerable: true, get: () => JSON.parse("") });
   const texts = await hideInOutput([{ text: "token=QZ1QZQZQZ" }, { text: "" }], { env, cwd: "." });
   expect(texts).toEqual([expect.stringContaining("left out"), ""]);
 });
 
-rareTest("the library for Node has the rules, and needs no import() that Jest would refuse", async () => {
-  using directory = scratch();
-  const code = readFileSync(await buildLibrary(directory.file("lib")), "utf8");
-  expect(code).toContain("function withSecretsHidden(");
-  expect(code.match(/\bimport\(.*/g)).toBeNull();
-});
+rareTest(
+  "the library for Node has the rules, and needs no import() that Jest would refuse",
+  async () => {
+    using directory = scratch();
+    const code = readFileSync(await buildLibrary(directory.file("lib")), "utf8");
+    expect(code).toContain("function withSecretsHidden(");
+    expect(code.match(/\bimport\(.*/g)).toBeNull();
+  },
+);

@@ -6,7 +6,7 @@ const ELLIPSIS = "…";
 /** How much is searched behind all cuts together. An `AggregateError` can have over a hundred. */
 const CONTEXT_LIMIT = 16 * CONTEXT_LENGTH;
 
-/** Returns the starts of the pieces that `joinWithin` could keep, so that only those are searched. */
+/** Returns the starts of the pieces that `joinWithin` could keep. Only those are searched. */
 export function startsWithin(pieces: readonly string[], limit: number): Excerpt[] {
   const share = largestShare(pieces, limit);
   const cuts = pieces.filter(({ length }) => length > share).length;

@@ -107,7 +107,7 @@ describe.each(["SQLite", "PostgreSQL"])("with a second source in %s", (engine) =
     const tokens = shown.match(/(?<=ack token +)\w{12}/g) ?? [];
     expect(tokens).toHaveLength(4);
     for (const secret of [...tokens, "sesame"]) expect(all).not.toContain(secret);
-    expect(messages.at(-1)?.attempts[0]?.head).toContain('"ack_token":"[hidden]"');
+    expect(messages.at(-1)?.attempts[0]?.head).toContain('"ack_token":[hidden]');
   });
 
   test("hidden text is written out, and filters keep it exact", async () => {
@@ -182,7 +182,9 @@ test("a silent server is a problem, is waited for only once, and comes back", as
 
 test("hashes are shown, and so are all digits of a message without a token", async () => {
   const [commit, trace] = ["c0".repeat(20), "7e".repeat(16)];
-  const script = `echo "${commit} ${trace} $OUTBOX_ID$OUTBOX_ACK_TOKEN" >&2; exit 1`;
+  // With its halves swapped, the token is stored, as an earlier release has stored any token.
+  const token = `$(echo "$OUTBOX_ACK_TOKEN" | sed -E 's/(.{16})(.{16})/\\2\\1/')`;
+  const script = `echo "${commit} ${trace} $OUTBOX_ID${token}" >&2; exit 1`;
   using host = new Workstation().settings({ dispatch: { notify_template: sh(script) } });
   for (const ack_required of [true, false]) await enqueue(host, "default", 1, { ack_required });
   await host.runLine("run --once");

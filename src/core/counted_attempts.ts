@@ -9,8 +9,9 @@ export function retriesForTime({ claim, policy }: TransitionOptions): boolean {
     return claim.retry_limit === "time";
   // Messages from SQL and from earlier releases store only the number. If the kind has `retry_for`,
   // they follow it, unless their number is below both the kind's limit and the default limit.
-  const { retryForAttempts: ofKind } = policy;
-  return ofKind !== undefined && claim.max_attempts >= Math.min(ofKind, DEFAULT_MAX_ATTEMPTS);
+  const { limit } = policy;
+  if (limit?.retryLimit !== "time") return false;
+  return claim.max_attempts >= Math.min(limit.maxAttempts, DEFAULT_MAX_ATTEMPTS);
 }
 
 /** A wait that a receiver has set in place of the backoff. */

@@ -160,6 +160,10 @@ export type Outcome =
       readonly throttled?: boolean;
       /** The body failed its schema, so the receiver was not tried, and its circuit stays as is. */
       readonly isBodyInvalid?: boolean;
+      /** A stop has ended the attempt, so `refund.ts` may give it back. */
+      readonly isInterrupted?: boolean;
+      /** Set if the caller of that stop has chosen whether to give the attempt back. */
+      readonly refund?: boolean | undefined;
     }
   /**
    * No attempt can ever succeed, for example because the exit code is a permanent one. The report
@@ -180,13 +184,9 @@ export type Outcome =
       readonly destinationOnly?: boolean;
     }
   /** The message is postponed, if only behind those that are due. The attempt is not counted. */
-  | {
-      readonly kind: "snoozed";
-      readonly error: string;
-      readonly waitMs: number;
-      /** The signal of a `drain` or `deliver` aborted the attempt, and `refund` gave it back. */
-      readonly isCutOff?: boolean;
-    }
+  | { readonly kind: "snoozed"; readonly error: string; readonly waitMs: number }
+  /** A stop has interrupted the attempt, and it is given back. Only `refund.ts` decides this. */
+  | { readonly kind: "refunded"; readonly error: string; readonly waitMs: number }
   /** The settings name no command for this kind. Nothing started. */
   | { readonly kind: "unresolvable"; readonly error: string }
   /**

@@ -13,9 +13,6 @@ type MessageEvent = Exclude<WorkerEvent["type"], "error">;
 type SettledEvent = Extract<Event, { kind: "settled" }>;
 
 const MAY_REPEAT = "so the message may be handled again";
-const REFUNDED =
-  "was aborted by the call's signal, and is not counted; " +
-  "if this repeats, give the kind a shorter timeout";
 
 export class Reporter {
   /** What the handler of each message has thrown. */
@@ -45,11 +42,11 @@ export class Reporter {
       return this.about(dispatch, "lost", `the result of ${attempt} was not stored, ${MAY_REPEAT}`);
 
     const { outcome, move, result } = event;
-    const isRefunded = outcome.kind === "snoozed" && outcome.isCutOff === true;
-    // `WorkerEvent` has no type for this either, and it can repeat forever.
+    const isRefunded = outcome.kind === "refunded";
+    // `WorkerEvent` has no type for a refund either.
     if (isRefunded && result === "applied" && move.to === "pending")
-      return log(`${messageName(dispatch)}: ${attempt} ${REFUNDED}`);
-    if (outcome.kind === "released" || outcome.kind === "snoozed") return;
+      return log(`${messageName(dispatch)}: ${move.summary}`);
+    if (isRefunded || outcome.kind === "released" || outcome.kind === "snoozed") return;
     if (outcome.kind === "ok" || result === "acked")
       return this.about(dispatch, "delivered", "", event);
 

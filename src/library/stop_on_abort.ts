@@ -16,9 +16,7 @@ export async function stopOnAbort<T>(
   run: () => Promise<T>,
 ): Promise<T> {
   if (signal === undefined) return run();
-  // The next call probably has the same time limit. If slow messages kept their places, they would
-  // fill its slots again, and no other message would ever start.
-  const stop = (): void => runner.stop(parseDuration(grace), { abandon, refund }, "at the back");
+  const stop = (): void => runner.stop(parseDuration(grace), { abandon, refund });
   if (signal.aborted) stop();
 
   const stops = STOPS.get(signal) ?? new Set();

@@ -16,7 +16,7 @@ import type { Clock } from "../core/clock.ts";
 import type { Pool } from "../transport/transport.ts";
 import { type RoutedAttempt, LongAttempts } from "./long_attempts.ts";
 import type { Notices } from "./notices.ts";
-import type { Plan, Route } from "./plan.ts";
+import type { Route } from "./plan.ts";
 
 const FIRST_WAIT_MS = 1_000;
 /** How long a runner that drains waits for room while the machine refuses every attempt. */
@@ -104,23 +104,13 @@ export class Capacity {
   }
 
   /**
-   * Whether the runner may claim more than it can start at once. A claim that is given back loses
-   * its due time, and so can fall behind a refunded message. If every drain did that while slow
-   * messages fill its slots, the others would never start. So a drain that refunds waits until one
-   * of its attempts has ended.
-   */
-  mayClaimAhead({ refunds }: Pick<Plan, "refunds">): boolean {
-    return refunds !== true || this.hasRun;
-  }
-
-  /**
    * The limit that this route puts on the size of a claim. Small claims slow all kinds down, so the
    * route's `concurrency` is ignored until a claim has exceeded it. That can happen only if the
    * kind has several destinations, because the store enforces the limit for each destination.
    */
-  claimRoomIn(route: Route | null, plan: Pick<Plan, "refunds">): number {
+  claimRoomIn(route: Route | null): number {
     const hasOverclaimed = route !== null && this.overclaimed.has(route);
-    return hasOverclaimed || !this.mayClaimAhead(plan) ? this.roomIn(route) : this.poolRoom(route);
+    return hasOverclaimed ? this.roomIn(route) : this.poolRoom(route);
   }
 
   /** Whether a claimed message of this route can start. A refusal may shrink later claims. */

@@ -13,7 +13,7 @@ import { leasesOf } from "./leases.ts";
 import { asOutboxError } from "./maintenance.ts";
 import { Outage } from "./outage.ts";
 import { Pass } from "./pass.ts";
-import { type Plan, routeLimitsOf } from "./plan.ts";
+import { attemptLimitsOf, type Plan, routeLimitsOf } from "./plan.ts";
 import { publishOnce } from "./routes.ts";
 import { newerSchema } from "./runner.ts";
 import type { SharedConnection } from "./shared_connection.ts";
@@ -153,5 +153,6 @@ async function publishKinds(store: Store, plan: Plan): Promise<void> {
 function claimOptions(plan: Plan, holder: string): ClaimGivenOptions {
   const { circuit, perDestination, paceS } = plan;
   const { kinds } = leasesOf(plan, () => false);
-  return { holder, circuit, kinds, perDestination, paceS, routeLimits: routeLimitsOf(plan) };
+  const limits = { routeLimits: routeLimitsOf(plan), attemptLimits: attemptLimitsOf(plan) };
+  return { holder, circuit, kinds, perDestination, paceS, ...limits };
 }

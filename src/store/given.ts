@@ -10,7 +10,7 @@ export type Untried = Pick<Dispatch, "id" | "seq" | "kind" | "deliver_to" | "ord
 export interface ClaimGivenOptions
   extends
     Pick<SettleAndClaimOptions, "holder" | "circuit">,
-    Pick<ClaimLimits, "kinds" | "perDestination" | "paceS" | "routeLimits"> {}
+    Pick<ClaimLimits, "kinds" | "perDestination" | "paceS" | "routeLimits" | "attemptLimits"> {}
 
 /** The claimed message, or why it was left alone. `outdated` means that the schema is too new. */
 export type GivenClaim = Dispatch | Refusal | "outdated";

@@ -1,4 +1,5 @@
 /** Turns stored messages back into the lines of a batch. */
+import { DEFAULT_MAX_ATTEMPTS } from "../../core/backoff.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
 import { rawBody } from "../../core/envelope.ts";
 import { PENDING_FILTERS } from "../../core/filters.ts";
@@ -106,8 +107,7 @@ function requestOf(
     dedup_key: [0, RUNNER_KEY].includes(original.dedup_released) ? row.dedup_key : null,
     ordering_key: row.ordering_key,
     ack_required: row.ack_required === 0 ? null : true,
-    max_attempts: row.max_attempts,
-    retry_limit: original.retry_limit === "count" ? null : (original.retry_limit ?? "unknown"),
+    ...limitOf(row, original),
     not_before: isScheduled ? ifAhead(row.next_attempt_at) : null,
     expires_at: ifAhead(row.expires_at),
     session_id: row.session_id,
@@ -119,6 +119,15 @@ function requestOf(
     correlation_id: row.correlation_id,
     traceparent: original.traceparent,
   };
+}
+
+/** A default limit that no route has raised is left out, so that an import gets the default too. */
+function limitOf(
+  { max_attempts }: Pick<Dispatch, "max_attempts">,
+  { retry_limit, limit_is_default }: OriginalRequestFields,
+): Pick<EnqueueRequest, "max_attempts" | "retry_limit"> {
+  if (limit_is_default === 1 && max_attempts === DEFAULT_MAX_ATTEMPTS) return {};
+  return { max_attempts, retry_limit: retry_limit === "count" ? null : (retry_limit ?? "unknown") };
 }
 
 /** The role has no column. It precedes the body in the envelope, so the first match is right. */

@@ -38,7 +38,7 @@ export class DrainReport {
     if (event.kind === "settled") {
       const { kind } = event.outcome;
       if (kind === "ok") this.sent += 1;
-      else if (kind !== "released" && kind !== "fault") this.failed += 1;
+      else if (kind !== "released" && kind !== "refunded" && kind !== "fault") this.failed += 1;
       this.showProgress();
     }
 

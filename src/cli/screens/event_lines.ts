@@ -116,6 +116,7 @@ function settledLine(event: EventOf<"settled">, sources: Sources): LogLine {
   }
   if (outcome.kind === "fault" && move.reason !== "dispatch.pending.retry_backoff")
     return line("debug", `postponed: ${outcome.error}`);
+  if (outcome.kind === "refunded") return line("warn", move.summary);
   if (outcome.kind === "released") return line("info", `released: ${outcome.error}`);
   return line("info", `${move.summary}: ${errorLine(move.lastError ?? "")}`);
 }

@@ -53,7 +53,7 @@ export async function dryRun(
 
 const ROW = `seq, id, kind, deliver_to, ordering_key, status, attempt, max_attempts,
   next_attempt_at, ack_required, ack_token, lock_token, unresolved, created_at, updated_at,
-  expires_at, ready, lease_boot, lease_ends_s, lost_attempt, settled_attempt`;
+  expires_at, ready, lease_boot, lease_ends_s, lost_attempt, settled_attempt, refunds`;
 /**
  * The other tables that a claim reads, with their columns. All rows are copied. The columns for the
  * pace are missing: a run that drains waits for the pace, so it stops nothing.

@@ -3,6 +3,9 @@
  * probe, so probes alternate between the next due message and the newest untried one. The newest
  * also takes the first probe that would go to any untried message, if it has arrived since the last
  * failure.
+ *
+ * A probe that is refunded decides nothing. So its message no longer counts as untried, and leaves
+ * the next probes to those that are.
  */
 import { keyOf } from "./circuits.ts";
 import {
@@ -20,6 +23,8 @@ import { type Handle, statement } from "./sqlite.ts";
 
 /** True for every second probe, because each failed probe adds one to `failures`. */
 const IS_SECOND = `(probed.failures - $failures) % 2`;
+/** Any untried message may probe in place of row `due`. */
+const YIELDS = `(${IS_SECOND} OR due.refunds IS NOT NULL)`;
 
 /**
  * Selects the newest untried message, if it should probe instead of row `$seq`. It does not with a
@@ -28,15 +33,15 @@ const IS_SECOND = `(probed.failures - $failures) % 2`;
 const UNTRIED = `SELECT ${CHOICE} FROM main.dispatch_outbox o WHERE o.seq = (
   SELECT (
     SELECT o.seq FROM main.dispatch_outbox o INDEXED BY dispatch_ready ${WITH_CIRCUIT}
-    WHERE o.deliver_to = due.deliver_to AND o.ready = 1 AND o.attempt = 0
+    WHERE o.deliver_to = due.deliver_to AND o.ready = 1 AND o.attempt = 0 AND o.refunds IS NULL
       AND c.deliver_to = probed.deliver_to AND ${perDestination("o.kind")} > 1
-      AND o.next_attempt_at > iif(${IS_SECOND}, -1e999, probed.failed_at)
+      AND o.next_attempt_at > iif(${YIELDS}, -1e999, probed.failed_at)
       AND ${MAY_BE_CLAIMED} AND ${notSkipped("o.kind")}
     ORDER BY o.next_attempt_at DESC, o.seq DESC LIMIT 1)
   FROM main.dispatch_outbox due CROSS JOIN main.dispatch_destinations probed
   WHERE due.seq = +$seq AND probed.deliver_to = ${keyOf("due.kind", "due.deliver_to")}
     AND NOT ${ignored("probed")}
-    AND (${IS_SECOND} OR due.attempt = 0 AND probed.probes = 0)
+    AND (${YIELDS} OR due.attempt = 0 AND probed.probes = 0)
     AND due.reason_code <> 'dispatch.pending.operator_retry')`;
 
 /** Returns the row to claim in place of the next due one, which as a rule is that row itself. */

@@ -38,7 +38,7 @@ const DONE = "done";
 /**
  * Runs one command until it ends. Never rejects: every failure is an outcome.
  * @param kill ends the process group when it aborts: SIGTERM, and SIGKILL 2 s later. The outcome
- *   is a failed attempt, because the command did start.
+ *   is an interrupted attempt, because the command did start.
  * @param now sends SIGKILL at once to a group that is being ended. It does not end a group by
  *   itself.
  */

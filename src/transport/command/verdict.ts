@@ -38,7 +38,7 @@ export function verdict(ending: CommandExit, options: VerdictOptions): Outcome {
   const { exit, signal, durationMs, head, tail } = ending;
   const stderr = truncateError(ending.stderr, LAST_ERROR_LIMIT);
   const report: Report = { exit, signal, durationMs, head, tail };
-  const failed = (error: string): Outcome => ({
+  const failed = (error: string): Outcome & { kind: "failed" } => ({
     kind: "failed",
     report,
     error,
@@ -51,7 +51,7 @@ export function verdict(ending: CommandExit, options: VerdictOptions): Outcome {
     case "timeout":
       return failed(timeoutError(options.timeoutMs));
     case "kill":
-      return failed("stopped by the runner before it finished");
+      return { ...failed("stopped by the runner before it finished"), isInterrupted: true };
     case null:
       break;
     default:

@@ -450,8 +450,8 @@ describe("run", () => {
       ]);
     },
   );
-  rareTest.concurrent(
-    "ends the process groups after the grace period and settles them as failed attempts",
+  test.concurrent(
+    "ends the process groups after the grace period, and gives their attempts back",
     async () => {
       using place = new Workstation();
       place.settings({
@@ -466,8 +466,8 @@ describe("run", () => {
       for (const row of place.rows())
         expect(row).toMatchObject({
           status: "pending",
-          attempt: 1,
-          last_error: "stopped by the runner before it finished",
+          attempt: 0,
+          reason_summary: "attempt 1 of 8 was interrupted and is not counted",
         });
     },
   );
@@ -502,10 +502,10 @@ describe("run", () => {
         expect(await runner.exited).toBe(code);
         expect(place.row(1)).toMatchObject({
           status: "pending",
-          last_error: "stopped by the runner before it finished",
+          reason_summary: "attempt 1 of 8 was interrupted and is not counted",
         });
       }
-      expect(place.row(1).attempt).toBe(2);
+      expect(place.row(1).attempt).toBe(0);
     },
   );
   rareTest.concurrent("with --once also shuts down gracefully on a signal", async () => {

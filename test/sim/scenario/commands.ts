@@ -28,6 +28,8 @@ export interface Command {
   retryAfterMs: number | null;
   isHttp: boolean;
   isRateLimited: boolean;
+  /** Whether the shutdown of its runner has ended it. */
+  isInterrupted?: boolean;
 }
 
 export interface Stage {
@@ -123,12 +125,13 @@ export function senderOf(stage: Stage, process: Process): Transport["send"] {
     if (act === KILLS && !stage.state.isCalm) process.kill();
     if (act.acks === true) acknowledge(seq);
     const outcome = kill.aborted
-      ? failed("stopped by the runner")
+      ? { ...failed("stopped by the runner"), isInterrupted: true }
       : hangs
         ? failed("timed out")
         : cameTo(act, stage);
     command.endedMs = clock.monotonicMs();
     command.outcome = outcome.kind;
+    command.isInterrupted = kill.aborted;
     if (act.outcome === "fail" && !kill.aborted) {
       const { status, retryAfterMs = null } = act;
       const isRateLimited = status === 429 || (status === 503 && retryAfterMs !== null);

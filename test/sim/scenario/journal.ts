@@ -17,6 +17,7 @@ export interface Row {
   readonly max_attempts: number;
   readonly lost_attempt: number | null;
   readonly settled_attempt: number | null;
+  readonly refunds: number | null;
   readonly next_attempt_at: number;
   readonly ack_required: number;
   readonly ack_token: string | null;
@@ -75,7 +76,7 @@ export type Entry =
 
 const COLUMNS = {
   dispatch_outbox:
-    "seq id kind deliver_to dedup_key ordering_key status attempt max_attempts lost_attempt settled_attempt next_attempt_at ack_required ack_token lock_token lease_boot lease_ends_s holder expires_at correlation_id replaced_by schedule_run_id created_at updated_at reason_code",
+    "seq id kind deliver_to dedup_key ordering_key status attempt max_attempts lost_attempt settled_attempt refunds next_attempt_at ack_required ack_token lock_token lease_boot lease_ends_s holder expires_at correlation_id replaced_by schedule_run_id created_at updated_at reason_code",
   dispatch_holds: "id deliver_to kind ordering_key ends_at",
   dispatch_destinations:
     "deliver_to failures doubted_before failing_since open_until throttled_at throttled_until",

@@ -47,6 +47,7 @@ export function wrongMove(state: State, was: Row, is: Row, by: Process): string 
         ? null
         : "it had attempts left, or was not due";
     case "dispatch.pending.operator_retry":
+      if (is.refunds !== null) return "an operator's retry allows new refunds";
       return is.attempt === 0 ? null : "an operator's retry begins at attempt 0";
     default:
       return wrongSettle(state, was, is, by);
@@ -103,6 +104,11 @@ function wrongSettle(state: State, was: Row, is: Row, by: Process): string | nul
   if (is.attempt !== was.attempt - (given || earlyS > 0 ? 1 : 0))
     return `the attempt number went from ${was.attempt} to ${is.attempt} by ${is.reason_code}`;
   const command = claim?.command ?? null;
+  const isRefunded = command?.isInterrupted === true && (was.refunds ?? 0) < MOST_REFUNDS;
+  if (isRefunded) return wrongRefund(was, is);
+  const hasEndedByItself = command !== null && command.isInterrupted !== true;
+  if (is.refunds !== (hasEndedByItself ? null : was.refunds))
+    return `its refunds in a row went from ${was.refunds} to ${is.refunds}`;
   if (command?.isRateLimited === true && is.status === "pending")
     return wrongAfterRefusal(was, is, command.retryAfterMs ?? 0, earlyS);
   if (given) return command === null ? null : "it was given back although its command had started";
@@ -127,6 +133,17 @@ function wrongSettle(state: State, was: Row, is: Row, by: Process): string | nul
   return Math.abs(is.next_attempt_at - due) < 0.003
     ? null
     : `it is due ${is.next_attempt_at - is.updated_at} s later, not after its backoff`;
+}
+
+/** How many interrupted attempts in a row are given back. */
+const MOST_REFUNDS = 3;
+
+/** Checks a message whose attempt a shutdown has interrupted. It goes behind the due ones. */
+function wrongRefund(was: Row, is: Row): string | null {
+  if (is.reason_code !== "dispatch.pending.released") return "an interrupted attempt was counted";
+  if (is.refunds !== (was.refunds ?? 0) + 1) return "its refund was not recorded";
+  const due = Math.min(is.updated_at, is.expires_at ?? Infinity);
+  return Math.abs(is.next_attempt_at - due) < 0.003 ? null : "it did not go behind the due ones";
 }
 
 /** Checks a message that was rate limited. The pause keeps it back, so it may be due sooner. */

@@ -1,0 +1,55 @@
+/**
+ * Decides whether an attempt that a stop has interrupted is given back. The rule is the same for a
+ * runner's shutdown and for the library's `stop`, `drain` and `deliver`:
+ *
+ * - The attempt is not counted, and its message goes behind the other due ones. Otherwise long
+ *   attempts would fill the slots again after every stop, and no other message would start.
+ * - After `MOST_REFUNDS` in a row, further interruptions count as failed attempts, so that a message
+ *   that hangs is dead-lettered in the end. Only the caller's `refund` overrides this.
+ *
+ * The column `refunds` has the count, and a claim copies it into its metadata.
+ */
+import type { Dispatch, Outcome } from "./dispatch.ts";
+import { parseOrText } from "./json.ts";
+
+/** How many interrupted attempts in a row are given back (docs/reference/limits.md#delivery). */
+export const MOST_REFUNDS = 3;
+
+type Claim = Partial<Pick<Dispatch, "metadata">>;
+
+/** Turns the failure of an interrupted attempt into a refund, if the message may have one. */
+export function withRefund(outcome: Outcome, claim: Claim): Outcome {
+  // A receiver that is rate limiting must still get its pause.
+  if (outcome.kind !== "failed" || !outcome.isInterrupted || outcome.throttled) return outcome;
+
+  const isRefunded = outcome.refund ?? refundsOf(claim) < MOST_REFUNDS;
+  if (!isRefunded) return outcome;
+  const waitMs = outcome.retryAfterMs ?? 0;
+  return { kind: "refunded", error: outcome.error, waitMs };
+}
+
+/** Returns the refunds in a row after this outcome. An attempt that ends by itself resets them. */
+export function refundsAfter(outcome: Outcome, claim: Claim): number {
+  switch (outcome.kind) {
+    case "refunded":
+      return refundsOf(claim) + 1;
+    case "failed":
+      return outcome.isInterrupted ? refundsOf(claim) : 0;
+    // These attempts never started.
+    case "released":
+    case "fault":
+    case "unresolvable":
+      return refundsOf(claim);
+    case "ok":
+    case "rejected":
+    case "snoozed":
+      return 0;
+    default:
+      return outcome satisfies never;
+  }
+}
+
+function refundsOf({ metadata = "{}" }: Claim): number {
+  const { refunds }: { refunds?: unknown } = Object(parseOrText(metadata));
+  return typeof refunds === "number" ? refunds : 0;
+}

@@ -1,0 +1,2 @@
+ALTER TABLE main.dispatch_outbox ADD COLUMN refunds INTEGER;
+ALTER TABLE main.dispatch_outbox ADD COLUMN was_due_at REAL;

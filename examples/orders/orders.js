@@ -17,7 +17,7 @@ pool.on("connect", (client) => client.on("error", (error) => console.error(Strin
 pool.on("error", () => {});
 
 const outbox = new OutboxClient(pool, {
-  kinds: { order_paid: { body: Order, max_attempts: 20 }, event: { retry_for: "3d" } },
+  kinds: { order_paid: { body: Order, max_attempts: 20 }, event: {} },
 });
 await outbox.install().catch((error) => fail(`cannot use DATABASE_URL: ${error.message}`));
 await pool.query(`
@@ -84,7 +84,7 @@ server.listen(port, "127.0.0.1", () => {
 });
 
 for (const signal of ["SIGINT", "SIGTERM"])
-  process.once(signal, () => server.close(() => void worker.stop({ grace: "10s", refund: true })));
+  process.once(signal, () => server.close(() => void worker.stop({ grace: "10s" })));
 await worker.done.catch((error) => fail(error.message));
 await pool.end();
 

@@ -4,8 +4,8 @@
  *
  * - The attempt is not counted, and its message goes behind the other due ones. Otherwise long
  *   attempts would fill the slots again after every stop, and no other message would start.
- * - After `MOST_REFUNDS` in a row, further interruptions count as failed attempts, so that a message
- *   that hangs is dead-lettered in the end. Only the caller's `refund` overrides this.
+ * - After `MOST_REFUNDS` in a row, further interruptions count as failed attempts, so that a
+ *   message that hangs is dead-lettered in the end. Only the caller's `refund` overrides this.
  *
  * The column `refunds` has the count, and a claim copies it into its metadata.
  */

@@ -23,9 +23,9 @@ describe.each(ENGINES)("%s", (engine) => {
       ["a webhook, and a message with 8", {}, webhook(down), { max_attempts: 8 }, EIGHT],
       ["a webhook without a backoff", { backoff: { base: "0" } }, webhook(down), {}, EIGHT],
     ]),
-  )("the limit after the first claim by a kind with %s", async (_, kind, job, own, limit) => {
+  )("the limit after the first claim by a kind with %s", async (name, kind, job, own, limit) => {
     await using app = await application(engine);
-    using _printed = output();
+    using _ = output();
     const { id } = await app
       .outbox({ job: {} })
       .enqueue(app.db, "job", {}, { deliver_to: "d", ...own });
@@ -54,7 +54,7 @@ describe.each(ENGINES)("%s", (engine) => {
 
   rareTest("a message keeps its limit after its first attempt, or without the record", async () => {
     await using app = await application(engine);
-    using _printed = output();
+    using _ = output();
     const before = app.outbox({ job: { backoff: { base: "0" } } });
     const table = app.schema === undefined ? "dispatch_outbox" : `${app.schema}.dispatch_outbox`;
     await before.enqueue(app.db, "job", {});

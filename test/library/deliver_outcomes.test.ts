@@ -136,10 +136,11 @@ describe("deliver writes the handler's outcome", () => {
 
   test("the caller's signal ends a handler that would never end", async () => {
     using app = await program();
+    using _ = output();
     const stop = new AbortController();
     const ping = (message: Message) => (stop.abort(), untilAborted(message));
-    expect(await app.deliver(ping, { signal: stop.signal })).toMatchObject({ retried: 1 });
-    expect(app.stored()).toMatchObject({ status: "pending", attempt: 1 });
+    expect(await app.deliver(ping, { signal: stop.signal })).toMatchObject({ attempted: 1 });
+    expect(app.stored()).toMatchObject({ status: "pending", attempt: 0 });
   });
 
   test.each([

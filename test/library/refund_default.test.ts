@@ -66,9 +66,9 @@ describe.each(ENGINES)("%s", (engine) => {
       ["with refund: true, none counts", { refund: true }, [0, 0, 0, 0, 0]],
       ["with refund: false, all count", { refund: false }, [1, 2, 3, 4, 5]],
     ]),
-  )("five interruptions in a row: %s", async (_, options, expected) => {
+  )("five interruptions in a row: %s", async (name, options, expected) => {
     await using app = await application(engine);
-    using _printed = output();
+    using _ = output();
     const outbox = app.outbox({ job: { backoff: NO_BACKOFF } });
     const { id } = await outbox.enqueue(app.db, "job", {});
 
@@ -87,9 +87,9 @@ describe.each(ENGINES)("%s", (engine) => {
       (outbox) => outbox.drain({ job: () => Promise.reject(new Error("down")) }),
     ],
     ["an operator's retry", 0, (outbox, id) => outbox.retry(id, { force: true })],
-  ])("%s allows three more refunds", async (_, used, between) => {
+  ])("%s allows three more refunds", async (name, used, between) => {
     await using app = await application(engine);
-    using _printed = output();
+    using _ = output();
     const outbox = app.outbox({ job: { backoff: NO_BACKOFF } });
     const { id } = await outbox.enqueue(app.db, "job", {});
 
@@ -132,9 +132,9 @@ describe.each(ENGINES)("%s", (engine) => {
       ["16 long jobs, with prefetch", longThenShort(16, 12), { prefetch: 24 }],
       ["16 long jobs, with prefetch and destinations", longThenShort(16, 12, 28), { prefetch: 24 }],
     ]),
-  )("12 short jobs start through ten deploys behind %s", async (_, messages, work) => {
+  )("12 short jobs start through ten deploys behind %s", async (name, messages, work) => {
     await using app = await application(engine);
-    using _printed = output();
+    using _ = output();
     const outbox = app.outbox({ job: {} });
     await outbox.enqueueMany(app.db, messages);
 
@@ -152,7 +152,7 @@ describe.each(ENGINES)("%s", (engine) => {
     "a refunded message leaves probes to others (%d failures, %s priority)",
     async (failures, priority) => {
       await using app = await application(engine);
-      using _printed = output();
+      using _ = output();
       const shared = { deliver_to: "mail", backoff: { base: "1h" } };
       const outbox = app.outbox({ job: { ...shared, priority }, quick: shared });
       const circuit = { failures: 5, cooldown: "1ms" };

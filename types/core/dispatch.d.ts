@@ -23,7 +23,7 @@ export interface Dispatch {
      * message from SQL or from a release before 0.8.0. Lists omit it.
      */
     readonly retry_limit?: "count" | "time" | null | undefined;
-    /** 1 if nobody chose the limit, so that the runner's `retry_for` applies. Lists omit it. */
+    /** 1 if nobody chose the limit, so that the first claim may raise it. Lists omit it. */
     readonly limit_is_default?: 1 | null | undefined;
     /** Due time of a pending row; end of the lease of a delivering one. */
     readonly next_attempt_at: number;

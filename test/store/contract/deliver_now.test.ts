@@ -47,6 +47,13 @@ forEachEngine((open) => {
     expect(await world.claim()).toEqual([]);
   });
 
+  test("raises a default limit to that of the route", async () => {
+    await using world = await open();
+    const attemptLimits = { "": { maxAttempts: 149, retryLimit: "time" } };
+    const { claim } = await deliverNow(world, {}, { attemptLimits });
+    expect(claim).toMatchObject({ max_attempts: 149, reason_summary: "attempt 1 of 149" });
+  });
+
   test("counts for the pace", async () => {
     await using world = await open();
     await deliverNow(world);

@@ -47,7 +47,7 @@ forEachEngine((open) => {
     const scope = { deliverTo: claim.deliver_to, kind: null, orderingKey: null };
     await world.store.hold(scope, { actor: "ops", forS: null, note: null });
     await world.settle(claim, RELEASED);
-    expect((await world.row(1)).next_attempt_at).toBe(T0 + 1);
+    expect((await world.row(1)).next_attempt_at).toBe(T0);
   });
 
   test.each(["delay", "backoff"])("the wait for a %s does not become lag", async (wait) => {
@@ -60,7 +60,7 @@ forEachEngine((open) => {
     const claim = only(await world.claim({ kinds }));
     await world.advanceClock(1);
     await world.settle(claim, RELEASED);
-    expect((await world.row(2)).next_attempt_at).toBe(world.now);
+    expect((await world.row(2)).next_attempt_at).toBe(T0 + 60);
   });
 
   test("a snooze and a missing command still go to the back", async () => {

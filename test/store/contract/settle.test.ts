@@ -41,7 +41,8 @@ forEachEngine((open, engine) => {
     expect(await world.row(1)).toMatchObject({
       ...moved,
       attempt,
-      next_attempt_at: move.nextAttemptAt,
+      // A released message gets its old due time back.
+      next_attempt_at: outcome.kind === "released" ? T0 : move.nextAttemptAt,
       last_error: move.lastError,
       lock_token: null,
       holder: null,

@@ -114,14 +114,14 @@ describe.each([...ENGINES])("%s", (engine) => {
   });
 
   test.each([
-    ["the recipe keeps", "refund: true", { status: "pending", attempt: 0 }],
-    ["without refund, a deploy uses up", "refund: false", { status: "dead_letter", attempt: 1 }],
+    ["the recipe keeps", "{ grace }", { status: "pending", attempt: 0 }],
+    ["without refund, a deploy uses up", "{ grace, refund: false }", { status: "dead_letter", attempt: 1 }],
   ])("%s the last attempt", async (_, option, expected) => {
     await using app = await application(engine);
     const outbox = app.outbox(KINDS);
     using project = shop({
       "kinds.js": kindsModule(app),
-      "deploy.js": fromPage("docs/workers.md", "deploy").replace("refund: true", option),
+      "deploy.js": fromPage("docs/workers.md", "deploy").replace("{ grace }", option),
       "main.js": `import { setTimeout } from "node:timers/promises";
         import { workUntilSigterm } from "./deploy.js";
         import { pool } from "./kinds.js";

@@ -12,7 +12,7 @@ import {
 import { hostClock } from "../../src/platform/host.ts";
 import { claimThis } from "../../src/store/sqlite/claim.ts";
 import { until } from "../fixtures/library.ts";
-import { latch } from "../fixtures/output.ts";
+import { latch, output } from "../fixtures/output.ts";
 import { claimOptions, row, scratch } from "../support/basics.ts";
 import { rareTest } from "../support/matrix.ts";
 

@@ -8,7 +8,7 @@ setDefaultTimeout(60_000);
 
 const REFUNDED = /^.*message 1 \(k to d\) attempt 1 of 1 was interrupted and is not counted$/gm;
 const ENQUEUE = "enqueue --kind k --to d --max-attempts 1";
-const HANGS = { notify_template: sh('echo >> "$HOME/log"; sleep 60'), timeout: "50s" };
+const HANGS = { notify_template: sh('echo started >> "$HOME/log"; sleep 60'), timeout: "50s" };
 
 function shuttingDownAtOnce(dispatch: object): Workstation {
   return new Workstation().settings({ dispatch, run: { shutdown_grace: "0" } });

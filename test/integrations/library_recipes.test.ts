@@ -115,7 +115,11 @@ describe.each([...ENGINES])("%s", (engine) => {
 
   test.each([
     ["the recipe keeps", "{ grace }", { status: "pending", attempt: 0 }],
-    ["without refund, a deploy uses up", "{ grace, refund: false }", { status: "dead_letter", attempt: 1 }],
+    [
+      "without refund, a deploy uses up",
+      "{ grace, refund: false }",
+      { status: "dead_letter", attempt: 1 },
+    ],
   ])("%s the last attempt", async (_, option, expected) => {
     await using app = await application(engine);
     const outbox = app.outbox(KINDS);

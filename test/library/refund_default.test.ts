@@ -36,7 +36,7 @@ function longThenShort(long: number, short: number, destinations = 1) {
   return Array.from({ length: long + short }, (_, n) => ({
     kind: "job",
     body: { isShort: n >= long },
-    deliver_to: `d${n % destinations}`,
+    deliver_to: `d${100 + (n % destinations)}`,
   }));
 }
 
@@ -131,6 +131,7 @@ describe.each(ENGINES)("%s", (engine) => {
       ["8 long jobs, with prefetch", longThenShort(8, 12), { prefetch: 24 }],
       ["16 long jobs, with prefetch", longThenShort(16, 12), { prefetch: 24 }],
       ["16 long jobs, with prefetch and destinations", longThenShort(16, 12, 28), { prefetch: 24 }],
+      ["8 long jobs, with prefetch and destinations", longThenShort(8, 12, 20), { prefetch: 24 }],
     ]),
   )("12 short jobs start through ten deploys behind %s", async (name, messages, work) => {
     await using app = await application(engine);

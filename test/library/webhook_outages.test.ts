@@ -266,7 +266,8 @@ describe.each([...ENGINES])("%s", (engine) => {
 
   test.each([
     [true, 0],
-    [undefined, 1],
+    [undefined, 0],
+    [false, 1],
   ])("a request that a stop with refund: %j aborts uses %d attempts", async (refund, attempt) => {
     await using app = await shop(() => "hang", { event: { timeout: "1h" } });
     await app.add("event", 1, "acme");

@@ -14,6 +14,8 @@ export interface DestinationStart {
   readonly at: number;
   /** The start before this one at its destination. */
   readonly previous?: number | undefined;
+  /** Whether the search that made this claim went by name. */
+  readonly isByName?: boolean;
 }
 
 /** One pass of the search through all names. */
@@ -99,7 +101,8 @@ export class Rotation {
   noteStart(seq: number, to_key: string, now: number): DestinationStart {
     // The starts of one claim have the same time, but must keep their order.
     this.latest = Math.max(now, this.latest) + 1e-6;
-    const start = { seq, to_key, at: this.latest, previous: this.starts.get(to_key) };
+    const previous = this.starts.get(to_key);
+    const start = { seq, to_key, at: this.latest, previous, isByName: this.position !== "" };
     remember(this.starts, to_key, start.at);
     this.givenBack.delete(to_key);
     if (this.round !== null) this.round.startsUntilSkip -= 1;
@@ -121,8 +124,10 @@ export class Rotation {
       remember(this.givenBack, to_key, start);
     }
 
+    // While a prefetch holds their messages, many destinations can look like few.
+    const goesByName = this.position !== "" || start.isByName === true;
     const { rewound } = this;
-    if (this.position === "" || (rewound && rewound.to.at <= at && at <= rewound.from)) return;
+    if (!goesByName || (rewound && rewound.to.at <= at && at <= rewound.from)) return;
     this.rewound = { to: start, from: this.latest };
     this.position = justBefore(to_key);
   }

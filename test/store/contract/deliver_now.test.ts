@@ -50,7 +50,7 @@ forEachEngine((open) => {
   test("raises a default limit to that of the route", async () => {
     await using world = await open();
     const attemptLimits = { "": { maxAttempts: 149, retryLimit: "time" } };
-    const { claim } = await deliverNow(world, {}, { attemptLimits });
+    const { claim } = await deliverNow(world, {}, { ...STRICT, attemptLimits });
     expect(claim).toMatchObject({ max_attempts: 149, reason_summary: "attempt 1 of 149" });
   });
 

@@ -9,4 +9,6 @@ export const RAISED = {
   sequenceBehind: "because its seq",
   bodyLimit: "max_body_bytes",
   otherRole: "another role enqueued",
+  otherTenant: "dispatch: another tenant uses this dedup_key",
+  otherWork: "dispatch: another kind or destination uses this dedup_key",
 } as const;

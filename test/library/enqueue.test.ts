@@ -7,7 +7,7 @@ import { output } from "../fixtures/output.ts";
 import { rareTest } from "../support/matrix.ts";
 
 describe.each([...ENGINES])("%s", (engine) => {
-  test("a dedup key that meets another kind keeps the first message, and warns each time", async () => {
+  test("a repeat with another ordering key keeps the first message, and warns each time", async () => {
     await using app = await application(engine);
     using seen = output();
     const outbox = app.outbox();
@@ -15,17 +15,16 @@ describe.each([...ENGINES])("%s", (engine) => {
     const { id } = await outbox.enqueue(app.db, "email", { n: 1 }, { dedup_key });
     await outbox.enqueue(app.db, "email", { n: 2 }, { dedup_key, delay: "1m" });
     expect(seen.warnings).toEqual([]);
+
+    const ordered = { dedup_key, ordering_key: "o" };
     for (const _ of [1, 2])
-      expect(await outbox.enqueue(app.db, "invoice", {}, { dedup_key })).toMatchObject({ id });
+      expect(await outbox.enqueue(app.db, "email", {}, ordered)).toMatchObject({ id });
     const warning = expect.stringMatching(
-      RegExp(`"order-7" is already used by ${id} .*kind.*invoice`),
+      RegExp(`"order-7" is already used by ${id} .*different ordering_key.*was not enqueued$`),
     );
     expect(seen.warnings).toEqual([warning, warning]);
 
-    await outbox.enqueue(app.db, "email", {}, { dedup_key, ordering_key: "o" });
-    expect(seen.warnings.pop()).toMatch(/different ordering_key.*was not enqueued$/);
-
-    const batch = Array.from({ length: 13 }, () => ({ kind: "invoice", body: {}, dedup_key }));
+    const batch = Array.from({ length: 13 }, () => ({ kind: "email", body: {}, ...ordered }));
     await outbox.enqueueMany(app.db, batch);
     expect(seen.warnings.slice(11)).toEqual([warning, expect.stringContaining("3 more messages")]);
   });

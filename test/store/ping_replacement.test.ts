@@ -22,7 +22,7 @@ function clientOf(world: World): Enter {
     const query = async (sql: string, values: (string | null)[]) => ({
       rows: db.query<object, (string | null)[]>(sql).all(...values),
     });
-    return (requests) => enqueueThroughView(query, requests);
+    return (requests) => enqueueThroughView(query, requests, []);
   }
   const prepare = (each: CheckedRequest) => prepareRequest(each, world.deps.entropy);
   return (requests) =>

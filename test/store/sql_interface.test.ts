@@ -113,7 +113,7 @@ describe("a message that is enqueued through the SQL interface", () => {
             random: () => 0.5,
           });
           // SQL has no `retry_for`, so its `max_attempts` may stand for a count or for a time.
-          expect(seen).toEqual({ ...row(library, 1), retry_limit: null, limit_is_default: null });
+          expect(seen).toEqual({ ...row(library, 1), retry_limit: null });
           expect(breaches(viaSql, seen.created_at)).toEqual([]);
         } finally {
           for (const db of [viaSql, library]) db.run("ROLLBACK");

@@ -106,8 +106,7 @@ function requestOf(
     dedup_key: [0, RUNNER_KEY].includes(original.dedup_released) ? row.dedup_key : null,
     ordering_key: row.ordering_key,
     ack_required: row.ack_required === 0 ? null : true,
-    max_attempts: row.max_attempts,
-    retry_limit: original.retry_limit === "count" ? null : (original.retry_limit ?? "unknown"),
+    ...limitOf(row, original),
     not_before: isScheduled ? ifAhead(row.next_attempt_at) : null,
     expires_at: ifAhead(row.expires_at),
     session_id: row.session_id,
@@ -119,6 +118,15 @@ function requestOf(
     correlation_id: row.correlation_id,
     traceparent: original.traceparent,
   };
+}
+
+/** A limit that nobody chose is left out, so that the import does not turn it into a choice. */
+function limitOf(
+  { max_attempts }: Listing["row"],
+  { retry_limit, limit_is_default }: OriginalRequestFields,
+): Pick<EnqueueRequest, "max_attempts" | "retry_limit"> {
+  if (limit_is_default === 1) return {};
+  return { max_attempts, retry_limit: retry_limit === "count" ? null : (retry_limit ?? "unknown") };
 }
 
 /** The role has no column. It precedes the body in the envelope, so the first match is right. */

@@ -151,6 +151,7 @@ export interface OriginalRequestFields {
   readonly payload: string;
   readonly traceparent: string | null;
   readonly retry_limit: "count" | "time" | null;
+  readonly limit_is_default: 1 | null;
   /** Positive if a newer message has taken its dedup key. */
   readonly dedup_released: number;
 }

@@ -3,12 +3,29 @@
 CREATE FUNCTION outbox.reserve_kinds(kinds jsonb) RETURNS void LANGUAGE plpgsql
 SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
+  IF kinds = '[]' THEN RETURN; END IF;
   -- A role that may only enqueue must not be able to stop the delivery of a kind.
   IF NOT has_table_privilege('outbox.dispatch_handler_kinds', 'INSERT') THEN RETURN; END IF;
   INSERT INTO outbox.dispatch_handler_kinds (kind)
   SELECT DISTINCT k FROM jsonb_array_elements_text(kinds) k
   WHERE outbox.name_problem(k, 255) IS NULL
-    AND NOT EXISTS (SELECT FROM outbox.dispatch_handler_kinds h WHERE h.kind = k COLLATE "C");
+    AND NOT EXISTS (
+      SELECT FROM outbox.dispatch_handler_kinds h WHERE h.kind = k COLLATE "C" AND NOT is_assumed);
+END $$;
+
+-- Reserves a kind that nobody has declared, unless a runner routes it by name. The caller needs the
+-- same privilege as for `reserve_kinds`.
+CREATE FUNCTION outbox.assume_handler(of_kind text) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+  IF EXISTS (SELECT FROM outbox.dispatch_handler_kinds WHERE kind = of_kind COLLATE "C") THEN
+    RETURN;
+  END IF;
+  IF has_table_privilege(outbox.caller(), 'outbox.dispatch_handler_kinds'::regclass, 'INSERT')
+    AND NOT EXISTS (SELECT FROM outbox.dispatch_routes WHERE kind = of_kind COLLATE "C")
+    AND outbox.name_problem(of_kind, 255) IS NULL
+  THEN
+    INSERT INTO outbox.dispatch_handler_kinds (kind, is_assumed) VALUES (of_kind, true);
+  END IF;
 END $$;
 
 -- The leases without the kinds that belong to handlers, unless the caller runs handlers. A kind may

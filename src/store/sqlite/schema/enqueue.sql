@@ -64,7 +64,8 @@ CREATE TRIGGER main.dispatch_enqueue_names INSTEAD OF INSERT ON dispatch_enqueue
 END;
 
 -- Checks the request. A body is parsed for its depth only if it has enough brackets to be too deep.
--- Too many roles are cut at the last comma that fits. A duplicate is skipped without an error.
+-- Too many roles are cut at the last comma that fits. A duplicate is skipped without an error,
+-- unless another tenant has its key (src/core/key_conflict.ts).
 CREATE TRIGGER main.dispatch_enqueue_enters INSTEAD OF INSERT ON dispatch_enqueue
 BEGIN
   SELECT CASE
@@ -262,6 +263,10 @@ BEGIN
       <> length(
         replace(replace(replace(replace(text, '\udc', ''), '\udd', ''), '\ude', ''), '\udf', ''));
 
+  SELECT RAISE(ABORT, 'dispatch: another tenant uses this dedup_key; put the tenant ID in the key')
+  FROM dispatch_outbox
+  WHERE dedup_key = NEW.dedup_key AND dedup_released = 0 AND tenant_id <> NEW.tenant_id;
+
   INSERT INTO dispatch_entry (
     id, signal_id, ack_token, ms, kind, deliver_to, body, dedup_key, max_attempts, expires_at,
     not_before, ordering_key, session_id, schedule_run_id, emitter_role, tenant_id, user_id,
@@ -287,7 +292,7 @@ BEGIN
     NEW.deliver_to,
     coalesce(nullif(trim(NEW.body, ' ' || char(9, 10, 13)), 'null'), '{}'),
     NEW.dedup_key,
-    coalesce(CAST(NEW.max_attempts AS INTEGER), 8),
+    CAST(NEW.max_attempts AS INTEGER),
     NEW.expires_at,
     NEW.not_before,
     NEW.ordering_key,
@@ -315,7 +320,7 @@ END;
 CREATE TRIGGER main.dispatch_entry_enters INSTEAD OF INSERT ON dispatch_entry BEGIN
   INSERT INTO dispatch_outbox (id, kind, deliver_to, payload, dedup_key, ordering_key, max_attempts, next_attempt_at, ack_required, ack_token,
     session_id, schedule_run_id, tenant_id, user_id, user_roles, correlation_id, created_at, expires_at, updated_at, reason_code,
-    reason_summary, source, actor)
+    reason_summary, source, actor, limit_is_default)
   VALUES (NEW.id, NEW.kind, NEW.deliver_to,
     -- ADR-0059 D1. `|| ''` makes a text of what json_quote would else take for JSON: the result of another JSON function.
     '{"id":"' || NEW.signal_id || '","created_at":' || rtrim(rtrim(printf('%d.%03d', NEW.ms / 1000, NEW.ms % 1000), '0'), '.')
@@ -323,11 +328,11 @@ CREATE TRIGGER main.dispatch_entry_enters INSTEAD OF INSERT ON dispatch_entry BE
       || ',"schema_version":1,"dispatch_id":"' || NEW.id || '","kind":' || json_quote(NEW.kind || '')
       || ',"deliver_to":' || json_quote(NEW.deliver_to || '') || ',"attempt":0,"ack_token":' || json_quote(NEW.ack_token)
       || ',"body":' || NEW.body || '}',
-    NEW.dedup_key, NEW.ordering_key, NEW.max_attempts,
+    NEW.dedup_key, NEW.ordering_key, coalesce(NEW.max_attempts, 8),
     min(max(coalesce(NEW.not_before, 0), NEW.ms / 1000.0), coalesce(NEW.expires_at, 1e15)),
     NEW.ack_token IS NOT NULL, NEW.ack_token, NEW.session_id, NEW.schedule_run_id, NEW.tenant_id, NEW.user_id, NEW.user_roles,
     NEW.correlation_id, NEW.ms / 1000.0, NEW.expires_at, NEW.ms / 1000.0, 'dispatch.pending.enqueued', 'enqueued kind=' || NEW.kind, 'system',
-    'enqueue_dispatch');
+    'enqueue_dispatch', CASE WHEN NEW.max_attempts IS NULL THEN 1 END);
   -- OR IGNORE passes over what a CHECK refuses: nothing is accepted without its row.
   SELECT RAISE(ABORT, 'dispatch: the row was not written') WHERE NOT EXISTS (SELECT 1 FROM dispatch_outbox WHERE id = NEW.id);
 END;

@@ -52,4 +52,4 @@ CREATE VIEW main.dispatch_utf8 AS SELECT NULL AS field, NULL AS value WHERE 0;
 CREATE VIEW main.dispatch_blank AS SELECT NULL AS field, NULL AS value WHERE 0;
 CREATE VIEW main.dispatch_replace AS SELECT NULL AS seq, NULL AS replaced_by, NULL AS at WHERE 0;
 -- Takes a request of the library, from an asynchronous client. The public views cannot gain a column.
-CREATE VIEW main.dispatch_request AS SELECT *, NULL AS retry_limit, NULL AS limit_is_default FROM dispatch_enqueue_dedup WHERE 0;
+CREATE VIEW main.dispatch_request AS SELECT *, NULL AS retry_limit, NULL AS limit_is_default, NULL AS must_share, NULL AS reserves FROM dispatch_enqueue_dedup WHERE 0;

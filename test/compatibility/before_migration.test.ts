@@ -181,6 +181,24 @@ test("the library stores in the caller's transaction, with no privilege on a tab
   expect(await old.statuses()).toEqual(["expired", "pending", "pending"]);
 });
 
+rareTest(
+  "a conflicting dedup key is a duplicate until the migration, and is refused after it",
+  async () => {
+    await using old = await unmigrated();
+    using seen = output();
+    const pool = old.poolOf(old.roles.run);
+    const outbox = new OutboxClient(pool);
+    const enqueue = (kind: string) =>
+      outbox.enqueue(pool, kind, {}, { dedup_key: "a", tenant_id: "t" });
+    await enqueue("mail");
+    expect(await enqueue("invoice")).toMatchObject({ outcome: "duplicate" });
+    expect(seen.warnings).toEqual([expect.stringContaining("different kind")]);
+
+    await old.host.runLine("migrate");
+    expect(await enqueue("invoice").catch(String)).toContain("another kind");
+  },
+);
+
 test("the library's other calls name install(), and a waiting worker starts after it", async () => {
   await using old = await unmigrated();
   using _ = output();

@@ -5,6 +5,7 @@ import { type EnqueueOptions, OutboxError } from "../../src/index.ts";
 import { application, errorOf, until } from "../fixtures/library.ts";
 import { output } from "../fixtures/output.ts";
 import { matrix, rareTest } from "../support/matrix.ts";
+import { sh, Workstation } from "../support/workstation.ts";
 
 setDefaultTimeout(60_000);
 
@@ -233,6 +234,35 @@ describe.each(["sqlite", "postgres"] as const)("the command line on %s", (engine
     expect(await errorOf(() => enqueueInCli(app, ...many, GLOBEX))).toContain("exit 65");
     expect(await stored(app)).toEqual(["acme pending"]);
   });
+
+  rareTest("a move leaves a message in its source if another tenant has its key", async () => {
+    await using app = await application(engine);
+    const config = app.write("o.yaml", "{ database: $OUTBOX_DB, sources: { other: other.db } }");
+    const run = (line: string) => app.cli(...line.split(" "), "--config", config);
+    await enqueueInCli(app, ACME);
+    await run("enqueue --source other --kind k --to d --dedup-key order:7 --tenant-id globex");
+
+    await run("move --all --source other --into default");
+    await run("move --all --into other");
+    expect(await stored(app)).toEqual(["acme pending"]);
+    expect((await run("ls --json --source other --status pending")).stdout).toContain("globex");
+  });
+});
+
+rareTest("the keys of exec are exempt", async () => {
+  using home = new Workstation().settings({ dispatch: { notify_template: sh("exit 1") } });
+  for (const tenant of ["acme", "globex"]) {
+    const env = { OUTBOX_TENANT_ID: tenant };
+    await home.runUnchecked(
+      ["exec", "--name", "a", "--overdue", "1h", "--", "sh", "-c", `test ${tenant} = acme`],
+      { env },
+    );
+  }
+  const alerts = await home.json(["ls", "--search", "overdue_s"]);
+  expect(alerts.map(({ tenant_id, status }) => `${tenant_id} ${status}`).toSorted()).toEqual([
+    "acme expired",
+    "globex pending",
+  ]);
 });
 
 rareTest.each([

@@ -1,4 +1,5 @@
 import type { Answer } from "./dispatch.js";
+import type { SharedField } from "./key_conflict.js";
 import { type MessageOrigin } from "./origin.js";
 export interface EnqueueRequest {
     readonly kind: string;
@@ -7,10 +8,11 @@ export interface EnqueueRequest {
     readonly body?: object | null | undefined;
     readonly dedup_key?: string | null | undefined;
     /**
-     * What happens when another message holds the dedup key. `keep` (the default) returns that
-     * message. `keep_while_unfinished` returns it only while it is pending or running, and otherwise
+     * What happens when another message holds the dedup key. By default, the call returns that
+     * message, and throws if it has another kind or destination. `keep` returns it even then.
+     * `keep_while_unfinished` applies the default only while it is pending or running, and otherwise
      * enqueues this one. `replace` enqueues this one and withdraws the older one if it is still
-     * waiting.
+     * waiting. A call that would return or withdraw another tenant's message always throws.
      */
     readonly on_duplicate?: "keep" | "keep_while_unfinished" | "replace" | null | undefined;
     /** A message that was enqueued at least this many seconds ago no longer counts as a duplicate. */
@@ -57,6 +59,10 @@ export interface CheckedRequest extends MessageOrigin {
      */
     readonly replaces?: "key" | "seat" | "finished" | undefined;
     readonly dedup_window_seconds?: number | undefined;
+    /** Set for a dedup key that a user chose: the fields in which its messages may not differ. */
+    readonly must_share?: readonly SharedField[] | undefined;
+    /** Whether to reserve its kind for a handler, unless a runner routes that kind by name. */
+    readonly assumes_handler?: true | undefined;
     readonly ordering_key: string | null;
     readonly ack_required: boolean;
     readonly max_attempts: number;

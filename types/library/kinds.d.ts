@@ -1,4 +1,3 @@
-/** The kinds that an application declares, and the validation of their bodies. */
 import { type Backoff } from "../core/backoff.js";
 import type { EnqueueRequest } from "../core/request.js";
 import type { BodySchema, KindOptions, Kinds } from "./api.js";
@@ -12,6 +11,11 @@ export declare function checkKinds(kinds: Kinds): void;
 export declare function checkKindName(name: unknown): void;
 /** @param kinds undefined accepts any kind */
 export declare function kindOf(kinds: Kinds | undefined, name: string): KindOptions;
+/**
+ * Whether a message is meant for a handler although its client declares no kinds. A program that
+ * names a destination may be a producer for `outbox run`.
+ */
+export declare function assumesHandler(kinds: Kinds | undefined, kind: string, deliverTo: string | null | undefined): true | undefined;
 /** Returns the `max_attempts` of a kind's new messages, if the kind sets any. */
 export declare function attemptsOf(name: string, kind: KindOptions): number | undefined;
 /** Returns the fields that give a new message the limit of its kind. */

@@ -1,4 +1,5 @@
 /** Turns stored messages back into the lines of a batch. */
+import { DEFAULT_MAX_ATTEMPTS } from "../../core/backoff.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
 import { rawBody } from "../../core/envelope.ts";
 import { PENDING_FILTERS } from "../../core/filters.ts";
@@ -120,12 +121,12 @@ function requestOf(
   };
 }
 
-/** A limit that nobody chose is left out, so that the import does not turn it into a choice. */
+/** A default limit that no route has raised is left out, so that an import gets the default too. */
 function limitOf(
-  { max_attempts }: Listing["row"],
+  { max_attempts }: Pick<Dispatch, "max_attempts">,
   { retry_limit, limit_is_default }: OriginalRequestFields,
 ): Pick<EnqueueRequest, "max_attempts" | "retry_limit"> {
-  if (limit_is_default === 1) return {};
+  if (limit_is_default === 1 && max_attempts === DEFAULT_MAX_ATTEMPTS) return {};
   return { max_attempts, retry_limit: retry_limit === "count" ? null : (retry_limit ?? "unknown") };
 }
 

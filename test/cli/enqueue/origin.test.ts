@@ -83,11 +83,11 @@ test("a duplicate reports that its origin differs, without a warning", async () 
   using place = new Workstation();
   await place.run([...TO, "--dedup-key", "x", ...FLAGS], { stdout: ID });
   const [answer] = await place.json(
-    [...TO, "--dedup-key", "x", "--tenant-id", "other"],
+    [...TO, "--dedup-key", "x", "--user-id", "other"],
     {},
     { env: { OUTBOX_USER_ROLES: "reader" } },
   );
-  expect(answer).toMatchObject({ outcome: "duplicate", differs: ["tenant_id", "user_roles"] });
+  expect(answer).toMatchObject({ outcome: "duplicate", differs: ["user_id", "user_roles"] });
 });
 
 rareTest(

@@ -32,7 +32,7 @@ export const FAULTS: readonly Fault[] = [
   },
   {
     name: "keep_while_unfinished leaves an expired holder to the runners",
-    text: "IF held.is_expired THEN",
+    text: "IF held.is_expired AND NOT held.is_foreign THEN",
     becomes: "IF false THEN",
     foundBy: ["store/contract/while_unfinished.test.ts", "once it is past its expiry"],
   },

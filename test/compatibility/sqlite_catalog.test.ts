@@ -152,7 +152,8 @@ describe("an application's own objects", () => {
     db.run(`${THEIRS}; CREATE TRIGGER mine INSTEAD OF INSERT ON dispatch_enqueue
       BEGIN INSERT INTO seen VALUES (-1); END`);
     db.run(`${installSql("sqlite", { from: 12 })} ${ENQUEUE}`);
-    expect(db.query("SELECT history FROM seen").values()).toEqual([[-1], [0]]);
+    // The script has replaced outbox's trigger of that view, which therefore fires first.
+    expect(db.query("SELECT history FROM seen").values()).toEqual([[0], [-1]]);
   });
 
   test("are not replaced by a script that needs their name", () => {

@@ -98,6 +98,11 @@ const anyMessage = fc
     ...key,
     not_before,
     expires_at: (expires_at ?? 0) > (not_before ?? 0) ? expires_at : undefined,
+    // A key that conflicts would refuse a whole batch, but only one of the single calls.
+    ...(key && { on_duplicate: key.on_duplicate ?? "keep", tenant_id: fields.tenant_id && "t" }),
+    ...(key?.on_duplicate === "keep_while_unfinished" && {
+      dedup_key: `${key.dedup_key} ${fields.kind} ${fields.deliver_to}`,
+    }),
   }));
 type Message = typeof anyMessage extends fc.Arbitrary<infer T> ? T : never;
 

@@ -490,7 +490,9 @@ forEachEngine((open) => {
     }));
     await world.store.setRoutes({ put, remove: [], changesFallbacks: false });
     const stored = (await world.store.routes())?.toSorted((a, b) => a.kind.localeCompare(b.kind));
-    expect(stored).toEqual(put.map((route) => ({ ...route, isApplied: true, isReserved: false })));
+    expect(stored).toEqual(
+      put.map((route) => ({ ...route, isApplied: true, isReserved: false, isAssumed: false })),
+    );
   });
 
   test("a changed time applies to the messages that are waiting", async () => {

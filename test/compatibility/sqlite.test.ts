@@ -48,7 +48,12 @@ const CALLS: readonly (readonly [string, Call, unknown])[] = [
   ["list", async (outbox) => new Set((await outbox.list()).map(({ status }) => status)).size, 6],
   ["list by tenant", (outbox) => outbox.list({ tenant_id: "unknown" }), []],
   ["stats", async (outbox) => (await outbox.stats()).depth, 6],
-  ["enqueue", async (outbox, db) => outbox.enqueue(db, "k", {}, { dedup_key: "once" }).seq, 1],
+  [
+    "enqueue",
+    async (outbox, db) =>
+      outbox.enqueue(db, "k", {}, { dedup_key: "once", on_duplicate: "keep" }).seq,
+    1,
+  ],
   ["revive", async (outbox, db) => outbox.revive(db, ["s"], { reset_epoch: 4e9 })[0]?.seq, 12],
   ["ack", async (outbox) => outbox.ack(3, (await outbox.get(3))?.ack_token ?? ""), "acked"],
   ["retry", async (outbox) => (await outbox.retry({ status: "dead_letter" })).changed, 1],

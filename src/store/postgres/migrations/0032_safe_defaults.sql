@@ -1,3 +1,4 @@
+ALTER TABLE outbox.dispatch_handler_kinds ADD is_assumed boolean NOT NULL DEFAULT false;
 ALTER TABLE outbox.dispatch_outbox ADD refunds integer, ADD was_due_at float8;
 ALTER TYPE outbox.claim_terms ADD ATTRIBUTE attempt_limits jsonb;
 ALTER TYPE outbox.settlement ADD ATTRIBUTE refunds integer;

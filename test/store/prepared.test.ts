@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { DatabaseSync } from "node:sqlite";
 import { checkRequest } from "../../src/core/request.ts";
-import { handleOf } from "../../src/library/handle.ts";
+import { sqliteHandle } from "../../src/library/handle.ts";
 import { hostEntropy } from "../../src/platform/host.ts";
 import {
   type ClaimNextOptions,
@@ -40,7 +40,7 @@ const CLAIMS: Record<string, (db: Handle, seq: number) => unknown> = {
 
 test.each(Object.entries(CLAIMS))("%s compiles nothing on its second call", (_, claim) => {
   using connection = new DatabaseSync(":memory:");
-  const db = handleOf(connection);
+  const db = sqliteHandle(connection)!;
   install(db);
   // SQLite calls the authorizer only while it compiles.
   let calls = 0;

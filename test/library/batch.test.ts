@@ -1,6 +1,7 @@
 /** `enqueueMany` stores what single calls store. test:integrations runs this on Node too. */
 import { expect, jest, setSystemTime, test } from "bun:test";
 import fc from "fast-check";
+import type { Kinds, NewMessage } from "../../src/index.ts";
 import { application, errorOf } from "../fixtures/library.ts";
 
 const AT = 4_000_000_000.123_456_5;
@@ -99,12 +100,15 @@ const anyMessage = fc
     not_before,
     expires_at: (expires_at ?? 0) > (not_before ?? 0) ? expires_at : undefined,
     // A key that conflicts would refuse a whole batch, but only one of the single calls.
-    ...(key && { on_duplicate: key.on_duplicate ?? "keep", tenant_id: fields.tenant_id && "t" }),
+    ...(key && {
+      on_duplicate: key.on_duplicate ?? "keep",
+      tenant_id: fields.tenant_id && "t",
+    }),
     ...(key?.on_duplicate === "keep_while_unfinished" && {
       dedup_key: `${key.dedup_key} ${fields.kind} ${fields.deliver_to}`,
     }),
   }));
-type Message = typeof anyMessage extends fc.Arbitrary<infer T> ? T : never;
+type Message = NewMessage<Kinds, string>;
 
 /** Enqueues the batches ten seconds apart, and returns the answers and the rows of all tables. */
 async function everything(batches: Message[][], inOneCall: boolean): Promise<string[]> {

@@ -259,7 +259,7 @@ rareTest("the keys of exec are exempt", async () => {
     );
   }
   const alerts = await home.json(["ls", "--search", "overdue_s"]);
-  expect(alerts.map(({ tenant_id, status }) => `${tenant_id} ${status}`).toSorted()).toEqual([
+  expect(alerts.map(({ tenant_id, status }) => [tenant_id, status].join(" ")).toSorted()).toEqual([
     "acme expired",
     "globex pending",
   ]);

@@ -87,7 +87,7 @@ test("a message without a dedup key is not compared with each key of the filter"
   const sql = sqlOf(schema.db);
   const explaining = { ...sql, all: (text, values) => sql.all(`EXPLAIN ANALYZE ${text}`, values) };
 
-  const read = await runAsync(groupReader(sql, { dedupKey: ["a", "b"] }, 0));
+  const read = groupReader(sql, { dedupKey: ["a", "b"] }, 0);
   const rows = { from: sql.by(null, MESSAGES), values: {}, position: "seq" };
   const plan = await runAsync(read(explaining, rows));
   expect(JSON.stringify(plan)).toMatch(/Subquery Scan on wanted[^"]*never executed/);

@@ -40,7 +40,7 @@ const CLAIMS: Record<string, (db: Handle, seq: number) => unknown> = {
 
 test.each(Object.entries(CLAIMS))("%s compiles nothing on its second call", (_, claim) => {
   using connection = new DatabaseSync(":memory:");
-  const db = sqliteHandle(connection)!;
+  const db = sqliteHandle(connection) as Handle;
   install(db);
   // SQLite calls the authorizer only while it compiles.
   let calls = 0;

@@ -86,7 +86,7 @@ async function play(world: World, deliverer: Deliverer, story: Story) {
 
   const event = { kind: "event" };
   arrivals.push(...times(story.atFirst, () => event));
-  const running = [deliverer === "cron" ? null : runForever(deps())];
+  const running = deliverer === "cron" ? [] : [runForever(deps())];
   for (let step = 0; step < story.minutes * 4; step += 1) {
     if (story.laterAt.includes(step / 4)) {
       arrivals.push({ ...event, dedup_key: `later ${step}` });

@@ -206,7 +206,7 @@ describe("a signal", () => {
     expect(station.row(1)).toMatchObject({ status: "delivered" });
   });
 
-  test("ends the process group after the grace period, as a failed attempt", async () => {
+  test("ends the process group after the grace period, and refunds the attempt", async () => {
     using station = new Workstation().settings({
       dispatch: { notify_template: sh('echo $$ >> "$HOME/began"; sleep 60') },
       run: { shutdown_grace: "100ms" },
@@ -217,8 +217,8 @@ describe("a signal", () => {
     expect(await child.exited).toBe(0);
     expect(station.row(1)).toMatchObject({
       status: "pending",
-      attempt: 1,
-      reason_code: "dispatch.pending.retry_backoff",
+      attempt: 0,
+      reason_code: "dispatch.pending.released",
     });
     expect(aliveIn(Number(station.lines("began")[0]))).toEqual([]);
   });
@@ -231,7 +231,7 @@ describe("a signal", () => {
     child.kill("SIGINT");
     child.kill("SIGTERM");
     expect([130, 143]).toContain((await child.exited) ?? 0);
-    expect(station.row(1)).toMatchObject({ status: "pending", attempt: 1 });
+    expect(station.row(1)).toMatchObject({ status: "pending", attempt: 0, refunds: 1 });
   });
 });
 

@@ -181,15 +181,16 @@ forEachEngine((open) => {
     // The runners of a server may be on machines that were awake.
     const code = isConnectionUrl(world.path) ? 1 : 0;
     await world.enqueue(LATER);
-    for (let run = 0; run < 3; run++) await desk.tick(60);
+    await desk.cron(60, 60, 60);
     await world.advanceClock(28_800);
     desk.awakeS = 30;
     await desk.everywhere(code);
     desk.awakeS = 1e6;
     desk.sleptS = 20_000;
     await desk.status(1);
-    desk.sleptS = 50_000;
-    expect(await desk.everywhere(code)).toContain(code === 0 ? "asleep" : "stopped");
+    // The last run has reported this machine's boot, so its sleep counts on a server too.
+    desk.sleptS = 28_800;
+    expect(await desk.everywhere(0)).toStartWith("All is well.");
     await world.enqueue({ ...LATER, not_before: T0 + 80_000 });
     await world.advanceClock(121);
     await desk.status(1);

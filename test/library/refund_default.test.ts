@@ -34,7 +34,7 @@ function cutOff(options = {}) {
 
 function longThenShort(long: number, short: number, destinations = 1) {
   return Array.from({ length: long + short }, (_, n) => ({
-    kind: "job",
+    kind: "job" as const,
     body: { isShort: n >= long },
     deliver_to: `d${100 + (n % destinations)}`,
   }));
@@ -133,18 +133,15 @@ describe.each(ENGINES)("%s", (engine) => {
       ["16 long jobs, with prefetch and destinations", longThenShort(16, 12, 28), { prefetch: 24 }],
       ["8 long jobs, with prefetch and destinations", longThenShort(8, 12, 20), { prefetch: 24 }],
     ]),
-  )(
-    "12 short jobs start through ten deploys behind %s",
-    async (name, messages: ReturnType<typeof longThenShort>, work) => {
-      await using app = await application(engine);
-      using _ = output();
-      const outbox = app.outbox({ job: {} });
-      await outbox.enqueueMany(app.db, messages);
+  )("12 short jobs start through ten deploys behind %s", async (name, messages, work) => {
+    await using app = await application(engine);
+    using _ = output();
+    const outbox = app.outbox({ job: {} });
+    await outbox.enqueueMany(app.db, messages);
 
-      for (let n = 0; n < 10; n += 1) await deploy(outbox, 8, { refund: true }, work);
-      expect(await outbox.list({ status: "delivered" })).toHaveLength(12);
-    },
-  );
+    for (let n = 0; n < 10; n += 1) await deploy(outbox, 8, { refund: true }, work);
+    expect(await outbox.list({ status: "delivered" })).toHaveLength(12);
+  });
 
   test.each(
     matrix(1, [

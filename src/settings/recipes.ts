@@ -145,7 +145,8 @@ body:
         version: "1.2"
         body: [{ type: RichTextBlock, inlines: [{ type: TextRun, text: "[{title}] {text}" }] }]
 max_text: 4000
-max_title: 250`,
+max_title: 250
+permanent_statuses: []   # a refusal is a problem of the workflow, not of the message`,
   },
   {
     name: "telegram",
@@ -214,6 +215,7 @@ form:
   title: "{title}"
   message: "[{kind}] {text}"
 max_text: 1024
-max_title: 250`,
+max_title: 250
+permanent_statuses: []   # the status does not say whether the message is at fault`,
   },
 ];

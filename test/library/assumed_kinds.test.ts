@@ -1,7 +1,7 @@
 /** The kinds that a client without `kinds` reserves, and a runner's routes that take them back. */
 import { Database } from "bun:sqlite";
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
-import { application, ENGINES, until } from "../fixtures/library.ts";
+import { application, ENGINES, errorOf, until } from "../fixtures/library.ts";
 import { rareTest } from "../support/matrix.ts";
 
 setDefaultTimeout(60_000);
@@ -53,6 +53,41 @@ describe.each([...ENGINES, "async sqlite"] as const)("%s", (client) => {
       false,
     ]);
     expect(await deliveredBy(app, routes)).toEqual(["own", "plain", "own", "plain"]);
+  });
+
+  rareTest("a runner keeps the kinds that its settings make outbox enqueue", async () => {
+    await using app = await open();
+    const config = app.write(
+      "own.yaml",
+      `defaults: { kind: plain, to: me }
+schedules: { nightly: { every: 1d, kind: timed } }
+dispatch:
+  notify_template: ["true"]
+  routes: { sms: { notify_template: ["false"], fallback: { kind: copy, after: 1h } } }`,
+    );
+    const kinds = ["plain", "timed", "copy"];
+    const messages = [...kinds, "other"].map((kind) => ({ kind, body: {} }));
+    for (let round = 0; round < 2; round += 1) {
+      await app.outbox().enqueueMany(txOf(app), messages);
+      expect(await app.cli("run", "--once", "--config", config)).toMatchObject({ code: 0 });
+    }
+
+    const waiting = await app.outbox().list({ status: "pending" });
+    expect(waiting.map(({ kind }) => kind)).toEqual(["other", "other"]);
+  });
+
+  rareTest("a refused enqueue reserves nothing", async () => {
+    await using app = await open();
+    const outbox = app.outbox();
+    const first = { dedup_key: "k", tenant_id: "a", deliver_to: "ops" };
+    await outbox.enqueue(txOf(app), "addressed", {}, first);
+
+    const other = { dedup_key: "k", tenant_id: "b" };
+    const refused = { kind: "addressed", body: {}, ...other };
+    const fresh = { kind: "addressed", body: {} };
+    for (const messages of [[refused], [fresh, refused], [fresh, fresh, refused]])
+      expect(await errorOf(() => outbox.enqueueMany(txOf(app), messages))).toContain("tenant");
+    expect(await deliveredBy(app)).toEqual(["addressed"]);
   });
 
   rareTest("a route does not take a kind that is declared or handled afterwards", async () => {

@@ -26,6 +26,28 @@ async function shop(engine) {
 }
 
 describe.each([...ENGINES])("%s", (engine) => {
+  rareTest("a filter that hides its values is refused, instead of matching all", async () => {
+    await using app = await shop(engine);
+    class Scope {
+      get tenant_id() {
+        return app.schema ?? "acme";
+      }
+    }
+    const own = { tenant_id: "acme" };
+    for (const [filter, cause] of [
+      [Promise.resolve(own), "is of type Promise"],
+      [new Map(Object.entries(own)), "is of type Map"],
+      [new URLSearchParams(own), "is of type URLSearchParams"],
+      [new Scope(), "is inherited"],
+      [Object.assign(Object.create(own), { kind: "event" }), "is inherited"],
+    ])
+      for (const call of ["list", "count", ...VERBS])
+        expect(await errorOf(() => app.outbox[call](filter))).toContain(cause);
+
+    const bare = Object.assign(Object.create(null), own);
+    expect(seqsOf(await app.outbox.list(bare))).toEqual([4, 1]);
+  });
+
   test("a tenant lists, pages and changes its own messages, and no others", async () => {
     await using app = await shop(engine);
     const { acme } = app;

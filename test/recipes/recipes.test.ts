@@ -267,8 +267,8 @@ describe.concurrent("the receivers can fail a recipe", () => {
   test.each(["Pushover", "PagerDuty", "Email with Resend"] as const)(
     "%s dead-letters for a bad token if 400 is permanent",
     async (name) => {
-      const without = recipeOf(name).replace(/^ *permanent_statuses.*\n/m, "");
-      const recipe = edited(without, /^ {2}http:\n/m, "$&    permanent_statuses: [400]\n");
+      const ending = /(?: *permanent_statuses.*\n)?$/;
+      const recipe = edited(recipeOf(name), ending, "    permanent_statuses: [400]\n");
       using trial = await Trial.of(name, recipe);
       trial.receiver.isRevoked = true;
       expect(await trial.send(HI)).toEqual(["dead_letter"]);

@@ -1,3 +1,4 @@
+/** The kinds that an application declares, and the validation of their bodies. */
 import { type Backoff } from "../core/backoff.js";
 import type { EnqueueRequest } from "../core/request.js";
 import type { BodySchema, KindOptions, Kinds } from "./api.js";

@@ -14,18 +14,22 @@ BEGIN
 END $$;
 
 -- Reserves a kind that nobody has declared, unless a runner routes it by name. The caller needs the
--- same privilege as for `reserve_kinds`.
-CREATE FUNCTION outbox.assume_handler(of_kind text) RETURNS void LANGUAGE plpgsql AS $$
+-- same privilege as for `reserve_kinds`. Returns the ID of the new reservation, if there is one.
+CREATE FUNCTION outbox.assume_handler(of_kind text) RETURNS uuid LANGUAGE plpgsql AS $$
+DECLARE
+  made uuid;
 BEGIN
   IF EXISTS (SELECT FROM outbox.dispatch_handler_kinds WHERE kind = of_kind COLLATE "C") THEN
-    RETURN;
+    RETURN NULL;
   END IF;
   IF has_table_privilege(outbox.caller(), 'outbox.dispatch_handler_kinds'::regclass, 'INSERT')
     AND NOT EXISTS (SELECT FROM outbox.dispatch_routes WHERE kind = of_kind COLLATE "C")
     AND outbox.name_problem(of_kind, 255) IS NULL
   THEN
-    INSERT INTO outbox.dispatch_handler_kinds (kind, is_assumed) VALUES (of_kind, true);
+    INSERT INTO outbox.dispatch_handler_kinds (kind, is_assumed) VALUES (of_kind, true)
+    RETURNING id INTO made;
   END IF;
+  RETURN made;
 END $$;
 
 -- The leases without the kinds that belong to handlers, unless the caller runs handlers. A kind may

@@ -11,11 +11,25 @@
  */
 import type { Dispatch, Outcome } from "./dispatch.ts";
 import { parseOrText } from "./json.ts";
+import { isTimeout } from "./stored_text.ts";
 
 /** How many interrupted attempts in a row are given back (docs/reference/limits.md#delivery). */
 export const MOST_REFUNDS = 3;
 
 type Claim = Partial<Pick<Dispatch, "metadata">>;
+
+const EXIT_AFTER_SIGTERM = 143;
+
+/**
+ * Marks the outcome of a command that a SIGTERM has ended while its runner was stopping. Many
+ * supervisors send that signal to all processes of a service.
+ */
+export function duringStop(outcome: Outcome): Outcome {
+  if (outcome.kind !== "failed" || isTimeout(outcome.error)) return outcome;
+  const { signal, exit } = outcome.report;
+  const wasTerminated = signal === "SIGTERM" || exit === EXIT_AFTER_SIGTERM;
+  return wasTerminated ? { ...outcome, isInterrupted: true } : outcome;
+}
 
 /** Turns the failure of an interrupted attempt into a refund, if the message may have one. */
 export function withRefund(outcome: Outcome, claim: Claim): Outcome {

@@ -179,6 +179,7 @@ test("the library stores in the caller's transaction, with no privilege on a tab
   await outbox().revive(pool, ["seat"], { reset_epoch: 4e9 });
   expect(await outbox().inbox.record(pool, "consumer", "a".repeat(32))).toBe(true);
   expect(await old.statuses()).toEqual(["expired", "pending", "pending"]);
+  expect(await outbox().install().catch(String)).toContain("one is pending from revision 30");
 });
 
 rareTest(

@@ -149,7 +149,7 @@ function headers(text: string): LabelledSecret[] {
  * The separator has the closing quote of the name in JSON, and in the maps of other languages. A
  * name after a slash is that of a file, with which many errors begin.
  */
-const HEADER = /(?<![\w/-])([\w-]{1,100})(\\?["']? ?(?::|=>) {0,30})/g;
+const HEADER = /(?<![\w/-])([\w-]{0,100}\[hidden\]|[\w-]{1,100})(\\?["']? ?(?::|=>) {0,30})/g;
 /** The argument of curl, or a line of its `--verbose`. */
 const BEFORE_CURL_HEADER = /(?:^[<>] |(?:-H ?|--header[ =])["']?)$/;
 /** Where a field of an object begins, as Node prints it. */

@@ -472,6 +472,28 @@ describe("run", () => {
     },
   );
   rareTest.concurrent.each([
+    ["exec sleep 60", true, 0],
+    [`trap "exit 143" TERM; sleep 60 & wait`, true, 0],
+    [`trap "exit 1" TERM; sleep 60 & wait`, true, 1],
+    ["exec sleep 60", false, 1],
+  ])(
+    "refunds `%s` if it dies of a SIGTERM that stops the runner too (%p)",
+    async (script, stopsRunner, attempt) => {
+      const announcing = script.replace(/(exec )?sleep/, 'echo $$$$ >> "$HOME/log"; $&');
+      using place = new Workstation().settings({ dispatch: { notify_template: sh(announcing) } });
+      await place.enqueue({});
+      const runner = place.background(...ONCE);
+      await until(() => place.lines("log").length === 1);
+      if (stopsRunner) {
+        runner.kill("SIGTERM");
+        await untilSignalsHandled(runner.pid);
+      }
+      process.kill(-Number(place.lines("log")[0]), "SIGTERM");
+      await runner.exited;
+      expect(place.row(1)).toMatchObject({ status: "pending", attempt });
+    },
+  );
+  rareTest.concurrent.each([
     ["SIGTERM", 143],
     ["SIGINT", 130],
   ] as const)(

@@ -168,6 +168,13 @@ test("a value is hidden if it is escaped, or if only one of its lines is printed
 test("a value that is also a scheme or a name uncovers no other secret", () => {
   const env = { POSTGRES_PASSWORD: "postgres", DB_PASSWORD: "password" };
   expect(hidden("postgres://postgres:s3/cr3t@db my_password=s3cr3t", env)).not.toContain("cr3t");
+  for (const text of [
+    `{"password":"s3cr3t"}`,
+    `{"new_password": "s3cr3t"}`,
+    "{ user: 'bob', password: 's3cr3t' }",
+    "> X-Password: s3cr3t",
+  ])
+    expect(hidden(text, env)).not.toContain("cr3t");
 });
 
 test.each([

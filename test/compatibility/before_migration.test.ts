@@ -179,7 +179,12 @@ test("the library stores in the caller's transaction, with no privilege on a tab
   await outbox().revive(pool, ["seat"], { reset_epoch: 4e9 });
   expect(await outbox().inbox.record(pool, "consumer", "a".repeat(32))).toBe(true);
   expect(await old.statuses()).toEqual(["expired", "pending", "pending"]);
-  expect(await outbox().install().catch(String)).toContain("one is pending from revision 30");
+});
+
+rareTest("install() of a role that does not own the schema names the migration", async () => {
+  await using old = await unmigrated();
+  const outbox = new OutboxClient(old.poolOf(old.roles.run));
+  expect(await outbox.install().catch(String)).toContain("one is pending from revision 30");
 });
 
 rareTest(

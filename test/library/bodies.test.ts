@@ -101,7 +101,8 @@ rareTest("any other value is stored as JSON.stringify writes it", async () => {
     copy: { toJSON: () => ({ n: 1, toJSON: () => "again" }) },
     empty: [{}, Object.create(null), new (class extends Object {})(), runInNewContext("({})")],
     bytes: [Buffer.from("a"), new Uint8Array(1), new Uint8Array(0)],
-    scalars: [Object("s"), Object(1), new Date(0), new URL("http://a/"), JSON.rawJSON("1.0")],
+    scalars: [Object("s"), Object(1), new Date(0), new URL("http://a/")],
+    raw: JSON.rawJSON?.("1.0"), // Node 20 lacks it
     dropped: [undefined, () => {}, Symbol("s"), Number.NaN],
     twice: [shared, shared],
     then: "a text",

@@ -42,7 +42,7 @@ export function* redacting(
   });
 
   const roots = [...new Set(spellings)].map((secret): Prefix => ({ secret, length: 0 }));
-  const spans = yield* spansOf(roots, text, isPartial);
+  const spans = roots.length === 0 ? [] : yield* spansOf(roots, text, isPartial);
 
   let result = "";
   let from = 0;

@@ -14,6 +14,8 @@ const EMPTY: Prefix = 0;
 
 /** The function returns the longest occurrence that ends at each position. They can overlap. */
 export function occurrenceFinder(strings: readonly string[]): (text: string) => Span[] {
+  if (strings.length === 0) return () => [];
+
   // For each character, the prefixes that it continues, and the results.
   const extensions = new Map<string, Map<Prefix, Prefix>>();
   // For each prefix, the longest other one with which it ends.

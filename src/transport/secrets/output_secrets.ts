@@ -29,14 +29,16 @@ export function withSecretsHidden(
   // Known values go first, because another rule could hide only a part of one.
   const known = knownValues(env, command).flatMap((value) => partsOf(value, cwd));
   const withoutKnownValues = redactor(known);
-  const texts = streams.map((stream) => withoutKnownValues(stream));
+  const texts = streams.map((stream) => stream && withoutKnownValues(stream));
 
-  const labelled = texts.map(labelledSecrets);
+  // This runs for every attempt that prints something, and most of its streams are empty.
+  const labelled = texts.map((text) => (text === "" ? [] : labelledSecrets(text)));
   const values = new Set(labelled.flat().flatMap((secret) => secret.values));
   const parts = [...values].flatMap((value) => partsOf(value, cwd));
   const findRepeats = occurrenceFinder(parts.flatMap(spellingsOf));
 
   return texts.map((text, at) => {
+    if (text === "") return text;
     const spans = [...(labelled[at] ?? []), ...findRepeats(text)];
     return withoutPasswords(withoutSpans(text, spans));
   });

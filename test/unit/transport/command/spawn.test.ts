@@ -266,6 +266,8 @@ test.concurrent(
 describe("memory", () => {
   test("stays bounded while both streams are flooded", async () => {
     await sh("yes | head -c 20000000");
+    // The larger the heap that other tests have left, the later the garbage is collected.
+    Bun.gc(true);
     const before = process.memoryUsage().rss;
     let peak = before;
     const watch = setInterval(() => {

@@ -15,13 +15,11 @@ export const DEFAULT_REVIVAL_TTL_S = 3_600;
 
 export const REVIVAL_KIND = "revival_ping";
 
-/** What `wake` types for a ping without a text. */
-export const DEFAULT_PING_TEXT = "go on";
 /**
- * Safer than `go on`, which an agent may take for the answer to a question that it asked before it
- * reached its limit.
+ * What `wake` types for a ping without a text. An agent would take a plain "go on" for the answer
+ * to a question that it asked before it reached its limit.
  */
-export const RECOMMENDED_WAKE_TEXT =
+export const DEFAULT_PING_TEXT =
   "Automatic message: continue the interrupted work. This does not answer or approve anything.";
 
 /** The value of `run.watch_alerts` that `init` writes, as YAML. */

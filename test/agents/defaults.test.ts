@@ -1,6 +1,6 @@
 /** What outbox makes of each watched agent with its default settings and model, in two versions. */
 import { describe, expect, test } from "bun:test";
-import { RECOMMENDED_WAKE_TEXT as TEXT } from "../../src/core/revival.ts";
+import { DEFAULT_PING_TEXT as TEXT } from "../../src/core/revival.ts";
 import { WITH_DEFAULTS } from "./programs.ts";
 import { Seat } from "./seat.ts";
 

@@ -1,6 +1,6 @@
 /** A night with the real agents, and nothing but the two commands of the guide. */
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
-import { RECOMMENDED_WAKE_TEXT as TEXT } from "../../src/core/revival.ts";
+import { DEFAULT_PING_TEXT as TEXT } from "../../src/core/revival.ts";
 import { night } from "./night.ts";
 import {
   CLAUDE,
@@ -267,12 +267,12 @@ test.each(["claude", "older claude"])(
   },
 );
 
-test.each(["go on", TEXT])(
+test.each(["carry on", TEXT])(
   "Gemini CLI does not get %j for a reply that it would forget",
   async (text) => {
     await using seat = new Seat(WITH_DEFAULTS.gemini);
-    const { tickAfter, untilWaiting, limit, without, alerts } = await night(seat);
-    if (text !== TEXT) without("wake_text");
+    const { tickAfter, untilWaiting, limit, wakeText, alerts } = await night(seat);
+    if (text !== TEXT) wakeText(text);
     seat.api.reply = "Shall I force-push?";
     await seat.say("push my branch", "force-push");
     await limit("No, rebase.", 7_200);

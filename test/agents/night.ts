@@ -67,6 +67,8 @@ export async function night(seat: Seat) {
     alerts: () => read("messages.txt"),
     sentKeys: () => [...(read("keys.txt").match(/(?<=send-keys -t \S+ )\S+|paste-buffer/g) ?? [])],
     agent: async () => JSON.parse(await seat.run("outbox", "status", "--json")).agents[0],
+    wakeText: (text: string) =>
+      seat.write(SETTINGS, read(SETTINGS).replace(/# wake_text:.*/, `wake_text: ${text}`)),
     without: (key: string) => seat.write(SETTINGS, read(SETTINGS).replace(`${key}:`, "#")),
     /** What was typed, according to the last request. Agents put their own context into tags. */
     messages: () =>

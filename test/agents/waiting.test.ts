@@ -1,6 +1,6 @@
 /** The rest of the night: no real agent waits unnoticed, and a finished one is left alone. */
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
-import { RECOMMENDED_WAKE_TEXT as TEXT } from "../../src/core/revival.ts";
+import { DEFAULT_PING_TEXT as TEXT } from "../../src/core/revival.ts";
 import { candidate } from "./mock_api.ts";
 import { night } from "./night.ts";
 import { CLAUDE, CODEX, WITH_DEFAULTS } from "./programs.ts";

@@ -2,7 +2,7 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { Webhook } from "standardwebhooks";
-import { RECOMMENDED_WAKE_TEXT } from "../../src/core/revival.ts";
+import { DEFAULT_PING_TEXT } from "../../src/core/revival.ts";
 import { firstWrong } from "./follow.ts";
 import { blocksOf, stepsOf } from "./markdown.ts";
 import { blockWith, readerOf, textOf } from "./pages.ts";
@@ -109,12 +109,12 @@ test.each([
     expect(runCronJob(reader)).toEqual({ code: 0, text: "" });
   };
   sendPing();
-  expect(read(reader, "~/typed.txt")).toBe("go on\n");
+  expect(read(reader, "~/typed.txt")).toBe(`${DEFAULT_PING_TEXT}\n`);
   reader.sh("rm ~/answered ~/typed.txt"); // the agent reaches its limit
   expect(runCronJob(reader)).toEqual({ code: 0, text: "" });
   expect(reader.sh("outbox status")).toMatchObject({ code: 0 });
   sendPing();
-  expect(read(reader, "~/typed.txt")).toBe(`${RECOMMENDED_WAKE_TEXT}\n`);
+  expect(read(reader, "~/typed.txt")).toBe(`${DEFAULT_PING_TEXT}\n`);
 
   expect(statuses(reader, "--db ~/shop/shop.db")).toEqual(["order_paid delivered"]);
   const [key = ""] = /whsec_\w+/.exec(textOf("README.md")) ?? [];

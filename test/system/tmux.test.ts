@@ -1,6 +1,7 @@
 /** Runs `outbox wake`, through the script of `outbox init --tmux`, against a private tmux server. */
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { blockWith } from "../docs/pages.ts";
+import { DEFAULT_PING_TEXT as TEXT } from "../../src/core/revival.ts";
 import { agent, Desk, pasted, SCRIPT, submitted } from "../fixtures/tmux/desk.ts";
 import { LIMIT_MENU, PERMISSION } from "../fixtures/tmux/screens.ts";
 
@@ -21,7 +22,7 @@ test.each([
   using desk = new Desk();
   await desk.open("seat-1");
   expect(desk.ping(text)).toMatchObject({ status: "delivered" });
-  expect(await desk.typed()).toBe(submitted(text ?? "go on"));
+  expect(await desk.typed()).toBe(submitted(text ?? TEXT));
 });
 
 test("Enter follows the paste after a pause", async () => {
@@ -106,7 +107,7 @@ test("a permission prompt gets no key, status quotes it, and the ping follows th
   desk.run("rm ~/seat-1.dialog");
   await desk.shows("shortcuts");
   expect(desk.attempt()).toBe("");
-  expect(await desk.typed()).toBe(submitted("go on"));
+  expect(await desk.typed()).toBe(submitted(TEXT));
 });
 
 test("an agent that is slow to show the text gets it once, and Enter only afterwards", async () => {
@@ -114,11 +115,11 @@ test("an agent that is slow to show the text gets it once, and Enter only afterw
   desk.write("~/seat-1.frozen", "");
   await desk.open("seat-1");
   for (const _ of [1, 2]) expect(desk.attempt()).toContain("did not appear");
-  expect(desk.read("seat-1")).toBe(pasted("go on"));
+  expect(desk.read("seat-1")).toBe(pasted(TEXT));
   desk.run("rm ~/seat-1.frozen");
-  await desk.shows("go on");
+  await desk.shows("Automatic message");
   expect(desk.attempt()).toBe("");
-  expect(await desk.typed()).toBe(submitted("go on"));
+  expect(await desk.typed()).toBe(submitted(TEXT));
 });
 
 test("a question that opens during the paste gets no Enter", async () => {
@@ -126,11 +127,11 @@ test("a question that opens during the paste gets no Enter", async () => {
   desk.write("~/seat-1.next", PERMISSION);
   await desk.open("seat-1");
   expect(desk.attempt()).toContain("a question is waiting");
-  expect(desk.read("seat-1")).toBe(pasted("go on"));
+  expect(desk.read("seat-1")).toBe(pasted(TEXT));
   desk.run("rm ~/seat-1.dialog");
-  await desk.shows("go on");
+  await desk.shows("Automatic message");
   expect(desk.attempt()).toBe("");
-  expect(await desk.typed()).toBe(submitted("go on"));
+  expect(await desk.typed()).toBe(submitted(TEXT));
 });
 
 test("a draft is not submitted", async () => {
@@ -176,6 +177,6 @@ test("each target reaches its own pane or none, even with synchronize-panes", as
   };
   for (const seat of Object.values(seats).flat()) expect(desk.attempt(seat)).toBe("");
   for (const [name, { length }] of Object.entries(seats))
-    expect(await desk.typed(name)).toBe(submitted("go on").repeat(length));
+    expect(await desk.typed(name)).toBe(submitted(TEXT).repeat(length));
   expect(desk.run("tmux display -p -t %2 '#{pane_synchronized}'")).toBe("1\n");
 });

@@ -1,6 +1,7 @@
 /** After `outbox init --agents`, a ping reaches an agent and no other program. */
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { existsSync } from "node:fs";
+import { DEFAULT_PING_TEXT as TEXT } from "../../src/core/revival.ts";
 import { quoted } from "../../src/core/text.ts";
 import { ROOT } from "../docs/reader.ts";
 import { Desk, SOURCES, submitted } from "../fixtures/tmux/desk.ts";
@@ -63,7 +64,7 @@ describe.each([...SOURCES])("through %s", (source) => {
   ])("%s gets no key", async (command, error) => {
     using desk = await open(command, "ready>");
     expect(desk.attempt()).toContain(error);
-    expect(desk.run("tmux capture-pane -p -t =seat-1:")).not.toContain("go on");
+    expect(desk.run("tmux capture-pane -p -t =seat-1:")).not.toContain("Automatic");
   });
 
   test.each([
@@ -74,20 +75,20 @@ describe.each([...SOURCES])("through %s", (source) => {
   ])("%s is woken", async (command) => {
     using desk = await open(command, "shortcuts");
     expect(desk.attempt()).toBe("");
-    expect(await desk.typed()).toBe(submitted("go on"));
+    expect(await desk.typed()).toBe(submitted(TEXT));
   });
 
   test.each([LONG, "python3 -u -m bot", "timeout --foreground 300 python3 bot.py; :"])(
     "%s is woken by the name that the user gave",
     async (command) => {
       using desk = await open(command, "ready>");
-      expect([desk.attempt(), desk.read("heard")]).toEqual(["", "go on\n"]);
+      expect([desk.attempt(), desk.read("heard")]).toEqual(["", `${TEXT}\n`]);
     },
   );
 
   test("one of the six is recognized by its name, whatever its prompt looks like", async () => {
     using desk = await open("python3 plain/qwen", "ready>");
-    expect([desk.attempt(), desk.read("heard")]).toEqual(["", "go on\n"]);
+    expect([desk.attempt(), desk.read("heard")]).toEqual(["", `${TEXT}\n`]);
   });
 
   test("an agent's box is not enough, until the command in the refusal is run", async () => {
@@ -98,7 +99,7 @@ describe.each([...SOURCES])("through %s", (source) => {
       "",
     ]);
     desk.run(fix);
-    expect([desk.attempt(), await desk.typed()]).toEqual(["", submitted("go on")]);
+    expect([desk.attempt(), await desk.typed()]).toEqual(["", submitted(TEXT)]);
   });
 
   test("a suspended agent is not enough", async () => {
@@ -118,7 +119,7 @@ describe.each([...SOURCES])("through %s", (source) => {
     using desk = await open("sqlite3", "sqlite>");
     await desk.add("new-window -t seat-1:", "exec sh");
     const pane = await desk.add("new-window -t seat-1:", "cd; exec python3 bot.py");
-    expect([desk.attempt(), desk.read("heard")]).toEqual(["", "go on\n"]);
+    expect([desk.attempt(), desk.read("heard")]).toEqual(["", `${TEXT}\n`]);
     desk.run(`tmux kill-pane -t ${pane}`);
     expect(desk.ping()).toMatchObject({
       status: "pending",

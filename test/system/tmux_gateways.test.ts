@@ -1,6 +1,7 @@
 /** `outbox wake` beside programs that pass keys on: the real ssh, Neovim and a container. */
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { existsSync, mkdirSync } from "node:fs";
+import { DEFAULT_PING_TEXT as TEXT } from "../../src/core/revival.ts";
 import { quoted } from "../../src/core/text.ts";
 import { until } from "../support/workstation.ts";
 import { freePort } from "../fixtures/postgres/server.ts";
@@ -55,7 +56,7 @@ describe.each([...SOURCES])("through %s", (source) => {
     expect(desk.attempt()).toMatch(
       new RegExp(`: ${gateway} passes the keys on .*; start the agent without ${gateway}, or run`),
     );
-    expect(screenOf(desk)).not.toContain("go on");
+    expect(screenOf(desk)).not.toContain("Automatic");
   });
 
   test.each([
@@ -69,7 +70,7 @@ describe.each([...SOURCES])("through %s", (source) => {
     await using _ = await startSshd(desk);
     await desk.add("new-session -s seat-1 -x 40", command.replace("CLAUDE", claude(desk)));
     await until(() => existsSync(desk.path("~/connected")));
-    expect([desk.attempt(), await desk.typed()]).toEqual(["", submitted("go on")]);
+    expect([desk.attempt(), await desk.typed()]).toEqual(["", submitted(TEXT)]);
   });
 
   test("an agent in a subshell of an interactive shell is woken", async () => {
@@ -77,7 +78,7 @@ describe.each([...SOURCES])("through %s", (source) => {
     await desk.add("new-session -s seat-1 -x 40", "exec bash --norc");
     desk.run(`tmux send-keys -t =seat-1: ${quoted(`(${claude(desk)}; :)`)} Enter`);
     await desk.shows("shortcuts");
-    expect([desk.attempt(), await desk.typed()]).toEqual(["", submitted("go on")]);
+    expect([desk.attempt(), await desk.typed()]).toEqual(["", submitted(TEXT)]);
   });
 
   test("an agent in Neovim is woken only in terminal mode", async () => {
@@ -90,7 +91,7 @@ describe.each([...SOURCES])("through %s", (source) => {
     desk.run("tmux send-keys -t =seat-1: i");
     await desk.shows("-- TERMINAL --");
     expect(desk.attempt()).toBe("");
-    expect(await desk.typed()).toContain("go on");
+    expect(await desk.typed()).toContain(TEXT);
   });
 
   test("a shell in Neovim gets no key, also beside an agent", async () => {
@@ -99,7 +100,7 @@ describe.each([...SOURCES])("through %s", (source) => {
     await desk.open("seat-1", `PS1='❯ ' nvim --clean ${terminals} +startinsert`);
     for (const text of ["shortcuts", "-- TERMINAL --"]) await desk.shows(text);
     expect(desk.attempt()).toContain("nvim may keep the keys");
-    expect(screenOf(desk)).not.toContain("go on");
+    expect(screenOf(desk)).not.toContain("Automatic");
   });
 });
 
@@ -121,5 +122,5 @@ os.read(pair[0], 1); print('ready', flush=True); time.sleep(300)`;
   await using container = Bun.spawn(["unshare", "--mount", "sh", "-ec", script, shell]);
   expect((await container.stdout.getReader().read()).done).toBe(false);
   expect(desk.run(`${asUser} outbox wake seat-1`)).toBe("");
-  expect(await desk.typed()).toBe(submitted("go on"));
+  expect(await desk.typed()).toBe(submitted(TEXT));
 });

@@ -1,6 +1,6 @@
 /** A ping is typed only where work was interrupted. The panes show screens of the real agents. */
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { RECOMMENDED_WAKE_TEXT } from "../../src/core/revival.ts";
+import { DEFAULT_PING_TEXT } from "../../src/core/revival.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
 import { ReplayDesk } from "../fixtures/tmux/replay_desk.ts";
 import { until } from "../support/workstation.ts";
@@ -27,7 +27,7 @@ test("the spinner that follows Stop does not cancel the ping", async () => {
 
   await desk.show("gemini-reply-read-stopped");
   desk.sendNow();
-  expect(desk.read("work")).toBe(`2${RECOMMENDED_WAKE_TEXT}`);
+  expect(desk.read("work")).toBe(`2${DEFAULT_PING_TEXT}`);
 });
 
 test.each([

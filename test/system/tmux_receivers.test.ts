@@ -1,6 +1,7 @@
 /** `outbox wake` types only for a program that takes the text, whatever else runs in the pane. */
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { existsSync } from "node:fs";
+import { DEFAULT_PING_TEXT as TEXT } from "../../src/core/revival.ts";
 import { quoted } from "../../src/core/text.ts";
 import { until } from "../support/workstation.ts";
 import { agent, Desk, SOURCES, submitted } from "../fixtures/tmux/desk.ts";
@@ -42,7 +43,7 @@ describe.each([...SOURCES])("through %s", (source) => {
     await desk.open("seat-1", command);
     await until(() => screenOf(desk).replace("Listening", "").trim() !== "");
     expect(desk.attempt()).toContain(error);
-    expect(screenOf(desk)).not.toContain("go on");
+    expect(screenOf(desk)).not.toContain("Automatic");
   });
 
   test.each([
@@ -64,7 +65,7 @@ ${CHAT}`),
     using desk = new Desk(source);
     await desk.open("seat-1", `cd; ${command}`);
     expect(desk.attempt()).toBe("");
-    expect(desk.read("heard")).toBe("go on\n");
+    expect(desk.read("heard")).toBe(`${TEXT}\n`);
   });
 
   test.each([
@@ -81,7 +82,7 @@ ${CHAT}`),
     await desk.shows("ready>");
     await until(() => existsSync(desk.path("~/helps")));
     expect(desk.attempt()).toContain("only a shell");
-    expect(screenOf(desk)).not.toContain("go on");
+    expect(screenOf(desk)).not.toContain("Automatic");
   });
 
   test("a server beside a shell gets nothing, and loses against a known agent", async () => {
@@ -92,8 +93,8 @@ ${CHAT}`),
     // Its rules span a pane of this width, like those of Claude Code.
     await desk.add("split-window -h -l 40 -t seat-1:0", agent("seat-1"));
     expect(desk.attempt()).toBe("");
-    expect(await desk.typed()).toBe(submitted("go on"));
-    expect(screenOf(desk, server)).not.toContain("go on");
+    expect(await desk.typed()).toBe(submitted(TEXT));
+    expect(screenOf(desk, server)).not.toContain("Automatic");
   });
 
   test("cat beside a shell is woken", async () => {
@@ -103,7 +104,7 @@ ${CHAT}`),
     // Only /proc tells it from a server, which reads nothing.
     if (source === "ps") expect(desk.attempt()).toContain("if seat-1:1.0 runs one, name that pane");
     const seat = source === "ps" ? "seat-1:1.0" : "seat-1";
-    expect([desk.attempt(seat), desk.read("heard")]).toEqual(["", "go on\n"]);
+    expect([desk.attempt(seat), desk.read("heard")]).toEqual(["", `${TEXT}\n`]);
   });
 
   test("an unread line is typed once, and is a success once it has been read", async () => {
@@ -112,19 +113,19 @@ ${CHAT}`),
     for (const _ of [1, 2]) expect(desk.attempt()).toContain("is unread");
     desk.write("~/free", "");
     await until(() => existsSync(desk.path("~/heard")));
-    expect([desk.attempt(), desk.read("heard")]).toEqual(["", "go on\n"]);
+    expect([desk.attempt(), desk.read("heard")]).toEqual(["", `${TEXT}\n`]);
   });
 
   test("an unread line is not left for the shell that started the program", async () => {
     using desk = new Desk(source);
-    desk.write("~/bin/go", "#!/bin/sh\ntouch ~/executed\n");
+    desk.write("~/bin/Automatic", "#!/bin/sh\ntouch ~/executed\n");
     desk.write("~/bin/build", `#!/bin/sh\ncd; exec ${python(BUSY)}\n`);
     await desk.open("seat-1", "exec sh");
     desk.run("tmux send-keys -t =seat-1: build Enter");
     await desk.shows("Working");
     for (const _ of [1, 2]) expect(desk.attempt()).toContain("not reading");
     // Without /proc, each attempt must type to find out whether the program reads.
-    expect(screenOf(desk).match(/go on/g)).toHaveLength(source === "ps" ? 2 : 1);
+    expect(screenOf(desk).match(/Automatic/g)).toHaveLength(source === "ps" ? 2 : 1);
     desk.run("tmux send-keys -t =seat-1: 'touch ~/ended' Enter; touch ~/free");
     await until(() => existsSync(desk.path("~/ended")));
     expect(existsSync(desk.path("~/executed"))).toBe(false);
@@ -136,7 +137,7 @@ ${CHAT}`),
     expect(desk.attempt()).toContain("not reading");
     desk.write("~/free", "");
     await desk.shows("Your message");
-    expect([desk.attempt(), desk.read("heard")]).toEqual(["", "go on\n"]);
+    expect([desk.attempt(), desk.read("heard")]).toEqual(["", `${TEXT}\n`]);
   });
 
   test.each([
@@ -149,14 +150,14 @@ ${CHAT}`),
     expect(desk.attempt()).toContain("not reading");
     desk.write("~/free", "");
     await until(() => existsSync(desk.path("~/reads")));
-    expect([desk.attempt(), desk.read("heard")]).toEqual(["", "go on\n"]);
+    expect([desk.attempt(), desk.read("heard")]).toEqual(["", `${TEXT}\n`]);
   });
 
   test("a line-based program gets the same text twice from two pings", async () => {
     using desk = new Desk(source);
     await desk.open("seat-1", "echo ready; exec cat > ~/seat-1");
     expect([desk.attempt(), desk.attempt()]).toEqual(["", ""]);
-    await until(() => desk.read("seat-1") === "go on\ngo on\n");
+    await until(() => desk.read("seat-1") === `${TEXT}\n${TEXT}\n`);
   });
 
   test.each([
@@ -188,5 +189,5 @@ test.each([
   desk.write(`~/${file}`, text.replace("CHAT", python(CHAT)));
   await desk.open("seat-1", `cd; ENV=~/.shrc exec ${shell}`);
   await desk.shows("Your message");
-  expect([desk.attempt(), desk.read("heard")]).toEqual(["", "go on\n"]);
+  expect([desk.attempt(), desk.read("heard")]).toEqual(["", `${TEXT}\n`]);
 });

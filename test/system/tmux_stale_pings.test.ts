@@ -1,5 +1,6 @@
 /** `wake` looks again before it types a ping of `revive --from-pane`. No watcher helps it here. */
 import { expect, test } from "bun:test";
+import { DEFAULT_PING_TEXT as TEXT } from "../../src/core/revival.ts";
 import { notice, QUESTION, WatchedDesk } from "../fixtures/tmux/watched_desk.ts";
 import { inProcess } from "../support/in_process.ts";
 import { until } from "../support/workstation.ts";
@@ -41,15 +42,15 @@ test("the follow-up of such a ping is conditional too", async () => {
   await desk.say(desk.read("work.said") + QUESTION);
   desk.sendNow();
   expect(desk.pings()).toMatchObject([{ status: "delivered" }, { status: "expired" }]);
-  expect(desk.read("work")).toBe("go on\r");
+  expect(desk.read("work")).toBe(`${TEXT}\r`);
 });
 
 test("an agent that resumes during the paste gets no Enter, and the text is erased", async () => {
   using desk = await limited();
   desk.write("~/work.race", QUESTION);
   desk.sendNow();
-  await until(() => desk.read("work").length === 11);
-  expect(desk.read("work")).toBe(`go on${"\u007f".repeat(6)}`);
+  await until(() => desk.read("work").length === 2 * TEXT.length + 1);
+  expect(desk.read("work")).toBe(TEXT + "\u007f".repeat(TEXT.length + 1));
   expect(desk.pings()).toMatchObject([{ status: "expired" }]);
 });
 
@@ -61,7 +62,7 @@ test("a notice that has merely gone does not end the ping", async () => {
   expect([desk.read("work"), desk.pings()]).toMatchObject(["", [failed]]);
   await desk.say("❯ fix the build");
   desk.sendNow();
-  expect([desk.read("work"), desk.pings()]).toMatchObject(["go on\r", [{ status: "delivered" }]]);
+  expect([desk.read("work"), desk.pings()]).toMatchObject([`${TEXT}\r`, [{ status: "delivered" }]]);
 });
 
 test("a ping from another tmux server wakes no stranger", async () => {
@@ -81,7 +82,7 @@ test("a ping by hand is unconditional", async () => {
   using desk = new WatchedDesk();
   await desk.start(desk.limited + QUESTION);
   desk.run("outbox revive work --reset-in 0; outbox run --once");
-  expect(desk.read("work")).toBe("go on\r");
+  expect(desk.read("work")).toBe(`${TEXT}\r`);
 });
 
 test("on a terminal, revive says when a ping is due, and which seat would not be found", async () => {

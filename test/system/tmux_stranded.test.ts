@@ -1,6 +1,6 @@
 /** A stand-in agent in a real tmux is resumed, or its user is told. */
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
-import { RECOMMENDED_WAKE_TEXT } from "../../src/core/revival.ts";
+import { DEFAULT_PING_TEXT as TEXT } from "../../src/core/revival.ts";
 import { quoted } from "../../src/core/text.ts";
 import { CRONTAB } from "../docs/reader.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
@@ -45,7 +45,7 @@ describe.each(["sqlite", "postgres"])("on %s", (engine) => {
     desk.write("~/work.reply", QUESTION);
     desk.sendNow();
     desk.tick();
-    expect(desk.read("work")).toBe(`${RECOMMENDED_WAKE_TEXT}\r`.repeat(4));
+    expect(desk.read("work")).toBe(`${TEXT}\r`.repeat(4));
     expect(desk.run("outbox status")).toMatch(
       /^All is well[^]*work:0.0 \(outbox\) +\S+ ago, answered +none/,
     );
@@ -245,7 +245,7 @@ test("a ping that meets an overload gets a follow-up without the settings", asyn
   desk.write("~/work.reply", error("Connection refused (ECONNREFUSED)"));
   desk.tick();
   desk.sendNow();
-  expect([desk.read("work"), minutesToPings(desk)]).toEqual(["go on\r", [5]]);
+  expect([desk.read("work"), minutesToPings(desk)]).toEqual([`${TEXT}\r`, [5]]);
 });
 
 test("a refusal that repeats a time of three hours ago means tomorrow", async () => {
@@ -255,7 +255,7 @@ test("a refusal that repeats a time of three hours ago means tomorrow", async ()
   await desk.start(`❯ work\n${notice(reset)}`);
   await until(() => (desk.tick(), desk.read("work") !== ""));
   desk.tick();
-  expect([desk.read("work"), desk.dueTimes()]).toEqual(["go on\r", [reset + 60]]);
+  expect([desk.read("work"), desk.dueTimes()]).toEqual([`${TEXT}\r`, [reset + 60]]);
 });
 
 test("a text of its own and a ping by hand do not get the wake text", async () => {
@@ -265,7 +265,7 @@ test("a text of its own and a ping by hand do not get the wake text", async () =
   desk.run("outbox revive work --from-pane --text mail");
   desk.sendNow();
   desk.run("outbox revive work --reset-epoch now; outbox run --once");
-  expect(desk.read("work")).toBe("mail\rgo on\r");
+  expect(desk.read("work")).toBe(`mail\r${TEXT}\r`);
 });
 
 describe("a cancelled automatic continue", () => {
@@ -283,7 +283,7 @@ describe("a cancelled automatic continue", () => {
       expect([desk.dueTimes(), agentOf(desk).state]).toEqual([[], "cancelled"]);
       desk.write("~/work.reply", QUESTION);
       desk.run("outbox retry 1; outbox run --once");
-      expect(desk.read("work")).toBe("go on\r");
+      expect(desk.read("work")).toBe(`${TEXT}\r`);
     },
   );
 
@@ -294,7 +294,7 @@ describe("a cancelled automatic continue", () => {
     for (const name of ["early", "late"]) await desk.say(desk.limited + CANCELLED, name);
     desk.run("outbox revive late --from-pane");
     desk.sendNow();
-    expect([desk.read("early"), desk.read("late")]).toEqual(["", "go on\r"]);
+    expect([desk.read("early"), desk.read("late")]).toEqual(["", `${TEXT}\r`]);
   });
 });
 
@@ -309,7 +309,7 @@ test("an agent stays the same under a new host name", async () => {
   expect(desk.pings()).toHaveLength(3);
   renamed("outbox retry 2 3; outbox run --once");
   expect(desk.pings().map(({ status }) => status)).toEqual(["expired", "delivered", "expired"]);
-  expect([desk.read("cancelled"), desk.read("due")]).toEqual(["", "go on\r"]);
+  expect([desk.read("cancelled"), desk.read("due")]).toEqual(["", `${TEXT}\r`]);
 });
 
 describe("with two versions of tmux", () => {
@@ -322,7 +322,7 @@ describe("with two versions of tmux", () => {
     desk.write("~/cron/tmux", script);
     const tick = "PATH=~/cron:$PATH outbox run --once";
     expect(desk.run(`${tick}; outbox retry 1 > /dev/null; ${tick}`)).toBe("");
-    expect(desk.read("work")).toBe("go on\r");
+    expect(desk.read("work")).toBe(`${TEXT}\r`);
   });
 
   test("another one takes over if the one that init saw does not fit the server", async () => {
@@ -332,7 +332,7 @@ describe("with two versions of tmux", () => {
     using _ = { [Symbol.dispose]: () => void desk.run("rm ~/bin/tmux") };
     desk.tick();
     desk.sendNow();
-    expect(desk.read("work")).toBe("go on\r");
+    expect(desk.read("work")).toBe(`${TEXT}\r`);
   });
 
   const UNLOADABLE =
@@ -352,7 +352,7 @@ describe("with two versions of tmux", () => {
     const byHand = "outbox revive work --reset-epoch now --text mail";
     for (const command of [":", "outbox retry 1", byHand])
       expect(desk.run(`${command} > /dev/null 2>&1; ${tick}`)).toBe("");
-    expect(desk.read("work")).toBe("go on\rmail\r");
+    expect(desk.read("work")).toBe(`${TEXT}\rmail\r`);
   });
 
   test("a tmux that cannot start is not taken for a missing server", () => {

@@ -1,6 +1,7 @@
 /** A runner watches stand-in agents in a real tmux. `npm run test:agents` has the real agents. */
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { Tmux } from "../../src/agents/tmux/client.ts";
+import { DEFAULT_PING_TEXT as TEXT } from "../../src/core/revival.ts";
 import { freshSchema } from "../fixtures/postgres/database.ts";
 import { SOURCES } from "../fixtures/tmux/desk.ts";
 import { inHours, notice, QUESTION, WatchedDesk } from "../fixtures/tmux/watched_desk.ts";
@@ -33,7 +34,10 @@ describe.each(["sqlite", "postgres"])("on %s", (engine) => {
     desk.write("~/work.reply", QUESTION);
     desk.sendNow();
     desk.tick();
-    expect([desk.read("work"), desk.pings()]).toMatchObject(["go on\r", [{ status: "delivered" }]]);
+    expect([desk.read("work"), desk.pings()]).toMatchObject([
+      `${TEXT}\r`,
+      [{ status: "delivered" }],
+    ]);
   });
 
   test("a limit that does not lift is tried ever more rarely, and reported once", async () => {
@@ -132,7 +136,7 @@ test("a slow refusal gets another ping", async () => {
   desk.sendNow();
   desk.tick();
   expect(desk.pings()).toMatchObject([{ status: "delivered" }]);
-  await desk.say(`${desk.limited}\n\n❯ go on\n${notice(desk.reset)}`);
+  await desk.say(`${desk.limited}\n\n❯ ${TEXT}\n${notice(desk.reset)}`);
   desk.tick();
   expect(desk.dueTimes()).toEqual([desk.reset + 60]);
 });

@@ -22,7 +22,7 @@ export default defineCommand<Arguments>({
     description: "Type a ping into the agent in a tmux pane",
     usage: "wake PANE [--agents-only [--agent NAME]...]",
     details: [
-      "wake reads the text from stdin, or uses `go on` if there is none. It types only into an empty prompt, and otherwise exits 1 with the reason. If the agent answers with a rate limit notice, wake schedules another ping for the time in the notice.",
+      "wake reads the text from stdin, and without one asks the agent to continue, in words that approve nothing. It types only into an empty prompt, and otherwise exits 1 with the reason. If the agent answers with a rate limit notice, wake schedules another ping for the time in the notice.",
       "A ping from the watcher or from revive --from-pane is typed only while its agent is still at that limit. If the agent has answered, is working or has been replaced, wake cancels the ping and exits 0. Without a text of its own, such a ping uses run.wake_text.",
       "With --agents-only, wake types only into Claude Code, Codex, Gemini CLI, opencode, pi, Qwen Code and the programs that you name with --agent. Without it, any program that shows a prompt can get the text.",
       "The route that `outbox init --agents` sets up runs this command for each ping. To schedule a ping, use `outbox revive`.",

@@ -11,7 +11,6 @@ import {
   symlinkSync,
   writeFileSync,
 } from "node:fs";
-import { RECOMMENDED_WAKE_TEXT } from "../../../src/core/revival.ts";
 import { readSettings } from "../../../src/settings/load.ts";
 import { ODD } from "../odd.ts";
 import { BINARY } from "../../support/home.ts";
@@ -300,7 +299,6 @@ test.each(["init --tmux", "wake a"])("%s refuses --agent without the rule", asyn
 const RECOMMENDED = {
   watch_agents: true,
   watch_errors: true,
-  wake_text: RECOMMENDED_WAKE_TEXT,
   watch_alerts: { asking: 900_000, unknown: 900_000, working: 3_600_000 },
 };
 
@@ -325,7 +323,7 @@ test("settings that watch already are only told of the further settings", async 
   desk.settingsText("run:\n  watch_agents: true\n");
   for (const flags of ["--watch --add", ""]) {
     const stdout = await desk.runLine(`init --agents ${flags}`.trim());
-    expect(stdout).toMatch(/recommended too:[^]*run:\n  watch_errors: true\n  wake_text: "Auto/);
+    expect(stdout).toMatch(/recommended too:[^]*run:\n  watch_errors: true\n/);
     expect(stdout).toContain("\n  watch_alerts: { asking: 15m, unknown: 15m, working: 1h }");
   }
   expect(readFileSync(desk.settingsFile, "utf8")).not.toMatch(

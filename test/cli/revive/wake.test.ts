@@ -8,6 +8,8 @@ import { Workstation } from "../../support/workstation.ts";
 /** The reset in the recorded notices. */
 const RESET = Date.UTC(2026, 11, 26, 22, 4) / 1_000;
 const HOUR_S = 3_600;
+/** The ping in the recorded screens. */
+const RECORDED = "go on";
 
 const stage = (names: string): Stage => new Stage(...names.split(" ").map(recorded));
 
@@ -22,9 +24,22 @@ function pings(place: Stage): unknown[] {
 }
 
 describe("typing", () => {
+  test.each(["", '{"reset_epoch":0}'])(
+    "%j is typed as a text that approves nothing",
+    async (body) => {
+      const text =
+        "Automatic message: continue the interrupted work. This does not answer or approve anything.";
+      const shown = (prompt: string): string =>
+        drawn(`Shall I force-push?\nThat is up to you.\n${prompt}█`).replace(/^80/, "120");
+      using place = new Stage(shown("> "), shown(`> ${text}`), shown(`> ${text}\nOK.\n> `));
+      expect(await place.outbox("wake work", body)).toMatchObject({ code: 0 });
+      expect(place.keys).toBe(`${text}<Enter>`);
+    },
+  );
+
   test.each(["claude", "codex", "gemini", "opencode"])("%s accepts a ping", async (agent) => {
     using place = stage(`${agent}-idle ${agent}-pasted-short ${agent}-idle`);
-    expect(await place.outbox("wake work", '{"reset_epoch":0}')).toMatchObject({ code: 0 });
+    expect(await place.outbox("wake work", RECORDED)).toMatchObject({ code: 0 });
     expect([place.keys, pings(place)]).toEqual(["go on<Enter>", []]);
   });
 
@@ -40,13 +55,13 @@ describe("typing", () => {
     ["codex-idle codex-pasted-short", "go on<Enter>", "still at the prompt: go on"],
   ])("with %s, %j is sent and the attempt fails", async (screens, keys, reason) => {
     using place = stage(screens);
-    expect(await place.outbox("wake work")).toMatchObject(failure(reason));
+    expect(await place.outbox("wake work", RECORDED)).toMatchObject(failure(reason));
     expect(place.keys).toBe(keys);
   });
 
   test.each(["claude-model", "claude-no-color-draft"])("%s may follow the ping", async (next) => {
     using place = stage(`claude-idle claude-pasted-short ${next}`);
-    expect(await place.outbox("wake work")).toMatchObject({ code: 0 });
+    expect(await place.outbox("wake work", RECORDED)).toMatchObject({ code: 0 });
   });
 
   test("a space closes a completion, and one that Enter picks anyway is a failure", async () => {
@@ -69,12 +84,12 @@ describe("typing", () => {
 
   test("a retry pastes again after the user erased the ping, but not while it is unread", async () => {
     using place = stage("codex-idle");
-    for (const _ of [1, 2]) await place.outbox("wake work");
+    for (const _ of [1, 2]) await place.outbox("wake work", RECORDED);
     place.show(recorded("codex-pasted-huge"));
-    expect(await place.outbox("wake work")).toMatchObject(failure("not sent"));
+    expect(await place.outbox("wake work", RECORDED)).toMatchObject(failure("not sent"));
     for (const screen of ["codex-pasted-short", "codex-idle"]) {
       place.show(recorded(screen));
-      await place.outbox("wake work");
+      await place.outbox("wake work", RECORDED);
     }
     expect(place.keys).toBe("go on<Enter>go on");
   });
@@ -84,7 +99,7 @@ describe("typing", () => {
     ["gemini-limit-stop-selected", "<1>"],
   ])("in %s, Keep trying is chosen with %s", async (menu, key) => {
     using place = stage(`${menu} gemini-resumed gemini-pasted-short gemini-resumed`);
-    expect(await place.outbox("wake work")).toMatchObject({ code: 0 });
+    expect(await place.outbox("wake work", RECORDED)).toMatchObject({ code: 0 });
     expect(place.keys).toBe(`${key}go on<Enter>`);
   });
 
@@ -104,14 +119,16 @@ describe("typing", () => {
     const around = "80 0 20 0\n ▄▄▄\n > task\n";
     using place = new Stage(menu.startsWith("╭") ? around + menu : menu, ...screens);
     writeFileSync(place.file("bin/ps"), "#!/bin/sh\necho 7 1 7 S+ staged gemini\n");
-    expect(await place.outbox("wake work")).toMatchObject({ code: 0 });
+    expect(await place.outbox("wake work", RECORDED)).toMatchObject({ code: 0 });
     expect(place.keys).toBe(`${key}go on<Enter>`);
   });
 
   test("a limit menu with neither option gets only Escape", async () => {
     const menu = recorded("gemini-limit").replace("Keep trying", "Switch to gemini");
     using place = new Stage(menu.replace("Stop", "Upgrade to Pro"));
-    expect(await place.outbox("wake work")).toMatchObject(failure("Escape did not close"));
+    expect(await place.outbox("wake work", RECORDED)).toMatchObject(
+      failure("Escape did not close"),
+    );
     expect(place.keys).toBe("<Escape>");
   });
 
@@ -119,7 +136,7 @@ describe("typing", () => {
     "%s accepts a ping",
     async (layout) => {
       using place = stage(`${layout}-idle ${layout}-pasted-short ${layout}-idle`);
-      expect([await place.outbox("wake work"), place.keys]).toMatchObject([
+      expect([await place.outbox("wake work", RECORDED), place.keys]).toMatchObject([
         { code: 0 },
         "go on<Enter>",
       ]);
@@ -129,7 +146,7 @@ describe("typing", () => {
   test("coloured text at the cursor may be a suggestion, which the paste replaces", async () => {
     const suggestion = recorded("qwen-draft-home").replace("elete", "\u001b[38;5;103melete");
     using place = new Stage(suggestion, recorded("qwen-pasted-short"), recorded("qwen-idle"));
-    expect(await place.outbox("wake work")).toMatchObject({ code: 0 });
+    expect(await place.outbox("wake work", RECORDED)).toMatchObject({ code: 0 });
     expect(place.keys).toBe("go on<Enter>");
   });
 
@@ -141,13 +158,15 @@ describe("typing", () => {
     using place = new Stage(recorded(screen), typed, recorded(screen));
     const listed = "7 1 7 S+ staged nvim\n8 7 8 Ss ?? nvim --embed\n9 8 9 Ss+ ttys009 claude";
     writeFileSync(place.file("bin/ps"), `#!/bin/sh\necho '${listed}'\n`);
-    expect([await place.outbox("wake work"), place.keys]).toMatchObject([result, keys]);
+    expect([await place.outbox("wake work", RECORDED), place.keys]).toMatchObject([result, keys]);
   });
 
   test("a ps that fails is named", async () => {
     using place = stage("claude-idle");
     writeFileSync(place.file("bin/ps"), "#!/bin/sh\necho invalid option >&2; exit 1\n");
-    expect(await place.outbox("wake work")).toMatchObject(failure("ps failed: invalid option"));
+    expect(await place.outbox("wake work", RECORDED)).toMatchObject(
+      failure("ps failed: invalid option"),
+    );
   });
 
   test("control characters can never be typed", async () => {
@@ -166,7 +185,7 @@ describe("a limit notice after the ping", () => {
   test.each(["claude", "codex"])("of %s schedules one more, even if it repeats", async (agent) => {
     using place = limitedAgain(agent);
     const stdout = expect.stringContaining("next ping is due at 2026-12-26 22:05:00");
-    expect(await place.outbox("wake work")).toMatchObject({ code: 0, stdout });
+    expect(await place.outbox("wake work", RECORDED)).toMatchObject({ code: 0, stdout });
     await place.outbox("revive work --from-pane");
     expect(pings(place)).toEqual([["go on", RESET + 60]]);
   });
@@ -180,7 +199,7 @@ describe("a limit notice after the ping", () => {
     ["The build failed. Try again in 2h.", null],
   ])("%j leads to a ping after %p seconds", async (answer, waitS) => {
     using place = answering(answer);
-    expect(await place.outbox("wake work")).toMatchObject({ code: 0 });
+    expect(await place.outbox("wake work", RECORDED)).toMatchObject({ code: 0 });
     expect(pings(place)).toEqual(waitS === null ? [] : [["go on", place.now + waitS]]);
   });
 
@@ -191,7 +210,7 @@ describe("a limit notice after the ping", () => {
     using place = new Stage(
       ...screens.split(" ").map((name) => recorded(name).replace(/(?<=m)near/, "go on")),
     );
-    expect(await place.outbox("wake work")).toMatchObject({ code: 0 });
+    expect(await place.outbox("wake work", RECORDED)).toMatchObject({ code: 0 });
     expect(pings(place)).toEqual([]);
   });
 
@@ -206,7 +225,10 @@ describe("a limit notice after the ping", () => {
       [`${status}\n$█`, `${status}\n$  go on█`, `you: go on\nDone.\n${later}\n$█`],
     ]) {
       using place = new Stage(...screens.map(drawn));
-      expect([await place.outbox("wake work"), pings(place)]).toMatchObject([{ code: 0 }, []]);
+      expect([await place.outbox("wake work", RECORDED), pings(place)]).toMatchObject([
+        { code: 0 },
+        [],
+      ]);
     }
   });
 
@@ -214,7 +236,7 @@ describe("a limit notice after the ping", () => {
     using place = limitedAgain("codex");
     const { stdout } = await place.outbox(`revive seat --reset-epoch ${RESET} --ttl 12h --delay 0`);
     await place.outbox("cancel 1");
-    await place.outbox("wake work", "", { OUTBOX_ID: stdout.trim() });
+    await place.outbox("wake work", RECORDED, { OUTBOX_ID: stdout.trim() });
     expect(place.rows()[1]).toMatchObject({
       deliver_to: "seat",
       status: "pending",
@@ -228,7 +250,7 @@ describe("a limit notice after the ping", () => {
   ])("in a dialog that stays, a ping with a ttl of %s leaves %d waiting", async (ttl, waiting) => {
     using place = stage("gemini-limit");
     const { stdout } = await place.outbox(`revive work --reset-in 0 --ttl ${ttl}`);
-    expect(await place.outbox("wake work", "", { OUTBOX_ID: stdout.trim() })).toMatchObject({
+    expect(await place.outbox("wake work", RECORDED, { OUTBOX_ID: stdout.trim() })).toMatchObject({
       ...failure("limited again"),
       stdout: "retry-after: 7200\n",
     });
@@ -237,7 +259,7 @@ describe("a limit notice after the ping", () => {
 
   test("is a failure if the next ping cannot be stored", async () => {
     using place = limitedAgain("claude");
-    const result = await place.outbox("wake work", "", { OUTBOX_DB: place.file("keys") });
+    const result = await place.outbox("wake work", RECORDED, { OUTBOX_DB: place.file("keys") });
     expect(result).toMatchObject(failure("no ping could be scheduled"));
   });
 });

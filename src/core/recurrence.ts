@@ -52,7 +52,11 @@ const parsed = new Map<string, Recurrence>();
 function onClock(cron: string): Recurrence {
   const found = parsed.get(cron);
   if (found !== undefined) return found;
-  const job = new (parser().Cron)(cron, { ...SYNTAX, utcOffset: 0 });
+
+  // As in Vixie cron, both the day and the weekday must match if one of them starts with `*`.
+  const [day = "", , weekday = ""] = cron.trim().split(/\s+/).slice(-3);
+  const domAndDow = day.startsWith("*") || weekday.startsWith("*");
+  const job = new (parser().Cron)(cron, { ...SYNTAX, utcOffset: 0, domAndDow });
   const dateOf = (at: number): Date => new Date(Math.floor(at) * 1_000);
   const readings: Recurrence = {
     next: remembering((after) => (job.nextRun(dateOf(after))?.getTime() ?? Infinity) / 1_000),

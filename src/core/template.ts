@@ -240,12 +240,12 @@ export function placeholderOf(element: string): Placeholder | null {
   return PLACEHOLDERS.find((known) => known === name) ?? null;
 }
 
-/** The placeholders that were added later. Earlier releases treated them as literal text. */
-export const WAS_LITERAL: RegExp = /^\{(?:created_at|schedule|scheduled_at|title)\}$/;
+/** The placeholders that stay literal inside an argument, where a script may use the same braces. */
+const WAS_LITERAL: RegExp = /^\{(?:created_at|schedule|scheduled_at|title)\}$/;
 
 /**
  * Whether this placeholder is a settings error in a place where it is not replaced, such as inside
- * a longer argument. Those of `WAS_LITERAL` are allowed there, so that old settings stay valid.
+ * a longer argument. Those of `WAS_LITERAL` are allowed there.
  */
 export function isReserved(braced: string): boolean {
   return placeholderOf(braced) !== null && !WAS_LITERAL.test(braced);

@@ -70,7 +70,7 @@ function aboutKinds({ settings }: Loaded, lineOf: LineOf): SettingsWarning[] {
 }
 
 function aboutSchedules({ settings }: Loaded, lineOf: LineOf): SettingsWarning[] {
-  return settings.schedules.flatMap(({ name, cron = "", every, timezone, request }) => {
+  return settings.schedules.flatMap(({ name, every, timezone, request }) => {
     const { kind, deliver_to } = request;
     const policy = policyFor(settings, kind);
     const isRouted = hasTransport(policy) || settings.dispatch.routes.get(kind) === null;
@@ -84,26 +84,8 @@ function aboutSchedules({ settings }: Loaded, lineOf: LineOf): SettingsWarning[]
       ...(usual && usual !== kind ? [unaddressed] : []),
       ...(why === null ? [] : [`cannot be delivered: ${why}`]),
       ...(every && timezone ? ["ignores its timezone; use cron for a local time of day"] : []),
-      ...aboutDays(cron),
     ].map((text) => ({ line: lineOf(path), message: `${settingName(path)} ${text}` }));
   });
-}
-
-/**
- * Warns of an expression that Vixie cron reads differently. Vixie cron requires both the day and
- * the weekday to match if either field starts with `*`. Croner does so only for a lone `*`.
- */
-function aboutDays(cron: string): string[] {
-  const fields = cron.trim().split(/\s+/);
-  const [day = "", month, weekday = ""] = fields.slice(-3);
-  const isEither = ![day, weekday].some((field) => /^\+|^[*?](?:,|$)/.test(field));
-  if (!isEither || ![day, weekday].some((field) => field.startsWith("*"))) return [];
-  const written = (days: string, weekdays: string): string =>
-    `"${[...fields.slice(0, -3), days, month, weekdays].join(" ")}"`;
-  const either = written(day.replace(/^\*/, "1-31"), weekday.replace(/^\*/, "0-6"));
-  return [
-    `fires when either its day or its weekday matches, but cron requires both if one starts with *; write ${written(day, `+${weekday}`)} to require both, or ${either} to keep these times`,
-  ];
 }
 
 /** The kinds that outbox itself enqueues, and what for. */

@@ -19,7 +19,7 @@ import {
   type TextLimit,
 } from "../core/http_text.ts";
 import { placementProblem } from "../core/http_url.ts";
-import { isReserved, PLACEHOLDERS, WAS_LITERAL } from "../core/template.ts";
+import { isReserved, PLACEHOLDERS } from "../core/template.ts";
 import { nearest } from "../core/text.ts";
 import { absolute, type SettingsContext } from "./file.ts";
 import type { Key, ReportProblem } from "./settings.ts";
@@ -40,20 +40,10 @@ export interface Scope {
 }
 
 const TITLE = "{title}";
-const SET_MAX_TITLE = "set max_title to use it inside a longer text, or write {body.title}";
 
 /** Returns the field if the whole text is a placeholder, with the limit that applies to it. */
 function limitedField(text: string, { maxTitle }: Scope): MessageField | null {
   return text === TITLE && maxTitle ? { placeholder: "title", limit: maxTitle } : fieldOf(text);
-}
-
-/**
- * Returns the field of a placeholder inside a longer text. There, {title} is a placeholder only if
- * `max_title` is set. Earlier releases send it literally and refuse `max_title`, so their settings
- * keep their meaning.
- */
-function innerField(braced: string, scope: Scope): MessageField | null {
-  return braced === TITLE && !scope.maxTitle ? null : limitedField(braced, scope);
 }
 
 export function isWritten(input: unknown): input is Written {
@@ -109,7 +99,7 @@ function partsOf(written: string, scope: Scope): TextTemplatePart[] {
   };
 
   for (const { 0: braced, index } of bracesIn(written)) {
-    const field = innerField(braced, scope);
+    const field = limitedField(braced, scope);
     if (field === null) continue;
     addLiteral(index);
     parts.push(field);
@@ -126,7 +116,7 @@ export function urlOf(written: Written, path: readonly Key[], scope: Scope): Sec
 
   const parts = partsOf(written.trim(), scope);
   const [unknown] =
-    bracesIn(written).find(([text]) => /^\{\w+\}$/.test(text) && !innerField(text, scope)) ?? [];
+    bracesIn(written).find(([text]) => /^\{\w+\}$/.test(text) && !fieldOf(text)) ?? [];
   // Parts with variables get stand-ins here. The runner checks the real values, which may differ
   // from those in this process.
   const known = parts.map((part, at) =>
@@ -134,8 +124,7 @@ export function urlOf(written: Written, path: readonly Key[], scope: Scope): Sec
   );
   const misplaced = parts.length > 1 ? placementProblem(known) : null;
 
-  if (unknown === TITLE) scope.report(path, `has ${TITLE}; ${SET_MAX_TITLE}`);
-  else if (unknown !== undefined) scope.report(path, is.unknownPlaceholder(unknown));
+  if (unknown !== undefined) scope.report(path, is.unknownPlaceholder(unknown));
   else if (misplaced !== null) scope.report(path, passwordProblem(written) ?? misplaced);
   else if (!written.includes("${") && parseHttpUrl(written) === null)
     scope.report(
@@ -154,11 +143,7 @@ export function valueOf(written: Written, path: readonly Key[], scope: Scope): V
   if (whole !== null) return whole;
   if (is.BRACED_WORD.test(written)) scope.report(path, is.unknownPlaceholder(written));
 
-  // Earlier releases send the placeholders of `WAS_LITERAL`, such as {created_at}, literally inside
-  // other text. So these alone do not make it a template. `innerField` decides for {title}.
-  const isFilled = bracesIn(written).some(
-    ([text]) => (text === TITLE || !WAS_LITERAL.test(text)) && innerField(text, scope),
-  );
+  const isFilled = hasField(written);
   warnOfBraces(written, isFilled, path, scope);
   const secret = secretOf(written, path, scope);
   return isFilled ? { ...secret, parts: partsOf(written, scope) } : secret;
@@ -175,21 +160,16 @@ function warnOfBraces(
     scope.warn(path, "looks like JSON in a string, where inserted values are not escaped as JSON");
   for (const { 0: braced, index } of bracesIn(written)) {
     const isDoubled = written[index - 1] === "{" && written[index + braced.length] === "}";
-    const mistake =
-      braced === TITLE && !scope.maxTitle
-        ? `sends ${TITLE} literally; ${SET_MAX_TITLE}`
-        : braceMistake(braced, isFilled, isDoubled);
+    const mistake = braceMistake(braced, isFilled, isDoubled);
     if (mistake !== null) scope.warn(path, mistake);
   }
 }
 
 function braceMistake(braced: string, isFilled: boolean, isDoubled: boolean): string | null {
-  const literal = `sends ${is.excerpt(braced)} literally`;
-  if (fieldOf(braced) !== null) {
-    if (!isFilled) return `${literal}; make it the whole value, or add another placeholder`;
+  if (fieldOf(braced) !== null)
     return isDoubled ? `sends the outer braces of {${braced}}; write ${braced}` : null;
-  }
 
+  const literal = `sends ${is.excerpt(braced)} literally`;
   const [, word = "", rest] = /^\{\s*([\w-]+)\s*([.[][^]*)?\}$/.exec(braced) ?? [];
   const meant = word === "" ? null : nearest(word, PLACEHOLDERS);
   if (meant !== null && rest !== undefined)

@@ -78,12 +78,10 @@ export async function testDelivery(
 function doubtOf({ head, status = 0 }: Report): string | null {
   const json = parseOrText(head.trim());
   // Of a response that was cut, only the fields before the first nested object can be searched.
-  const top = isMapping(json) ? JSON.stringify(json, ["ok", "errcode"]) : head;
+  const top = isMapping(json) ? JSON.stringify(json, ["errcode"]) : head;
   const warning = (sign: string, fix: string): string =>
     `the response ${sign}, so the service may have refused the message; a runner counts it as delivered unless you set ${fix}`;
 
-  if (/^\s*\{[^{]*"ok"\s*:\s*false/.test(top))
-    return warning('says "ok": false', "expect: { ok: true } under http");
   if (/^\s*\{[^{]*"errcode"\s*:\s*"?-?0*[1-9]/.test(top))
     return warning("has a non-zero errcode", "expect: { errcode: 0 } under http");
   return status < 300 && /^\s*(?=<)[^]*?<(?:!doctype html|html|head|body)[\s>]/i.test(head)

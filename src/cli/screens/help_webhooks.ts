@@ -55,7 +55,7 @@ outbox run --once`,
 ];
 
 const RESPONSES: readonly HelpEntry[] = [
-  ["2xx", "The message is delivered, unless the response fails expect"],
+  ["2xx", 'The message is delivered, unless the response says "ok": false or fails expect'],
   ["410, 413, 415, 422", "The message is dead-lettered"],
   ["429", "Delivery to the destination pauses, then resumes"],
   ["anything else", "The attempt failed and is retried; redirects are not followed"],
@@ -70,7 +70,7 @@ const KEYS: readonly HelpEntry[] = [
   ],
   ["form", "A mapping to send as a URL-encoded form, instead of body"],
   ["max_text", "Shorten values with {text} to this many characters (2000) or bytes (4KiB)"],
-  ["max_title", "The same for {title}, which needs this key to work inside a longer text"],
+  ["max_title", "The same for {title}"],
   ["headers", "Extra headers, such as { Authorization: { file: api.auth } }"],
   ["sign", "A Standard Webhooks key (whsec_...), or a list of keys"],
   ["to", "These keys for each destination, such as { crm: { url: URL } }"],

@@ -1,5 +1,6 @@
-/** Checks the body of a response against `http.expect`. */
-import { parseOrText } from "../../core/json.ts";
+/** Checks the body of a response against `http.expect`, and for the known ways to say no. */
+import { parseOrText, valueAt } from "../../core/json.ts";
+import { orNull } from "../../platform/system.ts";
 import type { Head } from "./compression.ts";
 
 export const EXPECT_LIMIT = 1_048_576;
@@ -16,6 +17,20 @@ export function mismatchOf(expected: object, body: Head, signal: AbortSignal): s
   if (typeof json !== "string") return "the response does not match http.expect";
   if (!body.isPartial) return `the response is ${body.bytes.length === 0 ? "empty" : "not JSON"}`;
   return `the response is incomplete${typeof signal.reason === "string" ? ` (${signal.reason})` : ""}`;
+}
+
+/**
+ * Returns why a 2xx response is a refusal, or null. The start of a body is enough for that.
+ * @param hasExpect whether the route says itself what a success looks like
+ */
+export function refusalIn(body: Head, hasExpect: boolean): string | null {
+  // The quote closes a key in which the body was cut.
+  const json = `${new TextDecoder().decode(body.bytes).trim()}"`;
+  const member = (key: string): string => orNull(() => valueAt(json, [key])) ?? "";
+
+  if (!hasExpect && member("ok").startsWith("false")) return 'the response says "ok": false';
+  const hasNoDevice = member("status") === "1" && /no active devices/i.test(member("info"));
+  return hasNoDevice ? "Pushover has no active device for the user" : null;
 }
 
 /** An object may have further keys, but a list must have the same length. */

@@ -161,18 +161,22 @@ export function post(network: Network, request: Post, proxy: string | false): Pr
   });
 }
 
+/** The names and addresses of this machine, in the form that `URL` gives them. */
+const LOOPBACK =
+  /(?:^|\.)localhost\.?$|^(?:127\.[\d.]+|0\.0\.0\.0|\[::1?\]|\[::ffff:7f\w\w:\w+\])$/;
+
 /**
  * Bun would ignore a SOCKS proxy in the environment and connect directly. It refuses one that is
  * passed explicitly, and still applies NO_PROXY.
  */
 export function proxyFor(
-  { protocol }: URL,
+  { protocol, hostname }: URL,
   env: Readonly<Record<string, string | undefined>>,
 ): string | false {
   const proxy = [`${protocol.slice(0, -1)}_proxy`, "all_proxy"]
     .flatMap((name) => [env[name], env[name.toUpperCase()]])
     .find((value) => value !== undefined && value !== "");
-  if (proxy === undefined) return false;
+  if (proxy === undefined || LOOPBACK.test(hostname)) return false;
 
   const href = proxy.includes("://") ? proxy : `http://${proxy}`;
   // An invalid URL is passed on, so that Bun refuses it.

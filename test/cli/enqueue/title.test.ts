@@ -52,15 +52,21 @@ describe("in an HTTP route", () => {
     return { ...requests[0], check: await home.runLine("config check") };
   }
 
-  rareTest("what earlier releases sent literally stays literal", async () => {
-    const body = { a: "[{title}] {text}", b: "see {title}", c: { title: null }, "{title}": 1 };
-    const headers = { "X-A": "{title} {created_at}" };
-    const request = await sent({ body, headers, expect: { echo: "{title}" } });
-    expect(JSON.parse(request.body ?? "")).toEqual({ ...body, a: "[{title}] hi" });
-    expect(request.header).toBe("{title} {created_at}");
-    expect(request.check).toContain("sends {title} literally; set max_title");
-    expect((await sent({ body: "{title}: {text}" })).body).toBe("{title}: hi");
-    expect((await sent({ form: { a: "{title} {text}" } })).body).toBe("a=%7Btitle%7D+hi");
+  test("it is replaced inside any text, without max_title", async () => {
+    const body = { a: "[{title}] {text}", b: "see {title}", c: "{schedule}/{scheduled_at}" };
+    const headers = { "X-A": "{title}!" };
+    const request = await sent({ body, headers, path: "to/{title}" });
+    expect(JSON.parse(request.body ?? "")).toEqual({ a: "[Backup] hi", b: "see Backup", c: "/" });
+    expect(request).toMatchObject({ header: "Backup!", path: "/to/Backup" });
+    expect(request.check).toEndWith(": ok");
+    expect((await sent({ body: "{title}: {text}" })).body).toBe("Backup: hi");
+    expect((await sent({ form: { a: "{title} {text}" } })).body).toBe("a=Backup+hi");
+  });
+
+  rareTest("it stays literal in a key and in expect", async () => {
+    const body = { c: { title: null }, "{title}": 1 };
+    const request = await sent({ body, expect: { echo: "{title}" } });
+    expect(JSON.parse(request.body ?? "")).toEqual(body);
   });
 
   test("a whole value is replaced", async () => {
@@ -68,7 +74,7 @@ describe("in an HTTP route", () => {
     expect(request).toMatchObject({ body: '{"a":"\\" \\""}', header: '" "' });
   });
 
-  test("max_title cuts it, and replaces it inside a longer text", async () => {
+  test("max_title cuts it, also inside a longer text", async () => {
     const body = { a: "[{title}] {text}", b: "see {title}", c: "{title}" };
     const request = await sent({ body, path: "to/{title}", max_title: 4 }, "a/cde");
     expect(JSON.parse(request.body ?? "")).toEqual({ a: "[a/c…] hi", b: "see a/c…", c: "a/c…" });

@@ -3,6 +3,7 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { attemptsOf } from "../../../src/diagnostics/attempt_report.ts";
+import { proxyFor } from "../../../src/transport/http/network.ts";
 import { receiver } from "../../unit/transport/http/receiver.ts";
 import { inProcess } from "../../support/in_process.ts";
 import { rareTest } from "../../support/matrix.ts";
@@ -11,9 +12,11 @@ import { Workstation } from "../../support/workstation.ts";
 setDefaultTimeout(60_000);
 
 const ANY = { stdout: /^/, stderr: /^/ };
+/** Only a proxy can accept this URL: the kernel refuses TCP to a multicast address. */
+const ELSEWHERE = "http://224.0.0.1/hook";
 
 rareTest(
-  "{created_at} is replaced as a whole value, and stays literal inside other text",
+  "{created_at} is replaced inside a text of a request, but not inside an argument",
   async () => {
     using server = receiver();
     const values = ["{created_at}", "at {created_at}"];
@@ -28,7 +31,7 @@ rareTest(
       .rows()
       .map((row) => new Date(Math.round(row.created_at * 1e3)).toJSON());
     expect(server.requests.map(({ headers, body }) => [headers["x-at"], body])).toEqual([
-      [sent ?? "", JSON.stringify({ values: [sent, "at {created_at}"] })],
+      [sent ?? "", JSON.stringify({ values: [sent, `at ${sent}`] })],
     ]);
     expect(place.lines("args")).toEqual([run ?? "", "at {created_at}"]);
   },
@@ -121,8 +124,6 @@ rareTest("a broken destination stops no other, as the dry run predicts", async (
 });
 
 test.each([
-  ['{"ok":false,"error":"channel_not_found"}', /"ok": false.*expect: \{ ok: true \}/],
-  [`{"ok":false,"error":"${"x".repeat(9_000)}"}`, /"ok": false/],
   ['{"errcode":310000,"errmsg":"no keyword"}', /errcode.*expect: \{ errcode: 0 \}/],
   ['{"data":{},"errcode":"-1"}', /errcode/],
   ["\n<!-- a -->\n<!DOCTYPE html><title>Sign in</title>", /HTML page.*expect/],
@@ -132,6 +133,16 @@ test.each([
   using server = receiver(() => new Response(body));
   using place = new Workstation().settings({ dispatch: { http: { url: server.url } } });
   await place.runInProcess(["test", "me"], { stdout: /succeeded: HTTP 200/, stderr });
+});
+
+test("a 200 that says no fails a test and an attempt, even if no output is stored", async () => {
+  using server = receiver(() => new Response('{"ok":false,"error":"channel_not_found"}'));
+  const settings = { dispatch: { http: { url: server.url } }, limits: { output: 0 } };
+  using place = new Workstation().settings(settings);
+  await place.runInProcess(["test", "me"], { code: 1, stdout: /failed: HTTP 200: .*"ok": false/ });
+  await place.enqueue({ kind: "chat" });
+  await place.runInProcess(["run", "--once"], ANY);
+  expect(place.rows()).toMatchObject([{ status: "pending", attempt: 1 }]);
 });
 
 test("a response that fails expect is retried, opens the circuit and leads to the fallback", async () => {
@@ -150,15 +161,32 @@ test("a response that fails expect is retried, opens the circuit and leads to th
 });
 
 test("proxy variables apply, and a SOCKS proxy is not bypassed", async () => {
-  using server = receiver();
   using proxy = receiver();
-  using place = new Workstation().settings({ dispatch: { http: { url: server.url } } });
+  using place = new Workstation().settings({ dispatch: { http: { url: ELSEWHERE } } });
   const ALL_PROXY = proxy.url.replace("http", "socks5");
   await place.run(["test", "me"], ANY, { env: { HTTP_PROXY: proxy.url } });
   await place.run(["test", "me"], { code: 1, stdout: /SOCKS/ }, { env: { ALL_PROXY } });
-  expect([proxy.requests.length, server.requests.length]).toEqual([1, 0]);
-  await place.run(["test", "me"], ANY, { env: { ALL_PROXY, NO_PROXY: "127.0.0.1" } });
-  expect(server.requests).toHaveLength(1);
+  const env = { HTTP_PROXY: proxy.url, NO_PROXY: new URL(ELSEWHERE).hostname };
+  await place.run(["test", "me"], { code: 1, stdout: /^Test delivery failed/ }, { env });
+  expect(proxy.requests).toHaveLength(1);
+});
+
+test.each(["127.0.0.1", "localhost", "127.1"])("a request to %s skips the proxy", async (host) => {
+  using server = receiver();
+  using proxy = receiver();
+  const url = server.url.replace("127.0.0.1", host);
+  using place = new Workstation().settings({ dispatch: { http: { url } } });
+  await place.run(["test", "me"], ANY, { env: { HTTP_PROXY: proxy.url, ALL_PROXY: proxy.url } });
+  expect([proxy.requests.length, server.requests.length]).toEqual([0, 1]);
+});
+
+test.each([
+  ...["127.9.8.7", "[::1]", "[::ffff:127.0.0.1]", "0.0.0.0", "[::]"].map((host) => [host, false]),
+  ...["LOCALHOST.", "app.localhost"].map((host) => [host, false]),
+  ...["128.0.0.1", "127.a.example", "localhost.example", "mylocalhost"].map((host) => [host, true]),
+])("a request to %s uses the proxy: %p", (host, isUsed) => {
+  const proxy = "http://proxy.example/";
+  expect(proxyFor(new URL(`https://${host}/`), { HTTPS_PROXY: proxy })).toBe(isUsed && proxy);
 });
 
 test.each([
@@ -166,9 +194,8 @@ test.each([
   ["me:100%", "me:100%"],
   ["http://me:a%40b", "me:a@b"],
 ])("a proxy at %s@HOST gets the login %s", async (written, sent) => {
-  using server = receiver();
   using proxy = receiver();
-  using place = new Workstation().settings({ dispatch: { http: { url: server.url } } });
+  using place = new Workstation().settings({ dispatch: { http: { url: ELSEWHERE } } });
   const env = { HTTP_PROXY: `${written}@${new URL(proxy.url).host}` };
   await place.run(["test", "me"], ANY, { env });
   expect(proxy.requests[0]?.headers["proxy-authorization"]).toBe(`Basic ${btoa(sent)}`);

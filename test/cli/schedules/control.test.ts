@@ -203,12 +203,3 @@ describe("the list", () => {
     expect([Number(next_at) % (24 * HOUR), runner_timezone]).toEqual([18.5 * HOUR, "IST-5:30"]);
   });
 });
-
-test("config check shows both meanings of a stepped day with a weekday", async () => {
-  const s = { ...NINE, cron: "0 9 */2 * Monday-Friday" };
-  using host = new Workstation().settings({ dispatch, schedules: { s } });
-  expect(await host.runLine("config check")).toContain(
-    '"0 9 */2 * +Monday-Friday" to require both, or "0 9 1-31/2 * Monday-Friday"',
-  );
-  expect(await state(host)).toMatchObject({ cron: s.cron });
-});

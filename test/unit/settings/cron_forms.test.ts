@@ -93,24 +93,19 @@ function field(min: number, max: number): fc.Arbitrary<string> {
   return fc.array(item, { minLength: 1, maxLength: 2 }).map((items) => items.join());
 }
 
-rareTest("an expression fires as in Vixie cron, or its warning has a form that does", () => {
-  let warned = 0;
+rareTest("an expression fires as in Vixie cron", () => {
   const property = fc.property(field(1, 31), field(0, 7), (day, weekday) => {
-    const cron = `0 9 ${day} * ${weekday}`;
-    const [both = cron, either = cron] = read(cron).warning?.match(/(?<=")0 9[^"]+/g) ?? [];
-    warned += Number(both !== cron);
-    expect(fired(both)).toEqual(vixie(day, weekday));
-    expect(fired(either)).toEqual(fired(cron));
-    expect([read(both).warning, read(either).warning]).toEqual([undefined, undefined]);
+    expect(fired(`0 9 ${day} * ${weekday}`)).toEqual(vixie(day, weekday));
   });
   fc.assert(property, { numRuns: 100 });
-  expect(warned).toBeGreaterThan(20);
 });
 
-test("the released times of a stepped day with a weekday stay", () => {
-  const saturday = Date.UTC(2027, 0, 9, 9) / 1_000;
-  expect(fired("0 9 */2 * mon-fri")).toContain(saturday);
-  expect(read("30 0 9 */2 * mon").warning).toContain('"30 0 9 */2 * +mon"');
-  for (const cron of ["@daily", "0 9 ? * */2", "*/5 */2 * */3 mon"])
-    expect(read(cron).warning).toBeUndefined();
+test("both the day and the weekday must match if one of them starts with *", () => {
+  const days = (cron: string): number[] =>
+    fired(cron).map((time) => new Date(time * 1_000).getUTCDate());
+  expect(days("0 9 */2 1 mon")).toEqual([11, 25]);
+  expect(days("0 0 9 */2 1 mon")).toEqual([11, 25]);
+  expect(days("0 9 1-7 1 */3")).toEqual([2, 3, 6]);
+  expect(days("0 9 1-31/15 1 mon")).toEqual([1, 4, 11, 16, 18, 25, 31]);
+  expect(read("0 9 */2 * mon").warning).toBeUndefined();
 });

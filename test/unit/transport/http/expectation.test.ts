@@ -112,3 +112,42 @@ test("a destination's expect replaces the shared one", async () => {
   expect((await http.send(message("shared"), SEND)).kind).toBe("failed");
   expect((await http.send(message("own"), SEND)).kind).toBe("ok");
 });
+
+const SAYS_NO = expect.stringMatching(/^failed HTTP 200: the response says "ok": false: /);
+const NO_DEVICES = '{"info":"no active devices to send to","status":1}';
+
+test.each([
+  ['{"ok":false,"error":"bad token"}', SAYS_NO],
+  ['\ufeff {\n "data": {"a": ["}"]},\n "ok": false\n}', SAYS_NO],
+  [`{"data":"${"x".repeat(100_000)}","ok":false}`, SAYS_NO],
+  [`{"ok":false,"data":"${"x".repeat(2 * MIB)}"}`, SAYS_NO],
+  ['{"ok":false,"err', SAYS_NO],
+  ['{"ok":false', SAYS_NO],
+  [NO_DEVICES, `failed HTTP 200: Pushover has no active device for the user: ${NO_DEVICES}`],
+  ['{"status":1,"request":"no active devices"}', "ok"],
+  ['{"status":1,"info":"queued"}', "ok"],
+  ['{"info":"no active devices"}', "ok"],
+  ['{"data":{"ok":false},"text":"\\"ok\\":false"}', "ok"],
+  ['[{"ok":false}]', "ok"],
+  ['{"ok":"false"}', "ok"],
+  ['{"ok":0,"success":false,"error":"x"}', "ok"],
+  ['{"\\x":1}', "ok"],
+])("without expect, only a known refusal fails a 200 (%#)", async (body, result) => {
+  expect(await resultOf(new Response(body), {})).toEqual(result);
+});
+
+test("expect and success_statuses overrule a false ok, but not a missing device", async () => {
+  const refusal = (status: number): Response => Response.json({ ok: false, id: 1 }, { status });
+  expect(await resultOf(refusal(200), { expect: { id: 1 } })).toBe("ok");
+  expect(await resultOf(refusal(409), { success_statuses: [409] })).toBe("ok");
+  expect(await resultOf(new Response(NO_DEVICES), { expect: { status: 1 } })).toContain("device");
+});
+
+rareTest.concurrent("a slow JSON response is awaited, because it may be a refusal", async () => {
+  const response = streamed(
+    '{"ok":',
+    Bun.sleep(1_200).then(() => "false}"),
+  );
+  response.headers.set("content-type", "application/json");
+  expect(await resultOf(response, {})).toEqual(SAYS_NO);
+});

@@ -1,5 +1,4 @@
 /** Opens a database for a change by filter. */
-import type { Copied } from "../../store/fallbacks.ts";
 import type { BulkChangeProgress } from "../../store/operations.ts";
 import type { Context } from "../context.ts";
 import type { DatabaseLocation } from "../database/databases.ts";
@@ -24,9 +23,7 @@ export async function changeDatabase(
   operation: MessageChangeByFilter,
   context: Context & ApplyOptions,
   earlier = 0,
-): Promise<
-  BulkChangeProgress & { readonly copies?: readonly Copied[]; readonly kept?: readonly string[] }
-> {
+): Promise<BulkChangeProgress & { readonly kept?: readonly string[] }> {
   let changed = earlier;
   let kept: readonly string[] = [];
   const onProgress = (here: number): void => {
@@ -37,11 +34,9 @@ export async function changeDatabase(
   const options = { ...openOptions(database, context), lockTimeoutMs: SHORT_BUSY_MS };
   try {
     return await withStore(options, context, async (store) => {
-      const since = operation.verb === "cancel" ? await store.now() : null;
       if (operation.verb === "purge") kept = await store.keptCopies();
       const step = await apply(store, operation, { ...context, onProgress });
-      const copies = since === null ? [] : await store.leftCopies(since);
-      return { ...step, copies, kept: step.changed > 0 ? kept : [] };
+      return { ...step, kept: step.changed > 0 ? kept : [] };
     });
   } catch (error) {
     if (context.signal?.aborted === true && isBusy(error)) return NO_CHANGES;

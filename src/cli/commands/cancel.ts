@@ -14,7 +14,7 @@ export default defineCommand<Arguments>({
     details: [
       "Cancelled messages are stored as expired. Retrying them, by ID or with --status cancelled, sends them at once, even if they were scheduled for later. To schedule them again, give retry the time with --not-before.",
       "Runners keep working during a cancel, and can send a due message before the cancel reaches it. To stop messages that are already due, run outbox hold first.",
-      "A fallback copy that was already made is not cancelled with its original. The command names such copies, in --json as fallback_copies.",
+      "A message's waiting fallback copy is cancelled with it.",
       LEASE_HELP,
       ...FILTER_HELP,
     ],

@@ -42,7 +42,6 @@ import { commandFor, commandIn, type Naming, refOf } from "../../core/ref.ts";
 import { copyable } from "../../core/text.ts";
 import { sourceFlags } from "../../diagnostics/fixes.ts";
 import { erasesOwner, sumOf } from "../../store/batches.ts";
-import type { Copied } from "../../store/fallbacks.ts";
 import {
   countRefused,
   type OperatorOutcome,
@@ -121,8 +120,6 @@ async function changeByIds(
   const distinct = [...new Map(ids.map((id) => [id.text, id])).values()];
 
   const onProgress = await showProgress(call, change);
-  const perStore = new Map(verb === "cancel" ? ids.map((id) => [id.store, id]) : []).values();
-  const starts = await Promise.all(perStore.map(async (id) => [id, await id.store.now()] as const));
 
   for await (const [id, result] of applyToEach(distinct, change, context)) {
     outcomes.push(result);
@@ -147,9 +144,6 @@ async function changeByIds(
   }
 
   const refused = outcomes.filter((each) => isRefused(each, change, io.clock.now())).length;
-  const left: Left[] = [];
-  for (const [{ store, naming }, since] of starts)
-    left.push([naming, await store.leftCopies(since)]);
   const kept: string[] = [];
   for (const store of new Set(verb === "purge" ? changed.map((id) => id.store) : []))
     kept.push(...warnOfKept(call, await store.keptCopies()));
@@ -159,7 +153,7 @@ async function changeByIds(
     superseded += (await (await store.searcher()).superseded(own.map(([, seq]) => seq))).size;
 
   const totals = { ...totalsOf(outcomes, change, io.clock.now()), superseded };
-  await printResult(call, change, totals, refused, { left, kept });
+  await printResult(call, change, totals, refused, kept);
   if (isRetryNow(change, io.clock.now()) && !context.dryRun)
     printNotes(await blockerNotes(changed, context, io.terminal().stderr), io);
   return refused > 0 ? exitCode("no") : OK;
@@ -211,19 +205,13 @@ function warnOfKept({ io, context }: Call, files: readonly string[]): readonly s
   return files;
 }
 
-/**
- * The fallback copies in one database that will still be sent after their originals' cancellation.
- */
-type Left = readonly [Naming, readonly Copied[]];
-
 async function printResult(
   { args, io, context }: Call,
   change: MessageChange,
   totals: ChangeTotals,
   refused: number,
-  { left, kept }: { readonly left: readonly Left[]; readonly kept: readonly string[] },
+  kept: readonly string[],
 ): Promise<void> {
-  const ids = left.flatMap(([, copies]) => copies.map(({ id }) => id));
   const counts = STATUSES.map((status) => [status, totals.statuses[status] ?? 0] as const);
   const statuses = change.verb === "purge" ? Object.fromEntries(counts) : undefined;
   const json = {
@@ -232,18 +220,11 @@ async function printResult(
     statuses,
     sent_early: totals.early || undefined,
     unfinished: totals.unfinished || undefined,
-    fallback_copies: ids.length > 0 ? ids : undefined,
     deleted_copies: kept.length > 0 ? kept : undefined,
   };
 
   await io.outAsync(args.on("json") ? jsonLine(json) : `${changedText(totals, change, context)}\n`);
   if (totals.superseded) warn(io, supersededText(totals.superseded, context.dryRun));
-
-  for (const [naming, copies] of left.filter(([, each]) => each.length > 0)) {
-    const refs = copies.map(({ seq }) => refOf(seq, naming)).join(" ");
-    const what = copies.length > 1 ? `${copies.length} fallback copies` : `fallback copy ${refs}`;
-    warn(io, `${what} will still be sent; to prevent that: outbox cancel ${refs}${naming.flags}`);
-  }
 }
 
 async function changeByFilter(call: Call, operation: MessageChangeByFilter): Promise<number> {
@@ -255,12 +236,10 @@ async function changeByFilter(call: Call, operation: MessageChangeByFilter): Pro
   const chosen = names.size === 0 ? [undefined] : [...names];
 
   let result = NO_CHANGES;
-  const left: Left[] = [];
   const kept: string[] = [];
   for (const source of chosen) {
     const database = databaseOf({ ...context, source }, settings);
     const step = await changeDatabase(database, operation, reporting, result.changed);
-    left.push([database.naming, step.copies ?? []]);
     kept.push(...warnOfKept(call, step.kept ?? []));
     result = sumOf(result, step);
     if (!result.done) break;
@@ -268,7 +247,7 @@ async function changeByFilter(call: Call, operation: MessageChangeByFilter): Pro
 
   for (const line of refusalLines(result.refused, operation, context.dryRun)) warn(io, line);
   const refused = countRefused(result.refused);
-  await printResult(call, operation, result, refused, { left, kept });
+  await printResult(call, operation, result, refused, kept);
   warnOfUnfinished(call, operation, result);
   if (!result.done) {
     warn(io, INTERRUPTED);

@@ -1,12 +1,13 @@
 /** Checks that a late message gets its copy, and that no copy is early, needless or stale. */
 import { originalOf } from "../../../src/core/fallback.ts";
+import { NO_SUCCESSOR } from "../../../src/core/stored_text.ts";
 import { attendedSinceMs, mayBeFaulty } from "./attendance.ts";
 import { blockerOf, COOLDOWN, isHeld, isOpen, pauseEndOf, predecessors } from "./blockers.ts";
 import type { Row } from "./journal.ts";
 import { type News, NewsDesk } from "./news.ts";
 import type { Process } from "./process.ts";
 import { COPY } from "./rules.ts";
-import { type Check, isOver, isScheduled, type State } from "./state.ts";
+import { type Check, isOver, isScheduled, type State, withdrawnIn } from "./state.ts";
 
 /** At how many pulses a late message may lack its copy. A runner searches once a second. */
 const SOON = 3;
@@ -87,6 +88,19 @@ export function copies(state: State): Check {
     desk.tell(row);
   };
 
+  const cancelled = (row: Row): void => {
+    for (const [seq, original] of originals) {
+      const copy = rows.get(seq);
+      const isOwn = original.id === row.id;
+      if (copy === undefined || !(isOwn || desk.follows(row, original))) continue;
+      if (copy.replaced_by === NO_SUCCESSOR) {
+        originals.delete(seq);
+        desk.untell(row);
+      } else if (isOwn && !isOver(copy))
+        state.fail("stale copy", `row ${seq} is still waiting after its original was cancelled`);
+    }
+  };
+
   /** Whether the row is waiting for something that a copy is meant to get round. */
   const isStuck = (row: Row): boolean =>
     (!isOver(row) || row.status === "dead_letter") &&
@@ -127,6 +141,8 @@ export function copies(state: State): Check {
       }
     },
     commit(transaction) {
+      for (const { is } of [...transaction.moves, ...withdrawnIn(transaction)])
+        if (is.reason_code.endsWith("cancelled") || is.replaced_by === NO_SUCCESSOR) cancelled(is);
       desk.commit(transaction);
       if (transaction.entries.some(({ what }) => what === "hold")) heldAtMs = clock.monotonicMs();
       for (const copy of transaction.entered) {

@@ -51,6 +51,12 @@ export class NewsDesk {
     Object.assign(this.of(row), { isTold: true, isLost: false });
   }
 
+  /** The copy of a cancelled row has ended with it, and has told nobody. */
+  untell(row: Row): void {
+    this.copied.delete(row.seq);
+    this.of(row).isTold = false;
+  }
+
   hasSuccessor({ seq }: Row): boolean {
     return this.heirs.values().some((earlier) => earlier.includes(seq));
   }

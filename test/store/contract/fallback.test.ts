@@ -377,7 +377,7 @@ forEachEngine((open) => {
       expect(await statuses(world)).toEqual(["replaced", "replaced", "enqueued"]);
     });
 
-    test("that is cancelled leaves the copy of its predecessor", async () => {
+    test("that is cancelled withdraws the copy of its predecessor", async () => {
       await using world = await open();
       const cron = await start(world);
       cron.faulty.add("sms");
@@ -385,8 +385,68 @@ forEachEngine((open) => {
       await cron.minutes(10);
       await alerts(world, 1, BEAT);
       await world.store.cancel({ seq: 3 }, BY);
-      expect(await world.store.leftCopies(world.now)).toMatchObject([{ seq: 2 }]);
-      expect(await world.store.leftCopies(world.now + 1)).toEqual([]);
+      expect(await statuses(world)).toEqual(["cancelled"]);
+    });
+  });
+
+  describe("cancelling a message", () => {
+    /** Leaves message 1 failing, and its copy 2 waiting. */
+    async function withWaitingCopy(world: World, more: object = {}) {
+      const cron = await start(world);
+      cron.faulty.add("sms");
+      await alerts(world, 1, { dedup_key: "k", ...more });
+      await cron.minutes(10);
+      return cron;
+    }
+    const cancels = {
+      "by its ID": (world: World) => world.store.cancel({ seq: 1 }, BY),
+      "by its key": (world: World) => world.store.cancelByKey("k"),
+    };
+
+    test.each(Object.entries(cancels))("%s cancels its waiting copy", async (_, cancel) => {
+      await using world = await open();
+      const cron = await withWaitingCopy(world);
+      await cancel(world);
+      cron.faulty.clear();
+      expect(await cron.minutes(30)).toEqual([]);
+      expect(await world.row(2)).toMatchObject({
+        reason_code: "dispatch.expired.cancelled",
+        reason_summary: "its original was cancelled",
+      });
+    });
+
+    test("by its key cancels the copy of its predecessor", async () => {
+      await using world = await open();
+      await withWaitingCopy(world);
+      await alerts(world, 1, { dedup_key: "k", on_duplicate: "replace" });
+      expect(await world.store.cancelByKey("k")).toEqual({ changed: 1, refused: 0 });
+      expect(await world.row(2)).toMatchObject({ status: "expired" });
+    });
+
+    test("lets a running attempt of its copy finish, but does not repeat it", async () => {
+      await using world = await open();
+      const cron = await withWaitingCopy(world);
+      await world.store.hold({ ...ME, kind: "alert" }, { ...BY, note: null, forS: null });
+      const claim = only(await world.claim());
+      await world.store.cancel({ seq: 1 }, BY);
+      expect(await world.row(2)).toMatchObject({ status: "delivering" });
+      await world.settle(claim, FAILED);
+      cron.faulty.clear();
+      expect(await cron.minutes(30)).toEqual([]);
+      expect(await world.row(2)).toMatchObject({ reason_code: "dispatch.expired.cancelled" });
+    });
+
+    test("and retrying it gives it a new copy, unless the first was delivered", async () => {
+      await using world = await open();
+      const cron = await withWaitingCopy(world);
+      cron.faulty.clear();
+      for (const _ of [1, 2]) {
+        await world.store.cancel({ seq: 1 }, BY);
+        await world.store.retry({ seq: 1 }, { ...BY, dueInS: 0, expiresInS: null });
+        await cron.minutes(11);
+      }
+      expect(await copies(world)).toMatchObject([{ seq: 2 }, { seq: 3 }]);
+      expect(await world.row(3)).toMatchObject({ status: "delivered" });
     });
   });
 

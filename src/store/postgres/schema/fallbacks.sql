@@ -69,6 +69,40 @@ CREATE TRIGGER dispatch_fallback_arrives AFTER UPDATE OF status ON outbox.dispat
 FOR EACH ROW WHEN (NEW.replaced_by IS NOT NULL AND NEW.status IN ('delivered', 'acked'))
 EXECUTE FUNCTION outbox.dispatch_fallback_arrives();
 
+CREATE FUNCTION outbox.dispatch_fallback_cancelled() RETURNS trigger LANGUAGE plpgsql
+SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET jit = off AS $$
+DECLARE
+  copy constant text := (
+    SELECT coalesce(copy_id, earlier_copy_id) FROM outbox.dispatch_fallbacks WHERE seq = NEW.seq);
+  c record;
+  now float8;
+BEGIN
+  IF copy IS NULL THEN RETURN NULL; END IF;
+  SELECT seq, status INTO c FROM outbox.dispatch_outbox
+  WHERE id = copy COLLATE "C" AND (status IN ('pending', 'delivering') AND moving_hold IS NULL) IS TRUE
+  FOR NO KEY UPDATE;
+  IF NOT FOUND THEN RETURN NULL; END IF;
+
+  now := outbox.clock();
+  IF c.status = 'pending' THEN
+    UPDATE outbox.dispatch_outbox
+    SET replaced_by = 'cancellation', dedup_released = seq, status = 'expired',
+      reason_code = 'dispatch.expired.cancelled', reason_summary = 'its original was cancelled',
+      source = 'operator', actor = CASE NEW.status WHEN 'expired' THEN NEW.actor ELSE 'library' END,
+      next_attempt_at = now, updated_at = now, metadata = '{"attempt":' || attempt || '}'
+    WHERE seq = c.seq;
+  ELSE
+    UPDATE outbox.dispatch_outbox
+    SET replaced_by = 'cancellation', dedup_released = seq, expires_at = updated_at WHERE seq = c.seq;
+  END IF;
+  DELETE FROM outbox.dispatch_fallbacks WHERE seq = NEW.seq;
+  RETURN NULL;
+END $$;
+CREATE TRIGGER dispatch_fallback_cancelled AFTER UPDATE OF status, replaced_by ON outbox.dispatch_outbox
+FOR EACH ROW WHEN (NEW.reason_code = 'dispatch.expired.cancelled'
+  OR NEW.replaced_by = 'cancellation' AND NEW.status = 'delivering')
+EXECUTE FUNCTION outbox.dispatch_fallback_cancelled();
+
 -- Enqueues each copy whose original has not changed since the runner read it, and forgets the
 -- messages in `ended`. Returns a `FellBack` of src/store/fallbacks.ts. A message is left to the
 -- next call if it is locked, or if the earlier copy that its own would replace is.

@@ -45,7 +45,8 @@ CREATE TRIGGER main.dispatch_fallback_passes INSTEAD OF INSERT ON dispatch_repla
       coalesce(sent_at, (SELECT min(t.created_at) FROM status_transitions t WHERE entity_id = o.id AND t.reason_code GLOB '*_ok')) AS sent
     FROM dispatch_outbox o LEFT JOIN dispatch_fallbacks USING (seq) WHERE o.seq = NEW.seq)
   WHERE seq = (SELECT seq FROM dispatch_outbox WHERE id = NEW.replaced_by);
-  DELETE FROM dispatch_fallbacks WHERE seq = NEW.seq AND copy_id IS NULL AND due_at <= NEW.at;
+  DELETE FROM dispatch_fallbacks WHERE seq = NEW.seq AND copy_id IS NULL AND due_at <= NEW.at
+    AND (earlier_copy_id IS NULL OR NEW.replaced_by <> 'cancellation');
 END;
 
 -- A message that was replaced during its attempt has arrived after all, so its heirs start afresh.
@@ -54,4 +55,25 @@ WHEN NEW.status IN ('delivered', 'acked') AND NEW.replaced_by NOTNULL BEGIN
   UPDATE dispatch_fallbacks SET is_told = NULL, sent_at = NULL, late_at = iif(late_at > 0, coalesce(due_at +
     (SELECT fallback_after_s FROM dispatch_routes WHERE kind IN (NEW.kind, '') ORDER BY kind DESC), late_at), late_at)
   WHERE seq IN (WITH h (n, i) AS (SELECT 0, NEW.replaced_by UNION SELECT seq, replaced_by FROM h JOIN dispatch_outbox ON id = i) SELECT n FROM h);
+END;
+
+-- A cancelled message takes its unfinished copy along, or the one that it has inherited. A running
+-- attempt may finish. The message then counts as not copied, in case an operator retries it.
+CREATE TRIGGER main.dispatch_fallback_cancelled AFTER UPDATE OF status, replaced_by ON dispatch_outbox
+WHEN NEW.reason_code = 'dispatch.expired.cancelled'
+  OR NEW.replaced_by = 'cancellation' AND NEW.status = 'delivering' BEGIN
+  UPDATE dispatch_outbox
+  SET replaced_by = 'cancellation', dedup_released = seq, status = 'expired',
+    reason_code = 'dispatch.expired.cancelled', reason_summary = 'its original was cancelled',
+    source = 'operator', actor = iif(NEW.status = 'expired', NEW.actor, 'library'),
+    next_attempt_at = at, updated_at = at, metadata = json_object('attempt', attempt)
+  FROM (SELECT iif(NEW.status = 'expired', NEW.updated_at, NEW.expires_at) AS at)
+  WHERE id = (SELECT coalesce(copy_id, earlier_copy_id) FROM dispatch_fallbacks WHERE seq = NEW.seq)
+    AND status = 'pending' AND seq NOT IN (SELECT seq FROM dispatch_moving);
+  UPDATE dispatch_outbox
+  SET replaced_by = 'cancellation', dedup_released = seq, expires_at = updated_at
+  WHERE id = (SELECT coalesce(copy_id, earlier_copy_id) FROM dispatch_fallbacks WHERE seq = NEW.seq)
+    AND status = 'delivering';
+  DELETE FROM dispatch_fallbacks WHERE seq = NEW.seq
+    AND (SELECT replaced_by FROM dispatch_outbox WHERE id = coalesce(copy_id, earlier_copy_id)) = 'cancellation';
 END;

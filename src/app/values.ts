@@ -24,6 +24,8 @@ interface TimeOptions {
   readonly past: boolean;
   readonly after: number | undefined;
   readonly lateS?: number | undefined;
+  /** Throws if the caller cannot use the time. The text then causes no warning. */
+  readonly check?: ((epochS: number) => void) | undefined;
 }
 
 /** Parses a time into epoch seconds. */
@@ -33,7 +35,8 @@ export function readTime(text: string | undefined, options: TimeOptions): number
 
 /** Like `readTime`, and also returns how exactly a rate limit notice names the time. */
 export function readReset(text: string, options: TimeOptions): Reset {
-  const { name, errorKind, reader, past, after, lateS } = options;
+  const { name, errorKind, reader, past, after, lateS, check } = options;
+  const warnings: string[] = [];
   let isLocal = false;
   const zone = {
     utcOffsetS: (epochS: number): number => {
@@ -49,10 +52,12 @@ export function readReset(text: string, options: TimeOptions): Reset {
     after,
     lateS,
     zoneName: () => localZoneName(reader.env["TZ"]),
-    warn: (warning: string) => warnOnce(reader, name, `${name} ${warning}`),
+    warn: (warning: string) => void warnings.push(warning),
   };
 
   const reset = naming(name, () => parseReset(text, context), errorKind);
+  check?.(reset.epochS);
+  for (const warning of warnings) warnOnce(reader, name, `${name} ${warning}`);
   if (isLocal) warnOfUnknownZone(reader);
   return reset;
 }

@@ -61,6 +61,20 @@ export function parseTime(text: string, context: TimeContext): number {
   return parseReset(text, context).epochS;
 }
 
+/** The start of the year 2000. As a duration, that is 30 years in seconds or 11 days in ms. */
+const EARLIEST_EXPIRY = 946_684_800;
+
+/**
+ * Returns what is wrong with an expiry that must have been meant as a duration, or as 0 for none.
+ * Returns null for any other, also on a clock that is itself that far back.
+ */
+export function expiryProblem(epochS: number, now: number): string | null {
+  const isMistake = epochS >= 0 && epochS < Math.min(EARLIEST_EXPIRY, now);
+  if (!isMistake) return null;
+  const year = new Date(epochS * 1_000).getUTCFullYear();
+  return `is in the year ${year}, so the message would never be sent`;
+}
+
 /** A time, and how exactly a rate limit notice names it. */
 export interface Reset {
   readonly epochS: number;

@@ -127,21 +127,33 @@ export function openPoll(): ((descriptor: number) => boolean) | null {
 
 /** The request for the number of unread bytes, on Linux. */
 const FIONREAD = 0x541b;
+const SEEK_CUR = 1;
 
-/** Whether a descriptor has unread bytes, or a writer that may send some. Never reads or waits. */
-export function mayHaveInput(descriptor: number): boolean {
+/**
+ * Returns whether a file, pipe or socket has unread bytes, and consumes none. It blocks until the
+ * first byte, the end of the input or the timeout.
+ */
+export function awaitInput(descriptor: number, timeoutMs: number): boolean {
   const c = fromLoaded({
+    lseek: { args: ["i32", "i64", "i32"], returns: "i64" },
+    pread: { args: ["i32", "ptr", "usize", "i64"], returns: "i32" },
     poll: { args: ["ptr", "usize", "i32"], returns: "i32" },
     ioctl: { args: ["i32", "usize", "ptr"], returns: "i32" },
   });
+  if (c === null) return false;
 
-  // No event means that a writer is still open and has sent nothing. This check must come before
-  // the count of bytes, or a write between the two would be missed.
-  if (c?.poll(Int32Array.of(descriptor, POLLIN), 1, 0) === 0) return true;
+  // Only a file has an offset. Its size would not do, because that is 0 in /proc.
+  const offset = c.lseek(descriptor, 0, SEEK_CUR);
+  if (offset >= 0) return c.pread(descriptor, new Uint8Array(1), 1, offset) === 1;
+
+  // A signal can interrupt the wait.
+  for (let tries = 0; tries < 3; tries += 1)
+    if (c.poll(Int32Array.of(descriptor, POLLIN), 1, timeoutMs) >= 0) break;
+
   // macOS gives a pipe the size of its unread bytes, and passes ioctl's arguments in another way.
   if (process.platform !== "linux") return nodeFs().fstatSync(descriptor).size > 0;
   const bytes = new Int32Array(1);
-  return c?.ioctl(descriptor, FIONREAD, bytes) === 0 && bytes[0] !== 0;
+  return c.ioctl(descriptor, FIONREAD, bytes) === 0 && bytes[0] !== 0;
 }
 
 /**

@@ -56,6 +56,8 @@ test("a batch gets the same results, rows and history as single calls", async ()
 });
 
 const NOW_S = 1_900_000_000.123;
+/** An earlier expiry is refused. */
+const YEAR_2000 = 946_684_800;
 const rarely = <T>(value: fc.Arbitrary<T>) => fc.option(value, { freq: 2, nil: undefined });
 const name = fc.constantFrom("a", "b", "1", "1.0", "1e3", "null", "[0]", 'é😀"\\', "a\tb");
 /** Past and future, whole and not, and the few that a batch cannot carry exactly. */
@@ -98,7 +100,7 @@ const anyMessage = fc
     ...fields,
     ...key,
     not_before,
-    expires_at: (expires_at ?? 0) > (not_before ?? 0) ? expires_at : undefined,
+    expires_at: (expires_at ?? 0) > Math.max(not_before ?? 0, YEAR_2000) ? expires_at : undefined,
     // A key that conflicts would refuse a whole batch, but only one of the single calls.
     ...(key && {
       on_duplicate: key.on_duplicate ?? "keep",

@@ -12,7 +12,7 @@ async function withMessages(): Promise<Shop> {
   for (let n = 0; n < 6; n++) {
     const options = {
       deliver_to: `seat-${n}`,
-      expires_at: n < 4 ? undefined : 5,
+      expires_at: n < 4 ? undefined : 1.5e9,
       dedup_key: `key-${n}`,
     };
     outbox.enqueue(db, n % 2 === 0 ? "a" : "b", {}, options);

@@ -57,29 +57,47 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(await outbox.list()).toHaveLength(1);
   });
 
-  rareTest("a time in 1970 is stored, with a warning that names the duration option", async () => {
+  test("an expiry that must be a duration is refused, and nothing of its batch is stored", async () => {
     await using app = await application(engine);
-    using seen = output();
     const outbox = app.outbox();
-    for (const not_before of [0, 1.6e9, new Date()])
-      await outbox.enqueue(app.db, "k", {}, { not_before });
-    expect(seen.warnings).toEqual([]);
-    await outbox.enqueue(app.db, "k", {}, { not_before: 60 });
-    await outbox.enqueue(app.db, "k", {}, { expires_at: 86_400_000 });
-    await outbox.retry(1, { not_before: 60 });
-    await outbox.revive(app.db, ["seat"], { reset_epoch: 0, not_before: 60 });
-    expect(seen.warnings).toEqual([
-      expect.stringMatching(/not_before: 60 .*1970-01-01T00:01.*delay: "60s"/),
-      expect.stringMatching(/expires_at: .*1972.*expires_in/),
-      expect.stringContaining("not_before: 60"),
-      expect.stringContaining("not_before: 60"),
-    ]);
-    expect(await outbox.list()).toHaveLength(6);
+    for (const expires_at of [0, 3_600, new Date(3_600), 86_400_000, 946_684_799]) {
+      const refusal = /expires_at is in the year 19\d\d, /;
+      const messages = [{}, { expires_at }].map((times) => ({ kind: "k", body: {}, ...times }));
+      expect(await errorOf(() => outbox.enqueue(app.db, "k", {}, { expires_at }))).toMatch(refusal);
+      expect(await errorOf(() => outbox.enqueueMany(app.db, messages))).toMatch(refusal);
+    }
+    expect(await outbox.list()).toEqual([]);
 
-    const batch = Array.from({ length: 50 }, (_, n) => ({ kind: "k", body: {}, not_before: n }));
-    await outbox.enqueueMany(app.db, batch);
-    expect(seen.warnings.slice(4)).toEqual([expect.stringContaining("not_before: 1 ")]);
+    await outbox.enqueue(app.db, "k", {}, { expires_at: 946_684_800 });
+    await outbox.revive(app.db, ["seat"], { reset_epoch: 60 });
+    expect(await outbox.list()).toHaveLength(2);
+    expect(await errorOf(() => outbox.retry(1, { expires_at: 3_600 }))).toContain("year 1970");
   });
+
+  rareTest(
+    "a due time in 1970 is stored, with a warning that names the duration option",
+    async () => {
+      await using app = await application(engine);
+      using seen = output();
+      const outbox = app.outbox();
+      for (const not_before of [0, 1.6e9, new Date()])
+        await outbox.enqueue(app.db, "k", {}, { not_before });
+      expect(seen.warnings).toEqual([]);
+      await outbox.enqueue(app.db, "k", {}, { not_before: 60 });
+      await outbox.retry(1, { not_before: 60 });
+      await outbox.revive(app.db, ["seat"], { reset_epoch: 0, not_before: 60 });
+      expect(seen.warnings).toEqual([
+        expect.stringMatching(/not_before: 60 .*1970-01-01T00:01.*delay: "60s"/),
+        expect.stringContaining("not_before: 60"),
+        expect.stringContaining("not_before: 60"),
+      ]);
+      expect(await outbox.list()).toHaveLength(5);
+
+      const batch = Array.from({ length: 50 }, (_, n) => ({ kind: "k", body: {}, not_before: n }));
+      await outbox.enqueueMany(app.db, batch);
+      expect(seen.warnings.slice(3)).toEqual([expect.stringContaining("not_before: 1 ")]);
+    },
+  );
 
   test("enqueueMany joins the transaction, and returns its results in order", async () => {
     await using app = await application(engine);

@@ -132,7 +132,7 @@ describe.each(["sqlite", "async sqlite", "postgres"])("%s", (client) => {
   rareTest("another tenant's expired message gives up its key, and is not replaced", async () => {
     for (const way of [0, 1, 2]) {
       await using app = await open();
-      await app.outbox().enqueue(app.db, "mail", {}, { ...ACME, expires_at: 0 });
+      await app.outbox().enqueue(app.db, "mail", {}, { ...ACME, expires_at: 1.5e9 });
       await ways(app)[way]?.({ ...GLOBEX, on_duplicate: "keep_while_unfinished" });
       expect(await stored(app)).toEqual(["acme pending", "globex pending"]);
     }

@@ -104,7 +104,7 @@ export const SCENARIOS: readonly Scenario[] = [
         ...(await enqueued(site, 3)),
         ...(await enqueued(site, 2, ["--ordering-key", "a"])),
       ];
-      await site.run([...ENQUEUE, "--expires-at", "1"]); // late: it ends expired
+      await site.run([...ENQUEUE, "--expires-at", "2020-01-01"]); // late: it ends expired
       return { ids, args: ["run", "--once"] };
     },
   },

@@ -1,32 +1,33 @@
-/** Warns if `enqueue` ignores input that was probably meant as the message. */
+/** Refuses an empty message if its text was probably piped to `enqueue`. */
+import { OutboxError } from "../../core/errors.ts";
 import { endpointFor, sentFields } from "../../core/http.ts";
 import type { CheckedRequest } from "../../core/request.ts";
 import { placeholdersIn } from "../../core/template.ts";
 import { policyFor, type Settings } from "../../settings/settings.ts";
-import { isPipedByPerson } from "../terminal/input.ts";
 import type { Io } from "../terminal/io.ts";
-import { warn } from "../terminal/output.ts";
 import type { Args } from "./args.ts";
 
 /** With one of these flags, an unread stdin is probably that of a `while read` loop. */
 const BODY_FLAGS = ["body", "body-file", "text", "text-file", "batch"];
 
-export function warnOfUnreadStdin(
+/** How long a pipe may stay silent. Under ssh, stdin is open and never gets data. */
+const WAIT_MS = 200;
+
+/** @throws OutboxError `usage` */
+export function refuseUnreadStdin(
   requests: readonly CheckedRequest[],
   args: Args,
   io: Io,
   settings: Settings,
 ): void {
   if (BODY_FLAGS.some((flag) => args.text(flag) !== undefined)) return;
-  // Cron gives every job a closed pipe as stdin, and mails each warning. So a script is warned only
-  // if input is waiting and the route sends the message's text.
-  const isMistake =
-    isPipedByPerson(io) ||
-    (requests.some((request) => sendsText(settings, request)) && io.hasUnreadStdin?.() === true);
-  if (isMistake)
-    warn(
-      io,
-      "stdin is not read, so the message is empty; use --text-file - or, for JSON, --body-file -",
+  if (!requests.some((request) => sendsText(settings, request))) return;
+  if (io.isStdinFromRunner?.() === true) return;
+  if (io.hasUnreadStdin?.(WAIT_MS) === true)
+    throw new OutboxError(
+      "usage",
+      "stdin has data that enqueue does not read, so the text would be empty; nothing was stored",
+      "use --text-file - to send the data, or --text '' to send no text",
     );
 }
 

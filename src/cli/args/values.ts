@@ -2,7 +2,7 @@
 import { naming, notUtf8, readTime, type TimeReader } from "../../app/values.ts";
 import { parseDuration } from "../../core/duration.ts";
 import { OutboxError } from "../../core/errors.ts";
-import { MAX_TIME } from "../../core/time.ts";
+import { expiryProblem, MAX_TIME } from "../../core/time.ts";
 import type { Args } from "./args.ts";
 import { warnOfReplacedBytes } from "../terminal/input.ts";
 import type { Io } from "../terminal/io.ts";
@@ -88,9 +88,25 @@ export function startTime(args: Args, io: Io): number | undefined {
  */
 export function expiryTime(args: Args, io: Io, start?: number): number | undefined {
   const lifetimeMs = duration(args, "expires-in");
-  return lifetimeMs === undefined
-    ? time(args, "expires-at", io, start)
-    : io.clock.now() + lifetimeMs / 1_000;
+  if (lifetimeMs !== undefined) return io.clock.now() + lifetimeMs / 1_000;
+
+  const name = "--expires-at";
+  const check = (epochS: number): void => {
+    const problem = expiryProblem(epochS, io.clock.now());
+    if (problem !== null)
+      throw new OutboxError(
+        "usage",
+        `${name} ${problem}`,
+        "for a duration, use --expires-in; for no expiry, omit the flag",
+      );
+  };
+  return readTime(args.text("expires-at"), {
+    name,
+    reader: readerOf(io),
+    past: false,
+    after: start,
+    check,
+  });
 }
 
 /** Returns a duration in seconds, which a database server adds to its own time. */
@@ -116,9 +132,20 @@ export function withBatchTimes(
   start: number | null | undefined,
 ): Record<string, unknown> {
   const fields = { ...given };
+  const checkExpiry = (epochS: number): void => {
+    const problem = expiryProblem(epochS, io.clock.now());
+    if (problem !== null)
+      throw new OutboxError(
+        "data",
+        `expires_at ${problem}`,
+        'for a duration, write "in 1h"; for no expiry, omit the field',
+      );
+  };
+
   let after: number | undefined;
   for (const name of ["not_before", "expires_at"]) {
     const value = fields[name];
+    const check = name === "expires_at" ? checkExpiry : undefined;
     const isTime = typeof value === "string" || Number.isSafeInteger(value);
     if (isTime)
       fields[name] = readTime(String(value), {
@@ -127,7 +154,9 @@ export function withBatchTimes(
         past: false,
         after,
         errorKind: "data",
+        check,
       });
+    else if (typeof value === "number") check?.(value);
     const epochS = fields[name] ?? start;
     after = typeof epochS === "number" && epochS <= MAX_TIME ? epochS : undefined;
   }

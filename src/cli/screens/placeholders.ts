@@ -42,6 +42,7 @@ export const GIVEN: readonly Given[] = [
   given(null, "OUTBOX_TENANT_ID", "Tenant ID"),
   given(null, "OUTBOX_USER_ID", "User ID"),
   given(null, "OUTBOX_USER_ROLES", "User roles"),
+  given(null, "OUTBOX_ORIGIN", "Tenant, user and roles as JSON; used by nested outbox commands"),
   given(null, "TRACEPARENT", "W3C trace context of the producer"),
   given(
     null,

@@ -27,8 +27,10 @@ export interface Io extends HostProcess {
   stdin(): AsyncIterable<Uint8Array>;
   /** Whether stdin is a pipe or a file, rather than a terminal or /dev/null. */
   isStdinRedirected?(): boolean;
-  /** Whether stdin is a pipe or a file with data or an open writer. Never reads or waits. */
-  hasUnreadStdin?(): boolean;
+  /** Whether stdin is the input that a runner gave to its delivery command. */
+  isStdinFromRunner?(): boolean;
+  /** Whether stdin is a pipe or a file that has data within this time. Consumes nothing. */
+  hasUnreadStdin?(timeoutMs: number): boolean;
   /** Whether stdin and stderr are terminals, so that a person can answer `ask`. */
   canAsk?(): boolean;
   /**

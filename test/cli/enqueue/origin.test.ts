@@ -5,8 +5,8 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { BINARY, ID } from "../../support/home.ts";
-import { rareTest } from "../../support/matrix.ts";
-import { Workstation } from "../../support/workstation.ts";
+import { matrix, rareTest } from "../../support/matrix.ts";
+import { sh, Workstation } from "../../support/workstation.ts";
 
 const TO = ["enqueue", "--kind", "k", "--to", "d"];
 const FLAGS = [
@@ -60,9 +60,44 @@ test("in a batch the line beats the flag, and the flag the environment", async (
     { stdin, env: ENV },
   );
   expect(place.rows()).toMatchObject([
-    { ...FROM_ENV, tenant_id: "line", user_id: "flag" },
-    { ...FROM_ENV, tenant_id: "flag", user_id: "flag" },
+    { ...FROM_ENV, tenant_id: "line", user_id: "flag", user_roles: null },
+    { ...FROM_ENV, tenant_id: "flag", user_id: "flag", user_roles: null },
   ]);
+});
+
+const OUTBOX = `"${BINARY}"`;
+const SECOND = `${OUTBOX} enqueue --kind second --to d`;
+const AS_GLOBEX = "OUTBOX_TENANT_ID=globex";
+const GLOBEX = { ...FROM_FLAGS, tenant_id: "globex", user_id: null, user_roles: null };
+const PROGRAM = `import { Database } from "bun:sqlite";
+  import { OutboxClient } from "${join(import.meta.dir, "../../../src/index.ts")}";
+  const db = new Database(process.env.OUTBOX_DB);
+  new OutboxClient(db).enqueue(db, "second", {}, { deliver_to: "d" });`;
+
+test.each(
+  matrix(2, [
+    [`${SECOND} --tenant-id globex`, GLOBEX],
+    [`${SECOND} --tenant-id acme`, FROM_FLAGS],
+    [`${SECOND} --tenant-id globex --user-id u-1`, { ...GLOBEX, user_id: "u-1" }],
+    [`echo '{"tenant_id":"globex"}' | ${SECOND} --batch -`, GLOBEX],
+    [`${AS_GLOBEX} ${SECOND}`, GLOBEX],
+    [`${AS_GLOBEX} ${SECOND} --tenant-id acme`, FROM_FLAGS],
+    [`${AS_GLOBEX} OUTBOX_USER_ID=u-2 ${SECOND}`, { ...GLOBEX, user_id: "u-2" }],
+    [`${AS_GLOBEX} ${OUTBOX} revive seat --reset-in 1h`, GLOBEX],
+    [`${AS_GLOBEX} ${OUTBOX} exec --kind second --to d -- false`, GLOBEX],
+    [`${AS_GLOBEX} "${process.execPath}" -e '${PROGRAM}'`, GLOBEX],
+  ]),
+)("a user and roles are inherited only within their tenant: %#", async (script, origin) => {
+  const routes = { first: { notify_template: sh(`${script}; exit 0`) } };
+  using place = new Workstation().settings({ dispatch: { notify_template: ["true"], routes } });
+  await place.runLine(`enqueue --kind first --to d --now ${FLAGS.join(" ")}`);
+  expect(place.rows()).toMatchObject([FROM_FLAGS, origin]);
+});
+
+rareTest("a user without a tenant is inherited by any tenant's message", async () => {
+  using place = new Workstation();
+  await place.runLine(`${TO.join(" ")} --tenant-id acme`, { env: { OUTBOX_USER_ID: "me" } });
+  expect(place.rows()).toMatchObject([{ tenant_id: "acme", user_id: "me" }]);
 });
 
 test("show prints the origin as text and as JSON", async () => {

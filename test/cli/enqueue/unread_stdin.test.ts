@@ -1,12 +1,15 @@
-/** `enqueue` warns about input that was probably meant as the text, and never touches it. */
+/** `enqueue` refuses to drop input that was probably meant as the text, and never touches it. */
 import { expect, test } from "bun:test";
-import { Workstation } from "../../support/workstation.ts";
+import { closeSync, existsSync, openSync, readFileSync } from "node:fs";
+import * as libc from "../../../src/platform/libc.ts";
+import { BINARY } from "../../support/home.ts";
+import { sh, Workstation } from "../../support/workstation.ts";
 import { matrix, rareTest } from "../../support/matrix.ts";
 
-const WARNING = /^outbox: stdin is not read, so the message is empty; use --text-file - .*\n$/;
+const REFUSAL = /^outbox: stdin has data.*nothing was stored.*--text-file -.*--text ''.*\n$/;
 const URL = "http://127.0.0.1:1/hook";
 
-function station() {
+function station(routes: object = {}) {
   return new Workstation().settings({
     dispatch: {
       notify_template: ["true"],
@@ -21,6 +24,7 @@ function station() {
         field: { http: { url: URL, body: { content: "{body.text}" } } },
         hook: { http: { url: URL } },
         mixed: { http: { to: { me: { url: URL }, you: { url: URL, body: "text" } } } },
+        ...routes,
       },
     },
   });
@@ -29,62 +33,99 @@ function station() {
 /** With a FIFO that the shell holds open, the script decides when the data arrives. */
 const OPEN_PIPE = "mkfifo fifo && exec 3<>fifo && rm fifo";
 
-rareTest.each(
+test.each(
   matrix(3, [
-    ["--kind any --to me", WARNING],
-    ["--kind argument --to me", WARNING],
-    ["--kind chat --to me", WARNING],
-    ["--kind plain --to me", WARNING],
-    ["--kind field --to me", WARNING],
-    ["--kind mixed --to me --to you", WARNING],
-    ["--kind mixed --to me", /^$/],
-    ["--kind envelope --to me", /^$/],
-    ["--kind ping --to me", /^$/],
-    ["--kind elsewhere --to me", /^$/],
-    ["--kind hook --to me", /^$/],
-    ["--kind any --to me --text ''", /^$/],
-    ["--kind any --to me --body {}", /^$/],
+    ["--kind any --to me --title Disk", "refused"],
+    ["--kind any --to me --text ''", "stored"],
+    ["--kind envelope --to me", "stored"],
+    ["--kind any --to me --now", "refused"],
+    ["--kind argument --to me", "refused"],
+    ["--kind chat --to me", "refused"],
+    ["--kind plain --to me", "refused"],
+    ["--kind field --to me", "refused"],
+    ["--kind mixed --to me --to you", "refused"],
+    ["--kind mixed --to me", "stored"],
+    ["--kind ping --to me", "stored"],
+    ["--kind elsewhere --to me", "stored"],
+    ["--kind hook --to me", "stored"],
+    ["--kind any --to me --body {}", "stored"],
   ]),
-)("enqueue %s, with data in a pipe now or later, prints %p", async (flags, expected) => {
+)("enqueue %s with data in a pipe is %s, and leaves the data", async (flags, outcome) => {
   using host = station();
-  const steps = ["echo failed >&3", `outbox enqueue --quiet ${flags} <&3`];
-  for (const order of [steps, steps.toReversed()]) {
-    const { stdout, stderr } = await host.sh([OPEN_PIPE, ...order, "head -n 1 <&3"].join(" && "));
-    expect(stderr).toMatch(expected);
-    expect(stdout).toBe("failed\n");
-  }
+  const enqueue = `outbox enqueue --quiet ${flags} <&3; echo $?`;
+  const script = `${OPEN_PIPE}; echo failed >&3; ${enqueue}; head -n 1 <&3`;
+  const { stdout, stderr } = await host.sh(script);
+  const isRefused = outcome === "refused";
+  expect(stderr).toMatch(isRefused ? REFUSAL : /^$/);
+  expect(stdout).toBe(`${isRefused ? 2 : 0}\nfailed\n`);
+  expect(existsSync(host.database)).toBe(!isRefused);
 });
 
 const ENQUEUE = "outbox enqueue --quiet --kind any --to me";
 
 test.each(
-  matrix(3, [
-    ["a file with data", `echo failed > in; ${ENQUEUE} < in`, WARNING],
-    ["an empty file", `: > in; ${ENQUEUE} < in`, /^$/],
-    ["a file that was read to its end", `echo a > in; { read -r _; ${ENQUEUE}; } < in`, /^$/],
-    ["a closed, empty pipe, as under cron", `true | { cat; ${ENQUEUE}; }`, /^$/],
-    [
-      "a closed pipe with data",
-      `mkfifo fifo; echo a > fifo & { wait; ${ENQUEUE}; } < fifo`,
-      WARNING,
-    ],
-    ["a pipe that stays open and empty", `mkfifo fifo; ${ENQUEUE} <> fifo`, WARNING],
-    ["the pipe of a slow command", `mkfifo fifo; cat fifo | { ${ENQUEUE}; : > fifo; }`, WARNING],
-    ["/dev/null", `${ENQUEUE} < /dev/null`, /^$/],
-    ["/dev/zero", `${ENQUEUE} < /dev/zero`, /^$/],
-    ["a closed descriptor", `${ENQUEUE} <&-`, /^$/],
+  matrix(2, [
+    ["a closed, empty pipe, as under cron", `true | { cat; ${ENQUEUE}; }`],
+    ["a pipe that stays open and empty, as under ssh", `mkfifo fifo; ${ENQUEUE} <> fifo`],
+    ["the pipe of a silent command", `mkfifo fifo; cat fifo | { ${ENQUEUE}; : > fifo; }`],
+    ["an empty file", `: > in; ${ENQUEUE} < in`],
+    ["a file that was read to its end", `echo a > in; { read -r _; ${ENQUEUE}; } < in`],
+    ["/dev/null", `${ENQUEUE} < /dev/null`],
+    ["/dev/zero", `${ENQUEUE} < /dev/zero`],
+    ["a directory", `${ENQUEUE} < .`],
+    ["a closed descriptor", `${ENQUEUE} <&-`],
   ]),
-)("stdin that is %s", async (_, script, expected) => {
+)("the message is stored if stdin is %s", async (_, script) => {
   using host = station();
-  const { code, stderr } = await host.sh(script);
-  expect(stderr).toMatch(expected);
-  expect(code).toBe(0);
+  expect(await host.sh(script)).toMatchObject({ code: 0, stderr: "" });
   expect(host.rows()).toHaveLength(1);
 });
 
-rareTest("a while read loop gets every line", async () => {
+rareTest.each([
+  ["a file with data", `echo failed > in; ${ENQUEUE} < in`],
+  ["a closed pipe with data", `mkfifo fifo; echo a > fifo & { wait; ${ENQUEUE}; } < fifo`],
+  ...(process.platform === "linux" ? [["a file without a size", `${ENQUEUE} < /proc/uptime`]] : []),
+])("the message is refused if stdin is %s", async (_, script) => {
   using host = station();
-  const loop = 'while read -r to; do outbox enqueue --quiet --kind any --to "$to"; done < in';
-  await host.sh(`printf 'a\\nb\\nc\\n' > in; ${loop}`);
+  const { code, stderr } = await host.sh(script);
+  expect(stderr).toMatch(REFUSAL);
+  expect(code).toBe(2);
+});
+
+rareTest.each([
+  ["sends data", "echo late", true],
+  ["ends without data", "true", false],
+])("the wait for input ends when a slow command %s", async (_, command, expected) => {
+  using host = station();
+  await host.sh("mkfifo fifo");
+  const fifo = host.file("fifo");
+  await using writer = Bun.spawn(["sh", "-c", `exec > "$0"; sleep 0.3; ${command}`, fifo]);
+  const descriptor = openSync(fifo, "r");
+  // A wait that nothing ends would outlast the test's timeout.
+  expect(libc.awaitInput(descriptor, 3_600_000)).toBe(expected);
+  closeSync(descriptor);
+  expect(await writer.exited).toBe(0);
+});
+
+rareTest("a while read loop with --text '' gets every line", async () => {
+  using host = station();
+  const enqueue = `outbox enqueue --quiet --kind any --to "$to" --text ''`;
+  await host.sh(`printf 'a\\nb\\nc\\n' > in; while read -r to; do ${enqueue}; done < in`);
   expect(host.rows().map((row) => row.deliver_to)).toEqual(["a", "b", "c"]);
+});
+
+test.each(
+  matrix(1, [
+    ["its own stdin", ENQUEUE, 0],
+    ["its own stdin through inbox run", `outbox inbox run -- ${ENQUEUE}`, 0],
+    ["a pipe with data", `${OPEN_PIPE}; echo a >&3; ${ENQUEUE} <&3`, 2],
+    ["a file with data", `echo a > in; ${ENQUEUE} < in`, 2],
+  ]),
+)("in a delivery command, enqueue with %s", async (_, script, code) => {
+  const line = `${script.replaceAll("outbox ", `"${BINARY}" `)} 2> said; echo $? > code`;
+  using host = station({ first: { notify_template: sh(line) } });
+  await host.runLine("enqueue --kind first --to me --now");
+  expect(host.lines("code")).toEqual([String(code)]);
+  expect(readFileSync(host.file("said"), "utf8")).toMatch(code === 0 ? /^$/ : REFUSAL);
+  expect(host.rows()).toHaveLength(code === 0 ? 2 : 1);
 });

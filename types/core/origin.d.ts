@@ -20,14 +20,16 @@ export declare function originProblem(field: keyof MessageOrigin, text: string):
 export declare function keptRoles(roles: string): string;
 type Environment = Readonly<Record<string, string | undefined>>;
 /**
- * Returns one field of the origin that this process inherits from the message it was started for.
- * An empty variable counts as unset.
- * @throws OutboxError `data`, naming the variable
+ * Returns the value of `OUTBOX_ORIGIN` for a delivery command. A script can name another tenant in
+ * `OUTBOX_TENANT_ID`, and this record then still says to which tenant the user and roles belong.
  */
-export declare function inherited(field: keyof MessageOrigin, env: Environment): string | undefined;
+export declare function originRecord({ tenant_id, user_id, user_roles }: MessageOrigin): string | null;
 /**
- * Returns the fields that this process inherits.
+ * Returns the fields that a message inherits from the environment, besides those that it has. It
+ * never inherits the user or roles of another tenant.
  * @throws OutboxError `data`, naming the variable
  */
-export declare function inheritedOrigin(env: Environment): Partial<MessageOrigin>;
+export declare function inheritedOrigin(env: Environment, own?: {
+    readonly [Field in keyof MessageOrigin]?: string | null | undefined;
+}): Partial<MessageOrigin>;
 export {};

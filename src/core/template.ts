@@ -7,7 +7,7 @@ import { withoutFiles } from "./connection_url.ts";
 import { compactJson } from "./json.ts";
 import type { Dispatch } from "./dispatch.ts";
 import { envelopeBytes, rawBody, textOf, titleOf } from "./envelope.ts";
-import type { MessageOrigin } from "./origin.ts";
+import { type MessageOrigin, originRecord } from "./origin.ts";
 import { OutboxError } from "./errors.ts";
 import type { CheckedRequest } from "./request.ts";
 import { occurrenceOf } from "./stored_text.ts";
@@ -165,6 +165,7 @@ export function environmentOf(
     OUTBOX_TENANT_ID: dispatch.tenant_id,
     OUTBOX_USER_ID: dispatch.user_id,
     OUTBOX_USER_ROLES: dispatch.user_roles,
+    OUTBOX_ORIGIN: originRecord(dispatch),
     OUTBOX_CORRELATION_ID: dispatch.correlation_id,
     OUTBOX_DB: settings.database,
     OUTBOX_CONFIG: settings.config,

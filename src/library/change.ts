@@ -15,7 +15,7 @@ import { HERE } from "./handle.ts";
 import { warnOf1970 } from "./mistakes.ts";
 import { seconds, withoutDates } from "./options.ts";
 import type { ClientParts } from "./parts.ts";
-import { checkDelays } from "./request.ts";
+import { checkDelays, checkExpiry } from "./request.ts";
 
 export async function changeMessages(
   { write, check }: ClientParts,
@@ -37,6 +37,7 @@ async function change(
   const options = withoutDates(givenOptions);
   checkOptions(`${verb}() options`, options, verb === "retry" ? RETRY_OPTIONS : OPERATOR_OPTIONS);
   checkDelays(options);
+  checkExpiry(options);
   warnOf1970([options]);
 
   const { delay, not_before: notBefore, expires_in: expiresIn, expires_at: expiresAt } = options;

@@ -162,7 +162,9 @@ function readFlag(argv: readonly string[], at: number, scope: FlagScope): number
       `--${name} cannot be empty, but its value is ""`,
       unsetHint(name, flag),
     );
-  given.set(name, [...(before ?? []), `--${name}=${value}`]);
+  const values = before ?? [];
+  values.push(`--${name}=${value}`);
+  given.set(name, values);
   return equals === -1 ? 1 : 0;
 }
 

@@ -224,6 +224,7 @@ describe("environmentOf()", () => {
       OUTBOX_TENANT_ID: "t",
       OUTBOX_USER_ID: "u",
       OUTBOX_USER_ROLES: "a,b",
+      OUTBOX_ORIGIN: '{"tenant_id":"t","user_id":"u","user_roles":"a,b"}',
       OUTBOX_CORRELATION_ID: "corr",
       OUTBOX_DB: "/state/outbox.db",
       OUTBOX_CONFIG: "/etc/outbox.yaml",

@@ -4,7 +4,9 @@ import { endpointFor, sentFields } from "../../core/http.ts";
 import type { CheckedRequest } from "../../core/request.ts";
 import { placeholdersIn } from "../../core/template.ts";
 import { policyFor, type Settings } from "../../settings/settings.ts";
+import { isPipedByPerson } from "../terminal/input.ts";
 import type { Io } from "../terminal/io.ts";
+import { warn } from "../terminal/output.ts";
 import type { Args } from "./args.ts";
 
 /** With one of these flags, an unread stdin is probably that of a `while read` loop. */
@@ -21,14 +23,19 @@ export function refuseUnreadStdin(
   settings: Settings,
 ): void {
   if (BODY_FLAGS.some((flag) => args.text(flag) !== undefined)) return;
-  if (!requests.some((request) => sendsText(settings, request))) return;
   if (io.isStdinFromRunner?.() === true) return;
-  if (io.hasUnreadStdin?.(WAIT_MS) === true)
+
+  const isTextSent = requests.some((request) => sendsText(settings, request));
+  if (isTextSent && io.hasUnreadStdin?.(WAIT_MS) === true)
     throw new OutboxError(
       "usage",
       "stdin has data that enqueue does not read, so the text would be empty; nothing was stored",
       "use --text-file - to send the data, or --text '' to send no text",
     );
+
+  // A slow command looks like a silent stdin, but a pipe at a terminal was typed on purpose.
+  if (isPipedByPerson(io))
+    warn(io, "stdin is not read; use --text-file - or, for JSON, --body-file -");
 }
 
 function sendsText(settings: Settings, { kind, deliver_to }: CheckedRequest): boolean {

@@ -4,6 +4,7 @@ import { type FileFacts, type Files } from "./trust.ts";
 import { type User, usersIn } from "./users.ts";
 import { isDenied, OutboxError, refusedCode, refusedWords } from "../core/errors.ts";
 import { libc } from "./libc.ts";
+import { hasStoppedWriting, isRootOfMachine } from "./linux.ts";
 import { nodeFs, orNull, readText } from "./system.ts";
 
 /** The returned functions throw the system's own error if a file may not be examined. */
@@ -57,30 +58,48 @@ export function users(): readonly User[] {
   return usersIn(readText("/etc/passwd"));
 }
 
+/** To open a database, SQLite creates its log and its shared memory. */
+const NEEDED_FILES = 2;
+
 /**
- * Whether the disk of a directory has no free block, or no room for another file.
+ * Whether the disk of a directory has no free block, or no room for the files of a database. A file
+ * system that reports a total of 0 blocks or files, as ramfs does, has no such limit.
  * @param neededBytes returns how much space must be free instead, given the size of the disk
  */
 export function isFull(directory: string, neededBytes = (_size: number): number => 1): boolean {
-  try {
-    const disk = nodeFs().statfsSync(directory);
-    const { bavail, blocks, bsize, files, ffree } = disk;
-    const free = process.getuid?.() === 0 ? freeForRoot(disk) : bavail;
-    return free * bsize < neededBytes(blocks * bsize) || (files > 0 && ffree === 0);
-  } catch {
-    return false;
-  }
+  const disk = orNull(() => nodeFs().statfsSync(directory));
+  if (disk === null) return false;
+
+  const { bavail, blocks, bsize, files, ffree } = disk;
+  const neededBlocks = neededBytes(blocks * bsize) / bsize;
+  const lacksBlocks = blocks > 0 && bavail < neededBlocks && withReserve(disk) < neededBlocks;
+  return lacksBlocks || (files > 0 && ffree < NEEDED_FILES);
 }
 
+/** This also stands for ext2 and ext3. */
 const EXT4 = 0xef53;
 
 /**
- * Root may use reserved blocks, except those that ext4 keeps for itself: 2% of the device, and at
- * most 4,096. `blocks` leaves out the journal, so on a small disk they can be up to 4% of that.
+ * Counts the free blocks with the reserve that this process is known to be able to use. On most
+ * file systems, even root cannot use what `bfree` has beyond `bavail`. On ext4 it can, except for
+ * 2% of the device, and at most 4,096 blocks. `blocks` leaves out the journal, so on a small disk
+ * they can be up to 4% of that.
  */
-function freeForRoot({ type, blocks, bfree, bavail }: StatsFs): number {
-  const unusable = type === EXT4 ? Math.min(blocks * 0.04, 4_096) : 0;
-  return Math.max(bavail, bfree - unusable);
+function withReserve({ type, blocks, bfree, bavail }: StatsFs): number {
+  return type === EXT4 && isRootOfMachine() ? bfree - Math.min(blocks * 0.04, 4_096) : bavail;
+}
+
+/** Tries whether a disk has room for an empty file. XFS and btrfs may not, despite free blocks. */
+export function refusesNewFile(directory: string): boolean {
+  const { rmSync, writeFileSync } = nodeFs();
+  const probe = `${directory}/.outbox-probe.${process.pid}`;
+  try {
+    writeFileSync(probe, "", { flag: "wx", mode: 0o600 });
+    rmSync(probe);
+    return false;
+  } catch (error) {
+    return refusedCode(error) === "ENOSPC";
+  }
 }
 
 /** Whether a file system is read-only. The system may have made it so after a disk error. */
@@ -88,10 +107,11 @@ export function isReadOnly(directory: string): boolean {
   const { accessSync, constants } = nodeFs();
   try {
     accessSync(directory, constants.W_OK);
-    return false;
   } catch (error) {
-    return refusedCode(error) === "EROFS";
+    if (refusedCode(error) === "EROFS") return true;
   }
+  const isExt4 = orNull(() => nodeFs().statfsSync(directory).type) === EXT4;
+  return isExt4 && hasStoppedWriting(tryStats(directory)?.dev ?? 0);
 }
 
 /** Returns the error for a failed system call, with the message `WHAT: REASON`. */

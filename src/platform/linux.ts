@@ -180,6 +180,30 @@ export function fileSizeLimit(): number | null {
   return soft === undefined ? null : Number(soft);
 }
 
+/** The root of a rootless container is an ordinary user to the rest of the machine. */
+export function isRootOfMachine(): boolean {
+  if (process.getuid?.() !== 0) return false;
+  const mappedUsers = readText("/proc/self/uid_map");
+  return mappedUsers === null || /^ *0 +0 /m.test(mappedUsers);
+}
+
+/**
+ * After an error, ext4 refuses every write, but stays mounted read-write. Only an option of its
+ * mount shows this, since Linux 6.15.
+ * @param dev the device, as `stat` reports it
+ */
+export function hasStoppedWriting(dev: number): boolean {
+  const mounts = readText("/proc/self/mountinfo") ?? "";
+  if (!mounts.includes("emergency_ro")) return false;
+
+  // A line has `MAJOR:MINOR` in its third field, and the options of the file system in its last.
+  const device = `${(dev >>> 8) & 0xfff}:${(dev & 0xff) | ((dev >>> 12) & 0xf_ff00)}`;
+  return mounts
+    .split("\n")
+    .map((line) => line.split(" "))
+    .some((fields) => fields[2] === device && fields.at(-1)?.split(",").includes("emergency_ro"));
+}
+
 /** Returns the path of the C library that this process has loaded: glibc or musl. */
 export function loadedLibrary(): string | null {
   const maps = readText("/proc/self/maps") ?? "";

@@ -1,6 +1,6 @@
 /** A disk that is full. `scripts/suites/system.ts` runs this; mounting a small one needs root. */
 import { expect, test } from "bun:test";
-import { mkdirSync, statfsSync, writeFileSync } from "node:fs";
+import { mkdirSync, statfsSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ID, TestHome } from "../support/home.ts";
 import { Workstation } from "../support/workstation.ts";
@@ -29,7 +29,8 @@ test.each([
 
 test.each([
   [40, /^Cannot store messages: the disk is full at \S+$/],
-  [80, /^Runners may .* almost full .*\n.*no runner.*$/],
+  [124, /^Cannot store messages: the disk is full at \S+$/],
+  [128, /^Runners may .* almost full .*\n.*no runner.*$/],
   [400, /^1 message .*no runner.*$/],
 ])("status names the cause with %d KiB free", async (freeKib, expected) => {
   using place = new Workstation().settings({ dispatch: { notify_template: ["/bin/true"] } });
@@ -44,6 +45,24 @@ test.each([
     writeFileSync(join(disk, "filler"), new Uint8Array(bavail * bsize - freeKib * 1_024));
     const report = await place.run([...db, "status", "--check"], { code: 1, stdout: /./ });
     expect(report.replace(/^\S+: /gm, "")).toMatch(expected);
+  } finally {
+    Bun.spawnSync(["umount", "-l", disk]);
+  }
+});
+
+test("status checks the disk to which a symlink leads", async () => {
+  using place = new TestHome();
+  const disk = join(place.home, "disk");
+  mkdirSync(disk);
+  const mount = ["mount", "-t", "tmpfs", "-o", "size=1m,mode=700", "tmpfs", disk];
+  expect(Bun.spawnSync(mount).exitCode).toBe(0);
+  try {
+    await place.run(["--db", join(disk, "o.db"), ...ENQUEUE, "--delay", "1d"], { stdout: ID });
+    symlinkSync(join(disk, "o.db"), join(place.home, "link.db"));
+    const { bavail, bsize } = statfsSync(disk);
+    writeFileSync(join(disk, "filler"), new Uint8Array(bavail * bsize - 60 * 1_024));
+    const stdout = /the disk is full at \S+\/disk$/m;
+    await place.run(["--db", "link.db", "status", "--check"], { code: 1, stdout });
   } finally {
     Bun.spawnSync(["umount", "-l", disk]);
   }

@@ -4,7 +4,7 @@
  */
 import { OutboxError, type OutboxErrorOptions, type ErrorKind } from "../../core/errors.ts";
 import { quoted } from "../../core/text.ts";
-import { isFull, isReadOnly, tryStats } from "../../platform/files.ts";
+import { isFull, isReadOnly, refusesNewFile, tryStats } from "../../platform/files.ts";
 import { fileSizeLimit } from "../../platform/linux.ts";
 import type { DriverOption } from "./driver.ts";
 import { applicationFault } from "./file/application_fault.ts";
@@ -219,7 +219,7 @@ function outOfRoom(errno: number, path: string): Cause | null {
       `: the file size limit of ${limit} bytes was reached`,
       "raise or remove the limit with `ulimit -f`",
     ];
-  return errno === IOERR_SHMSIZE || isFull(dirname(path))
+  return errno === IOERR_SHMSIZE || isFull(dirname(path)) || refusesNewFile(dirname(path))
     ? ["io", ": the disk is full", "free up disk space"]
     : null;
 }

@@ -7,17 +7,18 @@ import { nodeFs, orNull } from "../../../platform/system.ts";
 const RESERVED_EVERY = 4_096;
 /** The least size of that file. */
 const SHARED_BYTES = 32 * 1_024;
-/** SQLite fills that file only after the first commit, so an ordinary one must fit as well. */
-const NEEDED_BYTES = SHARED_BYTES + 96 * 1_024;
+/** The room for that file and one ordinary commit. With less, a disk counts as full. */
+export const NEEDED_BYTES: number = SHARED_BYTES + 96 * 1_024;
 
 /**
- * With smaller blocks, as on a small ext4 disk, the file has holes. If the disk cannot fill one,
- * the system ends the process with SIGBUS, and SQLite gets no chance to report an error.
+ * With smaller blocks, as on a small ext4 disk, the file has holes, which SQLite fills only after
+ * the first commit. If the disk has no room then, the system ends the process with SIGBUS, and
+ * SQLite gets no chance to report an error.
  * @throws OutboxError `io` if opening the database would have that effect
  */
 export function checkRoomToOpen(path: string): void {
   const disk = orNull(() => nodeFs().statfsSync(path));
-  const leavesHoles = disk !== null && disk.blocks > 0 && disk.bsize < RESERVED_EVERY;
+  const leavesHoles = disk !== null && disk.bsize < RESERVED_EVERY;
   if (!leavesHoles || !isFull(path, () => NEEDED_BYTES)) return;
 
   // Another process that has the database open may have filled the holes already.

@@ -1,13 +1,14 @@
 /** Migrates, backs up and restores a database, on either engine. */
 import { parseConnectionUrl, withoutSchema } from "../../core/connection_url.ts";
 import { OutboxError } from "../../core/errors.ts";
-import { commandIn } from "../../core/ref.ts";
+import { commandIn, type Naming } from "../../core/ref.ts";
 import { DEFAULT_LIMITS } from "../../core/request.ts";
 import { isConnectionUrl, quoted } from "../../core/text.ts";
 import { postgresClient } from "../../store/open.ts";
 import type { Right } from "../../store/postgres/grants.ts";
 import { backUp } from "../../store/sqlite/file/backup_file.ts";
 import type { Restored } from "../../store/sqlite/file/restore.ts";
+import type { WaitingAlert } from "../../store/sqlite/file/restore_alerts.ts";
 import { type FileState, fileState } from "../../store/sqlite/file/state.ts";
 import { installInto, migrate } from "../../store/sqlite/prepare.ts";
 import { SCHEMA_REVISION, SCHEMA_VERSION } from "../../store/sqlite/version.ts";
@@ -17,7 +18,7 @@ import { databaseOf } from "./databases.ts";
 import { createOptions, openOptions } from "./open.ts";
 import { lenientSettings } from "./settings.ts";
 
-export type { Restored };
+export type { Restored, WaitingAlert };
 
 export interface Granted {
   readonly role: string;
@@ -186,7 +187,7 @@ export async function backUpDatabase(
 export async function restoreDatabase(
   context: Context,
   backup: string,
-): Promise<Restored & { file: string; database: string }> {
+): Promise<Restored & { file: string; database: string; naming: Naming }> {
   const { settings } = await lenientSettings(context);
   const database = databaseOf(context, settings);
   if (isConnectionUrl(database.path))
@@ -199,5 +200,5 @@ export async function restoreDatabase(
   const { restore } = await import("../../store/sqlite/file/restore.ts");
   const file = pathFrom(context, backup);
   const restored = await restore(createOptions(database, context), file, context);
-  return { file, database: database.path, ...restored };
+  return { file, database: database.path, naming: database.naming, ...restored };
 }

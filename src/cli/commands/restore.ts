@@ -3,7 +3,8 @@ import { defineCommand } from "citty";
 import { type Restored, restoreDatabase } from "../../app/database/maintenance.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { count, jsonLine } from "../../core/format.ts";
-import { escapeControls } from "../../core/text.ts";
+import { copyable, escapeControls } from "../../core/text.ts";
+import { type StrandedAlert, strandedAlerts } from "../../jobs/stranded_alerts.ts";
 import type { Args } from "../args/args.ts";
 import { type Arguments, handler } from "../args/command.ts";
 import { contextOf } from "../args/context.ts";
@@ -19,8 +20,9 @@ export default defineCommand<Arguments>({
     usage: "restore FILE",
     details: [
       "Checks the backup, then replaces the whole database, even a missing or corrupt one. Stop runners and applications first: if the database is in use, nothing changes and the command exits 75.",
-      "Messages enqueued since the backup are lost, and those delivered since then are sent again. A copy of the replaced database is kept for the shortest message retention, or until you purge a message. Restore that copy to undo.",
+      "Messages enqueued since the backup are lost, and those delivered since then are sent again. A copy of the replaced database is kept until you delete it, and no purge erases anything in it. Restore that copy to undo.",
       "The command names the tables and counts the unfinished messages that only the kept copy has. If your application has tables in the database and the backup has none of them, nothing changes and the command exits 1.",
+      "If the backup has waiting overdue alerts of other hosts' jobs, each is listed with the command that keeps it from firing.",
       "For PostgreSQL, see docs/backup.md. To resend a dead letter, use outbox retry.",
     ],
     examples: [
@@ -45,17 +47,22 @@ async function run(args: Args, io: Io): Promise<number> {
   if (word === "" || word === "-")
     throw new OutboxError("usage", "restore requires a file name", "use outbox restore FILE");
 
-  const { file, database, kept, losses } = await restoreDatabase(contextOf(args, io), word);
+  const context = contextOf(args, io);
+  const { file, database, naming, kept, losses, alerts } = await restoreDatabase(context, word);
+  const stranded = strandedAlerts(alerts, naming, context);
+
   const missing = { missing_tables: losses.tables, missing_unfinished: losses.unfinished };
-  if (args.on("json")) io.out(jsonLine({ file, database, kept, ...missing }));
+  const others = { other_hosts_alerts: stranded.length > 0 ? stranded : undefined };
+  if (args.on("json")) io.out(jsonLine({ file, database, kept, ...missing, ...others }));
   else {
     const lines = [`Restored ${database} from ${file}`];
     if (kept !== null)
       lines.push(
         `The replaced database is kept at ${kept}`,
-        "That copy is deleted after the shortest message retention, or when you purge a message.",
+        "No purge erases anything in that copy. Delete it yourself when you no longer need it.",
         ...lossLines(losses),
       );
+    lines.push(...alertLines(stranded));
     io.out(lines.map((line) => `${escapeControls(line)}\n`).join(""));
   }
   return OK;
@@ -73,4 +80,17 @@ function lossLines({ tables, unfinished }: Restored["losses"]): string[] {
   } else if (unfinished > 0)
     lines.push(`That copy has ${count(unfinished, "unfinished message")} that the backup lacks.`);
   return lines;
+}
+
+function alertLines(alerts: readonly StrandedAlert[]): string[] {
+  if (alerts.length === 0) return [];
+  return [
+    "",
+    "These jobs of other hosts have an overdue alert waiting, which no run on this host postpones.",
+    "If a job no longer runs there, use its command to keep the alert from firing:",
+    ...alerts.flatMap(({ job, host, command }) => [
+      `  ${job} on ${host}`,
+      `    ${copyable(command)}`,
+    ]),
+  ];
 }

@@ -79,8 +79,6 @@ export class Retention implements Task {
     const sweep = async (only?: readonly number[]): Promise<Swept> => {
       const swept = await store.sweep(retention, this.deps.isAlive, only);
       this.deadLetters += swept.deadLetters;
-      for (const file of swept.deletedCopies ?? [])
-        this.deps.onEvent({ kind: "copy deleted", source: source.name, file });
       return swept;
     };
 

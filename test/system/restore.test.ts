@@ -78,7 +78,7 @@ test.each([
       if (kinds !== OLD) expect(kindsIn(keptCopy(place))).toBe(OLD);
       await place.runLine("cancel 1");
       await place.runLine("purge 1");
-      expect(copiesBeside(place)).toEqual([]);
+      expect(copiesBeside(place).join()).not.toContain("partial");
       if (!/INJECTED|SIGKILL/.test(place.lines("trace").join()))
         return expect(when).toBeGreaterThan(2);
       reset();

@@ -124,7 +124,7 @@ test("the preview of a purge names the copy that a restore has kept", async () =
   await using web = await Serving.start(host);
   expect((await web.preview("verb=cancel&id=5")).notes).toEqual([]);
   expect((await web.preview("verb=purge&id=5")).notes).toEqual([
-    expect.stringMatching(/would also delete \S+replaced-1\.backup/),
+    expect.stringMatching(/erases nothing in \S+replaced-1\.backup/),
   ]);
 });
 

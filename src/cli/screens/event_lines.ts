@@ -57,7 +57,6 @@ export function lineFor(event: Event, sources: Sources): LogLine {
     case "outage":
     case "outage over":
     case "swept":
-    case "copy deleted":
       return databaseLine(event, sources);
     case "retention unknown":
       return { level: "warn", text: UNKNOWN_RETENTION, fields: { source: event.source } };
@@ -174,7 +173,7 @@ function exhaustedLine(event: EventOf<"exhausted" | "exhausted over">): LogLine 
 }
 
 function databaseLine(
-  event: EventOf<"outage" | "outage over" | "swept" | "copy deleted">,
+  event: EventOf<"outage" | "outage over" | "swept">,
   sources: Sources,
 ): LogLine {
   const { source } = event;
@@ -187,10 +186,6 @@ function databaseLine(
     const { message, hint } = event.error;
     const text = [shortened(message), hint].filter(Boolean).join("; ");
     return { level: "error", text: subject + text, fields };
-  }
-  if (event.kind === "copy deleted") {
-    const text = `${subject}retention deleted ${event.file}, the copy that a restore had kept`;
-    return { level: "warn", text, fields };
   }
   const { deadLetters } = event;
   return {

@@ -1,6 +1,8 @@
-/** `restore` says what only its kept copy has, and whatever deletes that copy says so. */
-import { describe, expect, test } from "bun:test";
-import { existsSync, readFileSync, truncateSync, utimesSync, writeFileSync } from "node:fs";
+/** `restore` says what only its kept copy has, and nothing in outbox deletes that copy. */
+import { Database } from "bun:sqlite";
+import { describe, expect, spyOn, test } from "bun:test";
+import { readFileSync, truncateSync, writeFileSync } from "node:fs";
+import { OutboxClient } from "../../../src/index.ts";
 import {
   backedUp,
   copiesBeside,
@@ -12,7 +14,6 @@ import {
   RESTORED,
   runSql,
 } from "../../fixtures/restore.ts";
-import { sh } from "../../support/workstation.ts";
 
 describe("a backup without any of the application's tables", () => {
   test.each(["orders", "dispatch_trucks"])("is refused, with a fix (%s)", async (name) => {
@@ -103,27 +104,36 @@ describe("restore", () => {
   });
 });
 
-describe("the deletion of a kept copy", () => {
-  test.each(["1", "--status=pending"])("is previewed and reported by purge %s", async (word) => {
+describe("a kept copy", () => {
+  test.each(["1", "--status=pending"])("outlives purge %s, which names it", async (word) => {
     using place = await backedUp();
-    await place.run(RESTORE, RESTORED);
-    await place.run(["purge", "--kind", "other"], { stdout: /^0 / });
-    await place.run(["purge", word, "--dry-run"], {
-      stdout: /would be purged/,
-      stderr: /would also delete \S+replaced-1\.backup/,
-    });
-    expect(existsSync(keptCopy(place))).toBe(true);
-    const { stdout, stderr } = await place.runUnchecked(["purge", word, "--json"]);
-    expect(JSON.parse(stdout)).toMatchObject({ changed: 1, deleted_copies: [keptCopy(place)] });
-    expect(stderr).toContain(`also deletes ${keptCopy(place)},`);
-    expect(copiesBeside(place)).toEqual([]);
+    expect(await place.run(RESTORE, RESTORED)).toContain("No purge erases anything in that copy");
+    const stderr = /erases nothing in \S+replaced-1\.backup/;
+    await place.run(["purge", word, "--dry-run"], { stdout: /would be purged/, stderr });
+
+    const json = await place.run(["purge", word, "--json"], { stdout: /^\{/, stderr });
+    expect(JSON.parse(json)).toMatchObject({ changed: 1, kept_copies: [keptCopy(place)] });
+    expect(kindsIn(keptCopy(place))).toBe("saved later");
   });
 
-  test("is logged by the runner whose retention causes it", async () => {
+  test("is named by a purge whose messages are only in that copy", async () => {
     using place = await backedUp();
-    place.settings({ dispatch: { notify_template: sh("exit 0") } });
     await place.run(RESTORE, RESTORED);
-    utimesSync(keptCopy(place), 0, 0);
-    await place.run(["run", "--once"], { stderr: /deleted \S+replaced-1\.backup/ });
+    const purge = ["purge", "--kind", "later", "--status", "pending"];
+    await place.run(purge, { stdout: /^0 /, stderr: /replaced-1\.backup/ });
+  });
+
+  test("outlives the library's purges, of which the first names it", async () => {
+    using place = await backedUp();
+    await place.run(RESTORE, RESTORED);
+    using warnings = spyOn(process, "emitWarning").mockImplementation(() => undefined);
+    using db = new Database(place.database);
+    const outbox = new OutboxClient(db);
+    expect(await outbox.purge(1)).toMatchObject({ outcome: "changed" });
+    await outbox.purge({ user_id: "42" });
+    expect(kindsIn(keptCopy(place))).toBe("saved later");
+    expect(warnings.mock.calls).toEqual([
+      [expect.stringContaining(keptCopy(place)), "OutboxWarning"],
+    ]);
   });
 });

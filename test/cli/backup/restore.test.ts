@@ -18,7 +18,6 @@ import {
   writeFileSync,
 } from "node:fs";
 import { dirname, join } from "node:path";
-import { hostClock } from "../../../src/platform/host.ts";
 import {
   backedUp,
   copiesBeside,
@@ -114,10 +113,9 @@ describe("the replaced database", () => {
       await place.run(RESTORE, RESTORED);
       expect(kindsIn(place.database)).toBe("saved");
       expect(place.sql("PRAGMA journal_mode")).toEqual([{ journal_mode: "wal" }]);
-      expect((await place.sh(`grep -q only-in-the-log ${keptCopy(place)}*`)).code).toBe(0);
       await place.runLine("cancel 1");
       await place.runLine("purge 1");
-      expect(copiesBeside(place)).toEqual([]);
+      expect((await place.sh(`grep -q only-in-the-log ${keptCopy(place)}*`)).code).toBe(0);
     },
   );
 
@@ -152,18 +150,14 @@ describe("the replaced database", () => {
     expect(readFileSync(place.file("shop.db"))).toEqual(before);
   });
 
-  test("is deleted when retention would have deleted its messages", async () => {
+  test("outlives retention and a second restore", async () => {
     using place = await backedUp();
     place.settings({ dispatch: { notify_template: sh("exit 0") } });
     await place.run(RESTORE, RESTORED);
-    for (const days of [6.9, 7.1]) {
-      utimesSync(keptCopy(place), 0, hostClock.now() - days * 86_400);
-      await place.run(["run", "--once", "--json"], {
-        stdout: /^\{/,
-        stderr: days < 7 ? "" : /retention deleted/,
-      });
-      expect(existsSync(keptCopy(place))).toBe(days < 7);
-    }
+    utimesSync(keptCopy(place), 0, 0);
+    await place.run(["run", "--once", "--json"], { stdout: /^\{/ });
+    await place.run(RESTORE, RESTORED);
+    expect([keptCopy(place), keptCopy(place, 2)].map(kindsIn)).toEqual(["saved later", "saved"]);
   });
 });
 

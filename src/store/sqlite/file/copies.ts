@@ -32,11 +32,10 @@ export function isKeptCopy(file: string, real: string): boolean {
   return file.startsWith(real) && REPLACED.test(file.slice(real.length));
 }
 
-/** Lists the files that restores have kept, if `removeCopies` would remove them. */
-export function keptCopies(path: string, before: number): string[] {
+/** Lists the files that restores have kept. Only a person deletes them. */
+export function keptCopies(path: string): string[] {
   const real = realpathSync(path);
-  const copies = endingsBeside(real, REPLACED).map((ending) => real + ending);
-  return copies.filter((copy) => isMadeBefore(copy, before));
+  return endingsBeside(real, REPLACED).map((ending) => real + ending);
 }
 
 export interface Copy {
@@ -45,7 +44,7 @@ export interface Copy {
   readonly isScratch: boolean;
 }
 
-/** Lists the copies from schema changes and restores that were made before this time. */
+/** Lists the copies from schema changes, and the scratch files, that were made before this time. */
 export function oldCopies(path: string, before: number): Copy[] {
   if (look(path, lstatSync) === null) return []; // a database in memory
   const real = realpathSync(path);
@@ -53,7 +52,7 @@ export function oldCopies(path: string, before: number): Copy[] {
   const upgraded = endingsBeside(real, UPGRADED)
     .filter((ending) => revisionOf(ending) < SCHEMA_REVISION)
     .toSorted((a, b) => revisionOf(a) - revisionOf(b));
-  return [...upgraded, ...endingsBeside(real, REPLACED), ...endingsBeside(real, SCRATCH)]
+  return [...upgraded, ...endingsBeside(real, SCRATCH)]
     .map((ending) => ({ path: real + ending, isScratch: SCRATCH.test(ending) }))
     .filter((copy) => isMadeBefore(copy.path, before));
 }

@@ -12,7 +12,7 @@ import {
 } from "./change_options.ts";
 import { type Changed, changedOf, isFilter, refuseUndefined, selectionToChange } from "./filter.ts";
 import { HERE } from "./handle.ts";
-import { warnOf1970 } from "./mistakes.ts";
+import { warnOf1970, warnOfKeptCopies } from "./mistakes.ts";
 import { seconds, withoutDates } from "./options.ts";
 import type { ClientParts } from "./parts.ts";
 import { checkDelays } from "./request.ts";
@@ -38,6 +38,7 @@ async function change(
   checkOptions(`${verb}() options`, options, verb === "retry" ? RETRY_OPTIONS : OPERATOR_OPTIONS);
   checkDelays(options);
   warnOf1970([options]);
+  if (verb === "purge") warnOfKeptCopies(await store.keptCopies());
 
   const { delay, not_before: notBefore, expires_in: expiresIn, expires_at: expiresAt } = options;
   const { actor = DEFAULT_ACTOR, dry_run: dryRun = false, force = false } = options;

@@ -132,7 +132,7 @@ export function notesOf(effect: Effect, ids: readonly string[], now: number): re
     ...(early === 0 ? [] : [earlyText(early, false)]),
     ...(effect.superseded ? [supersededText(effect.superseded, true)] : []),
     ...(effect.running ? [runningText(effect.running, true)] : []),
-    ...(effect.kept ?? []).map((file) => keptCopyText(file, true)),
+    ...(effect.kept ?? []).map(keptCopyText),
   ];
 
   if ("refs" in operation) {

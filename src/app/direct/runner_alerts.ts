@@ -6,7 +6,6 @@
  * decides whether an alert is due. If every database has answered, the outage ends. Otherwise
  * nothing is known yet, and nothing changes.
  */
-import { realpathSync } from "node:fs";
 import { ALERT_KIND } from "../../core/alert.ts";
 import { errorMessage } from "../../core/format.ts";
 import { commandIn } from "../../core/ref.ts";
@@ -208,7 +207,7 @@ function causeOf({ path }: Source, state: SourceState | undefined): string | nul
   if ((state?.unansweredMs ?? 0) >= SILENT_MS) return notResponding(path).message;
 
   // An idle runner writes nothing, so it would not notice that others can no longer enqueue.
-  const disk = diskProblemAt(orNull(() => realpathSync(path)) ?? path, true);
+  const disk = diskProblemAt(path, true);
   if (disk?.is === "full") return `database ${path}: the disk is full`;
   return disk?.is === "read-only" ? `database ${path}: the file system is read-only` : null;
 }

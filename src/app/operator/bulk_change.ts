@@ -41,12 +41,12 @@ export async function changeDatabase(
       if (operation.verb === "purge") kept = await store.keptCopies();
       const step = await apply(store, operation, { ...context, onProgress });
       const copies = since === null ? [] : await store.leftCopies(since);
-      return { ...step, copies, kept: step.changed > 0 ? kept : [] };
+      return { ...step, copies, kept };
     });
   } catch (error) {
     if (context.signal?.aborted === true && isBusy(error)) return NO_CHANGES;
     if (changed > earlier && context.dryRun !== true)
-      for (const file of kept) context.warn(keptCopyText(file, false));
+      for (const file of kept) context.warn(keptCopyText(file));
     if (changed > 0 && context.dryRun !== true) context.warn(partlyChangedText(changed, operation));
     throw error;
   }

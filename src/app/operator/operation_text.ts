@@ -99,9 +99,8 @@ export function partlyChangedText(changed: number, { verb }: MessageChange): str
   return `${count(changed, "message")} ${PARTICIPLE[verb]} before this error:`;
 }
 
-export function keptCopyText(file: string, dryRun: boolean): string {
-  const deletes = dryRun ? "would also delete" : "also deletes";
-  return `this purge ${deletes} ${file}, the copy that a restore had kept`;
+export function keptCopyText(file: string): string {
+  return `a purge erases nothing in ${file}, the database that a restore kept; delete that file when you no longer need it`;
 }
 
 /** Says what the erasure of a tenant or user has left, besides the messages that it refused. */

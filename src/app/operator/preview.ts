@@ -48,7 +48,7 @@ export interface Effect {
   readonly superseded?: number;
   /** For IDs: the outcome for each message. */
   readonly outcomes?: readonly OperatorOutcome[];
-  /** The copies from restores that a purge would delete. */
+  /** The copies from restores that a purge would leave. */
   readonly kept?: readonly string[];
   readonly resumed?: ResumeResult;
   /** Whether a destination has a hold and an open circuit, and one of the two would stay. */
@@ -63,8 +63,7 @@ export async function preview(
   options: ApplyOptions,
 ): Promise<Effect> {
   const effect = await effectOf(store, operation, options);
-  const isPurging = operation.verb === "purge" && effect.changes;
-  return isPurging ? { ...effect, kept: await store.keptCopies() } : effect;
+  return operation.verb === "purge" ? { ...effect, kept: await store.keptCopies() } : effect;
 }
 
 function effectOf(store: Store, operation: Operation, options: ApplyOptions): Promise<Effect> {

@@ -206,8 +206,8 @@ async function refuseSent(call: Call): Promise<void> {
   );
 }
 
-function warnOfKept({ io, context }: Call, files: readonly string[]): readonly string[] {
-  for (const file of files) warn(io, keptCopyText(file, context.dryRun));
+function warnOfKept({ io }: Call, files: readonly string[]): readonly string[] {
+  for (const file of files) warn(io, keptCopyText(file));
   return files;
 }
 
@@ -233,7 +233,7 @@ async function printResult(
     sent_early: totals.early || undefined,
     unfinished: totals.unfinished || undefined,
     fallback_copies: ids.length > 0 ? ids : undefined,
-    deleted_copies: kept.length > 0 ? kept : undefined,
+    kept_copies: kept.length > 0 ? kept : undefined,
   };
 
   await io.outAsync(args.on("json") ? jsonLine(json) : `${changedText(totals, change, context)}\n`);

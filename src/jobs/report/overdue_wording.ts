@@ -1,10 +1,9 @@
 /** Writes the title, the text and the fields of a job's overdue alert (docs/reference/exec.md). */
 import type { Zone } from "../../core/clock.ts";
 import { formatDuration } from "../../core/duration.ts";
-import { commandIn, type Naming } from "../../core/ref.ts";
-import { quoted } from "../../core/text.ts";
+import type { Naming } from "../../core/ref.ts";
 import { formatTime } from "../../core/time.ts";
-import { flagsOf } from "../../diagnostics/fixes.ts";
+import { forgetCommand } from "../forget_command.ts";
 import type { MonitoredJob } from "../job.ts";
 import type { FailedRun, NewAlert } from "../state.ts";
 
@@ -22,7 +21,7 @@ export function alertBody(
   // A job that fails is still scheduled, so it needs a fix and not its removal.
   if (failure === undefined) {
     const advice = "If the job is no longer needed, remove it from its schedule and run:";
-    lines.push("", advice, forgetCommand(job, naming));
+    lines.push("", advice, forgetCommand(job.label, job.keyHost, naming));
   } else lines.push(failureLine(failure, zone));
 
   return {
@@ -46,12 +45,4 @@ function failureLine({ endedAt, exitCode, signal }: FailedRun, zone: Zone): stri
   const time = formatTime(endedAt, zone);
   if (signal !== null) return `A run was killed by ${signal} at ${time}.`;
   return `A run failed at ${time} with exit code ${exitCode}.`;
-}
-
-/** The host name in the alert's key selects the job after any rename, and even without its file. */
-function forgetCommand({ label, keyHost }: MonitoredJob, naming: Naming): string {
-  const hostFlag = flagsOf({ host: keyHost });
-  if (label.startsWith("-"))
-    return `${commandIn(`jobs forget${hostFlag}`, naming)} -- ${quoted(label)}`;
-  return commandIn(`jobs forget ${quoted(label)}${hostFlag}`, naming);
 }

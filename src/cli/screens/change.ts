@@ -200,8 +200,8 @@ async function refuseSent(call: Call): Promise<void> {
   );
 }
 
-function warnOfKept({ io, context }: Call, files: readonly string[]): readonly string[] {
-  for (const file of files) warn(io, keptCopyText(file, context.dryRun));
+function warnOfKept({ io }: Call, files: readonly string[]): readonly string[] {
+  for (const file of files) warn(io, keptCopyText(file));
   return files;
 }
 
@@ -220,7 +220,7 @@ async function printResult(
     statuses,
     sent_early: totals.early || undefined,
     unfinished: totals.unfinished || undefined,
-    deleted_copies: kept.length > 0 ? kept : undefined,
+    kept_copies: kept.length > 0 ? kept : undefined,
   };
 
   await io.outAsync(args.on("json") ? jsonLine(json) : `${changedText(totals, change, context)}\n`);

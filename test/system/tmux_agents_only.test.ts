@@ -27,7 +27,7 @@ const FILES = {
   "tools/bot.py": "import subprocess, sys; subprocess.run(sys.argv[1:])",
   "idle/codex": "import time; time.sleep(300)",
   "bin/codex": "#!/bin/sh\nprintf 'ready> '; read -r answer\n",
-  "relay.py": "import pty, sys; pty.spawn(sys.argv[1:])",
+  "relay.py": `import pty, sys; pty.spawn(['sh', '-c', 'stty cols 40; exec "$@"', 'sh', *sys.argv[1:]])`,
   "batch.py": `import subprocess; subprocess.Popen(['python3', 'idle/codex'])\n${CHAT}`,
   "piped.py": `import subprocess as s; it = s.Popen(['python3', 'bot.py'], stdin=-1, stdout=-1)\n${CHAT}`,
   box: `${claude("\u001b7")}\nready>\u001b8`,

@@ -236,16 +236,19 @@ function wrongRunner(reader: Reader, job: Job, pings: boolean): string | null {
  * Checks a unit. Its program and PATH must be absolute, its command line valid, and its exit codes
  * must exist.
  */
-function unit(text: string): string | null {
-  const start = /^ExecStart=(.+)$/m.exec(text)?.[1]?.split(" ");
-  if (start === undefined) return "it starts nothing";
+function unit(written: string): string | null {
+  const text = written.replaceAll("\\\n", " ");
+  const start = /^ExecStart=(.+)$/m.exec(text)?.[1]?.match(/"[^"]*"|\S+/g);
+  if (!start) return "it starts nothing";
   const [program = "", ...args] = start;
   if (!/^(?:%h\/|\/)/.test(program)) return `${program} is no absolute path`;
   for (const path of /^Environment=PATH=(.+)$/m.exec(text)?.[1]?.split(":") ?? [])
     if (!/^(?:%h\/|\/)/.test(path)) return `${path} in PATH is no absolute path`;
   const code = Number(/^RestartPreventExitStatus=(\d+)$/m.exec(text)?.[1] ?? 0);
   if (!EXIT_CODES.some((each) => each.code === code)) return `there is no exit code ${code}`;
-  for (const section of ["[Unit]", "[Service]", "[Install]"])
+  // Another unit starts a one-shot service, which is therefore never enabled.
+  const install = text.includes("\nType=oneshot\n") ? [] : ["[Install]"];
+  for (const section of ["[Unit]", "[Service]", ...install])
     if (!text.includes(`\n${section}\n`)) return `it has no section ${section}`;
   const stray = text.split("\n").find((line) => !/^(?:|#.*|\[\w+\]|[A-Z]\w*=\S.*)$/.test(line));
   if (stray !== undefined) return `no line of a unit: ${stray}`;

@@ -49,6 +49,7 @@ const URGENT =
   "to get past the quiet hours of a destination, use another --to";
 const RETRIES = "the settings max_attempts, retry_for and backoff under dispatch control retries";
 const TIMEOUT = "the setting dispatch.timeout limits how long an attempt runs";
+const TIME_LIMIT = "a job that reaches this limit is reported as failed, with exit code 124";
 const NEEDS_KEY = "it needs --dedup-key, which on its own stays taken after the delivery";
 const ONE_AT_A_TIME = "the setting dispatch.per_destination limits its simultaneous attempts";
 const TUNING = "the settings control concurrency, backoff and logging";
@@ -142,6 +143,7 @@ export const COMMANDS = table(SAME_COMMANDS, [
   ["run+--d run+--daemon run+--detach run+--background", "help service", DAEMON],
   ["run+--name run+--overdue run+--grace run+--always", "exec"],
   ["run+--exec run+--command run+--cmd enqueue+--exec enqueue+--command enqueue+--cmd", "exec"],
+  ["exec+--timeout exec+--time-limit exec+--max-time", "exec -- timeout DURATION CMD", TIME_LIMIT],
   ["web+--d web+--daemon", "help service", DAEMON],
   ["run+--concurrency run+--workers run+--interval run+--log-level", "help settings", TUNING],
   ["enqueue+--backoff enqueue+--retry-delay enqueue+--retry-backoff", "help settings", RETRIES],
@@ -198,6 +200,8 @@ const SAME_FLAGS: Rows = [
   ["lines max", "--limit"],
   ["r reverse asc", "--oldest"],
   ["idempotency-key dedup dedupe", "--dedup-key"],
+  ["dedup-for dedupe-for dedupe-window", "--dedup-window"],
+  ["ok-exit ok-exits ok-exit-code ok-exit-codes ok-code ok-codes", "--ok"],
   ["group-id partition-key order-key", "--ordering-key"],
   ["attempts tries", "--max-attempts"],
   ["at when eta send-at run-at start-after", "--reset-epoch|--not-before"],

@@ -80,11 +80,16 @@ const RECENT_DELETIONS = 50;
 
 /**
  * Whether the audit log shows that retention has deleted messages. The settings cannot tell,
- * because another runner or an earlier setting may have done so.
+ * because another runner or an earlier setting may have done so. Deletions before the filter's
+ * `since` do not count, because their messages were older still.
  */
-export async function hasRetentionDeleted(sources: readonly OpenSource[]): Promise<boolean> {
-  const page = { id: null, since: null, limit: RECENT_DELETIONS, isBulkDeletion: true };
-  for (const { store } of sources) {
+export async function hasRetentionDeleted(
+  sources: readonly OpenSource[],
+  filter: FlagFilter,
+): Promise<boolean> {
+  for (const { store, aheadS } of sources) {
+    const { since = null } = selectionIn(filter, aheadS);
+    const page = { id: null, since, limit: RECENT_DELETIONS, isBulkDeletion: true };
     const searcher = await store.searcher();
     // The answer is only for a hint, so a role that cannot read the log gets no error.
     const deletions = await searcher.audit(page).catch(() => []);

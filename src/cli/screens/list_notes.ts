@@ -3,6 +3,7 @@
  * to do.
  */
 import type { ListingBacklog } from "../../app/messages/messages.ts";
+import { selectionIn } from "../../app/messages/filters.ts";
 import type { OpenSource } from "../../app/database/open.ts";
 import { hasRetentionDeleted } from "../../app/operator/audit.ts";
 import { type Parameter, pendingFlagIn, searchInErrors } from "../../core/filters.ts";
@@ -99,7 +100,26 @@ export async function printNoMatch(
   printNotes([{ why: `No messages match${flagsOf({ [flag]: name })}.`, fixes }], io);
 }
 
-/** Says that retention has deleted messages, if a search could have found one of them. */
+/** Says below a list that its `--since` reaches back to messages that retention has deleted. */
+export async function printDeletedSince(
+  selection: Selection,
+  opened: readonly OpenSource[],
+  io: Io,
+): Promise<void> {
+  const reached: OpenSource[] = [];
+  for (const source of opened) {
+    const { since } = selectionIn(selection, source.aheadS);
+    if (since === undefined) return;
+
+    // While an older message is kept, retention has not come this far.
+    const older = { status: ["delivered", "acked"], before: since } as const;
+    const page = { selection: older, limit: 1, oldestFirst: true, after: null };
+    if ((await source.store.list(page)).length === 0) reached.push(source);
+  }
+  printNotes(await retentionNote(selection, reached), io);
+}
+
+/** Says that retention has deleted messages, if the filter could have found one of them. */
 async function retentionNote(
   selection: Selection,
   opened: readonly OpenSource[],
@@ -107,8 +127,9 @@ async function retentionNote(
   const isUnfinishedOnly =
     pendingFlagIn(selection) !== null ||
     selection.status?.every((status) => status === "pending" || status === "delivering") === true;
-  if (selection.search === undefined || isUnfinishedOnly) return [];
-  if (!(await hasRetentionDeleted(opened))) return [];
+  const looksBack = (selection.search ?? selection.since ?? selection.dedupKey) !== undefined;
+  if (!looksBack || isUnfinishedOnly) return [];
+  if (!(await hasRetentionDeleted(opened, selection))) return [];
 
   const why = "Retention has deleted older messages, which can no longer be searched.";
   return [{ why, fixes: [inShell("See when", `outbox audit${scopeFlags(opened)}`)] }];

@@ -28,5 +28,19 @@ test.each([...ENGINES])(
     expect((await app.cli("audit")).stdout).toContain("retention deleted 1 message");
     for (const flag of ["--scheduled", "--status=pending"])
       expect((await search(flag)).stderr).not.toContain("retention");
+
+    const notesOf = async (...flags: string[]) => (await app.cli("ls", ...flags)).stderr;
+    expect(await notesOf("--since", "30d")).toContain("retention has deleted");
+    expect(await notesOf("--dedup-key", "tea")).toContain("retention has deleted");
+    expect(await notesOf("--since", "30d", "--failing")).not.toContain("retention");
+
+    // A table is incomplete too, unless an older message shows that retention has not come so far.
+    await outbox.enqueue(app.db, "k", { text: "milk" });
+    await drain("7d");
+    expect(await notesOf("--since", "30d")).toContain("retention has deleted");
+    expect(await notesOf("--since", "30d", "--json")).toBe("");
+    await app.sql(`UPDATE ${table} SET updated_at = updated_at - 2 * 86400`);
+    await outbox.enqueue(app.db, "k", { text: "water" });
+    expect(await notesOf("--since", "1d")).toBe("");
   },
 );

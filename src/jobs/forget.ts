@@ -4,8 +4,7 @@
  */
 import { OutboxError } from "../core/errors.ts";
 import { errorText } from "../core/format.ts";
-import { isConnectionUrl, nearest, quoted } from "../core/text.ts";
-import { flagsOf } from "../diagnostics/fixes.ts";
+import { isConnectionUrl, quoted } from "../core/text.ts";
 import { orNull } from "../platform/system.ts";
 import { openEntry } from "../store/open.ts";
 import type { Context } from "../app/context.ts";
@@ -16,7 +15,7 @@ import { hostNamed, type KnownHost } from "./host.ts";
 import { unmounted } from "../app/status/source_status.ts";
 import { databaseHash } from "./history.ts";
 import { findJob } from "./job.ts";
-import { listJobs } from "./listing.ts";
+import { listJobs, unknownJob } from "./listing.ts";
 import { JobMarks } from "./marks.ts";
 import { type JobState, JobStateFile } from "./state.ts";
 
@@ -64,7 +63,7 @@ export async function forgetJob(
   return { name, host: host.name, disarmed };
 }
 
-/** Returns the host that `--host` means. An alert suggests the name of its job's first run there. */
+/** Returns the host that `--host` means. It can be the name at the job's first run. */
 export function hostOfJob(context: Context, name: string, hostName: string): KnownHost {
   const jobs = orNull(() => listJobs(context).jobs) ?? [];
   const meant = jobs.filter((job) => job.name === name && job.keyHost === hostName);
@@ -117,19 +116,4 @@ async function disarm(alertKey: string, source: Source, context: Context): Promi
   } finally {
     await entry.close();
   }
-}
-
-function unknownJob(context: Context, name: string, host: KnownHost): OutboxError {
-  const jobs = orNull(() => listJobs(context).jobs) ?? [];
-  const elsewhere = jobs.find((job) => job.name === name);
-  const meant = nearest(
-    name,
-    jobs.filter((job) => job.firstHost === host.firstName).map((job) => job.name),
-  );
-
-  let hint = "outbox jobs lists the jobs";
-  if (elsewhere !== undefined)
-    hint = `for that of another host name, use${flagsOf({ host: elsewhere.firstHost })}`;
-  else if (meant !== null) hint = `did you mean ${quoted(meant)}?`;
-  return new OutboxError("no", `no job ${quoted(name)} on host ${host.name}`, hint);
 }

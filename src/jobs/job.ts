@@ -124,6 +124,14 @@ export function missingProgram([word = ""]: readonly string[]): string {
   return word.trim().replace(/([\s=]).*/s, "$1…");
 }
 
+/** `timeout` as a command with its first argument, also after `sudo` or within `sh -c`. */
+const TIMEOUT_COMMAND = /(?:^|[\s/;&|(])g?timeout\s+[-\d.$"']/;
+
+/** Whether the exit code is the one with which `timeout` says that it has stopped its command. */
+export function isTimeLimit({ command }: MonitoredJob, exitCode: number | null): boolean {
+  return exitCode === 124 && TIMEOUT_COMMAND.test(command.join(" "));
+}
+
 /** A job that fails after `head` has left is `cut_short`, which is no failure of its own. */
 export function resultOf({ name, okCodes = [] }: JobFlags, run: JobRun): RunResult {
   // A code of `--ok` is no warning if a signal, a missing program or a closed pipe has caused it.

@@ -15,9 +15,18 @@ export interface RunRecord {
   /** Null if a signal ended the job. */
   readonly exitCode: number | null;
   readonly signal: string | null;
+  /** Set if `timeout` has stopped the job. */
+  readonly isTimeLimit?: boolean | undefined;
 }
 
-/** The worst first. A job is `unknown` while all its runs were cut short. */
+/** A run that has not ended. */
+export interface LiveRun {
+  readonly startedAt: number;
+  /** That of `outbox exec`, which passes signals on to the job. */
+  readonly pid: number;
+}
+
+/** The worst first. A job is `unknown` until a run has succeeded or failed. */
 const STATES = ["overdue", "failing", "unknown", "ok"] as const;
 
 export interface JobSummary {
@@ -31,8 +40,12 @@ export interface JobSummary {
   readonly tookS: number | null;
   readonly failingSince: number | null;
   readonly overdueAt: number | null;
+  /** Set if it is not overdue yet, and its database has no alert waiting for that time. */
+  readonly isDisarmed: boolean;
   /** The oldest first. */
   readonly runs: readonly RunRecord[];
+  /** The oldest first. */
+  readonly running: readonly LiveRun[];
 }
 
 export function worstFirst<Job extends JobSummary>(jobs: readonly Job[]): readonly Job[] {
@@ -53,6 +66,8 @@ interface JobWords extends Pick<JobSummary, "name" | "state"> {
   readonly marks: string;
   /** How its last failure ended, if it is still failing: `exit 23`. */
   readonly ending: string;
+  /** For the oldest run that has not ended: `running for 5h`. */
+  readonly running: string;
 }
 
 export function jobWords(job: JobSummary, now: number): JobWords {
@@ -61,18 +76,25 @@ export function jobWords(job: JobSummary, now: number): JobWords {
   const failure = runs.findLast(
     ({ result, endedAt }) => result === "failed" && endedAt >= (failingSince ?? Infinity),
   );
+  const [oldest] = job.running;
+  const timeLeft = overdueAt === null || state === "overdue" ? "" : ahead(overdueAt, { now });
   return {
     name,
     state,
     lastSuccess: succeededAt === null ? "never" : `${lasting(succeededAt, { now })} ago`,
     took: tookS === null ? "" : shortDuration(tookS * 1_000),
-    overdueIn: overdueAt === null || state === "overdue" ? "" : ahead(overdueAt, { now }),
+    overdueIn: job.isDisarmed ? "disarmed" : timeLeft,
     marks: runs
       .slice(-SHOWN_RUNS)
       .map(({ result }) => MARKS[result])
       .join(""),
-    ending: failure === undefined ? "" : (failure.signal ?? `exit ${failure.exitCode}`),
+    ending: failure === undefined ? "" : endingOf(failure),
+    running: oldest === undefined ? "" : `running for ${lasting(oldest.startedAt, { now })}`,
   };
+}
+
+export function endingOf({ signal, exitCode, isTimeLimit }: RunRecord): string {
+  return signal ?? `exit ${exitCode}${isTimeLimit === true ? " (time limit)" : ""}`;
 }
 
 /** The most jobs that `status` names. It counts the others. */
@@ -88,13 +110,13 @@ export function jobProblems(jobs: readonly JobSummary[], now: number): Problem[]
   const list = inShell(more === 0 ? "List jobs" : `List these and ${more} more`, "outbox jobs");
 
   return named.map((job) => {
-    const { name, state, lastSuccess, ending } = jobWords(job, now);
+    const { name, state, lastSuccess, ending, running } = jobWords(job, now);
     const success =
       job.succeededAt === null ? "no success is known" : `last success ${lastSuccess}`;
     return problem({
       ...NOTICE,
       flaw: state === "overdue" ? "overdue job" : "failing job",
-      why: `Job ${name} is ${state}: ${ending === "" ? "" : `${ending}; `}${success}`,
+      why: `Job ${name} is ${state}: ${[running, ending, success].filter(Boolean).join("; ")}`,
       fixes: job === named.at(-1) ? [list] : [],
     });
   });

@@ -7,7 +7,6 @@ import { type CheckedRequest, checkRequest, type EnqueueRequest } from "../core/
 import { limitsFor, type Settings } from "../settings/settings.ts";
 import type { JobRun } from "./process/run_job.ts";
 import type { Context } from "../app/context.ts";
-import { databaseOf } from "../app/database/databases.ts";
 import type { ReportOptions } from "./report/wording.ts";
 import type { MonitoredJob } from "./job.ts";
 import type { JobReport, NewAlert } from "./state.ts";
@@ -74,9 +73,8 @@ export class JobRequests {
     const { alertBody } = await import("./report/overdue_wording.ts");
     const { job, context } = this;
     const { dueAt, isOrdered } = alert;
-    const { naming } = databaseOf(context, this.settings);
     const request = this.checked({
-      body: alertBody(job, alert, { zone: context.zone, naming }),
+      body: alertBody(job, alert, context.zone),
       ordering_key: isOrdered ? job.reportKey : null,
       dedup_key: job.alertKey,
       on_duplicate: "replace",

@@ -33,6 +33,8 @@ export interface JobHistory {
   readonly database?: string | undefined;
   /** The oldest first. */
   readonly runs?: readonly RunRecord[] | undefined;
+  /** The failures that have left `runs`, the oldest first. */
+  readonly olderFailures?: readonly RunRecord[] | undefined;
   /** It stays after its run has left `runs`. */
   readonly lastSuccess?: Pick<RunRecord, "endedAt" | "durationS"> | undefined;
   /** When the time of `--overdue` runs out; undefined if the last run had no such flag. */
@@ -91,6 +93,7 @@ function stateSchema(): v.GenericSchema<JobState> {
     ...timing,
     result: v.picklist(["succeeded", "failed", "cut_short"]),
     ...ending,
+    isTimeLimit: v.optional(v.boolean()),
   });
 
   return v.object({
@@ -113,6 +116,7 @@ function stateSchema(): v.GenericSchema<JobState> {
     firstHost: v.optional(v.string()),
     database: v.optional(v.string()),
     runs: v.optional(v.array(run)),
+    olderFailures: v.optional(v.array(run)),
     lastSuccess: v.optional(v.object(timing)),
     overdueAt: v.optional(time),
   });

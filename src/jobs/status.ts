@@ -1,5 +1,5 @@
 /** Adds this user's named jobs on this host to `status`. */
-import type { HostProcess } from "../app/context.ts";
+import type { Context, HostProcess } from "../app/context.ts";
 import { ownerOf } from "../app/state/files.ts";
 import type { StatusReport } from "../app/status/status.ts";
 import { errorText } from "../core/format.ts";
@@ -7,6 +7,7 @@ import { tryStats } from "../platform/files.ts";
 import { databaseHash } from "./history.ts";
 import { findHost } from "./host.ts";
 import { type JobListing, listJobs } from "./listing.ts";
+import { withDisarmed } from "./messages.ts";
 import {
   damagedJobProblems,
   jobProblems,
@@ -20,23 +21,25 @@ export interface StatusWithJobs extends StatusReport {
   readonly jobsBySource?: ReadonlyMap<string, readonly JobSummary[]>;
 }
 
-export function withJobs<Status extends StatusReport>(
+export async function withJobs<Status extends StatusReport>(
   status: Status,
-  process: HostProcess,
-): Status & StatusWithJobs {
+  context: Context,
+): Promise<Status & StatusWithJobs> {
   let listing: JobListing;
   try {
-    listing = listJobs(process);
+    listing = listJobs(context);
   } catch (error) {
-    if (!mayHaveJobs(process)) return status;
+    if (!mayHaveJobs(context)) return status;
     return { ...status, jobProblems: [unlistedJobsProblem(errorText(error))] };
   }
 
   const { jobs, damaged } = listing;
   if (jobs.length === 0 && damaged.length === 0) return status;
 
-  const { firstName } = findHost(process);
-  const ownJobs = jobs.filter((job) => job.firstHost === firstName);
+  const { firstName } = findHost(context);
+  const ofHost = jobs.filter((job) => job.firstHost === firstName);
+  const readable = status.sources.filter(({ error }) => error === null).map(({ source }) => source);
+  const ownJobs = await withDisarmed(ofHost, readable, context);
   const jobsBySource = new Map(
     status.sources.map(({ source }) => {
       const database = databaseHash(source.path);
@@ -44,7 +47,7 @@ export function withJobs<Status extends StatusReport>(
     }),
   );
 
-  const found = jobProblems([...jobsBySource.values()].flat(), process.clock.now());
+  const found = jobProblems([...jobsBySource.values()].flat(), context.clock.now());
   return { ...status, jobsBySource, jobProblems: [...found, ...damagedJobProblems(damaged)] };
 }
 

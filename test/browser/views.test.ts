@@ -1,5 +1,6 @@
 /** Every view is accessible, fits its window, and keeps to itself. */
 import { expect, test } from "bun:test";
+import { freshSchema } from "../fixtures/postgres/database.ts";
 import { homeIn, STATES } from "../fixtures/web/week.ts";
 import { Workstation } from "../support/workstation.ts";
 import { barriers, flaws } from "./flaws.ts";
@@ -72,6 +73,28 @@ test("jobs are listed without a flaw, the worst first, and decide the headline",
   expect(await tab.text("section h2")).toStartWith("Jobs");
   expect([...(await flaws(tab)), ...(await barriers(tab))]).toEqual([]);
 });
+
+test.each(["SQLite", "PostgreSQL"])(
+  "a job shows that its alert was cancelled, and that it is running: %s",
+  async (engine) => {
+    await using schema = engine === "SQLite" ? undefined : await freshSchema();
+    const dispatch = { notify_template: ["true"] };
+    using home = new Workstation().settings({ database: schema?.address, dispatch });
+    await home.sh("outbox exec --name certs --overdue 25h -- true; outbox run --once");
+    await using served = await serve(home);
+    await using tab = await Tab.open(browser, served.address(""));
+    await tab.shows("1d", ".jobs");
+
+    await home.runLine("cancel 1");
+    await tab.shows("disarmed", ".jobs");
+    expect(await tab.text(".jobs")).not.toContain("1d");
+
+    const job = "while kill -0 $PPID; do sleep 0.1; done";
+    home.background("exec", "--name", "certs", "--", "sh", "-c", job);
+    await tab.shows("running for", ".jobs");
+    expect([...(await flaws(tab)), ...(await barriers(tab))]).toEqual([]);
+  },
+);
 
 test("schedules are listed without a flaw, and link to their last message", async () => {
   await using shown = await scene(browser);

@@ -22,6 +22,7 @@ async function compareOutput(home: Workstation, reference: JsonReference): Promi
   }
   for (const source of await objects("status")) reference.compare(source, ["status"]);
   for (const job of await objects("jobs")) reference.compare(job, ["jobs"]);
+  for (const run of await objects("jobs backup")) reference.compare(run, ["runs-of-a-job"]);
 }
 
 test("the reference has the fields of ls, show, status, jobs and the envelope", async () => {
@@ -66,6 +67,9 @@ test("the reference has the fields of ls, show, status, jobs and the envelope", 
   ])
     await home.runLine(line);
   await home.sh("outbox exec --name backup --overdue 1d -- true");
+  const job = "while kill -0 $PPID; do sleep 0.1; done";
+  home.background("exec", "--name", "backup", "--", "sh", "-c", job);
+  await until(async () => (await home.runLine("jobs")).includes("running"));
   // The runner has other fields before the first run, under cron, afterwards and while it runs.
   await compareOutput(home, reference);
   await home.runLine("run --once");

@@ -58,8 +58,7 @@ test("jobs and forget keep to their host, unless --host names another", async ()
   expect(await on("a", "outbox jobs")).toMatch(/^NAME.*\nbackup .*\n$/);
   expect(await on("a", "outbox status")).not.toContain("other");
 
-  const advice = armed().at(-1).text.split("\n").at(-1);
-  expect(await on("a", advice)).toContain("disarmed");
+  expect(await on("a", "outbox jobs forget backup --host old")).toContain("disarmed");
   expect(armed().map(({ host }) => host)).toEqual(["a", "b"]);
   await on("a", "outbox jobs forget backup");
   expect(armed().map(({ host }) => host)).toEqual(["b"]);

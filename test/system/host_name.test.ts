@@ -24,7 +24,7 @@ test("a job recovers under a new name, and is listed and forgotten there", async
   expect(await laptop("train", "outbox jobs forget backup")).toBe("Forgot job backup.\n");
 });
 
-test("a job has one overdue alert, whose advice works under any name", async () => {
+test("a job has one overdue alert, which can be disarmed under any name", async () => {
   using home = new Workstation().settings({ dispatch });
   const laptop = hostIn(home, { id: idOf("1") });
   await laptop("home", "outbox exec --name backup --overdue 1h -- true");
@@ -33,7 +33,7 @@ test("a job has one overdue alert, whose advice works under any name", async () 
   const armed = home.rows().filter(({ status }) => status === "pending");
   const texts = armed.map(({ payload }) => JSON.parse(payload).body.text);
   expect(texts).toEqual([expect.stringContaining("overdue on cafe")]);
-  expect(await laptop("train", texts[0].split("\n").at(-1))).toContain("disarmed");
+  expect(await laptop("train", "outbox jobs forget backup --host home")).toContain("disarmed");
 });
 
 test.each([

@@ -58,6 +58,8 @@ export interface Positional {
   /** The maximum number of values. Defaults to 1. */
   readonly max?: number;
   readonly choices?: readonly string[];
+  /** Accepts other values besides `choices`, which completion still offers. */
+  readonly isOpen?: true;
   /** Keeps errors and hints from repeating the arguments. */
   readonly isSecret?: true;
 }

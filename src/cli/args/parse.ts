@@ -234,7 +234,7 @@ function checkWords(words: readonly string[], command: Command): void {
       const what = word.choices === undefined ? word.name : `${word.name}, ${oneOf(command, word)}`;
       throw new OutboxError("usage", `${command.name} requires ${what}`, help);
     }
-    if (value !== undefined && word.choices?.includes(value) === false)
+    if (value !== undefined && !word.isOpen && word.choices?.includes(value) === false)
       throw new OutboxError(
         "usage",
         `unknown ${word.name} ${shown(value)}`,

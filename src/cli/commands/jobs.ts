@@ -1,19 +1,21 @@
-/** `outbox jobs`: lists the named jobs of `exec`, or forgets one. */
+/** `outbox jobs`: lists the named jobs of `exec` or the runs of one, or forgets one. */
 import { defineCommand } from "citty";
 import { forgetJob, hostOfJob } from "../../jobs/forget.ts";
-import { listJobs } from "../../jobs/listing.ts";
+import { type ListedJob, listJobs, unknownJob } from "../../jobs/listing.ts";
+import { expectsAlert, keptReports, knownSources, withDisarmed } from "../../jobs/messages.ts";
+import type { RunRecord } from "../../jobs/problems.ts";
 import { programPath, serviceOf } from "../../app/setup/service.ts";
-import { findHost, hostNamed } from "../../jobs/host.ts";
+import { findHost, hostNamed, type KnownHost } from "../../jobs/host.ts";
 import { OutboxError } from "../../core/errors.ts";
-import { jsonLine } from "../../core/format.ts";
-import { escapeControls } from "../../core/text.ts";
+import { errorText, jsonLine } from "../../core/format.ts";
+import { escapeControls, quoted } from "../../core/text.ts";
 import { flagsOf } from "../../diagnostics/fixes.ts";
 import type { Args } from "../args/args.ts";
 import { type Arguments, handler, valueFlag } from "../args/command.ts";
 import { checkDatabaseUrl, contextOf } from "../args/context.ts";
 import { JSON_FLAG } from "../args/flags.ts";
 import { OK } from "../exit.ts";
-import { jobJson, jobsTable } from "../screens/jobs.ts";
+import { jobJson, jobsTable, runningLines, runsJson, runsTable } from "../screens/jobs.ts";
 import { jobCronLine } from "../screens/service_units.ts";
 import type { Io } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";
@@ -22,11 +24,12 @@ export default defineCommand<Arguments>({
   meta: {
     name: "jobs",
     group: "Monitoring",
-    description: "List the named jobs of exec, or forget one",
-    usage: "jobs [forget NAME] [flags]",
+    description: "List the named jobs of exec or their runs, or forget one",
+    usage: "jobs [NAME | forget NAME] [flags]",
     details: [
-      "Lists the jobs that you run on this host with `outbox exec --name`, the worst first. The list needs no database and no settings, and covers the jobs of all databases.",
+      "Lists the jobs that you run on this host with `outbox exec --name`, the worst first, and says since when a run in progress has been going. The list needs no database and no settings, and covers the jobs of all databases.",
       "TOOK is the duration of the last success. RECENT RUNS shows the last ten runs, the newest last. A job without --overdue leaves the list after 90 days without a run.",
+      "With a NAME, lists the stored runs of that job, the newest first: the last 30, and older failures of the last 90 days. REPORT is the number of the run's report for outbox show, if that is still kept.",
     ],
     subcommands: [
       {
@@ -39,6 +42,7 @@ export default defineCommand<Arguments>({
     ],
     examples: [
       { line: "outbox jobs", description: "See how your jobs are doing" },
+      { line: "outbox jobs backup", description: "See when a job ran, and when it failed" },
       { line: "outbox jobs forget backup", description: "Remove a job that no longer runs" },
     ],
     exits: [1, 65, 74, 75, 77, 78],
@@ -46,27 +50,46 @@ export default defineCommand<Arguments>({
   args: {
     ACTION: {
       type: "positional",
-      description: "forget, or nothing to list",
+      description: "forget, the name of a job, or nothing to list them all",
       required: false,
       choices: ["forget"],
+      isOpen: true,
     },
-    NAME: { type: "positional", description: "The job to forget", required: false },
+    NAME: {
+      type: "positional",
+      description: "The job to list the runs of, or to forget",
+      required: false,
+    },
     host: valueFlag("NAME", "The name that a host had at its first job (default: this host)"),
     ...JSON_FLAG,
   },
-  run: handler((args, io) => (args.words.length === 0 ? list(args, io) : forget(args, io))),
+  run: handler(run),
 });
 
-async function list(args: Args, io: Io): Promise<number> {
+const HELP = "see outbox jobs --help";
+
+function run(args: Args, io: Io): Promise<number> {
+  const [first, second] = args.words;
+  if (first === undefined) return list(args, io);
+  if (second === undefined) return listRuns(first, args, io);
+  if (first === "forget") return forget(second, args, io);
+  throw new OutboxError("usage", `unexpected argument ${quoted(second)}`, HELP);
+}
+
+function hostOf(args: Args, io: Io): KnownHost {
   const hostName = args.text("host");
-  const host = hostName === undefined ? findHost(io) : hostNamed(hostName);
+  return hostName === undefined ? findHost(io) : hostNamed(hostName);
+}
+
+async function list(args: Args, io: Io): Promise<number> {
+  const host = hostOf(args, io);
   const { jobs: all, damaged } = listJobs(io);
-  const jobs = all.filter((job) => job.firstHost === host.firstName);
-  for (const path of damaged)
-    warn(io, `skipped ${path}, which cannot be read; its job's next run replaces it`);
+  const ofHost = all.filter((job) => job.firstHost === host.firstName);
+  const jobs = await withAlerts(ofHost, args, io);
+  warnOfDamaged(damaged, io);
 
   if (args.on("json")) io.out(jobs.map((job) => jsonLine(jobJson(job))).join(""));
-  else if (jobs.length > 0) io.out(jobsTable(jobs, io.clock.now(), io.terminal()));
+  else if (jobs.length > 0) printTable(jobsTable(jobs, io.clock.now(), io.terminal()), jobs, io);
   else {
     io.out(howToAdd(host.name, await exampleLine(args, io)));
     const [other] = all;
@@ -74,6 +97,78 @@ async function list(args: Args, io: Io): Promise<number> {
       warn(io, `another host name has jobs; see outbox jobs${flagsOf({ host: other.firstHost })}`);
   }
   return OK;
+}
+
+/** The list does not depend on the flags, the settings or the database, so their errors pass. */
+async function withAlerts(
+  jobs: readonly ListedJob[],
+  args: Args,
+  io: Io,
+): Promise<readonly ListedJob[]> {
+  if (!jobs.some(expectsAlert)) return jobs;
+  try {
+    checkDatabaseUrl(args, io);
+    const context = contextOf(args, io);
+    return await withDisarmed(jobs, await knownSources(context), context);
+  } catch (error) {
+    if (!(error instanceof OutboxError)) throw error;
+    return jobs;
+  }
+}
+
+function printTable(table: string, jobs: readonly ListedJob[], io: Io): void {
+  const running = runningLines(jobs, { now: io.clock.now(), zone: io.zone });
+  io.out(running === "" ? table : `${table}\n${running}`);
+}
+
+async function listRuns(name: string, args: Args, io: Io): Promise<number> {
+  const host = hostOf(args, io);
+  const { jobs, retired, damaged } = listJobs(io);
+  const job = [...jobs, ...retired].find(
+    (each) => each.name === name && each.firstHost === host.firstName,
+  );
+  if (job === undefined) {
+    warnOfDamaged(damaged, io);
+    throw wrongCommand(name) ?? unknownJob(io, name, host);
+  }
+
+  const reports = await reportsOf(job, args, io);
+  if (args.on("json"))
+    io.out(
+      runsJson(job, reports)
+        .map((each) => jsonLine(each))
+        .join(""),
+    );
+  else printTable(runsTable(job, reports, io.zone, io.terminal()), [job], io);
+  return OK;
+}
+
+/** Returns the error for a word that was meant as a command, and not as the name of a job. */
+function wrongCommand(word: string): OutboxError | null {
+  if (word === "forget")
+    return new OutboxError("usage", "jobs forget requires NAME", "outbox jobs lists them");
+  const meansList = ["list", "ls", "status"].includes(word);
+  return meansList ? new OutboxError("usage", `no job ${word}`, HELP) : null;
+}
+
+async function reportsOf(
+  job: ListedJob,
+  args: Args,
+  io: Io,
+): Promise<ReadonlyMap<RunRecord, string>> {
+  try {
+    checkDatabaseUrl(args, io);
+    return await keptReports(job, contextOf(args, io));
+  } catch (error) {
+    if (!(error instanceof OutboxError)) throw error;
+    warn(io, `cannot look up the reports: ${errorText(error)}`);
+    return new Map();
+  }
+}
+
+function warnOfDamaged(paths: readonly string[], io: Io): void {
+  for (const path of paths)
+    warn(io, `skipped ${path}, which cannot be read; its job's next run replaces it`);
 }
 
 function howToAdd(host: string, cronLine: string): string {
@@ -98,11 +193,7 @@ async function exampleLine(args: Args, io: Io): Promise<string> {
   }
 }
 
-async function forget(args: Args, io: Io): Promise<number> {
-  const [, name] = args.words;
-  if (name === undefined)
-    throw new OutboxError("usage", "jobs forget requires NAME", "outbox jobs lists them");
-
+async function forget(name: string, args: Args, io: Io): Promise<number> {
   checkDatabaseUrl(args, io);
   const context = contextOf(args, io);
   const hostName = args.text("host");

@@ -1,5 +1,11 @@
 /** Shows the named jobs of `exec`, as a table and as JSON. */
-import { type JobSummary, jobWords } from "../../jobs/problems.ts";
+import { shortDuration } from "../../core/duration.ts";
+import { count } from "../../core/format.ts";
+import { escapeControls } from "../../core/text.ts";
+import { formatTime } from "../../core/time.ts";
+import { lasting, type View, whenText } from "../../diagnostics/causes.ts";
+import type { ListedJob } from "../../jobs/listing.ts";
+import { endingOf, type JobSummary, jobWords, type RunRecord } from "../../jobs/problems.ts";
 import type { Terminal } from "../terminal/io.ts";
 import { type Column, leastWidth, table } from "./text_table.ts";
 
@@ -31,6 +37,59 @@ export function jobsTable(jobs: readonly JobSummary[], now: number, terminal: Te
   );
 }
 
+/** Returns a line for each job that has a run in progress. */
+export function runningLines(
+  jobs: readonly JobSummary[],
+  view: Pick<View, "now" | "zone">,
+): string {
+  const lines = jobs.flatMap(({ name, running: [oldest, ...later] }) => {
+    if (oldest === undefined) return [];
+    const { startedAt, pid } = oldest;
+    const since = `${whenText(startedAt, view)} (${lasting(startedAt, view)}, PID ${pid})`;
+    const others = later.length === 0 ? "" : `, beside ${count(later.length, "later run")}`;
+    return `${escapeControls(name)} has been running since ${since}${others}.\n`;
+  });
+  return lines.join("");
+}
+
+const RUN_COLUMNS: readonly Column[] = [
+  { title: "STARTED" },
+  { title: "TOOK" },
+  { title: "RESULT" },
+  { title: "ENDED WITH", elastic: true },
+  { title: "REPORT", right: true },
+];
+
+/** @param reports the number of each run's report */
+export function runsTable(
+  job: ListedJob,
+  reports: ReadonlyMap<RunRecord, string>,
+  zone: View["zone"],
+  terminal: Terminal,
+): string {
+  const rows = newestRunsFirst(job).map((run) => [
+    formatTime(run.endedAt - run.durationS, zone).slice(0, 19),
+    shortDuration(run.durationS * 1_000),
+    run.result.replace("_", " "),
+    endingOf(run),
+    reports.get(run) ?? "",
+  ]);
+  const gap = `Before the last ${job.runs.length} runs, only failures are stored.\n`;
+  return table(RUN_COLUMNS, rows, terminal) + (job.olderFailures.length > 0 ? `\n${gap}` : "");
+}
+
+export function runsJson(job: ListedJob, reports: ReadonlyMap<RunRecord, string>): object[] {
+  return newestRunsFirst(job).map((run) => ({
+    started_at: run.endedAt - run.durationS,
+    ...runJson(run),
+    report: reports.get(run) ?? null,
+  }));
+}
+
+function newestRunsFirst({ olderFailures, runs }: ListedJob): readonly RunRecord[] {
+  return [...olderFailures, ...runs].toReversed();
+}
+
 export function jobJson(job: JobSummary): object {
   return {
     name: job.name,
@@ -41,12 +100,12 @@ export function jobJson(job: JobSummary): object {
     took_s: job.tookS,
     failing_since: job.failingSince,
     overdue_at: job.overdueAt,
-    runs: job.runs.map(({ endedAt, durationS, result, exitCode, signal }) => ({
-      ended_at: endedAt,
-      duration_s: durationS,
-      result,
-      exit_code: exitCode,
-      signal,
-    })),
+    disarmed: job.isDisarmed,
+    runs: job.runs.map(runJson),
+    running: job.running.map(({ startedAt, pid }) => ({ started_at: startedAt, pid })),
   };
+}
+
+function runJson({ endedAt, durationS, result, exitCode, signal }: RunRecord): object {
+  return { ended_at: endedAt, duration_s: durationS, result, exit_code: exitCode, signal };
 }

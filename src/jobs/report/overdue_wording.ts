@@ -1,29 +1,22 @@
 /** Writes the title, the text and the fields of a job's overdue alert (docs/reference/exec.md). */
 import type { Zone } from "../../core/clock.ts";
 import { formatDuration } from "../../core/duration.ts";
-import { commandIn, type Naming } from "../../core/ref.ts";
-import { quoted } from "../../core/text.ts";
 import { formatTime } from "../../core/time.ts";
-import { flagsOf } from "../../diagnostics/fixes.ts";
-import type { MonitoredJob } from "../job.ts";
+import { isTimeLimit, type MonitoredJob } from "../job.ts";
 import type { FailedRun, NewAlert } from "../state.ts";
 
 export function alertBody(
   job: MonitoredJob,
   { overdueS, dueAt, failure }: NewAlert,
-  { zone, naming }: { readonly zone: Zone; readonly naming: Naming },
+  zone: Zone,
 ): object {
   const title = `${job.label} is overdue`;
   const lines = [
     `${title} on ${job.host.name} at ${formatTime(dueAt, zone)}.`,
     `No run has succeeded for ${formatDuration(overdueS * 1_000)}.`,
   ];
-
-  // A job that fails is still scheduled, so it needs a fix and not its removal.
-  if (failure === undefined) {
-    const advice = "If the job is no longer needed, remove it from its schedule and run:";
-    lines.push("", advice, forgetCommand(job, naming));
-  } else lines.push(failureLine(failure, zone));
+  if (failure !== undefined) lines.push(failureLine(job, failure, zone));
+  lines.push("", `A run may be hanging. To check, run \`outbox jobs\` there as ${job.user}.`);
 
   return {
     title,
@@ -42,16 +35,13 @@ export function alertBody(
   };
 }
 
-function failureLine({ endedAt, exitCode, signal }: FailedRun, zone: Zone): string {
+function failureLine(
+  job: MonitoredJob,
+  { endedAt, exitCode, signal }: FailedRun,
+  zone: Zone,
+): string {
   const time = formatTime(endedAt, zone);
   if (signal !== null) return `A run was killed by ${signal} at ${time}.`;
-  return `A run failed at ${time} with exit code ${exitCode}.`;
-}
-
-/** The host name in the alert's key selects the job after any rename, and even without its file. */
-function forgetCommand({ label, keyHost }: MonitoredJob, naming: Naming): string {
-  const hostFlag = flagsOf({ host: keyHost });
-  if (label.startsWith("-"))
-    return `${commandIn(`jobs forget${hostFlag}`, naming)} -- ${quoted(label)}`;
-  return commandIn(`jobs forget ${quoted(label)}${hostFlag}`, naming);
+  const cause = isTimeLimit(job, exitCode) ? ", because it reached its time limit" : "";
+  return `A run failed at ${time} with exit code ${exitCode}${cause}.`;
 }

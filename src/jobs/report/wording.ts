@@ -6,7 +6,7 @@ import { mayLackFullDiskAccess } from "../../platform/macos.ts";
 import type { JobRun } from "../process/run_job.ts";
 import type { HostProcess } from "../../app/context.ts";
 import { excerptOfBoth } from "./excerpt.ts";
-import type { MonitoredJob } from "../job.ts";
+import { isTimeLimit, type MonitoredJob } from "../job.ts";
 import { quoteOf, shownLabel } from "./quote.ts";
 import type { JobReport } from "../state.ts";
 
@@ -50,6 +50,7 @@ export function reportBody(
     `${title} on ${job.host.name} at ${formatTime(run.endedAt, process.zone)}.`,
     `${ending} after ${shortDuration(run.durationS * 1_000)}.`,
   ];
+  if (isTimeLimit(job, run.code)) lines.push("The job reached the time limit of `timeout`.");
   if (writeError !== null) lines.push(`Its output could not be written: ${writeError}.`);
   lines.push(...omissions);
   if (tails.some(mayLackFullDiskAccess)) lines.push(FULL_DISK_ACCESS);

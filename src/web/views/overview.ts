@@ -73,7 +73,7 @@ async function overviewOf(reader: Reader, range: Range): Promise<Overview> {
       }),
   });
 
-  const facts = withJobs(await withAgents(status, context), context);
+  const facts = await withJobs(await withAgents(status, context), context);
   const read = facts.sources.flatMap(({ content }) => details.get(content) ?? []);
   const frame = reader.frame(facts.sources.map(({ source }) => source));
   const [headline, rest] = headlineOf(facts);
@@ -110,12 +110,12 @@ async function overviewOf(reader: Reader, range: Range): Promise<Overview> {
 
 function jobsOf({ jobsBySource }: StatusWithJobs, now: number): readonly ShownJob[] {
   return worstFirst([...(jobsBySource?.values() ?? [])].flat()).map((job) => {
-    const { name, ending, ...words } = jobWords(job, now);
+    const { name, ending, running, ...words } = jobWords(job, now);
     const results = job.runs.slice(-SHOWN_RUNS).map(({ result }) => result);
     return {
       ...words,
       name: escapeControls(name),
-      ending: escapeControls(ending),
+      ending: escapeControls([ending, running].filter(Boolean).join(", ")),
       results,
       isInStatus: job.isInStatus,
     };

@@ -6,7 +6,7 @@ import { DAY, HOUR, monitored } from "./monitored.ts";
 
 type Job = Awaited<ReturnType<typeof monitored>>;
 
-const REMOVAL = "remove it from its schedule";
+const NO_FAILURE = "for 10d.\n\nA run may be hanging.";
 
 async function armedAlert(job: Job) {
   const armed = await job.armed();
@@ -25,7 +25,7 @@ describe.each(["SQLite", "PostgreSQL", "the enqueue role"])("%s", (engine) => {
     await using job = await monitored(engine, { overdueS: 10 * DAY });
     await job.succeeds();
     const before = await armedAlert(job);
-    expect(before.text).toContain(REMOVAL);
+    expect(before.text).toContain(NO_FAILURE);
 
     const report = await job.exits(23)(HOUR);
     for (const code of [1, 2, 3]) await job.exits(code)(HOUR);
@@ -33,12 +33,12 @@ describe.each(["SQLite", "PostgreSQL", "the enqueue role"])("%s", (engine) => {
     const alert = await armedAlert(job);
     expect(alert).toMatchObject({ at: before.at, exit_code: 23, signal: null });
     expect(alert.failed_at).toBeWithin(report.at - HOUR / 2, report.at + 1);
-    expect(alert.text).toEndWith(`for 10d.\nA run failed at ${failedAt} with exit code 23.`);
+    expect(alert.text).toContain(`for 10d.\nA run failed at ${failedAt} with exit code 23.\n`);
 
     // These successes are within the margin.
     await job.succeeds(HOUR);
     await job.succeeds(HOUR);
-    expect((await armedAlert(job)).text).toContain(REMOVAL);
+    expect((await armedAlert(job)).text).toContain(NO_FAILURE);
     expect(await armedAlert(job)).not.toContainAnyKeys(["failed_at", "exit_code"]);
     expect([await alertCount(job), job.warnings]).toEqual([3, []]);
   });
@@ -52,7 +52,7 @@ describe.each(["SQLite", "PostgreSQL", "the enqueue role"])("%s", (engine) => {
       signal: "SIGKILL",
     });
     await job.succeeds(60);
-    expect((await armedAlert(job)).text).toContain(REMOVAL);
+    expect((await armedAlert(job)).text).toContain(NO_FAILURE);
   });
 
   rareTest("an alert that is due or sent is not repeated for a failure", async () => {

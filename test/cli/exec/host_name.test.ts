@@ -110,7 +110,6 @@ rareTest("machines that once had the same name keep their later jobs apart", asy
   }
   expect(await job.armed()).toHaveLength(2);
 
-  // The alerts suggest these commands.
   for (const host of ["anna", "bert"])
     expect(await job.home.runLine(`jobs forget job --host ${host}`)).toContain("disarmed");
   expect(readdirSync(job.states)).toEqual([]);

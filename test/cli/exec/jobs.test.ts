@@ -280,14 +280,13 @@ rareTest(
 );
 
 rareTest.each(matrix(1, ["it's $(mine)", "-x"]))(
-  "the advice of a sent alert forgets the job %s",
+  "the job %s can be forgotten after its alert was sent",
   async (name) => {
     await using job = await monitored("SQLite", { name, overdueS: HOUR });
     await job.succeeds(-DAY);
     job.home.aheadS = 0;
     expect(await statusOf(job.home)).toStartWith("Some jobs are overdue.");
-    const { text } = JSON.parse(await job.home.runLine("show 1 --body"));
-    expect(await job.home.sh(text.split("\n").at(-1))).toMatchObject({ code: 0, stderr: "" });
+    await job.home.run(["jobs", "forget", "--", name], { stdout: `Forgot job ${name}.\n` });
     expect(await statusOf(job.home)).toStartWith("All is well.");
   },
 );

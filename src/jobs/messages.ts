@@ -1,0 +1,109 @@
+/**
+ * Adds to listed jobs what only their database knows: whether the overdue alert is still armed, and
+ * which reports are still kept.
+ */
+import type { Context } from "../app/context.ts";
+import { type Source, sourcesOf } from "../app/database/databases.ts";
+import { noteOptions, withStore } from "../app/database/open.ts";
+import { rawBody } from "../core/envelope.ts";
+import { OutboxError } from "../core/errors.ts";
+import { refOf } from "../core/ref.ts";
+import { readSettings } from "../settings/load.ts";
+import type { Store } from "../store/store.ts";
+import { databaseHash } from "./history.ts";
+import { jobKeys } from "./job.ts";
+import type { ListedJob } from "./listing.ts";
+import type { RunRecord } from "./problems.ts";
+
+/** Invalid settings are no error here, because they still lead to some databases. */
+export async function knownSources(context: Context): Promise<readonly Source[]> {
+  return sourcesOf(context, (await readSettings(context)).settings);
+}
+
+/**
+ * Marks the jobs that are not overdue yet, but have no alert waiting. A job stays as it is if its
+ * database is none of the sources, or cannot be read.
+ */
+export async function withDisarmed(
+  jobs: readonly ListedJob[],
+  sources: readonly Source[],
+  context: Context,
+): Promise<readonly ListedJob[]> {
+  const disarmed = new Set<ListedJob>();
+  for (const source of sources) {
+    const database = databaseHash(source.path);
+    const own = jobs.filter((job) => job.database === database && expectsAlert(job));
+    if (own.length === 0) continue;
+
+    const keyOf = (job: ListedJob): string => jobKeys(job.keyHost, context.uid, job.name).alertKey;
+    const alerts = await withStore(noteOptions(source, context), context, (store) =>
+      store.messagesByKey(own.map(keyOf)),
+    ).catch(() => null);
+    if (alerts === null) continue;
+
+    const waiting = alerts.filter(({ status }) => status === "pending" || status === "delivering");
+    for (const job of own)
+      if (!waiting.some(({ dedup_key }) => dedup_key === keyOf(job))) disarmed.add(job);
+  }
+  return jobs.map((job) => (disarmed.has(job) ? { ...job, isDisarmed: true } : job));
+}
+
+export function expectsAlert({ overdueAt, state }: ListedJob): boolean {
+  return overdueAt !== null && state !== "overdue";
+}
+
+/**
+ * Returns the number of each run's report, if that is still kept.
+ * @throws OutboxError if the job's database cannot be read
+ */
+export async function keptReports(
+  job: ListedJob,
+  context: Context,
+): Promise<ReadonlyMap<RunRecord, string>> {
+  const refs = new Map<RunRecord, string>();
+  if (job.database === undefined) return refs;
+
+  const source = (await knownSources(context)).find(
+    ({ path }) => databaseHash(path) === job.database,
+  );
+  if (source === undefined) {
+    const hint = "add the --db or --config that it runs with";
+    throw new OutboxError("settings", "the job uses another database", hint);
+  }
+
+  const runs = [...job.olderFailures, ...job.runs];
+  const { reportKey } = jobKeys(job.keyHost, context.uid, job.name);
+  await withStore(noteOptions(source, context), context, async (store) => {
+    for await (const { seq, payload } of await messagesOf(reportKey, store)) {
+      const body = Object(JSON.parse(rawBody(payload) ?? "{}")) as ReportFields;
+      const run = runs.findLast((each) => isReportOf(each, body));
+      if (run !== undefined && !refs.has(run)) refs.set(run, refOf(seq, source.naming));
+    }
+  });
+  return refs;
+}
+
+async function messagesOf(
+  orderingKey: string,
+  store: Store,
+): Promise<AsyncIterable<{ readonly seq: number; readonly payload: string }>> {
+  const selection = { orderingKey: [orderingKey] };
+  const rows = await store.list({ selection, limit: 0, oldestFirst: true, after: null });
+  return (await store.searcher()).originals(rows.map(({ seq }) => seq));
+}
+
+interface ReportFields {
+  readonly at?: unknown;
+  readonly duration_s?: unknown;
+  readonly exit_code?: unknown;
+}
+
+/** The longest time from the end of a run to its report. Cron's next run ends later than that. */
+const REPORTED_WITHIN_S = 50;
+
+/** A report has the exit code of its run, and the duration to the millisecond. */
+function isReportOf(run: RunRecord, { at, duration_s, exit_code }: ReportFields): boolean {
+  const delayS = Number(at) - run.endedAt;
+  const followsRun = delayS >= 0 && delayS < REPORTED_WITHIN_S;
+  return followsRun && duration_s === run.durationS && exit_code === run.exitCode;
+}

@@ -57,7 +57,7 @@ export default defineCommand<Arguments>({
     },
     NAME: {
       type: "positional",
-      description: "The job to list the runs of, or to forget",
+      description: "The name of the job",
       required: false,
     },
     host: valueFlag("NAME", "The name that a host had at its first job (default: this host)"),

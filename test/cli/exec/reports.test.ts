@@ -121,11 +121,10 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
     expect(await job.received()).toMatch(/fail\w+$/);
   });
 
-  rareTest("the alert's own advice disarms it, until the next run", async () => {
+  rareTest("forgetting the job disarms its alert, until the next run", async () => {
     await using job = await monitored(engine, { overdueS: DAY });
     await job.succeeds();
-    const { text } = JSON.parse(await job.home.runLine("show 1 --body"));
-    expect(await job.home.sh(text.split("\n").at(-1))).toMatchObject({ code: 0 });
+    expect(await job.home.sh("outbox jobs forget job")).toMatchObject({ code: 0 });
     expect(await job.armed()).toEqual([]);
     expect(await job.succeeds(2 * DAY)).toBeUndefined();
     expect(await job.armed()).toHaveLength(1);

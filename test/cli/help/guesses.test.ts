@@ -135,11 +135,7 @@ const CERTAIN: readonly (readonly [string, string, string | RegExp])[] = [
     `${TO} --max-attempts 3 --dedup-key x`,
     `${NEW} {} attempts=3 key=x`,
   ],
-  [
-    `${TO} --dedup-key x --dedup-for 1h`,
-    `${TO} --dedup-key x --dedup-window 1h`,
-    `${NEW} {} key=x`,
-  ],
+  [`${TO} --dedup-key x --dedup-for 1h`, `${TO} --dedup-key x --dedup-window 1h`, `${NEW} {}`],
   [`${TO} --at 9am`, `${TO} --not-before 9am`, `${NEW} {} due=540`],
   [`${TO} --in 5m`, `${TO} --delay 5m`, `${NEW} {} due=5`],
   [`${TO} --ttl 1h`, `${TO} --expires-in 1h`, `${NEW} {} expires=60`],

@@ -120,7 +120,7 @@ export interface ShownJob {
   /** Of its latest runs, the oldest first: `✓✓✗`. */
   readonly marks: string;
   readonly results: readonly ("succeeded" | "failed" | "cut_short")[];
-  /** `exit 23`. */
+  /** `exit 23`, `running for 5h`. */
   readonly ending: string;
 }
 

@@ -14,6 +14,7 @@ import { OutboxError } from "../../core/errors.ts";
 import { destinationProblem, kindProblem } from "../../core/request.ts";
 import { nameProblem } from "../../core/text.ts";
 import { runJob } from "../../jobs/process/run_job.ts";
+import { notedAsRunning } from "../../jobs/running.ts";
 import type { Args } from "../args/args.ts";
 import { type Arguments, handler, valueFlag } from "../args/command.ts";
 import { NETWORK_FS } from "../args/flags.ts";
@@ -81,7 +82,7 @@ async function run(args: Args, io: Io): Promise<number> {
   const flags = flagsOf(args);
 
   const received = new Set<NodeJS.Signals>();
-  const finished = await runJob({
+  const running = runJob({
     argv: args.rest,
     descriptors: (await io.inheritedDescriptors?.()) ?? [],
     clock: io.clock,
@@ -93,6 +94,7 @@ async function run(args: Args, io: Io): Promise<number> {
       }),
     warn: (text) => warn(io, text),
   });
+  const finished = await notedAsRunning(flags.name, running, io);
 
   const job = monitoredJob(flags, args.rest, finished, io);
   const { startError, writeError } = finished;

@@ -30,7 +30,12 @@ import { exitCode, interruptedCode, OK } from "../exit.ts";
 import { listedJson } from "../screens/dispatch_json.ts";
 import { printExport } from "../screens/export.ts";
 import { listTable } from "../screens/list.ts";
-import { printNoMatch, printNoMessage, printRest } from "../screens/list_notes.ts";
+import {
+  printDeletedSince,
+  printNoMatch,
+  printNoMessage,
+  printRest,
+} from "../screens/list_notes.ts";
 import { printNotes } from "../screens/problem_text.ts";
 import { withSources } from "../screens/sources.ts";
 import type { Io } from "../terminal/io.ts";
@@ -141,6 +146,8 @@ async function run(args: Args, io: Io): Promise<number> {
       const isOnTerminal = stdout && stderr;
       if (isUnfilteredTable && isOnTerminal)
         printRest(await getBacklog(table, opened, inspector), opened, io);
+      const isWholeTable = table !== undefined && printed !== limit;
+      if (isWholeTable) await printDeletedSince(selection, opened, io);
     } else if (after !== null) printNotes([{ why: "No more messages.", fixes: [] }], io);
     else if (isFiltered) await printNoMatch(selection, filterInput(args), opened, io);
     else printNoMessage(opened, io);

@@ -4,11 +4,12 @@
  */
 import type { Context } from "../app/context.ts";
 import type { WaitingAlert } from "../app/database/maintenance.ts";
-import { commandFor, type Naming, refOf } from "../core/ref.ts";
+import { commandFor, commandIn, type Naming, refOf } from "../core/ref.ts";
+import { quoted } from "../core/text.ts";
+import { flagsOf } from "../diagnostics/fixes.ts";
 import { users } from "../platform/files.ts";
 import { ownName } from "../platform/users.ts";
 import { hostOfJob } from "./forget.ts";
-import { forgetCommand } from "./forget_command.ts";
 import { findHost } from "./host.ts";
 import { findJob } from "./job.ts";
 
@@ -44,4 +45,12 @@ export function strandedAlerts(
         : commandFor("cancel", seq, naming);
       return { id: refOf(seq, naming), job, host, command };
     });
+}
+
+/** The host name in the alert's key selects the job after any rename, and even without its file. */
+function forgetCommand(name: string, keyHost: string, naming: Naming): string {
+  const hostFlag = flagsOf({ host: keyHost });
+  if (name.startsWith("-"))
+    return `${commandIn(`jobs forget${hostFlag}`, naming)} -- ${quoted(name)}`;
+  return commandIn(`jobs forget ${quoted(name)}${hostFlag}`, naming);
 }

@@ -2,8 +2,13 @@
 import { isEverything, requireFuture } from "../app/operator/holds.ts";
 import { apply } from "../app/operator/operations.ts";
 import { destinationOf, type Resumed } from "../store/operations.ts";
-import type { Hold, HoldScope } from "../store/view.ts";
-import type { HoldFilter, OutboxHoldOptions, OutboxResumeOptions } from "./api.ts";
+import type { HoldScope } from "../store/view.ts";
+import type {
+  HoldFilter,
+  OutboxHoldOptions,
+  OutboxHoldResult,
+  OutboxResumeOptions,
+} from "./api.ts";
 import { bad, boolean, checkOptions, nameUpTo, text, time } from "./arguments.ts";
 import { DEFAULT_ACTOR } from "./change_options.ts";
 import { refuseUndefined } from "./filter.ts";
@@ -11,16 +16,16 @@ import { HERE } from "./handle.ts";
 import { duration, seconds, withoutDates } from "./options.ts";
 import type { ClientParts } from "./parts.ts";
 
-const HOLD_OPTIONS = { for: duration(1), until: time, note: text, actor: text };
+const HOLD_OPTIONS = { for: duration(1), until: time, note: text, actor: text, force: boolean };
 
 export async function hold(
   { write, check }: ClientParts,
   filter: HoldFilter,
   given: OutboxHoldOptions,
-): Promise<Omit<Hold, "id">> {
+): Promise<OutboxHoldResult> {
   const options = withoutDates(given);
   checkOptions("hold() options", options, HOLD_OPTIONS);
-  const { until, note = null, actor = DEFAULT_ACTOR } = options;
+  const { until, note = null, force, actor = DEFAULT_ACTOR } = options;
   if (until !== undefined && options.for !== undefined)
     throw bad("for cannot be combined with until", "remove one");
 
@@ -31,7 +36,7 @@ export async function hold(
 
   return write(async (store) => {
     await requireFuture(store, until, "until", "data");
-    return apply(store, { verb: "hold", scope, forS, until, note }, { ...HERE, actor });
+    return apply(store, { verb: "hold", scope, forS, until, note, force }, { ...HERE, actor });
   });
 }
 

@@ -1,5 +1,6 @@
 /** Questions about holds and their scopes. */
 import { OutboxError } from "../../core/errors.ts";
+import { type HoldOptions, type HoldResult, outlasts, requestedEnd } from "../../store/holds.ts";
 import { destinationOf, type Resumed, type ResumeOptions } from "../../store/operations.ts";
 import type { Store } from "../../store/store.ts";
 import type { Hold, HoldScope, Selection } from "../../store/view.ts";
@@ -53,16 +54,19 @@ export function isCovered(scope: HoldScope, holds: readonly Hold[]): boolean {
 }
 
 /** In a dry run, a new hold has no ID. */
-export type PlannedHold = Omit<Hold, "id"> & { readonly id: number | null };
+export type PlannedHold = Omit<HoldResult, "id"> & { readonly id: number | null };
 
 /** Returns what `store.hold()` would return. */
 export async function plannedHold(
   store: Store,
   scope: HoldScope,
-  { actor, forS, until, note }: Parameters<Store["hold"]>[1],
+  options: HoldOptions,
 ): Promise<PlannedHold> {
+  const { actor, note, force = false } = options;
   const now = await store.now();
   const before = (await store.holds()).find((hold) => hasScope(hold, scope));
+  const end = requestedEnd(options, now);
+  if (before !== undefined && !force && outlasts(before, end)) return { ...before, kept: true };
 
   return {
     id: before?.id ?? null,
@@ -71,7 +75,7 @@ export async function plannedHold(
     ordering_key: scope.orderingKey,
     note: note ?? before?.note ?? null,
     created_at: now,
-    ends_at: until ?? (forS === null ? null : now + forS),
+    ends_at: end,
     actor,
     moving_to: null,
   };

@@ -3,14 +3,15 @@
  * Without a scope, it lists the holds.
  */
 import { defineCommand } from "citty";
-import { currentHolds, hasScope, isCovered, requireFuture } from "../../app/operator/holds.ts";
+import { keptHoldText } from "../../app/operator/hold_text.ts";
+import { currentHolds, isCovered, requireFuture } from "../../app/operator/holds.ts";
 import { withDatabase } from "../../app/database/settings.ts";
 import { missingScope, parseHoldDuration } from "../../app/operator/operation_input.ts";
 import { heldText, scopeText } from "../../app/operator/operation_text.ts";
 import { apply } from "../../app/operator/operations.ts";
 import { personOf } from "../../app/status/surroundings.ts";
 import { count, jsonLine, relative, shortened } from "../../core/format.ts";
-import { commandIn, type Naming } from "../../core/ref.ts";
+import { commandIn } from "../../core/ref.ts";
 import { nearest } from "../../core/text.ts";
 import type { Note } from "../../diagnostics/fixes.ts";
 import type { Store } from "../../store/store.ts";
@@ -35,7 +36,8 @@ export default defineCommand<Arguments>({
     usage: "hold [--to DEST] [--kind KIND] [--ordering-key KEY] [flags]",
     details: [
       "Messages that match all the given flags are put on hold, including those enqueued later. They use no attempts but can still expire. Deliveries in progress are not interrupted.",
-      "A hold applies to one source and lasts until `outbox resume`, or until the end that --for or --until sets. Repeating a hold updates its note and end time. Without flags, lists the current holds.",
+      "A hold applies to one source and lasts until `outbox resume`, or until the end that --for or --until sets. Without flags, lists the current holds.",
+      "A second hold with the same scope updates the end and the note of the first. If the first lasts longer, it stays as it is, unless you add --force.",
     ],
     excludes: [...ALL_OR_SCOPE, ["for", "until"]],
     examples: [
@@ -58,6 +60,7 @@ export default defineCommand<Arguments>({
     for: valueFlag("DURATION", "Resume automatically after this long"),
     until: valueFlag("TIME", "Resume automatically at this time"),
     note: valueFlag("TEXT", "Reason for the hold, shown in the list"),
+    force: { type: "boolean", description: "Shorten an existing hold that lasts longer" },
     ...DRY_RUN,
     ...JSON_FLAG,
   },
@@ -69,9 +72,10 @@ function run(args: Args, io: Io): Promise<number> {
   const forS = parseHoldDuration(args.text("for"));
   const until = time(args, "until", io, io.clock.now());
   const note = freeText(args, "note", io) ?? null;
+  const force = args.on("force");
   const dryRun = args.on("dry-run");
   const hasEnd = forS !== null || until !== undefined;
-  const needsScope = hasEnd || note !== null || dryRun;
+  const needsScope = hasEnd || note !== null || force || dryRun;
   if (scope === null && needsScope) throw missingScope("hold");
 
   const context = { ...contextOf(args, io), dryRun };
@@ -90,23 +94,25 @@ function run(args: Args, io: Io): Promise<number> {
     }
 
     await requireFuture(store, until, `--until ${args.text("until")}`);
-    const before = (await currentHolds(store)).find((each) => hasScope(each, scope));
-    const hold = await apply(store, { verb: "hold", scope, forS, until, note }, context);
+    const hold = await apply(store, { verb: "hold", scope, forS, until, note, force }, context);
     if (args.on("json")) io.out(jsonLine(hold));
     else io.out(`${heldText(scope, hold, context)}${await sourceSuffix(context)}\n`);
 
-    const isShortened = before !== undefined && endOf(hold) < endOf(before);
-    if (isShortened) printNotes([shortenedNote(before, scope, naming, dryRun)], io);
-
     const more = { for: args.text("for"), until: args.text("until"), note: args.text("note") };
-    const ending = dryRun ? "--dry-run" : `&& ${scopeCommand("resume", scope, naming)}`;
-    const correction = (meant: HoldScope): string =>
-      `${scopeCommand("hold", meant, naming, more)} ${ending}`;
-    const notes = await unknownNames(store, scope, correction);
-    // A cron job may repeat a timed hold, for example for quiet hours, and would mail the warning
-    // every time. So such a hold warns only if there is a correction to suggest.
-    const isRoutine = hasEnd && !io.terminal().stderr && notes[0]?.fixes.length === 0;
-    if (!isRoutine) printNotes(notes, io);
+    if (hold.kept === true) {
+      const command = scopeCommand("hold", scope, naming, { ...more, force: "" });
+      const fixes = dryRun ? [] : [{ label: "Shorten it", command }];
+      printNotes([{ why: keptHoldText(hold, context.zone), fixes }], io);
+    } else {
+      const ending = dryRun ? "--dry-run" : `&& ${scopeCommand("resume", scope, naming)}`;
+      const correction = (meant: HoldScope): string =>
+        `${scopeCommand("hold", meant, naming, more)} ${ending}`;
+      const notes = await unknownNames(store, scope, correction);
+      // A cron job may repeat a timed hold, for example for quiet hours, and would mail the warning
+      // every time. So such a hold warns only if there is a correction to suggest.
+      const isRoutine = hasEnd && !io.terminal().stderr && notes[0]?.fixes.length === 0;
+      if (!isRoutine) printNotes(notes, io);
+    }
 
     await reportOtherSources(
       context,
@@ -122,19 +128,6 @@ function run(args: Args, io: Io): Promise<number> {
     );
     return OK;
   });
-}
-
-function endOf(hold: Pick<Hold, "ends_at">): number {
-  return hold.ends_at ?? Infinity;
-}
-
-/** Returns the warning that a hold now ends sooner, with the command that restores its end. */
-function shortenedNote(before: Hold, scope: HoldScope, naming: Naming, dryRun: boolean): Note {
-  const end = before.ends_at === null ? undefined : new Date(before.ends_at * 1_000).toISOString();
-  const endText = end ? `was to end at ${end}` : "had no end";
-  const why = `This shortens the hold by ${personOf(before.actor)}, which ${endText}.`;
-  const command = scopeCommand("hold", scope, naming, { until: end });
-  return { why, fixes: dryRun ? [] : [{ label: "Restore it", command }] };
 }
 
 /**

@@ -123,10 +123,12 @@ rareTest(
       "actor",
       "moving_to",
     ]);
-    const again = await place.run(["hold", "--to", "a\u001b[2J", "--for", "1h", "--json"], {
-      stdout: /./,
-      stderr: /shortens the hold/,
-    });
+    const again = await place.run(
+      ["hold", "--to", "a\u001b[2J", "--for", "1h", "--force", "--json"],
+      {
+        stdout: /./,
+      },
+    );
     expect(JSON.parse(again)).toMatchObject({
       id: 1,
       deliver_to: "a\u001b[2J",
@@ -276,6 +278,7 @@ test("hold and resume leave one audit row each", async () => {
 
 rareTest.each([
   [["hold", "--for", "1h"], /hold .*--to, --kind, --ordering-key or --all/],
+  [["hold", "--force"], /hold .*--to, --kind, --ordering-key or --all/],
   [["hold", "--dry-run"], /hold .*--to, --kind, --ordering-key or --all/],
   [["hold", "--all", "--for", "0"], /--for .*than 0/],
   [["resume"], /resume .*--to, --kind, --ordering-key or --all/],

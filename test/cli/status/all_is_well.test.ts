@@ -264,18 +264,19 @@ forEachEngine((open) => {
   });
 
   scenario(
-    "a hold that shortens another warns, and says how to restore it",
+    "a hold that ends sooner than another keeps that one, and says how to shorten it",
     async (desk, world) => {
       await world.enqueue();
       const warning = async (end: string) =>
         (await desk.runLineUnchecked(`hold --to seat-1 ${end}`.trim())).stderr;
-      expect(await warning("")).toBe("");
-      expect(await warning(`--until ${T0 + 600}`)).toContain("had no end");
       expect(await warning(`--until ${T0 + 600}`)).toBe("");
+      expect(await warning(`--until ${T0 + 600}`)).toBe("");
+      expect(await warning(`--until ${T0 + 599}`)).toContain("which lasts until");
       expect(await warning("--for 1h")).toBe("");
-      const [, restore = ""] = /: outbox (hold .*)/.exec(await warning("--for 1m")) ?? [];
-      await desk.runLineUnchecked(restore);
+      const [, shorten = ""] = /: outbox (hold .*)/.exec(await warning("--for 1m")) ?? [];
       expect(await world.store.holds()).toMatchObject([{ ends_at: T0 + 3_600 }]);
+      await desk.runLineUnchecked(shorten);
+      expect(await world.store.holds()).toMatchObject([{ ends_at: T0 + 60 }]);
     },
   );
 });

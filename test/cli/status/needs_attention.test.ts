@@ -161,7 +161,7 @@ forEachEngine((open) => {
     await desk.runLineUnchecked("hold --to seat-1");
     await world.advanceClock(600);
     await desk.status(0);
-    await desk.runLineUnchecked("hold --to seat-1 --for 1h");
+    await desk.runLineUnchecked("hold --to seat-1 --for 1h --force");
     await desk.status(1);
   });
 

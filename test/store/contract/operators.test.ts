@@ -159,11 +159,11 @@ forEachEngine((open) => {
     expect(await world.count("status_transitions")).toBe(0);
   });
 
-  test("a second hold of a scope changes the first, and ends by itself", async () => {
+  test("a forced second hold of a scope shortens the first, and ends by itself", async () => {
     await using world = await open();
     await world.enqueueAll([{}, { deliver_to: "seat-2" }]);
     const first = await world.store.hold(SEAT, { ...HOLD, note: "why" });
-    const second = await world.store.hold(SEAT, { ...HOLD, forS: 5 });
+    const second = await world.store.hold(SEAT, { ...HOLD, forS: 5, force: true });
     expect(second).toEqual({ ...first, ends_at: T0 + 5 });
     expect(await world.store.holds()).toEqual([second]);
     expect(await claimed(world)).toEqual([2]);

@@ -25,6 +25,8 @@ export interface Context extends HostProcess {
   readonly source?: string | undefined;
   /** Accepts a database in a directory that other users can write to. */
   readonly allowSharedDir: boolean;
+  /** The zone of the machine, in which schedules run, if `zone` is that of a remote reader. */
+  readonly scheduleZone?: Zone | undefined;
   /** Accepts a database on a network file system. */
   readonly allowNetworkFs: boolean;
   /** Allows skipping `schedules` in the settings, because checking them slows down an enqueue. */

@@ -1,5 +1,6 @@
 /** The routes of the API. `shapes.ts` and `change_shapes.ts` describe the responses. */
 import type { Context } from "../app/context.ts";
+import { browserZone, inBrowserZone } from "./browser_zone.ts";
 import { ChangePlans, type PlanOptions } from "./change_plans.ts";
 import { Events } from "./events.ts";
 import type { ApiHandler } from "./server.ts";
@@ -18,6 +19,8 @@ export class Routes implements AsyncDisposable {
     const context: Context = {
       ...own,
       actor: `web ${own.actor}`,
+      zone: browserZone(own.zone),
+      scheduleZone: own.zone,
       // While SQLite waits for a lock, the server cannot respond.
       fileLockTimeoutMs: 200,
       warn: () => undefined,
@@ -28,14 +31,15 @@ export class Routes implements AsyncDisposable {
     this.plans = new ChangePlans(context, options);
     const reader = new Reader(context, options);
 
-    this.byName = new Map<string, ApiHandler>([
+    const routes: readonly (readonly [string, ApiHandler])[] = [
       ["GET api/overview", (query) => overviewView(reader, query)],
       ["GET api/messages", (query) => messagesView(reader, query)],
       ["GET api/message", (query) => messageView(reader, query)],
       ["GET api/events", async () => this.events.listen()],
       ["GET api/preview", (query, { signal }) => this.plans.preview(query, signal)],
       ["POST api/change", (query) => this.plans.change(query.get("plan") ?? "")],
-    ]);
+    ];
+    this.byName = new Map(routes.map(([name, handler]) => [name, inBrowserZone(handler)]));
   }
 
   /** Resolves when no change runs. */

@@ -82,6 +82,8 @@ export interface ShownProblemGroup {
 export interface CommonViewFields {
   readonly now: number;
   readonly isReadOnly: boolean;
+  /** Whether the server was started with `--read-only`. A database role can be the reason too. */
+  readonly hasReadOnlyFlag: boolean;
   /** The names of all sources. */
   readonly sources: readonly string[];
 }
@@ -236,6 +238,8 @@ export interface ShownMessageRow {
 export interface ListRow extends ShownMessageRow {
   /** A few lines of content. In a search, they show the match. */
   readonly preview: string;
+  /** The preview of a ping may have a time, which the page converts to the reader's zone. */
+  readonly isPing: boolean;
   /** False if the dashboard, or its role in this source, is read-only. */
   readonly mayChange: boolean;
 }
@@ -283,7 +287,7 @@ export interface Messages extends CommonViewFields {
   readonly reasons: readonly FilterChoice[];
   /** The holds and open circuit breakers of the selected destination, kind or ordering key. */
   readonly blockers: readonly ShownProblem[];
-  /** Whether holds already cover everything that a hold with this filter would. */
+  /** Whether each listed source already has a hold with exactly the scope of this filter. */
   readonly isHeld: boolean;
   /** On the first page of a search: matches in what `search` does not cover. */
   readonly suggestions: readonly Suggestion[];

@@ -31,7 +31,7 @@ test("a hold takes a duration and a note, and its list then offers to end it", a
   await tab.shows("Done.", ".report");
   expect(home.sql(HOLDS)).toEqual([{ note: "-n <b>it's</b> jk/", seconds: 7_200 }]);
   await tab.shows("<b>it's</b>", ".problems");
-  expect(await tab.text("main [aria-haspopup]")).toBe("End hold…");
+  expect(await tab.text("main [aria-haspopup]")).toBe("End hold…\nChange hold…");
   await tab.ask(/^End hold/);
   await tab.confirm();
   await tab.shows(/^Hold…$/, "main [aria-haspopup]");

@@ -143,5 +143,6 @@ test.each([
     await using tab = await Tab.open(browser, served.address(query));
     await tab.shows(query === "" ? "1 rejected" : "hello");
     expect((await tab.page.$(CONTROLS)) !== null).toBe(mayChange);
+    expect(await tab.text(".read-only")).toMatch(mayChange ? /^$/ : /database role/);
   }
 });

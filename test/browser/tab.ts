@@ -101,8 +101,14 @@ export class Tab implements AsyncDisposable {
 
   async confirm(): Promise<void> {
     await this.page.click("dialog [type=submit]");
-    await this.page.waitForSelector("dialog", { hidden: true });
+    await this.dialogClosed();
     await this.shows("Done.", ".report");
+  }
+
+  /** Also waits until the browser has left the dialog's history entry. */
+  async dialogClosed(): Promise<void> {
+    await this.page.waitForSelector("dialog", { hidden: true });
+    await this.page.waitForFunction(() => !Object.hasOwn(Object(history.state), "isDialog"));
   }
 
   /** Presses Tab until an element with this text has the focus. */

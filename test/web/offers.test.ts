@@ -14,15 +14,16 @@ import { Looking, STOPPED } from "./looking.ts";
 describe("Resume", () => {
   test.each([
     ["--to ann", "to=ann", true],
-    ["--to ann", "to=ann&kind=k&status=pending", true],
+    ["--to ann", "to=ann&status=pending", true],
+    ["--to ann", "to=ann&kind=k&status=pending", false],
     ["--to ann", "to=ann&to=bob", false],
     ["--to ann --kind k", "to=ann", false],
     ["--kind k", "kind=k", true],
     ["--kind k", "to=ann", false],
     ["--ordering-key o", "ordering-key=o", true],
     ["--all", "", true],
-    ["--all", "to=ann", true],
-  ])("of a hold %s is above the list %p, which is held: %p", async (scope, query, isHeld) => {
+    ["--all", "to=ann", false],
+  ])("of a hold %s is above the list %p, which has its scope: %p", async (scope, query, isHeld) => {
     using host = new Workstation();
     await host.runLine("enqueue --kind k --to ann --ordering-key o");
     await host.runLine(`hold ${scope} --note lunch`);

@@ -28,7 +28,7 @@ describe("a dashboard URL", () => {
         expect(through(urlOf({ id: one }))).toEqual({
           view: "message",
           id: one,
-          orSearch: false,
+          orSearch: null,
         });
       }),
     );

@@ -8,21 +8,23 @@ import { Header } from "./header.tsx";
 import { useKeys } from "./keys.tsx";
 import { MessageView } from "./message/message.tsx";
 import { MessagesView } from "./messages/messages.tsx";
-import { focusContent, useSearch } from "./navigation.tsx";
+import { focusContent, useBackClosesDialog, useSearch } from "./navigation.tsx";
 import { OverviewView } from "./overview/overview.tsx";
 import { Steering } from "./parts/fixes.tsx";
 import { useConnection } from "./server/hooks.ts";
-import { DoneBanner, NeedsToken, StoppedBanner } from "./states.tsx";
+import { DoneBanner, NeedsToken, ReadOnlyNote, StoppedBanner } from "./states.tsx";
 import type { OperatorStep } from "./steps.ts";
 
 export function App() {
   const search = useSearch();
   const place = placeOf(search);
-  const { state, isReadOnly } = useConnection();
+  const { state, readOnlyBy } = useConnection();
+  const isReadOnly = readOnlyBy !== null;
   const [step, setStep] = useState<OperatorStep | null>(null);
   const [done, setDone] = useState<Done | null>(null);
 
   useKeys();
+  useBackClosesDialog(step !== null);
   useLayoutEffect(() => setDone(null), [search]);
 
   const closeDialog = (result: Done | null) => {
@@ -39,7 +41,8 @@ export function App() {
   if (state === "refused") return <NeedsToken />;
   return (
     <Steering.Provider value={{ isReadOnly, propose: state === "open" ? setStep : null }}>
-      <Header view={place.view} isReadOnly={isReadOnly} />
+      <Header place={place} />
+      {isReadOnly && <ReadOnlyNote by={readOnlyBy} />}
       {state === "stopped" && <StoppedBanner />}
       <div class={state}>
         <ViewOf place={place} />

@@ -1,10 +1,11 @@
 /** The line above every view. */
 import { useState } from "preact/hooks";
-import { listUrl, type PageLocation, searchUrl } from "./url.ts";
+import { type FilterParameters, listUrl, type PageLocation, searchUrl } from "./url.ts";
 import { Skip } from "./keys.tsx";
 import { focusContent, go, Link } from "./navigation.tsx";
 
-export function Header({ view, isReadOnly }: { view: PageLocation["view"]; isReadOnly: boolean }) {
+export function Header({ place }: { place: PageLocation }) {
+  const { view } = place;
   return (
     <header class="top">
       <Skip toRows={view === "messages"} />
@@ -17,19 +18,18 @@ export function Header({ view, isReadOnly }: { view: PageLocation["view"]; isRea
           Messages
         </Link>
       </nav>
-      {isReadOnly && <span class="note wide">Read-only</span>}
-      <Search />
+      <Search filter={view === "messages" ? place.filter : []} />
     </header>
   );
 }
 
-function Search() {
+function Search({ filter }: { filter: FilterParameters }) {
   const [typed, setTyped] = useState("");
   const find = (event: Event) => {
     event.preventDefault();
     if (typed.trim() === "") return;
     focusContent();
-    go(searchUrl(typed.trim()));
+    go(searchUrl(typed.trim(), filter));
     setTyped("");
   };
 

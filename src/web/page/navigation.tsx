@@ -17,6 +17,24 @@ export function redirect(address: string): void {
 }
 
 /**
+ * Gives an open dialog a history entry, so that Back closes the dialog and keeps the view. Back
+ * acts like Escape, which the dialog may ignore.
+ */
+export function useBackClosesDialog(isOpen: boolean): void {
+  useLayoutEffect(() => {
+    if (!isOpen) return undefined;
+    const cancel = () => document.querySelector("dialog")?.dispatchEvent(new Event("cancel"));
+    history.pushState({ top: scrollY, isDialog: true }, "");
+    addEventListener("popstate", cancel);
+
+    return () => {
+      removeEventListener("popstate", cancel);
+      if ((history.state as { isDialog?: true } | null)?.isDialog) history.back();
+    };
+  }, [isOpen]);
+}
+
+/**
  * Restores the scroll position and focus, as a browser does after loading a page. The browser
  * cannot know when a view's data has arrived.
  */

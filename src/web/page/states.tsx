@@ -1,4 +1,7 @@
-/** The dashboard's own notices: a missing token, a lost connection and a completed change. */
+/**
+ * The dashboard's own notices: a missing token, a lost connection, read-only access and a completed
+ * change.
+ */
 import type { Done } from "./dialog.tsx";
 import { Command } from "./parts/command.tsx";
 import { Lines, Linked } from "./parts/text.tsx";
@@ -35,6 +38,21 @@ export function StoppedBanner() {
       </p>
       <Command text="outbox web" />
     </div>
+  );
+}
+
+export function ReadOnlyNote({ by }: { by: "flag" | "role" }) {
+  return (
+    <p class="read-only note" role="status">
+      <b>Read-only:</b>{" "}
+      {by === "flag" ? (
+        <>
+          the dashboard was started with <code>--read-only</code>.
+        </>
+      ) : (
+        "this database role cannot make changes."
+      )}
+    </p>
   );
 }
 

@@ -11,22 +11,29 @@ export type FilterParameters = readonly Parameter[];
 export type PageLocation =
   | { readonly view: "overview"; readonly range: Range | "auto" }
   | { readonly view: "messages"; readonly filter: FilterParameters; readonly after: string | null }
-  | { readonly view: "message"; readonly id: string; readonly orSearch: boolean };
+  | {
+      readonly view: "message";
+      readonly id: string;
+      /** The list to show if there is no such message; null unless the ID was searched for. */
+      readonly orSearch: FilterParameters | null;
+    };
 
 export const RANGES: readonly Range[] = ["hour", "day", "week"];
 
 export function placeOf(search: string): PageLocation {
   const query = new URLSearchParams(search);
-  const id = query.get("id");
-  if (id) return { view: "message", id, orSearch: query.get("or") === "search" };
+  // The buttons pass this filter to a change, so a link must not smuggle in any other flag.
+  const filter = [...query].filter(
+    ([name, value]) => setsFilter([name, value]) || (name === "source" && value !== ""),
+  );
 
-  if (query.get("view") === "messages") {
-    // The buttons pass this filter to a change, so a link must not smuggle in any other flag.
-    const filter = [...query].filter(
-      ([name, value]) => setsFilter([name, value]) || (name === "source" && value !== ""),
-    );
-    return { view: "messages", filter, after: query.get("after") || null };
+  const id = query.get("id");
+  if (id) {
+    const orSearch = query.get("or") === "search" ? withValue(filter, "search", id) : null;
+    return { view: "message", id, orSearch };
   }
+  if (query.get("view") === "messages")
+    return { view: "messages", filter, after: query.get("after") || null };
 
   if (!query.has("range")) return { view: "overview", range: "auto" };
   return { view: "overview", range: RANGES.find((range) => range === query.get("range")) ?? "day" };
@@ -41,10 +48,11 @@ export function isSearch(filter: FilterParameters): boolean {
   return filter.some(([name]) => TEXT_FILTERS.some(({ flag }) => flag === name));
 }
 
-/** Text that could be a message ID opens that message if it exists. */
-export function searchUrl(text: string): string {
+/** Searches within a filter. Text that could be a message ID opens that message if it exists. */
+export function searchUrl(text: string, filter: FilterParameters): string {
   const mayBeId = /^([\w.-]+:)?(\d{1,15}|[\da-f-]{32,36})$/i.test(text);
-  return mayBeId ? `${urlOf({ id: text })}&or=search` : urlOf({ search: text });
+  if (!mayBeId) return listUrl(withValue(filter, "search", text));
+  return `?${queryOf([["id", text], ["or", "search"], ...withValue(filter, "search", "")])}`;
 }
 
 /** Returns the URL of the message or the list that the parameters name. */

@@ -67,10 +67,11 @@ export function momentOf(at: number, now: number): string {
 
 /**
  * Converts the time at the start of a server's text to the browser's zone, like all other times.
+ * The preview of a ping has two words before its time.
  */
 export function inOwnZone(text: string, now: number): string {
   return text.replace(
-    /^([\d-]{10}) ([\d:]{8}) ([+-]\d\d:\d\d)/,
+    /(?<=^|^reset at )([\d-]{10}) ([\d:]{8}) ([+-]\d\d:\d\d)/m,
     (_, day: string, time: string, offset: string) =>
       momentOf(Date.parse(`${day}T${time}${offset}`) / 1_000, now),
   );

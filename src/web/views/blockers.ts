@@ -1,5 +1,5 @@
 /** The holds and open circuit breakers that concern a list, each with the fix that ends it. */
-import { currentHolds } from "../../app/operator/holds.ts";
+import { currentHolds, hasScope } from "../../app/operator/holds.ts";
 import type { Inspector } from "../../app/status/surroundings.ts";
 import { capitalized } from "../../core/text.ts";
 import { heldBy, lasting } from "../../diagnostics/causes.ts";
@@ -55,12 +55,14 @@ export async function blockersOf(
       why: prefix + why,
       remedies: mayChange ? remedies : remedies.map((fix) => ({ ...fix, verb: null, terms: {} })),
     })),
-    isHeld: holds.some((hold) =>
-      partsOf(hold, selection).every(
-        ({ value, wanted }) => wanted.length === 1 && wanted[0] === value,
-      ),
-    ),
+    isHeld: holds.some((hold) => hasScopeOf(hold, selection)),
   };
+}
+
+function hasScopeOf(hold: Hold, { to = [], kind = [], orderingKey = [] }: Selection): boolean {
+  if ([to, kind, orderingKey].some((values) => values.length > 1)) return false;
+  const scope = { deliverTo: to[0] ?? null, kind: kind[0] ?? null };
+  return hasScope(hold, { ...scope, orderingKey: orderingKey[0] ?? null });
 }
 
 /** Whether a hold applies to all messages, or names something that the list selects. */

@@ -15,6 +15,7 @@ import {
 } from "../../core/filters.ts";
 import { shortened } from "../../core/format.ts";
 import { type Status, STATUSES } from "../../core/lifecycle.ts";
+import { REVIVAL_KIND } from "../../core/revival.ts";
 import { isConnectionUrl } from "../../core/text.ts";
 import { unopenedProblem } from "../../diagnostics/database_problems.ts";
 import { summarize } from "../../diagnostics/explain.ts";
@@ -29,6 +30,7 @@ import type { Reader, ViewedSource } from "./reader.ts";
 import { rowOf } from "./row.ts";
 import { shownProblem } from "./problems.ts";
 import { type Candidates, matchingErrors, suggestionsOf } from "./suggestions.ts";
+import { TwinHolds } from "./twin_holds.ts";
 
 /** How long one request scans for content. `NEWER_MS` of that may go to counting newer messages. */
 const SEARCH_MS = 50;
@@ -85,7 +87,9 @@ export async function messagesView(reader: Reader, query: URLSearchParams): Prom
     kinds: nameChoices(parts.flatMap(({ kinds }) => kinds)),
     destinations: nameChoices(parts.flatMap(({ destinations }) => destinations)),
     reasons: reasonChoices(filter),
-    blockers: parts.flatMap(({ blockers }) => blockers),
+    blockers: await new TwinHolds(reader, shown).inProblems(
+      parts.flatMap(({ blockers }) => blockers),
+    ),
     isHeld: parts.length > 0 && parts.every(({ isHeld }) => isHeld),
     suggestions: suggestFor === undefined ? [] : suggestionsOf(suggestFor, parts),
     troubles: await whyIncomplete(sources, unopened, inspector),
@@ -205,6 +209,7 @@ async function entriesOf(
         ? {
             ...rowOf(row, summarize(row, explainContext), source),
             preview: previews.get(row.seq) ?? "",
+            isPing: row.kind === REVIVAL_KIND,
             mayChange,
           }
         : null,

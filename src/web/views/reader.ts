@@ -51,6 +51,7 @@ export class Reader {
     return {
       now: this.context.clock.now(),
       isReadOnly: this.options.readOnly || this.isDenied(shown),
+      hasReadOnlyFlag: this.options.readOnly,
       sources: sources.map(({ name }) => name),
     };
   }

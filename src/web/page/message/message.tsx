@@ -2,7 +2,7 @@
 import { useLayoutEffect } from "preact/hooks";
 import { capitalized, escapeControls } from "../../../core/text.ts";
 import type { ShownMessage } from "../../shapes.ts";
-import { urlOf, queryOf } from "../url.ts";
+import { type FilterParameters, listUrl, queryOf } from "../url.ts";
 import { Link, redirect } from "../navigation.tsx";
 import { FixCommands, StepButtons } from "../parts/fixes.tsx";
 import { Lines, Linked, Stored, Text, Time } from "../parts/text.tsx";
@@ -16,19 +16,19 @@ interface Props {
   readonly message: ShownMessage;
 }
 
-export function MessageView({ id, orSearch }: { id: string; orSearch: boolean }) {
+export function MessageView({ id, orSearch }: { id: string; orSearch: FilterParameters | null }) {
   const live = useLive<ShownMessage>(`api/message?${queryOf([["id", id]])}`);
-  const search = urlOf({ search: id });
+  const search = orSearch && listUrl(orSearch);
   // Only the first response counts: a message that is purged later does not start a search.
   useLayoutEffect(() => {
-    if (orSearch && live.failure?.status === 404) redirect(search);
+    if (search !== null && live.failure?.status === 404) redirect(search);
   }, [live.path]);
 
   return (
     <View title={`Message ${escapeControls(id)}`} live={live}>
       {(message) => (
         <>
-          {orSearch && (
+          {search !== null && (
             <p class="search-instead soft">
               Found by message ID. <Link to={search}>Search for “{id}” in keys and text</Link>
             </p>

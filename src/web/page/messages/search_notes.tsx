@@ -1,9 +1,9 @@
 /** Says which fields a search covers, and links to matching destinations, kinds and errors. */
 import { searchInErrors } from "../../../core/filters.ts";
-import type { Suggestion } from "../../shapes.ts";
-import { type FilterParameters, listUrl } from "../url.ts";
+import type { QueryParams, Suggestion } from "../../shapes.ts";
+import { type FilterParameters, listUrl, urlOf, withValue } from "../url.ts";
 import { Link } from "../navigation.tsx";
-import { Linked } from "../parts/text.tsx";
+import { Stored } from "../parts/text.tsx";
 
 export function SearchNotes({
   filter,
@@ -19,7 +19,10 @@ export function SearchNotes({
         <ul aria-label="Other matches">
           {suggestions.map(({ label, text, look }) => (
             <li key={JSON.stringify(look)}>
-              <b>{label}:</b> <Linked text={text} look={look} />
+              <b>{label}:</b>{" "}
+              <Link to={urlWithin(filter, look)}>
+                <Stored text={text} />
+              </Link>
             </li>
           ))}
         </ul>
@@ -31,4 +34,11 @@ export function SearchNotes({
       </p>
     </div>
   );
+}
+
+/** A destination or kind takes the place of the search, and the other filters stay. */
+function urlWithin(filter: FilterParameters, look: QueryParams): string {
+  if ("id" in look) return urlOf(look);
+  const others = withValue(filter, "search", "").filter(([name]) => !(name in look));
+  return listUrl([...others, ...Object.entries(look)]);
 }

@@ -7,7 +7,7 @@ import type { Placed } from "../parts/in_place.ts";
 import { useSteadyRows } from "../parts/steady_rows.ts";
 import { Clipped, Stored, Text, Time } from "../parts/text.tsx";
 import { shortUrls } from "../short_urls.ts";
-import { age, statusWord } from "../words.ts";
+import { age, inOwnZone, statusWord } from "../words.ts";
 import type { RowSelection } from "./selection.ts";
 
 export function Table({ rows: latest, now, selection }: Messages & { selection: RowSelection }) {
@@ -94,6 +94,8 @@ function MessageRow({ row, isGone, now, isAiming, url, selection }: RowProps) {
   const hasDetails = isGone || row.undated !== "" || hasErrorLine.current;
   const isDimmed = isGone || row.tone === "over";
 
+  const preview = row.isPing ? inOwnZone(row.preview, now) : row.preview;
+
   const address = urlOf({ id: row.ref });
   const open = (event: MouseEvent) => {
     const isSelectingText = getSelection()?.isCollapsed === false;
@@ -117,7 +119,7 @@ function MessageRow({ row, isGone, now, isAiming, url, selection }: RowProps) {
         <span class="soft">/{row.maxAttempts}</span>
       </td>
       <td class="preview" colSpan={hasDetails ? 1 : 2}>
-        {row.preview.split("\n").map((line, index) => (
+        {preview.split("\n").map((line, index) => (
           <Clipped key={index} text={line} />
         ))}
       </td>

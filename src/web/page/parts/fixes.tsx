@@ -8,7 +8,7 @@ import { Text } from "./text.tsx";
 
 export const Steering = createContext<{
   readonly isReadOnly: boolean;
-  /** Opens the dialog. Null while the dashboard is disconnected from its server. */
+  /** Opens the dialog. Null while the dashboard is disconnected, or a view is loading. */
   readonly propose: ((step: OperatorStep) => void) | null;
 }>({ isReadOnly: true, propose: null });
 

@@ -1,11 +1,12 @@
 /** The frame of a view: its title, its sections, and its loading and error states. */
 import type { ComponentChildren } from "preact";
-import { useId, useLayoutEffect } from "preact/hooks";
+import { useContext, useId, useLayoutEffect } from "preact/hooks";
 import { capitalized } from "../../../core/text.ts";
 import { listUrl } from "../url.ts";
 import { arrive, Link } from "../navigation.tsx";
 import type { RequestFailure } from "../server/answer.ts";
 import { type Live, useConnection } from "../server/hooks.ts";
+import { Steering } from "./fixes.tsx";
 import { Stored } from "./text.tsx";
 
 export function useTitle(title: string): void {
@@ -23,6 +24,9 @@ interface ViewProps<T> {
 export function View<T>({ title, live, children }: ViewProps<T>) {
   const { path, value, failure, isLoading } = live;
   const isOpen = useConnection().state === "open";
+  // Until the new data arrives, the buttons would act on something else than the view shows.
+  const steering = useContext(Steering);
+  const propose = isLoading ? null : steering.propose;
   useTitle(title);
   useLayoutEffect(arrive, [path]);
 
@@ -33,7 +37,9 @@ export function View<T>({ title, live, children }: ViewProps<T>) {
           Could not refresh: <Stored text={failure.text} />
         </p>
       )}
-      {value === null ? <NoContent failure={failure} /> : children(value)}
+      <Steering.Provider value={{ ...steering, propose }}>
+        {value === null ? <NoContent failure={failure} /> : children(value)}
+      </Steering.Provider>
     </main>
   );
 }

@@ -3,6 +3,9 @@ import type { CommonViewFields } from "../../shapes.ts";
 import type { ServerAnswer } from "./answer.ts";
 import { Token } from "./token.ts";
 
+/** The server uses this zone for the times in its sentences. */
+const ZONE_NAME = new Intl.DateTimeFormat().resolvedOptions().timeZone;
+
 const RETRY_MS = 2_000;
 /**
  * Silence for this long counts as a lost connection. The server sends an event every five seconds,
@@ -14,7 +17,8 @@ const SILENCE_MS = 30_000;
 class Connection extends EventTarget {
   /** `refused`: the token is wrong or missing. */
   state: "open" | "stopped" | "refused" = "open";
-  isReadOnly = false;
+  /** What keeps the page from making changes: `--read-only`, or the role in the database. */
+  readOnlyBy: "flag" | "role" | null = null;
   private readonly token = new Token();
   /** Ends the current request for events. */
   private listening = new AbortController();
@@ -31,7 +35,8 @@ class Connection extends EventTarget {
   /** Never rejects. */
   async ask<T>(path: string, method = "GET"): Promise<ServerAnswer<T>> {
     try {
-      const response = await fetch(path, { method, headers: this.token.headers() });
+      const headers = { ...this.token.headers(), "x-time-zone": ZONE_NAME };
+      const response = await fetch(path, { method, headers });
       const body = (await response.json()) as T & { error?: string };
       if (response.ok) return { value: body, failure: null };
       return {
@@ -47,9 +52,11 @@ class Connection extends EventTarget {
     this.dispatchEvent(new Event("news"));
   }
 
-  noteFrame({ isReadOnly }: CommonViewFields): void {
-    if (isReadOnly === this.isReadOnly) return;
-    this.isReadOnly = isReadOnly;
+  noteFrame({ isReadOnly, hasReadOnlyFlag }: CommonViewFields): void {
+    const cause = hasReadOnlyFlag ? "flag" : "role";
+    const readOnlyBy = isReadOnly ? cause : null;
+    if (readOnlyBy === this.readOnlyBy) return;
+    this.readOnlyBy = readOnlyBy;
     this.dispatchEvent(new Event("state"));
   }
 

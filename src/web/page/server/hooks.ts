@@ -5,8 +5,8 @@ import type { ServerAnswer, Ask, RequestFailure, ViewLoader } from "./answer.ts"
 import { connection } from "./connection.ts";
 import { oneAtATime } from "./one_at_a_time.ts";
 
-export function useConnection(): Pick<typeof connection, "state" | "isReadOnly"> {
-  const read = () => ({ state: connection.state, isReadOnly: connection.isReadOnly });
+export function useConnection(): Pick<typeof connection, "state" | "readOnlyBy"> {
+  const read = () => ({ state: connection.state, readOnlyBy: connection.readOnlyBy });
   const [fields, setFields] = useState(read);
   useLayoutEffect(() => {
     const update = () => setFields(read());

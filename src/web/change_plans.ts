@@ -11,7 +11,6 @@ import { inDatabase } from "../app/database/open.ts";
 import {
   changedText,
   failingNote,
-  heldText,
   INTERRUPTED,
   notHeldText,
   refusalLines,
@@ -44,6 +43,7 @@ import type { Store } from "../store/store.ts";
 import { Refusal } from "./access.ts";
 import { commandOf, readChangeRequest, scheduleIn, splitBySource } from "./change_request.ts";
 import type { ChangeReport, Preview } from "./change_shapes.ts";
+import { reportHold, withShortening } from "./hold_plan.ts";
 import { notesOf, summaryOf } from "./preview.ts";
 import { runPreview, runShown } from "./schedule_plan.ts";
 
@@ -98,7 +98,9 @@ export class ChangePlans {
           const effect = await preview(store, operation, { ...context, signal: stop });
           for (const note of notesOf(effect, ids, await store.now()))
             notes.push(sentence(source, note));
-          effects.push({ ...effect, source });
+          const { shortens, ...planned } = await withShortening(effect, store, context);
+          if (shortens !== undefined) notes.push(sentence(source, shortens));
+          effects.push({ ...planned, source });
           if (operation.verb === "retry" && "filter" in operation && !effect.changes)
             notes.push(...(await failingNotes(store, source, query, { ...context, signal: stop })));
         });
@@ -259,11 +261,10 @@ async function applyPart(
   }
 
   if (operation.verb === "hold")
-    say(heldText(operation.scope, await applyIfCurrent(part, operation, context), context));
-  else {
-    await applyIfCurrent(part, operation, context);
-    say("marked dead letters and expired messages as seen");
-  }
+    return reportHold(operation, await applyIfCurrent(part, operation, context), context, say);
+
+  await applyIfCurrent(part, operation, context);
+  say("marked dead letters and expired messages as seen");
   return true;
 }
 

@@ -163,6 +163,7 @@ export function commandOf(
   const { verb } = operation;
   const flags = new URLSearchParams(query);
   for (const name of ["verb", "source", "id", "only"]) flags.delete(name);
+  if (operation.verb === "hold" && operation.force === true) flags.set("force", "");
   if ("filter" in operation) {
     flags.delete("all");
     for (const { flag, field } of FILTER_LIST.filter(({ type }) => type === "time")) {

@@ -17,6 +17,7 @@ import { escapeControls } from "../core/text.ts";
 import { erasesOwner } from "../store/batches.ts";
 import { countRefused } from "../store/operations.ts";
 import type { Preview } from "./change_shapes.ts";
+import { whyNoChange } from "./no_change.ts";
 
 const MOST_DESTINATIONS = 5;
 
@@ -91,11 +92,13 @@ export function summaryOf(
     messages: `${which} will be ${done}`,
   };
 
+  const hasChanges = effects.some(({ changes }) => changes);
+  const hasRefusals = effects.some((effect) => refusedCount(effect) > 0);
   return {
-    title: effects.some(({ changes }) => changes)
-      ? titles[only ?? "messages"]
-      : "Nothing to change",
-    what: [what, ...detailsOf(operation)].join(" "),
+    title: hasChanges ? titles[only ?? "messages"] : "Nothing to change",
+    what: hasChanges
+      ? [what, ...detailsOf(operation)].join(" ")
+      : whyNoChange(operation, hasRefusals),
     count: total,
     destinations,
     moreDestinations: counts.size - destinations.length,

@@ -54,6 +54,7 @@ test("the filter bar selects scheduled messages, and a retry of them warns", asy
   await tab.ask(/^Retry now/);
   await tab.shows("1 scheduled message will be sent early", "dialog");
   await tab.page.keyboard.press("Escape");
+  await tab.dialogClosed();
   await tab.page.select("select[name=waiting]", "failing");
   await tab.shows("No messages match");
   await tab.click(/^Dead/);

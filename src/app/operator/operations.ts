@@ -31,6 +31,8 @@ export interface HoldOperation {
   /** The end in epoch seconds, instead of `forS`. */
   readonly until?: number | undefined;
   readonly note: string | null;
+  /** Replaces a hold that would last longer. */
+  readonly force?: boolean | undefined;
 }
 
 export interface ResumeOperation extends Pick<ResumeOptions, "only"> {
@@ -104,8 +106,8 @@ export async function apply(
   }
 
   if (operation.verb === "hold") {
-    const { scope, forS, until, note } = operation;
-    const hold = { actor, forS, until, note };
+    const { scope, forS, until, note, force } = operation;
+    const hold = { actor, forS, until, note, force };
     return dryRun ? plannedHold(store, scope, hold) : store.hold(scope, hold);
   }
   if (operation.verb === "resume")

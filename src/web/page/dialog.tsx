@@ -87,6 +87,9 @@ export function Dialog({
     }
 
     const { preview } = latest;
+    // The last keystroke may have made this hold shorten another, which the user has yet to read.
+    if (preview.notes.some((note) => !shown.notes.includes(note))) return show(latest);
+
     const path = `api/change?${queryOf([["plan", preview.plan ?? ""]])}`;
     const { value, failure } = await connection.ask<ChangeReport>(path, "POST");
     connection.refreshViews();

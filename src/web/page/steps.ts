@@ -32,7 +32,9 @@ export function stepsFor(
 ): readonly OperatorStep[] {
   if (pendingFilterOf(filter) === "failing")
     return [retryFailing(filter), { label: "Cancel", verb: "cancel", params: filter }];
-  const steps = stepsByStatus(filter, counts).filter(({ verb }) => !isHeld || verb !== "hold");
+  const steps = stepsByStatus(filter, counts).map((step) =>
+    isHeld && step.verb === "hold" ? { ...step, label: "Change hold" } : step,
+  );
   return [...(hasFailing ? [retryFailing(filter)] : []), ...steps];
 }
 

@@ -25,6 +25,7 @@ import { exactLooks, linkedTotals } from "./links.ts";
 import { looksIn, metricsOf, RANGES, type Timed, totalsIn } from "./metrics.ts";
 import type { Reader } from "./reader.ts";
 import { shownFix, problemsOf } from "./problems.ts";
+import { TwinHolds } from "./twin_holds.ts";
 
 /** What the page shows of a source, which is more than `status` has room for. */
 interface Detailed extends Timed {
@@ -77,7 +78,8 @@ async function overviewOf(reader: Reader, range: Range): Promise<Overview> {
   const read = facts.sources.flatMap(({ content }) => details.get(content) ?? []);
   const frame = reader.frame(facts.sources.map(({ source }) => source));
   const [headline, rest] = headlineOf(facts);
-  return {
+  const sources = facts.sources.map(({ source }) => source);
+  return new TwinHolds(reader, sources).inOverview({
     ...frame,
     state: stateOf(facts),
     headline,
@@ -105,7 +107,7 @@ async function overviewOf(reader: Reader, range: Range): Promise<Overview> {
       }),
     ),
     jobs: jobsOf(facts, frame.now),
-  };
+  });
 }
 
 function jobsOf({ jobsBySource }: StatusWithJobs, now: number): readonly ShownJob[] {

@@ -3,7 +3,7 @@
  * the transactions, and the change may stop after any of them. So no transaction may unblock a
  * message that a later one is going to withdraw.
  */
-import { type ChangeBatchOptions, targeted } from "./batches.ts";
+import { type ChangeBatchOptions, selectsWaiting, targeted } from "./batches.ts";
 import type { ChangeManyOptions } from "./operations.ts";
 
 const NONE = -1;
@@ -48,6 +48,5 @@ export function withdrawalOrder<T>(
  */
 export function withdraws(options: ChangeBatchOptions | ChangeManyOptions): boolean {
   if (options.dryRun || options.change.verb === "retry") return false;
-  const { status } = targeted(options);
-  return status.includes("pending") || status.includes("delivering");
+  return selectsWaiting(targeted(options));
 }

@@ -75,7 +75,8 @@ export function whereIn(
   };
 
   const time = (at: number): string => `CAST(${bind(at)} AS float8)`;
-  const isDue = (): string => `next_attempt_at <= ${now === undefined ? dialect.clock : time(now)}`;
+  const clock = (): string => (now === undefined ? dialect.clock : time(now));
+  const isDue = (): string => `next_attempt_at <= ${clock()}`;
   // A circuit breaker counts as open even if its cooldown is over.
   const behindCircuit = `${circuit} IN (SELECT d.${dialect.to}
     FROM ${dialect.schema}.dispatch_destinations d WHERE d.open_until IS NOT NULL)`;
@@ -99,7 +100,9 @@ export function whereIn(
     return conditions[field as keyof Conditions](selection[field] as never);
   });
 
-  const { status = [], exceptReason = [], isOwnedAlert } = selection;
+  const { status = [], exceptReason = [], isOwnedAlert, existedAt } = selection;
+  if (existedAt !== undefined)
+    parts.push(`(created_at <= ${time(existedAt)} OR created_at > ${clock()})`);
   if (isOwnedAlert !== undefined) parts.push(`${ownedAlert(dialect)} = ${isOwnedAlert}`);
   if (exceptReason.length > 0)
     parts.push(anyOf("reason_code NOT", reasonCodes(exceptReason), bind));

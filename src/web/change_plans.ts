@@ -3,28 +3,18 @@
  * source, and gives the browser its random name. Confirming applies that stored plan, so a change
  * can do nothing that was not shown.
  */
-import { changeDatabase } from "../app/operator/bulk_change.ts";
 import type { Context } from "../app/context.ts";
 import { type Source, sourcesOf } from "../app/database/databases.ts";
-import { blockerNotes } from "../app/operator/blockers.ts";
 import { inDatabase } from "../app/database/open.ts";
 import {
-  changedText,
   failingNote,
   heldText,
-  INTERRUPTED,
   notHeldText,
-  refusalLines,
-  refusalOf,
   resumedParts,
-  totalsOf,
-  unerasedLines,
 } from "../app/operator/operation_text.ts";
 import {
   apply,
   type ApplyOptions,
-  isRefused,
-  isRetryNow,
   type Operation,
   type ResultOf,
   whenUnlocked,
@@ -35,15 +25,14 @@ import { lenientSettings } from "../app/database/settings.ts";
 import { applyInThread } from "./thread.ts";
 import { OutboxError } from "../core/errors.ts";
 import { narrowedTo } from "../core/filters.ts";
-import { errorText } from "../core/format.ts";
+import { count, errorText } from "../core/format.ts";
 import { capitalized, escapeControls, isConnectionUrl } from "../core/text.ts";
 import { noteLine } from "../diagnostics/fixes.ts";
-import { erasesOwner } from "../store/batches.ts";
-import { countRefused } from "../store/operations.ts";
 import type { Store } from "../store/store.ts";
 import { Refusal } from "./access.ts";
 import { commandOf, readChangeRequest, scheduleIn, splitBySource } from "./change_request.ts";
 import type { ChangeReport, Preview } from "./change_shapes.ts";
+import { changeCounted, changeListed } from "./confirmed_change.ts";
 import { notesOf, summaryOf } from "./preview.ts";
 import { runPreview, runShown } from "./schedule_plan.ts";
 
@@ -51,9 +40,16 @@ import { runPreview, runShown } from "./schedule_plan.ts";
  * Most dialogs are closed without using their plan, so the oldest plans beyond this are dropped.
  */
 export const MAX_PLANS = 100;
+/** A plan keeps the number of each of its messages. Beyond this sum, the oldest plans are dropped. */
+const MAX_PLANNED_MESSAGES = 5_000_000;
+
+interface Plan {
+  readonly run: () => Promise<ChangeReport>;
+  readonly messages: number;
+}
 
 /** What a plan does in one source. */
-interface Part extends Pick<Effect, "operation" | "isCurrent"> {
+interface Part extends Effect {
   readonly source: Source;
 }
 
@@ -67,7 +63,7 @@ export class ChangePlans {
   private readonly context: Context & ApplyOptions;
   private readonly options: PlanOptions;
   /** By their names, the oldest first. */
-  private readonly plans = new Map<string, () => Promise<ChangeReport>>();
+  private readonly plans = new Map<string, Plan>();
   private readonly running = new Set<Promise<unknown>>();
 
   constructor(context: Context, options: PlanOptions) {
@@ -89,7 +85,7 @@ export class ChangePlans {
       return sources.map((source) => ({ source, operation, ids: part.getAll("id") }));
     });
 
-    const effects: (Effect & Part)[] = [];
+    const effects: Part[] = [];
     const errors: OutboxError[] = [];
     for (const { source, operation, ids } of targets) {
       try {
@@ -120,7 +116,7 @@ export class ChangePlans {
       notes,
       command: shown.map(({ operation, source }) => commandOf(operation, query, source)).join("\n"),
       isReadOnly,
-      plan: isReadOnly || parts.length === 0 ? null : this.keep(() => this.runAll(parts)),
+      plan: isReadOnly || parts.length === 0 ? null : this.keepParts(parts),
     };
   }
 
@@ -136,7 +132,7 @@ export class ChangePlans {
       throw new Refusal(409, "this confirmation has expired or was already used", "try again");
 
     this.plans.delete(name);
-    const report = plan().finally(() => this.running.delete(report));
+    const report = plan.run().finally(() => this.running.delete(report));
     this.running.add(report);
     return report;
   }
@@ -158,28 +154,55 @@ export class ChangePlans {
     return { ...runPreview(target, context), isReadOnly, plan };
   }
 
-  private keep(plan: () => Promise<ChangeReport>): string {
+  private keepParts(parts: readonly Part[]): string {
+    return this.keep(() => this.runAll(parts), countMessages(parts));
+  }
+
+  private keep(run: Plan["run"], messages = 0): string {
     const name = this.context.entropy.token();
-    this.plans.set(name, plan);
-    const [oldest = ""] = this.plans.keys();
-    if (this.plans.size > MAX_PLANS) this.plans.delete(oldest);
+    this.plans.set(name, { run, messages });
+
+    let planned = this.plans.values().reduce((sum, plan) => sum + plan.messages, 0);
+    for (const [oldest, plan] of this.plans) {
+      const isWithinLimits = this.plans.size <= MAX_PLANS && planned <= MAX_PLANNED_MESSAGES;
+      if (isWithinLimits || oldest === name) break;
+      this.plans.delete(oldest);
+      planned -= plan.messages;
+    }
     return name;
   }
 
   private async runAll(parts: readonly Part[]): Promise<ChangeReport> {
     const says: string[] = [];
     let isDone = true;
+    let left = 0;
     for (const part of parts) {
       const say = (text: string): void => void says.push(sentence(part.source, text));
+      let changed = 0;
+      const onProgress = (soFar: number): void => void (changed = soFar);
       try {
-        if (!(await applyPart(part, { ...this.context, warn: say }, say))) isDone = false;
+        if (!(await applyPart(part, { ...this.context, warn: say, onProgress }, say)))
+          isDone = false;
       } catch (error) {
         isDone = false;
         say(errorText(error));
       }
+      left += Math.max(0, countMessages([part]) - changed);
     }
-    return { isDone, says };
+
+    if (left === 0) return { isDone, says };
+    const all = countMessages(parts);
+    const total = `${left} of ${count(all, "message")} ${left === 1 ? "was" : "were"} left unchanged`;
+    return { isDone: false, says: all === 1 ? says : [total, ...says] };
   }
+}
+
+/** Adds up the messages that these parts are to retry, cancel or purge. */
+function countMessages(parts: readonly Part[]): number {
+  return parts
+    .filter(({ operation }) => "filter" in operation || "refs" in operation)
+    .flatMap(({ counts }) => [...counts.values()])
+    .reduce((sum, each) => sum + each, 0);
 }
 
 /** Names the failing messages that a retry has not selected, and the command that retries them. */
@@ -219,33 +242,11 @@ async function applyPart(
 ): Promise<boolean> {
   const { operation, source } = part;
   const { naming } = source;
-  if ("filter" in operation) {
+  if ("filter" in operation || "refs" in operation) {
     await checkCurrent(part, context);
-    const step = await changeDatabase(source, operation, context);
-    for (const line of refusalLines(step.refused, operation, false)) say(line);
-    say(changedText(step, operation, context));
-    const unerased = erasesOwner(operation, operation.filter) ? unerasedLines(step, false) : [];
-    for (const line of unerased) say(line);
-    if (!step.done) say(INTERRUPTED);
-    return step.done && countRefused(step.refused) === 0 && unerased.length === 0;
-  }
-
-  if ("refs" in operation) {
-    const outcomes = await applyIfCurrent(part, operation, context);
-    for (const each of outcomes)
-      if (each.outcome !== "changed")
-        say(
-          `cannot ${operation.verb} ${"row" in each ? each.row.seq : "the message"}: ${refusalOf(each, operation)}`,
-        );
-
-    const totals = totalsOf(outcomes, operation, context.clock.now());
-    say(changedText(totals, operation, context));
-    if (isRetryNow(operation, context.clock.now()) && totals.changed > 0)
-      await inDatabase(source, context, async (store) => {
-        const ids = operation.refs.map((ref) => ({ store, ref, naming }));
-        for (const note of await blockerNotes(ids, context, false)) say(noteLine(note));
-      });
-    return !outcomes.some((each) => isRefused(each, operation, context.clock.now()));
+    return "filter" in operation
+      ? changeCounted({ ...part, operation }, context, say)
+      : changeListed({ ...part, operation }, context, say);
   }
 
   if (operation.verb === "resume") {

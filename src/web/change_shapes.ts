@@ -5,7 +5,8 @@
  * the command by their names; `all` has no value. Without `source`, a filter means every source.
  * `id` may be repeated. `only=hold` or `only=circuit` keeps `resume` from ending the other too.
  *
- * `POST api/change?plan=PLAN` does what the preview said, and returns a `ChangeReport`.
+ * `POST api/change?plan=PLAN` does what the preview said, and returns a `ChangeReport`. It changes
+ * only the messages that the preview has counted.
  *
  * `GET api/events` never ends. It sends `data: changed` after a change, at most twice a second.
  * It also sends `data: tick` at once and every five seconds, because a view ages without any write.
@@ -21,13 +22,15 @@ export interface Preview {
   readonly what: string;
   /** How many messages would change. For a hold, how many wait in its scope now. */
   readonly count: number;
-  /** The five destinations with the most of these messages. A note says if they are a sample. */
+  /** The five destinations with the most of these messages. */
   readonly destinations: readonly { readonly to: string; readonly count: number }[];
   readonly moreDestinations: number;
   /** How many messages match, but do not allow this change. */
   readonly refused: number;
   /** How many scheduled messages a retry would send before their time. A note says so too. */
   readonly sentEarly: number;
+  /** How many waiting or running matches a purge would leave. A note says so too. */
+  readonly unfinished?: number;
   /** Sentences: why they are refused, and which source does not answer. */
   readonly notes: readonly string[];
   /** The equivalent shell command: a line for each source that has one. No character is hidden. */
@@ -43,7 +46,7 @@ export interface Preview {
 }
 
 export interface ChangeReport {
-  /** False if something was refused or failed. The rest may have changed all the same. */
+  /** False if a message was refused or left, or something failed. The rest may have changed. */
   readonly isDone: boolean;
   /** The results, in the sentences that the commands print. */
   readonly says: readonly string[];

@@ -6,7 +6,9 @@ import {
   refusalOf,
   resumedParts,
   runningText,
+  skippedLines,
   supersededText,
+  unfinishedText,
 } from "../app/operator/operation_text.ts";
 import type { Operation } from "../app/operator/operations.ts";
 import type { Effect } from "../app/operator/preview.ts";
@@ -19,6 +21,13 @@ import { countRefused } from "../store/operations.ts";
 import type { Preview } from "./change_shapes.ts";
 
 const MOST_DESTINATIONS = 5;
+
+/** How a user of the dashboard reaches the messages that a change by filter leaves out. */
+export const ADVICE = {
+  scheduled: "filter the list by Scheduled, or check single rows",
+  superseded: "check single rows",
+  unfinished: "cancel them under Pending, and purge again",
+} as const;
 
 /** `done` completes "2 messages will be ...". `what` gives the consequences, for any count. */
 const WORDS: Readonly<Record<Operation["verb"], { readonly done: string; readonly what: string }>> =
@@ -72,8 +81,7 @@ export function summaryOf(
   const counts = new Map<string, number>();
   for (const effect of effects)
     for (const [to, number] of effect.counts) counts.set(to, (counts.get(to) ?? 0) + number);
-  const unread = effects.reduce((sum, effect) => sum + (effect.unread ?? 0), 0);
-  const total = counts.values().reduce((sum, each) => sum + each, unread);
+  const total = counts.values().reduce((sum, each) => sum + each, 0);
   const destinations = [...counts]
     .toSorted(([, one], [, other]) => other - one)
     .slice(0, MOST_DESTINATIONS)
@@ -101,6 +109,10 @@ export function summaryOf(
     moreDestinations: counts.size - destinations.length,
     refused: effects.reduce((sum, effect) => sum + refusedCount(effect), 0),
     sentEarly: effects.reduce((sum, { early = 0 }) => sum + early, 0),
+    unfinished: effects.reduce(
+      (sum, { unfinished = 0, running = 0 }) => sum + unfinished + running,
+      0,
+    ),
     isFinal: verb === "purge",
   };
 }
@@ -109,7 +121,7 @@ function detailsOf(operation: Operation): readonly string[] {
   if (operation.verb === "retry" && "filter" in operation && operation.filter.failing === true)
     return ["Circuit breakers and rate limit pauses that block these messages are reset."];
   if ("filter" in operation && erasesOwner(operation, operation.filter))
-    return ["Waiting messages are deleted too, and so are any that arrive during the purge."];
+    return ["Waiting messages are deleted too."];
   if (operation.verb !== "hold") return [];
   const { forS } = operation;
   return [`The hold lasts ${forS === null ? "until you end it" : shortDuration(forS * 1_000)}.`];
@@ -127,7 +139,7 @@ function refusedCount({ refused, outcomes = [] }: Effect): number {
  * @throws OutboxError `no` if none of these messages exists
  */
 export function notesOf(effect: Effect, ids: readonly string[], now: number): readonly string[] {
-  const { operation, counts, unread = 0, refused, outcomes = [], resumed, early = 0 } = effect;
+  const { operation, unfinished = 0, refused, outcomes = [], resumed, early = 0 } = effect;
   const warnings = [
     ...(early === 0 ? [] : [earlyText(early, false)]),
     ...(effect.superseded ? [supersededText(effect.superseded, true)] : []),
@@ -145,15 +157,13 @@ export function notesOf(effect: Effect, ids: readonly string[], now: number): re
     return [...warnings, ...notes];
   }
 
-  if ("filter" in operation && refused !== undefined) {
-    const read = counts.values().reduce((sum, each) => sum + each, 0);
-    const sample = `the total is exact; destination counts are based on a sample of ${count(read, "message")}`;
+  if ("filter" in operation && refused !== undefined)
     return [
       ...warnings,
-      ...(unread === 0 ? [] : [sample]),
+      ...skippedLines(effect, ADVICE, true),
       ...refusalLines(refused, operation, true),
+      ...(unfinished === 0 ? [] : [unfinishedText(unfinished, ADVICE.unfinished, true)]),
     ];
-  }
 
   if (operation.verb === "resume" && operation.only !== undefined)
     return effect.leavesOther === true ? [ONLY[operation.only].other] : [];

@@ -8,6 +8,7 @@ import { compactJson, parseOrText } from "../../core/json.ts";
 import { shortReason } from "../../core/lifecycle.ts";
 import type { EnqueueRequest } from "../../core/request.ts";
 import { RUNNER_KEY } from "../../core/stored_text.ts";
+import { isWithdrawn } from "../../store/operations.ts";
 import type { OriginalRequestFields } from "../../store/search/search.ts";
 import {
   type Listing,
@@ -22,6 +23,8 @@ export interface Exported extends Listing {
   readonly request: EnqueueRequest;
   /** One JSON object, without a line break. */
   readonly line: string;
+  /** Whether it was cancelled or replaced, and nothing asks for it, so no copy may be sent. */
+  readonly isSkipped: boolean;
 }
 
 /** The part of a source that is exported, by `seq`. */
@@ -75,6 +78,7 @@ async function* exportRange(
 ): AsyncGenerator<Exported, undefined> {
   const searcher = await source.store.searcher();
   const page = { selection, limit, oldestFirst: true, after: { seq: first - 1 } };
+  const asked = new Set([...(selection.status ?? []), ...(selection.reason ?? [])]);
 
   for await (const chunk of streamMessages([source], page)) {
     const now = await source.store.now();
@@ -84,7 +88,12 @@ async function* exportRange(
       const listing = listings.get(original.seq);
       if (listing === undefined) continue;
       const request = requestOf(listing.row, original, now);
-      yield { ...listing, request, line: lineOf(request, original) };
+      const reason = shortReason(listing.row.reason_code);
+      // The reason of a running message shows its withdrawal only when the attempt has ended.
+      const isEnding = listing.row.status === "delivering" && original.replaced_by !== null;
+      const isUnwanted = isEnding || (isWithdrawn(reason) && !asked.has(reason));
+      const isSkipped = isUnwanted && source.only === undefined;
+      yield { ...listing, request, line: lineOf(request, original), isSkipped };
     }
     if (seqs.length < chunk.length) return;
   }

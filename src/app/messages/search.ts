@@ -177,7 +177,8 @@ export async function beginChange(
   change: ChangeManyOptions,
   control: ScanControl,
 ): Promise<BulkChange> {
-  if (!hasTextFilter(change.selection)) return store.changeMany(change);
+  if (change.counted !== undefined || !hasTextFilter(change.selection))
+    return store.changeMany(change);
   const matches = await allMatches(store, toSearch(change), control);
   return store.changeMany({ ...change, matches });
 }

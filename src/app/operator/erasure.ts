@@ -38,6 +38,18 @@ export async function erase(
   return withUnfinished({ ...total, refused, done }, arrived);
 }
 
+/** Erases only the messages that a user has confirmed, so it makes one pass and counts the rest. */
+export async function eraseCounted({ purge, countLeft }: Passes): Promise<BulkChangeProgress> {
+  const total = await purge(0);
+  if (!total.done) return withUnfinished(total, 0);
+
+  // A running message that was not counted has not been withdrawn, so it is an arrival.
+  const { changed, refused, done } = await countLeft();
+  const live = Math.min(total.refused.live, refused.live);
+  const arrived = changed + refused.live - live;
+  return withUnfinished({ ...total, refused: { ...refused, live }, done }, arrived);
+}
+
 /** Counts all that is left. A running message is not refused, because its erasure has begun. */
 function withUnfinished(total: BulkChangeProgress, arrived: number): BulkChangeProgress {
   const { refused } = total;

@@ -10,6 +10,7 @@ import {
   type BulkChangeProgress,
   countRefused,
   type OperatorOutcome,
+  type Skip,
 } from "../../store/operations.ts";
 import type { HoldScope } from "../../store/view.ts";
 import type { Context } from "../context.ts";
@@ -30,7 +31,7 @@ type TextOptions = Pick<Context, "clock" | "zone"> & { readonly dryRun?: boolean
 
 export type ChangeTotals = Pick<
   BulkChangeProgress,
-  "changed" | "statuses" | "early" | "unfinished" | "superseded" | "lastDueAt"
+  "changed" | "statuses" | "early" | "unfinished" | "superseded" | "skipped" | "lastDueAt"
 >;
 
 /** Adds up the outcomes of a change by IDs that has just ended. */
@@ -82,6 +83,53 @@ export function supersededText(superseded: number, dryRun: boolean): string {
   return `${subject} superseded by a newer message with the same dedup key, and ${effect}`;
 }
 
+const SKIPPED_BECAUSE = {
+  scheduled: "scheduled for later",
+  superseded: "superseded by a newer message with the same dedup key",
+} as const;
+
+/**
+ * Returns a line for each reason for which a retry by filter has skipped messages.
+ * @param advice how to retry such messages all the same
+ */
+export function skippedLines(
+  { skipped = {} }: Pick<BulkChangeProgress, "skipped">,
+  advice: Readonly<Record<Skip, string>>,
+  dryRun: boolean,
+): readonly string[] {
+  return (["scheduled", "superseded"] as const).flatMap((why) => {
+    const number = skipped[why] ?? 0;
+    if (number === 0) return [];
+    const [was, itIs, them] = number === 1 ? ["was", "it is", "it"] : ["were", "they are", "them"];
+    return (
+      `${count(number, "message")} ${dryRun ? "would be" : was} skipped: ` +
+      `${itIs} ${SKIPPED_BECAUSE[why]}; to retry ${them} anyway, ${advice[why]}`
+    );
+  });
+}
+
+/** Returns a line for each state that has taken confirmed messages out of their change. */
+export function outdatedLines(
+  outdated: Readonly<Record<string, number>>,
+  { verb }: MessageChange,
+): readonly string[] {
+  return Object.entries(outdated).map(([state, number]) => {
+    const [was, itIs] = number === 1 ? ["was", "it is"] : ["were", "they are"];
+    return (
+      `${count(number, "message")} ${was} not ${PARTICIPLE[verb]}: ` +
+      `the preview is out of date, and ${itIs} now ${state}`
+    );
+  });
+}
+
+/** Says how many messages a purge of finished messages leaves. */
+export function unfinishedText(unfinished: number, advice: string, dryRun: boolean): string {
+  return (
+    `${count(unfinished, "unfinished message")} ${dryRun ? "would be " : ""}left unchanged; ` +
+    `to purge unfinished messages, ${advice}`
+  );
+}
+
 /** Explains why a retry has selected nothing. `command` retries the failing messages. */
 export function failingNote(failing: number, command: string): Note {
   const why = `${count(failing, "message")} ${failing === 1 ? "is" : "are"} failing but still pending.`;
@@ -108,12 +156,13 @@ export function keptCopyText(file: string, dryRun: boolean): string {
 export function unerasedLines(
   { unfinished = 0, running = 0, refused }: BulkChangeProgress,
   dryRun: boolean,
+  when = "during the purge",
 ): readonly string[] {
   const lines = running === 0 ? [] : [runningText(running, dryRun)];
   const arrived = unfinished - running - countRefused(refused);
   if (arrived > 0)
     lines.push(
-      `${count(arrived, "message")} arrived during the purge and can still be sent; ` +
+      `${count(arrived, "message")} arrived ${when} and can still be sent; ` +
         "stop enqueuing for this tenant or user, and purge again",
     );
   return lines;

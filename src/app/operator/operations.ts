@@ -15,13 +15,14 @@ import type { Context } from "../context.ts";
 import { type FlagFilter, selectionIn } from "../messages/filters.ts";
 import { type PlannedHold, plannedHold, plannedResume, type ResumeResult } from "./holds.ts";
 import { clockAheadS } from "../database/database_clock.ts";
-import { erase } from "./erasure.ts";
+import { erase, eraseCounted } from "./erasure.ts";
 import { inChangeOrder, type MessageInStore } from "./id_order.ts";
 import { beginChange } from "../messages/search.ts";
 
 export type MessageChange = ChangeManyOptions["change"];
 export type MessageChangeByIds = MessageChange & { readonly refs: readonly MessageRef[] };
-export type MessageChangeByFilter = MessageChange & { readonly filter: FlagFilter };
+export type MessageChangeByFilter = MessageChange &
+  Pick<ChangeManyOptions, "counted"> & { readonly filter: FlagFilter };
 
 export interface HoldOperation {
   readonly verb: "hold";
@@ -193,22 +194,23 @@ async function applyToFilter(
   operation: MessageChangeByFilter,
   options: ApplyOptions,
 ): Promise<BulkChangeProgress> {
-  const { filter, ...change } = operation;
+  const { filter, counted, ...change } = operation;
   const { actor, dryRun = false } = options;
   const countLeft = (): Promise<BulkChangeProgress> =>
-    applyInBatches(store, operation, { ...options, dryRun: true, onProgress() {} });
+    applyInBatches(store, { ...change, filter }, { ...options, dryRun: true, onProgress() {} });
 
   if (erasesOwner(change, filter)) {
     const purge = (earlier: number): Promise<BulkChangeProgress> => {
       const onProgress = (changed: number): void => options.onProgress?.(earlier + changed);
       return applyInBatches(store, operation, { ...options, onProgress });
     };
-    return erase({ purge, countLeft }, dryRun);
+    return counted ? eraseCounted({ purge, countLeft }) : erase({ purge, countLeft }, dryRun);
   }
 
   const step = await applyInBatches(store, operation, options);
   const countsRest = leftUnfinished({ change, actor, dryRun, selection: filter }) !== null;
-  if (dryRun || !step.done || step.changed === 0 || !countsRest) return step;
+  const hasCountedRest = counted === undefined && (dryRun || step.changed === 0);
+  if (!countsRest || hasCountedRest || !step.done) return step;
 
   // Any other erasure reports how many messages remain. Count them again, because a runner may have
   // added fallback copies or alerts since the purge chose its messages.
@@ -220,12 +222,12 @@ async function applyToFilter(
 /** Works in batches, so that others can write in between. `lastDueAt` is by the local clock. */
 async function applyInBatches(
   store: Store,
-  { filter, ...change }: MessageChangeByFilter,
+  { filter, counted, ...change }: MessageChangeByFilter,
   options: ApplyOptions,
 ): Promise<BulkChangeProgress> {
   const { actor, clock, dryRun = false, signal } = options;
   const aheadS = await clockAheadS(store, options);
-  const request = { change, actor, dryRun, selection: selectionIn(filter, aheadS) };
+  const request = { change, actor, dryRun, counted, selection: selectionIn(filter, aheadS) };
 
   let step = NO_CHANGES;
   try {

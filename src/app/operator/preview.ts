@@ -1,7 +1,7 @@
 /** Finds what an operation would do, so that a user can confirm it before it is applied. */
 import { hasTextFilter } from "../../core/filters.ts";
 import { type Missed, NEW_DEAD_LETTER_S } from "../../diagnostics/losses.ts";
-import { erasesOwner } from "../../store/batches.ts";
+import { erasesOwner, leftUnfinished, selectsWaiting, targeted } from "../../store/batches.ts";
 import type {
   ChangeManyOptions,
   OperatorOutcome,
@@ -36,10 +36,11 @@ export interface Effect {
   readonly changes: boolean;
   /** How many messages would change, by destination. */
   readonly counts: ReadonlyMap<string, number>;
-  /** How many more would change, whose destinations were not read. */
-  readonly unread?: number;
   /** For a filter: how many matches would be refused, by reason. */
   readonly refused?: BulkChangeProgress["refused"];
+  readonly skipped?: NonNullable<BulkChangeProgress["skipped"]>;
+  /** How many waiting and running matches a purge of finished messages would leave. */
+  readonly unfinished?: number | undefined;
   /** How many running messages the erasure of a tenant or user would leave for now. */
   readonly running?: number;
   /** How many scheduled messages a retry would send early. */
@@ -69,10 +70,7 @@ export async function preview(
 
 function effectOf(store: Store, operation: Operation, options: ApplyOptions): Promise<Effect> {
   if ("refs" in operation) return previewIds(store, operation, options);
-  if ("filter" in operation)
-    return erasesOwner(operation, operation.filter)
-      ? previewErasure(store, operation, options)
-      : previewFilter(store, operation, options);
+  if ("filter" in operation) return previewFilter(store, operation, options);
   return operation.verb === "seen" ? previewSeen(store) : previewScope(store, operation, options);
 }
 
@@ -102,82 +100,47 @@ async function previewIds(
     early: changed.filter((each) => "sent_early" in each).length,
     superseded: lost.length === 0 ? 0 : (await (await store.searcher()).superseded(lost)).size,
     outcomes,
-    isCurrent: async (later) => {
-      for (const { row } of found) {
-        const now = (await later.find({ seq: row.seq }))?.row;
-        if (now?.id !== row.id || now.status !== row.status) return false;
-        // A waiting message may fail once more. One that ended again was retried by somebody else.
-        if (row.status !== "pending" && now.updated_at !== row.updated_at) return false;
-      }
-      return true;
-    },
   };
 }
 
-/** Freezes the filter's time range, to leave out messages that change while the user reads. */
+/** The operation that it returns names the counted messages, and changes no others. */
 async function previewFilter(
   store: Store,
   { filter, ...change }: MessageChangeByFilter,
   options: ApplyOptions,
 ): Promise<Effect> {
   const given = selectionIn(filter, await clockAheadS(store, options));
+  const request = { change, selection: given, actor: options.actor, dryRun: true };
+
+  // `before` keeps the equivalent command from selecting later messages. But it would miss a waiting
+  // message after its next attempt, and would turn an erasure into a routine cleanup.
+  const mayAddBefore = !selectsWaiting(targeted(request)) && leftUnfinished(request) === null;
   const now = await store.now();
   const selection = {
     ...given,
-    ...(given.since === undefined ? {} : { since: wholeMs(given.since) }),
-    before: wholeMs(Math.min(given.before ?? now, now)),
+    ...(given.since !== undefined && { since: wholeMs(given.since) }),
+    ...(mayAddBefore && { before: wholeMs(Math.min(given.before ?? now, now)) }),
   };
 
-  const shown = await countMatches(store, { change, selection, maySample: true }, options);
-  const { refused, changed: counts, unread, early, superseded = 0 } = shown;
+  const { changed, seqs, refused, ...others } = await countMatches(
+    store,
+    { change, selection },
+    options,
+  );
+  const running = erasesOwner(change, selection) ? refused.live : 0;
   return {
-    operation: { ...change, filter: selection },
-    changes: counts.size > 0,
-    counts,
-    unread,
-    early,
-    superseded,
-    refused,
-    // Old messages can join the change too: a backup is restored, or a lease or a move ends.
-    isCurrent: async (later, laterOptions) =>
-      isWithin((await countMatches(later, { change, selection }, laterOptions)).changed, shown),
-  };
-}
-
-/**
- * Does not freeze the time range, because a message that fails while the user reads would then be
- * left and sent. The preview also stays current if the attempts that are running now end.
- */
-async function previewErasure(
-  store: Store,
-  operation: MessageChangeByFilter,
-  options: ApplyOptions,
-): Promise<Effect> {
-  const { filter: selection, ...change } = operation;
-  const shown = await countMatches(store, { change, selection }, options);
-  const running = shown.refused.live;
-  return {
-    operation,
-    changes: shown.changed.size > 0 || running > 0,
-    counts: shown.changed,
-    refused: { ...shown.refused, live: 0 },
+    ...others,
+    operation: { ...change, filter: selection, counted: { seqs, at: await store.now() } },
+    changes: seqs.length > 0,
+    counts: changed,
+    refused: { ...refused, live: refused.live - running },
     running,
-    isCurrent: async (later, laterOptions) => {
-      const found = await countMatches(later, { change, selection }, laterOptions);
-      return isWithin(found.changed, { ...shown, unread: running });
-    },
   };
 }
 
 /** Truncates a time to the precision of the equivalent command. */
 function wholeMs(epochS: number): number {
   return Math.trunc(epochS * 1_000) / 1_000;
-}
-
-/** Whether a full count stays within the preview. Unread messages may have any destination. */
-function isWithin(found: Foreseen["changed"], { changed, unread }: Foreseen): boolean {
-  const more = found.entries().map(([to, count]) => Math.max(0, count - (changed.get(to) ?? 0)));
-  return more.reduce((sum, each) => sum + each, 0) <= unread;
 }
 
 async function previewScope(
@@ -258,18 +221,22 @@ async function countMatches(
   // With a rate or a delay, a message may expire before it is due. A search also decides message
   // by message.
   const counts = new Map<string, number>();
+  const seqs: number[] = [];
   const request: ChangeManyOptions = {
     selection,
     change,
     actor: options.actor,
     dryRun: true,
-    onWouldChange: (to) => counts.set(to, (counts.get(to) ?? 0) + 1),
+    onWouldChange: ({ seq, deliver_to: to }) => {
+      seqs.push(seq);
+      counts.set(to, (counts.get(to) ?? 0) + 1);
+    },
   };
 
   const batches = await whenUnlocked(options, () => beginChange(store, request, options));
   for (;;) {
     const step = await whenUnlocked(options, () => batches.next());
-    if (step.done) return { ...step, changed: counts, unread: 0 };
+    if (step.done) return { ...step, changed: counts, seqs };
     await pause(options);
   }
 }

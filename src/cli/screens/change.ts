@@ -17,10 +17,12 @@ import {
   refusalLines,
   refusalOf,
   scheduledNote,
+  skippedLines,
   supersededText,
   type ChangeTotals,
   totalsOf,
   unerasedLines,
+  unfinishedText,
   WRONG_STATUS,
 } from "../../app/operator/operation_text.ts";
 import {
@@ -45,6 +47,7 @@ import { erasesOwner, sumOf } from "../../store/batches.ts";
 import type { Copied } from "../../store/fallbacks.ts";
 import {
   countRefused,
+  countSkipped,
   type OperatorOutcome,
   type BulkChangeProgress,
 } from "../../store/operations.ts";
@@ -63,6 +66,13 @@ import { printNotes } from "./problem_text.ts";
 
 /** The flags with a value that only `retry` has. */
 const RETRY_FLAGS = ["delay", "not-before", "expires-in", "rate"] as const;
+
+/** The flags that reach the messages which a change by filter leaves out. */
+const ADVICE = {
+  scheduled: "repeat with --scheduled",
+  superseded: "repeat with --force",
+  unfinished: "repeat with --status pending --status delivering",
+} as const;
 
 type Verb = MessageChange["verb"];
 
@@ -230,6 +240,7 @@ async function printResult(
     changed: totals.changed,
     refused,
     statuses,
+    skipped: countSkipped(totals) || undefined,
     sent_early: totals.early || undefined,
     unfinished: totals.unfinished || undefined,
     fallback_copies: ids.length > 0 ? ids : undefined,
@@ -237,6 +248,7 @@ async function printResult(
   };
 
   await io.outAsync(args.on("json") ? jsonLine(json) : `${changedText(totals, change, context)}\n`);
+  for (const line of skippedLines(totals, ADVICE, context.dryRun)) warn(io, line);
   if (totals.superseded) warn(io, supersededText(totals.superseded, context.dryRun));
 
   for (const [naming, copies] of left.filter(([, each]) => each.length > 0)) {
@@ -296,11 +308,7 @@ function warnOfUnfinished(
   if (erasesOwner(operation, operation.filter))
     for (const line of unerasedLines(result, context.dryRun)) warn(io, line);
   else if (result.unfinished)
-    warn(
-      io,
-      `${count(result.unfinished, "unfinished message")} ${context.dryRun ? "would be " : ""}left unchanged; ` +
-        "to purge unfinished messages, repeat with --status pending --status delivering",
-    );
+    warn(io, unfinishedText(result.unfinished, ADVICE.unfinished, context.dryRun));
 }
 
 const PENDING_NOTES = { failing: failingNote, scheduled: scheduledNote } as const;

@@ -2,8 +2,6 @@
 import type { Exported } from "../../app/messages/export.ts";
 import { DESPITE_DEDUP, isSent } from "../../app/messages/resend.ts";
 import { count, jsonText } from "../../core/format.ts";
-import { shortReason } from "../../core/lifecycle.ts";
-import { isWithdrawn } from "../../store/operations.ts";
 import { BATCH_LIMIT } from "../args/batch.ts";
 import type { Io } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";
@@ -11,10 +9,9 @@ import { warn } from "../terminal/output.ts";
 /** How many characters are collected for one write. */
 const WRITE_LENGTH = 65_536;
 
-/** Returns the number of printed messages. */
+/** Returns the number of messages, including the skipped ones. */
 export async function printExport(messages: AsyncIterable<Exported>, io: Io): Promise<number> {
-  const total = { messages: 0, bytes: 0, expired: 0, keyed: 0, withdrawn: 0 };
-  const others = { status: new Set<string>(), reason: new Set<string>() };
+  const total = { messages: 0, bytes: 0, expired: 0, keyed: 0, skipped: 0 };
   const isShown = io.terminal().stdout;
 
   let unwritten = "";
@@ -24,18 +21,17 @@ export async function printExport(messages: AsyncIterable<Exported>, io: Io): Pr
     unwritten = "";
   };
 
-  for await (const { row, request, line } of messages) {
+  for await (const { row, request, line, isSkipped } of messages) {
+    if (isSkipped) {
+      total.skipped += 1;
+      continue;
+    }
+
     // Escapes would change the stored bytes of a body, so only a terminal gets them.
     unwritten += `${isShown ? jsonText(line) : line}\n`;
     if (unwritten.length >= WRITE_LENGTH) write();
 
     total.messages += 1;
-    const reason = shortReason(row.reason_code);
-    if (isWithdrawn(reason)) total.withdrawn += 1;
-    else {
-      others.status.add(row.status);
-      others.reason.add(reason);
-    }
     if (row.expires_at !== null && request.expires_at === null) total.expired += 1;
     // `enqueue` warns of a duplicate of a dead or expired message, but does not warn a script of a
     // duplicate of a delivered one.
@@ -43,11 +39,11 @@ export async function printExport(messages: AsyncIterable<Exported>, io: Io): Pr
   }
   write();
 
-  if (total.withdrawn > 0)
+  if (total.skipped > 0)
     warn(
       io,
-      `exported ${count(total.withdrawn, "cancelled or replaced message")}, which enqueue would ` +
-        `send${adviceFor(others)}`,
+      `skipped ${count(total.skipped, "cancelled or replaced message")}; ` +
+        "to export such messages, select them with --status cancelled or --status replaced",
     );
   if (total.expired > 0)
     warn(io, `left out the past expiry of ${count(total.expired, "message")}, so copies are sent`);
@@ -66,15 +62,5 @@ export async function printExport(messages: AsyncIterable<Exported>, io: Io): Pr
         "split the lines into several files, and enqueue them in order",
     );
   }
-  return total.messages;
-}
-
-/**
- * Suggests a filter that omits cancelled and replaced messages. Those are stored as expired, so the
- * filter needs `--reason` if other expired messages are wanted.
- */
-function adviceFor(wanted: Readonly<Record<"status" | "reason", ReadonlySet<string>>>): string {
-  const flag = wanted.status.has("expired") ? "reason" : "status";
-  const filter = Array.from(wanted[flag], (value) => `--${flag} ${value}`).join(" ");
-  return filter === "" ? "" : `; to omit such messages, select only ${filter}`;
+  return total.messages + total.skipped;
 }

@@ -154,6 +154,8 @@ export interface OriginalRequestFields {
   readonly limit_is_default: 1 | null;
   /** Positive if a newer message has taken its dedup key. */
   readonly dedup_released: number;
+  /** Set if it was replaced or cancelled, even if its running attempt has yet to end. */
+  readonly replaced_by: string | null;
 }
 
 export interface AuditPage {
@@ -203,16 +205,13 @@ export interface Traffic {
   readonly delay_s: number | null;
 }
 
-export interface ForeseeOptions extends Pick<ChangeManyOptions, "selection" | "change"> {
-  /** Whether messages may stay unread if counters tell their number. */
-  readonly maySample?: boolean;
-}
+export type ForeseeOptions = Pick<ChangeManyOptions, "selection" | "change">;
 
-export interface Foreseen extends Pick<ChangeCounts, "refused" | "early" | "superseded"> {
+export interface Foreseen extends Omit<ChangeCounts, "changed" | "statuses"> {
   /** How many messages would change, by destination. */
   readonly changed: ReadonlyMap<string, number>;
-  /** How many more would change, whose destinations were not read. */
-  readonly unread: number;
+  /** Those messages, oldest first. An erasure of a tenant or user also has the running ones. */
+  readonly seqs: readonly number[];
 }
 
 export interface DeadExample extends Pick<Listed, "seq" | "deliver_to" | "last_error"> {

@@ -15,7 +15,8 @@ export const SQLITE: Dialect = {
   clock: "$now",
   is: "IS",
   jsonArray: "json_array",
-  jsonOfRows: (column) => `json_group_array(${column})`,
+  jsonOfRows: (column, where) =>
+    `json_group_array(${column})${where ? ` FILTER (WHERE ${where})` : ""}`,
   jsonNumber: (text, key) => `${text} ->> '${key}'`,
   skipLocked: "",
   by: (index, table = "dispatch_outbox") =>

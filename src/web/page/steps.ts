@@ -11,6 +11,7 @@ export interface OperatorStep {
 }
 
 const HOLD_SCOPES = ["to", "kind", "ordering-key"];
+const OWNERS = ["tenant-id", "user-id"];
 
 export function retryFailing(filter: FilterParameters): OperatorStep {
   return { label: "Retry failing", verb: "retry", params: narrowedTo("failing", filter) };
@@ -58,10 +59,22 @@ function stepsByStatus(
   const steps = ROW_STEPS.filter(({ statuses }) => statuses.includes(shown));
   if (steps.length > 0) return onFilter(steps);
 
-  if (!isSearch(filter) || filter.some(([name]) => name === "status"))
-    return filter.some(([name]) => HOLD_SCOPES.includes(name)) ? holdOf(filter) : [];
+  const holds = filter.some(([name]) => HOLD_SCOPES.includes(name)) ? holdOf(filter) : [];
+  if (filter.some(([name]) => name === "status")) return holds;
+  if (!isSearch(filter)) return [...holds, ...erasureOf(filter)];
   const mayHave = (each: string) => counts[each]?.isMore === true || (counts[each]?.count ?? 0) > 0;
   return onFilter(MIXED_STEPS.filter(({ statuses }) => statuses.some(mayHave)));
+}
+
+/**
+ * Returns the purge across all statuses, if the filter names a destination, tenant or user. As in
+ * the CLI, it deletes waiting messages only if tenants or users are the only filters.
+ */
+function erasureOf(filter: FilterParameters): readonly OperatorStep[] {
+  const names = filter.map(([name]) => name).filter((name) => name !== "source");
+  if (!names.some((name) => name === "to" || OWNERS.includes(name))) return [];
+  const label = names.every((name) => OWNERS.includes(name)) ? "Purge all" : "Purge finished";
+  return [{ label, verb: "purge", params: filter }];
 }
 
 /** A step with the statuses that it applies to. */

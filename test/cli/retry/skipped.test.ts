@@ -1,0 +1,73 @@
+/** A retry by filter and an export send no news that was withdrawn, or that is not due yet. */
+import { describe, expect, test } from "bun:test";
+import { ENGINES, homeOn } from "../../support/engine_home.ts";
+import { rareTest } from "../../support/matrix.ts";
+
+const PRICE = "enqueue --dedup-key price --on-duplicate replace --max-attempts 1 --text";
+
+describe.each([...ENGINES])("%s", (engine) => {
+  test("a retry by filter skips a superseded message, unless it is forced", async () => {
+    await using place = await homeOn(engine);
+    const { home } = place;
+    await home.runLine(`${PRICE} 10`);
+    await home.runLine("enqueue --max-attempts 1 --text other");
+    await place.failDue();
+    await home.runLine(`${PRICE} 12`);
+
+    expect(await home.runLine("retry --all --dry-run --json")).toStartWith(
+      '{"changed":1,"refused":0,"skipped":1}',
+    );
+    expect(await home.runLine("retry --all")).toMatch(
+      /^1 message retried\n.*1 message was skipped: it is superseded.*--force$/,
+    );
+    expect(await home.listField("status")).toEqual(["dead_letter", "pending", "pending"]);
+    expect(await home.runLine("retry 1 --dry-run")).toStartWith("1 message would be retried");
+    expect(await home.runLine("retry --all --force")).toMatch(/^1 message retried\n.*after it$/);
+  });
+
+  test("a retry by filter skips a scheduled message, unless the filter asks for it", async () => {
+    await using place = await homeOn(engine);
+    const { home } = place;
+    await home.runLine("enqueue --text reminder --delay 13d");
+    await home.runLine("enqueue --text now");
+    const [due] = await home.listField("next_attempt_at");
+
+    for (const flags of ["", " --force", " --search reminder", " --rate 9/s", " --delay 20d"]) {
+      const output = await home.runLine(`retry --status pending${flags} --dry-run`);
+      expect(output).toMatch(/1 message would be skipped: it is scheduled.*--scheduled/);
+    }
+    expect(await home.runLine("retry --status pending")).toStartWith("1 message retried\n");
+    expect((await home.listField("next_attempt_at"))[0]).toBe(due);
+    for (const flags of ["--scheduled", "--due-before 14d", "1"])
+      expect(await home.runLine(`retry ${flags} --dry-run --json`)).toEndWith('"sent_early":1}');
+  });
+
+  test("an export skips cancelled and replaced messages, unless they are asked for", async () => {
+    await using place = await homeOn(engine);
+    const { home } = place;
+    await home.runLine("enqueue --text offer");
+    await home.runLine("cancel 1");
+    for (const price of ["ten", "twelve"]) await home.runLine(`${PRICE} ${price}`);
+    const texts = async (flags: string): Promise<unknown> =>
+      (await home.runLine(`ls --export${flags}`)).match(/offer|ten\b|twelve|skipped \d|No mess/g);
+
+    expect(await texts("")).toEqual(["twelve", "skipped 2"]);
+    expect(await texts(" --status expired")).toEqual(["skipped 2"]);
+    expect(await texts(" --status expired --status cancelled")).toEqual(["offer", "skipped 1"]);
+    expect(await texts(" --status replaced")).toEqual(["ten"]);
+    expect(await texts(" --reason cancelled")).toEqual(["offer"]);
+    expect(await texts(" 1")).toEqual(["offer"]);
+  });
+
+  rareTest("an export skips a message that was replaced while it is running", async () => {
+    const script = `outbox ${PRICE} twelve; outbox ls --export > exported`;
+    await using place = await homeOn(engine, {
+      dispatch: { notify_template: ["sh", "-c", `test -e exported || { ${script}; }`] },
+    });
+    const { home } = place;
+    await home.runLine(`${PRICE} ten`);
+    await home.sh("outbox run --once");
+    const exported = await Bun.file(home.file("exported")).text();
+    expect(exported.match(/ten\b|twelve/g)).toEqual(["twelve"]);
+  });
+});

@@ -13,7 +13,7 @@ export interface Dialect {
   readonly is: string;
   /** The function that makes a JSON array of its arguments. */
   readonly jsonArray: string;
-  /** An aggregate: the text of a JSON array with the values of a column. It may be null if empty. */
+  /** An aggregate: the text of a JSON array with the values of a column. Null may mean none. */
   readonly jsonOfRows: (column: string, where?: string) => string;
   /** Reads a number from the text of a JSON object; null if the key is missing. */
   readonly jsonNumber: (text: string, key: string) => string;

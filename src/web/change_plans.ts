@@ -40,7 +40,7 @@ import { runPreview, runShown } from "./schedule_plan.ts";
  * Most dialogs are closed without using their plan, so the oldest plans beyond this are dropped.
  */
 export const MAX_PLANS = 100;
-/** A plan keeps the number of each of its messages. Beyond this sum, the oldest plans are dropped. */
+/** A plan keeps the number of each message. Beyond this sum, the oldest plans are dropped. */
 const MAX_PLANNED_MESSAGES = 5_000_000;
 
 interface Plan {

@@ -64,7 +64,7 @@ export async function changeCounted(
   const step = await changeDatabase(source, operation, context);
   const isErasure = erasesOwner(operation, operation.filter);
 
-  // The messages that the preview had refused or skipped are left too. An erasure has counted again.
+  // Messages that the preview refused or skipped are left too. An erasure has counted again.
   const all = isErasure ? step : sumOf({ ...NO_CHANGES, refused, skipped }, step);
   const gone = step.done ? (operation.counted?.seqs.length ?? 0) - countJudged(step) : 0;
   const left = [

@@ -105,7 +105,7 @@ test.each([
 
   // The pings become due after all edits of the settings, and cron's own line sends them.
   const sendPing = () => {
-    expect(reader.sh("outbox retry --kind revival_ping --status pending").code).toBe(0);
+    expect(reader.sh("outbox retry --kind revival_ping --due-before 365d").code).toBe(0);
     expect(runCronJob(reader)).toEqual({ code: 0, text: "" });
   };
   sendPing();

@@ -99,7 +99,9 @@ describe.each([...ENGINES])("%s", (engine) => {
     const { database = other.home.database } = await Bun.file(other.home.settingsFile).json();
     await using place = await homeOn(engine, { sources: { other: database } });
     const { home } = place;
-    await home.enqueue(...Array.from({ length: 2_500 }, (_, at) => ({ ordering_key: `${at % 7}` })));
+    await home.enqueue(
+      ...Array.from({ length: 2_500 }, (_, at) => ({ ordering_key: `${at % 7}` })),
+    );
     await using web = await Serving.start(home);
     const preview = await web.preview("verb=cancel&all");
 

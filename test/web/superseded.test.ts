@@ -20,10 +20,12 @@ forEachEngine((open) => {
     await world.advanceClock(10);
     const retry = { verb: "retry", gapS: 0, expiresInS: null } as const;
     for (const [which, subject] of [
-      [{ filter: {} }, "1 message was"],
-      [{ filter: {}, gapS: 1 }, "1 message was"],
-      [{ filter: {}, expiresInS: 60 }, "2 messages were"],
-      [{ filter: { dedupKey: ["old", "current"] } }, "1 message was"],
+      [{ filter: {} }, "2 messages would be skipped: they are"],
+      [{ filter: {}, gapS: 1 }, "2 messages would be skipped: they are"],
+      [{ filter: { dedupKey: ["old", "current"] } }, "1 message would be skipped: it is"],
+      [{ filter: {}, force: true }, "1 message was"],
+      [{ filter: {}, force: true, gapS: 1 }, "1 message was"],
+      [{ filter: {}, force: true, expiresInS: 60 }, "2 messages were"],
       [{ refs: [{ seq: 1 }, { seq: 2 }] }, "1 message was"],
     ] as const) {
       const effect = await preview(

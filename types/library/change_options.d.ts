@@ -5,7 +5,10 @@ export interface OperatorOptions {
     readonly actor?: string | undefined;
     /** Return what would happen, and change nothing. */
     readonly dry_run?: boolean | undefined;
-    /** Also change a leased message. A command that is still running is not stopped. */
+    /**
+     * Also change a leased message. A command that is still running is not stopped. A retry by filter
+     * then includes superseded messages too.
+     */
     readonly force?: boolean | undefined;
 }
 /** The options of `outbox.retry`. */

@@ -25,6 +25,11 @@ export interface Changed {
      * is too early.
      */
     readonly refused: number;
+    /**
+     * How many matches a retry has passed over: scheduled messages, unless the filter has `scheduled`
+     * or `due_before`, and superseded ones, unless `force` is set. Absent if none.
+     */
+    readonly skipped?: number;
     /** How many scheduled messages a retry has made due before their time. Absent if none. */
     readonly sent_early?: number;
     /**

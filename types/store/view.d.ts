@@ -15,6 +15,8 @@ export interface Selection extends FilterFields {
     readonly exceptReason?: readonly string[];
     /** Selects the alerts that have a tenant or user and their fallback copies, or all the rest. */
     readonly isOwnedAlert?: boolean;
+    /** Leaves out the messages that were enqueued between this time and now. */
+    readonly existedAt?: number;
 }
 /** One page of a list. Messages are in the order in which they were committed. */
 export interface PageQuery {

@@ -112,8 +112,8 @@ async function previewFilter(
   const given = selectionIn(filter, await clockAheadS(store, options));
   const request = { change, selection: given, actor: options.actor, dryRun: true };
 
-  // `before` keeps the equivalent command from selecting later messages. But it would miss a waiting
-  // message after its next attempt, and would turn an erasure into a routine cleanup.
+  // `before` keeps the equivalent command from selecting later messages. But it would miss a
+  // waiting message after its next attempt, and would turn an erasure into a routine cleanup.
   const mayAddBefore = !selectsWaiting(targeted(request)) && leftUnfinished(request) === null;
   const now = await store.now();
   const selection = {

@@ -44,7 +44,7 @@ describe.each([...ENGINES])("%s", (engine) => {
       expect.stringContaining("--kind bill"),
       expect.stringContaining("retry 3 --db"),
     ]);
-    for (const words of ["1 3 --dry-run", "--search state --dry-run", "--since 1d"])
+    for (const words of ["1 3 --dry-run", "--search state --force --dry-run", "--since 1d --force"])
       expect(await app.cli("retry", ...words.split(" "))).toMatchObject({
         code: 0,
         stderr: expect.stringMatching(/^outbox: 1 message was superseded.*\n$/),
@@ -115,21 +115,16 @@ test("status suggests no retry of an older dead letter whose successor still wai
   expect(stdout).not.toContain("outbox retry 1");
 });
 
-test("an export counts its withdrawn messages, and names a filter for the rest", async () => {
+test("an export counts the withdrawn messages that it skips, but prints an expired one", async () => {
   using home = new Workstation().settings({ dispatch: DISPATCH });
   await home.enqueue(LATEST, LATEST, LATEST, {});
   await home.runLine("cancel 4");
-  const rest = async () => {
-    const note = /exported 3 cancelled or replaced messages.*? (--.*)/;
-    return home.listField("seq", note.exec(await home.runLine("ls --export"))?.[1]);
-  };
-  expect(await rest()).toEqual([3]);
+  expect(await home.runLine("ls --export")).toMatch(/^\{.*\n.*skipped 3 cancelled or replaced/);
   expect(await home.runLine("ls --export --status pending")).not.toContain("outbox:");
-  expect(await home.runLine("ls --export --status expired")).toMatch(/which enqueue would send$/m);
   await home.enqueue({});
   home.sql("UPDATE dispatch_outbox SET expires_at = created_at WHERE seq = 5");
   await home.runUnchecked(["run", "--once"]);
-  expect(await rest()).toEqual([3, 5]);
+  expect(await home.runLine("ls --export --status expired")).toMatch(/^\{.*\n.*skipped 3 /);
 });
 
 test("hold --all and a purge by tenant name the other sources", async () => {

@@ -110,8 +110,11 @@ rareTest.concurrent(
     expect(await place.jsonInProcess(["retry", "--status", "cancelled"])).toEqual([
       { changed: 1, refused: 0 },
     ]);
-    expect(await place.jsonInProcess(["retry", "--status", "pending"])).toEqual([
-      { changed: 3, refused: 0, sent_early: 1 },
+    expect(await place.runLine("retry --status pending --json")).toStartWith(
+      '{"changed":2,"refused":0,"skipped":1}',
+    );
+    expect(await place.jsonInProcess(["retry", "--scheduled"])).toEqual([
+      { changed: 1, refused: 0, sent_early: 1 },
     ]);
     expect(place.row(1).next_attempt_at).toBeLessThan(3_000_000_000);
   },

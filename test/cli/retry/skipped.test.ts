@@ -71,3 +71,27 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(exported.match(/ten\b|twelve/g)).toEqual(["twelve"]);
   });
 });
+
+rareTest(
+  "the manual's repair after a clock that was ahead sends what that clock stranded",
+  async () => {
+    await using place = await homeOn("sqlite");
+    const { home } = place;
+    await home.runLine("enqueue --text failed");
+    await home.runLine("enqueue --text reminder --delay 900d");
+    home.aheadS = 365 * 86_400;
+    await Bun.write(home.file("down"), "");
+    await home.runLine("run --once");
+    await Bun.file(home.file("down")).delete();
+    await home.runLine("enqueue --text stranded");
+
+    home.aheadS = 0;
+    const since = Math.round(Date.now() / 1_000) + 86_400;
+    for (const flags of ["--scheduled", "--status pending"])
+      expect(await home.runLine(`retry ${flags} --since ${since}`)).toStartWith(
+        "1 message retried",
+      );
+    await home.runLine("run --once");
+    expect(await home.listField("status")).toEqual(["delivered", "pending", "delivered"]);
+  },
+);

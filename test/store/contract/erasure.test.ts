@@ -163,10 +163,25 @@ forEachEngine((open) => {
 
     await world.advanceClock(1);
     for (const claim of [running, ...(await world.claim())]) await world.settle(claim, FAILED);
-    expect(await effect.isCurrent?.(world.store, by(world))).toBe(true);
     await world.enqueue(ANN);
-    expect(await effect.isCurrent?.(world.store, by(world))).toBe(false);
-    expect(await apply(world.store, effect.operation, by(world))).toMatchObject({ changed: 4 });
+    const result = await apply(world.store, effect.operation, by(world));
+    expect(result).toMatchObject({ changed: 3, unfinished: 1 });
+  });
+
+  rareTest("once confirmed, it keeps only the counted attempts from being repeated", async () => {
+    await using world = await open();
+    await world.enqueue(ANN);
+    const counted = only(await world.claim());
+    const { operation } = await preview(world.store, PURGE, by(world));
+    await world.enqueue({ ...ANN, deliver_to: "other" });
+    const later = only(await world.claim());
+
+    const result = await apply(world.store, operation, by(world));
+    expect(result).toMatchObject({ changed: 0, running: 1, unfinished: 2 });
+    for (const claim of [counted, later]) await world.settle(claim, FAILED);
+    const page = { selection: {}, limit: 0, oldestFirst: true, after: null };
+    const rows = await world.store.list(page);
+    expect(rows.map(({ status }) => status)).toEqual(["expired", "pending"]);
   });
 
   rareTest("beside failing runners, no message of many batches is attempted again", async () => {

@@ -175,7 +175,7 @@ forEachEngine((open) => {
     await using world = await open();
     await openCircuit(world);
     await world.enqueueAll([{}, ...[100, 200].map((s) => ({ not_before: world.now + s }))]);
-    const selection = { status: ["pending"] } as const;
+    const selection = { dueBefore: world.now + 1_000 };
     const searcher = await world.store.searcher();
     expect(await searcher.foresee({ ...RETRY_ALL, selection })).toMatchObject({ early: 2 });
     for (const [dueInS, early] of [

@@ -87,9 +87,7 @@ test("a filter covers both engines, and leaves out messages that arrived after t
   const preview = await web.preview("verb=cancel&to=me");
   expect(preview.destinations).toEqual([{ to: "me", count: 2 }]);
   expect(preview.notes).toEqual([expect.stringMatching(/^In junk: skipped: /)]);
-  expect(preview.command.replaceAll(/\S+Z/g, "T")).toBe(
-    "outbox cancel --to me --before T\noutbox cancel --to me --before T --source team",
-  );
+  expect(preview.command).toBe("outbox cancel --to me\noutbox cancel --to me --source team");
   await nextMillisecond();
   for (const name of ["default", "team"])
     await host.runLine(`enqueue --kind note --to me --source ${name}`);
@@ -165,18 +163,31 @@ test.each([
   expect(stateOf(host)).toEqual(before);
 });
 
-test("a filter does nothing if a backup has brought more messages back", async () => {
+test("a filter leaves the messages that a backup has brought back", async () => {
   using host = prepared();
   await host.runLine("purge 1");
   await using web = await Serving.start(host);
   const preview = await web.preview("verb=purge&all");
   for (const end of ["", "-wal", "-shm"]) rmSync(host.database + end, { force: true });
   writeFileSync(host.database, PREPARED, { mode: 0o600 });
-  expect((await web.change(preview)).says).toEqual([expect.stringContaining("out of date")]);
-  expect(host.rows()).toHaveLength(5);
+  expect(await web.change(preview)).toMatchObject({ isDone: true });
+  expect(host.rows().map(({ seq }) => seq)).toEqual([1, 4, 5]);
 });
 
-test("a large purge shows a sample of its destinations, and counts the rows again", async () => {
+test("a filter leaves a new message that has the number of a counted one", async () => {
+  using host = prepared();
+  await host.enqueue({});
+  await using web = await Serving.start(host);
+  const preview = await web.preview("verb=cancel&to=seat-1");
+  for (const end of ["", "-wal", "-shm"]) rmSync(host.database + end, { force: true });
+  writeFileSync(host.database, PREPARED, { mode: 0o600 });
+  await nextMillisecond();
+  await host.enqueue({});
+  expect(await web.change(preview)).toMatchObject({ isDone: false });
+  expect(host.row(6).status).toBe("pending");
+});
+
+test("a large purge deletes the rows that it has counted, and no others", async () => {
   using host = prepared();
   using db = new Database(host.database);
   const unguarded = db.transaction((statement: string) => {
@@ -199,18 +210,18 @@ test("a large purge shows a sample of its destinations, and counts the rows agai
   db.run("PRAGMA ignore_check_constraints = ON");
   unguarded(`${deliver(1, 50_000)}; UPDATE dispatch_figures SET delivered = 50001`);
   await using web = await Serving.start(host);
-  const first = await web.preview("verb=purge&status=delivered");
-  const second = await web.preview("verb=purge&status=delivered");
-  expect(first).toMatchObject({
+  const preview = await web.preview("verb=purge&status=delivered");
+  expect(preview).toMatchObject({
     count: 50_001,
-    destinations: [{ to: "me", count: 2_000 }],
-    notes: [expect.stringContaining("sample of 2000")],
+    destinations: [
+      { to: "me", count: 49_999 },
+      { to: "old", count: 2 },
+    ],
   });
-  unguarded(deliver(50_001, 50_001));
-  expect((await web.change(first)).says).toEqual([expect.stringContaining("out of date")]);
   unguarded("DELETE FROM dispatch_outbox WHERE deliver_to = 'me' AND seq > 5");
-  expect(await web.change(second)).toMatchObject({ isDone: true });
-  expect(host.rows()).toHaveLength(4);
+  unguarded(deliver(50_001, 50_001));
+  expect((await web.change(preview)).says[0]).toBe("49998 of 50001 messages were left unchanged");
+  expect(host.rows()).toHaveLength(5);
 });
 
 test("a password in OUTBOX_DB serves a change, and is not shown", async () => {

@@ -51,12 +51,14 @@ describe("making changes", () => {
     ["status=dead_letter&to=a", ["retry status=dead_letter&to=a", "purge status=dead_letter&to=a"]],
     ["status=expired", ["retry status=expired&expires-in=1d", "purge status=expired"]],
     ["status=pending", ["retry status=pending", "hold all=", "cancel status=pending"]],
-    ["to=a&source=shop", ["hold to=a&source=shop"]],
+    ["to=a&source=shop", ["hold to=a&source=shop", "purge to=a&source=shop"]],
     ["status=acked&search=a", ["purge status=acked&search=a"]],
     ["to=a&search=a", []],
-    ["to=a&tenant-id=a", []],
-    ["to=a&to=b", []],
-    ["to=a&since=1h", []],
+    ["to=a&tenant-id=a", ["purge to=a&tenant-id=a"]],
+    ["to=a&to=b", ["purge to=a&to=b"]],
+    ["to=a&since=1h", ["purge to=a&since=1h"]],
+    ["user-id=7", ["purge user-id=7"]],
+    ["kind=a", ["hold kind=a"]],
   ])("the list of %j offers %j", (query, offered) => {
     const steps = stepsFor([...new URLSearchParams(query)]);
     expect(steps.map(({ verb, params }) => `${verb} ${queryOf(params)}`)).toEqual(offered);
@@ -65,7 +67,7 @@ describe("making changes", () => {
   test.each([
     ["search=a", "dead_letter", ["retry search=a&status=dead_letter", "purge search=a"]],
     ["error=a&source=shop", "pending", ["cancel error=a&source=shop&status=pending"]],
-    ["to=a", "pending", ["hold to=a"]],
+    ["to=a", "pending", ["hold to=a", "purge to=a"]],
     ["to=a&search=b", "acked", ["purge to=a&search=b"]],
     ["search=a", "delivering", []],
     ["source=shop", "dead_letter", []],

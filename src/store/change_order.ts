@@ -3,16 +3,24 @@
  * the transactions, and the change may stop after any of them. So no transaction may unblock a
  * message that a later one is going to withdraw.
  */
+import { FALLBACK_OF } from "../core/stored_text.ts";
 import { type ChangeBatchOptions, selectsWaiting, targeted } from "./batches.ts";
 import type { ChangeManyOptions } from "./operations.ts";
 
 const NONE = -1;
 
+/** Stands for the ordering key of a fallback copy, which has none. */
+export const COPY = "";
+/** SQL for a message's ordering key, or `COPY`. */
+export const KEY_OR_COPY: string = `coalesce(ordering_key,
+  CASE WHEN dedup_key LIKE '${FALLBACK_OF}%' THEN '${COPY}' END)`;
+
 /**
  * Runners take the oldest messages first, so a withdrawal starts there too. But a message waits for
  * the older ones of its ordering key, and for the slots of running messages. So each key goes
- * newest first, in the place of its oldest message, and the running messages go last.
- * @param keys the ordering key of each message, by its index
+ * newest first, in the place of its oldest message, and the running messages go last. Fallback
+ * copies go first, because they would already have ended with their originals.
+ * @param keys the ordering key of each message or `COPY`, by its index
  */
 export function withdrawalOrder<T>(
   oldestFirst: readonly T[],
@@ -29,17 +37,19 @@ export function withdrawalOrder<T>(
   });
 
   // On reaching the oldest message of a key, add all messages of that key, newest first.
+  const copies: T[] = [];
   const waiting: T[] = [];
   const running: T[] = [];
   keys.forEach((key, oldest) => {
     if (older[oldest] !== NONE) return;
     const start = key === null ? oldest : (newest.get(key) ?? oldest);
+    const unleased = key === COPY ? copies : waiting;
     for (let at = start; at !== NONE; at = older[at] ?? NONE) {
       const each = oldestFirst[at];
-      if (each !== undefined) (isRunning(each) ? running : waiting).push(each);
+      if (each !== undefined) (isRunning(each) ? running : unleased).push(each);
     }
   });
-  return waiting.concat(running);
+  return copies.concat(waiting, running);
 }
 
 /**

@@ -6,11 +6,7 @@
 import type { Context } from "../app/context.ts";
 import { type Source, sourcesOf } from "../app/database/databases.ts";
 import { inDatabase } from "../app/database/open.ts";
-import {
-  failingNote,
-  notHeldText,
-  resumedParts,
-} from "../app/operator/operation_text.ts";
+import { failingNote, notHeldText, resumedParts } from "../app/operator/operation_text.ts";
 import {
   apply,
   type ApplyOptions,
@@ -31,9 +27,9 @@ import type { Store } from "../store/store.ts";
 import { Refusal } from "./access.ts";
 import { commandOf, readChangeRequest, scheduleIn, splitBySource } from "./change_request.ts";
 import type { ChangeReport, Preview } from "./change_shapes.ts";
-import { changeCounted, changeListed } from "./confirmed_change.ts";
+import { changeCounted, changeListed, outOfDate } from "./confirmed_change.ts";
 import { reportHold, withShortening } from "./hold_plan.ts";
-import { notesOf, summaryOf } from "./preview.ts";
+import { countOf, notesOf, summaryOf } from "./preview.ts";
 import { runPreview, runShown } from "./schedule_plan.ts";
 
 /**
@@ -203,8 +199,7 @@ export class ChangePlans {
 function countMessages(parts: readonly Part[]): number {
   return parts
     .filter(({ operation }) => "filter" in operation || "refs" in operation)
-    .flatMap(({ counts }) => [...counts.values()])
-    .reduce((sum, each) => sum + each, 0);
+    .reduce((sum, part) => sum + countOf(part), 0);
 }
 
 /** Names the failing messages that a retry has not selected, and the command that retries them. */
@@ -302,8 +297,7 @@ async function checkCurrent(
     now?.path === source.path &&
     (isCurrent === undefined ||
       (await inDatabase(source, context, (store) => isCurrent(store, context))));
-  if (!isSame)
-    throw new OutboxError("no", "no changes made: the preview is out of date", "try again");
+  if (!isSame) throw outOfDate();
 }
 
 function sentence({ name, isOneOfSeveral = false }: Source, text: string): string {

@@ -22,7 +22,7 @@ export interface Preview {
   readonly what: string;
   /** How many messages would change. For a hold, how many wait in its scope now. */
   readonly count: number;
-  /** The five destinations with the most of these messages. */
+  /** The five destinations with the most of these messages. A note says if they are a sample. */
   readonly destinations: readonly { readonly to: string; readonly count: number }[];
   readonly moreDestinations: number;
   /** How many messages match, but do not allow this change. */

@@ -31,6 +31,7 @@ import {
 } from "../app/operator/operations.ts";
 import type { Effect } from "../app/operator/preview.ts";
 import type { Dispatch } from "../core/dispatch.ts";
+import { OutboxError } from "../core/errors.ts";
 import { isConnectionUrl } from "../core/text.ts";
 import { noteLine } from "../diagnostics/fixes.ts";
 import { erasesOwner, sumOf, withOneMore } from "../store/batches.ts";
@@ -43,7 +44,7 @@ import {
   type OperatorOutcome,
 } from "../store/operations.ts";
 import type { Store } from "../store/store.ts";
-import { ADVICE } from "./preview.ts";
+import { ADVICE, countOf } from "./preview.ts";
 
 type Confirmed<O> = Effect & { readonly operation: O; readonly source: Source };
 type Say = (text: string) => void;
@@ -51,22 +52,28 @@ type Say = (text: string) => void;
 /** The state of a message that is no longer in its database. */
 const GONE = "deleted or moved";
 
+export function outOfDate(): OutboxError {
+  return new OutboxError("no", "no changes made: the preview is out of date", "try again");
+}
+
 export async function changeCounted(
-  {
-    operation,
-    source,
-    refused = NO_CHANGES.refused,
-    skipped = {},
-  }: Confirmed<MessageChangeByFilter>,
+  confirmed: Confirmed<MessageChangeByFilter>,
   context: Context & ApplyOptions,
   say: Say,
 ): Promise<boolean> {
-  const step = await changeDatabase(source, operation, context);
+  const { operation, source, listCounted, refused = NO_CHANGES.refused, skipped = {} } = confirmed;
+  const counted = listCounted
+    ? await inDatabase(source, context, (store) => listCounted(store, context))
+    : operation.counted;
+  if (counted == null) throw outOfDate();
+
+  const step = await changeDatabase(source, { ...operation, counted }, context);
   const isErasure = erasesOwner(operation, operation.filter);
 
   // Messages that the preview refused or skipped are left too. An erasure has counted again.
   const all = isErasure ? step : sumOf({ ...NO_CHANGES, refused, skipped }, step);
-  const gone = step.done ? (operation.counted?.seqs.length ?? 0) - countJudged(step) : 0;
+  const expected = listCounted ? countOf(confirmed) : counted.seqs.length;
+  const gone = step.done ? expected - countJudged(step) : 0;
   const left = [
     ...outdatedLines({ ...step.outdated, ...(gone > 0 && { [GONE]: gone }) }, operation),
     ...refusalLines(all.refused, operation, false),

@@ -17,7 +17,7 @@ import { OutboxError } from "../core/errors.ts";
 import { count } from "../core/format.ts";
 import { escapeControls } from "../core/text.ts";
 import { erasesOwner } from "../store/batches.ts";
-import { countRefused } from "../store/operations.ts";
+import { countRefused, countSkipped } from "../store/operations.ts";
 import type { Preview } from "./change_shapes.ts";
 import { whyNoChange } from "./no_change.ts";
 
@@ -82,7 +82,7 @@ export function summaryOf(
   const counts = new Map<string, number>();
   for (const effect of effects)
     for (const [to, number] of effect.counts) counts.set(to, (counts.get(to) ?? 0) + number);
-  const total = counts.values().reduce((sum, each) => sum + each, 0);
+  const total = effects.reduce((sum, effect) => sum + countOf(effect), 0);
   const destinations = [...counts]
     .toSorted(([, one], [, other]) => other - one)
     .slice(0, MOST_DESTINATIONS)
@@ -101,7 +101,7 @@ export function summaryOf(
   };
 
   const hasChanges = effects.some(({ changes }) => changes);
-  const hasRefusals = effects.some((effect) => refusedCount(effect) > 0);
+  const hasRefusals = effects.some((effect) => refusedCount(effect) + countSkipped(effect) > 0);
   return {
     title: hasChanges ? titles[only ?? "messages"] : "Nothing to change",
     what: hasChanges
@@ -130,6 +130,11 @@ function detailsOf(operation: Operation): readonly string[] {
   return [`The hold lasts ${forS === null ? "until you end it" : shortDuration(forS * 1_000)}.`];
 }
 
+/** How many messages would change. For a hold, how many wait in its scope. */
+export function countOf({ counts, unread = 0 }: Effect): number {
+  return counts.values().reduce((sum, each) => sum + each, unread);
+}
+
 function refusedCount({ refused, outcomes = [] }: Effect): number {
   return refused
     ? countRefused(refused)
@@ -142,7 +147,15 @@ function refusedCount({ refused, outcomes = [] }: Effect): number {
  * @throws OutboxError `no` if none of these messages exists
  */
 export function notesOf(effect: Effect, ids: readonly string[], now: number): readonly string[] {
-  const { operation, unfinished = 0, refused, outcomes = [], resumed, early = 0 } = effect;
+  const {
+    operation,
+    unread = 0,
+    unfinished = 0,
+    refused,
+    outcomes = [],
+    resumed,
+    early = 0,
+  } = effect;
   const warnings = [
     ...(early === 0 ? [] : [earlyText(early, false)]),
     ...(effect.superseded ? [supersededText(effect.superseded, true)] : []),
@@ -160,13 +173,17 @@ export function notesOf(effect: Effect, ids: readonly string[], now: number): re
     return [...warnings, ...notes];
   }
 
-  if ("filter" in operation && refused !== undefined)
+  if ("filter" in operation && refused !== undefined) {
+    const read = count(countOf(effect) - unread, "message");
+    const sample = `the total is exact; destination counts are based on a sample of ${read}`;
     return [
       ...warnings,
+      ...(unread === 0 ? [] : [sample]),
       ...skippedLines(effect, ADVICE, true),
       ...refusalLines(refused, operation, true),
       ...(unfinished === 0 ? [] : [unfinishedText(unfinished, ADVICE.unfinished, true)]),
     ];
+  }
 
   if (operation.verb === "resume" && operation.only !== undefined)
     return effect.leavesOther === true ? [ONLY[operation.only].other] : [];

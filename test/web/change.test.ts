@@ -187,7 +187,7 @@ test("a filter leaves a new message that has the number of a counted one", async
   expect(host.row(6).status).toBe("pending");
 });
 
-test("a large purge deletes the rows that it has counted, and no others", async () => {
+test("a large purge shows a sample of its destinations, and deletes no more than it counted", async () => {
   using host = prepared();
   using db = new Database(host.database);
   const unguarded = db.transaction((statement: string) => {
@@ -210,18 +210,26 @@ test("a large purge deletes the rows that it has counted, and no others", async 
   db.run("PRAGMA ignore_check_constraints = ON");
   unguarded(`${deliver(1, 50_000)}; UPDATE dispatch_figures SET delivered = 50001`);
   await using web = await Serving.start(host);
-  const preview = await web.preview("verb=purge&status=delivered");
-  expect(preview).toMatchObject({
+  const first = await web.preview("verb=purge&status=delivered");
+  const second = await web.preview("verb=purge&status=delivered");
+  expect(first).toMatchObject({
     count: 50_001,
-    destinations: [
-      { to: "me", count: 49_999 },
-      { to: "old", count: 2 },
+    destinations: [{ to: "me", count: 2_000 }],
+    notes: [expect.stringContaining("sample of 2000")],
+  });
+  unguarded(deliver(50_001, 50_001));
+  expect((await web.change(first)).says.at(-1)).toContain("out of date");
+
+  unguarded("DELETE FROM dispatch_outbox WHERE deliver_to = 'me' AND seq > 5");
+  expect(await web.change(second)).toEqual({
+    isDone: false,
+    says: [
+      "49998 of 50001 messages were left unchanged",
+      expect.stringMatching(/^49998 messages were not purged: .* deleted or moved$/),
+      "3 messages purged: 3 delivered",
     ],
   });
-  unguarded("DELETE FROM dispatch_outbox WHERE deliver_to = 'me' AND seq > 5");
-  unguarded(deliver(50_001, 50_001));
-  expect((await web.change(preview)).says[0]).toBe("49998 of 50001 messages were left unchanged");
-  expect(host.rows()).toHaveLength(5);
+  expect(host.rows()).toHaveLength(4);
 });
 
 test("a password in OUTBOX_DB serves a change, and is not shown", async () => {

@@ -1,5 +1,6 @@
 /** Orders the messages of a change by IDs, each of which commits on its own. */
-import { withdrawalOrder } from "../../store/change_order.ts";
+import { originalOf } from "../../core/fallback.ts";
+import { COPY, withdrawalOrder } from "../../store/change_order.ts";
 import type { ChangeManyOptions, OperationOptions } from "../../store/operations.ts";
 import type { MessageId } from "../messages/message_ids.ts";
 
@@ -29,9 +30,10 @@ export async function inChangeOrder<T extends MessageInStore>(
 
   const freesSlots =
     change.verb !== "retry" && change.force === true && placed.some((it) => it.isRunning);
+  const mayEndCopies = change.verb === "cancel" && placed.some((it) => it.key === COPY);
   const queues = Map.groupBy(placed, ({ target, key }) => {
-    if (hasRate || freesSlots) return target.store;
-    return key === null ? target : JSON.stringify([target.store.path, key]);
+    if (hasRate || freesSlots || mayEndCopies) return target.store;
+    return key === null || key === COPY ? target : JSON.stringify([target.store.path, key]);
   });
 
   return [...queues.values()]
@@ -54,5 +56,6 @@ async function placeOf<T extends MessageInStore>(target: T, actor: string): Prom
   if (found === null || found.outcome === "not_found")
     return { target, seq: 0, key: null, isRunning: false };
   const { row, outcome } = found;
-  return { target, seq: row.seq, key: row.ordering_key, isRunning: outcome === "live" };
+  const key = row.ordering_key ?? (originalOf(row) === null ? null : COPY);
+  return { target, seq: row.seq, key, isRunning: outcome === "live" };
 }

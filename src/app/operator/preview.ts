@@ -4,6 +4,7 @@ import { type Missed, NEW_DEAD_LETTER_S } from "../../diagnostics/losses.ts";
 import { erasesOwner, leftUnfinished, selectsWaiting, targeted } from "../../store/batches.ts";
 import type {
   ChangeManyOptions,
+  Counted,
   OperatorOutcome,
   BulkChangeProgress,
 } from "../../store/operations.ts";
@@ -36,6 +37,10 @@ export interface Effect {
   readonly changes: boolean;
   /** How many messages would change, by destination. */
   readonly counts: ReadonlyMap<string, number>;
+  /** How many more would change, whose destinations were not read. */
+  readonly unread?: number;
+  /** If some were not read: lists all counted messages, or returns null if there are more now. */
+  readonly listCounted?: (store: Store, options: ApplyOptions) => Promise<Counted | null>;
   /** For a filter: how many matches would be refused, by reason. */
   readonly refused?: BulkChangeProgress["refused"];
   readonly skipped?: NonNullable<BulkChangeProgress["skipped"]>;
@@ -121,16 +126,25 @@ async function previewFilter(
     ...(mayAddBefore && { before: wholeMs(Math.min(given.before ?? now, now)) }),
   };
 
-  const { changed, seqs, refused, ...others } = await countMatches(
-    store,
-    { change, selection },
-    options,
-  );
+  const query = { change, selection, maySample: mayAddBefore };
+  const { changed, seqs, sampled, refused, ...others } = await countMatches(store, query, options);
+  const at = await store.now();
+
+  // A delivered message is never sent again, so `before` still selects the same ones later. Their
+  // list can wait until the user has confirmed. It grows only if a backup is put back.
+  const listCounted = async (later: Store, laterOptions: ApplyOptions): Promise<Counted | null> => {
+    const rest = { change, selection: { ...selection, status: sampled } };
+    const all = seqs.concat((await countMatches(later, rest, laterOptions)).seqs);
+    const total = changed.values().reduce((sum, each) => sum + each, others.unread);
+    return all.length > total ? null : { seqs: all.toSorted((one, other) => one - other), at };
+  };
+
   const running = erasesOwner(change, selection) ? refused.live : 0;
   return {
     ...others,
-    operation: { ...change, filter: selection, counted: { seqs, at: await store.now() } },
-    changes: seqs.length > 0,
+    ...(sampled.length > 0 && { listCounted }),
+    operation: { ...change, filter: selection, counted: { seqs, at } },
+    changes: changed.size > 0 || running > 0,
     counts: changed,
     refused: { ...refused, live: refused.live - running },
     running,
@@ -235,7 +249,7 @@ async function countMatches(
   const batches = await whenUnlocked(options, () => beginChange(store, request, options));
   for (;;) {
     const step = await whenUnlocked(options, () => batches.next());
-    if (step.done) return { ...step, changed: counts, seqs };
+    if (step.done) return { ...step, changed: counts, seqs, sampled: [], unread: 0 };
     await pause(options);
   }
 }

@@ -205,13 +205,20 @@ export interface Traffic {
   readonly delay_s: number | null;
 }
 
-export type ForeseeOptions = Pick<ChangeManyOptions, "selection" | "change">;
+export interface ForeseeOptions extends Pick<ChangeManyOptions, "selection" | "change"> {
+  /** Whether messages may stay unread if counters tell their number. */
+  readonly maySample?: boolean;
+}
 
 export interface Foreseen extends Omit<ChangeCounts, "changed" | "statuses"> {
   /** How many messages would change, by destination. */
   readonly changed: ReadonlyMap<string, number>;
   /** Those messages, oldest first. An erasure of a tenant or user also has the running ones. */
   readonly seqs: readonly number[];
+  /** The statuses whose messages are missing from `seqs`. `changed` has a sample of them. */
+  readonly sampled: readonly Status[];
+  /** How many more would change, whose destinations were not read. */
+  readonly unread: number;
 }
 
 export interface DeadExample extends Pick<Listed, "seq" | "deliver_to" | "last_error"> {

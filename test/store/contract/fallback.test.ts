@@ -415,6 +415,21 @@ forEachEngine((open) => {
       });
     });
 
+    test("by a filter counts a copy that matches too, however far behind it is", async () => {
+      await using world = await open();
+      const cron = await start(world);
+      cron.faulty.add("sms");
+      await alerts(world);
+      await alerts(world, 1_000, { kind: "later", not_before: world.now + 9_000 });
+      await cron.minutes(10);
+
+      const change = { verb: "cancel", force: false } as const;
+      const batches = world.store.changeMany({ ...BY, change, selection: {} });
+      let step = await batches.next();
+      while (!step.done) step = await batches.next();
+      expect(step.changed).toBe(1_002);
+    });
+
     test("by its key cancels the copy of its predecessor", async () => {
       await using world = await open();
       await withWaitingCopy(world);

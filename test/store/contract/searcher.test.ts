@@ -214,6 +214,36 @@ forEachEngine((open) => {
     expect(await stopped.catch((error: unknown) => error)).toBe(stop);
   });
 
+  rareTest(
+    "a large purge is counted from the totals, unless its filter needs the rows",
+    async () => {
+      await using world = await open();
+      await fill(world);
+      await world.advanceClock(1);
+      await attempt(world, []);
+      const searcher = await world.store.searcher(SHORT);
+      const unreadOf = async (selection: Selection): Promise<number> => {
+        const options = { selection, change: { verb: "purge", force: false } } as const;
+        const { changed, unread, refused } = await searcher.foresee({
+          ...options,
+          maySample: true,
+        });
+        const step = await world.store.changeMany({ ...options, ...OPERATOR, dryRun: true }).next();
+        const total = changed.values().reduce((sum, each) => sum + each, unread);
+        expect(step).toMatchObject({ changed: total, refused, done: true });
+        return unread;
+      };
+      expect(await unreadOf({ status: STATUSES })).toBe(8);
+      expect(await unreadOf({ status: ["delivered"], since: T0 + 20 })).toBe(7);
+      expect(await unreadOf({ status: ["delivered"], before: T0 + 21 })).toBe(6);
+      for (const selection of SELECTIONS.slice(1)) expect(await unreadOf(selection)).toBe(0);
+      await world.enqueue();
+      const route = { from: "here", into: "there", name: "there" };
+      await world.store.beginMove([18], { ...OPERATOR, route, which: [18] });
+      expect(await unreadOf({ status: STATUSES })).toBe(0);
+    },
+  );
+
   test("a message with the longest names can be dead-lettered, and is counted", async () => {
     await using world = await open();
     // Characters of four bytes in no order, which an index cannot compress.

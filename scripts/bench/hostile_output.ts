@@ -39,7 +39,7 @@ function outputOf(piece: (at: number) => string, length: number): string {
 function cpuMs(output: string): number {
   const before = process.cpuUsage();
   const hidden = withSecretsHidden([output], { env: { A_TOKEN: "known value" }, cwd: "/" }, []);
-  excerptOfBoth(hidden.map(withShortRandomWords), 900);
+  excerptOfBoth(hidden.map((text) => withShortRandomWords(text, "/")), 900);
   const { user, system } = process.cpuUsage(before);
   return (user + system) / 1_000;
 }

@@ -113,7 +113,7 @@ const LAYERS: readonly Layer[] = [
   },
   {
     files: folders("jobs/process"),
-    may: [...BASE, folders("jobs/process", "transport/command")],
+    may: [...BASE, folders("jobs/process", "transport/command", "transport/secrets")],
     why: "running a job needs neither the store nor the settings",
   },
   {

@@ -12,6 +12,7 @@ import type { Clock } from "../../core/clock.ts";
 import { refusedCode, refusedWords } from "../../core/errors.ts";
 import { type AwaitedDescriptor, openPipes, type Pipe } from "../../platform/pipes.ts";
 import { nodeFs } from "../../platform/system.ts";
+import type { EarlierLines } from "./earlier_lines.ts";
 import { OutputTail } from "./output_tail.ts";
 import { areStreamsMerged, isStdoutLog } from "./streams.ts";
 
@@ -20,6 +21,8 @@ export type OpenWriter = (descriptor: 1 | 2) => (bytes: Uint8Array) => number;
 
 export interface Tail {
   readonly text: string;
+  /** What is kept of the output before `text`. */
+  readonly earlier: EarlierLines;
   /** Whether binary data was left out of `text`. */
   readonly hadBinary: boolean;
   /** False for a stdout that goes to a pipe or file of its own, and so is probably data. */
@@ -160,14 +163,15 @@ class RelayedStream {
 
   end(): Tail {
     const { tail, target } = this;
+    const earlier = tail.earlierLines();
     const hasErrors = target === 2 || areStreamsMerged();
     if (hasErrors) {
       const rest = tail.textAfterBinary();
-      return { text: rest ?? tail.text(), hadBinary: rest !== null, isLog: true };
+      return { text: rest ?? tail.text(), earlier, hadBinary: rest !== null, isLog: true };
     }
 
     const hadBinary = tail.isBinary();
-    return { text: hadBinary ? "" : tail.text(), hadBinary, isLog: isStdoutLog() };
+    return { text: hadBinary ? "" : tail.text(), earlier, hadBinary, isLog: isStdoutLog() };
   }
 
   awaited(): AwaitedDescriptor {

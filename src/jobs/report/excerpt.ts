@@ -4,7 +4,7 @@
  * Lengths are in UTF-16 units, and an ellipsis marks each cut.
  */
 import { prefix } from "../../core/text.ts";
-import { type ErrorLine, errorLines } from "./error_lines.ts";
+import { endingOf, type ErrorLine, errorLines } from "../process/error_lines.ts";
 
 /** An earlier line also takes a line feed, and a line with an ellipsis before it. */
 const LINE_OVERHEAD = 3;
@@ -99,10 +99,6 @@ function byPriority(lines: readonly ErrorLine[], cut: number): ErrorLine[] {
   const firstThenLast = (group: ErrorLine[]): ErrorLine[] =>
     group.slice(0, 1).concat(group.slice(1).toReversed());
   return [reasons, others, repeats].flatMap(firstThenLast);
-}
-
-function endingOf({ text }: ErrorLine): string {
-  return text.slice(text.lastIndexOf(": ") + 1).replace(/\d+/g, "0");
 }
 
 /** A long error begins with what failed, and ends with why. */

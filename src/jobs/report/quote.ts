@@ -2,9 +2,10 @@
 import { prefix } from "../../core/text.ts";
 import { withSecretsHidden } from "../../transport/secrets/output_secrets.ts";
 import type { JobRun } from "../process/run_job.ts";
-import { LOST_START } from "../process/output_tail.ts";
+import { LOST_PART } from "../process/readable.ts";
+import type { Tail } from "../process/relay.ts";
 import type { HostProcess } from "../../app/context.ts";
-import { errorsAmongData } from "./error_lines.ts";
+import { errorsAmongData } from "../process/error_lines.ts";
 import { missingProgram, type MonitoredJob, resultOf } from "../job.ts";
 import { withShortRandomWords } from "./random_words.ts";
 
@@ -28,8 +29,8 @@ const MINUS_ONE_CODE = 255;
 /** How much of a stdout that may be data is considered, if nothing else explains a failure. */
 const CLUE_LENGTH = 1_024;
 
-/** How much of a line that has lost its beginning could be the rest of a secret. */
-const AFTER_LOST_START = new RegExp(`${LOST_START}.{0,200}`, "gu");
+/** How much of a line beside a lost part could belong to a secret. */
+const AROUND_LOST_PART = new RegExp(`.{0,200}${LOST_PART}.{0,200}`, "gu");
 
 const MAY_BE_DATA = "was left out, because it may be data; --quote all includes it.";
 
@@ -47,8 +48,11 @@ export function quoteOf(job: MonitoredJob, run: JobRun, process: JobProcess): Qu
   if (job.quote === "none") return { tails: [], omissions: [] };
 
   const streams = run.tails();
-  const rawTexts = streams.map(({ text }) => text);
-  const texts = quotable(rawTexts, job, run, process);
+  const isQuoted = ({ isLog }: Tail): boolean => isLog || job.quote === "all";
+  const rawTexts = streams.map((tail) => (isQuoted(tail) ? withEarlierErrors(tail) : tail.text));
+  // These are never quoted. They only show which values are secrets.
+  const labels = streams.flatMap(({ earlier }) => earlier.labels).join("\n");
+  const texts = quotable([...rawTexts, labels], job, run, process);
 
   const [, stderr] = streams;
   const isStderrEmpty = stderr?.text === "" && !stderr.hadBinary;
@@ -56,10 +60,11 @@ export function quoteOf(job: MonitoredJob, run: JobRun, process: JobProcess): Qu
 
   const names = streams.length === 1 ? ["output"] : ["stdout", "stderr"];
   const omissions: string[] = [];
-  const tails = streams.map(({ text: raw, hadBinary, isLog }, at) => {
+  const tails = streams.map((tail, at) => {
+    const { text: raw, hadBinary } = tail;
     const text = texts[at] ?? "";
     if (hadBinary) omissions.push(`Binary data in its ${names[at]} was left out.`);
-    if (isLog || job.quote === "all" || raw === "") return text;
+    if (isQuoted(tail) || raw === "") return text;
     if (isStdoutOnlyClue && raw.length <= CLUE_LENGTH) return text;
 
     const errors = isStdoutOnlyClue ? errorsAmongData(text, CLUE_LENGTH) : [];
@@ -67,6 +72,11 @@ export function quoteOf(job: MonitoredJob, run: JobRun, process: JobProcess): Qu
     return errors.join("\n");
   });
   return { tails, omissions };
+}
+
+/** Lines before binary data can be a part of it, such as a log in an archive. */
+function withEarlierErrors({ text, earlier, hadBinary }: Tail): string {
+  return hadBinary ? text : earlier.errors.map((error) => `…\n${error}\n`).join("") + text;
 }
 
 /** A word that is no program can be a secret, as in `-- $UNSET $TOKEN`, and yet names the job. */
@@ -84,8 +94,8 @@ function quotable(
 ): string[] {
   const mayPrintChecksum = job.reportsAlways && resultOf(job, run) === "succeeded";
   return withSecretsHidden(texts, process, job.command)
-    .map((text) => text.replace(AFTER_LOST_START, "…"))
-    .map((text) => (mayPrintChecksum ? text : withShortRandomWords(text)));
+    .map((text) => text.replace(AROUND_LOST_PART, "…"))
+    .map((text) => (mayPrintChecksum ? text : withShortRandomWords(text, process.cwd)));
 }
 
 /** Whether the job chose to fail, so that only its own output can say why. */

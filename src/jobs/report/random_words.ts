@@ -1,7 +1,9 @@
 /**
  * Shortens the long random-looking words in a job's output. Any of them may be a token that nothing
- * marks as one, and the start of a hash or an ID is enough to look it up.
+ * marks as one, and the start of a hash or an ID is enough to look it up. A file's name stays whole.
  */
+import { tryStats } from "../../platform/files.ts";
+
 const KEPT_LENGTH = 8;
 const SHORTEST_RANDOM = 20;
 
@@ -11,7 +13,27 @@ const BASE64 = /(?<![\w/.%+-])(?<!\w:(?=\d{1,5}\/))[a-z\d+][a-z\d+/]{39,}/gi;
 /** A URL escapes the `+` and the `/` of base64. */
 const WORD = /(?:[\w+-]|%2[BF]){20,}/g;
 
-export function withShortRandomWords(text: string): string {
+/** A URL, or the path of one where an HTTP client or a log prints it, is never a file's name. */
+const URL_OR_PATH = /((?:https?:|(?:url:|GET|POST|PUT) \/)\S*)|[\p{L}\w./+%-]+/gu;
+const EXTENSION = /\w\.(?:[a-z][a-z\d]{0,6}|[A-Z][A-Z\d]{1,3}|7z)(?:\.\d{1,3})?\.?$/;
+
+/** @param cwd the directory to which the job's paths are relative */
+export function withShortRandomWords(text: string, cwd: string): string {
+  return text.replace(URL_OR_PATH, (word, url?: string) => {
+    const short = word.length < SHORTEST_RANDOM ? word : withShortParts(word);
+    return short !== word && url === undefined && isFileName(word, cwd) ? word : short;
+  });
+}
+
+/** Without an extension, only a directory that exists tells a path from a token with slashes. */
+function isFileName(word: string, cwd: string): boolean {
+  const directory = /^\/?[^/]+\//.exec(word)?.[0];
+  if (EXTENSION.test(word)) return true;
+  if (directory === undefined) return false;
+  return tryStats(directory.startsWith("/") ? directory : `${cwd}/${directory}`) !== null;
+}
+
+function withShortParts(text: string): string {
   // The split puts each UUID and hash at an odd index, so a name such as `snapshot-…` stays.
   const parts = text.split(UUID_OR_HEX).map((part, at) => {
     if (at % 2 === 1) return shortened(part);

@@ -1,7 +1,7 @@
 /**
  * Recognizes secrets in output by the text before them: the scheme of a URL, the name of a header,
- * the name in an assignment, or the option of a client. Output is kept to show an error, so each
- * rule ends where its value ends, and leaves sentences such as `Unexpected token: }` alone.
+ * the name in an assignment or in YAML, or an option. Output is kept to show an error, so each rule
+ * ends where its value ends, and leaves sentences such as `Unexpected token: }` alone.
  */
 import { secretParameters } from "../../core/text.ts";
 import type { Span } from "./occurrences.ts";
@@ -17,10 +17,12 @@ export interface LabelledSecret extends Span {
 /** Stands for each character that an earlier rule has hidden. The text itself has no NUL. */
 const MASK = "\0";
 
+const RULES = [logins, curlPasswords, mysqlPasswords, flags, headers, assignments, yaml, parameters];
+
 export function labelledSecrets(text: string): LabelledSecret[] {
   const found: LabelledSecret[][] = [];
   let masked = text;
-  for (const rule of [logins, curlPasswords, mysqlPasswords, headers, assignments, parameters]) {
+  for (const rule of RULES) {
     const secrets = rule(masked);
     found.push(secrets);
     masked = withMasks(masked, secrets);
@@ -37,13 +39,14 @@ function withMasks(text: string, spans: readonly Span[]): string {
 }
 
 export function isSecretName(name: string): boolean {
-  const isDirectory = name === "PWD" || name === "OLDPWD";
+  const isHarmless = HARMLESS_NAME.test(name) || name === "PWD" || name === "OLDPWD";
   // A variable whose value is a word such as `password` has already hidden that word in a name.
   const hasLostItsEnd = name.endsWith(HIDDEN);
-  return hasLostItsEnd || (!isDirectory && SECRET_NAME.test(name));
+  return hasLostItsEnd || (!isHarmless && SECRET_NAME.test(name));
 }
 
 const SECRET_NAME = /secret|webhook|(?:key|token|pwd|pass(?:wd|word|phrase)?)$/i;
+const HARMLESS_NAME = /^-*key$|(?:error|status|host|port|name)$/i;
 
 function logins(text: string): LabelledSecret[] {
   const matches = [...text.matchAll(UP_TO_AT)].filter(([upToAt]) => isLogin(upToAt));
@@ -105,9 +108,9 @@ function labelledValues(
     const value = valueOf({ name, separator, before, after: text.slice(start) });
     if (value === "") continue;
 
-    // Source code passes on a variable with `password=password`, which is no value.
+    // Neither `password=password` in source code nor `--password PASSWORD` in a usage has a value.
     const readings = AUTHORIZATION.test(name) ? credentialsIn(value) : readingsOf(value);
-    const values = readings.filter((each) => each !== name);
+    const values = readings.filter((each) => each.toLowerCase() !== name.toLowerCase());
     secrets.push({ start, end: start + value.length, values });
   }
   return secrets;
@@ -201,7 +204,8 @@ const ASSIGNMENT = /(?<![\w.-])([\w.-]{1,200}(?:\[hidden\])?|\[hidden\])(=| {1,3
 
 function assignedValue({ name, before, after }: Label): string {
   const isAuthorization = AUTHORIZATION.test(name);
-  if (!isAuthorization && !isSecretName(name)) return "";
+  const isKeyOfUrl = name === "key" && /[?&]$/.test(before);
+  if (!isAuthorization && !isKeyOfUrl && !isSecretName(name)) return "";
 
   const enclosed = restOfQuote(before, after);
   if (enclosed !== null) return enclosed;
@@ -215,9 +219,48 @@ function assignedValue({ name, before, after }: Label): string {
   return valueAt(after, unquoted);
 }
 
+function yaml(text: string): LabelledSecret[] {
+  return labelledValues(text, YAML_KEY, yamlValue);
+}
+
+/** The marks of a diff or a line number can come first. A block's value is on the next line. */
+const YAML_KEY =
+  /(?<=^[-+<>|#:\d \t]{0,40})([a-z_[](?:[\w.[\]-]{0,100}))(: [|>]-?\n[-+ ]{1,40}|:[ \t]{1,30})/gim;
+const PASSWORD_NAME = /(?:pwd|pass(?:wd|word|phrase)?|\[hidden\])$/i;
+const GENERATED_WORD = /^(?=\S*\d)(?=\S*[a-z])\S{8,}$/i;
+
+function yamlValue({ name, before, after }: Label): string {
+  // Test runners print `PASS: name`.
+  if (!isSecretName(name) || name === "PASS") return "";
+
+  const value = quotedStart(after) || startOf(after, /^[^\n]*?(?= #|\n|$)/);
+  if (!PASSWORD_NAME.test(name)) return GENERATED_WORD.test(value) ? value : "";
+
+  // An error also follows a prompt, or the name of a program such as `sshpass`.
+  const isSetting = before !== "" || /^(?:\w+[_.])*pass(?:word|phrase)$/.test(name);
+  const isError = SENTENCE_START.test(value) && !isSetting;
+  return isError ? "" : value;
+}
+
 /** Finds them in a command line, or in a list of arguments as Python prints it. */
-export function clientPasswords(text: string): LabelledSecret[] {
-  return [...curlPasswords(text), ...mysqlPasswords(text)];
+export function optionPasswords(text: string): LabelledSecret[] {
+  return [curlPasswords, mysqlPasswords, flags].flatMap((rule) => rule(text));
+}
+
+function flags(text: string): LabelledSecret[] {
+  return labelledValues(text, FLAG, flagValue);
+}
+
+/** In a list, the separator includes the quote that opens the value. */
+const FLAG =
+  /(?<=(?<![\w-])--)(?!no-|ask-)([\w[\]-]{1,100})(\\?["'],?\s{0,30}\\?["']| {1,9}(?:\\\n\s{0,30})?)/g;
+/** What follows a flag that has no value, or that a sentence mentions. */
+const NO_VALUE =
+  /^(?:[-<|]|(?:and|argument|can|cannot|flag|for|if|instead|is|must|needs|not|on|option|or|required|requires|to|was|when|with)(?![^\s.,]))/;
+
+function flagValue({ name, separator, after }: Label): string {
+  if (!isSecretName(name) || NO_VALUE.test(after)) return "";
+  return restOfQuote(separator, after) ?? (quotedStart(after) || startOf(after, WORD));
 }
 
 function curlPasswords(text: string): LabelledSecret[] {
@@ -242,12 +285,15 @@ function mysqlPasswords(text: string): LabelledSecret[] {
 
 /** A client's options are on the rest of its line, which a backslash continues. */
 const CURL = /\bcurl(?=\\?[\s"'])(?:\\\n|[^\n])*/g;
-const MYSQL = /\b(?:mysql|mariadb)[\w-]{0,20}(?=\\?[\s"'])(?:\\\n|[^\n])*/g;
+/** A path that follows a command is a directory, unless it is in `bin` or names one of the tools. */
+const MYSQL =
+  /\b(?:mysql|mariadb)(?:-?(?:admin|backup|check|dump|import)|(?<!\w \S{0,200}(?<!bin|\.)\/\w+)[\w-]{0,20})(?=\\?[\s"'])(?:\\\n|[^\n])*/g;
 
 /** The separator includes the quote that opens the argument. */
 const CURL_USER =
   /(?<![\w-])(-[fgiksvGILNOS#]{0,9}[uU]|--(?:proxy-)?user(?![\w-]))((?:\\?["'], ?|[ =]{0,9})(?:\\?["'])?)/g;
-const MYSQL_PASSWORD = /(?<![\w-])(-p)()/g;
+/** `find` can search for a client's name. */
+const MYSQL_PASSWORD = /(?<![\w-])(-p)(?!(?:rint[0f]?|rune|ath|erm)(?![^\s"']))()/g;
 
 function inMatches(
   text: string,

@@ -6,13 +6,15 @@
  * 2. `labelled_secrets.ts` recognizes others by the text before them.
  * 3. Those are then hidden in the rest of all streams too, because a trace assigns a password on
  *    one line, and uses it on the next.
+ * 4. `shell_traces.ts` leaves only the first word of each command in a trace.
  */
 import { percentDecoded, quoted, withoutPasswords } from "../../core/text.ts";
 import { tryStats } from "../../platform/files.ts";
 import { redactor } from "../http/redact.ts";
 import { TOKEN_LENGTH } from "../http/secrets.ts";
-import { clientPasswords, HIDDEN, isSecretName, labelledSecrets } from "./labelled_secrets.ts";
+import { HIDDEN, isSecretName, labelledSecrets, optionPasswords } from "./labelled_secrets.ts";
 import { occurrenceFinder, type Span } from "./occurrences.ts";
+import { withoutTraceArguments } from "./shell_traces.ts";
 
 /** The process that wrote the output. */
 export interface Writer {
@@ -29,11 +31,13 @@ export function withSecretsHidden(
   // Known values go first, because another rule could hide only a part of one.
   const known = knownValues(env, command).flatMap((value) => partsOf(value, cwd));
   const withoutKnownValues = redactor(known);
-  const texts = streams.map((stream) => stream && withoutKnownValues(stream));
+  const wholeTexts = streams.map((stream) => stream && withoutKnownValues(stream));
+  const texts = wholeTexts.map(withoutTraceArguments);
 
   // This runs for every attempt that prints something, and most of its streams are empty.
   const labelled = texts.map((text) => (text === "" ? [] : labelledSecrets(text)));
-  const values = new Set(labelled.flat().flatMap((secret) => secret.values));
+  const traced = wholeTexts.filter((whole, at) => whole !== texts[at]).flatMap(labelledSecrets);
+  const values = new Set([...labelled.flat(), ...traced].flatMap((secret) => secret.values));
   const parts = [...values].flatMap((value) => partsOf(value, cwd));
   const findRepeats = occurrenceFinder(parts.flatMap(spellingsOf));
 
@@ -54,7 +58,7 @@ function knownValues(env: Writer["env"], command: readonly string[]): string[] {
   });
 
   // One word can be a command line of its own, as after `sh -c`.
-  const passwords = [command.map(quoted).join(" "), ...command].flatMap(clientPasswords);
+  const passwords = [command.map(quoted).join(" "), ...command].flatMap(optionPasswords);
   return [...assigned, ...passwords.flatMap((password) => password.values)];
 }
 

@@ -50,6 +50,11 @@ export function errorLines(output: string): ErrorLine[] {
   return lines;
 }
 
+/** Errors with the same ending repeat one reason, such as a refusal for each of many files. */
+export function endingOf({ text }: ErrorLine): string {
+  return text.slice(text.lastIndexOf(": ") + 1).replace(/\d+/g, "0");
+}
+
 /** What separates the fields of a row in CSV, JSON, a dump or a table. */
 const FIELD_SEPARATOR = /\t|[,;](?=\S)|, (?=["'])|\|/g;
 

@@ -1,0 +1,73 @@
+/**
+ * Removes the arguments from the lines that `set -x` prints. Any of them can be a password, and no
+ * list can know the flag that each program takes for one.
+ */
+
+const LINE = /[^\n]*/y;
+/** zsh puts the script and the line number before the command. */
+const TRACE_START = /^\++(?: |\S{1,200}:\d+> )(?=\S)/;
+/**
+ * A trace also continues output that did not end its line. There, only a flag or an assignment
+ * tells it from a sentence with a plus.
+ */
+const LATE_TRACE_START = /\+ (?=\w+=|[\w./-]+ (?:[^\s+]+ ){0,9}-)/;
+
+/** A word in quotes can span lines. dash prints no quotes, so one that is not closed is plain. */
+const COMMAND = /(?:(?<=[ =(])(?:'[^']*'|"[^"]*"|\\'){1,999}(?![^\s)])|[^\n][^\n'"]*)*/y;
+/** The commands of a pipeline write their traces at once, so one can begin within another. */
+const FURTHER_TRACE = /(?<=^|^(?:\+ ){1,9}|[^\s+])\+ /g;
+
+export function withoutTraceArguments(text: string): string {
+  if (!text.includes("+")) return text;
+
+  const lines: string[] = [];
+  let hasTrace = false;
+  let unfinishedTraces = 0;
+  let block = { end: 0, isDiff: false };
+  for (let start = 0; start <= text.length;) {
+    const line = matchAt(LINE, text, start);
+    if (start >= block.end) block = blockAt(text, start);
+
+    const isRestOfTrace: boolean = unfinishedTraces > 0 && !line.includes(": ");
+    const offset = commandOffset(line, hasTrace) ?? (isRestOfTrace ? 0 : null);
+    if (offset === null || block.isDiff) {
+      lines.push(line);
+      unfinishedTraces = 0;
+      start += line.length + 1;
+      continue;
+    }
+
+    const command = matchAt(COMMAND, text, start + offset);
+    lines.push(line.slice(0, offset) + firstWordOf(command));
+    hasTrace = true;
+    unfinishedTraces += (command.match(FURTHER_TRACE)?.length ?? 0) - (offset === 0 ? 1 : 0);
+    start += offset + command.length + 1;
+  }
+  return lines.join("\n");
+}
+
+/** Lines that begin as those of a diff do. */
+const BLOCK = /(?:[-+ ][^\n]*\n?)*/y;
+
+function blockAt(text: string, start: number): { end: number; isDiff: boolean } {
+  const block = matchAt(BLOCK, text, start);
+  // A script prints a list, or passes one on, with commands that no diff begins with.
+  const isScript = /^\++ (?:echo|printf|cat)\b|^\+\+ |^\+ .*[ =]'[^'\n]*$/m.test(block);
+  return { end: start + block.length, isDiff: /^- /m.test(block) && !isScript };
+}
+
+function commandOffset(line: string, hasTrace: boolean): number | null {
+  const start = TRACE_START.exec(line) ?? (hasTrace ? LATE_TRACE_START.exec(line) : null);
+  return start && start.index + start[0].length;
+}
+
+/** dash does not show where the value of an assignment ends, so no later word is safe. */
+function firstWordOf(command: string): string {
+  const word = matchAt(/[^\s=]*/y, command, 0);
+  return word === command ? word : `${word} …`;
+}
+
+function matchAt(sticky: RegExp, text: string, start: number): string {
+  sticky.lastIndex = start;
+  return sticky.exec(text)?.[0] ?? "";
+}

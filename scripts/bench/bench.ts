@@ -35,7 +35,8 @@
  *                                       5 commits beside a worker, against the last release
  *   npm run bench -- deliver            on PostgreSQL: the server CPU of deliver against a drain
  *   npm run bench -- agents             what watching agents adds to an idle run --once
- *   npm run bench -- exec               1 the time of exec beside an enqueue, 2 its memory
+ *   npm run bench -- exec               1 the time of exec beside an enqueue, 2 its memory,
+ *                                       3 relaying 1 GiB against the last release
  *   npm run bench -- turns              a job against the last release: 1 SQLite, 2 PostgreSQL
  *
  * Other options: --rounds N (30; 15 for postgres, 7 for web, 36 for tenants, 9 for broadcast,
@@ -57,7 +58,7 @@ import { commits } from "./commits.ts";
 import { countCosts } from "./count/counts.ts";
 import { crowd, longestWait, losses } from "./crowd.ts";
 import { drain } from "./drain.ts";
-import { execMemory, execTime } from "./exec.ts";
+import { execMemory, execRelay, execTime } from "./exec.ts";
 import { growth, growthLines, SIZES } from "./growth.ts";
 import { endlessResponses, httpMemory, httpRates } from "./http.ts";
 import { besideOverdue } from "./overdue.ts";
@@ -208,6 +209,7 @@ const AGENTS: readonly Measurement[] = [
 const EXEC: readonly Measurement[] = [
   { goals: [1], measure: (place) => execTime(place, ROUNDS) },
   { goals: [2], measure: execMemory },
+  { goals: [3], measure: (place) => execRelay(place, Math.ceil(ROUNDS / 40)) },
 ];
 
 const TURNS = ENGINES.flatMap((engine, at): Measurement[] => [

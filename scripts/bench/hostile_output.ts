@@ -13,10 +13,10 @@ const HIGHEST_GROWTH = 3;
 
 /** Each function returns the piece of its output with the given number. */
 const OUTPUTS: Readonly<Record<string, (at: number) => string>> = {
-  "distinct secrets": (at) => `KEY=${at}-secret\n`,
-  "secrets with one start": (at) => `KEY=sk_live_${at}\n`,
-  "secrets within secrets": (at) => `KEY=${"a".repeat(8 + at)}\n`,
-  "secrets with escapes": (at) => `KEY="é/${at}\\"%41'secret"\n`,
+  "distinct secrets": (at) => `A_KEY=${at}-secret\n`,
+  "secrets with one start": (at) => `A_KEY=sk_live_${at}\n`,
+  "secrets within secrets": (at) => `A_KEY=${"a".repeat(8 + at)}\n`,
+  "secrets with escapes": (at) => `A_KEY="é/${at}\\"%41'secret"\n`,
   "one long secret": () => "password=%2F",
   "labels on one line": () => "a=b c: ",
   "quotes that never end": () => '\\"key=a ',
@@ -24,6 +24,15 @@ const OUTPUTS: Readonly<Record<string, (at: number) => string>> = {
   "URLs without a login": () => "ftp://me:",
   "options of curl": (at) => `curl -u me:password${at} `,
   "options of mysql": (at) => `mysql '-ppassword${at} `,
+  "paths of mysql": () => "a /mysql/mysql ",
+  "flags with secrets": (at) => `--password secret${at} '--token', '`,
+  "keys of YAML": (at) => `  - password: secret${at}\n`,
+  "marks of a diff": () => "+ - ",
+  "lines of a trace": (at) => `+ zip -P '${at}\n`,
+  "quotes in a trace": (at) => (at === 0 ? "+ a" : ` '"'`),
+  "traces within a line": (at) => (at === 0 ? "+ a\n" : "x+ a b "),
+  "indented traces": (at) => (at === 0 ? "+ a\n" : " a: b+ c=d\n"),
+  "one path": () => "aB3dE5gH7/a.",
   "one word": () => "aB3",
   "random words": (at) => `aB3dE5gH7jK9mN1pQ${at}xYz `,
   "distinct errors": (at) => `error: ${at.toString(36)}\n`,
@@ -39,7 +48,10 @@ function outputOf(piece: (at: number) => string, length: number): string {
 function cpuMs(output: string): number {
   const before = process.cpuUsage();
   const hidden = withSecretsHidden([output], { env: { A_TOKEN: "known value" }, cwd: "/" }, []);
-  excerptOfBoth(hidden.map((text) => withShortRandomWords(text, "/")), 900);
+  excerptOfBoth(
+    hidden.map((text) => withShortRandomWords(text, "/")),
+    900,
+  );
   const { user, system } = process.cpuUsage(before);
   return (user + system) / 1_000;
 }

@@ -22,7 +22,19 @@ export interface EarlierLines {
 /** Every error has a space. A word lacks its first letter if that can have either case. */
 const MARKS = [" ", "=", ": ", "rror", "ERR", "FA"];
 /** Each search takes time, so these serve only the start. A quote can end a trace of many lines. */
-const EARLY_MARKS = ["ail", "atal", "xception", "not ", "nable", "enied", "efused", "+ ", "'", "@"];
+const EARLY_MARKS = [
+  "ail",
+  "atal",
+  "xception",
+  "not ",
+  "nable",
+  "enied",
+  "efused",
+  "No ",
+  "+ ",
+  "'",
+  "@",
+];
 const EARLY_BYTES = 64 * 2 ** 20;
 
 const FIRST_ALLOWANCE = 512 * 1_024;

@@ -17,7 +17,16 @@ export interface LabelledSecret extends Span {
 /** Stands for each character that an earlier rule has hidden. The text itself has no NUL. */
 const MASK = "\0";
 
-const RULES = [logins, curlPasswords, mysqlPasswords, flags, headers, assignments, yaml, parameters];
+const RULES = [
+  logins,
+  curlPasswords,
+  mysqlPasswords,
+  flags,
+  headers,
+  assignments,
+  yaml,
+  parameters,
+];
 
 export function labelledSecrets(text: string): LabelledSecret[] {
   const found: LabelledSecret[][] = [];
@@ -259,8 +268,8 @@ const NO_VALUE =
   /^(?:[-<|]|(?:and|argument|can|cannot|flag|for|if|instead|is|must|needs|not|on|option|or|required|requires|to|was|when|with)(?![^\s.,]))/;
 
 function flagValue({ name, separator, after }: Label): string {
-  if (!isSecretName(name) || NO_VALUE.test(after)) return "";
-  return restOfQuote(separator, after) ?? (quotedStart(after) || startOf(after, WORD));
+  if (!isSecretName(name)) return "";
+  return restOfQuote(separator, after) ?? (NO_VALUE.test(after) ? "" : valueAt(after, WORD));
 }
 
 function curlPasswords(text: string): LabelledSecret[] {

@@ -10,7 +10,7 @@ const TRACE_START = /^\++(?: |\S{1,200}:\d+> )(?=\S)/;
  * A trace also continues output that did not end its line. There, only a flag or an assignment
  * tells it from a sentence with a plus.
  */
-const LATE_TRACE_START = /\+ (?=\w+=|[\w./-]+ (?:[^\s+]+ ){0,9}-)/;
+const LATE_TRACE_START = /\+(?: |[^\s+]{1,200}:\d+> )(?=\w+=|[\w./-]+ (?:[^\s+]+ ){0,9}-)/;
 
 /** A word in quotes can span lines. dash prints no quotes, so one that is not closed is plain. */
 const COMMAND = /(?:(?<=[ =(])(?:'[^']*'|"[^"]*"|\\'){1,999}(?![^\s)])|[^\n][^\n'"]*)*/y;
@@ -37,7 +37,7 @@ export function withoutTraceArguments(text: string): string {
       continue;
     }
 
-    const command = matchAt(COMMAND, text, start + offset);
+    const command = commandAt(text, start + offset);
     lines.push(line.slice(0, offset) + firstWordOf(command));
     hasTrace = true;
     unfinishedTraces += (command.match(FURTHER_TRACE)?.length ?? 0) - (offset === 0 ? 1 : 0);
@@ -48,17 +48,29 @@ export function withoutTraceArguments(text: string): string {
 
 /** Lines that begin as those of a diff do. */
 const BLOCK = /(?:[-+ ][^\n]*\n?)*/y;
+/** A script can print a list with dashes. It shows by an `echo`, a flag or an unfinished quote. */
+const PLAIN_COMMAND = /^\++ (?:echo |printf |.* --?[a-z]|.*[ =]'(?:[^'\n]|'\\'')*$)/im;
 
 function blockAt(text: string, start: number): { end: number; isDiff: boolean } {
   const block = matchAt(BLOCK, text, start);
-  // A script prints a list, or passes one on, with commands that no diff begins with.
-  const isScript = /^\++ (?:echo|printf|cat)\b|^\+\+ |^\+ .*[ =]'[^'\n]*$/m.test(block);
-  return { end: start + block.length, isDiff: /^- /m.test(block) && !isScript };
+  return { end: start + block.length, isDiff: /^- /m.test(block) && !PLAIN_COMMAND.test(block) };
 }
 
 function commandOffset(line: string, hasTrace: boolean): number | null {
   const start = TRACE_START.exec(line) ?? (hasTrace ? LATE_TRACE_START.exec(line) : null);
   return start && start.index + start[0].length;
+}
+
+const INDENTED_LINES = /(?:\n[ \t})\]][^\n]*){0,200}/y;
+
+/** Without quotes, an argument of several lines shows only by a closing bracket or a later flag. */
+function commandAt(text: string, start: number): string {
+  const command = matchAt(COMMAND, text, start);
+  const next = matchAt(INDENTED_LINES, text, start + command.length).split("\n");
+  const last = next.findLastIndex(
+    (line) => /^[})\]]/.test(line) || (/ --?[a-z]/i.test(line) && !line.includes(": ")),
+  );
+  return command + next.slice(0, last + 1).join("\n");
 }
 
 /** dash does not show where the value of an assignment ends, so no later word is safe. */

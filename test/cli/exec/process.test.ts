@@ -313,7 +313,7 @@ rareTest.each(["sh", "bash"])("the trace of %s -x is reported without passwords"
   const job = `export RESTIC_PASSWORD="a SECRET"; BORG_PASSPHRASE=SECRET; false`;
   expect((await home.sh(`outbox exec -- ${shell} -xc '${job}'`)).stderr).toContain("SECRET");
   expect(home.row(1).payload).not.toContain("SECRET");
-  expect(bodies(home)[0].output).toEndWith("+ BORG_PASSPHRASE=[hidden]\n+ false");
+  expect(bodies(home)[0].output).toEndWith("+ BORG_PASSPHRASE …\n+ false");
 });
 
 rareTest.each(["1KiB", "4KiB"])(

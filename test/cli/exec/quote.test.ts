@@ -208,6 +208,34 @@ rareTest("a secret whose label is older than the kept output is not quoted", asy
   expect(text).not.toContain("ter22");
 });
 
+const FILES = "photos/holiday_picture.jpg\n".repeat(3_000);
+
+test("a report keeps an error before 64 KiB of files, without a secret labelled earlier", async () => {
+  const error = "login with hunter22 failed: Permission denied";
+  const { output } = await reportOf("", `+ A_PASS=hunter22\n${FILES}${error}\n${FILES}`);
+  expect(output).toStartWith("…\nlogin with [hidden] failed: Permission denied\n…");
+});
+
+rareTest.each([
+  ["", ""],
+  ["--quote all", expect.stringMatching(/^…\nERROR: early\n…/)],
+])("an early error in a stdout that may be data, with the flags %j", async (flags, output) => {
+  expect((await reportOf(`ERROR: early\n${FILES}`, "", flags)).output).toEqual(output);
+});
+
+rareTest("a long early error keeps its ends, without a secret that its cut divides", async () => {
+  const start = "fatal: the dump ".padEnd(4_085, ".");
+  const end = "ter22 and so on ".padEnd(4_086, ".");
+  const line = `${start} hunter22${".".repeat(9_000)} A_PASS=hun${end} disk full`;
+  const { output } = await reportOf("", `${line}\n${FILES}`);
+  expect(output).toMatch(/^…\nfatal: the dump \.+…\.+ disk full\n/);
+});
+
+rareTest("a trace that has lost its beginning is quoted without arguments", async () => {
+  const { output } = await reportOf("", `+ zip ${"file ".repeat(9_000)}-P hunter22\nrefused`);
+  expect(output).toBe("+ … …\nrefused");
+});
+
 rareTest("the reason after a word that has lost its beginning stays", async () => {
   const { output } = await reportOf("", `cannot decode ${"aB3xK9".repeat(5_000)}: it is truncated`);
   expect(output).toEndWith("…: it is truncated");

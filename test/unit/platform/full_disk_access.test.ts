@@ -45,7 +45,9 @@ function textAfter(output: string, quote = "auto"): string {
     writeError: null,
     durationS: 1,
     endedAt: 0,
-    tails: () => [{ text: output, earlier: { errors: [], labels: [] }, hadBinary: false, isLog: true }],
+    tails: () => [
+      { text: output, earlier: { errors: [], labels: [] }, hadBinary: false, isLog: true },
+    ],
   };
   const report = { event: "failed", at: 0, down_since: 0 };
   const options = { isReminder: false, kind: "note", payloadBytes: 65_536, process };

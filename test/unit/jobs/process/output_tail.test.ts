@@ -1,14 +1,17 @@
 /** The end of a job's output, as a report quotes it. */
 import { expect, test } from "bun:test";
-import { LOST_START, OutputTail } from "../../../../src/jobs/process/output_tail.ts";
+import { OutputTail } from "../../../../src/jobs/process/output_tail.ts";
+import { LOST_PART } from "../../../../src/jobs/process/readable.ts";
 
-function tailOf(output: string, chunkBytes: number): string {
+function filled(output: string, chunkBytes = 65_536): OutputTail {
   const tail = new OutputTail();
   const bytes = Buffer.from(output);
   for (let at = 0; at < bytes.length; at += chunkBytes)
     tail.add(bytes.subarray(at, at + chunkBytes));
-  return tail.text();
+  return tail;
 }
+
+const tailOf = (output: string, chunkBytes: number) => filled(output, chunkBytes).text();
 
 test.each([
   ["colours", "\u001b[1;31mbäd\u001b[0m\n", "bäd"],
@@ -33,7 +36,7 @@ test.each([4_096, 3_000_000])(
 
 test("a long output keeps an unbroken end", () => {
   const output = Array.from({ length: 400_000 }, (_, at) => at).join("\n");
-  expect(tailOf(output, 65_000)).toBe(LOST_START + output.slice(-65_535));
+  expect(tailOf(output, 65_000)).toBe(LOST_PART + output.slice(-65_535));
 });
 
 test("only a line that has lost its beginning is marked", () => {
@@ -56,4 +59,53 @@ test.each([
   const tail = new OutputTail();
   tail.add(bytes);
   expect(tail.isBinary()).toBe(isBinary);
+});
+
+const linesOf = (count: number, lineAt: (at: number) => string) =>
+  Array.from({ length: count }, (_, at) => `${lineAt(at)}\n`).join("");
+const FILES = linesOf(4_000, (at) => `errors/failed_error_page_${at}.html`);
+
+test.each([
+  ["file names", (at: number) => `errors/error_${at}.jpg`, "cannot read letters"],
+  ["names with spaces", (at: number) => `my error-page ${at}.jpg`, "tar: a: Fehler beim Lesen"],
+  ["checksums", (at: number) => `picture_${at}.jpg: OK`, "picture.jpg: FAILED"],
+  ["a log", (at: number) => `INFO worker: item=${at} errors=0`, "Connection refused"],
+])("an error in the middle of megabytes of %s is kept", (_, lineAt, error) => {
+  const lines = linesOf(60_000, lineAt);
+  expect(filled(`${lines}${error}\n${lines}`).earlierLines().errors).toEqual([error]);
+});
+
+test("an error is kept wherever the cut or a full buffer meets it", () => {
+  const error = "tar: letters: Cannot stat";
+  for (let shift = -2; shift < error.length + 2; shift += 1)
+    for (const [before, after] of [
+      [10, 65_536 - shift],
+      [393_216 - shift, 70_000],
+    ] as const) {
+      const tail = filled(`${"\n".padStart(before, "a\n")}${error}${"\na".repeat(after / 2)}`);
+      expect([...tail.earlierLines().errors, ...tail.text().split("\n")]).toContain(error);
+    }
+});
+
+test("a flood of errors leaves its first, its last and a different one", () => {
+  const flood = (name: string) => linesOf(15_000, (at) => `cp: ${name}${at}: Permission denied`);
+  const { errors } = filled(`${flood("a")}No space left\n${flood("b")}${FILES}`).earlierLines();
+  expect(errors[0]).toBe("cp: a0: Permission denied");
+  expect(errors).toContain("No space left");
+  expect(errors.at(-1)).toBe("cp: b14999: Permission denied");
+  expect(errors.length).toBeLessThan(20);
+});
+
+test("a label is kept among thousands of others", () => {
+  const others = (name: string) => linesOf(2_000, (at) => `cache_key=${name}${at}`);
+  const { labels } = filled(`${others("a")}A_PASS=hunter22\n${others("b")}${FILES}`).earlierLines();
+  expect(labels).toContain("A_PASS=hunter22");
+  expect(labels.length).toBeLessThan(100);
+});
+
+test.each([
+  ["an argument in a trace", "+ mail 'Hello\nError: hunter22\n'\n"],
+  ["a file in an archive", `name${"\0".repeat(400)}\nError: a row\n`],
+])("%s is no earlier error", (_, start) => {
+  expect(filled(start + FILES).earlierLines().errors).toEqual([]);
 });

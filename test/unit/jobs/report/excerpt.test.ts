@@ -1,6 +1,6 @@
 /** Which lines of a long output stay in a job's report. */
 import { expect, test } from "bun:test";
-import { errorLines } from "../../../../src/jobs/report/error_lines.ts";
+import { errorLines } from "../../../../src/jobs/process/error_lines.ts";
 import { excerptOfBoth } from "../../../../src/jobs/report/excerpt.ts";
 
 const ROOM = 900;

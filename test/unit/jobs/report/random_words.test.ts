@@ -4,7 +4,9 @@ import { withShortRandomWords } from "../../../../src/jobs/report/random_words.t
 
 test.each([
   ["/ping/3f2b8c1e-37f6-46f0-9b23-c6f5da2cec25/2", "/ping/3f2b8c1e…/2"],
-  ["snapshot-4bba301e9c7d52f8a6e3b0c1d94f7e28.tar", "snapshot-4bba301e….tar"],
+  ["snapshot-4bba301e9c7d52f8a6e3b0c1d94f7e28", "snapshot-4bba301e…"],
+  ["https://host/4bba301e9c7d52f8a6e3b0c1d94f7e28.ics", "https://host/4bba301e….ics"],
+  ["url: /dev/q7Zk2LmP9xWv4RtY8uBn/a.json", "url: /dev/q7Zk2LmP…/a.json"],
   ["sha256:4BBA301E9C7D52F8A6E3B0C1D94F7E285A6C3B1F", "sha256:4BBA301E…"],
   ["url: /services/T01/B02/q7Zk2LmP9xWv4RtY8uBnKdWs (", "url: /services/T01/B02/q7Zk2LmP… ("],
   [
@@ -19,12 +21,17 @@ test.each([
   ["?sig=Zm9vQmFy%2Fq7Zk2LmP9%2BxWv4RtY8u&a=1", "?sig=Zm9vQmFy…&a=1"],
   ["eyJhbGciOiJIUzI1NiIsInR5cCI6IkpXVCJ9.q7Zk2LmP9xWv4RtY8uBn", "eyJhbGci….q7Zk2LmP…"],
 ])("%s is shortened", (output, shown) => {
-  expect(withShortRandomWords(output)).toBe(shown);
+  expect(withShortRandomWords(output, "/")).toBe(shown);
 });
 
 test.each([
   "q7Zk2LmP9xWv4RtY8uB",
   "commit 4bba301e9c7d",
+  "tar: 3f2b8c1e-37f6-46f0-9b23-c6f5da2cec25.jpg: Cannot open",
+  "'photos/3f2b8c1e-37f6-46f0-9b23-c6f5da2cec25/März.HEIC'",
+  "s3://bucket/snapshot-4bba301e9c7d52f8a6e3b0c1d94f7e28.tar.gz",
+  "/var/uploads/3f2b8c1e-37f6-46f0-9b23-c6f5da2cec25",
+  "usr/q7Zk2LmP9xWv4RtY8uBn",
   "DSC01234_20260314T031502Z.jpg",
   "db_2026-03-14T12h30m05s_full.sql.gz",
   "Lecture_S01E02_1080p_x264_AAC.mkv",
@@ -38,5 +45,5 @@ test.each([
   "billing-worker-7d9f8b6c5d-x2k9p",
   "ERR_SSL_TLSV1_ALERT_UNKNOWN_CA",
 ])("%s stays whole", (name) => {
-  expect(withShortRandomWords(name)).toBe(name);
+  expect(withShortRandomWords(name, "/")).toBe(name);
 });

@@ -25,9 +25,9 @@ test.each([
   ["> Authorization: Bearer s3cr3t\n> Accept: */*", "> Authorization: [hidden]\n> Accept: */*"],
   ["< set-cookie: id=s3cr3t; Path=/", "< set-cookie: [hidden]"],
   ["* h2h3 [authorization: Basic s3cr3t]", "* h2h3 [authorization: [hidden]"],
-  ["+ curl -H 'X-Api-Key: s3cr3t' https://host", "+ curl -H 'X-Api-Key: [hidden]' https://host"],
-  ["+ curl -H PRIVATE-TOKEN:s3cr3t https://host", "+ curl -H PRIVATE-TOKEN:[hidden]"],
-  ["+ curl -H token: secret words", "+ curl -H token: [hidden]"],
+  ["curl -H 'X-Api-Key: s3cr3t' https://host", "curl -H 'X-Api-Key: [hidden]' https://host"],
+  ["curl -H PRIVATE-TOKEN:s3cr3t https://host", "curl -H PRIVATE-TOKEN:[hidden]"],
+  ["curl -H token: secret words", "curl -H token: [hidden]"],
   ["{'Authorization': 'token s3cr3t', 'a': 1}", "{'Authorization': [hidden], 'a': 1}"],
   ["sent authorization: bearer secret now", "sent authorization: [hidden]"],
   ["Authorization: Splunk s3cr3t", "Authorization: [hidden]"],
@@ -42,12 +42,9 @@ test.each([
   ["api-key: secret", "api-key: [hidden]"],
   ["Cookie: id=secret; a=b", "Cookie: [hidden]"],
 
-  [
-    "+ export AWS_SECRET_ACCESS_KEY=two words\n+ ls",
-    "+ export AWS_SECRET_ACCESS_KEY=[hidden]\n+ ls",
-  ],
-  ["+ SSH_KEY='BEGIN\ns3cr3t\nEND'\n+ ls", "+ SSH_KEY=[hidden]\n+ ls"],
-  [String.raw`+ db_pass='it'\''s mine'`, "+ db_pass=[hidden]"],
+  ["export AWS_SECRET_ACCESS_KEY=two words\nls", "export AWS_SECRET_ACCESS_KEY=[hidden]\nls"],
+  ["SSH_KEY='BEGIN\ns3cr3t\nEND'\nls", "SSH_KEY=[hidden]\nls"],
+  [String.raw`db_pass='it'\''s mine'`, "db_pass=[hidden]"],
   ['declare -x GH_TOKEN="s3cr3t"', "declare -x GH_TOKEN=[hidden]"],
   ["MYSQL_PWD=s3cr3t", "MYSQL_PWD=[hidden]"],
   ["aws_secret_access_key = s3cr3t", "aws_secret_access_key = [hidden]"],
@@ -64,17 +61,18 @@ test.each([
   ["sent Ocp-Apim-Subscription-Key: s3cr3t", "sent Ocp-Apim-Subscription-Key: [hidden]"],
   ['cut at token="s3cr3t', "cut at token=[hidden]"],
   ['A_PASSWORD="s3cr3t\nno matching `"\'', "A_PASSWORD=[hidden]\nno matching `\"'"],
-  ["key=a.csv failed: AccessDenied", "key=[hidden] failed: AccessDenied"],
+  ["s3_key=a.csv failed: AccessDenied", "s3_key=[hidden] failed: AccessDenied"],
+  ["GET /maps?key=s3cr3t failed", "GET /maps?key=[hidden] failed"],
   ["db.password=two words", "db.password=…"],
   ["PASS=12 FAIL=3", "PASS=[hidden] FAIL=3"],
-  ["+ SECRET_KEY_BASE=s3cr3t", "+ SECRET_KEY_BASE=[hidden]"],
+  ["SECRET_KEY_BASE=s3cr3t", "SECRET_KEY_BASE=[hidden]"],
   ['{"webhook_url":"https://host/a"}', '{"webhook_url":[hidden]}'],
   [
     String.raw`"curl -H \"X-Api-Key: a b\" host"`,
     String.raw`"curl -H \"X-Api-Key: [hidden]\" host"`,
   ],
 
-  ["+ curl -u me:pw host", "+ curl -u me:[hidden] host"],
+  ["curl -u me:pw host", "curl -u me:[hidden] host"],
   ["/usr/bin/curl -fsSume:p:w host", "/usr/bin/curl -fsSume:[hidden] host"],
   ["curl --user 'me:two words' host", "curl --user 'me:[hidden]' host"],
   ["curl --proxy-user me:'two words' host", "curl --proxy-user me:[hidden] host"],
@@ -83,9 +81,52 @@ test.each([
   ["['curl', '-u', 'me:two words', 'host']", "['curl', '-u', 'me:[hidden]', 'host']"],
   ['["curl","--user","me:pw"]', '["curl","--user","me:[hidden]"]'],
   [String.raw`"curl -u \"me:a b\" host"`, String.raw`"curl -u \"me:[hidden]\" host"`],
-  ["+ mysqldump -P3306 -uapp -ppw shop", "+ mysqldump -P3306 -uapp -p[hidden] shop"],
+  ["mysqldump -P3306 -uapp -ppw shop", "mysqldump -P3306 -uapp -p[hidden] shop"],
   ["mariadb -e 'a; b' -p'two words' shop", "mariadb -e 'a; b' -p[hidden] shop"],
   ["['mariadb-dump', '-ptwo words', 'shop']", "['mariadb-dump', '-p[hidden]', 'shop']"],
+  ["sudo /usr/local/mysql/bin/mysql -ppw", "sudo /usr/local/mysql/bin/mysql -p[hidden]"],
+  ["sudo /opt/tools/mysqldump -ppw", "sudo /opt/tools/mysqldump -p[hidden]"],
+  ["failed: /opt/tools/mysql -pprinter", "failed: /opt/tools/mysql -p[hidden]"],
+
+  ["fetch --password pw host: refused", "fetch --password [hidden] host: refused"],
+  ["rclone --webdav-pass 'two words' ls", "rclone --webdav-pass [hidden] ls"],
+  ["tool --api-key \\\n  s3cr3t --all", "tool --api-key \\\n  [hidden] --all"],
+  ["['wget', '--password', 'a b', 'host']", "['wget', '--password', '[hidden]', 'host']"],
+  [`['wget', '--password', "it's"]`, `['wget', '--password', "[hidden]"]`],
+  ["['wget', '--password', '-or this']", "['wget', '--password', '[hidden]']"],
+  ["[\n  '--token',\n  's3cr3t'\n]", "[\n  '--token',\n  '[hidden]'\n]"],
+  [String.raw`"[\"--token\",\"s3cr3t\"]"`, String.raw`"[\"--token\",\"[hidden]\"]"`],
+
+  ["password: two words\nport: 1", "password: [hidden]\nport: 1"],
+  ["DB_PASSWORD: s3cr3t", "DB_PASSWORD: [hidden]"],
+  ["    pass: two words # mine", "    pass: [hidden] # mine"],
+  ["  - password: 'a # b'", "  - password: [hidden]"],
+  ["-password: old\n+password: new", "-password: [hidden]\n+password: [hidden]"],
+  ["- password: old\n+ password: new", "- password: [hidden]\n+ password: [hidden]"],
+  ["< db.passwd: old\n>   db.passwd: new", "< db.passwd: [hidden]\n>   db.passwd: [hidden]"],
+  [" 3 |   passphrase: a: b", " 3 |   passphrase: [hidden]"],
+  ["password: >-\n  s3cr3t\nport: 1", "password: >-\n  [hidden]\nport: 1"],
+  ["  client_secret: hunter22", "  client_secret: [hidden]"],
+
+  ["+ zip -P s3cr3t a.zip a\nzip error: 12", "+ zip …\nzip error: 12"],
+  ["++ echo s3cr3t\n+ gzip\n+ P=s3cr3t", "++ echo …\n+ gzip\n+ P …"],
+  ["+ P=two s3cr3t words psql", "+ P …"],
+  ["+job.zsh:3> zip -P s3cr3t", "+job.zsh:3> zip …"],
+  ["+ psql -c 'it'\\''s\n- s3cr3t\n' -v s3cr3t\nrefused", "+ psql …\nrefused"],
+  [`+ A='it'"'"'s\ns3cr3t' job\nrefused`, "+ A …\nrefused"],
+  ['+ list=("a\ns3cr3t" c)\nrefused', "+ list …\nrefused"],
+  ['+ curl -d {\n  "a": 1\n} s3cr3t\n  0 0curl: (7)', "+ curl …\n  0 0curl: (7)"],
+  ["+ tool -c select\n  from a -P s3cr3t\n error: bad -c", "+ tool …\n error: bad -c"],
+  ["+job:1> curl host\nOK+job:2> zip -P s3cr3t", "+job:1> curl …\nOK+job:2> zip …"],
+  ["+ echo 'tis\nls: cannot open 'a'", "+ echo …\nls: cannot open 'a'"],
+  ["+ printf 'Wait '\nWait + zip -P s3cr3t", "+ printf …\nWait + zip …"],
+  ["+ curl host\nOK+ P=s3cr3t\nNode 18+ is needed", "+ curl …\nOK+ P …\nNode 18+ is needed"],
+  ["+ + gzip -9\nzip -P s3cr3t\nno space", "+ + …\nzip …\nno space"],
+  ["+ zip -P+  s3cr3t\nzip -P s3cr3t\nno space", "+ zip …\nzip …\nno space"],
+  ["+ grep a+ b\ngrep: b: missing", "+ grep …\ngrep: b: missing"],
+  ["+ echo '- step'\n- step\n+ zip -P s3cr3t", "+ echo …\n- step\n+ zip …"],
+  ["+ tool -P s3cr3t\n- an item", "+ tool …\n- an item"],
+  ["- a b\n+ a c\ndiffers\n+ zip -P s3cr3t", "- a b\n+ a c\ndiffers\n+ zip …"],
 ])("%s", (output, shown) => {
   expect(hidden(output)).toBe(shown);
 });
@@ -118,7 +159,7 @@ test.each([
   "gpg: deploy-key: encryption failed: No name",
   '{"url":"https://api.example","error":"timeout","to":"me@mail.example"}',
   "PWD=/srv/app\nOLDPWD=/srv",
-  "+ API_KEY=",
+  "API_KEY=",
   "assert key == 3",
   "docker run -u 1000:1000 -p8080:80 app",
   "curl -u me --user-agent a:b https://host",
@@ -129,6 +170,30 @@ test.each([
   "404 http://host:4873/@scope/name",
   "https://host?mail=me@mail.example",
   '{"url":"http://host:80","mail":"me@mail.example"}',
+  '{"webhook_error":"connect ECONNREFUSED"}',
+  "WEBHOOK_STATUS=500 WEBHOOK_PORT=8443",
+  "key = customer_id\nno column customer_id",
+  '{"key":"customer_id"}',
+  "tool --key customer_id",
+  "find /var/backups/mysql -print",
+  "find . -name mysql -prune",
+  "tar -C /var/lib/mysql -pxf a.tar",
+  "option --password requires an argument",
+  "option '--password' takes a value",
+  "mysql --password --host db",
+  "psql --no-password shop",
+  "docker login --password-stdin registry.example",
+  "wrong password for user me",
+  "denied (using password: YES)",
+  "passwd: Authentication token manipulation error",
+  "sshpass: Failed to run command: No such file or directory",
+  "Password: su: Authentication failure",
+  "reset-password: line 2: jqx: command not found",
+  "PASS: test_backup",
+  "  token: expired",
+  "+ total is 118\n- total is 119",
+  "- total is 119\n  unchanged\n+ total is 118",
+  "1 + len -1",
 ])("%s stays readable", (error) => {
   expect(hidden(error)).toBe(error);
 });
@@ -149,7 +214,11 @@ test.each([
   ["DB_PASS", "no/such9directory", true],
   ["TLS_KEY", "certs/server.key", false],
   ["SECRETS_FILE", "secrets.yaml", false],
-  ["KEY", "backup-2027-01-04.tar.gz", false],
+  ["S3_KEY", "backup-2027-01-04.tar.gz", false],
+  ["KEY", "customer_id", false],
+  ["WEBHOOK_HOST", "localhost", false],
+  ["SECRET_NAME", "production", false],
+  ["WEBHOOK_URL", "long enough", true],
   ["DB_PASS", "blue.fish", true],
 ])("whether the value of %s=%s is hidden", (name, value, isHidden) => {
   const shown = `bad (${isHidden ? "[hidden]" : value})`;
@@ -159,9 +228,7 @@ test.each([
 
 test("a value is hidden if it is escaped, or if only one of its lines is printed", () => {
   const env = { A_TOKEN: "s3/cr3t+x", A_KEY: "first line\nsecond line\n" };
-  expect(hidden(String.raw`+ test 'it'\''s mine'`, { A_PASS: "it's mine" })).toBe(
-    "+ test '[hidden]'",
-  );
+  expect(hidden(String.raw`test 'it'\''s mine'`, { A_PASS: "it's mine" })).toBe("test '[hidden]'");
   expect(hidden("/s3%2Fcr3t%2Bx: second line", env)).toBe("/[hidden]: [hidden]");
 });
 
@@ -195,6 +262,9 @@ test.each([
   ["https://hunter22@host", "hunter22"],
   ["curl -u me:hunter22 host", "hunter22"],
   ["mysql -phunter22", "hunter22"],
+  ["+ fetch --password hunter22 host", "hunter22"],
+  ["+ A_KEY=hunter 22", "hunter 22"],
+  ["  password: hunter22", "hunter22"],
   ["+ WEBHOOK=https://host/hooks/plain", "/hooks/plain"],
 ])("after %j, %j is hidden in both streams", (label, repeat) => {
   const streams = [`(${repeat})`, `(${repeat})\n${label}\n(${repeat})`];
@@ -209,6 +279,7 @@ test.each([
   ["https://operator:pw@host", "operator"],
   ["curl -u operator:pw host", "operator"],
   ["> Authorization: Negotiate hunter22", "Negotiate"],
+  ["usage: tool --password PASSWORD", "PGPASSWORD is not set"],
   ["connect(password=password)", "password authentication failed"],
 ])("after %j, %j stays readable", (label, other) => {
   expect(hidden(`${label}\n${other}`)).toEndWith(`\n${other}`);
@@ -217,13 +288,16 @@ test.each([
 test.each([
   [["mysqldump", "-pit's mine"]],
   [["curl", "-u", "me:it's mine"]],
+  [["wget", "--password", "it's mine"]],
   [["sh", "-c", `mysql -p"it's mine"`]],
 ])("the password in the job's own arguments %j is known", (command) => {
   expect(hidden("bad (it's mine)", {}, command)).toBe("bad ([hidden])");
 });
 
 test("secrets that overlap or contain each other leave no part", () => {
-  const labels = ["abcdefgh", "efghijkl", "xxabcdefghyy"].map((value) => `KEY=${value}\n`).join("");
+  const labels = ["abcdefgh", "efghijkl", "xxabcdefghyy"]
+    .map((value) => `A_KEY=${value}\n`)
+    .join("");
   expect(hidden(`${labels}abcdefghijkl xxabcdefghy xxabcdefghyy`)).toEndWith(
     "\n[hidden] xx[hidden]y [hidden]",
   );
@@ -231,6 +305,6 @@ test("secrets that overlap or contain each other leave no part", () => {
 
 test("each of thousands of secrets is hidden everywhere", () => {
   const values = Array.from({ length: 2_000 }, (_, at) => `sk_live_${at}`);
-  const output = values.map((value) => `KEY=${value}\n${value}\n`).join("");
-  expect(hidden(output)).toBe("KEY=[hidden]\n[hidden]\n".repeat(2_000));
+  const output = values.map((value) => `A_KEY=${value}\n${value}\n`).join("");
+  expect(hidden(output)).toBe("A_KEY=[hidden]\n[hidden]\n".repeat(2_000));
 });

@@ -234,7 +234,7 @@ function yaml(text: string): LabelledSecret[] {
 
 /** The marks of a diff or a line number can come first. A block's value is on the next line. */
 const YAML_KEY =
-  /(?<=^[-+<>|#:\d \t]{0,40})([a-z_[](?:[\w.[\]-]{0,100}))(: [|>]-?\n[-+ ]{1,40}|:[ \t]{1,30})/gim;
+  /(?<=^[-+<># \t]{0,40}(?:\d{1,6} ?[|:][- \t]{0,40})?)([a-z_[][\w.[\]-]{0,100})(: [|>]-?\n[-+ ]{1,40}|:[ \t]{1,30})/gim;
 const PASSWORD_NAME = /(?:pwd|pass(?:wd|word|phrase)?|\[hidden\])$/i;
 const GENERATED_WORD = /^(?=\S*\d)(?=\S*[a-z])\S{8,}$/i;
 
@@ -246,7 +246,7 @@ function yamlValue({ name, before, after }: Label): string {
   if (!PASSWORD_NAME.test(name)) return GENERATED_WORD.test(value) ? value : "";
 
   // An error also follows a prompt, or the name of a program such as `sshpass`.
-  const isSetting = before !== "" || /^(?:\w+[_.])*pass(?:word|phrase)$/.test(name);
+  const isSetting = before !== "" || /(?:^|[_.])pass(?:word|phrase)$/.test(name);
   const isError = SENTENCE_START.test(value) && !isSetting;
   return isError ? "" : value;
 }

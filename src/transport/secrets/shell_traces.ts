@@ -1,6 +1,6 @@
 /**
  * Removes the arguments from the lines that `set -x` prints. Any of them can be a password, and no
- * list can know the flag that each program takes for one.
+ * list can know the flag that each program takes for one. The `+` lines of a diff stay whole.
  */
 
 const LINE = /[^\n]*/y;
@@ -14,7 +14,7 @@ const LATE_TRACE_START = /\+(?: |[^\s+]{1,200}:\d+> )(?=\w+=|[\w./-]+ (?:[^\s+]+
 
 /** A word in quotes can span lines. dash prints no quotes, so one that is not closed is plain. */
 const COMMAND = /(?:(?<=[ =(])(?:'[^']*'|"[^"]*"|\\'){1,999}(?![^\s)])|[^\n][^\n'"]*)*/y;
-/** The commands of a pipeline write their traces at once, so one can begin within another. */
+/** In a pipeline, dash can begin one trace within another, and finish it on the next line. */
 const FURTHER_TRACE = /(?<=^|^(?:\+ ){1,9}|[^\s+])\+ /g;
 
 export function withoutTraceArguments(text: string): string {
@@ -40,7 +40,8 @@ export function withoutTraceArguments(text: string): string {
     const command = commandAt(text, start + offset);
     lines.push(line.slice(0, offset) + firstWordOf(command));
     hasTrace = true;
-    unfinishedTraces += (command.match(FURTHER_TRACE)?.length ?? 0) - (offset === 0 ? 1 : 0);
+    if (offset === 0) unfinishedTraces -= 1;
+    unfinishedTraces += matchAt(/[^']*/y, command, 0).match(FURTHER_TRACE)?.length ?? 0;
     start += offset + command.length + 1;
   }
   return lines.join("\n");

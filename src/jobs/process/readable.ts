@@ -1,6 +1,6 @@
 /** Turns a job's output into the text that a terminal would show. */
 
-/** Stands for a dropped part of a line, which may have had a secret's label or a part of its value. */
+/** Stands for a dropped part of a line, which may have had the label or a part of a secret. */
 export const LOST_PART = "\uffff";
 
 export function readable(raw: string): string {

@@ -1,6 +1,6 @@
 /**
  * Shortens the long random-looking words in a job's output. Any of them may be a token that nothing
- * marks as one, and the start of a hash or an ID is enough to look it up. A file's name stays whole.
+ * marks as one, and the start of a hash or an ID is enough to look it up. File names stay whole.
  */
 import { tryStats } from "../../platform/files.ts";
 

@@ -117,7 +117,7 @@ function labelledValues(
     const value = valueOf({ name, separator, before, after: text.slice(start) });
     if (value === "") continue;
 
-    // Neither `password=password` in source code nor `--password PASSWORD` in a usage has a value.
+    // `password=password` in source code and `--password PASSWORD` in a usage have no value.
     const readings = AUTHORIZATION.test(name) ? credentialsIn(value) : readingsOf(value);
     const values = readings.filter((each) => each.toLowerCase() !== name.toLowerCase());
     secrets.push({ start, end: start + value.length, values });
@@ -294,7 +294,7 @@ function mysqlPasswords(text: string): LabelledSecret[] {
 
 /** A client's options are on the rest of its line, which a backslash continues. */
 const CURL = /\bcurl(?=\\?[\s"'])(?:\\\n|[^\n])*/g;
-/** A path that follows a command is a directory, unless it is in `bin` or names one of the tools. */
+/** A path after a command is a directory, unless it is in `bin` or names one of the tools. */
 const MYSQL =
   /\b(?:mysql|mariadb)(?:-?(?:admin|backup|check|dump|import)|(?<!\w \S{0,200}(?<!bin|\.)\/\w+)[\w-]{0,20})(?=\\?[\s"'])(?:\\\n|[^\n])*/g;
 

@@ -26,6 +26,7 @@ import {
 } from "yaml";
 import { type SourceOf, withNumbersAsWritten } from "./numbers.ts";
 import type { Key, SettingProblem } from "./settings.ts";
+import { findTypo } from "./syntax.ts";
 import { excerpt } from "./validators.ts";
 
 export interface Mistake {
@@ -72,8 +73,10 @@ export function readDocument(text: string): ReadDocument {
 
   // A single typing error causes many syntax errors. The first of them shows its place.
   const [broken] = document.errors;
-  if (broken !== undefined)
-    return unreadable({ position: at(broken.pos[0]), message: syntaxMistake(broken, text) });
+  if (broken !== undefined) {
+    const { offset, message } = syntaxMistake(broken, document, text);
+    return unreadable({ position: at(offset), message });
+  }
 
   const { yaml } = document.directives;
   if (yaml.explicit === true && yaml.version !== "1.2") {
@@ -154,23 +157,37 @@ function valueOf(
   }
 }
 
-function syntaxMistake(error: YAMLError, text: string): string {
-  if (error.code === "RESOURCE_EXHAUSTION") return TOO_DEEP;
-  if (error.code === "TAB_AS_INDENT") return "tab in the indentation; use spaces";
-  if (error.code === "MULTIPLE_DOCS")
-    return "a second YAML document starts here; only one is allowed";
+/** The errors whose position is exact, and which need no search for their cause. */
+const PLAIN_ERRORS: Partial<Record<YAMLError["code"], string>> = {
+  RESOURCE_EXHAUSTION: TOO_DEEP,
+  TAB_AS_INDENT: "tab in the indentation; use spaces",
+  MULTIPLE_DOCS: "a second YAML document starts here; only one is allowed",
+};
 
-  const [offset] = error.pos;
+function syntaxMistake(
+  error: YAMLError,
+  document: Document.Parsed,
+  text: string,
+): { readonly offset: number; readonly message: string } {
+  const plain = PLAIN_ERRORS[error.code];
+  if (plain !== undefined) return { offset: error.pos[0], message: plain };
+  if (isDeeper(document.contents, MOST_LEVELS)) return { offset: 0, message: TOO_DEEP };
+
+  const { offset, message } = findTypo(document, text, error.pos[0]);
+  return { offset, message: `invalid YAML: ${message ?? syntaxProblem(error, text, offset)}` };
+}
+
+function syntaxProblem(error: YAMLError, text: string, offset: number): string {
   const start =
     Math.max(text.lastIndexOf("\n", offset - 1), text.lastIndexOf("\r", offset - 1)) + 1;
   const line = /^[^\r\n]*/.exec(text.slice(start))?.[0] ?? "";
 
   if (/: [^"'{:]{0,40}(?::\/\/[^\s"'{]{0,200})?\$\{\w+\}/.test(line) && /[:-] [[{]/.test(line))
-    return "invalid YAML: inside { } or [ ], a value with ${VARIABLE} must be in quotes";
-  if (/\bcron: +[*@]/.test(line)) return "invalid YAML: a cron expression must be in quotes";
+    return "inside { } or [ ], a value with ${VARIABLE} must be in quotes";
+  if (/\bcron: +[*@]/.test(line)) return "a cron expression must be in quotes";
   const placeholder = /(?<!["'{])\{[A-Za-z_]+\}(?!["'}])/.exec(line)?.[0];
   const hint = placeholder === undefined ? "" : `; write ${excerpt(placeholder)} in quotes`;
-  return `invalid YAML: ${excerpt((error.message.split("\n")[0] ?? "").replace(/:$/, ""), 120)}${hint}`;
+  return `${excerpt((error.message.split("\n")[0] ?? "").replace(/:$/, ""), 120)}${hint}`;
 }
 
 /** Something that YAML allows, but that people do not mean or that two parsers read differently. */

@@ -22,7 +22,6 @@ export interface SettingsFile {
  */
 export function openSource(choice: SettingsLookup): SettingsFile {
   const located = locate(choice);
-  const home = homeOf(choice.env);
   if (located === null) return builtInSource(choice.env);
 
   const { file, text } = readTrusted(located.path, choice.uid);
@@ -35,8 +34,7 @@ export function openSource(choice: SettingsLookup): SettingsFile {
       "restore it, or delete it and run `outbox init`",
     );
 
-  const directory = file.slice(0, file.lastIndexOf("/")) || "/";
-  return { file, origin: located.origin, text, place: placeOf(directory, home, choice.env) };
+  return { file, origin: located.origin, text, place: placeOfFile(file, choice.env) };
 }
 
 export function builtInSource(env: SettingsLookup["env"]): SettingsFile {
@@ -184,6 +182,11 @@ export function placeOf(
   env: SettingsLookup["env"],
 ): SettingsContext {
   return { directory, home, database: `${stateDirectory(home, env)}/outbox.db`, env };
+}
+
+/** @param file an absolute path with all links followed */
+export function placeOfFile(file: string, env: SettingsLookup["env"]): SettingsContext {
+  return placeOf(file.slice(0, file.lastIndexOf("/")) || "/", homeOf(env), env);
 }
 
 /** Returns the directory of the default database and of the state of jobs. */

@@ -3,9 +3,11 @@
  * absolute and lets routes inherit from `dispatch`.
  */
 import * as v from "valibot";
+import type { ALERT_KIND } from "../core/alert.ts";
 import { attemptsFor, type Backoff, DEFAULT_MAX_ATTEMPTS } from "../core/backoff.ts";
 import { formatDuration } from "../core/duration.ts";
 import { OutboxError } from "../core/errors.ts";
+import { undeliverable } from "../core/http.ts";
 import { isConnectionUrl, pastedProblem, splitPassword } from "../core/text.ts";
 import { tryStats } from "../platform/files.ts";
 import { type Policies, withFallbacks } from "./fallback.ts";
@@ -18,7 +20,9 @@ import {
   backoffOf,
   type DatabaseSetting,
   hasOwnTransport,
+  hasTransport,
   type Path,
+  policyFor,
   type SettingProblem,
   type SettingsReadResult,
   type ReportProblem,
@@ -125,7 +129,22 @@ function settingsOf(
   place: SettingsContext,
 ): Omit<Settings, "schedules"> {
   const dispatch = { ...partOf(file.dispatch, (name) => !isInherited(name)), ...policies };
-  return { ...file, ...databasesOf(file.database, file.sources, place), dispatch };
+  const alerts = { ...file.alerts, to: alertsTo(file, dispatch) };
+  return { ...file, ...databasesOf(file.database, file.sources, place), dispatch, alerts };
+}
+
+/**
+ * Returns the destination of alerts; undefined if they are off. Only `me` is a default, because any
+ * other `defaults.to` may be a customer or a program.
+ */
+function alertsTo({ alerts, defaults }: File, dispatch: Settings["dispatch"]): string | undefined {
+  if (alerts.on.length === 0) return undefined;
+  if (alerts.to !== undefined || defaults.to !== "me") return alerts.to;
+
+  const kind: typeof ALERT_KIND = "dead_letter"; // importing its module would slow down enqueue
+  const policy = policyFor({ dispatch }, kind);
+  const isRefused = policy?.http !== undefined && undeliverable(policy.http, defaults.to) !== null;
+  return hasTransport(policy) && !isRefused ? defaults.to : undefined;
 }
 
 /** Returns the settings of a section that `has` accepts. The caller must narrow the type. */

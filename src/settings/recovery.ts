@@ -3,7 +3,7 @@
  * mistake gets its built-in value. A command with a mistake is dropped as a whole, because without
  * the wrong argument it would be a command that nobody wrote.
  */
-import { nearest } from "../core/text.ts";
+import { mayMean } from "./entries.ts";
 import type { SettingsContext } from "./file.ts";
 import { interpret } from "./interpret.ts";
 import { metadataOf } from "./reference.ts";
@@ -97,14 +97,4 @@ function certaintyOf(wrong: readonly Path[], value: unknown): Certainty {
     return !(hasUnknownName || isMisplaced) || (isMapping(value) && Object.hasOwn(value, name));
   };
   return { knowsDatabase: knows("database"), knowsSources: knows("sources") };
-}
-
-/** Returns `database` or `sources` if an invalid key, at any depth, may have been meant as that. */
-export function mayMean(path: Path): string | null {
-  const key = String(path.at(-1));
-  if (path[0] === "sources") return key === "default" ? "database" : null;
-  if (path.at(-2) === "env") return null;
-  return /^(?:db|database|dsn)(?:[_-]?(?:url|path|file))?$/i.test(key)
-    ? "database"
-    : nearest(key, ["database", "sources"]);
 }

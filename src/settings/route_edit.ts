@@ -6,7 +6,7 @@ import type { SettingsFile } from "./file.ts";
 import { explain } from "./mistakes.ts";
 import { type RecipeLimit, limitText, OUTAGE_SETTINGS, type Recipe } from "./recipes.ts";
 import { hasOwnTransport, hasTransport, type RoutePolicy, type Settings } from "./settings.ts";
-import { DEFAULTS, hasExampleRoute } from "./skeleton.ts";
+import { ALERT_EVENTS, DEFAULTS, hasExampleRoute } from "./skeleton.ts";
 
 export interface RouteEdit {
   readonly recipe: Recipe;
@@ -126,21 +126,22 @@ function withLimitedRoute(
 }
 
 /**
- * Turns alerts on in a first setup, as `init --agents` does, which leaves the alerts of existing
- * settings alone. They use the usual destination, and so share its `pace`.
+ * Turns all alerts on in a first setup, where `runner_error` gets a route that reaches a person.
+ * What the user has chosen stays. Alerts use the usual destination, and so share its `pace`.
  */
 function firstAlerts(original: OriginalSettings, kind: string | null): SettingChange[] {
   const { isNew, settings, text } = original;
   const replacesExample = kind === null && hasExampleRoute(settings.dispatch.default);
-  if (settings.alerts.to !== undefined || !(isNew || replacesExample)) return [];
+  if (!(isNew || replacesExample)) return [];
+
+  const file = parsed(text).value;
+  const isUnset = (name: string): boolean => writtenAt(file, ["alerts", name]) === null;
+  const hasOwnEvents = !isUnset("on") && !isDeepStrictEqual(settings.alerts.on, ALERT_EVENTS);
 
   const to = settings.defaults.to ?? DEFAULTS.to;
-  const hasEvents = writtenAt(parsed(text).value, ["alerts", "on"]) !== null;
+  const destination = { path: ["alerts", "to"], yaml: to === DEFAULTS.to ? to : JSON.stringify(to) };
   const allEvents = { path: ["alerts", "on"], yaml: "[dead_letter, expired, runner_error]" };
-  return [
-    { path: ["alerts", "to"], yaml: to === DEFAULTS.to ? to : JSON.stringify(to) },
-    ...(hasEvents ? [] : [allEvents]),
-  ];
+  return [...(isUnset("to") ? [destination] : []), ...(hasOwnEvents ? [] : [allEvents])];
 }
 
 /**

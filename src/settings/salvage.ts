@@ -2,10 +2,11 @@
 import { attemptsFor, MAX_ATTEMPTS_LIMIT } from "../core/backoff.ts";
 import { isDuration, parseDuration } from "../core/duration.ts";
 import { nearest } from "../core/text.ts";
-import { builtInSource, openSource, type SettingsFile } from "./file.ts";
+import { type Entry, entriesIn } from "./entries.ts";
+import { openSource, placeOfFile } from "./file.ts";
 import { SettingsFileError } from "./file_error.ts";
+import { type LastValid, stillValid } from "./last_valid.ts";
 import { examine, SettingsError } from "./mistakes.ts";
-import { mayMean } from "./recovery.ts";
 import {
   backoffOf,
   type SettingsLookup,
@@ -13,44 +14,35 @@ import {
   type RoutePolicy,
 } from "./settings.ts";
 
-/** A word where a key can stand, with or without its colon, and the value behind it. */
-const ENTRY =
-  /(?:^[^\w\n]*|[{,] *["']?(?=[\w.-]+["']? *:))(?:\w+\.)*([\w-]+)(?=["' :=\t]*([^\n,}"']*))/gm;
-const DATABASE = /^(?:postgres(?:ql)?:|\S+\.(?:db|sqlite3?) *$)/i;
-
 /** Stands in for a `retry_for` that cannot be read. */
 const UNKNOWN_RETRY = "30d";
 
-/** Returns null if the file is missing, empty or unsafe. */
+/**
+ * Returns the reading unchanged if the file is missing, empty or unsafe.
+ * @param recall returns what is remembered of a file from when it was last valid
+ */
 export function salvage(
   choice: SettingsLookup,
   reading: SettingsReadResult,
-): (SettingsReadResult & { readonly namesDatabase: boolean }) | null {
+  recall: (file: string) => LastValid | null,
+): SettingsReadResult {
   const { wrong } = reading;
   const undecoded = wrong instanceof SettingsFileError ? wrong.mistake : undefined;
-  if (undecoded === undefined && !(wrong instanceof SettingsError)) return null;
+  if (undecoded === undefined && !(wrong instanceof SettingsError)) return reading;
 
-  const source: SettingsFile = undecoded
-    ? { ...builtInSource(choice.env), ...undecoded }
-    : openSource(choice);
+  const source = undecoded ?? openSource(choice);
+  const file = source.file ?? "";
+  const place = placeOfFile(file, choice.env);
   const text = (source.text ?? "").replaceAll("\0", "").replace(/\r\n?/g, "\n");
   const readable = text.replace(/(?:^| )#.*\ufffd.*/gm, "");
   const isSpoilt = undecoded && /\ufffd|[^\P{Cc}\t\n]/u.test(readable);
-  const { settings, kept } = examine(isSpoilt ? "" : readable, source.place);
+  const { settings, kept } = examine(isSpoilt ? "" : readable, place);
 
-  const entries = [...text.replace(/(?:^|\s)#.*/gm, "").matchAll(ENTRY)];
-  // `data` and `source` resemble `database` and `sources`, but are common keys in a body.
-  const namesDatabase = entries.some(
-    ([all, key = "", value = ""]) =>
-      DATABASE.test(value) || (mayMean([key]) !== null && !/\W(?:data|source)$/.test(all)),
-  );
-
-  const limitsIn = (all: Iterable<RegExpExecArray>): string[] =>
-    [...all].flatMap(([, key = "", value = ""]) =>
-      nearest(key, ["retry_for"]) ? value.trim() : [],
-    );
+  const entries = entriesIn(text);
+  const limitsIn = (all: readonly Entry[]): string[] =>
+    all.flatMap(({ key, value }) => (nearest(key, ["retry_for"]) ? value : []));
   const written = limitsIn(entries);
-  const isLost = written.length > limitsIn(JSON.stringify(kept ?? {}).matchAll(ENTRY)).length;
+  const isLost = written.length > limitsIn(entriesIn(JSON.stringify(kept ?? {}))).length;
 
   const { default: usual, routes } = settings.dispatch;
   // It is unknown which route lost its `retry_for`. So each route without its own limit gets the
@@ -70,13 +62,33 @@ export function salvage(
     routes: new Map([...routes].map(([kind, policy]) => [kind, policy && raised(policy)])),
   };
 
-  const usable = {
-    ...reading.settings,
-    defaults: settings.defaults,
-    limits: settings.limits,
-    dispatch,
+  const { defaults, limits } = settings;
+  const salvaged = { ...reading, file, settings: { ...reading.settings, defaults, limits, dispatch } };
+
+  const last = recall(file);
+  const valid = last && stillValid(last, entries);
+  return valid === null ? salvaged : filledIn(salvaged, examine(JSON.stringify(valid), place));
+}
+
+/** Adds the databases and defaults that the broken file no longer supplies. Its own ones win. */
+function filledIn(
+  broken: SettingsReadResult,
+  valid: Pick<SettingsReadResult, "settings" | "knowsDatabase">,
+): SettingsReadResult {
+  const [own, last] = [broken.settings, valid.settings];
+  const { database, databaseIsDefault } = broken.knowsDatabase ? own : last;
+  const settings = {
+    ...own,
+    database,
+    databaseIsDefault,
+    sources: new Map([...last.sources, ...own.sources, ["default", database]]),
+    passwords: new Map([...(last.passwords ?? []), ...(own.passwords ?? [])]),
+    defaults: {
+      kind: own.defaults.kind ?? last.defaults.kind,
+      to: own.defaults.to ?? last.defaults.to,
+    },
   };
-  return { ...reading, file: source.file, settings: usable, namesDatabase };
+  return { ...broken, settings, knowsDatabase: broken.knowsDatabase || valid.knowsDatabase };
 }
 
 function attemptsIn(time: string, { backoff }: RoutePolicy): number {

@@ -22,6 +22,9 @@ export const MESSAGES = "~/messages.txt";
 /** The section `defaults` that `init` writes. */
 export const DEFAULTS = { kind: "note", to: "me" } as const;
 
+/** The list `alerts.on` that `init` writes. */
+export const ALERT_EVENTS = ["dead_letter", "expired"] as const;
+
 const EXAMPLE_SCRIPT = `umask 77; awk 1 >> ${MESSAGES}`;
 
 /** Whether a route is still the command that `init` writes, in any release. */
@@ -42,6 +45,8 @@ const IN_FORCE: ReadonlyMap<string, string> = new Map([
   // A workstation may be offline for a weekend.
   ["dispatch.retry_for", "3d"],
   ["dispatch.catch_up", "true"],
+  ["alerts.to", DEFAULTS.to],
+  ["alerts.on", `[${ALERT_EVENTS.join(", ")}]`],
 ]);
 
 /** More sentences for some settings, besides what each setting does. */

@@ -3,7 +3,6 @@ import type { OutboxError } from "../../core/errors.ts";
 import { errorText } from "../../core/format.ts";
 import type { Naming } from "../../core/ref.ts";
 import { escapeControls, quoted } from "../../core/text.ts";
-import type { KnownRunner } from "../../diagnostics/deliverer.ts";
 import { ignoredFiles, isVisible } from "../../settings/file.ts";
 import { readSettings } from "../../settings/load.ts";
 import type {
@@ -60,34 +59,17 @@ export async function lenientSettings(
 }
 
 /**
- * Like `lenientSettings`, but tries harder to identify the database from invalid settings, because
- * a refused enqueue loses the message.
+ * Like `lenientSettings`, but takes the database and `defaults` from the last valid settings if it
+ * must, because a refused enqueue loses the message.
  */
 export async function enqueueSettings(context: Context): Promise<SettingsReadResult> {
   const reading = await readAndWarn(context);
-  const salvaged =
-    reading.wrong && (await import("../../settings/salvage.ts")).salvage(context, reading);
-  if (salvaged === null) return tolerated(context, reading, [null]);
+  if (reading.wrong === null) return tolerated(context, reading, [null]);
 
-  // If the broken file seems to name no database, the default one is safe to use, provided that its
-  // last runner used this file.
-  const knowsDatabase =
-    isDatabaseKnown(context, salvaged, null) ||
-    (!salvaged.namesDatabase && (await lastRunnerUsedFile(salvaged, context)));
-  return tolerated(context, { ...salvaged, knowsDatabase }, [null]);
-}
-
-/** Whether the last runner of the default database had this settings file. */
-async function lastRunnerUsedFile(
-  { file, settings }: SettingsReadResult,
-  context: Context,
-): Promise<boolean> {
-  const all = await peek(settings.database, context, (store) => store.runners());
-  const runners = [...(all?.running ?? []), all?.ended ?? [], all?.once?.latest ?? []].flat();
-  const lastAt = (it: KnownRunner): number => it.report?.at ?? it.since;
-  // Only library workers have `kinds`, and they do not count here.
-  const [last] = runners.filter(({ kinds }) => !kinds).toSorted((a, b) => lastAt(b) - lastAt(a));
-  return last?.report?.file === file;
+  const { salvage } = await import("../../settings/salvage.ts");
+  const { recall } = await import("../state/last_valid.ts");
+  const salvaged = salvage(context, reading, (file) => recall(context, file));
+  return tolerated(context, salvaged, [null]);
 }
 
 /** Warns of mistakes in the settings, or throws if they leave a needed database unknown. */
@@ -141,7 +123,7 @@ export async function strandedMessages(
 async function hasUndelivered(path: string, context: Context): Promise<boolean> {
   const selection = { status: ["pending", "delivering", "dead_letter"] } as const;
   const page = { selection, limit: 1, oldestFirst: true, after: null };
-  return (await peek(path, context, (store) => store.list(page), 200))?.length === 1;
+  return (await peek(path, context, (store) => store.list(page)))?.length === 1;
 }
 
 /** Reads a database file for a side check. Returns null on any error, so the command goes on. */
@@ -149,10 +131,9 @@ function peek<T>(
   path: string,
   context: Context,
   read: (store: Store) => Promise<T>,
-  lockTimeoutMs = 5_000,
 ): Promise<T | null> {
   const usual = openOptions({ path, isDefault: false, password: null }, context);
-  const options = { ...usual, readOnly: true, allowSharedDir: true, lockTimeoutMs } as const;
+  const options = { ...usual, readOnly: true, allowSharedDir: true, lockTimeoutMs: 200 } as const;
   return withStore(options, context, read).catch(() => null);
 }
 

@@ -23,6 +23,7 @@ import type { SourceState } from "../../runner/deps.ts";
 import type { Event } from "../../runner/events.ts";
 import { notResponding } from "../../runner/server_source.ts";
 import { namedFile } from "../../settings/file.ts";
+import type { AlertSettings } from "../../settings/lost_variables.ts";
 import { attemptLimitFor, type Loaded, runnerAlertsTo } from "../../settings/settings.ts";
 import type { Store } from "../../store/store.ts";
 import type { Context } from "../context.ts";
@@ -91,8 +92,12 @@ export class RunnerAlerts {
   }
 
   /** The alert does not quote the mistake, because a broken line can hold a secret. */
-  reportInvalidSettings(lastValid: Loaded): Promise<void> {
+  reportInvalidSettings(lastValid: AlertSettings): Promise<void> {
     const causes = [`the settings in ${settingsPath(this.context)} are invalid or unreadable`];
+    // The reader's shell may have the variable, and `config check` then finds nothing.
+    const names = lastValid.lostVariables.join(", ");
+    if (names !== "") causes.push(`the runner's environment has no usable value for ${names}`);
+
     const command = `outbox config check${this.configFlag()}`;
     return this.fail(lastValid, { causes, command, sources: [] });
   }

@@ -10,8 +10,9 @@ import type { Store } from "../../store/store.ts";
 import type { Context } from "../context.ts";
 import type { Source } from "../database/databases.ts";
 import type { RunnerObserver } from "../delivery/worker.ts";
+import { remember } from "../state/last_valid.ts";
 import type { RunnerAlerts, RunnerAlertsDeps } from "./runner_alerts.ts";
-import { keepCopy, lastValidSettings } from "./settings_copy.ts";
+import { keepCopy, settingsForAlert } from "./settings_copy.ts";
 
 /** How often a continuous runner is checked. */
 const CHECK_EVERY_MS = 5_000;
@@ -39,6 +40,7 @@ export class RunnerWatch implements RunnerObserver {
 
   settingsApplied(loaded: Loaded): void {
     this.loaded = runnerAlertsTo(loaded.settings) === undefined ? null : loaded;
+    remember(this.context, loaded);
     try {
       keepCopy(this.context, loaded);
     } catch (error) {
@@ -74,7 +76,7 @@ export class RunnerWatch implements RunnerObserver {
 
   /** Call it if invalid settings keep the runner from starting. */
   async refusedSettings(): Promise<void> {
-    const lastValid = await lastValidSettings(this.context).catch(() => null);
+    const lastValid = await settingsForAlert(this.context).catch(() => null);
     if (lastValid === null || runnerAlertsTo(lastValid.settings) === undefined) return;
 
     this.loaded = lastValid;

@@ -5,8 +5,9 @@
 import { parseOrText } from "../../core/json.ts";
 import { sha256 } from "../../platform/hash.ts";
 import { nodeFs, orNull } from "../../platform/system.ts";
-import { homeOf, namedFile, placeOf, stateDirectory, userFile } from "../../settings/file.ts";
+import { homeOf, namedFile, openSource, placeOfFile, stateDirectory, userFile } from "../../settings/file.ts";
 import { readSource } from "../../settings/load.ts";
+import type { AlertSettings } from "../../settings/lost_variables.ts";
 import { type Loaded, runnerAlertsTo } from "../../settings/settings.ts";
 import { readTrusted } from "../../settings/trust.ts";
 import type { Context } from "../context.ts";
@@ -40,17 +41,22 @@ export function keepCopy(context: Context, { file, text, settings }: Loaded): vo
   writeStateFile(path, { file, text } satisfies Copy, context, hint);
 }
 
-/** Returns null if there is no copy, or if it is invalid in this environment. */
-export async function lastValidSettings(context: Context): Promise<Loaded | null> {
+/**
+ * Returns the settings for the alert about invalid ones: the present file if it only lacks the
+ * variable of a database, and else the copy. Null if neither can be used.
+ */
+export async function settingsForAlert(context: Context): Promise<AlertSettings | null> {
+  const { despiteLostVariables } = await import("../../settings/lost_variables.ts");
+  const present = orNull(() => despiteLostVariables(openSource(context)));
+  if (present !== null) return present;
+
   const copy = readCopy(copyPath(context), context);
   if (copy === null) return null;
 
-  const { env } = context;
-  const directory = copy.file.slice(0, copy.file.lastIndexOf("/")) || "/";
-  const place = placeOf(directory, homeOf(env), env);
   const origin = namedFile(context)?.origin ?? "user";
-  const { wrong, ...loaded } = await readSource({ ...copy, origin, place }, true);
-  return wrong === null ? loaded : null;
+  const source = { ...copy, origin, place: placeOfFile(copy.file, context.env) } as const;
+  const { wrong, ...loaded } = await readSource(source, true);
+  return wrong === null ? { ...loaded, lostVariables: [] } : despiteLostVariables(source);
 }
 
 /** The copy names commands, so it must be as safe from other users as the original. */

@@ -6,6 +6,7 @@ import { editSettings } from "../../app/setup/edit_settings.ts";
 import { warnOfInvalidSettings, warnOfIgnoredFiles } from "../../app/database/settings.ts";
 import { retentionNotes } from "../../app/setup/retention_notes.ts";
 import { checkSettings, listSettings } from "../../app/setup/settings_file.ts";
+import { rememberSettings } from "../../app/state/last_valid.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { jsonLine } from "../../core/format.ts";
 import { escapeControls, quoted } from "../../core/text.ts";
@@ -128,7 +129,12 @@ async function run(args: Args, io: Io): Promise<number> {
 
   if (["show", "edit", "path"].includes(action))
     warnOfIgnoredFiles(locate(context)?.origin ?? "built-in", context);
-  return ACTIONS[action](args, io);
+
+  // `edit --force` can save a mistake, so the settings are remembered before a change too.
+  if (action !== "schema") await rememberSettings(context);
+  const code = await ACTIONS[action](args, io);
+  if (action === "edit" || action === "route") await rememberSettings(context);
+  return code;
 }
 
 async function route(args: Args, io: Io): Promise<number> {

@@ -1,6 +1,7 @@
 /** `outbox init [FILE]`: writes a first settings file. It works without changes. */
 import { defineCommand } from "citty";
 import { createSettings } from "../../app/setup/settings_file.ts";
+import { rememberSettings } from "../../app/state/last_valid.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { jsonLine } from "../../core/format.ts";
 import { escapeControls, quoted } from "../../core/text.ts";
@@ -88,6 +89,7 @@ async function run(args: Args, io: Io): Promise<number> {
   if (wakeFlag !== undefined) return initTmux(args, io);
 
   const file = await createSettings(contextOf(args, io), word);
+  await rememberSettings({ ...contextOf(args, io), config: file });
   io.out(args.on("json") ? jsonLine({ file }) : `${escapeControls(file)}\n`);
   if (io.terminal().stderr)
     io.err(`Messages are appended to ${MESSAGES} until you change notify_template.`);
@@ -102,6 +104,7 @@ async function initTmux(args: Args, io: Io): Promise<number> {
     agents,
     watches: args.on("watch"),
   });
+  await rememberSettings({ ...contextOf(args, io), config: setup.file });
 
   const file = escapeControls(setup.file);
   const script = escapeControls(setup.script);

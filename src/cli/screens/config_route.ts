@@ -59,7 +59,8 @@ export async function configRoute(args: Args, io: Io): Promise<number> {
   ].map(escapeControls);
 
   const carriesAlerts = kind === null || kind === ALERT_KIND;
-  if (carriesAlerts && loaded.settings.alerts.to === undefined) {
+  const { alerts } = loaded.settings;
+  if (carriesAlerts && alerts.to === undefined && alerts.on.length > 0) {
     const { config } = placeFlags(args);
     const edit = copyable(`outbox config edit${flagsOf(config === undefined ? {} : { config })}`);
     lines.push(`To get an alert for a dead letter, set alerts.to with: ${edit}`);

@@ -84,8 +84,8 @@ rareTest.each(matrix(4, CASES))("$name, $layout", async ({ text: plain, layout }
   expect(await pingValues(home)).toEqual(pings);
   const alerts = {
     ...before.alerts,
-    ...(hasExampleRoute(before.dispatch.default) &&
-      before.alerts.to === undefined && { to: "me", on: ALL_EVENTS }),
+    ...(hasExampleRoute(before.dispatch.default) ? { on: ALL_EVENTS } : {}),
+    to: before.alerts.to ?? "me",
   };
   expect({ ...after, dispatch: null }).toEqual({ ...before, dispatch: null, defaults, alerts });
 
@@ -163,25 +163,30 @@ describe("alerts.to", () => {
     expect(settingsOf(home).alerts).toEqual({ to: "me", on: ALL_EVENTS });
   });
 
-  test("leaves an existing list of events alone", async () => {
-    const alerts = { on: ["expired"] };
+  test.each([
+    ["init", parse(skeleton()).alerts, { to: "me", on: ALL_EVENTS }],
+    ["init of 0.12.0", null, { to: "me", on: ALL_EVENTS }],
+    ["a list of the user", { on: ["expired"] }, { to: "me", on: ["expired"] }],
+    ["an empty list", { on: [] }, { to: undefined, on: [] }],
+  ])("a first route adds runner_error unless the user chose: %s", async (_, alerts, after) => {
     using home = new Workstation().settingsText(stringify({ ...parse(skeleton()), alerts }));
-    await connect(home, "ntfy");
-    expect(settingsOf(home).alerts).toEqual({ to: "me", on: ["expired"] });
+    expect(await connect(home, "ntfy")).not.toContain("alerts.to");
+    expect(settingsOf(home).alerts).toEqual(after);
   });
 
   rareTest.each([
     [{}, "", "me"],
-    [{ defaults: { to: "-100" } }, "", "-100"],
+    [{ defaults: { to: "-100" }, alerts: null }, "", "-100"],
     [{ defaults: { to: "a: b" }, alerts: { on: ["expired"] } }, "", "a: b"],
     [{ alerts: { to: "ops" } }, "", "ops"],
-    [{}, "--kind k", undefined],
-    [{ dispatch: OWN }, "--force", undefined],
+    [{ alerts: null }, "--kind k", "me"],
+    [{ dispatch: OWN, alerts: null }, "--force", "me"],
+    [{ dispatch: OWN, alerts: null, defaults: { to: "ops" } }, "--force", undefined],
   ])("after init and %j, with the flags %j, is %j", async (own, flags, to) => {
     using home = new Workstation().settingsText(stringify({ ...parse(skeleton()), ...own }));
     const output = await connect(home, "ntfy", flags);
     expect(settingsOf(home).alerts.to).toBe(to);
-    expect(output.includes("set alerts.to")).toBe(flags === "--force");
+    expect(output.includes("set alerts.to")).toBe(to === undefined);
   });
 });
 

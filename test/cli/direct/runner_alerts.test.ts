@@ -304,6 +304,36 @@ test("invalid settings raise an alert through the last valid ones, without the m
   expect(phone.titles()).toEqual(["outbox works again"]);
 });
 
+test("the alert names the lost variable of a database", async () => {
+  using phone = new Phone({ database: "${APP_DB}" });
+  await phone.at(0, RUN, { env: { APP_DB: phone.file("app.db") } });
+  expect(await phone.minutesHeard([1, 5], RUN)).toEqual([]);
+  expect(await phone.at(6, RUN)).toMatchObject({ code: 78 });
+  expect(phone.news()).toMatchObject([
+    { reason: "runner_error", text: expect.stringContaining("no usable value for APP_DB") },
+  ]);
+});
+
+const HOOK = { url: "${HOOK}", headers: { Authorization: "Bearer ${TOKEN}" }, sign: "${KEY}" };
+
+rareTest.each([
+  { database: "postgres://me:${PASSWORD}@${HOST}/app" },
+  { sources: { shop: "$SHOP/shop.db" } },
+  { database: "${APP_DB}", dispatch: { http: HOOK, routes: { dead_letter: ROUTE } } },
+])("a runner that has never had the variables of %j raises the alert", async (settings) => {
+  using phone = new Phone(settings);
+  expect(await phone.minutesHeard([1, 6], RUN)).toEqual([6]);
+});
+
+rareTest("a typo beside a lost variable raises the alert, whatever the default database holds", async () => {
+  using phone = await withRunner();
+  await phone.at(0, "hold --to me");
+  phone.configure({ database: "${APP_DB}" });
+  await phone.at(0, RUN, { env: { APP_DB: phone.file("app.db") } });
+  phone.settingsText(TYPO);
+  expect(await phone.minutesHeard([1, 6], RUN)).toEqual([6]);
+});
+
 rareTest("an edit of two minutes raises no alert", async () => {
   using phone = await withRunner();
   phone.settingsText(TYPO);

@@ -53,19 +53,16 @@ rareTest.each([
   }
 });
 
-test("the default database is used only if its last runner had this same settings file", async () => {
-  using unused = new Workstation().settingsText(SOUND + COLON);
-  await unused.runInProcess(ENQUEUE, REFUSED);
-  using place = await servedAndThen(SOUND + COLON);
+test("the default database is used only if this same settings file was once valid", async () => {
+  using place = new Workstation().settingsText(SOUND + COLON);
+  await place.runInProcess(ENQUEUE, REFUSED);
   writeFileSync(`${place.home}/other.yaml`, SOUND, { mode: 0o600 });
   await place.runInProcess(["run", "--once", "--config", "other.yaml"]);
   await place.runInProcess(ENQUEUE, REFUSED);
 });
 
-test("an unsafe file stays refused, and only readable defaults count", async () => {
-  using place = await servedAndThen(SOUND + COLON);
-  await place.runInProcess(["enqueue", "--kind", "k"], { code: 2, stderr: /--to/ });
-  writeFileSync(fileOf(place), `${SOUND}# für später\n`, "latin1");
+test("an unsafe file stays refused", async () => {
+  using place = await servedAndThen(`${SOUND}# für später\n`);
   await place.runInProcess(["enqueue", "--kind", "k"], STORED);
   chmodSync(fileOf(place), 0o666);
   await place.runInProcess(ENQUEUE, { code: 77, stderr: /writable/ });

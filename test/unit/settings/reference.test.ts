@@ -20,6 +20,7 @@ dispatch:
   stdin: text
   retry_for: 3d
   catch_up: true
+alerts: { to: me, on: [dead_letter, expired] }
 `;
 
 /** The skeleton with the lines of these settings in force, and no others. */

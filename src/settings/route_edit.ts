@@ -139,7 +139,10 @@ function firstAlerts(original: OriginalSettings, kind: string | null): SettingCh
   const hasOwnEvents = !isUnset("on") && !isDeepStrictEqual(settings.alerts.on, ALERT_EVENTS);
 
   const to = settings.defaults.to ?? DEFAULTS.to;
-  const destination = { path: ["alerts", "to"], yaml: to === DEFAULTS.to ? to : JSON.stringify(to) };
+  const destination = {
+    path: ["alerts", "to"],
+    yaml: to === DEFAULTS.to ? to : JSON.stringify(to),
+  };
   const allEvents = { path: ["alerts", "on"], yaml: "[dead_letter, expired, runner_error]" };
   return [...(isUnset("to") ? [destination] : []), ...(hasOwnEvents ? [] : [allEvents])];
 }

@@ -63,7 +63,11 @@ export function salvage(
   };
 
   const { defaults, limits } = settings;
-  const salvaged = { ...reading, file, settings: { ...reading.settings, defaults, limits, dispatch } };
+  const salvaged = {
+    ...reading,
+    file,
+    settings: { ...reading.settings, defaults, limits, dispatch },
+  };
 
   const last = recall(file);
   const valid = last && stillValid(last, entries);

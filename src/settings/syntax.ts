@@ -44,10 +44,7 @@ export function findTypo(
   text: string,
   offset: number,
 ): Typo | { readonly offset: number; readonly message: null } {
-  const lines = Array.from(text.matchAll(/^( *)(?![ \t]*(?:#|$))(\S.*|\t.*)/gm), (match): Line => {
-    const { 0: whole, 1: spaces = "", 2: content = "", index: start } = match;
-    return { start, end: start + whole.length, indent: spaces.length, content };
-  });
+  const lines = linesOf(text);
   // The parser counts the comments before a setting as a part of it.
   const reported = lines.find(({ end }) => end >= offset);
   const inLine = Math.max(offset, reported ? reported.start + reported.indent : 0);
@@ -61,6 +58,14 @@ export function findTypo(
   const repair = reported && repairable(text, lines, reported);
   const isTooEarly = repair !== undefined && repair.line.end < (open?.offset ?? 0);
   return (isTooEarly ? undefined : repair) ?? open ?? asReported;
+}
+
+function linesOf(text: string): Line[] {
+  return [...text.matchAll(/^( *)([^ \n].*)/gm)].flatMap((match) => {
+    const { 0: whole, 1: spaces = "", 2: content = "", index: start } = match;
+    const line = { start, end: start + whole.length, indent: spaces.length, content };
+    return /^\s*(?:#|$)/.test(content) ? [] : [line];
+  });
 }
 
 /** Returns a quote or bracket that is still open at the error. */
@@ -87,8 +92,8 @@ function unclosed(
     const [start = 0, end = 0] = node.range ?? [];
     const source = text.slice(start, end).trimEnd();
     const [first = ""] = source;
-    const isQuoted = "type" in node && node.type?.startsWith("QUOTE") === true;
-    const isBracketed = "flow" in node && node.flow === true && "[{".includes(first);
+    const isQuoted = "type" in node && node.type.startsWith("QUOTE");
+    const isBracketed = "flow" in node && node.flow && "[{".includes(first);
     if (!isQuoted && !isBracketed) return [];
 
     const closer = { "[": "]", "{": "}" }[first] ?? first;

@@ -402,6 +402,8 @@ test("init and status say that alerts.to is missing", () => {
     );
   expect(says()).toEqual([false, false]);
   desk.edit(/^alerts:\n[^]*?\n\n/m, "");
+  expect(says()).toEqual([false, false]);
+  desk.edit(/^ {2}to: me$/m, "  to: team");
   expect(says()).toEqual([true, true]);
 });
 

@@ -5,7 +5,14 @@
 import { parseOrText } from "../../core/json.ts";
 import { sha256 } from "../../platform/hash.ts";
 import { nodeFs, orNull } from "../../platform/system.ts";
-import { homeOf, namedFile, openSource, placeOfFile, stateDirectory, userFile } from "../../settings/file.ts";
+import {
+  homeOf,
+  namedFile,
+  openSource,
+  placeOfFile,
+  stateDirectory,
+  userFile,
+} from "../../settings/file.ts";
 import { readSource } from "../../settings/load.ts";
 import type { AlertSettings } from "../../settings/lost_variables.ts";
 import { type Loaded, runnerAlertsTo } from "../../settings/settings.ts";

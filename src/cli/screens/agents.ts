@@ -34,7 +34,9 @@ export function agentLines(report: AgentReport, view: When, terminal: Terminal):
     ...(outside.length === 0 ? [] : [outsideText(outside)]),
     ...(hasAlerts
       ? []
-      : ["alerts.to is not set or alerts.on is empty, so you get no alert if an agent cannot be woken."]),
+      : [
+          "alerts.to is not set or alerts.on is empty, so you get no alert if an agent cannot be woken.",
+        ]),
   ];
 }
 

@@ -55,9 +55,11 @@ test("Telegram's parse_mode gets a warning, and a new token none about the body"
   expect(await route("b --force")).not.toMatch(/markup|http\.body/);
 });
 
-test("a route for alerts says how to turn them on", async () => {
+test("a route for alerts says how to turn them on only if they are not on by default", async () => {
   using home = new Workstation();
   await home.runLine("init");
+  expect(await home.runLine(`${NTFY} --kind dead_letter`)).not.toContain("alerts.to");
+  home.settings({ defaults: { to: "team" } });
   expect(await home.runLine(`${NTFY} --kind dead_letter`)).toMatch(/set alerts.to.*config edit/);
 });
 

@@ -325,14 +325,17 @@ rareTest.each([
   expect(await phone.minutesHeard([1, 6], RUN)).toEqual([6]);
 });
 
-rareTest("a typo beside a lost variable raises the alert, whatever the default database holds", async () => {
-  using phone = await withRunner();
-  await phone.at(0, "hold --to me");
-  phone.configure({ database: "${APP_DB}" });
-  await phone.at(0, RUN, { env: { APP_DB: phone.file("app.db") } });
-  phone.settingsText(TYPO);
-  expect(await phone.minutesHeard([1, 6], RUN)).toEqual([6]);
-});
+rareTest(
+  "a typo beside a lost variable raises the alert, whatever the default database holds",
+  async () => {
+    using phone = await withRunner();
+    await phone.at(0, "hold --to me");
+    phone.configure({ database: "${APP_DB}" });
+    await phone.at(0, RUN, { env: { APP_DB: phone.file("app.db") } });
+    phone.settingsText(TYPO);
+    expect(await phone.minutesHeard([1, 6], RUN)).toEqual([6]);
+  },
+);
 
 rareTest("an edit of two minutes raises no alert", async () => {
   using phone = await withRunner();

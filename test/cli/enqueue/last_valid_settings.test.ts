@@ -107,20 +107,25 @@ rareTest("a server gets the message, and no password is copied", async () => {
   expect(await home.jsonInProcess(["ls"])).toMatchObject(STORED);
 });
 
-rareTest("the state file is private, written once, and unused if others can change it", async () => {
-  using home = await broken(OWN + REST, OWN + REST, "run --once");
-  const { ino, mode } = statSync(stateFile(home));
-  expect(mode & 0o777).toBe(0o600);
-  await home.runLine("run --once");
-  expect(statSync(stateFile(home)).ino).toBe(ino);
+rareTest(
+  "the state file is private, written once, and unused if others can change it",
+  async () => {
+    using home = await broken(OWN + REST, OWN + REST, "run --once");
+    const { ino, mode } = statSync(stateFile(home));
+    expect(mode & 0o777).toBe(0o600);
+    await home.runLine("run --once");
+    expect(statSync(stateFile(home)).ino).toBe(ino);
 
-  home.settingsText(OWN + REST + TYPO);
-  chmodSync(stateFile(home), 0o666);
-  await home.runLine("enqueue --kind k --to me", { code: 78 });
-});
+    home.settingsText(OWN + REST + TYPO);
+    chmodSync(stateFile(home), 0o666);
+    await home.runLine("enqueue --kind k --to me", { code: 78 });
+  },
+);
 
 rareTest("a runner without a usable state directory stays silent", async () => {
   using home = new Workstation().settingsText(OWN + REST);
   writeFileSync(home.file("state"), "");
-  expect(await home.runLine("run --once", { env: { XDG_STATE_HOME: home.file("state") } })).toBe("");
+  expect(await home.runLine("run --once", { env: { XDG_STATE_HOME: home.file("state") } })).toBe(
+    "",
+  );
 });

@@ -58,32 +58,30 @@ const TYPOS: Record<string, (line: string) => string> = {
   "a stray bracket": (line) => line.replace(/: (?=\w)/, ": ["),
 };
 
-/** Makes each typo in each line, and returns those that leave no YAML and are reported elsewhere. */
-function misplaced(text: string): string[] {
+/** Makes a typo in each line, and returns those that leave no YAML and are reported elsewhere. */
+function misplaced(text: string, mistype: (line: string) => string): string[] {
   const lines = text.split("\n");
-  return Object.entries(TYPOS).flatMap(([name, mistype]) =>
-    lines.flatMap((line, at) => {
-      if (/^\s*(?:#|$)/.test(line)) return [];
-      const { wrong } = explained(lines.with(at, mistype(line)).join("\n"));
-      const isSyntax = /invalid YAML|tab in/.test(wrong?.message ?? "");
-      return isSyntax && wrong?.line !== at + 1 ? `${name} in ${at + 1}: ${wrong?.message}` : [];
-    }),
-  );
+  return lines.flatMap((line, at) => {
+    if (/^\s*(?:#|$)/.test(line) || mistype(line) === line) return [];
+    const { wrong } = explained(lines.with(at, mistype(line)).join("\n"));
+    const isSyntax = /invalid YAML|tab in/.test(wrong?.message ?? "");
+    return isSyntax && wrong?.line !== at + 1 ? `line ${at + 1}: ${wrong?.message}` : [];
+  });
 }
 
 test("a stray space after the comments of init is reported on its line", () => {
   const text = skeleton().replace("\n  retry_for:", "\n   retry_for:");
   const line = text.split("\n").indexOf("   retry_for: 3d") + 1;
-  expect(problems(text)).toEqual([`F:${line}:4: invalid YAML: this line is indented by 3 instead of 2`]);
+  expect(problems(text)).toEqual([
+    `F:${line}:4: invalid YAML: this line is indented by 3 instead of 2`,
+  ]);
 });
 
-rareTest.each([
-  ["of init", skeleton()],
-  ["written by hand", WRITTEN],
-  ["with four spaces", WRITTEN.replace(/^ +/gm, "$&$&")],
-])("each typo in the settings %s is reported on its line", (_, text) => {
-  expect(problems(text)).toEqual([]);
-  expect(misplaced(text)).toEqual([]);
+rareTest.each(Object.entries(TYPOS))("%s is reported on its line", (_, mistype) => {
+  for (const text of [skeleton(), WRITTEN, WRITTEN.replace(/^ +/gm, "$&$&")]) {
+    expect(problems(text)).toEqual([]);
+    expect(misplaced(text, mistype)).toEqual([]);
+  }
 });
 
 rareTest.each([

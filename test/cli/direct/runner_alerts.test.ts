@@ -67,7 +67,8 @@ test.each([[{ to: "me", on: ["dead_letter", "expired"] }], [{ on: ["runner_error
   async (alerts) => {
     using phone = await corrupted({ alerts });
     expect(await phone.minutesHeard([6, HOUR], RUN)).toEqual([]);
-    expect(phone.stateFiles().filter((file) => !file.startsWith("outbox.db"))).toEqual([]);
+    const kept = phone.stateFiles().filter((file) => !file.startsWith("outbox.db"));
+    expect(kept).toEqual(["last-valid-defaults"]);
   },
 );
 

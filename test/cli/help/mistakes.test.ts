@@ -226,7 +226,7 @@ test("init - writes to stdout, and init without a name is refused", async () => 
   const text = await place.run(["init", "-"], { stdout: /./ });
   await place.run(["init", "s.yaml"], { stdout: /s\.yaml/ });
   expect(`${text}\n`).toBe(readFileSync(join(place.home, "s.yaml"), "utf8"));
-  expect(readdirSync(place.home)).toEqual(["s.yaml"]);
+  expect(readdirSync(place.home).toSorted()).toEqual([".local", "s.yaml"]);
   await place.run(["init", ""], { code: 2, stderr: /requires a file name/ });
   mkdirSync(join(place.home, "d"));
   await place.runInProcess(["init", `d/${"n".repeat(300)}`], {

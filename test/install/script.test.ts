@@ -68,6 +68,7 @@ test("installs without root or Node, delivers, is updated under an active runner
   expect(gone.stdout).toContain("Kept ~/.local/state/outbox\n");
   expect(me.files()).toEqual([
     ".config/outbox/settings.yaml",
+    expect.stringContaining(".local/state/outbox/last-valid-defaults/"),
     ".local/state/outbox/outbox.db",
     "delivered",
   ]);

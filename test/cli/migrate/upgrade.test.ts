@@ -108,7 +108,7 @@ function workstation(version = SCHEMA_REVISION, fresh = false, isMove = false): 
 function files(place: Workstation): Readonly<Record<string, string>> {
   const directory = dirname(place.database);
   const names = readdirSync(directory).filter(
-    (name) => !name.endsWith("-shm") && statSync(join(directory, name)).size > 0,
+    (name) => !/-shm$|^last-valid-defaults$/.test(name) && statSync(join(directory, name)).size > 0,
   );
   return Object.fromEntries(
     names.map((name) => [name, Bun.hash(readFileSync(join(directory, name))).toString(36)]),

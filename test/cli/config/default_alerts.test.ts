@@ -48,3 +48,8 @@ rareTest.each([
   using home = new Workstation().settings(settings);
   expect(await alertsTo(home)).toBe(to);
 });
+
+rareTest("init --agents does not recommend alerts that are turned off", async () => {
+  using home = new Workstation().settings({ ...ME, dispatch: DISPATCH, alerts: { on: [] } });
+  expect(await home.runLine("init --agents")).not.toMatch(/^alerts:/m);
+});

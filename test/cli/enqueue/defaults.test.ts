@@ -36,13 +36,17 @@ test.each([
   [{}, "--text hi", "enqueue requires --kind and --to; "],
   [{ defaults: { kind: "note" } }, "--text hi", "enqueue requires --to; "],
   [{ defaults: { to: "me" } }, "--text hi", "enqueue requires --kind; "],
-  [{ defaults: { kind: "note", to: "" } }, "--text hi", "defaults.to is empty"],
   [DEFAULTS, "--text hi --to=", "--to cannot be empty"],
   [DEFAULTS, "--text hi --kind=", "--kind cannot be empty"],
   [DEFAULTS, "--quiet", "enqueue requires a message; "],
 ])("with %j, %s is refused", async (settings, flags, error) => {
   using host = new Workstation().settings(settings);
   expect(await host.runLine(`enqueue ${flags}`, { code: 2 })).toContain(error);
+});
+
+test("an invalid default is blamed on the settings", async () => {
+  using host = new Workstation().settings({ defaults: { kind: "note", to: "" } });
+  expect(await host.runLine("enqueue --text hi", { code: 78 })).toContain("defaults.to is empty");
 });
 
 test("a mistake in the settings stops no enqueue", async () => {

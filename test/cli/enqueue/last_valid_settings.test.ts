@@ -129,3 +129,8 @@ rareTest("a runner without a usable state directory stays silent", async () => {
     "",
   );
 });
+
+rareTest("if nothing is remembered, the settings are blamed for missing defaults", async () => {
+  using home = new Workstation().settingsText(OWN + REST.replace("kind", "kidn"));
+  expect(await home.runLine("enqueue --text milk", { code: 78 })).toContain("defaults are unknown");
+});

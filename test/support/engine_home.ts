@@ -19,6 +19,7 @@ export async function homeOn(engine: (typeof ENGINES)[number], settings = {}) {
     ...(schema && { database: schema.address }),
     defaults: { kind: "note", to: "me" },
     dispatch: RECORDING,
+    alerts: { on: [] },
     ...settings,
   });
 

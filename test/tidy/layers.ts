@@ -48,7 +48,7 @@ const LAYERS: readonly Layer[] = [
     why: "platform wraps the runtime and the operating system",
   },
   {
-    files: /^src\/settings\/(?:document|insert)\.ts$/,
+    files: /^src\/settings\/(?:document|insert|syntax)\.ts$/,
     may: [...SETTINGS, /^yaml$/],
     why: "only these files pay for loading the yaml package",
   },

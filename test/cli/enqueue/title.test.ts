@@ -47,7 +47,8 @@ describe("in an HTTP route", () => {
     });
     const url = server.url.href + ("path" in http ? String(http.path) : "");
     using home = new Workstation();
-    home.settings({ defaults, dispatch: { http: { ...http, url, path: undefined } } });
+    const dispatch = { http: { ...http, url, path: undefined } };
+    home.settings({ defaults, dispatch, alerts: { on: [] } });
     await home.runInProcess(["enqueue", "--now", "--quiet", "--title", title, "--text", "hi"]);
     return { ...requests[0], check: await home.runLine("config check") };
   }

@@ -1,10 +1,8 @@
 /** `enqueue` refuses to drop input that was probably meant as the text, and never touches it. */
 import { expect, test } from "bun:test";
 import { closeSync, existsSync, openSync, readFileSync } from "node:fs";
-import { runCommandLine } from "../../../src/cli/command_line.ts";
 import * as libc from "../../../src/platform/libc.ts";
 import { BINARY } from "../../support/home.ts";
-import { ioIn } from "../../support/in_process.ts";
 import { sh, Workstation } from "../../support/workstation.ts";
 import { matrix, rareTest } from "../../support/matrix.ts";
 
@@ -130,16 +128,4 @@ test.each(
   expect(host.lines("code")).toEqual([String(code)]);
   expect(readFileSync(host.file("said"), "utf8")).toMatch(code === 0 ? /^$/ : REFUSAL);
   expect(host.rows()).toHaveLength(code === 0 ? 2 : 1);
-});
-
-test.each([
-  [true, /^outbox: stdin is not read; use --text-file -/],
-  [false, /^$/],
-])("a slow command's pipe warns only a person (terminal: %p)", async (isTerminal, stderr) => {
-  using host = station();
-  const written = { stdout: "", stderr: "" };
-  const io = ioIn({ cwd: host.home, env: host.env(), terminal: { stderr: isTerminal } }, written);
-  const slow = { ...io, isStdinRedirected: () => true, hasUnreadStdin: () => false };
-  expect(await runCommandLine(ENQUEUE.split(" ").slice(1), slow)).toBe(0);
-  expect(written.stderr).toMatch(stderr);
 });

@@ -71,8 +71,11 @@ const ENQUEUE = "outbox enqueue --kind k --to me";
 
 test.concurrent.each(
   matrix(3, [
+    [`echo full | ${ENQUEUE}`, /--text-file -/],
+    [`${ENQUEUE} --now < /etc/passwd`, /--text-file -/],
+    [`mkfifo open; ${ENQUEUE} 0<> open`, /--text-file -/],
     ["echo go | outbox revive seat --reset-in 1h", /--text "\$\(cat\)"/],
-    [`echo full | ${ENQUEUE}`, null],
+    [`echo full | ${ENQUEUE} 2>&1 | cat`, null],
     [`echo full | ${ENQUEUE} --text-file -`, null],
     [`echo full | while read -r line; do ${ENQUEUE} --text "$line"; done`, null],
     [`echo {} | ${ENQUEUE} --batch -`, null],

@@ -80,7 +80,7 @@ export function runsTable(
 
 export function runsJson(job: ListedJob, reports: ReadonlyMap<RunRecord, string>): object[] {
   return newestRunsFirst(job).map((run) => ({
-    started_at: run.endedAt - run.durationS,
+    started_at: Math.round((run.endedAt - run.durationS) * 1_000) / 1_000,
     ...runJson(run),
     report: reports.get(run) ?? null,
   }));

@@ -15,7 +15,8 @@ const WORD = /(?:[\w+-]|%2[BF]){20,}/g;
 
 /** A URL, or the path of one where an HTTP client or a log prints it, is never a file's name. */
 const URL_OR_PATH = /((?:https?:|(?:url:|GET|POST|PUT) \/)\S*)|[\p{L}\w./+%-]+/gu;
-const EXTENSION = /\w\.(?:[a-z][a-z\d]{0,6}|[A-Z][A-Z\d]{1,3}|7z)(?:\.\d{1,3})?\.?$/;
+const EXTENSION =
+  /\w\.(?!(?:com|net|org|io|app|dev)\.?$)(?:[a-z][a-z\d]{0,6}|[A-Z][A-Z\d]{1,3}|7z)(?:\.\d{1,3})?\.?$/;
 
 /** @param cwd the directory to which the job's paths are relative */
 export function withShortRandomWords(text: string, cwd: string): string {

@@ -48,14 +48,17 @@ function withMasks(text: string, spans: readonly Span[]): string {
 }
 
 export function isSecretName(name: string): boolean {
-  const isHarmless = HARMLESS_NAME.test(name) || name === "PWD" || name === "OLDPWD";
+  const isDirectory = name === "PWD" || name === "OLDPWD";
+  const isHarmless = isDirectory || HARMLESS_NAME.test(name) || ADDRESS_NAME.test(name);
   // A variable whose value is a word such as `password` has already hidden that word in a name.
   const hasLostItsEnd = name.endsWith(HIDDEN);
   return hasLostItsEnd || (!isHarmless && SECRET_NAME.test(name));
 }
 
 const SECRET_NAME = /secret|webhook|(?:key|token|pwd|pass(?:wd|word|phrase)?)$/i;
-const HARMLESS_NAME = /^-*key$|(?:error|status|host|port|name)$/i;
+const HARMLESS_NAME = /^-*key$|(?:error|status|name)$/i;
+/** Only as a word of their own, because other words end in them too, as in `WEBHOOK_REPORT`. */
+const ADDRESS_NAME = /[_.-](?:host|port|HOST|PORT)$|Host$|Port$/;
 
 function logins(text: string): LabelledSecret[] {
   const matches = [...text.matchAll(UP_TO_AT)].filter(([upToAt]) => isLogin(upToAt));
@@ -117,7 +120,7 @@ function labelledValues(
     const value = valueOf({ name, separator, before, after: text.slice(start) });
     if (value === "") continue;
 
-    // `password=password` in source code and `--password PASSWORD` in a usage have no value.
+    // Source code passes on a variable with `password=password`, which is no value.
     const readings = AUTHORIZATION.test(name) ? credentialsIn(value) : readingsOf(value);
     const values = readings.filter((each) => each.toLowerCase() !== name.toLowerCase());
     secrets.push({ start, end: start + value.length, values });
@@ -236,6 +239,8 @@ function yaml(text: string): LabelledSecret[] {
 const YAML_KEY =
   /(?<=^[-+<># \t]{0,40}(?:\d{1,6} ?[|:][- \t]{0,40})?)([a-z_[][\w.[\]-]{0,100})(: [|>]-?\n[-+ ]{1,40}|:[ \t]{1,30})/gim;
 const PASSWORD_NAME = /(?:pwd|pass(?:wd|word|phrase)?|\[hidden\])$/i;
+/** `is too short`, or a whole sentence such as `This field is required.` */
+const COMPLAINT = /^(?:[A-Z][a-z ]{1,40} (?=.*\.$))?(?:is|must|cannot|can't|may not|should) /;
 const GENERATED_WORD = /^(?=\S*\d)(?=\S*[a-z])\S{8,}$/i;
 
 function yamlValue({ name, before, after }: Label): string {
@@ -245,9 +250,9 @@ function yamlValue({ name, before, after }: Label): string {
   const value = quotedStart(after) || startOf(after, /^[^\n]*?(?= #|\n|$)/);
   if (!PASSWORD_NAME.test(name)) return GENERATED_WORD.test(value) ? value : "";
 
-  // An error also follows a prompt, or the name of a program such as `sshpass`.
+  // An error also follows a field of a form, a prompt, or the name of a program such as `sshpass`.
   const isSetting = before !== "" || /(?:^|[_.])pass(?:word|phrase)$/.test(name);
-  const isError = SENTENCE_START.test(value) && !isSetting;
+  const isError = COMPLAINT.test(value) || (SENTENCE_START.test(value) && !isSetting);
   return isError ? "" : value;
 }
 
@@ -257,7 +262,12 @@ export function optionPasswords(text: string): LabelledSecret[] {
 }
 
 function flags(text: string): LabelledSecret[] {
-  return labelledValues(text, FLAG, flagValue);
+  return labelledValues(text, FLAG, flagValue).map((secret) => {
+    // `--primary-key` and `--default-key` take a name, which an error needs to repeat.
+    const mayBeName = /key\W*$/i.test(text.slice(Math.max(0, secret.start - 9), secret.start));
+    const values = secret.values.filter((each) => !mayBeName || GENERATED_WORD.test(each));
+    return { ...secret, values };
+  });
 }
 
 /** In a list, the separator includes the quote that opens the value. */
@@ -265,10 +275,12 @@ const FLAG =
   /(?<=(?<![\w-])--)(?!no-|ask-)([\w[\]-]{1,100})(\\?["'],?\s{0,30}\\?["']| {1,9}(?:\\\n\s{0,30})?)/g;
 /** What follows a flag that has no value, or that a sentence mentions. */
 const NO_VALUE =
-  /^(?:[-<|]|(?:and|argument|can|cannot|flag|for|if|instead|is|must|needs|not|on|option|or|required|requires|to|was|when|with)(?![^\s.,]))/;
+  /^(?:[-<|]|(?:and|argument|can|cannot|expired|flag|for|if|instead|is|must|needs|not|on|option|or|required|requires|to|via|was|when|with)(?![^\s.,]))/;
 
 function flagValue({ name, separator, after }: Label): string {
-  if (!isSecretName(name)) return "";
+  const isUsage = startOf(after, /^\w*/) === name.toUpperCase().replaceAll("-", "_");
+  const isHelp = /^ {2,}$/.test(separator) && TWO_PLAIN_WORDS.test(after);
+  if (!isSecretName(name) || isUsage || isHelp) return "";
   return restOfQuote(separator, after) ?? (NO_VALUE.test(after) ? "" : valueAt(after, WORD));
 }
 

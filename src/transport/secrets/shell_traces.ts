@@ -4,13 +4,18 @@
  */
 
 const LINE = /[^\n]*/y;
-/** zsh puts the script and the line number before the command. */
-const TRACE_START = /^\++(?: |\S{1,200}:\d+> )(?=\S)/;
+/**
+ * A log can put the time before the plus, and `PS4` the script and the line number behind it. A
+ * number is no command.
+ */
+const TRACE_START =
+  /^(?:[^+\n]{0,20}\d\d:\d\d:\d\d\S{0,20} )?\++(?: |\S{1,200}:\d+\)?[>:] )(?=\S)(?!\d+\s)/;
 /**
  * A trace also continues output that did not end its line. There, only a flag or an assignment
- * tells it from a sentence with a plus.
+ * tells it from a sentence with a plus. `g++` and `c++` are programs.
  */
-const LATE_TRACE_START = /\+(?: |[^\s+]{1,200}:\d+> )(?=\w+=|[\w./-]+ (?:[^\s+]+ ){0,9}-)/;
+const LATE_TRACE_START =
+  /(?<![cg]\+)\+(?: |[^\s+]{1,200}:\d+> )(?=\w+=|[\w./-]+ (?:[^\s+]+ ){0,9}-)/;
 
 /** A word in quotes can span lines. dash prints no quotes, so one that is not closed is plain. */
 const COMMAND = /(?:(?<=[ =(])(?:'[^']*'|"[^"]*"|\\'){1,999}(?![^\s)])|[^\n][^\n'"]*)*/y;
@@ -48,13 +53,14 @@ export function withoutTraceArguments(text: string): string {
 }
 
 /** Lines that begin as those of a diff do. */
-const BLOCK = /(?:[-+ ][^\n]*\n?)*/y;
+const BLOCK = /(?:[-+ ?@][^\n]*\n?)*/y;
+const DIFF_MARK = /^(?:- |@@ -\d)/m;
 /** A script can print a list with dashes. It shows by an `echo`, a flag or an unfinished quote. */
 const PLAIN_COMMAND = /^\++ (?:echo |printf |.* --?[a-z]|.*[ =]'(?:[^'\n]|'\\'')*$)/im;
 
 function blockAt(text: string, start: number): { end: number; isDiff: boolean } {
   const block = matchAt(BLOCK, text, start);
-  return { end: start + block.length, isDiff: /^- /m.test(block) && !PLAIN_COMMAND.test(block) };
+  return { end: start + block.length, isDiff: DIFF_MARK.test(block) && !PLAIN_COMMAND.test(block) };
 }
 
 function commandOffset(line: string, hasTrace: boolean): number | null {

@@ -6,6 +6,7 @@ test.each([
   ["/ping/3f2b8c1e-37f6-46f0-9b23-c6f5da2cec25/2", "/ping/3f2b8c1e…/2"],
   ["snapshot-4bba301e9c7d52f8a6e3b0c1d94f7e28", "snapshot-4bba301e…"],
   ["https://host/4bba301e9c7d52f8a6e3b0c1d94f7e28.ics", "https://host/4bba301e….ics"],
+  ["4bba301e9c7d52f8a6e3b0c1d94f7e28.example.com", "4bba301e….example.com"],
   ["url: /dev/q7Zk2LmP9xWv4RtY8uBn/a.json", "url: /dev/q7Zk2LmP…/a.json"],
   ["sha256:4BBA301E9C7D52F8A6E3B0C1D94F7E285A6C3B1F", "sha256:4BBA301E…"],
   ["url: /services/T01/B02/q7Zk2LmP9xWv4RtY8uBnKdWs (", "url: /services/T01/B02/q7Zk2LmP… ("],

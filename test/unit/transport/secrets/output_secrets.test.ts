@@ -126,6 +126,14 @@ test.each([
   ["+ grep 'a+ b'\ndisk is full", "+ grep …\ndisk is full"],
   ["+ grep a+ b\ngrep: b: missing", "+ grep …\ngrep: b: missing"],
   ["+ echo '- step'\n- step\n+ zip -P s3cr3t", "+ echo …\n- step\n+ zip …"],
+  ["+job.sh:3: zip -P s3cr3t\n+(job.sh:4): zip -P s3cr3t", "+job.sh:3: zip …\n+(job.sh:4): zip …"],
+  ["Jan 05 03:00:01 + zip -P s3cr3t", "Jan 05 03:00:01 + zip …"],
+  ["+ make\ng++ main.cpp -o app", "+ make\ng++ main.cpp -o app"],
+  ["@@ -1 +1 @@\n-a\n+b\n+ zip -P s3cr3t", "@@ -1 +1 @@\n-a\n+b\n+ zip …"],
+  ["--primary-key customer_id\nno customer_id", "--primary-key [hidden]\nno customer_id"],
+  ["--api-key s3cr3ts3cr3t\nbad s3cr3ts3cr3t", "--api-key [hidden]\nbad [hidden]"],
+  ["  --password   s3cr3t \\", "  --password   [hidden] \\"],
+  ["password: this is my phrase", "password: [hidden]"],
   ["+ tool -P s3cr3t\n- an item", "+ tool …\n- an item"],
   ["- a b\n+ a c\ndiffers\n+ zip -P s3cr3t", "- a b\n+ a c\ndiffers\n+ zip …"],
 ])("%s", (output, shown) => {
@@ -196,6 +204,15 @@ test.each([
   "+ total is 118\n- total is 119",
   "- total is 119\n  unchanged\n+ total is 118",
   "1 + len -1",
+  "usage: backup [--db-password DB_PASSWORD]\nerror: DB_PASSWORD is not set",
+  "  --db-password  Password of the database\nError: Password is required",
+  "Using --password via the CLI is insecure",
+  "  password: This field is required.\n  email: This field is required.",
+  "password: is too short (minimum is 12 characters)",
+  "--- a.yml\t2027-01-01\n+++ b.yml\t2027-01-02\n@@ -1 +1,2 @@\n users:\n+ deploy ALL",
+  "@@ -1 +1,2 @@\n users:\n+ deploy ALL",
+  "- status is good\n?           ^^^\n+ status is broken",
+  "+ 49 170 1234567 is not a valid number",
 ])("%s stays readable", (error) => {
   expect(hidden(error)).toBe(error);
 });
@@ -221,6 +238,9 @@ test.each([
   ["WEBHOOK_HOST", "localhost", false],
   ["SECRET_NAME", "production", false],
   ["WEBHOOK_URL", "long enough", true],
+  ["WEBHOOK_REPORT", "long enough", true],
+  ["SECRET_GHOST", "long enough", true],
+  ["webhookHost", "localhost", false],
   ["DB_PASS", "blue.fish", true],
 ])("whether the value of %s=%s is hidden", (name, value, isHidden) => {
   const shown = `bad (${isHidden ? "[hidden]" : value})`;

@@ -23,6 +23,7 @@ import { narrowedTo } from "../core/filters.ts";
 import { count, errorText } from "../core/format.ts";
 import { capitalized, escapeControls, isConnectionUrl } from "../core/text.ts";
 import { noteLine } from "../diagnostics/fixes.ts";
+import { erasesOwner } from "../store/batches.ts";
 import type { Store } from "../store/store.ts";
 import { Refusal } from "./access.ts";
 import { commandOf, readChangeRequest, scheduleIn, splitBySource } from "./change_request.ts";
@@ -90,8 +91,8 @@ export class ChangePlans {
           const effect = await preview(store, operation, { ...context, signal: stop });
           for (const note of notesOf(effect, ids, await store.now()))
             notes.push(sentence(source, note));
-          const { shortens, ...planned } = await withShortening(effect, store, context);
-          if (shortens !== undefined) notes.push(sentence(source, shortens));
+          const { endNote, ...planned } = await withShortening(effect, store, context);
+          if (endNote !== undefined) notes.push(sentence(source, endNote));
           effects.push({ ...planned, source });
           if (operation.verb === "retry" && "filter" in operation && !effect.changes)
             notes.push(...(await failingNotes(store, source, query, { ...context, signal: stop })));
@@ -109,12 +110,15 @@ export class ChangePlans {
     if (first === undefined) throw errors[0];
     const parts = effects.filter(({ changes }) => changes);
     const shown = (parts.length === 0 ? effects : parts).filter((each) => !each.leavesOther);
+    // An erasure must also report the messages that arrive in a source that has none now.
+    const asked = first.operation;
+    const isErasure = "filter" in asked && erasesOwner(asked, asked.filter);
     return {
-      ...summaryOf(first.operation, effects),
+      ...summaryOf(asked, effects),
       notes,
-      command: shown.map(({ operation, source }) => commandOf(operation, query, source)).join("\n"),
+      command: shown.map((each) => commandOf(each.operation, query, each.source)).join("\n"),
       isReadOnly,
-      plan: isReadOnly || parts.length === 0 ? null : this.keepParts(parts),
+      plan: isReadOnly || parts.length === 0 ? null : this.keepParts(isErasure ? effects : parts),
     };
   }
 

@@ -32,6 +32,7 @@ import {
 import type { Effect } from "../app/operator/preview.ts";
 import type { Dispatch } from "../core/dispatch.ts";
 import { OutboxError } from "../core/errors.ts";
+import { count } from "../core/format.ts";
 import { isConnectionUrl } from "../core/text.ts";
 import { noteLine } from "../diagnostics/fixes.ts";
 import { erasesOwner, sumOf, withOneMore } from "../store/batches.ts";
@@ -78,12 +79,19 @@ export async function changeCounted(
     ...outdatedLines({ ...step.outdated, ...(gone > 0 && { [GONE]: gone }) }, operation),
     ...refusalLines(all.refused, operation, false),
   ];
-  const unerased = isErasure ? unerasedLines(step, false, "after the preview") : [];
+  const { finishedSince = 0 } = step;
+  const unfinished = isErasure ? 0 : (step.unfinished ?? 0) - finishedSince;
+  const unerased = [
+    ...(isErasure ? unerasedLines(step, false, "after the preview") : []),
+    ...(finishedSince > 0
+      ? [`${count(finishedSince, "message")} finished after the preview; purge again`]
+      : []),
+  ];
 
   for (const line of left) say(line);
-  say(changedText(step, operation, context));
+  if (confirmed.changes) say(changedText(step, operation, context));
   for (const line of [...skippedLines(all, ADVICE, false), ...unerased]) say(line);
-  if (!isErasure && step.unfinished) say(unfinishedText(step.unfinished, ADVICE.unfinished, false));
+  if (unfinished > 0) say(unfinishedText(unfinished, ADVICE.unfinished, false));
   if (!step.done) say(INTERRUPTED);
   return step.done && left.length === 0 && unerased.length === 0;
 }

@@ -12,8 +12,8 @@ import { erasesOwner } from "../store/batches.ts";
 export function whyNoChange(operation: Operation, hasRefusals: boolean): string {
   if (operation.verb === "resume") return escapeControls(whyNoResume(operation));
   if (operation.verb === "seen") return "No dead letter or expired message is still unseen.";
-  if ("filter" in operation && !hasRefusals) return whyNoMatch(operation);
-  return "No selected message allows this change.";
+  if (!("filter" in operation)) return "No selected message allows this change.";
+  return hasRefusals ? "Every matching message would be left unchanged." : whyNoMatch(operation);
 }
 
 function whyNoResume({ scope, only }: ResumeOperation): string {

@@ -62,6 +62,18 @@ describe.each([...ENGINES])("on %s", (engine) => {
     expect(tab.requests.join()).not.toContain("api/change");
   });
 
+  test("a dialog that a reload has closed takes no Back", async () => {
+    await using shown = await office(browser, engine);
+    const { tab } = shown;
+    await shown.open(WAITING);
+    await tab.click(/^All/);
+    await tab.ask(/^Hold/);
+    await tab.page.reload();
+    await tab.dialogClosed();
+    await tab.page.goBack();
+    await tab.shows("Pending", ".statuses [aria-current]");
+  });
+
   test("a search keeps the other filters, even if its text looks like an ID", async () => {
     await using shown = await office(browser, engine);
     const { tab, home } = shown;
@@ -74,6 +86,9 @@ describe.each([...ENGINES])("on %s", (engine) => {
       await tab.loaded();
       expect(new URL(tab.page.url()).search).toBe(`${WAITING}&search=${text}`);
     }
+    expect(await tab.text('.search-notes a[href$="messages&search=pin"]')).toBe(
+      "Search all messages",
+    );
     await tab.click(/^ping$/, ".search-notes");
     expect(new URL(tab.page.url()).search).toBe(`${WAITING}&kind=ping`);
     await tab.shows(/^3$/, "tbody .ref");

@@ -75,6 +75,47 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(await home.listField("seq")).toEqual([1]);
   });
 
+  rareTest("an erasure reports a late message in a source that had none", async () => {
+    await using place = await homeOn(engine, { sources: { shop: "~/shop.db" } });
+    const { home } = place;
+    await home.runLine("enqueue --text a --tenant-id acme");
+    await home.runLine("enqueue --text b --source shop");
+    await using web = await Serving.start(home);
+    const preview = await web.preview("verb=purge&tenant-id=acme");
+    await home.runLine("enqueue --text c --tenant-id acme --source shop");
+    const { isDone, says } = await web.change(preview);
+    expect([isDone, says.at(-1)]).toEqual([
+      false,
+      expect.stringMatching(/^In shop: 1 message arr/),
+    ]);
+  });
+
+  rareTest("a purge of finished messages reports one that has finished since", async () => {
+    await using place = await homeOn(engine);
+    const { home } = place;
+    await home.runLine("enqueue --text a --now");
+    await home.runLine("enqueue --text b");
+    await using web = await Serving.start(home);
+    const preview = await web.preview("verb=purge&to=me");
+    await home.drain();
+    expect(await web.change(preview)).toEqual({
+      isDone: false,
+      says: [
+        expect.stringMatching(/^1 message purged/),
+        expect.stringMatching(/^1 message finished after/),
+      ],
+    });
+  });
+
+  rareTest("a hold's dialog says that it removes the end of the earlier hold", async () => {
+    await using place = await homeOn(engine);
+    await place.home.runLine("enqueue --text a");
+    await place.home.runLine("hold --to me --for 1h");
+    await using web = await Serving.start(place.home);
+    const { notes } = await web.preview("verb=hold&to=me&note=mine");
+    expect(notes).toEqual([expect.stringMatching(/^This removes the end of the hold .* until /)]);
+  });
+
   rareTest("an erasure leaves a message that arrived after its preview, and says so", async () => {
     await using place = await homeOn(engine);
     const { home } = place;

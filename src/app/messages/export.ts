@@ -10,6 +10,7 @@ import type { EnqueueRequest } from "../../core/request.ts";
 import { RUNNER_KEY } from "../../core/stored_text.ts";
 import { isWithdrawn } from "../../store/operations.ts";
 import type { OriginalRequestFields } from "../../store/search/search.ts";
+import { isLostWithKey } from "../../store/superseded.ts";
 import {
   type Listing,
   type ListOptions,
@@ -23,7 +24,7 @@ export interface Exported extends Listing {
   readonly request: EnqueueRequest;
   /** One JSON object, without a line break. */
   readonly line: string;
-  /** Whether it was cancelled or replaced, and nothing asks for it, so no copy may be sent. */
+  /** Whether it was withdrawn or superseded, and nothing asks for it, so no copy may be sent. */
   readonly isSkipped: boolean;
 }
 
@@ -84,6 +85,9 @@ async function* exportRange(
     const now = await source.store.now();
     const listings = new Map(chunk.map((listing) => [listing.row.seq, listing]));
     const seqs = [...listings.keys()].filter((seq) => seq <= last);
+    const lost = chunk.flatMap(({ row }) => (isLostWithKey(row) ? row.seq : []));
+    const superseded = await searcher.superseded(lost);
+
     for await (const original of searcher.originals(seqs)) {
       const listing = listings.get(original.seq);
       if (listing === undefined) continue;
@@ -91,8 +95,8 @@ async function* exportRange(
       const reason = shortReason(listing.row.reason_code);
       // The reason of a running message shows its withdrawal only when the attempt has ended.
       const isEnding = listing.row.status === "delivering" && original.replaced_by !== null;
-      const isUnwanted = isEnding || (isWithdrawn(reason) && !asked.has(reason));
-      const isSkipped = isUnwanted && source.only === undefined;
+      const isOutdated = isWithdrawn(reason) ? !asked.has(reason) : superseded.has(original.seq);
+      const isSkipped = (isEnding || isOutdated) && source.only === undefined;
       yield { ...listing, request, line: lineOf(request, original), isSkipped };
     }
     if (seqs.length < chunk.length) return;

@@ -80,12 +80,12 @@ export function earlyText(early: number, dryRun: boolean): string {
 export function supersededText(superseded: number, dryRun: boolean): string {
   const subject = `${count(superseded, "message")} ${superseded === 1 ? "was" : "were"}`;
   const effect = `${dryRun ? "could" : "may now"} arrive after it`;
-  return `${subject} superseded by a newer message with the same dedup key, and ${effect}`;
+  return `${subject} superseded by a newer message or a cancellation, and ${effect}`;
 }
 
 const SKIPPED_BECAUSE = {
   scheduled: "scheduled for later",
-  superseded: "superseded by a newer message with the same dedup key",
+  superseded: "superseded by a newer message or a cancellation",
 } as const;
 
 /**

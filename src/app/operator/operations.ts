@@ -218,7 +218,8 @@ async function applyToFilter(
   // added fallback copies or alerts since the purge chose its messages.
   const left = await countLeft();
   const unfinished = left.changed + (left.unfinished ?? 0);
-  return { ...step, done: left.done, ...(unfinished > 0 && { unfinished }) };
+  const since = counted && { finishedSince: left.changed };
+  return { ...step, ...since, done: left.done, ...(unfinished > 0 && { unfinished }) };
 }
 
 /** Works in batches, so that others can write in between. `lastDueAt` is by the local clock. */

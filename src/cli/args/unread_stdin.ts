@@ -3,7 +3,7 @@ import { OutboxError } from "../../core/errors.ts";
 import { endpointFor, sentFields } from "../../core/http.ts";
 import type { CheckedRequest } from "../../core/request.ts";
 import { placeholdersIn } from "../../core/template.ts";
-import { policyFor, type Settings } from "../../settings/settings.ts";
+import { policyFor, type Settings, type SettingsReadResult } from "../../settings/settings.ts";
 import { isPipedByPerson } from "../terminal/input.ts";
 import type { Io } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";
@@ -20,13 +20,14 @@ export function refuseUnreadStdin(
   requests: readonly CheckedRequest[],
   args: Args,
   io: Io,
-  settings: Settings,
+  { settings, wrong }: SettingsReadResult,
 ): void {
   if (BODY_FLAGS.some((flag) => args.text(flag) !== undefined)) return;
   if (io.isStdinFromRunner?.() === true) return;
 
-  const isTextSent = requests.some((request) => sendsText(settings, request));
-  if (isTextSent && io.hasUnreadStdin?.(WAIT_MS) === true)
+  // Invalid settings may hide the route.
+  const maySendText = wrong !== null || requests.some((request) => sendsText(settings, request));
+  if (maySendText && io.hasUnreadStdin?.(WAIT_MS) === true)
     throw new OutboxError(
       "usage",
       "stdin has data that enqueue does not read, so the text would be empty; nothing was stored",

@@ -41,7 +41,8 @@ function hintFor(
   const { command, meanings, unknown } = reading;
   const help = `see outbox ${command.name} --help`;
   const [wrong, accepting = []] = wrongValue(reading, io);
-  const others = accepting.length > 0 ? [`or use ${accepting.join(" or ")}`] : [];
+  const unnamed = accepting.filter((flag) => !error.hint.includes(flag));
+  const others = unnamed.length > 0 ? [`or use ${unnamed.join(" or ")}`] : [];
 
   // An error's own hint says more than the usage would.
   if (meanings.length === 0 && error.hint !== help && command.name !== "help")

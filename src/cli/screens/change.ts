@@ -150,7 +150,10 @@ async function changeByIds(
       const list = commandFor("ls --export", seq, id.naming);
       const hint = copyHint(call, list, id.naming, dedup_key !== null);
       warn(io, `${cannot} its status is ${status}; ${hint}`);
-    } else warn(io, `${cannot} ${refusalOf(result, change)}`);
+    } else {
+      const hint = verb === "cancel" ? await waitingCopyHint(id) : "";
+      warn(io, `${cannot} ${refusalOf(result, change)}${hint}`);
+    }
   }
 
   const refused = outcomes.filter((each) => isRefused(each, change, io.clock.now())).length;
@@ -167,6 +170,13 @@ async function changeByIds(
   if (isRetryNow(change, io.clock.now()) && !context.dryRun)
     printNotes(await blockerNotes(changed, context, io.terminal().stderr), io);
   return refused > 0 ? exitCode("no") : OK;
+}
+
+/** A dead letter cannot be cancelled, but its fallback copy may still carry its news. */
+async function waitingCopyHint({ store, ref, naming }: MessageId): Promise<string> {
+  const seq = ref && (await store.find(ref))?.copy?.seq;
+  if (seq == null || (await store.find({ seq }))?.row.status !== "pending") return "";
+  return `; its fallback copy is waiting, so run: ${commandFor("cancel", seq, naming)}`;
 }
 
 function retryInput(args: Args): Parameter[] {

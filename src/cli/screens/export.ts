@@ -2,6 +2,7 @@
 import type { Exported } from "../../app/messages/export.ts";
 import { DESPITE_DEDUP, isSent } from "../../app/messages/resend.ts";
 import { count, jsonText } from "../../core/format.ts";
+import { shortReason } from "../../core/lifecycle.ts";
 import { BATCH_LIMIT } from "../args/batch.ts";
 import type { Io } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";
@@ -11,7 +12,7 @@ const WRITE_LENGTH = 65_536;
 
 /** Returns the number of messages, including the skipped ones. */
 export async function printExport(messages: AsyncIterable<Exported>, io: Io): Promise<number> {
-  const total = { messages: 0, bytes: 0, expired: 0, keyed: 0, skipped: 0 };
+  const total = { messages: 0, bytes: 0, expired: 0, keyed: 0, withdrawn: 0, superseded: 0 };
   const isShown = io.terminal().stdout;
 
   let unwritten = "";
@@ -23,7 +24,8 @@ export async function printExport(messages: AsyncIterable<Exported>, io: Io): Pr
 
   for await (const { row, request, line, isSkipped } of messages) {
     if (isSkipped) {
-      total.skipped += 1;
+      const isLost = row.status === "dead_letter" || shortReason(row.reason_code) === "deadline";
+      total[isLost ? "superseded" : "withdrawn"] += 1;
       continue;
     }
 
@@ -39,11 +41,16 @@ export async function printExport(messages: AsyncIterable<Exported>, io: Io): Pr
   }
   write();
 
-  if (total.skipped > 0)
+  if (total.withdrawn > 0)
     warn(
       io,
-      `skipped ${count(total.skipped, "cancelled or replaced message")}; ` +
+      `skipped ${count(total.withdrawn, "cancelled or replaced message")}; ` +
         "to export such messages, select them with --status cancelled or --status replaced",
+    );
+  if (total.superseded > 0)
+    warn(
+      io,
+      `skipped ${count(total.superseded, "superseded message")}; to export one, give its ID`,
     );
   if (total.expired > 0)
     warn(io, `left out the past expiry of ${count(total.expired, "message")}, so copies are sent`);
@@ -62,5 +69,5 @@ export async function printExport(messages: AsyncIterable<Exported>, io: Io): Pr
         "split the lines into several files, and enqueue them in order",
     );
   }
-  return total.messages + total.skipped;
+  return total.messages + total.withdrawn + total.superseded;
 }

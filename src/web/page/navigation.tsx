@@ -22,15 +22,18 @@ export function redirect(address: string): void {
  */
 export function useBackClosesDialog(isOpen: boolean): void {
   useLayoutEffect(() => {
-    if (!isOpen) return undefined;
-    const cancel = () => document.querySelector("dialog")?.dispatchEvent(new Event("cancel"));
-    history.pushState({ top: scrollY, isDialog: true }, "");
-    addEventListener("popstate", cancel);
-
-    return () => {
-      removeEventListener("popstate", cancel);
+    // The entry outlives its dialog, also after a reload, and Forward can return to it.
+    const leaveEntry = () => {
       if ((history.state as { isDialog?: true } | null)?.isDialog) history.back();
     };
+    const cancel = () => document.querySelector("dialog")?.dispatchEvent(new Event("cancel"));
+
+    if (isOpen) history.pushState({ top: scrollY, isDialog: true }, "");
+    else leaveEntry();
+
+    const onMove = isOpen ? cancel : leaveEntry;
+    addEventListener("popstate", onMove);
+    return () => removeEventListener("popstate", onMove);
   }, [isOpen]);
 }
 

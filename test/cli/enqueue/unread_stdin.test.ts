@@ -129,3 +129,16 @@ test.each(
   expect(readFileSync(host.file("said"), "utf8")).toMatch(code === 0 ? /^$/ : REFUSAL);
   expect(host.rows()).toHaveLength(code === 0 ? 2 : 1);
 });
+
+rareTest("data is refused if broken settings leave the route unknown", async () => {
+  using host = new Workstation();
+  await host.runLine("init");
+  host.settingsText(
+    readFileSync(host.file(".config/outbox/settings.yaml"), "utf8").replace(
+      "stdin: text",
+      "stdin text",
+    ),
+  );
+  const { code, stderr } = await host.sh("echo full > in; outbox enqueue --title Disk < in");
+  expect([code, stderr]).toEqual([2, expect.stringContaining("stdin has data")]);
+});

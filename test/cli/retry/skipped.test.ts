@@ -1,11 +1,44 @@
 /** A retry by filter and an export send no news that was withdrawn, or that is not due yet. */
 import { describe, expect, test } from "bun:test";
-import { ENGINES, homeOn } from "../../support/engine_home.ts";
+import { ENGINES, homeOn, RECORDING } from "../../support/engine_home.ts";
 import { rareTest } from "../../support/matrix.ts";
+import { Serving } from "../../web/serving.ts";
 
 const PRICE = "enqueue --dedup-key price --on-duplicate replace --max-attempts 1 --text";
 
 describe.each([...ENGINES])("%s", (engine) => {
+  rareTest.each([
+    ["superseded", "1", `${PRICE} 12`],
+    ["cancelled", "9", "cancel 1"],
+  ])("the dead copy of a %s message is not retried or exported", async (_, attempts, withdraw) => {
+    const routes = { note: { fallback: { kind: "sms", to: "phone", after: "1s" } } };
+    await using place = await homeOn(engine, {
+      dispatch: { ...RECORDING, max_attempts: 1, routes },
+    });
+    const { home } = place;
+    await home.drain();
+    await home.runLine(`enqueue --dedup-key price --max-attempts ${attempts} --text 10`);
+    await place.failDue();
+    await Bun.sleep(1_100);
+    for (const _run of [1, 2]) await place.failDue();
+    expect(await home.listField("status", "--kind sms")).toEqual(["dead_letter"]);
+    await home.runLine(withdraw);
+
+    await using web = await Serving.start(home);
+    expect(await web.preview("verb=retry&kind=sms")).toMatchObject({ count: 0 });
+    expect(await home.runLine("retry --kind sms")).toContain("1 message was skipped");
+    expect(await home.runLine("ls --export")).not.toContain('"10"');
+    expect(await home.runLine("ls --export 2")).toContain('"10"');
+  });
+
+  rareTest("a cancelled message is skipped if a newer one has taken its key", async () => {
+    await using place = await homeOn(engine);
+    const { home } = place;
+    for (const line of [`${PRICE} 10`, "cancel 1", `${PRICE} 12`]) await home.runLine(line);
+    expect(await home.runLine("retry --status cancelled")).toContain("1 message was skipped");
+    expect(await home.runLine("retry --status cancelled --force")).toContain("1 message retried");
+  });
+
   test("a retry by filter skips a superseded message, unless it is forced", async () => {
     await using place = await homeOn(engine);
     const { home } = place;

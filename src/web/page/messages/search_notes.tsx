@@ -13,8 +13,15 @@ export function SearchNotes({
   suggestions: readonly Suggestion[];
 }) {
   const inErrors = searchInErrors(filter);
+  const onlySearch = filter.filter(([name]) => name === "search");
   return (
     <div class="search-notes">
+      {onlySearch.length < filter.length && (
+        <p class="soft">
+          The other filters apply to this search.{" "}
+          <Link to={listUrl(onlySearch)}>Search all messages</Link>
+        </p>
+      )}
       {suggestions.length > 0 && (
         <ul aria-label="Other matches">
           {suggestions.map(({ label, text, look }) => (

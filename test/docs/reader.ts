@@ -55,7 +55,7 @@ case $* in
   *pane_input_off*) echo 00 ;;
   *capture-pane*) row="> $(cat "$HOME/input.txt" 2> /dev/null)"
     echo 80 \${#row} 2 1; echo 'Usage limit reached. Try again in 2h.'
-    if [ -e "$HOME/answered" ] || [ -s "$HOME/typed.txt" ]; then printf '● Done.'; fi
+    if [ -e "$HOME/answered" ] || grep -qs 'Automatic' "$HOME/typed.txt"; then printf '● Done.'; fi
     echo; echo "$row" ;;
   *load-buffer*) cat > "$HOME/input.txt" ;;
   *' Enter '*) awk 1 "$HOME/input.txt" >> "$HOME/typed.txt"; rm "$HOME/input.txt" ;;

@@ -247,11 +247,11 @@ describe.concurrent("a backlog of emails to an API that takes two a second", () 
 });
 
 describe.concurrent("the receivers can fail a recipe", () => {
-  test("Slack's Web API loses a message without expect", async () => {
+  test("Slack's Web API keeps a refused message even without expect", async () => {
     const recipe = edited(recipeOf("Slack Web API"), /^ *expect.*\n/m);
     using trial = await Trial.of("Slack Web API", recipe);
     trial.receiver.isRevoked = true;
-    expect([await trial.send(HI), trial.texts()]).toEqual([["delivered"], []]);
+    expect([await trial.send(HI), trial.texts()]).toEqual([["pending"], []]);
   });
 
   test.each(NAMES.filter((name) => name !== "Email with Resend"))(

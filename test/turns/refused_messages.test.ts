@@ -73,7 +73,8 @@ async function play(world: World, deliverer: Deliverer, story: Story) {
       }
       const status = isRefused ? 400 : 204;
       const settings = { permanentStatuses: PERMANENT_STATUSES, successStatuses: [] };
-      const rules = { settings: settings as unknown as HttpEndpoint };
+      const body = { bytes: Buffer.alloc(0), isPartial: false };
+      const rules = { settings: settings as unknown as HttpEndpoint, body };
       return outcomeOf(new Response(null, { status }), { ...REPORT, status }, rules as never);
     },
   };

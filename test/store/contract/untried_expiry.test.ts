@@ -179,9 +179,10 @@ const CASES: Case[] = [
     return [];
   }],
 
-  ["as the copy of a message that was cancelled, it is quiet", async (world, cron) => {
+  ["as the retried copy of a message that was cancelled, it is quiet", async (world, cron) => {
     await withWaitingCopy(world, cron);
     await world.store.cancel({ seq: 1 }, BY);
+    await world.store.retry({ seq: 2 }, { ...BY, dueInS: 0, expiresInS: null });
     await world.advanceClock(HOUR);
     return [];
   }],

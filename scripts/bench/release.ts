@@ -84,7 +84,7 @@ export async function againstRelease(place: Place, count: number): Promise<reado
     await compare("enqueue with settings", 1.03, count * 5, () => enqueue()),
     await compare("enqueue without settings", 1.03, count * 5, () => enqueue(noSettings)),
     await compare("enqueue on a terminal", 1.03, count * 5, () => enqueue(), onTerminal),
-    await compare("an idle run --once", 1.05, count * 5, () => idle),
+    await compare("an idle run --once", 1.03, count * 5, () => idle),
     await compare("an idle run --once with runner_error", 1.05, count * 5, () => watched),
     await compare("exec -- true", 1.03, count * 5, () => job()),
     await compare("exec --name x -- true", 1.03, count * 5, () => job("--name", "x")),

@@ -20,7 +20,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     await home.runLine(`enqueue --dedup-key price --max-attempts ${attempts} --text 10`);
     await place.failDue();
     await Bun.sleep(1_100);
-    for (const _run of [1, 2]) await place.failDue();
+    for (const _ of [1, 2]) await place.failDue();
     expect(await home.listField("status", "--kind sms")).toEqual(["dead_letter"]);
     await home.runLine(withdraw);
 

@@ -8,7 +8,7 @@ import { runWith, succeed } from "./releases.ts";
 const KEY = `whsec_${Buffer.alloc(32, 1).toString("base64")}`;
 const FIELDS = "payload deliver_to kind id attempt ack_token body text dedup_key correlation_id";
 const WHOLE = Object.fromEntries(FIELDS.split(" ").map((name) => [name, `{${name}}`]));
-const LITERAL = ["at {created_at}", "a {txet}", "{{x}}", "{body[0]}", "$${text}", " ${V} ", " é "];
+const LITERAL = ["at {created}", "a {txet}", "{{x}}", "{body[0]}", "$${text}", " ${V} ", " é "];
 
 function routesTo(url: string): Record<string, object> {
   return {

@@ -72,7 +72,7 @@ test.each([
   [
     "one line",
     "tr '\\0' '{' </dev/zero",
-    /^outbox: stdin .* 268435456 bytes; .*smaller batches\n$/,
+    /^outbox: batch line 1: the object is larger than 1114112 bytes.*nothing was stored.*\n$/,
   ],
 ])("a batch of %s without end is refused in bounded memory", async (_, source, stderr) => {
   using place = new TestHome();

@@ -4,7 +4,7 @@
  * too.
  */
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { hostClock } from "../../src/platform/host.ts";
 import { BINARY } from "../support/home.ts";
@@ -46,7 +46,8 @@ function mark(line: string): string | null {
 function bytes(place: Workstation): Readonly<Record<string, string>> {
   const directory = dirname(place.database);
   return Object.fromEntries(
-    readdirSync(directory)
+    readdirSync(directory, { recursive: true, encoding: "utf8" })
+      .filter((name) => statSync(join(directory, name)).isFile())
       .toSorted()
       .map((name) => [name, Bun.hash(readFileSync(join(directory, name))).toString(16)]),
   );

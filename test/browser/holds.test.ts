@@ -82,7 +82,10 @@ describe.each([...ENGINES])("on %s", (engine) => {
   test("times in sentences are in the browser's zone, and schedules keep theirs", async () => {
     await using shown = await office(browser, engine);
     const { tab, home } = shown;
-    const nextRun = () => tab.page.$eval(".schedules time", (time) => time.dateTime);
+    const nextRun = async () => {
+      await tab.page.waitForSelector(".schedules time");
+      return tab.page.$eval(".schedules time", (time) => time.dateTime);
+    };
     const schedules = { yearly: { cron: "0 9 1 7 *", kind: "k", to: "ann" } };
     home.settings({ ...shown.settings, schedules });
     await home.runUnchecked(["run", "--once"]);

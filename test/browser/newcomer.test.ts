@@ -31,10 +31,10 @@ test("a hold takes a duration and a note, and its list then offers to end it", a
   await tab.shows("Done.", ".report");
   expect(home.sql(HOLDS)).toEqual([{ note: "-n <b>it's</b> jk/", seconds: 7_200 }]);
   await tab.shows("<b>it's</b>", ".problems");
-  expect(await tab.text("main [aria-haspopup]")).toBe("End hold…\nChange hold…");
+  expect(await tab.text("main [aria-haspopup]")).toBe("End hold…\nChange hold…\nPurge finished…");
   await tab.ask(/^End hold/);
   await tab.confirm();
-  await tab.shows(/^Hold…$/, "main [aria-haspopup]");
+  await tab.shows(/^Hold…\nPurge finished…$/, "main [aria-haspopup]");
   expect(home.sql(HOLDS)).toEqual([]);
 });
 
@@ -124,6 +124,9 @@ test("a search leads to a destination, a kind or an error", async () => {
     ["ping", /^\d messages/m],
     ["no such mailbox", /^Message 3 /m],
   ] as const) {
+    // A search from a list would keep that list's filter.
+    await tab.click(/^Overview/, "header");
+    await tab.loaded();
     await tab.page.keyboard.type(`/${text}\n`);
     await tab.shows("No messages match in their body or keys");
     await tab.click(new RegExp(`^${text.toLowerCase()}`), ".search-notes li");

@@ -95,6 +95,7 @@ export class Tab implements AsyncDisposable {
 
   /** Opens the dialog of a button, and waits until it says what would change. */
   async ask(label: RegExp): Promise<void> {
+    await this.loaded(); // until then, the buttons are disabled
     await this.click(label);
     await this.shows("outbox ", "dialog[open]");
   }

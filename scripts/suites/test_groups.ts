@@ -42,7 +42,7 @@ export const SLOW: readonly string[] = [
   "store/contract/same_answers.test.ts",
   "store/crowd.test.ts",
   "store/batch_claim.test.ts",
-  "unit/runner/prefetched.test.ts",
+  "unit/runner/claims/prefetched.test.ts",
   "library/batch.test.ts",
   "store/contract/tenant_index.test.ts",
   "postgres/tenant_cost.test.ts",

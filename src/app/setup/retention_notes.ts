@@ -4,7 +4,7 @@
  */
 import { formatDuration } from "../../core/duration.ts";
 import { OutboxError } from "../../core/errors.ts";
-import { isLonger, periodsInForce, retentionOf } from "../../runner/retention_settings.ts";
+import { isLonger, periodsInForce, retentionOf } from "../../runner/tasks/retention_settings.ts";
 import type { Settings } from "../../settings/settings.ts";
 import type { RetentionOptions } from "../../store/delivery.ts";
 import { RETENTION_NAMES, RETENTION_PERIODS } from "../../store/retention_settings.ts";

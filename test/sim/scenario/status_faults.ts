@@ -115,7 +115,7 @@ export const STATUS_FAULTS: readonly Fault[] = [
   },
   {
     name: "a runner gives only one sign of life",
-    edits: [["runner/reports.ts", "!isNews && this.ageS() < SIGN_EVERY_S", "!isNews"]],
+    edits: [["runner/tasks/reports.ts", "!isNews && this.ageS() < SIGN_EVERY_S", "!isNews"]],
     ...ALARM,
     scenario: "7",
   },

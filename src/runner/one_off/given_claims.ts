@@ -2,22 +2,22 @@
  * Claims the messages of one `outbox.deliver` as slots become free, and starts their attempts. Each
  * step runs in the background, so that a claim in a long queue never delays the call's renewals.
  */
-import { momentOf } from "../core/clock.ts";
-import type { Dispatch } from "../core/dispatch.ts";
-import type { OutboxError } from "../core/errors.ts";
-import type { ClaimGivenOptions, Untried } from "../store/given.ts";
-import type { Store } from "../store/store.ts";
+import { momentOf } from "../../core/clock.ts";
+import type { Dispatch } from "../../core/dispatch.ts";
+import type { OutboxError } from "../../core/errors.ts";
+import type { ClaimGivenOptions, Untried } from "../../store/given.ts";
+import type { Store } from "../../store/store.ts";
 import { GivenQueue } from "./given_queue.ts";
 import type { KindSlots } from "./kind_slots.ts";
-import { leasesOf } from "./leases.ts";
-import { asOutboxError } from "./maintenance.ts";
-import { Outage } from "./outage.ts";
-import { Pass } from "./pass.ts";
-import { attemptLimitsOf, type Plan, routeLimitsOf } from "./plan.ts";
-import { publishOnce } from "./routes.ts";
-import { newerSchema } from "./runner.ts";
+import { leasesOf } from "../claims/lease_length.ts";
+import { asOutboxError } from "../tasks/maintenance.ts";
+import { Outage } from "../outage.ts";
+import { Pass } from "../pass.ts";
+import { attemptLimitsOf, type Plan, routeLimitsOf } from "../plan.ts";
+import { publishOnce } from "../tasks/routes.ts";
+import { newerSchema } from "../runner.ts";
 import type { SharedConnection } from "./shared_connection.ts";
-import type { RunnerSource } from "./source.ts";
+import type { RunnerSource } from "../source.ts";
 
 /**
  * How long to keep trying a database that is locked or out of reach. It is shorter than for a

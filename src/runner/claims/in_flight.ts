@@ -3,14 +3,14 @@
  * after a third of its time. So it runs out only if the runner is dead, frozen or cut off from the
  * database.
  */
-import type { Dispatch, Outcome } from "../core/dispatch.ts";
-import { type Clock, hasClockJumped, type Moment, momentOf } from "../core/clock.ts";
-import { duringStop, withRefund } from "../core/refund.ts";
-import type { Renewal, Settlement } from "../store/delivery.ts";
-import { leaseS, longestRunMs } from "./leases.ts";
-import { NO_ROUTE, policyOf, routeOf, type Routing } from "./plan.ts";
-import type { Capacity, AttemptStart } from "./capacity.ts";
-import type { Signals } from "./signals.ts";
+import type { Dispatch, Outcome } from "../../core/dispatch.ts";
+import { type Clock, hasClockJumped, type Moment, momentOf } from "../../core/clock.ts";
+import { duringStop, withRefund } from "../../core/refund.ts";
+import type { Renewal, Settlement } from "../../store/delivery.ts";
+import { leaseS, longestRunMs } from "./lease_length.ts";
+import { NO_ROUTE, policyOf, routeOf, type Routing } from "../plan.ts";
+import type { Capacity, AttemptStart } from "../capacity.ts";
+import type { Signals } from "../signals.ts";
 
 export interface InFlightDeps {
   readonly clock: Clock;

@@ -5,9 +5,9 @@
  * The outcome joins a later pass, after a wait that doubles. That pass also renews its lease, in
  * case the row is still locked. It occupies no slot, because other rows may be writable.
  */
-import type { Clock } from "../core/clock.ts";
-import { OutboxError } from "../core/errors.ts";
-import type { Settlement } from "../store/delivery.ts";
+import type { Clock } from "../../core/clock.ts";
+import { OutboxError } from "../../core/errors.ts";
+import type { Settlement } from "../../store/delivery.ts";
 
 const FIRST_WAIT_MS = 10;
 const LONGEST_WAIT_MS = 1_000;

@@ -1,5 +1,5 @@
 /** Lets many callers share one call: whatever arrives while a batch is running forms the next. */
-import type { Clock } from "../core/clock.ts";
+import type { Clock } from "../../core/clock.ts";
 
 export interface BatchesOptions<Item, Result> {
   readonly clock: Clock;

@@ -5,18 +5,18 @@
  * background tasks. `given_claims.ts` supplies the claims, in the order that `given_queue.ts`
  * decides. All calls of one outbox reach the database through `shared_connection.ts`.
  */
-import { OutboxError } from "../core/errors.ts";
-import type { SettledAndClaimed } from "../store/delivery.ts";
-import type { Store } from "../store/store.ts";
-import { BackgroundCall } from "./background_call.ts";
-import type { RunnerDeps, Write } from "./deps.ts";
-import { newCounters } from "./events.ts";
+import { OutboxError } from "../../core/errors.ts";
+import type { SettledAndClaimed } from "../../store/delivery.ts";
+import type { Store } from "../../store/store.ts";
+import { BackgroundCall } from "../background_call.ts";
+import type { RunnerDeps, Write } from "../deps.ts";
+import { newCounters } from "../events.ts";
 import { type Given, GivenClaims } from "./given_claims.ts";
-import { Notices } from "./notices.ts";
-import { HEARTBEAT_MS, type RunResult } from "./runner.ts";
-import { newSource, notResponding } from "./server_source.ts";
-import { Signals } from "./signals.ts";
-import type { RunnerSource, SourceResult } from "./source.ts";
+import { Notices } from "../notices.ts";
+import { HEARTBEAT_MS, type RunResult } from "../runner.ts";
+import { newSource, notResponding } from "../server_source.ts";
+import { Signals } from "../signals.ts";
+import type { RunnerSource, SourceResult } from "../source.ts";
 
 type SharedDeps = "clock" | "plan" | "onEvent" | "holder" | "stop" | "now";
 

@@ -1,7 +1,7 @@
 /** How long the lease of a claim lasts: a little longer than its attempt can run. */
-import type { Clock, Moment } from "../core/clock.ts";
-import type { ClaimLimits } from "../store/delivery.ts";
-import type { Plan, Route } from "./plan.ts";
+import type { Clock, Moment } from "../../core/clock.ts";
+import type { ClaimLimits } from "../../store/delivery.ts";
+import type { Plan, Route } from "../plan.ts";
 
 /** The longest time that a transport may take to end an attempt after its timeout. */
 const ABORT_MS = 3_000;

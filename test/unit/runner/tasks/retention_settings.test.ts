@@ -1,9 +1,12 @@
 /** A runner keeps its retention stored, so that the defaults of others delete nothing early. */
 import { expect, test } from "bun:test";
-import type { Plan } from "../../../src/runner/plan.ts";
-import { Retention } from "../../../src/runner/retention.ts";
-import { PublishedRetention, retentionOf } from "../../../src/runner/retention_settings.ts";
-import { SqliteWorld } from "../../support/engines.ts";
+import type { Plan } from "../../../../src/runner/plan.ts";
+import { Retention } from "../../../../src/runner/tasks/retention.ts";
+import {
+  PublishedRetention,
+  retentionOf,
+} from "../../../../src/runner/tasks/retention_settings.ts";
+import { SqliteWorld } from "../../../support/engines.ts";
 
 const STORED = [{ period: "deliveredS", keptS: 90 * 86_400 }] as const;
 

@@ -1,10 +1,10 @@
 /** Enqueues the due occurrences of one database's schedules, before a claim. */
-import { hasClockJumped, type Moment, momentOf } from "../core/clock.ts";
-import type { OutboxError } from "../core/errors.ts";
-import { advance, NEW, nextOf, requestFor, type Served } from "../core/schedule.ts";
-import type { ScheduleChange } from "../store/schedules.ts";
-import type { Store } from "../store/store.ts";
-import type { SourceDeps } from "./deps.ts";
+import { hasClockJumped, type Moment, momentOf } from "../../core/clock.ts";
+import type { OutboxError } from "../../core/errors.ts";
+import { advance, NEW, nextOf, requestFor, type Served } from "../../core/schedule.ts";
+import type { ScheduleChange } from "../../store/schedules.ts";
+import type { Store } from "../../store/store.ts";
+import type { SourceDeps } from "../deps.ts";
 import {
   failure,
   type TaskProgress,
@@ -13,7 +13,7 @@ import {
   type TaskContext,
   writeInParts,
 } from "./maintenance.ts";
-import type { Plan } from "./plan.ts";
+import type { Plan } from "../plan.ts";
 
 /**
  * The time until the schedules are checked again. `longest` limits the wait for the next

@@ -6,12 +6,12 @@
  * messages without an error. The sweep then lists the old messages and deletes them by `seq`, in
  * small groups, so that it can skip and report those that cannot be deleted.
  */
-import type { OutboxError } from "../core/errors.ts";
-import { refOf } from "../core/ref.ts";
-import type { Swept } from "../store/delivery.ts";
-import type { Store } from "../store/store.ts";
-import { rememberMadeUp } from "../store/unseen.ts";
-import type { SourceDeps } from "./deps.ts";
+import type { OutboxError } from "../../core/errors.ts";
+import { refOf } from "../../core/ref.ts";
+import type { Swept } from "../../store/delivery.ts";
+import type { Store } from "../../store/store.ts";
+import { rememberMadeUp } from "../../store/unseen.ts";
+import type { SourceDeps } from "../deps.ts";
 import {
   failure,
   needsFix,
@@ -21,7 +21,7 @@ import {
   type TaskContext,
   writeInParts,
 } from "./maintenance.ts";
-import type { Plan } from "./plan.ts";
+import type { Plan } from "../plan.ts";
 import { periodsFor } from "./retention_settings.ts";
 
 /** How long after a sweep the next one begins. */

@@ -2,11 +2,11 @@
  * Tells a database which kinds have a route, their own circuits or a fallback, so that claims,
  * triggers and other programs apply the same rules as this runner.
  */
-import type { Clock } from "../core/clock.ts";
-import type { ForRoutes, ReadRoute, RouteChange, StoredRoute } from "../store/routes.ts";
-import type { Connection } from "./connection.ts";
+import type { Clock } from "../../core/clock.ts";
+import type { ForRoutes, ReadRoute, RouteChange, StoredRoute } from "../../store/routes.ts";
+import type { Connection } from "../connection.ts";
 import type { TaskProgress, Stage, Task } from "./maintenance.ts";
-import type { Plan, Route } from "./plan.ts";
+import type { Plan, Route } from "../plan.ts";
 
 /** How often a runner restores what a runner with other settings has removed. */
 const RESTORE_EVERY_MS = 30_000;

@@ -8,8 +8,8 @@
  * - A number applies in full until a claim has waited too long. From then on, there is room for one
  *   claim for each of those attempts.
  */
-import type { Clock } from "../core/clock.ts";
-import type { Plan } from "./plan.ts";
+import type { Clock } from "../../core/clock.ts";
+import type { Plan } from "../plan.ts";
 
 export const MAX_PREFETCH = 1_000;
 const AUTO_PER_SLOT = 3;

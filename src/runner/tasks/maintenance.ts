@@ -1,14 +1,14 @@
 /** Runs a database's background tasks, such as schedules, and handles their errors in one way. */
-import { isLasting, isRefusal, OutboxError } from "../core/errors.ts";
-import { type TaskName, type TaskNotice, taskOf, taskTopic, TASK_TOPIC } from "../core/tasks.ts";
-import type { Store } from "../store/store.ts";
-import type { Connection } from "./connection.ts";
-import type { SourceDeps, SourceSpec } from "./deps.ts";
-import type { Drain } from "./drain.ts";
-import type { Event } from "./events.ts";
-import { Notices } from "./notices.ts";
-import type { Outage } from "./outage.ts";
-import type { Plan } from "./plan.ts";
+import { isLasting, isRefusal, OutboxError } from "../../core/errors.ts";
+import { type TaskName, type TaskNotice, taskOf, taskTopic, TASK_TOPIC } from "../../core/tasks.ts";
+import type { Store } from "../../store/store.ts";
+import type { Connection } from "../connection.ts";
+import type { SourceDeps, SourceSpec } from "../deps.ts";
+import type { Drain } from "../drain.ts";
+import type { Event } from "../events.ts";
+import { Notices } from "../notices.ts";
+import type { Outage } from "../outage.ts";
+import type { Plan } from "../plan.ts";
 
 /** When tasks run. `last` replaces `after claim` if a drain would end after this pass. */
 export type Stage = "before claim" | "after claim" | "last" | "idle";

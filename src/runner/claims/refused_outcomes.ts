@@ -3,9 +3,9 @@
  * somebody changed by hand, or a trigger of the program that owns the file. Each outcome is tried
  * again in its own transaction, so that it blocks no other.
  */
-import type { OutboxError } from "../core/errors.ts";
-import type { Clock } from "../core/clock.ts";
-import type { Settlement } from "../store/delivery.ts";
+import type { OutboxError } from "../../core/errors.ts";
+import type { Clock } from "../../core/clock.ts";
+import type { Settlement } from "../../store/delivery.ts";
 
 const FIRST_WAIT_MS = 1_000;
 const LONGEST_WAIT_MS = 60_000;

@@ -12,18 +12,23 @@
  * waiting claims like running attempts, so ordering keys, `per_destination` and circuit breaker
  * probes need no rule here.
  */
-import { circuitKey } from "../core/circuit_key.ts";
-import { type Moment, momentOf } from "../core/clock.ts";
-import type { Dispatch } from "../core/dispatch.ts";
-import { PRIORITIES } from "../core/priority.ts";
-import { vanishedAttemptIn } from "../core/stored_text.ts";
-import { type ClaimLimits, optionsAt, type Renewal, type Settlement } from "../store/delivery.ts";
-import type { SourceDeps } from "./deps.ts";
-import { countClaimed } from "./events.ts";
+import { circuitKey } from "../../core/circuit_key.ts";
+import { type Moment, momentOf } from "../../core/clock.ts";
+import type { Dispatch } from "../../core/dispatch.ts";
+import { PRIORITIES } from "../../core/priority.ts";
+import { vanishedAttemptIn } from "../../core/stored_text.ts";
+import {
+  type ClaimLimits,
+  optionsAt,
+  type Renewal,
+  type Settlement,
+} from "../../store/delivery.ts";
+import type { SourceDeps } from "../deps.ts";
+import { countClaimed } from "../events.ts";
 import { type InFlight, type Release, STOPPED } from "./in_flight.ts";
-import { ageS, leaseS } from "./leases.ts";
+import { ageS, leaseS } from "./lease_length.ts";
 import type { LockedOutcomes } from "./locked_outcomes.ts";
-import { circuitRouteOf, type Plan, type Route, routeOf } from "./plan.ts";
+import { circuitRouteOf, type Plan, type Route, routeOf } from "../plan.ts";
 import { mostAhead, PrefetchRoom, timesOf } from "./prefetch_room.ts";
 
 /** Handlers that never wait for I/O run back to back for this long. Then the event loop runs. */

@@ -6,11 +6,11 @@
  * call waits only for its own attempts, so whatever is still waiting when none is active is left to
  * a worker.
  */
-import { rankOf } from "../core/priority.ts";
-import type { Refusal } from "../store/delivery.ts";
-import type { Untried } from "../store/given.ts";
+import { rankOf } from "../../core/priority.ts";
+import type { Refusal } from "../../store/delivery.ts";
+import type { Untried } from "../../store/given.ts";
 import { Counts } from "./kind_slots.ts";
-import { laneKey, type Plan, prioritiesOf, routeOf } from "./plan.ts";
+import { laneKey, type Plan, prioritiesOf, routeOf } from "../plan.ts";
 
 interface Entry {
   readonly message: Untried;

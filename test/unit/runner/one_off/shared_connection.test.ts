@@ -1,12 +1,12 @@
 /** What the calls of `outbox.deliver` get if their statements are merged. */
 import { expect, test } from "bun:test";
-import type { Dispatch } from "../../../src/core/dispatch.ts";
-import { OutboxError } from "../../../src/core/errors.ts";
-import { hostClock } from "../../../src/platform/host.ts";
-import { SharedConnection } from "../../../src/runner/shared_connection.ts";
-import type { SettleAndClaimOptions } from "../../../src/store/delivery.ts";
-import type { Untried } from "../../../src/store/given.ts";
-import type { Store } from "../../../src/store/store.ts";
+import type { Dispatch } from "../../../../src/core/dispatch.ts";
+import { OutboxError } from "../../../../src/core/errors.ts";
+import { hostClock } from "../../../../src/platform/host.ts";
+import { SharedConnection } from "../../../../src/runner/one_off/shared_connection.ts";
+import type { SettleAndClaimOptions } from "../../../../src/store/delivery.ts";
+import type { Untried } from "../../../../src/store/given.ts";
+import type { Store } from "../../../../src/store/store.ts";
 
 const CIRCUIT = { failures: 0, cooldownS: 60 };
 const OPTIONS = { holder: "h", circuit: CIRCUIT, kinds: new Map([["k", 15]]), perDestination: 1 };

@@ -1,8 +1,8 @@
 /** What a worker claims ahead, in virtual time. */
 import { describe, expect, test } from "bun:test";
-import { enqueueOne } from "../../support/basics.ts";
-import { Link } from "../../sim/link.ts";
-import { route, world } from "../../sim/world.ts";
+import { enqueueOne } from "../../../support/basics.ts";
+import { Link } from "../../../sim/link.ts";
+import { route, world } from "../../../sim/world.ts";
 
 const AHEAD = { concurrency: 2, prefetch: 6, perDestination: 1_000 };
 

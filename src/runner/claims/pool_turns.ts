@@ -6,9 +6,9 @@
  * into the pool with the least room, and one pool's backlog can fill the whole claim. After a claim
  * that returns as many messages as it asked for, each pool therefore gets a claim of its own.
  */
-import type { Pool } from "../transport/transport.ts";
-import type { Capacity } from "./capacity.ts";
-import type { Plan, Route } from "./plan.ts";
+import type { Pool } from "../../transport/transport.ts";
+import type { Capacity } from "../capacity.ts";
+import type { Plan, Route } from "../plan.ts";
 
 export class PoolTurns {
   /** The pools that are owed a claim of their own, in order. */

@@ -1,17 +1,17 @@
 /** Shares retention between runners: a default never deletes what an explicit setting keeps. */
-import type { Clock } from "../core/clock.ts";
-import { parseDuration } from "../core/duration.ts";
-import { DEFAULT_RETENTION } from "../core/retention.ts";
-import type { RetentionOptions } from "../store/delivery.ts";
+import type { Clock } from "../../core/clock.ts";
+import { parseDuration } from "../../core/duration.ts";
+import { DEFAULT_RETENTION } from "../../core/retention.ts";
+import type { RetentionOptions } from "../../store/delivery.ts";
 import {
   RETENTION_NAMES,
   RETENTION_PERIODS,
   type RetentionPeriod,
   type RetentionSetting,
-} from "../store/retention_settings.ts";
-import type { Store } from "../store/store.ts";
+} from "../../store/retention_settings.ts";
+import type { Store } from "../../store/store.ts";
 import type { TaskProgress, Stage, Task } from "./maintenance.ts";
-import type { Plan } from "./plan.ts";
+import type { Plan } from "../plan.ts";
 
 const AGAIN_MS = 60_000;
 const RETRY_MS = 2_000;

@@ -1,10 +1,10 @@
 /** Maintenance alone, without a runner or a source. */
 import { expect, test } from "bun:test";
-import { OutboxError } from "../../../src/core/errors.ts";
-import { hostClock } from "../../../src/platform/host.ts";
-import { Connection } from "../../../src/runner/connection.ts";
-import { Maintenance } from "../../../src/runner/maintenance.ts";
-import type { Plan } from "../../../src/runner/plan.ts";
+import { OutboxError } from "../../../../src/core/errors.ts";
+import { hostClock } from "../../../../src/platform/host.ts";
+import { Connection } from "../../../../src/runner/connection.ts";
+import { Maintenance } from "../../../../src/runner/tasks/maintenance.ts";
+import type { Plan } from "../../../../src/runner/plan.ts";
 
 test("a database that cannot be opened forbids a claim, until the source stops claiming", async () => {
   const error = new OutboxError("io", "cannot open the database", "");

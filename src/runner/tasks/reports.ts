@@ -1,13 +1,13 @@
 /** Stores the evidence by which `status` judges a runner: its signs of life and its faults. */
-import { uptimeOf } from "../core/clock.ts";
-import type { OutboxError } from "../core/errors.ts";
-import { isConnectionUrl } from "../core/text.ts";
-import { CRON_TICK_S, type RunnerReport } from "../diagnostics/deliverer.ts";
-import { REPORT_TOPIC } from "../store/runners.ts";
-import type { Store } from "../store/store.ts";
-import type { SourceDeps, SourceSpec } from "./deps.ts";
+import { uptimeOf } from "../../core/clock.ts";
+import type { OutboxError } from "../../core/errors.ts";
+import { isConnectionUrl } from "../../core/text.ts";
+import { CRON_TICK_S, type RunnerReport } from "../../diagnostics/deliverer.ts";
+import { REPORT_TOPIC } from "../../store/runners.ts";
+import type { Store } from "../../store/store.ts";
+import type { SourceDeps, SourceSpec } from "../deps.ts";
 import { asOutboxError, failure, isWorthReporting, needsFix } from "./maintenance.ts";
-import { NO_ROUTE, type Plan } from "./plan.ts";
+import { NO_ROUTE, type Plan } from "../plan.ts";
 
 const SIGN_EVERY_S = 60;
 /** How often to rewrite an unchanged report, because a server deletes a notice after a week. */

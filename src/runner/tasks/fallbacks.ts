@@ -1,10 +1,10 @@
 /** Enqueues the fallback copies of one database's late and dead-lettered messages. */
-import type { OutboxError } from "../core/errors.ts";
-import { copyOf } from "../core/fallback.ts";
-import { refOf } from "../core/ref.ts";
-import type { FallBackOptions, KindSet, LateOptions, LatePlace } from "../store/fallbacks.ts";
-import type { Store } from "../store/store.ts";
-import type { SourceDeps } from "./deps.ts";
+import type { OutboxError } from "../../core/errors.ts";
+import { copyOf } from "../../core/fallback.ts";
+import { refOf } from "../../core/ref.ts";
+import type { FallBackOptions, KindSet, LateOptions, LatePlace } from "../../store/fallbacks.ts";
+import type { Store } from "../../store/store.ts";
+import type { SourceDeps } from "../deps.ts";
 import {
   failure,
   type TaskProgress,
@@ -13,7 +13,7 @@ import {
   type TaskContext,
   writeInParts,
 } from "./maintenance.ts";
-import { hasFallbacks, type Plan, type Route, routeOf } from "./plan.ts";
+import { hasFallbacks, type Plan, type Route, routeOf } from "../plan.ts";
 import type { PublishedRoutes } from "./routes.ts";
 
 /**

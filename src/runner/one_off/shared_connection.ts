@@ -7,20 +7,20 @@
  * turn serves many calls with one transaction. A write therefore waits for at most one turn of each
  * queue, however many calls there are.
  */
-import type { Clock } from "../core/clock.ts";
-import { isRefusal, OutboxError } from "../core/errors.ts";
-import type { SettledAndClaimed } from "../store/delivery.ts";
+import type { Clock } from "../../core/clock.ts";
+import { isRefusal, OutboxError } from "../../core/errors.ts";
+import type { SettledAndClaimed } from "../../store/delivery.ts";
 import {
   type ClaimGivenOptions,
   GIVEN_AT_ONCE,
   type GivenClaim,
   type Untried,
-} from "../store/given.ts";
-import type { Store } from "../store/store.ts";
+} from "../../store/given.ts";
+import type { Store } from "../../store/store.ts";
 import { Batches } from "./batches.ts";
-import { Connection } from "./connection.ts";
-import type { Write } from "./deps.ts";
-import { asOutboxError } from "./maintenance.ts";
+import { Connection } from "../connection.ts";
+import type { Write } from "../deps.ts";
+import { asOutboxError } from "../tasks/maintenance.ts";
 
 interface Claim {
   readonly message: Untried;

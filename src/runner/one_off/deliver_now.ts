@@ -3,17 +3,17 @@
  * those of a runner: it renews the lease, lets the attempt finish after a signal, and writes the
  * outcome.
  */
-import type { Dispatch } from "../core/dispatch.ts";
-import type { OutboxError } from "../core/errors.ts";
-import type { Moment } from "../core/clock.ts";
-import { newCounters } from "./events.ts";
-import { Notices } from "./notices.ts";
-import { Pass } from "./pass.ts";
-import type { Plan } from "./plan.ts";
-import { HEARTBEAT_MS } from "./runner.ts";
-import { Signals } from "./signals.ts";
-import { newSource } from "./server_source.ts";
-import type { RunnerDeps, SourceSpec } from "./deps.ts";
+import type { Dispatch } from "../../core/dispatch.ts";
+import type { OutboxError } from "../../core/errors.ts";
+import type { Moment } from "../../core/clock.ts";
+import { newCounters } from "../events.ts";
+import { Notices } from "../notices.ts";
+import { Pass } from "../pass.ts";
+import type { Plan } from "../plan.ts";
+import { HEARTBEAT_MS } from "../runner.ts";
+import { Signals } from "../signals.ts";
+import { newSource } from "../server_source.ts";
+import type { RunnerDeps, SourceSpec } from "../deps.ts";
 
 type SharedDeps = "clock" | "onEvent" | "holder" | "stop" | "now";
 

@@ -76,6 +76,14 @@ export function momentOf(clock: Clock): Moment {
   return { monotonicMs: clock.monotonicMs(), epochS: clock.now() };
 }
 
+/**
+ * Seconds since a moment, by whichever clock shows more. The monotonic clock may stop while the
+ * machine sleeps, and the wall clock may be set.
+ */
+export function ageS(clock: Clock, { epochS, monotonicMs }: Moment): number {
+  return Math.max(Math.abs(clock.now() - epochS), (clock.monotonicMs() - monotonicMs) / 1_000);
+}
+
 const JUMP_MS = 1_000;
 
 /** Whether somebody set the wall clock, or the machine slept, between two moments. */

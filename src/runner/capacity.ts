@@ -35,8 +35,8 @@ export interface CapacityDeps {
 
 /** The start of an attempt. */
 export interface AttemptStart extends RoutedAttempt {
-  /** The pass that started the attempt. A refusal arrives before the next pass begins. */
-  readonly pass: number;
+  /** The round that started the attempt. A refusal arrives before the next round begins. */
+  readonly round: number;
   /** How many attempts ran after the start, this one included. */
   readonly running: number;
 }
@@ -46,11 +46,11 @@ interface Shortage {
   readonly limit: number;
   /** Why the machine refused the latest attempt. */
   readonly error: string;
-  /** The pass that tried to start that attempt. */
-  readonly pass: number;
+  /** The round that tried to start that attempt. */
+  readonly round: number;
   /** When the machine refused it, on the monotonic clock. */
   readonly refusedAtMs: number;
-  /** Whether an attempt of a later pass has run. */
+  /** Whether an attempt of a later round has run. */
   readonly hasRunSince: boolean;
   /** When the current series of refusals began. No attempt has run since. */
   readonly stuckSinceMs: number;
@@ -66,7 +66,7 @@ export class Capacity {
   /** Null while the machine refuses nothing. */
   private shortage: Shortage | null = null;
   private hasRun = false;
-  private pass = 0;
+  private round = 0;
   /** The running attempts of each pool. */
   private readonly pooled = new Map<Pool, number>();
   /** The running attempts of each route that has its own `concurrency`. */
@@ -123,7 +123,7 @@ export class Capacity {
   /** Notes the start of an attempt. Call it when `running` includes the attempt. */
   started(route: Route | null, { kind, deliver_to: deliverTo }: Dispatch): AttemptStart {
     this.count(route, 1);
-    const start = { pass: this.pass, running: this.deps.running(), route, kind, deliverTo };
+    const start = { round: this.round, running: this.deps.running(), route, kind, deliverTo };
     this.long.started(start);
     return start;
   }
@@ -140,16 +140,16 @@ export class Capacity {
     if (!("report" in outcome) || outcome.report === null) return;
 
     this.hasRun = true;
-    if (this.shortage === null || start.pass <= this.shortage.pass) return;
+    if (this.shortage === null || start.round <= this.shortage.round) return;
     this.shortage = { ...this.shortage, hasRunSince: true };
     this.growTo(start.running);
   }
 
   /**
-   * Begins a pass. Raises the limit if more attempts run, and checks whether the shortage is over.
+   * Begins a round. Raises the limit if more attempts run, and checks whether the shortage is over.
    */
-  beginPass(concurrency: number): void {
-    this.pass += 1;
+  beginRound(concurrency: number): void {
+    this.round += 1;
     this.growTo(this.deps.running());
 
     if (this.shortage === null) return;
@@ -160,7 +160,7 @@ export class Capacity {
 
   /**
    * Returns the milliseconds until the runner tries one more attempt. Returns Infinity if there is
-   * no shortage, or if that try was already due when the last pass began, at `sinceMs`.
+   * no shortage, or if that try was already due when the last round began, at `sinceMs`.
    */
   retryInMs(sinceMs: number): number {
     const retryAtMs = this.shortage?.retryAtMs ?? 0;
@@ -206,15 +206,15 @@ export class Capacity {
   private refuse(start: AttemptStart, error: string): void {
     const before = this.shortage;
     const nowMs = this.nowMs();
-    // Attempts that are refused in the same pass double the wait only once.
-    const isRetry = before !== null && start.pass > before.pass;
+    // Attempts that are refused in the same round double the wait only once.
+    const isRetry = before !== null && start.round > before.round;
     const nextWaitMs = (before?.waitMs ?? FIRST_WAIT_MS) * (isRetry ? 2 : 1);
     const waitMs = Math.min(nextWaitMs, this.deps.longestWaitMs());
 
     this.shortage = {
       limit: this.deps.running(),
       error,
-      pass: start.pass,
+      round: start.round,
       refusedAtMs: nowMs,
       hasRunSince: false,
       stuckSinceMs: before === null || before.hasRunSince ? nowMs : before.stuckSinceMs,

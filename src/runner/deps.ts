@@ -1,10 +1,11 @@
-/** What a runner and its sources are given. */
+/** What a runner and its sources are given, and what a runner returns. */
 import type { Clock } from "../core/clock.ts";
 import type { OutboxError } from "../core/errors.ts";
 import type { Naming } from "../core/ref.ts";
 import type { SettleAndClaimOptions, SettledAndClaimed } from "../store/delivery.ts";
 import type { Store } from "../store/store.ts";
 import type { Watcher } from "../store/watcher.ts";
+import type { InFlight } from "./claims/in_flight.ts";
 import type { Counters, OnEvent } from "./events.ts";
 import type { Faults } from "./faults.ts";
 import type { Notices } from "./notices.ts";
@@ -17,11 +18,11 @@ import type { RegistrationDeps } from "./registration.ts";
 export interface RunnerDeps extends DrainScope, RegistrationDeps {
   readonly clock: Clock;
   /**
-   * Returns the databases to deliver from, each file once. Called at every pass, because the
+   * Returns the databases to deliver from, each file once. Called in every round, because the
    * settings may change.
    */
   readonly sources: () => readonly SourceSpec[];
-  /** Returns the current plan. Called at every pass, because the settings may change. */
+  /** Returns the current plan. Called in every round, because the settings may change. */
   readonly plan: () => Plan;
   readonly onEvent: OnEvent;
   /** Whether the holder of an inbox entry is a process of this host that may still be alive. */
@@ -49,6 +50,12 @@ export interface RunnerDeps extends DrainScope, RegistrationDeps {
   readonly onHeartbeat?: (sources: readonly SourceState[]) => void;
 }
 
+export interface RunResult {
+  readonly counters: Counters;
+  /** The first problem that remains; null if there is none. */
+  readonly problem: OutboxError | null;
+}
+
 /** What the caller of a drain may decide about its messages. */
 export interface DrainScope {
   /** The time of its start by the clock of the database, if the caller knows it. */
@@ -62,6 +69,7 @@ export interface SourceState {
   readonly name: string;
   readonly path: string;
   readonly outage: Pick<Outage, "hasAnswered" | "current">;
+  readonly inFlight: Pick<InFlight, "hasUrgentRenewal">;
   /** Why the database cannot be opened, read or written; null if nothing like that has failed. */
   readonly failure: OutboxError | null;
   /** For how long the runner has been asking the database without a successful answer. */
@@ -89,9 +97,9 @@ type PassedOn = Pick<
 /** What all sources of a runner share. */
 export interface SourceDeps extends RegistrationDeps, PassedOn {
   readonly signals: Signals;
-  /** Null for `enqueue --now` and `outbox.deliver`, which check the route before the claim. */
+  /** Null for a one-off send, which checks the route before its claim. */
   readonly faults: Faults | null;
-  /** Null for `enqueue --now`, which runs a single attempt, and for `outbox.deliver`. */
+  /** Null for a one-off send, which counts its own slots. */
   readonly capacity: Capacity | null;
   /** Writes outcomes and renewals, for a source that claims nothing and has no connection. */
   readonly write?: (write: Write) => Promise<SettledAndClaimed>;

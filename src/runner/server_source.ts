@@ -1,12 +1,13 @@
 /**
  * A source on a PostgreSQL server, which may be slow or unresponsive. A call is "late" once the
  * runner has stopped waiting for it, after at most `MOMENT_MS`. It continues in the background, and
- * the runner skips this source until it ends (docs/internals/decisions.md#slow-servers).
+ * the runner skips this source until it ends (docs/internals/decisions.md#slow-servers). The
+ * outcomes of a late pass are `writing` all that time, and no other pass renews its leases.
  */
-import { OutboxError } from "../core/errors.ts";
 import { isConnectionUrl } from "../core/text.ts";
 import type { Store } from "../store/store.ts";
 import { BackgroundCall, MOMENT_MS } from "./background_call.ts";
+import { notResponding } from "./errors.ts";
 import type { Plan } from "./plan.ts";
 import type { PassResult } from "./pass.ts";
 import { type SourceResult, RunnerSource } from "./source.ts";
@@ -21,20 +22,16 @@ export function newSource(spec: SourceSpec, deps: SourceDeps): RunnerSource {
   return isConnectionUrl(spec.path) ? new ServerSource(spec, deps) : new RunnerSource(spec, deps);
 }
 
-export function notResponding(path: string): OutboxError {
-  return new OutboxError("busy", `database ${path} is not responding`, "check the database server");
-}
-
 export class ServerSource extends RunnerSource {
   private readonly background = new BackgroundCall(this.deps.clock, () => {
     this.isBack = true;
     this.deps.signals.wake();
   });
-  /** Whether a late call has ended since the latest pass. The source then needs another pass. */
+  /** Whether a late call has ended since the latest visit. The source then needs another visit. */
   private isBack = false;
-  /** Whether the latest pass took `MOMENT_MS` or more. If so, the next runs in the background. */
+  /** Whether the latest visit took `MOMENT_MS` or more. If so, the next runs in the background. */
   private isSlow = false;
-  /** When the latest pass began, on the monotonic clock. */
+  /** When the latest visit began, on the monotonic clock. */
   private beganMs = 0;
   /** A slow server gets no claim before this time, on the monotonic clock. */
   private restsUntilMs = 0;
@@ -56,8 +53,8 @@ export class ServerSource extends RunnerSource {
     return !this.isLate && !this.isBack && super.isDone;
   }
 
-  override get wantsPass(): boolean {
-    return !this.isLate && (this.isBack || super.wantsPass);
+  override get wantsVisit(): boolean {
+    return !this.isLate && (this.isBack || super.wantsVisit);
   }
 
   override get unansweredMs(): number {
@@ -65,17 +62,17 @@ export class ServerSource extends RunnerSource {
     return askedAtMs === null ? 0 : this.nowMs - askedAtMs;
   }
 
-  override async pass(plan: Plan, slots: number): Promise<PassResult> {
+  override async visit(plan: Plan, slots: number): Promise<PassResult> {
     this.isBack = false;
     const hasWork =
-      this.unwritten.length > 0 ||
-      this.running.dueRenewals().length > 0 ||
+      this.outcomes.count > 0 ||
+      this.inFlight.dueRenewals().length > 0 ||
       this.maintenance.isDue(plan, "before claim") ||
       this.maintenance.dueInMs() === 0;
     if (!hasWork && this.nowMs < this.restsUntilMs) return { result: "skipped" };
 
     const waitMs = this.isSlow ? 0 : MOMENT_MS;
-    const passed = await this.background.run(() => this.timedPass(plan, slots), waitMs);
+    const passed = await this.background.run(() => this.timedVisit(plan, slots), waitMs);
     return passed ?? { result: "skipped" };
   }
 
@@ -94,22 +91,22 @@ export class ServerSource extends RunnerSource {
     return (await this.background.run(poll, 0)) === true;
   }
 
-  override async nextPassInMs(sinceMs: number): Promise<number> {
-    if (!this.isLate) return this.isBack ? 0 : super.nextPassInMs(sinceMs);
+  override async nextVisitInMs(sinceMs: number): Promise<number> {
+    if (!this.isLate) return this.isBack ? 0 : super.nextVisitInMs(sinceMs);
     const untilMs = this.kept?.untilMs ?? 0;
     return untilMs > sinceMs ? Math.max(0, untilMs - this.nowMs) : Infinity;
   }
 
   override ending(): SourceResult | null {
-    const { running, deps } = this;
+    const { inFlight, deps } = this;
     const isGivenUp =
-      this.isLate && running.count === 0 && deps.signals.hasTimedOut(running.lastFinishedMs);
+      this.isLate && inFlight.running === 0 && deps.signals.hasTimedOut(inFlight.lastEndedMs);
     if (!isGivenUp) return super.ending();
 
     const error = notResponding(this.path);
     if (this.outage.current === null) this.outage.failed(error, REST_MS, this.silentMs);
     // A continuous runner with no unwritten outcome ends cleanly, as it does if the server is down.
-    return this.drain === null && this.unwritten.length === 0 ? "done" : error;
+    return this.drain === null && this.outcomes.count === 0 ? "done" : error;
   }
 
   protected override get silentMs(): number {
@@ -122,10 +119,10 @@ export class ServerSource extends RunnerSource {
       : this.background.run(() => super.dueInMs());
   }
 
-  private async timedPass(plan: Plan, slots: number): Promise<PassResult> {
+  private async timedVisit(plan: Plan, slots: number): Promise<PassResult> {
     this.beganMs = this.nowMs;
     this.kept = { slots, untilMs: this.beganMs + this.keepsSlotsMs };
-    const passed = await super.pass(plan, slots);
+    const passed = await super.visit(plan, slots);
     this.kept = null;
     if (passed.result === "skipped") return passed;
 

@@ -138,6 +138,29 @@ describe("a server that falls silent", () => {
     expect(place.clock.monotonicMs()).toBeLessThan(2_500);
     expect(runner.events.map(({ kind }) => kind)).toEqual(["outcome lost"]);
   });
+
+  test.each([
+    ["before the pass", 0],
+    ["during the tasks before a claim", 50],
+    ["during the transaction", 500],
+  ])("loses an outcome that arrived %s, and a stop reports that", async (_, afterMs) => {
+    const { link, ...place } = mixed(2, 1_900);
+    place.fill(SERVER, 1);
+    // The world makes these routes anew for each round, so each pass begins by storing them.
+    const plan = { routes: new Map([["other", route()]]), publishesRoutes: true };
+    const runner = place.runner("forever", plan, { links: [link] });
+    await place.advanceClock(1.2);
+
+    link.ms = 80;
+    link.breaksAt = "settleAndClaim";
+    const endMs = Number(place.commands[0]?.startedMs) + 1_900;
+    place.clock.at(endMs - afterMs - link.ms, () => afterMs > 0 && runner.wake());
+    place.clock.at(endMs + 1_000, () => runner.stop());
+
+    expect((await place.clock.until(runner.ran)).problem?.kind).toBe("busy");
+    expect(runner.events.filter(({ kind }) => kind === "outcome lost")).toHaveLength(1);
+    expect(place.fates()).toEqual(["delivering 1"]);
+  });
 });
 
 describe.each([30, 100, 400, 3_000])("a server that answers after %d ms", (linkMs) => {

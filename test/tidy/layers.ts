@@ -24,6 +24,9 @@ const STORE = /^src\/store\/(search\/)?\w+\.ts$/;
 const SQLITE = folders("store/sqlite");
 const POSTGRES = folders("store/postgres");
 const SETTINGS = [...BASE, folders("settings"), /^valibot$/];
+const RUNNER_BASE = [folders("core", "diagnostics"), STORE, /^src\/transport\/transport\.ts$/];
+/** The files directly in `src/runner`, except for the levels of the loop. */
+const RUNNER_PARTS = /^src\/runner\/(?!(loop|runner|source|server_source|pass)\.ts$)\w+\.ts$/;
 /** What the features may use of the queue. */
 const QUEUE = [...BASE, STORE, folders("app", "settings", "transport")];
 /** Only the command line and the dashboard import these. */
@@ -77,8 +80,23 @@ const LAYERS: readonly Layer[] = [
     why: "a transport knows neither the store nor the settings",
   },
   {
+    files: folders("runner/claims"),
+    may: [...RUNNER_BASE, RUNNER_PARTS, folders("runner/claims")],
+    why: "claims know neither the loop nor its tasks",
+  },
+  {
+    files: folders("runner/tasks"),
+    may: [...RUNNER_BASE, RUNNER_PARTS, folders("runner/tasks")],
+    why: "tasks know neither the loop nor its claims",
+  },
+  {
+    files: folders("runner/one_off"),
+    may: [...RUNNER_BASE, /^src\/runner\/(?!(loop|runner)\.ts$)/],
+    why: "a one-off send visits its source without a runner",
+  },
+  {
     files: folders("runner"),
-    may: [folders("core", "diagnostics", "runner"), STORE, /^src\/transport\/transport\.ts$/],
+    may: [...RUNNER_BASE, /^src\/runner\/(?!one_off\/)/],
     why: "the runner uses interfaces, so any transport, engine or simulation can plug in",
   },
   {

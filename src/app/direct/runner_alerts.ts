@@ -20,7 +20,7 @@ import { hostName } from "../../platform/host.ts";
 import { orNull } from "../../platform/system.ts";
 import type { SourceState } from "../../runner/deps.ts";
 import type { Event } from "../../runner/events.ts";
-import { notResponding } from "../../runner/server_source.ts";
+import { notResponding } from "../../runner/errors.ts";
 import { namedFile } from "../../settings/file.ts";
 import type { AlertSettings } from "../../settings/lost_variables.ts";
 import { attemptLimitFor, type Loaded, runnerAlertsTo } from "../../settings/settings.ts";

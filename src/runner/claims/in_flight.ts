@@ -1,36 +1,60 @@
 /**
- * The attempts that a runner has started for one database, and their leases. A lease is renewed
- * after a third of its time. So it runs out only if the runner is dead, frozen or cut off from the
- * database.
+ * Keeps the leases of the claims that a runner has in one database, and runs their attempts. No
+ * other part builds a renewal or judges a lease.
+ *
+ * A claim goes through three stages. Its lease stays here in all of them, while one part at a time
+ * decides what happens to it next:
+ * - `waiting`, from `accept`. `start.ts` decides at once, or passes the claim to `Prefetched`.
+ * - `running`, from `start`. The transport has the claim until its attempt ends.
+ * - `ended`, when the attempt ends or `release` gives the claim back unstarted. `Outcomes` has its
+ *   outcome. Once the database has written or refused that, `forget` drops the lease.
+ *
+ * A lease is renewed after a third of its time. So it runs out only if the runner is dead, frozen
+ * or cut off from the database, or if an attempt lasts longer than it should. Losing the lease
+ * changes no stage: the outcome is still sent, and the database answers that it no longer counts.
  */
+import { ageS, type Clock, hasClockJumped, type Moment, momentOf } from "../../core/clock.ts";
 import type { Dispatch, Outcome } from "../../core/dispatch.ts";
-import { type Clock, hasClockJumped, type Moment, momentOf } from "../../core/clock.ts";
-import { duringStop, withRefund } from "../../core/refund.ts";
-import type { Renewal, Settlement } from "../../store/delivery.ts";
-import { leaseS, longestRunMs } from "./lease_length.ts";
-import { NO_ROUTE, policyOf, routeOf, type Routing } from "../plan.ts";
-import type { Capacity, AttemptStart } from "../capacity.ts";
+import { invariant } from "../../core/errors.ts";
+import { withRefund } from "../../core/refund.ts";
+import type { Renewal, SettledAndClaimed } from "../../store/delivery.ts";
+import type { Capacity } from "../capacity.ts";
+import { policyOf, type Route, routeOf, type Routing } from "../plan.ts";
 import type { Signals } from "../signals.ts";
+import { attempt } from "./attempt.ts";
+import { leaseS, longestRunMs } from "./lease_length.ts";
+import type { Outcomes } from "./outcomes.ts";
 
 export interface InFlightDeps {
   readonly clock: Clock;
   /** Path or connection URL of the database. */
   readonly database: string;
   readonly signals: Pick<Signals, "stop" | "kill" | "now" | "wake">;
-  /** Null for `enqueue --now`, which runs a single attempt. */
+  /** Null for a one-off send, which counts its own slots. */
   readonly capacity: Capacity | null;
+  readonly outcomes: Pick<Outcomes, "add">;
   /** Called when an attempt has ended, with the time of its start on the monotonic clock. */
-  readonly onAttemptEnd?: (claim: Dispatch, outcome: Outcome, startedMs: number) => void;
+  readonly onAttemptEnd: (claim: Dispatch, outcome: Outcome, startedMs: number) => void;
 }
 
+/** Its times are on the monotonic clock. */
 interface Lease {
   readonly renewal: Renewal;
-  /** When to renew it next, on the monotonic clock. */
-  readonly renewAtMs: number;
-  /** When renewals stop, because the attempt should have ended by then. Monotonic clock. */
-  readonly renewUntilMs: number;
+  readonly route: Route | null;
+  stage: "waiting" | "running" | "ended";
+  /** What the database last said about the lease. A lost one is never renewed again. */
+  status: "granted" | "renewed" | "lost";
+  /** A moment before the database granted or last renewed the lease. */
+  askedAt: Moment;
+  /** When the runner received that answer. */
+  answeredAtMs: number;
+  renewAtMs: number;
+  /** When renewals pause, because the running attempt should have ended by then. */
+  renewUntilMs: number;
 }
 
+/** A new claim is fresh for this long. After that, the process may have been frozen meanwhile. */
+const FRESH_CLAIM_S = 1;
 /** If the message's row was locked, its renewal is tried again after this time. */
 const LOCKED_AGAIN_MS = 1_000;
 
@@ -48,18 +72,14 @@ export interface Release {
 export const STOPPED: Release = { reason: "the runner was stopped", busy: false };
 
 export class InFlight {
-  /** Outcomes to write, oldest first. A pass takes them out when it writes them. */
-  readonly finished: Settlement[] = [];
-  /** When an attempt last ended, on the monotonic clock. */
-  lastFinishedMs = 0;
+  /** The number of running attempts. */
+  running = 0;
+  /** When a claim last ended, on the monotonic clock. */
+  lastEndedMs = 0;
 
   private readonly deps: InFlightDeps;
-  /** The lease of each claim by the `seq` of its message; null if the lease is lost. */
-  private readonly leases = new Map<number, Lease | null>();
-  /** `seq` of the claims in `leases` whose attempts have not started. */
-  private readonly waiting = new Set<number>();
-  /** `seq` of the running attempts that may outlive their timeout. */
-  private readonly unkillable = new Set<number>();
+  /** By lock token, because a message may be claimed anew while an older outcome is unwritten. */
+  private readonly leases = new Map<string | null, Lease>();
   /** When the latest jump of the wall clock was noticed, or else when this object was created. */
   private steadySince: Moment;
 
@@ -68,53 +88,88 @@ export class InFlight {
     this.steadySince = momentOf(deps.clock);
   }
 
-  /** The number of running attempts. */
-  get count(): number {
-    return this.leases.size - this.waiting.size;
-  }
-
-  /** `seq` of each message whose attempt runs or waits for a slot. */
+  /** `seq` of each message whose claim is waiting or running. */
   get seqs(): readonly number[] {
-    return [...this.leases.keys()];
+    const unended = [...this.leases.values()].filter(({ stage }) => stage !== "ended");
+    return unended.map(({ renewal }) => renewal.seq);
   }
 
-  /** Tracks the lease of a prefetched claim, so that passes renew it while it waits for a slot. */
-  keepWaiting(dispatch: Dispatch, plan: Routing, beforeLease: Moment): void {
-    const renewal = renewalOf(dispatch, plan);
-    const renewAtMs = beforeLease.monotonicMs + renewAfterMs(renewal);
-    this.leases.set(dispatch.seq, { renewal, renewAtMs, renewUntilMs: Infinity });
-    this.waiting.add(dispatch.seq);
-  }
-
-  /** Starts the attempt of a claimed message. Its outcome will appear in `finished`. */
-  start(dispatch: Dispatch, plan: Routing): void {
-    const route = routeOf(plan, dispatch.kind);
-    const nowMs = this.deps.clock.monotonicMs();
-    const renewal = renewalOf(dispatch, plan);
-    const kept = this.waiting.delete(dispatch.seq) ? this.leases.get(dispatch.seq) : null;
-    this.leases.set(dispatch.seq, {
+  /** Takes a new claim, which is then waiting. */
+  accept({ seq, kind, lock_token: token }: Dispatch, plan: Routing, beforeClaim: Moment): void {
+    const route = routeOf(plan, kind);
+    const renewal = { seq, lockToken: token ?? "", leaseS: leaseS(route) };
+    this.leases.set(token, {
       renewal,
-      renewAtMs: kept?.renewAtMs ?? nowMs + renewAfterMs(renewal),
-      renewUntilMs: nowMs + longestRunMs(route),
+      route,
+      stage: "waiting",
+      status: "granted",
+      askedAt: beforeClaim,
+      answeredAtMs: this.deps.clock.monotonicMs(),
+      renewAtMs: beforeClaim.monotonicMs + thirdMs(renewal),
+      renewUntilMs: Infinity,
     });
-    if (route?.transport.mayOutliveTimeout === true) this.unkillable.add(dispatch.seq);
+  }
 
-    const start = this.deps.capacity?.started(route, dispatch);
-    void this.send(dispatch, plan).then((outcome) => {
-      this.finish(dispatch, plan, withRefund(outcome, dispatch), start);
-      return this.deps.onAttemptEnd?.(dispatch, outcome, nowMs);
+  /** Starts the attempt of a waiting claim. */
+  start(claim: Dispatch, plan: Routing): void {
+    const { clock, capacity, onAttemptEnd } = this.deps;
+    const lease = this.leaseOf(claim);
+    const startedMs = clock.monotonicMs();
+    this.moveTo("running", lease);
+    lease.renewUntilMs = startedMs + longestRunMs(lease.route);
+
+    const start = capacity?.started(lease.route, claim);
+    void attempt(claim, lease.route, this.deps).then((outcome) => {
+      const final = withRefund(outcome, claim);
+      this.end(claim, plan, final);
+      if (start !== undefined) capacity?.ended(start, final);
+      return onAttemptEnd(claim, outcome, startedMs);
     });
+  }
+
+  /** Gives a waiting claim back without starting its attempt. That, too, is an outcome to write. */
+  release(claim: Dispatch, plan: Routing, { reason, ...why }: Release): void {
+    const error = `${reason} before delivery started`;
+    this.end(claim, plan, { kind: "released", error, exhausted: false, ...why });
+  }
+
+  /** Drops the lease of a claim that is not running. Unless it was settled, the lease runs out. */
+  forget(claim: Dispatch): void {
+    this.leases.delete(claim.lock_token);
   }
 
   /** Stops waiting for attempts that cannot be killed, such as handlers. Their leases run out. */
   abandon(): void {
-    for (const seq of this.unkillable) this.leases.delete(seq);
+    for (const [token, lease] of this.leases) {
+      if (lease.stage !== "running" || lease.route?.transport.mayOutliveTimeout !== true) continue;
+      this.moveTo("ended", lease);
+      this.leases.delete(token);
+    }
   }
 
-  /** Gives a claimed message back without starting its attempt. */
-  release(dispatch: Dispatch, plan: Routing, { reason, ...why }: Release): void {
-    const error = `${reason} before delivery started`;
-    this.finish(dispatch, plan, { kind: "released", error, exhausted: false, ...why });
+  /** Whether a claim that has just arrived may start without a renewal. */
+  isFresh(claim: Dispatch): boolean {
+    const { status, askedAt } = this.leaseOf(claim);
+    // A renewed claim gets more time, or a slow disk could make every renewal too old by the time
+    // it commits. Half a lease still catches a jump of the clock.
+    if (status !== "granted") return this.hasHalfLeft(claim);
+    return ageS(this.deps.clock, askedAt) <= FRESH_CLAIM_S;
+  }
+
+  /** Whether half of the lease of a waiting claim is certainly left. */
+  hasHalfLeft(claim: Dispatch): boolean {
+    const { status, askedAt, renewal } = this.leaseOf(claim);
+    return status !== "lost" && ageS(this.deps.clock, askedAt) <= renewal.leaseS / 2;
+  }
+
+  /** Whether a renewal has found that a waiting claim no longer belongs to this runner. */
+  isLost(claim: Dispatch): boolean {
+    return this.leaseOf(claim).status === "lost";
+  }
+
+  /** Returns the renewals of these waiting claims, whether or not they are due. */
+  renewalsOf(claims: readonly Dispatch[]): readonly Renewal[] {
+    return claims.map((claim) => this.leaseOf(claim).renewal);
   }
 
   /** Returns the renewals that are due. After a jump of the wall clock, all of them are. */
@@ -124,85 +179,92 @@ export class InFlight {
     if (hasClockJumped(this.steadySince, now)) {
       this.steadySince = now;
       // Each lease remains due until it is renewed, because the next renewal may fail.
-      for (const [seq, lease] of this.leases)
-        if (lease !== null) this.leases.set(seq, { ...lease, renewAtMs: nowMs });
+      for (const lease of this.leases.values()) lease.renewAtMs = nowMs;
     }
 
-    return this.renewable()
-      .filter(({ renewAtMs }) => renewAtMs <= nowMs)
-      .map(({ renewal }) => renewal);
+    const due = [];
+    for (const lease of this.leases.values())
+      if (nextRenewalMs(lease, nowMs) <= nowMs) due.push(lease.renewal);
+    return due;
   }
 
   /**
-   * Notes which of these leases were renewed. A lost lease is never renewed again.
-   * @param isRenewed for each renewal: true, false if the lease is lost, or null if the row was
-   *   locked
+   * Notes the database's answers to these renewals.
+   * @param asked a moment before they were sent
    */
-  renewed(renewals: readonly Renewal[], isRenewed: readonly (boolean | null)[]): void {
+  renewed(
+    renewals: readonly Renewal[],
+    answers: SettledAndClaimed["renewed"],
+    asked: Moment,
+  ): void {
     const nowMs = this.deps.clock.monotonicMs();
     for (const [index, renewal] of renewals.entries()) {
-      const lease = this.leases.get(renewal.seq) ?? null;
-      if (lease?.renewal.lockToken !== renewal.lockToken) continue;
+      const lease = this.leases.get(renewal.lockToken);
+      if (lease === undefined || lease.status === "lost") continue;
 
-      const isLocked = isRenewed[index] === null;
-      const afterMs = isLocked ? LOCKED_AGAIN_MS : renewAfterMs(renewal);
-      const next = { ...lease, renewAtMs: nowMs + afterMs };
-      this.leases.set(renewal.seq, isLocked || isRenewed[index] === true ? next : null);
+      const isOurs = answers[index];
+      if (isOurs === null) lease.renewAtMs = nowMs + LOCKED_AGAIN_MS;
+      else if (isOurs === true) {
+        lease.status = "renewed";
+        lease.askedAt = asked;
+        lease.answeredAtMs = nowMs;
+        lease.renewAtMs = nowMs + thirdMs(renewal);
+      } else {
+        lease.status = "lost";
+        lease.route?.transport.leaseLost?.(renewal.lockToken);
+      }
     }
   }
 
   /** Milliseconds until the next renewal; Infinity when there is none. */
   renewInMs(): number {
     const nowMs = this.deps.clock.monotonicMs();
-    return Math.max(0, Math.min(...this.renewable().map(({ renewAtMs }) => renewAtMs)) - nowMs);
+    let atMs = Infinity;
+    for (const lease of this.leases.values()) atMs = Math.min(atMs, nextRenewalMs(lease, nowMs));
+    return Math.max(0, atMs - nowMs);
   }
 
-  /** Makes one attempt. Never rejects. */
-  private async send(dispatch: Dispatch, plan: Routing): Promise<Outcome> {
-    const { signals, database } = this.deps;
-    try {
-      const route = routeOf(plan, dispatch.kind);
-      if (route === null) return { kind: "unresolvable", error: NO_ROUTE };
-
-      const { transport, timeoutMs } = route;
-      const fault = transport.check();
-      if (fault !== null) return { kind: "fault", error: fault };
-      const error = transport.checkDestination?.(dispatch.deliver_to) ?? null;
-      if (error !== null) return { kind: "fault", error, destinationOnly: true };
-
-      const options = { database, timeoutMs, abort: signals.kill, force: signals.now };
-      const outcome = await transport.send(dispatch, options);
-      return signals.stop.aborted ? duringStop(outcome) : outcome;
-    } catch (thrown) {
-      // A transport throws only for a malformed message.
-      const reason = thrown instanceof Error ? thrown.message : String(thrown);
-      const error = `invalid message: ${reason}`;
-      return { kind: "rejected", report: null, error };
-    }
-  }
-
-  private finish(claim: Dispatch, plan: Routing, outcome: Outcome, start?: AttemptStart): void {
-    this.leases.delete(claim.seq);
-    this.waiting.delete(claim.seq);
-    this.unkillable.delete(claim.seq);
-    if (start !== undefined) this.deps.capacity?.ended(start, outcome);
-    this.finished.push({ claim, outcome, policy: policyOf(plan, claim.kind) });
-    this.lastFinishedMs = this.deps.clock.monotonicMs();
-    this.deps.signals.wake();
-  }
-
-  private renewable(): readonly Lease[] {
+  /** Whether a lease is in its last third, so that its renewal can be delayed no longer. */
+  hasUrgentRenewal(): boolean {
     const nowMs = this.deps.clock.monotonicMs();
-    const leases = [...this.leases.values()].filter((lease) => lease !== null);
-    return leases.filter(({ renewUntilMs }) => renewUntilMs > nowMs);
+    return [...this.leases.values()].some(
+      ({ status, answeredAtMs, renewal }) =>
+        status !== "lost" && nowMs - answeredAtMs >= 2 * thirdMs(renewal),
+    );
+  }
+
+  /** Hands the outcome of a claim to `Outcomes`, and wakes the runner to write it. */
+  private end(claim: Dispatch, plan: Routing, outcome: Outcome): void {
+    const { clock, outcomes, signals } = this.deps;
+    const lease = this.leases.get(claim.lock_token); // an abandoned attempt has none
+    if (lease !== undefined) {
+      this.moveTo("ended", lease);
+      lease.renewUntilMs = Infinity;
+    }
+
+    outcomes.add({ claim, outcome, policy: policyOf(plan, claim.kind) });
+    this.lastEndedMs = clock.monotonicMs();
+    signals.wake();
+  }
+
+  private moveTo(stage: Lease["stage"], lease: Lease): void {
+    if (lease.stage === "running") this.running -= 1;
+    if (stage === "running") this.running += 1;
+    lease.stage = stage;
+  }
+
+  private leaseOf(claim: Dispatch): Lease {
+    const lease = this.leases.get(claim.lock_token);
+    invariant(lease !== undefined, "a waiting claim has a lease");
+    return lease;
   }
 }
 
-/** Returns the renewal of a claimed message. */
-export function renewalOf({ seq, kind, lock_token }: Dispatch, plan: Routing): Renewal {
-  return { seq, lockToken: lock_token ?? "", leaseS: leaseS(routeOf(plan, kind)) };
+/** When the lease is to be renewed; Infinity if it is not renewed now. */
+function nextRenewalMs({ status, renewAtMs, renewUntilMs }: Lease, nowMs: number): number {
+  return status === "lost" || renewUntilMs <= nowMs ? Infinity : renewAtMs;
 }
 
-function renewAfterMs({ leaseS }: Renewal): number {
+function thirdMs({ leaseS }: Renewal): number {
   return (leaseS * 1_000) / 3;
 }

@@ -1,5 +1,4 @@
 /** How long the lease of a claim lasts: a little longer than its attempt can run. */
-import type { Clock, Moment } from "../../core/clock.ts";
 import type { ClaimLimits } from "../../store/delivery.ts";
 import type { Plan, Route } from "../plan.ts";
 
@@ -24,14 +23,6 @@ const LEASE_MARGIN_MS = ABORT_MS + SETTLE_MS;
  */
 export function leaseS(route: Route | null): number {
   return route?.leaseS ?? ((route?.timeoutMs ?? 0) + LEASE_MARGIN_MS) / 1_000;
-}
-
-/**
- * Seconds since a moment, by whichever clock shows more. The monotonic clock may stop while the
- * machine sleeps, and the wall clock may be set.
- */
-export function ageS(clock: Clock, { epochS, monotonicMs }: Moment): number {
-  return Math.max(Math.abs(clock.now() - epochS), (clock.monotonicMs() - monotonicMs) / 1_000);
 }
 
 /** The lease in seconds for each kind. Null means that the kind is not claimed now. */

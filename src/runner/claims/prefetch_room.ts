@@ -1,6 +1,6 @@
 /**
- * Decides how many claims may wait for a slot, and for how long
- * (docs/reference/library.md#prefetch). Both rules go by the quick attempts that have just ended,
+ * Decides whether a worker prefetches, how many claims may wait for a slot, and for how long
+ * (docs/reference/library.md#prefetch). The number goes by the quick attempts that have just ended,
  * so that slow or hanging handlers cannot make a worker claim and release the same messages again
  * and again.
  *
@@ -10,6 +10,7 @@
  */
 import type { Clock } from "../../core/clock.ts";
 import type { Plan } from "../plan.ts";
+import { hasLimited, hasPriorities } from "./prefetch_kinds.ts";
 
 export const MAX_PREFETCH = 1_000;
 const AUTO_PER_SLOT = 3;
@@ -33,6 +34,30 @@ interface Source {
   readonly gatherMs: number;
 }
 
+/**
+ * Returns `Plan.prefetch`. This is the only place that turns prefetch on or off.
+ * @param chosen the user's option, if any
+ * @param isWorker false for a drain and for `deliver`
+ */
+export function prefetchOf(
+  plan: Plan,
+  chosen: number | undefined,
+  isWorker: boolean,
+): number | "auto" {
+  // A waiting claim would take a free slot of any pool.
+  const hasPools = [...plan.routes.values()].some((route) => route?.transport.pool !== undefined);
+  // A pace spaces only the claims, so waiting ones would start together.
+  const hasPace = plan.paceS > 0;
+  // Waiting claims would fill the slots that a limited kind of a higher priority needs.
+  const mayStarveLimited = hasLimited(plan) && hasPriorities(plan);
+  if (hasPools || hasPace || mayStarveLimited) return 0;
+  if (chosen !== undefined) return chosen;
+
+  // Tests use drains, so what a drain has claimed must not depend on the speed of the machine. With
+  // a single slot, a handler may rely on cancelling or holding the message that comes next.
+  return isWorker && plan.concurrency > 1 ? "auto" : 0;
+}
+
 export class PrefetchRoom {
   private readonly source: Source;
   /** When recent quick attempts ended, oldest first, on the monotonic clock. */
@@ -47,13 +72,10 @@ export class PrefetchRoom {
 
   /** How many claims may wait now. */
   size(plan: Plan): number {
-    const most = mostAhead(plan);
-    const quickEnds = this.countQuickEnds(plan);
-    if (plan.prefetch !== "auto") return this.hasStalled ? Math.min(most, quickEnds) : most;
-
-    // However slow the passes are, the queue should last for only half of the longest wait.
-    const aheadMs = Math.min(PASSES_AHEAD * (this.passMs + this.source.gatherMs), AUTO.waitMs / 2);
-    return Math.min(most, Math.round((quickEnds * aheadMs) / AUTO.quickMs));
+    const size = Math.min(mostAhead(plan), this.sizeForSpeed(plan));
+    if (size === 0 || !hasPriorities(plan)) return size;
+    // Waiting claims must not use up `per_destination`, which a higher priority may need.
+    return Math.max(0, Math.min(size, plan.perDestination - plan.concurrency));
   }
 
   /** Notes the end of an attempt of the sort that could have waited for its slot. */
@@ -72,6 +94,16 @@ export class PrefetchRoom {
     this.hasStalled = true;
   }
 
+  /** How many claims the recent attempts show to be useful. */
+  private sizeForSpeed(plan: Plan): number {
+    const quickEnds = this.countQuickEnds(plan);
+    if (plan.prefetch !== "auto") return this.hasStalled ? quickEnds : Infinity;
+
+    // However slow the passes are, the queue should last for only half of the longest wait.
+    const aheadMs = Math.min(PASSES_AHEAD * (this.passMs + this.source.gatherMs), AUTO.waitMs / 2);
+    return Math.round((quickEnds * aheadMs) / AUTO.quickMs);
+  }
+
   /** Forgets the attempts that ended too long ago, and counts the others. */
   private countQuickEnds(plan: Plan): number {
     const { quickEndsMs } = this;
@@ -88,7 +120,5 @@ export function timesOf({ prefetch }: Plan): Times {
 
 /** The most claims that may ever wait. */
 export function mostAhead({ prefetch = 0, concurrency }: Plan): number {
-  if (prefetch !== "auto") return prefetch;
-  // With a single slot, a handler may rely on cancelling or holding the message that comes next.
-  return concurrency === 1 ? 0 : Math.min(AUTO_PER_SLOT * concurrency, MAX_PREFETCH);
+  return prefetch === "auto" ? Math.min(AUTO_PER_SLOT * concurrency, MAX_PREFETCH) : prefetch;
 }

@@ -1,45 +1,33 @@
 /**
- * The loop of `outbox.deliver`, which makes the first attempt of given messages and of no others.
+ * One call of `outbox.deliver`, which makes the first attempt of given messages and of no others.
  *
- * Its passes only write outcomes and renew leases, as those of `enqueue --now` do, and it runs no
- * background tasks. `given_claims.ts` supplies the claims, in the order that `given_queue.ts`
- * decides. All calls of one outbox reach the database through `shared_connection.ts`.
+ * `given_claims.ts` supplies the claims, in the order that `given_queue.ts` decides, and `loop.ts`
+ * settles them. All calls of one outbox reach the database through `shared_connection.ts`.
  */
 import { OutboxError } from "../../core/errors.ts";
-import type { SettledAndClaimed } from "../../store/delivery.ts";
 import type { Store } from "../../store/store.ts";
 import { BackgroundCall } from "../background_call.ts";
-import type { RunnerDeps, Write } from "../deps.ts";
-import { newCounters } from "../events.ts";
-import { type Given, GivenClaims } from "./given_claims.ts";
-import { Notices } from "../notices.ts";
-import { HEARTBEAT_MS, type RunResult } from "../runner.ts";
-import { newSource, notResponding } from "../server_source.ts";
-import { Signals } from "../signals.ts";
+import type { RunResult } from "../deps.ts";
+import { notResponding } from "../errors.ts";
 import type { RunnerSource, SourceResult } from "../source.ts";
+import { type Given, GivenClaims } from "./given_claims.ts";
+import { type OneOffDeps, type OneOffSend, oneOffSource, runToEnd } from "./loop.ts";
 
-type SharedDeps = "clock" | "plan" | "onEvent" | "holder" | "stop" | "now";
-
-export interface GivenDeps extends Pick<RunnerDeps, SharedDeps>, Given {
+export interface GivenDeps extends OneOffDeps, Given {
   readonly path: string;
-  readonly onWrite: (write: Write, result: SettledAndClaimed) => void;
 }
 
-export class GivenRun {
+export class GivenRun implements OneOffSend {
+  readonly source: RunnerSource;
+
   private readonly deps: GivenDeps;
-  private readonly signals: Signals;
-  private readonly notices: Notices;
   private readonly reporting: BackgroundCall;
-  private readonly source: RunnerSource;
   private readonly claims: GivenClaims;
 
   constructor(deps: GivenDeps) {
-    const { clock } = deps;
     this.deps = deps;
-    this.signals = new Signals({ ...deps, graceMs: () => deps.plan().shutdownGraceMs });
-    this.notices = new Notices(clock, deps.onEvent, true);
-    this.reporting = new BackgroundCall(clock, () => this.signals.wake());
     this.source = this.newSource();
+    this.reporting = new BackgroundCall(deps.clock, () => this.source.deps.signals.wake());
     this.claims = new GivenClaims(deps, this.source);
 
     // Otherwise the first answer of every call would cost a search for a notice of an outage.
@@ -47,78 +35,50 @@ export class GivenRun {
   }
 
   async run(): Promise<RunResult> {
-    const { source, claims, signals } = this;
-    const { clock, plan, now } = this.deps;
-    try {
-      for (;;) {
-        signals.killIfLate();
-        if (now.aborted) source.running.abandon();
-
-        const passBeganMs = clock.monotonicMs();
-        const { result } = await source.pass(plan(), 0);
-        await this.reporting.run(() => this.reportNotices());
-        claims.advance();
-
-        const ending = this.ending();
-        if (ending !== null)
-          return { counters: source.deps.counters, problem: ending === "done" ? null : ending };
-
-        if (result === "moved") continue;
-        const waitMs = await source.nextPassInMs(passBeganMs);
-        await signals.sleep(Math.min(waitMs, claims.retryInMs ?? Infinity, HEARTBEAT_MS));
-      }
-    } finally {
-      claims.close();
-      await source.close();
-    }
+    const { source, claims } = this;
+    const problem = await runToEnd(source, this).finally(() => claims.close());
+    return { counters: source.deps.counters, problem };
   }
 
-  /** Returns null while the call has to go on. */
-  private ending(): SourceResult | null {
-    const { source, claims } = this;
-    const ending = source.ending();
-    if (ending !== "done") return ending;
+  async afterVisit(): Promise<void> {
+    await this.reporting.run(() => this.reportNotices());
+    this.claims.advance();
+  }
 
-    const isWaiting = claims.isAsking || claims.retryInMs !== null || this.reporting.late !== null;
-    if (isWaiting && !this.signals.hasTimedOut(source.running.lastFinishedMs)) return null;
+  ending(): SourceResult | null {
+    const { source, claims, reporting } = this;
+    const isWaiting = claims.isAsking || claims.retryInMs !== null || reporting.late !== null;
+    if (isWaiting && !source.deps.signals.hasTimedOut(source.inFlight.lastEndedMs)) return null;
     return claims.isAsking ? notResponding(source.path) : (claims.problem ?? "done");
   }
 
+  dueInMs(): number {
+    return this.claims.retryInMs ?? Infinity;
+  }
+
   private reportNotices(): Promise<void> {
+    const { source, deps } = this;
     const tryUse = <T>(work: (store: Store) => Promise<T>): Promise<T | null> =>
-      this.deps.connection.use(work).catch(() => null);
-    return this.notices.flush(this.source.isAnswering ? [{ tryUse }] : []);
+      deps.connection.use(work).catch(() => null);
+    return source.deps.notices.flush(source.isAnswering ? [{ tryUse }] : []);
   }
 
   private newSource(): RunnerSource {
-    const { deps, signals, notices } = this;
+    const { deps } = this;
     const open = (): never => {
       throw new OutboxError("bug", "deliver() must use the connection that its calls share");
     };
 
-    return newSource(
+    return oneOffSource(
       { name: "default", path: deps.path, naming: { source: null, flags: "" }, open },
       {
         ...deps,
-        signals,
-        notices,
-        write: async (write) => {
-          const result = await deps.connection.write(write);
-          deps.onWrite(write, result);
-          return result;
-        },
+        isWatched: true,
+        write: (write) => deps.connection.write(write),
         onEvent: (event) => {
           if (event.kind === "settled") this.claims.settled(event.dispatch);
           deps.onEvent(event);
         },
-        counters: newCounters(),
-        faults: null,
-        capacity: null,
-        isAlive: () => false,
-        isGone: () => false,
-        program: null,
-        drainSinceMs: null,
-        watch: null,
       },
     );
   }

@@ -10,12 +10,11 @@ import type { Store } from "../../store/store.ts";
 import { GivenQueue } from "./given_queue.ts";
 import type { KindSlots } from "./kind_slots.ts";
 import { leasesOf } from "../claims/lease_length.ts";
-import { asOutboxError } from "../tasks/maintenance.ts";
+import { startClaims } from "../claims/start.ts";
+import { asOutboxError, newerSchema } from "../errors.ts";
 import { Outage } from "../outage.ts";
-import { Pass } from "../pass.ts";
 import { attemptLimitsOf, type Plan, routeLimitsOf } from "../plan.ts";
 import { publishOnce } from "../tasks/routes.ts";
-import { newerSchema } from "../runner.ts";
 import type { SharedConnection } from "./shared_connection.ts";
 import type { RunnerSource } from "../source.ts";
 
@@ -30,7 +29,6 @@ export interface Given {
   readonly ids: readonly string[];
   readonly connection: SharedConnection;
   readonly slots: KindSlots;
-  readonly onClaim: (claims: readonly Dispatch[]) => void;
 }
 
 export class GivenClaims {
@@ -41,6 +39,7 @@ export class GivenClaims {
 
   private readonly given: Given;
   private readonly source: RunnerSource;
+  /** Of the claims alone. The source has its own, for the writes. */
   private readonly outage: Outage;
   /** Null until the messages have been looked up. */
   private queue: GivenQueue | null = null;
@@ -137,8 +136,7 @@ export class GivenClaims {
       else claims.push(result.value);
     }
 
-    given.onClaim(claims);
-    await new Pass(source, plan()).start(claims, beforeClaim);
+    await startClaims(source, plan(), claims, beforeClaim);
     const failure = results.find((result) => result.status === "rejected");
     if (failure !== undefined) throw failure.reason;
   }

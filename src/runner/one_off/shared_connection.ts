@@ -20,7 +20,7 @@ import type { Store } from "../../store/store.ts";
 import { Batches } from "./batches.ts";
 import { Connection } from "../connection.ts";
 import type { Write } from "../deps.ts";
-import { asOutboxError } from "../tasks/maintenance.ts";
+import { asOutboxError } from "../errors.ts";
 
 interface Claim {
   readonly message: Untried;

@@ -5,6 +5,7 @@ import type { Store } from "../../store/store.ts";
 import type { Connection } from "../connection.ts";
 import type { SourceDeps, SourceSpec } from "../deps.ts";
 import type { Drain } from "../drain.ts";
+import { asOutboxError } from "../errors.ts";
 import type { Event } from "../events.ts";
 import { Notices } from "../notices.ts";
 import type { Outage } from "../outage.ts";
@@ -252,10 +253,4 @@ export function failure(what: string, cause: unknown): OutboxError {
   const { kind, message, hint, gist = message, limitedTo, about, libraryHint } = error;
   const options = { cause: error.cause, gist: `${what}: ${gist}`, limitedTo, about, libraryHint };
   return new OutboxError(kind, `${what}: ${message}`, hint, options);
-}
-
-export function asOutboxError(error: unknown): OutboxError {
-  if (error instanceof OutboxError) return error;
-  const message = `unexpected database error: ${String(error)}`;
-  return new OutboxError("bug", message, "please report this bug");
 }

@@ -6,7 +6,8 @@ import { CRON_TICK_S, type RunnerReport } from "../../diagnostics/deliverer.ts";
 import { REPORT_TOPIC } from "../../store/runners.ts";
 import type { Store } from "../../store/store.ts";
 import type { SourceDeps, SourceSpec } from "../deps.ts";
-import { asOutboxError, failure, isWorthReporting, needsFix } from "./maintenance.ts";
+import { asOutboxError } from "../errors.ts";
+import { failure, isWorthReporting, needsFix } from "./maintenance.ts";
 import { NO_ROUTE, type Plan } from "../plan.ts";
 
 const SIGN_EVERY_S = 60;

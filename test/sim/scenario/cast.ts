@@ -248,8 +248,6 @@ export function program(
       stop: process.stop.signal,
       now: process.now.signal,
       onEvent: host.onEvent,
-      onClaim: () => {},
-      onWrite: () => {},
     }).run();
     if (rollback && counters.attempted > 0)
       host.checker.accuse("a program ran its function although it had rolled back");

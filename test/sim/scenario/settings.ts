@@ -4,6 +4,7 @@
  */
 import { fixedZone } from "../../../src/core/time_zones.ts";
 import type { Policy } from "../../../src/core/transition.ts";
+import { prefetchOf } from "../../../src/runner/claims/prefetch_room.ts";
 import type { Plan, Route } from "../../../src/runner/plan.ts";
 import type { Transport } from "../../../src/transport/transport.ts";
 import type { Production } from "../production.ts";
@@ -49,12 +50,11 @@ export function plan(house: House, rules: Rules, transportOf: (kind: string) => 
     };
   };
   const kinds = isWorker ? HANDLED : OFFICE_KINDS;
-  return {
+  const planned: Plan = {
     routes: new Map(kinds.map((kind) => [kind, house === "annex" ? null : route(kind)])),
     defaultRoute: house === "annex" ? route("fax") : null,
     policy: POLICY,
     concurrency: rules.concurrency,
-    prefetch: isWorker ? rules.prefetch : 0,
     perDestination: perDestinationOf(rules, house),
     paceS: isWorker ? 0 : rules.paceS,
     circuit: CIRCUIT,
@@ -65,6 +65,7 @@ export function plan(house: House, rules: Rules, transportOf: (kind: string) => 
     intervalMs: 5_000,
     shutdownGraceMs: 3_000,
   };
+  return isWorker ? { ...planned, prefetch: prefetchOf(planned, rules.prefetch, true) } : planned;
 }
 
 /** The office and the branch write the same times in different ways, as in a rolling deploy. */

@@ -19,7 +19,7 @@ const DEADLOCK = "40P01";
 export class Client extends Queries {
   /** The URL without a password, for messages. */
   readonly address: string;
-  /** Learns of outages, once a store has set it. */
+  /** Learns of interruptions, once a store has set it. */
   contact: Contact | null = null;
   private readonly options: ClientOptions;
   private readonly closing = new AbortController();
@@ -64,7 +64,7 @@ export class Client extends Queries {
   claiming<Reply extends { readonly claimed_at: number }>(
     send: (options?: OutageOptions) => Promise<Reply>,
   ): Promise<Reply> {
-    if (this.isCut) this.contact?.lost();
+    if (this.isCut) this.contact?.interrupted();
     return this.contact?.claiming(send) ?? send();
   }
 
@@ -88,7 +88,7 @@ export class Client extends Queries {
 
   private inTurn<T>(call: (connection: Connection) => Promise<T>): Promise<T> {
     const answer = this.idle.then(async () => {
-      if (this.isCut) this.contact?.lost();
+      if (this.isCut) this.contact?.interrupted();
       if (this.connection?.isOpen !== true)
         this.connection = await connect(this.options, this.closing.signal);
 

@@ -1,15 +1,17 @@
 /**
- * Remembers when a runner has got its database back. The holders of claims may have been cut off
- * as well, so the server gives them one more lease from then (../schema/outages.sql).
+ * Decides whether the holders of claims are owed an extra lease. If this runner's contact with the
+ * server was interrupted, they may have been cut off as well. So the server gives them one more
+ * lease from the moment when this runner is back (../schema/outages.sql).
  *
- * An outage need not cause an error. A call may only hang, and a client replaces a broken
- * connection by itself. A claim may also be on its way when the outage begins, and arrive after it.
- * So each claim says by when it should arrive, and the first one after a known outage gives a time
- * that has passed. The arrival of a late claim is the end of an outage.
+ * An interruption need not cause an error, and so is not what the runner's `Outage` tracks. A call
+ * may only hang, and a client replaces a broken connection by itself. A claim may also be on its
+ * way when the interruption begins, and arrive after it. So each claim says by when it should
+ * arrive, and the first one after a known interruption gives a time that has passed. The arrival of
+ * a late claim is the end of an interruption.
  */
 import type { Clock } from "../../../core/clock.ts";
 
-/** A server that is silent for longer than this counts as lost. */
+/** A longer silence of the server is an interruption. */
 const SILENT_S = 1;
 /** A time that every claim misses. */
 const AT_ONCE = 0;
@@ -24,8 +26,8 @@ export interface OutageOptions {
 
 export class Contact {
   private readonly clock: Clock;
-  /** Whether there has been an outage since the latest claim. */
-  private isLost = false;
+  /** Whether there has been an interruption that no claim has told the server of. */
+  private owesExtraLease = false;
   private backAt: number | null = null;
   /** The server's time minus the monotonic clock, in seconds; null before the first claim. */
   private offsetS: number | null = null;
@@ -34,17 +36,17 @@ export class Contact {
     this.clock = clock;
   }
 
-  lost(): void {
-    this.isLost = true;
+  interrupted(): void {
+    this.owesExtraLease = true;
   }
 
-  /** Runs a call to the server, and notes an outage if it takes long. */
+  /** Runs a call to the server, and notes an interruption if it takes long. */
   async timing<T>(call: () => Promise<T>): Promise<T> {
     const beganS = this.monotonicS;
     try {
       return await call();
     } finally {
-      if (this.monotonicS - beganS > SILENT_S) this.lost();
+      if (this.monotonicS - beganS > SILENT_S) this.interrupted();
     }
   }
 
@@ -53,17 +55,17 @@ export class Contact {
     send: (options: OutageOptions) => Promise<Reply>,
   ): Promise<Reply> {
     const onTime = this.offsetS === null ? null : this.monotonicS + this.offsetS + SILENT_S;
-    const expectedBy = this.isLost ? AT_ONCE : onTime;
+    const expectedBy = this.owesExtraLease ? AT_ONCE : onTime;
 
-    // This comes first, because the call may itself be an outage.
-    this.isLost = false;
+    // This comes first, because the call may itself be interrupted.
+    this.owesExtraLease = false;
     try {
       const reply = await send({ back_at: this.backAt, expected_by: expectedBy });
       if (reply.claimed_at > (expectedBy ?? Infinity)) this.backAt = reply.claimed_at;
       this.offsetS = reply.claimed_at - this.monotonicS;
       return reply;
     } catch (error) {
-      this.isLost ||= expectedBy === AT_ONCE;
+      this.owesExtraLease ||= expectedBy === AT_ONCE;
       throw error;
     }
   }

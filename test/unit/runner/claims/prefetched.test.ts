@@ -1,8 +1,9 @@
 /** What a worker claims ahead, in virtual time. */
 import { describe, expect, test } from "bun:test";
+import { prefetchOf } from "../../../../src/runner/claims/prefetch_room.ts";
 import { enqueueOne } from "../../../support/basics.ts";
 import { Link } from "../../../sim/link.ts";
-import { route, world } from "../../../sim/world.ts";
+import { PLAN, route, world } from "../../../sim/world.ts";
 
 const AHEAD = { concurrency: 2, prefetch: 6, perDestination: 1_000 };
 
@@ -85,4 +86,42 @@ test("waiting claims that a higher priority keeps passing are given back", async
   await place.advanceMs(3_500);
   expect(place.commands.filter(({ seq }) => seq <= 8).length).toBeLessThan(8);
   expect(place.rows().filter(({ seq, status }) => seq <= 8 && status === "delivering")).toEqual([]);
+});
+
+test("no waiting claim starts after a handler has stopped the worker as it began", async () => {
+  const place = filled(8);
+  const started: number[] = [];
+  const send = async ({ seq }) => {
+    started.push(seq);
+    if (seq === 5) runner.stop();
+    await place.clock.sleep(100);
+    return { kind: "ok", report: { exit: 0, signal: null, durationMs: 100, head: "", tail: "" } };
+  };
+  // With a lease this short, the waiting claims need a renewal first, and so start together.
+  const defaultRoute = route({ transport: { check: () => null, send }, leaseS: 0.3 });
+  const runner = place.runner("forever", { ...AHEAD, defaultRoute });
+  place.clock.at(50, () => runner.mishaps.push("busy"));
+  await place.clock.until(runner.ran);
+  expect(started).toEqual([1, 2, 3, 4, 5]);
+});
+
+describe("whether a worker prefetches", () => {
+  const pooled = route({ transport: { ...route().transport, pool: { slots: 4 } } });
+  const kinds = (...routes) => ({ routes: new Map(routes.map((it, at) => [`kind ${at}`, it])) });
+
+  test.each([
+    ["nothing special", {}, "auto", 5],
+    ["a single slot", { concurrency: 1 }, 0, 5],
+    ["a limited kind", kinds(route({ concurrency: 1 })), "auto", 5],
+    ["two priorities", kinds(route({ priority: "high" })), "auto", 5],
+    ["both", kinds(route({ paceS: 1 }), route({ priority: "high" })), 0, 0],
+    ["a pace", { paceS: 1 }, 0, 0],
+    ["pools", kinds(pooled), 0, 0],
+  ])("with %s", (_, change, byDefault, whenChosen) => {
+    const plan = { ...PLAN, ...change };
+    expect(prefetchOf(plan, undefined, true)).toBe(byDefault);
+    expect(prefetchOf(plan, undefined, false)).toBe(0);
+    expect(prefetchOf(plan, 5, true)).toBe(whenChosen);
+    expect(prefetchOf(plan, 5, false)).toBe(whenChosen);
+  });
 });

@@ -19,13 +19,16 @@ import {
   streamMessages,
 } from "./messages.ts";
 
+/** A withdrawn message was cancelled or replaced. A superseded one was lost, and is outdated. */
+type SkipReason = "withdrawn" | "superseded";
+
 export interface Exported extends Listing {
   /** The fields of the line, besides the body. */
   readonly request: EnqueueRequest;
   /** One JSON object, without a line break. */
   readonly line: string;
-  /** Whether it was withdrawn or superseded, and nothing asks for it, so no copy may be sent. */
-  readonly isSkipped: boolean;
+  /** Why no copy of it may be sent; null if it is exported. */
+  readonly skipped: SkipReason | null;
 }
 
 /** The part of a source that is exported, by `seq`. */
@@ -92,15 +95,30 @@ async function* exportRange(
       const listing = listings.get(original.seq);
       if (listing === undefined) continue;
       const request = requestOf(listing.row, original, now);
-      const reason = shortReason(listing.row.reason_code);
-      // The reason of a running message shows its withdrawal only when the attempt has ended.
-      const isEnding = listing.row.status === "delivering" && original.replaced_by !== null;
-      const isOutdated = isWithdrawn(reason) ? !asked.has(reason) : superseded.has(original.seq);
-      const isSkipped = (isEnding || isOutdated) && source.only === undefined;
-      yield { ...listing, request, line: lineOf(request, original), isSkipped };
+      const isNamed = source.only !== undefined;
+      const skipped = isNamed ? null : skipReasonOf(listing.row, original, asked, superseded);
+      yield { ...listing, request, line: lineOf(request, original), skipped };
     }
     if (seqs.length < chunk.length) return;
   }
+}
+
+/**
+ * @param asked the statuses and reasons that the filter names
+ * @param superseded the `seq` of each superseded message
+ */
+function skipReasonOf(
+  row: Listing["row"],
+  original: OriginalRequestFields,
+  asked: ReadonlySet<string>,
+  superseded: ReadonlySet<number>,
+): SkipReason | null {
+  // The reason of a running message shows its withdrawal only when the attempt has ended.
+  if (row.status === "delivering" && original.replaced_by !== null) return "withdrawn";
+
+  const reason = shortReason(row.reason_code);
+  if (isWithdrawn(reason)) return asked.has(reason) ? null : "withdrawn";
+  return superseded.has(row.seq) ? "superseded" : null;
 }
 
 function requestOf(

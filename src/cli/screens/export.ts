@@ -2,7 +2,6 @@
 import type { Exported } from "../../app/messages/export.ts";
 import { DESPITE_DEDUP, isSent } from "../../app/messages/resend.ts";
 import { count, jsonText } from "../../core/format.ts";
-import { shortReason } from "../../core/lifecycle.ts";
 import { BATCH_LIMIT } from "../args/batch.ts";
 import type { Io } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";
@@ -22,10 +21,9 @@ export async function printExport(messages: AsyncIterable<Exported>, io: Io): Pr
     unwritten = "";
   };
 
-  for await (const { row, request, line, isSkipped } of messages) {
-    if (isSkipped) {
-      const isLost = row.status === "dead_letter" || shortReason(row.reason_code) === "deadline";
-      total[isLost ? "superseded" : "withdrawn"] += 1;
+  for await (const { row, request, line, skipped } of messages) {
+    if (skipped !== null) {
+      total[skipped] += 1;
       continue;
     }
 

@@ -2,6 +2,7 @@
 import { shownDestination } from "../core/destination.ts";
 import type { Dispatch } from "../core/dispatch.ts";
 import { filtersIn, type FilterType } from "../core/filters.ts";
+import { HIDDEN } from "../core/text.ts";
 import type { ChangeBatchOptions } from "./batches.ts";
 import { type BulkAction, countRefused, type Resumed, type ChangeCounts } from "./operations.ts";
 import type { Hold, HoldScope, Selection } from "./view.ts";
@@ -100,7 +101,7 @@ function filterOf(selection: Selection): object {
   const filter = filtersIn(selection)
     .toSorted((one, other) => Number(one.key !== one.field) - Number(other.key !== other.field))
     .map(({ key, field, type }) => {
-      if (IS_HIDDEN[type]) return [key, "[hidden]"];
+      if (IS_HIDDEN[type]) return [key, HIDDEN];
       return [key, field === "to" ? selection.to?.map(shownDestination) : selection[field]];
     });
   return filter.length === 0 ? { all: true } : { filter: Object.fromEntries(filter) };

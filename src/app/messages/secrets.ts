@@ -2,9 +2,8 @@
 import { ALERT_KIND } from "../../core/alert.ts";
 import type { Dispatch } from "../../core/dispatch.ts";
 import { errorLine } from "../../core/error_line.ts";
-import { escapeControls, withoutPasswords } from "../../core/text.ts";
+import { escapeControls, HIDDEN, withoutPasswords } from "../../core/text.ts";
 
-const HIDDEN = "[hidden]";
 /**
  * A token has 32 hex digits, but output may be cut within it. A run of 15 or fewer is safe to show,
  * because nobody can guess the other 17.

@@ -4,7 +4,7 @@
  * `../guesses` replaces an error's hint if it can tell what the user meant.
  */
 import { OutboxError } from "../../core/errors.ts";
-import { quoted } from "../../core/text.ts";
+import { HIDDEN, quoted } from "../../core/text.ts";
 import type { CheckedLine } from "./args.ts";
 import { type Command, type Flag, maybeSecret, placesFor, type Positional } from "./command.ts";
 import { COMMON } from "./flags.ts";
@@ -223,7 +223,7 @@ function versionAlone([surplus]: readonly string[]): Parsed {
 function checkWords(words: readonly string[], command: Command): void {
   const help = `see outbox ${command.name} --help`;
   const places = placesFor(command, words);
-  const shown = (word: string): string => (maybeSecret(word, places) ? "[hidden]" : quote(word));
+  const shown = (word: string): string => (maybeSecret(word, places) ? HIDDEN : quote(word));
   const most = places.reduce((sum, word) => sum + word.max, 0);
   const surplus = words[most];
   if (surplus !== undefined)

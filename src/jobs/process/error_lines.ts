@@ -1,5 +1,5 @@
 /** Recognizes the lines of a job's output that look like errors. */
-import type { Span } from "../../transport/secrets/occurrences.ts";
+import type { Span } from "../../transport/secrets/spans.ts";
 
 export interface ErrorLine extends Span {
   readonly text: string;

@@ -1,6 +1,5 @@
 /** Says how the target of a redirect differs from the request's URL. Both may contain secrets. */
-import type { Redact } from "./redact.ts";
-import { TOKEN_LENGTH } from "./secrets.ts";
+import { type Redact, TOKEN_LENGTH } from "../secrets/redact.ts";
 
 export function redirectText(from: URL, location: string, redact: Redact): string {
   const to = URL.canParse(location, from.href) ? new URL(location, from) : null;

@@ -4,6 +4,7 @@ import { refusedWords } from "../../core/errors.ts";
 import type { Secret } from "../../core/http.ts";
 import { percentDecoded } from "../../core/text.ts";
 import { tryStats } from "../../platform/files.ts";
+import { TOKEN_LENGTH } from "../secrets/redact.ts";
 import { withEscapedLogin } from "./login.ts";
 
 /** A secret is missing or malformed. The message never contains its value. */
@@ -44,9 +45,6 @@ export function fileVersion(file: string): string {
   const stat = tryStats(file);
   return stat === null ? "" : `${stat.ino} ${stat.size} ${stat.ctimeMs}`;
 }
-
-/** The least length of a likely token. A shorter text also occurs in responses by chance. */
-export const TOKEN_LENGTH = 8;
 
 /** Returns the parts of a URL that may be credentials. */
 export function urlSecrets(url: URL, isSecret: boolean): string[] {

@@ -4,8 +4,8 @@
  * ends where its value ends, and leaves sentences such as `Unexpected token: }` alone.
  */
 import { secretParameters } from "../../core/text.ts";
-import type { Span } from "./occurrences.ts";
 import { isCredentialHeader, isIdentifier, isSecretName, secretOf } from "./secret_names.ts";
+import type { Span } from "./spans.ts";
 
 /** The span is what must be hidden in this place. */
 export interface LabelledSecret extends Span {

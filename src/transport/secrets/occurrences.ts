@@ -1,12 +1,10 @@
 /**
  * Finds many strings in one pass over a text (Aho-Corasick). Output can name thousands of
  * secrets, and a search for each one would take quadratic time.
+ *
+ * It finds only exact copies. `redact.ts` also sees through escapes, but suits only a few secrets.
  */
-
-export interface Span {
-  readonly start: number;
-  readonly end: number;
-}
+import type { Span } from "./spans.ts";
 
 /** The start of one or more of the strings. Each has a number, which takes less than an object. */
 type Prefix = number;

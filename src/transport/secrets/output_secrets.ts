@@ -8,14 +8,14 @@
  *    one line, and uses it on the next.
  * 4. `shell_traces.ts` leaves only the first word of each command in a trace.
  */
-import { percentDecoded, quoted, withoutPasswords } from "../../core/text.ts";
+import { HIDDEN, percentDecoded, quoted, withoutPasswords } from "../../core/text.ts";
 import { tryStats } from "../../platform/files.ts";
-import { redactor } from "../http/redact.ts";
-import { TOKEN_LENGTH } from "../http/secrets.ts";
 import { labelledSecrets, optionPasswords } from "./labelled_secrets.ts";
-import { occurrenceFinder, type Span } from "./occurrences.ts";
-import { HIDDEN, isSecretName, secretOf } from "./secret_names.ts";
+import { occurrenceFinder } from "./occurrences.ts";
+import { redactor, TOKEN_LENGTH } from "./redact.ts";
+import { isSecretName, secretOf } from "./secret_names.ts";
 import { withoutTraceArguments } from "./shell_traces.ts";
+import { withoutSpans } from "./spans.ts";
 
 /** The process that wrote the output. */
 export interface Writer {
@@ -101,17 +101,6 @@ function isPath(value: string, cwd: string): boolean {
   if (first === undefined) return FILE_NAME.test(value);
   const hasExtension = /\.[a-z]{2,5}$/.test(value);
   return first.startsWith(".") || hasExtension || tryStats(`${cwd}/${first}`) !== null;
-}
-
-/** Spans that overlap get one mark. */
-function withoutSpans(text: string, spans: readonly Span[]): string {
-  let result = "";
-  let copied = 0;
-  for (const { start, end } of spans.toSorted((a, b) => a.start - b.start)) {
-    if (start >= copied) result += text.slice(copied, start) + HIDDEN;
-    copied = Math.max(copied, end);
-  }
-  return result + text.slice(copied);
 }
 
 /** A field of JSON whose number is hidden, wholly or in part. */

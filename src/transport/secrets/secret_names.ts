@@ -1,6 +1,5 @@
 /** Decides by its name whether the value of a variable, a field, a flag or a header is a secret. */
-
-export const HIDDEN = "[hidden]";
+import { HIDDEN } from "../../core/text.ts";
 
 /** Returns the value of an assignment if it is a secret, and otherwise an empty list. */
 export function secretOf(name: string, value: string): string[] {

@@ -1,12 +1,17 @@
-/** Hides secrets in a response that echoes the request, however it escapes each character. */
+/**
+ * Hides known secrets in a text, however it escapes each character, as in a response that echoes
+ * the request. The time grows with the number of secrets, so `occurrences.ts` searches for the many
+ * that output itself can name.
+ */
 import { percentDecoded } from "../../core/text.ts";
 import { ANY_SYMBOL, readingsAt, UNFINISHED_ESCAPE } from "./escapes.ts";
-import { TOKEN_LENGTH } from "./secrets.ts";
+import { type SecretSpan, withoutSpans } from "./spans.ts";
 
 /** @param isPartial whether the text was cut off, possibly in the middle of a secret */
 export type Redact = (text: string, isPartial?: boolean) => string;
 
-const HIDDEN = "[hidden]";
+/** The least length of a likely token. A shorter text also occurs by chance. */
+export const TOKEN_LENGTH = 8;
 const MIN_SECRET_LENGTH = 4;
 /**
  * A budget that keeps the time linear. If it runs out, as with a secret like `aaaa…`, the whole
@@ -43,14 +48,7 @@ export function* redacting(
 
   const roots = [...new Set(spellings)].map((secret): Prefix => ({ secret, length: 0 }));
   const spans = roots.length === 0 ? [] : yield* spansOf(roots, text, isPartial);
-
-  let result = "";
-  let from = 0;
-  for (const [start, end, mark] of spans.toSorted(([a], [b]) => a - b)) {
-    if (start >= from) result += text.slice(from, start) + mark;
-    from = Math.max(from, end);
-  }
-  yield result + text.slice(from);
+  yield withoutSpans(text, spans);
 }
 
 /** The start of a secret. There is one object for each length, so that it can be a key. */
@@ -60,8 +58,6 @@ interface Prefix {
   next?: Prefix;
 }
 
-type Span = [start: number, end: number, replacement: string];
-
 /**
  * Finds the spans to hide. It matches all secrets against every way of unescaping the text in a
  * single scan, so it never backtracks.
@@ -70,8 +66,8 @@ function* spansOf(
   roots: readonly Prefix[],
   text: string,
   isPartial: boolean,
-): Generator<string, Span[]> {
-  const spans: Span[] = [];
+): Generator<string, SecretSpan[]> {
+  const spans: SecretSpan[] = [];
   // For each position ahead, the prefixes that end there, and where each begins.
   const ahead = new Map<number, Map<Prefix, number>>();
   const advance = (prefix: Prefix, start: number, read: string, end: number): void => {
@@ -82,7 +78,7 @@ function* spansOf(
       ahead.set(end, later.set(longer, Math.min(start, later.get(longer) ?? start)));
     } else {
       const endsAtCut = isPartial && end === text.length;
-      if (endsAtCut || !isInWord(longer.secret, text, start, end)) spans.push([start, end, HIDDEN]);
+      if (endsAtCut || !isInWord(longer.secret, text, start, end)) spans.push({ start, end });
     }
   };
 
@@ -107,9 +103,10 @@ function* spansOf(
 
     ahead.delete(at);
     const isCutInsideSecret = isPartial && UNFINISHED_ESCAPE.test(text.slice(at));
-    if (isCutInsideSecret) spans.push([Math.min(...open.values()), text.length, ""]);
+    if (isCutInsideSecret)
+      spans.push({ start: Math.min(...open.values()), end: text.length, mark: "" });
     steps -= open.size;
-    if (steps < 0) return [[0, text.length, HIDDEN]];
+    if (steps < 0) return [{ start: 0, end: text.length }];
   }
   return spans;
 }

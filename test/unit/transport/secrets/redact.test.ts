@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import * as fc from "fast-check";
 import { formEncoded } from "../../../../src/core/http_text.ts";
-import { redactor } from "../../../../src/transport/http/redact.ts";
+import { redactor } from "../../../../src/transport/secrets/redact.ts";
 import { storedText } from "../../../../src/transport/http/response.ts";
 import { rareTest } from "../../../support/matrix.ts";
 

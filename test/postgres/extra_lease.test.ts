@@ -47,6 +47,15 @@ async function renew(world: PostgresWorld, { seq, lock_token }: Dispatch): Promi
   return only((await world.store.settleAndClaim(passOptions({ renew: [renewal] }))).renewed);
 }
 
+/** Makes all claims wait until the returned transaction ends. */
+async function holdClaimLock(world: PostgresWorld) {
+  const lock = await world.begin();
+  await lock.run(
+    `SELECT pg_advisory_xact_lock('outbox.dispatch_outbox'::regclass::integer, 0)::text`,
+  );
+  return lock;
+}
+
 /** Sets the clock to some seconds after the start of the server. */
 async function goToServerStart(world: PostgresWorld, seconds: number): Promise<void> {
   const startedAt = await world.db.value<number>(
@@ -214,15 +223,35 @@ rareTest("a call that was delayed on its way takes nothing over", async () => {
   using other = await taker(world);
   await claimed(world, { max_attempts: 1 });
 
-  const lock = await world.begin();
-  await lock.run(
-    `SELECT pg_advisory_xact_lock('outbox.dispatch_outbox'::regclass::integer, 0)::text`,
-  );
+  const lock = await holdClaimLock(world);
   const delayed = other.claim();
   while (!(await lock.isAwaited())) await Bun.sleep(5);
   await world.advanceClock(OUTAGE_S);
   await lock.run("ROLLBACK");
   expect(await delayed).toEqual([]);
+});
+
+rareTest("the extra lease is granted even if the first claim after an outage fails", async () => {
+  await using world = await PostgresWorld.open();
+  using other = await taker(world);
+  await claimed(world);
+  await other.outage(OUTAGE_S);
+
+  // A poll reconnects first, and the claim fails without a cut, so it is no outage of its own.
+  await other.connection.use((store) => store.changed());
+  const lock = await holdClaimLock(world);
+  const failure = failureOf(other.claim());
+  while (!(await lock.isAwaited())) await Bun.sleep(5);
+  await lock.run(
+    `SELECT pg_cancel_backend(pid) FROM pg_locks
+     WHERE NOT granted AND pg_backend_pid() = ANY (pg_blocking_pids(pid))`,
+  );
+  expect(await failure).toMatchObject({ kind: "busy" });
+  await lock.run("ROLLBACK");
+
+  expect(await other.claim()).toEqual([]);
+  await world.advanceClock(LEASE_S);
+  expect(await other.claim()).toEqual(["delivering 2"]);
 });
 
 rareTest("a poll that hangs and then succeeds counts as an outage", async () => {

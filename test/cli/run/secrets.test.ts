@@ -57,6 +57,19 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
   });
 });
 
+test("a password in a route's own arguments is neither stored nor logged", async () => {
+  // The output has the password without a label, so only the arguments show that it is one.
+  const script = 'echo "$1 was refused" | cut -d = -f 2 >&2; exit 1';
+  const dispatch = { notify_template: ["sh", "-c", script, "sh", "--password=SESAME-3"] };
+  using home = new Workstation().settings({ dispatch });
+
+  const log = await printed(home, `${ENQUEUE} --max-attempts 1`, "run --once");
+  for (const text of [log, await printed(home, "show 1 --json")]) {
+    expect(text).toContain("[hidden] was refused");
+    expect(text).not.toContain("SESAME");
+  }
+});
+
 rareTest("a route's response is stored without the values of secret variables", async () => {
   using server = await customers(() => [500, {}, "SESAME-1 is unknown"]);
   using home = new Workstation().settings({ dispatch: { http: { url: server.origin } } });

@@ -326,4 +326,21 @@ export const KEPT: Readonly<Record<string, Scenario>> = {
     pauseMs: 5_000,
     ending: "once",
   },
+  "a delivery makes up for a loss of its schedule, also if one is a copy of another kind": {
+    rules: {
+      schedule: { everyS: 4, replace: true, expiresS: 2 },
+      routes: { ping: { hasCircuit: true, fallback: { afterS: 6, to: null } } },
+      isWatched: true,
+    },
+    runners: 1,
+    steps: [
+      {
+        afterMs: 1_000,
+        action: { do: "down", kinds: ["ping"], to: "seat", how: "fail", ms: 8_000 },
+      },
+      { afterMs: 0, action: { do: "enqueue", letter: { ...PING, max: 8 }, mishap: "none" } },
+    ],
+    pauseMs: 25_000,
+    ending: "once",
+  },
 };

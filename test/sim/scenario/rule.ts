@@ -133,7 +133,7 @@ export class Rule {
       return true;
     const isSameNews =
       (row.dedup_key !== null && row.dedup_key === other.dedup_key) ||
-      (row.schedule_run_id !== null && other.schedule_run_id !== null && row.kind === other.kind) ||
+      (scheduleOf(row) !== undefined && scheduleOf(row) === scheduleOf(other)) ||
       (row.kind === REVIVAL && other.kind === REVIVAL && row.deliver_to === other.deliver_to);
     const lostAt = isOver(row) ? row.updated_at : (row.expires_at ?? 0);
     const since = (row.attempt > 0 ? this.triedAt.get(row.seq) : row.expires_at) ?? lostAt;
@@ -145,6 +145,11 @@ export class Rule {
 
 function hasArrived({ status }: Row): boolean {
   return status === "delivered" || status === "acked";
+}
+
+/** A fallback copy has the schedule of its original, although its kind may differ. */
+function scheduleOf({ schedule_run_id }: Row): string | undefined {
+  return schedule_run_id?.split("@")[0];
 }
 
 function nameOf({ seq, updated_at }: Row): string {

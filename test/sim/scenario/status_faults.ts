@@ -73,6 +73,19 @@ export const STATUS_FAULTS: readonly Fault[] = [
     scenario: "148",
   },
   {
+    name: "a delivery of no schedule makes up for the loss of an occurrence",
+    edits: [["store/search/missed.ts", "[`schedule ${schedule}`]", "[laneOf(message)]"]],
+    ...CALM,
+    scenario: {
+      ...watched(
+        10_000,
+        { do: "down", kinds: ["ping"], to: "seat", how: "fail", ms: 6_000 },
+        { do: "enqueue", letter: { kind: "ping", to: "seat", max: 8, delayS: 5 }, mishap: "none" },
+      ),
+      rules: { isWatched: true, schedule: { everyS: 4, replace: true, expiresS: 2 } },
+    },
+  },
+  {
     name: "a loss returns when retention deletes what made up for it",
     edits: [
       [

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import * as fc from "fast-check";
 import { prepareRequest, type PreparedRequest } from "../../src/store/postgres/enqueue.ts";
-import { enqueueReserving } from "../../src/store/postgres/handlers.ts";
+import { enqueueReserving } from "../../src/store/postgres/enqueue_in_transaction.ts";
 import { ProducerGuard } from "../../src/store/postgres/producer_guard.ts";
 import { SCHEMA } from "../../src/store/postgres/schema.ts";
 import { countedEntropy } from "../support/basics.ts";

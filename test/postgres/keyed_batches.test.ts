@@ -4,7 +4,7 @@ import type { Answer } from "../../src/core/dispatch.ts";
 import type { EnqueueRequest } from "../../src/core/request.ts";
 import { hostEntropy } from "../../src/platform/host.ts";
 import { prepareRequest } from "../../src/store/postgres/enqueue.ts";
-import { enqueueReserving } from "../../src/store/postgres/handlers.ts";
+import { enqueueReserving } from "../../src/store/postgres/enqueue_in_transaction.ts";
 import { ProducerGuard } from "../../src/store/postgres/producer_guard.ts";
 import type { Queries } from "../../src/store/postgres/queries.ts";
 import { SCHEMA } from "../../src/store/postgres/schema.ts";

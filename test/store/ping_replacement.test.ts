@@ -4,7 +4,7 @@ import type { Answer } from "../../src/core/dispatch.ts";
 import type { CheckedRequest } from "../../src/core/request.ts";
 import { revivalRequests } from "../../src/core/revival.ts";
 import { prepareRequest } from "../../src/store/postgres/enqueue.ts";
-import { enqueueReserving } from "../../src/store/postgres/handlers.ts";
+import { enqueueReserving } from "../../src/store/postgres/enqueue_in_transaction.ts";
 import { ProducerGuard } from "../../src/store/postgres/producer_guard.ts";
 import { enqueueThroughView } from "../../src/store/sqlite/enqueue_view.ts";
 import { BY } from "../fixtures/store/changes.ts";

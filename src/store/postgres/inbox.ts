@@ -5,6 +5,7 @@ import type { StoreDeps } from "../entry.ts";
 import type { Begun, Inbox, InboxClaim } from "../inbox.ts";
 import { askAgainIfCut } from "./connection/ask_again.ts";
 import type { Client } from "./connection/client.ts";
+import type { ProducerGuard } from "./producer_guard.ts";
 import type { Queries } from "./queries.ts";
 
 export function createInbox(client: Client, { entropy }: StoreDeps): Inbox {
@@ -25,6 +26,20 @@ export function createInbox(client: Client, { entropy }: StoreDeps): Inbox {
     now: () => client.now(),
     close: () => void client.close(),
   };
+}
+
+/**
+ * Records a message as handled, in the application's transaction. Returns false if the consumer has
+ * already handled it. The result travels as text, the only type that all clients return alike.
+ */
+export async function recordHandled(
+  db: Queries,
+  guard: ProducerGuard,
+  consumer: string,
+  id: string,
+): Promise<boolean> {
+  const sql = `SELECT ${guard.around(`outbox.try_handled($id, $consumer)::text`)}`;
+  return guard.check(await db.value(sql, { id, consumer })) === "true";
 }
 
 interface BeginOptions {

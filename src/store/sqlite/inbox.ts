@@ -7,6 +7,7 @@
  * changes, so a rollback undoes both.
  */
 import type { Begun, Inbox, InboxClaim } from "../inbox.ts";
+import { RAISED } from "../raised_errors.ts";
 import type { StoreDeps } from "../entry.ts";
 import type { Standing } from "../../core/clock.ts";
 import type { MessageRef } from "../../core/dispatch.ts";
@@ -255,4 +256,18 @@ export async function openSqliteInbox(
     now: async () => clock.now(),
     close: () => db.close(),
   };
+}
+
+/** Runs a statement in the transaction of an asynchronous client. */
+type Query = (sql: string, values: readonly string[]) => Promise<unknown>;
+
+/** Returns false if the consumer has already handled the message. */
+export async function recordThrough(query: Query, consumer: string, id: string): Promise<boolean> {
+  try {
+    await query(`INSERT INTO main.dispatch_handled (id, consumer) VALUES (?, ?)`, [id, consumer]);
+    return true;
+  } catch (error) {
+    if (String(error).includes(RAISED.alreadyHandled)) return false;
+    throw error;
+  }
 }

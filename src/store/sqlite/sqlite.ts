@@ -135,3 +135,9 @@ export function payloadBytes(db: Handle): string {
   const isOld = statement(db, `SELECT 1 WHERE sqlite_version() < '3.43'`).get({}) !== null;
   return isOld ? "length(CAST(payload AS BLOB))" : "octet_length(payload)";
 }
+
+/** Without a timeout, the application's writes would fail whenever a runner holds the lock. */
+export function ensureBusyTimeout(db: Handle): void {
+  const current = statement<{ timeout: number }>(db, `PRAGMA busy_timeout`).get({});
+  if (current?.timeout === 0) db.run(`PRAGMA busy_timeout = 5000`);
+}

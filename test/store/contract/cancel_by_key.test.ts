@@ -1,7 +1,7 @@
 /** A cancel by dedup key beside dedup windows, moves, crashes and other transactions. */
 import { expect, test } from "bun:test";
 import { prepareRequest } from "../../../src/store/postgres/enqueue.ts";
-import * as postgres from "../../../src/store/postgres/handlers.ts";
+import * as postgres from "../../../src/store/postgres/enqueue_in_transaction.ts";
 import { ProducerGuard } from "../../../src/store/postgres/producer_guard.ts";
 import { cancelKey } from "../../../src/store/sqlite/cancel_by_key.ts";
 import { advance, FIRST, move, RETRY } from "../../fixtures/store/changes.ts";

@@ -5,7 +5,7 @@ import { readLibraryApi } from "../../scripts/docs/api.ts";
 import * as library from "../../src/index.ts";
 import { textOf } from "./pages.ts";
 
-const PAGE = textOf("docs/reference/api.md");
+const PAGE = textOf("docs/reference/library.md");
 const { calls, types } = await readLibraryApi();
 
 /** Returns the text from a heading to the next one. */
@@ -57,16 +57,34 @@ test("the reference lists each exported type once", () => {
 test.each([
   ["AckOutcome", "outbox.ack"],
   ["Answer", "outbox.enqueue"],
+  ["Attempt", "outbox.attempts"],
   ["Changed", "Changing messages"],
   ["ErrorKind", "Errors"],
+  ["Filter", "Filters"],
   ["Hold", "outbox.holds"],
   ["KindCounts", "outbox.count"],
+  ["KindOptions", "Kinds"],
   ["Metrics", "outbox.stats"],
+  ["OpenCircuit", "outbox.circuits"],
+  ["OperatorOptions", "Changing messages"],
   ["OutboxErrorOptions", "OutboxError"],
+  ["OutboxOptions", "OutboxClient"],
   ["RevivalOptions", "outbox.revive"],
+  ["WebhookTarget", "webhook"],
   ["WorkCounts", "worker.done"],
+  ["WorkOptions", "outbox.work"],
 ])("each field or value of %s is explained under %s", (type, heading) => {
   const members = (types.get(type) ?? []).map((member) => member.replaceAll('"', ""));
   expect(members).not.toBeEmpty();
   expect(members.filter((member) => !rowsOf(heading).includes(member))).toEqual([]);
+});
+
+test.each([
+  ["DrainOptions", "WorkOptions", "outbox.drain"],
+  ["OutboxListFilter", "Filter", "outbox.list"],
+  ["OutboxRetryOptions", "OperatorOptions", "outbox.retry"],
+])("the fields that %s adds to %s are explained under %s, and no others", (type, base, heading) => {
+  const added = new Set(types.get(type)).difference(new Set(types.get(base)));
+  expect(added).not.toBeEmpty();
+  expect(new Set(rowsOf(heading))).toEqual(added);
 });

@@ -23,7 +23,7 @@ function worst(part: PartName, prefix: string): string {
 }
 
 /** The first rate whose name starts with `prefix`. */
-function rate(part: PartName, prefix: string): string {
+export function rate(part: PartName, prefix: string): string {
   return `${grouped(result(part, prefix).value.toFixed(0))}/s`;
 }
 

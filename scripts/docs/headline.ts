@@ -1,93 +1,83 @@
-/** Generates the README's headline, whose words follow the measured figures. */
+/** Generates the README's table of speeds from the measured figures. */
 import type { PartName } from "../bench/manual_parts.ts";
-import { measured, numberIn, result, rounded, sides } from "./measured.ts";
+import { rate } from "./figures.ts";
+import { measured, numberIn, rounded, sides } from "./measured.ts";
 import { table } from "./sections.ts";
 
 /** A smaller difference is within the noise of the rounds. */
 const CLEAR_LEAD = 1.1;
-const LIST = new Intl.ListFormat("en-GB");
+
+const QUEUES = [
+  "outbox with its defaults",
+  "graphile-worker",
+  "graphile-worker, batched",
+  "pg-boss",
+  "plainjob, set to sync",
+];
 
 /**
- * @param ratios outbox's rate as a multiple of each peer's
- * @param prefix the words that the names of all ratios begin with
+ * Makes the highest rate of a row bold, and also those that it does not clearly lead. It judges the
+ * rates as they are printed, so that equal figures look the same.
+ * @param rates a cell for each queue, which is empty if that queue was not measured
  */
-export function inWords(ratios: Readonly<Record<string, number>>, prefix: string = ""): string {
-  const groups = Map.groupBy(Object.entries(ratios), ([, ratio]) => verdictOf(ratio));
-  const sentences = (["Faster than", "About as fast as", "Slower than"] as const).map((verdict) => {
-    const peers = groups.get(verdict)?.map(([peer, ratio]) => `${peer} (${times(ratio)})`);
-    return peers === undefined ? null : `**${verdict}** ${prefix}${LIST.format(peers)}.`;
-  });
-  return sentences.filter((sentence) => sentence !== null).join(" ");
+export function withFastestInBold(rates: readonly string[]): string[] {
+  const highest = Math.max(...rates.filter((cell) => cell !== "").map(numberIn));
+  const isFastest = (cell: string): boolean => highest / numberIn(cell) < CLEAR_LEAD;
+  return rates.map((cell) => (cell !== "" && isFastest(cell) ? `**${cell}**` : cell));
 }
 
-/** Judges the ratio as it is printed, so that equal figures get equal words. */
-function verdictOf(ratio: number): "Faster than" | "About as fast as" | "Slower than" {
-  const printed = numberIn(times(ratio));
-  if (printed >= CLEAR_LEAD) return "Faster than";
-  return printed <= 1 / CLEAR_LEAD ? "Slower than" : "About as fast as";
+function postgresWorkers(part: PartName, load: string): string[] {
+  const of = (queue: string): string => rate(part, `${load}, ${queue}:`);
+  return [
+    of("outbox"),
+    of("graphile-worker"),
+    of("graphile-worker in batches"),
+    `${of("pg-boss in batches")}, batched`,
+    "",
+  ];
 }
 
-function times(ratio: number): string {
-  return `${ratio >= 10 ? rounded(ratio) : ratio.toFixed(2)}x`;
+function postgresProducers(): string[] {
+  const of = (queue: string): string =>
+    rate("producers-own-disk", `0 ms, ${queue}: 16 producers, a worker`);
+  return [of("outbox"), of("graphile-worker"), "", of("pg-boss"), ""];
 }
 
-function againstWorkers(part: PartName, load: string): string {
-  const rate = (queue: string): number => result(part, `${load}, ${queue}:`).value;
-  return inWords({
-    "default graphile-worker": rate("outbox") / rate("graphile-worker"),
-    "batched graphile-worker": rate("outbox") / rate("graphile-worker in batches"),
-    "batched pg-boss": rate("outbox") / rate("pg-boss in batches"),
-  });
+function postgresBatches(): string[] {
+  const [outbox, graphileWorker] = sides("broadcast", "1,000 without keys");
+  return [outbox, graphileWorker, "", "", ""];
 }
 
-function againstProducers(): string {
-  const ofSides = (part: PartName, prefix: string): number => {
-    const [ours, theirs] = sides(part, prefix);
-    return numberIn(ours) / numberIn(theirs);
-  };
-  const busy = (peer: string): number =>
-    result("producers-own-disk", `0 ms, beside a worker: of ${peer}`).value;
-  return inWords({
-    "graphile-worker at single enqueues": busy("graphile-worker"),
-    "pg-boss at single enqueues": busy("pg-boss"),
-    "graphile-worker at batches of 1,000": ofSides("broadcast", "1,000 without keys"),
-  });
-}
-
-function againstPlainjob(): string {
-  const ratio = (load: string): number => {
-    const rate = (queue: string) => result("library", `synced, ${queue} on Node, ${load}:`).value;
-    return rate("outbox") / rate("plainjob");
-  };
-  const ratios = {
-    "jobs of 20 ms": ratio("waiting handlers at 10"),
-    "empty jobs": ratio("worker at 8"),
-    "single enqueues": ratio("enqueue"),
-    "batches of 100 enqueues": ratio("enqueueMany"),
-  };
-  return inWords(ratios, "plainjob at ");
+function sqlite(load: string): string[] {
+  const of = (queue: string): string => rate("library", `synced, ${queue} on Node, ${load}:`);
+  return [of("outbox"), "", "", "", of("plainjob")];
 }
 
 export function headline(): string {
+  const workloads = {
+    "PostgreSQL: 8 workers with jobs of 20 ms, and 3 ms added to each sync": postgresWorkers(
+      "workers",
+      "3 ms syncs, 8 x 8",
+    ),
+    "PostgreSQL: one worker with empty jobs": postgresWorkers("empty-handlers", "8 empty handlers"),
+    "PostgreSQL: single enqueues of 16 producers, beside a worker": postgresProducers(),
+    "PostgreSQL: enqueues in batches of 1,000": postgresBatches(),
+    "SQLite on Node: 10 handlers with jobs of 20 ms": sqlite("waiting handlers at 10"),
+    "SQLite on Node: 8 handlers with empty jobs": sqlite("worker at 8"),
+    "SQLite on Node: single enqueues": sqlite("enqueue"),
+    "SQLite on Node: enqueues in batches of 100": sqlite("enqueueMany"),
+  };
+  const rows = Object.entries(workloads).map(([workload, rates]) => [
+    workload,
+    ...withFastestInBold(rates),
+  ]);
+
   const cores = Number.parseInt(measured().conditions.machine, 10);
-  const busy = "3 ms syncs, 8 x 8";
-  const jobs = rounded(result("workers", `${busy}, outbox:`).value);
   const enqueueMs = rounded(numberIn(sides("commands", "enqueue, nobody else")[0]));
-  const rows = [
-    [
-      "PostgreSQL with 3 ms added to each sync: 8 workers with jobs of 20 ms",
-      `It finishes ${jobs} jobs a second. ${againstWorkers("workers", busy)}`,
-    ],
-    [
-      "PostgreSQL: one worker with empty jobs",
-      againstWorkers("empty-handlers", "8 empty handlers"),
-    ],
-    ["PostgreSQL: 16 producers beside a worker, or one with large batches", againstProducers()],
-    ["SQLite: the library on Node", againstPlainjob()],
-    ["SQLite: a shell", `\`outbox enqueue\` takes about ${enqueueMs} ms.`],
-  ];
   return [
-    `These [figures](docs/reference/performance.md) are for ${cores} cores, with every commit synced to disk:`,
-    table(["Workload", "The speed of outbox with its defaults"], rows),
-  ].join("\n\n");
+    `These [figures](docs/reference/performance.md) are for ${cores} cores, with every commit synced to disk.`,
+    `Bold marks the fastest, and any near tie. In a shell, \`outbox enqueue\` on SQLite takes about ${enqueueMs} ms.`,
+    "",
+    table(["Workload", ...QUEUES], rows),
+  ].join("\n");
 }

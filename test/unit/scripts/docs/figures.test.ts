@@ -3,7 +3,7 @@ import { mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Results } from "../../../../scripts/bench/report.ts";
-import { inWords } from "../../../../scripts/docs/headline.ts";
+import { withFastestInBold } from "../../../../scripts/docs/headline.ts";
 import { type Measured, readMeasured } from "../../../../scripts/docs/measured.ts";
 
 const RUN: Results = { date: "a", machine: "m", bun: "1", server: "18", rounds: 3, lines: [] };
@@ -34,18 +34,20 @@ test("a missing part is named with its command", () => {
   expect(() => readWith({}).part("web")).toThrow("npm run bench:manual -- web");
 });
 
-test("the headline groups the peers by how outbox compares with them", () => {
-  expect(inWords({ a: 0.314, b: 1.32, c: 1, d: 248 })).toBe(
-    "**Faster than** b (1.32x) and d (250x). **About as fast as** c (1.00x). " +
-      "**Slower than** a (0.31x).",
-  );
+test("the headline marks the fastest queue, whichever it is, and leaves empty cells empty", () => {
+  expect(withFastestInBold(["314/s", "", "1,320/s, batched", "999/s"])).toEqual([
+    "314/s",
+    "",
+    "**1,320/s, batched**",
+    "999/s",
+  ]);
 });
 
 test.each([
-  [1.099, "**Faster than** a (1.10x)."],
-  [1.09, "**About as fast as** a (1.09x)."],
-  [0.91, "**About as fast as** a (0.91x)."],
-  [0.9, "**Slower than** a (0.90x)."],
-])("the headline's words for %d match the figure that it prints", (a, words) => {
-  expect(inWords({ a })).toBe(words);
+  ["1,100/s", ["**1,100/s**", "1,000/s"]],
+  ["1,099/s", ["**1,099/s**", "**1,000/s**"]],
+  ["910/s", ["**910/s**", "**1,000/s**"]],
+  ["909/s", ["909/s", "**1,000/s**"]],
+])("the headline marks %s against 1,000/s as a lead only beyond the noise", (rate, cells) => {
+  expect(withFastestInBold([rate, "1,000/s"])).toEqual(cells);
 });

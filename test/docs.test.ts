@@ -556,7 +556,8 @@ test("npm start prints the README's outage, and ends with the recovery", () => {
 
 test("the README is short, and leads to the index", () => {
   const text = textOf("README.md");
-  expect(text.trimEnd().split("\n").length).toBeLessThanOrEqual(150);
+  const written = text.replace(/<!-- headline -->.*<!-- \/headline -->\n/s, "");
+  expect(written.trimEnd().split("\n").length).toBeLessThanOrEqual(137);
   expect(text).toContain(`](${INDEX})`);
 });
 

@@ -37,6 +37,8 @@
  *   npm run bench -- agents             what watching agents adds to an idle run --once
  *   npm run bench -- exec               1 the time of exec beside an enqueue, 2 its memory,
  *                                       3 relaying 1 GiB against the last release
+ *   npm run bench -- jobs               a default worker's CPU against the last release:
+ *                                       1 SQLite, 2 PostgreSQL
  *   npm run bench -- turns              a job against the last release: 1 SQLite, 2 PostgreSQL
  *
  * Other options: --rounds N (30; 15 for postgres, 7 for web, 36 for tenants, 9 for broadcast,
@@ -88,6 +90,7 @@ import { scheduleCosts } from "./schedules.ts";
 import { starts } from "./start.ts";
 import { statusOfFile, statusOfServer } from "./status.ts";
 import { tenantsOfFile, tenantsOfServer } from "./tenants.ts";
+import { workerCosts } from "./jobs/cpu.ts";
 import { enqueueCost } from "./plain_enqueue.ts";
 import { turnCosts } from "./turns.ts";
 import { unrouted } from "./unrouted.ts";
@@ -212,6 +215,11 @@ const EXEC: readonly Measurement[] = [
   { goals: [3], measure: (place) => execRelay(place, Math.ceil(ROUNDS / 40)) },
 ];
 
+const JOBS = ENGINES.map((engine, at): Measurement => ({
+  goals: [at + 1],
+  measure: (place) => workerCosts(engine, place, ROUNDS),
+}));
+
 const TURNS = ENGINES.flatMap((engine, at): Measurement[] => [
   { goals: [at + 1], measure: (place) => turnCosts(engine, place, ROUNDS) },
   { goals: [at + 3], measure: (place) => enqueueCost(engine, place, ROUNDS) },
@@ -231,11 +239,12 @@ const benchmark = new Map([
   ["deliver", { measurements: DELIVER, rounds: 9 }],
   ["agents", { measurements: AGENTS, rounds: 30 }],
   ["exec", { measurements: EXEC, rounds: 200 }],
+  ["jobs", { measurements: JOBS, rounds: 8 }],
   ["turns", { measurements: TURNS, rounds: 8 }],
 ]).get(name);
 if (benchmark === undefined) {
   report(
-    `there is no benchmark "${name}"; say "library", "postgres", "overdue", "web", "tenants", "count", "broadcast", "producers", "deliver", "agents", "exec", "turns", or nothing`,
+    `there is no benchmark "${name}"; say "library", "postgres", "overdue", "web", "tenants", "count", "broadcast", "producers", "deliver", "agents", "exec", "jobs", "turns", or nothing`,
   );
   process.exit(64);
 }

@@ -9,6 +9,7 @@ await buildRelease(PREVIOUS);
 const sideBySide = run("upgrade", "side_by_side.ts");
 conclude([
   await run("config-route", "config_route.ts"),
+  await run("in-flight", "previous_in_flight.ts"),
   await run("outages-sqlite", "outages/on_sqlite.ts"),
   await run("outages-postgres", "outages/on_postgres.ts"),
   await sideBySide,

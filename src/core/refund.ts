@@ -8,17 +8,15 @@
  *   message that hangs is dead-lettered in the end.
  * - A message with a limit of one attempt gets no refund, because it must not start twice.
  *
- * Only the caller's `refund` overrides the last two rules. The column `refunds` has the count, and
- * a claim copies it into its metadata.
+ * Only the caller's `refund` overrides the last two rules. The column `refunds` has the count. A
+ * claim also copies it into its metadata, where runners of 0.13.0 read it.
  */
-import type { Dispatch, Outcome } from "./dispatch.ts";
-import { parseOrText } from "./json.ts";
+import type { Claim } from "./claim.ts";
+import type { Outcome } from "./dispatch.ts";
 import { isTimeout } from "./stored_text.ts";
 
 /** How many interrupted attempts in a row are given back (docs/reference/limits.md#delivery). */
 export const MOST_REFUNDS = 3;
-
-type Claim = Partial<Pick<Dispatch, "metadata">>;
 
 const EXIT_AFTER_SIGTERM = 143;
 
@@ -36,12 +34,12 @@ export function duringStop(outcome: Outcome): Outcome {
 /** Turns the failure of an interrupted attempt into a refund, if the message may have one. */
 export function withRefund(
   outcome: Outcome,
-  claim: Claim & Pick<Dispatch, "max_attempts">,
+  { max_attempts, refunds = 0 }: Pick<Claim, "max_attempts" | "refunds">,
 ): Outcome {
   // A receiver that is rate limiting must still get its pause.
   if (outcome.kind !== "failed" || !outcome.isInterrupted || outcome.throttled) return outcome;
 
-  const mayStartAgain = claim.max_attempts > 1 && refundsOf(claim) < MOST_REFUNDS;
+  const mayStartAgain = max_attempts > 1 && refunds < MOST_REFUNDS;
   const isRefunded = outcome.refund ?? mayStartAgain;
   if (!isRefunded) return outcome;
   const waitMs = outcome.retryAfterMs ?? 0;
@@ -49,17 +47,17 @@ export function withRefund(
 }
 
 /** Returns the refunds in a row after this outcome. An attempt that ends by itself resets them. */
-export function refundsAfter(outcome: Outcome, claim: Claim): number {
+export function refundsAfter(outcome: Outcome, { refunds = 0 }: Pick<Claim, "refunds">): number {
   switch (outcome.kind) {
     case "refunded":
-      return refundsOf(claim) + 1;
+      return refunds + 1;
     case "failed":
-      return outcome.isInterrupted ? refundsOf(claim) : 0;
+      return outcome.isInterrupted ? refunds : 0;
     // These attempts never started.
     case "released":
     case "fault":
     case "unresolvable":
-      return refundsOf(claim);
+      return refunds;
     case "ok":
     case "rejected":
     case "snoozed":
@@ -67,9 +65,4 @@ export function refundsAfter(outcome: Outcome, claim: Claim): number {
     default:
       return outcome satisfies never;
   }
-}
-
-function refundsOf({ metadata = "{}" }: Claim): number {
-  const { refunds }: { refunds?: unknown } = Object(parseOrText(metadata));
-  return typeof refunds === "number" ? refunds : 0;
 }

@@ -1,4 +1,5 @@
 /** Finds and claims the messages that an application names, for `outbox.deliver`. */
+import type { Claim } from "../core/claim.ts";
 import type { Dispatch } from "../core/dispatch.ts";
 import type { ClaimLimits, Refusal, SettleAndClaimOptions } from "./delivery.ts";
 import type { Sql, Work } from "./sql.ts";
@@ -13,7 +14,7 @@ export interface ClaimGivenOptions
     Pick<ClaimLimits, "kinds" | "perDestination" | "paceS" | "routeLimits" | "attemptLimits"> {}
 
 /** The claimed message, or why it was left alone. `outdated` means that the schema is too new. */
-export type GivenClaim = Dispatch | Refusal | "outdated";
+export type GivenClaim = Claim | Refusal | "outdated";
 
 /** The most messages in one call of `claimGiven`. Other claims wait meanwhile, so it is small. */
 export const GIVEN_AT_ONCE = 24;

@@ -4,7 +4,8 @@
  */
 import type { EnqueuedClaimed, Refusal } from "../delivery.ts";
 import type { CheckedRequest } from "../../core/request.ts";
-import type { Answer, Dispatch } from "../../core/dispatch.ts";
+import type { Answer } from "../../core/dispatch.ts";
+import type { Claim } from "../../core/claim.ts";
 import type { Entropy } from "../../core/clock.ts";
 import { type ClaimNextOptions, claimThis, refusalOf } from "./claim.ts";
 import { enqueue } from "./enqueue.ts";
@@ -50,7 +51,7 @@ export function claimOutOfTurn(
   seq: number,
   options: Omit<ClaimNextOptions, "dueBy" | "inFlight">,
   entropy: Entropy,
-): Dispatch | Refusal {
+): Claim | Refusal {
   // The due time is the creation time, rounded to milliseconds. It may lie a little after `now`.
   const now = Math.max(options.now, Math.round(options.now * 1_000) / 1_000);
   const all = { ...options, now, dueBy: now, inFlight: [] };

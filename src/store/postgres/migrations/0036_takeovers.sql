@@ -1,3 +1,5 @@
+ALTER TABLE outbox.dispatch_outbox ADD took_over boolean;
+
 -- `choose_and_lock_level` loses a parameter, and the definitions create it again.
 DROP FUNCTION IF EXISTS
   outbox.limit_of, outbox.choose_in_only_lane, outbox.choose, outbox.choose_quickly,

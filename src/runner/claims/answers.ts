@@ -1,7 +1,8 @@
 /** Acts on the database's answer to one outcome: it was written, is locked, or was refused. */
 import { circuitKey } from "../../core/circuit_key.ts";
+import type { Claim } from "../../core/claim.ts";
 import { connectionIdentity } from "../../core/connection_url.ts";
-import type { Dispatch, Outcome } from "../../core/dispatch.ts";
+import type { Outcome } from "../../core/dispatch.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { isConnectionUrl } from "../../core/text.ts";
 import type { Move } from "../../core/transition.ts";
@@ -104,7 +105,7 @@ function defer(
 function reportCircuit(
   { name: source, path, deps }: AnsweredSource,
   plan: Plan,
-  { kind, deliver_to: deliverTo }: Dispatch,
+  { kind, deliver_to: deliverTo }: Claim,
   { isClosed, move }: { readonly isClosed: boolean; readonly move: Move },
 ): void {
   const isOwn = circuitRouteOf(plan, kind) !== null;

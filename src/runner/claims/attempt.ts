@@ -1,5 +1,6 @@
 /** Makes one attempt through the transport of a message's route. */
-import type { Dispatch, Outcome } from "../../core/dispatch.ts";
+import type { Claim } from "../../core/claim.ts";
+import type { Outcome } from "../../core/dispatch.ts";
 import { duringStop } from "../../core/refund.ts";
 import { NO_ROUTE, type Route } from "../plan.ts";
 import type { Signals } from "../signals.ts";
@@ -12,7 +13,7 @@ interface AttemptDeps {
 
 /** Never rejects: whatever goes wrong is an outcome. */
 export async function attempt(
-  claim: Dispatch,
+  claim: Claim,
   route: Route | null,
   { database, signals }: AttemptDeps,
 ): Promise<Outcome> {

@@ -13,8 +13,9 @@
  * or cut off from the database, or if an attempt lasts longer than it should. Losing the lease
  * changes no stage: the outcome is still sent, and the database answers that it no longer counts.
  */
+import type { Claim } from "../../core/claim.ts";
 import { ageS, type Clock, hasClockJumped, type Moment, momentOf } from "../../core/clock.ts";
-import type { Dispatch, Outcome } from "../../core/dispatch.ts";
+import type { Outcome } from "../../core/dispatch.ts";
 import { invariant } from "../../core/errors.ts";
 import { withRefund } from "../../core/refund.ts";
 import type { Renewal, SettledAndClaimed } from "../../store/delivery.ts";
@@ -34,7 +35,7 @@ export interface InFlightDeps {
   readonly capacity: Capacity | null;
   readonly outcomes: Pick<Outcomes, "add">;
   /** Called when an attempt has ended, with the time of its start on the monotonic clock. */
-  readonly onAttemptEnd: (claim: Dispatch, outcome: Outcome, startedMs: number) => void;
+  readonly onAttemptEnd: (claim: Claim, outcome: Outcome, startedMs: number) => void;
 }
 
 /** Its times are on the monotonic clock. */
@@ -95,7 +96,7 @@ export class InFlight {
   }
 
   /** Takes a new claim, which is then waiting. */
-  accept({ seq, kind, lock_token: token }: Dispatch, plan: Routing, beforeClaim: Moment): void {
+  accept({ seq, kind, lock_token: token }: Claim, plan: Routing, beforeClaim: Moment): void {
     const route = routeOf(plan, kind);
     const renewal = { seq, lockToken: token ?? "", leaseS: leaseS(route) };
     this.leases.set(token, {
@@ -111,7 +112,7 @@ export class InFlight {
   }
 
   /** Starts the attempt of a waiting claim. */
-  start(claim: Dispatch, plan: Routing): void {
+  start(claim: Claim, plan: Routing): void {
     const { clock, capacity, onAttemptEnd } = this.deps;
     const lease = this.leaseOf(claim);
     const startedMs = clock.monotonicMs();
@@ -128,13 +129,13 @@ export class InFlight {
   }
 
   /** Gives a waiting claim back without starting its attempt. That, too, is an outcome to write. */
-  release(claim: Dispatch, plan: Routing, { reason, ...why }: Release): void {
+  release(claim: Claim, plan: Routing, { reason, ...why }: Release): void {
     const error = `${reason} before delivery started`;
     this.end(claim, plan, { kind: "released", error, exhausted: false, ...why });
   }
 
   /** Drops the lease of a claim that is not running. Unless it was settled, the lease runs out. */
-  forget(claim: Dispatch): void {
+  forget(claim: Claim): void {
     this.leases.delete(claim.lock_token);
   }
 
@@ -148,7 +149,7 @@ export class InFlight {
   }
 
   /** Whether a claim that has just arrived may start without a renewal. */
-  isFresh(claim: Dispatch): boolean {
+  isFresh(claim: Claim): boolean {
     const { status, askedAt } = this.leaseOf(claim);
     // A renewed claim gets more time, or a slow disk could make every renewal too old by the time
     // it commits. Half a lease still catches a jump of the clock.
@@ -157,18 +158,18 @@ export class InFlight {
   }
 
   /** Whether half of the lease of a waiting claim is certainly left. */
-  hasHalfLeft(claim: Dispatch): boolean {
+  hasHalfLeft(claim: Claim): boolean {
     const { status, askedAt, renewal } = this.leaseOf(claim);
     return status !== "lost" && ageS(this.deps.clock, askedAt) <= renewal.leaseS / 2;
   }
 
   /** Whether a renewal has found that a waiting claim no longer belongs to this runner. */
-  isLost(claim: Dispatch): boolean {
+  isLost(claim: Claim): boolean {
     return this.leaseOf(claim).status === "lost";
   }
 
   /** Returns the renewals of these waiting claims, whether or not they are due. */
-  renewalsOf(claims: readonly Dispatch[]): readonly Renewal[] {
+  renewalsOf(claims: readonly Claim[]): readonly Renewal[] {
     return claims.map((claim) => this.leaseOf(claim).renewal);
   }
 
@@ -234,7 +235,7 @@ export class InFlight {
   }
 
   /** Hands the outcome of a claim to `Outcomes`, and wakes the runner to write it. */
-  private end(claim: Dispatch, plan: Routing, outcome: Outcome): void {
+  private end(claim: Claim, plan: Routing, outcome: Outcome): void {
     const { clock, outcomes, signals } = this.deps;
     const lease = this.leases.get(claim.lock_token); // an abandoned attempt has none
     if (lease !== undefined) {
@@ -253,7 +254,7 @@ export class InFlight {
     lease.stage = stage;
   }
 
-  private leaseOf(claim: Dispatch): Lease {
+  private leaseOf(claim: Claim): Lease {
     const lease = this.leases.get(claim.lock_token);
     invariant(lease !== undefined, "a waiting claim has a lease");
     return lease;

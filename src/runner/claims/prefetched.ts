@@ -26,10 +26,9 @@
  * circuit breaker probes need no rule here.
  */
 import { circuitKey } from "../../core/circuit_key.ts";
+import { type Claim, isFragile } from "../../core/claim.ts";
 import { ageS, type Moment, momentOf } from "../../core/clock.ts";
-import type { Dispatch } from "../../core/dispatch.ts";
 import { PRIORITIES } from "../../core/priority.ts";
-import { vanishedAttemptIn } from "../../core/stored_text.ts";
 import { optionsAt } from "../../store/delivery.ts";
 import type { SourceDeps } from "../deps.ts";
 import { countClaimed } from "../events.ts";
@@ -69,7 +68,7 @@ export interface ClaimRequest {
 }
 
 interface ClaimAnswer {
-  readonly taken: readonly Dispatch[];
+  readonly taken: readonly Claim[];
   /** Whether the claim brought as many messages as it asked for. */
   readonly isFull: boolean;
   /** A moment before the claim. */
@@ -77,7 +76,7 @@ interface ClaimAnswer {
 }
 
 interface Waiting {
-  readonly claim: Dispatch;
+  readonly claim: Claim;
   readonly plan: Plan;
   readonly beforeClaim: Moment;
   /**
@@ -145,7 +144,7 @@ export class Prefetched {
   }
 
   /** Queues a new claim if it must wait for a slot or for older claims. Returns whether it did. */
-  keep(claim: Dispatch, plan: Plan, beforeClaim: Moment): boolean {
+  keep(claim: Claim, plan: Plan, beforeClaim: Moment): boolean {
     if (!isQueued(claim.kind, plan)) return false;
 
     const isNext = (): boolean =>
@@ -183,7 +182,7 @@ export class Prefetched {
   }
 
   /** Fills the slot of an attempt that has ended, without waiting for a pass. */
-  attemptEnded(claim: Dispatch, plan: Plan, startedMs: number): void {
+  attemptEnded(claim: Claim, plan: Plan, startedMs: number): void {
     // If messages like this one cannot wait, a claim ahead would find nothing.
     if (isQueued(claim.kind, plan) && !isFragile(claim)) this.room.attemptEnded(plan, startedMs);
     if (this.count === 0) return;
@@ -209,7 +208,7 @@ export class Prefetched {
   }
 
   /** Gives back the claims that share this message's circuit, which has just opened or paused. */
-  releaseBlocked(failed: Dispatch, by: keyof typeof BLOCKED): void {
+  releaseBlocked(failed: Claim, by: keyof typeof BLOCKED): void {
     for (const each of this.all())
       if (circuitOf(each.claim, each.plan) === circuitOf(failed, each.plan))
         this.release(each, BLOCKED[by]);
@@ -283,7 +282,7 @@ export class Prefetched {
   }
 
   /** Whether a claim was kept to the free slots for the sake of limited kinds, and got none. */
-  private needsTopUp(plan: Plan, taken: readonly Dispatch[]): boolean {
+  private needsTopUp(plan: Plan, taken: readonly Claim[]): boolean {
     if (this.room.size(plan) === 0 || !hasLimited(plan)) return false;
     return !taken.some(({ kind }) => isLimited(routeOf(plan, kind)));
   }
@@ -341,14 +340,6 @@ function isQueued(kind: string, plan: Plan): boolean {
   return mostAhead(plan) > 0 && !isLimited(routeOf(plan, kind));
 }
 
-/**
- * A crash costs every waiting claim an attempt. So a message skips the queue if this is its last
- * attempt, or the attempt after a crash. The store claims these only for a free slot.
- */
-function isFragile({ attempt, max_attempts, reason_summary: summary }: Dispatch): boolean {
-  return attempt >= max_attempts || (attempt > 1 && vanishedAttemptIn(summary) !== null);
-}
-
-function circuitOf({ kind, deliver_to }: Dispatch, plan: Plan): string {
+function circuitOf({ kind, deliver_to }: Claim, plan: Plan): string {
   return circuitKey(deliver_to, circuitRouteOf(plan, kind));
 }

@@ -5,8 +5,8 @@
  * An attempt starts only under a lease that was recently granted or renewed. If the claims have
  * taken too long to arrive, they are first renewed, all in one transaction.
  */
+import type { Claim } from "../../core/claim.ts";
 import type { Moment } from "../../core/clock.ts";
-import type { Dispatch } from "../../core/dispatch.ts";
 import { OutboxError } from "../../core/errors.ts";
 import type { SourceDeps } from "../deps.ts";
 import { countClaimed } from "../events.ts";
@@ -37,7 +37,7 @@ const NOT_RENEWED = { reason: "the lease could not be renewed", busy: true };
 export async function startClaims(
   source: StartingSource,
   plan: Plan,
-  taken: readonly Dispatch[],
+  taken: readonly Claim[],
   beforeClaim: Moment,
 ): Promise<void> {
   const { name, inFlight, deps } = source;
@@ -80,7 +80,7 @@ export async function startClaims(
 function startOrQueue(
   { inFlight, prefetched, deps }: StartingSource,
   plan: Plan,
-  claim: Dispatch,
+  claim: Claim,
   beforeClaim: Moment,
 ): void {
   const { signals, capacity, counters } = deps;
@@ -97,10 +97,7 @@ function startOrQueue(
 }
 
 /** Forgets the claims that are no longer ours. They need no outcome, because none has started. */
-function withoutLost(
-  claims: readonly Dispatch[],
-  inFlight: StartingSource["inFlight"],
-): Dispatch[] {
+function withoutLost(claims: readonly Claim[], inFlight: StartingSource["inFlight"]): Claim[] {
   const { lost = [], ours = [] } = Object.groupBy(claims, (claim) =>
     inFlight.isLost(claim) ? "lost" : "ours",
   );

@@ -9,7 +9,7 @@ DECLARE
     SELECT fallback_after_s FROM outbox.dispatch_routes WHERE kind IN (o.kind, '')
     ORDER BY kind DESC LIMIT 1);
 BEGIN
-  IF after_s IS NULL OR (starts_with(o.dedup_key, 'fallback-of:') AND length(o.dedup_key) = 44)
+  IF after_s IS NULL OR {{isCopySql(o.dedup_key)}}
     OR EXISTS (
       SELECT FROM outbox.dispatch_handler_kinds WHERE kind = o.kind AND (NOT is_assumed OR kind = o.deliver_to))
   THEN

@@ -1,12 +1,11 @@
 -- Keeps dispatch_fallbacks up to date, whichever program enqueues or ends a message. A runner makes
--- the copies. Copies, whose dedup key is `fallback-of:` and an ID, and the messages of library handlers
--- have no fallback.
+-- the copies. Copies (../../is_copy.ts) and the messages of library handlers have no fallback.
 
 CREATE TRIGGER main.dispatch_fallback_enters AFTER INSERT ON dispatch_outbox BEGIN
   INSERT INTO dispatch_fallbacks (seq, due_at, late_at)
   SELECT NEW.seq, NEW.next_attempt_at, NEW.next_attempt_at + after_s
   FROM (SELECT fallback_after_s AS after_s FROM dispatch_routes WHERE kind IN (NEW.kind, '') ORDER BY kind DESC LIMIT 1)
-  WHERE after_s IS NOT NULL AND (NEW.dedup_key GLOB 'fallback-of:*' AND length(NEW.dedup_key) = 44) IS NOT 1
+  WHERE after_s IS NOT NULL AND {{isCopySql(NEW.dedup_key)}} IS NOT 1
     AND NOT EXISTS (SELECT 1 FROM dispatch_handler_kinds WHERE kind = NEW.kind AND (NOT is_assumed OR kind = NEW.deliver_to));
 END;
 
@@ -17,7 +16,7 @@ WHEN NEW.status = 'dead_letter' OR NEW.reason_code = 'dispatch.pending.operator_
   INSERT INTO dispatch_fallbacks (seq, due_at, late_at)
   SELECT NEW.seq, NEW.next_attempt_at, iif(NEW.status = 'pending', NEW.next_attempt_at + after_s, 0)
   FROM (SELECT fallback_after_s AS after_s FROM dispatch_routes WHERE kind IN (NEW.kind, '') ORDER BY kind DESC LIMIT 1)
-  WHERE after_s IS NOT NULL AND (NEW.dedup_key GLOB 'fallback-of:*' AND length(NEW.dedup_key) = 44) IS NOT 1
+  WHERE after_s IS NOT NULL AND {{isCopySql(NEW.dedup_key)}} IS NOT 1
     AND NOT EXISTS (SELECT 1 FROM dispatch_handler_kinds WHERE kind = NEW.kind AND (NOT is_assumed OR kind = NEW.deliver_to))
   ON CONFLICT (seq) DO UPDATE SET due_at = excluded.due_at, late_at = excluded.late_at
   WHERE late_at IS NOT NULL AND (OLD.status <> NEW.status OR excluded.due_at NOT BETWEEN due_at AND NEW.updated_at);

@@ -3,8 +3,8 @@
  * the transactions, and the change may stop after any of them. So no transaction may unblock a
  * message that a later one is going to withdraw.
  */
-import { FALLBACK_OF } from "../core/stored_text.ts";
 import { type ChangeBatchOptions, selectsWaiting, targeted } from "./batches.ts";
+import { isCopySql } from "./is_copy.ts";
 import type { ChangeManyOptions } from "./operations.ts";
 
 const NONE = -1;
@@ -13,7 +13,7 @@ const NONE = -1;
 export const COPY = "";
 /** SQL for a message's ordering key, or `COPY`. */
 export const KEY_OR_COPY: string = `coalesce(ordering_key,
-  CASE WHEN dedup_key LIKE '${FALLBACK_OF}%' THEN '${COPY}' END)`;
+  CASE WHEN ${isCopySql("dedup_key")} THEN '${COPY}' END)`;
 
 /**
  * Runners take the oldest messages first, so a withdrawal starts there too. But a message waits for

@@ -7,6 +7,9 @@ export function isCopySql(key: string): string {
   return `(${hasPrefix} AND length(${key}) = ${COPY_KEY_LENGTH})`;
 }
 
+/** SQL for the part of the index of dedup keys that has all copies, whose IDs are hexadecimal. */
+export const AMONG_COPY_KEYS: string = `dedup_key BETWEEN '${FALLBACK_OF}0' AND '${FALLBACK_OF}g'`;
+
 /** Expands each `{{isCopySql(KEY)}}` in a file of a schema. */
 export function withIsCopy(definitions: string): string {
   return definitions.replace(/\{\{isCopySql\(([\w.]+)\)\}\}/g, (_, key: string) => isCopySql(key));

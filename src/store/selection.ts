@@ -5,6 +5,7 @@ import { type FieldOf, type Filters, filtersIn, PENDING_FILTERS } from "../core/
 import { FALLBACK_OF } from "../core/stored_text.ts";
 import { reasonCodes } from "./columns.ts";
 import type { Bind, Dialect } from "./dialect.ts";
+import { isCopySql } from "./is_copy.ts";
 import type { Selection } from "./view.ts";
 
 /** A condition on the columns of `dispatch_outbox`. */
@@ -48,7 +49,7 @@ export const UNTRIED: string = `reason_code IN ('${reasonCodes(PENDING_FILTERS.s
 function ownedAlert({ schema }: Dialect): string {
   const isAlert = `kind = '${ALERT_KIND}' AND coalesce(dedup_key, '') LIKE '${ALERT_KIND}:%'`;
   return `CASE WHEN coalesce(correlation_id, '') <> '${ALERT_CORRELATION_ID}' THEN FALSE
-    WHEN dedup_key LIKE '${FALLBACK_OF}%' THEN coalesce((
+    WHEN ${isCopySql("dedup_key")} THEN coalesce((
       SELECT is_alert FROM (SELECT id, ${isAlert} AS is_alert FROM ${schema}.dispatch_outbox) original
       WHERE original.id = substr(dedup_key, ${FALLBACK_OF.length + 1})), TRUE)
     ELSE ${isAlert} END`;

@@ -58,6 +58,11 @@ export interface Moment {
     readonly epochS: number;
 }
 export declare function momentOf(clock: Clock): Moment;
+/**
+ * Seconds since a moment, by whichever clock shows more. The monotonic clock may stop while the
+ * machine sleeps, and the wall clock may be set.
+ */
+export declare function ageS(clock: Clock, { epochS, monotonicMs }: Moment): number;
 /** Whether somebody set the wall clock, or the machine slept, between two moments. */
 export declare function hasClockJumped(before: Moment, after: Moment): boolean;
 /** Unlike `instanceof Date`, this also works while fake timers have replaced the `Date` class. */

@@ -15,6 +15,7 @@ import { FALLBACK_OF } from "../../core/stored_text.ts";
 import { isForHandlerSql } from "../handler_kinds.ts";
 import { MISSED } from "../blockers.ts";
 import type { SettledAndClaimed, Settlement } from "../delivery.ts";
+import { isCopySql } from "../is_copy.ts";
 import { supersededSql } from "../superseded.ts";
 import { keyOf } from "./circuits.ts";
 import { SQLITE } from "./dialect.ts";
@@ -39,7 +40,7 @@ const WAS_HELD = `EXISTS (SELECT 1 FROM main.dispatch_moving m WHERE m.seq = o.s
     AND coalesce(h.deliver_to = o.deliver_to, TRUE) AND coalesce(h.kind = o.kind, TRUE)
     AND (h.ordering_key IS NULL OR h.ordering_key = o.ordering_key))`;
 
-const IS_COPY = `(o.dedup_key GLOB '${FALLBACK_OF}*') IS TRUE`;
+const IS_COPY = `${isCopySql("o.dedup_key")} IS TRUE`;
 
 /** The breaker was open while message `o` waited. A reset keeps `opened_at`, and a success clears it. */
 const MET_BREAKER = `EXISTS (SELECT 1 FROM main.dispatch_destinations c

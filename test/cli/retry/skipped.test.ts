@@ -31,6 +31,16 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(await home.runLine("ls --export 2")).toContain('"10"');
   });
 
+  rareTest("a key that only begins like that of a copy is an ordinary key", async () => {
+    await using place = await homeOn(engine);
+    const { home } = place;
+    const enqueue = PRICE.replace("price", "fallback-of:123");
+    await home.runLine(`${enqueue} 10`);
+    await place.failDue();
+    await home.runLine(`${enqueue} 12`);
+    expect(await home.runLine("retry --all")).toContain("1 message was skipped");
+  });
+
   rareTest("a cancelled message is skipped if a newer one has taken its key", async () => {
     await using place = await homeOn(engine);
     const { home } = place;

@@ -22,6 +22,11 @@ const SOON = 2;
 /** Behind an open circuit, a message gets one of the next two probes. */
 const PROBED = 2 * (CIRCUIT.cooldownS + 1) + SOON;
 
+/** A first claim that was given back is no attempt, so it leaves the message untried. */
+function isUntried({ attempt, refunds, reason_code }: Row): boolean {
+  return attempt === 0 && refunds === null && /\.(enqueued|released)$/.test(reason_code);
+}
+
 export function arrival(state: State): Check {
   const { clock, rows, rules } = state;
   /** By `seq`: at how many pulses the row waited, and at how many in a row it was free. */
@@ -47,7 +52,7 @@ export function arrival(state: State): Check {
   /** Whether a probe may go before a row that waits for the same receiver. */
   const mayGoFirst = (probe: Row, row: Row, transaction: Transaction): boolean => {
     if (!isOffered(transaction, row) || levelOf(rules, probe) < levelOf(rules, row)) return true;
-    if (!takesTurnsInProbing(state, row) || row.reason_code !== "dispatch.pending.enqueued")
+    if (!takesTurnsInProbing(state, row) || !isUntried(row))
       return probe.next_attempt_at <= row.next_attempt_at;
     return (
       probe.attempt === 0 && (probe.seq > row.seq || probe.next_attempt_at > row.next_attempt_at)

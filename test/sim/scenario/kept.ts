@@ -3,6 +3,7 @@ import type { Letter, Scenario } from "./actions.ts";
 
 const PING: Letter = { kind: "ping", to: "seat", max: 1 };
 const STUCK: Letter = { ...PING, acts: [{ outcome: "stuck", ms: 0 }] };
+const BAD_JOB: Letter = { kind: "job", to: "seat", max: 8, isBad: true };
 
 export const KEPT: Readonly<Record<string, Scenario>> = {
   "a runner that waits for a clock that was set back lets other rows go first": {
@@ -339,6 +340,16 @@ export const KEPT: Readonly<Record<string, Scenario>> = {
         action: { do: "down", kinds: ["ping"], to: "seat", how: "fail", ms: 8_000 },
       },
       { afterMs: 0, action: { do: "enqueue", letter: { ...PING, max: 8 }, mishap: "none" } },
+    ],
+    pauseMs: 25_000,
+    ending: "once",
+  },
+  "a message that was claimed ahead and given back is untried, so newer ones may probe first": {
+    rules: { prefetch: 1 },
+    runners: 0,
+    steps: [
+      { afterMs: 300, action: { do: "repeat", letter: BAD_JOB, times: 4, everyMs: 0 } },
+      { afterMs: 50, action: { do: "repeat", letter: BAD_JOB, times: 8, everyMs: 1_500 } },
     ],
     pauseMs: 25_000,
     ending: "once",

@@ -8,6 +8,7 @@ import { isConnectionUrl } from "../core/text.ts";
 import type { Store } from "../store/store.ts";
 import { BackgroundCall, MOMENT_MS } from "./background_call.ts";
 import { notResponding } from "./errors.ts";
+import { givesUpOnSilence } from "./giving_up.ts";
 import type { Plan } from "./plan.ts";
 import type { PassResult } from "./pass.ts";
 import { type SourceResult, RunnerSource } from "./source.ts";
@@ -98,11 +99,10 @@ export class ServerSource extends RunnerSource {
   }
 
   override ending(): SourceResult | null {
-    const { inFlight, deps } = this;
-    const isGivenUp =
-      this.isLate && inFlight.running === 0 && deps.signals.hasTimedOut(inFlight.lastEndedMs);
+    const isGivenUp = this.isLate && givesUpOnSilence(this);
     if (!isGivenUp) return super.ending();
 
+    // The late call has not failed yet, so the outage is noted here, for the log.
     const error = notResponding(this.path);
     if (this.outage.current === null) this.outage.failed(error, REST_MS, this.silentMs);
     // A continuous runner with no unwritten outcome ends cleanly, as it does if the server is down.

@@ -10,8 +10,9 @@
  *   outcome. Once the database has written or refused that, `forget` drops the lease.
  *
  * A lease is renewed after a third of its time. So it runs out only if the runner is dead, frozen
- * or cut off from the database, or if an attempt lasts longer than it should. Losing the lease
- * changes no stage: the outcome is still sent, and the database answers that it no longer counts.
+ * or cut off from the database, or if an attempt lasts longer than it should. It is lost only once
+ * another claim or an operator has taken the message. A waiting claim then never starts. A running
+ * or ended one still sends its outcome, and the database answers that it no longer counts.
  */
 import type { Claim } from "../../core/claim.ts";
 import { ageS, type Clock, hasClockJumped, type Moment, momentOf } from "../../core/clock.ts";
@@ -56,7 +57,10 @@ interface Lease {
 
 /** A new claim is fresh for this long. After that, the process may have been frozen meanwhile. */
 const FRESH_CLAIM_S = 1;
-/** If the message's row was locked, its renewal is tried again after this time. */
+/**
+ * A renewal counts even if the message's row is locked, but cannot tell whether the claim is still
+ * ours. So it is repeated after this time.
+ */
 const LOCKED_AGAIN_MS = 1_000;
 
 /** Why a claim is given back. */
@@ -203,9 +207,10 @@ export class InFlight {
       const lease = this.leases.get(renewal.lockToken);
       if (lease === undefined || lease.status === "lost") continue;
 
-      const isOurs = answers[index];
-      if (isOurs === null) lease.renewAtMs = nowMs + LOCKED_AGAIN_MS;
-      else if (isOurs === true) {
+      const isRowLocked = answers[index] === null;
+      const isOurs = answers[index] === true;
+      if (isRowLocked) lease.renewAtMs = nowMs + LOCKED_AGAIN_MS;
+      else if (isOurs) {
         lease.status = "renewed";
         lease.askedAt = asked;
         lease.answeredAtMs = nowMs;

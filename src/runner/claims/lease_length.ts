@@ -1,4 +1,7 @@
-/** How long the lease of a claim lasts: a little longer than its attempt can run. */
+/**
+ * How long the lease of a claim lasts: a little longer than its attempt can run, unless its route
+ * sets a length, as those of handlers do. `in_flight.ts` keeps the leases themselves.
+ */
 import type { ClaimLimits } from "../../store/delivery.ts";
 import type { Plan, Route } from "../plan.ts";
 

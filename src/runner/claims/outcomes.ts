@@ -7,11 +7,11 @@
  *   it twice is safe, because only a matching lock token is written.
  * - `locked`: another transaction has locked its message, such as one that replaces it. A pass does
  *   not wait for such a row, because it holds others that this transaction may want next. The
- *   outcome joins a later pass. It occupies no slot, because other rows may be writable.
+ *   outcome joins a later pass. Claims go on as before, because other rows may be writable.
  * - `refused`: the database rejects it although it accepts others. The cause may be a row that
  *   somebody changed by hand, or a trigger of the program that owns the database. It is tried again
- *   in its own transaction, so that it blocks no other. It occupies a slot, which stops a runner
- *   from sending ever more messages whose outcomes it cannot record.
+ *   in its own transaction, so that it blocks no other. Each later claim has one slot less for
+ *   it, which stops a runner from sending ever more messages whose outcomes it cannot record.
  *
  * A locked or refused outcome is called deferred. It goes back to `writing` after a wait that
  * doubles with each try.
@@ -81,7 +81,7 @@ export class Outcomes {
     return this.where(isDeferred);
   }
 
-  /** How many slots the refused outcomes occupy. */
+  /** How many slots the next claim leaves unused, one for each refused outcome. */
   get occupiedSlots(): number {
     return this.where(({ state }) => state === "refused").length;
   }

@@ -58,7 +58,10 @@ export async function startClaims(
 
   // Starting takes time too, so each claim is checked when its turn comes. After a signal, none
   // will start, and so none needs a renewal.
-  for (let [next] = claims; next !== undefined && !source.isClosed; [next] = claims) {
+  for (let [next] = claims; next !== undefined; [next] = claims) {
+    // Nobody is left to write a release, so these claims lapse as after a crash.
+    if (source.isClosed) return;
+
     if (inFlight.isFresh(next) || deps.signals.stop.aborted) {
       startOrQueue(source, plan, next, beforeClaim);
       claims.shift();

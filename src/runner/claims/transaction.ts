@@ -1,6 +1,7 @@
 /**
  * Sends one transaction that settles, renews and claims, and hands its answers to the parts that
- * own the outcomes and the leases. The caller starts the new claims.
+ * own the outcomes and the leases. The caller starts the new claims. On a server, the store may
+ * follow that transaction with further calls, which only continue its claim.
  *
  * An error is of one of two sorts. If the database works but refuses the write, any one outcome may
  * be the cause, and `settleOneByOne` finds out which. Any other error is an outage. A server may

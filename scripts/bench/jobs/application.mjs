@@ -46,5 +46,6 @@ async function commit() {
   return (user + system) / 1_000;
 }
 
-process.on("message", async (step) => process.send(await (step === "commit" ? commit : enqueue)()));
+const STEPS = { enqueue, commit };
+process.on("message", (step) => void STEPS[step]().then((ms) => process.send(ms)));
 process.send(0);

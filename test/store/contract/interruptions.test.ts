@@ -16,7 +16,7 @@ function factsOf(claim: Claim): object {
   const { refunds, tookOver } = claim;
   expect(refunds).toBe(JSON.parse(claim.metadata).refunds);
   expect(tookOver === true).toBe(vanishedAttemptIn(claim.reason_summary) !== null);
-  expect(Object.keys(claim).toSorted()).toEqual(MESSAGE_FIELDS.toSorted());
+  expect(Object.keys(claim)).toEqual(MESSAGE_FIELDS);
   return { refunds, tookOver };
 }
 

@@ -111,7 +111,10 @@ export function host(
       const { isCalm } = checker.state;
       const key = `${of.name} ${house} ${isCalm}`;
       const made = plans.get(key) ?? {
-        ...plan(house, rules, (kind) => ({ check: () => broken(kind), send: senderOf(stage, of) })),
+        ...plan(production, house, rules, (kind) => ({
+          check: () => broken(kind),
+          send: senderOf(stage, of),
+        })),
         schedules: schedules(production, isCalm ? "annex" : house, rules),
       };
       plans.set(key, made);

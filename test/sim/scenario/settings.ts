@@ -4,7 +4,6 @@
  */
 import { fixedZone } from "../../../src/core/time_zones.ts";
 import type { Policy } from "../../../src/core/transition.ts";
-import { prefetchOf } from "../../../src/runner/claims/prefetch_room.ts";
 import type { Plan, Route } from "../../../src/runner/plan.ts";
 import type { Transport } from "../../../src/transport/transport.ts";
 import type { Production } from "../production.ts";
@@ -36,7 +35,12 @@ export function ownTimeMs(timeoutMs: number): number {
   return timeoutMs + ENDING_MS;
 }
 
-export function plan(house: House, rules: Rules, transportOf: (kind: string) => Transport): Plan {
+export function plan(
+  code: Production,
+  house: House,
+  rules: Rules,
+  transportOf: (kind: string) => Transport,
+): Plan {
   const isWorker = house === "worker";
   const route = (kind: string): Route => {
     const { fallback, ...own } = rules.routes[kind] ?? {};
@@ -65,7 +69,9 @@ export function plan(house: House, rules: Rules, transportOf: (kind: string) => 
     intervalMs: 5_000,
     shutdownGraceMs: 3_000,
   };
-  return isWorker ? { ...planned, prefetch: prefetchOf(planned, rules.prefetch, true) } : planned;
+  return isWorker
+    ? { ...planned, prefetch: code.prefetchOf(planned, rules.prefetch, true) }
+    : planned;
 }
 
 /** The office and the branch write the same times in different ways, as in a rolling deploy. */

@@ -79,8 +79,11 @@ export async function workerCosts(engine: Engine, place: Place, rounds: number):
 
   /** Each round has new processes and databases, so that the luck of one does not decide a ratio. */
   const round = async (runtime: string): Promise<Record<"ours" | "theirs", Cost[]>> => {
-    await using ours = await startSide(runtime, library, await lab.database());
-    await using theirs = await startSide(runtime, released, await lab.database());
+    const [one = "", other = ""] = shuffled([library, released]);
+    await using first = await startSide(runtime, one, await lab.database());
+    await using second = await startSide(runtime, other, await lab.database());
+    const [ours, theirs] = one === library ? [first, second] : [second, first];
+
     for (let turn = 0; turn < WARM_UPS + TURNS; turn += 1)
       for (const side of shuffled([ours, theirs])) await side.deliver();
     return { ours: ours.costs.slice(WARM_UPS), theirs: theirs.costs.slice(WARM_UPS) };

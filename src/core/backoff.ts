@@ -32,6 +32,16 @@ export function backoffMs(attempt: number, backoff: Backoff, random: number): nu
   return Math.min(grown * spread, backoff.maxMs);
 }
 
+/** Returns how long the waits between this many attempts last together, without jitter. */
+export function retriesLastMs(attempts: number, backoff: Backoff): number {
+  const still = { ...backoff, jitter: 0 };
+  // No wait grows after the 60th.
+  const growing = Math.min(attempts - 1, 60);
+  let waited = (attempts - 1 - growing) * backoffMs(growing, still, 0);
+  for (let attempt = 1; attempt <= growing; attempt++) waited += backoffMs(attempt, still, 0);
+  return waited;
+}
+
 /**
  * Returns the smallest number of attempts whose waits, without jitter, add up to at least
  * `retryForMs`.

@@ -160,6 +160,8 @@ export type Outcome =
       readonly throttled?: boolean;
       /** The body failed its schema, so the receiver was not tried, and its circuit stays as is. */
       readonly isBodyInvalid?: boolean;
+      /** A webhook has failed, also if another handler had called it. */
+      readonly isOfWebhook?: boolean;
       /** A stop has ended the attempt, so `refund.ts` may give it back. */
       readonly isInterrupted?: boolean;
       /** Set if the caller of that stop has chosen whether to give the attempt back. */

@@ -64,8 +64,10 @@ export const COPY_KEY_LENGTH: number = FALLBACK_OF.length + 32;
 /** Begins the dedup keys of the reports and the overdue alert of `exec`. A job's hash follows. */
 export const JOB_KEY = "exec:";
 
+const OF_JOB = new RegExp(`^${JOB_KEY}[0-9a-f]{16}(?::overdue)?$`);
+
 export function isJobKey(dedupKey: string | null): boolean {
-  return new RegExp(`^${JOB_KEY}[0-9a-f]{16}(?::overdue)?$`).test(dedupKey ?? "");
+  return OF_JOB.test(dedupKey ?? "");
 }
 
 /**
@@ -99,6 +101,11 @@ export const WORKER_NUMBER = " #";
 /** The `schedule_run_id` of a schedule's message: `standup@2026-12-28T08:00:00.000Z`. */
 export function scheduleRunId(name: string, at: number): string {
   return `${name}@${new Date(Math.round(at * 1_000)).toISOString()}`;
+}
+
+/** The dedup key of an occurrence. It has the schedule's name with `replace`, and else the run ID. */
+export function scheduleKey(nameOrRunId: string): string {
+  return `schedule:${nameOrRunId}`;
 }
 
 /** Returns the schedule of a message and the time that it stands for; null if it has none. */

@@ -23,6 +23,7 @@ export interface Cause {
     | "running"
     | "vanished"
     | "apart"
+    | "older attempt"
     | "ended"
     | "no command"
     | "held"

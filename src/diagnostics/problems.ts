@@ -239,6 +239,8 @@ function severityOf(
       return NEEDS_ATTENTION;
     case "apart":
       return isBlocked ? NEEDS_ATTENTION : informational();
+    case "older attempt":
+      return informational();
     case "failing":
       return hasFailedOften ? NEEDS_ATTENTION : informational("failing");
     case "paused":

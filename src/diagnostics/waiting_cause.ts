@@ -4,11 +4,11 @@
  * Several reasons may apply at once, so `findCause` checks them in order and returns the first. The
  * message may be claimed, by a runner that is sending it or has vanished. It may be out of time or
  * attempts. It may have a blocker: a route that cannot send, a hold, an earlier message of its
- * ordering key, an open circuit, or another suspect of a crash. It may be due while no runner
- * claims it, or wait for a rate limit pause. Otherwise its latest transition tells what it is
- * waiting for: an acknowledgement, a retry, its due time or its turn. Every message gets exactly
- * one cause, and `ls`, `show` and `status` all take it from here. The facts come only from the row
- * and the `ExplainContext`.
+ * ordering key, an open circuit, another suspect of a crash, or an older attempt of its dedup key.
+ * It may be due while no runner claims it, or wait for a rate limit pause. Otherwise its latest
+ * transition tells what it is waiting for: an acknowledgement, a retry, its due time or its turn.
+ * Every message gets exactly one cause, and `ls`, `show` and `status` all take it from here. The
+ * facts come only from the row and the `ExplainContext`.
  */
 import { circuitName } from "../core/circuit_key.ts";
 import { errorLine } from "../core/error_line.ts";
@@ -74,7 +74,10 @@ function findCause(row: Explainable, explainContext: ExplainContext): Cause {
   // Blockers only delay attempts. A message without an attempt left ends in spite of them.
   if (row.attempt >= row.max_attempts) return lastSent(row, explainContext);
 
-  const block = blocked(row, explainContext) ?? keptApart(row, explainContext);
+  const block =
+    blocked(row, explainContext) ??
+    keptApart(row, explainContext) ??
+    behindOlder(row, explainContext);
   if (block !== null) return block;
 
   // If no runner is claiming a due message, that matters more than how its last attempt ended.
@@ -337,5 +340,18 @@ function keptApart(row: Explainable, explainContext: ExplainContext): Cause | nu
     brief: `kept apart from message ${other} after a crash`,
     why: "kept apart from other interrupted messages after a crash",
     whatNext: `Message ${other} is running. An interrupted message with few attempts left, or with many crashes in a row, runs beside no other interrupted one, in case one of them causes the crashes.`,
+  });
+}
+
+function behindOlder(row: Explainable, explainContext: ExplainContext): Cause | null {
+  const running = explainContext.behindOlder?.get(row.seq);
+  if (running === undefined || row.next_attempt_at > explainContext.now) return null;
+  const older = refOf(running, explainContext.naming);
+  return cause({
+    is: "older attempt",
+    tone: "waits",
+    brief: `waiting for the attempt of message ${older}, which had its dedup key`,
+    why: "waiting for an older attempt with the same dedup key",
+    whatNext: `Message ${older} was replaced or cancelled during its attempt. That attempt has to end first, so that it cannot overwrite newer data.`,
   });
 }

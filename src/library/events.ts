@@ -129,6 +129,7 @@ function withOutcome({ dispatch, move, result, at }: SettledEvent): Dispatch {
     };
   return {
     ...dispatch,
+    ...(move.limit && { max_attempts: move.limit.maxAttempts, retry_limit: move.limit.retryLimit }),
     status: move.to,
     reason_code: move.reason,
     reason_summary: move.summary,

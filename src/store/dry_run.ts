@@ -65,6 +65,7 @@ export type Left = { readonly count: number } & (
       readonly why: "circuit open" | "rate limited" | "destination full";
       readonly deliver_to: string;
     }
+  | { readonly why: "behind an older attempt" }
   /** Their commands are running. */
   | { readonly why: null }
 );

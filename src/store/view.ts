@@ -3,7 +3,13 @@ import type { AdminEvent, Dispatch, Transition } from "../core/dispatch.ts";
 import type { FilterFields } from "../core/filters.ts";
 import type { FailingDestination } from "../diagnostics/causes.ts";
 import type { FailuresOfKind, UnreadGroup } from "../diagnostics/shares.ts";
-import type { Apart, Explainable, Situation, Withdrawn } from "../diagnostics/explain_context.ts";
+import type {
+  Apart,
+  BehindOlder,
+  Explainable,
+  Situation,
+  Withdrawn,
+} from "../diagnostics/explain_context.ts";
 import type { Status } from "../core/lifecycle.ts";
 
 /** A message as lists show it: without payload and tokens. */
@@ -123,6 +129,8 @@ export interface Blockers {
   readonly destinations: readonly FailingDestination[];
   /** Those of the messages that are kept apart after a crash. */
   readonly apart: readonly Apart[];
+  /** Those of the messages that wait for an older attempt of their dedup key. */
+  readonly behindOlder: readonly BehindOlder[];
   /** The claimed messages that were withdrawn. */
   readonly withdrawn: readonly Withdrawn[];
   /** Whether any message is claimed. */

@@ -4,13 +4,9 @@ import { DatabaseSync } from "node:sqlite";
 import { checkRequest } from "../../src/core/request.ts";
 import { sqliteHandle } from "../../src/library/handle.ts";
 import { hostEntropy } from "../../src/platform/host.ts";
-import {
-  type ClaimNextOptions,
-  claimThis,
-  endNext,
-  refusalOf,
-} from "../../src/store/sqlite/claim.ts";
+import { type ClaimNextOptions, claimThis, refusalOf } from "../../src/store/sqlite/claim.ts";
 import { claimDue } from "../../src/store/sqlite/claim_due.ts";
+import { endNext } from "../../src/store/sqlite/overdue.ts";
 import type { Handle } from "../../src/store/sqlite/driver.ts";
 import { enqueue } from "../../src/store/sqlite/enqueue.ts";
 import { install } from "../../src/store/sqlite/migrate.ts";
@@ -35,7 +31,9 @@ const CLAIMS: Record<string, (db: Handle, seq: number) => unknown> = {
   claimThis: (db, seq) => claimThis(db, seq, limits, hostEntropy.token()),
   refusalOf: (db, seq) => refusalOf(db, seq, limits),
   endNext: (db) => endNext(db, limits),
-  "endNext for a worker": (db) => endNext(db, limits, "kinds of handlers"),
+  "endNext for a worker": (db) => endNext(db, limits, { among: "own kinds" }),
+  "endNext for other workers": (db) =>
+    endNext(db, limits, { among: "kinds of handlers", forS: 60 }),
 };
 
 test.each(Object.entries(CLAIMS))("%s compiles nothing on its second call", (_, claim) => {

@@ -19,6 +19,8 @@ export declare const MAX_ATTEMPTS_LIMIT = 1000000;
  * @param random uniform in [0, 1)
  */
 export declare function backoffMs(attempt: number, backoff: Backoff, random: number): number;
+/** Returns how long the waits between this many attempts last together, without jitter. */
+export declare function retriesLastMs(attempts: number, backoff: Backoff): number;
 /**
  * Returns the smallest number of attempts whose waits, without jitter, add up to at least
  * `retryForMs`.

@@ -8,7 +8,7 @@ import { type Fix } from "./fixes.js";
  */
 export type Tone = "lost" | "blocked" | "waits" | "over";
 export interface Cause {
-    readonly is: "running" | "vanished" | "apart" | "ended" | "no command" | "held" | "moving" | "key" | "destination" | "paused" | "unacknowledged" | "failing" | "later" | "due" | "priority" | "no runner";
+    readonly is: "running" | "vanished" | "apart" | "older attempt" | "ended" | "no command" | "held" | "moving" | "key" | "destination" | "paused" | "unacknowledged" | "failing" | "later" | "due" | "priority" | "no runner";
     readonly tone: Tone;
     /** For a table that has the destination too: `circuit breaker open; retrying in 4m9s`. */
     readonly brief: string;

@@ -45,6 +45,12 @@ export interface Withdrawn {
     readonly seq: number;
     readonly how: "cancelled" | "replaced";
 }
+/** A message that must wait until the attempt of a withdrawn message of its dedup key has ended. */
+export interface BehindOlder {
+    readonly seq: number;
+    /** The `seq` of the withdrawn message. */
+    readonly running: number;
+}
 /** What needs a runner: a waiting message, or a schedule. */
 export type Need = Addressed;
 /** What the explanation depends on, besides the message. */
@@ -86,6 +92,8 @@ export interface ExplainContext extends View {
     readonly firsts: ReadonlyMap<number, Explainable>;
     /** The messages that are kept apart after a crash, by `seq`. */
     readonly apart?: ReadonlyMap<number, Apart>;
+    /** For each message that is `BehindOlder`, the `seq` of the withdrawn one. */
+    readonly behindOlder?: ReadonlyMap<number, number>;
     /** How claimed messages were withdrawn, by `seq`. */
     readonly withdrawn?: ReadonlyMap<number, Withdrawn["how"]>;
     /** When a blocker of an overdue message may last have ended, by `seq`. */

@@ -3,7 +3,7 @@ import type { AdminEvent, Dispatch, Transition } from "../core/dispatch.js";
 import type { FilterFields } from "../core/filters.js";
 import type { FailingDestination } from "../diagnostics/causes.js";
 import type { FailuresOfKind, UnreadGroup } from "../diagnostics/shares.js";
-import type { Apart, Explainable, Situation, Withdrawn } from "../diagnostics/explain_context.js";
+import type { Apart, BehindOlder, Explainable, Situation, Withdrawn } from "../diagnostics/explain_context.js";
 import type { Status } from "../core/lifecycle.js";
 /** A message as lists show it: without payload and tokens. */
 export type Listed = Omit<Dispatch, "payload" | "ack_token" | "lock_token" | "traceparent" | "retry_limit" | "limit_is_default">;
@@ -109,6 +109,8 @@ export interface Blockers {
     readonly destinations: readonly FailingDestination[];
     /** Those of the messages that are kept apart after a crash. */
     readonly apart: readonly Apart[];
+    /** Those of the messages that wait for an older attempt of their dedup key. */
+    readonly behindOlder: readonly BehindOlder[];
     /** The claimed messages that were withdrawn. */
     readonly withdrawn: readonly Withdrawn[];
     /** Whether any message is claimed. */

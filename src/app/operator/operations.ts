@@ -97,7 +97,8 @@ export async function apply(
   options: ApplyOptions,
 ): Promise<ResultOf<Operation>> {
   const { actor, dryRun = false } = options;
-  if ("filter" in operation) return applyToFilter(store, operation, options);
+  if ("filter" in operation)
+    return applyToFilter(store, await withCopies(store, operation), options);
   if ("refs" in operation) {
     const targets = operation.refs.map((ref) => ({ store, ref }));
     const outcomes = new Map<MessageInStore, OperatorOutcome>();
@@ -189,6 +190,21 @@ export function isRefused(
 ): boolean {
   if (outcome === "live" && change.verb === "retry") return startOf(change, now) !== null;
   return outcome !== "changed";
+}
+
+/**
+ * A cancelled message takes its fallback copy along. One that has ended, such as a dead letter,
+ * cannot be cancelled, so a cancel of its dedup key selects the copy by that copy's own key.
+ */
+async function withCopies(
+  store: Store,
+  operation: MessageChangeByFilter,
+): Promise<MessageChangeByFilter> {
+  const { verb, filter, counted } = operation;
+  const { dedupKey = [] } = filter;
+  if (verb !== "cancel" || dedupKey.length === 0 || counted !== undefined) return operation;
+  const ofCopies = await store.keysOfCopies(dedupKey);
+  return { ...operation, filter: { ...filter, dedupKey: [...dedupKey, ...ofCopies] } };
 }
 
 async function applyToFilter(

@@ -138,7 +138,8 @@ export async function inspectSource(
   let drainedAt: ReadonlyMap<string, number> | undefined;
 
   const explainContextFor: Surroundings["explainContextFor"] = async (rows, groups = []) => {
-    const { holds, firsts, destinations, apart, withdrawn, isBusy } = await store.blockers(rows);
+    const { holds, firsts, destinations, apart, behindOlder, withdrawn, isBusy } =
+      await store.blockers(rows);
     const overdue = [...rows, ...firsts].filter((row) => isOverdue(row, view.now));
     const isAsked =
       delegatedKinds.length + reserved.length > 0 ||
@@ -158,6 +159,7 @@ export async function inspectSource(
       holds: new Map(holds.map((hold) => [hold.id, hold])),
       firsts: new Map(firsts.map((row) => [row.seq, row])),
       apart: new Map(apart.map((each) => [each.seq, each])),
+      behindOlder: new Map(behindOlder.map(({ seq, running }) => [seq, running])),
       withdrawn: new Map(withdrawn.map(({ seq, how }) => [seq, how])),
       destinations: new Map(
         destinations.map((each) => [circuitKey(each.deliver_to, each.route), each]),

@@ -211,6 +211,7 @@ function remarks(hasOutput: boolean, left: ReadonlyMap<Skipped, number>): readon
     ["rate limited", "rate limited by the receiver"],
     ["destination full", "over a destination's limit"],
     ["behind its key", "blocked by an ordering key"],
+    ["behind an older attempt", "behind an older attempt of a dedup key"],
     [null, "in flight"],
   ];
 

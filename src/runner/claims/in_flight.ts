@@ -21,10 +21,10 @@ import { invariant } from "../../core/errors.ts";
 import { withRefund } from "../../core/refund.ts";
 import type { Renewal, SettledAndClaimed } from "../../store/delivery.ts";
 import type { Capacity } from "../capacity.ts";
-import { policyOf, type Route, routeOf, type Routing } from "../plan.ts";
+import { type Plan, policyOf, type Route, routeOf, type Routing } from "../plan.ts";
 import type { Signals } from "../signals.ts";
 import { attempt } from "./attempt.ts";
-import { leaseS, longestRunMs } from "./lease_length.ts";
+import { keepsDedupKeyMs, leaseS, longestRunMs } from "./lease_length.ts";
 import type { Outcomes } from "./outcomes.ts";
 
 export interface InFlightDeps {
@@ -53,6 +53,8 @@ interface Lease {
   renewAtMs: number;
   /** When renewals pause, because the running attempt should have ended by then. */
   renewUntilMs: number;
+  /** From when the renewals of a running attempt say that it `isOverdue`. */
+  overdueAtMs: number;
 }
 
 /** A new claim is fresh for this long. After that, the process may have been frozen meanwhile. */
@@ -112,16 +114,18 @@ export class InFlight {
       answeredAtMs: this.deps.clock.monotonicMs(),
       renewAtMs: beforeClaim.monotonicMs + thirdMs(renewal),
       renewUntilMs: Infinity,
+      overdueAtMs: Infinity,
     });
   }
 
   /** Starts the attempt of a waiting claim. */
-  start(claim: Claim, plan: Routing): void {
+  start(claim: Claim, plan: Plan): void {
     const { clock, capacity, onAttemptEnd } = this.deps;
     const lease = this.leaseOf(claim);
     const startedMs = clock.monotonicMs();
     this.moveTo("running", lease);
     lease.renewUntilMs = startedMs + longestRunMs(lease.route);
+    lease.overdueAtMs = startedMs + keepsDedupKeyMs(claim, lease.route, plan);
 
     const start = capacity?.started(lease.route, claim);
     void attempt(claim, lease.route, this.deps).then((outcome) => {
@@ -189,7 +193,10 @@ export class InFlight {
 
     const due = [];
     for (const lease of this.leases.values())
-      if (nextRenewalMs(lease, nowMs) <= nowMs) due.push(lease.renewal);
+      if (nextRenewalMs(lease, nowMs) <= nowMs)
+        due.push(
+          lease.overdueAtMs <= nowMs ? { ...lease.renewal, isOverdue: true } : lease.renewal,
+        );
     return due;
   }
 
@@ -245,7 +252,7 @@ export class InFlight {
     const lease = this.leases.get(claim.lock_token); // an abandoned attempt has none
     if (lease !== undefined) {
       this.moveTo("ended", lease);
-      lease.renewUntilMs = Infinity;
+      lease.renewUntilMs = lease.overdueAtMs = Infinity;
     }
 
     outcomes.add({ claim, outcome, policy: policyOf(plan, claim.kind) });

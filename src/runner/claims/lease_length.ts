@@ -2,6 +2,7 @@
  * How long the lease of a claim lasts: a little longer than its attempt can run, unless its route
  * sets a length, as those of handlers do. `in_flight.ts` keeps the leases themselves.
  */
+import type { Dispatch } from "../../core/dispatch.ts";
 import type { ClaimLimits } from "../../store/delivery.ts";
 import type { Plan, Route } from "../plan.ts";
 
@@ -12,6 +13,20 @@ const ABORT_MS = 3_000;
 export function longestRunMs(route: Route | null): number {
   if (route?.transport.mayOutliveTimeout === true) return Infinity;
   return (route?.timeoutMs ?? 0) + ABORT_MS;
+}
+
+/**
+ * Returns for how long an attempt may keep the newer messages of its dedup key waiting, if its own
+ * message is replaced or cancelled. That is until its timeout, unless the user has asked that
+ * attempts never overlap: with an ordering key, or a limit of one at a time.
+ */
+export function keepsDedupKeyMs(
+  { dedup_key, ordering_key }: Dispatch,
+  route: Route | null,
+  plan: Plan,
+): number {
+  const isExclusive = ordering_key !== null || (route?.perDestination ?? plan.perDestination) === 1;
+  return dedup_key === null || isExclusive ? Infinity : (route?.timeoutMs ?? 0);
 }
 
 /** Time to write the outcome, even if the database is locked at first. */

@@ -69,9 +69,13 @@ export function claimLimits(
 }
 
 /** Limits that take no message. Leaving out every kind keeps the turns of destinations as they are. */
-export function emptyClaim(source: LimitedSource, plan: Plan): ClaimLimits {
+export function emptyClaim(
+  source: LimitedSource,
+  plan: Plan,
+  settling: readonly Settlement[],
+): ClaimLimits {
   const request = { atMost: 0, freeSlots: 0, isFor: { kinds: "all" } } as const;
-  return { ...claimLimits(source, plan, request, []), ...leasesOf(plan, () => true) };
+  return { ...claimLimits(source, plan, request, settling), ...leasesOf(plan, () => true) };
 }
 
 /** A runner never claims a message again while it has a claim of it, even one that has run out. */

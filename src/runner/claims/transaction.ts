@@ -17,6 +17,7 @@ import type { Drain } from "../drain.ts";
 import { asOutboxError } from "../errors.ts";
 import { catchUpOf, type Plan } from "../plan.ts";
 import type { RunnerRegistration } from "../registration.ts";
+import type { WriteWait } from "../write_wait.ts";
 import { type AnsweredSource, noteLocked, noteRefused, noteWritten } from "./answers.ts";
 import type { InFlight } from "./in_flight.ts";
 import type { Outcomes } from "./outcomes.ts";
@@ -29,6 +30,7 @@ export type TransactingSource = AnsweredSource & {
   readonly registration: Pick<RunnerRegistration, "next" | "claimed">;
   readonly watcher: Pick<Watcher, "isNotified"> | null;
   readonly drain: Pick<Drain, "dueByOf"> | null;
+  readonly writeWait: Pick<WriteWait, "sinceMs" | "committed">;
   readonly inFlight: Pick<InFlight, "renewed">;
   readonly outcomes: Pick<Outcomes, "putBack">;
   readonly prefetched: Pick<Prefetched, "releaseLost">;
@@ -59,6 +61,7 @@ export async function transact(
     return asOutboxError(error);
   }
 
+  source.writeWait.committed();
   if (claim !== null && !answer.outdated) registration.claimed(answer.taken.length > 0);
   source.gatherMs = answer.gatherMs ?? 0;
 
@@ -97,7 +100,7 @@ export async function settleOneByOne(
 }
 
 function send(
-  { connection, registration, watcher, drain, naming, deps }: TransactingSource,
+  { connection, registration, watcher, drain, writeWait, naming, deps }: TransactingSource,
   plan: Plan,
   transaction: Transaction,
 ): Promise<SettledAndClaimed> {
@@ -106,6 +109,7 @@ function send(
     holder: deps.holder,
     isNotified: watcher?.isNotified?.(),
     isGone: deps.isGone,
+    waitingSinceMs: writeWait.sinceMs,
     circuit: plan.circuit,
     catchUp: catchUpOf(plan),
     alerts: plan.alerts === null ? null : { ...plan.alerts, naming },

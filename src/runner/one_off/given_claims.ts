@@ -50,9 +50,10 @@ export class GivenClaims {
     this.outage = new Outage({ clock: source.deps.clock, onFailure() {}, onEnd() {} });
   }
 
-  /** Milliseconds until a failed step is tried again; null if none will be. */
+  /** Milliseconds until a failed step or a refused claim is tried again; null if none will be. */
   get retryInMs(): number | null {
-    if (this.outage.current === null || this.isAsking || !this.mayClaim) return null;
+    if (this.isAsking || !this.mayClaim) return null;
+    if (this.outage.current === null) return this.queue?.askAgainInMs() ?? null;
     return Math.max(0, this.outage.retryAtMs - this.source.deps.clock.monotonicMs());
   }
 
@@ -116,7 +117,7 @@ export class GivenClaims {
     const routes = Array.from(plan.routes, ([kind, route]) => [kind, route?.hasCircuit]);
     if (messages.length > 0)
       await connection.once(JSON.stringify(routes), (store) => publishKinds(store, plan));
-    this.queue = new GivenQueue(messages, plan, slots.active);
+    this.queue = new GivenQueue(messages, plan, slots.active, this.source.deps.clock);
   }
 
   private async claim(messages: readonly Untried[], queue: GivenQueue): Promise<void> {

@@ -4,10 +4,12 @@
  *
  * A message is waiting, then active from its claim until its outcome is written, and then past. A
  * call waits only for its own attempts, so whatever is still waiting when none is active is left to
- * a worker.
+ * a worker. The exception is a message that is behind an older attempt of its dedup key: it is asked
+ * for again and again, for a few seconds.
  */
+import type { Clock } from "../../core/clock.ts";
 import { rankOf } from "../../core/priority.ts";
-import type { Refusal } from "../../store/delivery.ts";
+import { OLDER_ATTEMPT, type Refusal } from "../../store/delivery.ts";
 import type { Untried } from "../../store/given.ts";
 import { Counts } from "./kind_slots.ts";
 import { laneKey, type Plan, prioritiesOf, routeOf } from "../plan.ts";
@@ -18,6 +20,9 @@ interface Entry {
   /** The message of this call that precedes it on its ordering key. */
   readonly previous: Entry | undefined;
   isPast: boolean;
+  /** When it was first found behind an older attempt. Like the next time, on the monotonic clock. */
+  behindSinceMs?: number;
+  askAgainAtMs?: number;
 }
 
 /** These refusals apply to the whole lane, and an attempt that ends there may lift them. */
@@ -30,8 +35,11 @@ const OF_LANE: readonly Refusal[] = [
 
 export class GivenQueue {
   private readonly plan: Plan;
+  private readonly clock: Clock;
   /** By priority and then oldest first, except that refused messages return to the end. */
   private readonly waiting: Set<Entry>;
+  /** The messages that are behind an older attempt, until it is time to ask for them again. */
+  private readonly behind = new Set<Entry>();
   /** By `seq`. */
   private readonly active = new Map<number, Entry>();
   private readonly byKind: Counts;
@@ -43,8 +51,9 @@ export class GivenQueue {
   private readonly freedLanes = new Set<string>();
 
   /** @param byKind shared by all calls, because a kind's `concurrency` counts over all of them */
-  constructor(messages: readonly Untried[], plan: Plan, byKind: Counts) {
+  constructor(messages: readonly Untried[], plan: Plan, byKind: Counts, clock: Clock) {
     this.plan = plan;
+    this.clock = clock;
     this.byKind = byKind;
 
     const lastOfKey = new Map<string | null, Entry>();
@@ -67,6 +76,11 @@ export class GivenQueue {
   take(): Untried[] {
     for (const lane of this.freedLanes) this.blockedLanes.delete(lane);
     this.freedLanes.clear();
+    for (const entry of this.behind) {
+      if (this.clock.monotonicMs() < (entry.askAgainAtMs ?? 0)) break;
+      this.behind.delete(entry);
+      this.waiting.add(entry);
+    }
 
     const taken = [];
     for (const entry of this.waiting) {
@@ -82,6 +96,12 @@ export class GivenQueue {
     return taken;
   }
 
+  /** Milliseconds until a message that is behind an older attempt is due; null if there is none. */
+  askAgainInMs(): number | null {
+    const [next] = this.behind;
+    return next ? Math.max(0, (next.askAgainAtMs ?? 0) - this.clock.monotonicMs()) : null;
+  }
+
   /** Returns the kinds of waiting messages that are at their `concurrency`. */
   fullKinds(): Set<string> {
     const kinds = new Set(Array.from(this.waiting, ({ message }) => message.kind));
@@ -92,6 +112,8 @@ export class GivenQueue {
   notClaimed(seq: number, refusal: Refusal | null): void {
     const entry = this.deactivate(seq);
     if (entry === undefined) return;
+
+    if (refusal === "behind an older attempt") return this.waitForOlder(entry);
 
     const blocksLane = refusal !== null && OF_LANE.includes(refusal);
     if (blocksLane) this.blockedLanes.add(entry.lane);
@@ -111,6 +133,14 @@ export class GivenQueue {
   /** Gives the slots of the active messages back to the other calls. */
   close(): void {
     for (const seq of this.active.keys()) this.deactivate(seq);
+  }
+
+  /** If the wait is over, the message is left to a worker, with the later ones of its ordering key. */
+  private waitForOlder(entry: Entry): void {
+    const nowMs = this.clock.monotonicMs();
+    entry.behindSinceMs ??= nowMs;
+    entry.askAgainAtMs = nowMs + OLDER_ATTEMPT.againMs;
+    if (nowMs - entry.behindSinceMs < OLDER_ATTEMPT.waitMs) this.behind.add(entry);
   }
 
   private hasSlot({ message: { kind }, lane }: Entry): boolean {

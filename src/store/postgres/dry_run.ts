@@ -106,13 +106,14 @@ async function left(db: Queries, options: DryRunOptions, dueBy: number): Promise
     `WITH open AS (
        SELECT seq, to_key, kind, ordering_key, moving_hold, status, actor,
          next_attempt_at <= $dueBy::float8 AS is_due,
+         dedup_key = ANY ((SELECT outbox.withdrawn_keys(outbox.clock()))::text[]) AS is_behind,
          CASE WHEN ordering_key IS NOT NULL
            THEN min(seq) OVER (PARTITION BY ordering_key) END AS first
        FROM outbox.dispatch_outbox WHERE status IN ('pending', 'delivering')
      ), alike AS (
        SELECT min(seq) AS seq, count(*) AS count, first FROM open
        WHERE actor <> '${HOLDER}' AND (is_due OR status = 'delivering')
-       GROUP BY to_key, kind, first, seq = first, moving_hold, is_due
+       GROUP BY to_key, kind, first, seq = first, moving_hold, is_due, is_behind IS TRUE
      ), stays AS MATERIALIZED (
        SELECT a.count, a.first, o.kind, o.deliver_to, o.ordering_key, o.moving_hold, t.now,
          CASE WHEN o.next_attempt_at <= t.due_by

@@ -7,7 +7,8 @@ type Query = (sql: string, values: string[]) => Promise<{ readonly rows: object[
 
 /**
  * The messages that a replacement would end: the one that holds the key, and those that lost the
- * key when their dedup window was over.
+ * key when their dedup window was over. If the holder has ended, its unfinished fallback copy stands
+ * in for it.
  */
 const OF_KEY = `(
   SELECT seq FROM main.dispatch_outbox INDEXED BY dispatch_dedup
@@ -15,7 +16,13 @@ const OF_KEY = `(
   UNION ALL
   SELECT seq FROM main.dispatch_outbox INDEXED BY dispatch_released
   WHERE dedup_key = $key AND dedup_released <> 0 AND status IN ('pending', 'delivering')
-    AND dedup_released = seq AND replaced_by IS NULL)`;
+    AND dedup_released = seq AND replaced_by IS NULL
+  UNION ALL
+  SELECT c.seq FROM main.dispatch_outbox o INDEXED BY dispatch_dedup
+    LEFT JOIN main.dispatch_fallbacks f USING (seq)
+    CROSS JOIN main.dispatch_outbox c ON c.id = coalesce(f.copy_id, o.outdated_copy_id)
+  WHERE o.dedup_key = $key AND o.dedup_released = 0 AND o.status NOT IN ('pending', 'delivering')
+    AND c.status || '' IN ('pending', 'delivering') AND c.replaced_by IS NULL)`;
 
 const MOVING = `(SELECT seq FROM main.dispatch_moving)`;
 const CANCEL = `INSERT INTO main.dispatch_replace (seq, replaced_by, at)
@@ -36,6 +43,6 @@ export async function cancelKeyThrough(
 ): Promise<CancelledByKey> {
   const count = async (sql: string, values: string[]): Promise<number> =>
     (await query(sql.replaceAll(/\$\w+/g, "?"), values)).rows.length;
-  const changed = await count(CANCEL, [String(now), key, key]);
-  return { changed, refused: await count(REFUSED, [key, key]) };
+  const changed = await count(CANCEL, [String(now), key, key, key]);
+  return { changed, refused: await count(REFUSED, [key, key, key]) };
 }

@@ -7,11 +7,13 @@ import { type DryMove, type DryRun, type DryRunOptions, type Left, OUTCOME } fro
 import { settleAndClaim, type SettleAndClaimDeps } from "./settle_and_claim.ts";
 import { SHORT_PAUSE_S } from "../../core/transition.ts";
 import type { Settlement } from "../delivery.ts";
+import { hasOlderAttempt } from "../older_attempts.ts";
 import { BESIDE } from "./ordering.ts";
 import { waitsAfterCrash } from "../suspects.ts";
 import { MAY_CATCH_UP } from "./catch_up.ts";
 import { DESTINATION } from "./circuits.ts";
 import { DUE, BLOCKER, blockerParams, OURS, WITH_CIRCUIT } from "./claim.ts";
+import { SQLITE } from "./dialect.ts";
 import { install } from "./migrate.ts";
 import { driverOf, type Handle, inWriteTransaction, statement } from "./sqlite.ts";
 
@@ -53,7 +55,8 @@ export async function dryRun(
 
 const ROW = `seq, id, kind, deliver_to, ordering_key, status, attempt, max_attempts,
   next_attempt_at, ack_required, ack_token, lock_token, unresolved, created_at, updated_at,
-  expires_at, ready, lease_boot, lease_ends_s, lost_attempt, settled_attempt, refunds`;
+  expires_at, ready, lease_boot, lease_ends_s, lost_attempt, settled_attempt, refunds,
+  dedup_key, dedup_released, replaced_by`;
 /**
  * The other tables that a claim reads, with their columns. All rows are copied. The columns for the
  * pace are missing: a run that drains waits for the pace, so it stops nothing.
@@ -90,6 +93,7 @@ const ALIKE = `json_array(
     kind, NULL),
   attempt, max_attempts, unresolved, ack_required, next_attempt_at <= $due_by,
   expires_at <= $now, ${MAY_CATCH_UP}, iif(status = 'pending', NULL, seq),
+  ${hasOlderAttempt(SQLITE, "dedup_key", "$now")},
   (SELECT m.hold FROM main.dispatch_moving m WHERE m.seq = dispatch_outbox.seq))`;
 const LINE = `PARTITION BY ordering_key, iif(ordering_key IS NULL, alike, NULL) ORDER BY seq`;
 
@@ -206,7 +210,7 @@ function moves(copy: Handle): readonly DryMove[] {
 
 /** Whether row `f` waits behind its stand-in `o`, which has the same key and stays unfinished. */
 const FOLLOWS = `(f.ordering_key IS NOT NULL AND f.seq <> o.seq
-  AND o.why IN ('moved', 'circuit open', 'rate limited', 'destination full'))`;
+  AND o.why IN ('moved', 'circuit open', 'rate limited', 'destination full', 'behind an older attempt'))`;
 
 function left(copy: Handle, options: DryRunOptions, dueBy: number, now: number): readonly Left[] {
   const asked = {

@@ -12,7 +12,7 @@ export const SCHEMA_VERSION: number = 7;
 export const BASELINE_REVISION: number = 7;
 
 /** The number of migrations in `schema.ts`. */
-export const SCHEMA_REVISION: number = 34;
+export const SCHEMA_REVISION: number = 35;
 
 /** The tables of the schema. A test compares them with `schema/tables.sql`. */
 export const TABLES: readonly string[] = [
@@ -21,6 +21,7 @@ export const TABLES: readonly string[] = [
   "dispatch_counters",
   "dispatch_destinations",
   "dispatch_edges",
+  "dispatch_failing_series",
   "dispatch_fallbacks",
   "dispatch_figures",
   "dispatch_handler_kinds",

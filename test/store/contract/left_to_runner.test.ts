@@ -30,7 +30,9 @@ forEachEngine((open, engine) => {
     await blockJob(world);
     await world.enqueueAll(["job", "export"].map((kind) => ({ kind, expires_at: world.now + 1 })));
     await world.advanceClock(2);
-    expect(new Set(await workerPass(world))).toEqual(new Set([3, 4]));
+    expect(await workerPass(world)).toEqual([3]);
+    await world.advanceClock(60);
+    expect(await workerPass(world)).toEqual([4]);
 
     await world.store.leave(RUNNER.holder);
     expect(await workerPass(world)).toEqual([1, 2]);
@@ -42,7 +44,7 @@ forEachEngine((open, engine) => {
     const expiring = (deliver_to: string) =>
       request({ kind: "alert", deliver_to, expires_at: world.now + 1 });
     await world.store.enqueue([expiring("me"), { ...expiring("alert"), assumes_handler: true }]);
-    await world.advanceClock(2);
+    await world.advanceClock(62);
     expect(await workerPass(world)).toEqual([2]);
   });
 

@@ -10,9 +10,8 @@
  * a late claim is the end of an interruption.
  */
 import type { Clock } from "../../../core/clock.ts";
+import { OUTAGE_AFTER_S } from "../../delivery.ts";
 
-/** A longer silence of the server is an interruption. */
-const SILENT_S = 1;
 /** A time that every claim misses. */
 const AT_ONCE = 0;
 
@@ -46,7 +45,7 @@ export class Contact {
     try {
       return await call();
     } finally {
-      if (this.monotonicS - beganS > SILENT_S) this.interrupted();
+      if (this.monotonicS - beganS > OUTAGE_AFTER_S) this.interrupted();
     }
   }
 
@@ -54,7 +53,7 @@ export class Contact {
   async claiming<Reply extends { readonly claimed_at: number }>(
     send: (options: OutageOptions) => Promise<Reply>,
   ): Promise<Reply> {
-    const onTime = this.offsetS === null ? null : this.monotonicS + this.offsetS + SILENT_S;
+    const onTime = this.offsetS === null ? null : this.monotonicS + this.offsetS + OUTAGE_AFTER_S;
     const expectedBy = this.owesExtraLease ? AT_ONCE : onTime;
 
     // This comes first, because the call may itself be interrupted.

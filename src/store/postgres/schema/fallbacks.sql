@@ -21,10 +21,22 @@ BEGIN
   WHERE f.late_at IS NOT NULL AND (is_anew OR excluded.due_at NOT BETWEEN f.due_at AND o.updated_at);
 END $$;
 
+-- The `seq` of a message's own copy, or else of the one that it outdates; null if that has ended.
+CREATE FUNCTION outbox.unfinished_copy(of_seq bigint) RETURNS bigint LANGUAGE plpgsql STABLE STRICT AS $$
+BEGIN
+  RETURN (
+    SELECT seq FROM outbox.dispatch_outbox
+    WHERE (status IN ('pending', 'delivering') AND replaced_by IS NULL) IS TRUE AND id = coalesce(
+      (SELECT copy_id FROM outbox.dispatch_fallbacks WHERE seq = of_seq),
+      (SELECT outdated_copy_id FROM outbox.dispatch_outbox WHERE seq = of_seq)));
+END $$;
+
 -- Replaces message `older` unless it has ended, and lets its heir inherit from it. A role without
 -- the privileges for that still replaces it. IS TRUE keeps the planner from using dispatch_due.
 CREATE FUNCTION outbox.replace_message(older bigint, heir outbox.answer, now float8) RETURNS void
 LANGUAGE plpgsql AS $$
+DECLARE
+  waiting_copy text;
 BEGIN
   UPDATE outbox.dispatch_outbox
   SET replaced_by = heir.id, dedup_released = seq,
@@ -36,6 +48,12 @@ BEGIN
       AND (SELECT bool_and(has_table_privilege('outbox.dispatch_fallbacks', privilege))
         FROM unnest('{SELECT,UPDATE,DELETE}'::text[]) privilege))
   THEN RETURN; END IF;
+
+  waiting_copy := (SELECT id FROM outbox.dispatch_outbox WHERE seq = outbox.unfinished_copy(older));
+  IF waiting_copy IS NOT NULL THEN
+    UPDATE outbox.dispatch_outbox SET outdated_copy_id = waiting_copy WHERE seq = heir.seq
+      AND (dedup_key LIKE 'exec:%' AND payload ~ '"event":"(recovered|succeeded)"') IS NOT TRUE;
+  END IF;
   UPDATE outbox.dispatch_fallbacks
   SET earlier_copy_id = coalesce(copy, earlier_copy_id), is_told = is_told OR told,
     late_at = CASE WHEN told IS NOT TRUE AND late < late_at THEN greatest(due_at, late) ELSE late_at END,
@@ -70,11 +88,30 @@ CREATE TRIGGER dispatch_fallback_arrives AFTER UPDATE OF status ON outbox.dispat
 FOR EACH ROW WHEN (NEW.replaced_by IS NOT NULL AND NEW.status IN ('delivered', 'acked'))
 EXECUTE FUNCTION outbox.dispatch_fallback_arrives();
 
+-- A pass waits for no locked row. Such a copy is being claimed or withdrawn at this moment.
+CREATE FUNCTION outbox.dispatch_fallback_overtaken() RETURNS trigger LANGUAGE plpgsql
+SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET jit = off AS $$
+DECLARE
+  heir outbox.answer;
+BEGIN
+  heir.id := NEW.id;
+  PERFORM outbox.replace_message(seq, heir, outbox.clock()) FROM (
+    SELECT seq FROM outbox.dispatch_outbox
+    WHERE id = NEW.outdated_copy_id
+      AND (status IN ('pending', 'delivering') AND replaced_by IS NULL AND moving_hold IS NULL) IS TRUE
+    FOR NO KEY UPDATE SKIP LOCKED) copy;
+  RETURN NULL;
+END $$;
+CREATE TRIGGER dispatch_fallback_overtaken AFTER UPDATE OF status ON outbox.dispatch_outbox
+FOR EACH ROW WHEN (NEW.outdated_copy_id IS NOT NULL AND NEW.status IN ('delivered', 'acked'))
+EXECUTE FUNCTION outbox.dispatch_fallback_overtaken();
+
 CREATE FUNCTION outbox.dispatch_fallback_cancelled() RETURNS trigger LANGUAGE plpgsql
 SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET jit = off AS $$
 DECLARE
-  copy constant text := (
-    SELECT coalesce(copy_id, earlier_copy_id) FROM outbox.dispatch_fallbacks WHERE seq = NEW.seq);
+  copy constant text := coalesce(
+    (SELECT coalesce(copy_id, earlier_copy_id) FROM outbox.dispatch_fallbacks WHERE seq = NEW.seq),
+    NEW.outdated_copy_id);
   c record;
   now float8;
 BEGIN

@@ -80,3 +80,14 @@ BEGIN
   RETURN abs(at - greatest(started_at, substring(report, ',"at":([0-9]{1,15})')::float8))
     <= 2 * greatest(cron_tick_s, substring(report, ',"gap_s":([0-9]{1,15})')::float8);
 END $$;
+
+-- Whether a library worker of this kind is active. It has its kinds as JSON in place of a path.
+CREATE FUNCTION outbox.has_worker(kind text, at float8) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+DECLARE
+  silent_s constant float8 := 90; -- as in `has_runner`
+BEGIN
+  RETURN EXISTS (
+    SELECT FROM outbox.dispatch_runners
+    WHERE path LIKE 'handlers:%' AND strpos(path, to_json(kind)::text) > 0
+      AND ended_at IS NULL AND abs(at - seen_at) <= silent_s);
+END $$;

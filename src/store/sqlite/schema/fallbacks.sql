@@ -48,6 +48,25 @@ CREATE TRIGGER main.dispatch_fallback_passes INSTEAD OF INSERT ON dispatch_repla
     AND (earlier_copy_id IS NULL OR NEW.replaced_by <> 'cancellation');
 END;
 
+-- A replacement remembers the unfinished copy of its predecessor, or the one that this remembered.
+-- A job's recovery or success does not, because only the copy says why the job had failed.
+CREATE TRIGGER main.dispatch_fallback_outdates INSTEAD OF INSERT ON dispatch_replace BEGIN
+  UPDATE dispatch_outbox SET outdated_copy_id = copy
+  FROM (SELECT c.id AS copy FROM dispatch_outbox o LEFT JOIN dispatch_fallbacks f USING (seq)
+    CROSS JOIN dispatch_outbox c ON c.id = coalesce(f.copy_id, o.outdated_copy_id)
+    WHERE o.seq = NEW.seq AND c.status || '' IN ('pending', 'delivering'))
+  WHERE id = NEW.replaced_by
+    AND (dedup_key GLOB 'exec:*' AND payload ->> '$.body.event' IN ('recovered', 'succeeded')) IS NOT 1;
+END;
+
+-- Once that replacement has arrived, it replaces the copy too. A running attempt may finish.
+CREATE TRIGGER main.dispatch_fallback_overtaken AFTER UPDATE OF status ON dispatch_outbox
+WHEN NEW.outdated_copy_id NOTNULL AND NEW.status IN ('delivered', 'acked') BEGIN
+  INSERT INTO dispatch_replace (seq, replaced_by, at)
+  SELECT seq, NEW.id, NEW.updated_at FROM dispatch_outbox
+  WHERE id = NEW.outdated_copy_id AND replaced_by IS NULL AND seq NOT IN (SELECT seq FROM dispatch_moving);
+END;
+
 -- A message that was replaced during its attempt has arrived after all, so its heirs start afresh.
 CREATE TRIGGER main.dispatch_fallback_arrives AFTER UPDATE OF status ON dispatch_outbox
 WHEN NEW.status IN ('delivered', 'acked') AND NEW.replaced_by NOTNULL BEGIN
@@ -67,11 +86,11 @@ WHEN NEW.reason_code = 'dispatch.expired.cancelled'
     source = 'operator', actor = iif(NEW.status = 'expired', NEW.actor, 'library'),
     next_attempt_at = at, updated_at = at, metadata = json_object('attempt', attempt)
   FROM (SELECT iif(NEW.status = 'expired', NEW.updated_at, NEW.expires_at) AS at)
-  WHERE id = (SELECT coalesce(copy_id, earlier_copy_id) FROM dispatch_fallbacks WHERE seq = NEW.seq)
+  WHERE id = coalesce((SELECT coalesce(copy_id, earlier_copy_id) FROM dispatch_fallbacks WHERE seq = NEW.seq), NEW.outdated_copy_id)
     AND status = 'pending' AND seq NOT IN (SELECT seq FROM dispatch_moving);
   UPDATE dispatch_outbox
   SET replaced_by = 'cancellation', dedup_released = seq, expires_at = updated_at
-  WHERE id = (SELECT coalesce(copy_id, earlier_copy_id) FROM dispatch_fallbacks WHERE seq = NEW.seq)
+  WHERE id = coalesce((SELECT coalesce(copy_id, earlier_copy_id) FROM dispatch_fallbacks WHERE seq = NEW.seq), NEW.outdated_copy_id)
     AND status = 'delivering';
   DELETE FROM dispatch_fallbacks WHERE seq = NEW.seq
     AND (SELECT replaced_by FROM dispatch_outbox WHERE id = coalesce(copy_id, earlier_copy_id)) = 'cancellation';

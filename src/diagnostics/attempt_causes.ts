@@ -133,12 +133,14 @@ export function underWay(row: Explainable, explainContext: ExplainContext): Caus
 
   // Withdrawing a claimed message also sets its expiry, so this comes before `isLate`.
   const how = explainContext.withdrawn?.get(row.seq);
+  const mayHang = !hasVanished && isHandled(row, explainContext);
+  const hang = mayHang ? " Its handler may be ignoring its timeout." : "";
   if (how !== undefined)
     return cause({
       ...vanished,
       why: `${why}${hasVanished ? "" : " during delivery"} of a ${how} message`,
       // The message is named, because its group may include those behind it in its ordering key.
-      whatNext: `Message ${refOf(row.seq, explainContext.naming)} may have been delivered. ${lease}It was ${how} and will not be retried.`,
+      whatNext: `Message ${refOf(row.seq, explainContext.naming)} may have been delivered. ${lease}It was ${how} and will not be retried.${hang}`,
       fixes: isAhead ? [] : runUnlessRunning(explainContext),
     });
 

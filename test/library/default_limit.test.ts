@@ -37,6 +37,33 @@ describe.each(ENGINES)("%s", (engine) => {
     expect(row?.reason_summary).toStartWith(`attempt 1 of ${limit.max_attempts} failed`);
   });
 
+  const hook = webhook(down);
+  const wrapped = (message: Message) => hook(message);
+  const rethrowing = (message: Message) => hook(message).catch(down);
+  const withOwnBug = (message: Message) => down().then(() => hook(message));
+
+  test.each(
+    matrix(1, [
+      ["its webhook fails", {}, wrapped, {}, THREE_DAYS],
+      ["it throws another error for its webhook's", {}, rethrowing, {}, THREE_DAYS],
+      ["it fails before its webhook", {}, withOwnBug, {}, EIGHT],
+      ["its kind has chosen 8", { max_attempts: 8 }, wrapped, {}, EIGHT],
+      ["its message has chosen 8", {}, wrapped, { max_attempts: 8 }, EIGHT],
+    ]),
+  )("the limit of a handler that wraps a webhook, if %s", async (_name, kind, job, own, limit) => {
+    await using app = await application(engine);
+    using _ = output();
+    const { id } = await app
+      .outbox({ job: {} })
+      .enqueue(app.db, "job", {}, { deliver_to: "d", ...own });
+
+    const outbox = app.outbox({ job: kind });
+    await outbox.drain({ job });
+    const row = await outbox.get(id);
+    expect(row).toMatchObject({ attempt: 1, ...limit });
+    expect(row?.reason_summary).toStartWith(`attempt 1 of ${limit.max_attempts} failed`);
+  });
+
   rareTest("deliver and a worker with prefetch raise the limit too", async () => {
     await using app = await application(engine);
     const messages = Array.from({ length: 5 }, () => ({ kind: "job" as const, body: {} }));

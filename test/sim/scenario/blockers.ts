@@ -5,7 +5,7 @@
 import { isKeptApart } from "../../fixtures/store/suspects.ts";
 import type { Row } from "./journal.ts";
 import { type House, perDestinationOf, receiverOf, routeIn } from "./rules.ts";
-import { isLive, isOver, type State } from "./state.ts";
+import { isLive, isOver, isReplaced, type State } from "./state.ts";
 
 export const COOLDOWN = "the circuit of its destination was open";
 
@@ -32,6 +32,10 @@ export function blockerOf(
   const live = others.filter((other) => isLive(other, at));
   const mate = live.find(({ ordering_key: key }) => key !== null && key === row.ordering_key);
   if (mate !== undefined) return `row ${mate.seq} of its key was live`;
+  const older = live.find(
+    (other) => isReplaced(other) && other.dedup_key !== null && other.dedup_key === row.dedup_key,
+  );
+  if (older !== undefined) return `row ${older.seq}, an older one of its dedup key, was live`;
   const receiver = receiverOf(rules, row);
   const openUntil = state.circuits.get(receiver)?.open_until ?? null;
   const isBusy = live.some((other) => receiverOf(rules, other) === receiver);

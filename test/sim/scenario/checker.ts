@@ -30,6 +30,7 @@ import type { Counters } from "../../../src/runner/events.ts";
 import { arrival } from "./arrival.ts";
 import { catchUp } from "./catch_up.ts";
 import { wrongCircuits } from "./circuits.ts";
+import { wrongExtension } from "./claims.ts";
 import { copies } from "./copies.ts";
 import { neighbours } from "./neighbours.ts";
 import { occurrences } from "./occurrences.ts";
@@ -133,6 +134,8 @@ export function createChecker(
     }
     if (!isMove(was, is)) {
       if (was.replaced_by !== is.replaced_by && was.next_attempt_at === is.next_attempt_at) return;
+      if (was.spare_lease_s !== null && is.spare_lease_s === null)
+        return check(wrongExtension(state, was, is, by), `the lease of row ${is.seq} was extended`);
       // After the wall clock was changed, any process may adjust `next_attempt_at` to the end of
       // the lease by the machine's clock. Only the holder may make the lease longer.
       const machine = clock.machine();

@@ -1,6 +1,7 @@
 /** Checks whether a claim was allowed. */
 import { blockerOf } from "./blockers.ts";
 import type { Row } from "./journal.ts";
+import type { Process } from "./process.ts";
 import { houseOf } from "./rules.ts";
 import { OWN_TIME_MS } from "./settings.ts";
 import type { State } from "./state.ts";
@@ -14,6 +15,17 @@ export function wrongClaim(state: State, was: Row, is: Row): string | null {
     return "its attempts were used up";
   const blocker = blockerOf(state, was, { at: is.updated_at, house: houseOf(was.kind) });
   return blocker ?? (was.status === "delivering" ? wrongTakeover(state, was) : null);
+}
+
+/** Says what is wrong with the extra lease after an outage; null if nothing is. */
+export function wrongExtension(state: State, was: Row, is: Row, by: Process): string | null {
+  const now = state.clock.now();
+  if (Math.max(by.faultAtMs(), state.stalledAtMs) < by.startedMs)
+    return `${by.name} has always been able to write`;
+  if (was.next_attempt_at > now) return "it had not run out";
+  return is.next_attempt_at > now + (was.spare_lease_s ?? 0) + 0.002
+    ? "it got more than one lease"
+    : null;
 }
 
 /** Says what is wrong with taking over another claim; null if nothing is. */

@@ -24,6 +24,7 @@ export interface Row {
   readonly lock_token: string | null;
   readonly lease_boot: string | null;
   readonly lease_ends_s: number | null;
+  readonly spare_lease_s: number | null;
   readonly holder: string | null;
   readonly expires_at: number | null;
   readonly correlation_id: string | null;
@@ -76,7 +77,7 @@ export type Entry =
 
 const COLUMNS = {
   dispatch_outbox:
-    "seq id kind deliver_to dedup_key ordering_key status attempt max_attempts lost_attempt settled_attempt refunds next_attempt_at ack_required ack_token lock_token lease_boot lease_ends_s holder expires_at correlation_id replaced_by schedule_run_id created_at updated_at reason_code",
+    "seq id kind deliver_to dedup_key ordering_key status attempt max_attempts lost_attempt settled_attempt refunds next_attempt_at ack_required ack_token lock_token lease_boot lease_ends_s spare_lease_s holder expires_at correlation_id replaced_by schedule_run_id created_at updated_at reason_code",
   dispatch_holds: "id deliver_to kind ordering_key ends_at",
   dispatch_destinations:
     "deliver_to failures doubted_before failing_since open_until throttled_at throttled_until",

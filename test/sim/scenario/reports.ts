@@ -6,6 +6,7 @@ import type { Database } from "bun:sqlite";
 import { waitsAfterCrash } from "../../fixtures/store/suspects.ts";
 import type { Entry } from "./journal.ts";
 import type { Process } from "./process.ts";
+import { COPY } from "./rules.ts";
 import { isReplaced, type Pass, type State, type Transaction } from "./state.ts";
 import { type Counters, newCounters } from "../../../src/runner/events.ts";
 
@@ -154,6 +155,9 @@ export class RunnerCounts {
         );
       // The attempt before that backoff was another runner's.
       if (isSettled !== true && waitsAfterCrash(is)) continue;
+      // The delivery of a replacement ends the waiting copy of its predecessor.
+      if (isSettled !== true && is.kind === COPY && was.status === "pending" && isReplaced(is))
+        continue;
       own.attempted += Number(isSettled !== true);
       own.delivered += Number(is.reason_code === "dispatch.delivered.transport_ok");
       own.dead_letter += Number(is.status === "dead_letter");

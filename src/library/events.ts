@@ -6,16 +6,9 @@ import { errorLine } from "../core/error_line.ts";
 import { ACKNOWLEDGED } from "../core/lifecycle.ts";
 import { hostClock } from "../platform/host.ts";
 import type { Event } from "../runner/events.ts";
-import type { WorkerEvent, WorkOptions } from "./api.ts";
-import {
-  areWarningsShown,
-  log,
-  messageName,
-  warn,
-  warnOfThrown,
-  withHint,
-  withLibraryHint,
-} from "./log.ts";
+import type { WorkerEvent } from "./api.ts";
+import type { Listener } from "./listener.ts";
+import { areWarningsShown, log, messageName, warn, withHint, withLibraryHint } from "./log.ts";
 
 type MessageEvent = Exclude<WorkerEvent["type"], "error">;
 type SettledEvent = Extract<Event, { kind: "settled" }>;
@@ -25,9 +18,9 @@ const MAY_REPEAT = "so the message may be handled again";
 export class Reporter {
   /** What the handler of each message has thrown, and its stack trace without secrets. */
   readonly thrown = new WeakMap<Dispatch, { readonly error: unknown; readonly trace: string }>();
-  private readonly listener: WorkOptions["on_event"];
+  private readonly listener: Listener;
 
-  constructor(listener: WorkOptions["on_event"]) {
+  constructor(listener: Listener) {
     this.listener = listener;
   }
 
@@ -75,8 +68,8 @@ export class Reporter {
    * Reports a problem of the worker itself. It also warns if it is urgent, or if nobody listens.
    */
   problem(error: Error, isUrgent = false): void {
-    this.emit({ type: "error", error });
-    if (isUrgent || this.listener === undefined) warn(error);
+    this.listener.call({ type: "error", error });
+    if (isUrgent || !this.listener.isSet) warn(error);
   }
 
   /** Always prints the error, even with a listener, because nothing is delivered from then on. */
@@ -93,8 +86,12 @@ export class Reporter {
     settled?: SettledEvent,
   ): void {
     const { error, trace } = this.thrown.get(dispatch) ?? {};
-    if (this.listener !== undefined)
-      return this.emit({ type, dispatch: settled ? withOutcome(settled) : dispatch, error });
+    if (this.listener.isSet)
+      return this.listener.call({
+        type,
+        dispatch: settled ? withOutcome(settled) : dispatch,
+        error,
+      });
 
     if (type === "delivered") return;
     const ending = {
@@ -107,12 +104,6 @@ export class Reporter {
       `${messageName(dispatch)}${ending[type]}: ${what}`,
       error === undefined ? undefined : trace,
     );
-  }
-
-  /** A listener that throws or rejects does not disturb the worker. */
-  private emit(event: WorkerEvent): void {
-    const { listener } = this;
-    if (listener !== undefined) (async () => listener(event))().catch(warnOfThrown);
   }
 }
 

@@ -3,6 +3,7 @@ import type { Dispatch } from "../core/dispatch.ts";
 import { OutboxError } from "../core/errors.ts";
 import { escapeControls } from "../core/text.ts";
 import { LAST_ERROR_LIMIT } from "../core/transition.ts";
+import { hostClock } from "../platform/host.ts";
 import { orNull } from "../platform/system.ts";
 import { loadHider, thisProcess } from "../transport/hide_secrets.ts";
 import { startsWithin } from "../transport/shared_room.ts";
@@ -10,6 +11,11 @@ import { startsWithin } from "../transport/shared_room.ts";
 /** Emits a process warning. */
 export function warn(problem: unknown): void {
   process.emitWarning(escapeControls(withHint(problem)), "OutboxWarning");
+}
+
+/** A warning is printed in a later tick. Await this if the application may exit before that. */
+export function warningsPrinted(): Promise<void> {
+  return hostClock.sleep(0);
 }
 
 /** Warns of an error from the application's own code, which may have secrets. */

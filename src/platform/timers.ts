@@ -23,6 +23,11 @@ export function hasRealTimers(): boolean {
   return !("clock" in real.setTimeout);
 }
 
+/** Whether a test runner has installed its fake timers. */
+export function areTimersFaked(): boolean {
+  return "clock" in setTimeout;
+}
+
 /** Longest delay of a timer. With a longer one, Bun fires at once. */
 export const MAX_TIMER_MS = 2 ** 31 - 1;
 
@@ -43,4 +48,15 @@ export function setTimer(callback: () => void, ms: number): () => void {
   const clearFake = clearTimeout;
   const fake = setTimeout === real.setTimeout ? undefined : setTimeout(fire, ms);
   return cancel;
+}
+
+/** Like `setTimer`, but it also fires under the fake timers of `bun test`, if nobody advances them. */
+export function setRealTimer(callback: () => void, ms: number): () => void {
+  if (hasRealTimers()) return setTimer(callback, ms);
+
+  // Bun fakes every timer and clock, except for the timeout of this wait.
+  const cell = new Int32Array(new SharedArrayBuffer(4));
+  const { value } = Atomics.waitAsync(cell, 0, 0, ms);
+  void Promise.resolve(value).then((result) => result === "timed-out" && callback());
+  return () => void Atomics.notify(cell, 0);
 }

@@ -1,4 +1,7 @@
-/** Makes the alerts that report lost messages. `agents/alerts.ts` makes those for agents. */
+/**
+ * Makes the alerts that report lost messages. `fault_alert.ts` makes the one for a faulty route,
+ * and `agents/alerts.ts` those for agents.
+ */
 import { shownDestination } from "./destination.ts";
 import type { Dispatch } from "./dispatch.ts";
 import { rawBody, titleOf } from "./envelope.ts";

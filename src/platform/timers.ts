@@ -56,7 +56,9 @@ export function setRealTimer(callback: () => void, ms: number): () => void {
 
   // Bun fakes every timer and clock, except for the timeout of this wait.
   const cell = new Int32Array(new SharedArrayBuffer(4));
-  const { value } = Atomics.waitAsync(cell, 0, 0, ms);
-  void Promise.resolve(value).then((result) => result === "timed-out" && callback());
+  const wait = async (): Promise<void> => {
+    if ((await Atomics.waitAsync(cell, 0, 0, ms).value) === "timed-out") callback();
+  };
+  void wait();
   return () => void Atomics.notify(cell, 0);
 }

@@ -106,7 +106,7 @@ function firstToDestination(from: string, to: string): string {
 }
 
 /** Jumps through an index from one kind to the next. */
-function withKinds(from: string, kind: string, order: string): string {
+export function withKinds(from: string, kind: string, order: string): string {
   return `WITH RECURSIVE kinds (of_kind) AS (
     SELECT (SELECT kind ${from} ${order} LIMIT 1)
     UNION ALL

@@ -41,7 +41,7 @@ export const TERMINAL = { stdout: true, stderr: true, columns: 160 };
 
 interface LineOptions {
   /** The expected exit code; 0 by default. */
-  readonly code?: number;
+  readonly code?: number | "any";
   readonly env?: Readonly<Record<string, string>>;
   readonly stdin?: string;
   readonly terminal?: Partial<Terminal>;
@@ -87,7 +87,7 @@ export class Workstation extends TestHome {
       ...streams,
     });
     const text = `${result.stdout}${result.stderr}`.trimEnd();
-    expect({ line, text, code: result.code }).toEqual({ line, text, code });
+    if (code !== "any") expect({ line, text, code: result.code }).toEqual({ line, text, code });
     return text;
   }
 

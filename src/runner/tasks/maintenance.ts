@@ -61,6 +61,7 @@ const WHOLE_TASK: Readonly<Record<TaskName, string>> = {
   routes: "cannot store the route settings",
   schedules: "cannot run schedules",
   fallbacks: "cannot make fallback copies",
+  alerts: "cannot raise the alert for a faulty route",
   retention: "retention cannot delete old data",
 };
 
@@ -210,6 +211,59 @@ export class Maintenance {
     const { task, subject } = taskOf(topic);
     if (fixed.get(task)?.(subject) !== true) return null;
     return { kind: "task recovered", source: this.source.name, task, subject };
+  }
+}
+
+/** How often a continuous runner checks whether a fault needs an alert. */
+const FAULT_CHECK_MS = 60_000;
+
+/**
+ * Decides when `fault_alerts.ts` runs: while there is a fault, once a minute or at the end of a
+ * drain. A runner without a fault does not load that module.
+ */
+export class FaultAlerts implements Task {
+  readonly name = "alerts";
+
+  private readonly deps: Pick<SourceDeps, "clock" | "faults" | "drainSinceMs">;
+  private hasFault = false;
+  /** On the monotonic clock. */
+  private restsUntilMs = 0;
+  /** Whether an earlier try may have failed. A run without a fault only ends that notice. */
+  private mayHaveFailed = true;
+
+  constructor(deps: FaultAlerts["deps"]) {
+    this.deps = deps;
+  }
+
+  isDue(plan: Plan, stage: Stage): boolean {
+    if (stage === "before claim" || stage === "idle" || plan.runsHandlers === true) return false;
+
+    this.hasFault = this.deps.faults?.mayNeedAlert(plan) === true;
+    if (!this.hasFault) return this.mayHaveFailed;
+    return this.deps.drainSinceMs === null ? this.dueInMs() === 0 : stage === "last";
+  }
+
+  dueInMs(): number {
+    if (!this.hasFault || this.deps.drainSinceMs !== null) return Infinity;
+    return Math.max(0, this.restsUntilMs - this.deps.clock.monotonicMs());
+  }
+
+  rest(): void {
+    this.restsUntilMs = this.deps.clock.monotonicMs() + FAULT_CHECK_MS;
+  }
+
+  async run(store: Store, plan: Plan, { source, dueBy }: TaskContext): Promise<TaskProgress> {
+    const { faults } = this.deps;
+    this.mayHaveFailed = this.hasFault;
+    if (!this.hasFault || faults === null) return { hasMore: false, isFixed: () => true };
+
+    const { raiseFaultAlerts } = await import("./fault_alerts.ts");
+    const hasAlerted = await raiseFaultAlerts(faults, store, plan, {
+      naming: source.naming,
+      dueBy,
+    });
+    this.rest();
+    return { hasMore: hasAlerted, isFixed: () => true };
   }
 }
 

@@ -103,7 +103,7 @@ describe.each([...ENGINES])("%s", (engine) => {
       heard.push(String(event.error));
     };
     const worker = app.outbox().work({ k() {} }, { on_event });
-    expect(await errorOf(() => worker.done)).toContain("newer");
+    expect(await errorOf(() => worker.done)).toContain("has schema version");
     expect(heard.at(-1)).toContain("the outbox worker has stopped");
   });
 });

@@ -169,7 +169,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(
       host
         .sent()
-        .map(({ ref }) => ref)
+        .map(({ ref }) => String(ref))
         .toSorted(),
     ).toEqual(["1", "2", "shop:1"]);
   });
@@ -305,7 +305,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(await host.stored()).toBe(1);
 
     const [seq] = await host.home.listField("seq", "--kind dead_letter");
-    await host.home.runLine(`purge ${seq}`);
+    await host.home.runLine(`purge ${String(seq)}`);
     expect(await host.cron(2 * HOUR, 10 * HOUR, 10 * HOUR)).toBe(1);
   });
 

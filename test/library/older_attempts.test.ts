@@ -85,7 +85,7 @@ describe.each(ENGINES)("%s", (engine) => {
     app.finish.open();
     await until(() => app.isDelivered(newer));
     await until(async () => (await app.outbox.get(older.id))?.status !== "delivering");
-    expect(app.seen.filter((each) => each !== "end 10").at(-1)).toBe("end 12");
+    expect(app.seen.findLast((each) => each !== "end 10")).toBe("end 12");
   });
 
   rareTest("a handler can replace its own key", async () => {

@@ -4,8 +4,8 @@
  *
  * A message is waiting, then active from its claim until its outcome is written, and then past. A
  * call waits only for its own attempts, so whatever is still waiting when none is active is left to
- * a worker. The exception is a message that is behind an older attempt of its dedup key: it is asked
- * for again and again, for a few seconds.
+ * a worker. The exception is a message that is behind an older attempt of its dedup key: it is
+ * asked for again and again, for a few seconds.
  */
 import type { Clock } from "../../core/clock.ts";
 import { rankOf } from "../../core/priority.ts";

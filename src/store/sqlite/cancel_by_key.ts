@@ -7,8 +7,8 @@ type Query = (sql: string, values: string[]) => Promise<{ readonly rows: object[
 
 /**
  * The messages that a replacement would end: the one that holds the key, and those that lost the
- * key when their dedup window was over. If the holder has ended, its unfinished fallback copy stands
- * in for it.
+ * key when their dedup window was over. If the holder has ended, its unfinished fallback copy
+ * stands in for it.
  */
 const OF_KEY = `(
   SELECT seq FROM main.dispatch_outbox INDEXED BY dispatch_dedup

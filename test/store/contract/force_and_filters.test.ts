@@ -43,7 +43,7 @@ forEachEngine((open) => {
   test("a forced bulk retry skips a running message that was replaced", async () => {
     await using world = await open();
     await world.enqueue({ dedup_key: "k" });
-    only(await world.claim());
+    const running = only(await world.claim());
     await world.enqueue({ dedup_key: "k", on_duplicate: "replace" });
     const selection: Selection = { status: ["delivering"] };
     for (const expiresInS of [null, 3600]) {
@@ -52,6 +52,7 @@ forEachEngine((open) => {
       const { changed } = await finish(world.store.changeMany({ ...BY, selection, change }));
       expect([expiresInS, changed, preview.changed.get("seat-1") ?? 0]).toEqual([expiresInS, 0, 0]);
     }
+    await world.settle(running);
     expect(only(await world.claim()).seq).toBe(2);
   });
 

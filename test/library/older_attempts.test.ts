@@ -38,7 +38,8 @@ describe.each(ENGINES)("%s", (engine) => {
       isDelivered,
       set: (price: number, more = {}) =>
         outbox.enqueue(app.db, "price", { price }, { ...REPLACE, ...more }),
-      work: (options = {}) => workers.adopt(outbox.work(handlers, options), (it) => it.stop()),
+      work: (options = {}, own: object = handlers) =>
+        workers.adopt(outbox.work(own, options), (it) => it.stop()),
       /** Resolves once a worker has passed over everything that it could not claim. */
       async passed() {
         const marker = await outbox.enqueue(app.db, "marker", {}, { deliver_to: "elsewhere" });
@@ -76,7 +77,7 @@ describe.each(ENGINES)("%s", (engine) => {
     await using app = await shop();
     await app.set(10, { dedup_key: "other" });
     const older = await app.set(11);
-    app.work({ concurrency: 1, prefetch: 4 });
+    app.work({ concurrency: 1, prefetch: 4 }, { price: app.handlers.price });
     await until(async () => (await app.outbox.get(older.id))?.status === "delivering");
     const newer = await app.set(12);
     app.work();

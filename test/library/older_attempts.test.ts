@@ -77,7 +77,7 @@ describe.each(ENGINES)("%s", (engine) => {
     await using app = await shop();
     await app.set(10, { dedup_key: "other" });
     const older = await app.set(11);
-    app.work({ concurrency: 1, prefetch: 4 }, { price: app.handlers.price });
+    app.work({ concurrency: 1, prefetch: 4 }, { price: (it) => app.handlers.price(it) });
     await until(async () => (await app.outbox.get(older.id))?.status === "delivering");
     const newer = await app.set(12);
     app.work();

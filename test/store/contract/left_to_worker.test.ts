@@ -43,7 +43,7 @@ forEachEngine((open) => {
       await world.advanceClock(58);
       expect(await workerPass(world)).toEqual([]);
       await world.advanceClock(2);
-      expect((await workerPass(world)).toSorted()).toEqual([1, 2]);
+      expect((await workerPass(world)).toSorted((a, b) => a - b)).toEqual([1, 2]);
     },
   );
 
@@ -54,14 +54,14 @@ forEachEngine((open) => {
     await world.advanceClock(1);
     expect(await world.claimSeqs({}, RUNNER)).toEqual([3]);
     await world.advanceClock(59);
-    expect((await world.claimSeqs({}, RUNNER)).toSorted()).toEqual([1, 2]);
+    expect((await world.claimSeqs({}, RUNNER)).toSorted((a, b) => a - b)).toEqual([1, 2]);
   });
 
   rareTest("a runner ends them at once if their worker has stopped", async () => {
     await using world = await open();
     await makeOverdue(world);
     await world.store.leave(BILLING.holder);
-    expect((await world.claimSeqs({}, RUNNER)).toSorted()).toEqual([1, 2]);
+    expect((await world.claimSeqs({}, RUNNER)).toSorted((a, b) => a - b)).toEqual([1, 2]);
   });
 
   rareTest("they do not hide another worker's own, however many they are", async () => {
@@ -79,6 +79,6 @@ forEachEngine((open) => {
     await makeOverdue(world);
     await world.enqueue({ kind: "job", expires_at: world.now + 1 });
     await world.advanceClock(70);
-    expect((await workerPass(world)).toSorted()).toEqual([1, 2, 3]);
+    expect((await workerPass(world)).toSorted((a, b) => a - b)).toEqual([1, 2, 3]);
   });
 });

@@ -92,6 +92,7 @@ interface Source {
   readonly claimsNoMore: boolean;
   readonly isClosed: boolean;
   readonly gatherMs: number;
+  readonly putOffSinceMs: number | null;
 }
 
 export class Prefetched {
@@ -162,7 +163,8 @@ export class Prefetched {
    * @returns whether this claim left out kinds, so that another one has to follow
    */
   claimed(plan: Plan, { isFor }: ClaimRequest, { taken, isFull, asked }: ClaimAnswer): boolean {
-    this.room.passEnded(asked.monotonicMs);
+    // The queue has to last through the rest before a pass too.
+    this.room.passEnded(this.source.putOffSinceMs ?? asked.monotonicMs);
 
     // The old mode ends first, so that claims that were yielding can start.
     const isShort = !isFull && isFor.kinds !== "higher";

@@ -9,6 +9,8 @@ export interface BatchesOptions<Item, Result> {
   readonly size: number;
   /** Only items of the same group share a batch. By default, there is one group. */
   readonly groupOf?: (item: Item) => unknown;
+  /** Returns how long the next batch has to wait. Items that arrive meanwhile join it. */
+  readonly restMs?: () => number;
 }
 
 interface Waiting<Item, Result> extends Omit<PromiseWithResolvers<Result>, "promise"> {
@@ -38,6 +40,8 @@ export class Batches<Item, Result> {
     this.isRunning = true;
     await Promise.resolve(); // lets the caller add its other items
     while (this.waiting.size > 0) {
+      const restMs = this.options.restMs?.() ?? 0;
+      if (restMs > 0) await this.options.clock.sleep(restMs);
       await this.runOne(this.takeBatch());
       // SQLite answers at once, so without this a long queue would block the event loop.
       if (this.waiting.size > 0) await this.options.clock.sleep(0);

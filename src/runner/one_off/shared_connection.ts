@@ -50,15 +50,18 @@ export class SharedConnection {
   /** It connects when it is first used, and again after an error. */
   constructor(clock: Clock, open: () => Promise<Store>) {
     this.connection = new Connection(clock, open);
+    const restMs = (): number => this.connection.restMs(false);
     this.lookups = new Batches({ clock, size: LOOKUPS_AT_ONCE, run: (ids) => this.lookUp(ids) });
     this.claims = new Batches({
       clock,
+      restMs,
       size: GIVEN_AT_ONCE,
       groupOf: ({ group }) => group,
       run: (claims) => this.claimTogether(claims),
     });
     this.writes = new Batches({
       clock,
+      restMs,
       size: WRITES_AT_ONCE,
       groupOf: ({ holder, circuit }) => JSON.stringify([holder, circuit]),
       run: (writes) => this.writeTogether(writes),

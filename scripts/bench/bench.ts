@@ -40,9 +40,12 @@
  *   npm run bench -- jobs               a default worker's CPU against the last release:
  *                                       1 SQLite, 2 PostgreSQL
  *   npm run bench -- turns              a job against the last release: 1 SQLite, 2 PostgreSQL
+ *   npm run bench -- beside             a backlog on SQLite, against the last release and plainjob:
+ *                                       1 the waits of another writer, 2 its first write,
+ *                                       3 the rate of a worker alone, 4 that of run --once
  *
  * Other options: --rounds N (30; 15 for postgres, 7 for web, 36 for tenants, 9 for broadcast,
- * 5 for producers, 9 for deliver, 3 for count), --json, --svg FILE (dist/growth.svg).
+ * 5 for producers, 9 for deliver, 3 for count and beside), --json, --svg FILE (dist/growth.svg).
  * The figures of the manual come from bench/manual.ts.
  * To tune one workload on PostgreSQL, use bench/postgres/cell.ts.
  */
@@ -55,6 +58,7 @@ import { ENGINES } from "./by_tenant/application.ts";
 import { jobCosts } from "./by_tenant/jobs.ts";
 import { tenantPages } from "./by_tenant/pages.ts";
 import { batchCosts } from "./batches.ts";
+import { aloneRates, besideWriter, firstWrites, runOnceRate } from "./beside/goals.ts";
 import { blocked } from "./claim.ts";
 import { commits } from "./commits.ts";
 import { countCosts } from "./count/counts.ts";
@@ -225,6 +229,13 @@ const TURNS = ENGINES.flatMap((engine, at): Measurement[] => [
   { goals: [at + 3], measure: (place) => enqueueCost(engine, place, ROUNDS) },
 ]);
 
+const BESIDE: readonly Measurement[] = [
+  { goals: [1], measure: (place) => besideWriter(place, ROUNDS) },
+  { goals: [2], measure: (place) => firstWrites(place, ROUNDS) },
+  { goals: [3], measure: (place) => aloneRates(place, ROUNDS) },
+  { goals: [4], measure: (place) => runOnceRate(place, 3 * ROUNDS) },
+];
+
 const name = positionals.join(" ");
 const benchmark = new Map([
   ["", { measurements: ON_SQLITE, rounds: 30 }],
@@ -241,10 +252,11 @@ const benchmark = new Map([
   ["exec", { measurements: EXEC, rounds: 200 }],
   ["jobs", { measurements: JOBS, rounds: 8 }],
   ["turns", { measurements: TURNS, rounds: 8 }],
+  ["beside", { measurements: BESIDE, rounds: 3 }],
 ]).get(name);
 if (benchmark === undefined) {
   report(
-    `there is no benchmark "${name}"; say "library", "postgres", "overdue", "web", "tenants", "count", "broadcast", "producers", "deliver", "agents", "exec", "jobs", "turns", or nothing`,
+    `there is no benchmark "${name}"; say "library", "postgres", "overdue", "web", "tenants", "count", "broadcast", "producers", "deliver", "agents", "exec", "jobs", "turns", "beside", or nothing`,
   );
   process.exit(64);
 }

@@ -39,14 +39,20 @@ export interface Result {
   readonly passed?: readonly number[];
 }
 
+/** Installs the other queues, and returns their directory, which also has the scripts of peers/. */
+export async function installPeers(): Promise<string> {
+  cpSync(join(import.meta.dir, "peers"), HOME, { recursive: true });
+  if (!existsSync(join(HOME, "node_modules", "liteque")))
+    await Bun.$`npm ci --ignore-scripts --no-audit --no-fund --prefix ${HOME}`.quiet();
+  return HOME;
+}
+
 /**
  * @param release the commit whose library stands for outbox; this checkout by default
  * @throws Error if Node or the packages cannot be had
  */
 export async function peers(place: Place, release?: string): Promise<(run: Run) => Result> {
-  cpSync(join(import.meta.dir, "peers"), HOME, { recursive: true });
-  if (!existsSync(join(HOME, "node_modules", "liteque")))
-    await Bun.$`npm ci --ignore-scripts --no-audit --no-fund --prefix ${HOME}`.quiet();
+  await installPeers();
   const runtimes = { Node: await findNode(), Bun: process.execPath };
   const library = await (release ? libraryOfRelease(release) : buildLibrary(join(HOME, "outbox")));
   return (run) => {

@@ -7,17 +7,26 @@ import { connectTo } from "../../../test/fixtures/postgres/server.ts";
 const LIBRARY = "slow_disk.so";
 const COMMITS = 50;
 
-/** Returns a directory with `initdb`, and a `postgres` that preloads the delay. */
-export async function slowPrograms(delayMs: number): Promise<DisposableTempDir> {
+/** Compiles the delay into a library for `LD_PRELOAD`. */
+export async function compileDelay(
+  library: string,
+  delayMs: number,
+  flags: readonly string[] = [],
+): Promise<void> {
   if (Bun.which("cc") === null)
     throw new Error("needs a C compiler to slow the disk down; install gcc or clang as `cc`");
+  const options = ["-shared", "-fPIC", `-DDELAY_NS=${Math.round(delayMs * 1e6)}L`, ...flags];
+  await Bun.$`cc ${options} -o ${library} ${join(import.meta.dir, "slow_disk.c")} -ldl`;
+}
+
+/** Returns a directory with `initdb`, and a `postgres` that preloads the delay. */
+export async function slowPrograms(delayMs: number): Promise<DisposableTempDir> {
   const { bin } = await findPrograms();
   using making = new DisposableStack();
   // The server may run as another user, who cannot enter this user's directories.
   const directory = making.use(mkdtempDisposableSync("/tmp/outbox-slow-disk-"));
   const library = join(directory.path, LIBRARY);
-  const options = ["-shared", "-fPIC", `-DDELAY_NS=${Math.round(delayMs * 1e6)}L`];
-  await Bun.$`cc ${options} -o ${library} ${join(import.meta.dir, "slow_disk.c")} -ldl`;
+  await compileDelay(library, delayMs);
   for (const [name, preload] of Object.entries({ initdb: "", postgres: library })) {
     const command = `LD_PRELOAD=${preload} exec ${Bun.$.escape(join(bin, name))} "$@"`;
     writeFileSync(join(directory.path, name), `#!/bin/sh\n${command}\n`);

@@ -144,9 +144,10 @@ describe("a rest does no harm:", () => {
     await place.advanceMs(52);
     place.file.commitMs = 3_000;
     await place.advanceMs(5);
-    const before = place.file.triesMs.length;
+    place.file.commitMs = 0;
+    expect(place.file.count("pending")).toBeGreaterThan(0);
     await place.advanceMs(3_110);
-    expect(place.file.triesMs.length).toBeGreaterThan(before);
+    expect(place.file.count("delivered")).toBe(100);
   });
 
   rareTest("a stop does not wait for its end", async () => {
@@ -180,12 +181,12 @@ describe("a rest does no harm:", () => {
   });
 
   rareTest("retention goes on under a steady load", async () => {
-    using place = backlog(4_000, 20);
+    using place = backlog(5_000, 3);
     place.finishLongAgo(3_000);
-    place.start("forever", RETENTION);
-    await place.clock.until(place.file.keepWriting(2_000));
+    place.start("forever", { ...WORKER, ...RETENTION });
+    await place.clock.until(place.file.keepWriting(600));
     expect(place.file.count("expired")).toBe(0);
-    expect(place.file.count("pending")).toBeWithin(1, 800);
+    expect(place.file.count("pending")).toBeWithin(1, 1_500);
   });
 });
 

@@ -65,6 +65,15 @@ describe("the application gets the write lock", () => {
     expect(new Set(commands.slice(-1_000).map(({ runner }) => runner)).size).toBe(workers);
   });
 
+  rareTest("beside three workers whose commits are slow", async () => {
+    using place = backlog(8_000, 5);
+    place.file.commitMs = 60;
+    for (let n = 0; n < 3; n += 1) place.start("forever");
+    await place.advanceMs(3_000);
+    expect(await place.clock.until(place.file.keepWriting(10_000))).toBeLessThan(1_000);
+    expect(place.file.count("pending")).toBeGreaterThan(0);
+  });
+
   rareTest.each([100, 500, 860, 960, 1_300])(
     "within a second for its first write, %d ms into run --once",
     async (afterMs) => {
@@ -148,6 +157,25 @@ describe("a rest does no harm:", () => {
     expect(place.file.count("pending")).toBeGreaterThan(0);
     await place.advanceMs(3_110);
     expect(place.file.count("delivered")).toBe(100);
+  });
+
+  rareTest("leases are renewed in time, however long the rests have grown", async () => {
+    using place = backlog(4, 9_000);
+    const { clock, file } = place;
+    file.commitMs = 150;
+    place.start("forever", { ...WORKER, defaultRoute: route({ leaseS: 1 }) });
+    await place.advanceMs(1_000);
+
+    const leaseEnd = file.db.query("SELECT min(next_attempt_at) AS at FROM dispatch_outbox");
+    let shortestS = Infinity;
+    // The application takes the lock whenever it is free, so the worker nearly always has to wait.
+    while (clock.monotonicMs() < 8_000) {
+      await clock.until(file.write());
+      await clock.until(file.lock(20));
+      await place.advanceMs(5);
+      shortestS = Math.min(shortestS, leaseEnd.get().at - clock.now());
+    }
+    expect(shortestS).toBeGreaterThan(0.2);
   });
 
   rareTest("a stop does not wait for its end", async () => {

@@ -34,6 +34,8 @@ type Work<T> = (store: Store) => Promise<T>;
 
 const LOOKUPS_AT_ONCE = 1_000;
 const WRITES_AT_ONCE = 1_000;
+/** Neither a stop nor a renewal ends a rest here, so it must stay far below the shortest lease. */
+const LONGEST_REST_MS = 105;
 
 export class SharedConnection {
   private readonly connection: Connection;
@@ -50,7 +52,7 @@ export class SharedConnection {
   /** It connects when it is first used, and again after an error. */
   constructor(clock: Clock, open: () => Promise<Store>) {
     this.connection = new Connection(clock, open);
-    const restMs = (): number => this.connection.restMs(false);
+    const restMs = (): number => Math.min(this.connection.restMs(false), LONGEST_REST_MS);
     this.lookups = new Batches({ clock, size: LOOKUPS_AT_ONCE, run: (ids) => this.lookUp(ids) });
     this.claims = new Batches({
       clock,

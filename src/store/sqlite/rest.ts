@@ -17,6 +17,7 @@
 import type { Clock } from "../../core/clock.ts";
 import { dataVersion, type Handle, inWriteTransaction } from "./sqlite.ts";
 
+/** Just above SQLite's longest sleep. The multiple applies to this limit too. */
 const LONGEST_REST_MS = 105;
 /** A runner that was idle may hold the lock this long without a rest, so a message never waits. */
 const CREDIT_MS = 20;
@@ -74,7 +75,7 @@ export class Rest {
     const isShared = this.endedMs < this.sharedUntilMs;
     const isOverdue = this.endedMs - this.owingSinceMs >= LONGEST_DELAY_MS;
     if (!isShared && !isFree && !isOverdue) return 0;
-    return Math.max(0, this.owedAtMs(this.clock.monotonicMs()));
+    return Math.max(0, Math.round(this.owedAtMs(this.clock.monotonicMs())));
   }
 
   private noteOtherWriters(db: Handle, nowMs: number): void {
@@ -92,7 +93,7 @@ export class Rest {
     if (owedBeforeMs <= 0) this.owingSinceMs = lockedMs;
     this.endedMs = this.clock.monotonicMs();
     const addedMs = this.multiple * (this.endedMs - lockedMs);
-    this.owedMs = Math.min(owedBeforeMs + addedMs, LONGEST_REST_MS);
+    this.owedMs = Math.min(owedBeforeMs + addedMs, this.multiple * LONGEST_REST_MS);
   }
 
   private owedAtMs(atMs: number): number {

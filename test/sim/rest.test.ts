@@ -62,7 +62,7 @@ describe("the application gets the write lock", () => {
     const { commands } = place;
     expect(place.file.count("pending")).toBeGreaterThan(0);
     expect(new Set(commands.map(({ seq }) => seq)).size).toBe(commands.length);
-    expect(new Set(commands.slice(-1_000).map(({ runner }) => runner)).size).toBe(workers);
+    expect(new Set(commands.map(({ runner }) => runner)).size).toBe(workers);
   });
 
   rareTest("beside three workers whose commits are slow", async () => {

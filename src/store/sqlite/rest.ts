@@ -28,9 +28,9 @@ const SHARED_MS = 2_000;
 
 /**
  * The multiple rises with each transaction that had to wait, and falls with each other one. It is
- * steady if one in five has to wait.
+ * steady if one in six has to wait.
  */
-const MULTIPLE = { rise: 1, fall: 1 / 4, most: 8 };
+const MULTIPLE = { rise: 1, fall: 1 / 5, most: 8 };
 /** SQLite's shortest sleep. A transaction that takes this long to begin has waited for the lock. */
 const SHORTEST_WAIT_MS = 1;
 
@@ -86,7 +86,8 @@ export class Rest {
 
   private noteHeld(lockedMs: number): void {
     const step = this.hasWaited ? MULTIPLE.rise : -MULTIPLE.fall;
-    this.multiple = Math.max(1, Math.min(this.multiple + step, MULTIPLE.most));
+    const most = lockedMs < this.sharedUntilMs ? MULTIPLE.most : 1;
+    this.multiple = Math.max(1, Math.min(this.multiple + step, most));
     this.hasWaited = false;
 
     const owedBeforeMs = this.owedAtMs(lockedMs);

@@ -11,8 +11,8 @@
  *   a multiple of that time, until the lock is mostly free again.
  * - It rests at once if another connection has committed lately, or if a rest costs it nothing.
  * - Otherwise it keeps writing, but not for a whole second. The debt stops growing just above
- *   SQLite's longest sleep, so that one such rest lets in any connection that is waiting. The commit
- *   of that connection then brings the short rests back.
+ *   SQLite's longest sleep, so that one such rest lets in any connection that is waiting. Its
+ *   commit then brings the short rests back.
  */
 import type { Clock } from "../../core/clock.ts";
 import { dataVersion, type Handle, inWriteTransaction } from "./sqlite.ts";

@@ -67,6 +67,8 @@ describe("its library", () => {
     const stack = new AsyncDisposableStack();
     const schema = stack.use(await emptyRelease());
     const db = stack.adopt(new pg.Pool({ connectionString: schema.address }), (it) => it.end());
+    // `end` resolves before the sockets have closed, so dropping the database can still hit one.
+    db.on("error", () => {});
     const { OutboxClient } = (await released("index.ts")) as typeof library;
     return Object.assign(stack, { schema, db, outbox: new OutboxClient(db) });
   }

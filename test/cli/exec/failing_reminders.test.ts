@@ -1,11 +1,17 @@
 /** A job keeps failing, and so does the route of its reports, which replace each other. */
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { writeFileSync } from "node:fs";
+import { asUser } from "../../fixtures/postgres/connecting.ts";
+import { freshRole, freshSchema } from "../../fixtures/postgres/database.ts";
+import { ID } from "../../support/home.ts";
+import { rareTest } from "../../support/matrix.ts";
+import { Workstation } from "../../support/workstation.ts";
 import { monitored } from "./monitored.ts";
 
 setDefaultTimeout(60_000);
 
 const MINUTE = 60;
+const SERIES = "outbox.dispatch_failing_series";
 
 test("its reminders end in a dead letter, which status reports", async () => {
   await using job = await monitored("SQLite", { remindS: 10 * MINUTE });
@@ -27,4 +33,24 @@ test("its reminders end in a dead letter, which status reports", async () => {
     code: 1,
     stdout: expect.stringContaining("dead letter"),
   });
+});
+
+rareTest.each([
+  ["from migrate --grant keeps", "SELECT 1", 1],
+  ["without the table of series does not keep", "REVOKE ALL ON TABLE_NAME FROM ROLE", 0],
+])("a runner's role %s the series, and stores the failure", async (_, change, kept) => {
+  await using schema = await freshSchema();
+  const dispatch = { notify_template: ["false"] };
+  using home = new Workstation().settings({ database: schema.address, dispatch });
+  const role = await freshRole();
+  await home.runLine(`migrate --grant ${role} run`);
+  await schema.db.run(change.replace("TABLE_NAME", SERIES).replace("ROLE", role));
+
+  const report = ["--dedup-key", "exec:0123456789abcdef", "--kind", "note", "--to", "me"];
+  await home.run(["enqueue", ...report, "--body", '{"event":"failed","down_since":1}'], {
+    stdout: ID,
+  });
+  await home.runLine(`run --once --db ${asUser(role, schema.address)}`);
+  expect(await home.listField("reason_code")).toEqual(["dispatch.pending.retry_backoff"]);
+  expect(await schema.db.value(`SELECT count(*)::int FROM ${SERIES}`)).toBe(kept);
 });

@@ -351,7 +351,7 @@ function behindOlder(row: Explainable, explainContext: ExplainContext): Cause | 
     is: "older attempt",
     tone: "waits",
     brief: `waiting for the attempt of message ${older}, which had its dedup key`,
-    why: "waiting for an older attempt with the same dedup key",
+    why: "an older attempt with the same dedup key has not ended",
     whatNext: `Message ${older} was replaced or cancelled during its attempt. That attempt has to end first, so that it cannot overwrite newer data.`,
   });
 }

@@ -65,7 +65,7 @@ describe.each(ENGINES)("%s", (engine) => {
     expect((await app.cli("ls")).stdout).toContain("waiting for the attempt of message 1");
     expect(await app.cli("status")).toMatchObject({
       code: 0,
-      stdout: expect.stringContaining("aiting for an older attempt with the same dedup key"),
+      stdout: expect.stringContaining("an older attempt with the same dedup key has not ended"),
     });
 
     app.finish.open();

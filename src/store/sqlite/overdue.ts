@@ -4,9 +4,9 @@
  *
  * Whoever ends a message reports it, so that is left to the one who should:
  * - A worker ends its own kinds at once, because its listener expects their events.
- * - Everybody else leaves them to it for `LEFT_TO_WORKER_S`. After that, such a message would block
- *   its ordering key for too long. `outbox run` waits only if it knows of an active worker, because
- *   it can raise an alert.
+ * - Everybody else leaves them to it for `LEFT_TO_WORKER_S`. If that wait has a price, it needs a
+ *   worker that is known to be active: `outbox run` could raise an alert, and a message with an
+ *   ordering key keeps the later ones waiting.
  * - An alert commits together with its loss, and only a runner knows where alerts go. So a worker
  *   never ends the kinds without a handler while a runner delivers from this database.
  */
@@ -37,10 +37,13 @@ interface Search {
   readonly forS?: number;
   /** With `all kinds`: the kinds to pass over. */
   readonly except?: readonly string[];
+  /** With `all kinds`: further kinds, in which only messages with an ordering key are ended. */
+  readonly exceptUnordered?: readonly string[];
 }
 
 const firstOf = (rows: string): string => `SELECT seq FROM (${rows} LIMIT ${ENDED_AT_ONCE})
-  WHERE $except IS NULL OR kind NOT IN (SELECT value FROM json_each($except))`;
+  WHERE kind NOT IN (SELECT value FROM json_each($except))
+    AND (ordering_key NOTNULL OR kind NOT IN (SELECT value FROM json_each($except_unordered)))`;
 
 /** Each kind `k.kind` costs one index search. */
 const ofKinds = (kinds: string, where: string): string => `SELECT o.seq FROM ${kinds} k
@@ -51,11 +54,13 @@ const ofKinds = (kinds: string, where: string): string => `SELECT o.seq FROM ${k
   LIMIT 1`;
 
 const SEARCHES = {
-  "all kinds": `${firstOf(`SELECT o.seq, o.kind FROM main.dispatch_outbox o INDEXED BY dispatch_expiry
+  "all kinds": `${firstOf(`SELECT o.seq, o.kind, o.ordering_key
+      FROM main.dispatch_outbox o INDEXED BY dispatch_expiry
       WHERE o.${OURS} AND o.expires_at IS NOT NULL AND o.expires_at <= $now
         AND ${DUE} AND ${NOT_IN_FLIGHT}
       ORDER BY o.expires_at`)}
-    UNION ALL ${firstOf(`SELECT o.seq, o.kind FROM main.dispatch_outbox o INDEXED BY dispatch_spent
+    UNION ALL ${firstOf(`SELECT o.seq, o.kind, o.ordering_key
+      FROM main.dispatch_outbox o INDEXED BY dispatch_spent
       WHERE o.${OURS} AND o.attempt >= o.max_attempts AND ${DUE} AND ${NOT_IN_FLIGHT}
       ORDER BY o.next_attempt_at`)}
     LIMIT 1`,
@@ -135,14 +140,22 @@ function searchesFor(db: Handle, rules: ClaimNextOptions, around: Surroundings):
   if (isWorker && hasRunner)
     return [...own, { among: "kinds of handlers", forS: LEFT_TO_WORKER_S }];
 
-  const except = isWorker ? [...workedKinds, ...reservationsIn(db).keys()] : workedKinds;
-  if (except.length === 0) return [{ among: "all kinds" }];
-  return [...own, { among: "all kinds", except }, { among: "all kinds", forS: LEFT_TO_WORKER_S }];
+  const reserved = isWorker ? [...reservationsIn(db).keys()] : [];
+  if (workedKinds.length + reserved.length === 0) return [{ among: "all kinds" }];
+  return [
+    ...own,
+    { among: "all kinds", except: workedKinds, exceptUnordered: reserved },
+    { among: "all kinds", forS: LEFT_TO_WORKER_S },
+  ];
 }
 
-function paramsOf(rules: ClaimNextOptions, { forS = 0, except }: Omit<Search, "among">): Params {
-  const params = rowParams({ ...rules, now: rules.now - forS });
-  return { ...params, except: except === undefined ? null : JSON.stringify(except) };
+function paramsOf(rules: ClaimNextOptions, search: Omit<Search, "among">): Params {
+  const { forS = 0, except, exceptUnordered } = search;
+  return {
+    ...rowParams({ ...rules, now: rules.now - forS }),
+    except: except ? JSON.stringify(except) : null,
+    except_unordered: exceptUnordered ? JSON.stringify(exceptUnordered) : null,
+  };
 }
 
 /** Goes by the rule of `status`, for which cron counts as an active runner while it is on time. */

@@ -39,10 +39,19 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
     const { station, finish } = place;
     expect(await station.runUnchecked(NOW.split(" "))).toMatchObject({
       code: 0,
-      stderr: expect.stringContaining("an older message with this dedup key is still being sent"),
+      stderr: expect.stringContaining("an older attempt with this dedup key has not ended"),
     });
     await finish();
     expect(await station.drain()).toMatchObject({ delivered: 1 });
     expect(station.lines("log")).toEqual(["start", "end", "start", "end"]);
   });
+});
+
+test("a delivery command that replaces its own message does not wait for itself", async () => {
+  const script = `[ -e "$HOME/log" ] || outbox ${NOW} 2> "$HOME/warning"; echo end >> "$HOME/log"`;
+  const dispatch = { notify_template: sh(script), timeout: "5s" };
+  using station = new Workstation().settings({ dispatch });
+  await station.sh(`outbox ${NOW}`);
+  expect(station.rows().map(({ status }) => status)).toEqual(["delivered", "pending"]);
+  expect(station.lines("warning")).toEqual([expect.stringContaining("not sent now")]);
 });

@@ -33,6 +33,18 @@ forEachEngine((open) => {
     expect(new Set(await billingPass(world, 0))).toEqual(new Set([1, 2]));
   });
 
+  test("one with an ordering key is left only to a worker that is active", async () => {
+    await using world = await open();
+    await billingPass(world);
+    const expiring = { kind: "invoice", expires_at: world.now + 5 };
+    await world.enqueueAll([{ ...expiring, ordering_key: "order" }, expiring]);
+    await world.advanceClock(6);
+    expect(await workerPass(world)).toEqual([]);
+
+    await world.store.leave(BILLING.holder);
+    expect(await workerPass(world)).toEqual([1]);
+  });
+
   rareTest.each(["alone", "beside a runner"])(
     "a worker %s ends them after a minute",
     async (how) => {

@@ -70,3 +70,14 @@ test("the lock of another connection is not blamed on the client's", async () =>
     message: expect.stringContaining("another process holds the write lock"),
   });
 });
+
+test("a claim is given back if each renewal takes longer than its lease", async () => {
+  using directory = scratch();
+  using db = new Database(directory.file("app.db"));
+  const { outbox, answer } = await installed(db);
+  await outbox.deliver(answer, { mail() {} }, { ...quiet, lease: "1s" });
+  expect(await outbox.get(answer.id)).toMatchObject({
+    attempt: 0,
+    reason_code: "dispatch.pending.released",
+  });
+});

@@ -30,6 +30,9 @@ const SLOT_TAKEN = { reason: "the delivery slot was taken", busy: true };
 const REPLANNED = { reason: "the settings changed", busy: true };
 const NOT_RENEWED = { reason: "the lease could not be renewed", busy: true };
 
+/** How many renewals in a row may arrive too late. More would block the event loop on SQLite. */
+const MOST_LATE_RENEWALS = 3;
+
 /**
  * @param taken the claims, and the messages that were ended instead, which are only reported
  * @param beforeClaim a moment before they were claimed
@@ -58,6 +61,7 @@ export async function startClaims(
 
   // Starting takes time too, so each claim is checked when its turn comes. After a signal, none
   // will start, and so none needs a renewal.
+  let renewalsInARow = 0;
   for (let [next] = claims; next !== undefined; [next] = claims) {
     // Nobody is left to write a release, so these claims lapse as after a crash.
     if (source.isClosed) return;
@@ -65,9 +69,12 @@ export async function startClaims(
     if (inFlight.isFresh(next) || deps.signals.stop.aborted) {
       startOrQueue(source, plan, next, beforeClaim);
       claims.shift();
+      renewalsInARow = 0;
       continue;
     }
 
+    if (renewalsInARow === MOST_LATE_RENEWALS) break;
+    renewalsInARow += 1;
     const renew = inFlight.renewalsOf(claims);
     const answer = await transact(source, plan, { settle: [], renew, claim: null });
     if (answer instanceof OutboxError) break;

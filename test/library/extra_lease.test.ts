@@ -70,10 +70,7 @@ test.each(matrix(1, CASES))(
       async () => (await world.count("dispatch_runners")) === (method === "work" ? 2 : 1),
     );
 
-    for (const { relay } of [holder, other]) {
-      relay.isRefusing = true;
-      relay.cut();
-    }
+    await Promise.all([holder.relay.goDown(), other.relay.goDown()]);
     await world.advanceClock(60);
     if (state === "has succeeded") finish.open();
 

@@ -14,7 +14,7 @@ import type { Dispatch, Outcome } from "./dispatch.ts";
 import { shortDuration } from "./duration.ts";
 import { rawBody } from "./envelope.ts";
 import { parseOrText } from "./json.ts";
-import { isJobKey, occurrenceOf, scheduleKey } from "./stored_text.ts";
+import { isJobKey, occurrenceOf, scheduleKey, SERIES_FAILING } from "./stored_text.ts";
 import { failureSummary, type Move, type Policy } from "./transition.ts";
 
 /** What tells a series from others. A dedup key has one series at a time. */
@@ -117,7 +117,7 @@ export function moveInSeries({ claim, move }: DecidedAttempt, series: Series, no
     ...move,
     to: "dead_letter",
     reason: "dispatch.dead_letter.max_attempts",
-    summary: `${failed}, and its series has been failing for ${lasted}`,
+    summary: failed + SERIES_FAILING + lasted,
     attempt: claim.attempt,
     nextAttemptAt: now,
     endsSeries: true,

@@ -93,14 +93,13 @@ export class DrainReport {
       source,
       flags: "",
     };
-    const [reason, error] =
+    const [reason, summary, error] =
       event.kind === "settled"
-        ? [event.move.reason, event.move.lastError]
-        : [dispatch.reason_code, dispatch.last_error];
+        ? [event.move.reason, event.move.summary, event.move.lastError]
+        : [dispatch.reason_code, dispatch.reason_summary, dispatch.last_error];
 
-    this.io.err(
-      `Message ${refOf(dispatch.seq, naming)} was dead-lettered: ${deadLetterReason(shortReason(reason))}`,
-    );
+    const why = deadLetterReason(shortReason(reason), summary);
+    this.io.err(`Message ${refOf(dispatch.seq, naming)} was dead-lettered: ${why}`);
     if (error !== null) this.io.err(errorOrNoteLine(error, this.io.terminal()));
     this.io.err(`    Show details:  ${commandFor("show", dispatch.seq, naming)}`);
   }

@@ -33,6 +33,11 @@ test("its reminders end in a dead letter, which status reports", async () => {
     code: 1,
     stdout: expect.stringContaining("dead letter"),
   });
+
+  // The dead letter has used few of its own attempts, so "all attempts failed" would mislead.
+  const [seq] = await home.listField("seq", "--status dead_letter");
+  const { stdout } = await home.runUnchecked(["show", String(seq)]);
+  expect(stdout).toMatch(/dead-lettered .*: it and older messages kept failing\n/);
 });
 
 rareTest.each([

@@ -58,6 +58,18 @@ describe.each(matrix(1, RUNTIMES))("%s", (_, program, importDatabase) => {
     expect(result).toEqual({ exitCode: 0, stdout: "caught\nalive\n", stderr: STOPPED });
   });
 
+  // The error closes the file, and the worker opens it again to remove its registration.
+  rareTest("a worker that stops after a failed write lets the process end", async () => {
+    const result = await run(`outbox.enqueue(db, "k", {});
+      const damaged = Promise.withResolvers();
+      const k = () => damaged.resolve(db.exec("DROP TABLE status_transitions"));
+      const worker = outbox.work({ k }, { on_event() {} });
+      await damaged.promise;
+      await worker.stop().catch(() => console.log("caught"));
+      setTimeout(() => process.exit(4), 20_000).unref();`);
+    expect(result).toEqual({ exitCode: 0, stdout: "caught\n", stderr: STOPPED });
+  });
+
   rareTest("an awaited stop() rejects, and the error is printed before an exit", async () => {
     const result = await run(`${IN_OUTAGE} await worker.stop().catch(() => process.exit(3));`);
     expect(result).toEqual({ exitCode: 3, stdout: "", stderr: STOPPED });

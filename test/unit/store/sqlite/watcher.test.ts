@@ -57,3 +57,15 @@ test("a muted watcher does not watch, and looks for the commits that it missed w
     jest.useRealTimers();
   }
 });
+
+test("a closed watcher stays closed", () => {
+  using dir = scratch();
+  using watch = spyOn(process.getBuiltinModule("node:fs"), "watch");
+  const watching = new FileWatcher(dir.file("a.db"), () => undefined);
+  watching.close();
+  watching.opened();
+  watching.check();
+  watching.mute(true);
+  watching.mute(false);
+  expect(watch).toHaveBeenCalledTimes(1);
+});

@@ -5,8 +5,8 @@
  *
  * A series counts the time from one failure to the next. Once that is as long as the retries of one
  * message last, the failure is a dead letter. A success, another outage or a dead letter starts the
- * series afresh. Other messages that replace each other are no series, because nothing may follow
- * the latest version of their key.
+ * series afresh, and so does a message that has replaced no unfinished one. Other messages that
+ * replace each other are no series, because nothing may follow the latest version of their key.
  */
 import { retriesLastMs } from "./backoff.ts";
 import { periodMsOf } from "./counted_attempts.ts";
@@ -66,21 +66,29 @@ export function hasFailed({ outcome, move }: DecidedAttempt): boolean {
   return usesAttempt || outcome.kind === "failed";
 }
 
-/**
- * Returns the series after a failed attempt of one of its messages.
- * @param stored what is stored under its dedup key, which may be an earlier series
- */
+/** What is stored under the dedup key of a message, which may be an earlier series. */
+export interface StoredSeries extends Series {
+  /** When that message, or an unfinished one that it has replaced, was first due. */
+  readonly first_due_at: number | null;
+}
+
+/** Whether the message, or one that it has replaced, was there at the series' latest failure. */
+function continues(id: SeriesId, stored: StoredSeries, now: number): boolean {
+  // A time in the future comes from a clock that was set back, and tells nothing.
+  const dueAt = stored.first_due_at ?? Infinity;
+  const cameLater = dueAt > stored.failed_at && dueAt <= now;
+  return stored.dead_token === null && stored.down_since === id.down_since && !cameLater;
+}
+
+/** Returns the series after a failed attempt of one of its messages. */
 export function afterFailure(
   id: SeriesId,
-  stored: Series | null,
+  stored: StoredSeries | null,
   { claim, policy, move }: DecidedAttempt,
   now: number,
 ): Series {
-  // An outcome is sent again if the database has not confirmed it.
-  if (stored !== null && stored.dead_token === claim.lock_token) return stored;
-
   const maxAttempts = move.limit?.maxAttempts ?? claim.max_attempts;
-  const before = stored?.dead_token === null && stored.down_since === id.down_since ? stored : null;
+  const before = stored !== null && continues(id, stored, now) ? stored : null;
 
   // Nothing fails while a workstation sleeps or a schedule is paused. So the time since the last
   // failure counts only up to the longest wait of a message, and the length of this attempt.

@@ -4,8 +4,8 @@ import {
   type DecidedAttempt,
   hasFailed,
   moveInSeries,
-  type Series,
   seriesOf,
+  type StoredSeries,
 } from "../core/series.ts";
 import type { Move } from "../core/transition.ts";
 import type { Sql, Work } from "./sql.ts";
@@ -26,11 +26,16 @@ export function* noteInSeries(db: Sql, attempt: DecidedAttempt, now: number): Wo
   if (outcome.kind === "ok") yield* db.run(`DELETE FROM ${table} WHERE dedup_key = $key`, key);
   if (!hasFailed(attempt)) return move;
 
-  const stored = yield* db.get<Series>(
-    `SELECT dedup_key, down_since, first_seq, failing_s, failed_at, dead_token
+  const stored = yield* db.get<StoredSeries>(
+    `SELECT dedup_key, down_since, first_seq, failing_s, failed_at, dead_token,
+       (SELECT first_due_at FROM ${db.schema}.dispatch_outbox WHERE seq = CAST($seq AS bigint))
+         AS first_due_at
      FROM ${table} WHERE dedup_key = $key`,
-    key,
+    { ...key, seq: claim.seq },
   );
+
+  // An outcome is sent again if the database has not confirmed it.
+  if (stored?.dead_token === claim.lock_token) return moveInSeries(attempt, stored, now);
   const series = afterFailure(id, stored, attempt, yield* db.now());
 
   // An attempt that has lost its claim can become no dead letter, so it must not end the series.
@@ -43,5 +48,5 @@ export function* noteInSeries(db: Sql, attempt: DecidedAttempt, now: number): Wo
        excluded.down_since, excluded.first_seq, excluded.failing_s, excluded.failed_at, excluded.dead_token)`,
     { ...series, seq: claim.seq, token: claim.lock_token },
   );
-  return changed > 0 || series === stored ? moveInSeries(attempt, series, now) : move;
+  return changed > 0 ? moveInSeries(attempt, series, now) : move;
 }

@@ -4,13 +4,14 @@ import type { Dispatch, Outcome } from "../../../src/core/dispatch.ts";
 import { Cron, own } from "../../fixtures/store/cron.ts";
 import { alertsIn } from "../../fixtures/store/losses.ts";
 import { forEachEngine } from "../../support/engines.ts";
-import { rareTest } from "../../support/matrix.ts";
+import { matrix, rareTest } from "../../support/matrix.ts";
 import { FAILED, OK, only, REPORT, type World } from "../../support/world.ts";
 
 /** One message is retried after 1, 2 and 4 minutes, and so for 7 minutes. */
 const SETTINGS = { ...own("default"), max_attempts: 4, circuit: { failures: 0 } };
 const POLICY = { backoff: { baseMs: 30_000, maxMs: 1_800_000, jitter: 0 }, onConfigError: "wait" };
 const REJECTED: Outcome = { kind: "rejected", report: REPORT, error: "HTTP 410" };
+const BY_ME = { actor: "me", dryRun: false };
 const JOB = { dedup_key: "exec:0123456789abcdef", on_duplicate: "replace", max_attempts: 4 };
 
 /** Returns a cron whose schedule fails, and whose first occurrence has just failed. */
@@ -61,6 +62,11 @@ async function failReports(world: World, count: number, body?: object): Promise<
   return moves;
 }
 
+async function expireUnfinished(world: World): Promise<void> {
+  await world.sql(`UPDATE dispatch_outbox SET expires_at = ${world.now} WHERE status = 'pending'`);
+  await world.claim();
+}
+
 forEachEngine((open) => {
   test("a replacing schedule that keeps failing makes a dead letter and an alert", async () => {
     await using world = await open();
@@ -100,6 +106,30 @@ forEachEngine((open) => {
     await cron.run();
     expect(await deadLetters(world)).toEqual([]);
     expect(await minutesToDeadLetter(world, cron)).toBe(3);
+  });
+
+  test.each(
+    matrix(1, [
+      ["was cancelled", (world) => world.store.cancel({ seq: 4 }, BY_ME)],
+      ["was purged", (world) => world.sql("DELETE FROM dispatch_outbox")],
+      ["has expired", expireUnfinished],
+    ]),
+  )("a message begins a new series if the failing one %s", async (_, end) => {
+    await using world = await open();
+    await failReports(world, 4);
+    await end(world);
+    await world.advanceClock(7 * 86_400);
+    expect((await failReports(world, 6)).indexOf("dead_letter")).toBe(4);
+  });
+
+  rareTest("a series goes on through messages that were replaced before any attempt", async () => {
+    await using world = await open();
+    await failReports(world, 3);
+    for (let n = 0; n < 3; n++) {
+      await world.enqueue({ ...JOB, body: { event: "failed", down_since: 1 } });
+      await world.advanceClock(60);
+    }
+    expect(await failReports(world, 1)).toEqual(["dead_letter"]);
   });
 
   rareTest("an occurrence that nothing replaces keeps all its attempts", async () => {
@@ -177,8 +207,9 @@ forEachEngine((open) => {
     await using world = await open();
     await failReports(world, 4);
     const lost = await claimReport(world);
-    await world.store.cancel({ seq: lost.seq }, { actor: "me", dryRun: false, force: true });
+    await world.advanceClock(3_601);
+    const retaken = only(await world.claim({ defaultLeaseS: 3_600 }));
     await settle(world, lost);
-    expect(await failReports(world, 1)).toEqual(["dead_letter"]);
+    expect((await settle(world, retaken)).to).toBe("dead_letter");
   });
 });

@@ -22,7 +22,7 @@ export interface FaultScope {
 export interface BlockedOptions extends FaultScope {
   /** The message must have been waiting at this time already. */
   readonly waitingSince: number;
-  /** If set, the message's kind must have had no attempt in the scope since then. */
+  /** If set, no message of its kind that was due by `waitingSince` may have been tried since. */
   readonly untriedSince?: number;
 }
 
@@ -119,10 +119,13 @@ function sampleSql(db: Dialect, lanes: LaneIndex, { kinds, deliverTo }: FaultSco
   );
 }
 
-/** Selects the kinds in the scope that some runner has attempted since `$untried_since`. */
+/**
+ * Selects the kinds in the scope whose backlog some runner has attempted since `$untried_since`.
+ * Newer messages prove nothing, because `enqueue --now` sends its own past a backlog.
+ */
 function triedKindsSql(db: Dialect, isInScope: string): string {
   const isRecent = "updated_at >= CAST($untried_since AS float8)";
-  const columns = "kind, deliver_to, updated_at";
+  const columns = "kind, deliver_to, updated_at, first_due_at";
 
   const finished = ["delivered", "acked", "dead_letter"].map(
     (status) => `SELECT ${columns} FROM ${db.by("dispatch_finished")}
@@ -135,7 +138,7 @@ function triedKindsSql(db: Dialect, isInScope: string): string {
         AND reason_code = 'dispatch.${reason}' LIMIT ${MOST.attempts}`,
   );
   return `SELECT DISTINCT o.kind FROM (${unionAll([...finished, ...unfinished])}) o
-    WHERE ${isRecent} AND ${isInScope}`;
+    WHERE ${isRecent} AND ${isInScope} AND o.first_due_at <= CAST($waiting_since AS float8)`;
 }
 
 function unionAll(queries: readonly string[]): string {

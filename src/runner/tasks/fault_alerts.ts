@@ -6,7 +6,7 @@
  * 1. A runner that finds a message blocked by a fault stores since when messages are waiting.
  * 2. That time holds only while a message from back then is still blocked. So it lapses by itself
  *    after a fix, and a runner without a fault has nothing to clean up.
- * 3. An hour later, the runner raises the alert, unless another runner is attempting that kind.
+ * 3. An hour later, the runner raises the alert, unless another runner is sending that backlog.
  *    Then the hour begins again.
  * 4. It stores when it has alerted, which keeps the route quiet for a day, even after a purge.
  */

@@ -243,15 +243,33 @@ describe.each([...ENGINES])("%s", (engine) => {
 
   rareTest("there is none while another runner works off the backlog", async () => {
     await using host = await hostWith({ mail: MISSING });
-    for (let n = 0; n < 6; n += 1) await host.enqueue();
+    for (let seq = 1; seq <= 6; seq += 1) await host.enqueue(`--ordering-key k${seq}`);
     for (let seq = 1; seq <= 4; seq += 1) {
+      // The holds make that runner take only one message at each run.
+      for (let later = seq + 1; later <= 6; later += 1)
+        await host.home.runLine(`hold --ordering-key k${later}`);
       host.configure({ mail: WORKING });
-      await host.home.runLine(`enqueue --kind mail --to bob --now`);
+      await host.cron(0);
+      await host.home.runLine("resume --all");
+
       host.configure({ mail: MISSING });
       expect(await host.cron(40 * MINUTE)).toBe(0);
     }
     // That runner has stopped.
     expect(await host.cron(2 * HOUR)).toBe(1);
+  });
+
+  rareTest("a shell that sends its own messages with --now does not prevent it", async () => {
+    await using host = await hostWith({ mail: MISSING });
+    await host.enqueue();
+    await host.cron(0);
+    for (const alerts of [0, 1]) {
+      await host.pass(20 * MINUTE);
+      host.configure({ mail: WORKING });
+      await host.enqueue("--now");
+      host.configure({ mail: MISSING });
+      expect(await host.cron(20 * MINUTE)).toBe(alerts);
+    }
   });
 
   rareTest("there is none for a message that waits for a circuit breaker", async () => {

@@ -40,12 +40,14 @@ describe.each(ENGINES)("%s", (engine) => {
   const hook = webhook(down);
   const wrapped = (message: Message) => hook(message);
   const rethrowing = (message: Message) => hook(message).catch(down);
+  const withOwnSignal = (message: Message) => hook({ ...message, signal: AbortSignal.abort() });
   const withOwnBug = (message: Message) => down().then(() => hook(message));
 
   test.each(
     matrix(1, [
       ["its webhook fails", {}, wrapped, {}, THREE_DAYS],
       ["it throws another error for its webhook's", {}, rethrowing, {}, THREE_DAYS],
+      ["it gives its webhook another signal", {}, withOwnSignal, {}, THREE_DAYS],
       ["it fails before its webhook", {}, withOwnBug, {}, EIGHT],
       ["its kind has chosen 8", { max_attempts: 8 }, wrapped, {}, EIGHT],
       ["its message has chosen 8", {}, wrapped, { max_attempts: 8 }, EIGHT],

@@ -38,7 +38,7 @@
  *   npm run bench -- exec               1 the time of exec beside an enqueue, 2 its memory,
  *                                       3 relaying 1 GiB against the last release
  *   npm run bench -- jobs               a default worker's CPU against the last release:
- *                                       1 SQLite, 2 PostgreSQL
+ *                                       1 SQLite, 2 PostgreSQL, with its throughput
  *   npm run bench -- turns              a job against the last release: 1 SQLite, 2 PostgreSQL
  *   npm run bench -- beside             a backlog on SQLite, against the last release and plainjob:
  *                                       1 the waits of another writer, 2 its first write,

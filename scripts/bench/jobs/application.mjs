@@ -1,7 +1,7 @@
 /**
  * A worker with the defaults and an empty handler, on Node or Bun: `application.mjs OPTIONS`, where
  * the options are a `Run` of ./cpu.ts. It answers two messages. "enqueue" adds a backlog without
- * committing it. "commit" has it delivered, and returns the milliseconds of CPU time that this took.
+ * committing it. "commit" has it delivered, and returns the CPU time and the time that this took.
  */
 import { createRequire } from "node:module";
 import pg from "pg";
@@ -35,17 +35,16 @@ async function enqueue() {
   await sql(isServer ? "BEGIN" : "BEGIN IMMEDIATE");
   const requests = Array.from({ length: jobs }, () => ({ kind: "job", body }));
   await outbox.enqueueMany(tx, requests);
-  return 0;
 }
 
 async function commit() {
   await sql("COMMIT");
-  const before = process.cpuUsage();
+  const [before, beganMs] = [process.cpuUsage(), performance.now()];
   await backlog.promise;
   const { user, system } = process.cpuUsage(before);
-  return (user + system) / 1_000;
+  return { cpuMs: (user + system) / 1_000, elapsedMs: performance.now() - beganMs };
 }
 
 const STEPS = { enqueue, commit };
-process.on("message", (step) => void STEPS[step]().then((ms) => process.send(ms)));
-process.send(0);
+process.on("message", (step) => void STEPS[step]().then((spent) => process.send({ ...spent })));
+process.send({});

@@ -1,7 +1,7 @@
 /**
  * The CPU time of a job in a worker with the defaults and an empty handler, against the last
  * release. Each side is a process of its own, and they take turns to deliver a backlog. On
- * PostgreSQL, the worker's process and the server are measured apart.
+ * PostgreSQL, the worker's process and the server are measured apart, and so is the throughput.
  */
 import { join } from "node:path";
 import { connectTo } from "../../../test/fixtures/postgres/server.ts";
@@ -28,7 +28,10 @@ interface Run {
 }
 
 /** Milliseconds for each job. */
-type Cost = Record<"worker" | "server", number>;
+type Cost = Record<"worker" | "server" | "elapsed", number>;
+
+/** The application's answer to "commit". */
+type Spent = Record<"cpuMs" | "elapsedMs", number>;
 
 interface Side extends AsyncDisposable {
   readonly costs: Cost[];
@@ -37,16 +40,16 @@ interface Side extends AsyncDisposable {
 
 async function startSide(runtime: string, library: string, path: string): Promise<Side> {
   const run: Run = { library, path, isServer: isServer(path), jobs: JOBS, body: BODY };
-  let answer = Promise.withResolvers<number>();
+  let answer = Promise.withResolvers<Spent>();
   const child = Bun.spawn(
     [runtime, join(import.meta.dir, "application.mjs"), JSON.stringify(run)],
     {
       serialization: "json",
-      ipc: (ms: number) => answer.resolve(ms),
+      ipc: (spent: Spent) => answer.resolve(spent),
       onExit: (_, code) => answer.reject(new Error(`the application exited with ${code}`)),
     },
   );
-  const ask = (step: "enqueue" | "commit"): Promise<number> => {
+  const ask = (step: "enqueue" | "commit"): Promise<Spent> => {
     answer = Promise.withResolvers();
     child.send(step);
     return answer.promise;
@@ -61,8 +64,12 @@ async function startSide(runtime: string, library: string, path: string): Promis
     async deliver() {
       await ask("enqueue");
       const beforeMs = await serverMs();
-      const workerMs = await ask("commit");
-      costs.push({ worker: workerMs / JOBS, server: ((await serverMs()) - beforeMs) / JOBS });
+      const spent = await ask("commit");
+      costs.push({
+        worker: spent.cpuMs / JOBS,
+        server: ((await serverMs()) - beforeMs) / JOBS,
+        elapsed: spent.elapsedMs / JOBS,
+      });
     },
     async [Symbol.asyncDispose]() {
       child.kill("SIGKILL");
@@ -96,19 +103,21 @@ export async function workerCosts(engine: Engine, place: Place, rounds: number):
 
     for (const part of engine === "SQLite"
       ? (["worker"] as const)
-      : (["worker", "server"] as const)) {
+      : (["worker", "server", "elapsed"] as const)) {
       const msOf = (costs: readonly Cost[]): number[] => costs.map((cost) => cost[part]);
       const ourMs = results.map(({ ours }) => median(msOf(ours)));
       const theirMs = results.map(
         ({ ours, theirs }) => median(msOf(ours)) / ratio(msOf(ours), msOf(theirs)).median,
       );
-      const { mean, low, high } = meanRatio(ourMs, theirMs);
+      const isRate = part === "elapsed";
+      const { mean, low, high } = isRate ? meanRatio(theirMs, ourMs) : meanRatio(ourMs, theirMs);
+      const what = isRate ? "jobs a second" : `a job in the ${part}`;
       lines.push({
         goal: engine === "SQLite" ? 1 : 2,
-        what: `${engine} on ${name}: a job in the ${part}: of ${LAST_RELEASE}`,
+        what: `${engine} on ${name}: ${what}: of ${LAST_RELEASE}`,
         value: mean,
         unit: "x",
-        atMost: 1.03,
+        ...(isRate ? { atLeast: 0.97 } : { atMost: 1.03 }),
         note: `${median(ourMs).toFixed(3)} ms, 95% interval ${low.toFixed(3)}-${high.toFixed(3)}`,
       });
     }

@@ -66,8 +66,10 @@ export const COPY_KEY_LENGTH: number = FALLBACK_OF.length + 32;
 
 /** Begins the dedup keys of the reports and the overdue alert of `exec`. A job's hash follows. */
 export const JOB_KEY = "exec:";
+/** Follows the hash in the dedup key of the overdue alert. */
+export const OVERDUE_KEY_END = ":overdue";
 
-const OF_JOB = new RegExp(`^${JOB_KEY}[0-9a-f]{16}(?::overdue)?$`);
+const OF_JOB = new RegExp(`^${JOB_KEY}[0-9a-f]{16}(?:${OVERDUE_KEY_END})?$`);
 
 export function isJobKey(dedupKey: string | null): boolean {
   return OF_JOB.test(dedupKey ?? "");

@@ -102,7 +102,8 @@ function gapsBetween(starts: readonly number[]): Period[] {
     .filter(({ until }) => until <= (starts.at(-1) ?? until));
 }
 
-function isLate({ from, until }: Period, gapS: number): boolean {
+/** Whether this time between two starts is longer than an interval of `gapS` seconds explains. */
+export function isLate({ from, until }: Period, gapS: number): boolean {
   // Timers are set in whole minutes, and their jitter can make the usual gap seem shorter.
   const setS = Math.max(gapS, Math.round(gapS / 60) * 60);
   return until - from > setS + Math.max(LEAST_SLACK_S, setS / 2);

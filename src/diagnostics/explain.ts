@@ -6,6 +6,7 @@ import { isMissed } from "../core/alert.ts";
 import { errorLine } from "../core/error_line.ts";
 import { PENDING_FILTERS } from "../core/filters.ts";
 import { deadLetterReason, shortReason } from "../core/lifecycle.ts";
+import { alertStateOf } from "../core/overdue_alert.ts";
 import { refOf } from "../core/ref.ts";
 import { WAKE_ACTOR } from "../core/revival.ts";
 import {
@@ -52,7 +53,9 @@ export function explain(row: Explainable, explainContext: ExplainContext): Messa
   if (row.status !== "pending" && row.status !== "delivering") return ended(row, explainContext);
 
   const found = causeOf(row, explainContext);
-  const how = found.is === "running" ? "is being delivered" : "is waiting";
+  const isArmed = alertStateOf(row, explainContext.now) === "armed";
+  const waits = isArmed ? "is the armed overdue alert of a job" : "is waiting";
+  const how = found.is === "running" ? "is being delivered" : waits;
   // Include the note of a hold, or the error that opened a circuit: no other line shows them.
   const isOthers = hasNote(found) || found.errorOrNote !== row.last_error;
   const whatNext = [
@@ -89,6 +92,7 @@ function summaryOf(row: Explainable, found: Cause, view: View): Summary {
     const time = whenText(dueAt, view);
     brief += found.is === "later" ? ` (${time})` : `; scheduled for ${time}`;
   }
+  if (alertStateOf(row, view.now) === "armed") brief = `armed; ${brief}`;
   return { tone, status, brief, undated: brief, errorOrNote: hasNote(found) ? null : errorOrNote };
 }
 

@@ -43,7 +43,7 @@ export const FREE: Situation = {
 export type Explainable = Situation &
   Pick<Dispatch, FieldWith<"explained">> &
   // Not every list selects these.
-  Partial<Pick<Dispatch, "ack_token" | "unresolved" | "reason_summary">>;
+  Partial<Pick<Dispatch, "ack_token" | "unresolved" | "reason_summary" | "dedup_key">>;
 
 /**
  * A message that was interrupted by a crash, and must wait while another such message is running.

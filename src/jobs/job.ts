@@ -1,5 +1,5 @@
 /** A job of `outbox exec`: what identifies it, and what its flags ask for. */
-import { JOB_KEY } from "../core/stored_text.ts";
+import { JOB_KEY, OVERDUE_KEY_END } from "../core/stored_text.ts";
 import type { RunResult } from "./problems.ts";
 import { users } from "../platform/files.ts";
 import { sha256 } from "../platform/hash.ts";
@@ -72,7 +72,7 @@ export function monitoredJob(
 
 export function jobKeys(host: string, uid: number, identity: JobIdentity): JobKeys {
   const id = sha256(JSON.stringify([host, uid, identity])).slice(0, 16);
-  return { id, keyHost: host, reportKey: JOB_KEY + id, alertKey: `${JOB_KEY}${id}:overdue` };
+  return { id, keyHost: host, reportKey: JOB_KEY + id, alertKey: JOB_KEY + id + OVERDUE_KEY_END };
 }
 
 /**

@@ -27,7 +27,7 @@ import { databaseHash, historyAfter } from "./history.ts";
 import { type MonitoredJob, resultOf } from "./job.ts";
 import { JobMarks } from "./marks.ts";
 import { JobRequests } from "./requests.ts";
-import { newAlert, reportOfFailure, reportOfSuccess } from "./rules.ts";
+import { isDue, newAlert, reportOfFailure, reportOfSuccess } from "./rules.ts";
 import { type JobReport, type JobState, JobStateFile, type OverdueAlert } from "./state.ts";
 import { addressOf, type StoredState, withStoredMessages } from "./stored_state.ts";
 
@@ -141,6 +141,7 @@ export class RunRecorder {
     const fromDatabase = await withStoredMessages(this.before, job, entry, context);
     let state = marks.withDirectReport(fromDatabase);
     this.known = state;
+    state = await this.withoutUnsentAlert(entry, requests, state);
     const report = this.reportFor(state, fromDatabase);
 
     let stored: RecordedRun["report"];
@@ -169,6 +170,31 @@ export class RunRecorder {
     }
     if (report?.event === "failed" && !this.isFileWritable) marks.noteUnfiledReport(report);
     return stored;
+  }
+
+  /**
+   * Lets a success take back an alert that is due but was never tried, so that no recovery follows
+   * an outage of which nobody has heard. A runner may claim the alert at any moment, so it is
+   * replaced first, and only then checked. In any doubt, the state stays as it is.
+   */
+  private async withoutUnsentAlert(
+    entry: EnqueueStore,
+    requests: JobRequests,
+    state: StoredState,
+  ): Promise<StoredState> {
+    const { untriedAlertId, lastReport } = state;
+    const endsUnreportedOutage =
+      this.result === "succeeded" &&
+      lastReport?.event !== "failed" &&
+      isDue(state.alert, this.context.clock.now());
+    if (!endsUnreportedOutage || untriedAlertId === undefined) return state;
+
+    try {
+      const alert = await this.updateAlert(entry, requests, state, undefined);
+      return (await entry.wasTried(untriedAlertId)) ? state : { ...state, alert };
+    } catch {
+      return state;
+    }
   }
 
   private failingSince(): number | undefined {

@@ -61,7 +61,7 @@ function isWithin(periodS: number, startedAt: number, now: number): boolean {
   return startedAt <= now && now < startedAt + periodS;
 }
 
-function isDue(alert: OverdueAlert | undefined, now: number): boolean {
+export function isDue(alert: OverdueAlert | undefined, now: number): boolean {
   return alert !== undefined && alert.dueAt <= now;
 }
 

@@ -15,6 +15,8 @@ export interface StoredState extends JobState {
   readonly mayHaveWaitingAlert: boolean;
   /** False only if it is certain that the last report is not waiting to be sent. */
   readonly mayHaveWaitingReport: boolean;
+  /** The ID of the overdue alert, if that is waiting for its first attempt. */
+  readonly untriedAlertId?: string | undefined;
   /** Set if the last report is waiting for a retry after a 400. */
   readonly isReportRefused?: boolean;
 }
@@ -54,6 +56,7 @@ export async function withStoredMessages(
     lastReport,
     alert: isAnswered ? undefined : alert,
     mayHaveWaitingAlert: isWaiting,
+    untriedAlertId: alertMessage && isUntried(alertMessage) ? alertMessage.id : undefined,
     mayHaveWaitingReport: isUnfinished(reportMessage),
     isReportRefused: reportMessage !== undefined && waitsAfterRefusal(reportMessage),
   };
@@ -61,6 +64,10 @@ export async function withStoredMessages(
 
 function isUnfinished(message: KeyedMessage | undefined): boolean {
   return message?.status === "pending" || message?.status === "delivering";
+}
+
+function isUntried({ status, attempt }: KeyedMessage): boolean {
+  return status === "pending" && attempt === 0;
 }
 
 /**
@@ -72,10 +79,11 @@ function alertIn(message: KeyedMessage, aheadS: number): OverdueAlert | undefine
   if (status === "expired" && attempt === 0) return undefined;
 
   // An attempt moves `next_attempt_at`, and `outbox retry` can send the alert before its time.
-  const isUntried = status === "pending" && attempt === 0;
-  const dueBy = (isUntried ? message.next_attempt_at : message.updated_at) - aheadS;
+  const dueBy = (isUntried(message) ? message.next_attempt_at : message.updated_at) - aheadS;
   const body = bodyOf(message);
-  const plannedAt = Number(body["at"]) || Infinity;
+  // A runner can also postpone it, and it is then not due at the time in its body.
+  const isRescheduled = message.reason_code === "dispatch.pending.operator_retry";
+  const plannedAt = isRescheduled ? Infinity : Number(body["at"]) || Infinity;
   return {
     armedAt: message.created_at - aheadS,
     dueAt: Math.min(plannedAt, dueBy),

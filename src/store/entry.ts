@@ -7,6 +7,7 @@ import type { Answer, Dispatch } from "../core/dispatch.ts";
 import type { Status } from "../core/lifecycle.ts";
 import type { CheckedRequest } from "../core/request.ts";
 import type { Reservations } from "../core/reservation.ts";
+import { FALLBACK_OF } from "../core/stored_text.ts";
 import type { AuditEntry } from "./audit.ts";
 import type { CancelledByKey } from "./operations.ts";
 
@@ -29,6 +30,7 @@ export type AllNew =
 export type KeyHolder = Pick<Dispatch, "dedup_key" | "deliver_to">;
 
 export const KEYED_COLUMNS = [
+  "id",
   "dedup_key",
   "kind",
   "deliver_to",
@@ -39,11 +41,18 @@ export const KEYED_COLUMNS = [
   "created_at",
   "updated_at",
   "next_attempt_at",
+  "reason_code",
   "metadata",
 ] as const;
 
 /** A message that was found by its dedup key. */
 export type KeyedMessage = Pick<Dispatch, (typeof KEYED_COLUMNS)[number]>;
+
+/** Selects a row if message `$id` was ever claimed, or has a fallback copy. */
+export function triedSql(schema: string): string {
+  return `SELECT 1 FROM ${schema}.status_transitions WHERE entity_id = $id AND status = 'delivering'
+    UNION ALL SELECT 1 FROM ${schema}.dispatch_outbox WHERE dedup_key = '${FALLBACK_OF}' || $id`;
+}
 
 export type OwnMessage = Omit<Answer, "outcome" | "differs"> & KeyHolder & Pick<Dispatch, "kind">;
 
@@ -67,6 +76,8 @@ export interface EnqueueStore {
   keyHolders(keys: readonly string[]): Promise<readonly KeyHolder[]>;
   /** Like `keyHolders`, with their content and state. Null if this role may only enqueue. */
   messagesByKey(keys: readonly string[]): Promise<readonly KeyedMessage[] | null>;
+  /** Whether a message or a fallback copy of it may have been sent. */
+  wasTried(id: string): Promise<boolean>;
   /** The kinds that belong to an application's handlers. Null if this role may not see them. */
   visibleReservations(): Promise<Reservations | null>;
   /** Throws if the caller may only read. It takes no lock, and writes nothing. */

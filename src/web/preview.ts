@@ -25,6 +25,8 @@ const MOST_DESTINATIONS = 5;
 
 /** How a user of the dashboard reaches the messages that a change by filter leaves out. */
 export const ADVICE = {
+  armed: "check single rows",
+  disarmed: "check single rows",
   scheduled: "filter the list by Scheduled, or check single rows",
   superseded: "check single rows",
   unfinished: "cancel them under Pending, and purge again",

@@ -1,6 +1,8 @@
 /** Turns a payload into the text that people search and preview. Secrets are hidden first. */
+import { formatDuration } from "../../core/duration.ts";
 import { rawBody, textOf, titleOf } from "../../core/envelope.ts";
 import { parseOrText } from "../../core/json.ts";
+import { isOverdueAlertKey } from "../../core/overdue_alert.ts";
 import { REVIVAL_KIND } from "../../core/revival.ts";
 import { escapeControls } from "../../core/text.ts";
 import { formatTime } from "../../core/time.ts";
@@ -43,6 +45,9 @@ export function* bodyTexts(content: SearchableMessage): Generator<string, undefi
 }
 
 export function previewOf(content: SearchableMessage): string {
+  const alert = untriedAlertPreview(content);
+  if (alert !== null) return alert;
+
   const body = bodyOf(content);
   const ping = content.kind === REVIVAL_KIND ? pingText(body) : null;
   if (ping !== null) return excerpt(ping, 0);
@@ -56,6 +61,14 @@ export function previewOf(content: SearchableMessage): string {
   const title = textOf(body) === body ? null : titleOf(body);
   const needsTitle = title !== null && !text.startsWith(`${title} `);
   return excerpt(needsTitle ? `[${title}] ${text}`.trimEnd() : text, 0);
+}
+
+/** The text of an overdue alert would say that its job is overdue, although that may be healthy. */
+export function untriedAlertPreview(content: SearchableMessage): string | null {
+  if (content.attempt > 0 || !isOverdueAlertKey(content.dedup_key)) return null;
+  const { job, overdue_s }: Record<string, unknown> = Object(parseOrText(bodyOf(content)));
+  if (typeof job !== "string" || typeof overdue_s !== "number") return null;
+  return excerpt(`${job}: alert if no run succeeds for ${formatDuration(overdue_s * 1_000)}`, 0);
 }
 
 /** Returns the text of a ping, or else its time. Its body may be cut off. */

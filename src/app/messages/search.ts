@@ -12,7 +12,7 @@ import type { BulkChange, ChangeManyOptions } from "../../store/operations.ts";
 import type { SearchableMessage, ScanOptions, Searched, Words } from "../../store/search/search.ts";
 import type { Store } from "../../store/store.ts";
 import type { Listed, PageQuery, Selection } from "../../store/view.ts";
-import { bodyTexts, excerpt, previewOf } from "./content.ts";
+import { bodyTexts, excerpt, previewOf, untriedAlertPreview } from "./content.ts";
 import { secretsHiderOf } from "./secrets.ts";
 
 const MAX_SEARCH_LENGTH = 1_000;
@@ -72,7 +72,7 @@ function matchInContent(content: SearchableMessage, pattern: RegExp): string | n
   for (const each of bodyTexts(content)) {
     const text = each.normalize();
     const index = text.search(pattern);
-    if (index >= 0) return excerpt(text, index);
+    if (index >= 0) return untriedAlertPreview(content) ?? excerpt(text, index);
   }
 
   const keys = {

@@ -11,6 +11,7 @@ import {
   countRefused,
   type OperatorOutcome,
   type Skip,
+  SKIPS,
 } from "../../store/operations.ts";
 import type { HoldScope } from "../../store/view.ts";
 import type { Context } from "../context.ts";
@@ -83,27 +84,33 @@ export function supersededText(superseded: number, dryRun: boolean): string {
   return `${subject} superseded by a newer message or a cancellation, and ${effect}`;
 }
 
-const SKIPPED_BECAUSE = {
+/** Completes "it is" and "they are". */
+const SKIPPED_BECAUSE: Readonly<Record<Skip, string | readonly [string, string]>> = {
+  armed: ["the armed overdue alert of a job", "the armed overdue alerts of jobs"],
+  disarmed: ["a disarmed overdue alert of a job", "disarmed overdue alerts of jobs"],
   scheduled: "scheduled for later",
   superseded: "superseded by a newer message or a cancellation",
-} as const;
+};
 
 /**
- * Returns a line for each reason for which a retry by filter has skipped messages.
- * @param advice how to retry such messages all the same
+ * Returns a line for each reason for which a change by filter has skipped messages.
+ * @param advice how to change such messages all the same
  */
 export function skippedLines(
   { skipped = {} }: Pick<BulkChangeProgress, "skipped">,
   advice: Readonly<Record<Skip, string>>,
   dryRun: boolean,
 ): readonly string[] {
-  return (["scheduled", "superseded"] as const).flatMap((why) => {
+  return SKIPS.flatMap((why) => {
     const number = skipped[why] ?? 0;
     if (number === 0) return [];
+
     const [was, itIs, them] = number === 1 ? ["was", "it is", "it"] : ["were", "they are", "them"];
+    const because = [SKIPPED_BECAUSE[why]].flat().at(number === 1 ? 0 : -1);
+    const verb = why === "armed" ? "change" : "retry";
     return (
       `${count(number, "message")} ${dryRun ? "would be" : was} skipped: ` +
-      `${itIs} ${SKIPPED_BECAUSE[why]}; to retry ${them} anyway, ${advice[why]}`
+      `${itIs} ${because}; to ${verb} ${them} anyway, ${advice[why]}`
     );
   });
 }

@@ -68,6 +68,8 @@ const RETRY_FLAGS = ["delay", "not-before", "expires-in", "rate"] as const;
 
 /** The flags that reach the messages which a change by filter leaves out. */
 const ADVICE = {
+  armed: "use IDs instead of a filter, or outbox jobs forget NAME",
+  disarmed: "use IDs instead of a filter",
   scheduled: "repeat with --scheduled",
   superseded: "repeat with --force",
   unfinished: "repeat with --status pending --status delivering",

@@ -16,6 +16,8 @@ export type Stage = "before claim" | "after claim" | "last" | "idle";
 
 export interface Task {
   readonly name: TaskName;
+  /** Set if no claim may follow while a passing error, such as a lock, keeps the task from running. */
+  readonly isNeededByClaim?: true;
   isDue(plan: Plan, stage: Stage): boolean;
   /** Milliseconds until the task needs a pass; Infinity if it needs none. */
   dueInMs(): number;
@@ -59,6 +61,7 @@ const PATIENCE_MS = 5_000;
 
 const WHOLE_TASK: Readonly<Record<TaskName, string>> = {
   routes: "cannot store the route settings",
+  gaps: "cannot postpone the overdue alerts of jobs",
   schedules: "cannot run schedules",
   fallbacks: "cannot make fallback copies",
   alerts: "cannot raise the alert for a faulty route",
@@ -122,7 +125,7 @@ export class Maintenance {
 
   /**
    * Runs one batch of each due task. Returns whether there is more to do. Returns an error if the
-   * pass must not claim, because the database is not open or the routes could not be stored.
+   * pass must not claim, because the database is not open or a task that it needs has failed.
    */
   async run(plan: Plan, stage: Stage): Promise<boolean | OutboxError> {
     let hasMore = false;
@@ -156,8 +159,7 @@ export class Maintenance {
         });
       });
     } catch (error) {
-      // A claim needs an open database that knows the routes.
-      const isNeeded = stage === "before claim" && (task.name === "routes" || !connection.isOpen);
+      const isNeeded = stage === "before claim" && (task.isNeededByClaim ?? !connection.isOpen);
       if (isNeeded) return asOutboxError(error);
       progress = failed(error);
     }

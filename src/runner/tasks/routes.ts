@@ -14,6 +14,7 @@ const RETRY_MS = 2_000;
 
 export class PublishedRoutes implements Task {
   readonly name = "routes";
+  readonly isNeededByClaim = true;
   /** Whether the stored routes have been read. */
   hasRead = false;
 

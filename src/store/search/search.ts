@@ -140,6 +140,7 @@ export interface SearchableMessage extends Pick<
   | "ordering_key"
   | "tenant_id"
   | "last_error"
+  | "attempt"
   | "ack_required"
 > {
   readonly payload: string;

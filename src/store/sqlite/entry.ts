@@ -7,6 +7,7 @@ import {
   type KeyHolder,
   type OwnMessage,
   type StoreDeps,
+  triedSql,
 } from "../entry.ts";
 import type { Answer } from "../../core/dispatch.ts";
 import { fileError } from "../../platform/files.ts";
@@ -96,6 +97,13 @@ export function createEntry(db: Handle, path: string, deps: StoreDeps): EnqueueS
         WHERE dedup_key = $key AND dedup_released = 0`;
       try {
         return keys.flatMap((key) => statement<KeyedMessage>(db, sql).all({ key }));
+      } catch (error) {
+        throw await errorOf(error, path, db);
+      }
+    },
+    wasTried: async (id) => {
+      try {
+        return statement(db, triedSql("main")).get({ id }) !== null;
       } catch (error) {
         throw await errorOf(error, path, db);
       }

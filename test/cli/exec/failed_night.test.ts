@@ -156,6 +156,8 @@ describe("the guide's recipe for weekdays", () => {
         await job.exits(failed.includes(day) ? 1 : 0)(0, flags);
       }
 
+      // Cron starts the runner twice a day.
+      await job.received();
       job.home.aheadS += DAY / 2;
       if ((await job.received()).includes("is overdue")) return day;
       job.home.aheadS += DAY / 2;

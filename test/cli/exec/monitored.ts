@@ -4,6 +4,8 @@ import { findRoute, noteRun, recordRun } from "../../../src/jobs/record_run.ts";
 import { type Machine, rememberHost } from "../../../src/jobs/host.ts";
 import { hostClock } from "../../../src/platform/host.ts";
 import type { JobRun } from "../../../src/jobs/process/run_job.ts";
+import { SCHEMA } from "../../../src/store/postgres/schema.ts";
+import { CLOCK_AHEAD } from "../../fixtures/postgres/clock_ahead.ts";
 import { asUser } from "../../fixtures/postgres/connecting.ts";
 import { freshRole } from "../../fixtures/postgres/database.ts";
 import { reusedSchema } from "../../fixtures/postgres/reuse.ts";
@@ -20,7 +22,7 @@ export async function monitored(
   always: Partial<JobFlags> = {},
   dispatch: object = { notify_template: ROUTE },
 ) {
-  const schema = engine === "SQLite" ? undefined : await reusedSchema();
+  const schema = engine === "SQLite" ? undefined : await reusedSchema(`${SCHEMA};${CLOCK_AHEAD}`);
   const home = new Workstation().settings({ database: schema?.address, dispatch });
   let db: string | undefined;
   if (schema && engine === "the enqueue role") {
@@ -63,6 +65,10 @@ export async function monitored(
     };
   const received = async (): Promise<string> => {
     await home.runLine("run --once");
+    // Each run of cron is a process of its own, whereas these have the name of the test's process.
+    const rename = "dispatch_runners SET holder = holder || ' #' || id WHERE holder NOT LIKE '% #%'";
+    if (schema) await schema.db.run(`UPDATE outbox.${rename}`);
+    else home.sql(`UPDATE ${rename}`);
     return home.lines("got").join();
   };
   return {
@@ -74,6 +80,11 @@ export async function monitored(
     fails: exits(1),
     succeeds: exits(0),
     received,
+    /** Moves the clock of a server too. */
+    pass: async (seconds: number) => {
+      home.aheadS += seconds;
+      await schema?.db.run(`UPDATE outbox.clock_ahead SET s = ${home.aheadS}`);
+    },
     /** Has the next runs happen on this machine. */
     runOn: (next: Machine) => void (machine = next),
     /** Makes the overdue alert due, which moving our clock does not do on a server. */

@@ -137,7 +137,9 @@ test("the alert is due between its duration and a tenth more", async () => {
   await job.succeeds(58 * 60);
   job.home.aheadS += 10 * HOUR;
   expect(await job.received()).toBe("");
-  job.home.aheadS += 3 * 60;
+  job.home.aheadS += 90;
+  await job.received();
+  job.home.aheadS += 90;
   expect(await job.received()).toBe("is overdue");
   expect((await job.succeeds()).text).toEndWith("The outage lasted 10h3m.");
 });

@@ -3,6 +3,7 @@ import { describe, expect, test } from "bun:test";
 import { chmodSync, writeFileSync } from "node:fs";
 import { hostClock } from "../../../src/platform/host.ts";
 import { SCHEMA } from "../../../src/store/postgres/schema.ts";
+import { CLOCK_AHEAD } from "../../fixtures/postgres/clock_ahead.ts";
 import { asUser } from "../../fixtures/postgres/connecting.ts";
 import { freshRole } from "../../fixtures/postgres/database.ts";
 import { reusedSchema } from "../../fixtures/postgres/reuse.ts";
@@ -13,11 +14,6 @@ import { sh, until, Workstation } from "../../support/workstation.ts";
 
 const MINUTE = 60;
 const HOUR = 3_600;
-
-const CLOCK_AHEAD = `CREATE TABLE outbox.clock_ahead AS SELECT 0::float8 AS s;
-  GRANT SELECT ON outbox.clock_ahead TO PUBLIC;
-  CREATE OR REPLACE FUNCTION outbox.clock() RETURNS float8 LANGUAGE sql VOLATILE AS $$
-    SELECT floor(date_part('epoch', clock_timestamp()) * 1000) / 1000 + s FROM outbox.clock_ahead $$`;
 
 const ALERTS_ROUTE = { notify_template: sh("awk 1 >> alerts"), stdin: "body" };
 const MISSING = { notify_template: ["/no/such/command"] };

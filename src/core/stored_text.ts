@@ -71,6 +71,9 @@ export const OVERDUE_KEY_END = ":overdue";
 
 const OF_JOB = new RegExp(`^${JOB_KEY}[0-9a-f]{16}(?:${OVERDUE_KEY_END})?$`);
 
+/** The `reason_summary` of an overdue alert that a runner has postponed after a gap. */
+export const POSTPONED = "postponed after a time without a runner, so that its job can catch up";
+
 export function isJobKey(dedupKey: string | null): boolean {
   return OF_JOB.test(dedupKey ?? "");
 }

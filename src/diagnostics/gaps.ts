@@ -11,7 +11,9 @@ export function followsGap({ running, ended, once }: Runners, now: number): bool
   const expected = [
     ...running.map((runner) => ({ from: lastSignOf(runner), everyS: CRON_TICK_S })),
     ...(ended === null ? [] : [{ from: ended.ended_at, everyS: CRON_TICK_S }]),
-    ...(once === null ? [] : [{ from: lastSignOf(once.latest), everyS: once.gap_s ?? CRON_TICK_S }]),
+    ...(once === null
+      ? []
+      : [{ from: lastSignOf(once.latest), everyS: once.gap_s ?? CRON_TICK_S }]),
   ];
   const isOverdue = ({ from, everyS }: (typeof expected)[number]): boolean =>
     isLate({ from, until: now }, everyS);

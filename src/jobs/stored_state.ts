@@ -3,6 +3,7 @@
  * know that somebody has cancelled the alert. If the role may only enqueue, the file alone counts.
  */
 import { rawBody } from "../core/envelope.ts";
+import { POSTPONED } from "../core/stored_text.ts";
 import { sha256 } from "../platform/hash.ts";
 import type { EnqueueStore, KeyedMessage } from "../store/entry.ts";
 import { waitsAfterRefusal } from "../store/refused_reports.ts";
@@ -81,9 +82,8 @@ function alertIn(message: KeyedMessage, aheadS: number): OverdueAlert | undefine
   // An attempt moves `next_attempt_at`, and `outbox retry` can send the alert before its time.
   const dueBy = (isUntried(message) ? message.next_attempt_at : message.updated_at) - aheadS;
   const body = bodyOf(message);
-  // A runner can also postpone it, and it is then not due at the time in its body.
-  const isRescheduled = message.reason_code === "dispatch.pending.operator_retry";
-  const plannedAt = isRescheduled ? Infinity : Number(body["at"]) || Infinity;
+  const isPostponed = message.reason_summary === POSTPONED;
+  const plannedAt = isPostponed ? Infinity : Number(body["at"]) || Infinity;
   return {
     armedAt: message.created_at - aheadS,
     dueAt: Math.min(plannedAt, dueBy),

@@ -41,7 +41,7 @@ export const KEYED_COLUMNS = [
   "created_at",
   "updated_at",
   "next_attempt_at",
-  "reason_code",
+  "reason_summary",
   "metadata",
 ] as const;
 

@@ -7,15 +7,13 @@
  */
 import { rawBody } from "../core/envelope.ts";
 import { parseOrText } from "../core/json.ts";
-import { JOB_KEY } from "../core/stored_text.ts";
+import { FALLBACK_OF, JOB_KEY, POSTPONED } from "../core/stored_text.ts";
 import { isForHandlerSql } from "./handler_kinds.ts";
 import { isOverdueAlertSql } from "./is_overdue_alert.ts";
 import type { Sql, Work } from "./sql.ts";
 
 /** An hourly job has had its next run within this time, and ten minutes to finish it. */
 const CATCH_UP_S = 70 * 60;
-
-const SUMMARY = "postponed after a time without a runner, so that its job can catch up";
 
 const AS_ENQUEUED = `status = 'pending' AND reason_code = 'dispatch.pending.enqueued'`;
 
@@ -52,6 +50,8 @@ export function* alertsToPostpone(
   const blocksReport = `EXISTS (SELECT 1 FROM ${db.by("dispatch_line", "dispatch_outbox later")}
     WHERE later.ordering_key = o.ordering_key AND later.seq > o.seq
       AND later.status IN ('pending', 'delivering'))`;
+  const hasCopy = `EXISTS (SELECT 1 FROM ${db.schema}.dispatch_outbox copy
+    WHERE copy.dedup_key = '${FALLBACK_OF}' || o.id)`;
 
   // IS TRUE keeps the planner on the index of dedup keys, and so away from a large backlog.
   const alerts = yield* db.all<Alert>(
@@ -60,7 +60,7 @@ export function* alertsToPostpone(
      WHERE dedup_key BETWEEN '${JOB_KEY}0' AND '${JOB_KEY}g' AND dedup_released = 0
        AND ${isOverdueAlertSql("dedup_key")}
        AND (${AS_ENQUEUED} AND next_attempt_at < CAST($latest AS float8)) IS TRUE
-       AND ${isOwn} AND NOT ${blocksReport}`,
+       AND ${isOwn} AND NOT ${blocksReport} AND NOT ${hasCopy}`,
     { latest: now + CATCH_UP_S, kinds: handlerKinds ?? [] },
   );
 
@@ -83,7 +83,7 @@ export function* postponeAlerts(db: Sql, all: readonly Postponement[], actor: st
     yield* db.run(
       `UPDATE ${db.schema}.dispatch_outbox
        SET status = 'pending', reason_code = 'dispatch.pending.operator_retry',
-         reason_summary = '${SUMMARY}', next_attempt_at = CAST($due AS float8), first_due_at = NULL,
+         reason_summary = '${POSTPONED}', next_attempt_at = CAST($due AS float8), first_due_at = NULL,
          updated_at = ${db.clock}, source = 'operator', actor = $actor, metadata = '{}'
        WHERE seq IN (SELECT seq FROM ${db.schema}.dispatch_outbox
          WHERE seq = CAST($seq AS bigint) AND (${AS_ENQUEUED}) IS TRUE ${db.skipLocked})`,

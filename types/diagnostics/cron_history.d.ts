@@ -42,6 +42,8 @@ export declare function cronHistory(starts: readonly number[], gapS: number, ear
  * @param gapS the usual time between two starts when the history was written
  */
 export declare function withInterruptions(history: CronHistory, starts: readonly number[], gapS: number): CronHistory;
+/** Whether this time between two starts is longer than an interval of `gapS` seconds explains. */
+export declare function isLate({ from, until }: Period, gapS: number): boolean;
 /** Returns the periods between the outages. The last one ends with the latest start. */
 export declare function punctualPeriods({ since, outages }: CronHistory, latest: number): Period[];
 export {};

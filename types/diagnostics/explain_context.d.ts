@@ -29,7 +29,7 @@ export interface Situation {
 /** No blocker. */
 export declare const FREE: Situation;
 /** A message with its blockers, reduced to the fields that an explanation needs. */
-export type Explainable = Situation & Pick<Dispatch, FieldWith<"explained">> & Partial<Pick<Dispatch, "ack_token" | "unresolved" | "reason_summary">>;
+export type Explainable = Situation & Pick<Dispatch, FieldWith<"explained">> & Partial<Pick<Dispatch, "ack_token" | "unresolved" | "reason_summary" | "dedup_key">>;
 /**
  * A message that was interrupted by a crash, and must wait while another such message is running.
  * They are kept apart in case one of them causes the crashes.

@@ -26,8 +26,9 @@ export interface Changed {
      */
     readonly refused: number;
     /**
-     * How many matches a retry has passed over: scheduled messages, unless the filter has `scheduled`
-     * or `due_before`, and superseded ones, unless `force` is set. Absent if none.
+     * How many matches were passed over: the armed overdue alerts of jobs. A retry also passes over
+     * disarmed alerts, scheduled messages unless the filter has `scheduled` or `due_before`, and
+     * superseded ones unless `force` is set. Absent if none.
      */
     readonly skipped?: number;
     /** How many scheduled messages a retry has made due before their time. Absent if none. */

@@ -15,6 +15,7 @@ export default defineCommand<Arguments>({
       "Cancelled messages are stored as expired. Retrying them, by ID or with --status cancelled, sends them at once, even if they were scheduled for later. To schedule them again, give retry the time with --not-before.",
       "Runners keep working during a cancel, and can send a due message before the cancel reaches it. To stop messages that are already due, run outbox hold first.",
       "A message's waiting fallback copy is cancelled with it. With --dedup-key, so is the copy of a dead letter that has this key.",
+      "Filters and --all skip the armed overdue alerts of jobs. To disarm one, use its ID or outbox jobs forget.",
       LEASE_HELP,
       ...FILTER_HELP,
     ],

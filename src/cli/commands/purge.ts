@@ -11,7 +11,7 @@ export default defineCommand<Arguments>({
     description: "Delete messages and their history",
     usage: "purge ID... | filters | --all [flags]",
     details: [
-      "An ID deletes the message whatever its status. Filters select only finished messages, unless --status is given; --failing, --scheduled and --due-before require --status pending. Deleting a message during delivery requires --force. outbox audit lists who purged what.",
+      "An ID deletes the message whatever its status. Filters select only finished messages, unless --status is given; --failing, --scheduled and --due-before require --status pending, which skips the armed overdue alerts of jobs. Deleting a message during delivery requires --force. outbox audit lists who purged what.",
       "If the only filters are --tenant-id or --user-id, the waiting messages are deleted too. A running attempt may finish, but is never repeated. The command then exits 1, and --json counts the message in unfinished; purge again when the attempt has ended.",
       "The automatic backups from upgrades are deleted too, because they may contain the same messages. A database that restore has kept is never deleted, so the command names it, in --json as kept_copies. Holds are not removed.",
       ...FILTER_HELP,

@@ -15,7 +15,7 @@ export default defineCommand<Arguments>({
       "--failing selects the pending messages that have failed or are blocked by a circuit breaker, but none that is scheduled or awaiting acknowledgement. It also resets their circuit breakers and rate limit pauses.",
       "--delay and --not-before reschedule messages instead, and leave circuit breakers as they are.",
       "Without --status, --failing, --scheduled or --due-before, filters and --all select dead-lettered and expired messages. Cancelled and replaced messages are skipped unless --status or --reason selects them.",
-      "Filters and --all skip scheduled messages unless you give --scheduled or --due-before. They also skip a dead-lettered or expired message whose dedup key a newer message has taken, unless you give --force. The command says how many it skipped.",
+      "Filters and --all skip scheduled messages unless you give --scheduled or --due-before. They also skip a dead-lettered or expired message whose dedup key a newer message has taken, unless you give --force. Only an ID retries a job's overdue alert that is armed or was disarmed. The command says how many it skipped.",
       "Retrying by ID also clears the last error. If the destination's circuit breaker is open, that message is sent as the trial delivery.",
       "A delivered message cannot be retried. To send a copy, pipe outbox ls --export ID into outbox enqueue --batch -.",
       LEASE_HELP,

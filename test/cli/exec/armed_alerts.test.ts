@@ -72,7 +72,9 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
   rareTest("an erasure deletes it, and a key that only resembles its key is ordinary", async () => {
     await using job = await monitored(engine);
     const enqueue = (key: string, tenant: string) =>
-      job.home.runLine(`enqueue --kind k --to me --delay 1h --dedup-key ${key} --tenant-id ${tenant}`);
+      job.home.runLine(
+        `enqueue --kind k --to me --delay 1h --dedup-key ${key} --tenant-id ${tenant}`,
+      );
     await enqueue(KEY, "acme");
     await enqueue("exec:deploy-web-01234:overdue", "other");
     await enqueue("backup-overdue", "other");
@@ -99,8 +101,7 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
 
   rareTest("the dashboard's previews and changes follow the same rule", async () => {
     await using job = await armedJob();
-    await job.pass(DAY);
-    await job.succeeds();
+    await job.succeeds(0, { overdueS: 2 * DAY });
     await job.home.runLine("enqueue --kind note --to me");
     await using web = await Serving.start(job.home, ["--port", "0"]);
 

@@ -66,7 +66,8 @@ export async function monitored(
   const received = async (): Promise<string> => {
     await home.runLine("run --once");
     // Each run of cron is a process of its own, whereas these have the name of the test's process.
-    const rename = "dispatch_runners SET holder = holder || ' #' || id WHERE holder NOT LIKE '% #%'";
+    const rename =
+      "dispatch_runners SET holder = holder || ' #' || id WHERE holder NOT LIKE '% #%'";
     if (schema) await schema.db.run(`UPDATE outbox.${rename}`);
     else home.sql(`UPDATE ${rename}`);
     return home.lines("got").join();

@@ -1,9 +1,10 @@
 /** The overdue alert of a job on a machine that sleeps, or is switched off. */
-import { describe, expect, setDefaultTimeout, test } from "bun:test";
-import { existsSync, writeFileSync } from "node:fs";
+import { describe, expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import { writeFileSync } from "node:fs";
+import { JobRequests } from "../../../src/jobs/requests.ts";
 import { hostClock } from "../../../src/platform/host.ts";
 import { inProcess } from "../../support/in_process.ts";
-import { matrix, rareTest } from "../../support/matrix.ts";
+import { rareTest } from "../../support/matrix.ts";
 import { until } from "../../support/workstation.ts";
 import { DAY, HOUR, monitored, ROUTE } from "./monitored.ts";
 
@@ -87,12 +88,12 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
     await using job = await monitored(engine, { overdueS: HOUR });
     await job.succeeds();
     await job.pass(NIGHT);
-    expect(await job.home.runLine("run --dry-run")).toMatch(/^ *1 +send/m);
+    expect(await job.home.runLine("run --dry-run")).toContain("send attempt 1");
 
     await job.succeeds();
     await cron(job, 0);
     await job.pass(NIGHT);
-    expect(await job.home.runLine("run --dry-run")).not.toMatch(/^ *2 +send/m);
+    expect(await job.home.runLine("run --dry-run")).not.toContain("send attempt 1");
   });
 
   rareTest("a continuous runner postpones the alert when it wakes, and at its start", async () => {
@@ -155,6 +156,23 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
     expect(await job.armed()).toHaveLength(1);
   });
 
+  rareTest("an alert that is claimed while a success replaces it gets its recovery", async () => {
+    await using job = await monitored(engine, { overdueS: HOUR });
+    await job.succeeds();
+    await job.pass(NIGHT);
+
+    // The job has read its messages by the time that it writes the new alert.
+    const write = JobRequests.prototype.alert;
+    using spy = spyOn(JobRequests.prototype, "alert");
+    spy.mockImplementationOnce(async function (alert) {
+      await job.received();
+      return write.call(this, alert);
+    });
+    await job.succeeds();
+    expect(await job.received()).toBe("is overdue,recovered");
+    expect(await job.armed()).toHaveLength(1);
+  });
+
   rareTest("a reported failure gets its recovery, although the alert was not sent", async () => {
     await using job = await monitored(engine, { overdueS: 2 * HOUR });
     await job.fails();
@@ -168,7 +186,7 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
     await job.succeeds();
     writeFileSync(job.home.file("broken"), "");
     await cron(job, NIGHT);
-    await job.home.runLine("retry 1");
+    await job.home.runLine("retry 1 --delay 1h");
     expect(await job.succeeds()).toMatchObject({ event: "recovered" });
   });
 
@@ -184,16 +202,17 @@ describe.each(["SQLite", "PostgreSQL"])("%s", (engine) => {
     );
     await job.succeeds();
     await job.pass(NIGHT);
-    while (!existsSync(job.home.file("got"))) {
+    for (let run = 0; run < 3; run += 1) {
       await job.home.runLine("run --once", { code: "any" });
-      await job.pass(MINUTE);
+      await job.pass(run === 0 ? MINUTE : NIGHT);
     }
+    expect(job.home.lines("got")).toEqual(["is overdue"]);
     expect(await job.home.listField("attempt", "--kind note")).toEqual([0]);
     expect(await job.succeeds()).toMatchObject({ event: "recovered" });
   });
 
   // After a recovery, the alert has the ordering key of the reports.
-  rareTest.each(matrix(0, ["before", "after"]))(
+  rareTest.each(["before", "after"])(
     "a failure %s the runner's start does not wait behind the alert",
     async (when) => {
       await using job = await monitored(engine, { overdueS: 2 * HOUR });

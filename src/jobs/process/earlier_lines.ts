@@ -9,6 +9,7 @@
  *    that ordinary lines have, as `: ` in `file: OK`, soon runs out, while the others go on.
  * 2. Those lines are read only when their buffer is full, or when a report needs them.
  */
+import { withoutCallArguments } from "../../transport/secrets/runtime_calls.ts";
 import { withoutTraceArguments } from "../../transport/secrets/shell_traces.ts";
 import { endingOf, type ErrorLine, errorLines } from "./error_lines.ts";
 import { LOST_PART, readable } from "./readable.ts";
@@ -131,7 +132,9 @@ export class LineKeeper {
     // A line with a NUL is binary data.
     const text = readable(lines.filter((line) => !line.includes("\0")).join("\n"));
 
-    const errors = [...this.errors, ...errorLines(withoutTraceArguments(text))];
+    // A command can have several lines, of which one alone would not be known as a part of it.
+    const withoutArguments = withoutCallArguments(withoutTraceArguments(text));
+    const errors = [...this.errors, ...errorLines(withoutArguments)];
     const reasons = errors.filter(({ hasReason }) => hasReason);
     const others = errors.filter(({ hasReason }) => !hasReason);
     const chosen = new Set([reasons, others].flatMap((all) => fewOf(all, endingOf, KEPT_ERRORS)));

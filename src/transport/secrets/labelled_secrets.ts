@@ -4,19 +4,23 @@
  * ends where its value ends, and leaves sentences such as `Unexpected token: }` alone.
  */
 import { secretParameters } from "../../core/text.ts";
-import { isCredentialHeader, isIdentifier, isSecretName, secretOf } from "./secret_names.ts";
-import type { Span } from "./spans.ts";
-
-/** The span is what must be hidden in this place. */
-export interface LabelledSecret extends Span {
-  /** What the secret itself may be. The span can include quotes, a user name or more words. */
-  readonly values: readonly string[];
-}
+import {
+  isBareKey,
+  isCredentialHeader,
+  isIdentifier,
+  isSecretKey,
+  isSecretName,
+  secretOf,
+} from "./secret_names.ts";
+import { decodedSmtpPasswords, smtpLogins } from "./smtp_logins.ts";
+import type { LabelledSecret, Span } from "./spans.ts";
 
 /** Stands for each character that an earlier rule has hidden. The text itself has no NUL. */
 const MASK = "\0";
 
 const RULES = [
+  smtpLogins,
+  decodedSmtpPasswords,
   logins,
   curlPasswords,
   mysqlPasswords,
@@ -202,8 +206,8 @@ const ASSIGNMENT = /(?<![\w.-])([\w.-]{1,200}(?:\[hidden\])?|\[hidden\])(=| {1,3
 
 function assignedValue({ name, before, after }: Label): string {
   const isAuthorization = AUTHORIZATION.test(name);
-  const isKeyOfUrl = name === "key" && /[?&]$/.test(before);
-  if (!isAuthorization && !isKeyOfUrl && !isSecretName(name)) return "";
+  const isSecret = isBareKey(name) ? hasSecretKey(before, after) : isSecretName(name);
+  if (!isAuthorization && !isSecret) return "";
 
   const enclosed = restOfQuote(before, after);
   if (enclosed !== null) return enclosed;
@@ -215,6 +219,12 @@ function assignedValue({ name, before, after }: Label): string {
   const unquoted = hasSpaces ? LINE : isTrace || isSetting ? UNTIL_NEXT_ASSIGNMENT : WORD;
 
   return valueAt(after, unquoted);
+}
+
+function hasSecretKey(before: string, after: string): boolean {
+  const isInUrl = /[?&]$/.test(before);
+  const beginsLine = /^[-+<> \t]*(?:export )?$/.test(before);
+  return isInUrl || isSecretKey(after, beginsLine ? "setting" : "mention");
 }
 
 function yaml(text: string): LabelledSecret[] {

@@ -6,14 +6,16 @@
  * 2. `labelled_secrets.ts` recognizes others by the text before them.
  * 3. Those are then hidden in the rest of all streams too, because a trace assigns a password on
  *    one line, and uses it on the next.
- * 4. `shell_traces.ts` leaves only the first word of each command in a trace.
+ * 4. `shell_traces.ts` leaves only the first word of each command in a trace, and
+ *    `runtime_calls.ts` does the same for the calls in the error of a runtime.
  */
 import { HIDDEN, percentDecoded, quoted, withoutPasswords } from "../../core/text.ts";
 import { tryStats } from "../../platform/files.ts";
 import { labelledSecrets, optionPasswords } from "./labelled_secrets.ts";
 import { occurrenceFinder } from "./occurrences.ts";
 import { redactor, TOKEN_LENGTH } from "./redact.ts";
-import { isSecretName, secretOf } from "./secret_names.ts";
+import { withoutCallArguments } from "./runtime_calls.ts";
+import { isBareKey, isSecretName, secretOf } from "./secret_names.ts";
 import { withoutTraceArguments } from "./shell_traces.ts";
 import { withoutSpans } from "./spans.ts";
 
@@ -33,7 +35,7 @@ export function withSecretsHidden(
   const known = knownValues(env, command).flatMap((value) => partsOf(value, cwd));
   const withoutKnownValues = redactor(known);
   const wholeTexts = streams.map((stream) => stream && withoutKnownValues(stream));
-  const texts = wholeTexts.map(withoutTraceArguments);
+  const texts = wholeTexts.map((text) => text && withoutCallArguments(withoutTraceArguments(text)));
 
   // This runs for every attempt that prints something, and most of its streams are empty.
   const labelled = texts.map((text) => (text === "" ? [] : labelledSecrets(text)));
@@ -51,7 +53,9 @@ export function withSecretsHidden(
 
 function knownValues(env: Writer["env"], command: readonly string[]): string[] {
   // This runs for every response with a body, and Node is slow to read each variable.
-  const names = Object.getOwnPropertyNames(env).filter(isSecretName);
+  const names = Object.getOwnPropertyNames(env).filter(
+    (name) => isSecretName(name) || isBareKey(name),
+  );
   const variables = names.map((name) => `${name}=${env[name] ?? ""}`);
   const assigned = [...variables, ...command].flatMap((assignment) => {
     const [, name = "", value = ""] = /^([\w.-]+)=(.*)$/s.exec(assignment) ?? [];

@@ -3,20 +3,22 @@ import { HIDDEN } from "../../core/text.ts";
 
 /** Returns the value of an assignment if it is a secret, and otherwise an empty list. */
 export function secretOf(name: string, value: string): string[] {
+  if (isBareKey(name)) return isSecretKey(value, "mention") ? [value] : [];
   return isSecretName(name) && !isIdentifier(name, value) ? [value] : [];
 }
 
 /** Whether the name suggests a secret. The value is still none if `isIdentifier` says so. */
 export function isSecretName(name: string): boolean {
   const isDirectory = name === "PWD" || name === "OLDPWD";
-  const isHarmless = isDirectory || HARMLESS_NAME.test(name) || ADDRESS_NAME.test(name);
+  const isHarmless =
+    isDirectory || isBareKey(name) || HARMLESS_NAME.test(name) || ADDRESS_NAME.test(name);
   // A variable whose value is a word such as `password` has already hidden that word in a name.
   const hasLostItsEnd = name.endsWith(HIDDEN);
   return hasLostItsEnd || (!isHarmless && SECRET_NAME.test(name));
 }
 
 const SECRET_NAME = /secret|webhook|(?:key|token|pwd|pass(?:wd|word|phrase)?)$/i;
-const HARMLESS_NAME = /^-*key$|(?:error|status|name)$/i;
+const HARMLESS_NAME = /(?:error|status|name)$/i;
 /** Only as a word of their own, because other words end in them too, as in `WEBHOOK_REPORT`. */
 const ADDRESS_NAME = /[_.-](?:host|port|HOST|PORT)$|Host$|Port$/;
 
@@ -46,4 +48,36 @@ function looksLikeCredential(value: string): boolean {
   const base64 = /^[a-z\d+/]{30,}(?![\w+/.-])/i.exec(start)?.[0] ?? "";
   const isRandomKey = /[a-z]/.test(base64) && /[A-Z]/.test(base64);
   return isRandomKey || /^https?:/.test(start);
+}
+
+/** This name alone says nothing, because records, maps and caches have keys too. */
+export function isBareKey(name: string): boolean {
+  return /^-*key$/i.test(name);
+}
+
+const SHORTEST_KEY = 6;
+/** In quotes, or else up to a space or the next field. */
+const KEY_VALUE = /^\\?(["'])(.*?)\\?\1|^(?:(?![,;&]\w+=)[^\s"'\\])*/;
+const NUMBER_OR_TIME = /^[\d.,:/+TZ-]+$/;
+const VARIABLE_NAME = /^[$:@]?[a-z]{1,15}(?:(?:[_.][a-z]|[A-Z])[a-z]{1,14})*$|^[A-Z][a-z]{1,14}$/;
+const EXPRESSION = /^[a-z_.]*[([{]/;
+const PATH = /^[.~]{0,2}\/|\.[a-z]{2,4}$/;
+/** Such as `order-12345`, `site-title` or `user:42:profile`. A passphrase has more hyphens. */
+const RECORD_ID = /^[a-z]{1,15}(?:[_.:/#](?:[a-z]{1,15}|\d+))*(?:[ -][a-z]{1,15}|-\d[\d-]*)?$/i;
+
+/**
+ * Whether the value of a bare `key` is a secret, which it is unless it has a harmless form.
+ * @param text begins with the value, which may be in quotes
+ * @param place a setting begins its line, and is not expected to name a record
+ */
+export function isSecretKey(text: string, place: "setting" | "mention"): boolean {
+  const [word = "", , inQuotes] = KEY_VALUE.exec(text.slice(0, 200)) ?? [];
+  const value = inQuotes ?? word.replace(/[.,:;)\]}]{1,9}$/, "");
+  if (looksLikeCredential(value)) return true;
+
+  const isHarmless = [NUMBER_OR_TIME, VARIABLE_NAME, EXPRESSION, PATH].some((form) =>
+    form.test(value),
+  );
+  const namesRecord = place === "mention" && RECORD_ID.test(value);
+  return value.length >= SHORTEST_KEY && !isHarmless && !namesRecord;
 }

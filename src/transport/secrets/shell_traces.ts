@@ -1,7 +1,9 @@
 /**
  * Removes the arguments from the lines that `set -x` prints. Any of them can be a password, and no
- * list can know the flag that each program takes for one. The `+` lines of a diff stay whole.
+ * list can know the flag that each program takes for one. A check of a file or of numbers stays
+ * whole, and so do the `+` lines of a diff.
  */
+import { isCheckOfFileOrNumbers } from "./shell_checks.ts";
 
 const LINE = /[^\n]*/y;
 /**
@@ -11,14 +13,16 @@ const LINE = /[^\n]*/y;
 const TRACE_START =
   /^(?:[^+\n]{0,20}\d\d:\d\d:\d\d\S{0,20} )?\++(?: |\S{1,200}:\d+\)?[>:] )(?=\S)(?!\d+\s)/;
 /**
- * A trace also continues output that did not end its line. There, only a flag or an assignment
- * tells it from a sentence with a plus. `g++` and `c++` are programs.
+ * A trace also continues output that did not end its line. There, only a flag, an assignment
+ * or a test tells it from a sentence with a plus. `g++` and `c++` are programs.
  */
 const LATE_TRACE_START =
-  /(?<![cg]\+)\+(?: |[^\s+]{1,200}:\d+> )(?=\w+=|[\w./-]+ (?:[^\s+]+ ){0,9}-)/;
+  /(?<![cg]\+)\+(?: |[^\s+]{1,200}:\d+> )(?=\w+=|'?\[\[?'? |[\w./-]+ (?:[^\s+]+ ){0,9}-)/;
 
 /** A word in quotes can span lines. dash prints no quotes, so one that is not closed is plain. */
 const COMMAND = /(?:(?<=[ =(])(?:'[^']*'|"[^"]*"|\\'){1,999}(?![^\s)])|[^\n][^\n'"]*)*/y;
+/** The pattern of a command line, also for other places that print one. */
+export const SHELL_COMMAND: string = COMMAND.source;
 /** In a pipeline, dash can begin one trace within another, and finish it on the next line. */
 const FURTHER_TRACE = /(?<=^|^(?:\+ ){1,9}|[^\s+])\+ /g;
 
@@ -43,7 +47,8 @@ export function withoutTraceArguments(text: string): string {
     }
 
     const command = commandAt(text, start + offset);
-    lines.push(line.slice(0, offset) + firstWordOf(command));
+    const shown = isCheckOfFileOrNumbers(command) ? command : firstWordOf(command);
+    lines.push(line.slice(0, offset) + shown);
     hasTrace = true;
     if (offset === 0) unfinishedTraces -= 1;
     unfinishedTraces += matchAt(/[^']*/y, command, 0).match(FURTHER_TRACE)?.length ?? 0;

@@ -6,6 +6,12 @@ export interface Span {
   readonly end: number;
 }
 
+/** The span is what must be hidden in this place. */
+export interface LabelledSecret extends Span {
+  /** What the secret itself may be. The span can include quotes, a user name or more words. */
+  readonly values: readonly string[];
+}
+
 export interface SecretSpan extends Span {
   /** What replaces the span; `HIDDEN` by default. */
   readonly mark?: string;

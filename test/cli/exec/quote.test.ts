@@ -247,3 +247,20 @@ rareTest("a secret that is taken for the program does not name the job", async (
   expect(lastBody(home)).toMatchObject({ job: "[hidden]", exit_code: 127 });
   expect(home.row(1).payload).not.toContain("hunter22");
 });
+
+test.each(matrix(1, ["bash", "sh"]))(
+  "the report of %s -ex has the check that failed",
+  async (shell) => {
+    using home = routed();
+    await home.sh(`outbox exec -- ${shell} -exc '[ -n hunter2 ]; [ -s dump.sql ]'`);
+    expect(lastBody(home).output.replaceAll("'", "")).toBe("+ [ …\n+ [ -s dump.sql ]");
+  },
+);
+
+rareTest("a command of several lines loses its arguments also in earlier output", async () => {
+  using home = routed();
+  const error = "Error: Command 'cd /srv\nzip -P hunter2 || echo failed' timed out after 5 seconds";
+  writeFileSync(home.file("log"), `${error}\n${"file\n".repeat(100_000)}`);
+  await home.sh("outbox exec -- sh -c 'cat log >&2; exit 1' 2> /dev/null");
+  expect(lastBody(home).output).toContain("Error: Command 'cd …' timed out after 5 seconds");
+});

@@ -58,7 +58,9 @@ const FAILURE =
   String.raw`\bCommand (?:failed(?: with (?:exit|status|SIG|E[A-Z])[^:\n]{0,40})?` +
   String.raw`|timed out after \d+ milliseconds|was killed with SIG[^:\n]{0,40}):`;
 /** Within the string of a field, the command ends with that string or at an escaped line feed. */
-const FAILURE_IN_STRING = String.raw`(?<=[:=] ?(["'])[^"'\n]{0,200}:) (?:\\[^n\n]|(?!\3(?:,| ?[}\]]|\n|$))[^\\\n])*`;
+const FAILURE_IN_STRING =
+  String.raw`(?<=[:=] ?(?<quote>["'])[^"'\n]{0,200}:) ` +
+  String.raw`(?:\\[^n\n]|(?!\k<quote>(?:,| ?[}\]]|\n|$))[^\\\n])*`;
 const CONTINUED_COMMAND = String.raw` ${SHELL_COMMAND}(?:(?<=[\\|]|&&)\n${SHELL_COMMAND})*`;
 /** A command that begins with a line feed is indented, but so is the stack trace after it. */
 const INDENTED_COMMAND = String.raw` ?(?:\n[ \t]+(?![ \t]|at )[^\n]*)+`;
@@ -109,9 +111,8 @@ function isReason(text: string): boolean {
 const STRING = ["'", '"', "`"].map((q) => String.raw`${q}(?:\\.|[^${q}\\\n])*${q}`).join("|");
 const JOINED_STRINGS = String.raw`b?(?:${STRING})(?: \+\n +(?:${STRING}))*`;
 /** An item can be an object such as `PosixPath('a')`. A list that is cut off ends with its line. */
-const LIST =
-  String.raw`[[(](?:(?:${STRING}|\([^()\n]{0,500}\)|(?<=[[,])\n|\n *(?=\])|[^'"\`()[\]\n]){0,20000}` +
-  String.raw`[\])]|[^\n]*)`;
+const IN_LIST = String.raw`${STRING}|\([^()\n]{0,500}\)|(?<=[[,])\n|\n *(?=\])|[^'"\`()[\]\n]`;
+const LIST = String.raw`[[(](?:(?:${IN_LIST}){0,20000}[\])]|[^\n]*)`;
 const LIST_AT_START = new RegExp(`^${LIST}`);
 
 const FIELD = [

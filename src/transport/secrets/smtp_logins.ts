@@ -43,10 +43,14 @@ function secretAt({ 0: value, index }: RegExpExecArray): LabelledSecret {
   return { start: index, end: index + value.length, values: [value] };
 }
 
+/** Base64 comes in groups of four, unless a log has cut it off. */
+const SHORTEST_CUT_ANSWER = 12;
+
 /** An ordinary word such as `failed` is Base64 too, but hardly ever decodes to text. */
 function isEncodedLogin(answer: string): boolean {
   const base64 = answer.replace(/\n\w+: /g, "");
-  if (base64.length % 4 !== 0 || /^[a-z]+$/.test(base64)) return false;
+  const hasFittingLength = base64.length % 4 === 0 || base64.length >= SHORTEST_CUT_ANSWER;
+  if (!hasFittingLength || /^[a-z]+$/.test(base64)) return false;
 
   // NUL separates the user from the password, and XOAUTH2 separates its fields with SOH.
   const decoded = Buffer.from(base64, "base64").toString();

@@ -259,8 +259,8 @@ test.each(matrix(1, ["bash", "sh"]))(
 
 rareTest("a command of several lines loses its arguments also in earlier output", async () => {
   using home = routed();
-  const error = "Error: Command 'cd /srv\nzip -P hunter2 || echo failed' timed out after 5s";
+  const error = "Command 'cd /srv\nzip -P hunter2 || echo failed' timed out after 5s";
   writeFileSync(home.file("log"), `${error}\n${"file\n".repeat(100_000)}`);
   await home.sh("outbox exec -- sh -c 'cat log >&2; exit 1' 2> /dev/null");
-  expect(lastBody(home).output).toContain("Error: Command 'cd …' timed out after 5s");
+  expect(lastBody(home).output).toContain("Command 'cd …' timed out after 5s");
 });

@@ -67,6 +67,7 @@ test.each(
   matrix(0, [
     [String.raw` -> AUTH PLAIN \0ann\0two words`, String.raw` -> AUTH PLAIN \0ann\0[hidden]`],
     ["<-  334 Password:\n -> two words\n<** 535 no", "<-  334 Password:\n -> [hidden]\n<** 535 no"],
+    ["> AUTH PLAIN AGFubgB0dWxpcC1HYX...", "> AUTH PLAIN [hidden]..."],
     [`> AUTH XOAUTH2 ${btoa("user=ann\x01auth=Bearer a\x01\x01")}`, "> AUTH XOAUTH2 [hidden]"],
     [`> AUTH PLAIN ${btoa("\0ann\0K\xe4se")}`, "> AUTH PLAIN [hidden]"],
   ]),

@@ -26,6 +26,29 @@ export function ntfyUrl(text: string): string | null {
   return urlWith(/\/[\w-]{1,64}$/, text)?.href ?? null;
 }
 
+/** Returns why messages to this URL would reach strangers, or null. It does not quote the URL. */
+export function ntfyProblem(text: string, entropy: Entropy): string | null {
+  if (hasHostAfterPassword(text))
+    return (
+      "has a password that would be read as the host and the path; in the password, write / as " +
+      "%2F, \\ as %5C, ? as %3F and # as %23, and after the host, write @ as %40"
+    );
+  if (urlWith(/\/TOPIC$/i, text) === null) return null;
+  return (
+    "has the manual's placeholder TOPIC, so anyone could read your messages; " +
+    `replace it with a random topic, such as ${entropy.token()}`
+  );
+}
+
+/** Whether `@HOST/` follows a password that has ended early, as in `ann:p@ss/word@HOST/TOPIC`. */
+function hasHostAfterPassword(text: string): boolean {
+  const [, authority = "", path = "", rest = ""] =
+    /^(?:https?:\/\/)?([^/\\?#]*)([^?#]*)(.*)/is.exec(text) ?? [];
+  // A query may well have `email=ann@mail.example` or `click=https://social.example/@ann/1`.
+  const hasHost = /@[^/@]*\//.test(path) || /[^/]@[^/@?#&=]+\//.test(rest);
+  return authority.includes(":") && hasHost;
+}
+
 /**
  * Selects version 10 of the API, which gives Retry-After in seconds, and adds `wait=true`, without
  * which Discord does not confirm that the message is saved.
@@ -75,23 +98,13 @@ export function withoutParameters(href: string, names: readonly string[] = []): 
   return url.href;
 }
 
-export function ntfyWarning(
-  { pathname, username, password }: URL,
-  entropy: Entropy,
-): string | null {
-  const warnings = [];
+export function ntfyWarning({ username, password }: URL): string | null {
   const isTokenAsUser = username.startsWith("tk_") && password === "";
-  if (isTokenAsUser)
-    warnings.push(
-      "the access token would be sent as a user name, so ntfy would not accept it; " +
-        "repeat this command with --force and a colon before the token, as in https://:TOKEN@HOST/TOPIC",
-    );
-  if (/\/TOPIC$/i.test(pathname))
-    warnings.push(
-      "TOPIC is the manual's placeholder, so anyone could read your messages; " +
-        `repeat this command with --force and a random topic, such as ${entropy.token()}`,
-    );
-  return warnings.length === 0 ? null : warnings.join("; also, ");
+  if (!isTokenAsUser) return null;
+  return (
+    "the access token would be sent as a user name, so ntfy would not accept it; " +
+    "repeat this command with --force and a colon before the token, as in https://:TOKEN@HOST/TOPIC"
+  );
 }
 
 export function telegramWarning({ searchParams }: URL): string | null {

@@ -14,6 +14,8 @@ export interface RecipeInput {
   readonly hint: string;
   /** A value with a default is never asked for. */
   readonly byDefault?: string;
+  /** Returns why the text must be refused even if it is valid, or null. It must not quote it. */
+  readonly problem?: (text: string, entropy: Entropy) => string | null;
   /** Returns the content of the file, or null if the text is not valid. */
   readonly read: (text: string) => string | null;
 }
@@ -44,7 +46,7 @@ export interface Recipe {
   /** The parameters that are dropped from the URL, because they would override the body. */
   readonly droppedParameters?: readonly string[];
   /** Returns why a valid URL is probably a mistake, or null. It must not quote the URL. */
-  readonly warning?: (url: URL, entropy: Entropy) => string | null;
+  readonly warning?: (url: URL) => string | null;
   /** Returns the YAML below `http`. `file` returns the path of an input, as YAML. */
   readonly http: (file: (input: RecipeInput["name"]) => string) => string;
 }
@@ -62,6 +64,7 @@ export const RECIPES: readonly Recipe[] = [
         label: "topic URL",
         example: "https://ntfy.example/TOPIC",
         hint: "use the server and the topic, as in https://ntfy.sh/TOPIC",
+        problem: read.ntfyProblem,
         read: read.ntfyUrl,
       },
     ],

@@ -7,7 +7,7 @@ import { buildRelease } from "./releases.ts";
 const RELEASE = "aa1a355a";
 
 test.each([
-  ["ntfy", "ntfy.example/TOPIC"],
+  ["ntfy", "ntfy.example/builds"],
   ["ntfy", "http://me:50%off@ntfy.example/t?priority=5"],
   ["slack", "slack.example/services/T/B/x"],
   ["slack", "slack.example/triggers/T/1/x"],
@@ -22,7 +22,7 @@ test.each([
     using home = new Workstation();
     const connect = (program: string) =>
       home.sh(`echo '${values}' | '${program}' config route ${service} ${flags}`);
-    const files = () => home.sh("grep -r '' .config | sort");
+    const files = () => home.sh("grep -r --exclude=.gitignore '' .config | sort");
     expect(await connect(old)).toMatchObject({ code: 0 });
 
     const before = await files();

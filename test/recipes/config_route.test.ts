@@ -16,8 +16,7 @@ describe.concurrent.each(RECIPES)("$name", ({ name, title }) => {
     using home = new Workstation();
     const { path, stdin = "", to } = sampleOf(name);
     const connect = `printf -- '${stdin}' | outbox config route ${name} '${receiver.origin}${path}'`;
-    const stderr = name === "ntfy" ? expect.stringMatching(/^outbox: TOPIC is .*\n$/) : "";
-    expect(await home.sh(connect)).toMatchObject({ code: 0, stderr });
+    expect(await home.sh(connect)).toMatchObject({ code: 0, stderr: "" });
     expect(receiver.calls).toEqual([]);
     const send = "echo 'disk full' | outbox enqueue --title Backup --text-file - --now";
     expect(await home.sh(send)).toMatchObject({ code: 0, stderr: "" });

@@ -126,7 +126,7 @@ const ntfy: Service = {
   endpoint: /^POST \/[\w-]{1,64}$/,
   contentType: "text/plain",
   // The name of a public topic is its only secret.
-  hasToken: ({ url }) => url.pathname === "/TOPIC",
+  hasToken: ({ url }) => ["/TOPIC", SAMPLES["ntfy"]?.path].includes(url.pathname),
   badToken: () => reply(403, { code: 40_301, error: "forbidden" }),
   rateLimited: () => reply(429, { code: 42_901, error: "limit reached: too many requests" }),
   namesNoWait: true,
@@ -312,7 +312,7 @@ interface Sample {
 /** The keys are the names that `config route` takes, in any order. */
 export const SAMPLES: Readonly<Record<string, Sample>> = {
   discord: { path: "/api/webhooks/1/TOKEN", paceMs: 0 },
-  ntfy: { path: "/TOPIC", paceMs: 5_000 },
+  ntfy: { path: "/builds", paceMs: 5_000 },
   pushover: { path: "/1/messages.json", stdin: "TOKEN\nUSER", paceMs: 0 },
   slack: { path: "/services/T0/B0/TOKEN", paceMs: 1_000 },
   teams: {

@@ -51,16 +51,18 @@ class Ntfy implements AsyncDisposable {
       if (!readFileSync(log, "utf8").includes("Listening on")) return false;
       return (await fetch(`${this.#origin}/v1/health`).catch(() => null))?.ok === true;
     });
-    if (recipe !== null) await follow(this.place, recipe, this.#origin);
+    if (recipe === null) return;
+    const sh = recipe.sh.replace("TOPIC", "builds");
+    await follow(this.place, { ...recipe, sh }, this.#origin);
   }
 
   get host(): string {
     return new URL(this.#origin).host;
   }
 
-  /** Returns the text with this server in place of the public one. */
+  /** Returns the text with this server in place of the public one, and with a real topic. */
   local(text: string): string {
-    return text.replace(/https:\/\/[^/]+/g, this.#origin);
+    return text.replace(/https:\/\/[^/]+/g, this.#origin).replaceAll("TOPIC", "builds");
   }
 
   /** Runs an administration command, and returns what it prints. */
@@ -80,7 +82,7 @@ class Ntfy implements AsyncDisposable {
   }
 
   async published(headers: Record<string, string> = {}): Promise<Published[]> {
-    const response = await fetch(`${this.#origin}/TOPIC/json?poll=1`, { headers });
+    const response = await fetch(`${this.#origin}/builds/json?poll=1`, { headers });
     expect(response.status).toBe(200);
     return Bun.JSONL.parse(await response.text()) as Published[];
   }
@@ -259,7 +261,9 @@ test("a URL carries a token or a password, and a priority, also for an alert", a
   ntfy.admin("user", "add", "--role=admin", "me");
   const token = /tk_\w+/.exec(ntfy.admin("token", "add", "me"))?.[0] ?? "";
   const [, documented = ""] = /`(https:\S+priority\S+)`/.exec(sectionOf("ntfy")) ?? [];
-  const url = documented.replace("https", "http").replace("ntfy.example", ntfy.host);
+  const url = documented
+    .replace("https", "http")
+    .replace("ntfy.example/TOPIC", `${ntfy.host}/builds`);
   const send = async (login: string, to: string): Promise<void> => {
     await place.runLine(`config route ntfy ${url.replace(":TOKEN", login)} --force`);
     await place.runLine(`enqueue --to ${to} --text ${to} --max-attempts 1 --now`);

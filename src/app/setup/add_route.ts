@@ -30,7 +30,8 @@ import {
 import type { SettingsReadResult } from "../../settings/settings.ts";
 import { DEFAULTS, skeleton } from "../../settings/skeleton.ts";
 import type { Context } from "../context.ts";
-import { gitWarnings, lossWarnings, recipeWarnings } from "./route_warnings.ts";
+import { keepOutOfGit } from "./gitignore.ts";
+import { lossWarnings, recipeWarnings } from "./route_warnings.ts";
 import {
   chooseFiles,
   filesOfOthers,
@@ -104,16 +105,19 @@ export async function addRoute(context: Context, options: RouteOptions): Promise
   if (edited.text === null)
     return refusal(new OutboxError("no", `cannot edit ${file}: ${edited.problem}`));
 
+  const ignored = keepOutOfGit(secrets, context.env);
   try {
     withFilesSaved(secrets, () => {
       if (isNew) writeNewFile(file, edited.text);
       else if (edited.text !== original.text) replaceFile(file, edited.text, context.entropy.id());
     });
   } catch (error) {
+    ignored.undo();
     if (isNew || !(error instanceof OutboxError)) throw error;
     return refusal(new OutboxError(error.kind, error.message));
   }
 
+  for (const warning of ignored.warnings) context.warn(warning);
   const loaded = await readSettings(context);
   warnOfResult(context, options, original, { ...loaded, text: edited.text, secretFiles });
 
@@ -152,12 +156,12 @@ function warnOfResult(
 ): void {
   const { kind } = options;
   const { settings } = original;
-  const warnings = [...gitWarnings(written.secretFiles, context)];
+  const warnings: string[] = [];
 
   // The next command would refuse a new file if, for example, others can write to its directory.
   if (written.wrong !== null) warnings.push(errorText(written.wrong));
   else {
-    warnings.push(...recipeWarnings(written.settings, options, context));
+    warnings.push(...recipeWarnings(written.settings, options));
     if (isWrittenRoute(settings, kind)) warnings.push(...lossWarnings(original, written, kind));
   }
   for (const warning of warnings) context.warn(warning);
@@ -212,7 +216,9 @@ function refuseReplacing({ file, settings }: Opened, { kind, force }: RouteOptio
 
 /** Returns a path as YAML, in the form that still works if the settings or the home are moved. */
 function pathText(path: string, { source: { place } }: Opened): string {
-  if (path === join(place.directory, basename(path))) return basename(path);
+  const name = basename(path);
+  if (path === join(place.directory, name))
+    return /^[\w.-]+$/.test(name) ? name : JSON.stringify(name);
   const isInHome = path.startsWith(`${place.home}/`);
   return JSON.stringify(isInHome ? `~${path.slice(place.home.length)}` : path);
 }

@@ -1,6 +1,4 @@
 /** The warnings of `config route`. They name settings and files, but never quote a secret. */
-import { realpathSync } from "node:fs";
-import { extname } from "node:path";
 import { formatDuration } from "../../core/duration.ts";
 import { parseHttpUrl } from "../../core/http.ts";
 import { orNull } from "../../platform/system.ts";
@@ -9,9 +7,7 @@ import type { Recipe } from "../../settings/recipes.ts";
 import { type OriginalSettings, paceOf, sectionOf } from "../../settings/route_edit.ts";
 import type { Settings } from "../../settings/settings.ts";
 import { isMapping } from "../../settings/yaml.ts";
-import { isIgnored, workTreeOf } from "../../transport/command/git.ts";
 import { readSecret } from "../../transport/http/secrets.ts";
-import type { Context } from "../context.ts";
 
 type Version = Pick<OriginalSettings, "text" | "settings">;
 
@@ -19,7 +15,6 @@ type Version = Pick<OriginalSettings, "text" | "settings">;
 export function* recipeWarnings(
   settings: Settings,
   { recipe, kind, force }: { recipe: Recipe; kind: string | null; force: boolean },
-  context: Context,
 ): Generator<string> {
   const { title, limit, droppedParameters = [] } = recipe;
   if (limit?.name === "pace" && paceOf(settings, kind) < limit.value)
@@ -32,19 +27,8 @@ export function* recipeWarnings(
   if (overriding !== "")
     yield `the saved URL overrides the ${overriding} of every message; to fix that, add --force`;
 
-  const warning = recipe.warning?.(url, context.entropy);
+  const warning = recipe.warning?.(url);
   if (warning) yield warning;
-}
-
-export function* gitWarnings(files: readonly string[], { env }: Context): Generator<string> {
-  for (const file of files.map((path) => realpathSync(path))) {
-    const tree = workTreeOf(file);
-    const ignored = tree === null || isIgnored(file, env);
-    if (ignored === true) continue;
-    yield `the secret ${file} is in the Git work tree ${tree} and ` +
-      `${ignored === null ? "may not be" : "is not"} ignored; add *${extname(file)} to .gitignore, ` +
-      "and if Git already tracks the file, run git rm --cached on it and replace the secret";
-  }
 }
 
 /** Says what a route has lost by being replaced. */

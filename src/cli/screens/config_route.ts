@@ -24,9 +24,9 @@ export async function configRoute(args: Args, io: Io): Promise<number> {
   if (recipe === undefined) return listServices(args, io);
 
   const kind = exactText(args, "kind") ?? null;
-  const values = () => recipeValues(recipe, url, io);
-  const options = { recipe, kind, force: args.on("force"), values };
   const context = contextOf(args, io);
+  const values = () => recipeValues(recipe, url, io, context.entropy);
+  const options = { recipe, kind, force: args.on("force"), values };
   const result = await addRoute(context, options).catch((error: unknown) => {
     if (error instanceof Unanswered) return null;
     throw error;

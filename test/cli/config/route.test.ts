@@ -94,6 +94,13 @@ describe("a URL is taken as the service gives it", () => {
     ["teams", FLOW.replace(".example", ".example:443"), FLOW],
     ["ntfy", ":tk_a@a.example/t", "https://:tk_a@a.example/t"],
     ["ntfy", "me:pw@a.example/t", "https://me:pw@a.example/t"],
+    ...[
+      "https://a.example/topic7",
+      "https://a.example/@ann/t",
+      "https://a.example:8443/ntfy/t?email=ann@mail.example&click=https://b.example/@ann/1",
+    ].map((url) => ["ntfy", url, url]),
+    ["ntfy", "https://me:p@ss%2Fw@a.example/t", "https://me:p%40ss%2Fw@a.example/t"],
+    ["teams", "https://a.example:8443/webhookb2/a@b/c", "https://a.example:8443/webhookb2/a@b/c"],
     ["telegram", "12:a-B", "https://api.telegram.org/bot12:a-B/sendMessage"],
     ["telegram", "https://a.example/bot12:a/", "https://a.example/bot12:a/sendMessage"],
     ["telegram", "https://a.example/bot12:a/getUpdates", "https://a.example/bot12:a/sendMessage"],
@@ -133,6 +140,12 @@ rareTest.each([
   ["ntfy me:12#SECRET@a.example/t", "", 65, "write it as %23"],
   ["ntfy http://me:a\\SECRET@a.example/t", "", 65, "write it as %5C"],
   ["slack http://me:a/SECRET@a.example/t", "", 65, "write it as %2F"],
+  ...["2024/SECRET", "/SECRET", "p@s/SECRET@x", "p@s/w?SECRET", "p@s/w#SECRET", "p@s\\SECRET"].map(
+    (password) => [`ntfy https://me:${password}@a.example/t`, "", 65, "%2F"],
+  ),
+  ["ntfy", "me:p@ss/SECRET@a.example/t", 65, "write / as %2F"],
+  ["ntfy", "ntfy.example/TOPIC/", 65, "a random topic"],
+  ["ntfy ntfy.example/topic --force", "", 65, "a random topic"],
   ["ntfy http://a.example:80/@SECRET", "", 65, "use the server and"],
   ["slack xoxb-SECRET", "", 65, "invalid incoming webhook URL"],
   ["discord https://a.example/channels/1/SECRET", "", 65, "invalid webhook URL"],
@@ -153,6 +166,31 @@ rareTest.each([
   expect(output).toContain(error);
   expect(output).not.toContain("SECRET");
   expect(readdirSync(home.home)).toEqual([]);
+});
+
+test("the manual's TOPIC is refused, with a random topic to use instead", async () => {
+  using home = new Workstation();
+  const line = "config route ntfy https://:SECRET@ntfy.example/TOPIC?priority=5";
+  const offered = async () => {
+    const output = await home.runLine(line, { code: 65 });
+    expect(output).not.toContain("SECRET");
+    return /[\da-f]{32}/.exec(output)?.[0] ?? "";
+  };
+  const topic = await offered();
+  expect(topic).not.toBe(await offered());
+  expect(readdirSync(home.home)).toEqual([]);
+  await home.runLine(line.replace("TOPIC", topic));
+});
+
+test("a password that would move the host of ntfy into the path is refused", async () => {
+  using home = new Workstation();
+  const line = "config route ntfy https://ann:p@ss/SECRET@ntfy.example/builds";
+  const output = await home.runLine(line, { code: 65 });
+  expect(output).toContain("write / as %2F");
+  expect(output).not.toContain("SECRET");
+
+  await home.runLine(line.replace("ss/", "ss%2F"));
+  expect(new URL(read(home, "ntfy.url")).host).toBe("ntfy.example");
 });
 
 test("the other subcommands take no service and no kind", async () => {

@@ -19,7 +19,7 @@ const written = (home: Workstation) => parse(textOf(home)).dispatch;
 
 function connect(home: Workstation, service: string, flags = "", code = 0): Promise<string> {
   const { inputs = [] } = RECIPES.find(({ name }) => name === service) ?? {};
-  const [url, ...rest] = inputs.map(({ example }) => example);
+  const [url, ...rest] = inputs.map(({ example }) => example.replace("TOPIC", "builds"));
   return home.runLine(`config route ${service} ${url} ${flags}`.trim(), {
     stdin: rest.join("\n"),
     code,
@@ -137,7 +137,11 @@ rareTest.each(["a: b # c", "../x", "true", "{text}", "日本", "${HOME}"])(
     const args = ["config", "route", "ntfy", "ntfy.example/t", `--kind=${kind}`];
     await home.runInProcess(args, { stdout: /./ });
     expect([...settingsOf(home).dispatch.routes.keys()]).toEqual([kind]);
-    expect(readdirSync(home.file(".config/outbox"))).toHaveLength(2);
+    expect(readdirSync(home.file(".config/outbox")).toSorted()).toEqual([
+      ".gitignore",
+      expect.stringMatching(/^ntfy(?:-true)?\.url$/),
+      "settings.yaml",
+    ]);
   },
 );
 

@@ -8,8 +8,8 @@ import { until, Workstation } from "../../support/workstation.ts";
 
 const NTFY = "config route ntfy https://ntfy.example/SECRET";
 
-async function warnings(home: Workstation, line: string, env = {}): Promise<string> {
-  const output = await home.runLine(line, { env });
+async function warnings(home: Workstation, line: string): Promise<string> {
+  const output = await home.runLine(line);
   expect(output).not.toContain("SECRET");
   return output.match(/^outbox: .*/gm)?.join("\n") ?? "";
 }
@@ -26,15 +26,6 @@ test.each([
   expect(await warnings(home, `config route slack hooks.example${path}`)).toMatch(warning);
 });
 
-test("the manual's TOPIC gets a random topic to use instead", async () => {
-  using home = new Workstation();
-  const line = "config route ntfy https://:SECRET@ntfy.example/TOPIC?priority=5";
-  const suggested = async () => /[\da-f]{32}/.exec(await warnings(home, line))?.[0];
-  const topic = await suggested();
-  expect(topic).not.toBe(await suggested());
-  expect(await warnings(home, `${line.replace("TOPIC", topic)} --force`)).not.toContain("topic");
-});
-
 test("an ntfy token without its colon gets a warning that does not quote it", async () => {
   using home = new Workstation();
   const route = (login: string) =>
@@ -43,8 +34,6 @@ test("an ntfy token without its colon gets a warning that does not quote it", as
   expect(await route("tk_SECRET:")).toContain("colon before the token");
   expect(await route(":tk_SECRET")).not.toContain("token");
   expect(await route("tk_user:SECRET")).not.toContain("token");
-  const both = await warnings(home, "config route ntfy https://tk_A@ntfy.example/topic --force");
-  expect(both).toMatch(/colon before the token.*placeholder/s);
 });
 
 test("Telegram's parse_mode gets a warning, and a new token none about the body", async () => {
@@ -120,23 +109,6 @@ describe("--force names what it drops or loosens", () => {
     expect(await warnings(home, `${NTFY} --force`)).toBe("");
     expect(await warnings(home, `${NTFY}2 --force`)).not.toContain("--force");
   });
-});
-
-rareTest.each([
-  [
-    "git init -q",
-    {},
-    /ntfy\.url is in the Git work tree .*not ignored.*\.gitignore.*git rm --cached/,
-  ],
-  ["git init -q dots && mkdir dots/c && ln -s dots/c .config", {}, /work tree \S+dots /],
-  ["git init -q && echo '*.url' > .gitignore", {}, /^$/],
-  ["git init -q && echo .config > .git/info/exclude", { GIT_DIR: "/missing" }, /^$/],
-  ["git init -q", { PATH: "/missing" }, /may not be ignored/],
-  ["git init -q other", {}, /^$/],
-])("after %s, with %j, a secret gets the warning %p", async (script, env, warning) => {
-  using home = new Workstation();
-  expect(await home.sh(`umask 077 && ${script}`)).toMatchObject({ code: 0 });
-  expect(await warnings(home, NTFY, env)).toMatch(warning);
 });
 
 rareTest.each(["SQLite", "PostgreSQL"])(

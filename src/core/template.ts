@@ -241,15 +241,11 @@ export function placeholderOf(element: string): Placeholder | null {
   return PLACEHOLDERS.find((known) => known === name) ?? null;
 }
 
-/** The placeholders that stay literal inside an argument, where a script may use the same braces. */
-const WAS_LITERAL: RegExp = /^\{(?:created_at|schedule|scheduled_at|title)\}$/;
-
-/**
- * Whether this placeholder is a settings error in a place where it is not replaced, such as inside
- * a longer argument. Those of `WAS_LITERAL` are allowed there.
- */
-export function isReserved(braced: string): boolean {
-  return placeholderOf(braced) !== null && !WAS_LITERAL.test(braced);
+/** A wrong placeholder in the settings. It stops its own route, and leaves the file usable. */
+export interface PlaceholderMistake {
+  readonly path: readonly (string | number)[];
+  /** A whole sentence, which starts with the setting's name and quotes only the placeholder. */
+  readonly message: string;
 }
 
 /** Returns for each element the placeholder that it is, or null. */

@@ -7,7 +7,7 @@ import { type Placeholder, placeholdersIn } from "../core/template.ts";
 import { nearest } from "../core/text.ts";
 import { readDocument } from "./document.ts";
 import { bracesIn } from "./http_values.ts";
-import { rewrittenNumbers } from "./numbers.ts";
+import { rewrittenNumbers } from "./as_written.ts";
 import { endpointsOf, hasTransport, type Loaded, type Path, policyFor } from "./settings.ts";
 import { excerpt, settingName } from "./validators.ts";
 

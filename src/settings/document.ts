@@ -24,7 +24,7 @@ import {
   type YAMLError,
   type YAMLMap,
 } from "yaml";
-import { type SourceOf, withNumbersAsWritten } from "./numbers.ts";
+import { asWritten, type SourceOf } from "./as_written.ts";
 import type { Key, SettingProblem } from "./settings.ts";
 import { findTypo } from "./syntax.ts";
 import { excerpt } from "./validators.ts";
@@ -146,7 +146,7 @@ function valueOf(
 
     const value: unknown = document.toJS({ maxAliasCount: MOST_ALIASES });
     const positions = positionsIn(document, aliases, at);
-    return { ...positions, value: withNumbersAsWritten(value, positions.sourceOf), mistakes, lost };
+    return { ...positions, value: asWritten(value, positions.sourceOf), mistakes, lost };
   } catch (error) {
     const message =
       error instanceof RangeError ? TOO_DEEP : error instanceof ReferenceError ? CIRCLES : null;
@@ -185,7 +185,7 @@ function syntaxProblem(error: YAMLError, text: string, offset: number): string {
   if (/: [^"'{:]{0,40}(?::\/\/[^\s"'{]{0,200})?\$\{\w+\}/.test(line) && /[:-] [[{]/.test(line))
     return "inside { } or [ ], a value with ${VARIABLE} must be in quotes";
   if (/\bcron: +[*@]/.test(line)) return "a cron expression must be in quotes";
-  const placeholder = /(?<!["'{])\{[A-Za-z_]+\}(?!["'}])/.exec(line)?.[0];
+  const placeholder = /(?<!["'{$])\{[A-Za-z_]+\}(?!["'}])/.exec(line)?.[0];
   const hint = placeholder === undefined ? "" : `; write ${excerpt(placeholder)} in quotes`;
   return `${excerpt((error.message.split("\n")[0] ?? "").replace(/:$/, ""), 120)}${hint}`;
 }

@@ -19,31 +19,41 @@ import {
   type TextLimit,
 } from "../core/http_text.ts";
 import { placementProblem } from "../core/http_url.ts";
-import { isReserved, PLACEHOLDERS } from "../core/template.ts";
+import { PLACEHOLDERS } from "../core/template.ts";
 import { nearest } from "../core/text.ts";
 import { absolute, type SettingsContext } from "./file.ts";
+import { BRACED_WORD, unknownPlaceholder } from "./placeholders.ts";
 import type { Key, ReportProblem } from "./settings.ts";
 import * as is from "./validators.ts";
 import { expandVariables, UNSUPPORTED } from "./variables.ts";
-import { isMapping } from "./yaml.ts";
+import { isMapping, WRITTEN_NULL } from "./yaml.ts";
 
 export type Written = string | { readonly file: string } | { readonly secret_file: string };
 export type FormValue = Written | number | boolean;
 
-export interface Scope {
+export interface FileScope {
   readonly place: SettingsContext;
+  /** Reports a mistake that makes the whole file invalid. */
   readonly report: ReportProblem;
+}
+
+export interface Scope extends FileScope {
+  /** Reports a wrong placeholder, which stops only this endpoint. */
+  readonly stop: (path: readonly Key[], message: string) => void;
+  /**
+   * Reports braces that may be meant literally. They stop an endpoint that sends no content of the
+   * message, and otherwise get the warning, if there is one.
+   */
+  readonly doubt: (path: readonly Key[], message: string, warning: string | null) => void;
   /** Reports a likely mistake that cannot be an error, because released versions accept it. */
   readonly warn: (path: readonly Key[], message: string) => void;
   /** The endpoint's `max_title`. */
   readonly maxTitle?: TextLimit;
 }
 
-const TITLE = "{title}";
-
 /** Returns the field if the whole text is a placeholder, with the limit that applies to it. */
 function limitedField(text: string, { maxTitle }: Scope): MessageField | null {
-  return text === TITLE && maxTitle ? { placeholder: "title", limit: maxTitle } : fieldOf(text);
+  return text === "{title}" && maxTitle ? { placeholder: "title", limit: maxTitle } : fieldOf(text);
 }
 
 export function isWritten(input: unknown): input is Written {
@@ -82,6 +92,14 @@ export function bracesIn(written: string): RegExpExecArray[] {
 
 export function hasField(written: string): boolean {
   return bracesIn(written).some(([text]) => fieldOf(text));
+}
+
+/** Matches a placeholder of any template language: `{name}`, `{ a.b }`, `{.Name}`, `{a|upper}`. */
+const BRACED_NAME = /^\{\s*\.?([\p{L}\p{M}\p{N}_-]+)\s*([.[|][^]*)?\}$/u;
+
+/** Whether a text has a placeholder, known or not. */
+export function hasBracedName(written: string): boolean {
+  return bracesIn(written).some(([text]) => BRACED_NAME.test(text));
 }
 
 /**
@@ -124,7 +142,7 @@ export function urlOf(written: Written, path: readonly Key[], scope: Scope): Sec
   );
   const misplaced = parts.length > 1 ? placementProblem(known) : null;
 
-  if (unknown !== undefined) scope.report(path, is.unknownPlaceholder(unknown));
+  if (unknown !== undefined) scope.stop(path, unknownPlaceholder(unknown));
   else if (misplaced !== null) scope.report(path, passwordProblem(written) ?? misplaced);
   else if (!written.includes("${") && parseHttpUrl(written) === null)
     scope.report(
@@ -133,7 +151,7 @@ export function urlOf(written: Written, path: readonly Key[], scope: Scope): Sec
         'must be an http(s) URL, "${VARIABLE}", { file: PATH } or "{deliver_to}"',
     );
 
-  warnOfBraces(written, parts.length > 1, path, scope);
+  if (unknown === undefined) checkBraces(written, parts.length > 1, path, scope);
   return parts.length > 1 ? { ...url, parts } : url;
 }
 
@@ -141,43 +159,52 @@ export function valueOf(written: Written, path: readonly Key[], scope: Scope): V
   if (typeof written !== "string") return secretOf(written, path, scope);
   const whole = limitedField(written, scope);
   if (whole !== null) return whole;
-  if (is.BRACED_WORD.test(written)) scope.report(path, is.unknownPlaceholder(written));
 
   const isFilled = hasField(written);
-  warnOfBraces(written, isFilled, path, scope);
+  checkBraces(written, isFilled, path, scope);
   const secret = secretOf(written, path, scope);
   return isFilled ? { ...secret, parts: partsOf(written, scope) } : secret;
 }
 
-/** @param isFilled whether the placeholders in the text are replaced */
-function warnOfBraces(
-  written: string,
-  isFilled: boolean,
-  path: readonly Key[],
-  scope: Scope,
-): void {
+/** The start of a GraphQL document, in which `{ id }` selects a field of the response. */
+const GRAPHQL = /^\s*(?:mutation|query)(?:\s+\w+)?\s*[({]/;
+
+/**
+ * Checks the braces of a value that is not one known placeholder.
+ * @param isFilled whether the placeholders in the text are replaced
+ */
+function checkBraces(written: string, isFilled: boolean, path: readonly Key[], scope: Scope): void {
+  if (BRACED_WORD.test(written)) return scope.stop(path, unknownPlaceholder(written));
   if (isFilled && /^\s*\[?\{\s*"/.test(written))
     scope.warn(path, "looks like JSON in a string, where inserted values are not escaped as JSON");
+
   for (const { 0: braced, index } of bracesIn(written)) {
     const isDoubled = written[index - 1] === "{" && written[index + braced.length] === "}";
-    const mistake = braceMistake(braced, isFilled, isDoubled);
-    if (mistake !== null) scope.warn(path, mistake);
+    const isSelection = !isDoubled && /^\{\s/.test(braced) && GRAPHQL.test(written);
+    if (fieldOf(braced) !== null) {
+      if (isDoubled) scope.warn(path, `sends the outer braces of {${braced}}; write ${braced}`);
+    } else if (BRACED_NAME.test(braced) && !isSelection)
+      scope.doubt(path, ...aboutUnknownName(braced, isFilled));
   }
 }
 
-function braceMistake(braced: string, isFilled: boolean, isDoubled: boolean): string | null {
-  if (fieldOf(braced) !== null)
-    return isDoubled ? `sends the outer braces of {${braced}}; write ${braced}` : null;
+/** Returns the mistake, and the warning for an endpoint that sends the braces as they are. */
+function aboutUnknownName(braced: string, isFilled: boolean): [string, warning: string | null] {
+  const [, word = "", rest] = BRACED_NAME.exec(braced) ?? [];
+  const meant = nearest(word, PLACEHOLDERS);
+  const hint =
+    meant === null
+      ? `write {text} for the message's text, or {body.${is.excerpt(word)}} for a field of its body`
+      : meant === "body" && rest !== undefined
+        ? "write a path as {body.items.0}, with letters, digits, _, - and @ in keys"
+        : `did you mean {${meant}}?`;
 
-  const literal = `sends ${is.excerpt(braced)} literally`;
-  const [, word = "", rest] = /^\{\s*([\w-]+)\s*([.[][^]*)?\}$/.exec(braced) ?? [];
-  const meant = word === "" ? null : nearest(word, PLACEHOLDERS);
-  if (meant !== null && rest !== undefined)
-    return `${literal}; write a path as {body.items.0}, with letters, digits, _, - and @ in keys`;
-  if (meant !== null) return `${literal}; did you mean {${meant}}?`;
-  return isFilled && /^[a-z_]+$/.test(word)
-    ? `${literal}; for a field of the message, write {body.${is.excerpt(word)}}`
-    : null;
+  const isLikely = meant !== null || (isFilled && /^[a-z_]+$/.test(word));
+  const shown = is.excerpt(braced);
+  return [
+    `has the unknown placeholder ${shown}; ${hint}`,
+    isLikely ? `sends ${shown} literally; ${hint}` : null,
+  ];
 }
 
 /** Encodes a constant in advance. Any other value is encoded for each message. */
@@ -195,6 +222,12 @@ function checkKey(key: string, path: readonly Key[], scope: Scope): void {
   if (hasField(key)) scope.warn(path, "has a placeholder in a key, where it is not replaced");
 }
 
+/** YAML reads an unquoted {text} as a mapping whose only key has no value. */
+function checkUnquoted(braced: string, path: readonly Key[], scope: Scope): void {
+  if (fieldOf(braced) !== null) scope.stop(path, `has an unquoted placeholder; write "${braced}"`);
+  else if (BRACED_NAME.test(braced)) scope.doubt(path, ...aboutUnknownName(braced, false));
+}
+
 export function jsonTemplate(
   value: unknown,
   path: readonly Key[],
@@ -202,7 +235,8 @@ export function jsonTemplate(
 ): (string | Value)[] {
   checkNumber(value, path, scope);
   if (typeof value === "string") return [encoded(valueOf(value, path, scope), JSON.stringify)];
-  if (typeof value !== "object" || value === null) return [JSON.stringify(value)];
+  if (typeof value !== "object" || value === null || value === WRITTEN_NULL)
+    return [JSON.stringify(value)];
 
   const isList = Array.isArray(value);
   const entries: [string, unknown][] = Object.entries(value);
@@ -211,12 +245,7 @@ export function jsonTemplate(
     scope.warn(path, "is sent as JSON; to send a file's content, use KEY: { secret_file: PATH }");
 
   const members = entries.flatMap(([key, member], index) => {
-    // YAML reads an unquoted {text} as a mapping from text to null.
-    if (entries.length === 1 && member === null && fieldOf(`{${key}}`) !== null)
-      scope[isReserved(`{${key}}`) ? "report" : "warn"](
-        path,
-        `has an unquoted placeholder; write "{${key}}"`,
-      );
+    if (!isList && entries.length === 1 && member === null) checkUnquoted(`{${key}}`, path, scope);
     checkKey(key, path, scope);
 
     const prefix = (index === 0 ? "" : ",") + (isList ? "" : `${JSON.stringify(key)}:`);
@@ -262,7 +291,7 @@ export function textTemplate(
   else if (!markup && !/^text\/(?:plain|markdown)$/i.test(type ?? "text/plain"))
     scope.warn(path, "has values that are not escaped for its Content-Type");
 
-  warnOfBraces(written, true, path, scope);
+  checkBraces(written, true, path, scope);
   const text = { ...secretOf(written, path, scope), parts: partsOf(written, scope) };
   return { body: [text], textSyntax: markup ?? "plain" };
 }
@@ -291,12 +320,10 @@ export function checkExpected(value: unknown, path: readonly Key[], scope: Scope
     scope.report(path, "needs a space after the colon, as in { ok: true }");
   if (typeof value === "number" && !(Math.abs(value) <= Number.MAX_SAFE_INTEGER))
     scope.report(path, "is too large to be compared exactly");
-  // Released versions accept {title} here.
-  if (
-    typeof value === "string" &&
-    (value.includes("${") || hasField(value.replaceAll(TITLE, "{}")))
-  )
-    scope.report(path, "is compared literally, so it cannot have a placeholder or a variable");
+  if (typeof value === "string" && value.includes("${"))
+    scope.report(path, "is compared literally, so it cannot have a variable");
+  if (typeof value === "string" && hasField(value))
+    scope.stop(path, "is compared literally, so it cannot have a placeholder");
   if (typeof value === "object" && value !== null)
     for (const [key, member] of Object.entries(value)) checkExpected(member, [...path, key], scope);
 }

@@ -13,7 +13,8 @@ import { tryStats } from "../platform/files.ts";
 import { type Policies, withFallbacks } from "./fallback.ts";
 import { absolute, type SettingsContext } from "./file.ts";
 import { httpRouteOf } from "./http.ts";
-import type { Scope } from "./http_values.ts";
+import type { FileScope } from "./http_values.ts";
+import { commandMistakes } from "./placeholders.ts";
 import { schedulesOf } from "./schedules.ts";
 import { FILE, type File, type Inherited, isInherited, type RouteSettings } from "./schema.ts";
 import {
@@ -184,7 +185,7 @@ function policyOf(
   dispatch: File["dispatch"],
   route: RouteSettings | null,
   path: readonly string[],
-  scope: Omit<Scope, "warn">,
+  scope: FileScope,
 ): RoutePolicy {
   const backoff = Object.assign({}, dispatch.backoff, route?.backoff);
   if (backoff.max < backoff.base) {
@@ -200,14 +201,16 @@ function policyOf(
   const own = TRACED.filter((name) => route?.[name] !== undefined);
   const isOwn = route !== null && hasOwnTransport({ own });
   const { notify_template, stdin, http } = isOwn ? route : dispatch;
+  const section = isOwn ? path : ["dispatch"];
 
   const inherited: Inherited = partOf(dispatch, isInherited);
   const { retry_for: retryForMs, ...written } = Object.assign(inherited, route);
   return {
     ...written,
     notify_template: notify_template && commandIn(notify_template, scope.place),
+    commandMistakes: commandMistakes(notify_template ?? [], [...section, "notify_template"]),
     stdin,
-    http: http && httpRouteOf(http, isOwn ? [...path, "http"] : ["dispatch", "http"], scope),
+    http: http && httpRouteOf(http, [...section, "http"], scope),
     own,
     fallback: undefined, // `withFallbacks` adds it once all routes are known
     max_attempts: typeof attempts === "number" ? attempts : DEFAULT_MAX_ATTEMPTS,

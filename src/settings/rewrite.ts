@@ -6,6 +6,7 @@ import * as v from "valibot";
 import { formatDuration, gapOfRate } from "../core/duration.ts";
 import { placeholderOf } from "../core/template.ts";
 import { escapeControls } from "../core/text.ts";
+import { commandMistakes } from "./placeholders.ts";
 import { childrenOf, metadataOf } from "./reference.ts";
 import { isMapping } from "./yaml.ts";
 
@@ -136,7 +137,7 @@ function commandList(line: string, schema: v.GenericSchema): string {
     list = ["sh", "-c", script, ...(values.length === 0 ? [] : ["sh", ...values])];
   }
 
-  if (!v.is(schema, list)) return anyCommand;
+  if (!v.is(schema, list) || commandMistakes(list, []).length > 0) return anyCommand;
   return escapeControls(`[${list.map(asYaml).join(", ")}]`);
 }
 

@@ -4,7 +4,6 @@
  */
 import * as v from "valibot";
 import { parseConnectionUrl } from "../core/connection_url.ts";
-import { isReserved, PLACEHOLDERS, placeholderOf } from "../core/template.ts";
 import {
   DURATION_PATTERN,
   formatDuration,
@@ -372,41 +371,16 @@ export const environment = v.pipe(
   v.metadata({ words: "a mapping of variables", show: Object.keys }),
 );
 
-export const BRACED_WORD = /^\{\s*([\w-]+)\s*\}$/;
-
-export function placeholderIn(input: string): string | undefined {
-  return input.match(/\{[a-z_]+\}/g)?.find(isReserved);
-}
-
-export function unknownPlaceholder(input: string): string {
-  const close = nearest(input.slice(1, -1).trim(), PLACEHOLDERS);
-  const hint =
-    close === null ? `use one of {${PLACEHOLDERS.join("} {")}}` : `did you mean {${close}}?`;
-  return `has the unknown placeholder ${excerpt(input)}; ${hint}`;
-}
-
-/** The first element of a command. It has no placeholder: a message must not choose the program. */
+/** The first element of a command. */
 const program = v.pipe(
   v.string(),
   v.regex(/\S/, "is empty; the first element is the program to run"),
-  v.check(
-    (input) => placeholderIn(input) === undefined && !BRACED_WORD.test(input),
-    "is the program to run and cannot contain a placeholder; pass it as an argument",
-  ),
   homePrefix,
   v.regex(/[^/]$/, "is a directory; add the name of the program"),
 );
 
-/** Rejects anything that looks like a placeholder but would not be replaced. */
-function argumentProblem(input: string): string | null {
-  if (placeholderOf(input) !== null) return null;
-  if (BRACED_WORD.test(input)) return unknownPlaceholder(input);
-  if (placeholderIn(input) === undefined) return null;
-  return `has ${placeholderIn(input)} inside ${describe(input)}, where it is not replaced; make it a separate argument`;
-}
-
 export const command = v.pipe(
   list(text, "a list: a command and its arguments", '[notify-seat, "{deliver_to}"]'),
   v.nonEmpty("is an empty list; add the command to run"),
-  v.tupleWithRest([program], v.pipe(v.string(), checkedBy(argumentProblem))),
+  v.tupleWithRest([program], v.string()),
 );

@@ -38,3 +38,9 @@ function withoutPunctuation(text: string): string {
 export function isMapping(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
+
+/**
+ * Stands for a `null` that is written out as a value of a mapping in an HTTP body, where a plain
+ * null means a key without a value. `parsePlain` leaves such a text to the `yaml` package.
+ */
+export const WRITTEN_NULL: object = { toJSON: () => null };

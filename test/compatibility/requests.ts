@@ -19,7 +19,12 @@ function routesTo(url: string): Record<string, object> {
     literal: {
       url,
       headers: { ...Object.fromEntries(LITERAL.entries()), File: { file: "url" } },
-      body: { a: LITERAL, "{kind}": [1.5, true, null, "", {}, []], b: { file: "url" } },
+      body: {
+        a: LITERAL,
+        "{kind}": [1.5, true, null, "", {}, []],
+        b: { file: "url" },
+        c: "{text}",
+      },
     },
     form: {
       url,

@@ -18,6 +18,7 @@ export function commandTransportFor(
 ): CommandTransport {
   const options = {
     template: policy.notify_template ?? [],
+    mistake: policy.commandMistakes[0]?.message,
     stdin: policy.stdin ?? null,
     // Commands run in another directory, where a relative path leads elsewhere.
     runnerEnv: { ...host.env, ...securityVariables(host.env, (path) => pathFrom(host, path)) },

@@ -11,6 +11,7 @@ import {
   type SettingsLookup,
   hasTransport,
   type Key,
+  placeholderMistakesOf,
   policyFor,
   type RoutePolicy,
   type Settings,
@@ -22,6 +23,8 @@ import { checkEndpoints } from "./configured_endpoints.ts";
 import type { HostProcess } from "../context.ts";
 
 export interface CommandAdvice {
+  /** Wrong placeholders. They are errors in the file, although each stops only its own route. */
+  readonly mistakes: readonly SettingsWarning[];
   /** Commands that are missing or cannot start. Their messages cannot be sent. */
   readonly missing: readonly SettingsWarning[];
   readonly warnings: readonly SettingsWarning[];
@@ -75,7 +78,7 @@ export function checkCommands(
   const policies = [...policiesOf(settings)];
   if (!policies.some(([, policy]) => hasTransport(policy))) {
     const message = "dispatch.notify_template is not set, so nothing can be delivered";
-    return { missing: [{ line: null, message }], warnings: [] };
+    return { mistakes: [], missing: [{ line: null, message }], warnings: [] };
   }
 
   const missing = new Map<string, SettingsWarning>();
@@ -114,6 +117,10 @@ export function checkCommands(
   const http = checkEndpoints(explained, (file, isPublic) => fileWarnings(file, isPublic, host));
   const alerts = alertsProblem(settings);
   return {
+    mistakes: placeholderMistakesOf(settings).map(({ path, message }) => ({
+      line: lineOf(path),
+      message,
+    })),
     missing: [
       ...missing.values(),
       ...http.missing,

@@ -114,11 +114,12 @@ interface Problem {
 function problemIn(file: string, context: Context): Problem | null {
   try {
     const explained = loadSettings({ ...context, config: file });
-    const { missing } = checkCommands(explained, context);
-    const [first] = missing;
+    const { mistakes, missing } = checkCommands(explained, context);
+    const problems = [...mistakes, ...missing];
+    const [first] = problems;
     if (first === undefined) return null;
-    const lines = missing.map(({ message }) => message);
-    return { line: first.line, lines, isWrong: false };
+    const lines = problems.map(({ message }) => message);
+    return { line: first.line, lines, isWrong: mistakes.length > 0 };
   } catch (error) {
     if (error instanceof SettingsError)
       return { line: error.line, lines: error.problems, isWrong: true };

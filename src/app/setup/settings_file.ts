@@ -111,7 +111,7 @@ export async function checkSettings(
     return { file, isValid: false, problems: wrong.problems, warnings: adviceLines(stranded) };
 
   const commands = checkCommands(explained, context, moreWarnings);
-  const problems = adviceLines(commands.missing);
+  const problems = adviceLines([...commands.mistakes, ...commands.missing]);
   const warnings = adviceLines([
     ...strayWarnings(source.text ?? ""),
     ...commands.warnings,
@@ -122,7 +122,7 @@ export async function checkSettings(
     ...symlinkWarnings(explained, locate(context)?.path),
     ...ignoredFiles(explained.origin, context.env).map((message) => ({ line: null, message })),
   ]);
-  return { file, isValid: true, problems, warnings };
+  return { file, isValid: commands.mistakes.length === 0, problems, warnings };
 }
 
 /** @param located the path of the settings file before symlinks are followed */

@@ -14,7 +14,10 @@ export const NO_TEMPLATE = "no dispatch.notify_template configured";
 const CACHE_MS = 1_000;
 
 type CommandOptions = Omit<MessageSettings, "database"> &
-  Pick<Job, "cwd" | "outputLimit" | "permanentExitCodes">;
+  Pick<Job, "cwd" | "outputLimit" | "permanentExitCodes"> & {
+    /** Why the command must not run, if it has a wrong placeholder. */
+    readonly mistake?: string | undefined;
+  };
 
 export class CommandTransport implements Transport {
   private readonly options: CommandOptions;
@@ -29,8 +32,9 @@ export class CommandTransport implements Transport {
   }
 
   check(): string | null {
-    const { template, runnerEnv, settingsEnv } = this.options;
+    const { template, mistake, runnerEnv, settingsEnv } = this.options;
     if (template[0] === undefined) return NO_TEMPLATE;
+    if (mistake !== undefined) return mistake;
     const atMs = this.clock.monotonicMs();
     if (this.checked === null || atMs - this.checked.atMs >= CACHE_MS) {
       const found = lookUp(template[0], { ...runnerEnv, ...settingsEnv });

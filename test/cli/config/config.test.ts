@@ -147,11 +147,11 @@ test("config check reports each mistake on its own line and exits 78", async () 
   using place = new TestHome();
   const file = settings(
     place,
-    "dispatch:\n  timeot: 3s\n  notify_template: [n, '{delivr_to}']\nlog: { level: '\\u001b[2J' }\n",
+    "dispatch:\n  timeot: 3s\n  notify_template: [n, 5]\nlog: { level: '\\u001b[2J' }\n",
   );
   const reported = [
     `${file}:2:3: dispatch.timeot is not a known setting; did you mean timeout?`,
-    `${file}:3:24: dispatch.notify_template[1] has the unknown placeholder {delivr_to}; did you mean {deliver_to}?`,
+    `${file}:3:24: dispatch.notify_template[1] must be a string; put it in quotes`,
     `${file}:4:15: log.level must be error, warn, info or debug, not "\\u001b[2J"`,
   ];
   await place.run(["config", "check", "--config", file], {

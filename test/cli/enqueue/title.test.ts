@@ -19,9 +19,9 @@ test.each([
   [["--body", '{"title":" "}'], "alarm", '{"title":" "}'],
   [["--body", '{"title":7}'], "alarm", '{"title":7}'],
 ])("enqueue %j has the title %s", async (flags, title, body) => {
-  using home = new Workstation().settings({ defaults, dispatch: noting("{title}", "a {title}") });
+  using home = new Workstation().settings({ defaults, dispatch: noting("{title}") });
   await home.runInProcess(["enqueue", "--now", "--quiet", ...flags], {}, { stdin: "piped" });
-  expect(home.lines("got")).toEqual([title, "a {title}", body]);
+  expect(home.lines("got")).toEqual([title, body]);
 });
 
 test("test takes a title too, and neither command takes one beside a body", async () => {
@@ -42,7 +42,7 @@ describe("in an HTTP route", () => {
         const { url, headers } = request;
         const body = await request.text();
         requests.push({ path: new URL(url).pathname, header: headers.get("x-a"), body });
-        return Response.json({ echo: "{title}" });
+        return new Response("ok");
       },
     });
     const url = server.url.href + ("path" in http ? String(http.path) : "");
@@ -64,9 +64,9 @@ describe("in an HTTP route", () => {
     expect((await sent({ form: { a: "{title} {text}" } })).body).toBe("a=Backup+hi");
   });
 
-  rareTest("it stays literal in a key and in expect", async () => {
+  rareTest("it stays literal in a key", async () => {
     const body = { c: { title: null }, "{title}": 1 };
-    const request = await sent({ body, expect: { echo: "{title}" } });
+    const request = await sent({ body });
     expect(JSON.parse(request.body ?? "")).toEqual(body);
   });
 

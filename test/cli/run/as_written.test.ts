@@ -21,8 +21,18 @@ test.each([
   ],
   [
     "body: { a: 00420, b: [1, 1712345678.123400] }",
-    '{"a":420,"b":[1,1712345678.1234]}',
-    ["body.a", "body.b[1]"],
+    '{"a":"00420","b":[1,1712345678.1234]}',
+    ["body.b[1]"],
+  ],
+  [
+    "body: [{ to: [+15550100, { zip: 01234 }], headers: { n: 2 }, plain: [0, 0.5, -0.5, -7, 100] }]",
+    '[{"to":["+15550100",{"zip":"01234"}],"headers":{"n":2},"plain":[0,0.5,-0.5,-7,100]}]',
+    [],
+  ],
+  [
+    "to: { me: { body: { a: &a { to: +15550100 }, b: *a, c: { <<: *a } } } }",
+    '{"a":{"to":"+15550100"},"b":{"to":"+15550100"},"c":{"to":"+15550100"}}',
+    [],
   ],
 ])("%s", async (written, sent, warned) => {
   using server = receiver();
@@ -38,5 +48,19 @@ test.each([
   await place.runInProcess(["config", "check"], {
     stdout: /./,
     stderr: RegExp(`^${lines.join("")}$`),
+  });
+});
+
+test("a schedule's body keeps a leading + or zero", async () => {
+  const body = "{ to: +15550100, at: [{ zip: 01234 }], n: 7 }";
+  using place = new Workstation().settingsText(
+    `dispatch: { notify_template: [cat] }\nschedules:\n  s: { every: 1d, kind: k, to: me, body: ${body} }\n`,
+  );
+  await place.runInProcess(["config", "check"], { stdout: /ok/ });
+  await place.runLine("schedules run s");
+  expect(JSON.parse(place.row(1).payload).body).toEqual({
+    to: "+15550100",
+    at: [{ zip: "01234" }],
+    n: 7,
   });
 });

@@ -161,6 +161,7 @@ describe("without a settings file", () => {
             max_attempts: 8,
             backoff: { base: 30_000, max: 1_800_000, jitter: 0.2 },
             permanent_exit_codes: [],
+            commandMistakes: [],
             own: [],
             fallback: undefined,
             env: {},

@@ -20,35 +20,17 @@ test.each([
   ['."url…"', "{ url:https://a.example/SECRET }"],
   [".method", `{ ${URL}, method: GET }`],
   [".headers.Host", `{ ${URL}, headers: { Host: SECRET } }`],
-  [".headers.A", `{ ${URL}, headers: { A: "{txet}" } }`],
   [".headers.A", `{ ${URL}, headers: { A: "Bearer $TOKEN" } }`],
   [".body", `{ ${URL}, body: SECRET }`],
-  ...[
-    "null",
-    "1",
-    '"SECRET {txet}"',
-    '"${SECRET}"',
-    '"a=SECRET&b={text}"',
-    '"a={text}"',
-    '"<a>SECRET{text}</a>"',
-  ]
+  ...["null", "1", '"${SECRET}"', '"a=SECRET&b={text}"', '"a={text}"', '"<a>SECRET{text}</a>"']
     .concat(`'{ "SECRET": "{text}" }'`, `'[{"SECRET":"{text}"}]'`, `'["SECRET","{text}"]'`)
     .map((body) => [".body", `{ ${URL}, body: ${body} }`]),
   ...["application/json", "application/x-www-form-urlencoded", "multipart/form-data"].map(
     (type) => [".body", `{ ${URL}, body: "SECRET {text}", headers: { content-type: ${type} } }`],
   ),
-  [".body[0]", `{ ${URL}, body: [{text}] }`],
-  [".body.a", `{ ${URL}, body: { a: {text} } }`],
-  [".body.a[0]", `{ ${URL}, body: { a: ["{txet}"] } }`],
   [".body.a", `{ ${URL}, body: { a: 9007199254740993 } }`],
   ...["{kind}://a/", "https://{id}@a/", "https://a:{id}/", "https://a{id}/", "{deliver_to}/a"]
-    .concat(
-      "https://{id}/${T}",
-      "https://a/#{id}",
-      "https://a/%2{id}",
-      "https://a/{txet}",
-      "https://{body.a}/",
-    )
+    .concat("https://{id}/${T}", "https://a/#{id}", "https://a/%2{id}", "https://{body.a}/")
     .map((url) => [".url", `{ url: "${url}SECRET" }`]),
   ...["0", "1", "2.5", "-1", '"2000"', "3B", "4KB", "1GiB", "true", "[1]"].map((limit) => [
     ".max_text",
@@ -58,7 +40,7 @@ test.each([
   [".form", `{ ${URL}, form: { a: SECRET }, body: text }`],
   [".form", `{ ${URL}, form: { a: SECRET }, body: text, to: { a: { body: text } } }`],
   [".to.a.form", `{ ${URL}, to: { a: { form: { a: SECRET }, body: text } } }`],
-  ...["[SECRET]", "{ b: SECRET }", "null", "{text}", '"{txet}"', ".inf"].map((value) => [
+  ...["[SECRET]", "{ b: SECRET }", "null", "{text}", ".inf"].map((value) => [
     ".form.a",
     `{ ${URL}, form: { a: ${value} } }`,
   ]),
@@ -70,7 +52,7 @@ test.each([
     `{ ${URL}, expect: ${value} }`,
   ]),
   ['.expect."ok…"', `{ ${URL}, expect: { ok:true } }`],
-  ...['"SECRET {id}"', '"${SECRET}"', ".nan", "9007199254740993"].map((value) => [
+  ...['"${SECRET}"', ".nan", "9007199254740993"].map((value) => [
     ".to.a.expect.b.c",
     `{ ${URL}, to: { a: { expect: { b: { c: ${value} } } } } }`,
   ]),
@@ -103,19 +85,18 @@ test.each([
   ["body: { a: { secretFile: SECRET } }", /body.a is sent as JSON.*secret_file/],
   [`body: { a: SECRET }, ${FORM_TYPE}`, /Content-Type names a form.*use form/],
   ["form: { a: 1 }, headers: { Content-Type: application/json }", /does not match form/],
-  ['body: { a: "SECRET {kind} {txet}" }', /body.a sends \{txet\} literally; did you mean \{text\}/],
-  ['body: "{kind} {txet}"', /body sends \{txet\} literally/],
+  ['body: { a: "SECRET {text} {txet}" }', /body.a sends \{txet\} literally; did you mean \{text\}/],
+  ['body: "{text} {txet}"', /body sends \{txet\} literally/],
   [
     'body: "SECRET,{text}", headers: { Content-Type: text/csv }',
     /not escaped for its Content-Type/,
   ],
   ['body: "<a>{text}</a>", headers: { Content-Type: { file: a } }', /not escaped for its Content/],
-  ['body: { a: "{kind} {price}" }', /write \{body.price\}/],
-  ['body: { a: "{body.items[0]}" }', /write a path as/],
-  ['body: { a: "{body.a b}" }', /write a path as/],
-  ['body: { a: "{body.}" }', /write a path as/],
+  ['body: { a: "{text} {price}" }', /\{body.price\} for a field/],
+  ['body: { a: "{body.items[0]}", b: "{text}" }', /write a path as/],
+  ['body: { a: "{body.a b}", b: "{text}" }', /write a path as/],
+  ['body: { a: "{body.}", b: "{text}" }', /write a path as/],
   ['body: { a: "{{text}}" }', /outer braces/],
-  ["body: { a: {body.title} }", /unquoted placeholder/],
   ['body: { "{kind}": 1 }', /placeholder in a key/],
   [`form: { a: '{"b":"{text}"}' }`, /not escaped as JSON/],
   ["max_text: 9, to: { a: {}, b: {} }", /http.max_text has no effect/],
@@ -138,11 +119,10 @@ test.each([
   expect(warnings(`{ http: { ${URL}, ${http} } }`)).toEqual([]);
 });
 
-test("a command gets a warning for a field of the body, and no text around a placeholder", () => {
+test("a command gets a warning for a field of the body", () => {
   expect(warnings('{ notify_template: [a, "-t={body.title}"] }')).toEqual([
     expect.stringContaining("passes {body.title} literally"),
   ]);
-  expect(problems('dispatch: { notify_template: [a, "[{kind}]"] }')).toHaveLength(1);
 });
 
 test("config show lists the settings without their secrets", () => {

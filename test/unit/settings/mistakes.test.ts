@@ -188,30 +188,6 @@ const WRONG: readonly (readonly [string, ...string[]])[] = [
     "F:1:31: dispatch.notify_template[0] is a directory; add the name of the program",
   ],
   [
-    "dispatch: { notify_template: ['{deliver_to}'] }",
-    "F:1:31: dispatch.notify_template[0] is the program to run and cannot contain a placeholder; pass it as an argument",
-  ],
-  [
-    "dispatch: { notify_template: ['{cmd}'] }",
-    "F:1:31: dispatch.notify_template[0] is the program to run and cannot contain a placeholder; pass it as an argument",
-  ],
-  [
-    "dispatch: { notify_template: [a, '--id={id}'] }",
-    'F:1:34: dispatch.notify_template[1] has {id} inside "--id={id}", where it is not replaced; make it a separate argument',
-  ],
-  [
-    "dispatch: { notify_template: [a, '{delivr_to}'] }",
-    "F:1:34: dispatch.notify_template[1] has the unknown placeholder {delivr_to}; did you mean {deliver_to}?",
-  ],
-  [
-    "dispatch: { notify_template: [a, '{ payload }'] }",
-    "F:1:34: dispatch.notify_template[1] has the unknown placeholder { payload }; did you mean {payload}?",
-  ],
-  [
-    "dispatch: { notify_template: [a, '{zzzzzzz}'] }",
-    "F:1:34: dispatch.notify_template[1] has the unknown placeholder {zzzzzzz}; use one of {payload} {deliver_to} {kind} {id} {attempt} {ack_token} {body} {text} {title} {dedup_key} {correlation_id} {created_at} {schedule} {scheduled_at}",
-  ],
-  [
     "dispatch: { notify_template: [a, 5] }",
     "F:1:34: dispatch.notify_template[1] must be a string; put it in quotes",
   ],
@@ -353,9 +329,6 @@ const INVALID: readonly string[] = [
   "dispatch: { notify_template: [a], stdin: payload }",
   "dispatch: { notify_template: [a], routes: { x: { stdin: text } } }",
   "dispatch: { notify_template: [5] }",
-  "dispatch: { notify_template: ['{kind}'] }",
-  "dispatch: { notify_template: [a, '{knd}'] }",
-  "dispatch: { notify_template: [a, 'x{kind}'] }",
   'dispatch: { notify_template: [a, "\\u0000"] }',
   'dispatch: { notify_template: [a, "\\ud800"] }',
   "dispatch: { notify_template: }",

@@ -65,6 +65,7 @@ dispatch:
     expect(dispatch.routes.get("theirs")).toBeNull();
     expect(dispatch.routes.get("own")).toEqual({
       notify_template: ["own"],
+      commandMistakes: [],
       own: ["notify_template", "timeout"],
       fallback: undefined,
       timeout: 4_000,

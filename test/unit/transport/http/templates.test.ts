@@ -119,12 +119,12 @@ describe("a field of the body", () => {
 
 test("only text written in the settings has placeholders", async () => {
   const file = write(join(directory(), "url"), `${server.url}/?{id}\n`);
-  const values = ["${V}", "$${text} {kind}", "{x} {created_at}"];
+  const values = ["${V}", "$${text} {kind}", "{x} {created_at}", "{body}"];
   const http = { url: { secret_file: file }, body: { values } };
   const { path, body } = await sent(http, {}, { V: "{text}" });
   expect(path).toBe("/?{id}");
   expect(JSON.parse(body)).toEqual({
-    values: ["{text}", "${text} k", "{x} 1970-01-01T00:00:00.000Z"],
+    values: ["{text}", "${text} k", "{x} 1970-01-01T00:00:00.000Z", {}],
   });
 });
 

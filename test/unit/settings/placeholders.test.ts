@@ -1,0 +1,111 @@
+/** A wrong placeholder leaves the file valid, and is a mistake of its own route. */
+import { afterAll, expect, test } from "bun:test";
+import { advice } from "../../../src/settings/advice.ts";
+import { endpointsOf } from "../../../src/settings/settings.ts";
+import { careful, problems, removeAll } from "./scratch.ts";
+
+afterAll(removeAll);
+
+const URL = 'url: "https://a.example"';
+
+function commandMistakes(template: string): string[] {
+  const { settings } = careful(`dispatch: { notify_template: ${template} }`);
+  return settings.dispatch.default.commandMistakes.map(({ message }) => message);
+}
+
+function httpMistakes(http: string): string[] {
+  const { settings } = careful(`dispatch: { http: { ${http} } }`);
+  return endpointsOf(settings).flatMap(({ mistakes }) => mistakes.map(({ message }) => message));
+}
+
+test.each(["kind", "title", "created_at", "schedule", "scheduled_at"])(
+  "{%s} is a mistake inside an argument, but not after a dollar sign",
+  (name) => {
+    expect(commandMistakes(`[a, "SECRET={${name}}"]`)).toEqual([
+      `dispatch.notify_template[1] has {${name}} inside a longer text, where it is not replaced; make it a separate argument`,
+    ]);
+    const shell = `\${${name}}`;
+    expect(commandMistakes(`[sh, -c, "echo ${shell}", "${shell}", "{${name}}"]`)).toEqual([]);
+  },
+);
+
+test.each([
+  ["['{deliver_to}']", "[0] is the program to run and cannot contain a placeholder; pass it as"],
+  ["['{cmd}']", "[0] is the program to run"],
+  ["['bin/{title}']", "[0] is the program to run"],
+  ["[a, '{delivr_to}']", "[1] has the unknown placeholder {delivr_to}; did you mean {deliver_to}?"],
+  ["[a, '{ payload }']", "[1] has the unknown placeholder { payload }; did you mean {payload}?"],
+  ["[a, '{zzzzzzz}']", "[1] has the unknown placeholder {zzzzzzz}; use one of {payload} {deliver"],
+  ["[a, '${id} {title}']", "[1] has {title} inside"],
+])("the command %s has a mistake", (template, text) => {
+  expect(commandMistakes(template)).toEqual([expect.stringContaining(text)]);
+});
+
+test("a script may have braces of its own", () => {
+  expect(commandMistakes("[sh, -c, \"awk '{print}' | xargs -I {} echo {a,b}\"]")).toEqual([]);
+});
+
+test("a command line is not offered as a list that has a mistake", () => {
+  expect(problems('dispatch: { notify_template: "a --id={id}" }').join()).not.toContain("[a, ");
+});
+
+test.each([
+  ...["{message}", "{ message }", "{{message}}", "{{ .Message }}", "{alert.text}", "{Text}", "{0}"]
+    .concat("{größe}", "{text|upper}", "{body.items[0]}")
+    .map((braced) => [".body.a", `${URL}, body: { a: "SECRET: ${braced}" }`]),
+  ...["{kind}", "{title}", "{body.title}", "{id}", "${text}"].map((other) => [
+    ".body.a",
+    `${URL}, body: { a: "SECRET {message}", b: "${other}" }`,
+  ]),
+  [".body", `${URL}, body: "SECRET {message}"`],
+  [".body", `${URL}, body: "{message}"`],
+  [".body.a", `${URL}, body: { a: {message} }`],
+  [".body.a", `${URL}, body: { a: "mutation { send(text: \\"{message}\\") { id } }" }`],
+  [".form.a", `${URL}, form: { a: "SECRET {message}" }`],
+  [".headers.A", `${URL}, headers: { A: "SECRET {message}" }, body: {}`],
+  [".url", 'url: "https://a.example/SECRET?q={alert.text}", body: {}'],
+  [".to.a.body.c", `${URL}, to: { a: { body: { c: "x {message}" } }, b: { body: text } }`],
+  // These are never meant literally, whatever else the route sends.
+  [".headers.A", `${URL}, headers: { A: "{txet}" }`],
+  [".body.a[0]", `${URL}, body: { a: ["{txet}"], b: "{text}" }`],
+  [".form.a", `${URL}, form: { a: "{txet}", b: "{text}" }`],
+  [".url", 'url: "https://a.example/{txet}SECRET"'],
+  [".body[0]", `${URL}, body: [{text}]`],
+  ...["text", "title", "body.title"].map((name) => [
+    ".body.a",
+    `${URL}, body: { a: {${name}}, b: "{text}" }`,
+  ]),
+  ...["id", "title"].map((name) => [".expect.a", `${URL}, expect: { a: "SECRET {${name}}" }`]),
+])("http%s has a mistake in %s", (name, http) => {
+  const found = httpMistakes(http);
+  expect(found).toEqual([expect.stringContaining(`dispatch.http${name} `)]);
+  expect(found.join()).not.toContain("SECRET");
+});
+
+test.each([
+  ...["{text}", "a {text}", "{body}", "{payload}", "{body.text}", "{body.order.id}"].map(
+    (content) => `${URL}, body: { a: "x {name}", b: "${content}" }`,
+  ),
+  ...["body", "text", "payload"].map((body) => `${URL}, headers: { A: "x {name}" }, body: ${body}`),
+  `${URL}, headers: { A: "x {name}" }`,
+  `${URL}, headers: { A: "{text}" }, body: "x {name}"`,
+  'url: "https://a.example/?q={text}", form: { a: "x {name}" }',
+  `${URL}, body: { a: "\${message} $\${message} $\${title}" }`,
+  `${URL}, body: { a: 'p {color: red} {} {"a": 1}', b: "{title}" }`,
+])("%s has no mistake", (http) => {
+  expect(httpMistakes(http)).toEqual([]);
+});
+
+test("a GraphQL selection with spaces needs no text beside it, and gets no warning", () => {
+  const http = `${URL}, body: { query: "mutation($t: String!) { add(title: $t) { id } }", variables: { t: "{title}" } }`;
+  expect(httpMistakes(http)).toEqual([]);
+  const read = careful(`dispatch: { http: { ${http} } }`);
+  expect(advice(read, read.lineOf)).toEqual([]);
+});
+
+test("a null that is written out is no unquoted placeholder", () => {
+  const http = `${URL}, body: { a: { title: null }, b: { owner: ~ }, c: [null] }`;
+  const [endpoint] = endpointsOf(careful(`dispatch: { http: { ${http} } }`).settings);
+  expect(endpoint?.mistakes).toEqual([]);
+  expect(endpoint?.body.join("")).toBe('{"a":{"title":null},"b":{"owner":null},"c":[null]}');
+});

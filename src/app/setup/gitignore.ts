@@ -1,6 +1,6 @@
 /**
  * Keeps secret files out of Git, by listing them in the `.gitignore` beside them before they are
- * written. That also covers a repository that cannot be seen: a bare one, or one that is made later.
+ * written. That also covers a bare repository, which cannot be seen, and one that is made later.
  */
 import {
   appendFileSync,

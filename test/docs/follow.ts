@@ -50,7 +50,9 @@ export function follower(reader: Reader): Follow {
   // All crontab lines of a page belong to the same crontab.
   const variables: Record<string, string> = {};
   return (block) => {
-    const { language, text, file } = block;
+    const { language, file } = block;
+    // A reader chooses a topic, because `config route` refuses the placeholder.
+    const text = block.text.replace(/(config route ntfy \S+\/)TOPIC/g, "$1builds");
     if (file !== null) {
       if (!existsSync(dirname(reader.path(file)))) return `no directory for ${file}`;
       reader.write(file, text);

@@ -85,7 +85,7 @@ test.each([
   reader.write("~/answered", "");
   reader.write("~/failing", "echo 'no repository' >&2; exit 10\n");
   const requests = await follow(reader, "README.md", order);
-  const [disk, push] = requests.filter(({ path }) => path === "/TOPIC");
+  const [disk, push] = requests.filter(({ path }) => path === "/builds");
   const hook = requests.find(({ path }) => path === "/hook");
   expect([push, requests]).toMatchObject([{ headers: { title: "backup failed" } }, { length: 3 }]);
   expect(disk).toMatchObject({
@@ -146,7 +146,10 @@ test.each([
   const origin = await originOf(receiver);
   reader.write("~/answered", "");
   for (const section of sections) {
-    const script = blockWith("README.md", section).text.replace("https://ntfy.sh", origin);
+    const script = blockWith("README.md", section).text.replace(
+      "https://ntfy.sh/TOPIC",
+      `${origin}/builds`,
+    );
     expect(script).not.toContain("https://");
     expect(reader.sh(script)).toMatchObject({ code: 0 });
   }
@@ -162,8 +165,8 @@ test.each([
   expect(parsed(read(reader, "~/requests.jsonl"))).toMatchObject([
     { headers: { title: "Disk" } },
     { body: "refuse" },
-    { path: "/TOPIC", body: expect.stringContaining("to other was dead-lettered") },
-    { path: "/TOPIC", body: expect.stringContaining("work:0.0") },
+    { path: "/builds", body: expect.stringContaining("to other was dead-lettered") },
+    { path: "/builds", body: expect.stringContaining("work:0.0") },
   ]);
 });
 

@@ -6,7 +6,12 @@ import { type Cause, type CommandFault, noCommand, type View } from "../../diagn
 import { type Deliverer, usesCron } from "../../diagnostics/deliverer.ts";
 import { laneKey } from "../../runner/plan.ts";
 import { namedFile, userFile } from "../../settings/file.ts";
-import { endpointsOf, policyFor, type SettingsReadResult } from "../../settings/settings.ts";
+import {
+  blockingMistake,
+  endpointsOf,
+  policyFor,
+  type SettingsReadResult,
+} from "../../settings/settings.ts";
 import type { Store } from "../../store/store.ts";
 import type { GroupOptions } from "../../store/view.ts";
 import { find } from "../../transport/command/look_up.ts";
@@ -74,13 +79,17 @@ export function commandFaults(
 
   const found = new Map<string, Cause | null>();
   const faultOf = (kind: string, deliverTo = ""): Cause | null => {
+    const policy = policyFor(reading.settings, kind);
+    const mistake = policy && blockingMistake(policy, deliverTo);
+    if (mistake) return noCommand({ is: "unstartable", reason: mistake.message }, view);
+
     const ofLane = httpFault(reported.lanes.get(laneKey({ kind, deliverTo })));
     if (ofLane !== null) return noCommand(ofLane, view);
 
     const known = found.get(kind);
     if (known !== undefined) return known;
     const fault =
-      policyFor(reading.settings, kind)?.http === undefined
+      policy?.http === undefined
         ? faultIn(reading, kind, runner, env)
         : httpFault(reported.routes.get(routes.has(kind) ? kind : ANY_OTHER));
     const cause = fault === null ? null : noCommand(fault, view);
@@ -91,14 +100,22 @@ export function commandFaults(
   const kinds = Map.groupBy(routes.keys(), (kind) => faultOf(kind)?.tone);
   const groups = {
     faultyKinds: kinds.get("blocked") ?? [],
-    faultyDestinations: [...reported.lanes.keys()].map(
-      (key) => (JSON.parse(key) as [string, string])[1],
-    ),
+    faultyDestinations: [
+      ...[...reported.lanes.keys()].map((key) => (JSON.parse(key) as [string, string])[1]),
+      ...destinationsWithMistakes(reading),
+    ],
     delegatedKinds: kinds.get("waits") ?? [],
     soundKinds: kinds.get(undefined) ?? [],
     isDefaultRouteFaulty: faultOf(ANY_OTHER) !== null,
   };
   return { faultOf, groups };
+}
+
+/** Returns the destinations under any `http.to` that a wrong placeholder stops. */
+function destinationsWithMistakes({ settings: { dispatch } }: SettingsReadResult): string[] {
+  return [dispatch.default, ...dispatch.routes.values()]
+    .flatMap((policy) => [...(policy?.http ?? [])])
+    .flatMap(([name, { mistakes }]) => (name !== null && mistakes.length > 0 ? name : []));
 }
 
 function httpFault(error: string | undefined): CommandFault | null {

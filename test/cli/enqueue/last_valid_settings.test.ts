@@ -37,7 +37,7 @@ test("exec and enqueue store their messages in the database of the last run", as
   expect(await home.jsonInProcess(["ls"])).toMatchObject([...STORED, ...STORED]);
 });
 
-rareTest.each(["init", "init --agents", "config route ntfy https://ntfy.example/topic"])(
+rareTest.each(["init", "init --agents", "config route ntfy https://ntfy.example/builds"])(
   "enqueue keeps the defaults that %s wrote",
   async (command) => {
     using home = new Workstation();

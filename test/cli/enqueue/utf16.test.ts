@@ -25,7 +25,7 @@ const INPUTS: readonly (readonly [line: string, text: string])[] = [
   [`${ENQUEUE} --batch input`, "{}\r\n{}\r\n"],
   [`${ENQUEUE} --batch -`, "[{}]"],
   ["revive seat --reset-epoch -", "Your limit resets in 5 minutes"],
-  ["config route ntfy", "https://ntfy.invalid/topic\n"],
+  ["config route ntfy", "https://ntfy.invalid/builds\n"],
 ];
 
 describe.each(Object.entries(ENCODINGS))("%s", (_, encode) => {

@@ -345,6 +345,6 @@ test("--watch names config route only while alerts go to the file", async () => 
   using desk = new Desk();
   const watch = () => desk.runLine("init --agents --watch --add");
   expect(await watch()).toEndWith("run: outbox config route");
-  await desk.runLine("config route ntfy https://ntfy.example/topic --kind dead_letter");
+  await desk.runLine("config route ntfy https://ntfy.example/builds --kind dead_letter");
   expect(await watch()).not.toContain("config route");
 });

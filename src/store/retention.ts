@@ -2,17 +2,24 @@
 import type { RetentionOptions } from "./delivery.ts";
 import type { Sql, Work } from "./sql.ts";
 
-export const PAST_RETENTION = `status NOT IN ('pending', 'delivering')
+/**
+ * Whether a message must outlive its retention period, because its dedup window has not ended. One
+ * that has lost its key makes no request a duplicate, so it need not.
+ */
+export const IS_IN_WINDOW = `(dedup_released = 0 AND dedup_until > CAST($now AS float8)) IS TRUE`;
+
+export const PAST_RETENTION: string = `status NOT IN ('pending', 'delivering')
   AND status IN ('delivered', 'acked', 'dead_letter', 'expired')
   AND updated_at <= CAST($latest AS float8) AND updated_at <= CAST(CASE
     WHEN status IN ('delivered', 'acked') OR reason_code = 'dispatch.expired.replaced'
-    THEN $delivered ELSE $dead END AS float8)`;
+    THEN $delivered ELSE $dead END AS float8)
+  AND NOT ${IS_IN_WINDOW}`;
 
 export function pastParams(kept: RetentionOptions, now: number): Record<string, number> {
   const before = (keptS: number): number => (keptS === 0 ? -1 : now - keptS);
   const delivered = before(kept.deliveredS);
   const dead = before(kept.deadLetterS);
-  return { delivered, dead, latest: Math.max(delivered, dead) };
+  return { now, delivered, dead, latest: Math.max(delivered, dead) };
 }
 
 /** The topic of the notice that lists the losses that have been made up for. */

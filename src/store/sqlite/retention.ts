@@ -1,10 +1,14 @@
 /**
  * Deletes what has been kept for long enough. A sweep is a series of small transactions, so that it
  * does not delay claims. SQLite uses the freed pages again, so the file stops growing.
+ *
+ * A message outlives its retention period until its dedup window ends. The first sweep that meets
+ * it sets its `kept_until`, which moves it within the index, so that later sweeps do not read it.
  */
 import type { RetentionOptions, Swept } from "../delivery.ts";
-import { PAST_RETENTION, pastParams } from "../retention.ts";
+import { IS_IN_WINDOW, PAST_RETENTION, pastParams } from "../retention.ts";
 import type { Reason, Status } from "../../core/lifecycle.ts";
+import { keptByTrigger } from "../operations.ts";
 import { TOPIC_OF_RUNNER } from "../runners.ts";
 import { record } from "./audit.ts";
 import { removeDispatch } from "./change.ts";
@@ -50,7 +54,7 @@ export interface SweepProgress {
 }
 
 /**
- * The most that one transaction deletes. Bytes count too: a row may have 1 MiB, and SQLite
+ * The most that one transaction deletes or keeps. Bytes count too: a row may have 1 MiB, and SQLite
  * overwrites what it deletes.
  */
 const AT_ONCE = { rows: 200, bytes: 1_048_576 };
@@ -61,17 +65,13 @@ const AT_ONCE = { rows: 200, bytes: 1_048_576 };
 const FORGET_AFTER_S = { destination: 86_400, topic: 7 * 86_400 };
 
 /** Dead letters go first, so that the first batch shows whether a sweep needs its own audit row. */
-const KEPT: readonly (readonly [
-  status: Status,
-  window: keyof RetentionOptions,
-  reason?: Reason,
-])[] = [
+const KEPT: readonly (readonly [ending: Status | Reason, window: keyof RetentionOptions])[] = [
   ["dead_letter", "deadLetterS"],
   ["delivered", "deliveredS"],
   ["acked", "deliveredS"],
-  ["expired", "deadLetterS", "dispatch.expired.deadline"],
-  ["expired", "deadLetterS", "dispatch.expired.cancelled"],
-  ["expired", "deliveredS", "dispatch.expired.replaced"],
+  ["dispatch.expired.deadline", "deadLetterS"],
+  ["dispatch.expired.cancelled", "deadLetterS"],
+  ["dispatch.expired.replaced", "deliveredS"],
 ];
 
 interface Removed {
@@ -79,6 +79,12 @@ interface Removed {
   readonly id: string;
   readonly status: Status;
   readonly bytes: number;
+}
+
+/** A message whose retention period is over. */
+interface Old extends Removed {
+  /** 1 if its dedup window has not ended. */
+  readonly is_in_window: number;
 }
 
 /**
@@ -90,24 +96,28 @@ export function sweep(
   options: SweepOptions,
 ): Swept & { readonly progress: SweepProgress } {
   const removed: Removed[] = [];
-  let bytes = 0;
+  const written = { rows: 0, bytes: 0 };
   const isFull = (): boolean =>
-    removed.length >= AT_ONCE.rows ||
-    bytes >= AT_ONCE.bytes ||
-    (removed.length > 0 && options.isLate());
-  const take = (row: Removed): void => {
-    removeDispatch(db, row);
-    removed.push(row);
-    bytes += row.bytes;
+    written.rows >= AT_ONCE.rows ||
+    written.bytes >= AT_ONCE.bytes ||
+    (written.rows > 0 && options.isLate());
+  const take = (row: Old): void => {
+    if (row.is_in_window === 1) keepForWindow(db, row.seq);
+    else {
+      removeDispatch(db, row);
+      removed.push(row);
+    }
+    written.rows += 1;
+    written.bytes += row.bytes;
   };
 
   const { only } = options;
   for (const row of only === undefined ? [] : named(db, only, options)) if (!isFull()) take(row);
-  for (const [status, window, reason] of only === undefined ? KEPT : []) {
+  for (const [ending, window] of only === undefined ? KEPT : []) {
     const keptS = options.windows[window];
     if (keptS === 0) continue;
     while (!isFull()) {
-      const row = oldestOf(db, status, options.now - keptS, reason);
+      const row = nextOld(db, ending, keptS, options.now);
       if (row === null) break;
       take(row);
     }
@@ -158,30 +168,40 @@ export function pastRetention(db: Handle, kept: RetentionOptions, now: number): 
 }
 
 /** Returns those of these messages that are still past their retention. */
-function named(db: Handle, seqs: readonly number[], { windows, now }: SweepOptions): Removed[] {
-  return statement<Removed>(
+function named(db: Handle, seqs: readonly number[], { windows, now }: SweepOptions): Old[] {
+  return statement<Old>(
     db,
-    `SELECT seq, id, status, ${payloadBytes(db)} AS bytes FROM main.dispatch_outbox NOT INDEXED
+    `SELECT seq, id, status, ${payloadBytes(db)} AS bytes, 0 AS is_in_window
+     FROM main.dispatch_outbox NOT INDEXED
      WHERE seq IN (SELECT value FROM json_each($seqs)) AND ${PAST_RETENTION}`,
   ).all({ ...pastParams(windows, now), seqs: JSON.stringify(seqs) });
 }
 
 /**
- * Returns the oldest message of a status. A SELECT looks for it first, because a DELETE that finds
- * nothing costs as much as one that deletes.
+ * Returns a message of this ending whose retention period is over: one that was kept for a dedup
+ * window that has now ended, or else the oldest that no sweep has kept. A SELECT looks for it first,
+ * because a DELETE that finds nothing costs as much as one that deletes.
+ * @param ending a status, or the reason of an expired message
  */
-function oldestOf(db: Handle, status: Status, before: number, reason?: Reason): Removed | null {
-  const among =
-    reason === undefined
-      ? `dispatch_finished WHERE status NOT IN ('pending', 'delivering') AND status = $value`
-      : `dispatch_expired WHERE status = 'expired' AND reason_code = $value`;
-  return statement<Removed>(
-    db,
-    `SELECT seq, id, status, ${payloadBytes(db)} AS bytes
-     FROM main.dispatch_outbox INDEXED BY ${among} AND updated_at <= $before
-     ORDER BY updated_at
-     LIMIT 1`,
-  ).get({ value: reason ?? status, before });
+function nextOld(db: Handle, ending: Status | Reason, keptS: number, now: number): Old | null {
+  const first = (kept: string): Old | null =>
+    statement<Old>(
+      db,
+      `SELECT seq, id, status, ${payloadBytes(db)} AS bytes, ${IS_IN_WINDOW} AS is_in_window
+       FROM main.dispatch_outbox INDEXED BY dispatch_retention
+       WHERE status <> 'pending' AND status <> 'delivering'
+         AND CASE status WHEN 'expired' THEN reason_code ELSE status END = $ending
+         AND kept_until ${kept} AND updated_at <= $before
+       ORDER BY kept_until, updated_at
+       LIMIT 1`,
+    ).get({ ending, now, before: now - keptS });
+  return first("<= $now") ?? first("IS NULL");
+}
+
+/** Hides a message from sweeps until its dedup window ends. */
+function keepForWindow(db: Handle, seq: number): void {
+  const sql = `UPDATE main.dispatch_outbox SET kept_until = dedup_until WHERE seq = $seq RETURNING seq`;
+  if (statement(db, sql).get({ seq }) === null) throw keptByTrigger(seq);
 }
 
 /**

@@ -16,29 +16,58 @@ BEGIN
     AND details::jsonb ->> 'last_error' IS NOT NULL;
 END $$;
 
--- Deletes the oldest messages of a status, and returns how many.
+-- Looks at the oldest messages that have ended in this way, and hides those whose dedup window has
+-- not ended from sweeps until it does. Returns whether there were any.
+--
+--   ended_as   a status, or the reason of an expired message
+CREATE FUNCTION outbox.keep_for_windows(ended_as text, before float8, at_most integer)
+RETURNS boolean LANGUAGE plpgsql AS $$
+DECLARE
+  now constant float8 := outbox.clock();
+  seqs constant bigint[] := ARRAY(
+    SELECT seq FROM (
+      SELECT seq, dedup_released, dedup_until FROM outbox.dispatch_outbox
+      WHERE (status NOT IN ('pending', 'delivering')) IS TRUE
+        AND CASE status WHEN 'expired' THEN reason_code ELSE status END = ended_as
+        AND kept_until IS NULL AND updated_at <= before
+      ORDER BY kept_until, updated_at LIMIT at_most FOR UPDATE SKIP LOCKED) oldest
+    WHERE dedup_released = 0 AND dedup_until > now);
+BEGIN
+  IF seqs = '{}' THEN RETURN false; END IF;
+  UPDATE outbox.dispatch_outbox SET kept_until = dedup_until WHERE seq = ANY (seqs);
+  RETURN FOUND;
+END $$;
+
+-- Deletes messages that have ended in this way: those that were kept for a dedup window that is now
+-- over, and then the oldest others. Returns how many.
 CREATE FUNCTION outbox.sweep_status(ended_as text, before float8, at_most integer) RETURNS integer
 LANGUAGE plpgsql AS $$
 DECLARE
-  seqs constant bigint[] := ARRAY(
+  now constant float8 := outbox.clock();
+  lapsed constant bigint[] := ARRAY(
     SELECT seq FROM outbox.dispatch_outbox
-    WHERE status NOT IN ('pending', 'delivering') AND status = ended_as AND updated_at <= before
-    ORDER BY updated_at LIMIT at_most FOR UPDATE SKIP LOCKED);
+    WHERE (status NOT IN ('pending', 'delivering')) IS TRUE
+      AND CASE status WHEN 'expired' THEN reason_code ELSE status END = ended_as
+      AND kept_until <= now AND updated_at <= before
+    ORDER BY kept_until, updated_at LIMIT at_most FOR UPDATE SKIP LOCKED);
+  seqs constant bigint[] := lapsed || ARRAY(
+    SELECT seq FROM (
+      SELECT seq, dedup_released, dedup_until FROM outbox.dispatch_outbox
+      WHERE (status NOT IN ('pending', 'delivering')) IS TRUE
+        AND CASE status WHEN 'expired' THEN reason_code ELSE status END = ended_as
+        AND kept_until IS NULL AND updated_at <= before
+      ORDER BY kept_until, updated_at
+      LIMIT at_most - cardinality(lapsed) FOR UPDATE SKIP LOCKED) oldest
+    WHERE (dedup_released = 0 AND dedup_until > now) IS NOT TRUE);
 BEGIN
   RETURN CASE WHEN seqs = '{}' THEN 0 ELSE cardinality(outbox.remove_dispatches(seqs)) END;
 END $$;
 
--- Deletes the oldest expired messages of a reason, and returns how many.
+-- The same for the expired messages of a reason.
 CREATE FUNCTION outbox.sweep_expired(reason text, before float8, at_most integer) RETURNS integer
 LANGUAGE plpgsql AS $$
-DECLARE
-  seqs constant bigint[] := ARRAY(
-    SELECT seq FROM outbox.dispatch_outbox
-    WHERE status = 'expired' AND reason_code = 'dispatch.expired.' || reason
-      AND updated_at <= before
-    ORDER BY updated_at LIMIT at_most FOR UPDATE SKIP LOCKED);
 BEGIN
-  RETURN CASE WHEN seqs = '{}' THEN 0 ELSE cardinality(outbox.remove_dispatches(seqs)) END;
+  RETURN outbox.sweep_status('dispatch.expired.' || reason, before, at_most);
 END $$;
 
 -- Deletes old entries of inboxes. An entry stays while its message may come again, and while
@@ -149,6 +178,7 @@ DECLARE
   reason text;
   kept_s float8;
   deleted integer;
+  has_kept boolean := false;
 BEGIN
   removed := 0;
   FOR what, reason, kept_s IN VALUES
@@ -157,6 +187,10 @@ BEGIN
     ('expired', 'cancelled', kept ->> 'deadLetterS'), ('expired', 'replaced', kept ->> 'deliveredS'),
     ('inbox', NULL, kept ->> 'inboxS')
   LOOP
+    IF kept_s <> 0 AND what <> 'inbox' THEN
+      has_kept := outbox.keep_for_windows(
+        coalesce('dispatch.expired.' || reason, what), now - kept_s, at_most - removed) OR has_kept;
+    END IF;
     deleted := CASE
       WHEN kept_s = 0 THEN 0
       WHEN what = 'inbox' THEN outbox.sweep_inbox(now - kept_s, unseen, at_most - removed)
@@ -166,7 +200,7 @@ BEGIN
     removed := removed + deleted;
   END LOOP;
   dead_letters := counts -> 'dead_letter';
-  more := removed = at_most;
+  more := removed = at_most OR has_kept;
   IF removed > 0 THEN audit_id := outbox.account_sweep(audit_id, counts, now); END IF;
   IF audit_id IS NOT NULL AND NOT more THEN PERFORM outbox.forget_idle(now); END IF;
 END $$;

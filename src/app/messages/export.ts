@@ -19,8 +19,11 @@ import {
   streamMessages,
 } from "./messages.ts";
 
-/** A withdrawn message was cancelled or replaced. A superseded one was lost, and is outdated. */
-type SkipReason = "withdrawn" | "superseded";
+/**
+ * A withdrawn message was cancelled or replaced. A superseded one was lost, and is outdated. An
+ * overdue one is past its expiry, and pending only because no runner has ended it yet.
+ */
+type SkipReason = "withdrawn" | "superseded" | "overdue";
 
 export interface Exported extends Listing {
   /** The fields of the line, besides the body. */
@@ -81,38 +84,59 @@ async function* exportRange(
   { selection }: ListOptions,
 ): AsyncGenerator<Exported, undefined> {
   const searcher = await source.store.searcher();
-  const page = { selection, limit, oldestFirst: true, after: { seq: first - 1 } };
-  const asked = new Set([...(selection.status ?? []), ...(selection.reason ?? [])]);
+  const { status = [], reason = [] } = selection;
+  const asked = new Set([...status, ...reason]);
+
+  // `--status expired` also asks for overdue messages. With a limit, the list's own rows count.
+  const addsOverdue = asked.has("expired") && !asked.has("pending") && limit === 0;
+  const searched = addsOverdue
+    ? { ...selection, status: [...status, "pending" as const] }
+    : selection;
+  const page = { selection: searched, limit, oldestFirst: true, after: { seq: first - 1 } };
 
   for await (const chunk of streamMessages([source], page)) {
     const now = await source.store.now();
     const listings = new Map(chunk.map((listing) => [listing.row.seq, listing]));
-    const seqs = [...listings.keys()].filter((seq) => seq <= last);
     const lost = chunk.flatMap(({ row }) => (isLostWithKey(row) ? row.seq : []));
     const superseded = await searcher.superseded(lost);
 
-    for await (const original of searcher.originals(seqs)) {
+    const isUnwanted = ({ row }: Listing): boolean =>
+      addsOverdue && row.status === "pending" && !isOverdue(row, now);
+    const wanted = chunk.filter((each) => !isUnwanted(each)).map(({ row }) => row.seq);
+
+    for await (const original of searcher.originals(wanted.filter((seq) => seq <= last))) {
       const listing = listings.get(original.seq);
       if (listing === undefined) continue;
       const request = requestOf(listing.row, original, now);
       const isNamed = source.only !== undefined;
-      const skipped = isNamed ? null : skipReasonOf(listing.row, original, asked, superseded);
+      const skipped = isNamed
+        ? null
+        : skipReasonOf(listing.row, original, { asked, superseded, now });
       yield { ...listing, request, line: lineOf(request, original), skipped };
     }
-    if (seqs.length < chunk.length) return;
+    if (chunk.some(({ row }) => row.seq > last)) return;
   }
 }
 
-/**
- * @param asked the statuses and reasons that the filter names
- * @param superseded the `seq` of each superseded message
- */
+function isOverdue({ status, expires_at }: Listing["row"], now: number): boolean {
+  return status === "pending" && expires_at !== null && expires_at <= now;
+}
+
+interface SkipContext {
+  /** The statuses and reasons that the filter names. */
+  readonly asked: ReadonlySet<string>;
+  /** The `seq` of each superseded message. */
+  readonly superseded: ReadonlySet<number>;
+  readonly now: number;
+}
+
 function skipReasonOf(
   row: Listing["row"],
   original: OriginalRequestFields,
-  asked: ReadonlySet<string>,
-  superseded: ReadonlySet<number>,
+  { asked, superseded, now }: SkipContext,
 ): SkipReason | null {
+  if (isOverdue(row, now)) return asked.has("expired") ? null : "overdue";
+
   // The reason of a running message shows its withdrawal only when the attempt has ended.
   if (row.status === "delivering" && original.replaced_by !== null) return "withdrawn";
 

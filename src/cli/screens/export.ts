@@ -11,7 +11,15 @@ const WRITE_LENGTH = 65_536;
 
 /** Returns the number of messages, including the skipped ones. */
 export async function printExport(messages: AsyncIterable<Exported>, io: Io): Promise<number> {
-  const total = { messages: 0, bytes: 0, expired: 0, keyed: 0, withdrawn: 0, superseded: 0 };
+  const total = {
+    messages: 0,
+    bytes: 0,
+    expired: 0,
+    keyed: 0,
+    withdrawn: 0,
+    superseded: 0,
+    overdue: 0,
+  };
   const isShown = io.terminal().stdout;
 
   let unwritten = "";
@@ -50,6 +58,12 @@ export async function printExport(messages: AsyncIterable<Exported>, io: Io): Pr
       io,
       `skipped ${count(total.superseded, "superseded message")}; to export one, give its ID`,
     );
+  if (total.overdue > 0)
+    warn(
+      io,
+      `skipped ${count(total.overdue, "expired message")} that no runner has ended yet; ` +
+        "to export such messages, select them with --status expired",
+    );
   if (total.expired > 0)
     warn(io, `left out the past expiry of ${count(total.expired, "message")}, so copies are sent`);
   if (total.keyed > 0)
@@ -67,5 +81,5 @@ export async function printExport(messages: AsyncIterable<Exported>, io: Io): Pr
         "split the lines into several files, and enqueue them in order",
     );
   }
-  return total.messages + total.withdrawn + total.superseded;
+  return total.messages + total.withdrawn + total.superseded + total.overdue;
 }

@@ -67,13 +67,10 @@ export function schedulesOf(
     const conflict = conflictIn(each);
     if (conflict !== null) return refuse(conflict, name);
 
-    // A schedule with its own kind ignores the defaults. Its destination falls back to that kind.
-    const usesDefaults = each.kind === undefined;
     const kind = each.kind ?? defaults.kind;
-    const to = usesDefaults ? (each.to ?? defaults.to) : each.to;
     if (kind === undefined) return refuse("needs a kind, because defaults.kind is not set", name);
-    if (usesDefaults && to === undefined)
-      return refuse("needs a destination in to, because defaults.to is not set", name);
+    const goesToItsKind = each.kind !== undefined && hasOwnRoute(settings, kind);
+    const to = each.to ?? (goesToItsKind ? undefined : defaults.to);
 
     if (!sources.has(source)) {
       const meant = nearest(source, sources.keys());
@@ -91,4 +88,9 @@ export function schedulesOf(
       return refuse(`is invalid: ${errorText(error)}`, name);
     }
   });
+}
+
+/** Whether the settings name a kind under `routes`, or give a URL to a destination of that name. */
+function hasOwnRoute({ dispatch }: Pick<Settings, "dispatch">, kind: string): boolean {
+  return dispatch.routes.has(kind) || dispatch.default.http?.has(kind) === true;
 }

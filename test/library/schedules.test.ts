@@ -93,6 +93,7 @@ test.each([
   [{ cron: "0 0 30 2 *" }, 'schedule "s": "0 0 30 2 *" never fires'],
   [{ cron: "@daily", timezone: "Mars" }, 'schedule "s": unknown time zone "Mars"'],
   [{ every: "10ms" }, 'schedule "s": every must be at least 1s'],
+  [{ every: "1d", timezone: "Europe/Berlin" }, "use cron for a local time of day"],
   [{}, 'schedule "s": it needs cron or every'],
   [{ every: "1s", kind: "typo" }, 'schedule "s": unknown kind "typo"'],
   [{ every: "1s", source: "shop" }, 'schedule "s": unknown key "source"'],

@@ -45,7 +45,7 @@ export const SCHEDULE_KEYS: Readonly<Record<keyof WrittenSchedule, string>> = {
   timezone:
     "The time zone of `cron`, such as Europe/Berlin. By default it is the runner's on SQLite, and UTC on PostgreSQL",
   kind: "The kind of the message, which selects its route; by default `defaults.kind`",
-  to: "The destination; by default the schedule's `kind`, or `defaults.to` if it has none",
+  to: "The destination; by default the schedule's `kind` if that has its own route, else `defaults.to`, else the kind",
   text: "The text of the message",
   body: "A mapping with the other fields of the message's body",
   missed:

@@ -1,7 +1,13 @@
 /** Parses values that users type, in a flag or in the dashboard. Errors name the flag. */
 import { OutboxError } from "../core/errors.ts";
 import { shortened } from "../core/format.ts";
-import { parseReset, type Reset } from "../core/time.ts";
+import {
+  isBareNumber,
+  numberProblem,
+  parseReset,
+  type Reset,
+  type TimeContext,
+} from "../core/time.ts";
 import { namedZone } from "../core/time_zones.ts";
 import { isUtc, localZoneName } from "../platform/zone.ts";
 import type { Context } from "./context.ts";
@@ -57,9 +63,22 @@ export function readReset(text: string, options: TimeOptions): Reset {
 
   const reset = naming(name, () => parseReset(text, context), errorKind);
   check?.(reset.epochS);
+  naming(name, () => refuseMissingUnit(text.trim(), context), errorKind);
   for (const warning of warnings) warnOnce(reader, name, `${name} ${warning}`);
   if (isLocal) warnOfUnknownZone(reader);
   return reset;
+}
+
+/** @throws OutboxError `usage` if the text is a number that must have been meant as a duration */
+function refuseMissingUnit(text: string, context: Pick<TimeContext, "now" | "past">): void {
+  const problem = isBareNumber(text) ? numberProblem(Number(text), context) : null;
+  if (problem === null) return;
+  const examples = context.past ? `${text}s or ${text}d` : `"in ${text}s" or "in ${text}m"`;
+  throw new OutboxError(
+    "usage",
+    `"${text}" ${problem}`,
+    `add a unit, as in ${examples}, or write @${text} if you mean that year`,
+  );
 }
 
 const warned = new WeakMap<TimeReader, Set<string>>();

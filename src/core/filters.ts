@@ -2,6 +2,7 @@
  * The filters that select messages. The command line, the library, the dashboard, the audit log and
  * both engines derive theirs from this table.
  */
+import { OutboxError } from "./errors.ts";
 import { REASONS, type Status } from "./lifecycle.ts";
 
 /** The value of each type of filter. A message matches a list if it has any of its values. */
@@ -156,6 +157,36 @@ export function isPendingFilter(name: string): name is PendingFilter {
 export function statusesIn(fields: FilterFields): FilterValues["statuses"] {
   const { status = [] } = fields;
   return status.length === 0 && pendingFlagIn(fields) !== null ? ["pending"] : status;
+}
+
+/** How far `before` may be ahead in a change, because clocks differ. In seconds. */
+const BEFORE_TOLERANCE_S = 60;
+
+/**
+ * Whether `before` is in the future and ends no range. It then matches every message, so it was
+ * probably meant for the due time.
+ */
+export function hasFutureBefore({ since, before = 0 }: FilterFields, now: number): boolean {
+  return since === undefined && before > now + BEFORE_TOLERANCE_S;
+}
+
+/**
+ * Checks the filter of a change, in the CLI, the library or the dashboard.
+ * @param names what the caller calls `before` and `due_before`
+ * @throws OutboxError of this kind if the filter `hasFutureBefore`
+ */
+export function refuseFutureBefore(
+  fields: FilterFields,
+  now: number,
+  kind: "usage" | "data",
+  [before, dueBefore]: readonly [string, string],
+): void {
+  if (!hasFutureBefore(fields, now)) return;
+  throw new OutboxError(
+    kind,
+    `${before} is in the future, so every message matches it: it compares the time of the last update`,
+    `use ${dueBefore} to select messages by when they are due`,
+  );
 }
 
 type PendingFlag = PendingFilter | "due-before";

@@ -75,6 +75,29 @@ export function expiryProblem(epochS: number, now: number): string | null {
   return `is in the year ${year}, so the message would never be sent`;
 }
 
+/** In 1973. A filter may reach further back than a due time, to select "everything since". */
+const EARLIEST_PAST = 1e8;
+
+/**
+ * Returns what is wrong with epoch seconds that must have been meant as a duration, such as 3600.
+ * Returns null for any other, for 0 and 1, which are common ways to say "long ago", and on a clock
+ * that is itself that far back.
+ */
+export function numberProblem(
+  epochS: number,
+  { now, past }: Pick<TimeContext, "now" | "past">,
+): string | null {
+  const earliest = past ? EARLIEST_PAST : EARLIEST_EXPIRY;
+  const isMistake = epochS > 1 && epochS < earliest && now >= earliest;
+  if (!isMistake) return null;
+  return `is in the year ${new Date(epochS * 1_000).getUTCFullYear()}, because a number is read as epoch seconds`;
+}
+
+/** Whether a time is written as epoch seconds without `@`. */
+export function isBareNumber(text: string): boolean {
+  return /^\d+(\.\d+)?$/.test(text) && !isCompactDate(text);
+}
+
 /** A time, and how exactly a rate limit notice names it. */
 export interface Reset {
   readonly epochS: number;
@@ -170,10 +193,8 @@ function readNumber(text: string, { now, past, warn }: TimeContext): number | nu
   // there, because a warning would come too late for `purge`.
   if (resemblesDate && past) throw invalid(text, "looks like an incomplete or invalid date", hint);
 
-  // 0 and 1 are common ways to say "long ago".
-  const isSmall = epochS < 1e8 && !/^[01](\.0+)?$/.test(text);
   const isDateWithoutCentury = isDistant && isCompactDate(`20${text}`);
-  if (isSmall || resemblesDate || isDateWithoutCentury)
+  if (resemblesDate || isDateWithoutCentury)
     warn?.(`"${text}" is read as epoch seconds (${formatWallClock(epochS)} UTC); ${hint}`);
   return epochS;
 }

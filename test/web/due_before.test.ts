@@ -40,9 +40,10 @@ test("Cancel keeps to the filter, and its command has the time of the preview", 
   expect(await host.listField("status")).toEqual(["expired", "pending", "expired"]);
 });
 
-test("the dialog warns of `before` in the future, as the command does", async () => {
+test("a change refuses `before` in the future, as the command does", async () => {
   using host = await reminders();
   await using web = await Serving.start(host);
-  const { notes } = await web.preview("verb=cancel&scheduled&before=in+1d");
-  expect(notes).toEqual([expect.stringContaining("--due-before")]);
+  const query = "verb=cancel&scheduled&before=in+1d";
+  await expect(web.preview(query)).rejects.toThrow(/--before is in the future.*--due-before/);
+  expect(await web.preview(`${query}&since=1d`)).toMatchObject({ plan: expect.any(String) });
 });

@@ -1,7 +1,3 @@
-/**
- * The filters that select messages. The command line, the library, the dashboard, the audit log and
- * both engines derive theirs from this table.
- */
 import { type Status } from "./lifecycle.js";
 /** The value of each type of filter. A message matches a list if it has any of its values. */
 export interface FilterValues {
@@ -88,6 +84,17 @@ export type PendingFilter = keyof typeof PENDING_FILTERS;
 export declare function isPendingFilter(name: string): name is PendingFilter;
 /** Returns the statuses that the filters name or imply. An empty list allows every status. */
 export declare function statusesIn(fields: FilterFields): FilterValues["statuses"];
+/**
+ * Whether `before` is in the future and ends no range. It then matches every message, so it was
+ * probably meant for the due time.
+ */
+export declare function hasFutureBefore({ since, before }: FilterFields, now: number): boolean;
+/**
+ * Checks the filter of a change, in the CLI, the library or the dashboard.
+ * @param names what the caller calls `before` and `due_before`
+ * @throws OutboxError of this kind if the filter `hasFutureBefore`
+ */
+export declare function refuseFutureBefore(fields: FilterFields, now: number, kind: "usage" | "data", [before, dueBefore]: readonly [string, string]): void;
 type PendingFlag = PendingFilter | "due-before";
 /** Returns the narrowest of the given flags that select only pending messages, or null. */
 export declare function pendingFlagIn({ failing, scheduled, dueBefore }: FilterFields): PendingFlag | null;

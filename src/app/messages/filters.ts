@@ -40,15 +40,6 @@ export function parseFilter(input: readonly Parameter[], reader: TimeReader): Fl
       filter.ago = [...(filter.ago ?? []), field];
   }
 
-  const now = reader.clock.now();
-  // A range such as `--since 08:00 --before 18:00` is clearly about updates, even at noon.
-  const isRange = (filter.since ?? Infinity) <= now && filter.ago === undefined;
-  if ((filter.before ?? 0) > now && !isRange)
-    reader.warn(
-      "--before is in the future, but it compares the time of the last update; " +
-        "use --due-before to select messages by when they are due",
-    );
-
   const contradiction = contradictionIn(filter);
   if (contradiction === null) return filter;
   const [flag, other] = contradiction;

@@ -1,7 +1,7 @@
 /** Parses the parts of an operation from what a user typed. Fields are named like the flags. */
 import { gapOfRate, parseDuration } from "../../core/duration.ts";
 import { OutboxError } from "../../core/errors.ts";
-import { pendingFlagIn, TEXT_FILTERS } from "../../core/filters.ts";
+import { pendingFlagIn, refuseFutureBefore, TEXT_FILTERS } from "../../core/filters.ts";
 import { CHANGEABLE, dueAtOf, storedStatus } from "../../store/operations.ts";
 import type { HoldScope } from "../../store/view.ts";
 import type { FlagFilter } from "../messages/filters.ts";
@@ -63,7 +63,7 @@ function secondsAtRate(text: string): number {
 export function checkSelection(
   command: MessageChange["verb"] | "move",
   filter: FlagFilter,
-  { hasIds, all }: { readonly hasIds: boolean; readonly all: boolean },
+  { hasIds, all, now }: { readonly hasIds: boolean; readonly all: boolean; readonly now: number },
 ): void {
   const hasFilter = Object.keys(filter).length > 0;
   if (hasIds && (hasFilter || all))
@@ -79,6 +79,8 @@ export function checkSelection(
       `--${blank.flag} cannot be blank`,
       "give the text to find, or use --all",
     );
+
+  refuseFutureBefore(filter, now, "usage", ["--before", "--due-before"]);
 
   // Without a selection, `move` continues an interrupted move.
   if (command === "move") return;

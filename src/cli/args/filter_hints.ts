@@ -94,7 +94,7 @@ function problemOf(
     const filter = parseFilter(parameters, { ...io, warn: () => undefined });
     const all = parameters.some(([name]) => name === "all");
     const hasIds = words.length > 0;
-    if (command !== "ls") checkSelection(command, filter, { hasIds, all });
+    if (command !== "ls") checkSelection(command, filter, { hasIds, all, now: io.clock.now() });
     else if (hasIds) checkIdsAlone(filter);
 
     const ended = filter.status?.find((each) => each !== "pending" && each !== "delivering");

@@ -185,6 +185,14 @@ function nextWord(
         ? unsetHint(name, flag)
         : `to pass it as the value, use --${name}=${quoted(word)}`,
     );
+  if (name === "text" && word === "-") {
+    const reading = Object.hasOwn(flags, "text-file") ? "--text-file -" : '--text "$(cat)"';
+    throw new OutboxError(
+      "usage",
+      "--text - does not read stdin",
+      `use ${reading}, or --text=- for the text "-"`,
+    );
+  }
   return word;
 }
 

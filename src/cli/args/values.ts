@@ -2,7 +2,7 @@
 import { naming, notUtf8, readTime, type TimeReader } from "../../app/values.ts";
 import { parseDuration } from "../../core/duration.ts";
 import { OutboxError } from "../../core/errors.ts";
-import { expiryProblem, MAX_TIME } from "../../core/time.ts";
+import { expiryProblem, MAX_TIME, numberProblem } from "../../core/time.ts";
 import type { Args } from "./args.ts";
 import { warnOfReplacedBytes } from "../terminal/input.ts";
 import type { Io } from "../terminal/io.ts";
@@ -26,12 +26,9 @@ export function freeText(args: Args, flag: string, io: Io): string | undefined {
   if (text?.includes("\ufffd") === true) warnOfReplacedBytes(io, `--${flag}`);
   if (text === "-" && flag === "body")
     throw new OutboxError("data", "--body - does not read stdin", "use --body-file -");
-  if (text === "-" && io.isStdinRedirected?.() === true)
-    warn(
-      io,
-      `--${flag} - is the text "-" and does not read stdin; ` +
-        `use --${flag} "$(cat)"${flag === "text" ? ", or enqueue --text-file -" : ""}`,
-    );
+  // The parser has refused `--text -`, so this is `--text=-`, which means the text "-".
+  if (text === "-" && flag !== "text" && io.isStdinRedirected?.() === true)
+    warn(io, `--${flag} - is the text "-" and does not read stdin; use --${flag} "$(cat)"`);
   // "$(cat FILE)" keeps the file's byte order mark.
   return text?.startsWith("\ufeff") === true ? text.slice(1) : text;
 }
@@ -146,7 +143,10 @@ export function withBatchTimes(
   for (const name of ["not_before", "expires_at"]) {
     const value = fields[name];
     const check = name === "expires_at" ? checkExpiry : undefined;
-    const isTime = typeof value === "string" || Number.isSafeInteger(value);
+    const isMistake =
+      typeof value === "number" &&
+      numberProblem(value, { now: io.clock.now(), past: false }) !== null;
+    const isTime = typeof value === "string" || Number.isSafeInteger(value) || isMistake;
     if (isTime)
       fields[name] = readTime(String(value), {
         name,

@@ -34,11 +34,14 @@ test.each<[string[], string, Uint8Array | string, RegExp | string]>([
   expect(stored(place, TEXT)).toEqual([text]);
 });
 
-test("--text - warns only if stdin is redirected", async () => {
+test("--text - is refused, and --text=- is the text", async () => {
   using place = new TestHome();
-  await place.run([...ENQUEUE, "--text", "-"], { stderr: /--text-file/ }, { stdin: "log" });
-  await place.run([...ENQUEUE, "--text", "-"]);
-  expect(stored(place, TEXT)).toEqual(["-", "-"]);
+  const refusal = { code: 2, stderr: /--text-file -.*--text=-/ };
+  await place.run([...ENQUEUE, "--text", "-"], refusal, { stdin: "log" });
+  await place.runInProcess([...ENQUEUE, "--text", "-"], refusal);
+  await place.runInProcess(["test", "me", "--text", "-"], { code: 2, stderr: /\$\(cat\)/ });
+  await place.run([...ENQUEUE, "--text=-"], {}, { stdin: "log" });
+  expect(stored(place, TEXT)).toEqual(["-"]);
 });
 
 test("a text with NUL is delivered as an argument", async () => {
@@ -96,12 +99,12 @@ test("--batch reads times as flags do, and warns once", async () => {
   using place = new TestHome();
   const stdin = JSON.stringify([
     { not_before: "2040-01-02", expires_at: "10am" },
-    { expires_at: 204001021000, not_before: 1800 },
-    { expires_at: 2209107600, not_before: 1900 },
+    { expires_at: 204001021000, not_before: "2040-01-01 9:00 PDT" },
+    { expires_at: 2209107600, not_before: "2040-01-01 10:00 PDT" },
   ]);
   await place.runInProcess(
     BATCH,
-    { stderr: /^outbox: not_before "1800".*\n$/ },
+    { stderr: /^outbox: not_before "2040-01-01 9:00 PDT".*\n$/ },
     { stdin, clock: clockAt(T0) },
   );
   expect(stored(place, "expires_at")).toEqual([2209107600, 2209107600, 2209107600]);

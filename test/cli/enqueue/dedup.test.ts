@@ -60,11 +60,9 @@ test("keep_while_unfinished applies to each destination, and to the lines of a b
   expect(statuses(place)).toBe("delivered expired delivered delivered delivered pending");
 });
 
-test("a window warns if it outlasts retention, and combines with fail", async () => {
+test("a window may outlast retention, and combines with fail", async () => {
   using place = workstation();
-  await place.runInProcess([...KEYED, "--dedup-window", "300d"], {
-    stderr: /retention\.delivered/,
-  });
+  await place.runInProcess([...KEYED, "--dedup-window", "300d"]);
   await place.runInProcess([...KEYED, "--dedup-window", "1h", "--on-duplicate", "fail"], {
     code: 1,
     stderr: /already used/,

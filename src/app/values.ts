@@ -73,11 +73,11 @@ export function readReset(text: string, options: TimeOptions): Reset {
 function refuseMissingUnit(text: string, context: Pick<TimeContext, "now" | "past">): void {
   const problem = isBareNumber(text) ? numberProblem(Number(text), context) : null;
   if (problem === null) return;
-  const examples = context.past ? `${text}s or ${text}d` : `"in ${text}s" or "in ${text}m"`;
+  const example = context.past ? `${text}d` : `"in ${text}s"`;
   throw new OutboxError(
     "usage",
     `"${text}" ${problem}`,
-    `add a unit, as in ${examples}, or write @${text} if you mean that year`,
+    `add a unit, as in ${example}, use a time such as 18:00, or write @${text} for that year`,
   );
 }
 

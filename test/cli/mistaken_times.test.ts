@@ -21,6 +21,7 @@ test.each(
     `${ENQUEUE} --not-before 604800000`,
     "purge --since 86400000",
     "ls --before 2",
+    ...["0900", "18.30", "20270230"].map((time) => `${ENQUEUE} --not-before ${time}`),
     "cancel --due-before 7",
     "retry 2 --not-before 60",
     "hold --all --until 900",
@@ -32,7 +33,7 @@ test.each(
   const before = host.rows();
   const number = line.split(" ").at(-1);
   expect(await host.runLine(line, { code: 2 })).toMatch(
-    new RegExp(`"${number}" is in the year 19\\d\\d.*${number}s.*@${number}`),
+    new RegExp(`"${number}" is in the year 19\\d\\d.*${number}[sd].*@${number}`),
   );
   expect(host.rows()).toEqual(before);
 });

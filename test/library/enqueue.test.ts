@@ -69,35 +69,10 @@ describe.each([...ENGINES])("%s", (engine) => {
     expect(await outbox.list()).toEqual([]);
 
     await outbox.enqueue(app.db, "k", {}, { expires_at: 946_684_800 });
-    await outbox.revive(app.db, ["seat"], { reset_epoch: 60 });
+    await outbox.revive(app.db, ["seat"], { reset_epoch: 1 });
     expect(await outbox.list()).toHaveLength(2);
     expect(await errorOf(() => outbox.retry(1, { expires_at: 3_600 }))).toContain("year 1970");
   });
-
-  rareTest(
-    "a due time in 1970 is stored, with a warning that names the duration option",
-    async () => {
-      await using app = await application(engine);
-      using seen = output();
-      const outbox = app.outbox();
-      for (const not_before of [0, 1.6e9, new Date()])
-        await outbox.enqueue(app.db, "k", {}, { not_before });
-      expect(seen.warnings).toEqual([]);
-      await outbox.enqueue(app.db, "k", {}, { not_before: 60 });
-      await outbox.retry(1, { not_before: 60 });
-      await outbox.revive(app.db, ["seat"], { reset_epoch: 0, not_before: 60 });
-      expect(seen.warnings).toEqual([
-        expect.stringMatching(/not_before: 60 .*1970-01-01T00:01.*delay: "60s"/),
-        expect.stringContaining("not_before: 60"),
-        expect.stringContaining("not_before: 60"),
-      ]);
-      expect(await outbox.list()).toHaveLength(5);
-
-      const batch = Array.from({ length: 50 }, (_, n) => ({ kind: "k", body: {}, not_before: n }));
-      await outbox.enqueueMany(app.db, batch);
-      expect(seen.warnings.slice(3)).toEqual([expect.stringContaining("not_before: 1 ")]);
-    },
-  );
 
   test("enqueueMany joins the transaction, and returns its results in order", async () => {
     await using app = await application(engine);

@@ -12,6 +12,7 @@ describe.each([...ENGINES])("%s", (engine) => {
     for (const call of [
       () => outbox.enqueue(app.db, "k", {}, { not_before: 3_600 }),
       () => outbox.enqueue(app.db, "k", {}, { not_before: 604_800_000 }),
+      () => outbox.enqueueMany(app.db, [{ kind: "k", body: {}, not_before: 2 }]),
       () => outbox.retry(id, { not_before: 60 }),
       () => outbox.revive(app.db, ["seat"], { reset_epoch: 3_600 }),
       () => outbox.revive(app.db, ["seat"], { reset_epoch: 0, not_before: 60 }),

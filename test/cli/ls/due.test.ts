@@ -77,18 +77,14 @@ test.each([
   expect(await host.runLine(`${line} --due-before 1d`, { code: 2 })).toContain(error);
 });
 
-rareTest.each(["ls", "cancel", "retry --scheduled", "purge --status pending", "move --into other"])(
-  "%s warns once about a --before in the future, and selects the same messages",
-  async (line) => {
-    using host = new Workstation().settings({ sources: { other: "other.db" } });
-    await host.runLine("enqueue --kind k --to me --delay 7d");
-    await host.runLine("enqueue --kind k --to me --source other");
-    const args = [...line.split(" "), "--source", "default", "--json", "--before"];
-    await host.runInProcess([...args, "1d"], { stdout: /^/, stderr: /^(?![^]*--due-before)/ });
-    const stderr = /^outbox: --before .*last update.*use --due-before[^\n]*\n(?![^]*--due-before)/;
-    await host.runInProcess([...args, "in 1d"], { stdout: /"(?:changed|seq)":1\b/, stderr });
-  },
-);
+rareTest("ls names --due-before for a --before in the future, and lists the messages", async () => {
+  using host = new Workstation();
+  await host.runLine("enqueue --kind k --to me --delay 7d");
+  const args = ["ls", "--json", "--before"];
+  await host.runInProcess([...args, "1d"], { stdout: /^/, stderr: /^(?![^]*--due-before)/ });
+  const stderr = /^outbox: --before .*last update.*use --due-before[^\n]*\n(?![^]*--due-before)/;
+  await host.runInProcess([...args, "in 1d"], { stdout: /"seq":1\b/, stderr });
+});
 
 test("ls gives the local time of a scheduled message, whatever else delays it", async () => {
   using host = new Workstation().settings({ dispatch: { notify_template: ["true"] } });

@@ -1,4 +1,4 @@
-/** A schedule without a kind takes the kind and destination that `enqueue` would. */
+/** A schedule takes the kind and destination that `enqueue` would. */
 import { expect, test } from "bun:test";
 import { freshSchema } from "../../fixtures/postgres/database.ts";
 import { sh, until, Workstation } from "../../support/workstation.ts";
@@ -10,22 +10,22 @@ const defaults = { kind: "note", to: "me" };
 const TEA = { every: "1s", text: "tea" };
 
 test.each(["sqlite", "postgres"])(
-  "only a schedule without a kind uses the defaults, on %s",
+  "a schedule uses the defaults for what it does not set, on %s",
   async (engine) => {
     await using schema = engine === "sqlite" ? null : await freshSchema();
     const schedules = {
       a: TEA,
       b: { ...TEA, to: "you" },
       c: { ...TEA, kind: "tea" },
-      d: { ...TEA, kind: "note" },
+      d: { ...TEA, kind: "memo" },
     };
     using host = new Workstation().settings({
       database: schema?.address,
       defaults,
-      dispatch,
+      dispatch: { ...dispatch, routes: { memo: dispatch } },
       schedules,
     });
-    const addresses = ["note to me", "note to you", "tea to tea", "note to note"];
+    const addresses = ["note to me", "note to you", "tea to me", "memo to memo"];
 
     const listed = await host.jsonInProcess(["schedules"]);
     expect(listed.map(({ kind, deliver_to }) => [kind, deliver_to].join(" to "))).toEqual(
@@ -68,13 +68,13 @@ schedules:
     "b.kind note 2",
     "b.to you 6",
     "c.kind tea 7",
+    "c.to me 3",
   ]);
 });
 
 test.each([
   [{}, "needs a kind, because defaults.kind is not set"],
   [{ to: "me" }, "needs a kind, because defaults.kind is not set"],
-  [{ kind: "note" }, "needs a destination in to, because defaults.to is not set"],
 ])("with the defaults %j, it is refused as enqueue is", async (partial, error) => {
   using host = new Workstation().settings({ defaults: partial, dispatch, schedules: { a: TEA } });
   expect(await host.runLine("config check", { code: 78 })).toEndWith(`schedules.a ${error}`);

@@ -94,7 +94,7 @@ test.each([
   expect(at).toBe(utc(`2040-01-02T${expected}`));
 });
 
-test.each(["1800", "0900", "18", "18.30", "180000", "20270230", "2027010118", "2701011800"])(
+test.each(["2027010118", "2701011800"])(
   "keeps %p as epoch seconds, with a warning unless it has an @",
   (text) => {
     expect(read(text)).toEqual({ at: Number(text), warnings: 1 });

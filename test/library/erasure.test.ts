@@ -5,7 +5,6 @@ import { output } from "../fixtures/output.ts";
 import { matrix, rareTest } from "../support/matrix.ts";
 
 const ANN = "ann@example.com";
-const FUTURE = 1e11;
 
 /** Ann and Bob each have a dead letter, and a message that has failed once and waits. */
 async function mailbox(engine: (typeof ENGINES)[number]) {
@@ -98,14 +97,15 @@ describe.each(ENGINES)("%s", (engine) => {
 
   test("a routine cleanup does not count the backlog", async () => {
     await using app = await mailbox(engine);
+    const before = new Date(Date.now() + 30_000);
     const dry = (filter: object) => app.outbox.purge(filter, { dry_run: true });
     for (const filter of [
-      { deliver_to: ANN, before: FUTURE },
-      { search: ANN, before: FUTURE },
+      { deliver_to: ANN, before },
+      { search: ANN, before },
       { deliver_to: ANN, status: "dead_letter" },
     ])
       expect(await dry(filter)).toStrictEqual({ changed: 1, refused: 0 });
-    for (const filter of [{ before: FUTURE }, { kind: "mail" }, { all: true }])
+    for (const filter of [{ before }, { kind: "mail" }, { all: true }])
       expect(await dry(filter)).toStrictEqual({ changed: 2, refused: 0 });
   });
 

@@ -179,8 +179,8 @@ function named(db: Handle, seqs: readonly number[], { windows, now }: SweepOptio
 
 /**
  * Returns a message of this ending whose retention period is over: one that was kept for a dedup
- * window that has now ended, or else the oldest that no sweep has kept. A SELECT looks for it first,
- * because a DELETE that finds nothing costs as much as one that deletes.
+ * window that has now ended, or else the oldest that no sweep has kept. A SELECT looks for it
+ * first, because a DELETE that finds nothing costs as much as one that deletes.
  * @param ending a status, or the reason of an expired message
  */
 function nextOld(db: Handle, ending: Status | Reason, keptS: number, now: number): Old | null {

@@ -4,7 +4,7 @@ import { finish, move } from "../../fixtures/store/changes.ts";
 import { attempt, DAY_S, OPERATOR, REJECTED, sweep } from "../../fixtures/store/reading.ts";
 import { forEachEngine } from "../../support/engines.ts";
 import { rareTest } from "../../support/matrix.ts";
-import type { World } from "../../support/world.ts";
+import { only, type World } from "../../support/world.ts";
 
 const WEEK = { deliveredS: 7 * DAY_S, deadLetterS: 7 * DAY_S, inboxS: 0 };
 const MONTHLY = { dedup_key: "cert", dedup_window_seconds: 30 * DAY_S };
@@ -104,7 +104,7 @@ forEachEngine((open) => {
         await using there = await into();
         await here.enqueue(MONTHLY);
         await finish(move(here, there));
-        await there.settle((await there.claim())[0]!);
+        await there.settle(only(await there.claim()));
         expect([await leftAfter(there, 8), await leftAfter(there, 22)]).toEqual([1, 0]);
       });
     }));

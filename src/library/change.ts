@@ -1,5 +1,6 @@
 /** `outbox.retry`, `cancel` and `purge`, by ID or by filter. */
 import { apply, type MessageChange } from "../app/operator/operations.ts";
+import { refuseFutureBefore } from "../core/filters.ts";
 import type { OperatorOutcome } from "../store/operations.ts";
 import type { Store } from "../store/store.ts";
 import type { MessageFilter } from "./api.ts";
@@ -12,10 +13,10 @@ import {
 } from "./change_options.ts";
 import { type Changed, changedOf, isFilter, refuseUndefined, selectionToChange } from "./filter.ts";
 import { HERE } from "./handle.ts";
-import { warnOf1970, warnOfKeptCopies } from "./mistakes.ts";
+import { warnOfKeptCopies } from "./mistakes.ts";
 import { seconds, withoutDates } from "./options.ts";
 import type { ClientParts } from "./parts.ts";
-import { checkDelays, checkExpiry } from "./request.ts";
+import { checkDelays, checkDueTime, checkExpiry } from "./request.ts";
 
 export async function changeMessages(
   { write, check }: ClientParts,
@@ -38,7 +39,7 @@ async function change(
   checkOptions(`${verb}() options`, options, verb === "retry" ? RETRY_OPTIONS : OPERATOR_OPTIONS);
   checkDelays(options);
   checkExpiry(options);
-  warnOf1970([options]);
+  checkDueTime(options.not_before);
   if (verb === "purge") warnOfKeptCopies(await store.keptCopies());
 
   const { delay, not_before: notBefore, expires_in: expiresIn, expires_at: expiresAt } = options;
@@ -52,7 +53,9 @@ async function change(
 
   const which = typeof given === "object" ? withoutDates(given) : given;
   if (isFilter(which)) {
-    const filter = selectionToChange(which, verb, await store.now());
+    const now = await store.now();
+    const filter = selectionToChange(which, verb, now);
+    refuseFutureBefore(filter, now, "data", ["before", "due_before"]);
     return changedOf(await apply(store, { ...operation, filter }, context));
   }
 

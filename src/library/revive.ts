@@ -3,8 +3,7 @@ import type { CheckedRequest } from "../core/request.ts";
 import { DEFAULT_REVIVAL_TTL_S, revivalRequests } from "../core/revival.ts";
 import { hostClock } from "../platform/host.ts";
 import { bad, boolean, checkOptions, content, nameOf, number, refOf, time } from "./arguments.ts";
-import { warnOf1970 } from "./mistakes.ts";
-import { requestOf } from "./request.ts";
+import { checkDueTime, requestOf } from "./request.ts";
 
 const REVIVAL_OPTIONS = {
   reset_epoch: number,
@@ -58,6 +57,8 @@ export function refuseMessageId(tx: unknown, seats: unknown): void {
 export function pingsOf(seats: readonly string[], options: RevivalOptions): CheckedRequest[] {
   if (!Array.isArray(seats)) throw bad(`seats must be an array, not ${nameOf(seats)}`);
   checkOptions("revive() options", options, REVIVAL_OPTIONS);
+  for (const name of ["reset_epoch", "not_before"] as const)
+    checkDueTime(options[name], name, "the current time plus that many seconds");
 
   const checked = revivalRequests(seats, {
     resetEpoch: options.reset_epoch,
@@ -69,7 +70,6 @@ export function pingsOf(seats: readonly string[], options: RevivalOptions): Chec
     marginS: options.margin_seconds,
     now: hostClock.now(),
   }).map(requestOf);
-  warnOf1970([options]);
 
   const replaces = options.replace === true ? "seat" : undefined;
   return checked.map((request) => ({ ...request, replaces }));

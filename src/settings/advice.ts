@@ -70,21 +70,16 @@ function aboutKinds({ settings }: Loaded, lineOf: LineOf): SettingsWarning[] {
 }
 
 function aboutSchedules({ settings }: Loaded, lineOf: LineOf): SettingsWarning[] {
-  return settings.schedules.flatMap(({ name, every, timezone, request }) => {
+  return settings.schedules.flatMap(({ name, request }) => {
     const { kind, deliver_to } = request;
     const policy = policyFor(settings, kind);
     const isRouted = hasTransport(policy) || settings.dispatch.routes.get(kind) === null;
     const problem = policy?.http === undefined ? null : undeliverable(policy.http, deliver_to);
     const why = isRouted ? problem : `no command is set for kind "${excerpt(kind)}"`;
 
+    if (why === null) return [];
     const path = ["schedules", name];
-    const usual = lineOf([...path, "to"]) === null && deliver_to === kind && settings.defaults.to;
-    const unaddressed = `has no to, so it goes to "${excerpt(kind)}"; a schedule with its own kind does not use defaults.to`;
-    return [
-      ...(usual && usual !== kind ? [unaddressed] : []),
-      ...(why === null ? [] : [`cannot be delivered: ${why}`]),
-      ...(every && timezone ? ["ignores its timezone; use cron for a local time of day"] : []),
-    ].map((text) => ({ line: lineOf(path), message: `${settingName(path)} ${text}` }));
+    return { line: lineOf(path), message: `${settingName(path)} cannot be delivered: ${why}` };
   });
 }
 

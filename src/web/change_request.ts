@@ -140,7 +140,11 @@ function operationOf(
 
   const change = parseChange(input.verb, { force: false, ...input }, context);
   const filter = parseFilter([...query], context);
-  checkSelection(input.verb, filter, { hasIds: refs.length > 0, all: input.all });
+  checkSelection(input.verb, filter, {
+    hasIds: refs.length > 0,
+    all: input.all,
+    now: context.clock.now(),
+  });
   return refs.length === 0 ? { ...change, filter } : { ...change, refs };
 }
 

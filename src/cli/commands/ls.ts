@@ -16,6 +16,7 @@ import {
 import { lenientSettings } from "../../app/database/settings.ts";
 import { type Inspector, createInspector } from "../../app/status/surroundings.ts";
 import { OutboxError } from "../../core/errors.ts";
+import { hasFutureBefore } from "../../core/filters.ts";
 import { jsonLine } from "../../core/format.ts";
 import { readRef } from "../../core/ref.ts";
 import type { Args } from "../args/args.ts";
@@ -52,7 +53,7 @@ export default defineCommand<Arguments>({
       "Messages must match every filter. Repeat a filter to match any of its values. --failing, --scheduled and --due-before imply --status pending.",
       "A day without a time means its start, so `--due-before tomorrow` ends at midnight tonight. Recurring messages are listed once they are enqueued; outbox schedules shows their next times.",
       "--search and --error are literal and ignore case. --search covers the body, correlation ID, tenant ID, dedup key and ordering key, and --error covers the last error.",
-      "--export prints the messages as the lines that enqueue --batch reads, oldest first. It prints all that match; with --limit, it prints those that ls would list. It skips cancelled and replaced messages, unless --status, --reason or an ID selects them, and superseded ones unless an ID does. The copies get new IDs and ack tokens. They keep the body, keys and origin, and a scheduled time or expiry that is still ahead.",
+      "--export prints the messages as the lines that enqueue --batch reads, oldest first. It prints all that match; with --limit, it prints those that ls would list. It skips cancelled and replaced messages, unless --status, --reason or an ID selects them, pending ones that are past their expiry unless --status expired or an ID does, and superseded ones unless an ID does. The copies get new IDs and ack tokens. They keep the body, keys and origin, and a scheduled time or expiry that is still ahead.",
       "enqueue skips a copy if its database already has the dedup key. To send it anyway, add --dedup-window 1ms to enqueue.",
     ],
     excludes: [
@@ -109,6 +110,10 @@ const DEFAULT_LIMIT = 50;
 async function run(args: Args, io: Io): Promise<number> {
   const context = contextOf(args, io);
   const selection = parseFilter(filterInput(args), context);
+  if (hasFutureBefore(selection, io.clock.now()))
+    context.warn(
+      "--before compares the time of the last update; for the due time, use --due-before",
+    );
   const hasIds = args.words.length > 0;
   const listsAllByDefault = hasIds || args.on("export");
   const limit = wholeNumber(args, "limit", 0) ?? (listsAllByDefault ? 0 : DEFAULT_LIMIT);

@@ -94,7 +94,7 @@ async function run(given: Args, io: Io): Promise<number> {
   const filter = parseFilter(filterInput(args), context);
   const hasIds = args.words.length > 0;
   const all = args.on("all");
-  checkSelection("move", filter, { hasIds, all });
+  checkSelection("move", filter, { hasIds, all, now: io.clock.now() });
   const wrong = filter.status?.find((each) => each !== "pending" && each !== "delivering");
   if (wrong !== undefined)
     throw new OutboxError("usage", `--status ${wrong}: ${WHY.wrong_status}`, "omit --status");

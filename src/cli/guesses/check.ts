@@ -53,7 +53,8 @@ export function remainingError(reading: GuessedCommandLine, io: Io): OutboxError
     const filter = parseFilter(flags, { ...io, warn: () => undefined });
     const verb = (["retry", "cancel", "purge", "move"] as const).find((is) => is === command.name);
     const hasIds = words.length > 0;
-    if (verb !== undefined) checkSelection(verb, filter, { hasIds, all: has(reading, "all") });
+    if (verb !== undefined)
+      checkSelection(verb, filter, { hasIds, all: has(reading, "all"), now: io.clock.now() });
     else if (hasIds) checkIdsAlone(filter);
   });
 }

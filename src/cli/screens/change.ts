@@ -88,7 +88,7 @@ async function changeMessages(args: Args, io: Io, verb: Verb): Promise<number> {
   const call = { args, io, context };
   if (change.verb === "retry" && !hasIds) await refuseSent(call);
   const filter = parseFilter(filterInput(args), context);
-  checkSelection(change.verb, filter, { hasIds, all: args.on("all") });
+  checkSelection(change.verb, filter, { hasIds, all: args.on("all"), now: io.clock.now() });
 
   if (!hasIds) return changeByFilter(call, { ...change, filter });
   if (another === undefined)

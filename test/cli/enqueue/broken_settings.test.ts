@@ -80,13 +80,3 @@ rareTest.each([
   await place.runInProcess(ENQUEUE, STORED);
   expect(place.rows()).toMatchObject([{ max_attempts: attempts }]);
 });
-
-test("config check warns that a schedule does not use defaults.to", async () => {
-  using place = new Workstation().settingsText(
-    `${SOUND}schedules:\n  a: { every: 1h, kind: tea }\n  b: { every: 1h, kind: tea, to: tea }\n`,
-  );
-  await place.runInProcess(["config", "check"], {
-    stdout: /./,
-    stderr: /^.*schedules\.a has no to.*\n$/,
-  });
-});

@@ -1,21 +1,52 @@
-/** A hold in the dashboard: it shortens an earlier hold only if its dialog has said so. */
+/**
+ * A hold in the dashboard: it shortens an earlier hold only if its dialog has said so. The dialog
+ * also names the library's holds that a change of all sources leaves.
+ */
 import type { Context } from "../app/context.ts";
-import { earlierHoldText, keptHoldText } from "../app/operator/hold_text.ts";
-import { hasScope, type PlannedHold, plannedHold } from "../app/operator/holds.ts";
+import {
+  earlierHoldText,
+  keptHoldText,
+  MOST_SPARED_NAMED,
+  notReplacedText,
+  sparedHoldText,
+} from "../app/operator/hold_text.ts";
+import { hasScope, type PlannedHold, plannedHold, sparedHolds } from "../app/operator/holds.ts";
 import { heldText } from "../app/operator/operation_text.ts";
 import type { HoldOperation } from "../app/operator/operations.ts";
 import type { Effect } from "../app/operator/preview.ts";
+import { count } from "../core/format.ts";
+import { isHeldByApplication } from "../store/holds.ts";
 import type { Store } from "../store/store.ts";
+
+type NotedEffect = Effect & { readonly endNote?: string };
+
+/** Adds the note about the earlier holds that an effect changes or spares. */
+export async function withEarlierHolds(
+  effect: Effect,
+  store: Store,
+  context: Context,
+): Promise<NotedEffect> {
+  const { operation } = effect;
+  const spared = "scope" in operation ? await sparedHolds(store, operation) : [];
+  if (spared.length === 0) return withShortening(effect, store, context);
+
+  const textOf = operation.verb === "hold" ? notReplacedText : sparedHoldText;
+  const named = spared.slice(0, MOST_SPARED_NAMED).map((hold) => textOf(hold, context.zone));
+  const more = spared.length - named.length;
+  if (more > 0) named.push(`the library keeps ${count(more, "more hold")}`);
+  // No command is shown for this source, because one with `--source` would not spare these holds.
+  return { ...effect, leavesOther: true, endNote: named.join("; ") };
+}
 
 /**
  * Forces a hold that would shorten another, with a note that asks for it. A hold that removes
  * another's end gets a note too. Returns any other effect as it is.
  */
-export async function withShortening(
+async function withShortening(
   effect: Effect,
   store: Store,
   { actor, zone }: Context,
-): Promise<Effect & { readonly endNote?: string }> {
+): Promise<NotedEffect> {
   const { operation } = effect;
   if (operation.verb !== "hold") return effect;
   const longerIn = async (open: Store): Promise<PlannedHold | null> => {
@@ -43,12 +74,14 @@ export async function withShortening(
 
 /** Returns false if a longer hold has been placed since the preview, and has stayed. */
 export function reportHold(
-  { scope }: HoldOperation,
+  { scope, sparesApplication = false }: HoldOperation,
   hold: PlannedHold,
   context: Context,
   say: (text: string) => void,
 ): boolean {
   say(heldText(scope, hold, context));
-  if (hold.kept === true) say(keptHoldText(hold, context.zone));
-  return hold.kept !== true;
+  const isSpared = sparesApplication && isHeldByApplication(hold, context.clock.now());
+  if (hold.kept !== true || isSpared) return true;
+  say(keptHoldText(hold, context.zone));
+  return false;
 }

@@ -119,6 +119,7 @@ function namingOf(context: Context, settings: Settings, path: string): Naming {
   return {
     source: isNumberEnough ? null : source,
     flags: flags + sharedDirFlag(context.allowSharedDir),
+    ...(source === "default" && settings.sources.size > 1 && { isDefaultOfSeveral: true }),
   };
 }
 

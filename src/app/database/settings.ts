@@ -1,7 +1,6 @@
 /** Reads the settings for an operation, and decides whether a mistake in them stops it. */
 import type { OutboxError } from "../../core/errors.ts";
 import { errorText } from "../../core/format.ts";
-import type { Naming } from "../../core/ref.ts";
 import { escapeControls, quoted } from "../../core/text.ts";
 import { ignoredFiles, isVisible } from "../../settings/file.ts";
 import { readSettings } from "../../settings/load.ts";
@@ -13,8 +12,8 @@ import type {
 } from "../../settings/settings.ts";
 import type { Store } from "../../store/store.ts";
 import type { Context } from "../context.ts";
-import { databaseOf, namedDatabase, sourceAt } from "./databases.ts";
-import { inDatabase, openOptions, withStore } from "./open.ts";
+import { namedDatabase, sourceAt } from "./databases.ts";
+import { openOptions, withStore } from "./open.ts";
 
 /** Reads the settings, and warns if messages may be in another database than the user expects. */
 export async function readAndWarn(context: Context): Promise<SettingsReadResult> {
@@ -135,17 +134,4 @@ function peek<T>(
   const usual = openOptions({ path, isDefault: false, password: null }, context);
   const options = { ...usual, readOnly: true, allowSharedDir: true, lockTimeoutMs: 200 } as const;
   return withStore(options, context, read).catch(() => null);
-}
-
-/**
- * Opens the existing database of a command that reads or changes messages, and closes it after the
- * work.
- */
-export async function withDatabase<T>(
-  context: Context,
-  work: (store: Store, naming: Naming) => Promise<T>,
-): Promise<T> {
-  const { settings } = await lenientSettings(context);
-  const database = databaseOf(context, settings);
-  return inDatabase(database, context, (store) => work(store, database.naming));
 }

@@ -1,8 +1,10 @@
 /** The sentences in which the CLI and the dashboard name a hold that somebody placed earlier. */
 import type { Zone } from "../../core/clock.ts";
 import { formatTime } from "../../core/time.ts";
+import type { Hold } from "../../store/view.ts";
 import { personOf } from "../status/surroundings.ts";
-import type { PlannedHold } from "./holds.ts";
+import { type PlannedHold, scopeOfHold } from "./holds.ts";
+import { scopeText } from "./operation_text.ts";
 
 /** @example earlierHoldText(hold, zone) === "the hold by anna (incident), which has no end" */
 export function earlierHoldText({ actor, note, ends_at }: PlannedHold, zone: Zone): string {
@@ -13,4 +15,17 @@ export function earlierHoldText({ actor, note, ends_at }: PlannedHold, zone: Zon
 
 export function keptHoldText(hold: PlannedHold, zone: Zone): string {
   return `This does not shorten ${earlierHoldText(hold, zone)}.`;
+}
+
+/** An application may have a hold for each of its customers. */
+export const MOST_SPARED_NAMED = 5;
+
+/** Names a hold of the library that a `resume` leaves. */
+export function sparedHoldText(hold: Hold, zone: Zone): string {
+  return `${scopeText(scopeOfHold(hold))} stay under ${earlierHoldText(hold, zone)}`;
+}
+
+/** Says that a new hold does not take the place of this one, which the library placed. */
+export function notReplacedText(hold: Hold, zone: Zone): string {
+  return `this neither replaces nor shortens ${earlierHoldText(hold, zone)}`;
 }

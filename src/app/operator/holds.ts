@@ -1,6 +1,12 @@
 /** Questions about holds and their scopes. */
 import { OutboxError } from "../../core/errors.ts";
-import { type HoldOptions, type HoldResult, outlasts, requestedEnd } from "../../store/holds.ts";
+import {
+  type HoldOptions,
+  type HoldResult,
+  isHeldByApplication,
+  requestedEnd,
+  termsAfter,
+} from "../../store/holds.ts";
 import { destinationOf, type Resumed, type ResumeOptions } from "../../store/operations.ts";
 import type { Store } from "../../store/store.ts";
 import type { Hold, HoldScope, Selection } from "../../store/view.ts";
@@ -11,6 +17,10 @@ export function hasScope(hold: Hold, scope: HoldScope): boolean {
     hold.kind === scope.kind &&
     hold.ordering_key === scope.orderingKey
   );
+}
+
+export function scopeOfHold({ deliver_to, kind, ordering_key }: Hold): HoldScope {
+  return { deliverTo: deliver_to, kind, orderingKey: ordering_key };
 }
 
 /** Whether the scope covers all messages. */
@@ -43,7 +53,7 @@ export async function requireFuture(
 }
 
 /** Whether one of the holds keeps back everything in the scope. */
-export function isCovered(scope: HoldScope, holds: readonly Hold[]): boolean {
+function isCovered(scope: HoldScope, holds: readonly Hold[]): boolean {
   return holds.some(
     ({ deliver_to, kind, ordering_key, moving_to }) =>
       moving_to === null &&
@@ -62,24 +72,37 @@ export async function plannedHold(
   scope: HoldScope,
   options: HoldOptions,
 ): Promise<PlannedHold> {
-  const { actor, note, force = false } = options;
   const now = await store.now();
   const before = (await store.holds()).find((hold) => hasScope(hold, scope));
-  const end = requestedEnd(options, now);
-  if (before !== undefined && !force && outlasts(before, end)) return { ...before, kept: true };
+  const terms = termsAfter(before ?? null, options, now);
+  if (before !== undefined && terms === null) return { ...before, kept: true };
 
   return {
     id: before?.id ?? null,
     deliver_to: scope.deliverTo,
     kind: scope.kind,
     ordering_key: scope.orderingKey,
-    note: note ?? before?.note ?? null,
+    note: terms?.note ?? null,
     created_at: now,
-    ends_at: end,
-    actor,
+    ends_at: requestedEnd(options, now),
+    actor: terms?.actor ?? options.actor,
     moving_to: null,
   };
 }
+
+/** Returns the holds of this scope that the library placed, if the operation spares them. */
+export async function sparedHolds(
+  store: Store,
+  { scope, only, sparesApplication }: ResumeRequest,
+): Promise<readonly Hold[]> {
+  if (sparesApplication !== true || only === "circuit") return [];
+  const now = await store.now();
+  return (await store.holds()).filter(
+    (hold) => isHeldByApplication(hold, now) && (scope === "all" || hasScope(hold, scope)),
+  );
+}
+
+type ResumeRequest = Omit<ResumeOptions, "actor"> & { readonly scope: HoldScope | "all" };
 
 export interface ResumeResult extends Resumed {
   /** Set if `circuit` was paused by the receiver's rate limit, and no circuit breaker was open. */
@@ -87,12 +110,11 @@ export interface ResumeResult extends Resumed {
 }
 
 /** Returns what a `resume` would end. */
-export async function plannedResume(
-  store: Store,
-  { scope, only }: { readonly scope: HoldScope | "all" } & Pick<ResumeOptions, "only">,
-): Promise<ResumeResult> {
+export async function plannedResume(store: Store, request: ResumeRequest): Promise<ResumeResult> {
+  const { scope, only } = request;
+  const spared = new Set((await sparedHolds(store, request)).map(({ id }) => id));
   const all = only === "circuit" ? [] : await store.holds();
-  const holds = all.filter(({ moving_to }) => moving_to === null);
+  const holds = all.filter(({ id, moving_to }) => moving_to === null && !spared.has(id));
   if (scope === "all") return { holds: holds.length, circuit: null };
   const destination = only === "hold" ? null : destinationOf(scope);
   const isThere = ({ deliver_to }: { deliver_to: string }): boolean => deliver_to === destination;
@@ -115,7 +137,7 @@ export async function holdsLostByMove(
   const there = await currentHolds(into);
   const lost: HoldScope[] = [];
   for (const hold of await currentHolds(from)) {
-    const scope = { deliverTo: hold.deliver_to, kind: hold.kind, orderingKey: hold.ordering_key };
+    const scope = scopeOfHold(hold);
     if (hold.moving_to !== null || isCovered(scope, there)) continue;
     if (await holdsAny(from, hold, which)) lost.push(scope);
   }

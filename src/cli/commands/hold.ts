@@ -3,24 +3,25 @@
  * Without a scope, it lists the holds.
  */
 import { defineCommand } from "citty";
-import { keptHoldText } from "../../app/operator/hold_text.ts";
-import { currentHolds, isCovered, requireFuture } from "../../app/operator/holds.ts";
-import { withDatabase } from "../../app/database/settings.ts";
+import type { Context } from "../../app/context.ts";
+import type { Source } from "../../app/database/databases.ts";
+import { keptHoldText, notReplacedText } from "../../app/operator/hold_text.ts";
+import { currentHolds, requireFuture, sparedHolds } from "../../app/operator/holds.ts";
 import { missingScope, parseHoldDuration } from "../../app/operator/operation_input.ts";
-import { heldText, scopeText } from "../../app/operator/operation_text.ts";
+import { heldText } from "../../app/operator/operation_text.ts";
 import { apply } from "../../app/operator/operations.ts";
 import { personOf } from "../../app/status/surroundings.ts";
-import { count, jsonLine, relative, shortened } from "../../core/format.ts";
-import { commandIn } from "../../core/ref.ts";
+import { jsonLine, relative, shortened } from "../../core/format.ts";
+import { alone } from "../../core/ref.ts";
 import { nearest } from "../../core/text.ts";
 import type { Note } from "../../diagnostics/fixes.ts";
-import type { Store } from "../../store/store.ts";
 import type { Hold, HoldScope } from "../../store/view.ts";
 import type { Args } from "../args/args.ts";
 import { contextOf } from "../args/context.ts";
 import { freeText, time } from "../args/values.ts";
-import { OK } from "../exit.ts";
-import { scopeCommand, scopeOf, reportOtherSources, sourceSuffix } from "../screens/holds.ts";
+import { exitCode, OK } from "../exit.ts";
+import { inEachSource } from "../screens/each_source.ts";
+import { scopeCommand, scopeOf, withSourceName } from "../screens/holds.ts";
 import { printNotes } from "../screens/problem_text.ts";
 import { type Column, table } from "../screens/text_table.ts";
 import type { Io } from "../terminal/io.ts";
@@ -36,7 +37,8 @@ export default defineCommand<Arguments>({
     usage: "hold [--to DEST] [--kind KIND] [--ordering-key KEY] [flags]",
     details: [
       "Messages that match all the given flags are put on hold, including those enqueued later. They use no attempts but can still expire. Deliveries in progress are not interrupted.",
-      "A hold applies to one source and lasts until `outbox resume`, or until the end that --for or --until sets. Without flags, lists the current holds.",
+      "A hold lasts until `outbox resume`, or until the end that --for or --until sets. Without flags, lists the current holds.",
+      "Covers all sources, unless --source or --db selects one. If one of several sources is unavailable or does not exist yet, it is reported and skipped, with exit code 1.",
       "A second hold with the same scope updates the end and the note of the first. If the first lasts longer, it stays as it is, unless you add --force.",
     ],
     excludes: [...ALL_OR_SCOPE, ["for", "until"]],
@@ -67,7 +69,7 @@ export default defineCommand<Arguments>({
   run: handler(run),
 });
 
-function run(args: Args, io: Io): Promise<number> {
+async function run(args: Args, io: Io): Promise<number> {
   const scope = scopeOf(args);
   const forS = parseHoldDuration(args.text("for"));
   const until = time(args, "until", io, io.clock.now());
@@ -79,71 +81,67 @@ function run(args: Args, io: Io): Promise<number> {
   if (scope === null && needsScope) throw missingScope("hold");
 
   const context = { ...contextOf(args, io), dryRun };
-  return withDatabase(context, async (store, naming) => {
-    if (scope === null) {
-      printHolds(await currentHolds(store), await store.now(), args, io);
-      await reportOtherSources(context, io, ({ name, naming }, holds) =>
-        holds.length === 0
-          ? null
-          : {
-              why: `Source ${name} has ${count(holds.length, "hold")}`,
-              fixes: [{ label: "List holds", command: commandIn("hold", naming) }],
-            },
-      );
-      return OK;
-    }
+  if (scope === null) return listHolds(context, args, io);
 
+  const operation = { verb: "hold", scope, forS, until, note, force } as const;
+  const more = { for: args.text("for"), until: args.text("until"), note: args.text("note") };
+  const known: KnownNames = { deliver_to: [], kind: [] };
+  let hasChanged = false;
+
+  const { sources, isComplete } = await inEachSource(context, async (store, place) => {
+    const { source, isOther: sparesApplication } = place;
     await requireFuture(store, until, `--until ${args.text("until")}`);
-    const hold = await apply(store, { verb: "hold", scope, forS, until, note, force }, context);
-    if (args.on("json")) io.out(jsonLine(hold));
-    else io.out(`${heldText(scope, hold, context)}${await sourceSuffix(context)}\n`);
+    const [spared] = await sparedHolds(store, { scope, sparesApplication });
+    const hold = await apply(store, { ...operation, sparesApplication }, context);
+    const where = place.hasOthers ? ` (source ${source.name})` : "";
+    if (args.on("json")) io.out(jsonLine(withSourceName(hold, source)));
+    else io.out(`${heldText(scope, hold, context)}${where}\n`);
 
-    const more = { for: args.text("for"), until: args.text("until"), note: args.text("note") };
-    if (hold.kept === true) {
-      const command = scopeCommand("hold", scope, naming, { ...more, force: "" });
+    if (spared !== undefined) {
+      const why = `In source ${source.name}, ${notReplacedText(spared, context.zone)}.`;
+      printNotes([{ why, fixes: [] }], io);
+    } else if (hold.kept === true) {
+      const command = scopeCommand("hold", scope, alone(source.naming), { ...more, force: "" });
       const fixes = dryRun ? [] : [{ label: "Shorten it", command }];
       printNotes([{ why: keptHoldText(hold, context.zone), fixes }], io);
-    } else {
-      const ending = dryRun ? "--dry-run" : `&& ${scopeCommand("resume", scope, naming)}`;
-      const correction = (meant: HoldScope): string =>
-        `${scopeCommand("hold", meant, naming, more)} ${ending}`;
-      const notes = await unknownNames(store, scope, correction);
-      // A cron job may repeat a timed hold, for example for quiet hours, and would mail the warning
-      // every time. So such a hold warns only if there is a correction to suggest.
-      const isRoutine = hasEnd && !io.terminal().stderr && notes[0]?.fixes.length === 0;
-      if (!isRoutine) printNotes(notes, io);
     }
 
-    await reportOtherSources(
-      context,
-      io,
-      ({ name, naming }, holds) =>
-        isCovered(scope, holds)
-          ? null
-          : {
-              why: `Source ${name} has no hold on ${scopeText(scope)}`,
-              fixes: [{ label: "Add a hold", command: scopeCommand("hold", scope, naming, more) }],
-            },
-      args.on("all"),
-    );
-    return OK;
+    hasChanged ||= hold.kept !== true;
+    if (scope.deliverTo !== null) known.deliver_to.push(...(await store.names("deliver_to")));
+    if (scope.deliverTo !== null || scope.kind !== null)
+      known.kind.push(...(await store.names("kind")));
   });
+
+  const [main] = sources;
+  const naming = sources.length > 1 ? main.naming : alone(main.naming);
+  const ending = dryRun ? "--dry-run" : `&& ${scopeCommand("resume", scope, naming)}`;
+  const correction = (meant: HoldScope): string =>
+    `${scopeCommand("hold", meant, naming, more)} ${ending}`;
+  const notes = hasChanged ? unknownNames(known, scope, correction) : [];
+  // A cron job may repeat a timed hold, for example for quiet hours, and would mail the warning
+  // every time. So such a hold warns only if there is a correction to suggest.
+  const isRoutine = hasEnd && !io.terminal().stderr && notes[0]?.fixes.length === 0;
+  if (!isRoutine) printNotes(notes, io);
+  return isComplete ? OK : exitCode("no");
 }
+
+/** The names in the newest messages of all sources, which are cheap to read in a large database. */
+type KnownNames = Readonly<Record<"deliver_to" | "kind", string[]>>;
 
 /**
  * Returns a warning if the destination or kind looks like a typo. Its command moves the hold to a
- * similar name. Only the newest messages are read, so the lookup is cheap in a large database.
+ * similar name.
  */
-async function unknownNames(
-  store: Store,
+function unknownNames(
+  names: KnownNames,
   scope: HoldScope,
   correction: (meant: HoldScope) => string,
-): Promise<Note[]> {
+): Note[] {
   const unknown: string[] = [];
   const meant = { ...scope };
   for (const [key, field, noun] of NAMED) {
     const typed = scope[key];
-    const known = typed === null ? [] : await store.names(field);
+    const known = names[field];
     if (typed === null || known.includes(typed)) continue;
     unknown.push(`the ${noun} "${shortened(typed)}"`);
 
@@ -151,7 +149,7 @@ async function unknownNames(
     const others = known.filter((name) => name.replace(/\d+/g, "0") !== typed.replace(/\d+/g, "0"));
     const near = typed.length > 2 ? nearest(typed, others) : null;
     if (near !== null) meant[key] = near;
-    else if (scope.kind === null && (await store.names("kind")).includes(typed))
+    else if (scope.kind === null && names.kind.includes(typed))
       Object.assign(meant, { deliverTo: null, kind: typed });
   }
 
@@ -176,19 +174,40 @@ const COLUMNS: readonly Column[] = [
   { title: "NOTE", elastic: true },
 ];
 
-function printHolds(holds: readonly Hold[], now: number, args: Args, io: Io): void {
-  if (holds.length === 0) warn(io, "no active holds");
-  if (args.on("json")) io.out(holds.map((hold) => jsonLine(hold)).join(""));
-  else if (holds.length > 0) {
-    const rows = holds.map((hold) => [
-      ...(hold.moving_to === null
-        ? [hold.deliver_to ?? "any", hold.kind ?? "any", hold.ordering_key ?? "any"]
-        : ["-", "-", "-"]),
-      relative(hold.created_at, now),
-      hold.ends_at === null ? "-" : relative(hold.ends_at, now),
-      personOf(hold.actor),
-      hold.moving_to === null ? (hold.note ?? "") : `moving to ${hold.note}`,
-    ]);
-    io.out(table(COLUMNS, rows, io.terminal()));
+interface Listed {
+  readonly hold: Hold;
+  readonly source: Source;
+  /** The time of its database. */
+  readonly now: number;
+}
+
+async function listHolds(context: Context, args: Args, io: Io): Promise<number> {
+  const listed: Listed[] = [];
+  const { sources, isComplete } = await inEachSource(context, async (store, { source }) => {
+    const now = await store.now();
+    for (const hold of await currentHolds(store)) listed.push({ hold, source, now });
+  });
+
+  if (listed.length === 0)
+    warn(io, `no active holds${isComplete ? "" : " in the sources that could be read"}`);
+  else if (args.on("json"))
+    io.out(listed.map(({ hold, source }) => jsonLine(withSourceName(hold, source))).join(""));
+  else {
+    const columns = sources.length > 1 ? [{ title: "SOURCE" }, ...COLUMNS] : COLUMNS;
+    io.out(table(columns, listed.map(rowOf), io.terminal()));
   }
+  return isComplete ? OK : exitCode("no");
+}
+
+function rowOf({ hold, source, now }: Listed): string[] {
+  return [
+    ...(source.isOneOfSeveral === true ? [source.name] : []),
+    ...(hold.moving_to === null
+      ? [hold.deliver_to ?? "any", hold.kind ?? "any", hold.ordering_key ?? "any"]
+      : ["-", "-", "-"]),
+    relative(hold.created_at, now),
+    hold.ends_at === null ? "-" : relative(hold.ends_at, now),
+    personOf(hold.actor),
+    hold.moving_to === null ? (hold.note ?? "") : `moving to ${hold.note}`,
+  ];
 }

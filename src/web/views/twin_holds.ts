@@ -1,10 +1,11 @@
 /**
  * Without a filter by source, Hold places the same hold in every source. This module makes End hold
  * end all these twins. If the holds of a scope differ, each keeps its own button, because one of
- * them may have another reason.
+ * them may have another reason. So do the library's holds, which end only in a selected source.
  */
 import type { Source } from "../../app/database/databases.ts";
 import { currentHolds, hasScope } from "../../app/operator/holds.ts";
+import { isHeldByApplication } from "../../store/holds.ts";
 import type { Hold } from "../../store/view.ts";
 import type { Overview, ShownFix, ShownProblem } from "../shapes.ts";
 import type { Reader } from "./reader.ts";
@@ -33,7 +34,9 @@ export class TwinHolds {
     const variants = new Set(
       ended.map(({ actor, note, ends_at }) => JSON.stringify([actor, note, ends_at === null])),
     );
-    return ended.length > 1 && variants.size === 1 ? { ...fix, terms } : fix;
+    const now = this.reader.context.clock.now();
+    const areOperators = !ended.some((hold) => isHeldByApplication(hold, now));
+    return ended.length > 1 && variants.size === 1 && areOperators ? { ...fix, terms } : fix;
   }
 
   inFixes(fixes: readonly ShownFix[]): Promise<ShownFix[]> {

@@ -1,0 +1,66 @@
+/** Runs `hold` or `resume` in each source that `ls` reads, and names those that it cannot reach. */
+import type { Context } from "../../app/context.ts";
+import { namedDatabase, type Source, sourcesToLookAt } from "../../app/database/databases.ts";
+import { inDatabase } from "../../app/database/open.ts";
+import { lenientSettings } from "../../app/database/settings.ts";
+import { HIDDEN_SOURCES } from "../../app/operator/other_sources.ts";
+import { OutboxError } from "../../core/errors.ts";
+import { errorText } from "../../core/format.ts";
+import type { Store } from "../../store/store.ts";
+
+export interface Coverage {
+  /** All sources that the command was meant for. The main one is first. */
+  readonly sources: readonly [Source, ...Source[]];
+  /** The names of those in which the work failed. */
+  readonly unreached: readonly string[];
+  /** Whether the work was done everywhere. */
+  readonly isComplete: boolean;
+}
+
+export interface Place {
+  readonly source: Source;
+  /** Whether it is not the main source, and no flag has selected it. */
+  readonly isOther: boolean;
+  /** Whether the settings have other sources, even if `--source` has selected this one. */
+  readonly hasOthers: boolean;
+}
+
+/**
+ * A source that fails does not keep the work from the later ones.
+ * @throws OutboxError if the only source fails, or if the first one refuses the input
+ */
+export async function inEachSource(
+  context: Context,
+  work: (store: Store, place: Place) => Promise<void>,
+): Promise<Coverage> {
+  const reading = await lenientSettings(context);
+  const { settings } = reading;
+  const sources = sourcesToLookAt(context, settings) as Coverage["sources"];
+  const isSelected = context.source !== undefined;
+  const hasOthers = sources.length > 1 || (isSelected && settings.sources.size > 1);
+
+  const unreached: string[] = [];
+  for (const source of sources) {
+    const isOther = source !== sources[0];
+    try {
+      await inDatabase(source, context, (store) => work(store, { source, isOther, hasOthers }));
+    } catch (error) {
+      if (!(error instanceof OutboxError) || sources.length === 1) throw error;
+      const isBadInput = error.kind === "usage" || error.kind === "data";
+      if (isBadInput && !isOther) throw error;
+      unreached.push(source.name);
+      context.warn(unreachedText(source, error));
+    }
+  }
+
+  const isHiding = !isSelected && namedDatabase(context) === null && !reading.knowsSources;
+  if (isHiding) context.warn(HIDDEN_SOURCES);
+  return { sources, unreached, isComplete: unreached.length === 0 && !isHiding };
+}
+
+function unreachedText({ name }: Source, error: OutboxError): string {
+  return error.kind === "no"
+    ? `source ${name} was skipped, because it does not exist yet: ${error.message}; ` +
+        "repeat this once it exists, or select a source with --source"
+    : `source ${name} was skipped: ${errorText(error)}`;
+}

@@ -1,0 +1,142 @@
+/** `hold` and `resume` cover every source, except for the holds of another source's application. */
+import { rmSync } from "node:fs";
+import { describe, expect, test } from "bun:test";
+import { twoSources } from "../../fixtures/two_sources.ts";
+import { ENGINES } from "../../support/engine_home.ts";
+import { matrix, rareTest } from "../../support/matrix.ts";
+
+describe.each(matrix(1, ENGINES))("with a second source on %s", (engine) => {
+  test("hold --all stops every source, until resume --all", async () => {
+    await using place = await twoSources(engine);
+    const { home } = place;
+    await home.runInProcess(["hold", "--all"], {
+      stdout:
+        "all messages are on hold until resumed (source default)\n" +
+        "all messages are on hold until resumed (source shop)\n",
+    });
+    expect(await home.drain()).toMatchObject({ attempted: 0 });
+    await home.runInProcess(["hold"], { stdout: /^SOURCE +TO .*\ndefault +any .*\nshop +any / });
+
+    await home.runInProcess(["resume", "--all"], {
+      stdout: "1 hold ended (source default)\n1 hold ended (source shop)\n",
+    });
+    expect(await home.drain()).toMatchObject({ attempted: 2 });
+  });
+
+  test("resume leaves and names the library's hold in another source", async () => {
+    await using place = await twoSources(engine);
+    const { home } = place;
+    await place.holdByLibrary("default");
+    await place.holdByLibrary("shop", { actor: "billing", note: "unpaid" });
+    await home.runInProcess(["resume", "--all"], {
+      stdout: "1 hold ended (source default)\n",
+      stderr: /^outbox: source shop .*billing \(unpaid\).*: outbox resume --to me --source shop\n$/,
+    });
+    expect(await place.holdsIn("shop")).toHaveLength(1);
+    await home.runInProcess(["resume", "--to", "me", "--source", "shop"], {
+      stdout: "1 hold ended\n",
+    });
+  });
+
+  rareTest.each([
+    ["has the same end", {}, "", null],
+    ["ends sooner", { for: "1h" }, "", null],
+    ["lasts longer", {}, " --for 1h --force", null],
+  ] as const)("a hold does not take over one of the library that %s", async (_, own, more, end) => {
+    await using place = await twoSources(engine);
+    const { home } = place;
+    await place.holdByLibrary("shop", { ...own, note: "unpaid" });
+    expect(await home.runLine(`hold --to me --note lunch${more}`)).toContain("hold by library");
+    await home.runLine("resume --to me");
+    expect(await place.holdsIn("default")).toEqual([]);
+    expect(await place.holdsIn("shop")).toMatchObject([
+      { actor: "library", note: "unpaid", ends_at: end },
+    ]);
+  });
+
+  rareTest("--json names each source, and --dry-run changes none", async () => {
+    await using place = await twoSources(engine);
+    const { home } = place;
+    const both = [{ source: "default" }, { source: "shop" }];
+    expect(await home.jsonInProcess(["hold", "--all", "--dry-run"])).toMatchObject(both);
+    expect(await place.holdsIn("shop")).toEqual([]);
+    expect(await home.jsonInProcess(["hold", "--all"])).toMatchObject(both);
+
+    await place.holdByLibrary("shop");
+    const left_holds = [{ source: "shop", actor: "library", deliver_to: "me" }];
+    for (const flags of [["--dry-run"], []])
+      expect(
+        await home.jsonInProcess(["resume", "--all", ...flags], { stderr: /library/ }),
+      ).toMatchObject([{ changed: 2, refused: 0, left_holds }]);
+    expect(await home.jsonInProcess(["hold"])).toMatchObject(left_holds);
+  });
+});
+
+test.each(
+  matrix(2, [
+    ["damaged", /source team .*not a database/],
+    ["missing", /source team .*does not exist yet/],
+    ["misconfigured", /sources\.team.*other sources/s],
+  ] as const),
+)("a %s source is named with exit code 1, and the others change", async (state, stderr) => {
+  await using place = await twoSources();
+  const { home } = place;
+  await place.addTeam(state);
+  const expected = { code: 1, stdout: /default.*\n.*shop/, stderr };
+  await home.runInProcess(["hold", "--all"], expected);
+  await home.runInProcess(["hold"], expected);
+  await home.runInProcess(["resume", "--all"], expected);
+  expect(await place.holdsIn("shop")).toEqual([]);
+});
+
+rareTest(
+  "a main database that does not exist yet keeps no other source from its hold",
+  async () => {
+    await using place = await twoSources();
+    rmSync(place.home.database);
+    await place.home.runInProcess(["hold", "--all"], {
+      code: 1,
+      stdout: /^all .*\(source shop\)\n$/,
+      stderr: /source default .*does not exist yet/,
+    });
+    expect(
+      await place.home.jsonInProcess(["resume", "--all"], { code: 1, stderr: /source default/ }),
+    ).toEqual([{ changed: 1, refused: 0, unreached_sources: ["default"] }]);
+  },
+);
+
+test("--source, --db and OUTBOX_DB keep a hold and its end to one source", async () => {
+  await using place = await twoSources();
+  const { home, shop } = place;
+  await place.addTeam("damaged");
+  await home.runLine("hold --to me --source default");
+  expect(await home.runLine("hold --to me", { env: { OUTBOX_DB: shop } })).not.toContain("source");
+  await place.holdByLibrary("shop");
+  expect(await home.runLine(`resume --to me --db ${shop}`)).toBe("1 hold ended");
+  expect(await place.holdsIn("default")).toHaveLength(1);
+});
+
+test("a suggested resume keeps to the source of its hold", async () => {
+  await using place = await twoSources();
+  await place.home.runLine("hold --to me --source default");
+  expect(await place.home.runLine("show 1")).toContain("outbox resume --to me --source default");
+});
+
+rareTest("a destination that only another source has is no typo", async () => {
+  await using place = await twoSources();
+  const { home } = place;
+  await home.runLine("enqueue --to robot --source shop");
+  await home.runInProcess(["hold", "--to", "robot"], { stdout: /./ });
+  expect(await home.runLine("hold --to robto")).toEndWith(
+    "outbox hold --to robot && outbox resume --to robto",
+  );
+  expect(await home.runLine("hold --to robto --source default --kind nots")).toEndWith(
+    "--kind note --source default && outbox resume --to robto --kind nots --source default",
+  );
+});
+
+rareTest("an end in the past is a usage error, which changes no source", async () => {
+  await using place = await twoSources();
+  await place.home.runLine("hold --all --until 2020-01-01", { code: 2 });
+  expect(await place.holdsIn("shop")).toEqual([]);
+});

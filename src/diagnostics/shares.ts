@@ -48,9 +48,12 @@ export function sumOf(all: readonly { readonly count: number }[]): number {
   return all.reduce((sum, { count }) => sum + count, 0);
 }
 
-/** Counts the distinct destinations. A share without one, such as a hold, counts on its own. */
+/**
+ * Counts the distinct destinations of all sources. A share without one, such as a hold, counts on
+ * its own.
+ */
 export function subjectsIn(shares: readonly Share[]): number {
-  return new Set(shares.map(subjectOf)).size;
+  return new Set(shares.map((share) => share.to ?? share)).size;
 }
 
 function subjectOf(share: Share): string | Share {

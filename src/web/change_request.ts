@@ -14,9 +14,10 @@ import type { Operation } from "../app/operator/operations.ts";
 import type { MessageRef } from "../core/dispatch.ts";
 import { OutboxError } from "../core/errors.ts";
 import { FILTER_LIST, isRepeatable } from "../core/filters.ts";
-import { commandIn, readRef, refOf } from "../core/ref.ts";
+import { alone, commandIn, readRef, refOf } from "../core/ref.ts";
 import { copyable } from "../core/text.ts";
 import { flagsOf } from "../diagnostics/fixes.ts";
+import { mustReachAll } from "./other_sources.ts";
 
 // Each query parameter arrives as the list of its values.
 const cannotBe = ({ input }: v.BaseIssue<unknown>): string => `cannot be "${String(input)}"`;
@@ -123,6 +124,20 @@ export function readChangeRequest(
   return { operation, sources: id ? sources.slice(0, 1) : sources };
 }
 
+/**
+ * Returns the operation for one source of a request. Like the commands, a request that names no
+ * source spares the library's holds outside the main one.
+ */
+export function operationIn(
+  source: Source,
+  operation: Operation,
+  query: URLSearchParams,
+  [main]: readonly Source[],
+): Operation {
+  const sparesApplication = !query.has("source") && source !== main;
+  return "scope" in operation ? { ...operation, sparesApplication } : operation;
+}
+
 function operationOf(
   input: v.InferOutput<typeof REQUEST>,
   refs: readonly MessageRef[],
@@ -179,7 +194,9 @@ export function commandOf(
     return copyable(`outbox ${verb} ${ids.join(" ")}${naming.flags}${rest}`);
   }
 
-  if (verb !== "seen") return copyable(commandIn(verb + rest, naming));
+  const concernsAll = mustReachAll(operation);
+  if (verb !== "seen")
+    return copyable(commandIn(verb + rest, concernsAll ? alone(naming) : naming));
   // Without a source, `status --seen` would act on all sources, so even the default is named.
   const name = naming.flags.startsWith(" --db") ? null : (naming.source ?? "default");
   return copyable(commandIn(`status --seen${rest}`, { ...naming, source: name }));

@@ -15,6 +15,7 @@ export default defineCommand<Arguments>({
       "Cancelled messages are stored as expired. Retrying them, by ID or with --status cancelled, sends them at once, even if they were scheduled for later. To schedule them again, give retry the time with --not-before.",
       "Runners keep working during a cancel, and can send a due message before the cancel reaches it. To stop messages that are already due, run outbox hold first.",
       "A message's waiting fallback copy is cancelled with it. With --dedup-key, so is the copy of a dead letter that has this key.",
+      "Filters and --all change one source. Without --source, the command exits 1 if another source has matches or is unavailable, and --json names it in other_sources.",
       LEASE_HELP,
       ...FILTER_HELP,
     ],

@@ -26,7 +26,6 @@ import {
   WRONG_STATUS,
 } from "../../app/operator/operation_text.ts";
 import {
-  type ApplyOptions,
   applyToEach,
   type MessageChangeByFilter,
   isRefused,
@@ -61,6 +60,7 @@ import { exitCode, interruptedCode, OK } from "../exit.ts";
 import type { Io } from "../terminal/io.ts";
 import { warn } from "../terminal/output.ts";
 import { errorSearchFix } from "./list_notes.ts";
+import { countIn, matchesInOthers, NO_OTHER_MATCHES, type OtherMatches } from "./other_matches.ts";
 import { printNotes } from "./problem_text.ts";
 
 /** The flags with a value that only `retry` has. */
@@ -231,6 +231,7 @@ async function printResult(
   totals: ChangeTotals,
   refused: number,
   kept: readonly string[],
+  otherSources?: OtherMatches["sources"],
 ): Promise<void> {
   const counts = STATUSES.map((status) => [status, totals.statuses[status] ?? 0] as const);
   const statuses = change.verb === "purge" ? Object.fromEntries(counts) : undefined;
@@ -242,6 +243,7 @@ async function printResult(
     sent_early: totals.early || undefined,
     unfinished: totals.unfinished || undefined,
     kept_copies: kept.length > 0 ? kept : undefined,
+    other_sources: otherSources,
   };
 
   await io.outAsync(args.on("json") ? jsonLine(json) : `${changedText(totals, change, context)}\n`);
@@ -252,7 +254,8 @@ async function printResult(
 async function changeByFilter(call: Call, operation: MessageChangeByFilter): Promise<number> {
   const { args, io, context } = call;
   const names = new Set(args.list("source"));
-  const { settings } = await lenientSettings(context);
+  const reading = await lenientSettings(context);
+  const { settings } = reading;
   const options = { ...context, signal: io.interrupts().stop };
   const reporting = { ...options, onProgress: await showProgress(call, operation) };
   const chosen = names.size === 0 ? [undefined] : [...names];
@@ -267,17 +270,21 @@ async function changeByFilter(call: Call, operation: MessageChangeByFilter): Pro
     if (!result.done) break;
   }
 
+  const looksElsewhere = names.size === 0 && result.done;
+  const others = looksElsewhere
+    ? await matchesInOthers(reading, operation, options)
+    : NO_OTHER_MATCHES;
+
   for (const line of refusalLines(result.refused, operation, context.dryRun)) warn(io, line);
   const refused = countRefused(result.refused);
-  await printResult(call, operation, result, refused, kept);
+  await printResult(call, operation, result, refused, kept, others.sources);
   warnOfUnfinished(call, operation, result);
   if (!result.done) {
     warn(io, INTERRUPTED);
     return interruptedCode(options.signal);
   }
 
-  if (names.size === 0)
-    await reportOthers(sourcesToLookAt(context, settings).slice(1), operation, options);
+  for (const line of others.lines) warn(io, line);
   if (result.changed === 0) {
     const sources = chosen.flatMap((source) => sourcesToLookAt({ ...context, source }, settings));
     for (const filter of pendingFiltersToOffer(args, operation))
@@ -286,7 +293,7 @@ async function changeByFilter(call: Call, operation: MessageChangeByFilter): Pro
   }
 
   const isUnerased = erasesOwner(operation, operation.filter) && (result.unfinished ?? 0) > 0;
-  return refused > 0 || isUnerased ? exitCode("no") : OK;
+  return refused > 0 || isUnerased || others.isIncomplete ? exitCode("no") : OK;
 }
 
 function warnOfUnfinished(
@@ -359,49 +366,4 @@ async function suggestErrors(
     if (found !== null && found.matching > 0)
       printNotes([{ why: `--error would match ${count(found.matching, "message")}.`, fixes }], io);
   }
-}
-
-/**
- * Counts the messages that match, and those that a purge would leave because they are unfinished.
- * Returns null if the source is unavailable.
- */
-async function countIn(
-  source: Source,
-  operation: MessageChangeByFilter,
-  context: Context & ApplyOptions,
-): Promise<{ readonly matching: number; readonly unfinished: number } | null> {
-  try {
-    const step = await changeDatabase(source, operation, { ...context, dryRun: true });
-    // The erasure of a tenant or user counts its refused messages in `unfinished`.
-    const refused = erasesOwner(operation, operation.filter) ? 0 : countRefused(step.refused);
-    return { matching: step.changed + refused, unfinished: step.unfinished ?? 0 };
-  } catch (error) {
-    if (!(error instanceof OutboxError)) throw error;
-    // A missing database has no messages.
-    return error.kind === "no" ? { matching: 0, unfinished: 0 } : null;
-  }
-}
-
-/** Prints how many messages match in the sources that this command did not change. */
-async function reportOthers(
-  others: readonly Source[],
-  operation: MessageChangeByFilter,
-  context: Context & ApplyOptions,
-): Promise<void> {
-  const matches: string[] = [];
-  let all = 0;
-  for (const source of others) {
-    const found = await countIn(source, operation, context);
-    const number = found === null ? 0 : found.matching + found.unfinished;
-    const waiting = found?.unfinished ? ` (${found.unfinished} unfinished)` : "";
-    all += number;
-    if (found === null) matches.push(`unknown in ${source.name} (unavailable)`);
-    else if (number > 0) matches.push(`${number} in ${source.name}${waiting}`);
-  }
-
-  if (matches.length > 0)
-    context.warn(
-      `${count(all, "matching message")} in other sources left unchanged: ` +
-        `${matches.join(", ")}; select a source with --source`,
-    );
 }

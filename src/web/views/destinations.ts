@@ -39,7 +39,7 @@ export async function destinationsOf(
     const shown = {
       to: escapeControls(to),
       source: source.isOneOfSeveral === true ? source.name : null,
-      look: { to, ...scopeOf(source) },
+      look: { to },
       hasAbandoned: left > 0,
       ...(row.isSampled && { isSampled: row.isSampled }),
       waiting: waiting + left,

@@ -21,7 +21,14 @@ import type { View } from "../../diagnostics/causes.ts";
 import type { MessageExplanation } from "../../diagnostics/explain.ts";
 import { inShell, fixForMessage } from "../../diagnostics/fixes.ts";
 import type { MessageWithHistory } from "../../store/view.ts";
-import type { Field, CommonViewFields, ShownMessage, ShownFix, Tone } from "../shapes.ts";
+import type {
+  Field,
+  CommonViewFields,
+  QueryParams,
+  ShownMessage,
+  ShownFix,
+  Tone,
+} from "../shapes.ts";
 import type { Reader } from "./reader.ts";
 import { rowOf } from "./row.ts";
 import { resumeFix, scopeOf, shownFix } from "./problems.ts";
@@ -158,6 +165,8 @@ function fixesOf(
 
 function linkedFields(found: MessageWithHistory, source: Source, view: View): readonly Field[] {
   const { row } = found;
+  // A destination is the same in every source, but two applications may use one ID for two things.
+  const scopeFor = (filter: string): QueryParams => (filter === "to" ? {} : scopeOf(source));
   const fields = fieldsOf(found, view).map(({ label, value, filter, isTime, ref }) => ({
     label,
     value: escapeControls(value),
@@ -166,7 +175,7 @@ function linkedFields(found: MessageWithHistory, source: Source, view: View): re
         ? { id: ref }
         : filter === undefined
           ? null
-          : { [filter]: value, ...scopeOf(source) },
+          : { [filter]: value, ...scopeFor(filter) },
     isTime,
   }));
 

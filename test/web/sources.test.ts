@@ -1,0 +1,115 @@
+/** The dashboard's links and changes, if there are several sources. */
+import { describe, expect, test } from "bun:test";
+import { twoSources } from "../fixtures/two_sources.ts";
+import { ENGINES } from "../support/engine_home.ts";
+import { matrix, rareTest } from "../support/matrix.ts";
+import { Looking } from "./looking.ts";
+import { Serving } from "./serving.ts";
+
+test("a destination's link covers all sources, and a tenant's link keeps its source", async () => {
+  await using place = await twoSources();
+  const page = new Looking(place.home);
+  const looks = (await page.message("shop:1")).fields.map(({ look }) => look);
+  expect(looks).toContainEqual({ to: "me" });
+  expect(looks).toContainEqual({ "tenant-id": "acme", source: "shop" });
+  const { destinations } = await page.overview();
+  expect(destinations.map(({ look }) => look)).toEqual([{ to: "me" }, { to: "me" }]);
+});
+
+test("a destination that fails in two sources counts once", async () => {
+  await using place = await twoSources();
+  const { home } = place;
+  for (const source of ["default", "shop"])
+    await home.runLine(`enqueue --to ann --source ${source}`);
+  await Bun.write(home.file("down"), "");
+  await home.runUnchecked(["run", "--once"]);
+  expect(await home.runLine("status", { code: "any" })).toContain(" 2 destinations");
+});
+
+describe.each(matrix(1, ENGINES))("with a second source on %s", (engine) => {
+  test.each(
+    matrix(1, [
+      "verb=purge&tenant-id=acme",
+      "verb=cancel&user-id=42&status=pending",
+      "verb=purge&tenant-id=acme&status=pending",
+    ]),
+  )("%s in one source is not done until no other has matches", async (query) => {
+    await using place = await twoSources(engine);
+    await using web = await Serving.start(place.home);
+    const left = expect.stringMatching(/^In shop: 1 matching message/);
+    const preview = await web.preview(`${query}&source=default`);
+    expect(preview).toMatchObject({ count: 1, notes: [left] });
+    expect(await web.change(preview)).toEqual({ isDone: false, says: [expect.any(String), left] });
+
+    const last = await web.preview(`${query}&source=shop`);
+    expect(await web.change(last)).toMatchObject({ isDone: true });
+  });
+
+  test("ending a hold in all sources leaves the library's, even after Hold", async () => {
+    await using place = await twoSources(engine);
+    await place.holdByLibrary("shop");
+    await using web = await Serving.start(place.home);
+    for (const query of ["verb=hold&for=1h", "verb=hold", "verb=resume&only=hold"]) {
+      const preview = await web.preview(`${query}&to=me`);
+      expect(preview.notes).toContainEqual(expect.stringMatching(/^In shop: .*by library/));
+      expect(preview.command).toMatch(/^outbox \w+ .*--source default$/);
+      expect(await web.change(preview)).toMatchObject({ isDone: true });
+    }
+    expect(await place.holdsIn("default")).toEqual([]);
+    expect(await place.holdsIn("shop")).toMatchObject([{ actor: "library", ends_at: null }]);
+
+    await web.change(await web.preview("verb=resume&only=hold&to=me&source=shop"));
+    expect(await place.holdsIn("shop")).toEqual([]);
+  });
+});
+
+test.each(
+  matrix(1, [
+    "verb=cancel&status=pending&to=me&source=default",
+    "verb=retry&status=pending&tenant-id=acme&source=default",
+    "verb=purge&tenant-id=acme",
+  ]),
+)("%s is done, whatever another source has", async (query) => {
+  await using place = await twoSources();
+  await using web = await Serving.start(place.home);
+  expect(await web.change(await web.preview(query))).toMatchObject({ isDone: true });
+});
+
+test.each(
+  matrix(1, [
+    ["verb=hold&to=me", "missing", false],
+    ["verb=hold&to=me", "damaged", false],
+    ["verb=hold&to=me", "misconfigured", false],
+    ["verb=hold&to=me&source=shop", "damaged", true],
+    ["verb=purge&user-id=42", "damaged", false],
+    ["verb=purge&user-id=42", "misconfigured", false],
+    ["verb=purge&user-id=42", "missing", true],
+    ["verb=cancel&to=me", "damaged", false],
+    ["verb=retry&status=pending", "damaged", true],
+  ] as const),
+)("%s beside a %s source is done: %p", async (query, state, isDone) => {
+  await using place = await twoSources();
+  await place.addTeam(state);
+  await using web = await Serving.start(place.home);
+  expect(await web.change(await web.preview(query))).toMatchObject({ isDone });
+});
+
+rareTest("an erasure in one source looks at the others again afterwards", async () => {
+  await using place = await twoSources();
+  await place.home.runLine("purge shop:1");
+  await using web = await Serving.start(place.home);
+  const preview = await web.preview("verb=purge&user-id=42&source=default");
+  expect(preview.notes).toEqual([]);
+  await place.addTeam("damaged");
+  expect(await web.change(preview)).toMatchObject({
+    isDone: false,
+    says: [expect.any(String), expect.stringMatching(/^In team: /)],
+  });
+});
+
+rareTest("equal holds of the library each keep their own End hold", async () => {
+  await using place = await twoSources();
+  for (const source of ["default", "shop"]) await place.holdByLibrary(source);
+  const { destinations } = await new Looking(place.home).overview();
+  expect(destinations.map(({ resume }) => resume?.terms["source"])).toEqual(["default", "shop"]);
+});

@@ -19,11 +19,14 @@ test("a destination's link covers all sources, and a tenant's link keeps its sou
 test("a destination that fails in two sources counts once", async () => {
   await using place = await twoSources();
   const { home } = place;
+  const dispatch = { notify_template: ["false"], circuit: { failures: 1 } };
+  home.settings({ sources: { shop: place.shop }, dispatch });
   for (const source of ["default", "shop"])
-    await home.runLine(`enqueue --to ann --source ${source}`);
-  await Bun.write(home.file("down"), "");
+    await home.runLine(`enqueue --kind note --to ann --source ${source}`);
   await home.runUnchecked(["run", "--once"]);
-  expect(await home.runLine("status", { code: "any" })).toContain(" 2 destinations");
+  const { troubles } = await new Looking(home).overview();
+  expect(troubles[0]?.why).toEndWith("circuit breaker is open for 2 destinations");
+  expect(await home.runLine("status", { code: "any" })).toContain("open for 2 destinations");
 });
 
 describe.each(matrix(1, ENGINES))("with a second source on %s", (engine) => {

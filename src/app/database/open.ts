@@ -147,7 +147,8 @@ export async function openSources(
   };
 }
 
-async function openSource(source: Source, context: Context): Promise<OpenSource | Unopened> {
+/** Returns the error if the database does not open. The caller closes it otherwise. */
+export async function openSource(source: Source, context: Context): Promise<OpenSource | Unopened> {
   let store: Store | undefined;
   try {
     store = await openStore(openOptions(source, context), context);

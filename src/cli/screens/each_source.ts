@@ -1,11 +1,12 @@
 /** Runs `hold` or `resume` in each source that `ls` reads, and names those that it cannot reach. */
 import type { Context } from "../../app/context.ts";
 import { namedDatabase, type Source, sourcesToLookAt } from "../../app/database/databases.ts";
-import { inDatabase } from "../../app/database/open.ts";
+import { openSource } from "../../app/database/open.ts";
 import { lenientSettings } from "../../app/database/settings.ts";
 import { HIDDEN_SOURCES } from "../../app/operator/other_sources.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { errorText } from "../../core/format.ts";
+import { errorOf } from "../../store/open.ts";
 import type { Store } from "../../store/store.ts";
 
 export interface Coverage {
@@ -39,18 +40,29 @@ export async function inEachSource(
   const isSelected = context.source !== undefined;
   const hasOthers = sources.length > 1 || (isSelected && settings.sources.size > 1);
 
+  // All sources connect at once, so that the waits for silent servers do not add up.
+  const openings = sources.map((source) => ({ source, opening: openSource(source, context) }));
   const unreached: string[] = [];
-  for (const source of sources) {
-    const isOther = source !== sources[0];
-    try {
-      await inDatabase(source, context, (store) => work(store, { source, isOther, hasOthers }));
-    } catch (error) {
-      if (!(error instanceof OutboxError) || sources.length === 1) throw error;
-      const isBadInput = error.kind === "usage" || error.kind === "data";
-      if (isBadInput && !isOther) throw error;
-      unreached.push(source.name);
-      context.warn(unreachedText(source, error));
+  try {
+    for (const { source, opening } of openings) {
+      const isOther = source !== sources[0];
+      try {
+        const opened = await opening;
+        if ("error" in opened) throw opened.error;
+        await work(opened.store, { source, isOther, hasOthers }).catch(async (error: unknown) => {
+          throw await errorOf(error, source.path);
+        });
+      } catch (error) {
+        if (!(error instanceof OutboxError) || sources.length === 1) throw error;
+        const isBadInput = error.kind === "usage" || error.kind === "data";
+        if (isBadInput && !isOther) throw error;
+        unreached.push(source.name);
+        context.warn(unreachedText(source, error));
+      }
     }
+  } finally {
+    for (const opened of await Promise.all(openings.map(({ opening }) => opening)))
+      if ("store" in opened) await opened.store.close();
   }
 
   const isHiding = !isSelected && namedDatabase(context) === null && !reading.knowsSources;

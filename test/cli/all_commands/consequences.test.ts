@@ -127,31 +127,27 @@ test("an export counts the withdrawn messages that it skips, but prints an expir
   expect(await home.runLine("ls --export --status expired")).toMatch(/^\{.*\n.*skipped 3 /);
 });
 
-test("hold --all and a purge by tenant name the other sources", async () => {
+test("a purge by tenant names the other sources", async () => {
   using home = new Workstation().settings({ sources: { shop: "~/shop.db" }, dispatch: DISPATCH });
   await home.enqueue({});
   await home.runLine("enqueue --source shop --kind a --to me --tenant-id acme");
-  expect(await home.runLine("purge --tenant-id acme")).toContain("1 in shop; ");
-  expect(await home.runLine("purge --tenant-id acme --since 1d")).toContain(
+  expect(await home.runLine("purge --tenant-id acme", { code: 1 })).toContain("1 in shop; ");
+  expect(await home.runLine("purge --tenant-id acme --since 1d", { code: 1 })).toContain(
     "1 in shop (1 unfinished)",
   );
-  expect(await home.runLine("hold --all", ON_TERMINAL)).toContain(
-    "outbox hold --all --source shop",
-  );
-  await home.runLine("hold --all --source shop");
-  expect(await home.runLine("hold --all", ON_TERMINAL)).not.toContain("shop");
 });
 
 test.each([
-  ["--all", "default"],
-  ["--to seat-1 --for 8h", "default"],
-  ["--kind ping --dry-run", "default"],
-  ["--ordering-key k --source shop", "shop"],
-])("in a script, hold %s names its source on stdout alone", async (flags, source) => {
+  ["--all", ["default", "shop"]],
+  ["--to seat-1 --for 8h", ["default", "shop"]],
+  ["--kind ping --dry-run", ["default", "shop"]],
+  ["--ordering-key k --source shop", ["shop"]],
+])("in a script, hold %s names its sources on stdout alone", async (flags, sources) => {
   using home = new Workstation().settings({ sources: { shop: "~/shop.db" }, dispatch: DISPATCH });
   await home.enqueue({});
   await home.runLine("enqueue --source shop --kind a --to me");
-  const stdout = new RegExp(`on hold until .* \\(source ${source}\\)\n$`);
+  const lines = sources.map((source) => `.*on hold until .* \\(source ${source}\\)\n`);
+  const stdout = new RegExp(`^${lines.join("")}$`);
   await home.runInProcess(["hold", ...flags.split(" ")], { stdout, stderr: "" });
 });
 
@@ -185,8 +181,6 @@ test("hold --all asks the other sources at the same time", async () => {
     dispatch: DISPATCH,
   });
   await home.enqueue({});
-  expect(await home.runLine("hold --all", ON_TERMINAL)).toMatch(
-    /a is unavailable.*b is unavailable/s,
-  );
+  expect(await home.runLine("hold --all", { code: 1 })).toMatch(/a was skipped.*b was skipped/s);
   expect(haveMet).toBe(true);
 });

@@ -179,6 +179,7 @@ test.concurrent(
     using place = withSources("shop", "blog", "none");
     for (const source of ["default", "shop", "shop", "blog"]) await enqueue(place, source);
     await place.runInProcess(["cancel", "--kind", "k", "--dry-run"], {
+      code: 1,
       stdout: "1 message would be cancelled\n",
       stderr: / 3 .*2 in shop, 1 in blog.*--source/,
     });

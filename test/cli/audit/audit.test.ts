@@ -18,7 +18,7 @@ describe.each(ENGINES)("%s", (engine) => {
     );
     for (const line of [
       "purge shop:1",
-      "hold --to erp --note repairs",
+      "hold --to erp --note repairs --source default",
       "purge --status pending --to erp --source shop",
       "move shop:4 --into default",
     ])

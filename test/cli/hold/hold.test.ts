@@ -291,25 +291,3 @@ rareTest.each([
     ? place.run(words, { code: 2, stderr })
     : place.runInProcess(words, { code: 2, stderr }));
 });
-
-rareTest("a hold covers one source, and a person gets the command for the others", async () => {
-  using place = new Workstation();
-  place.settings({ sources: { shop: place.file("shop.db"), unused: place.file("unused.db") } });
-  for (const source of ["default", "shop"])
-    await place.runInProcess(["enqueue", "--kind", "k", "--to", "robot", "--source", source], {
-      stdout: ID,
-      stderr: /^/,
-    });
-  const reported = async (args: readonly string[], stderr: string | RegExp): Promise<unknown> =>
-    place.runInProcess(args, { stdout: /./, stderr }, { terminal: { stderr: true } });
-  await reported(
-    ["hold", "--to", "robot", "--for", "2h"],
-    /shop .*\n.*outbox hold --to robot --for 2h --source shop\n$/,
-  );
-  await reported(["hold", "--to", "robot", "--source", "shop"], "");
-  await reported(["hold"], /shop .*1 hold\n.*outbox hold --source shop\n$/);
-  await reported(
-    ["resume", "--to", "robot"],
-    /shop .*\n.*outbox resume --to robot --source shop\n$/,
-  );
-});

@@ -30,7 +30,8 @@ describe.each(matrix(1, ENGINES))("with a second source on %s", (engine) => {
     await place.holdByLibrary("shop", { actor: "billing", note: "unpaid" });
     await home.runInProcess(["resume", "--all"], {
       stdout: "1 hold ended (source default)\n",
-      stderr: /^outbox: source shop .*billing \(unpaid\).*: outbox resume --to me --source shop\n$/,
+      stderr:
+        /^outbox: in source shop.*billing \(unpaid\).*: outbox resume --to me --source shop\n$/,
     });
     expect(await place.holdsIn("shop")).toHaveLength(1);
     await home.runInProcess(["resume", "--to", "me", "--source", "shop"], {

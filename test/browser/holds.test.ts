@@ -71,7 +71,7 @@ describe.each([...ENGINES])("on %s", (engine) => {
   ])("End hold keeps the hold of a source that %s", async (_, note, query) => {
     await using shown = await office(browser, engine, { hasShop: true });
     const { tab, home } = shown;
-    await home.runLine("hold --to ann --note lunch");
+    await home.runLine("hold --to ann --note lunch --source default");
     await home.runLine(`hold --to ann --note ${note} --source shop`);
     await shown.open(query);
     await tab.ask(/^End hold/);

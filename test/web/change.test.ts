@@ -87,7 +87,7 @@ test("a filter covers both engines, and leaves out messages that arrived after t
   const preview = await web.preview("verb=cancel&to=me");
   expect(preview.destinations).toEqual([{ to: "me", count: 2 }]);
   expect(preview.notes).toEqual([expect.stringMatching(/^In junk: skipped: /)]);
-  expect(preview.command).toBe("outbox cancel --to me\noutbox cancel --to me --source team");
+  expect(preview.command).toBe("outbox cancel --to me --source default\noutbox cancel --to me --source team");
   await nextMillisecond();
   for (const name of ["default", "team"])
     await host.runLine(`enqueue --kind note --to me --source ${name}`);

@@ -27,7 +27,7 @@ test("a move that is killed between any steps loses nothing, repeats nothing, an
   });
   await place.enqueue({});
   // These can only be sent from there.
-  await place.runInProcess(["hold", "--to", "seat-2"], {
+  await place.runInProcess(["hold", "--to", "seat-2", "--source", "default"], {
     stdout: /./,
     stderr: /no recent message/,
   });

@@ -54,7 +54,10 @@ test.each([
   const runner = place.background("run");
   const expected: string[] = [];
   for (const cut of ["set aside", "entered"]) {
-    await place.runInProcess(["hold", "--all"], { stdout: /./, stderr: /^/ });
+    await place.runInProcess(["hold", "--all", "--source", "default"], {
+      stdout: /./,
+      stderr: /^/,
+    });
     for (let at = 0; at < 3; at += 1) {
       const enqueue = ["enqueue", "--kind", "k", "--to", "d", "--ordering-key", "k"];
       const id = await place.runInProcess(enqueue, { stdout: /./, stderr: /^/ });

@@ -87,13 +87,15 @@ test("a filter covers both engines, and leaves out messages that arrived after t
   const preview = await web.preview("verb=cancel&to=me");
   expect(preview.destinations).toEqual([{ to: "me", count: 2 }]);
   expect(preview.notes).toEqual([expect.stringMatching(/^In junk: skipped: /)]);
-  expect(preview.command).toBe("outbox cancel --to me --source default\noutbox cancel --to me --source team");
+  expect(preview.command).toBe(
+    "outbox cancel --to me --source default\noutbox cancel --to me --source team",
+  );
   await nextMillisecond();
   for (const name of ["default", "team"])
     await host.runLine(`enqueue --kind note --to me --source ${name}`);
   expect(await web.change(preview)).toEqual({
-    isDone: true,
-    says: ["In default: 1 message cancelled", "In team: 1 message cancelled"],
+    isDone: false,
+    says: ["In default: 1 message cancelled", "In team: 1 message cancelled", ...preview.notes],
   });
   expect(await host.listField("status", "--source team")).toEqual(["expired", "pending"]);
   expect(await web.status(`api/preview?verb=purge&id=${"a".repeat(32)}`)).toBe(400);

@@ -62,6 +62,10 @@ async function run(args: Args, io: Io): Promise<number> {
   const dryRun = args.on("dry-run");
   const context = { ...contextOf(args, io), dryRun };
 
+  const printEnded = (what: string, where = ""): void => {
+    if (!args.on("json")) io.out(`${what} ${dryRun ? "would be " : ""}ended${where}\n`);
+  };
+
   let changed = 0;
   const left: Hold[] = [];
   const coverage = await inEachSource(context, async (store, { source, isOther }) => {
@@ -71,11 +75,8 @@ async function run(args: Args, io: Io): Promise<number> {
     const ended = resumed.holds + (resumed.circuit === null ? 0 : 1);
     changed += ended;
 
-    const isOneOfSeveral = source.isOneOfSeveral === true;
-    const where = isOneOfSeveral ? ` (source ${source.name})` : "";
-    if (!args.on("json") && (ended > 0 || !isOneOfSeveral))
-      for (const what of resumedParts(resumed))
-        io.out(`${what} ${dryRun ? "would be " : ""}ended${where}\n`);
+    const where = source.isOneOfSeveral === true ? ` (source ${source.name})` : "";
+    if (ended > 0) for (const what of resumedParts(resumed)) printEnded(what, where);
 
     for (const hold of spared) left.push(withSourceName(hold, source));
     printNotes(sparedNotes(spared, source, context.zone), io);
@@ -84,6 +85,7 @@ async function run(args: Args, io: Io): Promise<number> {
   const { sources, unreached, isComplete } = coverage;
   const hasFoundNothing = changed === 0 && left.length === 0 && isComplete;
   if (hasFoundNothing) warn(io, notHeldText(scope, sources[0].naming));
+  if (changed === 0) printEnded("0 holds");
   if (args.on("json"))
     io.out(
       jsonLine({

@@ -5,7 +5,6 @@ import { Permanent } from "../../../src/index.ts";
 import { application, ENGINES } from "../../fixtures/library.ts";
 import { DISPATCH, Workstation } from "../../support/workstation.ts";
 
-
 const LATEST = { dedup_key: "state", on_duplicate: "replace" } as const;
 const QUIET = { on_event() {} };
 

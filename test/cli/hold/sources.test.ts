@@ -123,6 +123,14 @@ test("a suggested resume keeps to the source of its hold", async () => {
   expect(await place.home.runLine("show 1")).toContain("outbox resume --to me --source default");
 });
 
+rareTest("so does the hold that a move suggests", async () => {
+  await using place = await twoSources();
+  await place.home.runLine("hold --to me --source shop");
+  expect(await place.home.runLine("move shop:1 --into default --dry-run")).toContain(
+    "outbox hold --to me --source default",
+  );
+});
+
 rareTest("a destination that only another source has is no typo", async () => {
   await using place = await twoSources();
   const { home } = place;

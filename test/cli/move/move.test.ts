@@ -117,7 +117,7 @@ rareTest.concurrent(
   async () => {
     using place = await shop();
     await place.enqueue({ deliver_to: "robot" }, {});
-    await place.runInProcess(["hold", "--to", "robot"], { stdout: /./ });
+    await place.runInProcess(["hold", "--to", "robot", "--source", "default"], { stdout: /./ });
     const stderr = /hold .*: outbox hold --to robot --source shop\n$/;
     for (const which of [["1"], ["--all"], ["--to", "robot"]])
       await place.runInProcess(["move", ...which, "--into", "shop", "--dry-run"], {

@@ -312,7 +312,7 @@ async function resting(): Promise<Workstation> {
     { kind: "held", deliver_to: "x" },
     { kind: "later", not_before: hostClock.now() + 3_600 },
   );
-  await place.runInProcess(["hold", "--to", "x"], { stdout: /./ });
+  await place.runInProcess(["hold", "--to", "x", "--source", "default"], { stdout: /./ });
   await place.runInProcess(["enqueue", "--kind", "done", "--to", "d", "--source", "shop"], {
     stdout: ID,
   });

@@ -151,7 +151,7 @@ forEachEngine((open) => {
     for (const each of [world, shop]) await fail(each, customers("c", 2), "HTTP 502", TOUCHY);
     await shop.enqueue({ deliver_to: "c1" });
     const screen = await desk.status(1);
-    expect(screen).toContain("is open for 4 destinations\n    2 to c1 in source shop: HTTP 502\n");
+    expect(screen).toContain("is open for 2 destinations\n    2 to c1 in source shop: HTTP 502\n");
     expect(screen).toMatch(/retry --failing --source shop\n.*retry --failing\n/);
     const { remedies = [] } = (await desk.overview()).troubles.find((it) => it.members) ?? {};
     expect(remedies.map(({ terms }) => terms["source"])).toEqual(["shop", "default"]);

@@ -28,6 +28,8 @@ export interface Naming {
    * name the database.
    */
   readonly flags: string;
+  /** Set for the default source if the settings have others. */
+  readonly isDefaultOfSeveral?: true;
 }
 
 /** @example refOf(417, naming) === "shop:417" */
@@ -49,4 +51,12 @@ export function commandFor(command: string, seq: number, naming: Naming): string
  */
 export function commandIn(command: string, { source, flags }: Naming): string {
   return `outbox ${command}${source === null ? "" : ` --source ${source}`}${flags}`;
+}
+
+/**
+ * Returns a naming for commands such as `hold`, which cover all sources unless one is selected.
+ * @example commandIn("hold", alone(naming)) === "outbox hold --source default"
+ */
+export function alone(naming: Naming): Naming {
+  return naming.isDefaultOfSeveral === true ? { ...naming, source: "default" } : naming;
 }

@@ -1,6 +1,6 @@
 /** Commands that fix a problem: as text to copy, and in parts for programs without a shell. */
 import type { Dispatch } from "../core/dispatch.ts";
-import { commandFor, commandIn, type Naming, refOf } from "../core/ref.ts";
+import { alone, commandFor, commandIn, type Naming, refOf } from "../core/ref.ts";
 import { copyable, quoted } from "../core/text.ts";
 
 export interface Fix {
@@ -60,7 +60,7 @@ export function byFilter(
   naming: Naming,
   namedLabel: string = label,
 ): Fix {
-  const command = commandIn(`${verb}${flagsOf(params)}`, naming);
+  const command = commandIn(`${verb}${flagsOf(params)}`, verb === "retry" ? naming : alone(naming));
   return { label, command, verb, params, namedLabel };
 }
 

@@ -26,10 +26,17 @@ import { noteLine } from "../diagnostics/fixes.ts";
 import { erasesOwner } from "../store/batches.ts";
 import type { Store } from "../store/store.ts";
 import { Refusal } from "./access.ts";
-import { commandOf, readChangeRequest, scheduleIn, splitBySource } from "./change_request.ts";
+import {
+  commandOf,
+  operationIn,
+  readChangeRequest,
+  scheduleIn,
+  splitBySource,
+} from "./change_request.ts";
 import type { ChangeReport, Preview } from "./change_shapes.ts";
 import { changeCounted, changeListed, outOfDate } from "./confirmed_change.ts";
-import { reportHold, withShortening } from "./hold_plan.ts";
+import { reportHold, withEarlierHolds } from "./hold_plan.ts";
+import { leftInOthers, mustReachAll } from "./other_sources.ts";
 import { countOf, notesOf, summaryOf } from "./preview.ts";
 import { runPreview, runShown } from "./schedule_plan.ts";
 
@@ -79,11 +86,16 @@ export class ChangePlans {
 
     const targets = splitBySource(query).flatMap((part) => {
       const { operation, sources } = readChangeRequest(part, all, { ...context, warn });
-      return sources.map((source) => ({ source, operation, ids: part.getAll("id") }));
+      return sources.map((source) => ({
+        source,
+        operation: operationIn(source, operation, query, all),
+        ids: part.getAll("id"),
+      }));
     });
 
     const effects: Part[] = [];
     const errors: OutboxError[] = [];
+    const unreached: string[] = [];
     for (const { source, operation, ids } of targets) {
       try {
         await inDatabase(source, context, async (store) => {
@@ -91,7 +103,7 @@ export class ChangePlans {
           const effect = await preview(store, operation, { ...context, signal: stop });
           for (const note of notesOf(effect, ids, await store.now()))
             notes.push(sentence(source, note));
-          const { endNote, ...planned } = await withShortening(effect, store, context);
+          const { endNote, ...planned } = await withEarlierHolds(effect, store, context);
           if (endNote !== undefined) notes.push(sentence(source, endNote));
           effects.push({ ...planned, source });
           if (operation.verb === "retry" && "filter" in operation && !effect.changes)
@@ -100,14 +112,23 @@ export class ChangePlans {
       } catch (error) {
         if (!(error instanceof OutboxError)) throw error;
         errors.push(error);
-        // A missing database has no messages.
-        if (error.kind !== "no" || ids.length > 0)
-          notes.push(sentence(source, `skipped: ${errorText(error)}`));
+        // A missing database has no messages, but it would lack the hold once it has some.
+        if (error.kind === "no" && ids.length === 0 && !("scope" in operation)) continue;
+        const note = sentence(source, `skipped: ${errorText(error)}`);
+        notes.push(note);
+        if (mustReachAll(operation)) unreached.push(note);
       }
     }
 
     const [first] = effects;
-    if (first === undefined) throw errors[0];
+    const requested = targets[0]?.operation;
+    if (first === undefined || requested === undefined) throw errors[0];
+    notes.push(...(await leftInOthers(requested, query, { ...context, signal: stop })));
+    const leftElsewhere = async (): Promise<readonly string[]> => [
+      ...unreached,
+      ...(await leftInOthers(requested, query, context).catch(unknownRest)),
+    ];
+
     const parts = effects.filter(({ changes }) => changes);
     const shown = (parts.length === 0 ? effects : parts).filter((each) => !each.leavesOther);
     // An erasure must also report the messages that arrive in a source that has none now.
@@ -118,7 +139,10 @@ export class ChangePlans {
       notes,
       command: shown.map((each) => commandOf(each.operation, query, each.source)).join("\n"),
       isReadOnly,
-      plan: isReadOnly || parts.length === 0 ? null : this.keepParts(isErasure ? effects : parts),
+      plan:
+        isReadOnly || parts.length === 0
+          ? null
+          : this.keepParts(isErasure ? effects : parts, leftElsewhere),
     };
   }
 
@@ -156,8 +180,17 @@ export class ChangePlans {
     return { ...runPreview(target, context), isReadOnly, plan };
   }
 
-  private keepParts(parts: readonly Part[]): string {
-    return this.keep(() => this.runAll(parts), countMessages(parts));
+  /** @param leftElsewhere says, after the change, what it has left in other sources */
+  private keepParts(
+    parts: readonly Part[],
+    leftElsewhere: () => Promise<readonly string[]>,
+  ): string {
+    const run = async (): Promise<ChangeReport> => {
+      const { isDone, says } = await this.runAll(parts);
+      const left = await leftElsewhere();
+      return { isDone: isDone && left.length === 0, says: [...says, ...left] };
+    };
+    return this.keep(run, countMessages(parts));
   }
 
   private keep(run: Plan["run"], messages = 0): string {
@@ -197,6 +230,11 @@ export class ChangePlans {
     const total = `${left} of ${count(all, "message")} ${left === 1 ? "was" : "were"} left unchanged`;
     return { isDone: false, says: all === 1 ? says : [total, ...says] };
   }
+}
+
+/** The change has been made by now, so an error must not replace its report. */
+function unknownRest(error: unknown): readonly string[] {
+  return [escapeControls(`Could not look at the other sources: ${errorText(error)}`)];
 }
 
 /** Adds up the messages that these parts are to retry, cancel or purge. */

@@ -89,7 +89,7 @@ describe.each(["sqlite", "postgres"])("a ping in a source on %s", (engine) => {
   test("stays cancelled", async () => {
     await using stack = new AsyncDisposableStack();
     const desk = await deskOn(stack);
-    desk.run("outbox cancel b:1; outbox hold --all");
+    desk.run("outbox cancel b:1; outbox hold --all --source default");
     expect(agentsOf(desk)).toMatchObject([{ state: "cancelled", next_ping_at: null }]);
     await desk.tickAfter(3 * 3_600);
     expect(desk.dueTimes()).toEqual([]);
@@ -112,7 +112,7 @@ test("the main database takes over from a source that cannot be opened", async (
   desk.run("outbox run --once --db ~/b.db; rm ~/b.db*; mkdir ~/b.db");
   desk.run("outbox run --once", 74);
   expect(desk.pings("--source default")).toEqual([]);
-  desk.run("outbox hold --all");
+  desk.run("outbox hold --all --source default");
   await desk.tickAfter(3 * 3_600, 74);
   expect(desk.pings("--source default")).toMatchObject([{ status: "pending" }]);
 });

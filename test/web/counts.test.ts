@@ -23,12 +23,20 @@ async function linksOn(page: Looking, range: string): Promise<Link[]> {
       figures?.totals[name] ?? 0,
       figures?.looks[name] ?? {},
     ]),
-    ...destinations.flatMap(({ to, waiting, running, look, hasAbandoned }): Link[] =>
+    ...destinations.flatMap(({ to, waiting, running, look, source, hasAbandoned }): Link[] =>
       hasAbandoned
         ? []
         : [
-            [`pending to ${to}`, waiting, { ...look, status: "pending" }],
-            [`delivering to ${to}`, running, { ...look, status: "delivering" }],
+            [
+              `pending to ${to}`,
+              waiting,
+              { ...look, ...(source && { source }), status: "pending" },
+            ],
+            [
+              `delivering to ${to}`,
+              running,
+              { ...look, ...(source && { source }), status: "delivering" },
+            ],
           ],
     ),
     ...dead.map(({ why, count, look }): Link => [why, count, look]),

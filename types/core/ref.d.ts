@@ -22,6 +22,8 @@ export interface Naming {
      * name the database.
      */
     readonly flags: string;
+    /** Set for the default source if the settings have others. */
+    readonly isDefaultOfSeveral?: true;
 }
 /** @example refOf(417, naming) === "shop:417" */
 export declare function refOf(seq: number, { source }: Naming): string;
@@ -35,3 +37,8 @@ export declare function commandFor(command: string, seq: number, naming: Naming)
  * @example commandIn("hold", naming) === "outbox hold --source shop"
  */
 export declare function commandIn(command: string, { source, flags }: Naming): string;
+/**
+ * Returns a naming for commands such as `hold`, which cover all sources unless one is selected.
+ * @example commandIn("hold", alone(naming)) === "outbox hold --source default"
+ */
+export declare function alone(naming: Naming): Naming;

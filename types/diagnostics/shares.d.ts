@@ -32,7 +32,10 @@ export declare function shareOf({ deliver_to: to, last_error: errorOrNote, count
 export declare function sumOf(all: readonly {
     readonly count: number;
 }[]): number;
-/** Counts the distinct destinations. A share without one, such as a hold, counts on its own. */
+/**
+ * Counts the distinct destinations of all sources. A share without one, such as a hold, counts on
+ * its own.
+ */
 export declare function subjectsIn(shares: readonly Share[]): number;
 /** The largest shares of a problem. */
 export interface Breakdown {

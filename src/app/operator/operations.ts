@@ -24,7 +24,7 @@ export type MessageChangeByIds = MessageChange & { readonly refs: readonly Messa
 export type MessageChangeByFilter = MessageChange &
   Pick<ChangeManyOptions, "counted"> & { readonly filter: FlagFilter };
 
-export interface HoldOperation {
+export interface HoldOperation extends Pick<ResumeOptions, "sparesApplication"> {
   readonly verb: "hold";
   readonly scope: HoldScope;
   /** Null holds until resumed. */
@@ -36,7 +36,7 @@ export interface HoldOperation {
   readonly force?: boolean | undefined;
 }
 
-export interface ResumeOperation extends Pick<ResumeOptions, "only"> {
+export interface ResumeOperation extends Pick<ResumeOptions, "only" | "sparesApplication"> {
   readonly verb: "resume";
   readonly scope: HoldScope | "all";
 }
@@ -108,8 +108,8 @@ export async function apply(
   }
 
   if (operation.verb === "hold") {
-    const { scope, forS, until, note, force } = operation;
-    const hold = { actor, forS, until, note, force };
+    const { scope, forS, until, note, force, sparesApplication } = operation;
+    const hold = { actor, forS, until, note, force, sparesApplication };
     return dryRun ? plannedHold(store, scope, hold) : store.hold(scope, hold);
   }
   if (operation.verb === "resume")
@@ -119,12 +119,12 @@ export async function apply(
 
 async function resume(
   store: Store,
-  { scope, only }: ResumeOperation,
+  { scope, only, sparesApplication }: ResumeOperation,
   actor: string,
 ): Promise<ResumeResult> {
   // `store.resume` reports an open circuit and a rate limit pause alike, but the plan does not.
   const planned = await plannedResume(store, { scope });
-  const resumed = await store.resume(scope, { actor, only });
+  const resumed = await store.resume(scope, { actor, only, sparesApplication });
   const wasRateLimited = resumed.circuit !== null && planned.wasRateLimited === true;
   return wasRateLimited ? { ...resumed, wasRateLimited } : resumed;
 }

@@ -179,7 +179,7 @@ async function previewScope(
   const effect = { operation, changes: true, counts: changed };
   if (resumed === null) return effect;
 
-  const both = await plannedResume(store, { scope });
+  const both = await plannedResume(store, { ...operation, only: undefined });
   const shown = await holdsIn(store, scope);
   return {
     ...effect,

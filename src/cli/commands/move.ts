@@ -23,7 +23,7 @@ import { lenientSettings } from "../../app/database/settings.ts";
 import { OutboxError } from "../../core/errors.ts";
 import { hasTextFilter } from "../../core/filters.ts";
 import { count, jsonLine } from "../../core/format.ts";
-import { type Naming, refOf } from "../../core/ref.ts";
+import { alone, type Naming, refOf } from "../../core/ref.ts";
 import { kindsWith } from "../../core/reservation.ts";
 import type { Moved, StaysBecause } from "../../store/move.ts";
 import type { Store } from "../../store/store.ts";
@@ -182,7 +182,7 @@ async function moveAll(
     const lost = which === null ? [] : await holdsLostByMove(from, into, which);
     const notes = lost.map((scope) => ({
       why: `The hold on ${scopeText(scope)} does not carry over to ${name}`,
-      fixes: [{ label: "Add a hold", command: scopeCommand("hold", scope, target.naming) }],
+      fixes: [{ label: "Add a hold", command: scopeCommand("hold", scope, alone(target.naming)) }],
     }));
     printNotes(notes, io);
 

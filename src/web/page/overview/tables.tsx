@@ -22,7 +22,8 @@ export function Destinations({ of, hasMore }: { of: readonly Destination[]; hasM
     );
 
   const isSampled = of.some((row) => row.isSampled);
-  const aside = isSampled ? counted(of.length, "example") : `${hasMore ? "top " : ""}${of.length}`;
+  const distinct = new Set(of.map(({ to }) => to)).size;
+  const aside = isSampled ? counted(distinct, "example") : `${hasMore ? "top " : ""}${distinct}`;
   return (
     <Section title="Destinations" aside={aside}>
       <table class="destinations">
@@ -61,9 +62,11 @@ function DestinationRow({ row, url }: { row: Destination; url: string | undefine
     if (count === 0) return <span class="soft">?</span>;
     return <Linked text={cappedCount({ count, isMore: true })} look={look} />;
   };
-  const lookOf = (status: string) => (row.hasAbandoned ? null : { ...row.look, status });
+  // The destination's link covers all sources, but the numbers of a row are those of one.
+  const own: QueryParams = { ...row.look, ...(row.source !== null && { source: row.source }) };
+  const lookOf = (status: string) => (row.hasAbandoned ? null : { ...own, status });
 
-  const retry = row.failing > 0 ? [retryFailing(Object.entries(row.look))] : [];
+  const retry = row.failing > 0 ? [retryFailing(Object.entries(own))] : [];
   const steps =
     row.resume && !(row.resume.only === "circuit" && row.failing > 0)
       ? stepsOfFixes([{ ...row.resume, label: row.resume.namedLabel }])

@@ -15,12 +15,13 @@ import { jsonLine, relative, shortened } from "../../core/format.ts";
 import { alone } from "../../core/ref.ts";
 import { nearest } from "../../core/text.ts";
 import type { Note } from "../../diagnostics/fixes.ts";
+import type { Store } from "../../store/store.ts";
 import type { Hold, HoldScope } from "../../store/view.ts";
 import type { Args } from "../args/args.ts";
 import { contextOf } from "../args/context.ts";
 import { freeText, time } from "../args/values.ts";
 import { exitCode, OK } from "../exit.ts";
-import { inEachSource } from "../screens/each_source.ts";
+import { inEachSource, type Place } from "../screens/each_source.ts";
 import { scopeCommand, scopeOf, withSourceName } from "../screens/holds.ts";
 import { printNotes } from "../screens/problem_text.ts";
 import { type Column, table } from "../screens/text_table.ts";
@@ -183,10 +184,11 @@ interface Listed {
 
 async function listHolds(context: Context, args: Args, io: Io): Promise<number> {
   const listed: Listed[] = [];
-  const { sources, isComplete } = await inEachSource(context, async (store, { source }) => {
+  const read = async (store: Store, { source }: Place): Promise<void> => {
     const now = await store.now();
     for (const hold of await currentHolds(store)) listed.push({ hold, source, now });
-  });
+  };
+  const { sources, isComplete } = await inEachSource(context, read, { onlyReads: true });
 
   if (listed.length === 0)
     warn(io, `no active holds${isComplete ? "" : " in the sources that could be read"}`);

@@ -28,11 +28,13 @@ export interface Place {
 
 /**
  * A source that fails does not keep the work from the later ones.
+ * @param options `onlyReads`: a source that does not exist yet is then no failure, but is empty
  * @throws OutboxError if the only source fails, or if the first one refuses the input
  */
 export async function inEachSource(
   context: Context,
   work: (store: Store, place: Place) => Promise<void>,
+  { onlyReads = false }: { readonly onlyReads?: boolean } = {},
 ): Promise<Coverage> {
   const reading = await lenientSettings(context);
   const { settings } = reading;
@@ -56,6 +58,7 @@ export async function inEachSource(
         if (!(error instanceof OutboxError) || sources.length === 1) throw error;
         const isBadInput = error.kind === "usage" || error.kind === "data";
         if (isBadInput && !isOther) throw error;
+        if (onlyReads && error.kind === "no") continue;
         unreached.push(source.name);
         context.warn(unreachedText(source, error));
       }

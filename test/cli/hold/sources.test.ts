@@ -85,7 +85,8 @@ test.each(
   await place.addTeam(state);
   const expected = { code: 1, stdout: /default.*\n.*shop/, stderr };
   await home.runInProcess(["hold", "--all"], expected);
-  await home.runInProcess(["hold"], expected);
+  // A source that does not exist has no holds, so the list is complete.
+  await home.runInProcess(["hold"], state === "missing" ? { stdout: expected.stdout } : expected);
   await home.runInProcess(["resume", "--all"], expected);
   expect(await place.holdsIn("shop")).toEqual([]);
 });

@@ -3,6 +3,7 @@
  *
  *     GET api/overview?range=hour|day|week|auto         Overview
  *     GET api/messages?FILTER&after=CURSOR&upto=CURSOR  Messages
+ *     GET api/rows?id=7&id=shop:12                      Rows
  *     GET api/message?id=shop:12                        ShownMessage; 404 if there is none
  *
  * The range `auto` is the day, or the hour while the outbox has no older history.
@@ -119,6 +120,7 @@ export interface ShownJob {
   readonly lastSuccess: string;
   readonly took: string;
   readonly overdueIn: string;
+  readonly isDisarmed: boolean;
   /** Of its latest runs, the oldest first: `✓✓✗`. */
   readonly marks: string;
   readonly results: readonly ("succeeded" | "failed" | "cut_short")[];
@@ -262,6 +264,11 @@ export interface Suggestion {
   readonly label: string;
   readonly text: string;
   readonly look: QueryParams;
+}
+
+/** Messages by ID, as the list shows them. Those that are deleted or unreachable are left out. */
+export interface Rows {
+  readonly rows: readonly ListRow[];
 }
 
 export interface Messages extends CommonViewFields {

@@ -5,11 +5,12 @@ import { BINARY } from "../support/home.ts";
 import { until, type Workstation } from "../support/workstation.ts";
 import { blocksOf } from "../docs/markdown.ts";
 import { blockWith, BROWSER_PAGE, textOf } from "../docs/pages.ts";
+import { beginAttempts, checked, GATED, toggle } from "./attempts.ts";
 import { program } from "./programs.ts";
 import { browserOfFile, seqsIn, smallHome } from "./scene.ts";
 import { type Served, serveBy } from "./served.ts";
 import { Tab } from "./tab.ts";
-import { RETRY } from "./views.ts";
+import { LIST, RETRY } from "./views.ts";
 
 const browser = await browserOfFile();
 
@@ -77,6 +78,35 @@ test.each(["", "/tools/outbox"])("nginx serves the socket at %p for a password",
   await stepsInAndFollows(tab, home);
   await served.stop();
   await tab.page.waitForSelector(".banner[role=alert]");
+});
+
+test("behind nginx, checked rows outlast an attempt and a restart, and are cancelled", async () => {
+  using home = await smallHome();
+  await home.settings({ dispatch: GATED }).enqueue({ deliver_to: "ann" }, { deliver_to: "bob" });
+  const port = freePort();
+  const line = EXAMPLES.socket.replace(".example", `.example:${port}/outbox`);
+  await using served = await serveLine(home, line);
+  await using _ = await nginx(home, EXAMPLES.nginx.replace("/ {", "/outbox/ {"), port);
+  await using tab = new Tab(await browser.newPage());
+  await tab.page.authenticate({ username: "ops", password: "secret" });
+  await tab.go(served.address(`${LIST}&status=pending`));
+  await toggle(tab, 6, 7);
+
+  const end = await beginAttempts(home, 2);
+  await tab.shows("Delivering 2", ".statuses");
+  expect(await checked(tab)).toBe("7 6");
+
+  // Meanwhile nginx answers with its own error page.
+  await served.stop();
+  await tab.shows("Disconnected", "[role=alert]");
+  await end(1);
+  await using _next = await serveLine(home, line);
+  await tab.shows("Pending 4", ".statuses");
+
+  await tab.ask(/^Cancel \(2\)/);
+  await tab.confirm();
+  expect(seqsIn(home, "pending")).toEqual([4, 5]);
+  await tab.shows(/^5\n4$/, "tbody .ref");
 });
 
 test("nginx serves a port for the token", async () => {

@@ -92,6 +92,7 @@ export function Dialog({
 
     const path = `api/change?${queryOf([["plan", preview.plan ?? ""]])}`;
     const { value, failure } = await connection.ask<ChangeReport>(path, "POST");
+    if (value?.isDone === true && preview.refused === 0) step.onComplete?.();
     connection.refreshViews();
     if (failure) setStage(failed("Could not confirm the change", failure));
     else if (value.isDone) close({ ...value, command: preview.command });
@@ -243,6 +244,8 @@ function Recipients({ destinations, moreDestinations }: Preview) {
 
 /** A hold also covers messages that come later, so its button names no number. */
 function confirmation({ verb, label }: OperatorStep, count: number): string {
+  // An erasure that finds only running messages deletes none yet.
+  if (verb === "purge" && count === 0) return "Stop further attempts";
   const isCounted = verb === "retry" || verb === "cancel" || verb === "purge";
   return isCounted ? `${capitalized(verb)} ${counted(count, "message")}` : label;
 }

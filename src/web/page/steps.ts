@@ -8,6 +8,8 @@ export interface OperatorStep {
   readonly label: string;
   readonly verb: Verb;
   readonly params: FilterParameters;
+  /** Called once the change is done, unless it had to leave out a message. */
+  readonly onComplete?: () => void;
 }
 
 const HOLD_SCOPES = ["to", "kind", "ordering-key"];
@@ -124,14 +126,26 @@ const ROW_STEPS: readonly StatusStep[] = [
   },
 ];
 
-/** Returns the buttons for selected rows. Each names the rows that it applies to by ID. */
-export function stepsForRows(rows: readonly ShownMessageRow[]): readonly OperatorStep[] {
+/**
+ * Returns the buttons for selected rows. Each names the rows that it applies to by ID.
+ * @param onChanged gets the rows of a button once all of them are changed
+ */
+export function stepsForRows<Row extends ShownMessageRow>(
+  rows: readonly Row[],
+  onChanged: (rows: readonly Row[]) => void,
+): readonly OperatorStep[] {
+  // An attempt may have failed by the time of the click, so the buttons stay as they are meanwhile.
+  const statusOfRow = ({ status }: Row): string => (status === "delivering" ? "pending" : status);
+
   return ROW_STEPS.flatMap(({ label, verb, params, statuses }) => {
-    const ids = rows
-      .filter(({ status }) => statuses.includes(status))
-      .map(({ ref }) => ["id", ref] as const);
-    if (ids.length === 0) return [];
-    return { label: `${label} (${ids.length})`, verb, params: [...ids, ...params] };
+    const own = rows.filter((row) => statuses.includes(statusOfRow(row)));
+    if (own.length === 0) return [];
+    return {
+      label: `${label} (${own.length})`,
+      verb,
+      params: [...own.map(({ ref }) => ["id", ref] as const), ...params],
+      onComplete: () => onChanged(own),
+    };
   });
 }
 

@@ -22,6 +22,12 @@ export function totalOf({ count, isMore }: Count): string {
   return count === 0 ? "None found so far" : `At least ${counted(count, "message")}`;
 }
 
+/** Replaces an incomplete total on the last page, where "At least" would promise more rows. */
+export function lastPageOf(rows: number): string {
+  if (rows === 0) return "End of the list";
+  return rows === 1 ? "Last message" : `Last ${counted(rows, "message")}`;
+}
+
 /** Accounts for every listed attempt, although only some of them count toward the limit. */
 export function attemptsText(message: ShownMessage): string {
   const { attempt, maxAttempts, attempts, attemptsBeforeRetry: earlier } = message;

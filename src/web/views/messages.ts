@@ -15,6 +15,7 @@ import {
 } from "../../core/filters.ts";
 import { shortened } from "../../core/format.ts";
 import { type Status, STATUSES } from "../../core/lifecycle.ts";
+import { readRef } from "../../core/ref.ts";
 import { REVIVAL_KIND } from "../../core/revival.ts";
 import { isConnectionUrl } from "../../core/text.ts";
 import { unopenedProblem } from "../../diagnostics/database_problems.ts";
@@ -22,7 +23,7 @@ import { summarize } from "../../diagnostics/explain.ts";
 import { isWithdrawn } from "../../store/operations.ts";
 import type { Store } from "../../store/store.ts";
 import type { PageQuery, Selection } from "../../store/view.ts";
-import type { Count, Messages, ShownProblem } from "../shapes.ts";
+import type { Count, Messages, Rows, ShownProblem } from "../shapes.ts";
 import { blockersOf } from "./blockers.ts";
 import { nameChoices, reasonChoices } from "./choices.ts";
 import { Cursor, type PageEntry, PAGE_ROWS, pageOf } from "./paging.ts";
@@ -94,6 +95,24 @@ export async function messagesView(reader: Reader, query: URLSearchParams): Prom
     suggestions: suggestFor === undefined ? [] : suggestionsOf(suggestFor, parts),
     troubles: await whyIncomplete(sources, unopened, inspector),
   };
+}
+
+/** Reads the rows with the IDs that a list has given them, whatever their status is by now. */
+export async function rowsView(reader: Reader, query: URLSearchParams): Promise<Rows> {
+  const ids = query.getAll("id").map(readRef);
+  const seqsIn = ({ naming }: Source): number[] =>
+    ids.flatMap(({ source, ref }) =>
+      source === naming.source && ref !== null && "seq" in ref ? ref.seq : [],
+    );
+
+  const inspector = createInspector(reader.context);
+  const sources = (await knownSources(inspector)).filter((source) => seqsIn(source).length > 0);
+  const { answers } = await reader.readAll(sources, async (source) => {
+    const rows = await (await source.store.searcher()).listed(seqsIn(source));
+    const matches = await withPreviews(source.store, { rows, stoppedAt: null });
+    return entriesOf(matches, source, inspector);
+  });
+  return { rows: answers.flat().flatMap(({ shown }) => shown ?? []) };
 }
 
 function chosen(sources: readonly Source[], names: readonly string[]): readonly Source[] {

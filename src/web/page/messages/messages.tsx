@@ -1,6 +1,5 @@
 /** Lists messages by the filters of `ls`. The filters are in the URL, so a view can be shared. */
 import { useRef } from "preact/hooks";
-import type { Messages } from "../../shapes.ts";
 import { type FilterParameters, isSearch, listUrl, onlyValue, withValue } from "../url.ts";
 import { Skip } from "../keys.tsx";
 import { focusContent, go, Link } from "../navigation.tsx";
@@ -9,11 +8,17 @@ import { Problems } from "../parts/problems.tsx";
 import { View } from "../parts/view.tsx";
 import { useLive } from "../server/hooks.ts";
 import { stepsFor, stepsForRows } from "../steps.ts";
-import { cappedCount, totalOf } from "../words.ts";
+import { cappedCount, lastPageOf, totalOf } from "../words.ts";
 import { Filters, StatusTabs } from "./filters.tsx";
 import { listPath, listReader } from "./reader.ts";
 import { SearchNotes } from "./search_notes.tsx";
-import { useRowSelection } from "./selection.ts";
+import {
+  type CheckedList,
+  type RowSelection,
+  useRowSelection,
+  withChecked,
+  withUnlisted,
+} from "./selection.ts";
 import { Table } from "./table.tsx";
 
 export function MessagesView({
@@ -24,7 +29,8 @@ export function MessagesView({
   after: string | null;
 }) {
   const page = withValue(filter, "after", after ?? "");
-  const live = useLive(listPath(page), listReader(page));
+  const live = useLive(listPath(page), withUnlisted(listReader(page)));
+  const selection = useRowSelection(filter, live.value);
   const showNewer = () => {
     if (after === null) live.restart();
     else go(listUrl(filter));
@@ -43,7 +49,14 @@ export function MessagesView({
           {onlyValue(filter, "search") !== "" && after === null && (
             <SearchNotes filter={filter} suggestions={list.suggestions} />
           )}
-          <Results key={live.path} filter={filter} list={list} onNewer={showNewer} />
+          <Results
+            key={live.path}
+            filter={filter}
+            list={list}
+            selection={selection}
+            isLastOfSeveral={after !== null && list.next === null}
+            onNewer={showNewer}
+          />
           {list.total.count === 0 && !list.total.isMore && list.troubles.length === 0 && (
             <NoMatch filter={filter} />
           )}
@@ -69,18 +82,23 @@ export function MessagesView({
   );
 }
 
-function Results({
-  filter,
-  list,
-  onNewer,
-}: {
-  filter: FilterParameters;
-  list: Messages;
-  onNewer: () => void;
-}) {
-  const { total, newer } = list;
-  const selection = useRowSelection(list.rows);
+interface ResultsProps {
+  readonly filter: FilterParameters;
+  readonly list: CheckedList;
+  readonly selection: RowSelection;
+  /** Whether this page is the last, and not the first. */
+  readonly isLastOfSeveral: boolean;
+  readonly onNewer: () => void;
+}
+
+function Results({ filter, list, selection, isLastOfSeveral, onNewer }: ResultsProps) {
+  const { total, newer, unlisted } = list;
+  const heading = isLastOfSeveral && total.isMore ? lastPageOf(list.rows.length) : totalOf(total);
+
+  const rows = withChecked(list.rows, selection);
   const selected = selection.rows.length;
+  const changeable = selection.rows.filter((row) => unlisted.get(row.ref) !== null);
+  const rowSteps = stepsForRows(changeable, (changed) => selection.set(changed, false));
 
   // Rows must not move when the first one is checked, even if its buttons need fewer lines.
   const actions = useRef<HTMLDivElement>(null);
@@ -89,7 +107,7 @@ function Results({
   return (
     <>
       <div class={selected > 0 ? "title summary selecting" : "title summary"}>
-        <h2 id="total">{totalOf(total)}</h2>
+        <h2 id="total">{heading}</h2>
         {newer.count > 0 && (
           <button type="button" class="quiet" onClick={onNewer}>
             {cappedCount(newer)} newer
@@ -99,13 +117,13 @@ function Results({
           {selected > 0 && `${selected} selected`}
         </span>
         <div class="actions" ref={actions} style={{ minHeight: minHeight && `${minHeight}px` }}>
-          {selected > 0 && <StepButtons of={stepsForRows(selection.rows)} subject="selected" />}
+          {selected > 0 && <StepButtons of={rowSteps} subject="selected" />}
           {selected === 0 && total.count > 0 && (
             <StepButtons of={stepsFor(filter, list)} subject="total" />
           )}
         </div>
       </div>
-      {list.rows.length > 0 && <Table {...list} selection={selection} />}
+      {rows.length > 0 && <Table {...list} rows={rows} selection={selection} />}
     </>
   );
 }

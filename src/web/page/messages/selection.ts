@@ -1,26 +1,86 @@
-/** Tracks the checked rows of the list. */
+/**
+ * Tracks the checked rows of the list.
+ *
+ * Without a checked row, the buttons act on the whole filter. So only the user may uncheck a row: by
+ * hand, by confirming a change of it, or by choosing another filter. A checked message that leaves
+ * the page, as under Pending during an attempt, is read by its ID and stays in the table.
+ */
 import { useState } from "preact/hooks";
-import type { ListRow } from "../../shapes.ts";
-import { isUnderWay } from "../words.ts";
+import { readRef } from "../../../core/ref.ts";
+import type { ListRow, Messages, Rows } from "../../shapes.ts";
+import type { ViewLoader } from "../server/answer.ts";
+import { connection } from "../server/connection.ts";
+import { type FilterParameters, queryOf } from "../url.ts";
+
+/** Keeps the URL of a request below the limits of proxies. */
+const IDS_PER_REQUEST = 100;
+
+export interface CheckedList extends Messages {
+  /** The checked messages that are not in `rows`, by ID. Null if one is deleted or unreachable. */
+  readonly unlisted: ReadonlyMap<string, ListRow | null>;
+}
 
 export interface RowSelection {
-  /** Only rows that are in the list now. */
+  /** As they were last seen. */
   readonly rows: readonly ListRow[];
+  readonly has: (ref: string) => boolean;
   readonly set: (rows: readonly ListRow[], isSelected: boolean) => void;
 }
 
-/** A row loses its check mark when its message finishes or is requeued. */
-function keyOf({ ref, status }: ListRow): string {
-  return `${ref} ${isUnderWay(status) ? "" : status}`;
+/** It lives outside the view, so that it lasts while the user looks at a message. */
+const checked = { filter: "", rows: new Map<string, ListRow>() };
+
+export function useRowSelection(filter: FilterParameters, list: CheckedList | null): RowSelection {
+  const [, setChanges] = useState(0);
+  if (checked.filter !== queryOf(filter)) checked.rows.clear();
+  checked.filter = queryOf(filter);
+
+  for (const row of list === null ? [] : [...list.rows, ...list.unlisted.values()])
+    if (row !== null && checked.rows.has(row.ref)) checked.rows.set(row.ref, row);
+
+  const set: RowSelection["set"] = (rows, isSelected) => {
+    for (const row of rows) {
+      if (isSelected) checked.rows.set(row.ref, row);
+      else checked.rows.delete(row.ref);
+    }
+    setChanges((changes) => changes + 1);
+  };
+  return { rows: [...checked.rows.values()], has: (ref) => checked.rows.has(ref), set };
 }
 
-export function useRowSelection(listed: readonly ListRow[]): RowSelection {
-  const [keys, setKeys] = useState<ReadonlySet<string>>(new Set());
-  const rows = listed.filter((row) => row.mayChange && keys.has(keyOf(row)));
-  if (rows.length < keys.size) setKeys(new Set(rows.map(keyOf)));
-  const set: RowSelection["set"] = (changed, isSelected) => {
-    const next = isSelected ? [...rows, ...changed] : rows.filter((row) => !changed.includes(row));
-    setKeys(new Set(next.map(keyOf)));
+/** Adds the checked messages that a page of the list lacks. */
+export function withUnlisted(read: ViewLoader<Messages>): ViewLoader<CheckedList> {
+  return async (ask) => {
+    const page = await read(ask);
+    if (page.value === null) return page;
+
+    const listed = new Set(page.value.rows.map(({ ref }) => ref));
+    const refs = [...checked.rows.keys()].filter((ref) => !listed.has(ref));
+    const unlisted = new Map<string, ListRow | null>(refs.map((ref) => [ref, null]));
+    for (let at = 0; at < refs.length; at += IDS_PER_REQUEST) {
+      const ids = refs.slice(at, at + IDS_PER_REQUEST).map((ref) => ["id", ref] as const);
+      const found = await connection.ask<Rows>(`api/rows?${queryOf(ids)}`);
+      if (found.value === null) return found;
+      for (const row of found.value.rows) unlisted.set(row.ref, row);
+    }
+    return { value: { ...page.value, unlisted }, failure: null };
   };
-  return { rows, set };
+}
+
+/** Returns the rows of a page, with each checked row that it lacks at its place in the order. */
+export function withChecked(listed: readonly ListRow[], selection: RowSelection): ListRow[] {
+  const rows = [...listed];
+  for (const row of selection.rows) {
+    if (listed.some(({ ref }) => ref === row.ref)) continue;
+    const older = rows.findIndex((other) => isOlder(other, row));
+    rows.splice(older === -1 ? rows.length : older, 0, row);
+  }
+  return rows;
+}
+
+/** Within a source, the list goes by number, because a batch has one time for all its messages. */
+function isOlder(row: ListRow, than: ListRow): boolean {
+  const isSameSource = readRef(row.ref).source === readRef(than.ref).source;
+  if (!isSameSource) return row.createdAt < than.createdAt;
+  return row.ref.localeCompare(than.ref, "en", { numeric: true }) < 0;
 }

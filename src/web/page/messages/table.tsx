@@ -1,17 +1,19 @@
 /** The rows of the list. `keys.tsx` moves the focus through them. */
 import { useRef } from "preact/hooks";
-import type { ListRow, Messages } from "../../shapes.ts";
+import type { ListRow } from "../../shapes.ts";
 import { urlOf } from "../url.ts";
 import { go, hasModifier, Link } from "../navigation.tsx";
 import type { Placed } from "../parts/in_place.ts";
 import { useSteadyRows } from "../parts/steady_rows.ts";
-import { Clipped, Stored, Text, Time } from "../parts/text.tsx";
+import { Clipped, Text, Time } from "../parts/text.tsx";
 import { shortUrls } from "../short_urls.ts";
 import { age, inOwnZone, statusWord } from "../words.ts";
-import type { RowSelection } from "./selection.ts";
+import type { CheckedList, RowSelection } from "./selection.ts";
 
-export function Table({ rows: latest, now, selection }: Messages & { selection: RowSelection }) {
-  const { rows, handlers, isAiming } = useSteadyRows(latest, (row) => row.ref);
+type TableProps = CheckedList & { readonly selection: RowSelection };
+
+export function Table({ rows: latest, unlisted, now, selection }: TableProps) {
+  const { rows, handlers, keepsHeights } = useSteadyRows(latest, (row) => row.ref);
   // If every row is a loss, the colour would highlight nothing, so it is left out.
   const isAlike = latest.every(({ tone }) => tone === "lost");
 
@@ -22,9 +24,9 @@ export function Table({ rows: latest, now, selection }: Messages & { selection: 
   const detailsLength = longest((row) => row.undated);
   const isBodyWide = bodyLength > detailsLength && rows.every(({ row }) => row.said === null);
 
-  const selectable = latest.filter((row) => row.mayChange);
+  const selectable = rows.map(({ row }) => row).filter((row) => row.mayChange);
   const canSelect = selectable.length > 0;
-  const isAll = selection.rows.length === selectable.length;
+  const isAll = selectable.every(({ ref }) => selection.has(ref));
 
   return (
     <table
@@ -64,13 +66,14 @@ export function Table({ rows: latest, now, selection }: Messages & { selection: 
         </tr>
       </thead>
       <tbody {...handlers}>
-        {rows.map((placed) => (
+        {rows.map(({ row, isGone }) => (
           <MessageRow
-            key={placed.row.ref}
-            {...placed}
+            key={row.ref}
+            row={row}
+            isGone={isGone || unlisted.get(row.ref) === null}
             now={now}
-            isAiming={isAiming}
-            url={urls.get(placed.row.to)}
+            keepsHeight={keepsHeights}
+            url={urls.get(row.to)}
             selection={canSelect ? selection : null}
           />
         ))}
@@ -81,17 +84,20 @@ export function Table({ rows: latest, now, selection }: Messages & { selection: 
 
 interface RowProps extends Placed<ListRow> {
   readonly now: number;
-  readonly isAiming: boolean;
+  readonly keepsHeight: boolean;
   /** The shortened destination, if it is a URL. */
   readonly url: string | undefined;
   readonly selection: RowSelection | null;
 }
 
-function MessageRow({ row, isGone, now, isAiming, url, selection }: RowProps) {
-  // An error adds a line, but a row must keep its height while the user is pointing at the table.
-  const hasErrorLine = useRef(row.said !== null);
-  if (!isAiming) hasErrorLine.current = row.said !== null;
-  const hasDetails = isGone || row.undated !== "" || hasErrorLine.current;
+function MessageRow({ row, isGone, now, keepsHeight, url, selection }: RowProps) {
+  const summary = isGone ? "no longer in this list" : row.undated;
+  const error = isGone ? "" : (row.said ?? "");
+  // Only the details can change the height of a row, by their number of lines.
+  const neededLines = [summary, error].filter(Boolean).length;
+  const lines = useRef(neededLines);
+  if (!keepsHeight) lines.current = neededLines;
+  const hasDetails = neededLines > 0 || lines.current > 0;
   const isDimmed = isGone || row.tone === "over";
 
   const preview = row.isPing ? inOwnZone(row.preview, now) : row.preview;
@@ -105,7 +111,7 @@ function MessageRow({ row, isGone, now, isAiming, url, selection }: RowProps) {
 
   return (
     <tr class={isDimmed ? "soft" : undefined} onClick={open}>
-      {selection !== null && <CheckboxCell row={row} isGone={isGone} selection={selection} />}
+      {selection !== null && <CheckboxCell row={row} selection={selection} />}
       <th scope="row" class="ref numeric">
         <Link to={address}>{row.ref}</Link>
       </th>
@@ -123,7 +129,14 @@ function MessageRow({ row, isGone, now, isAiming, url, selection }: RowProps) {
           <Clipped key={index} text={line} />
         ))}
       </td>
-      {hasDetails && <DetailsCell row={row} isGone={isGone} hasErrorLine={hasErrorLine.current} />}
+      {hasDetails && (
+        <DetailsCell
+          summary={summary}
+          error={error}
+          title={`${row.brief}\n${row.said ?? ""}`.trim()}
+          lines={lines.current}
+        />
+      )}
       <td class="age numeric">
         <Time at={row.updatedAt} text={age(now - row.updatedAt)} />
       </td>
@@ -131,16 +144,15 @@ function MessageRow({ row, isGone, now, isAiming, url, selection }: RowProps) {
   );
 }
 
-function CheckboxCell({ row, isGone, selection }: Placed<ListRow> & { selection: RowSelection }) {
-  const isSelectable = row.mayChange && !isGone;
+function CheckboxCell({ row, selection }: { row: ListRow; selection: RowSelection }) {
   return (
     <td class="select" onClick={(event) => event.stopPropagation()}>
-      {isSelectable && (
+      {row.mayChange && (
         <label>
           <input
             type="checkbox"
             aria-label={`Select message ${row.ref}`}
-            checked={selection.rows.includes(row)}
+            checked={selection.has(row.ref)}
             onChange={(event) => selection.set([row], event.currentTarget.checked)}
           />
         </label>
@@ -161,14 +173,19 @@ function DestinationCell({ to, url }: { to: string; url: string | undefined }) {
   );
 }
 
-function DetailsCell({ row, isGone, hasErrorLine }: Placed<ListRow> & { hasErrorLine: boolean }) {
-  const lastError = row.said ?? "";
+interface DetailsProps {
+  readonly summary: string;
+  readonly error: string;
+  readonly title: string;
+  /** With fewer than two, the error follows the summary in its line. */
+  readonly lines: number;
+}
+
+function DetailsCell({ summary, error, title, lines }: DetailsProps) {
   return (
-    <td class="brief" title={`${row.brief}\n${lastError}`.trim()}>
-      <Stored text={isGone ? "no longer in this list" : row.undated} />
-      {hasErrorLine && (
-        <Text as="span" class="output soft clipped" text={isGone ? "" : lastError} />
-      )}
+    <td class="brief" title={title} data-lines={lines}>
+      <Text as="span" class="summary-line" text={summary} />{" "}
+      <Text as="span" class="output soft" text={error} />
     </td>
   );
 }

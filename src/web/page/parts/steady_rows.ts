@@ -7,9 +7,13 @@ import { inPlace, type Placed } from "./in_place.ts";
  */
 const AIM_MS = 4_000;
 
-/** Returns the rows to show, and the handlers for the element around them. */
+/**
+ * Returns the rows to show, and the handlers for the element around them. `keepsHeights` lasts for
+ * as long as the pointer rests there, because a fixed height freezes no content.
+ */
 export function useSteadyRows<T>(latest: readonly T[], keyOf: (row: T) => string) {
   const [isAiming, setAiming] = useState(false);
+  const [isPointedAt, setPointedAt] = useState(false);
   const timer = useRef<ReturnType<typeof setTimeout> | undefined>(undefined);
   const shown = useRef<readonly Placed<T>[]>([]);
   shown.current = isAiming
@@ -23,10 +27,20 @@ export function useSteadyRows<T>(latest: readonly T[], keyOf: (row: T) => string
     timer.current = setTimeout(release, AIM_MS);
   };
   const handlers = {
-    onPointerMove: aim,
-    onPointerLeave: release,
+    onPointerMove: () => {
+      setPointedAt(true);
+      aim();
+    },
+    onPointerLeave: () => {
+      setPointedAt(false);
+      release();
+    },
     onFocusIn: aim,
-    onFocusOut: release,
+    // A click on another row also moves the focus, and must find that row where it was.
+    onFocusOut: ({ currentTarget, relatedTarget }: FocusEvent) => {
+      const isStillInside = (currentTarget as Node).contains(relatedTarget as Node | null);
+      if (!isStillInside && !isPointedAt) release();
+    },
   };
-  return { rows: shown.current, handlers, isAiming };
+  return { rows: shown.current, handlers, keepsHeights: isAiming || isPointedAt };
 }

@@ -23,11 +23,13 @@ import { whyNoChange } from "./no_change.ts";
 
 const MOST_DESTINATIONS = 5;
 
-/** How a user of the dashboard reaches the messages that a change by filter leaves out. */
+/** How a user of the dashboard reaches the messages that a change leaves out. It has no flags. */
 export const ADVICE = {
   scheduled: "filter the list by Scheduled, or check single rows",
   superseded: "check single rows",
   unfinished: "cancel them under Pending, and purge again",
+  live: "try again when the attempt has ended",
+  expiry: "open the message and retry it there, which gives it a new expiry",
 } as const;
 
 /** `done` completes "2 messages will be ...". `what` gives the consequences, for any count. */
@@ -75,6 +77,12 @@ const ONLY = {
   },
 };
 
+/** The words for an erasure that finds only messages that are being delivered. */
+const ONLY_RUNNING = {
+  title: "Nothing can be purged yet",
+  what: "You can stop any further attempt now. This cannot be undone.",
+};
+
 export function summaryOf(
   operation: Operation,
   effects: readonly Effect[],
@@ -102,11 +110,13 @@ export function summaryOf(
 
   const hasChanges = effects.some(({ changes }) => changes);
   const hasRefusals = effects.some((effect) => refusedCount(effect) + countSkipped(effect) > 0);
+  const isOnlyRunning = verb === "purge" && hasChanges && total === 0;
   return {
     title: hasChanges ? titles[only ?? "messages"] : "Nothing to change",
     what: hasChanges
       ? [what, ...detailsOf(operation)].join(" ")
       : whyNoChange(operation, hasRefusals),
+    ...(isOnlyRunning && ONLY_RUNNING),
     count: total,
     destinations,
     moreDestinations: counts.size - destinations.length,
@@ -167,7 +177,7 @@ export function notesOf(effect: Effect, ids: readonly string[], now: number): re
     const notes = outcomes.flatMap((result, at) =>
       result.outcome === "changed"
         ? []
-        : `cannot ${operation.verb} ${ids[at]}: ${refusalOf(result, operation, now)}`,
+        : `cannot ${operation.verb} ${ids[at]}: ${refusalOf(result, operation, now, ADVICE)}`,
     );
     if (operation.refs.length === 0) throw new OutboxError("no", notes.join("; "));
     return [...warnings, ...notes];
@@ -180,7 +190,7 @@ export function notesOf(effect: Effect, ids: readonly string[], now: number): re
       ...warnings,
       ...(unread === 0 ? [] : [sample]),
       ...skippedLines(effect, ADVICE, true),
-      ...refusalLines(refused, operation, true),
+      ...refusalLines(refused, operation, true, ADVICE),
       ...(unfinished === 0 ? [] : [unfinishedText(unfinished, ADVICE.unfinished, true)]),
     ];
   }

@@ -39,7 +39,7 @@ export function HoldFields({ options, error, onChange }: Props) {
         </label>
       ))}
       <p id="hold-error" class="lost" aria-live="polite">
-        {error}
+        {error?.replace(/^--for\b/, "Duration")}
       </p>
     </div>
   );

@@ -175,7 +175,7 @@ function TextField({ name, value, onChange }: FieldProps) {
       spellcheck={false}
       value={typed}
       onInput={(event) => setTyped(event.currentTarget.value)}
-      onChange={(event) => onChange(event.currentTarget.value)}
+      onChange={({ currentTarget: { value: text } }) => onChange(text.trim() === "" ? "" : text)}
     />
   );
 }

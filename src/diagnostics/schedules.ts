@@ -42,27 +42,41 @@ export interface ScheduleState {
   readonly last_result: string | null;
   readonly last_ref: string | null;
   readonly last_id: string | null;
+  /** The latest `schedules run`. The other `last_` fields are about regular occurrences only. */
+  readonly last_manual_run: {
+    readonly at: number;
+    readonly result: string;
+    readonly ref: string | null;
+    readonly id: string;
+  } | null;
 }
 
 interface ScheduleWords {
   readonly when: string;
   /** What to show instead of the time `next_at`, if anything. */
   readonly next: "paused" | "due now" | null;
+  /** The result of the latest run, whether regular or manual. */
   readonly last: string;
+  /** The ID of that run's message, if it is still kept. */
+  readonly lastRef: string | null;
   /** A sentence without a full stop that qualifies the row, if it needs one. */
   readonly note: string | null;
 }
 
 /** Returns the words that `outbox schedules` and the dashboard show. */
 export function scheduleWords(state: ScheduleState, now: number): ScheduleWords {
-  const { cron, every_ms, last_at, last_result } = state;
+  const { cron, every_ms, last_manual_run: manual } = state;
   const timezone = state.timezone ?? state.runner_timezone;
+
+  const regular = { at: state.last_at, result: state.last_result, ref: state.last_ref };
+  const { at, result, ref } = manual !== null && manual.at > (regular.at ?? 0) ? manual : regular;
   return {
     when:
       cron === null ? `every ${formatDuration(every_ms ?? 0)}` : `${cron} ${timezone ?? ""}`.trim(),
     next: state.paused ? "paused" : state.due_at === null ? null : "due now",
     note: noteOf(state, now),
-    last: last_at === null ? "" : `${last_result?.replace("_", " ")}, ${relative(last_at, now)}`,
+    last: at === null ? "" : `${result?.replace("_", " ")}, ${relative(at, now)}`,
+    lastRef: ref,
   };
 }
 

@@ -6,7 +6,7 @@ import { errorText } from "../core/format.ts";
 import { tryStats } from "../platform/files.ts";
 import { databaseHash } from "./history.ts";
 import { findHost } from "./host.ts";
-import { type JobListing, listJobs } from "./listing.ts";
+import { type JobListing, type ListedJob, listJobs } from "./listing.ts";
 import { withDisarmed } from "./messages.ts";
 import {
   damagedJobProblems,
@@ -41,9 +41,12 @@ export async function withJobs<Status extends StatusReport>(
   const readable = status.sources.filter(({ error }) => error === null).map(({ source }) => source);
   const ownJobs = await withDisarmed(ofHost, readable, context);
   const jobsBySource = new Map(
-    status.sources.map(({ source }) => {
+    status.sources.map(({ source }, at) => {
       const database = databaseHash(source.path);
-      return [source.name, ownJobs.filter((job) => job.database === database)];
+      // A job learns its database once a run has ended. Until then, the first source lists it.
+      const isOwn = (job: ListedJob): boolean =>
+        job.database === undefined ? at === 0 : job.database === database;
+      return [source.name, ownJobs.filter(isOwn)];
     }),
   );
 

@@ -34,7 +34,9 @@ test("a paused schedule runs once for two requests, even before there is a datab
   const statuses = await Promise.all([web.status(path, {}, POST), web.status(path, {}, POST)]);
   expect(statuses.toSorted((one, other) => one - other)).toEqual([200, 409]);
   expect(host.rows()).toMatchObject([{ kind: "reminder", deliver_to: "team", status: "pending" }]);
-  expect((await new Looking(host).overview()).schedules).toEqual(schedules);
+  expect((await new Looking(host).overview()).schedules).toEqual([
+    { ...schedules[0], last: expect.stringMatching(/^pending, /), look: { id: "1" } },
+  ]);
 });
 
 rareTest("the report names the message in its source, and warns if it has no route", async () => {

@@ -92,7 +92,7 @@ async function overviewOf(reader: Reader, range: Range): Promise<Overview> {
     schedules: facts.sources.flatMap(({ schedules = [], content, source }) =>
       schedules.map((state) => {
         const aheadS = details.get(content)?.aheadS ?? 0;
-        const { when, next, note, last } = scheduleWords(state, frame.now + aheadS);
+        const { when, next, note, last, lastRef } = scheduleWords(state, frame.now + aheadS);
         return {
           name: escapeControls(state.name),
           source: facts.sources.length > 1 ? state.source : null,
@@ -102,7 +102,7 @@ async function overviewOf(reader: Reader, range: Range): Promise<Overview> {
           note: note && escapeControls(note),
           mayRun: state.in_settings && !reader.frame([source]).isReadOnly,
           last,
-          look: state.last_ref === null ? null : { id: state.last_ref },
+          look: lastRef === null ? null : { id: lastRef },
         };
       }),
     ),
@@ -119,6 +119,7 @@ function jobsOf({ jobsBySource }: StatusWithJobs, now: number): readonly ShownJo
       name: escapeControls(name),
       ending: escapeControls([ending, running].filter(Boolean).join(", ")),
       results,
+      isDisarmed: job.isDisarmed,
       isInStatus: job.isInStatus,
     };
   });

@@ -63,7 +63,12 @@ describe("schedules run", () => {
     expect(shown.expires_at - shown.created_at).toBeCloseTo(HOUR, -1);
     await host.runLine("run --once");
     expect(host.lines("log")).toEqual(["s", "s"]);
-    expect(await state(host)).toMatchObject({ last_at: null, last_id: null });
+    expect(await state(host)).toMatchObject({
+      last_at: null,
+      last_id: null,
+      last_manual_run: { result: "delivered", ref: "2", id: second.id },
+    });
+    expect(await host.runLine("schedules")).toMatch(/ delivered, .* 2$/m);
   });
 
   test("neither suppresses nor replaces an occurrence", async () => {
@@ -78,8 +83,13 @@ describe("schedules run", () => {
     const before = await state(host);
     expect(before).toMatchObject({ last_at: epoch("28T09:00"), last_ref: "2" });
     expect(await host.runLine("schedules run s --quiet")).toBe("");
-    expect(await state(host)).toEqual(before);
+    const last_manual_run = expect.objectContaining({ ref: "3" });
+    expect(await state(host)).toEqual({ ...before, last_manual_run });
     expect(await host.listField("status")).toEqual(["pending", "pending", "pending"]);
+
+    // The next occurrence becomes the last result again.
+    await at(host, "29T09:00", "run --once");
+    expect(await host.runLine("schedules")).toMatch(/ pending, .* 4$/m);
   });
 
   test("uses the schedule's source, and says if nothing delivers from it", async () => {

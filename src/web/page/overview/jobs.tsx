@@ -29,7 +29,7 @@ export function Jobs({ of }: { of: readonly ShownJob[] }) {
               <td class={TONES[job.state]}>{job.state}</td>
               <td>{job.lastSuccess}</td>
               <td class="timing">{job.took}</td>
-              <td class="timing">{job.overdueIn}</td>
+              <td class={job.isDisarmed ? "timing disarmed" : "timing"}>{job.overdueIn}</td>
               <td class="recent">
                 <span class="runs" role="img" aria-label={inWords(job.results)}>
                   {job.marks}

@@ -80,7 +80,9 @@ const ONLY = {
 /** The words for an erasure that finds only messages that are being delivered. */
 const ONLY_RUNNING = {
   title: "Nothing can be purged yet",
-  what: "You can stop any further attempt now. This cannot be undone.",
+  what:
+    "You can stop any further attempt now. " +
+    "A message whose attempt ends before you confirm is purged. This cannot be undone.",
 };
 
 export function summaryOf(

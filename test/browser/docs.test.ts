@@ -100,7 +100,8 @@ test("behind nginx, checked rows outlast an attempt and a restart, and are cance
   await served.stop();
   await tab.shows("Disconnected", "[role=alert]");
   await end(1);
-  await using _next = await serveLine(home, line);
+  await using restarted = await serveLine(home, line);
+  expect(restarted.address()).toBe(served.address());
   await tab.shows("Pending 4", ".statuses");
 
   await tab.ask(/^Cancel \(2\)/);

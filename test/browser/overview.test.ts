@@ -17,7 +17,10 @@ describe.each([...ENGINES])("on %s", (engine) => {
     await using served = await serve(home);
     await using tab = await Tab.open(browser, served.address());
     home.background("exec", "--name", "backup", "--", ...UNTIL_KILLED);
-    await tab.shows(/^backup unknown never running for \w+$/, ".jobs tbody tr");
+    await tab.shows(/^backup unknown never running for \S+$/, ".jobs tbody tr");
+
+    await home.runUnchecked(["exec", "--name", "typo", "--config", "missing.yaml", "--", "false"]);
+    await tab.shows("typo failing", ".jobs");
   });
 
   test.each([390, 1440])("a job is disarmed at %d px, also once it is overdue", async (width) => {

@@ -46,7 +46,7 @@ describe.each([...ENGINES])("on %s", (engine) => {
   });
 });
 
-test("checked rows that have ended or are gone never give way to the filter's buttons", async () => {
+test("checked rows that have ended or are gone hide the filter's buttons", async () => {
   await using shown = await backlog(PENDING);
   const { tab, home } = shown;
   await toggle(tab, 1, 2);

@@ -1,5 +1,6 @@
 /** The page advises and offers only what it can do, and counts what it knows. */
 import { describe, expect, test } from "bun:test";
+import { lastPageOf } from "../../src/web/page/words.ts";
 import { ENGINES, homeOn } from "../support/engine_home.ts";
 import { attempt, beginAttempts, GATED, toggle } from "./attempts.ts";
 import { browserOfFile, scene } from "./scene.ts";
@@ -105,9 +106,9 @@ test("the last page of a search does not promise more messages", async () => {
   await home.enqueue(...Array.from({ length: 97 }, () => ({ body: { text: "needle" } })));
   await tab.go(served.address(`${LIST}&search=needle`));
   expect(await tab.text("#total")).toStartWith("At least");
-  await tab.click(/^Search older/);
-  expect(await tab.text("#total")).toMatch(/^Last \d+ messages$/);
-  expect(await tab.text("#total")).toContain(` ${(await tab.page.$$("tbody tr")).length} `);
+  // On a slow machine, the pages of a search are shorter.
+  while ((await tab.text(".pages")).includes("Search older")) await tab.click(/^Search older/);
+  expect(await tab.text("#total")).toBe(lastPageOf((await tab.page.$$("tbody tr")).length));
 
   // An exact count stays.
   await tab.go(served.address(`${LIST}&to=seat-1`));

@@ -135,7 +135,7 @@ test("refusals are reported before and after", async () => {
     notes: [expect.stringMatching(/cancel 3: .*delivered/)],
     plan: null,
   });
-  const why = expect.stringMatching(/^1 message .*not .*--expires-in/);
+  const why = expect.stringMatching(/^1 message .*not .*expiry has passed; open the message/);
   const preview = await web.preview("verb=retry&all");
   expect(preview).toMatchObject({ count: 1, refused: 1, notes: [why] });
   expect(await web.change(preview)).toEqual({

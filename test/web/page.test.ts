@@ -11,7 +11,14 @@ import type { Ask } from "../../src/web/page/server/answer.ts";
 import { oneAtATime } from "../../src/web/page/server/one_at_a_time.ts";
 import { isNumberOf, labelOn, stepsFor } from "../../src/web/page/steps.ts";
 import { shownFix } from "../../src/web/views/problems.ts";
-import { age, cappedCount, inOwnZone, momentOf, totalOf } from "../../src/web/page/words.ts";
+import {
+  age,
+  cappedCount,
+  inOwnZone,
+  lastPageOf,
+  momentOf,
+  totalOf,
+} from "../../src/web/page/words.ts";
 import type { Bucket, Messages, ListRow } from "../../src/web/shapes.ts";
 
 describe("a dashboard URL", () => {
@@ -221,4 +228,12 @@ test("a time names its day and its year only where they are needed", () => {
   expect(momentOf(now, now)).toMatch(/^[\d:]{8}$/);
   expect(momentOf(now - 86_400, now)).toMatch(/^1\d Jun [\d:]{8}$/);
   expect(momentOf(now - 365 * 86_400, now)).toMatch(/^1\d Jun 2025 [\d:]{8}$/);
+});
+
+test("the last page of an uncounted list says how many rows it has", () => {
+  expect([0, 1, 47].map(lastPageOf)).toEqual([
+    "End of the list",
+    "Last message",
+    "Last 47 messages",
+  ]);
 });

@@ -1,9 +1,9 @@
 /**
  * Tracks the checked rows of the list.
  *
- * Without a checked row, the buttons act on the whole filter. So only the user may uncheck a row: by
- * hand, by confirming a change of it, or by choosing another filter. A checked message that leaves
- * the page, as under Pending during an attempt, is read by its ID and stays in the table.
+ * Without a checked row, the buttons act on the whole filter. So only the user may uncheck a row:
+ * by hand, by confirming a change of it, or by choosing another filter. A checked message that
+ * leaves the page, as under Pending during an attempt, is read by its ID and stays in the table.
  */
 import { useState } from "preact/hooks";
 import { readRef } from "../../../core/ref.ts";

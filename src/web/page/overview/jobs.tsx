@@ -31,9 +31,11 @@ export function Jobs({ of }: { of: readonly ShownJob[] }) {
               <td class="timing">{job.took}</td>
               <td class={job.isDisarmed ? "timing disarmed" : "timing"}>{job.overdueIn}</td>
               <td class="recent">
-                <span class="runs" role="img" aria-label={inWords(job.results)}>
-                  {job.marks}
-                </span>
+                {job.marks !== "" && (
+                  <span class="runs" role="img" aria-label={inWords(job.results)}>
+                    {job.marks}
+                  </span>
+                )}
                 {job.ending}
               </td>
             </tr>

@@ -9,6 +9,7 @@ import { rawBody } from "../core/envelope.ts";
 import { OutboxError } from "../core/errors.ts";
 import { refOf } from "../core/ref.ts";
 import { readSettings } from "../settings/load.ts";
+import type { KeyedMessage } from "../store/entry.ts";
 import type { Store } from "../store/store.ts";
 import { databaseHash } from "./history.ts";
 import { jobKeys } from "./job.ts";
@@ -21,8 +22,8 @@ export async function knownSources(context: Context): Promise<readonly Source[]>
 }
 
 /**
- * Marks the jobs that are not overdue yet, but have no alert waiting. A job stays as it is if its
- * database is none of the sources, or cannot be read.
+ * Marks the jobs whose overdue alert will not be sent. A job stays as it is if its database is none
+ * of the sources, or cannot be read.
  */
 export async function withDisarmed(
   jobs: readonly ListedJob[],
@@ -41,15 +42,20 @@ export async function withDisarmed(
     ).catch(() => null);
     if (alerts === null) continue;
 
-    const waiting = alerts.filter(({ status }) => status === "pending" || status === "delivering");
-    for (const job of own)
-      if (!waiting.some(({ dedup_key }) => dedup_key === keyOf(job))) disarmed.add(job);
+    const alertsByKey = new Map(alerts.map((alert) => [alert.dedup_key, alert]));
+    for (const job of own) if (isDisarmed(job, alertsByKey.get(keyOf(job)))) disarmed.add(job);
   }
   return jobs.map((job) => (disarmed.has(job) ? { ...job, isDisarmed: true } : job));
 }
 
-export function expectsAlert({ overdueAt, state }: ListedJob): boolean {
-  return overdueAt !== null && state !== "overdue";
+export function expectsAlert({ overdueAt }: ListedJob): boolean {
+  return overdueAt !== null;
+}
+
+function isDisarmed({ state }: ListedJob, alert: KeyedMessage | undefined): boolean {
+  // The alert of an overdue job may have been sent, and deleted since.
+  if (state === "overdue") return alert?.status === "expired" && alert.attempt === 0;
+  return alert?.status !== "pending" && alert?.status !== "delivering";
 }
 
 /**

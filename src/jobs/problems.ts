@@ -40,7 +40,7 @@ export interface JobSummary {
   readonly tookS: number | null;
   readonly failingSince: number | null;
   readonly overdueAt: number | null;
-  /** Set if it is not overdue yet, and its database has no alert waiting for that time. */
+  /** Set if its database shows that the alert for that time was not and will not be sent. */
   readonly isDisarmed: boolean;
   /** The oldest first. */
   readonly runs: readonly RunRecord[];

@@ -77,7 +77,7 @@ export async function changeCounted(
   const gone = step.done ? expected - countJudged(step) : 0;
   const left = [
     ...outdatedLines({ ...step.outdated, ...(gone > 0 && { [GONE]: gone }) }, operation),
-    ...refusalLines(all.refused, operation, false),
+    ...refusalLines(all.refused, operation, false, ADVICE),
   ];
   const { finishedSince = 0 } = step;
   const unfinished = isErasure ? 0 : (step.unfinished ?? 0) - finishedSince;
@@ -127,7 +127,10 @@ export async function changeListed(
       waiting.delete(row);
       outcomes.push(outcome);
       if (outcome.outcome === "changed") changed += 1;
-      else say(`cannot ${operation.verb} ${row.seq}: ${refusalOf(outcome, operation)}`);
+      else {
+        const why = refusalOf(outcome, operation, undefined, ADVICE);
+        say(`cannot ${operation.verb} ${row.seq}: ${why}`);
+      }
       context.onProgress?.(changed);
     }
   };

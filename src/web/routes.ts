@@ -5,7 +5,7 @@ import { ChangePlans, type PlanOptions } from "./change_plans.ts";
 import { Events } from "./events.ts";
 import type { ApiHandler } from "./server.ts";
 import { messageView } from "./views/message.ts";
-import { messagesView } from "./views/messages.ts";
+import { messagesView, rowsView } from "./views/messages.ts";
 import { overviewView } from "./views/overview.ts";
 import { Reader } from "./views/reader.ts";
 
@@ -34,6 +34,7 @@ export class Routes implements AsyncDisposable {
     const routes: readonly (readonly [string, ApiHandler])[] = [
       ["GET api/overview", (query) => overviewView(reader, query)],
       ["GET api/messages", (query) => messagesView(reader, query)],
+      ["GET api/rows", (query) => rowsView(reader, query)],
       ["GET api/message", (query) => messageView(reader, query)],
       ["GET api/events", async () => this.events.listen()],
       ["GET api/preview", (query, { signal }) => this.plans.preview(query, signal)],

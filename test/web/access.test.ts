@@ -15,7 +15,14 @@ afterAll(async () => {
 const html = await (await web.ask("")).text();
 const FILES = ["", ...html.matchAll(/(?:src|href)="\.\/([^"]*)"/g).map(([, name = ""]) => name)];
 const PREVIEW = "api/preview?verb=cancel&id=1";
-const DATA = [PREVIEW, "api/events", "api/overview", "api/messages", "api/message?id=1"];
+const DATA = [
+  PREVIEW,
+  "api/events",
+  "api/overview",
+  "api/messages",
+  "api/message?id=1",
+  "api/rows?id=1",
+];
 const POST = { method: "POST" };
 
 test("the files of the page need no token and hold no data", async () => {

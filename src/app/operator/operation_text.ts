@@ -178,11 +178,15 @@ export function runningText(running: number, dryRun: boolean): string {
   );
 }
 
+/** What to do about a refusal, for a user who has no flags. */
+type RefusalAdvice = Readonly<Record<"live" | "expiry", string>>;
+
 /** Returns a line for each reason. */
 export function refusalLines(
   refused: BulkChangeProgress["refused"],
   change: MessageChange,
   dryRun: boolean,
+  advice?: RefusalAdvice,
 ): readonly string[] {
   return (Object.keys(refused) as (keyof typeof refused)[])
     .filter((why) => refused[why] > 0)
@@ -191,7 +195,7 @@ export function refusalLines(
       const was = number === 1 ? "was not" : "were not";
       return (
         `${count(number, "message")} ${dryRun ? "would not be" : was} ${PARTICIPLE[change.verb]}: ` +
-        refusalText(why, number, change)
+        refusalText(why, number, change, advice)
       );
     });
 }
@@ -206,12 +210,13 @@ export function refusalOf(
   result: Exclude<OperatorOutcome, { outcome: "changed" }>,
   change: MessageChange,
   now?: number,
+  advice?: RefusalAdvice,
 ): string {
   if (result.outcome === "not_found") return "message not found";
   if (result.outcome === "live" && now !== undefined)
-    return `it is ${leaseText(result.row, now)}; wait, or use --force`;
+    return `it is ${leaseText(result.row, now)}; ${advice?.live ?? "wait, or use --force"}`;
   const status = result.outcome === "wrong_status" ? `its status is ${result.row.status}; ` : "";
-  return status + refusalText(result.outcome, 1, change);
+  return status + refusalText(result.outcome, 1, change, advice);
 }
 
 /** Returns why messages were refused, and what to do about it. */
@@ -219,6 +224,7 @@ function refusalText(
   why: keyof BulkChangeProgress["refused"],
   number: number,
   change: MessageChange,
+  advice: RefusalAdvice | undefined,
 ): string {
   const isOne = number === 1;
   switch (why) {
@@ -227,16 +233,20 @@ function refusalText(
     case "live":
       return (
         `${isOne ? "it is" : "they are"} claimed by a runner; ` +
-        "wait for the lease to expire (see outbox show ID), or use --force"
+        (advice?.live ?? "wait for the lease to expire (see outbox show ID), or use --force")
       );
     case "past_expiry":
-      return `${isOne ? "its" : "their"} expiry has passed; set a new one with --expires-in`;
+      return (
+        `${isOne ? "its" : "their"} expiry has passed; ` +
+        (advice?.expiry ?? "set a new one with --expires-in")
+      );
     case "expires_first":
       return (
         `${isOne ? "it would expire before it is" : "they would expire before they are"} due; ` +
-        (gapOf(change) > 0
-          ? "use a longer --expires-in or a faster --rate"
-          : "choose an earlier time, or set a later expiry with --expires-in")
+        (advice?.expiry ??
+          (gapOf(change) > 0
+            ? "use a longer --expires-in or a faster --rate"
+            : "choose an earlier time, or set a later expiry with --expires-in"))
       );
     case "moving":
       return (

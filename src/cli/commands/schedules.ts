@@ -113,14 +113,8 @@ const COLUMNS = [
 function printTable(states: readonly ScheduleState[], io: Io): void {
   const view = { now: io.clock.now(), zone: io.zone };
   const rows = states.map((state) => {
-    const { when, next, last } = scheduleWords(state, view.now);
-    return [
-      state.name,
-      when,
-      next ?? whenText(state.next_at, view),
-      last || "-",
-      state.last_ref ?? "-",
-    ];
+    const { when, next, last, lastRef } = scheduleWords(state, view.now);
+    return [state.name, when, next ?? whenText(state.next_at, view), last || "-", lastRef ?? "-"];
   });
   io.out(table(COLUMNS, rows, io.terminal()));
 

@@ -11,6 +11,7 @@ import type { Situation } from "../../diagnostics/explain_context.ts";
 import type { Status } from "../../core/lifecycle.ts";
 import type { ChangeManyOptions, ChangeCounts } from "../operations.ts";
 import type { Listed, PageQuery, Selection } from "../view.ts";
+import type { ManualRun } from "./manual_runs.ts";
 
 /** What `lost` returned for these times. */
 export interface KnownLosses {
@@ -37,6 +38,8 @@ export interface Searcher {
   originals(seqs: readonly number[]): AsyncIterable<OriginalRequestFields>;
   /** Returns entries of the audit log, newest first. */
   audit(page: AuditPage): Promise<readonly Audited[]>;
+  /** Returns the latest `schedules run` of each schedule, by its name. */
+  manualRuns(): Promise<ReadonlyMap<string, ManualRun>>;
   /** Returns the ID of a message that was purged by ID or moved away; null for any other. */
   deletedId(seq: number): Promise<string | null>;
   /** Returns these messages, oldest first. */

@@ -13,6 +13,7 @@ import type { DeadExample, Searcher } from "./search.ts";
 import { foresee } from "./change.ts";
 import { audit, deletedId } from "./audit.ts";
 import { contents, groupsBySize, listed, originals, scan } from "./content.ts";
+import { manualRuns } from "./manual_runs.ts";
 import { counts, newer, search, topBelow } from "./messages.ts";
 import type { Tables } from "./tables.ts";
 import { arrivals, destinations } from "./traffic.ts";
@@ -32,6 +33,7 @@ export function searcherOver(read: WithTables): Searcher {
       }
     },
     audit: (page) => read((tables) => audit(tables, page)),
+    manualRuns: () => read(manualRuns),
     deletedId: (seq) => read((tables) => deletedId(tables, seq)),
     listed: (seqs) => read((tables) => listed(tables, seqs)),
     counts: (selection) => read((tables) => counts(tables, selection)),

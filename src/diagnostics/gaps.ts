@@ -4,7 +4,7 @@ import { CRON_TICK_S, type KnownRunner, type Runners } from "./deliverer.ts";
 
 /**
  * Whether every known runner is late: cron with its next start, and a `run` with its next sign of
- * life. The first runner of a database follows no gap, because nothing shows that its machine was off.
+ * life. The first runner of a database follows no gap, because nothing shows that there was one.
  * @param now epoch seconds
  */
 export function followsGap({ running, ended, once }: Runners, now: number): boolean {

@@ -1,9 +1,9 @@
 /**
  * Postpones the overdue alerts of jobs after a gap, which is a time without any runner. The machine
- * was then probably asleep or off, so its jobs could not run either, and they need time to catch up.
+ * was then probably asleep or off, so its jobs could not run either, and need time to catch up.
  *
- * A postponement is a retry for a later time, which every release understands. Only an alert that is
- * still as its job enqueued it is postponed, so that happens once, and a missed job is still reported.
+ * A postponement is a retry for a later time, which every release understands. Only an alert that
+ * is still as its job enqueued it is postponed. That happens once, so a missed job is reported.
  */
 import { rawBody } from "../core/envelope.ts";
 import { parseOrText } from "../core/json.ts";
